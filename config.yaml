@@ -194,10 +194,12 @@ push:
   # taken. Apple refuses all notifications if the address is missing or names a local host.
   contact: ""
 
-# On-call paging; see docs/hosting/paging.md. Everything except the command and the watchdog works without this section. Give all replicas
-# the same values; `plainsong status` says if they differ.
-# - `command` is a program that wakes a silenced phone, such as examples/page-ntfy.sh. The leader runs it for each page.
-# - `rooms` lists the rooms for which the command runs, each in quotes, as in `["#ops"]`. A command requires at least one. Create these
+# On-call paging; see docs/hosting/paging.md. Without this section, pages go out only through Web Push. Give all replicas the same values;
+# `plainsong status` says if they differ.
+# - `ntfy: { url: "https://ntfy.sh", token_file: ntfy-token }` lets people add a phone with the ntfy app. The token is optional.
+# - `pushover: { token_file: pushover-token }` does the same for Pushover, with the API token of your application. It can have a `url`.
+# - `command` is a program that wakes people in another way, such as a call. The leader runs it for each page.
+# - `rooms` lists the rooms that these three serve, each in quotes, as in `["#ops"]`. They require at least one. Create these
 #   rooms and make them private, because every member can trigger pages, which may cost you money.
 # - `min_seconds` is the shortest duration that a request may use, for example as `escalate`. It must be between 1 and 31622400 (366 days).
 # - `watchdog_url` is a dead man's switch, such as a check at Healthchecks. The leader requests it every `watchdog_seconds` (1 to 86400), but

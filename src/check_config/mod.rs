@@ -88,6 +88,8 @@ pub(crate) fn warnings(file: &Path, config: &Config) -> Result<Vec<String>, Fail
     let warnings = warnings.chain(program_warning("away.command", &config.away.command));
     let warnings = warnings.chain(program_warning("oncall.command", &config.oncall.command));
     let warnings = warnings.chain(config.oncall.warning());
+    let warnings =
+        warnings.chain(config.oncall.services().into_iter().filter_map(|service| service.read_token().err()));
     Ok(warnings.chain(config.push_contact_warning()).collect())
 }
 
@@ -132,6 +134,10 @@ fn summary(file: &Path, config: &Config) -> String {
     if let Some(program) = config.oncall.program() {
         let rooms = chat::comma_separated(config.oncall.room_names());
         text += &format!("pages in {rooms} run {}\n", program.display());
+    }
+    for service in config.oncall.services() {
+        let rooms = chat::comma_separated(config.oncall.room_names());
+        text += &format!("pages in {rooms} go to {} at {}\n", service.method.title(), service.url);
     }
     if let Some((_, interval)) = config.oncall.watchdog() {
         text += &format!("the leader requests the watchdog's URL every {} s\n", interval.as_secs());

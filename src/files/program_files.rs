@@ -1,4 +1,4 @@
-//! Finds the files that `oncall.command` and `away.command` need, so that they can be copied to other hosts and listed in a backup.
+//! Finds the files that paging and `away.command` need, so that they can be copied to other hosts and listed in a backup.
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -25,11 +25,13 @@ pub(crate) fn sibling_name<'a>(file: &Path, path: &'a Path) -> Option<&'a str> {
     path.file_name()?.to_str().filter(|_| is_sibling)
 }
 
-/// Returns the programs, and each file next to the config `file` that they name as `/etc/plainsong/NAME`, directly or through another.
+/// Returns the token files, the programs, and each file next to the config `file` that they name as `/etc/plainsong/NAME`, directly or
+/// through another.
 pub(crate) fn find(file: &Path, config: &Config) -> BTreeSet<PathBuf> {
     let locate =
         |path: &Path| sibling_name(file, path).map_or_else(|| path.to_owned(), |name| file.with_file_name(name));
-    let mut unread: Vec<PathBuf> = programs(config).map(locate).collect();
+    let mut unread: Vec<PathBuf> =
+        programs(config).chain(config.oncall.token_files().map(PathBuf::as_path)).map(locate).collect();
     let mut found = BTreeSet::new();
     while let Some(path) = unread.pop() {
         if path == file || !path.is_file() || !found.insert(path.clone()) {

@@ -148,6 +148,10 @@ fn check_files(file: &Path, config: &Config) -> Result<(), Failure> {
     config.read_secret()?;
     config.acme.as_ref().map(|acme| AccountKey::read(&acme.account_key)).transpose()?;
     config.certificate_warnings()?;
+    for mut service in config.oncall.services() {
+        service.token_file = service.token_file.and_then(|path| Some(file.with_file_name(sibling_name(file, &path)?)));
+        service.read_token().map_err(|why| Failure::new(Exit::Config, why))?;
+    }
     for program in programs(config).filter_map(|path| sibling_name(file, path)).map(|name| file.with_file_name(name)) {
         if let Some(why) = program_problem(&program) {
             return Err(Failure::new(Exit::Config, format!("{} {why}", program.display())));

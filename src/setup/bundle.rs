@@ -107,13 +107,14 @@ impl Bundle {
     /// Writes the config to `file`, and the other files next to it. Returns the names of the files that have changed.
     ///
     /// The config comes last, so that it never names a file that is missing. Earlier versions are kept with the suffix
-    /// `.old`, except those of keys and of the secret.
+    /// `.old`, except those of keys, tokens and the secret.
     pub fn write(&self, file: &Path) -> Result<Vec<String>, Failure> {
         let others = self.0.iter().filter(|(name, _)| *name != CONFIG_FILE);
         let others = others.map(|(name, text)| (file.with_file_name(name), text.as_str()));
         let mut changed = Vec::new();
         let secret_file =
             Config::load(file).map_or_else(|_| file.with_file_name("secret"), |config| config.secret_file);
+        let oncall = Config::load(file).map(|config| config.oncall).unwrap_or_default();
         for (path, text) in others.chain(self.get(CONFIG_FILE).map(|text| (file.to_owned(), text))) {
             let before = fs::read(&path).ok();
             if before.as_deref() == Some(text.as_bytes()) {
@@ -122,7 +123,9 @@ impl Bundle {
                 }
                 continue;
             }
-            let is_edited_by_hand = path != secret_file && !text.contains("-----BEGIN ");
+            let is_edited_by_hand = path != secret_file
+                && oncall.token_files().all(|token| *token != path)
+                && !text.contains("-----BEGIN ");
             if let Some(before) = before.filter(|before| is_edited_by_hand && !is_packaged_default(before)) {
                 write_private(&path.with_added_extension("old"), &before)?;
             }
@@ -235,5 +238,21 @@ mod tests {
         bundle.insert(CONFIG_FILE, "second".to_owned());
         assert_eq!(bundle.write(&file).expect("written"), ["team.yaml"]);
         assert_eq!(read(&file.with_file_name("team.yaml.old")).expect("it was kept"), "first");
+    }
+
+    #[test]
+    fn token_files_are_copied_and_their_earlier_versions_are_not_kept() {
+        let [here, there] = [(); 2].map(|()| tempfile::tempdir().expect("a temporary folder"));
+        let file = here.path().join(CONFIG_FILE);
+        let text = "replicas: [{id: 1, host: localhost, port: 1, internal_port: 2}]\n\
+                    oncall: { rooms: ['#ops'], pushover: { url: 'http://127.0.0.1:1', token_file: token } }";
+        for token in ["first", "second"] {
+            fs::write(&file, text).and_then(|()| fs::write(here.path().join("token"), token)).expect("written");
+            let config = Config::load(&file).expect("it is valid");
+            let bundle = Bundle::collect(&file, &config, &config.replicas[0]).expect("read");
+            bundle.write(&there.path().join(CONFIG_FILE)).expect("written");
+            assert_eq!(read(&there.path().join("token")).expect("it was copied"), token);
+        }
+        assert!(!there.path().join("token.old").exists());
     }
 }

@@ -4,6 +4,7 @@
 //! must never use the descriptors that the replica needs for itself: without them it cannot accept a link from another
 //! replica, and many clients could cut it off from the cluster.
 use plainsong_replica::replica::paging::COMMANDS_MAX;
+use plainsong_replica::replica::paging::phones::PHONE_CONNECTIONS_MAX;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use crate::actors::push::PAGE_PUSHES_MAX;
@@ -15,7 +16,7 @@ const FILES: u64 = 150;
 /// [`PAGING`], they get at most a quarter of what a low limit leaves for clients.
 const HANGING_PUSHES: u64 = 50;
 /// The descriptors that are reserved for a burst of pages: a connection for each push, and two pipes and a process handle for each command.
-const PAGING: u64 = (PAGE_PUSHES_MAX + 3 * COMMANDS_MAX) as u64;
+const PAGING: u64 = (PAGE_PUSHES_MAX + PHONE_CONNECTIONS_MAX + 3 * COMMANDS_MAX) as u64;
 /// The descriptors that are reserved for the links to one other replica, including those that are being replaced.
 const PER_REPLICA: u64 = 6;
 

@@ -1,4 +1,4 @@
-//! HTTP and HTTPS connections that this program opens to other services: push services and certificate authorities.
+//! HTTP and HTTPS connections that this program opens to other services: push services, paging services and certificate authorities.
 //!
 //! They use the proxy in `HTTPS_PROXY`, unless `NO_PROXY` names the host. `ALL_PROXY` is ignored, because it often names a SOCKS proxy.
 
@@ -14,8 +14,9 @@ use std::{env, io, vec};
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use http_body_util::{BodyExt as _, Full, Limited};
+use hyper::body::Incoming;
 use hyper::client::conn::http1;
-use hyper::header::HOST;
+use hyper::header::{HOST, HeaderValue, USER_AGENT};
 use hyper::{Request, Response, Uri};
 use hyper_util::client::legacy::connect::proxy::Tunnel;
 use hyper_util::client::legacy::connect::{HttpConnector, dns};
@@ -96,6 +97,45 @@ impl HttpsConnector {
     }
 }
 
+/// Requests the `http` and `https` URLs that the operator has configured, each over a connection of its own. It follows no redirect, and its
+/// errors contain no path. The caller limits the time.
+pub(crate) struct HttpClient {
+    connector: HttpsConnector,
+    resolver: HostResolver,
+}
+
+impl HttpClient {
+    pub fn from_env() -> Self {
+        Self { connector: HttpsConnector::from_env(Vec::new()), resolver: HostResolver::default() }
+    }
+
+    /// Sends a request that has a whole URL, and reads the whole response.
+    pub async fn fetch(&self, request: Request<Full<Bytes>>) -> Result<Response<Bytes>, AnyError> {
+        self.stream(request, read_whole).await
+    }
+
+    /// Sends a request that has a whole URL, and keeps the connection while `read` runs.
+    pub async fn stream<T, F: Future<Output = Result<T, AnyError>>>(
+        &self,
+        mut request: Request<Full<Bytes>>,
+        read: impl FnOnce(Response<Incoming>) -> F,
+    ) -> Result<T, AnyError> {
+        let url = request.uri().clone();
+        let authority = url.authority().ok_or("the URL has no host")?;
+        let query = url.query().map(|query| format!("?{query}")).unwrap_or_default();
+        *request.uri_mut() = format!("{}{query}", url.path()).parse()?;
+        request.headers_mut().insert(HOST, authority.as_str().parse()?);
+        request.headers_mut().insert(USER_AGENT, HeaderValue::from_static("plainsong"));
+        if url.scheme_str() == Some("https") {
+            let port = authority.port_u16().unwrap_or(443);
+            converse(self.connector.connect(self.resolver.clone(), authority.host(), port).await?, request, read).await
+        } else {
+            let direct = HttpConnector::new_with_resolver(self.resolver.clone());
+            converse(call(direct, url).await?.into_inner(), request, read).await
+        }
+    }
+}
+
 /// Builds the matcher from the values of `HTTPS_PROXY` and `NO_PROXY`.
 fn proxy_matcher(proxy: &str, exceptions: &str) -> Matcher {
     // The matcher knows `.example.org`, but not `*.example.org`, which is how `push.hosts` writes it.
@@ -136,12 +176,21 @@ pub(crate) async fn exchange(
     stream: impl AsyncRead + AsyncWrite + Unpin,
     request: Request<Full<Bytes>>,
 ) -> Result<Response<Bytes>, AnyError> {
+    converse(stream, request, read_whole).await
+}
+
+async fn read_whole(response: Response<Incoming>) -> Result<Response<Bytes>, AnyError> {
+    let (head, body) = response.into_parts();
+    Ok(Response::from_parts(head, Limited::new(body, BODY_BYTES_MAX).collect().await?.to_bytes()))
+}
+
+async fn converse<T, F: Future<Output = Result<T, AnyError>>>(
+    stream: impl AsyncRead + AsyncWrite + Unpin,
+    request: Request<Full<Bytes>>,
+    read: impl FnOnce(Response<Incoming>) -> F,
+) -> Result<T, AnyError> {
     let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
-    let mut response = pin!(async {
-        let (head, body) = sender.send_request(request).await?.into_parts();
-        let body = Limited::new(body, BODY_BYTES_MAX).collect().await?.to_bytes();
-        Ok(Response::from_parts(head, body))
-    });
+    let mut response = pin!(async { read(sender.send_request(request).await?).await });
     tokio::select! {
         result = &mut response => result,
         // An error of the connection also fails the request.

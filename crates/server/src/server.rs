@@ -53,6 +53,7 @@ use crate::actors::links::peer_listener;
 use crate::actors::links::peer_listener::PeerRecipients;
 use crate::actors::links::peer_stream::PeerAccess;
 use crate::actors::messages::ActionTargets;
+use crate::actors::phones::PhoneCaller;
 use crate::actors::push::Pusher;
 use crate::actors::replicator::Replicator;
 use crate::actors::threads::away_command::AwayCommand;
@@ -388,6 +389,8 @@ impl OpenReplica<'_> {
         let (files, file_threads) = FileThreads::start(&dir, events()).map_err(no_thread)?;
         let away_command = from_config::away(config).map(|_| AwayCommand::start(&config.away.command, events()));
         let web_url = config.paging_web_url(self.replica);
+        let services = config.oncall.services();
+        let phones = (!services.is_empty()).then(|| PhoneCaller::start(services, web_url.clone(), events()));
         let paging_command = config.oncall.program().map(|program| PagingCommand::start(program, web_url, events()));
         let hosts = from_config::push_hosts(config);
         let contact = config.push_contact().unwrap_or_default();
@@ -423,6 +426,7 @@ impl OpenReplica<'_> {
             away_command: away_command.transpose().map_err(no_thread)?,
             paging_command: paging_command.transpose().map_err(no_thread)?,
             watchdog: config.oncall.watchdog().map(|(url, _)| Watchdog::start(url)).transpose().map_err(no_thread)?,
+            phones: phones.transpose().map_err(no_thread)?,
             pusher: pusher.transpose().map_err(no_thread)?,
             compaction: compaction.as_ref().map(|compaction| compaction.jobs.clone()),
             heartbeat: ActorSender::to(&heartbeat),

@@ -70,6 +70,14 @@ pub(super) fn find_losses(backup: &Path, config: &Config) -> Vec<String> {
             ));
         }
     }
+    for method in saved.oncall.services().iter().map(|service| service.method) {
+        if config.oncall.services().iter().all(|service| service.method != method) {
+            losses.push(format!(
+                "the cluster had `oncall.{method}`, and this config has none: its settings are in {}",
+                file.display()
+            ));
+        }
+    }
     if text.contains("`watchdog_url` is a secret") && config.oncall.watchdog_url.is_empty() {
         losses.push("the cluster had `oncall.watchdog_url`, which no backup contains: set it again".to_owned());
     }

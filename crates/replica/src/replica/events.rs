@@ -19,6 +19,7 @@ use crate::replica::network::map::LinkMap;
 use crate::replica::notifications::away::AwayCommandResult;
 use crate::replica::notifications::pushes::{OutgoingPush, PushEnd, Subscriber};
 use crate::replica::paging::page::{Page, PageId, PagePush};
+use crate::replica::paging::phones::{PhoneAction, PhoneEvent};
 use crate::session::delivery::backlog::Backlog;
 use crate::session::messages::{SessionId, SessionRequest, SessionUpdate};
 use crate::wire::forget::FreeSpace;
@@ -88,6 +89,8 @@ pub enum Event {
     PageCommandEnded(PageId, chat::PageResult),
     /// `oncall.command` cannot be started for this reason or, with `None`, can be started again.
     PageCommandChecked(Option<&'static str>),
+    /// A result from the thread that calls ntfy and Pushover.
+    Phone(PhoneEvent),
     /// The request that pushes this page to this subscription has ended.
     PagePushEnded(PageId, SubscriptionId, PushEnd),
     /// A test notification to this subscription has ended.
@@ -143,6 +146,8 @@ pub enum Action {
     RunPageCommand(Arc<Page>),
     /// Push this page to a browser at once, and report the result with exactly one [`Event::PagePushEnded`].
     PushPage(Box<PagePush>),
+    /// A job for the thread that calls ntfy and Pushover.
+    Phone(Box<PhoneAction>),
     /// Request `oncall.watchdog_url`.
     RequestWatchdog,
     /// Archive these entries, because compaction is about to remove them from the log. Also apply them to the base state, which is the copy

@@ -1,7 +1,7 @@
 //! The lines with which replicas send pages for each other. They go only to replicas that read log format 16.
 
 use bytes::BytesMut;
-use chat::{AccountId, MessageId, Name, PageResult, Step};
+use chat::{AccountId, ContactMethod, MessageId, Name, PageResult, Step};
 use plainsong_consensus::Term;
 
 use super::fields::{PeerField, PeerFields, put};
@@ -10,7 +10,7 @@ use super::fields::{PeerField, PeerFields, put};
 pub enum PagingLine {
     /// How the sender is set up. Every link begins with it.
     Setup(PagingSetup),
-    /// Asks the receiver to run its command for a page.
+    /// Asks the receiver to send a page through one channel.
     Try(AttemptId, PageRequest),
     /// The answer to [`PagingLine::Try`].
     Tried(AttemptId, AttemptEnd),
@@ -24,8 +24,21 @@ pub struct PagingSetup {
     pub has_command: bool,
     /// Why the command cannot be started, or an empty text. It contains no `|`.
     pub command_problem: String,
+    /// Which of ntfy and Pushover are set.
+    pub services: Vec<ContactMethod>,
+    /// The services whose token cannot be read.
+    pub unreadable_tokens: Vec<ContactMethod>,
+    /// The value of `oncall.ntfy.url`, or an empty text. It contains no `|`.
+    pub ntfy_url: String,
     /// The value of `oncall.rooms`.
     pub rooms: Vec<Name>,
+}
+
+/// A way to wake a person that other replicas can try too.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Channel {
+    Command,
+    Phone(ContactMethod),
 }
 
 /// Identifies a page between replicas. The term keeps a late answer from counting for a page of the leader's next process.
@@ -33,6 +46,7 @@ pub struct PagingSetup {
 pub struct AttemptId {
     pub term: Term,
     pub page: u64,
+    pub channel: Channel,
 }
 
 /// What a replica needs to confirm a page, and to read its text.
@@ -46,7 +60,7 @@ pub struct PageRequest {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AttemptEnd {
-    /// The command has run.
+    /// The command has run, or the service was called.
     Ran(PageResult),
     /// The page is not needed any more.
     Obsolete,
@@ -67,7 +81,34 @@ variants!(AttemptEnd {
 });
 
 records! {
-    AttemptId { term, page }
+    AttemptId { term, page, channel }
+}
+
+impl PeerField for Channel {
+    fn write(&self, out: &mut BytesMut) {
+        match self {
+            Self::Command => put(out, "command"),
+            Self::Phone(method) => put(out, method.as_str()),
+        }
+    }
+
+    fn read(from: &mut PeerFields<'_>) -> Option<Self> {
+        match from.word()? {
+            "command" => Some(Self::Command),
+            method => ContactMethod::from_token(method).map(Self::Phone),
+        }
+    }
+}
+
+impl PeerField for Vec<ContactMethod> {
+    fn write(&self, out: &mut BytesMut) {
+        put(out, &self.iter().map(|method| method.as_str()).collect::<Vec<_>>().join(","));
+    }
+
+    /// Skips the services of later releases.
+    fn read(from: &mut PeerFields<'_>) -> Option<Self> {
+        Some(from.word()?.split(',').filter_map(ContactMethod::from_token).collect())
+    }
 }
 
 impl PeerField for PageResult {
@@ -85,14 +126,24 @@ impl PeerField for PagingSetup {
         put(out, &format!("{:x}", self.digest));
         self.has_command.write(out);
         self.command_problem.write(out);
+        self.services.write(out);
+        self.unreadable_tokens.write(out);
+        self.ntfy_url.write(out);
         for room in &self.rooms {
             put(out, room.as_str());
         }
     }
 
     fn read(from: &mut PeerFields<'_>) -> Option<Self> {
-        let mut setup =
-            Self { digest: from.hex()?, has_command: from.read()?, command_problem: from.read()?, rooms: Vec::new() };
+        let mut setup = Self {
+            digest: from.hex()?,
+            has_command: from.read()?,
+            command_problem: from.read()?,
+            services: from.read()?,
+            unreadable_tokens: from.read()?,
+            ntfy_url: from.read()?,
+            rooms: Vec::new(),
+        };
         while let Some(room) = from.word() {
             setup.rooms.push(Name::fold_room(room).ok()?);
         }
@@ -131,15 +182,15 @@ mod tests {
     #[test]
     fn lines_are_read_back() {
         for text in [
-            "setup|ffffffffffffffff|1|is not executable|#ops|#größe",
-            "setup|0|0|",
-            "try|3|9|7|#ops|12|52|52|60|61",
-            "tried|3|9|ran|exited:1",
-            "tried|3|9|obsolete",
-            "tried|3|9|declined",
+            "setup|ffffffffffffffff|1|is not executable|ntfy,pushover|ntfy|https://ntfy.example|#ops|#größe",
+            "setup|0|0||||",
+            "try|3|9|command|7|#ops|12|52|52|60|61",
+            "tried|3|9|command|ran|exited:1",
+            "tried|3|9|ntfy|obsolete",
+            "tried|3|9|command|declined",
         ] {
             assert_eq!(print("", &parse::<PagingLine>(text).expect(text)), text);
         }
-        assert_eq!(parse::<PagingLine>("try|3|9|7|#ops|12|52"), None);
+        assert_eq!(parse::<PagingLine>("try|3|9|command|7|#ops|12|52"), None);
     }
 }

@@ -16,6 +16,7 @@ use tokio::sync::oneshot;
 
 use crate::actors::envelope::ActorSender;
 use crate::actors::links::peer_stream::PeerStream;
+use crate::actors::phones::PhoneCaller;
 use crate::actors::push::Pusher;
 use crate::actors::threads::away_command::AwayCommand;
 use crate::actors::threads::files::FileThreads;
@@ -48,6 +49,8 @@ pub struct ActionTargets {
     pub away_command: Option<AwayCommand>,
     /// The thread that runs `oncall.command`, if that is set.
     pub paging_command: Option<PagingCommand>,
+    /// The thread that calls ntfy and Pushover, if either is set.
+    pub phones: Option<PhoneCaller>,
     pub watchdog: Option<Watchdog>,
     /// The thread that sends Web Push requests, unless `push.hosts` is empty.
     pub pusher: Option<Pusher>,

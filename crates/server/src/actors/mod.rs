@@ -16,6 +16,7 @@
 //! | [`away_command`](threads::away_command) | the programs for accounts that are away | its own thread |
 //! | [`paging_command`](threads::paging_command) | the programs that page people | its own thread |
 //! | [`watchdog`](threads::watchdog) | the requests to `oncall.watchdog_url` | its own thread |
+//! | [`phones`] | connections to ntfy and Pushover | its own thread |
 //! | [`push`] | connections to push services | its own thread |
 //! | [`transfer`](threads::transfer) | snapshots that are created or fetched | its own thread |
 //! | [`compaction`](threads::compaction) | the archive, and the base state | its own thread |
@@ -68,6 +69,7 @@ pub mod envelope;
 pub mod heartbeat;
 pub mod links;
 pub mod messages;
+pub mod phones;
 pub mod push;
 pub mod replicator;
 #[cfg(test)]

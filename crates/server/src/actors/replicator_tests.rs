@@ -86,6 +86,7 @@ fn prepare(dir: &Path) -> Prepared {
         files: FileThreads::start(dir, ActorSender::to(&replicator)).expect("threads").0,
         away_command: None,
         paging_command: None,
+        phones: None,
         watchdog: None,
         pusher: None,
         compaction: None,

@@ -19,6 +19,7 @@ pub mod new_file;
 mod oncall;
 mod pasted_secrets;
 mod paths;
+mod phones;
 mod print;
 mod programs;
 mod push;
@@ -43,6 +44,7 @@ pub use host_names::{is_host, without_brackets, without_password};
 pub use hosts::is_local;
 pub use oncall::OnCallConfig;
 pub use paths::resolve;
+pub use phones::{PhoneService, ServiceConfig};
 pub use programs::program_problem;
 pub use push::PushConfig;
 pub use secret::{SECRET_BYTES_MIN, Secret, generate_secret, is_readable_by_all, without_padding};
@@ -383,7 +385,10 @@ impl Config {
             .iter_mut()
             .flat_map(|TlsConfig { cert, key, ca }| [("tls.cert", cert), ("tls.key", key), ("tls.ca", ca)]);
         let acme = self.acme.iter_mut().map(|acme| ("acme.account_key", &mut acme.account_key));
-        tls.chain(acme).chain(others).filter(|(_, path)| !path.as_os_str().is_empty())
+        let ntfy = self.oncall.ntfy.iter_mut().map(|ntfy| ("oncall.ntfy.token_file", &mut ntfy.token_file));
+        let pushover =
+            self.oncall.pushover.iter_mut().map(|pushover| ("oncall.pushover.token_file", &mut pushover.token_file));
+        tls.chain(acme).chain(ntfy).chain(pushover).chain(others).filter(|(_, path)| !path.as_os_str().is_empty())
     }
 
     /// The part of [`Config::load`] that does no I/O: returns a valid config, or all errors in the bytes of a file.

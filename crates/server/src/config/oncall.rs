@@ -1,16 +1,16 @@
-//! The `oncall` section of the config: the command that pages people, the watchdog, and the shortest duration that on-call requests may use.
+//! The `oncall` section of the config: how people are paged, the watchdog, and the shortest duration that on-call requests may use.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use chat::{BadName, Name};
+use chat::{BadName, ContactMethod, Name};
 use hyper::Uri;
 use plainsong_replica::wire::paging::PagingSetup;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::Secret;
 use super::check::Violation;
+use super::{PhoneService, Secret, ServiceConfig};
 
 /// The largest `oncall.min_seconds`. It is 366 days, the longest duration that a request may use.
 const MIN_SECONDS_MAX: u64 = 366 * 24 * 60 * 60;
@@ -31,7 +31,13 @@ pub struct OnCallConfig {
     /// `command` before it was resolved, because the config is not in the same folder on all hosts.
     #[serde(skip)]
     pub(super) command_as_written: PathBuf,
-    /// The rooms whose pages run the command, as the file spells them.
+    /// The ntfy server. It is printed only if it is set, because release 0.5.0 refuses this key.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ntfy: Option<ServiceConfig>,
+    /// The operator's Pushover application, which is also printed only if it is set.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub pushover: Option<ServiceConfig>,
+    /// The rooms that the command and the services page for, as the file spells them.
     pub rooms: Vec<String>,
     /// The shortest duration that an on-call request may specify, in seconds.
     pub min_seconds: u64,
@@ -43,6 +49,15 @@ pub struct OnCallConfig {
     pub watchdog_seconds: u64,
 }
 
+/// Parses an `http` or `https` URL without a user name.
+pub(super) fn parse_url(text: &str) -> Option<Uri> {
+    let url: Uri = text.parse().ok()?;
+    let authority = url.authority()?;
+    let port = authority.port_u16().map(|port| format!(":{port}")).unwrap_or_default();
+    let is_host_and_port = !authority.host().is_empty() && authority.as_str() == format!("{}{port}", authority.host());
+    (matches!(url.scheme_str()?, "http" | "https") && is_host_and_port).then_some(url)
+}
+
 fn is_default_interval(seconds: &u64) -> bool {
     *seconds == WATCHDOG_SECONDS_DEFAULT
 }
@@ -51,6 +66,8 @@ impl Default for OnCallConfig {
     fn default() -> Self {
         Self {
             command: PathBuf::new(),
+            ntfy: None,
+            pushover: None,
             rooms: Vec::new(),
             command_as_written: PathBuf::new(),
             min_seconds: 60,
@@ -76,40 +93,65 @@ impl OnCallConfig {
     /// Returns the watchdog's URL and interval, if a valid URL is set.
     #[must_use]
     pub fn watchdog(&self) -> Option<(Uri, Duration)> {
-        let url: Uri = self.watchdog_url.trim().parse().ok()?;
-        let authority = url.authority()?;
-        let port = authority.port_u16().map(|port| format!(":{port}")).unwrap_or_default();
-        let is_host_and_port =
-            !authority.host().is_empty() && authority.as_str() == format!("{}{port}", authority.host());
-        (matches!(url.scheme_str()?, "http" | "https") && is_host_and_port)
-            .then(|| (url, Duration::from_secs(self.watchdog_seconds)))
+        Some((parse_url(self.watchdog_url.trim())?, Duration::from_secs(self.watchdog_seconds)))
+    }
+
+    /// Returns those of ntfy and Pushover that are set.
+    #[must_use]
+    pub fn services(&self) -> Vec<PhoneService> {
+        let both = [(ContactMethod::Ntfy, &self.ntfy), (ContactMethod::Pushover, &self.pushover)];
+        both.into_iter().filter_map(|(method, config)| Some(PhoneService::new(method, config.as_ref()?))).collect()
+    }
+
+    /// Returns the files with the tokens of the services.
+    pub fn token_files(&self) -> impl Iterator<Item = &PathBuf> {
+        let files = self.ntfy.iter().chain(&self.pushover).map(|service| &service.token_file);
+        files.filter(|file| !file.as_os_str().is_empty())
     }
 
     /// Returns what this replica tells its peers about these settings.
     pub(crate) fn setup(&self) -> PagingSetup {
-        let Self { command_as_written, min_seconds, watchdog_url, watchdog_seconds, command: _, rooms: _ } = self;
+        let Self {
+            command_as_written,
+            min_seconds,
+            watchdog_url,
+            watchdog_seconds,
+            command: _,
+            ntfy: _,
+            pushover: _,
+            rooms: _,
+        } = self;
         let mut rooms = self.room_names();
         rooms.sort_unstable();
         rooms.dedup();
         let command = command_as_written.display();
-        let all = format!(
+        let mut all = format!(
             "{command}\n{}\n{min_seconds}\n{}\n{watchdog_seconds}",
             chat::comma_separated(&rooms),
             watchdog_url.trim()
         );
+        let services = self.services();
+        for PhoneService { method, url, token_file } in &services {
+            all += &format!("\n{method} {url} {}", token_file.is_some());
+        }
+        let ntfy = services.iter().find(|service| service.method == ContactMethod::Ntfy);
         PagingSetup {
             digest: xxh3_64(all.as_bytes()),
             has_command: self.program().is_some(),
             command_problem: String::new(),
+            services: services.iter().map(|service| service.method).collect(),
+            unreadable_tokens: Vec::new(),
+            ntfy_url: ntfy.map(|ntfy| ntfy.url.clone()).unwrap_or_default(),
             rooms,
         }
     }
 
-    /// Returns a warning for the operator if rooms are listed, but no command is set to run for them.
+    /// Returns a warning for the operator if rooms are listed, but nothing is set to page for them.
     #[must_use]
     pub fn warning(&self) -> Option<String> {
-        (self.program().is_none() && !self.rooms.is_empty()).then(|| {
-            "`oncall.rooms`: without `oncall.command`, their pages go out only through Web Push, and count as failed"
+        (self.program().is_none() && self.services().is_empty() && !self.rooms.is_empty()).then(|| {
+            "`oncall.rooms`: without `oncall.command`, `oncall.ntfy` or `oncall.pushover`, their pages go out only \
+             through Web Push, and count as failed"
                 .to_owned()
         })
     }
@@ -120,6 +162,17 @@ impl OnCallConfig {
         if self.program().is_some() && self.rooms.is_empty() {
             let what = "`oncall.command` is set, but `oncall.rooms` lists no room for which it runs";
             found.push(Violation::new(&["oncall.command"], what, QUOTE_ROOMS));
+        }
+        for service in self.services() {
+            found.extend(service.violations());
+            if self.rooms.is_empty() {
+                let key = format!("oncall.{}", service.method);
+                found.push(Violation::new(
+                    &[&key],
+                    format!("`{key}` is set, but `oncall.rooms` lists no room"),
+                    QUOTE_ROOMS,
+                ));
+            }
         }
         for (position, room) in self.rooms.iter().enumerate() {
             let advice = match Name::fold_room(room) {
@@ -183,6 +236,11 @@ mod tests {
     fn the_digest_follows_the_meaning_of_the_settings() {
         let digest = |text| section(text).setup().digest;
         assert_eq!(digest("{ rooms: ['#Ops', '#dev'] }"), digest("{ rooms: ['#dev', '#ops'], min_seconds: 60 }"));
+        let ntfy = [
+            "{ rooms: ['#ops'], ntfy: { url: 'http://localhost:1' } }",
+            "{ rooms: ['#ops'], ntfy: { url: 'http://localhost:2' } }",
+        ];
+        assert_ne!(digest(ntfy[0]), digest(ntfy[1]));
         for other in [
             "{ rooms: ['#ops'] }",
             "{ min_seconds: 1 }",

@@ -6,7 +6,8 @@ use std::path::Path;
 use super::{Config, SECRET_BYTES_MIN, Secret};
 
 /// The settings that name a file with a secret or a private key.
-pub(super) const SETTINGS: [&str; 3] = ["secret_file", "tls.key", "acme.account_key"];
+pub(super) const SETTINGS: [&str; 5] =
+    ["secret_file", "tls.key", "acme.account_key", "oncall.ntfy.token_file", "oncall.pushover.token_file"];
 /// The file name that replaces a value that may be a secret. Errors and `check-config --print` show it as the path.
 pub(super) const PLACEHOLDER: &str = "(hidden: this setting takes the name of a file, not its content)";
 

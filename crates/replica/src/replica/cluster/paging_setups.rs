@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use chat::{Name, comma_separated};
+use chat::{ContactMethod, Name, comma_separated};
 use plainsong_consensus::ReplicaId;
 
-use crate::wire::paging::PagingSetup;
+use crate::wire::paging::{Channel, PagingSetup};
 
 /// Settings may differ for this long, because a change reaches one replica after the other.
 const DIFFERENCE_MAX: Duration = Duration::from_secs(10 * 60);
@@ -58,16 +58,41 @@ impl PagingSetups {
         self.setups.get(&id).is_some_and(|setup| setup.has_command && setup.rooms.contains(room))
     }
 
-    pub fn has_command_problem(&self, id: ReplicaId) -> bool {
-        self.setups.get(&id).is_some_and(|setup| !setup.command_problem.is_empty())
+    pub fn has_service(&self, id: ReplicaId, method: ContactMethod) -> bool {
+        self.setups.get(&id).is_some_and(|setup| setup.services.contains(&method))
+    }
+
+    pub fn can_send(&self, id: ReplicaId, channel: Channel, room: &Name) -> bool {
+        match channel {
+            Channel::Command => self.has_command_for(id, room),
+            Channel::Phone(method) => self.has_service(id, method) && self.setups[&id].rooms.contains(room),
+        }
+    }
+
+    /// Returns the channels that any replica has for a room.
+    pub fn channels(&self, room: &Name) -> Vec<Channel> {
+        let all = ContactMethod::ALL.iter().copied().map(Channel::Phone).chain([Channel::Command]);
+        all.filter(|channel| self.setups.keys().any(|id| self.can_send(*id, *channel, room))).collect()
+    }
+
+    pub fn has_problem(&self, id: ReplicaId, channel: Channel) -> bool {
+        self.setups.get(&id).is_some_and(|setup| match channel {
+            Channel::Command => !setup.command_problem.is_empty(),
+            Channel::Phone(method) => setup.unreadable_tokens.contains(&method),
+        })
     }
 
     /// Describes what is wrong with the setups of this replica and its linked peers.
     pub fn problems(&self, is_linked: impl Fn(ReplicaId) -> bool, now: Instant) -> Vec<String> {
         let present = || self.setups.iter().filter(|(id, _)| **id == self.me || is_linked(**id));
         let mut problems = Vec::new();
-        for (id, setup) in present().filter(|(id, _)| self.has_command_problem(**id)) {
+        for (id, setup) in present().filter(|(id, _)| self.has_problem(**id, Channel::Command)) {
             problems.push(format!("replica {id} cannot run `oncall.command`, which {}", setup.command_problem));
+        }
+        for (id, setup) in present() {
+            for method in &setup.unreadable_tokens {
+                problems.push(format!("replica {id} cannot read a token from `oncall.{method}.token_file`"));
+            }
         }
         if self.differing.iter().any(|(id, since)| is_linked(*id) && now.duration_since(*since) >= DIFFERENCE_MAX) {
             let mut groups = BTreeMap::<u64, Vec<ReplicaId>>::new();

@@ -202,10 +202,10 @@ impl Clients {
     /// Sends a Web Push test notification for a session, whether this replica leads or not. The session has checked that the push service's
     /// host is allowed.
     pub fn begin_push_test(&mut self, cx: &mut Context, session: SessionId, slot: Slot, test: PushTest) {
-        let PushTest { subscription, key, name, .. } = test;
+        let PushTest { subscription, key, name, is_page } = test;
         match self.push_tests.begin(&subscription, (session, slot), cx.now.at) {
             Ok(()) => {
-                let push = OutgoingPush { subscription, key, chat: name, content: PushContent::Test };
+                let push = OutgoingPush { subscription, key, chat: name, content: PushContent::Test { is_page } };
                 cx.act(Action::Push(Box::new(push)));
             }
             Err(why) => self.answer(session, slot, Err(why)),

@@ -6,9 +6,9 @@
 //! ```
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use chat::{AccountId, DueWork, LeaderEntry, Millis, PageReport, PageResult, Step, SubscriptionId};
+use chat::{AccountId, ContactMethod, DueWork, LeaderEntry, Millis, PageReport, PageResult, Step, SubscriptionId};
 
 use super::page::{PageCounts, PageId};
 use super::plan::{Plan, is_in_future, step_records};
@@ -33,6 +33,8 @@ pub(super) struct Dispatcher {
     broadcasts: BTreeMap<AccountId, Broadcast>,
     /// The pages of other replicas, which share the limit on commands.
     pub standby: Standby,
+    /// The pages that have ended while their command is still running.
+    pub late_commands: BTreeSet<PageId>,
     last_id: PageId,
     pub counts: PageCounts,
 }
@@ -52,10 +54,20 @@ pub(super) struct OpenPage {
     pub awaits_command: bool,
     /// The subscriptions whose pushes have not ended.
     pub awaited_pushes: BTreeSet<SubscriptionId>,
+    pub phones: AwaitedPhones,
     /// The steps that page only this account.
     steps: Vec<Step>,
     /// Whether the page is also this account's share of the room's [`Broadcast`].
     is_in_broadcast: bool,
+}
+
+/// How far the phones of a page are.
+#[derive(Debug, Default)]
+pub(super) struct AwaitedPhones {
+    /// The services that have no final result yet.
+    pub methods: BTreeSet<ContactMethod>,
+    /// When the page ends even though something is still awaited. It is set once the page is accepted.
+    pub deadline: Option<Instant>,
 }
 
 impl OpenPage {
@@ -122,6 +134,11 @@ impl Dispatcher {
         self.pages.get_mut(&id)
     }
 
+    pub fn past_deadline(&self, now: Instant) -> Vec<PageId> {
+        let late = self.pages.iter().filter(|(_, page)| page.phones.deadline.is_some_and(|deadline| deadline <= now));
+        late.map(|(id, _)| *id).collect()
+    }
+
     /// Returns the room's steps whose pages have begun. Other steps can still be bundled with new ones.
     pub fn begun_steps(&mut self, room: AccountId) -> BTreeSet<Step> {
         if self.broadcasts.get(&room).is_some_and(|broadcast| broadcast.open == 0 && broadcast.ended.is_empty()) {
@@ -135,7 +152,8 @@ impl Dispatcher {
     pub fn free_slots(&self, uses_command: bool) -> usize {
         let pages = || self.pages.values().filter(|page| page.uses_command() == uses_command);
         let free = PAGES_MAX / 2 - pages().count();
-        let commands = pages().filter(|page| page.awaits_command).count() + self.standby.count();
+        let commands =
+            pages().filter(|page| page.awaits_command).count() + self.standby.commands() + self.late_commands.len();
         if uses_command { free.min(COMMANDS_MAX - commands) } else { free }
     }
 
@@ -200,6 +218,7 @@ impl Dispatcher {
                 records_results: work.records_results,
                 awaits_command: uses_command,
                 awaited_pushes: BTreeSet::new(),
+                phones: AwaitedPhones::default(),
                 steps,
                 is_in_broadcast,
             };

@@ -1,12 +1,16 @@
 //! Compares what the log says about a room's hold and its person on call with the schedule and the clock.
 
-use chat::{AccountId, DueWork, Handoff, LeaderEntry, LeaderRecord, LocalStart, Millis, Name, PagingWay, Schedule};
+use chat::{
+    AccountId, ContactMethod, DueWork, Handoff, LeaderEntry, LeaderRecord, LocalStart, Millis, Name, PagingWay,
+    Schedule,
+};
 
 use super::{Cx, Pager, now};
 use crate::holds::{hold_at, next_change};
 use crate::machine::formats::PAGE_RESULTS;
 use crate::rotation::Rotation;
 use crate::time_zones::{find_zone, signed, to_local};
+use crate::wire::paging::Channel;
 
 /// The number of periods that are searched for the end of a person's time on call.
 const PERIODS_MAX: usize = 32;
@@ -44,8 +48,13 @@ impl Pager {
 }
 
 fn ways_to_page(cx: &Cx<'_>, room: &Name) -> Vec<PagingWay> {
-    let has_command = cx.cluster.addresses().keys().any(|id| cx.paging_setups.has_command_for(*id, room));
-    let ways = [(PagingWay::Command, has_command), (PagingWay::Push, cx.settings.push.is_some())];
+    let channels = cx.paging_setups.channels(room);
+    let ways = [
+        (PagingWay::Command, channels.contains(&Channel::Command)),
+        (PagingWay::Push, cx.settings.push.is_some()),
+        (PagingWay::Ntfy, channels.contains(&Channel::Phone(ContactMethod::Ntfy))),
+        (PagingWay::Pushover, channels.contains(&Channel::Phone(ContactMethod::Pushover))),
+    ];
     ways.into_iter().filter_map(|(way, is_set_up)| is_set_up.then_some(way)).collect()
 }
 

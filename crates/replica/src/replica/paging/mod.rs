@@ -15,6 +15,7 @@ mod duty;
 mod journal;
 mod lane;
 pub(super) mod page;
+pub mod phones;
 mod plan;
 mod retries;
 mod sending;
@@ -39,6 +40,7 @@ use dispatcher::{Dispatcher, PageEnd};
 use journal::Journal;
 use lane::Lane;
 pub use page::{Page, PageCounts, PageId, PagePush};
+use phones::{PhoneTag, Phones};
 use plan::{CLOCK_TOLERANCE_MILLIS, Plan, is_in_future};
 use retries::Retries;
 
@@ -51,7 +53,7 @@ const WRITING_ROOMS_MAX: usize = 256;
 /// The pager asks for frequent ticks if a room is due within this many milliseconds, which is the interval of an idle replica's ticks.
 const SOON_MILLIS: u64 = 250;
 
-type Cx<'a> = TaskContext<'a, Tag>;
+pub(crate) type Cx<'a> = TaskContext<'a, Tag>;
 
 /// The leader's task that acts on the timers of incidents and job heartbeats.
 #[derive(Debug, Default)]
@@ -62,6 +64,7 @@ pub(crate) struct Pager {
     dispatcher: Dispatcher,
     journal: Journal,
     retries: Retries,
+    pub phones: Phones,
     is_busy: bool,
 }
 
@@ -111,6 +114,7 @@ pub(crate) enum Tag {
     DueWork(Term, AccountId),
     Confirm(Term, PageId),
     ConfirmAttempt(PageId),
+    Phone(PhoneTag),
     Write(LeaderEntry),
 }
 
@@ -177,10 +181,8 @@ impl Pager {
     }
 
     /// Writes the entries and starts the reads that are due.
-    fn advance(&mut self, cx: &mut Cx<'_>) {
-        for (id, result) in self.retries.advance(cx) {
-            self.end_command(cx, id, result);
-        }
+    pub fn advance(&mut self, cx: &mut Cx<'_>) {
+        self.collect_results(cx);
         for entry in self.journal.take() {
             cx.write(Tag::Write(entry.clone()), &Command::Paging(entry));
         }
@@ -293,6 +295,7 @@ impl LeaderTask for Pager {
 
     fn tick(&mut self, cx: &mut Cx<'_>) {
         self.follow_leadership(cx);
+        self.phones.tick(cx);
         self.journal.resume();
         if let Some(leading) = &mut self.leading {
             let now = now(cx);
@@ -324,6 +327,9 @@ impl LeaderTask for Pager {
 
     fn on_reply(&mut self, cx: &mut Cx<'_>, tag: Tag, reply: TaskReply) {
         self.follow_leadership(cx);
+        if let Tag::Phone(tag) = tag {
+            return self.phones.on_reply(cx, tag, reply);
+        }
         let was_refused = matches!(reply, TaskReply::Refused);
         let answer = if let TaskReply::Answer(Answer::Paging(answer), _) = reply { Some(answer) } else { None };
         match (tag, answer) {
@@ -342,7 +348,8 @@ impl LeaderTask for Pager {
                 }
             }
             (Tag::Confirm(_, id), _) => self.end_page(cx, id, PageEnd::Abandoned),
-            (Tag::ConfirmAttempt(id), answer) => self.dispatcher.standby.on_confirmation(cx, id, answer),
+            (Tag::ConfirmAttempt(id), answer) => self.on_attempt_confirmed(cx, id, answer),
+            (Tag::Phone(_), _) => unreachable!("it is handled above"),
             (Tag::Write(entry), _) => {
                 let room = entry.room;
                 self.journal.on_reply(entry, was_refused && self.leading.is_some());

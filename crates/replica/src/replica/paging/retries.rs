@@ -1,19 +1,20 @@
-//! Asks other replicas to send the pages whose command has failed on the leader. [`super::standby`] is the other side.
+//! Asks other replicas to send the pages whose command or service has failed on the leader. [`super::standby`] is the other side.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use chat::PageResult;
+use chat::{ContactMethod, PageResult, ServiceFailure};
 use plainsong_consensus::{ReplicaId, Term};
 
 use super::page::PageId;
+use super::phones::PUSHOVER_PAUSE;
 use crate::machine::formats::PAGE_RESULTS;
 use crate::replica::context::Context;
 use crate::replica::tasks::TaskContext;
 use crate::wire::PeerLine;
-use crate::wire::paging::{AttemptEnd, AttemptId, PageRequest, PagingLine};
+use crate::wire::paging::{AttemptEnd, AttemptId, Channel, PageRequest, PagingLine};
 
-/// The number of other replicas that run the command for one page.
+/// The number of other replicas that try one channel of a page.
 const RUNS_MAX: usize = 2;
 /// The next replica is asked after this long without an answer, so that one command that hangs does not hold the page for its 30 seconds.
 /// A replica that is out of reach is not awaited for longer.
@@ -23,10 +24,13 @@ const ANSWER_MAX: Duration = Duration::from_secs(45);
 /// A service manager may signal the command just before the replica. This wait shows whether the replica is being stopped.
 const SIGNAL_GRACE: Duration = Duration::from_secs(1);
 
+/// Each channel of a page is retried on its own.
+type RetryId = (PageId, Channel);
+
 /// The pages that have failed here, and have no final result yet.
 #[derive(Debug, Default)]
 pub(super) struct Retries {
-    pages: BTreeMap<PageId, Retry>,
+    pages: BTreeMap<RetryId, Retry>,
     /// How many attempts each peer has had since its last success. Those with the fewest are asked first.
     misses: BTreeMap<ReplicaId, u64>,
 }
@@ -40,13 +44,14 @@ struct Retry {
     /// The peers that have not answered, and when each was asked.
     awaited: BTreeMap<ReplicaId, Instant>,
     runs: usize,
-    is_obsolete: bool,
+    /// When the next peer may be asked, or `None` if no further one may.
+    next_ask: Option<Instant>,
     /// The failure is not final before this time.
     not_before: Instant,
 }
 
 impl Retries {
-    pub fn begin(&mut self, id: PageId, term: Term, request: PageRequest, result: PageResult, now: Instant) {
+    pub fn begin(&mut self, id: RetryId, term: Term, request: PageRequest, result: PageResult, now: Instant) {
         // A shell reports a signal as 128 plus its number.
         let was_signalled = matches!(result, PageResult::Killed | PageResult::Exited(129..));
         let not_before = if was_signalled { now + SIGNAL_GRACE } else { now };
@@ -57,28 +62,48 @@ impl Retries {
             asked: BTreeSet::new(),
             awaited: BTreeMap::new(),
             runs: 0,
-            is_obsolete: false,
+            next_ask: next_ask(result, now),
             not_before,
         };
         self.pages.insert(id, retry);
     }
 
-    pub fn on_answer(&mut self, from: ReplicaId, id: AttemptId, end: AttemptEnd) {
-        let Some(retry) = self.pages.get_mut(&PageId(id.page)).filter(|retry| retry.term == id.term) else { return };
+    pub fn on_answer(&mut self, from: ReplicaId, id: AttemptId, end: AttemptEnd, now: Instant) {
+        let Some(retry) = self.pages.get_mut(&(PageId(id.page), id.channel)).filter(|retry| retry.term == id.term)
+        else {
+            return;
+        };
         let was_awaited = retry.awaited.remove(&from).is_some();
         match end {
             AttemptEnd::Ran(result) => {
                 if result.is_accepted() {
                     self.misses.remove(&from);
                 }
-                // A command that has run says more than one that is missing.
-                if result.is_accepted() || matches!(retry.result, PageResult::NoCommand | PageResult::NotStarted) {
+                retry.next_ask = retry.next_ask.and(next_ask(result, now));
+                // An answer says more than an attempt that got none.
+                let is_vague = matches!(
+                    retry.result,
+                    PageResult::NoCommand
+                        | PageResult::NotStarted
+                        | PageResult::Service(
+                            _,
+                            ServiceFailure::NotSetUp | ServiceFailure::NoAnswer | ServiceFailure::Broken
+                        )
+                );
+                if result.is_accepted() || is_vague {
                     retry.result = result;
                 }
             }
-            AttemptEnd::Obsolete => retry.is_obsolete = true,
+            AttemptEnd::Obsolete => retry.next_ask = None,
             AttemptEnd::Declined => retry.runs -= usize::from(was_awaited),
         }
+    }
+
+    /// Stops trying for a page. Returns whether its command was being retried, and so is not running here.
+    pub fn give_up(&mut self, id: PageId) -> bool {
+        let had_command = self.pages.contains_key(&(id, Channel::Command));
+        self.pages.retain(|(page, _), _| *page != id);
+        had_command
     }
 
     /// Repeats the requests that a peer has not answered, because they or their answers may have been lost with its previous link.
@@ -90,19 +115,23 @@ impl Retries {
 
     /// Asks the next peers, and returns the pages that have ended. A page has no result if this replica has stopped leading before it
     /// could try everything. Its step then stays due, and the next leader sends it.
-    pub fn advance<Tag>(&mut self, cx: &mut TaskContext<'_, Tag>) -> Vec<(PageId, Option<PageResult>)> {
+    pub fn advance<Tag>(&mut self, cx: &mut TaskContext<'_, Tag>) -> Vec<(RetryId, Option<PageResult>)> {
         let now = cx.now.at;
         let mut ended = Vec::new();
         for (id, retry) in &mut self.pages {
             if retry.result.is_accepted() || !cx.is_active_leader() || cx.node.status().term != retry.term {
-                ended.push((*id, Some(retry.result).filter(|result| result.is_accepted())));
+                ended
+                    .push((*id, Some(retry.result).filter(|result| result.is_accepted() || is_final_refusal(*result))));
                 continue;
             }
             retry.awaited.retain(|peer, since| {
                 let limit = if is_reachable(cx, *peer) { ANSWER_MAX } else { PATIENCE };
                 now < *since + limit
             });
-            if let Some(peer) = retry.next_peer(cx, &self.misses) {
+            if let Some(peer) = retry.next_peer(cx, id.1, &self.misses) {
+                if retry.next_ask.is_some_and(|time| now < time) {
+                    continue;
+                }
                 log::info!("a page in {} has not gone out: asking replica {peer} to send it", retry.request.room_name);
                 retry.asked.insert(peer);
                 retry.awaited.insert(peer, now);
@@ -121,30 +150,46 @@ impl Retries {
     }
 }
 
-fn is_reachable(cx: &Context, peer: ReplicaId) -> bool {
+/// Pushover blocks addresses that repeat a request which it has refused.
+fn is_final_refusal(result: PageResult) -> bool {
+    matches!(result, PageResult::Service(ContactMethod::Pushover, failure) if failure.is_refusal())
+}
+
+fn next_ask(result: PageResult, now: Instant) -> Option<Instant> {
+    match result {
+        _ if is_final_refusal(result) => None,
+        PageResult::Service(ContactMethod::Pushover, ServiceFailure::Broken) => Some(now + PUSHOVER_PAUSE),
+        _ => Some(now),
+    }
+}
+
+pub(super) fn is_reachable(cx: &Context, peer: ReplicaId) -> bool {
     cx.cluster.links.contains(peer) && !cx.cluster.is_silent(peer)
 }
 
 impl Retry {
-    fn line(&self, id: PageId) -> PeerLine {
-        PeerLine::Paging(Box::new(PagingLine::Try(AttemptId { term: self.term, page: id.0 }, self.request.clone())))
+    fn line(&self, (id, channel): RetryId) -> PeerLine {
+        PeerLine::Paging(Box::new(PagingLine::Try(
+            AttemptId { term: self.term, page: id.0, channel },
+            self.request.clone(),
+        )))
     }
 
     /// Returns the peer to ask now, if there is one.
-    fn next_peer(&self, cx: &Context, misses: &BTreeMap<ReplicaId, u64>) -> Option<ReplicaId> {
+    fn next_peer(&self, cx: &Context, channel: Channel, misses: &BTreeMap<ReplicaId, u64>) -> Option<ReplicaId> {
         let is_waiting =
             self.awaited.iter().any(|(peer, since)| cx.now.at < *since + PATIENCE && is_reachable(cx, *peer));
-        if is_waiting || self.is_obsolete || self.runs >= RUNS_MAX || cx.formats.allowed < PAGE_RESULTS {
+        if is_waiting || self.next_ask.is_none() || self.runs >= RUNS_MAX || cx.formats.allowed < PAGE_RESULTS {
             return None;
         }
         let can_try = |peer: &ReplicaId| {
-            !self.asked.contains(peer) && cx.paging_setups.has_command_for(*peer, &self.request.room_name)
+            !self.asked.contains(peer) && cx.paging_setups.can_send(*peer, channel, &self.request.room_name)
         };
         let readiness = cx.readiness();
         // A silent peer is still worth a try, because it may only be slow for a moment.
         let rank = |peer: &ReplicaId| {
             (
-                cx.paging_setups.has_command_problem(*peer),
+                cx.paging_setups.has_problem(*peer, channel),
                 cx.cluster.is_silent(*peer),
                 !readiness.can_lead(*peer),
                 misses.get(peer).copied(),

@@ -1,48 +1,122 @@
-//! Follows a page from its confirmation to its result: the command, its attempts on other replicas, and the pushes.
+//! Follows a page from its confirmation to its result: the command and the phones, their attempts on other replicas, and the pushes.
 
 use std::sync::Arc;
+use std::time::Duration;
 
-use chat::{Command, ConfirmedPage, PageResult, Pushed, SubscriptionId};
+use chat::{
+    Command, ConfirmedPage, ContactState, PageResult, PagingAnswer, PhonePage, Pushed, ServiceFailure, SubscriptionId,
+};
 use plainsong_consensus::ReplicaId;
 
 use super::dispatcher::PageEnd;
 use super::page::{Page, PageId, PagePush};
+use super::phones::{Content, Requester};
 use super::{Cx, Pager, Tag, confirm, now};
 use crate::replica::events::Action;
 use crate::replica::notifications::pushes::PushEnd;
-use crate::wire::paging::{AttemptEnd, AttemptId, PageRequest};
+use crate::wire::paging::{AttemptEnd, AttemptId, Channel, PageRequest};
+
+/// How long a page with phones still waits for its other channels once one has accepted it. That is enough for another replica to step in
+/// after a quick failure, but a channel that hangs holds up neither the escalation nor the person's next page.
+const GRACE: Duration = Duration::from_secs(2);
+
+fn new_page(id: PageId, request: &PageRequest, confirmed: &ConfirmedPage, escalate: Duration) -> Arc<Page> {
+    let ConfirmedPage { account, incident, from, text, count, incidents, .. } = confirmed.clone();
+    Arc::new(Page { id, account, room: request.room_name.clone(), incident, from, text, count, incidents, escalate })
+}
 
 impl Pager {
-    /// Starts the command and the pushes of a page that a majority has confirmed.
+    /// Starts all channels and pushes of a page that a majority has confirmed.
     pub(super) fn send_page(&mut self, cx: &mut Cx<'_>, id: PageId, confirmed: ConfirmedPage) {
         let Some(open) = self.dispatcher.page(id) else { return };
-        let ConfirmedPage { account, incident, from, text, count, incidents, subscriptions, key, .. } = confirmed;
-        open.report.is_online = cx.is_online(&account);
-        let room = open.request.room_name.clone();
-        let page =
-            Arc::new(Page { id, account, room, incident, from, text, count, incidents, escalate: open.escalate });
-        if cx.paging_setups.has_command_for(cx.id(), &page.room) {
-            cx.act(Action::RunPageCommand(page.clone()));
-        } else if open.uses_command() {
-            self.retries.begin(id, cx.node.status().term, open.request.clone(), PageResult::NoCommand, cx.now.at);
+        open.report.is_online = cx.is_online(&confirmed.account);
+        let request = open.request.clone();
+        let page = new_page(id, &request, &confirmed, open.escalate);
+        let mut channels = Vec::new();
+        if open.uses_command() {
+            let available = cx.paging_setups.channels(&page.room);
+            let methods = confirmed.phones.iter().map(|phone| phone.method);
+            open.phones.methods = methods.filter(|method| available.contains(&Channel::Phone(*method))).collect();
+            // A listed room without any channel fails for its missing command.
+            open.awaits_command = available.is_empty() || available.contains(&Channel::Command);
+            open.report.result = PageResult::NoPhone;
+            channels.extend(open.awaits_command.then_some(Channel::Command));
+            channels.extend(open.phones.methods.iter().copied().map(Channel::Phone));
         }
-        if let Some(key) = key.filter(|_| cx.settings.push.is_some()) {
-            for subscription in subscriptions {
-                open.awaited_pushes.insert(subscription.id);
+        let push_key = confirmed.key.clone().filter(|_| cx.settings.push.is_some());
+        if push_key.is_some() {
+            open.awaited_pushes = confirmed.subscriptions.iter().map(|subscription| subscription.id).collect();
+        }
+        for channel in channels {
+            self.start_channel(cx, channel, &request, &confirmed, page.clone());
+        }
+        if let Some(key) = push_key {
+            for subscription in confirmed.subscriptions {
                 cx.act(Action::PushPage(Box::new(PagePush { page: page.clone(), subscription, key: key.clone() })));
             }
         }
         self.end_page_if_sent(cx, id);
     }
 
+    fn start_channel(
+        &mut self,
+        cx: &mut Cx<'_>,
+        channel: Channel,
+        request: &PageRequest,
+        confirmed: &ConfirmedPage,
+        page: Arc<Page>,
+    ) {
+        let id = page.id;
+        match (channel, cx.paging_setups.can_send(cx.id(), channel, &page.room)) {
+            (Channel::Command, true) => cx.act(Action::RunPageCommand(page)),
+            (Channel::Command, false) => self.on_tried_here(cx, id, channel, PageResult::NoCommand),
+            (Channel::Phone(method), false) => {
+                self.on_tried_here(cx, id, channel, PageResult::Service(method, ServiceFailure::NotSetUp))
+            }
+            (Channel::Phone(method), true) => {
+                let Some((phone, key)) =
+                    confirmed.phones.iter().find(|phone| phone.method == method).zip(confirmed.phone_key)
+                else {
+                    return self.on_tried_here(cx, id, channel, PageResult::NoPhone);
+                };
+                let named = PhonePage::new(request.account, phone, request.room, &confirmed.steps, now(cx));
+                let content = Content::Page { page, can_acknowledge: phone.state == ContactState::Active };
+                self.phones.ring(cx, Requester::Pager(id), key, phone, named, content);
+            }
+        }
+    }
+
     /// Handles the end of a run of `oncall.command` on this replica.
     pub fn on_command_ended(&mut self, cx: &mut Cx<'_>, id: PageId, result: PageResult) {
+        self.dispatcher.late_commands.remove(&id);
+        self.on_tried_here(cx, id, Channel::Command, result);
+        self.advance(cx);
+    }
+
+    fn on_tried_here(&mut self, cx: &mut Cx<'_>, id: PageId, channel: Channel, result: PageResult) {
         match self.dispatcher.page(id) {
-            Some(_) if result.is_accepted() => self.end_command(cx, id, Some(result)),
-            Some(page) => self.retries.begin(id, cx.node.status().term, page.request.clone(), result, cx.now.at),
+            Some(_) if result.is_accepted() => self.end_channel(cx, id, channel, Some(result)),
+            Some(page) => {
+                self.retries.begin((id, channel), cx.node.status().term, page.request.clone(), result, cx.now.at)
+            }
             None => self.dispatcher.standby.end(cx, id, AttemptEnd::Ran(result)),
         }
-        self.advance(cx);
+    }
+
+    /// Takes the results of phones and of other replicas, and ends the pages whose [`GRACE`] is over.
+    pub(super) fn collect_results(&mut self, cx: &mut Cx<'_>) {
+        for (id, method, result) in std::mem::take(&mut self.phones.ended_pages) {
+            self.on_tried_here(cx, id, Channel::Phone(method), result);
+        }
+        for ((id, channel), result) in self.retries.advance(cx) {
+            self.end_channel(cx, id, channel, result);
+        }
+        for id in self.dispatcher.past_deadline(cx.now.at) {
+            if !self.retries.give_up(id) && self.dispatcher.page(id).is_some_and(|page| page.awaits_command) {
+                self.dispatcher.late_commands.insert(id);
+            }
+            self.end_page(cx, id, PageEnd::Sent);
+        }
     }
 
     /// Handles the end of a Web Push request. A failed one is not repeated.
@@ -78,10 +152,10 @@ impl Pager {
             return;
         }
         let can_run = !cx.is_stopping
-            && self.dispatcher.free_slots(true) > 0
-            && cx.paging_setups.has_command_for(cx.id(), &request.room_name);
+            && (attempt.channel != Channel::Command || self.dispatcher.free_slots(true) > 0)
+            && cx.paging_setups.can_send(cx.id(), attempt.channel, &request.room_name);
         let id = self.dispatcher.next_id();
-        self.dispatcher.standby.begin(id, leader, attempt, request.room_name.clone());
+        self.dispatcher.standby.begin(id, leader, attempt, request.clone());
         if can_run {
             confirm(cx, Tag::ConfirmAttempt(id), request, true);
         } else {
@@ -89,27 +163,52 @@ impl Pager {
         }
     }
 
+    pub(super) fn on_attempt_confirmed(&mut self, cx: &mut Cx<'_>, id: PageId, answer: Option<PagingAnswer>) {
+        match answer {
+            Some(PagingAnswer::ConfirmPage(Some(confirmed))) => {
+                let (channel, request) = self.dispatcher.standby.request(id);
+                // Only Web Push needs `escalate`, and the leader has sent that.
+                let page = new_page(id, &request, &confirmed, Duration::ZERO);
+                self.start_channel(cx, channel, &request, &confirmed, page);
+            }
+            Some(_) => self.dispatcher.standby.end(cx, id, AttemptEnd::Obsolete),
+            None => self.dispatcher.standby.end(cx, id, AttemptEnd::Declined),
+        }
+    }
+
     /// Handles the answer of a replica that was asked to send a page.
     pub fn on_attempt_ended(&mut self, cx: &mut Cx<'_>, from: ReplicaId, attempt: AttemptId, end: AttemptEnd) {
-        self.retries.on_answer(from, attempt, end);
+        self.retries.on_answer(from, attempt, end, cx.now.at);
         self.advance(cx);
     }
 
-    /// Records the final result of a page's command. Without one, the page is left to the next leader.
-    pub(super) fn end_command(&mut self, cx: &Cx<'_>, id: PageId, result: Option<PageResult>) {
+    /// Records the final result of a page's channel. Without one, the page is left to the next leader.
+    fn end_channel(&mut self, cx: &Cx<'_>, id: PageId, channel: Channel, result: Option<PageResult>) {
         let Some(page) = self.dispatcher.page(id) else { return };
-        page.awaits_command = false;
+        let had_phones = !page.phones.methods.is_empty();
+        page.awaits_command &= channel != Channel::Command;
+        page.phones.methods.retain(|method| channel != Channel::Phone(*method));
         match result {
-            Some(result) => page.report.result = result,
+            _ if page.report.result.is_accepted() => {}
+            Some(result) if result.is_accepted() => {
+                page.report.result = result;
+                page.end = PageEnd::Sent;
+                page.phones.deadline = had_phones.then_some(cx.now.at + GRACE);
+            }
+            // Something that is broken matters more than something that is not set up.
+            Some(result) if page.report.result.is_unreachable() => page.report.result = result,
+            Some(_) => {}
             None => page.end = PageEnd::Abandoned,
         }
         self.end_page_if_sent(cx, id);
     }
 
-    /// Logs the steps of a page once its command and all of its pushes have ended. A crash before then repeats the page.
+    /// Logs the steps of a page once all of its channels and pushes have ended. A crash before then repeats the page.
     fn end_page_if_sent(&mut self, cx: &Cx<'_>, id: PageId) {
-        if let Some(page) =
-            self.dispatcher.page(id).filter(|page| !page.awaits_command && page.awaited_pushes.is_empty())
+        if let Some(page) = self
+            .dispatcher
+            .page(id)
+            .filter(|page| !page.awaits_command && page.awaited_pushes.is_empty() && page.phones.methods.is_empty())
         {
             let end = page.end;
             self.end_page(cx, id, end);

@@ -1,19 +1,15 @@
-//! Runs this replica's command for a page that the leader could not send.
+//! Remembers the pages that this replica sends because the leader could not.
 //!
 //! The leader's request can be old when it arrives, so this replica has the page confirmed by a majority itself.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
-use std::time::Duration;
 
-use chat::{ConfirmedPage, Name, PagingAnswer};
 use plainsong_consensus::ReplicaId;
 
-use super::page::{Page, PageId};
-use crate::replica::events::Action;
+use super::page::PageId;
 use crate::replica::tasks::TaskContext;
 use crate::wire::PeerLine;
-use crate::wire::paging::{AttemptEnd, AttemptId, PagingLine};
+use crate::wire::paging::{AttemptEnd, AttemptId, Channel, PageRequest, PagingLine};
 
 /// The pages that this replica is confirming or sending for others, by their ids in this process.
 #[derive(Debug, Default)]
@@ -23,34 +19,25 @@ pub(super) struct Standby(BTreeMap<PageId, Attempt>);
 struct Attempt {
     leader: ReplicaId,
     id: AttemptId,
-    room: Name,
+    request: PageRequest,
 }
 
 impl Standby {
-    pub fn count(&self) -> usize {
-        self.0.len()
+    pub fn commands(&self) -> usize {
+        self.0.values().filter(|attempt| attempt.id.channel == Channel::Command).count()
     }
 
     pub fn contains(&self, id: AttemptId) -> bool {
         self.0.values().any(|attempt| attempt.id == id)
     }
 
-    pub fn begin(&mut self, page: PageId, leader: ReplicaId, id: AttemptId, room: Name) {
-        self.0.insert(page, Attempt { leader, id, room });
+    pub fn begin(&mut self, page: PageId, leader: ReplicaId, id: AttemptId, request: PageRequest) {
+        self.0.insert(page, Attempt { leader, id, request });
     }
 
-    pub fn on_confirmation<Tag>(&mut self, cx: &mut TaskContext<'_, Tag>, id: PageId, answer: Option<PagingAnswer>) {
-        match answer {
-            Some(PagingAnswer::ConfirmPage(Some(confirmed))) => {
-                let ConfirmedPage { account, incident, from, text, count, incidents, .. } = *confirmed;
-                let room = self.0[&id].room.clone();
-                // Only Web Push needs `escalate`, and the leader has sent that.
-                let page = Page { id, account, room, incident, from, text, count, incidents, escalate: Duration::ZERO };
-                cx.act(Action::RunPageCommand(Arc::new(page)));
-            }
-            Some(_) => self.end(cx, id, AttemptEnd::Obsolete),
-            None => self.end(cx, id, AttemptEnd::Declined),
-        }
+    pub fn request(&self, page: PageId) -> (Channel, PageRequest) {
+        let attempt = &self.0[&page];
+        (attempt.id.channel, attempt.request.clone())
     }
 
     /// Answers the leader that has asked for this page.

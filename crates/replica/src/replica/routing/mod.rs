@@ -86,6 +86,7 @@ impl Replica {
                     pager.on_command_ended(cx, page, result)
                 });
             }
+            Event::Phone(event) => self.on_phone_event(event),
             Event::PageCommandChecked(problem) => self.on_page_command_checked(problem),
             Event::PagePushEnded(page, subscription, end) => {
                 self.clients.metrics.count_push(end);

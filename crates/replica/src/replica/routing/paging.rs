@@ -1,9 +1,12 @@
-//! Routes what replicas tell each other about paging.
+//! Routes what replicas tell each other about paging, and what concerns phones.
 
 use plainsong_consensus::ReplicaId;
 
 use crate::machine::formats::PAGE_RESULTS;
 use crate::replica::Replica;
+use crate::replica::paging::Cx;
+use crate::replica::paging::phones::{Content, PhoneEvent, Phones, Requester};
+use crate::session::messages::{PagingServices, PhoneTest, SessionId, SessionResponse, Slot};
 use crate::wire::PeerLine;
 use crate::wire::paging::{PagingLine, PagingSetup};
 
@@ -27,9 +30,13 @@ impl Replica {
     }
 
     pub(super) fn on_page_command_checked(&mut self, problem: Option<&str>) {
+        self.change_paging_setup(|setup| problem.unwrap_or_default().clone_into(&mut setup.command_problem));
+    }
+
+    fn change_paging_setup(&mut self, change: impl FnOnce(&mut PagingSetup)) {
         let cx = &mut self.cx;
-        let setup =
-            PagingSetup { command_problem: problem.unwrap_or_default().to_owned(), ..cx.paging_setups.own().clone() };
+        let mut setup = cx.paging_setups.own().clone();
+        change(&mut setup);
         cx.paging_setups.record(cx.settings.me.id, setup, cx.now.at);
         for peer in cx.cluster.links.ids() {
             self.share_paging_setup(peer);
@@ -48,6 +55,41 @@ impl Replica {
             PagingLine::Tried(id, end) => {
                 tasks.pager.run(cx, requests, &clients.online, |pager, cx| pager.on_attempt_ended(cx, from, id, end));
             }
+        }
+    }
+
+    pub(super) fn paging_services(&self) -> PagingServices {
+        let PagingSetup { has_command, services, ntfy_url, .. } = self.cx.paging_setups.own().clone();
+        PagingServices { rooms: self.cx.paging_setups.rooms(), has_command, methods: services, ntfy_url }
+    }
+
+    pub(super) fn test_phone(&mut self, session: SessionId, slot: Slot, test: PhoneTest) {
+        let PhoneTest { page, contact, key } = test;
+        self.with_phones(|phones, cx| {
+            phones.ring(cx, Requester::Session(session, slot), key, &contact, page, Content::Test)
+        });
+    }
+
+    pub(super) fn on_phone_event(&mut self, event: PhoneEvent) {
+        match event {
+            PhoneEvent::Answered(id, answer) => self.with_phones(|phones, cx| phones.on_answer(cx, id, answer)),
+            PhoneEvent::Reply(text) => self.with_phones(|phones, cx| phones.on_token(cx, text)),
+            PhoneEvent::SubscriptionEnded => self.with_phones(|phones, _| phones.on_subscription_ended()),
+            PhoneEvent::TokensChecked(methods) => self.change_paging_setup(|setup| setup.unreadable_tokens = methods),
+        }
+    }
+
+    /// Runs `work`, and passes on the results of the pages and test pages that it has ended.
+    fn with_phones(&mut self, work: impl FnOnce(&mut Phones, &mut Cx<'_>)) {
+        let Self { cx, requests, clients, tasks, .. } = self;
+        let mut tests = Vec::new();
+        tasks.pager.run(cx, requests, &clients.online, |pager, cx| {
+            work(&mut pager.phones, cx);
+            tests = std::mem::take(&mut pager.phones.ended_tests);
+            pager.advance(cx);
+        });
+        for (session, slot, result) in tests {
+            clients.answer(session, slot, Ok(SessionResponse::PhoneTested(result)));
         }
     }
 }

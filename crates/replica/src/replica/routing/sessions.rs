@@ -68,17 +68,10 @@ impl Replica {
                 }
             }
             SessionOp::TestPush(test) => clients.begin_push_test(cx, session, slot, *test),
-            SessionOp::TestPhone(test) => {
-                let result = chat::PageResult::Service(test.page.method, chat::ServiceFailure::NotSetUp);
-                clients.answer(session, slot, Ok(SessionResponse::PhoneTested(result)));
-            }
+            SessionOp::TestPhone(test) => self.test_phone(session, slot, *test),
             SessionOp::PagingServices => {
-                let services = Box::new(crate::session::messages::PagingServices {
-                    rooms: cx.paging_setups.rooms(),
-                    has_command: cx.paging_setups.own().has_command,
-                    ..Default::default()
-                });
-                clients.answer(session, slot, Ok(SessionResponse::PagingServices(services)));
+                let services = Box::new(self.paging_services());
+                self.clients.answer(session, slot, Ok(SessionResponse::PagingServices(services)));
             }
             SessionOp::Leave => {
                 clients.log_out(cx, session);

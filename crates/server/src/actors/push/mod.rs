@@ -95,7 +95,7 @@ impl PushSender {
         self.log(&endpoint.authority(), failure);
         let subscriber = (push.subscription.account, push.subscription.id);
         self.replicator.do_send(match push.content {
-            PushContent::Test => Event::PushTestEnded(subscriber, end),
+            PushContent::Test { .. } => Event::PushTestEnded(subscriber, end),
             PushContent::Message(..) | PushContent::TakenBack { .. } => Event::PushEnded(subscriber, end),
         });
     }

@@ -79,7 +79,11 @@ fn payload(chat: &Name, content: &PushContent) -> Vec<u8> {
         PushContent::TakenBack { id, from, unread } => {
             (json!({ "id": id.0, "from": from.as_str(), "text": "", "unsent": true }), Some(unread))
         }
-        PushContent::Test => {
+        PushContent::Test { is_page: true } => {
+            let text = "This is a test page. Tap it to finish the test.";
+            (json!({ "id": 0, "from": "plainsong", "text": text, "count": 1, "test": true, "testPage": true }), None)
+        }
+        PushContent::Test { is_page: false } => {
             let text = "This is a test notification.";
             (json!({ "id": 0, "from": "plainsong", "text": text, "count": 1, "test": true }), None)
         }

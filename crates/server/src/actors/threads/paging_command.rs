@@ -108,7 +108,7 @@ async fn watch_program(program: PathBuf, replicator: ActorSender<Event>) {
 }
 
 /// Returns the address at which the web client shows an incident, such as `https://chat.example/#ops/52`.
-fn link(web_url: &str, room: &Name, incident: MessageId) -> String {
+pub(crate) fn link(web_url: &str, room: &Name, incident: MessageId) -> String {
     let name = room.as_str().strip_prefix('#').expect("an incident is in a room");
     format!("{web_url}/#{}/{}", utf8_percent_encode(name, ENCODED_IN_LINK), incident.0)
 }

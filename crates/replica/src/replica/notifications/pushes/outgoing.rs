@@ -40,7 +40,10 @@ pub enum PushContent {
         unread: UnreadCounts,
     },
     /// The notification that `push|test` asks for.
-    Test,
+    Test {
+        /// Whether `contact|test|push` has asked, so that a tap acknowledges it.
+        is_page: bool,
+    },
 }
 
 /// The counts of those unread messages that an account should be notified of.

@@ -93,7 +93,7 @@ impl Leader {
                 let (text, count) = match content {
                     PushContent::Message(message, unread) => (message.text.to_string(), unread.count),
                     PushContent::TakenBack { id, unread, .. } => (format!("-{id}"), unread.count),
-                    PushContent::Test => panic!("the scheduler sends no test notification"),
+                    PushContent::Test { .. } => panic!("the scheduler sends no test notification"),
                 };
                 sent.push(format!("{} {chat} {text} {count}", (self.now - begun).as_secs()));
                 if let Some(end) = self.end.filter(|_| !subscription.device.endpoint().host.starts_with("hangs")) {

@@ -1,0 +1,90 @@
+//! The requests to ntfy and Pushover, and their answers, without HTTP.
+
+#![expect(missing_docs, reason = "the fields have the names that the services use")]
+
+use std::sync::Arc;
+
+use chat::{ContactMethod, ServiceFailure, ServiceId};
+
+use crate::replica::paging::Page;
+
+/// Identifies a call among those of this process.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct CallId(pub u64);
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum PhoneAction {
+    /// Make one request, and report its end with exactly one [`PhoneEvent::Answered`], within ten seconds.
+    Call(CallId, Call),
+    /// Subscribe to this ntfy topic, beginning with its last hour, in place of any earlier subscription.
+    Subscribe(ServiceId),
+    Unsubscribe,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum PhoneEvent {
+    Answered(CallId, Result<CallAnswer, ServiceFailure>),
+    /// The subscription has brought a message with this text, which anybody may have written.
+    Reply(String),
+    /// The subscription has failed.
+    SubscriptionEnded,
+    /// These are now the services whose token cannot be read.
+    TokensChecked(Vec<ContactMethod>),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Call {
+    /// Publishes at ntfy.
+    Publish { topic: ServiceId, content: Content, button: Option<Button> },
+    /// Sends a message through Pushover. Only one that rings has a tag.
+    Send { user: ServiceId, content: Content, tag: Option<ServiceId> },
+    /// Asks Pushover about a receipt.
+    Poll { receipt: ServiceId },
+    /// Stops the ringing of all Pushover messages with a tag.
+    Cancel { tag: ServiceId },
+}
+
+impl Call {
+    pub fn method(&self) -> ContactMethod {
+        match self {
+            Self::Publish { .. } => ContactMethod::Ntfy,
+            Self::Send { .. } | Self::Poll { .. } | Self::Cancel { .. } => ContactMethod::Pushover,
+        }
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Content {
+    Page {
+        page: Arc<Page>,
+        can_acknowledge: bool,
+    },
+    /// A test page, which rings once.
+    Test,
+    /// An ordinary notification.
+    Notice {
+        title: String,
+        text: String,
+    },
+    /// Says without a sound that a tap has counted, for this many incidents or, with `None`, for a test page.
+    Acknowledged(Option<u64>),
+}
+
+/// The button of an ntfy page, with which the phone publishes `token` to `topic`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Button {
+    pub topic: ServiceId,
+    pub token: String,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum CallAnswer {
+    /// The request has succeeded. For a poll, the page is still ringing.
+    Done,
+    /// Pushover has accepted a message that rings.
+    Receipt(ServiceId),
+    /// The user with this key has acknowledged the page.
+    AcknowledgedBy(ServiceId),
+    /// The page has stopped ringing unanswered.
+    Expired,
+}

@@ -1,0 +1,95 @@
+//! Follows the pages that Pushover is repeating: polls their receipts, and cancels those that are not needed any more.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use chat::{PhoneEntry, RingingPage, RingingStatus, ServiceFailure};
+
+use super::calls::{Call, CallAnswer};
+use super::signer::Signer;
+
+/// Pushover asks for this pause between two polls of a receipt, and before a failed request is repeated.
+pub(in crate::replica::paging) const PUSHOVER_PAUSE: Duration = Duration::from_secs(5);
+
+/// The ringing pages for which this replica is responsible, by their ids.
+#[derive(Debug, Default)]
+pub(super) struct Receipts(BTreeMap<u64, Followed>);
+
+#[derive(Debug)]
+struct Followed {
+    status: RingingStatus,
+    stage: Stage,
+    /// When the next request may begin, or `None` while one is in flight.
+    due: Option<Instant>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Stage {
+    Polling,
+    Cancelling,
+    /// Its end is being logged.
+    Ended,
+}
+
+impl Receipts {
+    pub fn follow(&mut self, pages: Vec<RingingStatus>, now: Instant) {
+        let mut known = std::mem::take(&mut self.0);
+        for status in pages {
+            // Another replica may have polled a moment ago.
+            let (stage, due) = known
+                .remove(&status.id)
+                .map_or((Stage::Polling, Some(now + PUSHOVER_PAUSE)), |one| (one.stage, one.due));
+            self.0.insert(status.id, Followed { status, stage, due });
+        }
+    }
+
+    /// Returns the calls to make now. [`Receipts::on_answer`] must follow for each.
+    pub fn take_due(&mut self, signer: &Signer, now: Instant) -> Vec<(u64, Call)> {
+        let mut calls = Vec::new();
+        for (id, Followed { status, stage, due }) in &mut self.0 {
+            if *stage == Stage::Polling && status.awaited.is_none() && due.is_some() {
+                *stage = Stage::Cancelling;
+                *due = Some(now);
+            }
+            let call = match (*stage, &status.ringing.receipt) {
+                _ if due.is_none_or(|due| now < due) => continue,
+                (Stage::Polling, Some(receipt)) => Call::Poll { receipt: receipt.clone() },
+                (Stage::Cancelling, _) => Call::Cancel { tag: signer.tag(&status.ringing.page) },
+                (Stage::Polling, None) | (Stage::Ended, _) => continue,
+            };
+            *due = None;
+            calls.push((*id, call));
+        }
+        calls
+    }
+
+    /// Returns the entries that record an answer.
+    pub fn on_answer(&mut self, id: u64, answer: Result<CallAnswer, ServiceFailure>, now: Instant) -> Vec<PhoneEntry> {
+        let Some(Followed { status, stage, due }) = self.0.get_mut(&id) else { return Vec::new() };
+        let ringing = &status.ringing;
+        *due = Some(now + PUSHOVER_PAUSE);
+        match (*stage, answer) {
+            (_, Err(failure)) if !failure.is_refusal() => Vec::new(),
+            (Stage::Ended, _) | (Stage::Polling, Ok(CallAnswer::Done | CallAnswer::Receipt(_))) => Vec::new(),
+            (Stage::Polling, Ok(CallAnswer::AcknowledgedBy(user))) => {
+                // An earlier leader may have sent a copy with the same tag.
+                *stage = Stage::Cancelling;
+                *due = Some(now);
+                // With the key of a group, somebody else may have tapped.
+                Vec::from_iter((status.awaited == Some(user)).then(|| PhoneEntry::Acknowledged(ringing.page.clone())))
+            }
+            // No replica may repeat the poll, but the page must still be cancelled.
+            (Stage::Polling, Err(_)) => {
+                *stage = Stage::Ended;
+                vec![
+                    PhoneEntry::Silenced(ringing.clone()),
+                    PhoneEntry::Ringing(RingingPage { receipt: None, ..ringing.clone() }),
+                ]
+            }
+            (Stage::Polling, Ok(CallAnswer::Expired)) | (Stage::Cancelling, _) => {
+                *stage = Stage::Ended;
+                vec![PhoneEntry::Silenced(ringing.clone())]
+            }
+        }
+    }
+}
