@@ -25,6 +25,7 @@ export function setUpThreadPanel(talk, close) {
     const hadFocus = panel.contains(document.activeElement);
     panel.hidden = !log;
     $('app').classList.toggle('threading', Boolean(log));
+    panel.role = log && getComputedStyle($('talk')).visibility === 'hidden' ? 'main' : 'complementary';
     put($('thread-title'), log && talk.incidents.get(log.root) ? `Incident ${log.root}` : 'Thread');
     put($('thread-chat'), log?.chat ?? '');
     put($('thread-problem'), log ? describeProblem(log) : '');

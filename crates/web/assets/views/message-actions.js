@@ -74,6 +74,7 @@ export function setUpTools(pane, deeds) {
   /** Shift+Tab goes to the newest line, unless another one is in use, perhaps by a dialog. */
   function rest() {
     const row = tools.closest('.line');
+    if (!row?.isConnected) tools.className = '';
     if (!row?.isConnected || !(tools.className || row.matches(':hover, :focus-within') || all('dialog[open]')[0])) all(LINE, box).at(-1)?.append(tools);
     labelPin();
   }

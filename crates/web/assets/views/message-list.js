@@ -23,6 +23,8 @@ export function setUpRows(talk, pane, changed, showFile) {
   let isPinned = true;
   /** Whether the log has rows above and below those in the page. */
   let [hasAbove, hasBelow] = [false, false];
+  /** Whether the log was live when it was drawn. A scroll event can come between an answer and its rows. */
+  let wasLive = true;
   /** The message that is to come into view, or the unread line. @type {number | 'new' | undefined} */
   let wanted;
   /** Whether the chat has an unread line, and which one has been in view. */
@@ -48,6 +50,8 @@ export function setUpRows(talk, pane, changed, showFile) {
     if (!wanted) adjustLog();
     const { log = new Log() } = pane;
     box.ariaBusy = String(log.asked > 0 || log.from === undefined || wanted !== goal);
+    // The newest lines would only flash, and delay those that are sought.
+    if (wanted && !box.firstChild && talk.logs.sought?.asked) return;
     const items = view(log, pane.unsent, me, pane.isThread ? undefined : talk.marks.mark, Date.now());
     const intro = `top ${talk.groups.title(open)} ${describeAccess(talk, open)}`;
     if (log.isWhole && !pane.isThread) items.unshift(/** @type {Item} */ ({ key: intro }));
@@ -63,6 +67,7 @@ export function setUpRows(talk, pane, changed, showFile) {
     const from = cut(goalAt, places.get(anchor?.key), places.get(rows[0]?.key)) ?? Math.max(0, items.length - ROWS);
     const shown = items.slice(from, from + 2 * ROWS);
     [hasAbove, hasBelow] = [from > 0, from + shown.length < items.length];
+    wasLive = log.isLive;
     if (!pane.isThread) talk.threads.fetchCounts(log, shown);
     // Until a replica says which messages mention this person, the text decides.
     if (!talk.canReact) for (const item of shown) item.isCall ||= !item.isMine && mayMention(item.text ?? '', me);
@@ -136,7 +141,7 @@ export function setUpRows(talk, pane, changed, showFile) {
   }
 
   const below = () => box.scrollHeight - box.scrollTop - box.clientHeight;
-  const isAtEnd = () => !hasBelow && Boolean(pane.log?.isLive) && below() < NEAR;
+  const isAtEnd = () => !hasBelow && wasLive && below() < NEAR;
 
   const showsNewest = () => isPinned && !wanted && pane.isVisible;
 
