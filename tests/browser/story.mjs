@@ -39,19 +39,27 @@ async function downloadNewest(url, browser) {
   return Buffer.from(await answer.arrayBuffer());
 }
 
-test('one day: sign up, chat, picture, search, a killed replica, sign out', async (context) => {
+test('one day: sign up, chat, picture, search, a thread, a killed replica, sign out', async (context) => {
   const { browser, cluster, bob, urls } = await begin(context, 3);
   assert.equal(await browser.run('return document.getElementById("unsupported").hidden'), true);
 
   await browser.say('disk 3 is full');
   await browser.see('#log .line:not(.sending)', 'disk 3 is full');
-  await bob.send('#ops', 'I will look at the backups');
+  const { id } = await bob.send('#ops', 'I will look at the backups');
   await browser.see('#log', 'I will look at the backups');
 
   assert.deepEqual(await browser.sendPicture(SCREENSHOT, 'tall-screenshot.png'), [1080, 9000]);
 
   await browser.type('#query', `backups${Key.ENTER}`);
   await browser.click('#hits button', 'I will look at the backups');
+
+  await bob.post(`reply|${id}|they are *complete*`);
+  await browser.click('#log [name=replies]', '1 reply');
+  await browser.see('#thread-log strong', 'complete');
+  await browser.type('#thread-message', `what a relief${Key.ENTER}`);
+  await browser.see('#thread-log .line:not(.sending)', 'what a relief');
+  await browser.click('#thread-close');
+  await browser.see('#log [name=replies]', '2 replies');
 
   // The replica that has served the page dies in the middle of a sentence.
   await until('the other addresses are known', () => browser.run('return localStorage["plainsong.sites"] && localStorage["plainsong.doors"]'));

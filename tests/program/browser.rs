@@ -130,6 +130,12 @@ fn a_browser_shows_the_result_of_each_page() {
 
 #[test]
 #[ignore = "needs Chromium"]
+fn a_browser_opens_old_messages_and_threads() {
+    browse("history.mjs");
+}
+
+#[test]
+#[ignore = "needs Chromium"]
 fn a_browser_hands_out_links_to_the_common_name() {
     browse("common-name.mjs");
 }

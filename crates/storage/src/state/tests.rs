@@ -584,6 +584,21 @@ const LATER: Formats = Formats {
 };
 
 #[test]
+fn replies_that_an_earlier_release_stored_are_indexed_when_the_state_opens() {
+    let dir = dir();
+    let mut state = open(dir.path());
+    state.begin().expect("it begins");
+    state.allow(Format(2)).expect("it knows the format");
+    state.conn.execute_batch("DROP INDEX replies").expect("the format has brought the index");
+    state.set_fact(MessageId(7), &chat::Fact::Replied(MessageId(5)), true).expect("it is stored");
+    state.commit().expect("it commits");
+    drop(state);
+    let state = open(dir.path());
+    assert_eq!(state.replies(MessageId(5), HistoryPage::After(MessageId(0)), 9).expect("it reads"), [MessageId(7)]);
+    assert_eq!(state.format(), Format(2));
+}
+
+#[test]
 fn a_state_is_migrated_by_the_entry_that_allows_a_format_and_older_builds_then_refuse_it() {
     let dir = dir();
     let later = || StateStore::open_with_formats(dir.path(), ME, "plainsong", LATER);
