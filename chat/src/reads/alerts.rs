@@ -15,7 +15,7 @@ const ENTRIES_MAX: usize = 4_000;
 const ENTRIES_MIN: usize = 4;
 
 /// The unread messages in one chat that alert an account.
-pub(super) struct Alerts {
+pub(crate) struct Alerts {
     /// The chat's id: that of the room, or for a direct chat that of the first account that ever had the other person's name.
     pub chat: AccountId,
     pub name: Name,
@@ -39,7 +39,7 @@ pub(super) fn name_of_active<S: Storage>(storage: &S, account: AccountId) -> Res
 
 /// Returns, for each chat, the unread messages after the id `after` that alert the account. A chat with a message after `sure_after` is
 /// found, however many messages others have sent.
-pub(super) fn alerts<S: Storage>(
+pub(crate) fn alerts<S: Storage>(
     storage: &S,
     (account, name): (AccountId, &Name),
     after: MessageId,

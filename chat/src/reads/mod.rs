@@ -5,7 +5,7 @@
 //!
 //! This module builds on `requests` and `rules`, and neither of them imports it.
 
-mod alerts;
+pub(crate) mod alerts;
 pub(super) mod answers;
 pub(super) mod away;
 mod batch;

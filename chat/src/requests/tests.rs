@@ -152,11 +152,11 @@ fn every_op_has_the_kind_that_the_protocol_promises() {
     let token = LinkToken::from_bits(1);
     let token = token.as_str();
     let reads = format!(
-        "list history who status ping rooms members|#a chats find|x notify notify|#a block oncall|#a incidents heartbeat|#a \
+        "list history who status ping rooms members|#a chats find|x notify notify|#a block oncall|#a shifts|#a incidents heartbeat|#a \
          heartbeat|#a| people whois|a profile pins|#a mentions|1 thread|1|>0|5 threads|1,2 admin|Links link|{token} help"
     );
     let keyed = "send|a|x erase|1 ack|1 join|#a leave|#a set|#a|topic|x set|#a|escalate|5m end|#a edit|1|x react|1|x unreact|1|x \
-                 reply|1|x notify|#a|all block|a unblock|a unsend|1 override|#a|a trigger|#a|||x acknowledge|1 escalate|1 \
+                 reply|1|x notify|#a|all block|a unblock|a unsend|1 override|#a|a maintenance|#a|0 trigger|#a|||x acknowledge|1 escalate|1 \
                  resolve|1 heartbeat|#a|job profile|name| pin|1 unpin|1 admin|revoke|1 admin|suspend|a admin|resume|a \
                  admin|erase|1 admin|owner|#a|a integration|#a|create|page|a integration|#a|revoke|1";
     let unkeyed = format!(

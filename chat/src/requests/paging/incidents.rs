@@ -21,8 +21,8 @@ pub(super) enum TriggerPlan {
     Open(Room, Origin),
     /// The trigger repeats this unresolved incident.
     Repeat(Room, Box<Incident>),
-    /// The room is full, so the alert joins its overflow incident.
-    Overflow(Room),
+    /// The room is full, so the alert joins its overflow incident. It may name an account.
+    Overflow(Room, Option<AccountId>),
 }
 
 /// The fields of a new [`Incident`] that depend on how it was triggered.
@@ -49,7 +49,7 @@ pub(super) fn check_trigger<S: Storage>(
         return Ok(TriggerPlan::Repeat(room, Box::new(incident)));
     }
     if overflows(storage, &room)? {
-        return Ok(TriggerPlan::Overflow(room));
+        return Ok(TriggerPlan::Overflow(room, only));
     }
     Ok(TriggerPlan::Open(room, Origin { dedup: dedup.cloned(), job: None, only }))
 }
@@ -71,7 +71,13 @@ pub(super) fn trigger<S: Storage>(
     let (id, result) = match plan {
         TriggerPlan::Open(room, origin) => (open(storage, entry, me, room, origin, alert)?, TriggerResult::New),
         TriggerPlan::Repeat(room, incident) => (incident.id, repeat(storage, entry, me, room, *incident, alert)?),
-        TriggerPlan::Overflow(room) => overflow(storage, entry, me, room, alert)?,
+        TriggerPlan::Overflow(room, only) => {
+            let (id, result) = overflow(storage, entry, me, room, alert)?;
+            if let Some(account) = only {
+                super::holds::let_through(storage, entry, id, account)?;
+            }
+            (id, result)
+        }
     };
     Ok(Outcome::Triggered { id, result, time: entry.time })
 }
@@ -93,6 +99,7 @@ pub(super) fn overflow<S: Storage>(
         return Ok((open(storage, entry, me, room, Origin::default(), &alert)?, TriggerResult::New));
     };
     if incident.acknowledged_by.is_some() || incident.timer.is_none() {
+        incident.only = None;
         entry.restart_paging(storage, &mut incident)?;
         entry.record_incident_event(storage, &room, incident.id, IncidentEvent::Escalated, me.id)?;
         entry.announce_timer(room.id, 0);

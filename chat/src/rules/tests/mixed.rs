@@ -170,6 +170,7 @@ impl Run {
             | Request::Push(_)
             | Request::Contact(_)
             | Request::OnCall { .. }
+            | Request::Shifts(_)
             | Request::JobHeartbeats(_)
             | Request::People { .. }
             | Request::Whois(_)

@@ -1,6 +1,7 @@
 //! The rules of incidents, overrides and job heartbeats, and of the entries with which the leader ends their timers.
 
 mod copies;
+mod duty;
 mod integrations;
 mod notices;
 mod results;
@@ -29,6 +30,7 @@ fn rotation() -> World {
     world.say("|1|cy");
     world.say("cy#5|14|#ops");
     world.request("ann", "set|#ops|rotation|ann,bob,cy");
+    assert_eq!(world.notice(), "ann set the rotation to ann, bob, cy, in a fixed order.");
     world
 }
 

@@ -6,7 +6,7 @@ use crate::{AccountChange, Subscribed};
 
 impl World {
     /// Gives an account the ticket `n` with a subscription, and returns the id of that.
-    fn add_phone(&mut self, principal: &str, n: usize) -> u64 {
+    pub(super) fn add_phone(&mut self, principal: &str, n: usize) -> u64 {
         self.say(&format!("{principal}|22|{n:064}"));
         self.say(&format!("{principal}|31|{n:064}|{}|{}|https://push.example/{n}", "B".repeat(87), "A".repeat(22)));
         self.index

@@ -8,7 +8,7 @@ impl World {
         self.incident(id).timer.is_some_and(|timer| timer.millis == 0)
     }
 
-    fn problems(&self) -> Vec<PagingProblem> {
+    pub(super) fn problems(&self) -> Vec<PagingProblem> {
         let query = PagingQuery::Problems { rooms: vec![Name::from_stored("#ops")], now: time_of(self.index) };
         let PagingAnswer::Problems(problems, _) = self.read_paging(query) else { panic!("another answer") };
         problems

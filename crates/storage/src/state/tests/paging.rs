@@ -2,7 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use chat::{Answer, IncidentScope, LeaderEntry, LeaderRecord, PageReport, PageResult, PagingQuery, Request, requests};
+use chat::{
+    Answer, Handoff, Hold, HoldReason, IncidentScope, LeaderEntry, LeaderRecord, PageReport, PageResult, PagingQuery,
+    PagingWay, Request, requests,
+};
 
 use super::*;
 
@@ -27,7 +30,7 @@ fn random_request(rng: &mut Rng, model: &MapMachine) -> String {
     let duration = ["1s", "2s", "07s", "1h"][rng.usize(..4)];
     let job = ["a", "b"][rng.usize(..2)];
     let dedup = ["", "x", "é"][rng.usize(..3)];
-    match rng.u8(..40) {
+    match rng.u8(..42) {
         0..5 => format!("join|{room}"),
         5 => format!("leave|{room}"),
         6 if rng.u8(..4) == 0 => format!("end|{room}"),
@@ -48,6 +51,8 @@ fn random_request(rng: &mut Rng, model: &MapMachine) -> String {
         22 => format!("resolve|{room}|x"),
         23..25 => format!("unsend|{id}"),
         25..31 => format!("heartbeat|{room}|{job}|{}", [duration, "", "0", "fail", "fail|@bob a|b"][rng.usize(..5)]),
+        40 => format!("maintenance|{room}|{}", [duration, "0", "1d"][rng.usize(..3)]),
+        41 => format!("set|{room}|hours|{}", ["", "fri-mon 22-6[UTC]"][rng.usize(..2)]),
         _ => format!("trigger|{room}|{}|{dedup}|@ann text|{}", ["", account][rng.usize(..2)], rng.u8(..2)),
     }
 }
@@ -59,7 +64,8 @@ fn random_leader_entry(rng: &mut Rng, model: &MapMachine) -> Option<LeaderEntry>
     let Ok(heartbeats) = model.chat().job_heartbeats(room);
     let steps = Some(incidents.iter().filter(|_| rng.bool()).map(|one| one.step()).collect::<Vec<_>>());
     let steps = steps.filter(|steps| !steps.is_empty());
-    let record = match rng.u8(..16) {
+    let Ok(duty) = model.chat().duty(room);
+    let record = match rng.u8(..20) {
         0 => LeaderRecord::RestartTimers,
         1 => LeaderRecord::Skipped(steps?),
         2 => LeaderRecord::AckExpired(steps?),
@@ -80,6 +86,15 @@ fn random_leader_entry(rng: &mut Rng, model: &MapMachine) -> Option<LeaderEntry>
             };
             LeaderRecord::PageResult(report, steps?)
         }
+        14 => LeaderRecord::Hold(duty.hold_version, None),
+        15 => LeaderRecord::Hold(duty.hold_version, Some(Hold { reason: HoldReason::Hours, until: now(model) })),
+        16 => LeaderRecord::Forwarded(duty.notice),
+        17 => LeaderRecord::Handoff(Handoff {
+            version: duty.handoff_version,
+            account: Some(AccountId(rng.u64(2..5))).filter(|_| rng.bool()),
+            ways: PagingWay::ALL[..rng.usize(..3)].to_vec(),
+            until: None,
+        }),
         _ => LeaderRecord::Paged(AccountId(rng.u64(2..5)), steps?),
     };
     Some(LeaderEntry { room, record })
@@ -181,7 +196,8 @@ fn random_on_call_requests_give_the_same_state_as_in_memory() {
             }
         }
         settle(&mut state);
-        for table in ["paging_rooms", "incidents", "job_heartbeats", "incident_records", "paging_conditions"] {
+        for table in ["paging_rooms", "incidents", "job_heartbeats", "incident_records", "paging_conditions", "duties"]
+        {
             let sql = format!("SELECT count(*) FROM {table} WHERE room NOT IN (SELECT id FROM rooms)");
             assert_eq!(state.conn.query_row(&sql, [], |row| row.get(0)), Ok(0), "{table} is purged with its room");
         }

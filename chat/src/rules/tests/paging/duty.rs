@@ -1,0 +1,178 @@
+//! Handoffs, and the holds of maintenance and paging hours.
+
+use super::*;
+use crate::{Duty, Fact, PagingProblem};
+
+const HOUR: u64 = 3_600;
+
+impl World {
+    fn duty(&self) -> Duty {
+        let Ok(duty) = self.state.duty(ROOM);
+        duty
+    }
+
+    /// Returns the entry with which a leader would announce this account now.
+    fn handoff_to(&self, account: &str) -> String {
+        format!("|handoff|3|{}|{account}|push|", self.duty().handoff_version)
+    }
+
+    /// Applies an entry, and returns the lines and the facts of its message.
+    fn posted_by(&mut self, entry: &str) -> Option<(String, Vec<Fact>)> {
+        self.say(entry);
+        self.effects.iter().find_map(|effect| match effect {
+            Effect::MessagePosted { message, facts, .. } => {
+                Some((message.text.as_str().replace('\u{2028}', " "), facts.clone()))
+            }
+            _ => None,
+        })
+    }
+
+    fn end_hold(&mut self) {
+        self.say(&format!("|hold|3|{}", self.duty().hold_version));
+    }
+
+    fn may_hold(&mut self, name: &str, duration: &str) -> bool {
+        let outcome = self.request(name, &format!("maintenance|#ops|{duration}"));
+        assert!(outcome.starts_with("ok|") || outcome == "err|FORBIDDEN", "{outcome}");
+        outcome.starts_with("ok|")
+    }
+
+    fn due_ids(&self) -> Vec<u64> {
+        let work = self.read_paging(PagingQuery::DueWork { room: ROOM, now: time_of(self.index) });
+        let PagingAnswer::DueWork(Some(work)) = work else { panic!("another answer") };
+        work.incidents.iter().map(|incident| incident.id.0).collect()
+    }
+}
+
+#[test]
+fn a_handoff_is_posted_once_with_the_open_incidents_and_a_warning() {
+    let mut world = rotation();
+    let first = world.handoff_to("1");
+    world.say(&first);
+    let id = world.open("trigger|#ops|||disk");
+    let second = world.handoff_to("2") + "2027-01-11T09:00[Europe/Berlin]";
+    let text = format!(
+        "bob is now on call until 2027-01-11 09:00 Europe/Berlin, taking over from ann. Open incidents: {id} (triggered). \
+         Warning: bob cannot be reached, because no phone or device of theirs gets this room's pages."
+    );
+    assert_eq!(world.posted_by(&second), Some((text, vec![Fact::Mentioned(AccountId(2))])));
+    assert_eq!([world.posted_by(&second), world.posted_by(&first)], [None, None]);
+}
+
+#[test]
+fn every_cause_of_a_handoff_wakes_the_leader_and_outdates_its_decision() {
+    let mut world = rotation();
+    for cause in [
+        "bob#2|34|#ops|cy||1h",
+        "bob#2|34|#ops|cy",
+        "cy#5|15|#ops",
+        "cy#5|14|#ops",
+        "operator|@a|suspend|cy",
+        "operator|@b|resume|cy",
+        "cy#5|4",
+        "ann#1|20|#ops|rotation|",
+    ] {
+        let outdated = world.handoff_to("2");
+        world.say(cause);
+        assert!(world.effects.iter().any(|effect| matches!(effect, Effect::PagingTimer { .. })), "{cause}");
+        assert_eq!(world.posted_by(&outdated), None, "{cause}");
+    }
+}
+
+#[test]
+fn an_upgrade_is_no_handoff() {
+    let mut world = team();
+    world.request("ann", "set|#ops|rotation|ann,bob");
+    world.state.set_format(crate::PAGE_RESULTS_FORMAT);
+    assert_eq!(world.posted_by(&world.handoff_to("1")), None);
+    let (text, _) = world.posted_by(&world.handoff_to("2")).expect("a message");
+    assert!(text.starts_with("bob is now on call, taking over from ann."), "{text}");
+}
+
+#[test]
+fn a_handoff_is_pushed_to_a_person_who_has_muted_the_room() {
+    let mut world = rotation();
+    world.add_phone("bob#2", 1);
+    world.request("bob", "notify|#ops|nothing");
+    let (text, _) = world.posted_by(&world.handoff_to("2")).expect("a message");
+    assert_eq!(text, "bob is now on call. No open incidents.");
+    let notice = MessageId(world.index);
+    world.request("ann", "trigger|#ops|||@bob this mention stays muted");
+    let bob = (AccountId(2), &Name::from_stored("bob"));
+    let Ok(alerts) = crate::reads::alerts::alerts(&world.state, bob, MessageId(0), MessageId(0));
+    assert_eq!(Vec::from_iter(alerts.into_iter().flat_map(|chat| chat.personal)), [notice]);
+}
+
+#[test]
+fn members_get_24_hours_of_maintenance_however_they_split_them() {
+    let mut world = rotation();
+    assert_eq!([world.may_hold("bob", "25h"), world.may_hold("bob", "24h")], [false, true]);
+    world.wait(23 * HOUR);
+    assert!(!world.may_hold("bob", "2h"), "by extending");
+    assert!(world.may_hold("bob", "0"));
+    world.end_hold();
+    assert!(!world.may_hold("bob", "2h"), "by restarting");
+    assert!(world.may_hold("bob", "59m"));
+    world.wait(HOUR);
+    world.end_hold();
+    assert!(!world.may_hold("bob", "5m"), "by letting it run out");
+    assert!(world.may_hold("ann", "1w"));
+    assert_eq!([world.may_hold("bob", "8d"), world.may_hold("bob", "2d")], [false, true]);
+    world.wait(72 * HOUR);
+    assert!(world.may_hold("bob", "24h"), "after a day without maintenance");
+}
+
+#[test]
+fn nightly_maintenance_never_adds_up() {
+    let mut world = rotation();
+    for _ in 0..30 {
+        assert!(world.may_hold("bob", "8h"));
+        world.wait(24 * HOUR);
+    }
+}
+
+#[test]
+fn a_hold_lets_only_named_pages_through_and_its_end_starts_one_round_for_all() {
+    let mut world = rotation();
+    let escalated = world.open("trigger|#ops|||old");
+    world.log_result(escalated, "1|accepted||");
+    let fresh = world.open("trigger|#ops|||new");
+    let planned =
+        PagingQuery::ConfirmPage { room: ROOM, account: AccountId(1), steps: vec![world.incident(fresh).step()] };
+    let outdated_end = format!("|hold|3|{}", world.duty().hold_version);
+    assert!(world.may_hold("bob", "1m"));
+    world.say(&outdated_end);
+    assert_eq!(world.read_paging(planned), PagingAnswer::ConfirmPage(None));
+    let named = world.open("trigger|#ops|cy||wake up");
+    assert_eq!(world.due_ids(), [named]);
+    world.request("ann", &format!("acknowledge|{named}"));
+    world.end_hold();
+    assert_eq!((world.due_ids(), world.incident(escalated).round), (vec![escalated, fresh], vec![]));
+}
+
+#[test]
+fn a_named_page_gets_through_a_hold_in_a_full_room() {
+    let mut world = rotation();
+    assert!(world.may_hold("bob", "1h"));
+    for _ in 0..=INCIDENTS_MAX {
+        world.open("trigger|#ops|||storm");
+    }
+    let overflow = world.index;
+    world.request("bob", "trigger|#ops|cy||wake up");
+    assert_eq!((world.due_ids(), world.incident(overflow).only), (vec![overflow], Some(AccountId(5))));
+    world.end_hold();
+    assert_eq!(world.incident(overflow).only, None);
+}
+
+#[test]
+fn held_pages_are_overdue_only_if_the_hold_is_not_ended_in_time() {
+    let mut world = rotation();
+    assert!(world.may_hold("bob", "2h"));
+    world.open("trigger|#ops|||disk");
+    world.wait(2 * HOUR);
+    assert_eq!(world.problems(), []);
+    world.wait(HOUR);
+    assert!(matches!(world.problems()[..], [PagingProblem::Overdue(_)]));
+    world.end_hold();
+    assert_eq!(world.problems(), []);
+}
