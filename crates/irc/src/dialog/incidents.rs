@@ -28,14 +28,17 @@ fn describe(what: &str, by: &str, id: &str, me: &str) -> String {
     }
 }
 
-/// Says how long an acknowledgement lasts. The gateway does not know the user's time zone.
+/// Says when something ends. The gateway does not know the user's time zone.
+pub(super) fn until_in_utc(time: Millis) -> String {
+    let time = time.to_string();
+    let minute = time.rsplit_once(':').map_or(time.as_str(), |(minute, _)| minute);
+    format!("until {} UTC", minute.replace('T', " "))
+}
+
+/// Says how long an acknowledgement lasts.
 fn describe_expiry(expiry: AckExpiry) -> String {
     match expiry {
-        AckExpiry::At(time) => {
-            let time = time.to_string();
-            let minute = time.rsplit_once(':').map_or(time.as_str(), |(minute, _)| minute);
-            format!("until {} UTC", minute.replace('T', " "))
-        }
+        AckExpiry::At(time) => until_in_utc(time),
         AckExpiry::Never => "until it is resolved".to_owned(),
     }
 }
@@ -237,12 +240,13 @@ impl Dialog {
     }
 
     /// Refuses one of these commands. `typed` is its room or its id, as the client wrote it.
-    fn refuse_paging(&mut self, command: &str, typed: &str, last: &FinalLine) {
+    pub(super) fn refuse_paging(&mut self, command: &str, typed: &str, last: &FinalLine) {
         let text = match code(last) {
             Some(ErrCode::NoSuchMessage) => format!("there is no incident {typed}"),
             Some(ErrCode::NotAMember) if !typed.starts_with('#') => {
                 format!("you are not in the room of incident {typed}")
             }
+            Some(ErrCode::Forbidden) if command == "MAINTENANCE" => refusal_text(last),
             // The numeric for this code would say that the user is in too many rooms.
             Some(ErrCode::TooMany) => refusal_text(last),
             _ => {

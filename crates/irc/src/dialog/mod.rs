@@ -21,6 +21,7 @@ mod pushes;
 mod real_names;
 mod render;
 mod rooms;
+mod schedule;
 mod storms;
 
 use std::cell::RefCell;
@@ -60,7 +61,8 @@ type ReplyResult<T = Reply> = Result<T, FinalLine>;
 
 /// The commands that need a login.
 const ACCOUNT_COMMANDS: &str = "PRIVMSG NOTICE TAGMSG REDACT MARKREAD CHATHISTORY JOIN PART KICK INVITE TOPIC MODE NAMES LIST \
-                                    WHO WHOIS ISON USERHOST MONITOR LUSERS AWAY MOTD VERSION TIME PAGE ACK RESOLVE INCIDENTS";
+                                    WHO WHOIS ISON USERHOST MONITOR LUSERS AWAY MOTD VERSION TIME PAGE ACK RESOLVE INCIDENTS \
+                                    ONCALL MAINTENANCE";
 
 /// Advice in a replica's refusals that names requests of the line protocol, and the same advice for IRC.
 const ADVICE: [(&str, &str); 8] = [
@@ -309,6 +311,8 @@ impl Dialog {
             "PAGE" => self.page(line.param(0), &line.params[1..].join(" ")).await,
             "ACK" if line.param(0).starts_with('#') => self.acknowledge_room(line.param(0)).await,
             "ACK" | "RESOLVE" => self.change_incident(&line.command, line.param(0)).await,
+            "ONCALL" => Box::pin(self.show_schedule("ONCALL", line.param(0), "")).await,
+            "MAINTENANCE" => Box::pin(self.show_schedule("MAINTENANCE", line.param(0), line.param(1))).await,
             "INCIDENTS" => self.list_incidents(line.param(0)).await,
             "MARKREAD" => self.markread(line).await,
             "CHATHISTORY" => self.chathistory(line).await,

@@ -130,3 +130,24 @@ fn acknowledging_a_room_first_shows_unseen_incidents_and_works_with_an_earlier_r
     rig.answers("incidents|53|details", "err|BAD_REQUEST|an earlier release");
     assert_eq!(rig.lines(), [52, 53].map(|id| format!(":chat.irc NOTICE #ops :alice acknowledged incident {id}")));
 }
+
+#[test]
+fn maintenance_is_confirmed_with_the_hold_or_refused_with_the_reason() {
+    let mut rig = Rig::alice("batch");
+    rig.send("MAINTENANCE #ops 2h");
+    rig.answers("maintenance|#ops|2h", "ok|maintenance|#ops");
+    rig.answers(
+        "oncall|#ops",
+        "oncall|bob|1\noncall|cy|0\nhold|maintenance|2027-01-04T09:00:00.000Z\nok|oncall|#ops|-",
+    );
+    rig.send("MAINTENANCE #ops 2d");
+    rig.answers("maintenance|#ops|2d", "err|FORBIDDEN|ask the owner");
+    rig.send("ONCALL #ops");
+    rig.answers("oncall|#ops", "ok|oncall|#ops|-");
+    let expected = [
+        ":chat.irc NOTICE #ops :pages are held until 2027-01-04 09:00 UTC; on call in #ops: bob, then cy",
+        ":chat.irc 400 alice MAINTENANCE :ask the owner",
+        ":chat.irc NOTICE #ops :nobody is on call in #ops",
+    ];
+    assert_eq!(rig.lines(), expected);
+}
