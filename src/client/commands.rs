@@ -60,7 +60,11 @@ pub(super) const SLASH_COMMANDS: &[(&str, &str, &str)] = &[
     ("/incidents", "[#ROOM]", "list unresolved incidents; /incidents severity sorts them"),
     ("/review", "[#ROOM] [7d]", "look back at resolved incidents, with figures"),
     ("/timeline", "ID", "show the pages, answers and replies of an incident"),
-    ("/override", "NAME 8h|off", "put someone on call for a while, or undo that"),
+    ("/shifts", "[#ROOM]", "list the coming shifts"),
+    ("/rotation", "NAME…", "set who takes turns, from the current shift on"),
+    ("/override", "NAME 8h|off", "put someone on call; /override lists other forms"),
+    ("/maintenance", "2h|off", "hold the room's pages back for a while"),
+    ("/hours", "mon-fri 9-17", "page only at these times; /hours off removes them"),
     ("/integration", "", "list, create or revoke the keys of programs"),
 ];
 

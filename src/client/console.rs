@@ -19,6 +19,7 @@ mod pins;
 mod profile;
 mod replies;
 mod rooms;
+mod schedule;
 mod search;
 mod slash_commands;
 mod storms;
@@ -100,6 +101,8 @@ enum PendingRequest {
     Topic(String),
     /// A request of on-call paging.
     OnCall(OnCallRequest),
+    /// A request about a room's schedule or holds.
+    Schedule(schedule::ScheduleRequest),
     /// A request for `/review` or `/timeline`.
     LookBack(LookBackRequest),
     /// A lookup of how long acknowledgements last.

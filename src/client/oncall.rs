@@ -51,6 +51,8 @@ pub(super) fn describe_reply(reply: &Reply, formatter: &MessageFormatter) -> Opt
     let mut lines = Vec::new();
     let summary = match reply.final_line.ok_line()? {
         OkLine::OnCall { room, next_change } => return Some(describe_schedule(room, next_change, reply, local)),
+        OkLine::Shifts { .. } => return Some(describe_shifts(reply, formatter)),
+        OkLine::Maintenance { room } => format!("updated the maintenance of {room}"),
         OkLine::Incidents { count: 0 } => "no unresolved incidents".to_owned(),
         OkLine::Incidents { count } => {
             for (incident, IncidentDetails { ack_expiry, last_page, severity, .. }) in reply.incidents_with_details() {
@@ -112,6 +114,20 @@ pub(super) fn describe_incident(
     format!("  {id}  {room}  {state}: {}{}", severity_label(severity), on_one_line(text))
 }
 
+/// Formats the reply to `shifts`.
+pub(super) fn describe_shifts(reply: &Reply, formatter: &MessageFormatter) -> Vec<String> {
+    let describe = |line| match line {
+        DataLine::Turns { names } if names.is_empty() => Some("no rotation".to_owned()),
+        DataLine::Turns { names } => Some(format!("today's order: {}", names.join(", "))),
+        DataLine::Shift { name, from, until } => {
+            let end = until.map_or("onwards".to_owned(), |until| format!("to {}", formatter.day_and_time(until)));
+            Some(format!("  {} {end}: {}", formatter.day_and_time(from), if name.is_empty() { "nobody" } else { name }))
+        }
+        _ => None,
+    };
+    reply.data_lines().filter_map(describe).collect()
+}
+
 /// Formats the reply to `oncall`. `local` converts a time of the protocol to the user's time zone.
 fn describe_schedule(
     room: &str,
@@ -137,6 +153,13 @@ fn describe_schedule(
             }
             DataLine::Override { name, from, until } => {
                 details.push(format!("  override: {name} from {} until {}", local(from), local(until)));
+            }
+            DataLine::Maintenance { by, until } => {
+                details.push(format!("  maintenance by {by} until {}", local(until)))
+            }
+            DataLine::Hours { hours, .. } => details.push(format!("  paging hours: {hours}")),
+            DataLine::Hold { until, .. } => {
+                details.push(format!("  pages are held until {}, unless they name a person", local(until)));
             }
             DataLine::OnCall { name, subscriptions } => {
                 order.push(name);

@@ -1,12 +1,13 @@
 //! Translates `/pause` and `/quiet` into the protocol's terms, and decides whether notifications are paused. This module is pure.
 
 use chat::{QuietHours, TimeSpan};
-use jiff::civil::Time;
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ZonedDateTime};
 
 /// The local hour at which a pause "until tomorrow" ends.
 const MORNING_HOUR: i8 = 9;
+/// Before this local hour, people have not slept yet, and "tomorrow" means the same date.
+const NIGHT_END_HOUR: i8 = 5;
 
 const PAUSE_USAGE: &str =
     "usage: /pause 30m, /pause 2h or /pause tomorrow pauses notifications, and /resume ends the pause";
@@ -19,12 +20,12 @@ pub(super) fn pause_value(typed: &str, now: &ZonedDateTime) -> Result<String, &'
     match typed.to_lowercase().as_str() {
         "off" => Ok(String::new()),
         "tomorrow" | "until tomorrow" => {
-            let morning = now.date().tomorrow().map_err(|_| PAUSE_USAGE)?.at(MORNING_HOUR, 0, 0, 0);
+            let date = if now.hour() < NIGHT_END_HOUR { Ok(now.date()) } else { now.date().tomorrow() };
+            let morning = date.map_err(|_| PAUSE_USAGE)?.at(MORNING_HOUR, 0, 0, 0);
             let morning = morning.to_zoned_datetime(now.time_zone().clone()).map_err(|_| PAUSE_USAGE)?;
             Ok(morning.timestamp().strftime("%Y-%m-%dT%H:%M:%SZ").to_string())
         }
-        duration if TimeSpan::parse(duration).is_some() => Ok(duration.to_owned()),
-        _ => Err(PAUSE_USAGE),
+        _ => parse_duration(typed).map(|duration| duration.to_string()).ok_or(PAUSE_USAGE),
     }
 }
 
@@ -34,26 +35,24 @@ pub(super) fn quiet_value(typed: &str, local: &TimeZone) -> Result<String, &'sta
     if typed.eq_ignore_ascii_case("off") {
         return Ok(String::new());
     }
+    QuietHours::new(&with_zone(typed, local)?).map(|hours| hours.to_string()).map_err(|_| QUIET_USAGE)
+}
+
+/// Converts hours such as `22-7` or `22-7 Asia/Tokyo` to the form with a zone in brackets.
+pub(super) fn with_zone(typed: &str, local: &TimeZone) -> Result<String, &'static str> {
     let (hours, zone) = typed.split_once([' ', '[']).unwrap_or((typed, ""));
-    let (start, end) = parse_hours(hours).ok_or(QUIET_USAGE)?;
     let zone = match zone.trim_matches([' ', '[', ']']) {
         "" => local
             .iana_name()
-            .ok_or("this machine's time zone has no name; add one, as in /quiet 22:00-07:00 Europe/Berlin")?,
-        zone if zone.contains([' ', '|']) => return Err(QUIET_USAGE),
+            .ok_or("this machine's time zone has no name; add one after the hours, such as Europe/Berlin")?,
         zone => zone,
     };
-    Ok(format!("{}-{}[{zone}]", start.strftime("%H:%M"), end.strftime("%H:%M")))
+    Ok(format!("{hours}[{zone}]"))
 }
 
-/// Parses a range such as `22:00-07:00`, `9:30-12:00` or `22-7`.
-fn parse_hours(hours: &str) -> Option<(Time, Time)> {
-    let parse_time = |time: &str| {
-        let (hour, minute) = time.split_once(':').unwrap_or((time, "0"));
-        Time::new(hour.parse().ok()?, minute.parse().ok()?, 0, 0).ok()
-    };
-    let (start, end) = hours.split_once('-')?;
-    Some((parse_time(start)?, parse_time(end)?))
+/// Parses the duration of a command, in upper or lower case.
+pub(super) fn parse_duration(typed: &str) -> Option<TimeSpan> {
+    TimeSpan::parse_typed(&typed.to_ascii_lowercase())
 }
 
 /// Returns whether `now` is within daily quiet hours such as `22:00-07:00[Europe/Berlin]`. An empty setting has no such hours.

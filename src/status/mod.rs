@@ -155,6 +155,7 @@ fn warnings(reports: &[Report]) -> String {
         .chain(second_cluster(reports))
         .chain(lost_files(reports))
         .chain(paging)
+        .chain(paging::hold_lines(reports))
         .collect()
 }
 

@@ -1,8 +1,8 @@
-//! Collects what is wrong with paging from the replicas' answers to `status`.
+//! Collects what is wrong with paging, and where it is held, from the replicas' answers to `status`.
 
 use std::collections::BTreeSet;
 
-use plainsong_replica::replica::cluster::health::{PAGING_DETAIL, PAGING_SETUP_DETAIL};
+use plainsong_replica::replica::cluster::health::{HOLD_DETAIL, PAGING_DETAIL, PAGING_SETUP_DETAIL};
 
 use super::report::Report;
 
@@ -16,6 +16,12 @@ pub(super) fn problems(reports: &[Report]) -> Vec<&str> {
     let of_setups: BTreeSet<&str> =
         reports.iter().flat_map(|report| report.details(PAGING_SETUP_DETAIL)).map(|(_, text)| text).collect();
     of_rooms.chain(of_setups).collect()
+}
+
+/// Returns a line for each room's maintenance and paging hours. They never affect the exit code.
+pub(super) fn hold_lines(reports: &[Report]) -> impl Iterator<Item = String> {
+    let best = reports.iter().max_by_key(|report| report.rank());
+    best.into_iter().flat_map(|report| report.details(HOLD_DETAIL)).map(|(_, text)| format!("hold: {text}\n"))
 }
 
 #[cfg(test)]

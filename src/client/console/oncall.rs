@@ -13,6 +13,7 @@ use super::{Console, PendingRequest};
 use crate::client::editor::TypedLine;
 use crate::client::oncall::{describe_event, is_page_for, on_one_line, sort_by_severity};
 use crate::client::passwords::login_at;
+use crate::client::quiet_hours::parse_duration;
 use crate::client::render::{INDENT, refusal, server_error_text};
 use crate::client::rooms::is_room;
 
@@ -33,8 +34,6 @@ pub(super) enum OnCallRequest {
     Batch(Batch),
     /// The list for `/ack` without an id, or for `/resolve all`. `seen` is filled in when the request is submitted.
     ListForAction { room: String, action: Action, seen: BTreeSet<MessageId> },
-    /// `/override`. Without a duration, it removes the account's overrides.
-    Override { room: String, account: Name, duration: Option<String> },
     /// `/incidents`. A replica before release 0.6.0 refuses to add details, and is then sent the request `plain`.
     DetailedList { plain: String, by_severity: bool },
     /// `/oncall`, or `/incidents` without details. The reply is printed.
@@ -81,20 +80,15 @@ fn split_word(text: &str) -> (&str, &str) {
 }
 
 fn parse_id(word: &str) -> Option<MessageId> {
-    word.parse().ok().map(MessageId)
+    word.strip_prefix('#').unwrap_or(word).parse().ok().map(MessageId)
 }
 
-/// Returns whether a word has the form of a duration, such as `8h`. The replica checks its unit and its range.
-fn is_duration(word: &str) -> bool {
-    word.starts_with(|char: char| char.is_ascii_digit()) && word.chars().all(char::is_alphanumeric)
-}
-
-fn account_name(typed: &str) -> Result<Name, String> {
+pub(super) fn account_name(typed: &str) -> Result<Name, String> {
     Name::fold(without_at_sign(typed)).map_err(|bad| bad.to_string())
 }
 
 /// Returns the room that a command names in its first argument, or else the open one, and the other arguments.
-fn room_and_rest<'a>(command: &str, rest: &'a str, open: Option<&str>) -> Result<(String, &'a str), String> {
+pub(super) fn room_and_rest<'a>(command: &str, rest: &'a str, open: Option<&str>) -> Result<(String, &'a str), String> {
     let (first, others) = split_word(rest);
     match open {
         // The text of a page may begin with the name of another room, whose members it must not wake.
@@ -115,8 +109,7 @@ fn usage(command: &str) -> String {
             "/resolve ID…, or /resolve all for the room's incidents that you have seen; /incidents lists the ids"
         }
         "/oncall" => "/oncall, or /oncall #ROOM",
-        "/incidents" => "/incidents, or /incidents #ROOM; /incidents severity puts the most serious first",
-        _ => "/override NAME 8h puts someone on call from now on, and /override NAME off removes their overrides",
+        _ => "/incidents, or /incidents #ROOM; /incidents severity puts the most serious first",
     };
     format!("usage: {forms}")
 }
@@ -143,12 +136,15 @@ fn translate(command: &str, rest: &str, open: Option<&str>) -> Translation {
 /// Translates `/ack` or `/resolve`.
 fn translate_answer(command: &str, rest: &str, open: Option<&str>) -> Translation {
     let words = Vec::from_iter(rest.split([' ', ',']).filter(|word| !word.is_empty()));
-    let ids = Vec::from_iter(words.iter().map_while(|word| parse_id(word)));
+    // A room can have a number as its name.
+    let names_room =
+        words.first().is_some_and(|first| Some(*first) == open || is_room(first) && words.contains(&"all"));
+    let ids = Vec::from_iter(words.iter().map_while(|word| parse_id(word).filter(|_| !names_room)));
     let parse_action = |words: &[&str]| match (command, words) {
         ("/resolve", []) => Ok(Action::Resolve),
         ("/ack", []) => Ok(Action::Acknowledge(None)),
-        ("/ack", [duration]) if chat::TimeSpan::parse(duration).is_some() => {
-            Ok(Action::Acknowledge(Some((*duration).to_owned())))
+        ("/ack", [typed]) => {
+            Ok(Action::Acknowledge(Some(parse_duration(typed).ok_or_else(|| usage(command))?.to_string())))
         }
         _ => Err(usage(command)),
     };
@@ -188,15 +184,6 @@ fn translate_in_room(command: &str, room: String, rest: &str) -> Translation {
             let text = one_line(rest);
             Ok((format!("trigger|{room}|||{text}"), OnCallRequest::Page { room, account: None, text }))
         }
-        ("/override", _) if others == "off" => {
-            let account = account_name(first)?;
-            Ok((format!("override|{room}|{account}"), OnCallRequest::Override { room, account, duration: None }))
-        }
-        ("/override", _) if is_duration(others) => {
-            let account = account_name(first)?;
-            let line = format!("override|{room}|{account}||{others}");
-            Ok((line, OnCallRequest::Override { room, account, duration: Some(others.to_owned()) }))
-        }
         _ => Err(usage(command)),
     }
 }
@@ -216,16 +203,15 @@ fn explain_refusal(request: &OnCallRequest, last: &FinalLine) -> String {
         (Verdict::Err(Some(ErrCode::NotAMember)), OnCallRequest::Change { id, .. }) => {
             format!("you are not a member of the room of incident {id}")
         }
-        (
-            Verdict::Err(Some(ErrCode::NotAMember)),
-            OnCallRequest::Page { room, account: Some(account), .. } | OnCallRequest::Override { room, account, .. },
-        ) => format!("both you and {account} must be members of {room}; /members lists them"),
+        (Verdict::Err(Some(ErrCode::NotAMember)), OnCallRequest::Page { room, account: Some(account), .. }) => {
+            format!("both you and {account} must be members of {room}; /members lists them")
+        }
         _ => refusal(last),
     }
 }
 
 impl Console {
-    /// Carries out `/page`, `/ack`, `/escalate`, `/resolve`, `/oncall`, `/incidents` or `/override`.
+    /// Carries out `/page`, `/ack`, `/escalate`, `/resolve`, `/oncall` or `/incidents`.
     pub(super) fn run_oncall_command(&mut self, command: &str, rest: &str, now: Instant) {
         match translate(command, rest, self.to.as_deref().filter(|chat| is_room(chat))) {
             Ok((_, OnCallRequest::Page { text, .. })) if login_at(&text).is_some() => {
@@ -286,12 +272,6 @@ impl Console {
             }
             OnCallRequest::ListForAction { room, action, seen } => {
                 return self.act_on_seen(action, room, &seen, reply, now);
-            }
-            OnCallRequest::Override { room, account, duration: Some(duration) } => {
-                format!("{account} is on call in {room} for the next {duration}")
-            }
-            OnCallRequest::Override { room, account, duration: None } => {
-                format!("removed the overrides of {account} in {room}")
             }
         };
         self.print_notice(&notice);

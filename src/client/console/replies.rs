@@ -231,6 +231,7 @@ impl Console {
             }
             (PendingRequest::Search(search), Some(_)) => self.on_search_results(search, reply),
             (PendingRequest::Topic(room), Some(_)) => self.print_topic(&room),
+            (PendingRequest::Schedule(request), _) => self.on_schedule_reply(request, reply, now),
             (PendingRequest::OnCall(request), _) => self.on_oncall_reply(request, reply, now),
             (PendingRequest::LookBack(request), _) => self.on_look_back_reply(request, reply, now),
             (PendingRequest::Expiries(wanted), _) => self.print_expiries(&wanted, reply),

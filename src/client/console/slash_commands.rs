@@ -82,8 +82,11 @@ impl Console {
                 self.run_protocol_line(&format!("erase|{}", ids.join(",")), now);
             }
             "/edit" | "/unsend" | "/react" | "/unreact" | "/reply" => self.run_message_command(word, rest, now),
-            "/page" | "/ack" | "/escalate" | "/resolve" | "/oncall" | "/incidents" | "/override" => {
+            "/page" | "/ack" | "/escalate" | "/resolve" | "/oncall" | "/incidents" => {
                 self.run_oncall_command(word, rest, now);
+            }
+            "/shifts" | "/rotation" | "/override" | "/maintenance" | "/hours" => {
+                self.run_schedule_command(word, rest, now)
             }
             "/name" | "/pause" | "/resume" | "/quiet" => self.run_profile_command(word, rest, now),
             "/review" => self.review(rest, now),

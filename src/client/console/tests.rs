@@ -8,6 +8,7 @@ mod oncall;
 mod passwords;
 mod people;
 mod rooms;
+mod schedule;
 mod search;
 
 use chat::{Done, ErrCode, MessageId, Millis, NoteCode};
