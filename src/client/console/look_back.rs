@@ -53,7 +53,7 @@ impl Console {
             [first, last] => (first, Some(last)),
             _ => return None,
         };
-        if let (Some(duration), None) = (TimeSpan::parse(first), last) {
+        if let (Some(duration), None) = (TimeSpan::parse_typed(first), last) {
             // The cluster's clock may be ahead of this one.
             return Some((Millis(now.saturating_sub(duration.millis())), Millis(now + DAY_MILLIS)));
         }

@@ -14,6 +14,30 @@ use crate::wire::paging::Channel;
 
 /// The number of periods that are searched for the end of a person's time on call.
 const PERIODS_MAX: usize = 32;
+/// Pushover takes 1,024 characters.
+const FORWARDED_BYTES_MAX: usize = 1_000;
+/// A room sends this many notices to phones at once, and then one in each interval.
+const NOTICE_BURST: u64 = 10;
+const NOTICE_INTERVAL_MILLIS: u64 = 15 * 60 * 1_000;
+
+/// Keeps notices from using up the quota that pages need at ntfy and Pushover.
+#[derive(Debug, Default)]
+pub(super) struct NoticeBudget {
+    full_at: u64,
+}
+
+impl NoticeBudget {
+    /// Counts a notice, or returns when the next may be sent.
+    fn take(&mut self, Millis(now): Millis) -> Result<(), Millis> {
+        self.full_at = self.full_at.clamp(now, now + NOTICE_BURST * NOTICE_INTERVAL_MILLIS);
+        let earliest = self.full_at.saturating_sub((NOTICE_BURST - 1) * NOTICE_INTERVAL_MILLIS);
+        if earliest > now {
+            return Err(Millis(earliest));
+        }
+        self.full_at += NOTICE_INTERVAL_MILLIS;
+        Ok(())
+    }
+}
 
 /// What the clock and the schedule call for in one room.
 #[derive(Debug, PartialEq, Eq)]
@@ -32,19 +56,48 @@ impl Pager {
             }
             return;
         }
-        let Review { records, is_held, next } = review(&work.schedule, || ways_to_page(cx, &work.room), now(cx));
+        let Review { mut records, is_held, next } = review(&work.schedule, || ways_to_page(cx, &work.room), now(cx));
         if is_held {
             work.incidents.retain(|incident| !incident.can_be_held());
         }
-        for record in records {
+        if records.iter().any(|record| matches!(record, LeaderRecord::Handoff(_))) {
             // A handoff posts the pending notice with its own lines.
-            work.has_notice &= !matches!(record, LeaderRecord::Handoff(_));
+            work.has_notice = false;
+        } else {
+            records.extend(self.forward_notice(cx, room, work));
+        }
+        for record in records {
             self.journal.push(LeaderEntry { room, record }, cx.paging_setups.is_listed(&work.room));
         }
         if let Some(next) = next {
             self.wake_room(room, next);
         }
     }
+
+    /// Sends the newest notice for the person on call to their phones, and returns the entry that records it.
+    fn forward_notice(&mut self, cx: &mut Cx<'_>, room: AccountId, work: &DueWork) -> Option<LeaderRecord> {
+        let duty = &work.schedule.duty;
+        let (text, account) = work.unforwarded.as_ref().zip(duty.on_call)?;
+        if cx.paging_setups.is_listed(&work.room) {
+            if let Err(later) = self.leading.as_mut()?.notice_budgets.entry(room).or_default().take(now(cx)) {
+                self.wake_room(room, later);
+                return None;
+            }
+            self.phones.notify(cx, account, &work.room, end_of(text.as_str()));
+        }
+        Some(LeaderRecord::Forwarded(duty.notice))
+    }
+}
+
+/// Returns the last lines of a notice that fit a notification. Those of a handoff come last.
+fn end_of(notice: &str) -> String {
+    let mut rest = notice;
+    while rest.len() > FORWARDED_BYTES_MAX
+        && let Some((_, later)) = rest.split_once('\u{2028}')
+    {
+        rest = later;
+    }
+    rest.replace('\u{2028}', "\n")
 }
 
 fn ways_to_page(cx: &Cx<'_>, room: &Name) -> Vec<PagingWay> {
@@ -130,5 +183,13 @@ mod tests {
         let hours = PagingHours::parse("9-17[Mars/Olympus]");
         let schedule = weekly(Duty { on_call: Some(AccountId(1)), hours, hold, hold_version: 9, ..Duty::default() });
         assert_eq!(review(&schedule, Vec::new, time("2027-10-20")).records, [LeaderRecord::Hold(9, None)]);
+    }
+
+    #[test]
+    fn notices_beyond_a_burst_wait_for_their_interval() {
+        let mut budget = NoticeBudget::default();
+        assert_eq!((0..20).filter(|_| budget.take(time("2027-01-04")).is_ok()).count(), 10);
+        let later = time("2027-01-04T00:15Z");
+        assert_eq!([budget.take(later), budget.take(later)], [Ok(()), Err(time("2027-01-04T00:30Z"))]);
     }
 }

@@ -91,6 +91,8 @@ struct Leading {
     has_rooms: bool,
     /// Whether the rooms were searched with log format 16, from which a rotation alone makes a room due.
     tracks_handoffs: bool,
+    /// The notices that each room in `oncall.rooms` may send to phones.
+    notice_budgets: BTreeMap<AccountId, duty::NoticeBudget>,
 }
 
 impl Leading {
@@ -159,6 +161,7 @@ impl Pager {
             last_tick: (cx.now.at, now(cx)),
             has_rooms: false,
             tracks_handoffs: false,
+            notice_budgets: BTreeMap::new(),
         });
     }
 
