@@ -64,7 +64,7 @@ type RoomSchedule = {
   names: string[]; shift: string; start: string; escalate: string; ackTimeout: string;
   order: { name: string; hasPush: boolean }[]; overrides: Shift[]; shifts: Shift[]; nextChange: number;
   maintenance?: { by: string; until: number }; hours: string; hold?: { reason: string; until: number };
-  heartbeats: JobHeartbeat[]; fetchedAt: number;
+  heartbeats: JobHeartbeat[]; fetchedAt: number; reach?: import('./assets/phones/reach.js').Reach;
 };
 type PagingHours = QuietHours & { days: string[] };
 /** What a command asks a tab of the on-call view to show. */

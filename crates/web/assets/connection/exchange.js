@@ -20,6 +20,8 @@ function exchangeAt(address, lines) {
   return new Promise((resolve) => {
     /** @type {Reply[] | null} */
     let replies = null;
+    /** The lines since the last final one. @type {string[][]} */
+    const before = [];
     const socket = new WebSocket(`${address.replace(/^http/, 'ws')}/lines`);
     const end = () => {
       clearTimeout(timer);
@@ -36,7 +38,8 @@ function exchangeAt(address, lines) {
     };
     socket.onmessage = ({ data }) => {
       const reply = parseFinalLine(data);
-      if (reply && replies?.push(reply) === lines.length) end();
+      if (!reply) before.push(read(data).fields);
+      else if (replies?.push({ ...reply, data: before.splice(0) }) === lines.length) end();
     };
     socket.onclose = end;
   });

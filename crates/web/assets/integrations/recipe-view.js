@@ -8,7 +8,7 @@ import { listKeys } from './keys.js';
 const POLL_INTERVAL = 1500;
 
 /** @param {string} label @param {string} text */
-function copyBox(label, text) {
+export function copyBox(label, text) {
   const code = el('pre', { tabIndex: 0, role: 'group', ariaLabel: label }, text);
   const copy = button('Copy', { ariaLabel: `Copy: ${label}` });
   const result = el('small', { role: 'status' });

@@ -9,7 +9,7 @@
  * oldest incident, and the `count` of its incidents. If there are several, `ids` names the oldest 100.
  * @typedef {{
  *   chat: string, id: number, from: string, text: string, count: number, badge?: number, chats?: string[], unsent?: boolean, test?: boolean,
- *   page?: boolean, ids?: number[],
+ *   page?: boolean, ids?: number[], testPage?: boolean,
  * }} News
  */
 /**
@@ -26,6 +26,8 @@ class Ring {
   static LOGIN_CACHE = 'plainsong-login';
   /** The tag of a test notification. No chat has a space in its name. */
   static TEST_TAG = ' test';
+  /** The tag of a test page, which any tap acknowledges, because iOS shows no buttons. */
+  static TEST_PAGE_TAG = ' test page';
   /** The start of the tag of an on-call page, and the name of its button. */
   static PAGE_TAG = 'page ';
   static ACKNOWLEDGE = 'acknowledge';
@@ -140,6 +142,12 @@ class Ring {
       await worker.showNotification(note.title, note);
       if (isRepeat) await Ring.closeReplaced(worker, note);
     });
+  }
+
+  /** @param {ServiceWorkerRegistration} worker @param {string} body */
+  showTestPage(worker, body) {
+    const note = { body, tag: Ring.TEST_PAGE_TAG, actions: [{ action: Ring.ACKNOWLEDGE, title: 'Acknowledge' }], renotify: true, requireInteraction: true, silent: false };
+    return this.inTurn(() => worker.showNotification('Test page from Plainsong', note));
   }
 
   /** Closes the on-call pages that need no more attention. @param {ServiceWorkerRegistration} worker @param {(page: News) => boolean} isOver */

@@ -1,6 +1,8 @@
 // @ts-check
 // The tabs that show the schedules and the job heartbeats of all rooms.
 
+import { openPhoneGuide } from '../phones/guide.js';
+import { warnAboutPeople } from '../phones/reach.js';
 import { showForm } from '../views/dialogs.js';
 import { button, el, said } from '../views/dom.js';
 import { labelControl } from '../views/forms.js';
@@ -47,7 +49,7 @@ function ownShiftsPart(talk, acts, now) {
   const note = own.length ? 'Choose a shift to hand it over or to swap it.' : describeNone(talk, 'You have no shifts coming up.');
   return part('own', [own, note], () => {
     const rows = own.map(({ room, shift, period }) => buttonRow(said('b', 'name', room), period, () => coverShift(talk, acts, room, shift)));
-    return section('My shifts', '', hint(note), rowList(rows));
+    return section('My shifts', button('Set up your phone', { onclick: () => openPhoneGuide(talk) }), hint(note), rowList(rows));
   });
 }
 
@@ -56,13 +58,13 @@ function roomsPart(talk, acts, now) {
   const rooms = talk.schedule.inUse.map(([room, schedule]) => {
     const { name, until, next } = currentDuty(schedule, now);
     const detail = until === Infinity ? '' : `until ${formatTime(until, now)}${next && `, then ${named(next)}`}`;
-    return { room, name, displayName: name && talk.people.get(name).displayName, detail, hold: describeHold(schedule, now) };
+    return { room, name, displayName: name && talk.people.get(name).displayName, detail, caution: [describeHold(schedule, now), warnAboutPeople(schedule.reach)].filter(Boolean).join(' ') };
   });
   const note = rooms.length ? '' : describeNone(talk, 'None of your rooms has a rotation yet.');
   return part('rooms', [rooms, note], () => {
-    const rows = rooms.map(({ room, name, detail, hold }) => {
+    const rows = rooms.map(({ room, name, detail, caution }) => {
       const subject = el('span', { className: 'label' }, said('b', 'name', room), ' ', person(talk, name));
-      return buttonRow(subject, detail, () => acts.showOnCall(room), hold && el('span', { className: 'caution' }, hold));
+      return buttonRow(subject, detail, () => acts.showOnCall(room), caution && el('span', { className: 'caution' }, caution));
     });
     return section('On call now', button('Set up a room', { onclick: () => chooseRoom(talk, acts) }), note ? hint(note) : rowList(rows));
   });

@@ -3,6 +3,8 @@
 
 import { inside } from '../connection/wire.js';
 import { openAddIntegration, openIntegrations } from '../integrations/dialog.js';
+import { openPhoneGuide } from '../phones/guide.js';
+import { describeTested, warnAboutRoom } from '../phones/reach.js';
 import { confirmLoss, showDialog } from '../views/dialogs.js';
 import { button, el } from '../views/dom.js';
 import { editHours, editMaintenance } from './hold-forms.js';
@@ -48,13 +50,18 @@ function openPanel(talk, acts, room) {
   }
 
   /** @param {RoomSchedule} schedule */
-  function makeOrder({ order }) {
-    const rows = order.map(({ name, hasPush }) => row(person(talk, name), '', hasPush ? '' : el('small', { className: 'warning' }, 'No push notifications')));
-    const without = order.filter(({ hasPush }) => !hasPush).map(({ name }) => name);
-    const advice = without.includes(talk.me) ? 'To turn them on, click your name below the list of chats, on each of your devices.' : 'They can turn them on in their account menu.';
-    return section('Paging order', button('Test page', { onclick: sendTestPage }),
+  function makeOrder({ order, reach }) {
+    const rows = order.map(({ name, hasPush }) => {
+      const tested = reach ? describeTested(reach, name) : '';
+      // A replica before release 0.6.0 knows only who has Web Push.
+      const warning = reach ? !tested && 'No tested method' : !hasPush && 'No push notifications';
+      return row(person(talk, name), tested && `Tested: ${tested}`, warning ? el('small', { className: 'warning' }, warning) : '');
+    });
+    const caution = warnAboutRoom(reach);
+    return section('Paging order', group(button('Set up your phone', { onclick: () => openPhoneGuide(talk) }), button('Test page', { onclick: sendTestPage })),
       order.length ? el('ol', { className: 'rows' }, ...rows) : hint('Nobody is on call, so an incident pages everyone in this room.'),
-      without.length ? hint(`Without push notifications, a page does not reach a person whose browser is closed. ${advice}`) : '');
+      caution && hint(caution),
+      reach?.isListed && reach.services.includes('command') ? hint('Pages also run the operator’s command, which may reach people in other ways.') : '');
   }
 
   /** @param {RoomSchedule} schedule */
@@ -151,7 +158,7 @@ function openPanel(talk, acts, room) {
       ...cautions.filter(Boolean).map((text) => part('caution', text, () => el('p', { className: 'caution' }, text))),
       ...(names.length ? [] : [settings]),
       ...(hasShifts(schedule) ? [part('shifts', [periods(shifts), displayNames, shiftLimit], () => makeShifts(shifts))] : []),
-      part('order', [order, displayNames], () => makeOrder(schedule)),
+      part('order', [order, displayNames, schedule.reach], () => makeOrder(schedule)),
       part('overrides', [periods(overrides), displayNames], () => makeOverrides(schedule)),
       part('maintenance', schedule.maintenance, () => makeMaintenance(schedule)),
       part('hours', [schedule.hours, owner], () => makeHours(schedule)),

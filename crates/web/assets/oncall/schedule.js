@@ -2,6 +2,7 @@
 // The schedules and job heartbeats of the account's rooms, and when each is fetched. Pure.
 
 import { PAGER } from '../connection/wire.js';
+import { fetchReach } from '../phones/reach.js';
 import { change } from './requests.js';
 import { fetchHeartbeats, fetchSchedule, hasShifts, isInUse } from './shifts.js';
 
@@ -121,9 +122,9 @@ export class Schedule {
     Object.assign(this, { isFetching: true, fetchedAt: now });
     this.checked.set(room, now);
     const isShown = this.isViewOpen || room === this.panelRoom;
-    const [schedule, heartbeats] = await Promise.all([fetchSchedule(talk, room, now), isShown ? fetchHeartbeats(talk, room) : undefined]);
+    const [schedule, heartbeats, reach] = await Promise.all([fetchSchedule(talk, room, now), isShown ? fetchHeartbeats(talk, room) : undefined, isShown ? fetchReach(talk, room) : undefined]);
     this.isFetching = false;
-    if (schedule) this.rooms.set(room, { ...schedule, heartbeats: heartbeats ?? this.rooms.get(room)?.heartbeats ?? [] });
+    if (schedule) this.rooms.set(room, { ...schedule, heartbeats: heartbeats ?? this.rooms.get(room)?.heartbeats ?? [], reach: reach ?? this.rooms.get(room)?.reach });
     this.version++;
     talk.shell.changed();
   }

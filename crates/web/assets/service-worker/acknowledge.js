@@ -2,7 +2,7 @@
 // The part of the worker that carries out the *Acknowledge* button of a page's notification.
 
 /* global Ring, readLogin, ring, sendRequest, worker */
-/* exported acknowledge */
+/* exported acknowledge, acknowledgeTest */
 
 /** How long one replica may take to answer, and after how long no further one is tried. */
 const ACKNOWLEDGE_WAIT = 6000;
@@ -23,6 +23,13 @@ async function acknowledge(page) {
   return ring.closePages(worker.registration, (other) => Ring.incidentsOf(other).every((id) => ids.includes(id)));
 }
 
+/** A test page takes the same route as a real one. @param {Notification} notification */
+async function acknowledgeTest(notification) {
+  const problem = await sendAcknowledgement([], 'contact|tested').catch(() => 'The browser could not send it.');
+  if (problem) await ring.showTestPage(worker.registration, `Not acknowledged. ${problem}`);
+  else notification.close();
+}
+
 /** Before release 0.6.0, a request has only one id. @param {number[]} ids */
 async function sendOneByOne(ids) {
   for (const id of ids) {
@@ -33,10 +40,10 @@ async function sendOneByOne(ids) {
 }
 
 /** Returns why it has failed, or an empty text. @param {number[]} ids @returns {Promise<string>} */
-async function sendAcknowledgement(ids) {
+async function sendAcknowledgement(ids, line = `acknowledge|${ids.join(',')}`) {
   const login = await readLogin();
   if (!login) return 'You are not signed in.';
-  const request = `@${crypto.randomUUID()}|acknowledge|${ids.join(',')}`;
+  const request = `@${crypto.randomUUID()}|${line}`;
   const deadline = Date.now() + ACKNOWLEDGE_DEADLINE;
   let problem = 'No server could be reached.';
   for (let round = 0; round < ACKNOWLEDGE_ROUNDS; round++) {

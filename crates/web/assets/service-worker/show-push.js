@@ -1,7 +1,7 @@
 // @ts-check
 // The part of the worker that shows pushes, and opens the chat of a notification that is tapped.
 
-/* global ROOT, Ring, acknowledge, worker */
+/* global ROOT, Ring, acknowledge, acknowledgeTest, worker */
 
 const ring = new Ring();
 
@@ -9,6 +9,7 @@ worker.addEventListener('push', (event) => event.waitUntil(showPush(event.data))
 
 worker.addEventListener('notificationclick', (event) => {
   const { notification, action } = event;
+  if (notification.tag === Ring.TEST_PAGE_TAG) return event.waitUntil(acknowledgeTest(notification));
   const page = Ring.pageOf(notification);
   if (page && action === Ring.ACKNOWLEDGE) return event.waitUntil(acknowledge(page));
   notification.close();
@@ -20,6 +21,7 @@ async function showPush(data) {
   try {
     /** @type {News} */
     const news = data?.json();
+    if (news.testPage) return await ring.showTestPage(worker.registration, news.text);
     const shown = news.page ? ring.showPage(worker.registration, news) : ring.show(worker.registration, news, true);
     if (news?.badge !== undefined) await navigator.setAppBadge?.(news.badge).catch(() => {});
     await shown;

@@ -1,6 +1,7 @@
 // @ts-check
 // The dialogs of a chat and of the account.
 
+import { openPhoneGuide } from '../phones/guide.js';
 import { avatar } from './avatar.js';
 import { describeAccess, drawTopic } from './chat-header.js';
 import { drawChatLabel } from './chat-label.js';
@@ -134,6 +135,7 @@ export function setUpPanels(talk, acts) {
     changed();
     drawAccount();
   };
+  $('setupphone').onclick = () => openPhoneGuide(talk);
   $('testpush').onclick = () => talk.push.sendTest();
   $('out').onclick = async () => {
     account.close();

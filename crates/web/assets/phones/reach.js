@@ -1,0 +1,37 @@
+// @ts-check
+// How a room can page the people in its schedule. Pure.
+
+import { query } from '../oncall/requests.js';
+import { METHOD_NAMES } from './contacts.js';
+
+/**
+ * `services` names what serves the rooms in `oncall.rooms`: `command`, `ntfy` and `pushover`.
+ * @typedef {{ isListed: boolean, services: string[], people: { name: string, tested: string[] }[] }} Reach
+ */
+
+const splitList = (field = '') => (field ? field.split(',') : []);
+
+/** Resolves with nothing if the server does not say. @param {Talk} talk @param {string} room @returns {Promise<Reach | undefined>} */
+export async function fetchReach(talk, room) {
+  const { fields, data } = await query(talk, ['contact', room]);
+  const people = data.filter(([word]) => word === 'reach').map(([, name, , tested]) => ({ name, tested: splitList(tested) }));
+  return fields && { isListed: fields[3] === 'listed', services: splitList(fields[4]), people };
+}
+
+/** Names a person's tested methods. It is empty if there are none. @param {Reach} reach @param {string} name */
+export function describeTested({ people }, name) {
+  return (people.find((person) => person.name === name)?.tested ?? []).map((method) => METHOD_NAMES[method] ?? method).join(', ');
+}
+
+/** Explains why a room cannot ring phones, if it cannot. @param {Reach} [reach] */
+export function warnAboutRoom(reach) {
+  if (!reach || (reach.isListed && reach.services.length)) return '';
+  const remedy = reach.services.length ? 'add it to oncall.rooms' : 'set oncall.ntfy or oncall.pushover, and to list it in oncall.rooms';
+  return `This room pages only by browser notifications, which do not wake a silenced phone. Ask the operator to ${remedy}.`;
+}
+
+/** Names those in the schedule who have no tested method, if there are any. @param {Reach} [reach] */
+export function warnAboutPeople(reach) {
+  const names = reach?.people.filter(({ tested }) => !tested.length).map(({ name }) => name) ?? [];
+  return names.length ? `No tested method: ${names.join(', ')}` : '';
+}
