@@ -3,6 +3,7 @@
 mod copies;
 mod duty;
 mod integrations;
+mod look_back;
 mod notices;
 mod results;
 

@@ -47,7 +47,8 @@ fn random_request(rng: &mut Rng, model: &MapMachine) -> String {
         13..16 => format!("acknowledge|{id}|{}", [duration, ""][rng.usize(..2)]),
         16 => format!("acknowledge|{room}|{dedup}"),
         17..20 => format!("escalate|{id}"),
-        20..22 => format!("resolve|{id}"),
+        20 => format!("resolve|{id}"),
+        21 => format!("{}|{id},{},{}", ["acknowledge", "resolve"][rng.usize(..2)], id + 1, id + 2),
         22 => format!("resolve|{room}|x"),
         23..25 => format!("unsend|{id}"),
         25..31 => format!("heartbeat|{room}|{job}|{}", [duration, "", "0", "fail", "fail|@bob a|b"][rng.usize(..5)]),
@@ -112,7 +113,7 @@ fn random_command(rng: &mut Rng, model: &MapMachine) -> Command {
         return Command::Paging(entry);
     }
     let line = random_request(rng, model);
-    let from_monitor = format!("monitor|{}|{}|1h|{line}", rng.u8(..3), rng.u8(..3));
+    let from_monitor = format!("monitor|{}|{}|1h|severity=p{}|{line}", rng.u8(..3), rng.u8(..3), applied % 3);
     let parsed = requests::parse_from_monitor(&from_monitor, true).filter(|_| rng.bool());
     let Ok(Request::Change(change)) = parsed.unwrap_or_else(|| requests::parse(&line, true)).request else {
         panic!("{line} is a change")
@@ -129,16 +130,20 @@ fn compare_paging(model: &MapMachine, state: &StateStore) {
         expected
     };
     let account = AccountId(2);
+    let look_back = |wanted| same(Query::Paging(PagingQuery::LookBack { account, wanted, limit: 5, bytes_max: 9_999 }));
     same(Query::Paging(PagingQuery::Rooms { after: AccountId(0), limit: 9, names: ROOMS.map(name).into() }));
     same(Query::Paging(PagingQuery::IncidentIds { account, scope: IncidentScope::All }));
     same(Query::Paging(PagingQuery::Problems { rooms: ROOMS.map(name).into(), now: now(model) }));
     let ids = (0..=model.applied().0).chain([u64::MAX]).map(MessageId).collect();
     same(Query::Paging(PagingQuery::IncidentLines { account, ids, with_details: true, bytes_max: 400 }));
     for id in (0..=model.applied().0).map(MessageId) {
+        look_back(chat::LookBack::Timeline(id));
         assert_eq!(state.incident_record(id).ok(), model.chat().incident_record(id).ok());
     }
     for room in &ROOMS[..2] {
         same(Query::Paging(PagingQuery::Schedule { account, room: name(room) }));
+        let before = chat::IncidentPosition { time: Millis(now(model).0 - 5_000), id: MessageId(0) };
+        look_back(chat::LookBack::Resolved { room: name(room), from: Millis(before.time.0 - 70_000), before });
         same(Query::Paging(PagingQuery::JobHeartbeats { account, room: name(room) }));
         let page = HistoryPage::Before(HistoryPosition::Id(MessageId(u64::MAX)));
         same(Query::History { account, with: Some(name(room)), page, limit: 99, bytes_max: usize::MAX });
@@ -196,6 +201,10 @@ fn random_on_call_requests_give_the_same_state_as_in_memory() {
             }
         }
         settle(&mut state);
+        for table in ["incident_archives", "archived_events", "resolved_incidents"] {
+            let sql = format!("SELECT count(*) FROM {table} WHERE message NOT IN (SELECT id FROM messages)");
+            assert_eq!(state.conn.query_row(&sql, [], |row| row.get(0)), Ok(0), "{table} is deleted with its message");
+        }
         for table in ["paging_rooms", "incidents", "job_heartbeats", "incident_records", "paging_conditions", "duties"]
         {
             let sql = format!("SELECT count(*) FROM {table} WHERE room NOT IN (SELECT id FROM rooms)");
