@@ -28,12 +28,13 @@ fn a_notice_is_found_exported_imported_and_restored() {
     anna.expect("join|#ops", "ok|join|#ops|1");
     bob.expect("join|#ops", "ok|join|#ops|2");
     anna.expect("set|#ops|rotation|bob,anna", "ok|set|#ops");
+    assert!(anna.hears().text.contains("bob is now on call"));
     bob.expect("leave|#ops", "ok|leave|#ops");
     let notice = anna.hears().id;
     assert!(anna.insists(&format!("reply|{notice}|I take over")).starts_with("ok|"));
     await_notices(&cluster, 1);
     assert!(!says(&cluster, 0, &["account", "list"]).contains("@pager"));
-    assert!(says(&cluster, 0, &["log", "-i", "1", "--kind", "oncall"]).contains("|notice|"));
+    assert!(says(&cluster, 0, &["log", "-i", "1", "--kind", "oncall"]).contains("|handoff|"));
 
     let [zip, backup, replayed] =
         ["team.zip", "backup", "replayed"].map(|name| cluster.dir().join(name).display().to_string());
@@ -46,7 +47,7 @@ fn a_notice_is_found_exported_imported_and_restored() {
     says(&cluster, 0, &["export", "-i", "1", "--to", &zip]);
     let other = start(1, "");
     let report = says(&other, 0, &["import", &zip]);
-    assert!(report.contains("accounts\t4\nrooms\t1\nmessages\t2\n"), "{report}");
+    assert!(report.contains("accounts\t4\nrooms\t1\nmessages\t3\n"), "{report}");
     let accounts = says(&other, 0, &["account", "list"]);
     assert!(accounts.contains("\npager\t-\tactive") && !accounts.contains('@'), "{accounts}");
 

@@ -17,9 +17,11 @@ const page = (device, index = 0) => until(`page ${index + 1} to ${device.endpoin
 
 /** Creates a room in which bob is on call, and his phone is subscribed. @param {Stage} stage */
 async function onCall(stage, escalate = '5m', service = stage.service) {
-  const { alice, bob, phone } = await stage.pair(service);
+  const [alice, bob] = await Promise.all([stage.account(), stage.account()]);
   const room = await stage.room(alice, bob);
   await alice.ok(`set|${room}|rotation|${bob.name}`);
+  await until('the handoff', async () => (await alice.lines(`history|${room}`)).some((line) => line.includes('is now on call')));
+  const phone = await stage.subscribe(bob, service.device());
   await alice.ok(`set|${room}|escalate|${escalate}`);
   const trigger = async (text = 'disk 3 is full') => Number((await alice.ok(`trigger|${room}|||${text}`))[0]);
   return { alice, bob, phone, room, trigger };
@@ -67,6 +69,17 @@ describe('a page', { concurrency: true }, () => {
     // The next page may have been on its way already, but the one after it was not.
     assert.equal((await page(phone, pagesOf(phone).length + 1)).note.id, id);
     await alice.ok(`resolve|${id}`);
+  });
+
+  it('is not what tells a person of maintenance and of a handoff, which are pushed even from a muted room', async () => {
+    const { alice, bob, phone, room } = await onCall(stage);
+    const next = await stage.subscribe(alice);
+    for (const member of [alice, bob]) await member.ok(`notify|${room}|nothing`);
+    await alice.ok(`maintenance|${room}|2h`);
+    await until('the push about maintenance', () => phone.pushes.some(({ note }) => note.text?.includes('started maintenance for 2h')));
+    await bob.ok(`override|${room}|${alice.name}||8h`);
+    await until('the push about the handoff', () => next.pushes.some(({ note }) => note.text?.includes(`${alice.name} is now on call`)));
+    assert.deepEqual([pagesOf(phone), pagesOf(next)], [[], []]);
   });
 
   it('ends a subscription that is gone', async () => {

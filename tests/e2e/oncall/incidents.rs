@@ -187,8 +187,13 @@ fn a_change_that_is_repeated_with_its_key_is_done_once() {
     let mut answers = Vec::new();
     for (key, request) in requests.iter().enumerate() {
         answers.push(team.by("anna").expect(&format!("@k{key}|{request}"), &format!("@k{key}|ok|*")));
+        if request.starts_with("override|") {
+            team.await_pushed("msg|*|@pager|*");
+        }
     }
-    team.await_pushed("msg|*|@pager|*");
+    team.await_pushed(
+        "msg|*|@pager|#ops|*|anna has removed the heartbeat backup, so nobody is paged if that job stops.",
+    );
     let mut again = team.log_in(shared_cluster(), 2, "anna");
     for (key, request) in requests.iter().enumerate().rev() {
         again.expect(&format!("@k{key}|{request}"), &answers[key]);

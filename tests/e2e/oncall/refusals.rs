@@ -43,7 +43,7 @@ fn malformed_requests_are_refused() {
     let _turn = together();
     let (mut team, id) = team_with_incident(shared_cluster());
     let mut requests = Vec::new();
-    for duration in ["5", "m", "0s", "-5m", "+5m", "1.5h", "5x", "5 m", "1h30m", "367d", "53w", "99999999999999999999s"]
+    for duration in ["5", "m", "0s", "-5m", "+5m", "1.5h", "5x", "5 m", "30m1h", "367d", "53w", "99999999999999999999s"]
     {
         requests.extend([
             format!("set|#ops|escalate|{duration}"),

@@ -31,7 +31,7 @@ fn rig_all(cluster: &Cluster, line: &str) {
 
 /// Waits until `status --check` exits with this code, and prints these words.
 #[track_caller]
-fn await_check(cluster: &Cluster, code: i32, words: &str) {
+pub fn await_check(cluster: &Cluster, code: i32, words: &str) {
     let mut last = String::new();
     let found = wait_until("the status changes", PATIENCE, || {
         let output = run(cluster, &["status", "--check"]);

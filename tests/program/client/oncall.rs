@@ -27,7 +27,9 @@ async fn each_shorthand_sends_the_form_of_the_request_that_it_names() {
     };
     let first = trigger("db1").await;
     let paged = loop {
-        if let Event::Happened(event) = next(&mut events).await {
+        if let Event::Happened(event) = next(&mut events).await
+            && event.what != "mentioned"
+        {
             break event;
         }
     };
