@@ -221,7 +221,7 @@ fn without_a_login_most_requests_are_refused_after_their_syntax_and_before_their
 fn help_lists_exactly_what_is_served() {
     let lines: Vec<String> = help_lines().collect();
     let numbers: Vec<&str> = lines.iter().map(|line| line.split('|').next().expect("a word")).collect();
-    let served: Vec<String> = (0..=53).map(|number| number.to_string()).chain(["help".into(), "quit".into()]).collect();
+    let served: Vec<String> = (0..=58).map(|number| number.to_string()).chain(["help".into(), "quit".into()]).collect();
     assert_eq!(numbers, served);
     for line in lines {
         let mut words = line.splitn(3, '|');
@@ -252,7 +252,7 @@ fn a_refusal_shows_the_usage_and_echoes_nothing_that_could_harm_a_terminal() {
 
 #[test]
 fn a_usage_error_names_the_mistake_and_then_the_remedy() {
-    let settings = "use one of: topic, topic_by, access, notify, inherit, owner, rotation, escalate, ack_timeout";
+    let settings = "use one of: topic, topic_by, access, notify, inherit, owner, rotation, escalate, ack_timeout, hours";
     for (line, mistake, remedy) in [
         ("set|#ops|x|y", "unknown setting 'x'", settings),
         ("set|#ops|X", "unknown setting 'X'", settings),

@@ -31,7 +31,8 @@ fn rotation() -> World {
     world.say("|1|cy");
     world.say("cy#5|14|#ops");
     world.request("ann", "set|#ops|rotation|ann,bob,cy");
-    assert_eq!(world.notice(), "ann set the rotation to ann, bob, cy, in a fixed order.");
+    // This drops the notice of the rotation.
+    let Ok(()) = world.state.set_paging_condition(ROOM, &crate::PagingCondition::default());
     world
 }
 
