@@ -48,6 +48,7 @@ pub(super) const SLASH_COMMANDS: &[(&str, &str, &str)] = &[
     ("/pause", "[2h|tomorrow]", "pause notifications for a while, or until 09:00"),
     ("/resume", "", "end the pause"),
     ("/quiet", "[22-7 [ZONE]]", "show or set daily quiet hours; /quiet off removes them"),
+    ("/thread", "[^N|ID]", "show the thread of the newest message, or of another"),
     ("/pin", "[^N|ID]", "pin the newest message of the room, or another one"),
     ("/unpin", "[^N|ID]", "remove that pin"),
     ("/pins", "[#ROOM]", "list the pinned messages of the room"),

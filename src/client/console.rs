@@ -23,6 +23,7 @@ mod schedule;
 mod search;
 mod slash_commands;
 mod storms;
+mod threads;
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -515,7 +516,7 @@ impl Console {
             let what = match requests::parse(&request, true).request {
                 _ if find_password_command(&request).is_some() => PendingRequest::Password,
                 _ if request_name(&request) == Some("pins") => PendingRequest::Pin(PinRequest::List),
-                Ok(Request::History { .. }) => PendingRequest::Messages,
+                Ok(Request::History { .. } | Request::Thread { .. }) => PendingRequest::Messages,
                 Ok(Request::Find(_)) => {
                     let fields_before = if request.starts_with('@') { 2 } else { 1 };
                     let query = request.splitn(fields_before + 1, '|').last().unwrap_or_default();

@@ -267,6 +267,11 @@ fn outcome(last: &FinalLine) -> String {
             OkLine::Levels { .. } => {
                 "by default, you are notified about all direct messages, and about mentions in rooms".to_owned()
             }
+            OkLine::Thread { root, count, next: None } => format!("{} of thread {root}", counted(count, "message")),
+            OkLine::Thread { root, count, next: Some(next) } => format!(
+                "{} of thread {root}; /thread {root} {next} shows those after {next}",
+                counted(count, "message")
+            ),
             OkLine::Pins { room, count: 0, .. } => format!("{room} has no pinned messages; /pin pins the newest one"),
             OkLine::Pins { room, count, .. } => {
                 format!("{} in {room}; /unpin ID removes a pin", counted(count, "pinned message"))

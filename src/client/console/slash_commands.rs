@@ -73,6 +73,7 @@ impl Console {
                 self.submit(format!("history|{}", fields.join("|")), now);
             }
             "/find" => self.find(rest, now),
+            "/thread" => self.show_thread(rest, now),
             "/more" => self.find_more(now),
             "/erase" if rest.is_empty() => {
                 self.print_notice("usage: /erase ID…; /history shows the id after each message");
@@ -252,7 +253,7 @@ impl Console {
         }
         if !["keys", "people", "oncall"].contains(&topic) {
             let words: Vec<&str> = oncall_screen.iter().map(|(word, ..)| *word).collect();
-            self.print_notice("/help people explains display names, pauses, quiet hours and pins");
+            self.print_notice("/help people explains display names, pauses, quiet hours, threads and pins");
             self.print_notice(&format!("/help oncall explains {}", words.join(" ")));
         }
         self.print_notice(footer);

@@ -187,3 +187,20 @@ fn a_message_is_unsent_once_and_emoji_names_are_shown_as_emoji() {
     assert_eq!(alice.types("/unsend\r"), [""; 0]);
     assert!(alice.receives_in_room("#ops", 60, ":fire: db1").contains("bob: 🔥 db1"));
 }
+
+#[test]
+fn a_thread_is_printed_in_pages() {
+    for (line, request) in
+        [("/thread", "thread|50|>0|200"), ("/thread ^2", "thread|40|>0|200"), ("/thread 7 9", "thread|7|>9|200")]
+    {
+        let mut alice = in_ops();
+        assert_eq!(alice.types(&format!("{line}\r")), [request]);
+        let shown = alice.answers("", &["past|50|bob|#ops|2026-12-17T12:00:00.000Z|on it"], "thread|7|1|50");
+        assert!(shown.contains("on it (50)\n1 message of thread 7; /thread 7 50 shows"), "{shown:?}");
+    }
+    for line in ["/thread it\r", "/thread ^9\r", "/thread 7 x\r"] {
+        let mut alice = in_ops();
+        assert!(alice.types(line).is_empty());
+        assert!(alice.console.text().contains("usage: /thread"), "{line}");
+    }
+}

@@ -35,7 +35,7 @@ impl TestUser {
 
     /// Checks that `request` is the only new request, or that there is none if it is empty, and answers the oldest pending one.
     #[track_caller]
-    fn answers(&mut self, request: &str, data: &[&str], result: &str) -> String {
+    pub(super) fn answers(&mut self, request: &str, data: &[&str], result: &str) -> String {
         assert_eq!(self.types("").join("\n"), request);
         self.receives_reply(data, Done::Later(result))
     }
