@@ -57,6 +57,7 @@ pub(super) const SLASH_COMMANDS: &[(&str, &str, &str)] = &[
     ("/ack", "[ID…] [2h]", "acknowledge incidents, or those of the room you have seen"),
     ("/escalate", "ID", "page the next person now"),
     ("/resolve", "ID…|all", "end incidents, or those of the room that you have seen"),
+    ("/phone", "", "list, add or test the phones that get your pages"),
     ("/oncall", "[#ROOM]", "show who is on call, the rotation and the overrides"),
     ("/incidents", "[#ROOM]", "list unresolved incidents; /incidents severity sorts them"),
     ("/review", "[#ROOM] [7d]", "look back at resolved incidents, with figures"),

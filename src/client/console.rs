@@ -15,6 +15,7 @@ mod message_actions;
 mod oncall;
 mod password_check;
 mod people;
+mod phones;
 mod pins;
 mod profile;
 mod replies;
@@ -112,6 +113,10 @@ enum PendingRequest {
     People(PeopleRequest),
     /// A form of `/integration`.
     Integration,
+    /// A form of `/phone`.
+    Phone,
+    /// The request that follows `/oncall`, for who has a tested method.
+    Reach,
     /// A request that reads or changes the account's own settings.
     Profile(ProfileRequest),
     /// A request that lists or changes pins.

@@ -55,14 +55,14 @@ fn secret_field(line: &str) -> Option<usize> {
 /// Returns whether a line certainly contains no password, so that it may be written to a file. Only known commands and valid requests that
 /// take no password qualify.
 pub(super) fn holds_no_password(line: &str) -> bool {
-    const WITH_PASSWORD: [&str; 3] = ["/login", "/create", "/passwd"];
+    const WITH_PASSWORD: [&str; 4] = ["/login", "/create", "/passwd", "/phone"];
     if line.starts_with('/') {
         let word = line.split(' ').next().unwrap_or_default();
         return is_known_command(word) && !WITH_PASSWORD.contains(&word);
     }
     match requests::parse(line, true).request {
-        // The token of a link is as good as a password.
-        _ if matches!(request_name(line), Some("redeem" | "link")) => false,
+        // The token of a link and the key of a phone are as secret as a password.
+        _ if matches!(request_name(line), Some("redeem" | "link" | "contact")) => false,
         Ok(Request::Create { .. } | Request::Login { .. } | Request::Passwd { .. }) | Err(_) => false,
         Ok(_) => true,
     }

@@ -42,6 +42,8 @@ pub(crate) enum RequestKind {
     CreateLink,
     /// `integration|#room|create`.
     CreateIntegration,
+    /// A `contact` that adds, confirms or removes a phone.
+    ChangeContact,
     /// A change that needs no special handling.
     Change,
     Ping,
@@ -121,6 +123,7 @@ impl RequestKind {
             }
             numbers::ADMIN if kind == OpKind::Unkeyed => RequestKind::CreateLink,
             numbers::INTEGRATION if args.split('|').nth(1) == Some("create") => RequestKind::CreateIntegration,
+            numbers::CONTACT if kind == OpKind::Unkeyed && !args.starts_with("test") => RequestKind::ChangeContact,
             numbers::QUIT => RequestKind::Quit,
             _ => match kind {
                 OpKind::Read => RequestKind::Other,
@@ -147,6 +150,7 @@ impl RequestKind {
             | RequestKind::Trigger { .. }
             | RequestKind::CreateLink
             | RequestKind::CreateIntegration
+            | RequestKind::ChangeContact
             | RequestKind::Change
             | RequestKind::Quit => Class::Alone,
         }
@@ -164,7 +168,11 @@ impl RequestKind {
     pub(crate) fn needs_password(&self) -> bool {
         matches!(
             self,
-            RequestKind::Passwd(_) | RequestKind::Delete | RequestKind::CreateIntegration | RequestKind::CreateLink
+            RequestKind::Passwd(_)
+                | RequestKind::Delete
+                | RequestKind::CreateIntegration
+                | RequestKind::ChangeContact
+                | RequestKind::CreateLink
         )
     }
 }

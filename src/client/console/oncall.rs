@@ -253,7 +253,10 @@ impl Console {
             }
             _ if last.verdict() != Verdict::Ok => format!("error: {}", explain_refusal(&request, last)),
             OnCallRequest::DetailedList { by_severity: true, .. } => return self.print_reply(&sort_by_severity(reply)),
-            OnCallRequest::List | OnCallRequest::DetailedList { .. } => return self.print_reply(reply),
+            OnCallRequest::List | OnCallRequest::DetailedList { .. } => {
+                self.print_reply(reply);
+                return self.request_reach(reply, now);
+            }
             OnCallRequest::Page { room, text, .. } => {
                 let Some(triggered) = last.triggered() else { return self.print_reply(reply) };
                 let from = self.account.clone().unwrap_or_default();

@@ -191,3 +191,20 @@ fn the_list_has_details_if_the_replica_does() {
         alice.receives_reply(&ACKNOWLEDGED[..1], Done::Later("incidents|1")).contains("acknowledged by alice: full")
     );
 }
+
+#[test]
+fn a_phone_is_added_and_tested_and_its_key_stays_out_of_the_history() {
+    let mut alice = TestUser::logged_in();
+    for (line, request, result, shown) in [
+        ("/phone", "contact", "contact|0", "you have no phone"),
+        ("/phone ntfy", "contact|ntfy", "contact|ntfy|plainsong-1", "secret topic plainsong-1"),
+        ("/phone pushover uKey", "contact|pushover|uKey", "contact|pushover", "your key is saved"),
+        ("/phone test ntfy", "contact|test|ntfy", "contact|test|ntfy|failed|no quota", "failed: no quota"),
+        ("/phone remove ntfy", "contact|remove|ntfy", "contact|remove|ntfy", "no more pages through ntfy"),
+    ] {
+        assert_eq!(alice.types(&format!("{line}\r")), [request]);
+        let text = alice.is_answered(Done::Later(result));
+        assert!(text.contains(shown), "{line}: {text:?}");
+        assert_eq!([line, request].map(crate::client::passwords::holds_no_password), [false; 2]);
+    }
+}
