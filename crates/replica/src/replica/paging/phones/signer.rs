@@ -14,8 +14,9 @@ pub(super) struct Signer {
 }
 
 impl Signer {
+    /// Its prefix lets an operator open just this topic for writing.
     pub fn reply_topic(&self) -> ServiceId {
-        ServiceId::from_bits(self.sign("replies"))
+        ServiceId::parse(&format!("plainsong-replies-{:032x}", self.sign("replies"))).expect("it is short and plain")
     }
 
     /// Returns a tag that is the same whenever, and by whichever replica, these steps are sent.
