@@ -161,7 +161,7 @@ fn every_op_has_the_kind_that_the_protocol_promises() {
                  admin|erase|1 admin|owner|#a|a integration|#a|create|page|a integration|#a|revoke|1";
     let unkeyed = format!(
         "create|a login|a logout delete deliver ack|0 ack|00 passwd|x push push|end admin|invite|1d|1 admin|Reset|a \
-         redeem|{token}|a|x quit"
+         redeem|{token}|a|x contact|ntfy contact|test|push quit"
     );
     let mut covered = Ops::default();
     for (kind, lines) in [
@@ -252,7 +252,8 @@ fn a_refusal_shows_the_usage_and_echoes_nothing_that_could_harm_a_terminal() {
 
 #[test]
 fn a_usage_error_names_the_mistake_and_then_the_remedy() {
-    let settings = "use one of: topic, topic_by, access, notify, inherit, owner, rotation, escalate, ack_timeout, hours";
+    let settings =
+        "use one of: topic, topic_by, access, notify, inherit, owner, rotation, escalate, ack_timeout, hours";
     for (line, mistake, remedy) in [
         ("set|#ops|x|y", "unknown setting 'x'", settings),
         ("set|#ops|X", "unknown setting 'X'", settings),
@@ -288,6 +289,9 @@ fn a_usage_error_quotes_no_secret() {
         "ticket|hunter2",
         "ticket|end|bob|hunter2",
         "redeem|hunter2",
+        "contact|hunter2",
+        "contact|pushover|hunter2",
+        "contact|test|hunter2",
         "push|hunter2",
         "push|a|hunter2",
         "delete|hunter2",

@@ -5,6 +5,7 @@ mod duty;
 mod integrations;
 mod look_back;
 mod notices;
+mod phones;
 mod results;
 
 use super::*;

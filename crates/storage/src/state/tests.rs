@@ -16,6 +16,7 @@ use fastrand::Rng;
 use rusqlite::StatementStatus;
 use tempfile::TempDir;
 
+mod contacts;
 mod growth;
 mod integrations;
 mod paging;
