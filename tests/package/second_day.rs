@@ -90,7 +90,7 @@ impl<'a> Site<'a> {
         self.hosts[0].run(&format!("echo NTFY=http://{HUB}:{NTFY_PORT} > /etc/plainsong/oncall.env"));
         thread::scope(|scope| {
             scope.spawn(|| self.receive_page("disk 3 is full"));
-            self.follow("## Waking a silenced phone");
+            self.follow("## The paging command");
         });
     }
 
