@@ -428,3 +428,17 @@ test('an iPhone without push is told how to install the page', async () => {
   await hal.page.getByText('Share, Add to Home Screen, and open it there.', { exact: true }).waitFor();
   assert.deepEqual(hal.pushes, []);
 });
+
+test('a tap on a test page makes Web Push a tested method', async () => {
+  const una = await Device.start('una');
+  await until('it is subscribed', () => una.pushes.length >= 4);
+  await una.openAccount();
+  for (const name of ['Set up your phone', 'Test Browser notifications', 'Send a test page']) await button(una.page, name).click();
+  await una.page.getByText('no push service accepted the page').waitFor();
+  await una.deliver({ chat: 'una', id: 0, from: 'plainsong', text: 'a test', count: 1, test: true, testPage: true });
+  await una.shows(' test page: a test!');
+  await una.tap(' test page');
+  await una.shows();
+  await button(una.page, 'Done').click();
+  await una.page.getByText('Tested on').waitFor();
+});

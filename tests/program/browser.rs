@@ -147,6 +147,12 @@ fn a_push_rings_in_a_real_browser_and_a_tap_opens_its_chat() {
 }
 
 #[test]
+#[ignore = "needs Chromium, ntfy and Alertmanager"]
+fn a_phone_that_is_added_in_the_browser_acknowledges_after_the_leader_has_died() {
+    browse("lock-screen.mjs");
+}
+
+#[test]
 #[ignore = "manual: set PLAINSONG_RELEASED to the binary of the previous release"]
 fn web_clients_keep_working_behind_nginx_while_the_cluster_is_upgraded() {
     browse("upgrade.mjs");

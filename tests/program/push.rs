@@ -12,3 +12,9 @@ fn notifications_reach_a_mock_push_service() {
     // The cases mostly wait, so most files run at once. More would start more replicas than two cores can serve.
     run_tests(&mut Command::new("node"), "push", &["--test-concurrency=6"]);
 }
+
+#[test]
+#[ignore = "needs Node.js and ntfy"]
+fn phones_are_paged_and_acknowledge_through_ntfy_and_pushover() {
+    run_tests(&mut Command::new("node"), "push", &["phones.mjs"]);
+}

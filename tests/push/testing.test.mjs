@@ -52,6 +52,17 @@ describe('a test notification', { concurrency: true }, () => {
     await bob.refused('FORBIDDEN', 'push|test');
   });
 
+  it('can be a test page, whose acknowledgement counts while its subscription lasts', async () => {
+    const { bob, phone } = await stage.pair();
+    await bob.refused('FORBIDDEN', 'contact|tested');
+    assert.deepEqual(await bob.ok('contact|test|push'), ['test', 'push', 'accepted', '']);
+    assert.ok('testPage' in (await phone.next()).note);
+    await bob.ok('contact|tested');
+    assert.match(`${await bob.lines('contact')}`, /contact\|push\|active\|\d{4}-/);
+    await stage.service.device().subscribe(bob);
+    assert.deepEqual(await bob.lines('contact'), ['contact|push|active||']);
+  });
+
   it('needs a ticket and a subscription', async () => {
     const bob = await stage.account();
     await bob.refused('FORBIDDEN', 'push|test');

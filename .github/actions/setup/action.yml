@@ -12,6 +12,8 @@ runs:
     - uses: actions/setup-node@v4
       with:
         node-version: 22
+    # `.ci/packages` installs ntfy with it.
+    - uses: mamba-org/setup-micromamba@v2
     - uses: Swatinem/rust-cache@v2
     # The cache keeps only parts of the tools in this folder.
     - run: rm -rf target/tmp

@@ -1,0 +1,236 @@
+// @ts-check
+// Pages to phones: real replicas, a real ntfy server, and a mock of Pushover. Each test has its own.
+// Holds: A tap on a phone acknowledges the incidents of its page at most once, even if the leader has changed.
+
+import assert from 'node:assert/strict';
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, it } from 'node:test';
+
+import { PASSWORD, startCluster } from '../browser/cluster.mjs';
+import { Client } from './client.mjs';
+import { command, freePort } from './cluster.mjs';
+import { NtfyPhone, startNtfy } from './ntfy.mjs';
+import { Pushover, newKey } from './pushover.mjs';
+import { until } from './wait.mjs';
+
+/**
+ * Starts the services and a cluster, in whose room #ops anna is on call. She is connected to a follower, if there is one.
+ * @param {import('node:test').TestContext} t @param {{ replicas?: number, ntfySettings?: object, ntfyToken?: string, script?: string }} options
+ */
+async function startTeam(t, { replicas = 1, ntfySettings = {}, ntfyToken = '', script = '' } = {}) {
+  const [ntfy, pushover] = await Promise.all([startNtfy(ntfySettings), new Pushover().listen()]);
+  t.after(() => Promise.all([ntfy.stop(), pushover.close()]));
+  const oncall = {
+    rooms: ['#ops'],
+    min_seconds: 1,
+    command: script && 'page.sh',
+    ntfy: { url: ntfy.url, token_file: ntfyToken && 'ntfy-token' },
+    pushover: { url: pushover.url, token_file: 'pushover-token' },
+  };
+  const { cluster, addMember, end } = await startCluster(replicas, (cluster) => {
+    const files = { 'pushover-token': pushover.token, 'ntfy-token': ntfyToken, 'page.sh': `#!/bin/sh\n${script}` };
+    for (const [name, text] of Object.entries(files)) writeFileSync(join(cluster.folder, name), `${text}\n`, { mode: 0o700 });
+    cluster.more = { oncall };
+  });
+  t.after(async () => {
+    await end();
+    assert.deepEqual(pushover.faults, []);
+  });
+  const leader = await cluster.leader();
+  const home = cluster.replicas.find((replica) => replica !== leader) ?? leader;
+  const anna = await addMember('anna', home);
+  await anna.ok('set|#ops|rotation|anna');
+  /** @param {string} id @param {RegExp} pattern */
+  const shows = async (id, pattern) => pattern.test((await anna.lines(`incidents|${id}|details`)).filter((line) => line.startsWith('incident')).join('\n'));
+  return {
+    ntfy, pushover, cluster, oncall, leader, anna, shows,
+    add: (/** @type {string} */ name) => addMember(name, home),
+    addTopic: async (/** @type {Client} */ client) => new NtfyPhone(ntfy.url, (await client.ok('contact|ntfy'))[1]),
+    /** Pages one person, and returns the id. @param {string} name @param {string} text */
+    page: async (name, text) => (await anna.ok(`trigger|#ops|${name}||${text}`))[0],
+    /** @param {string} id @param {RegExp} pattern */
+    reaches: (id, pattern) => until(`incident ${id} matches ${pattern}`, () => shows(id, pattern)),
+  };
+}
+
+/** @param {Client} client @param {string} request @param {RegExp} pattern */
+const awaitLine = (client, request, pattern) => until(`${request} shows ${pattern}`, async () => (await client.lines(request)).some((line) => pattern.test(line)));
+
+/** Tests a phone. Replies are read in order, so all earlier taps have then been handled. @param {Client} client @param {NtfyPhone} phone */
+async function passTest(client, phone) {
+  const before = phone.notes.length;
+  const next = (/** @type {string} */ text) => until(text, () => phone.notes.slice(before).find(({ message }) => message.includes(text)));
+  assert.deepEqual(await client.ok('contact|test|ntfy'), ['test', 'ntfy', 'accepted', '']);
+  await phone.tap(await next('finish the test'));
+  assert.equal((await next('now tested')).priority, 2);
+}
+
+describe('pages to phones', { concurrency: 3 }, () => {
+  it('a forged tap changes nothing, and a real one counts once, also for the next leader', async (t) => {
+    const { anna, cluster, leader, addTopic, page, reaches, shows } = await startTeam(t, { replicas: 3 });
+    const phone = await addTopic(anna);
+    const id = await page('', 'disk "3" is full\u2028größe');
+    const note = await phone.awaitNote('disk "3" is full\ngröße');
+    assert.deepEqual([note.title, note.priority, note.click?.endsWith(`/#ops/${id}`)], [`Incident ${id} in #ops`, 5, true]);
+    const later = await page('', 'not in that page');
+    for (const [from, to] of /** @type {[RegExp, string][]} */ ([[/\d+~/, `${later}~`], [/~.*/, `~${'0'.repeat(32)}`], [/.*/, '|'.repeat(4000)]])) {
+      await phone.tap(note, (body) => body.replace(from, to));
+    }
+    await passTest(anna, phone);
+    assert.ok(await shows(id, /triggered/));
+    await phone.tap(note);
+    await reaches(id, /acknowledged\|anna/);
+    await anna.ok(`escalate|${id}`);
+    await phone.tap(note);
+    await cluster.kill(leader);
+    await until('the next leader has read the tap', async () => {
+      const log = await cluster.run('log', '--id', `${(leader.id % 3) + 1}`);
+      return log.split(`acknowledged|${note.actions?.[0].body.split('~')[0]}`).length > 2;
+    });
+    await passTest(anna, phone);
+    assert.deepEqual([await shows(id, /triggered/), await shows(later, /triggered/)], [true, true]);
+  });
+
+  it('the next leader polls a receipt, and cancels a page whose receipt never arrived', async (t) => {
+    const { anna, cluster, leader, pushover, add, page, reaches } = await startTeam(t, { replicas: 3 });
+    await anna.ok(`contact|pushover|${pushover.addUser()}`);
+    await (await add('bob')).ok(`contact|pushover|${pushover.addUser('hang')}`);
+    const id = await page('anna', `first ${'😀'.repeat(1500)}`);
+    await reaches(id, /accepted/);
+    const lost = await page('bob', 'second');
+    const [first, second] = [await pushover.awaitMessage('first'), await pushover.awaitMessage('second')];
+    await cluster.kill(leader);
+    await anna.ok(`acknowledge|${lost}`);
+    await until('the ringing stops', () => second.isCancelled);
+    await until('it is polled', () => first.polls.length);
+    assert.equal(first.isCancelled, false);
+    first.acknowledgedBy = first.fields.user;
+    await reaches(id, /acknowledged\|anna/);
+  });
+
+  it('a refusal by Pushover is named and never repeated, and a server error is tried elsewhere', async (t) => {
+    const { anna, cluster, leader, pushover, add, page, reaches } = await startTeam(t, { replicas: 3 });
+    await anna.ok(`contact|pushover|${newKey()}`);
+    await (await add('bob')).ok(`contact|pushover|${pushover.addUser([429, {}])}`);
+    await (await add('cy')).ok(`contact|pushover|${pushover.addUser([500, {}])}`);
+    await add('dan');
+    await reaches(await page('', 'a'), /failed\|the Pushover user key is invalid/);
+    await awaitLine(anna, 'status', /the last page in #ops failed.*user key is invalid/);
+    await reaches(await page('bob', 'b'), /failed\|the Pushover message quota is exhausted/);
+    await reaches(await page('dan', 'd'), /unreachable\|no phone is set up/);
+    assert.doesNotMatch(leader.log, /asking replica/);
+    await reaches(await page('cy', 'c'), /accepted/);
+    assert.match(leader.log, /asking replica/);
+
+    const file = join(cluster.folder, 'pushover-token');
+    writeFileSync(file, newKey());
+    assert.equal((await anna.ok('contact|test|pushover'))[3], "the operator's Pushover token is missing or invalid");
+    rmSync(file);
+    await awaitLine(anna, 'status', new RegExp(`replica ${leader.id} cannot read a token`));
+    assert.match(await cluster.run('check-config'), /warning: `oncall.pushover.token_file` cannot be used/);
+  });
+
+  it('another replica sends and takes the acknowledgement if the leader reaches neither service', async (t) => {
+    const { anna, cluster, leader, oncall, pushover, add, addTopic, page, reaches } = await startTeam(t, { replicas: 3 });
+    const phone = await addTopic(anna);
+    await (await add('bob')).ok(`contact|pushover|${pushover.addUser()}`);
+    oncall.ntfy.url = oncall.pushover.url = `http://127.0.0.1:${await freePort()}`;
+    await cluster.kill(leader, 'SIGTERM');
+    await cluster.start(leader);
+    await until('it leads again', async () => !(await command(join(cluster.folder, 'config.yaml'), ['leader', '--to', `${leader.id}`])).code);
+    const ids = [await page('anna', 'first'), await page('bob', 'second')];
+    await phone.tap(await phone.awaitNote('first'));
+    const message = await pushover.awaitMessage('second');
+    message.acknowledgedBy = message.fields.user;
+    for (const id of ids) await reaches(id, /acknowledged/);
+    assert.match(leader.log, /ntfy did not answer/);
+  });
+
+  it('a service or a command that hangs delays neither another method nor its result', async (t) => {
+    const { anna, leader, ntfy, pushover, add, addTopic, page, reaches } = await startTeam(t, { script: 'exec sleep 40' });
+    const bob = await add('bob');
+    const [phone] = [await addTopic(anna), await addTopic(bob)];
+    await anna.ok(`contact|pushover|${pushover.addUser('hang')}`);
+    await bob.ok(`contact|pushover|${pushover.addUser()}`);
+    await reaches(await page('anna', 'first'), /accepted/);
+    await phone.awaitNote('first');
+    assert.doesNotMatch(leader.log, /did not answer|oncall.command/);
+    ntfy.child.kill('SIGSTOP');
+    await reaches(await page('bob', 'second'), /accepted/);
+    assert.doesNotMatch(leader.log, /paging bob/);
+    await until('both time out', () => /Pushover did not answer[^]*ntfy did not answer/.test(leader.log));
+  });
+
+  it('a page to all uses two connections, and one tap by a member silences the others', async (t) => {
+    const { anna, pushover, add, page, reaches, shows } = await startTeam(t);
+    await anna.ok('set|#ops|rotation|');
+    for (const name of ['bob', 'cy', 'dan', 'eve', 'fay']) await (await add(name)).ok(`contact|pushover|${pushover.addUser()}`);
+    const id = await page('', 'all');
+    await reaches(id, /accepted\|5 of 6 members/);
+    assert.equal(pushover.peak, 2);
+    const [group, own] = pushover.messages;
+    group.acknowledgedBy = newKey();
+    await until('the tap of a stranger is handled', () => group.isCancelled);
+    assert.ok(await shows(id, /triggered/));
+    own.acknowledgedBy = own.fields.user;
+    await reaches(id, /acknowledged/);
+    await until('all are silent', () => pushover.messages.every(({ isCancelled }) => isCancelled));
+  });
+
+  it('a change needs the password, a new password limits a phone, and only listed rooms ring it', async (t) => {
+    const { anna, leader, ntfy, addTopic, page, reaches } = await startTeam(t);
+    const phone = await addTopic(anna);
+    const device = await Client.connect(leader.port);
+    t.after(() => device.close());
+    await device.ok(`login|anna|${await anna.ok('ticket')}`);
+    for (const change of ['ntfy', `pushover|${newKey()}`, 'remove|ntfy', 'confirm|ntfy']) await device.refused('FORBIDDEN', `contact|${change}`);
+    for (const bad of [`ntfy|${ntfy.url}`, 'pushover', `pushover|${newKey()},${newKey()}`, 'test|sms']) await anna.refused('BAD_REQUEST', `contact|${bad}`);
+    await awaitLine(device, 'contact', /^contact\|ntfy\|active\|\|$/);
+    await anna.ok('join|#lunch');
+    assert.deepEqual(await anna.ok('contact|#lunch'), ['#lunch', 'unlisted', 'ntfy,pushover']);
+    await reaches((await anna.ok('trigger|#lunch|||soup'))[0], /unreachable/);
+    await anna.ok(`passwd|new ${PASSWORD}`);
+    await page('', 'disk');
+    assert.equal((await phone.awaitNote('cannot acknowledge')).actions, undefined);
+    assert.equal(phone.pages.length, 1);
+    await anna.ok('contact|confirm|ntfy');
+    await passTest(anna, phone);
+    await awaitLine(anna, 'contact|#ops', /^reach\|anna\|ntfy\|ntfy$/);
+  });
+
+  it('a closed ntfy server works with the access rules of the manual, and its quota is named', async (t) => {
+    const ntfyToken = `tk_${newKey().slice(1)}`;
+    const ntfySettings = {
+      'auth-file': 'users.db',
+      'auth-default-access': 'deny-all',
+      'auth-users': [`pager:$2a$10$${'a'.repeat(53)}:user`],
+      'auth-tokens': [`pager:${ntfyToken}`],
+      'auth-access': ['pager:plainsong-*:read-write', '*:plainsong-*:read-only', '*:plainsong-replies-*:write-only'],
+      'visitor-message-daily-limit': 4,
+    };
+    const { anna, addTopic, page, reaches } = await startTeam(t, { ntfySettings, ntfyToken });
+    await passTest(anna, await addTopic(anna));
+    await anna.ok('contact|test|ntfy');
+    await reaches(await page('', 'disk'), /failed\|the ntfy message quota is exhausted/);
+  });
+
+  it('phones outlast a restart, and no output shows a secret', async (t) => {
+    const { anna, cluster, leader, pushover, addTopic, page, reaches } = await startTeam(t);
+    const [phone, invalid, key] = [await addTopic(anna), newKey(), pushover.addUser()];
+    for (const request of [`pushover|${invalid}`, 'test|pushover', `pushover|${key}`]) await anna.ok(`contact|${request}`);
+    await reaches(await page('', 'disk is full'), /accepted/);
+    const [note, message] = [await phone.awaitNote('disk is full'), await pushover.awaitMessage('disk is full')];
+    await cluster.kill(leader);
+    await phone.tap(note);
+    cluster.env = { RUST_LOG: 'trace' };
+    await cluster.start(leader);
+    await until('the tap stops the other phone', () => message.isCancelled);
+
+    let all = leader.log;
+    for (const line of ['log --id 1', 'check-config --print', 'report', 'export --id 1 --room #ops']) all += await cluster.run(...line.split(' '));
+    assert.match(all, /add\|ntfy\|\w+\|\(hidden\)/);
+    const { url = '', body = '' } = note.actions?.[0] ?? {};
+    for (const secret of [phone.topic, invalid, key, pushover.token, message.receipt, url.slice(-32), body.slice(-32)]) assert.ok(!all.includes(secret), secret);
+  });
+});
