@@ -27,7 +27,7 @@ export function setUpThreadPanel(talk, close) {
     $('app').classList.toggle('threading', Boolean(log));
     panel.role = log && getComputedStyle($('talk')).visibility === 'hidden' ? 'main' : 'complementary';
     put($('thread-title'), log && talk.incidents.get(log.root) ? `Incident ${log.root}` : 'Thread');
-    put($('thread-chat'), log?.chat ?? '');
+    put($('thread-chat'), log ? talk.groups.title(log.chat) : '');
     put($('thread-problem'), log ? describeProblem(log) : '');
     // The keyboard of a phone would cover half of the messages.
     const target = isTouch() ? 'log' : 'message';
