@@ -51,7 +51,12 @@ impl ApplyContext<'_> {
         archive.severity = Some(severity.clone());
         let event =
             MessageEvent { id, detail: EventDetail::Severity { word: severity.as_str(), rank: severity.rank() } };
-        self.effects.push(Effect::Event(self.event(room, event.kind(), sender, event.to_string())));
+        let event = Effect::Event(self.event(room, event.kind(), sender, event.to_string()));
+        // A session drops an event that comes after the message of the same entry.
+        let is_own_message =
+            |effect: &Effect| matches!(effect, Effect::MessagePosted { message, .. } if message.id.0 == self.index);
+        let position = self.effects.iter().rposition(is_own_message).unwrap_or(self.effects.len());
+        self.effects.insert(position, event);
         storage.set_incident_archive(id, &archive)
     }
 }
