@@ -130,6 +130,18 @@ fn a_browser_shows_the_result_of_each_page() {
 
 #[test]
 #[ignore = "needs Chromium"]
+fn a_browser_looks_back_at_a_week_of_incidents() {
+    browse("look-back.mjs");
+}
+
+#[test]
+#[ignore = "needs Chromium"]
+fn replicas_keep_the_past_of_incidents() {
+    browse("incident-archive.mjs");
+}
+
+#[test]
+#[ignore = "needs Chromium"]
 fn a_browser_opens_old_messages_and_threads() {
     browse("history.mjs");
 }
