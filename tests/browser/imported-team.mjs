@@ -274,7 +274,7 @@ test('on a phone, a notice stays below the header that an incident has pushed do
   await send('root', 'join|#ops', 'trigger|#ops|||disk full');
   const page = await signIn('root', PHONE);
   await row(page, 'rooms', '#ops').click();
-  await page.locator('#foldincidents').click();
+  await page.locator('#incidents').waitFor();
   await box(page, 'Message').fill('hello @nobody-of-this-name');
   await button(page, 'Send').click();
   await shows(page, 'matches no one');

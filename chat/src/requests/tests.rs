@@ -153,7 +153,8 @@ fn every_op_has_the_kind_that_the_protocol_promises() {
     let token = token.as_str();
     let reads = format!(
         "list history who status ping rooms members|#a chats find|x notify notify|#a block oncall|#a shifts|#a incidents heartbeat|#a \
-         heartbeat|#a| people whois|a profile pins|#a mentions|1 thread|1|>0|5 threads|1,2 admin|Links link|{token} help"
+         heartbeat|#a| people whois|a profile pins|#a mentions|1 thread|1|>0|5 threads|1,2 admin|Links link|{token} help \
+         groups traits|a admin|newcomers|>a"
     );
     let keyed = "send|a|x erase|1 ack|1 join|#a leave|#a set|#a|topic|x set|#a|escalate|5m end|#a edit|1|x react|1|x unreact|1|x \
                  reply|1|x notify|#a|all block|a unblock|a unsend|1 override|#a|a maintenance|#a|0 trigger|#a|||x acknowledge|1 escalate|1 \
@@ -161,7 +162,7 @@ fn every_op_has_the_kind_that_the_protocol_promises() {
                  admin|erase|1 admin|owner|#a|a integration|#a|create|page|a integration|#a|revoke|1";
     let unkeyed = format!(
         "create|a login|a logout delete deliver ack|0 ack|00 passwd|x push push|end admin|invite|1d|1 admin|Reset|a \
-         redeem|{token}|a|x contact|ntfy contact|test|push quit"
+         admin|welcome|a link|{token}|accept redeem|{token}|a|x contact|ntfy contact|test|push quit"
     );
     let mut covered = Ops::default();
     for (kind, lines) in [
