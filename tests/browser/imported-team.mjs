@@ -75,7 +75,7 @@ async function signIn(name, options) {
 /** Opens a link in a new browser that has not yet been asked for notifications. @param {string} link @param {Options} [options] */
 async function follow(link, options) {
   const page = await visit(1, options);
-  // A headless browser cannot ask, and so begins with a denial.
+  // A headless browser has nobody to ask.
   await page.addInitScript(() => {
     Object.defineProperty(Notification, 'permission', { get: () => sessionStorage.permission ?? 'default' });
     Notification.requestPermission = async () => (sessionStorage.permission = 'denied');
@@ -120,6 +120,8 @@ test('an imported group chat is listed with the direct messages, and notifies li
   await look(bob, 'group');
   await send('bob', `notify|${GROUP}|mentioned`);
   await bob.reload();
+  // The members are fetched after the levels.
+  await bob.locator('#here').waitFor();
   await bob.locator('#title').click();
   assert.equal(await bob.getByLabel('Notify me about').inputValue(), 'mentioned');
 });
@@ -189,7 +191,7 @@ test('suspended accounts and programs are not offered, bots are marked, and avat
   const page = await signIn('anna');
   await open(page, '#general');
   await row(page, 'everyone', 'zed').waitFor();
-  for (const name of ['gone', 'jira', 'deploys']) assert.equal(await row(page, 'everyone', name).count(), 0, name);
+  for (const name of ['gone', 'jira', 'deploys']) await row(page, 'everyone', name).waitFor({ state: 'detached' });
   const message = (/** @type {string} */ text) => page.locator('#log .line').filter({ hasText: text });
   for (const text of ['hello from jira', 'version 7 is live']) await message(text).getByText('BOT').waitFor();
   assert.equal(await message('hello from gone').getByText('BOT').count(), 0);

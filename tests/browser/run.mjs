@@ -59,6 +59,17 @@ test('two people at two replicas make accounts and talk in a room', async () => 
   await chat(bob, '#ops').waitFor();
 });
 
+test('signing up needs a password of eight characters, and a shorter one still signs in', async () => {
+  const page = await visit(1);
+  await box(page, 'Name').fill('terse');
+  await box(page, 'Password').fill('1');
+  await button(page, 'Sign up').click();
+  await page.getByRole('alert').getByText('Choose a password of at least 8 characters.').waitFor();
+  await lines(1, 'create|terse|1');
+  await button(page, 'Sign in').click();
+  await box(page, 'Open').waitFor();
+});
+
 test('a wrong password is told in a sentence', async () => {
   const page = await visit(1);
   await box(page, 'Name').fill('alice');

@@ -44,7 +44,7 @@ export function setUpLinkPage(talk, connection, { changed, signOut }) {
   const leave = button('', { onclick: () => (hasRooms() && !talk.login.account ? acceptAfterLogin() : close()) });
   const join = button('', { className: 'main', onclick: acceptAfterLogin });
   const offer = setUpNotificationOffer(talk, changed);
-  const page = el('main', { id: 'linkpage' }, el('div', { className: 'card' }, content, signedIn, leave));
+  const page = el('main', { id: 'linkpage' }, el('div', { className: 'card' }, content, leave));
   /** @type {Redemption | undefined} */
   let current;
   /** The invitation that is accepted as soon as an account is signed in. @type {Redemption | undefined} */
@@ -114,7 +114,7 @@ export function setUpLinkPage(talk, connection, { changed, signOut }) {
     if (redemption !== current) return;
     const { link, problem, canRetry } = redemption;
     if (link) {
-      content.replaceChildren(el('h1', {}, TITLES[link.kind]), el('p', {}, describeLink(link)), join, makeForm(redemption, link));
+      content.replaceChildren(el('h1', {}, TITLES[link.kind]), el('p', {}, describeLink(link)), join, signedIn, makeForm(redemption, link));
       if (!isTouch()) /** @type {HTMLElement | null} */ (content.querySelector('input:not([readonly])'))?.focus();
     } else {
       if (!canRetry) forgetToken();

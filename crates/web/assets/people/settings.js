@@ -19,7 +19,9 @@ function announceResets(resets) {
   const newest = resets.at(-1);
   if (!newest) return '';
   const others = resets.length > 1 ? ` Your settings list ${counting(resets.length - 1, 'earlier reset')}.` : '';
-  return `${describeReset(newest)}${others} If you did not ask for this, tell the operator of this server.`;
+  // Nobody asks for a welcome link.
+  const deed = newest.by === '@operator' ? 'ask for this' : 'use that link yourself';
+  return `${describeReset(newest)}${others} If you did not ${deed}, tell the operator of this server.`;
 }
 
 /** Says why notifications are held back now, or returns an empty string. @param {Talk['profile']} profile @param {number} now */

@@ -65,9 +65,12 @@ export function makePeoplePicker(talk, excluded, changed) {
   function draw() {
     const word = typed();
     const isMatch = (/** @type {string} */ name) => fold(name).includes(fold(word)) || talk.people.matches(name, word);
-    const isOffered = (/** @type {string} */ name) => isMatch(name) && name !== talk.me && !chosen.has(name) && !excluded.includes(name) && talk.directory.isReachable(name);
+    const isOffered = (/** @type {string} */ name) => isMatch(name) && name !== talk.me && !chosen.has(name) && !excluded.includes(name);
     const rank = (/** @type {string} */ name) => (name === word ? 0 : name.startsWith(word) ? 1 : 2);
-    const offered = known().filter(isOffered).sort((a, b) => rank(a) - rank(b)).slice(0, OFFERED_MAX);
+    const offered = [];
+    for (const name of known().filter(isOffered).sort((a, b) => rank(a) - rank(b))) {
+      if (offered.length < OFFERED_MAX && talk.directory.isReachable(name)) offered.push(name);
+    }
     sync(chips, [...chosen].map((key) => ({ key })), makeChip, updateName);
     sync(list, offered.map((key) => ({ key })), ({ key }) => el('p', { role: 'option', onclick: () => choose([key]) }, avatar(key), said('span', '', key)), updateName);
     list.hidden = !offered.length;
