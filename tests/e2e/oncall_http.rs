@@ -33,6 +33,13 @@ impl Team {
         format!("{0}:{0}:{1}", self.name, self.ticket)
     }
 
+    /// Creates an integration key with which `program` can page the room.
+    pub fn create_page_key(&mut self, program: &str) -> String {
+        let request = format!("integration|#{}|create|page|{program}", self.name);
+        let reply = self.owner.client().request_with_retries(&request).expect("the owner may");
+        reply.last.rsplit('|').next().expect("the key is the last field").to_owned()
+    }
+
     pub fn login(&self) -> String {
         basic(&format!("{}:{}", self.name, self.ticket))
     }

@@ -64,14 +64,25 @@ fn begin_trigger(at: SocketAddr, team: &Team) -> impl FnOnce() -> u64 + use<> {
 
 /// Opens and resolves an incident through each route.
 fn assert_all_routes_work(at: SocketAddr, team: &mut Team) {
+    let (key, login) = (team.routing_key(), team.login());
+    assert_routes_accept(at, team, &key, &login);
+}
+
+/// Does the same with an integration key that is created after the fault, so that the replica may not know it.
+fn assert_a_new_key_works(at: SocketAddr, team: &mut Team) {
+    let key = team.create_page_key("monitor");
+    assert_routes_accept(at, team, &key, &format!("Authorization: Bearer {key}\r\n"));
+    assert_eq!(post_once(at, &format!("/rooms/other/incidents?key={key}"), "", "down").0, 403);
+}
+
+fn assert_routes_accept(at: SocketAddr, team: &mut Team, key: &str, login: &str) {
     let before = team.incidents();
-    let key = team.routing_key();
     for (status, action, suffix, opened) in [("firing", "trigger", "/fail", 3), ("resolved", "resolve", "", 0)] {
         let notification = json!({ "receiver": "ops", "groupKey": "g", "alerts": [{ "status": status }] });
         let event =
             json!({ "routing_key": key, "event_action": action, "dedup_key": "e", "payload": { "summary": "x" } });
         let responses = [
-            post_once(at, INCIDENTS, &team.login(), &notification.to_string()),
+            post_once(at, INCIDENTS, login, &notification.to_string()),
             post_once(at, "/v2/enqueue", "", &event.to_string()),
             post_once(at, &format!("/ping/{key}/backup{suffix}"), "", ""),
             post_once(at, &format!("/ping/{key}/backup/start"), "", ""),
@@ -124,6 +135,7 @@ fn a_follower_with_a_slow_disk_loses_and_doubles_no_alert() {
     await_log(&cluster, 3, "clients are sent to the other replicas");
     assert_eq!(team.incidents(), [format!("{id} triggered")]);
     assert_all_routes_work(at, &mut team);
+    assert_a_new_key_works(at, &mut team);
 
     // An idle machine gets more than a relay link carries at a time.
     let storm = if is_timed() { 300 } else { 20 };
@@ -152,6 +164,7 @@ fn a_replica_that_is_cut_off_passes_alerts_on_while_it_reaches_any_other() {
         network.cut(&[1], &[3])?;
         let id = finish();
         assert_all_routes_work(at, &mut team);
+        assert_a_new_key_works(at, &mut team);
         await_log(&cluster, 3, "are passed on to replica 2");
 
         network.cut(&[3], &[2])?;

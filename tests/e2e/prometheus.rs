@@ -7,9 +7,9 @@ use rustix::process::Signal;
 
 use self::programs::{Endpoint, Prometheus};
 use crate::alerts::Alertmanager;
-use crate::harness::{PATIENCE, says, together, with_web_ports};
+use crate::harness::{PATIENCE, together, with_web_ports};
 use crate::oncall_http::Team;
-use crate::web::{basic, post, web};
+use crate::web::{post, web};
 
 /// A cluster in which the owner of `#ops` is on call.
 struct Pager {
@@ -27,14 +27,14 @@ impl Pager {
         Self { team, cluster }
     }
 
-    /// Returns the recipe for this cluster and an account, with a shorter interval.
-    fn recipe(&self, account: &str, ticket: &str) -> String {
+    /// Returns the recipe for this cluster and a new key of `program`, with a shorter interval.
+    fn recipe(&mut self, program: &str) -> String {
         let mut config = recipes::ALERTMANAGER_ROUTE.replace("10s", "1s") + recipes::WEBHOOK_RECEIVER;
         for id in self.cluster.ids() {
             config = config
                 .replace(&format!("https://host{id}.chat.example"), &format!("http://{}", web(&self.cluster, id)));
         }
-        config.replace("alertmanager-eu", account).replace("ticket-…", ticket)
+        config.replace("PAGE_KEY", &self.team.create_page_key(program))
     }
 
     /// Waits until all three replicas have accepted `count` notifications of this Alertmanager. Returns the unresolved incidents.
@@ -62,7 +62,7 @@ impl Pager {
 fn an_alert_that_fires_again_after_a_gap_pages_again() {
     let _turn = together();
     let mut pager = Pager::start();
-    let alertmanager = Alertmanager::start(&pager.recipe("ops", &pager.team.ticket));
+    let alertmanager = Alertmanager::start(&pager.recipe("alertmanager"));
     let prometheus = Prometheus::start(&[&alertmanager], "2s");
     prometheus.set_firing(&["db1"]);
     let first = pager.incidents_after(&alertmanager, 1);
@@ -85,7 +85,7 @@ fn an_alert_that_fires_again_after_a_gap_pages_again() {
 fn an_incident_stays_open_when_max_alerts_hides_the_firing_alert() {
     let _turn = together();
     let mut pager = Pager::start();
-    let config = pager.recipe("ops", &pager.team.ticket).replace("- url:", "- max_alerts: 1\n        url:");
+    let config = pager.recipe("alertmanager").replace("- url:", "- max_alerts: 1\n        url:");
     let alertmanager = Alertmanager::start(&config);
     let prometheus = Prometheus::start(&[&alertmanager], "1m");
     prometheus.set_firing(&["db1", "db2"]);
@@ -104,7 +104,7 @@ fn an_incident_stays_open_when_max_alerts_hides_the_firing_alert() {
 fn a_peers_late_resolve_does_not_close_the_next_outage() {
     let _turn = together();
     let mut pager = Pager::start();
-    let config = pager.recipe("ops", &pager.team.ticket);
+    let config = pager.recipe("alertmanager");
     let alertmanager = Alertmanager::start(&config);
     // The test holds back the notifications of a second Alertmanager, as a slow network would.
     let held = Endpoint::start();
@@ -121,7 +121,7 @@ fn a_peers_late_resolve_does_not_close_the_next_outage() {
     let incidents = pager.incidents_after(&alertmanager, 3);
     pager.assert_one_pages(&incidents);
 
-    let login = basic(&format!("ops:{}", pager.team.ticket));
+    let login = format!("Authorization: Bearer {}\r\n", pager.team.create_page_key("alertmanager"));
     let response = post(web(&pager.cluster, 1), "/rooms/ops/incidents?alertmanager", &login, &late_resolve);
     assert_eq!(response.0, 200, "{response:?}");
     assert_eq!(pager.team.incidents(), incidents);
@@ -132,11 +132,7 @@ fn a_peers_late_resolve_does_not_close_the_next_outage() {
 fn two_installations_with_their_own_accounts_keep_their_own_incidents() {
     let _turn = together();
     let mut pager = Pager::start();
-    let [eu, us] = ["alertmanager-eu", "alertmanager-us"].map(|account| {
-        let printed = says(&pager.cluster, 0, &["account", "create", account, "--ticket", "--join", "#ops"]);
-        let ticket = printed.lines().find(|line| line.starts_with("ticket-")).expect("it is printed");
-        Alertmanager::start(&pager.recipe(account, ticket))
-    });
+    let [eu, us] = ["alertmanager-eu", "alertmanager-us"].map(|program| Alertmanager::start(&pager.recipe(program)));
     let [prometheus_eu, prometheus_us] = [&eu, &us].map(|alertmanager| Prometheus::start(&[alertmanager], "1m"));
     prometheus_us.set_firing(&["db2"]);
     let incidents_us = pager.incidents_after(&us, 1);

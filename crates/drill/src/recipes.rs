@@ -13,11 +13,11 @@ pub const WEBHOOK_RECEIVER: &str = "receivers:
   - name: oncall
     webhook_configs:
       - url: https://host1.chat.example/rooms/ops/incidents?alertmanager
-        http_config: &account { basic_auth: { username: alertmanager-eu, password: ticket-… } }
+        http_config: &key { authorization: { credentials: PAGE_KEY } }
       - url: https://host2.chat.example/rooms/ops/incidents?alertmanager
-        http_config: *account
+        http_config: *key
       - url: https://host3.chat.example/rooms/ops/incidents?alertmanager
-        http_config: *account
+        http_config: *key
 ";
 
 /// The same receiver with PagerDuty's API.
@@ -25,11 +25,11 @@ pub const PAGERDUTY_RECEIVER: &str = "receivers:
   - name: oncall
     pagerduty_configs:
       - url: https://host1.chat.example/v2/enqueue
-        routing_key: ops:alertmanager-eu:ticket-…
+        routing_key: PAGE_KEY
       - url: https://host2.chat.example/v2/enqueue
-        routing_key: ops:alertmanager-eu:ticket-…
+        routing_key: PAGE_KEY
       - url: https://host3.chat.example/v2/enqueue
-        routing_key: ops:alertmanager-eu:ticket-…
+        routing_key: PAGE_KEY
 ";
 
 /// The route for an alert that always fires.
@@ -42,11 +42,11 @@ pub const WATCHDOG_ROUTE: &str = "  routes:
 /// The receiver that turns that alert into a heartbeat.
 pub const WATCHDOG_RECEIVER: &str = "  - name: watchdog
     webhook_configs:
-      - url: https://host1.chat.example/ping/ops:alertmanager-eu:ticket-…/prometheus-eu?timeout=5m
+      - url: https://host1.chat.example/ping/PAGE_KEY/prometheus-eu?timeout=5m
         send_resolved: false
-      - url: https://host2.chat.example/ping/ops:alertmanager-eu:ticket-…/prometheus-eu?timeout=5m
+      - url: https://host2.chat.example/ping/PAGE_KEY/prometheus-eu?timeout=5m
         send_resolved: false
-      - url: https://host3.chat.example/ping/ops:alertmanager-eu:ticket-…/prometheus-eu?timeout=5m
+      - url: https://host3.chat.example/ping/PAGE_KEY/prometheus-eu?timeout=5m
         send_resolved: false
 ";
 
@@ -60,31 +60,32 @@ receivers:
   - name: ops
     webhook_configs:
       - url: https://host1.chat.example/rooms/ops?alertmanager
-        http_config: &account { basic_auth: { username: alerts, password: secret } }
+        http_config: &key { authorization: { credentials: POST_KEY } }
       - url: https://host2.chat.example/rooms/ops?alertmanager
-        http_config: *account
+        http_config: *key
       - url: https://host3.chat.example/rooms/ops?alertmanager
-        http_config: *account
+        http_config: *key
 ";
 
 /// A job reports that it ran.
-pub const JOB_REPORT: &str = "curl -fsS -m 10 --retry 5 --retry-all-errors -o /dev/null 'https://chat.example/ping/ops:monitor:ticket-…/backup?timeout=25h'
+pub const JOB_REPORT: &str =
+    "curl -fsS -m 10 --retry 5 --retry-all-errors -o /dev/null 'https://chat.example/ping/PAGE_KEY/backup?timeout=25h'
 ";
 
 /// A job reports its exit status and its output.
 pub const JOB_STATUS: &str = r#"printf '%s' "$output" | curl -fsS -m 10 --retry 5 --retry-all-errors -o /dev/null --data-binary @- \
-  "https://chat.example/ping/ops:monitor:ticket-…/backup/$status?timeout=25h"
+  "https://chat.example/ping/PAGE_KEY/backup/$status?timeout=25h"
 "#;
 
 /// A script triggers an incident.
 pub const SCRIPT_TRIGGER: &str = r#"for host in host1 host2 host3 host1 host2 host3; do
-  curl -fsS -m 8 -u monitor:ticket-… -d 'disk 3 is full' "https://$host.chat.example/rooms/ops/incidents?dedup=db1" && break
+  curl -fsS -m 8 -d 'disk 3 is full' "https://$host.chat.example/rooms/ops/incidents?dedup=db1&key=PAGE_KEY" && break
 done
 "#;
 
 /// A script posts a message.
 pub const SCRIPT_MESSAGE: &str = r#"curl --fail-with-body -m 10 --retry 5 --retry-all-errors -H "Idempotency-Key: $(cat /proc/sys/kernel/random/uuid)" \
-  -u job:secret -d 'disk 3 is full' https://chat.example/rooms/ops
+  -d 'disk 3 is full' 'https://chat.example/rooms/ops?key=POST_KEY'
 "#;
 
 /// The config of nginx for programs that try one URL once.
@@ -113,13 +114,13 @@ server {
 ";
 
 /// The URL of a Slack webhook through that proxy.
-pub const SLACK_URL: &str = "http://127.0.0.1:8480/rooms/ops?slack&as=monitor&ticket=ticket-…";
+pub const SLACK_URL: &str = "http://127.0.0.1:8480/rooms/ops?slack&key=POST_KEY";
 
 /// The URL of PagerDuty's API through that proxy.
 pub const PAGERDUTY_URL: &str = "http://127.0.0.1:8480/v2/enqueue";
 
 /// The URL for borgmatic, which appends `/fail` to it after an error.
-pub const BORGMATIC_URL: &str = "http://127.0.0.1:8480/ping/ops:monitor:ticket-…/backup?timeout=25h";
+pub const BORGMATIC_URL: &str = "http://127.0.0.1:8480/ping/PAGE_KEY/backup?timeout=25h";
 
 /// All of the above.
 pub const ALL: &[&str] = &[

@@ -46,7 +46,8 @@ pub fn plan(dark: u16) -> Vec<Vec<Delivery>> {
     let marker = |name: &str| format!("{name}_{dark}");
     let alert = |name, listing, port| Delivery::new(marker(name), listing, &fire(port, &marker(name), "db1"), &[]);
     let failed_job = format!("output='no space'; status=3; {}", recipes::JOB_STATUS);
-    let event = r#"{"routing_key":"ops:monitor:ticket-…","event_action":"trigger","dedup_key":"TEXT","payload":{"summary":"TEXT"}}"#;
+    let event =
+        r#"{"routing_key":"PAGE_KEY","event_action":"trigger","dedup_key":"TEXT","payload":{"summary":"TEXT"}}"#;
     let mut lists = vec![
         // The group's second alert comes while Alertmanager is still trying to post the first to the dark host.
         vec![

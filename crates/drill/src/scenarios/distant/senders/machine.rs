@@ -4,16 +4,16 @@ use std::fs::{self, File};
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 
-use super::super::host;
 use crate::enclosure::{need, succeed};
 use crate::sites::{COMMON_NAME, SITES, WEB_PORT, host_name};
 use crate::stage::DrillRun;
-use crate::{Cluster, DrillError, Host, recipes};
+use crate::{Cluster, DrillError, Host, LineClient, recipes};
 
 const ALERTMANAGER: &str = "prometheus-alertmanager";
 const CERTIFICATE: &str = "cert.pem";
-/// The accounts that the recipes name.
-const ACCOUNTS: [&str; 4] = ["alertmanager-eu", "alerts", "monitor", "job"];
+/// The placeholders of the recipes, each with the request that creates its key.
+const KEYS: [(&str, &str); 2] =
+    [("PAGE_KEY", "integration|#ops|create|page|monitor"), ("POST_KEY", "integration|#ops|create|post|job")];
 
 /// Makes the replicas serve HTTPS on port 443, as `plainsong init` does, with a certificate that only the drill's programs trust.
 ///
@@ -41,28 +41,20 @@ pub fn configure_https(cluster: &Cluster) -> Result<(), DrillError> {
 pub struct Machine {
     host: Host,
     dir: PathBuf,
-    /// The ticket of each of [`ACCOUNTS`].
-    tickets: Vec<String>,
+    /// The key for each of [`KEYS`].
+    keys: Vec<String>,
     servers: Vec<Child>,
 }
 
 impl Machine {
-    /// Creates the accounts of the recipes, as members of `#ops`.
-    pub fn create(stage: &mut DrillRun) -> Result<Self, DrillError> {
-        let mut tickets = Vec::new();
-        for account in ACCOUNTS {
-            let outcome = host::run(&stage.cluster, 1, &format!("account create {account} --ticket --join #ops"))?;
-            let Some(ticket) = outcome.output.lines().find(|line| line.starts_with("ticket-")) else {
-                return Err(DrillError::Refused { request: outcome.description, answer: outcome.output });
-            };
-            tickets.push(ticket.to_owned());
+    /// Creates the keys of the recipes, through a connection of the owner of `#ops`.
+    pub fn create(stage: &mut DrillRun, owner: &mut LineClient) -> Result<Self, DrillError> {
+        let mut keys = Vec::new();
+        for (_, request) in KEYS {
+            let reply = owner.request_with_retries(request)?;
+            keys.extend(reply.last.rsplit('|').next().map(str::to_owned));
         }
-        Ok(Self {
-            host: stage.network().guest_host(),
-            dir: stage.cluster.dir().to_owned(),
-            tickets,
-            servers: Vec::new(),
-        })
+        Ok(Self { host: stage.network().guest_host(), dir: stage.cluster.dir().to_owned(), keys, servers: Vec::new() })
     }
 
     /// Starts an Alertmanager that takes alerts at `port`.
@@ -104,18 +96,11 @@ impl Machine {
         self.run(&format!("curl -fsS -m 5 --retry 30 --retry-delay 1 --retry-all-errors http://127.0.0.1:{port}{path}"))
     }
 
-    /// Puts the tickets in place of a recipe's placeholders.
+    /// Puts the keys in place of a recipe's placeholders.
     fn fill_in(&self, recipe: &str) -> String {
         let mut text = recipe.to_owned();
-        for (account, ticket) in ACCOUNTS.iter().zip(&self.tickets) {
-            for separator in [":", ", password: ", "&ticket="] {
-                for placeholder in ["ticket-…", "secret"] {
-                    text = text.replace(
-                        &format!("{account}{separator}{placeholder}"),
-                        &format!("{account}{separator}{ticket}"),
-                    );
-                }
-            }
+        for ((placeholder, _), key) in KEYS.iter().zip(&self.keys) {
+            text = text.replace(placeholder, key);
         }
         text
     }

@@ -25,12 +25,10 @@ const READER: &str = "anna";
 /// Uses every recipe at the moment when a site goes dark. That site has the leader, and the first address of the common name.
 pub fn send_past_dark_sites(stage: &mut DrillRun) -> Result<(), DrillError> {
     Scenario::run(stage, |scenario| {
-        scenario
-            .stage
-            .cluster
-            .connect(1, ACK_WAIT)?
-            .request_all([format!("create|{READER}"), "join|#ops".to_owned()])?;
-        let mut machine = Machine::create(scenario.stage)?;
+        let mut owner = scenario.stage.cluster.connect(1, ACK_WAIT)?;
+        owner.request_all([format!("create|{READER}"), "join|#ops".to_owned()])?;
+        let mut machine = Machine::create(scenario.stage, &mut owner)?;
+        drop(owner);
         for (port, config) in alertmanagers() {
             machine.start_alertmanager(port, &config)?;
         }
