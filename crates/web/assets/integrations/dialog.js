@@ -57,14 +57,15 @@ export function openAddIntegration(talk, room, chosen = 'alertmanager', closed =
   }
   kind.onchange = drawKind;
   drawKind();
-  listKeys(talk, room).then(({ keys }) => {
+  const suggesting = listKeys(talk, room).then(({ keys }) => {
     usedNames = keys.map((key) => key.name);
     suggestName();
   });
   const addresses = fetchAddresses(talk);
 
-  const parts = [el('div', { className: 'pair' }, labelControl('Program', kind), labelControl('What it does', purpose)), name.row, password.row];
+  const parts = [labelControl('Program', kind), labelControl('What it does', purpose), name.row, password.row];
   showRequestForm('Add an integration', 'Create key', parts, async (dialog) => {
+    await suggesting;
     const program = KINDS[kind.value];
     const wanted = { room, purpose: program.purposes[purpose.selectedIndex], name: asName(name.input.value) };
     const { id = '', key, problem } = await createKey(talk, password.input.value, room, wanted.purpose, wanted.name);
@@ -118,6 +119,6 @@ export function openIntegrations(talk, room) {
   }
 
   const about = el('p', { className: 'hint' }, 'Each program has a key that does one thing in this room. No key can read messages.');
-  showDialog('wide integrations', `Integrations of ${room}`, about, list, status, error, el('div', { className: 'buttons' }, add));
+  showDialog('integrations', `Integrations of ${room}`, about, list, status, error, el('div', { className: 'buttons' }, add));
   load();
 }

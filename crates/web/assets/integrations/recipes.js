@@ -1,6 +1,8 @@
 // @ts-check
 // The recipes that connect programs to a room. docs/integrations explains how they get past a host that is down. Pure.
 
+import { hashOf } from '../connection/wire.js';
+
 /** @typedef {import('./keys.js').Purpose} Purpose */
 /**
  * What a recipe is filled in with. `hosts` has the address of each replica, and `common` the one for a program that takes only one. None
@@ -109,9 +111,9 @@ function uptimeKuma(setup) {
 }
 
 /** @param {Setup} setup @returns {Step[]} */
-function cronJob({ hosts, key, name, id }) {
+function cronJob({ hosts, key, name }) {
   // A heartbeat allows fewer characters in its name than an account.
-  const job = /^[a-z\d_-]+$/.test(name) ? name : `job-${id}`;
+  const job = /^[a-z\d_-]+$/.test(name) ? name : `job-${hashOf(name, 1_000_000)}`;
   const report = (/** @type {string} */ suffix) => curlLoop(hosts, `-o /dev/null "$host/ping/${key}/${job}${suffix}?timeout=25h"`);
   return [
     {
