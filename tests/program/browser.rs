@@ -123,6 +123,18 @@ fn an_imported_team_finds_its_accounts_and_group_chats() {
 }
 
 #[test]
+#[ignore = "needs Chromium, curl, nginx and Alertmanager"]
+fn the_recipes_that_a_browser_shows_for_integrations_work() {
+    browse("integrations.mjs");
+}
+
+#[test]
+#[ignore = "needs Chromium"]
+fn an_integration_key_works_only_where_it_belongs() {
+    browse("integration-keys.mjs");
+}
+
+#[test]
 #[ignore = "needs Chromium"]
 fn a_browser_shows_the_result_of_each_page() {
     browse("page-results.mjs");
