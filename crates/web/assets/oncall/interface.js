@@ -7,6 +7,14 @@ import { setUpPanel } from './panel.js';
 import { drawSummary } from './summary.js';
 import { setUpOnCallView } from './view.js';
 
+function listMessagesInView() {
+  const frame = $('log').getBoundingClientRect();
+  return all('#log .line').flatMap((row) => {
+    const { top, bottom } = row.getBoundingClientRect();
+    return row.item && bottom > frame.top && top < frame.bottom ? row.item.id : [];
+  });
+}
+
 /** `notify` shows a system notification for a page. @param {Talk} talk @param {Connection} connection @param {Acts} acts @param {(pages: Incident[]) => void} notify */
 export function setUpOnCall(talk, connection, acts, notify) {
   const card = setUpPageCard(talk, acts, notify);
@@ -40,7 +48,7 @@ export function setUpOnCall(talk, connection, acts, notify) {
   };
   // A command without ids applies to what was shown when the person began to type it.
   $('message').addEventListener('beforeinput', () => {
-    if (!$('message').selectionStart) talk.incidents.markSeen([card.shownId(), ...all('#log .line').map(({ item }) => item?.id)]);
+    if (!$('message').selectionStart) talk.incidents.markSeen([card.shownId(), ...listMessagesInView()]);
   });
   addEventListener('pagehide', () => talk.savedOnCall.save(Date.now()));
   return { draw, forget, card, panel, view };
