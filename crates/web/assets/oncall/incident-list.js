@@ -83,7 +83,7 @@ export function makeIncidentList(talk, acts, links) {
     const title = said('span', 'row-title', '');
     const fresh = el('b', { className: 'fresh' }, 'New');
     const head = button(el('span', { className: 'row-subject' }, fresh, ' ', badges.severity, ' ', title), { className: 'row-head' });
-    head.append(' ', el('span', { className: 'row-facts' }, badges.state, ' ', el('small', {}, `${id} in ${inside(room)}`)), icon('down'));
+    head.append(' ', el('span', { className: 'row-facts' }, badges.state, ' ', el('small', {}, `${inside(room)} · ${id}`)), icon('down'));
     const row = el('li', { className: 'incident-row' }, el('label', { className: 'tick' }, box), head);
     /** @type {ReturnType<typeof makeDetails> | undefined} */
     let details;

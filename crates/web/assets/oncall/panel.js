@@ -58,10 +58,11 @@ function openPanel(talk, acts, room) {
       return row(person(talk, name), tested && `Tested: ${tested}`, warning ? el('small', { className: 'warning' }, warning) : '');
     });
     const caution = warnAboutRoom(reach);
-    return section('Paging order', group(button('Set up your phone', { onclick: () => openPhoneGuide(talk) }), button('Test page', { onclick: sendTestPage })),
+    return section('Paging order', '',
       order.length ? el('ol', { className: 'rows' }, ...rows) : hint('Nobody is on call, so an incident pages everyone in this room.'),
       caution && hint(caution),
-      reach?.isListed && reach.services.includes('command') ? hint('Pages also run the operator’s command, which may reach people in other ways.') : '');
+      reach?.isListed && reach.services.includes('command') ? hint('Pages also run the operator’s command, which may reach people in other ways.') : '',
+      group(button('Set up your phone', { onclick: () => openPhoneGuide(talk) }), button('Test page', { onclick: sendTestPage })));
   }
 
   /** @param {RoomSchedule} schedule */

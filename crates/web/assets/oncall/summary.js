@@ -40,7 +40,7 @@ function listWarnings({ hasQuorum, incidents, schedule, savedOnCall }, now) {
   if (!incidents.open.length && !schedule.inUse.length && !incidents.waiting.length) return [];
   const pages = incidents.waiting.filter(({ fields }) => fields[0] === 'trigger');
   return [
-    hasQuorum ? 'Paging may have stopped: no server answers.' : 'Paging has stopped until more servers are back.',
+    hasQuorum ? 'Paging may have stopped: no server answers.' : 'Paging has stopped.',
     ...(savedOnCall.currentAt ? [`Incidents and schedules are as of ${describeAge(savedOnCall.currentAt, now)}.`] : []),
     ...pages.map(({ fields: [, room, , , text] }) => `Your page in ${inside(`${room}`)} is waiting to be sent: ${inside(summarise(`${text}`))}`),
   ];

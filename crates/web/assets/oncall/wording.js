@@ -20,10 +20,10 @@ const ACTION_NOUNS = { acknowledge: 'Acknowledgement', escalate: 'Escalation', r
 export const named = (name) => (name === '@all' ? 'everyone' : /[^ -~]/.test(name) ? inside(name) : name);
 
 /** Formats a local time as `Mon 09:00` within the coming week, and otherwise as `Mon 11 Jan 09:00`. @param {number} time @param {number} now */
-export function formatTime(time, now) {
+export function formatTime(time, now, needsDate = false) {
   const date = new Date(time);
   const part = (/** @type {Intl.DateTimeFormatOptions} */ options) => date.toLocaleDateString('en-GB', options);
-  const isNear = time >= new Date(now).setHours(0, 0, 0, 0) && time - now < 7 * DAY;
+  const isNear = !needsDate && time >= new Date(now).setHours(0, 0, 0, 0) && time - now < 7 * DAY;
   const year = Math.abs(time - now) > 300 * DAY ? 'numeric' : undefined;
   return [part({ weekday: 'short' }), ...(isNear ? [] : [part({ day: 'numeric', month: 'short', year })]), clock(time)].join(' ');
 }
@@ -56,8 +56,8 @@ export function describeOnCall(schedule, now) {
 
 /** @param {Shift} shift @param {number} now */
 export function describePeriod({ from, until }, now) {
-  const start = from <= now ? 'Now' : formatTime(from, now);
-  return until === Infinity ? `From ${from <= now ? 'now' : start} on` : `${start} – ${formatTime(until, now)}`;
+  const start = from <= now ? 'Now' : formatTime(from, now, true);
+  return until === Infinity ? `From ${from <= now ? 'now' : start} on` : `${start} – ${formatTime(until, now, true)}`;
 }
 
 /** Returns the label of an incident, and the `state` that gives it its colour. @param {Incident} incident @param {string} me @param {number} now */
