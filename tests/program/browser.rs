@@ -142,6 +142,12 @@ fn a_browser_shows_the_result_of_each_page() {
 
 #[test]
 #[ignore = "needs Chromium"]
+fn a_browser_serves_a_team_through_a_week_on_call() {
+    browse("oncall-week.mjs");
+}
+
+#[test]
+#[ignore = "needs Chromium"]
 fn a_browser_looks_back_at_a_week_of_incidents() {
     browse("look-back.mjs");
 }
