@@ -41,6 +41,7 @@ async function startTeam(t, { replicas = 1, ntfySettings = {}, ntfyToken = '', s
   const home = cluster.replicas.find((replica) => replica !== leader) ?? leader;
   const anna = await addMember('anna', home);
   await anna.ok('set|#ops|rotation|anna');
+  await awaitLine(anna, 'history|#ops', /anna is now on call/);
   /** @param {string} id @param {RegExp} pattern */
   const shows = async (id, pattern) => pattern.test((await anna.lines(`incidents|${id}|details`)).filter((line) => line.startsWith('incident')).join('\n'));
   return {
@@ -213,6 +214,19 @@ describe('pages to phones', { concurrency: 3 }, () => {
     await passTest(anna, await addTopic(anna));
     await anna.ok('contact|test|ntfy');
     await reaches(await page('', 'disk'), /failed\|the ntfy message quota is exhausted/);
+  });
+
+  it('a handoff and maintenance reach the person on call once, without ringing', async (t) => {
+    const { anna, pushover, add, addTopic } = await startTeam(t, { replicas: 3 });
+    const bob = await add('bob');
+    const phone = await addTopic(bob);
+    await bob.ok(`contact|pushover|${pushover.addUser()}`);
+    for (const [request, text] of [['override|#ops|bob||8h', 'bob is now on call'], ['maintenance|#ops|2h', 'anna started maintenance']]) {
+      await anna.ok(request);
+      assert.doesNotMatch((await phone.awaitNote(text)).message, /Warning/);
+      assert.notEqual((await pushover.awaitMessage(text)).fields.priority, '2');
+    }
+    assert.deepEqual([phone.notes.length, pushover.messages.length, phone.pages], [2, 2, []]);
   });
 
   it('phones outlast a restart, and no output shows a secret', async (t) => {
