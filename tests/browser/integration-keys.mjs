@@ -259,7 +259,7 @@ test('keys of one name in two rooms share nothing, and end with their room', asy
   assert.deepEqual([(await http(theirs, 'late')).status, (await http(ours, 'still')).status], [401, 200]);
 });
 
-test('a key is stored and printed nowhere, logs one use, and survives forgetting and a restore', async (t) => {
+test('a key is stored and printed nowhere, logs one use, and survives a restore and forgetting', async (t) => {
   const { cluster, create, http, logIn } = await start(t, 1, (planned) => (planned.env = { RUST_LOG: 'debug' }));
   const [replica] = cluster.replicas;
   const { id, key } = await create('post', 'ci');
@@ -269,7 +269,6 @@ test('a key is stored and printed nowhere, logs one use, and survives forgetting
   assert.equal(log.split(`|#ops|used|${id}`).length - 1, 1);
   const printed = [log, replica.log, await cluster.run('report'), await cluster.run('export', '-i', '1', '--room', '#ops')].join();
   assert.ok(!printed.includes(key) && !printed.includes(createHash('sha256').update(key).digest('hex')));
-  await cluster.run('forget', '--yes');
   const backup = join(cluster.folder, 'backup');
   await cluster.run('backup', '-i', '1', '--to', backup);
   await cluster.kill(replica);
@@ -284,5 +283,7 @@ test('a key is stored and printed nowhere, logs one use, and survives forgetting
   await cluster.start(replica);
   assert.equal(await post(), 200);
   assert.equal(await post((await create('post', 'newcomer', '#ops', await logIn('ann'))).key), 200);
+  await cluster.run('forget', '--yes');
+  await until('the key works after the rewrite', async () => (await post().catch(() => 0)) === 200);
   await cluster.run('verify', '-i', '1');
 });
