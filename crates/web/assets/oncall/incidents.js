@@ -176,7 +176,9 @@ export class Incidents {
   /** Takes an event if it is about an incident, and returns whether it was. @param {string[]} event */
   onEvent(event) {
     if (event[3] === 'severity') {
-      this.setSeverity(event[5].split('|'));
+      // That of a new incident comes before the incident itself.
+      this.lastSeverity = event[5].split('|');
+      this.setSeverity(this.lastSeverity);
       return true;
     }
     if (!EVENTS.includes(event[3])) return false;
@@ -193,6 +195,7 @@ export class Incidents {
     const incident = this.get(id);
     if (!incident) return;
     incident.text = text;
+    if (this.lastSeverity?.[0] === `${id}`) this.setSeverity(this.lastSeverity);
     this.version++;
   }
 
