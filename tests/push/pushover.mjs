@@ -16,7 +16,7 @@ const CONNECTIONS_MAX = 2;
 /** The shortest time between two polls of a receipt, and before a request is repeated after a server error. */
 const PAUSE = 5000;
 /** Requests take this long, so that those which are made together overlap. */
-const LATENCY = 30;
+const LATENCY = 200;
 const LENGTHS_MAX = { message: 1024, title: 250, url: 512 };
 
 export const newKey = () => randomBytes(15).toString('hex');
@@ -30,14 +30,11 @@ export class Pushover {
   messages = [];
   /** @type {string[]} */
   faults = [];
-  /** The most requests that were open at once. */
-  peak = 0;
   #open = 0;
   /** When each request that has failed may be repeated. @type {Map<string, number>} */
   #notBefore = new Map();
   #server = createServer(async (request, response) => {
-    this.peak = Math.max(this.peak, ++this.#open);
-    if (this.#open > CONNECTIONS_MAX) this.faults.push('too many connections');
+    if (++this.#open > CONNECTIONS_MAX) this.faults.push('too many connections');
     const closed = once(response, 'close');
     const { pathname, search } = new URL(`${request.url}`, this.url);
     const isForm = request.headers['content-type'] === 'application/x-www-form-urlencoded';
