@@ -7,7 +7,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context;
 use drill::{Cluster, pass};
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use rustix::process::{Pid, Resource, Rlimit, getrlimit, setrlimit};
+use rustix::thread::{CpuSet, sched_getcpu, sched_setaffinity};
 use socket2::{Domain, Socket, Type};
 
 /// The unit in which `/proc` counts processor time, on every Linux.
@@ -35,6 +36,16 @@ pub fn cpu_of(pid: &str) -> anyhow::Result<Duration> {
     // Fields 14 and 15 of the whole line: in user mode, and in the kernel.
     let ticks: u64 = fields.split_whitespace().skip(11).take(2).map(|field| field.parse().unwrap_or(0)).sum();
     Ok(Duration::from_millis(ticks * 1000 / TICKS_PER_SECOND))
+}
+
+/// Confines all threads of a replica to one core. Threads that it starts later inherit that.
+pub fn confine_to_one_core(cluster: &Cluster, id: u16) -> anyhow::Result<()> {
+    let mut core = CpuSet::new();
+    core.set(sched_getcpu());
+    for thread in fs::read_dir(format!("/proc/{}/task", cluster.pid(id)?.as_raw_nonzero()))? {
+        sched_setaffinity(Pid::from_raw(thread?.file_name().to_string_lossy().parse()?), &core)?;
+    }
+    Ok(())
 }
 
 /// Returns the machine's load averages over 1, 5 and 15 minutes, separated by spaces.

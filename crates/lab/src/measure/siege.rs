@@ -41,6 +41,9 @@ pub struct Args {
     /// The attacker has the address of the honest users, as in one office.
     #[arg(long)]
     neighbour: bool,
+    /// Confines the leader to one core, as on a small host.
+    #[arg(long)]
+    one_core: bool,
     /// The program under test, in place of `$PLAINSONG`.
     #[arg(long)]
     program: Option<PathBuf>,
@@ -56,10 +59,9 @@ const PREPARE_WAIT: Duration = Duration::from_secs(180);
 pub fn run(args: &Args) -> anyhow::Result<()> {
     let program = args.program.clone().map_or_else(super::binary, |path| Ok(path.canonicalize()?))?;
     let is_asked = |attack: &&Attack| args.attacks.is_empty() || args.attacks.iter().any(|name| name == attack.name);
-    let source = if args.neighbour { Ipv4Addr::LOCALHOST } else { SOURCE };
     let mut failed = Vec::new();
     for attack in ATTACKS.iter().filter(is_asked) {
-        let verdict = match run_attack(attack, &program, args.seconds, source) {
+        let verdict = match run_attack(attack, &program, args) {
             Ok(figures) => {
                 let violated = [violated_bounds(&figures, SERVICE), violated_bounds(&figures, attack.bounds)].concat();
                 let verdict =
@@ -84,8 +86,9 @@ pub fn run(args: &Args) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn run_attack(attack: &'static Attack, program: &Path, seconds: u64, source: Ipv4Addr) -> anyhow::Result<Figures> {
-    let time = Duration::from_secs(seconds);
+fn run_attack(attack: &'static Attack, program: &Path, args: &Args) -> anyhow::Result<Figures> {
+    let source = if args.neighbour { Ipv4Addr::LOCALHOST } else { SOURCE };
+    let time = Duration::from_secs(args.seconds);
     // What the attack before left to the disk is not this one's.
     proc::settle_disk()?;
     // It is bound and does not listen, so each push fails at once.
@@ -96,10 +99,12 @@ fn run_attack(attack: &'static Attack, program: &Path, seconds: u64, source: Ipv
     let key = keys.path().join("account.key");
     std::fs::write(&key, AccountKey::generate_pem()?)?;
     let acme = format!("acme: {{ accept_terms: true, account_key: {key:?}, directory: 'https://{push_service}/' }}");
+    let token_file = keys.path().join("token");
+    std::fs::write(&token_file, "t".repeat(30))?;
     let extra = [
         attack.pushes.then_some(push),
         attack.acme.then_some(acme),
-        (attack.probe == Probe::Pages).then(paging_probe::config),
+        (attack.probe == Probe::Pages).then(|| paging_probe::config(push_service, &token_file)),
     ];
     let options = ClusterOptions { replicas: REPLICAS, extra: extra.map(Option::unwrap_or_default).join("\n") };
     let mut cluster = Cluster::start_on(program, &options, &Host::loopback(REPLICAS), |cluster| {
@@ -108,6 +113,9 @@ fn run_attack(attack: &'static Attack, program: &Path, seconds: u64, source: Ipv
         keys.iter().try_for_each(|key| cluster.add_ports(key))
     })?;
     let leader = cluster.await_leader()?;
+    if args.one_core {
+        proc::confine_to_one_core(&cluster, leader)?;
+    }
     let mut ids = cluster.ids();
     ids.sort_by_key(|&id| id != leader);
     let follower = ids[ids.len() - 1];
@@ -142,7 +150,7 @@ fn run_attack(attack: &'static Attack, program: &Path, seconds: u64, source: Ipv
     let begun = Instant::now();
     begin.send(())?;
     let probed = thread::scope(|scope| {
-        scope.spawn(|| show_progress(attack.name, seconds, &users));
+        scope.spawn(|| show_progress(attack.name, args.seconds, &users));
         attack.probe.measure(&mut cluster, leader, follower, time)
     });
     let answers = users.stop();

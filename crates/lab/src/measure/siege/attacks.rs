@@ -2,12 +2,15 @@
 
 mod accounts;
 mod crowds;
+mod integrations;
 mod irc;
 mod messages;
 mod oncall;
 mod oncall_web;
+mod oncall_week;
 mod people;
 mod strangers;
+mod threads;
 mod web;
 
 use super::context::AttackContext;
@@ -80,6 +83,11 @@ pub const ATTACKS: &[Attack] = &[
     plain("slow-regex", strangers::slow_regex),
     plain("erase", accounts::erase),
     plain("pings", strangers::pings),
+    Attack {
+        probe: Probe::Logins,
+        bounds: &[("logins", AtLeast(LOGINS))],
+        ..plain("lone-pings", strangers::lone_pings)
+    },
     Attack { probe: Probe::Logins, bounds: &[("logins", AtLeast(LOGINS))], ..plain("passwords", strangers::passwords) },
     Attack { bounds: &[("held_kib_each", AtMost(HELD_KIB_MAX))], ..plain("deaf", crowds::deaf) },
     Attack {
@@ -148,13 +156,35 @@ pub const ATTACKS: &[Attack] = &[
     beside_pages("valid-events", oncall_web::valid_events),
     beside_pages("job-pings", oncall_web::job_pings),
     beside_pages("calendars", oncall_web::calendars),
+    beside_pages("shifts", oncall_week::shifts),
+    beside_pages("handoffs", oncall_week::handoffs),
+    beside_pages("holds", oncall_week::holds),
+    beside_pages("look-back", oncall_week::look_back),
+    Attack {
+        bounds: &[
+            ("pages_failed", AtMost(0.0)),
+            ("page_max_ms", AtMost(PAGE_MS_MAX)),
+            ("held_kib_each", AtMost(HELD_KIB_MAX)),
+        ],
+        ..beside_pages("deaf-look-back", oncall_week::deaf_look_back)
+    },
+    beside_pages("contacts", integrations::contacts),
+    beside_pages("key-changes", integrations::key_changes),
+    beside_pages("key-posts", integrations::key_posts),
+    beside_alerts("threads", threads::threads),
+    Attack { bounds: &[("held_kib_each", AtMost(HELD_KIB_MAX))], ..plain("deaf-threads", threads::deaf_threads) },
+    beside_alerts("groups", threads::groups),
     beside_alerts("people", people::searches),
     Attack { pushes: true, ..beside_alerts("profiles", people::profiles) },
     beside_alerts("pins", people::pins),
     Attack { bounds: &[("held_kib_each", AtMost(HELD_KIB_MAX))], ..plain("deaf-pins", people::deaf_pins) },
     beside_alerts("unmatched-mentions", people::unmatched_mentions),
     beside_alerts("admin", people::admin),
-    beside_alerts("links", people::links),
+    Attack {
+        probe: Probe::AlertsAndLogins,
+        bounds: &[("alerts", AtLeast(1.0)), ("alerts_refused", AtMost(0.0)), ("logins", AtLeast(LOGINS))],
+        ..plain("links", people::links)
+    },
     Attack {
         probe: Probe::Logins,
         bounds: &[("logins", AtLeast(LOGINS))],

@@ -1,5 +1,7 @@
 //! Measures how soon the incidents of an honest team are paged during an attack.
 
+use std::net::SocketAddr;
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
@@ -9,6 +11,8 @@ use super::verdict::Figures;
 use crate::http;
 use crate::times::Times;
 
+/// A room in `oncall.rooms` that an attacker may create.
+pub const ATTACKERS_ROOM: &str = "#listed";
 const ACCOUNT: &str = "monitor";
 /// The number of rooms that are used in turn. A room pages an account at most once in a fifth of `escalate`, which is 12 seconds here, and
 /// one pass through the rooms takes longer than that.
@@ -18,10 +22,15 @@ const PAUSE: Duration = Duration::from_millis(500);
 /// The time after which a page counts as failed.
 const PAGE_WAIT: Duration = Duration::from_secs(10);
 
-/// Returns the lines of the cluster's config that run a command for each page of the honest team.
-pub fn config() -> String {
+/// Returns the lines of the cluster's config that run a command for each page of the honest team. Both phone services are at
+/// `service`.
+pub fn config(service: SocketAddr, token_file: &Path) -> String {
     let rooms = Vec::from_iter((0..ROOMS).map(|room| format!("'#ops{room}'")));
-    format!("oncall: {{ command: /bin/true, rooms: [{}] }}", rooms.join(", "))
+    let phones = format!("{{ url: 'http://{service}', token_file: {token_file:?} }}");
+    format!(
+        "oncall: {{ command: /bin/true, ntfy: {phones}, pushover: {phones}, rooms: ['{ATTACKERS_ROOM}', {}] }}",
+        rooms.join(", ")
+    )
 }
 
 /// Creates the honest team's account and rooms. This first use also enables on-call paging in the cluster, as the attacks need.

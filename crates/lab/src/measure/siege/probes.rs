@@ -48,6 +48,7 @@ pub enum Probe {
     Restart,
     /// Whether the alerts of a program are stored, at each replica.
     Alerts,
+    AlertsAndLogins,
     /// How soon the incidents of an honest team are paged.
     Pages,
 }
@@ -66,7 +67,7 @@ pub fn backlog() -> impl Iterator<Item = String> {
 impl Probe {
     /// Creates the accounts and rooms that the probe needs, before the attack is prepared.
     pub fn prepare(self, cluster: &Cluster) -> anyhow::Result<()> {
-        if self == Self::Alerts {
+        if matches!(self, Self::Alerts | Self::AlertsAndLogins) {
             let mut client = cluster.connect(cluster.ids()[0], ALERT_WAIT)?;
             ["create|monitor", "join|#ops"].into_iter().try_for_each(|line| client.request_ok(line).map(drop))?;
         }
@@ -88,6 +89,11 @@ impl Probe {
             Self::Logins => logins(cluster.address(leader), time),
             Self::Deliver => vec![("deliver_s", seconds(deliver(cluster.address(leader), time)?))],
             Self::Alerts => alerts(cluster, time),
+            Self::AlertsAndLogins => {
+                let address = cluster.address(leader);
+                let logins = thread::spawn(move || logins(address, time));
+                [alerts(cluster, time), logins.join().expect("a login does not panic")].concat()
+            }
             Self::Pages => paging_probe::measure(cluster, leader, time)?,
             Self::Restart => {
                 let is_up = |status: &Status| status.replica(follower).is_some_and(|replica| replica.up);

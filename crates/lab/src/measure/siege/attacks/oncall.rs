@@ -17,9 +17,9 @@ pub const FULL_ROOMS: usize = 10;
 /// The number of rooms over which storms of triggers, pages and heartbeats are spread.
 const STORM_ROOMS: usize = 100;
 /// The number of rooms in which one account is on call, so that each gets a notice when it loses its last device.
-const NOTICE_ROOMS: usize = 1_000;
+pub const NOTICE_ROOMS: usize = 1_000;
 /// The number of connections that never read.
-const DEAF: usize = 2_000;
+pub const DEAF: usize = 2_000;
 /// The shortest timeout of a heartbeat that the shipped configuration allows.
 const TIMEOUT_MIN: Duration = Duration::from_secs(60);
 
@@ -205,7 +205,7 @@ pub fn fill_with_incidents(context: &AttackContext) -> anyhow::Result<Vec<Vec<St
 }
 
 /// Creates [`NOTICE_ROOMS`] rooms in which `eve` is on call.
-fn create_own_rotations(context: &AttackContext) -> anyhow::Result<()> {
+pub fn create_own_rotations(context: &AttackContext) -> anyhow::Result<()> {
     create_rooms(context, NOTICE_ROOMS)?;
     let rotations = (0..NOTICE_ROOMS).map(|room| format!("set|#r{room}|rotation|eve"));
     context.prepare(["login|eve".to_owned()].into_iter().chain(rotations)).map(drop)
@@ -225,7 +225,7 @@ fn create_heartbeats(context: &AttackContext, timeout: &str) -> anyhow::Result<(
     context.prepare(["login|eve".to_owned()].into_iter().chain((0..STORM_ROOMS * ENTRIES_MAX).map(report))).map(drop)
 }
 
-fn joins(rooms: usize) -> impl Iterator<Item = String> {
+pub fn joins(rooms: usize) -> impl Iterator<Item = String> {
     (0..rooms).map(|room| format!("join|#r{room}"))
 }
 
@@ -239,10 +239,14 @@ fn job_name(n: usize) -> String {
     format!("{n:0>64}")
 }
 
-/// Returns the request for a rotation that has had half a million handoffs, in a zone whose clocks change by half an hour.
 fn set_full_rotation(room: usize) -> String {
+    format!("set|#r{room}|rotation|{}", full_rotation())
+}
+
+/// Returns the fields of a rotation that has had half a million handoffs, in a zone whose clocks change by half an hour.
+pub fn full_rotation() -> String {
     let names = Vec::from_iter((0..ENTRIES_MAX).map(member)).join(",");
-    format!("set|#r{room}|rotation|{names}|1h|1971-01-01T02:15[Australia/Lord_Howe]")
+    format!("{names}|1h|1971-01-01T02:15[Australia/Lord_Howe]")
 }
 
 /// Returns the request for an override that begins now. All overrides of a room overlap, and end at different times.
@@ -251,6 +255,6 @@ fn add_override(room: usize, n: usize) -> String {
 }
 
 /// Joins the requests for the numbers below `count` into one write.
-fn for_each(count: usize, request: impl Fn(usize) -> String) -> Rc<[u8]> {
+pub fn for_each(count: usize, request: impl Fn(usize) -> String) -> Rc<[u8]> {
     once(&Vec::from_iter((0..count).map(request)).join("\n"))
 }

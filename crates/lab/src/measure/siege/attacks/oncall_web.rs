@@ -94,7 +94,7 @@ pub fn paging_health(context: &mut AttackContext) -> anyhow::Result<()> {
 }
 
 /// Attacks all web ports. Connection `n` repeats request `n % requests.len()` until the end.
-fn flood(context: &mut AttackContext, requests: &[Rc<[u8]>]) -> anyhow::Result<()> {
+pub fn flood(context: &mut AttackContext, requests: &[Rc<[u8]>]) -> anyhow::Result<()> {
     Swarm { at: context.at.web.clone(), connections: CONNECTIONS, reads: true }
         .attack(context, |n, _| Next::Send(requests[n % requests.len()].clone()))
 }
@@ -120,7 +120,7 @@ fn large_details() -> [String; 5] {
 }
 
 /// Builds a request that triggers an incident. The routing key comes last, so that the server has to parse everything to find it.
-fn enqueue(routing_key: &str, details: &str) -> Rc<[u8]> {
+pub fn enqueue(routing_key: &str, details: &str) -> Rc<[u8]> {
     let payload = format!(r#"{{"summary":"down","custom_details":{details}}}"#);
     let event =
         format!(r#"{{"event_action":"trigger","dedup_key":"d","payload":{payload},"routing_key":"{routing_key}"}}"#);

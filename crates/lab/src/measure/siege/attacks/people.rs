@@ -23,7 +23,8 @@ const ADMIN_LOGIN: &str = "login|mallory|secret";
 /// Searches many long display names for a text that none has, and looks up the most accounts allowed, all with quiet hours.
 pub fn searches(context: &mut AttackContext) -> anyhow::Result<()> {
     create_people(context, PEOPLE)?;
-    flood_logged_in(context, 60, "login|p0", &[pipelined("people|ééx"), pipelined("people"), pipelined(&whois())])
+    let reads = ["people|ééx", "people", &whois(), &whois().replace("whois", "traits")];
+    flood_logged_in(context, 60, "login|p0", &reads.map(pipelined))
 }
 
 /// Changes the settings of an account with many connections, each of which gets an event for every change.
@@ -65,13 +66,16 @@ pub fn unmatched_mentions(context: &mut AttackContext) -> anyhow::Result<()> {
 pub fn admin(context: &mut AttackContext) -> anyhow::Result<()> {
     let ids = fill_with_pins(context)?;
     context.prepare(["create|bob", "create|cyd", "join|#r0"])?;
-    create_invitations(context, LIST_MAX - 1)?;
+    create_people(context, PEOPLE)?;
+    let token = create_invitations(context, LIST_MAX - 1)?;
     let erasures = Vec::from_iter(ids.iter().map(|id| format!("admin|erase|{id}\nadmin|revoke|{id}"))).join("\n");
     let chunks = [
         pipelined("admin|links"),
         pipelined("admin|reset|eve"),
         pipelined("admin|suspend|bob\nadmin|resume|bob"),
         pipelined("admin|owner|#r0|cyd\nadmin|owner|#r0|eve"),
+        pipelined("admin|newcomers\nadmin|welcome|p1"),
+        pipelined(&format!("leave|#invited0\nlink|{token}|accept")),
         once(&erasures),
     ];
     flood_logged_in(context, 2 * chunks.len(), ADMIN_LOGIN, &chunks)
@@ -79,6 +83,7 @@ pub fn admin(context: &mut AttackContext) -> anyhow::Result<()> {
 
 /// Without a login, guesses tokens, and reads an invitation that has leaked.
 pub fn links(context: &mut AttackContext) -> anyhow::Result<()> {
+    create_login_accounts(context)?;
     let token = create_invitations(context, 1)?;
     attack_all_replicas(context, 200, |n, _| {
         let token = if n % 2 == 0 { token.clone() } else { format!("link-{:032x}", fastrand::u128(..)) };

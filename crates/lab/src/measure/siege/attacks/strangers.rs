@@ -40,6 +40,14 @@ pub fn pings(context: &mut AttackContext) -> anyhow::Result<()> {
         .attack(context, |_, _| Next::Send(line.clone()))
 }
 
+/// Floods the leader with pings on a single connection, while others log in.
+pub fn lone_pings(context: &mut AttackContext) -> anyhow::Result<()> {
+    probes::create_login_accounts(context)?;
+    let line = pipelined("ping");
+    Swarm { at: vec![context.at.clients[0]], connections: 1, reads: true }
+        .attack(context, |_, _| Next::Send(line.clone()))
+}
+
 /// Creates accounts with passwords, and tries wrong passwords for them.
 pub fn passwords(context: &mut AttackContext) -> anyhow::Result<()> {
     probes::create_login_accounts(context)?;

@@ -1,0 +1,65 @@
+//! Attacks with shifts, holds, actions on several incidents, and the look back.
+
+use super::super::context::AttackContext;
+use super::super::swarm::{Next, Swarm, flood_logged_in, once, pipelined};
+use super::oncall::{
+    DEAF, FULL_ROOMS, NOTICE_ROOMS, create_full_rotations, create_own_rotations, fill_with_incidents, for_each,
+    full_rotation, joins,
+};
+
+/// The most ids of one request.
+const IDS_MAX: usize = 100;
+const RESOLVED: &str = "incidents|#r0|resolved|2000-01-01|2100-01-01";
+
+/// Lists and previews the most shifts allowed, of the longest rotations with the most overrides.
+pub fn shifts(context: &mut AttackContext) -> anyhow::Result<()> {
+    create_full_rotations(context)?;
+    let preview = format!("shifts|#r1|200|{}", full_rotation());
+    flood_logged_in(context, 60, "login|eve", &[pipelined("shifts|#r0|200"), pipelined(&preview)])
+}
+
+/// Changes who is on call in many rooms, each of which gets a notice about it.
+pub fn handoffs(context: &mut AttackContext) -> anyhow::Result<()> {
+    create_own_rotations(context)?;
+    let changes = ["", "eve"].map(|names| for_each(NOTICE_ROOMS, |room| format!("set|#r{room}|rotation|{names}")));
+    flood_logged_in(context, 6, "login|eve", &changes)
+}
+
+/// Begins and ends holds in rooms that are full of incidents, all of which page when a hold ends.
+pub fn holds(context: &mut AttackContext) -> anyhow::Result<()> {
+    fill_with_incidents(context)?;
+    let maintenance = ["1h", "0"].map(|time| for_each(FULL_ROOMS, |room| format!("maintenance|#r{room}|{time}")));
+    let hours = ["mon 02:00-02:01[Australia/Lord_Howe]", ""]
+        .map(|hours| for_each(FULL_ROOMS, |room| format!("set|#r{room}|hours|{hours}")));
+    flood_logged_in(context, 12, "login|eve", &[maintenance, hours].concat())
+}
+
+/// Acknowledges the most incidents allowed with each request, and reads their growing timelines and the resolved incidents.
+pub fn look_back(context: &mut AttackContext) -> anyhow::Result<()> {
+    let ids = fill_and_resolve_one_room(context)?;
+    let chunks = [
+        pipelined(&format!("acknowledge|{}|30m", ids[..IDS_MAX].join(","))),
+        for_each(IDS_MAX, |n| format!("incidents|{}|timeline", ids[n])),
+        pipelined(RESOLVED),
+        for_each(ids.len() / IDS_MAX - 1, |n| format!("resolve|{}", ids[(n + 1) * IDS_MAX..][..IDS_MAX].join(","))),
+    ];
+    flood_logged_in(context, 60, "login|eve", &chunks)
+}
+
+/// Asks for the longest lists of resolved incidents and of shifts, and never reads.
+pub fn deaf_look_back(context: &mut AttackContext) -> anyhow::Result<()> {
+    fill_and_resolve_one_room(context)?;
+    context.prepare(["create|deaf".to_owned()].into_iter().chain(joins(1)))?;
+    let login = once("login|deaf");
+    let lists = [pipelined(RESOLVED), pipelined("shifts|#r0|200|eve,deaf|1h|2020-01-01T00:00[UTC]")];
+    Swarm { at: context.at.clients.clone(), connections: DEAF, reads: false }
+        .attack(context, |n, round| Next::Send(if round == 0 { login.clone() } else { lists[n % 2].clone() }))
+}
+
+/// Fills rooms with incidents, resolves those of `#r0`, and returns the ids of the others.
+fn fill_and_resolve_one_room(context: &AttackContext) -> anyhow::Result<Vec<String>> {
+    let rooms = fill_with_incidents(context)?;
+    let resolves = rooms[0].chunks(IDS_MAX).map(|ids| format!("resolve|{}", ids.join(",")));
+    context.prepare(["login|eve".to_owned()].into_iter().chain(resolves))?;
+    Ok(rooms[1..].concat())
+}
