@@ -68,15 +68,26 @@ function topicStep(talk, server, exists) {
   }));
 }
 
-/** @param {Talk} talk @param {boolean} exists */
-function keyStep(talk, exists) {
-  const saved = el('p', {}, 'Your key is saved.');
+/** @param {Talk} talk @returns {HTMLFormElement} */
+function keyForm(talk) {
   const key = textField('User key', { required: true, autocapitalize: 'none', spellcheck: false }, 'The app shows it in its settings.');
-  return step('Enter your user key', exists ? saved : passwordForm('Save key', [key.row], async (password) => {
+  return passwordForm('Save key', [key.row], async (password) => {
     const typed = key.input.value.trim();
     if (!/^[A-Za-z0-9]{30}$/.test(typed)) return 'A user key has 30 letters and digits.';
-    return (await askWithPassword(talk, password, 'pushover', typed)).problem || [saved];
-  }));
+    return (await askWithPassword(talk, password, 'pushover', typed)).problem || [savedKey(talk)];
+  });
+}
+
+/** @param {Talk} talk */
+function savedKey(talk) {
+  const change = button('Change key');
+  const saved = el('p', {}, 'Your key is saved. ', change);
+  change.onclick = () => {
+    const form = keyForm(talk);
+    saved.replaceWith(form);
+    form.querySelector('input')?.focus();
+  };
+  return saved;
 }
 
 /** @param {Talk} talk @param {string} method */
@@ -103,6 +114,7 @@ function testStep(talk, method) {
     tests++;
     progress.className = '';
     put(progress, 'Sending…');
+    progress.scrollIntoView({ block: 'center' });
     const before = await listContacts(talk);
     const problem = before.problem || (await sendTestPage(talk, method));
     put(progress, problem ? '' : 'Sent. Waiting for you to tap Acknowledge…');
@@ -119,7 +131,7 @@ export function showSteps(talk, method, server, exists) {
     step('Turn on notifications', el('p', {}, 'Click your name below the list of chats. On an iPhone, first add this page to the Home Screen.')),
   ] : [
     step('Install the app', el('p', {}, ADVICE[method].app)),
-    method === 'ntfy' ? topicStep(talk, server, exists) : keyStep(talk, exists),
+    method === 'ntfy' ? topicStep(talk, server, exists) : step('Enter your user key', exists ? savedKey(talk) : keyForm(talk)),
     step('Get past silent mode', el('ul', {}, ...ADVICE[method].settings.map((text) => el('li', {}, text)))),
   ];
   const done = el('div', { className: 'buttons' }, button('Done', { onclick: () => dialog.close() }));
