@@ -59,6 +59,7 @@ export function setUpRows(talk, pane, changed, showFile) {
     const foundAt = goal ? items.findIndex(({ id, text, isNew }) => (goal === 'new' ? isNew : id === goal && text)) : -1;
     // A message that is gone leads to the place where it was.
     const goalAt = goal && foundAt < 0 ? items.findIndex(({ id }) => id > Number(goalId)) : foundAt;
+    if (goal && goalAt < 0) isPinned = true;
     if (typeof goal === 'number' && foundAt < 0 && !pane.isThread) talk.fail(sentence('NO_SUCH_MESSAGE'));
     const places = new Map(items.map(({ key }, at) => [key, at]));
     const rows = [...box.children].filter(({ key }) => places.has(key));
