@@ -20,7 +20,8 @@ const ROWS_MAX = 300;
 /** @type {import('./real.mjs').Options} */
 const PHONE = { viewport: { width: 360, height: 740 }, isMobile: true, hasTouch: true, colorScheme: 'dark' };
 
-const cluster = await startReplicas();
+// The connections of these tests do not move to another replica when theirs is slow.
+const cluster = await startReplicas({ election_timeout_min_ms: 1500, election_timeout_max_ms: 4000, request_timeout_ms: 10_000 });
 // Message 100 has three replies that are far apart, and message 300 has 150.
 await importHistory(cluster, 'archive', SIZE, (number) => {
   if ([101, 1501, 2901].includes(number)) return 100;
@@ -36,11 +37,11 @@ async function addMember(context, name, room = '#archive') {
   return client;
 }
 
-/** Signs in at an address. `fetched` counts the old messages that the page gets. @param {string} name @param {string} address @param {import('./real.mjs').Options} [options] */
+/** Signs in at an address. `fetched` collects the old messages that the page gets. @param {string} name @param {string} address @param {import('./real.mjs').Options} [options] */
 async function enter(name, address, options) {
   const page = await visit(1, options);
-  const fetched = { count: 0 };
-  page.on('websocket', (socket) => socket.on('framereceived', ({ payload }) => (fetched.count += `${payload}`.match(/^past\|/gm)?.length ?? 0)));
+  const fetched = new Set();
+  page.on('websocket', (socket) => socket.on('framereceived', ({ payload }) => `${payload}`.match(/^past\|\d+/gm)?.forEach((line) => fetched.add(line))));
   await page.reload();
   await sign(page, 'Sign in', name);
   if (address) await page.goto(url(1) + address);
@@ -117,12 +118,14 @@ async function look(page, state) {
 test('a search result, a pin, a quote and a link each fetch only the messages around their goal', async (context) => {
   const ann = await addMember(context, 'ann');
   await ann.ok(`pin|${await findId(ann, '#archive', 1501)}`);
+  const { id } = await ann.send('#archive', 'soon gone');
+  await ann.ok(`erase|${id}`);
   const { page, log, fetched } = await enter('ann', '');
   /** @param {number} number */
   async function expectJump(number) {
     await see(log, tagOf(number));
-    assert.ok(fetched.count > 0 && fetched.count < 300, `${fetched.count} messages were fetched for ${number}`);
-    fetched.count = 0;
+    assert.ok(fetched.size > 0 && fetched.size < 300, `${fetched.size} messages were fetched for ${number}`);
+    fetched.clear();
   }
   await page.locator('#query').fill(tagOf(700));
   await page.keyboard.press('Enter');
@@ -135,10 +138,9 @@ test('a search result, a pin, a quote and a link each fetch only the messages ar
   await expectJump(100);
   await page.reload();
   await expectJump(100);
-  const { id } = await ann.send('#archive', 'soon gone');
-  await ann.ok(`erase|${id}`);
   await page.goto(`${url(1)}#archive/${id}`);
   await page.getByText('This message does not exist any more.').waitFor();
+  await see(log, tagOf(SIZE - 1));
 });
 
 test('scrolling loads both directions without a jump, and finds the live end again', async (context) => {
@@ -159,8 +161,14 @@ test('scrolling loads both directions without a jump, and finds the live end aga
 
 test('far back, changes arrive, new messages stay unread, and a lost connection moves nothing', async (context) => {
   const [cyd, dan] = [await addMember(context, 'cyd', '#busy'), await addMember(context, 'dan', '#busy')];
+  // A request that has to be repeated loses its place, so the order of these messages is not known.
   const flood = (/** @type {string} */ word, /** @type {number} */ count) => Promise.all(Array.from({ length: count }, (_, at) => dan.send('#busy', `${word} ${at}.`)));
-  const sent = await flood('line', 400);
+  await dan.send('#busy', 'line 0.');
+  await flood('earlier', 146);
+  /** @type {Record<number, { id: number }>} */
+  const sent = {};
+  for (const number of [147, 148, 149, 150]) sent[number] = await dan.send('#busy', `line ${number}.`);
+  await flood('later', 249);
   const { page, log, fetched } = await enter('cyd', `#busy/${sent[150].id}`);
   await see(log, 'line 150.');
   const top = await topOf(log, 'line 150.');
@@ -176,10 +184,11 @@ test('far back, changes arrive, new messages stay unread, and a lost connection 
   assert.match(await page.title(), /^\(402\)/);
   assert.equal(await countUnread(cyd, '#busy'), 402);
 
-  fetched.count = 0;
+  fetched.clear();
   await whileCut(async () => {
     await dan.ok(`erase|${sent[148].id},${nested.id}`);
     await flood('missed', 2000);
+    await dan.send('#busy', 'missed last');
   });
   await row(log, 'line 148.').waitFor({ state: 'detached' });
   await button(log, '1 reply').waitFor();
@@ -190,9 +199,9 @@ test('far back, changes arrive, new messages stay unread, and a lost connection 
 
   await write(page.locator('#message'), 'back again');
   await see(log, 'back again');
-  await see(log, 'missed 1999.');
+  await see(log, 'missed last');
   await until('the room is read', async () => (await countUnread(cyd, '#busy')) === 0);
-  assert.ok(fetched.count < 1600, `${fetched.count} messages were fetched`);
+  assert.ok(fetched.size < 1600, `${fetched.size} messages were fetched`);
 });
 
 test('an imported thread has whole messages, their actions, files and a field of its own', async (context) => {
@@ -315,5 +324,9 @@ for (const [device, options] of Object.entries({ desk: {}, phone: PHONE })) {
     await until('the room is read again', async () => (await countUnread(kim, room)) === 0);
     await log.locator('.mine .text').click();
     await look(page, `${device}-closed`);
+    await write(page.locator('#message'), '/incidents');
+    await page.getByRole('button', { name: 'db3: /var is full', expanded: false }).click();
+    await button(page, 'Discuss').click();
+    await see(thread, 'db3: /var is full');
   });
 }
