@@ -71,6 +71,7 @@ impl World {
                     Event::Post { host, life, mail: Box::new(ReplicaEvent::AwayCommandEnded(waiting.account, end)) },
                 );
             }
+            Action::Phone(action) => self.run_phone_action(host, life, *action),
             Action::RequestWatchdog => self.on_watchdog_requested(host),
             Action::RunPageCommand(page) => self.run_page_command(host, life, &page),
             Action::PushPage(push) => self.push_page(host, life, &push),

@@ -173,7 +173,9 @@ impl World {
             SessionResponse::Time(_)
             | SessionResponse::Status(_)
             | SessionResponse::Who(_)
-            | SessionResponse::PushTested(_) => {
+            | SessionResponse::PushTested(_)
+            | SessionResponse::PhoneTested(_)
+            | SessionResponse::PagingServices(_) => {
                 panic!("{done:?} is no answer to {pending:?}")
             }
         }

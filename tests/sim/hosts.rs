@@ -416,7 +416,7 @@ impl World {
         });
     }
 
-    fn wall_clock(&self, host: usize) -> u64 {
+    pub fn wall_clock(&self, host: usize) -> u64 {
         u64::try_from(true_clock_at(self.now) + self.hosts[host].clock_error + self.hosts[host].clock_jump).unwrap_or(0)
     }
 

@@ -151,13 +151,20 @@ fn invariants_hold_with_admins_links_imports_and_erasures() {
     assert!(too_low.is_empty());
 }
 
+/// The requests that only the web port sends, and the forms that are counted on their own.
+const FORMS: &str = "key calendar contact_ntfy contact_pushover contact_remove contact_confirm contact_test contact_tested \
+    integration_create integration_revoke set_hours shifts_several acknowledge_several resolve_several incidents_resolved \
+    incidents_timeline admin_newcomers admin_welcome link_accept";
+
 /// A request that is always refused would test nothing, so each must be answered with `ok`.
 #[test]
 #[ignore = "slow"]
 fn terminals_send_every_request_of_the_table() {
     let name_of = |help: String| help.split('|').nth(1).expect("a name follows the number").to_owned();
     let mut missing: Vec<String> = chat::requests::help_lines().map(name_of).collect();
-    for seed in on_call_seeds(1, 3).chain(team_seeds(1, 2 * SEEDS_WITH_TEAMS)) {
+    missing.extend(FORMS.split_whitespace().map(str::to_owned));
+    for seed in on_call_seeds(1, SEEDS_WITH_ON_CALL).zip(team_seeds(1, 2 * SEEDS_WITH_TEAMS)).flat_map(<[u64; 2]>::from)
+    {
         let summary = run_all(std::iter::once(seed));
         missing.retain(|name| !summary.contains_key(&format!("ok_{name}")));
         if missing.is_empty() {

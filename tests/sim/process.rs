@@ -97,7 +97,7 @@ impl Process {
             avoided: avoided.clone(),
             away,
             push,
-            watchdog: paging.has_command.then_some(Duration::from_micros(WATCHDOG_INTERVAL)),
+            watchdog: (!paging.rooms.is_empty()).then_some(Duration::from_micros(WATCHDOG_INTERVAL)),
             paging,
             formats,
             allowed,

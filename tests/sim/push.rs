@@ -58,7 +58,10 @@ impl World {
         let id = match push.content {
             PushContent::Message(message, _) => message.id,
             PushContent::TakenBack { id, .. } => id,
-            PushContent::Test => panic!("no client asks for a test notification"),
+            PushContent::Test { .. } => {
+                let mail = Box::new(ReplicaEvent::PushTestEnded((account, subscription), PushEnd::Done));
+                return self.after(20 * MS, Event::Post { host, life, mail });
+            }
         };
         ensure!(Pushes, id.0 > subscription.0, "{id} is older than {subscription:?}");
         let end = match self.rng.u8(..if self.faults_stopped { 1 } else { 20 }) {

@@ -149,7 +149,10 @@ impl Scenario {
             return self;
         }
         let mut rng = Rng::with_seed(seed.rotate_left(32));
+        let (has_command, has_phones) = [(true, false), (true, true), (false, true)][(seed % 3) as usize];
         let on_call = OnCall {
+            has_command,
+            has_phones,
             delivery_time: MS..[20 * MS, 500 * MS, 3 * SECOND][rng.usize(..3)],
             is_unreliable: rng.bool(),
             // The closer the clocks are, the more exactly the checker knows what is due.

@@ -4,11 +4,13 @@
 //! Several of them share an account, on any replicas, some in manual mode. They pipeline, switch and delete accounts, stop
 //! reading, and disconnect at any time. [`Conversation`] checks what each connection receives.
 
+mod keys;
 mod paging;
 #[cfg(test)]
 mod scenarios;
 mod script;
 mod team;
+mod threads;
 mod typing;
 
 use std::collections::VecDeque;
@@ -335,8 +337,12 @@ impl World {
             let text = std::str::from_utf8(&connection.output[connection.checked..connection.checked + length])
                 .expect("UTF-8");
             self.trace.note(self.now, || format!("terminal {terminal} reads {text}"));
-            let seen =
-                connection.conversation.on_line(text, &self.checkers.model, committed, &mut self.checkers.deliveries);
+            let seen = connection.conversation.on_line(
+                text,
+                (&self.checkers.model, &self.checkers.paging),
+                committed,
+                &mut self.checkers.deliveries,
+            );
             self.checkers.requests.floor = self.checkers.requests.floor.max(seen.unwrap_or_default());
             if let (Some(given), Principal::Account(account)) =
                 (text.strip_prefix("ok|ticket|"), connection.conversation.principal)
@@ -344,7 +350,12 @@ impl World {
             {
                 *ticket = Some((account, given.to_owned()));
             }
-            if text.starts_with("ok|admin|invite|") || text.starts_with("ok|admin|reset|") {
+            if text.contains("ok|integration|") {
+                self.integration_keys
+                    .extend(text.rsplit('|').next().filter(|last| last.len() == 32).map(str::to_owned));
+            }
+            if ["ok|admin|invite|", "ok|admin|reset|", "ok|admin|welcome|"].iter().any(|start| text.starts_with(start))
+            {
                 self.link_tokens.extend(text.rsplit('|').next().map(str::to_owned));
             }
             connection.checked += length + 1;
@@ -445,7 +456,7 @@ impl World {
             session,
             backlog,
             core: Some(Box::new(core)),
-            conversation: Conversation::new(session.0, is_monitor),
+            conversation: Conversation::new(session.0, is_monitor, self.channels_of(host)),
             inbox: VecDeque::new(),
             output: Vec::new(),
             written: 0,
@@ -474,7 +485,7 @@ impl World {
             self.trace.note(now, || format!("terminal {terminal} types {text}"));
             connection
                 .conversation
-                .on_request(TypedRequest { line: text.clone(), floor }, &mut self.checkers.deliveries);
+                .on_request(TypedRequest { line: text.clone(), floor, at: now }, &mut self.checkers.deliveries);
             connection.input_closed |= text == "quit";
         }
         let session = connection.session;

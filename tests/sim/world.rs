@@ -22,7 +22,7 @@ use super::forgetting::Turn;
 use super::hosts::Host;
 use super::members::OperatorRequest;
 use super::net::{Net, Wire};
-use super::oncall::ChannelEnd;
+use super::oncall::{CallEnd, ChannelEnd, Services};
 use super::operator::Operator;
 use super::push::PushService;
 use super::scenario::Scenario;
@@ -55,6 +55,8 @@ pub enum Event {
     StateTurn { host: usize, life: u64 },
     FileJob { host: usize, life: u64, job: Box<events::FileJob> },
     PageEnded { host: usize, life: u64, page: PageId, result: ChannelEnd },
+    CallEnded { host: usize, life: u64, end: Box<CallEnd> },
+    Tap(usize),
     SnapshotReady { host: usize, life: u64 },
     Tick { host: usize, life: u64 },
     Alarm { host: usize, life: u64 },
@@ -134,6 +136,8 @@ pub struct World {
     pub operator: Operator,
     /// The tokens of all links that terminals were given.
     pub link_tokens: Vec<String>,
+    /// All integration keys that terminals were given.
+    pub integration_keys: Vec<String>,
     /// The turns to forget that have begun.
     pub turns: Vec<Turn>,
     /// How often all replicas were given new addresses.
@@ -147,6 +151,8 @@ pub struct World {
     /// The number of accounts that were requested for the history checker.
     pub witnesses: u64,
     pub service: PushService,
+    /// ntfy and Pushover.
+    pub services: Services,
     pub checkers: Checkers,
     /// The state of every snapshot that was ever created, by checksum. A transfer sends only placeholder bytes.
     pub snapshots: BTreeMap<u64, MapMachine>,
@@ -181,6 +187,7 @@ impl World {
         let mut checkers = Checkers::default();
         checkers.mode = scenario.mode;
         checkers.model.has_wrong_clocks = scenario.faults.contains(&Fault::ClockJump) || scenario.clock_off != 0;
+        checkers.paging.has_command = scenario.on_call.as_ref().is_some_and(|on_call| on_call.has_command);
         checkers.paging.has_pushes = scenario.pushes;
         checkers.service.fsync_max = scenario.fsync.end;
         checkers.service.round_trip_max = scenario.sites.as_ref().map_or(0, Sites::longest_round_trip);
@@ -203,6 +210,7 @@ impl World {
             admin_requests: Vec::new(),
             operator: Operator::default(),
             link_tokens: Vec::new(),
+            integration_keys: Vec::new(),
             turns: Vec::new(),
             moved: 0,
             last_wipe_at: 0,
@@ -210,6 +218,7 @@ impl World {
             request_count: 0,
             witnesses: 0,
             service: PushService::default(),
+            services: Services::default(),
             checkers,
             snapshots: BTreeMap::new(),
             faults_stopped: false,
@@ -308,6 +317,7 @@ impl World {
             | Event::StateTurn { host, .. }
             | Event::FileJob { host, .. }
             | Event::PageEnded { host, .. }
+            | Event::CallEnded { host, .. }
             | Event::SnapshotReady { host, .. }
             | Event::Tick { host, .. }
             | Event::Alarm { host, .. }
@@ -334,6 +344,7 @@ impl World {
             | Event::Cut { .. }
             | Event::Fault
             | Event::PagingFault
+            | Event::Tap(_)
             | Event::Removal
             | Event::Forget
             | Event::Operator
@@ -353,6 +364,8 @@ impl World {
             Event::StateTurn { host, life } => self.run_state_turn(host, life),
             Event::FileJob { host, life, job } => self.file_job_done(host, life, *job),
             Event::PageEnded { host, life, page, result } => self.on_page_ended(host, life, page, result),
+            Event::CallEnded { host, life, end } => self.on_call_ended(host, life, *end),
+            Event::Tap(notification) => self.tap(notification),
             Event::SnapshotReady { host, life } => self.on_snapshot_ready(host, life),
             Event::Tick { host, life } => self.tick(host, life),
             Event::Alarm { host, life } => self.on_alarm(host, life),

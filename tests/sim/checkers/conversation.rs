@@ -13,22 +13,29 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
 
 use plainsong_consensus::Index;
 
+use super::changes::check_change;
 use super::listings::check_listing;
-use super::model::{Chat, OVERFLOW};
+use super::model::{Asker, Chat, OVERFLOW, calendar};
 use super::paging::check_incident_list;
-use super::tickets::sha256;
-use super::{Invariant, Model, ensure, fail};
+use super::{Invariant, Model, Paging, ensure, fail};
+use crate::sim::world::Time;
 
-/// The requests whose arguments appear unchanged in the log, each with its number.
-const LOGGED_AS_TYPED: [(&str, u8); 8] = [
-    ("end", 21),
-    ("notify", 28),
-    ("block", 29),
-    ("unblock", 30),
-    ("profile", 43),
-    ("pin", 44),
-    ("unpin", 45),
-    ("admin", 48),
+/// The arguments that select a form of a request, which is counted on its own.
+const FORMS: [&str; 14] = [
+    "ntfy",
+    "pushover",
+    "remove",
+    "confirm",
+    "test",
+    "tested",
+    "create",
+    "revoke",
+    "hours",
+    "resolved",
+    "timeline",
+    "newcomers",
+    "welcome",
+    "accept",
 ];
 
 /// A request line that a terminal has typed.
@@ -38,6 +45,7 @@ pub struct TypedRequest {
     pub line: String,
     /// The newest entry that was acknowledged to any client before the request.
     pub floor: Index,
+    pub at: Time,
 }
 
 impl TypedRequest {
@@ -45,10 +53,19 @@ impl TypedRequest {
         Some(self.line.strip_prefix('@')?.split_once('|')?.0)
     }
 
+    /// Returns the name of the request, and that of its form if it has one.
+    fn forms(&self) -> Vec<String> {
+        let op = self.words()[0];
+        let word = self.line.split('|').skip(1).find(|word| FORMS.contains(word));
+        let form = word.or(self.line.contains(',').then_some("several"));
+        form.map(|form| format!("{op}_{form}")).into_iter().chain([op.to_owned()]).collect()
+    }
+
     fn words(&self) -> Vec<&str> {
         let line =
             self.line.strip_prefix('@').and_then(|keyed| keyed.split_once('|')).map_or(&self.line[..], |it| it.1);
         let line = line.strip_prefix("monitor|").and_then(|rest| rest.splitn(4, '|').last()).unwrap_or(line);
+        let line = line.strip_prefix("severity=").and_then(|rest| rest.split_once('|')).map_or(line, |(_, rest)| rest);
         line.splitn(3, '|').collect()
     }
 }
@@ -77,6 +94,8 @@ pub struct Conversation {
     number: u64,
     /// Whether this is a session of the web port, which receives no messages.
     pub is_monitor: bool,
+    /// The ways to page that the replica has in its config.
+    channels: Vec<&'static str>,
     greeted: bool,
     asked: VecDeque<TypedRequest>,
     pub principal: Principal,
@@ -196,10 +215,11 @@ fn ticket_validity(model: &Model, name: &str, ticket: &str, asked: &TypedRequest
 
 impl Conversation {
     /// Creates the checker for the connection with this number.
-    pub fn new(number: u64, is_monitor: bool) -> Self {
+    pub fn new(number: u64, is_monitor: bool, channels: Vec<&'static str>) -> Self {
         Self {
             number,
             is_monitor,
+            channels,
             greeted: false,
             asked: VecDeque::new(),
             principal: Principal::Nobody,
@@ -249,7 +269,7 @@ impl Conversation {
     pub fn on_line(
         &mut self,
         line: &str,
-        model: &Model,
+        (model, paging): (&Model, &Paging),
         committed: Index,
         deliveries: &mut DeliveryTracker,
     ) -> Option<Index> {
@@ -282,12 +302,14 @@ impl Conversation {
                     self.principal = Principal::Nobody;
                 }
             }
-            "help" | "replica" | "door" | "detail" | "rotation" | "override" | "oncall" | "heartbeat" => {}
+            "help" | "replica" | "door" | "detail" | "heartbeat" => {}
             "event" => self.on_event(line, model),
             "past" | "chat" | "incident" | "user" | "room" | "member" | "person" | "profile" | "reset" | "link"
-            | "unmatched" => self.data.push(line.to_owned()),
+            | "unmatched" | "rotation" | "override" | "oncall" | "maintenance" | "hours" | "hold" | "turns"
+            | "shift" | "service" | "contact" | "reach" | "integration" | "incident_summary" | "incident_event"
+            | "thread" | "group" | "traits" => self.data.push(line.to_owned()),
             "bye" => self.is_closed = true,
-            _ => return self.on_final_line(line, model, committed, deliveries),
+            _ => return self.on_final_line(line, (model, paging), committed, deliveries),
         }
         None
     }
@@ -408,7 +430,7 @@ impl Conversation {
     fn on_final_line(
         &mut self,
         line: &str,
-        model: &Model,
+        (model, paging): (&Model, &Paging),
         committed: Index,
         deliveries: &mut DeliveryTracker,
     ) -> Option<Index> {
@@ -426,7 +448,9 @@ impl Conversation {
         let rest: Vec<&str> = words.collect();
         let request = asked.words();
         if first == "ok" {
-            *deliveries.succeeded.entry(request[0].to_owned()).or_default() += 1;
+            for form in asked.forms() {
+                *deliveries.succeeded.entry(form).or_default() += 1;
+            }
         }
         if (first, second, request[0]) == ("ok", "deliver", "deliver") {
             self.on_deliver_done(&asked, &rest, model, deliveries);
@@ -436,8 +460,8 @@ impl Conversation {
             self.forget_order();
         }
         self.settle_pushes(model);
-        self.check_listing(&asked, answer, model, committed);
-        let changed_at = if first == "ok" { self.check_change(&asked, answer, model) } else { None };
+        self.check_listing(&asked, answer, (model, paging), committed);
+        let changed_at = if first == "ok" { check_change(model, &asked, answer) } else { None };
         match (first, second, &request[..]) {
             ("ok", "sent" | "queued", ["send", to, text]) => {
                 return Some(self.on_sent(to, text, &rest, model, deliveries));
@@ -465,8 +489,19 @@ impl Conversation {
                 self.principal = Principal::Nobody;
                 self.login_failed = true;
             }
-            ("ok", "delete" | "passwd", _) | ("ok", "admin", [_, "invite" | "reset", ..]) if self.by_ticket => {
+            ("ok", "delete" | "passwd", _)
+            | ("ok", "admin", [_, "invite" | "reset" | "welcome", ..])
+            | ("ok", "contact", [_, "ntfy" | "pushover" | "remove" | "confirm", ..])
+                if self.by_ticket =>
+            {
                 fail(Invariant::Refusals, format!("{asked:?} is done for a ticket"));
+            }
+            ("ok", "integration", [_, _, args]) if args.starts_with("create|") => {
+                ensure!(Refusals, !self.by_ticket, "{asked:?} is done for a ticket")
+            }
+            ("ok", "key", ["key", ..]) => {
+                let key = asked.line.rsplit('|').next().and_then(|secret| model.key_of(secret));
+                self.set_principal(Vec::from_iter(key.map(|key| key.program)));
             }
             ("ok", "history", ["history", room]) if room.starts_with('#') => {
                 self.check_room_history(room, &asked, model, committed);
@@ -511,36 +546,31 @@ impl Conversation {
         changed_at
     }
 
-    fn check_listing(&self, asked: &TypedRequest, answer: &str, model: &Model, committed: Index) {
-        let me = match self.principal {
+    fn check_listing(&self, asked: &TypedRequest, answer: &str, (model, paging): (&Model, &Paging), committed: Index) {
+        let account = match self.principal {
             Principal::Account(account) if !model.is_deleted(account) => account,
+            Principal::Nobody if asked.line.starts_with("key|") => 0,
             _ if asked.line.starts_with("link|") => 0,
             _ => return,
         };
-        let final_line = [answer.to_owned()];
+        let lines = [&self.data[..], &[answer.to_owned()]].concat();
         let actual = match answer.splitn(3, '|').collect::<Vec<_>>()[..] {
-            ["ok", "link", _] => Ok(&final_line[..]),
-            ["ok", ..] => Ok(&self.data[..]),
+            ["ok", ..] => Ok(&lines[..]),
             ["err", code, ..] if code != "NOT_LOGGED_IN" => Err(code),
             _ => return,
         };
-        check_listing(model, me, &asked.line, actual, asked.floor.0..=committed.0);
-    }
-
-    /// Checks that a change that was answered with `ok` has been committed since its request. Returns the first entry that fits.
-    fn check_change(&self, asked: &TypedRequest, answer: &str, model: &Model) -> Option<Index> {
-        let (op, args) = asked.line.split_once('|')?;
-        let logged = match (op, &args.split('|').collect::<Vec<_>>()[..]) {
-            ("admin", ["links"]) => return None,
-            ("admin", ["invite" | "reset", ..]) => sha256(answer.rsplit('|').next()?),
-            ("redeem", [token, name, _]) => {
-                format!("50|{}|{name}|$sim$x", model.link_of(token).map_or(0, |link| link.id))
-            }
-            _ => format!("{}|{args}", LOGGED_AS_TYPED.iter().find(|(name, _)| *name == op)?.1),
+        let first_shift = lines
+            .iter()
+            .find_map(|line| line.strip_prefix("shift|")?.split('|').nth(1))
+            .map_or(0, calendar::parse_time);
+        let asker = Asker {
+            account,
+            by_ticket: self.by_ticket,
+            channels: &self.channels,
+            clocks: paging.clocks_since(asked.at),
+            first_shift,
         };
-        let index = model.find_command(&logged, asked.floor);
-        ensure!(ExactlyOnce, index.is_some(), "{asked:?} is answered with {answer:?}, and had no effect");
-        index
+        check_listing(model, &asker, &asked.line, actual, asked.floor.0..=committed.0);
     }
 
     fn on_sent(

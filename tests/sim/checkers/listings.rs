@@ -1,28 +1,37 @@
-//! Checks that a list of people, rooms, pins or links was true at some moment between its request and its reply.
+//! Checks that a list was true at some moment between its request and its reply.
 
 use std::ops::RangeInclusive;
 
 use plainsong_consensus::Index;
 
+use super::model::Asker;
 use super::{Model, ensure};
 
 /// The requests whose replies are read in several steps, so that their lines may be from different moments.
-const READ_IN_STEPS: [&str; 3] = ["people", "pins", "admin"];
+const READ_IN_STEPS: [&str; 5] = ["thread", "incidents", "people", "pins", "admin"];
 
-/// Checks the lines of a reply, or the code of its refusal. Other requests than those of [`Model::listing`] pass.
+/// Checks the lines of a reply, or the code of its refusal. Other requests than those of [`Model::listing`] and
+/// [`Model::reply_to`] pass.
 pub fn check_listing(
     model: &Model,
-    me: u64,
+    asker: &Asker,
     request: &str,
     actual: Result<&[String], &str>,
     during: RangeInclusive<u64>,
 ) {
     let fields: Vec<&str> = request.split('|').collect();
+    let me = asker.account;
     let mut versions = Vec::new();
+    let mut final_lines = Vec::new();
     for index in during.rev() {
-        let Some(expected) = model.listing(me, &fields, Index(index)) else { return };
+        let at = Index(index);
+        let Some(mut expected) = model.listing(me, &fields, at).or_else(|| model.reply_to(asker, &fields, at)) else {
+            return;
+        };
         let is_equal = match (&expected, actual) {
             (Ok(patterns), Ok(lines)) => {
+                let lines =
+                    if patterns.last().is_some_and(|line| is_final(line)) { lines } else { &lines[..lines.len() - 1] };
                 patterns.len() == lines.len()
                     && patterns.iter().zip(lines).all(|(pattern, line)| matches(pattern, line))
             }
@@ -32,12 +41,26 @@ pub fn check_listing(
         if is_equal {
             return;
         }
+        if let Ok(patterns) = &mut expected {
+            final_lines.extend(patterns.pop_if(|line| is_final(line)));
+        }
         if versions.last() != Some(&expected) {
             versions.push(expected);
         }
     }
-    let is_mixed = READ_IN_STEPS.contains(&fields[0]) && actual.is_ok_and(|lines| is_mixture(model, lines, &versions));
-    ensure!(Listings, is_mixed, "{request} by {me} is answered with {actual:?}, but it was {versions:?}");
+    final_lines.dedup();
+    let is_mixed = READ_IN_STEPS.contains(&fields[0])
+        && (versions.len() > 1 || final_lines.is_empty())
+        && actual.is_ok_and(|lines| is_mixture(model, &lines[..lines.len() - 1], &versions));
+    ensure!(
+        Listings,
+        is_mixed,
+        "{request} by {me} is answered with {actual:?}, but it was {versions:?} and {final_lines:?}"
+    );
+}
+
+fn is_final(line: &str) -> bool {
+    line.starts_with("ok|")
 }
 
 /// Returns whether each line is from one of the versions and comes once, and none is missing that all versions have.
@@ -57,7 +80,7 @@ fn matches(pattern: &str, line: &str) -> bool {
     let field_matches = |(pattern, field): (&str, &str)| match pattern {
         "*" => true,
         "+" => !["", "-"].contains(&field),
-        _ => pattern.split('/').any(|choice| choice == field),
+        _ => pattern == field || pattern.split('/').any(|choice| choice == field),
     };
     pattern.split('|').count() == line.split('|').count() && pattern.split('|').zip(line.split('|')).all(field_matches)
 }

@@ -7,8 +7,9 @@
 //! - [`conversation`]: what a connection is sent, line by line, and what is marked because of it;
 //! - [`history`]: a search for a linearization of a few requests at a time;
 //! - [`rooms`]: the members of a room, and what they see;
-//! - [`listings`]: the lists of people, rooms, pins and links;
-//! - [`notifications`]: the events that announce changes to them;
+//! - [`listings`]: the replies that list something;
+//! - [`changes`]: that a change which was answered has been committed;
+//! - [`notifications`]: the events that announce pins, profiles and erasures;
 //! - [`state_jobs`]: the commits and queries of the state's thread;
 //! - [`tickets`]: which login tickets are valid;
 //! - [`retention`]: that no message is deleted too early;
@@ -17,6 +18,7 @@
 //!
 //! A failed check panics with the violated invariant and the details.
 
+mod changes;
 mod conversation;
 mod frames;
 mod history;
@@ -42,7 +44,7 @@ use plainsong_replica::machine::Applied;
 pub use conversation::{Conversation, DeliveryTracker, Principal, TypedRequest};
 pub use history::{History, Token};
 pub use ledger::Ledger;
-pub use model::{EntryResult, Expected, HistoryMessage, Model, Problem, Timer};
+pub use model::{EntryResult, Expected, HistoryMessage, Model, PhonePage, Problem, Timer, calendar};
 pub use notifications::check_notifications;
 pub use paging::{Channel, Pager, Paging, Untried, check_incident_events};
 pub use requests::Requests;
@@ -59,6 +61,9 @@ pub enum Invariant {
     LogsAgree,
     CommittedForever,
     MajorityHolds,
+    Taps,
+    Ringing,
+    Services,
     OwnTerm,
     NoFalseClaims,
     OneFounding,
@@ -86,6 +91,8 @@ pub enum Invariant {
     Acknowledgements,
     Heartbeats,
     Bundling,
+    Holds,
+    Handoffs,
     PagedInTime,
     Results,
     Attempts,
@@ -130,6 +137,13 @@ impl fmt::Display for Invariant {
             Invariant::Acknowledgements => "only a page that was on its way follows an acknowledgement",
             Invariant::Heartbeats => "a missed heartbeat makes one incident, and not before its timeout",
             Invariant::Bundling => "a room pages an account at most once in a fifth of the time between steps",
+            Invariant::Holds => "a hold keeps back every page without a name, and ends with one bundle",
+            Invariant::Handoffs => "a room is told once of each change of the person on call",
+            Invariant::Taps => {
+                "a tap acknowledges the incidents of its page once, and nothing else does so in its name"
+            }
+            Invariant::Ringing => "Pushover stops ringing once a page is answered",
+            Invariant::Services => "replicas keep the rules of ntfy and Pushover, and neither delays another channel",
             Invariant::PagedInTime => "after the faults, each step, expiry and missed heartbeat comes in time",
             Invariant::Results => "the result of a page is what its commands and pushes did",
             Invariant::Attempts => "a failed page is tried on up to two other replicas, each confirmed by a majority",

@@ -6,21 +6,30 @@
 
 mod admins;
 mod alerts;
+pub mod calendar;
 mod chats;
+mod contacts;
+mod duty;
 mod edits;
 mod imports;
 mod incidents;
+mod keys;
 mod links;
 mod listings;
+mod look_back;
 mod notices;
 mod operator;
 mod paging;
+mod people;
 mod pins;
 mod profiles;
 mod reads;
+mod replies;
 mod retention;
 mod roster;
+mod shifts;
 mod steps;
+mod threads;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 
@@ -29,6 +38,8 @@ use super::tickets::{Tickets, password_fingerprint};
 use super::timeline::Timeline;
 
 pub use chats::Chat;
+pub use contacts::PhonePage;
+pub use duty::Hold;
 use edits::Edits;
 use imports::Import;
 pub use incidents::{Incident, Incidents, LoggedStep, Step, Target, Timer, Transition};
@@ -40,6 +51,7 @@ pub use paging::OVERFLOW;
 use paging::{Applying, LEADER_ENTRIES};
 use plainsong_consensus::{Body, Entry, Format, Index, Mode};
 use profiles::Profile;
+pub use replies::Asker;
 pub use steps::{Problem, Report};
 
 /// The expected result of applying an entry.
@@ -184,6 +196,8 @@ pub struct Model {
     results: Vec<EntryResult>,
     /// The id that each entry gives to what it creates.
     ids: Vec<u64>,
+    /// The timestamp of each entry.
+    times: Vec<u64>,
     /// Whether the cluster is in primary-backup mode, where the high bits of an id hold the view's number.
     has_views: bool,
     by_origin: HashMap<Origin, Index>,
@@ -201,6 +215,10 @@ pub struct Model {
     pub rooms: Rooms,
     pub tickets: Tickets,
     pub paging: Incidents,
+    pub contacts: contacts::Contacts,
+    keys: Vec<keys::Key>,
+    /// The message to which each reply refers.
+    pub originals: BTreeMap<u64, u64>,
     edits: Edits,
     /// How far an account has read its conversation with a name, since which id. Keyed by the first account with that name.
     reads: BTreeMap<(u64, u64), Vec<(u64, u64)>>,
@@ -247,6 +265,11 @@ impl Model {
         Index(id & ((1 << INDEX_BITS) - 1))
     }
 
+    /// Returns the timestamp of the entry that created an id.
+    pub fn time_of(&self, id: u64) -> u64 {
+        self.times[Self::index_of(id).0 as usize - 1]
+    }
+
     /// How many commands were refused with that code.
     pub fn refused_with(&self, code: &str) -> u64 {
         self.results
@@ -260,10 +283,9 @@ impl Model {
         self.by_origin.get(&(member.to_owned(), boot, n)).copied()
     }
 
-    /// Returns the first entry after `after` whose command ends with these fields, and was not refused.
-    pub fn find_command(&self, fields: &str, after: Index) -> Option<Index> {
-        let end = format!("|{fields}");
-        self.commands.range(after.next()..).find(|(_, command)| command.ends_with(&end)).map(|(index, _)| *index)
+    /// Returns the commands after an index that were not refused.
+    pub fn commands_after(&self, after: Index) -> impl Iterator<Item = (Index, &str)> {
+        self.commands.range(after.next()..).map(|(index, command)| (*index, command.as_str()))
     }
 
     pub fn tally(&mut self, case: &'static str) {
@@ -289,6 +311,9 @@ impl Model {
         }
         self.paging.has_results |= entry.body.allows().is_some_and(|format| format >= Format(16));
         self.rooms.has_safeguards = self.paging.has_results;
+        self.paging.results_since =
+            self.paging.results_since.or(self.paging.has_results.then_some(self.id_at(entry.index)));
+        self.times.push(entry.time);
         let result = match &entry.body {
             Body::Noop | Body::Founding(_) | Body::Membership(_) => EntryResult::Nothing,
             Body::Allow(_) => {
@@ -332,6 +357,8 @@ impl Model {
             self.report_loss(entry, account, Loss::Device);
         }
         self.end_removed_incidents(entry, principal);
+        self.review_duties(entry);
+        self.tickets.record_subscriptions(entry.id);
         self.record_problems(entry.id);
         EntryResult::Done(expected)
     }
@@ -376,7 +403,14 @@ impl Model {
         if let Some(request) = command.strip_prefix("operator|") {
             return self.operator_request(entry, request);
         }
-        if ["|login|", "|called|", "|back|", "|forget"].iter().any(|begin| command.starts_with(begin)) {
+        if let Some(args) = command.strip_prefix("|phone|") {
+            return self.phone_entry(entry, args);
+        }
+        if let Some(pairs) = command.strip_prefix("|login|") {
+            self.record_logins(index, pairs);
+            return Ok(Expected::Noted);
+        }
+        if ["|called|", "|back|", "|forget"].iter().any(|begin| command.starts_with(begin)) {
             return Ok(Expected::Noted);
         }
         if let Some(now) = command.strip_prefix("|expire|") {
@@ -434,6 +468,9 @@ impl Model {
             Some(("43", args)) => self.set_profile(index, id, args),
             Some((op @ ("44" | "45"), message)) => self.set_pinned(index, id, message, op == "44")?,
             Some(("48", args)) => self.admin_request(entry, id, args)?,
+            Some(("49", link)) => self.accept_invitation(entry, id, number(link))?,
+            Some(("53", args)) => self.integration_request(entry, id, args)?,
+            Some(("54", args)) => self.contact_request(entry, id, args)?,
             Some(("14", room)) => self.rooms.join(index, id, room),
             Some(("15", room)) => {
                 if let Some(room) = self.rooms.living(room) {
@@ -442,7 +479,7 @@ impl Model {
                 self.rooms.leave(index, id, room)
             }
             Some(("monitor", args)) => self.monitor_request(entry, id, args),
-            Some((op @ ("20" | "34" | "35" | "36" | "37" | "38" | "40"), args)) => {
+            Some((op @ ("20" | "34" | "35" | "36" | "37" | "38" | "40" | "57"), args)) => {
                 self.paging_request(entry, id, op, args)
             }
             Some(("8", ids)) => self.erase(index, id, key, ids, effect),
@@ -498,6 +535,7 @@ impl Model {
     fn set_password(&mut self, entry: Applying, account: u64, password: &str) -> Expected {
         self.accounts.get_mut(&account).expect("it lives").passwords.push((entry.id, tag_of(password).to_owned()));
         self.tickets.revoke_all(entry.id, account);
+        self.unconfirm_phones(entry, account);
         self.report_loss(entry, account, Loss::Password);
         Expected::PasswordSet
     }
@@ -509,6 +547,7 @@ impl Model {
         if !self.rooms.remove_account(index, id) {
             return Expected::DeletionPending;
         }
+        self.revoke_keys_of(entry, id);
         self.living.remove(name);
         self.tickets.revoke_all(index, id);
         if let Some(owner) = self.accounts.get_mut(&id) {
@@ -527,7 +566,8 @@ impl Model {
         let (online, limits) = stamp;
         let (to, text) = send.split_once('|').expect("a name and a text");
         if to.starts_with('#') {
-            let res = self.rooms.post_message(index, from, to, text);
+            let has_key = self.has_key(from, to, "page") || self.has_key(from, to, "post");
+            let res = self.rooms.post_message(index, from, to, text, has_key);
             let expires = self.rooms.exact_retention_since.is_some() && limit(limits, 'r').is_some();
             if let Some(message) = self.rooms.message(index).filter(|_| expires) {
                 self.deliveries.push_back((index, message.room, index, index));

@@ -17,12 +17,14 @@
 //! Holds: A missed heartbeat opens one incident.
 
 mod attempts;
+mod duty;
+mod phones;
 mod results;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-use chat::{Effect, Fact, PageResult, Subscription, SubscriptionId};
+use chat::{ContactMethod, Effect, Fact, PageResult, Subscription, SubscriptionId};
 use plainsong_consensus::{Boot, Index, Member, Term};
 use plainsong_replica::replica::paging::{Page, PageId};
 
@@ -32,6 +34,7 @@ use crate::sim::oncall::COMMAND_ROOMS;
 use crate::sim::run::Summary;
 use crate::sim::world::{MS, SECOND, Time, true_clock_at};
 use attempts::{Attempt, AttemptRun};
+use results::HANDLED_MAX;
 pub use results::Untried;
 
 /// The number of commands that the specification allows at a time.
@@ -69,7 +72,14 @@ impl Pager {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Channel {
     Command,
+    Phone(ContactMethod),
     Push(SubscriptionId),
+}
+
+impl Channel {
+    fn is_push(self) -> bool {
+        matches!(self, Self::Push(_))
+    }
 }
 
 /// A page that has begun.
@@ -86,7 +96,7 @@ pub struct SentPage {
     pub began: Time,
     /// The newest committed id when the page began.
     committed: u64,
-    /// The id since which the step was awaited, if the step was over when the page began.
+    /// The id since which the step was awaited, if the step was over or held when the page began.
     late_for: Option<u64>,
     /// The channels that the page must use and has not begun to.
     missing: Vec<Channel>,
@@ -97,8 +107,8 @@ pub struct SentPage {
 }
 
 impl SentPage {
-    fn command_outcome(&self) -> Option<PageResult> {
-        self.outcomes.iter().find(|(channel, _)| *channel == Channel::Command).map(|(_, outcome)| *outcome)
+    fn outcome(&self, of: Channel) -> Option<PageResult> {
+        self.outcomes.iter().find(|(channel, _)| *channel == of).map(|(_, outcome)| *outcome)
     }
 
     /// Returns whether the page can be the one that was sent for a step of this incident.
@@ -126,6 +136,9 @@ pub struct Paging {
     commits: BTreeMap<u64, Commit>,
     /// Whether the replicas have Web Push.
     pub has_pushes: bool,
+    /// Whether the `oncall` section has a command.
+    pub has_command: bool,
+    phones: phones::Phones,
     /// All processes, by their origin.
     pagers: BTreeMap<String, Pager>,
     /// When a peer first told each process of the listed rooms.
@@ -196,7 +209,7 @@ impl Paging {
         let rooms = COMMAND_ROOMS.iter().filter_map(|name| model.rooms.living(name));
         let mut incidents = rooms.flat_map(|room| model.paging.unresolved(room)).filter(|one| !one.is_escalated);
         incidents.find_map(|incident| {
-            let step = incident.steps.last().filter(|step| !step.is_over() && step.named.is_none())?;
+            let step = incident.steps.last().filter(|step| step.stopped_by().is_none() && step.named.is_none())?;
             let escalate = model.paging.roster(incident.room).escalate;
             let wait = u64::from(step.waits) * escalate + escalate * 2 / 5 + (latest - earliest);
             (self.commits[&step.since].at + wait * MS + OVERDUE_AFTER < time).then_some(incident.id)
@@ -226,6 +239,9 @@ impl Paging {
                     ensure!(Incidents, deadline <= clock, "{id} ends an acknowledgement at {clock}, before {deadline}");
                     self.count("expired_acknowledgements");
                 }
+                Transition::Hold { room, since } => self.check_hold(model, room, since),
+                Transition::Handoff { room, since } => self.check_handoff(model, room, since),
+                Transition::Tap { page, acknowledged } => self.check_tap(&page, &acknowledged),
                 Transition::Other(case) => self.count(case),
             }
         }
@@ -249,25 +265,28 @@ impl Paging {
             Target::All => model.rooms.available_throughout(incident.room, step.since, step.until),
             Target::Nobody => Vec::new(),
         };
-        let has_command = pager.is_configured && COMMAND_ROOMS.contains(&model.rooms.name(incident.room));
+        let since = self.commits[&step.since].at;
+        let is_served = pager.is_configured && COMMAND_ROOMS.contains(&model.rooms.name(incident.room));
         for account in accounts {
-            let is_meant = |page: &&mut SentPage| {
+            let is_meant = |(_, page): &(usize, &SentPage)| {
                 (page.room, page.account) == (incident.room, account)
                     && page.can_cover(id, step)
                     && page.pager == pager
-                    && (logged.report.is_some() || page.command_outcome() != Some(PageResult::Killed))
+                    && (logged.report.is_some() || page.outcome(Channel::Command) != Some(PageResult::Killed))
             };
             let (ended, running): (Vec<_>, Vec<_>) =
-                self.pages.iter_mut().filter(is_meant).partition(|page| page.running.is_empty());
-            match ended.into_iter().min_by_key(|page| page.incident != id) {
-                Some(page) => {
-                    ensure!(NoSkips, page.missing.is_empty(), "{id} is logged, and {page:?} is incomplete");
-                    page.logged.push(id);
+                self.pages.iter().enumerate().filter(is_meant).partition(|(_, page)| self.has_ended(model, page));
+            let were_busy = |channels: &[Channel]| channels.iter().all(|channel| self.was_busy(pager, *channel, since));
+            match ended.into_iter().min_by_key(|(_, page)| page.incident != id) {
+                Some((at, page)) => {
+                    ensure!(NoSkips, were_busy(&page.missing), "{id} is logged, and {page:?} is incomplete");
+                    self.pages[at].logged.push(id);
                 }
-                // Without a command and a subscription, a page has no effect that can be seen.
+                // Without a command, a phone and a subscription, a page has no effect that can be seen.
                 None => ensure!(
                     NoSkips,
-                    !has_command && running.iter().all(|page| page.incident != id),
+                    (!is_served || were_busy(&self.channels_for(model, account, step)))
+                        && running.iter().all(|(_, page)| page.incident != id),
                     "{id} logs {step:?}, and no page to {account} has ended; these are running: {running:?}"
                 ),
             }
@@ -300,14 +319,26 @@ impl Paging {
         ensure!(Incidents, !sent.running.contains(&channel), "{sent:?} uses {channel:?} twice");
         sent.missing.retain(|missing| *missing != channel);
         sent.running.push(channel);
+        let began = sent.began;
         match channel {
             Channel::Command => self.check_command(pager, page),
+            Channel::Phone(_) => self.check_phone_page(page),
             Channel::Push(_) => self.count("pushes"),
         }
+        ensure!(
+            Services,
+            now == began || self.was_busy(pager, channel, began.saturating_sub(HANDLED_MAX)),
+            "{channel:?} of {page:?} begins late"
+        );
+    }
+
+    fn check_phone_page(&mut self, page: &Page) {
+        ensure!(Incidents, COMMAND_ROOMS.contains(&page.room.as_str()), "{page:?} goes to a phone");
+        self.count("pages_to_phones");
     }
 
     fn check_command(&mut self, pager: Pager, page: &Page) {
-        let has_command = pager.is_configured && COMMAND_ROOMS.contains(&page.room.as_str());
+        let has_command = self.has_command && pager.is_configured && COMMAND_ROOMS.contains(&page.room.as_str());
         ensure!(Incidents, has_command, "{pager:?} runs the command for {page:?}");
         let commands = self.running_commands(pager).len();
         ensure!(Incidents, commands <= COMMANDS_MAX, "{pager:?} runs {commands} commands at a time");
@@ -345,7 +376,7 @@ impl Paging {
         let (step, account) = self.find_step(model, now, pager, incident, page);
         let mut missing = Vec::new();
         if pager.is_configured && COMMAND_ROOMS.contains(&page.room.as_str()) {
-            missing.push(Channel::Command);
+            missing = self.channels_for(model, account, step);
         }
         let is_due = |subscription: &&Subscription| subscription.account.0 == account && subscription.id.0 < step.since;
         missing.extend(subscriptions.iter().filter(is_due).map(|subscription| Channel::Push(subscription.id)));
@@ -359,15 +390,16 @@ impl Paging {
             count: page.count,
             began: now,
             committed: self.commits.last_key_value().map_or(0, |(id, _)| *id),
-            late_for: step.is_over().then_some(step.since),
+            late_for: step.stopped_by().map(|_| step.since),
             missing,
             running: Vec::new(),
             outcomes: Vec::new(),
             logged: Vec::new(),
         };
         self.check_bundling(model, &sent);
+        self.check_release(model, incident, step, &sent);
         self.count("pages");
-        if step.is_over() {
+        if sent.late_for.is_some() {
             self.check_late_page(model, incident, step, &sent);
         }
         let is_first_attempt = |earlier: &&SentPage| {
@@ -394,7 +426,13 @@ impl Paging {
         let found = attempts.find(|(step, account)| self.can_page(model, now, pager, incident, step, *account));
         found.unwrap_or_else(|| {
             let step = incident.steps.last().expect("each incident has a first step");
-            let invariant = if step.is_over() { Invariant::Acknowledgements } else { Invariant::NoSkips };
+            let invariant = if step.is_over() {
+                Invariant::Acknowledgements
+            } else if model.duty(incident.room).hold.is_some() {
+                Invariant::Holds
+            } else {
+                Invariant::NoSkips
+            };
             let targets = self.targets(model, incident, step, now);
             let due = model.earliest_due(incident, step);
             let (_, clock) = self.clocks_at(now);
@@ -407,12 +445,13 @@ impl Paging {
 
     /// Returns whether a process can have found, with a read that a majority confirmed, that it must page an account for a step.
     fn can_page(&self, model: &Model, now: Time, pager: Pager, incident: &Incident, step: &Step, account: u64) -> bool {
-        // A read that begins after the step is over must see that.
+        // A read that begins after the step is over or held must see that.
         let last_turn = |commit: &Commit| commit.turns.get(pager.host).copied().unwrap_or(0);
-        let checked = if step.is_over() { last_turn(&self.commits[&step.until]) } else { now };
+        let checked = step.stopped_by().map_or(now, |id| last_turn(&self.commits[&id]));
         let previous = self.previous_page(pager, incident.room, account);
         if previous.is_some_and(|previous| previous.began > checked)
             || model.earliest_due(incident, step) > self.clocks_at(checked).1
+            || model.was_always_held(incident.room, step, &self.times_of(step, now))
         {
             return false;
         }

@@ -142,6 +142,14 @@ impl Rooms {
         self.memberships.iter().filter(move |one| one.room == room).flat_map(|one| [one.from, one.to])
     }
 
+    /// Returns whether the entry `id` has made the account join or leave the room, or has suspended or resumed it as a member.
+    pub fn has_changed(&self, room: u64, account: u64, id: u64) -> bool {
+        let state = |at: u64| {
+            self.was_member_between(room, account, at, at + 1).then(|| self.was_suspended(account, at..at + 1))
+        };
+        state(id - 1) != state(id)
+    }
+
     /// Returns whether a room was deleted.
     pub fn has_ended(&self, room: u64) -> bool {
         self.rooms[&room].ended != NEVER
@@ -154,7 +162,11 @@ impl Rooms {
 
     /// Returns whether a message exists, and so does its room.
     pub fn has_message(&self, id: u64) -> bool {
-        self.message(id).is_some_and(|message| message.gone == NEVER && self.rooms[&message.room].ended == NEVER)
+        self.had_message(id, NEVER - 1)
+    }
+
+    pub fn had_message(&self, id: u64, at: u64) -> bool {
+        self.message(id).is_some_and(|message| (id..message.gone).contains(&at) && at < self.rooms[&message.room].ended)
     }
 
     fn membership_mut(&mut self, room: u64, account: u64) -> Option<&mut Membership> {
@@ -317,9 +329,9 @@ impl Rooms {
     }
 
     /// Posts a message to a room.
-    pub fn post_message(&mut self, id: u64, from: u64, name: &str, text: &str) -> Expected {
+    pub fn post_message(&mut self, id: u64, from: u64, name: &str, text: &str, has_key: bool) -> Expected {
         let Some(room) = self.living(name) else { return Expected::Refused("NO_SUCH_ROOM") };
-        if self.membership_mut(room, from).is_none() && self.pager != Some(from) {
+        if self.membership_mut(room, from).is_none() && self.pager != Some(from) && !has_key {
             return Expected::Refused("NOT_A_MEMBER");
         }
         self.store_message(id, from, room, text);

@@ -2,6 +2,8 @@
 
 use sha2::{Digest, Sha256};
 
+use super::timeline::Timeline;
+
 const NEVER: u64 = u64::MAX;
 /// The maximum number of valid tickets per account.
 const TICKETS_MAX: usize = 20;
@@ -23,6 +25,8 @@ pub struct Tickets {
     all: Vec<Ticket>,
     /// The accounts that have lost a subscription since the last [`Tickets::take_unsubscribed`].
     unsubscribed: Vec<u64>,
+    /// The account and the id of each subscription.
+    subscriptions: Timeline<Vec<(u64, u64)>>,
 }
 
 impl Tickets {
@@ -57,6 +61,21 @@ impl Tickets {
                 self.unsubscribed.push(ticket.account);
             }
         }
+    }
+
+    pub fn record_subscriptions(&mut self, index: u64) {
+        let all = Vec::from_iter(self.all.iter().filter_map(|one| Some((one.account, one.subscription.as_ref()?.0))));
+        if all != self.subscriptions.now() {
+            *self.subscriptions.change(index) = all;
+        }
+    }
+
+    pub fn subscriptions_at(&self, account: u64, at: u64) -> Vec<u64> {
+        self.subscriptions.at(at).into_iter().filter(|(of, _)| *of == account).map(|(_, id)| id).collect()
+    }
+
+    pub fn had_any(&self, account: u64, at: u64) -> bool {
+        self.all.iter().any(|ticket| ticket.account == account && (ticket.from..ticket.to).contains(&at))
     }
 
     pub fn remove_subscription(&mut self, id: u64) {

@@ -9,7 +9,7 @@ use plainsong_replica::replica::paging::{Page, PageId, PagePush};
 use plainsong_replica::wire::PeerLine;
 use plainsong_replica::wire::paging::PagingSetup;
 
-use super::{COMMAND_ROOMS, CommandState};
+use super::{COMMAND_ROOMS, CommandState, NTFY_URL, SERVICES};
 use crate::sim::checkers::{Channel, Pager};
 use crate::sim::world::{Event, MS, SECOND, Time, World};
 
@@ -38,7 +38,25 @@ impl World {
             return PagingSetup::default();
         }
         let rooms = COMMAND_ROOMS.map(|room| Name::fold_room(room).expect("a room's name")).into();
-        PagingSetup { digest: 1, has_command: true, rooms, ..PagingSetup::default() }
+        let channels = self.channels_of(host);
+        let services = SERVICES.into_iter().filter(|method| channels.contains(&method.as_str())).collect();
+        PagingSetup {
+            digest: 1,
+            has_command: channels.contains(&"command"),
+            services,
+            ntfy_url: NTFY_URL.to_owned(),
+            rooms,
+            ..PagingSetup::default()
+        }
+    }
+
+    /// Returns the ways to page that a host's config has.
+    pub fn channels_of(&self, host: usize) -> Vec<&'static str> {
+        let Some(on_call) = self.scenario.on_call.as_ref().filter(|_| self.is_configured(host)) else {
+            return Vec::new();
+        };
+        let all = [("command", on_call.has_command), ("ntfy", on_call.has_phones), ("pushover", on_call.has_phones)];
+        all.into_iter().filter_map(|(name, is_set)| is_set.then_some(name)).collect()
     }
 
     /// Starts the command of a page.
@@ -118,12 +136,12 @@ impl World {
         self.post(host, life, event);
     }
 
-    fn on_page_sent(&mut self, host: usize, page: &Page, channel: Channel) {
+    pub(super) fn on_page_sent(&mut self, host: usize, page: &Page, channel: Channel) {
         self.note(|| format!("host {host} pages by {channel:?}: {page:?}"));
         let pager = self.pager(host);
         // Only the leader's own pages carry the time between steps.
         if page.escalate.is_zero() {
-            self.checkers.paging.check_attempt(&self.checkers.model, pager, page);
+            self.checkers.paging.check_attempt(&self.checkers.model, pager, page, channel);
             return;
         }
         let machine = &self.hosts[host];
@@ -145,7 +163,7 @@ impl World {
     }
 
     /// Returns how long a command or a push takes, and whether it fails.
-    fn draw_delivery(&mut self, timeout: Time) -> (Time, bool) {
+    pub(super) fn draw_delivery(&mut self, timeout: Time) -> (Time, bool) {
         let on_call = self.scenario.on_call.as_ref().expect("only worlds with on-call paging have incidents");
         if self.faults_stopped {
             return (self.rng.u64(MS..HEALED_TIME_MAX), false);

@@ -2,6 +2,7 @@
 //! cluster can settle.
 
 use super::ROOMS;
+use super::services::PUSHOVER_PAUSE;
 use crate::sim::checkers::{Timer, ensure};
 use crate::sim::world::{MS, SECOND, Time, World};
 
@@ -25,6 +26,8 @@ impl World {
             assert!(self.now < since + COMMANDS_ENDED_MAX, "each command and each push has a timeout");
             self.run_until(self.now + 100 * MS);
         }
+        self.await_phones();
+        self.await_duties();
         // The second time, it includes the first steps of the incidents that the first time has triggered.
         for _ in 0..2 {
             let since = self.now;
@@ -45,7 +48,30 @@ impl World {
         }
     }
 
-    /// Resumes all accounts, removes all heartbeats and resolves all incidents. It uses the first terminal.
+    /// Runs until the person on call and the hold of each room have been logged as the clocks demand.
+    fn await_duties(&mut self) {
+        for room in ROOMS.map(|name| self.checkers.model.rooms.living(name)).into_iter().flatten() {
+            let deadline = self.now + self.lateness_max();
+            let first = self.checkers.model.duty(room);
+            while self.checkers.model.paging.has_results && !self.checkers.model.rooms.has_ended(room) {
+                let shown = || (0..self.scenario.hosts).map(|host| self.wall_clock(host));
+                let clocks = shown().min().unwrap_or(0)..=shown().max().unwrap_or(0);
+                let model = &self.checkers.model;
+                let duty = model.duty(room);
+                // With slow disks, a shift can be over by the time that its handoff is committed.
+                let is_told = duty.handoff_version > first.handoff_version
+                    || model.can_be_on_call(room, duty.on_call, &duty.times_at(&clocks));
+                if is_told && duty.calls_for(duty.hold, &clocks) {
+                    break;
+                }
+                ensure!(Handoffs, is_told || self.now < deadline, "room {room} stays at {duty:?} at {clocks:?}");
+                ensure!(Holds, self.now < deadline, "room {room} stays at {duty:?} at {clocks:?}");
+                self.run_for(100 * MS);
+            }
+        }
+    }
+
+    /// Resumes all accounts, removes all heartbeats, shifts and holds, and resolves all incidents. It uses the first terminal.
     pub fn resolve_all_incidents(&mut self) {
         let deadline = self.now + RESOLVED_MAX;
         while self.resume_accounts(self.leader().unwrap_or(0)) > 0 {
@@ -55,10 +81,17 @@ impl World {
         loop {
             let model = &self.checkers.model;
             let mut lines = Vec::new();
+            let mut to_own = Vec::new();
             for (name, room) in ROOMS.iter().filter_map(|name| Some((name, model.rooms.living(name)?))) {
                 let jobs = model.paging.jobs(room).map(|job| format!("heartbeat|{name}|{job}|0"));
                 let incidents = model.paging.unresolved(room).map(|incident| format!("resolve|{}", incident.id));
-                let requests: Vec<String> = jobs.chain(incidents).collect();
+                let mut requests: Vec<String> = jobs.chain(incidents).collect();
+                let duty = model.duty(room);
+                requests.extend(duty.maintenance.map(|_| format!("maintenance|{name}|0")));
+                if duty.hours.is_some() || model.paging.has_results && model.paging.roster(room).shifts.is_some() {
+                    to_own.push(name);
+                    requests.extend(["hours", "rotation"].map(|setting| format!("set|{name}|{setting}|")));
+                }
                 if !requests.is_empty() {
                     lines.push(format!("join|{name}"));
                     lines.extend(requests);
@@ -68,6 +101,9 @@ impl World {
                 break;
             }
             ensure!(Serves, self.now < deadline, "these requests are never done: {lines:?}");
+            for room in to_own {
+                self.change(&format!("20|{room}|owner|pat"));
+            }
             let host = self.leader().unwrap_or(0);
             self.log_terminal_in(0, host, "pat");
             self.ask_all(0, lines);
@@ -77,6 +113,7 @@ impl World {
 
     /// Runs until all notices are posted, nothing is reported as overdue, and a leader that has a watchdog has requested it.
     pub fn await_paging_recovered(&mut self) {
+        self.await_phones();
         let since = self.now;
         let deadline = since + self.lateness_max();
         while let Some(timer) = self.checkers.model.running_timers().first() {
@@ -93,7 +130,9 @@ impl World {
         }
     }
 
-    fn lateness_max(&self) -> Time {
-        LATENESS_MAX + FSYNCS_MAX * self.scenario.fsync.end + self.round_trips(ROUND_TRIPS_MAX)
+    pub(super) fn lateness_max(&self) -> Time {
+        // A page that has failed at Pushover pauses before its next attempt.
+        let pause = if self.services.calls.is_empty() { 0 } else { PUSHOVER_PAUSE };
+        pause + LATENESS_MAX + FSYNCS_MAX * self.scenario.fsync.end + self.round_trips(ROUND_TRIPS_MAX)
     }
 }

@@ -1,9 +1,11 @@
-//! The faults that concern only paging: commands that break on some hosts, and suspended accounts.
+//! The faults that concern only paging: commands and services that break, forged taps, and changes to accounts.
 
-use chat::{AccountChange, Command, Key};
+use chat::{AccountChange, Command, Key, ServiceFailure};
 use plainsong_replica::replica::events::Event as ReplicaEvent;
 use plainsong_replica::wire::operator::OperatorRequest;
 
+use super::SERVICES;
+use super::services::ServiceState;
 use crate::sim::clients::name;
 use crate::sim::world::{Event, MS, SECOND, World};
 
@@ -35,6 +37,13 @@ impl World {
         {
             self.change_build(older);
         }
+        if self.channels_of(host).contains(&"ntfy") {
+            self.inject_phone_fault(host);
+        }
+        if self.rng.u8(..6) == 0 {
+            let request = format!("{}|{}", self.pick(&["suspend", "resume", "resume", "4"]), self.draw_program());
+            self.change(&request);
+        }
         match self.rng.u8(..8) {
             0 => self.set_command(host, state),
             1 | 2 => self.set_command(self.leader().unwrap_or(host), state),
@@ -49,10 +58,38 @@ impl World {
         }
     }
 
+    fn inject_phone_fault(&mut self, host: usize) {
+        let method = SERVICES[self.rng.usize(..SERVICES.len())];
+        let state = match self.rng.u8(..10) {
+            0 => ServiceState::Hangs,
+            1 => ServiceState::LosesAnswers,
+            2 => ServiceState::Fails(ServiceFailure::Broken),
+            3 => ServiceState::Fails(ServiceFailure::Quota),
+            4 => ServiceState::Fails(ServiceFailure::InvalidToken),
+            _ => ServiceState::Works,
+        };
+        match self.rng.u8(..12) {
+            0 => {
+                let name = self.draw_account();
+                self.change(&format!("13|{name}|$sim$x"));
+            }
+            1..6 => self.set_service(self.leader().unwrap_or(host), method, state),
+            _ => self.set_service_everywhere(method, state),
+        }
+        if let Some(at) = self.rng.choice(0..self.services.notifications.len()) {
+            if self.services.notifications[at].is_tapped {
+                self.tap(at);
+            }
+            let incident = self.draw_message(super::ROOMS[0]);
+            self.forge_taps(at, incident);
+        }
+    }
+
     pub fn set_command(&mut self, host: usize, state: CommandState) {
         self.note(|| format!("the command of host {host}: {state:?}"));
         self.hosts[host].command = state;
-        let problem = (state == CommandState::Missing && self.is_configured(host)).then_some("does not exist");
+        let problem =
+            (state == CommandState::Missing && self.channels_of(host).contains(&"command")).then_some("does not exist");
         self.post_to_current(host, ReplicaEvent::PageCommandChecked(problem));
     }
 

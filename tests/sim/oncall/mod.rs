@@ -7,21 +7,29 @@ mod delivery;
 mod ending;
 mod faults;
 mod monitoring;
+mod phones;
 #[cfg(test)]
 mod scenarios;
+mod services;
 
 use std::ops::Range;
+
+use chat::ContactMethod;
 
 pub use delivery::ChannelEnd;
 pub use faults::CommandState;
 pub use monitoring::Observations;
+pub use services::{CallEnd, Services};
 
 use super::world::{SECOND, Time};
 
-/// The rooms that have incidents. The command runs only for the first two.
+/// The rooms that have incidents. The command and the phones serve only the first two.
 pub const ROOMS: [&str; 3] = ["#ops", "#dev", "#lab"];
 /// The value of `oncall.rooms`.
 pub const COMMAND_ROOMS: [&str; 2] = [ROOMS[0], ROOMS[1]];
+pub const SERVICES: [ContactMethod; 2] = [ContactMethod::Ntfy, ContactMethod::Pushover];
+/// The value of `oncall.ntfy.url`.
+pub const NTFY_URL: &str = "https://ntfy.example";
 /// The value of `oncall.watchdog_seconds`.
 pub const WATCHDOG_INTERVAL: Time = SECOND;
 
@@ -36,6 +44,10 @@ pub struct OnCall {
     pub clock_spread: i64,
     /// Whether commands break on some hosts, and accounts are suspended.
     pub has_faults: bool,
+    /// Whether the `oncall` section has a command.
+    pub has_command: bool,
+    /// Whether it has ntfy and Pushover.
+    pub has_phones: bool,
     /// The hosts whose config lacks the `oncall` section.
     pub unconfigured: Vec<usize>,
     /// The account for which the command has no contact.

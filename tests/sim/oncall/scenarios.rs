@@ -1,6 +1,8 @@
 //! Directed tests of paging: one for each failure that docs/hosting/paging.md lists, and for the limits. All checkers run in them too.
 
 mod attempts;
+mod duty;
+mod phones;
 mod visibility;
 
 use chat::Quota;
@@ -31,6 +33,8 @@ fn scenario() -> Scenario {
         is_unreliable: false,
         clock_spread: 1,
         has_faults: false,
+        has_command: true,
+        has_phones: false,
         unconfigured: Vec::new(),
         without_contact: None,
     };
@@ -41,6 +45,7 @@ fn scenario() -> Scenario {
 fn start_cluster(seed: u64, scenario: Scenario, members: &[&str]) -> World {
     let mut world = World::new(seed, Some(scenario), Trace::off());
     world.clients_enabled = false;
+    world.set_all_clocks(world.scenario.clock_off);
     for host in &mut world.hosts {
         host.quota = Quota { paging_min_seconds: Some(1), ..Quota::NONE };
     }
@@ -101,6 +106,17 @@ impl World {
     fn names_in_events(&self, kind: &str) -> Vec<&str> {
         let events = self.checkers.model.paging.events_between(0, u64::MAX);
         events.filter_map(|(_, event)| event.strip_prefix(kind)?.split('|').nth(1)).collect()
+    }
+
+    /// Returns the lines of all notices that contain a phrase.
+    fn notices_with(&self, phrase: &str) -> Vec<&str> {
+        let lines = self.names_in_events("notice").into_iter().flat_map(|text| text.split('\u{2028}'));
+        lines.filter(|line| line.contains(phrase)).collect()
+    }
+
+    #[track_caller]
+    fn await_notice(&mut self, phrase: &str, limit: Time) -> Time {
+        self.await_condition(limit, |world| !world.notices_with(phrase).is_empty())
     }
 
     /// Returns the name and the word of each committed result, such as `anna failed`.
@@ -172,6 +188,20 @@ impl World {
 #[track_caller]
 fn assert_on_time(actual: Time, due: Time) {
     assert!((due - 20 * MS..due + LATENESS_MAX).contains(&actual), "due at {due} us, but happened at {actual} us");
+}
+
+/// The triggers fall on different moments between two ticks, which are at least 50 ms apart.
+#[test]
+fn the_first_page_of_a_trigger_does_not_wait_for_a_tick() {
+    let mut world = start_team(19, scenario());
+    for number in 1..=8 {
+        world.run_for(2 * SECOND + 17 * MS);
+        let typed = world.now;
+        let id = world.trigger();
+        let delay = world.await_page(number, SECOND) - typed;
+        assert!(delay < 15 * MS, "page {number} begins after {delay} us");
+        world.request(&format!("resolve|{id}"));
+    }
 }
 
 #[test]

@@ -66,6 +66,9 @@ impl World {
         if is_traced {
             steps.push(format!("identify|{room}|{id}|{}", earlier.map(|id| id.to_string()).unwrap_or_default()));
         }
+        if is_traced && self.rng.u8(..3) == 0 {
+            steps.push(format!("identify|{guest}|{}||bot", IMPORTS_MAX + id));
+        }
         for second in 0..self.rng.u8(4..14) {
             self.rng.shuffle(&mut people);
             let [from, other, _] = people;

@@ -74,7 +74,7 @@ impl World {
     }
 
     /// Requests a change, and sometimes repeats it with the same key.
-    fn change(&mut self, request: &str) {
+    pub fn change(&mut self, request: &str) {
         self.sessions += 1;
         let line = format!("account|operator|@o{}|{request}", self.sessions);
         self.send_operator_line(&line, Purpose::Change);

@@ -1,14 +1,25 @@
 //! Chooses the on-call requests that a terminal types. It looks at the model, so that most requests name something that exists.
 
+use std::collections::BTreeSet;
+
 use super::{ACCOUNTS, PASSWORD};
+use crate::sim::checkers::calendar::format_time;
 use crate::sim::oncall::ROOMS;
-use crate::sim::world::{SECOND, World};
+use crate::sim::world::{SECOND, World, true_clock_at};
 
 /// The number of unresolved incidents in a room from which terminals resolve one instead of triggering another.
 const INCIDENTS_MAX: usize = 5;
 const JOBS: [&str; 3] = ["backup", "certs", "sync"];
 /// Starts of a rotation: before the world begins, at that moment, and some seconds later.
 const STARTS: [&str; 3] = ["1970-01-01T02:40[UTC]", "1970-01-01T03:46:40[Europe/Berlin]", "1970-01-01T02:46:50[UTC]"];
+/// Paging hours that begin 20 seconds into a world, that end then, that include all of it, and that exclude it.
+const HOURS: [&str; 5] = [
+    "mon-fri 03:47-17:00[Europe/Berlin]",
+    "thu 01:00-02:47[UTC]",
+    "mon-sun 02:00-09:00[UTC]",
+    "sat-sun 02:00-09:00[UTC]",
+    "",
+];
 
 impl World {
     /// Returns the lines of a random on-call request by an account.
@@ -26,10 +37,18 @@ impl World {
         }
         let target = self.draw_incident(&incidents);
         let dedup = format!("d{}", self.rng.u8(..2));
-        let line = match self.rng.u8(..100) {
+        let has_phones = self.scenario.on_call.as_ref().is_some_and(|on_call| on_call.has_phones);
+        let line = match self.rng.u8(..if has_phones { 130 } else { 114 }) {
+            100..103 => self.draw_several(&incidents),
+            103..106 => return self.draw_look_back(room, target),
+            106 => return self.draw_thread_request(target),
+            107..112 if is_owner => return self.draw_integration_request(room),
+            107..112 => self.draw_trigger(room, id, &dedup),
+            112.. => return self.draw_contact_request(account, room),
             0..25 if is_owner => self.draw_setting(room, id),
             0..8 => self.draw_override(room, id),
-            8..25 => format!("oncall|{room}"),
+            8..12 => self.draw_maintenance(room, id),
+            12..25 => self.draw_schedule_read(room, id),
             25..42 if incidents.len() < INCIDENTS_MAX => self.draw_trigger(room, id, &dedup),
             25..45 => format!("resolve|{target}"),
             45 | 46 => format!("resolve|{room}|{dedup}"),
@@ -58,16 +77,28 @@ impl World {
     /// Returns the lines of a monitor whose alert flaps, and whose notifications are repeated and come late.
     pub(super) fn draw_monitor_request(&mut self, terminal: usize, account: Option<u64>) -> Vec<String> {
         let name = ACCOUNTS[terminal];
-        let room = ROOMS[0];
+        if account.is_none()
+            && self.rng.bool()
+            && let Some(line) = self.draw_key_login()
+        {
+            return vec![line];
+        }
+        let program = account.filter(|account| self.checkers.model.is_program(*account));
+        let room = &program.map_or(ROOMS[0].to_owned(), |program| self.draw_room_of_program(program));
+        let severity = self.pick(&["", "severity=critical|", "severity=warning|"]);
+        self.sessions += 1;
         let model = &self.checkers.model;
         let time = (self.now / SECOND).saturating_sub(self.rng.u64(..2));
         vec![match (account, self.rng.u8(..30)) {
             (_, 0) => "quit".to_owned(),
             (None, _) if model.living().any(|(living, _)| living == name) => format!("login|{name}|{PASSWORD}"),
             (None, _) => "quit".to_owned(),
-            (Some(account), _) if !model.rooms.is_member(account, room) => format!("join|{room}"),
+            (_, 8 | 9) if program.is_some() => format!("send|{room}|x{}", self.sessions),
+            (_, 10 | 11) if program.is_some() => self.draw_heartbeat(room),
+            (_, 12) if program.is_some() => format!("calendar|{room}"),
+            (Some(account), _) if program.is_none() && !model.rooms.is_member(account, room) => format!("join|{room}"),
             (_, 1..8) => format!("monitor|{time}|{time}||resolve|{room}|d0"),
-            _ => format!("monitor|{time}|{time}||trigger|{room}||d0|down since {time}"),
+            _ => format!("monitor|{time}|{time}||{severity}trigger|{room}||d0|down since {time}"),
         }]
     }
 
@@ -76,6 +107,57 @@ impl World {
         let messages: Vec<u64> = self.checkers.model.rooms.all().map(|message| message.id).collect();
         let ids = if incidents.is_empty() || self.rng.u8(..10) == 0 { &messages } else { incidents };
         self.rng.choice(ids).copied().unwrap_or(1)
+    }
+
+    fn draw_several(&mut self, incidents: &[u64]) -> String {
+        let ids =
+            BTreeSet::from([self.draw_incident(incidents), self.draw_incident(incidents), self.draw_incident(&[])]);
+        let ids = Vec::from_iter(ids.iter().map(u64::to_string)).join(",");
+        match self.rng.u8(..3) {
+            0 => format!("resolve|{ids}"),
+            1 => format!("acknowledge|{ids}"),
+            _ => format!("acknowledge|{ids}|{}", self.draw_duration(3)),
+        }
+    }
+
+    fn draw_look_back(&mut self, room: &str, incident: u64) -> Vec<String> {
+        let last = self.draw_incident(&[]);
+        let time = format_time(self.checkers.model.time_of(last));
+        let period = if self.rng.bool() { format!("1970-01-01|{time},{last}") } else { format!("{time}|2099-01-01") };
+        vec![format!("incidents|{room}|resolved|{period}"), format!("incidents|{incident}|timeline")]
+    }
+
+    fn draw_schedule_read(&mut self, room: &str, id: u64) -> String {
+        let names = self.draw_names(id).join(",");
+        match self.rng.u8(..7) {
+            0 => format!("oncall|{room}"),
+            1 => format!("oncall|{room}|{}", self.pick(&STARTS)),
+            2 | 3 => format!("oncall|{room}|{}", format_time(true_clock_at(self.now).cast_unsigned())),
+            4 => format!("shifts|{room}{}", self.pick(&["", "|3"])),
+            5 => format!("shifts|{room}|2|{names}"),
+            _ => format!("shifts|{room}|4|{names}|{}|{}", self.draw_duration(9), self.pick(&STARTS)),
+        }
+    }
+
+    fn draw_contact_request(&mut self, account: u64, room: &str) -> Vec<String> {
+        let method = self.pick(&["ntfy", "pushover"]);
+        let has_phone = self.checkers.model.has_phone_since(account, method, u64::MAX);
+        let change = match self.rng.u8(..12) {
+            0 => {
+                let test = ["contact|test|push", "contact|tested", "contact"].map(str::to_owned);
+                return [self.draw_subscription(), test.into()].concat();
+            }
+            1 => format!("remove|{method}"),
+            2 => format!("test|{method}"),
+            3..7 if has_phone => format!("test|{method}"),
+            7..11 if has_phone => format!("confirm|{method}"),
+            _ if method == "ntfy" => method.to_owned(),
+            _ => format!("pushover|{}{account:029}", self.pick(&["u", "u", "u", "v", "x"])),
+        };
+        vec![
+            format!("contact|{change}"),
+            if self.rng.bool() { "contact".to_owned() } else { format!("contact|{room}") },
+        ]
     }
 
     fn draw_duration(&mut self, seconds_max: u8) -> String {
@@ -99,7 +181,11 @@ impl World {
         let mut names = self.draw_names(id);
         names.truncate(self.rng.usize(1..8));
         let names = names.join(",");
-        match self.rng.u8(..16) {
+        let is_held = self.checkers.model.duty(id).hold.is_some();
+        match self.rng.u8(..20) {
+            0..8 if is_held => format!("set|{room}|hours|"),
+            16 | 17 => format!("set|{room}|hours|{}", self.pick(&HOURS)),
+            18 | 19 => self.draw_maintenance(room, id),
             0..5 => format!("set|{room}|rotation|{names}"),
             5..10 => {
                 let start = STARTS[self.rng.usize(..STARTS.len())];
@@ -109,6 +195,14 @@ impl World {
             11 => format!("set|{room}|escalate|{}", self.draw_duration(3)),
             12 => format!("set|{room}|ack_timeout|0"),
             _ => format!("set|{room}|ack_timeout|{}", self.draw_duration(4)),
+        }
+    }
+
+    fn draw_maintenance(&mut self, room: &str, id: u64) -> String {
+        match self.rng.u8(..12) {
+            0 => format!("maintenance|{room}|25h"),
+            1..8 if self.checkers.model.duty(id).maintenance.is_some() => format!("maintenance|{room}|0"),
+            _ => format!("maintenance|{room}|{}", self.draw_duration(3)),
         }
     }
 

@@ -21,7 +21,25 @@ impl World {
         let message = self.draw_message(&room);
         self.sessions += 1;
         let n = self.sessions;
-        match self.rng.u8(..50) {
+        match self.rng.u8(..64) {
+            50..55 => self.draw_thread_request(message),
+            55 => self.draw_integration_request(&room),
+            56 => vec![format!("traits|{name}|{}|{}", self.draw_guest(), self.draw_program())],
+            57 => vec![format!("send|{}|x{n}", self.draw_program())],
+            58..61 => {
+                let group = self.pick(&["#pat-pim-poe", "#pat-pim-poe", "#pat-pg0-pim", "#pim-pat-poe"]);
+                let access = self.pick(&["open", "closed", "closed"]);
+                vec![
+                    format!("join|{group}"),
+                    format!("set|{group}|access|{access}"),
+                    format!("notify|{group}|default"),
+                    "groups".to_owned(),
+                ]
+            }
+            61.. if !self.link_tokens.is_empty() => {
+                let newest = &self.link_tokens[self.link_tokens.len().saturating_sub(3)..];
+                vec![format!("link|{}|accept", newest[self.rng.usize(..newest.len())]), "chats".to_owned()]
+            }
             0..6 => vec![format!("pin|{message}"), format!("pins|{room}")],
             6..9 => {
                 let pinned = self.checkers.model.pins_at(&room, u64::MAX - 1);
@@ -74,7 +92,17 @@ impl World {
         let links = &self.checkers.model.links;
         let may_create = links.len() < LINKS_MAX;
         let link = self.rng.choice(links).map_or(1, |link| link.id);
-        match self.rng.u8(..16) {
+        match self.rng.u8(..20) {
+            15..18 if may_create => {
+                let newcomer = self
+                    .terminal_accounts()
+                    .into_iter()
+                    .find(|(_, id)| self.checkers.model.is_newcomer(*id, u64::MAX - 1));
+                let name = newcomer.map_or(name, |(name, _)| name);
+                vec![format!("admin|welcome|{name}"), format!("traits|{name}")]
+            }
+            18 => vec![format!("admin|newcomers{}", self.pick(&["", "|>pg3"]))],
+            19 => self.draw_integration_request(&room),
             0..4 if may_create => {
                 vec![format!("admin|invite|{}|{}|{room}", self.pick(&["1s", "24h", "24h"]), self.rng.u8(1..3))]
             }

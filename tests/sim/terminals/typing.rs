@@ -26,18 +26,22 @@ impl World {
             _ => None,
         };
         if connection.conversation.is_monitor {
+            // The web port presents a key only on a session without an account.
+            if account.is_none() && connection.conversation.pending_count() > 0 {
+                return;
+            }
             let lines = self.draw_monitor_request(terminal, account);
             self.type_lines(terminal, lines);
             return;
         }
         // After a `login` without an answer, the account of the next lines is not certain.
         let is_sure = connection.conversation.pending_count() == 0;
-        if let Some(account) = account.filter(|_| self.scenario.on_call.is_some() && self.rng.u8(..100) < 60) {
+        if let Some(account) = account.filter(|_| self.scenario.on_call.is_some() && self.rng.u8(..100) < 70) {
             let lines = self.draw_paging_request(account);
             self.type_lines(terminal, lines);
             return;
         }
-        if self.scenario.team && self.rng.u8(..100) < 45 {
+        if self.scenario.team && self.rng.u8(..100) < 52 {
             let lines = match account {
                 Some(account) => self.draw_team_request(account),
                 None => self.draw_entry(),

@@ -9,10 +9,10 @@ impl Model {
         }
         match args.split('|').collect::<Vec<_>>()[..] {
             ["invite", lifetime, uses, rooms, _, hash] => return self.invite(entry, me, [lifetime, uses, rooms, hash]),
-            ["reset", name, _, hash] => return self.offer_reset(entry, me, name, hash),
+            [kind @ ("reset" | "welcome"), name, _, hash] => return self.offer_reset(entry, me, [kind, name, hash]),
             ["revoke", link] => self.revoke_link(entry.id, number(link))?,
             ["suspend", name] => self.suspend(entry, self.managed_account(name)?),
-            ["resume", name] => self.rooms.resume(entry.id, self.managed_account(name)?),
+            ["resume", name] => self.resume(entry, self.managed_account(name)?),
             ["erase", id] => {
                 let message = self.rooms.message(number(id)).filter(|message| self.rooms.has_message(message.id));
                 message.filter(|message| self.rooms.can_see(me, message.room, NEVER - 1)).ok_or("NO_SUCH_MESSAGE")?;

@@ -36,7 +36,7 @@ pub struct Flapping {
     /// The number of these incidents.
     pub incidents: u64,
     /// Whose turn it is, and since when.
-    turn: Option<(Target, u64)>,
+    pub turn: Option<(Target, u64)>,
     pub round: BTreeSet<Target>,
 }
 
@@ -112,14 +112,16 @@ impl Model {
         }
     }
 
-    /// Applies `fingerprint|time||request`, where the request is a `trigger` or a `resolve` with a deduplication key.
+    /// Applies `fingerprint|time||[severity=word|]request`, where the request is a `trigger` or a `resolve` with a deduplication key.
     pub(super) fn monitor_request(&mut self, entry: Applying, me: u64, args: &str) -> Expected {
         let [fingerprint, time, "", op, args] = args.splitn(5, '|').collect::<Vec<_>>()[..] else {
             panic!("monitors do not send {args}");
         };
+        let severity = op.strip_prefix("severity=");
+        let (op, args) = severity.and(args.split_once('|')).unwrap_or((op, args));
         let [fingerprint, time] = [fingerprint, time].map(|number| number.parse::<u64>().expect("a number"));
         let fields: Vec<&str> = args.split('|').collect();
-        let room = match self.room_of_member(me, fields[0]) {
+        let room = match self.room_of_monitor(me, fields[0]) {
             Ok(room) => room,
             Err(code) => return Expected::Refused(code),
         };
@@ -138,6 +140,9 @@ impl Model {
             return reply;
         }
         let reply = self.paging_request(entry, me, op, args);
+        if let (Expected::Triggered(id, _), Some(severity)) = (&reply, severity) {
+            severity.clone_into(self.incident_mut(*id).severity.change(entry.id));
+        }
         if let Some(record) = self.latest_record(room, me, dedup).filter(|record| record.resolved_at.is_none()) {
             record.triggers.push((fingerprint, reply.clone()));
             record.newest = record.newest.max(time);

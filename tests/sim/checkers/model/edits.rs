@@ -105,7 +105,11 @@ impl Model {
                 return Expected::Refused("NO_SUCH_USER");
             }
         }
-        self.send(at, stamp, &format!("{to}|{text}"), effect)
+        let outcome = self.send(at, stamp, &format!("{to}|{text}"), effect);
+        if let Expected::Sent { .. } = outcome {
+            self.originals.insert(at.0, id);
+        }
+        outcome
     }
 
     /// Returns whether one more message would exceed the quota of a mailbox.

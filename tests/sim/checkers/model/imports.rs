@@ -29,6 +29,11 @@ impl Model {
         match *step {
             ["begin" | "begin-traced", ..] => self.imports.entry(import.to_owned()).or_default().began = entry.id,
             ["react", ..] | ["identify", _, _, ""] => {}
+            ["identify", name, _, "", "bot"] => {
+                if let Some(account) = self.imported_id(import, name) {
+                    self.profile_mut(entry.id, account).is_bot = true;
+                }
+            }
             ["identify", name, _origin, earlier] => created = Some((name.to_owned(), number(earlier))),
             ["account", name, state, origin, display_name, password] => {
                 let merged = self.living.get(name).copied().filter(|_| origin == "merge");

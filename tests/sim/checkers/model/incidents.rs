@@ -5,10 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use super::alerts::Record;
+use super::duty::Duty;
 use super::notices::Notice;
 use super::roster::{DEFAULT_ROSTER, Roster};
 use super::steps::{Problem, Report};
-use super::{Model, NEVER};
+use super::{Model, NEVER, PhonePage, Timeline};
 
 /// Whom a step pages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -34,6 +35,8 @@ pub struct Step {
     pub since: u64,
     /// The id of the entry that logged the step or made it needless.
     pub until: u64,
+    /// The id of the entry since which a hold keeps the step back. The end of the hold ends the step.
+    pub held: u64,
     /// The time at which the wait began.
     pub stamp: u64,
     /// Whether the step is due only after `escalate`, and not at once.
@@ -48,6 +51,11 @@ impl Step {
     /// Returns whether the step was logged or is not needed any more.
     pub fn is_over(&self) -> bool {
         self.until != NEVER
+    }
+
+    /// Returns the id of the entry after which no page may be confirmed for the step, if there is one.
+    pub fn stopped_by(&self) -> Option<u64> {
+        Some(self.until.min(self.held)).filter(|id| *id != NEVER)
     }
 }
 
@@ -77,6 +85,9 @@ pub struct Incident {
     pub messages: Vec<u64>,
     pub has_paged: bool,
     pub acknowledgement: Option<Acknowledgement>,
+    /// The id of the entry that last acknowledged it, or 0.
+    pub last_acknowledged: u64,
+    pub severity: Timeline<String>,
     pub steps: Vec<Step>,
     pub round: BTreeSet<Target>,
     pub steps_in_a_row: u64,
@@ -102,7 +113,15 @@ impl Incident {
     /// Begins to wait for the next step with the entry `id`.
     pub fn begin_step(&mut self, id: u64, stamp: u64, waits: bool) {
         self.end_step(id);
-        self.steps.push(Step { since: id, until: NEVER, stamp, waits, named: self.named, round: self.round.clone() });
+        self.steps.push(Step {
+            since: id,
+            until: NEVER,
+            held: NEVER,
+            stamp,
+            waits,
+            named: self.named,
+            round: self.round.clone(),
+        });
     }
 
     /// Begins a new round at once with the entry `id`.
@@ -160,6 +179,20 @@ pub enum Transition {
     AcknowledgementExpired {
         deadline: u64,
     },
+    /// A leader has changed the hold that was in force since this id.
+    Hold {
+        room: u64,
+        since: u64,
+    },
+    /// A leader has announced another person on call, by the schedule as of this id.
+    Handoff {
+        room: u64,
+        since: u64,
+    },
+    Tap {
+        page: PhonePage,
+        acknowledged: Vec<u64>,
+    },
     /// The name of a case that is only counted.
     Other(&'static str),
 }
@@ -177,8 +210,12 @@ pub struct Incidents {
     pub(super) transitions: Vec<Transition>,
     /// Whether the log has allowed format 16.
     pub has_results: bool,
+    pub(super) results_since: Option<u64>,
     /// The ids of the overflow incidents.
     pub overflows: BTreeSet<u64>,
+    pub(super) duties: BTreeMap<u64, Timeline<Duty>>,
+    /// The ids of the entries that ended a hold.
+    pub releases: BTreeSet<u64>,
     pub(super) notices: BTreeMap<u64, Notice>,
     /// The rooms and the accounts that send them alerts, each with whether the room was told of a lost ticket.
     pub(super) monitors: BTreeMap<(u64, u64), bool>,
@@ -213,7 +250,7 @@ impl Incidents {
         self.roster_at(room, NEVER)
     }
 
-    fn roster_at(&self, room: u64, at: u64) -> &Roster {
+    pub(super) fn roster_at(&self, room: u64, at: u64) -> &Roster {
         let mut rosters = self.rosters.get(&room).into_iter().flatten();
         rosters.rfind(|(since, _)| *since <= at).map_or(&DEFAULT_ROSTER, |(_, roster)| roster)
     }
@@ -284,7 +321,7 @@ impl Model {
     pub fn running_timers(&self) -> Vec<Timer> {
         let mut timers = Vec::new();
         for incident in self.paging.incidents.values().filter(|incident| incident.resolved == NEVER) {
-            if let Some(step) = incident.steps.last().filter(|step| !step.is_over()) {
+            if let Some(step) = incident.steps.last().filter(|step| step.stopped_by().is_none()) {
                 let escalate = self.paging.roster(incident.room).escalate;
                 // A step for `@all` that is due at once can still wait for two pauses of bundling.
                 let duration = if step.waits { escalate } else { escalate * 2 / 5 };

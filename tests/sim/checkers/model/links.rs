@@ -1,4 +1,4 @@
-//! Invitations and reset links. Terminals create too few of them to reach the limits on their number.
+//! Invitations, reset links and welcome links. Terminals create too few of them to reach the limits on their number.
 
 use super::roster::parse_duration;
 use super::{Applying, Expected, Model, NEVER, OrRefused, Timeline, number};
@@ -6,6 +6,7 @@ use crate::sim::checkers::tickets::sha256;
 
 /// The lifetime of a reset link, in milliseconds.
 const RESET_LIFETIME: u64 = 24 * 60 * 60 * 1_000;
+const WELCOME_LIFETIME: u64 = 14 * RESET_LIFETIME;
 
 /// A link, which the model keeps even after it has ended.
 #[derive(Debug, Default)]
@@ -15,6 +16,7 @@ pub struct Link {
     pub creator: u64,
     /// The account whose password it sets, or `None` for an invitation.
     pub resets: Option<u64>,
+    pub is_welcome: bool,
     pub rooms: Vec<u64>,
     pub lifetime: u64,
     expires: u64,
@@ -42,13 +44,23 @@ impl Model {
         Ok(self.add_link(entry, link, number(uses), hash))
     }
 
-    pub(super) fn offer_reset(&mut self, entry: Applying, creator: u64, name: &str, hash: &str) -> OrRefused<Expected> {
+    pub(super) fn offer_reset(
+        &mut self,
+        entry: Applying,
+        creator: u64,
+        [kind, name, hash]: [&str; 3],
+    ) -> OrRefused<Expected> {
+        let is_welcome = kind == "welcome";
         let account = self.managed_account(name)?;
-        if self.rooms.is_suspended(account) {
+        if self.rooms.is_suspended(account)
+            || self.is_program(account)
+            || is_welcome && !self.is_newcomer(account, entry.id)
+        {
             return Err("FORBIDDEN");
         }
         self.revoke_resets_of(entry.id, account);
-        let link = Link { creator, resets: Some(account), lifetime: RESET_LIFETIME, ..Link::default() };
+        let lifetime = if is_welcome { WELCOME_LIFETIME } else { RESET_LIFETIME };
+        let link = Link { creator, resets: Some(account), is_welcome, lifetime, ..Link::default() };
         Ok(self.add_link(entry, link, 1, hash))
     }
 
@@ -73,11 +85,29 @@ impl Model {
         self.revoke_links(index, |link| link.creator == account || link.resets == Some(account));
     }
 
-    fn revoke_links(&mut self, index: u64, is_meant: impl Fn(&Link) -> bool) {
+    pub(super) fn revoke_links(&mut self, index: u64, is_meant: impl Fn(&Link) -> bool) {
         while let Some(link) = self.links.iter_mut().find(|link| link.is_open(NEVER) && is_meant(link)) {
             *link.is_revoked.change(index) = true;
             self.tally("revoked_links");
         }
+    }
+
+    /// Lets an existing account join the rooms of an invitation. That costs a use only if there is a room to join.
+    pub(super) fn accept_invitation(&mut self, entry: Applying, me: u64, id: u64) -> OrRefused<Expected> {
+        let is_valid = |link: &&mut Link| link.resets.is_none() && !link.is_revoked.now() && entry.time < link.expires;
+        let link = self.links.iter_mut().find(|link| link.id == id).filter(is_valid).ok_or("FORBIDDEN")?;
+        let mut rooms = link.rooms.clone();
+        rooms.retain(|room| {
+            self.rooms.can_see(link.creator, *room, entry.id) && self.rooms.member_ids(*room).all(|member| member != me)
+        });
+        if !rooms.is_empty() {
+            *link.uses_left.change(entry.id) = link.uses_left.now().checked_sub(1).ok_or("FORBIDDEN")?;
+            self.tally("accepted_invitations");
+        }
+        for room in &rooms {
+            self.rooms.enter(entry.id, me, *room);
+        }
+        Ok(Expected::Counted(rooms.len() as u64))
     }
 
     /// Applies `link|name|password`.
@@ -94,7 +124,8 @@ impl Model {
         *self.links[at].uses_left.change(entry.id) -= 1;
         if let Some(account) = resets {
             self.record_reset(entry.id, account, self.name_of(creator).to_owned());
-            self.tally("used_resets");
+            self.disable_phones(entry, account);
+            self.tally(if self.links[at].is_welcome { "used_welcomes" } else { "used_resets" });
             return Ok(self.set_password(entry, account, password));
         }
         self.add_account(entry.id, name, password);

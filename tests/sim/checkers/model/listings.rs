@@ -17,7 +17,11 @@ impl Model {
         Some(match *request {
             ["list"] => Ok(self.names(at).iter().map(|name| format!("user|{name}")).collect()),
             ["whois", ref names @ ..] => Ok(self.list_people(names, "", at)),
-            ["people", text] => Ok(self.list_people(&self.names(at), text, at)),
+            ["people", text] => {
+                let mut names = self.names(at);
+                names.retain(|name| self.account(name, at).is_some_and(|account| !self.is_program(account)));
+                Ok(self.list_people(&names, text, at))
+            }
             ["profile"] => Ok(self.list_profile(me, now)),
             ["block"] => Ok(self.list_blocked(me, at)),
             ["rooms"] => Ok(self.list_rooms(me, now)),
@@ -44,7 +48,7 @@ impl Model {
         if self.has_wrong_clocks { "*" } else { "+" }
     }
 
-    fn list_people(&self, names: &[&str], text: &str, at: Index) -> Vec<String> {
+    pub(super) fn list_people(&self, names: &[&str], text: &str, at: Index) -> Vec<String> {
         let now = self.id_at(at);
         let mut lines = Vec::new();
         for name in names {
@@ -105,8 +109,7 @@ impl Model {
     }
 
     fn list_pins(&self, me: u64, room: &str, now: u64) -> OrRefused<Vec<String>> {
-        self.rooms.named_at(room, now).ok_or("NO_SUCH_ROOM")?;
-        self.rooms.mark(me, room, now).ok_or("NOT_A_MEMBER")?;
+        self.room_of_member_at(me, room, now)?;
         Ok(self.pins_at(room, now).iter().map(|id| format!("past|{id}|+|{room}|+|+")).collect())
     }
 
@@ -172,5 +175,11 @@ fn role(is_admin: bool) -> &'static str {
 }
 
 fn kind(link: &Link) -> &'static str {
-    if link.resets.is_some() { "reset" } else { "invite" }
+    if link.is_welcome {
+        "welcome"
+    } else if link.resets.is_some() {
+        "reset"
+    } else {
+        "invite"
+    }
 }

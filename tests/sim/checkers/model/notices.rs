@@ -13,6 +13,8 @@ pub enum Loss {
     Membership,
     Access,
     Device,
+    Phone,
+    PhonesByReset,
     Password,
     Ticket,
 }
@@ -42,10 +44,22 @@ impl Model {
         }
     }
 
-    pub(super) fn post_notice(&mut self, entry: Applying, room: u64) {
-        let Some(Notice { mut lines, omitted, .. }) = self.paging.notices.remove(&room) else { return };
+    /// Queues a line in place of an equal one, so that the last line about a setting is true.
+    pub(super) fn tell_of_change(&mut self, entry: Applying, room: u64, line: String) {
+        if let Some(notice) = self.paging.notices.get_mut(&room) {
+            notice.lines.retain(|queued| *queued != line);
+        }
+        self.tell_room(entry, room, line);
+    }
+
+    pub(super) fn post_notice(&mut self, entry: Applying, room: u64, last_lines: Vec<String>) {
+        let Notice { mut lines, omitted, .. } = self.paging.notices.remove(&room).unwrap_or_default();
         if omitted > 0 {
             lines.push(format!("And {omitted} more."));
+        }
+        lines.extend(last_lines);
+        if lines.is_empty() {
+            return;
         }
         let text = lines.join("\u{2028}");
         let pager = self.pager_account(entry);
@@ -88,9 +102,15 @@ impl Model {
             Loss::Device => Some(
                 "is in the on-call order, but has no device with notifications any more, so Web Push cannot page them",
             ),
+            Loss::Phone => Some("is in the on-call order, but has removed their last phone"),
+            Loss::PhonesByReset => {
+                Some("had their password reset, so their phones are disabled until they add them again")
+            }
             Loss::Password | Loss::Ticket => None,
         };
-        if let Some(text) = for_person.filter(|_| is_scheduled) {
+        if let Some(text) =
+            for_person.filter(|_| is_scheduled || loss == Loss::PhonesByReset && roster.rotation.is_empty())
+        {
             self.tell_room(entry, room, format!("{name} {text}."));
             self.count("losses_of_people");
         }
@@ -101,7 +121,7 @@ impl Model {
             Loss::Password => "has a new password, so alerts with its old password or tickets",
             // This is said once a day, and no world lasts that long.
             Loss::Ticket if !*has_lost_ticket => "has lost a ticket, so alerts with that ticket",
-            Loss::Ticket | Loss::Device => return,
+            Loss::Ticket | Loss::Device | Loss::Phone | Loss::PhonesByReset => return,
         };
         *has_lost_ticket |= loss == Loss::Ticket;
         self.tell_room(entry, room, format!("{name} {for_monitor} are refused and page nobody."));
@@ -112,6 +132,7 @@ impl Model {
         if !self.rooms.is_suspended(account) {
             self.rooms.suspend(entry.id, account);
             self.revoke_links_of(entry.id, account);
+            self.tell_rooms_of_keys(entry, account, "is suspended, so its keys are refused");
             self.report_loss(entry, account, Loss::Access);
             self.count("suspensions");
         }

@@ -35,7 +35,7 @@ impl Model {
             ["20", room, "owner", name] => return self.give_room(index, room, name),
             ["21", room] => return Ok(self.rooms.end(index, self.rooms.living(room).ok_or("NO_SUCH_ROOM")?)),
             ["suspend", name] => self.suspend(entry, self.living_account(name)?),
-            ["resume", name] => self.rooms.resume(index, self.living_account(name)?),
+            ["resume", name] => self.resume(entry, self.living_account(name)?),
             ["role", name, role] => self.set_role(index, self.living_account(name)?, role == "admin"),
             _ => panic!("the operator does not send {request}"),
         }
@@ -54,6 +54,7 @@ impl Model {
     fn reset_password(&mut self, entry: Applying, name: &str, password: &str) -> OrRefused<Expected> {
         let account = self.living_account(name)?;
         self.revoke_links_of(entry.id, account);
+        self.disable_phones(entry, account);
         self.record_reset(entry.id, account, OPERATOR.to_owned());
         Ok(self.set_password(entry, account, password))
     }

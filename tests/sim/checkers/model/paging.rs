@@ -1,7 +1,8 @@
 //! Interprets the on-call requests in the log, and the entries in which a leader records that a timer has ended.
 
+use super::calendar::format_minute;
 use super::incidents::{Acknowledgement, Incident, JobHeartbeat, Target, Transition};
-use super::roster::{Override, Roster, parse_duration, parse_start};
+use super::roster::{Override, Roster, Shifts, parse_duration};
 use super::steps::Report;
 use super::{Expected, Model, NEVER, OrRefused, number};
 
@@ -11,8 +12,19 @@ pub const OVERFLOW: &str = "Overflow (too many unresolved incidents): ";
 /// The timeout of a heartbeat whose first report names none, in milliseconds.
 const TIMEOUT_DEFAULT: u64 = 25 * 60 * 60 * 1_000;
 /// The first words of the entries that the leader's pager writes.
-pub const LEADER_ENTRIES: [&str; 8] =
-    ["page-result", "reroute", "notice", "paged", "skipped", "ack-expired", "missed", "restart-timers"];
+pub const LEADER_ENTRIES: [&str; 11] = [
+    "handoff",
+    "forwarded",
+    "hold",
+    "page-result",
+    "reroute",
+    "notice",
+    "paged",
+    "skipped",
+    "ack-expired",
+    "missed",
+    "restart-timers",
+];
 
 /// The entry that is being applied.
 #[derive(Clone, Copy)]
@@ -27,13 +39,14 @@ pub struct Applying<'a> {
 }
 
 impl Model {
-    /// Applies an account's request with the op `set`, `override`, `trigger`, `acknowledge`, `escalate`, `resolve` or `heartbeat`.
+    /// Applies an account's request about a room's settings, incidents or job heartbeats.
     pub(super) fn paging_request(&mut self, entry: Applying, me: u64, op: &str, args: &str) -> Expected {
         let fields: Vec<&str> = args.split('|').collect();
         let result = match op {
             "20" => self.set(entry, me, &fields),
             "34" => self.change_overrides(entry, me, &fields),
             "35" => self.trigger(entry, me, &fields),
+            "57" => self.set_maintenance(entry, me, &fields),
             "40" => self.heartbeat(entry, me, &fields),
             _ => self.select_incidents(me, &fields).map(|ids| {
                 for id in &ids {
@@ -92,12 +105,23 @@ impl Model {
         }
         let mut roster = self.paging.roster(room).clone();
         match fields[1..] {
+            ["hours", hours] => return Ok(self.set_hours(entry, me, room, hours)),
             ["escalate", duration] => roster.escalate = parse_duration(duration),
             ["ack_timeout", duration] => roster.ack_timeout = parse_duration(duration),
             ["rotation", names, ref shifts @ ..] => {
                 let accounts = names.split_whitespace().map(|name| self.named_member(fields[0], name));
                 roster.rotation = accounts.collect::<OrRefused<_>>()?;
-                roster.shifts = shifts.first().map(|shift| (parse_start(shifts[1]), parse_duration(shift)));
+                roster.shifts = Shifts::parse(shifts);
+                let before = self.paging.roster(room);
+                if before.rotation != roster.rotation || before.shifts != roster.shifts {
+                    let names = names.replace(' ', ", ");
+                    let deed = match shifts {
+                        _ if names.is_empty() => "removed the rotation".to_owned(),
+                        [length, start] => format!("set the rotation to {names}, in shifts of {length} from {start}"),
+                        _ => format!("set the rotation to {names}, in a fixed order"),
+                    };
+                    self.announce_schedule(entry, room, me, &deed);
+                }
             }
             _ => panic!("terminals do not set {fields:?}"),
         }
@@ -118,8 +142,18 @@ impl Model {
                 return Err("BAD_REQUEST");
             }
             roster.overrides.push(Override { account, from, until });
+            let [from, until] = [from, until].map(format_minute);
+            self.announce_schedule(
+                entry,
+                room,
+                me,
+                &format!("added an override for {} from {from} until {until}", fields[1]),
+            );
             self.count("overrides");
         } else {
+            if roster.overrides.iter().any(|one| one.account == account && one.until > entry.time) {
+                self.announce_schedule(entry, room, me, &format!("removed the overrides of {}", fields[1]));
+            }
             roster.overrides.retain(|one| one.account != account);
         }
         Ok(self.store_roster(entry, room, roster))
@@ -127,7 +161,7 @@ impl Model {
 
     fn trigger(&mut self, entry: Applying, me: u64, fields: &[&str]) -> OrRefused<Expected> {
         let [room_name, name, dedup, _mentions, text] = fields[..] else { panic!("{fields:?} is no trigger") };
-        let room = self.room_of_member(me, room_name)?;
+        let room = self.room_of_monitor(me, room_name)?;
         let named = (!name.is_empty()).then(|| self.named_member(room_name, name)).transpose()?;
         if let Some(id) = self.find_by_dedup(room, me, dedup) {
             return Ok(Expected::Triggered(id, self.repeat_trigger(entry, me, id, text)));
@@ -195,18 +229,25 @@ impl Model {
         }
         self.post_alert(entry, me, room, text);
         self.incident_mut(id).messages.push(entry.id);
+        self.originals.insert(entry.id, id);
         self.count("changed_texts");
         "changed"
     }
 
     /// Returns the unresolved incidents that an `acknowledge`, `escalate` or `resolve` matches.
     fn select_incidents(&self, me: u64, fields: &[&str]) -> OrRefused<Vec<u64>> {
+        if fields[0].contains(',') {
+            let named = fields[0].split(',').filter_map(|id| self.paging.incident(number(id)));
+            let open = named.filter(|one| one.resolved == NEVER && self.rooms.is_member(me, self.rooms.name(one.room)));
+            return Ok(open.map(|incident| incident.id).collect());
+        }
         if let Ok(id) = fields[0].parse() {
             let incident = self.paging.incident(id).filter(|_| self.rooms.has_message(id)).ok_or("NO_SUCH_MESSAGE")?;
             self.room_of_member(me, self.rooms.name(incident.room))?;
             return Ok(if incident.resolved == NEVER { vec![id] } else { Vec::new() });
         }
-        let room = self.room_of_member(me, fields[0])?;
+        let room =
+            if fields.len() > 1 { self.room_of_monitor(me, fields[0])? } else { self.room_of_member(me, fields[0])? };
         let triggered = self.paging.unresolved(room).filter(|incident| incident.acknowledgement.is_none());
         Ok(match fields.get(1) {
             Some(dedup) => Vec::from_iter(self.find_by_dedup(room, me, dedup)),
@@ -214,7 +255,7 @@ impl Model {
         })
     }
 
-    fn acknowledge(&mut self, entry: Applying, me: u64, id: u64, fields: &[&str]) {
+    pub(super) fn acknowledge(&mut self, entry: Applying, me: u64, id: u64, fields: &[&str]) {
         let duration = match fields {
             [first, duration] if !first.starts_with('#') => parse_duration(duration),
             _ => self.paging.roster(self.paging.incidents[&id].room).ack_timeout,
@@ -222,6 +263,7 @@ impl Model {
         let incident = self.incident_mut(id);
         incident.end_step(entry.id);
         incident.is_escalated = false;
+        incident.last_acknowledged = entry.id;
         incident.acknowledgement = Some(Acknowledgement { by: me, since: entry.id, stamp: entry.time, duration });
         self.record_event(entry, "acknowledged", me, id);
         self.record_answer(id);
@@ -283,7 +325,7 @@ impl Model {
     }
 
     fn heartbeat(&mut self, entry: Applying, me: u64, fields: &[&str]) -> OrRefused<Expected> {
-        let room = self.room_of_member(me, fields[0])?;
+        let room = self.room_of_monitor(me, fields[0])?;
         let key = (room, fields[1].to_owned());
         let known = self.paging.heartbeats.get(&key).cloned();
         let incident = known.as_ref().and_then(|heartbeat| heartbeat.incident);
@@ -332,7 +374,10 @@ impl Model {
         };
         match fields[0] {
             _ if self.rooms.has_ended(room) => {}
-            "notice" => self.post_notice(entry, room),
+            "notice" => self.post_notice(entry, room, Vec::new()),
+            "handoff" => self.hand_off(entry, room, &fields[2..]),
+            "hold" => self.change_hold(entry, room, &fields[2..]),
+            "forwarded" => self.count("forwarded_notices"),
             "reroute" => timers().for_each(|(id, since)| self.reroute(entry, id, since)),
             "missed" => self.miss_heartbeat(entry, (room, fields[2].to_owned()), number(fields[3])),
             "restart-timers" => self.restart_timers(entry, room),
@@ -369,7 +414,7 @@ impl Model {
         };
         self.paging.transitions.push(Transition::HeartbeatMissed { deadline: heartbeat.stamp + heartbeat.timeout });
         let room = key.0;
-        let reporter = self.rooms.member_ids(room).find(|member| *member == heartbeat.reporter);
+        let reporter = Some(heartbeat.reporter).filter(|one| self.room_of_monitor(*one, self.rooms.name(room)).is_ok());
         let member = reporter.or(self.rooms.owner(room));
         let sender = member.or_else(|| self.paging.has_results.then(|| self.pager_account(entry)));
         let heartbeat = self.paging.heartbeats.get_mut(&key).expect("it is running");

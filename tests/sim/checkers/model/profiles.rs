@@ -11,6 +11,8 @@ const RESETS_MAX: usize = 10;
 pub struct Profile {
     pub display_name: String,
     pub is_admin: bool,
+    pub is_bot: bool,
+    pub has_logged_in: bool,
     /// Whether a pause is set. Terminals pause for longer than a world lasts.
     pub is_paused: bool,
     pub quiet_hours: String,
@@ -52,7 +54,9 @@ impl Model {
 
     /// Returns whether an account takes direct messages from a sender.
     pub(super) fn accepts_from(&self, recipient: u64, sender: u64) -> bool {
-        !self.rooms.is_suspended(recipient) && !self.accounts[&recipient].profile.now().blocked.contains(&sender)
+        !self.rooms.is_suspended(recipient)
+            && !self.is_program(recipient)
+            && !self.accounts[&recipient].profile.now().blocked.contains(&sender)
     }
 
     pub(super) fn set_blocked(&mut self, index: u64, me: u64, name: &str, blocks: bool) -> OrRefused<Expected> {
@@ -75,7 +79,8 @@ impl Model {
 
     pub(super) fn set_level(&self, me: u64, args: &str) -> OrRefused<Expected> {
         let (room, level) = args.split_once('|').expect("a room and a level");
-        self.room_of_member(me, room)?;
-        Ok(Expected::Level(if level == "default" { "mentioned" } else { level }.to_owned()))
+        let is_group = self.is_group(self.room_of_member(me, room)?, u64::MAX);
+        let default = if is_group && self.paging.has_results { "all" } else { "mentioned" };
+        Ok(Expected::Level(if level == "default" { default } else { level }.to_owned()))
     }
 }

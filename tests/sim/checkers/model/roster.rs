@@ -1,7 +1,9 @@
-//! A room's rotation and overrides, and the on-call order that results from them. Shifts last seconds here, so time zones do not matter.
+//! A room's rotation and overrides, and the on-call order that results from them.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
+
+use super::calendar::{DAY, HOUR, Zone, parse_local};
 
 /// The default of `escalate`, in milliseconds.
 const ESCALATE_DEFAULT: u64 = 5 * 60 * 1_000;
@@ -16,12 +18,45 @@ pub struct Override {
     pub until: u64,
 }
 
+/// The times at which a rotation advances.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Shifts {
+    /// The length and the start, as they were typed.
+    pub text: String,
+    length: u64,
+    local_start: u64,
+    zone: Zone,
+}
+
+impl Shifts {
+    /// Parses a length and a start, unless there are no fields.
+    pub fn parse(fields: &[&str]) -> Option<Self> {
+        let (local_start, zone) = parse_local(fields.get(1)?);
+        Some(Self { text: fields.join("|"), length: parse_duration(fields[0]), local_start, zone })
+    }
+
+    /// Returns when the shift with this number begins. Shifts of whole days follow the local clock.
+    pub fn start_of(&self, number: u64) -> u64 {
+        if self.length.is_multiple_of(DAY) {
+            self.zone.to_unix(self.local_start + number * self.length)
+        } else {
+            self.zone.to_unix(self.local_start) + number * self.length
+        }
+    }
+
+    pub fn number_at(&self, time: u64) -> u64 {
+        let slack = if self.length.is_multiple_of(DAY) { HOUR } else { 0 };
+        let estimate = (time + slack).saturating_sub(self.start_of(0)) / self.length;
+        estimate.saturating_sub(u64::from(self.start_of(estimate) > time))
+    }
+}
+
 /// The on-call settings of a room. All times and durations are in milliseconds.
 #[derive(Clone, Debug)]
 pub struct Roster {
     pub rotation: Vec<u64>,
-    /// The start of the first shift and the length of a shift, unless the order is fixed.
-    pub shifts: Option<(u64, u64)>,
+    /// The shifts, unless the order is fixed.
+    pub shifts: Option<Shifts>,
     /// The overrides, oldest first.
     pub overrides: Vec<Override>,
     pub escalate: u64,
@@ -44,13 +79,20 @@ impl Roster {
         self.escalate == ESCALATE_DEFAULT
     }
 
+    /// Returns the accounts of the rotation and of the overrides.
+    pub fn accounts(&self) -> impl Iterator<Item = u64> {
+        self.rotation.iter().copied().chain(self.overrides.iter().map(|one| one.account))
+    }
+
+    /// Returns the position in the rotation of the account whose shift it is.
+    pub fn turn_at(&self, time: u64) -> usize {
+        self.shifts.as_ref().map_or(0, |shifts| shifts.number_at(time) as usize % self.rotation.len())
+    }
+
     /// Returns the on-call order at a time.
-    fn order_at(&self, time: u64, members: &[u64]) -> Vec<u64> {
+    pub fn order_at(&self, time: u64, members: &[u64]) -> Vec<u64> {
         let mut order = self.rotation.clone();
-        if let Some((start, shift)) = self.shifts {
-            let handoffs = time.saturating_sub(start) / shift;
-            order.rotate_left((handoffs % self.rotation.len() as u64) as usize);
-        }
+        order.rotate_left(self.turn_at(time));
         order.retain(|account| members.contains(account));
         let applies = |one: &&Override| (one.from..one.until).contains(&time) && members.contains(&one.account);
         if let Some(Override { account, .. }) = self.overrides.iter().rfind(applies)
@@ -68,11 +110,11 @@ impl Roster {
     pub fn orders(&self, times: &RangeInclusive<u64>, members: &[u64]) -> BTreeSet<Vec<u64>> {
         let edges = self.overrides.iter().flat_map(|one| [one.from, one.until]);
         let mut moments: Vec<u64> = edges.chain([*times.start()]).filter(|time| times.contains(time)).collect();
-        if let Some((start, shift)) = self.shifts {
+        if let Some(shifts) = &self.shifts {
             // After each of these moments, the order repeats once every name has had its shift.
             for moment in moments.clone() {
-                let handoffs = moment.saturating_sub(start) / shift;
-                moments.extend((1..=self.rotation.len() as u64).map(|more| start + (handoffs + more) * shift));
+                let handoffs = shifts.number_at(moment);
+                moments.extend((1..=self.rotation.len() as u64).map(|more| shifts.start_of(handoffs + more)));
             }
         }
         moments.into_iter().filter(|time| times.contains(time)).map(|time| self.order_at(time, members)).collect()
@@ -89,19 +131,8 @@ pub fn parse_duration(text: &str) -> u64 {
         "s" => 1,
         "m" => 60,
         "h" => 60 * 60,
+        "d" => 24 * 60 * 60,
         _ => panic!("terminals do not use the duration {text}"),
     };
     number.parse::<u64>().expect("a number") * seconds * 1_000
-}
-
-/// Parses the start of a rotation, in Unix milliseconds. Simulated clocks show the first day of 1970.
-pub fn parse_start(text: &str) -> u64 {
-    let (time, zone) = text.strip_prefix("1970-01-01T").and_then(|rest| rest.split_once('[')).expect("a local time");
-    let fields = time.split(':').map(|field| field.parse::<u64>().expect("a number"));
-    let local: u64 = fields.zip([3_600_000, 60_000, 1_000]).map(|(field, unit)| field * unit).sum();
-    match zone {
-        "UTC]" => local,
-        "Europe/Berlin]" => local - 3_600_000,
-        _ => panic!("terminals do not use the time zone of {text}"),
-    }
 }

@@ -46,9 +46,25 @@ impl Report {
             ["push-failed"] => ("failed", "no push service accepted the page".into()),
             ["no-contact"] => ("unreachable", "the command has no contact for this person".into()),
             ["no-device"] => ("unreachable", "no device has notifications turned on".into()),
+            ["no-phone"] => ("unreachable", "no phone is set up for this person".into()),
+            [method @ ("ntfy" | "pushover"), failure] => ("failed", describe_failure(method, failure)),
             ["nobody"] => ("unreachable", "the room has nobody to page".into()),
             _ => panic!("{} is no result", self.result),
         }
+    }
+}
+
+fn describe_failure(method: &str, failure: &str) -> String {
+    let service = if method == "ntfy" { method } else { "Pushover" };
+    match failure {
+        "no-answer" => format!("{service} did not answer"),
+        "broken" => format!("{service} answered with an error"),
+        "not-set-up" => format!("oncall.{method} is not set, or its token cannot be read"),
+        "rate-limit" => format!("the {service} rate limit is reached"),
+        "quota" => format!("the {service} message quota is exhausted"),
+        "invalid-key" => format!("the {service} user key is invalid, or has no device"),
+        "invalid-token" => format!("the operator's {service} token is missing or invalid"),
+        _ => panic!("no simulated service fails with {failure}"),
     }
 }
 

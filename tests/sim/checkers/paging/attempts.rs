@@ -1,15 +1,16 @@
-//! Checks the attempts: the leader's requests that another replica send a page, and the commands that follow from them.
+//! Checks the attempts: the leader's requests that another replica send a page, and the commands and calls that follow from them.
 
 use chat::PageResult;
 use plainsong_replica::replica::paging::{Page, PageId};
-use plainsong_replica::wire::paging::{AttemptEnd, AttemptId, PageRequest, PagingLine};
+use plainsong_replica::wire::paging::{self as wire, AttemptEnd, AttemptId, PageRequest, PagingLine};
 
+use super::phones::is_final_refusal;
 use super::{Channel, Pager, Paging};
 use crate::sim::checkers::ensure;
 use crate::sim::checkers::model::{Model, Step};
 use crate::sim::world::Time;
 
-/// The number of other replicas that may run the command for one page.
+/// The number of other replicas that may try one channel of a page.
 pub const ATTEMPTS_MAX: usize = 2;
 
 /// A request to send a page, and what has become of it.
@@ -29,13 +30,21 @@ pub struct Attempt {
     pub has_answer_arrived: bool,
 }
 
-/// A command that is running for a leader.
+/// A command or a call that is running for a leader.
 #[derive(Debug)]
 pub struct AttemptRun {
     pub pager: Pager,
     pub page: PageId,
+    channel: Channel,
     /// The positions of the attempts that it can belong to. Two leaders can ask for the same page.
     pub attempts: Vec<usize>,
+}
+
+pub fn channel_of(id: AttemptId) -> Channel {
+    match id.channel {
+        wire::Channel::Command => Channel::Command,
+        wire::Channel::Phone(method) => Channel::Phone(method),
+    }
 }
 
 impl Attempt {
@@ -60,9 +69,17 @@ impl Paging {
                 let earlier = self.attempts.iter().filter(|one| one.id == *id && !one.was_declined()).count();
                 ensure!(Attempts, earlier < ATTEMPTS_MAX, "{earlier} replicas were asked for {request:?} already");
                 self.count(if earlier == 0 { "attempts" } else { "second_attempts" });
-                let own = self.find_page(from, PageId(id.page)).and_then(|page| page.command_outcome());
-                let has_failed = own.map_or(!from.is_configured, |outcome| outcome != PageResult::Accepted);
-                ensure!(Attempts, has_failed, "{from:?} passes on {request:?}, and its own command has not failed");
+                let channel = channel_of(*id);
+                let own = self.find_page(from, PageId(id.page)).and_then(|page| page.outcome(channel));
+                let answered = self.attempts.iter().filter(|one| one.id == *id && one.has_answer_arrived);
+                let refusal =
+                    answered.flat_map(|one| &one.outcomes).chain(&own).find(|outcome| is_final_refusal(outcome));
+                ensure!(Services, refusal.is_none(), "{from:?} passes on {request:?} after {refusal:?}");
+                let since = self.commits[&request.steps[0].version].at;
+                let has_failed = own.map_or(!from.is_configured || self.was_busy(from, channel, since), |outcome| {
+                    outcome != PageResult::Accepted
+                });
+                ensure!(Attempts, has_failed, "{from:?} passes on {request:?}, and its own {channel:?} has not failed");
                 self.attempts.push(Attempt {
                     leader: from,
                     id: *id,
@@ -94,27 +111,33 @@ impl Paging {
         self.attempts.iter_mut().rfind(|one| (one.id, one.host) == (id, host)).expect("it was requested")
     }
 
-    /// Checks that a command which begins for a leader was requested, and that a majority can have confirmed it since.
-    pub fn check_attempt(&mut self, model: &Model, pager: Pager, page: &Page) {
+    /// Checks that a command or a call which begins for a leader was requested, and that a majority can have confirmed it since.
+    pub fn check_attempt(&mut self, model: &Model, pager: Pager, page: &Page, channel: Channel) {
         let incident = Self::check_description(model, page);
         let justifies = |attempt: &Attempt| {
             let Some(&(_, received)) = attempt.receipts.iter().find(|(by, _)| *by == pager) else { return false };
-            let was_awaited = |step: &Step| !step.is_over() || received <= self.commits[&step.until].at;
+            let was_awaited = |step: &Step| step.stopped_by().is_none_or(|id| received <= self.commits[&id].at);
             attempt.answers.len() < attempt.receipts.len()
+                && channel_of(attempt.id) == channel
                 && model.name_of(attempt.request.account.0) == page.account.as_str()
                 && incident.steps.iter().any(|step| attempt.is_for(incident.id, step) && was_awaited(step))
         };
         let attempts: Vec<usize> = (0..self.attempts.len()).filter(|at| justifies(&self.attempts[*at])).collect();
         ensure!(Attempts, !attempts.is_empty(), "{pager:?} sends {page:?}, which no majority can have confirmed");
-        self.attempt_runs.push(AttemptRun { pager, page: page.id, attempts });
-        self.check_command(pager, page);
+        self.attempt_runs.push(AttemptRun { pager, page: page.id, channel, attempts });
+        if channel == Channel::Command { self.check_command(pager, page) } else { self.check_phone_page(page) }
     }
 
     /// Returns the pages whose command a process is running, for itself or for a leader.
     pub fn running_commands(&self, pager: Pager) -> Vec<PageId> {
         let own = self.pages.iter().filter(|page| page.pager == pager && page.running.contains(&Channel::Command));
         own.map(|page| page.id)
-            .chain(self.attempt_runs.iter().filter(|run| run.pager == pager).map(|run| run.page))
+            .chain(
+                self.attempt_runs
+                    .iter()
+                    .filter(|run| run.pager == pager && run.channel == Channel::Command)
+                    .map(|run| run.page),
+            )
             .collect()
     }
 }

@@ -10,15 +10,18 @@ use std::collections::BTreeSet;
 use chat::PageResult;
 use plainsong_replica::wire::paging::AttemptEnd;
 
-use super::attempts::{ATTEMPTS_MAX, Attempt};
+use super::attempts::{ATTEMPTS_MAX, Attempt, channel_of};
+use super::phones::is_final_refusal;
 use super::{Channel, Pager, Paging, SentPage};
 use crate::sim::checkers::ensure;
 use crate::sim::checkers::model::{Incident, LoggedStep, Model, Report, Step, Target};
-use crate::sim::oncall::COMMAND_ROOMS;
+use crate::sim::oncall::{COMMAND_ROOMS, SERVICES};
 use crate::sim::world::{SECOND, Time};
 
 /// The time within which a process acts on a line that it has received, even if it is paused.
-const HANDLED_MAX: Time = 5 * SECOND;
+pub const HANDLED_MAX: Time = 5 * SECOND;
+/// How long a page waits for a connection to a service.
+const CONNECTION_WAIT_MAX: Time = 9 * SECOND;
 
 /// A failure that was logged without the answers of some hosts. That is right only if the leader could not reach them, or has
 /// spent its attempts on those that it could not.
@@ -67,7 +70,11 @@ impl Paging {
         let is_true = match report.result.split(':').collect::<Vec<_>>()[..] {
             ["accepted"] => reached > 0 && certain.iter().all(is_reached),
             ["partly", count, _] => (1..=reached).contains(&count.parse().expect("a number")),
-            ["no-command"] => report.is_listed && !claim.pager.is_configured,
+            ["no-phone"] => {
+                report.is_listed && possible.iter().any(|account| self.may_lack_phone(model, &claim, *account))
+            }
+            [method, "no-answer"] if self.may_have_waited(method, step) => report.is_listed,
+            ["no-command"] | [_, "not-set-up"] => report.is_listed && !claim.pager.is_configured,
             ["no-device"] => !report.is_listed && !certain.iter().any(has_device),
             _ => outcomes.iter().any(|outcome| outcome.to_string() == report.result),
         };
@@ -83,9 +90,29 @@ impl Paging {
         }
         if report.is_listed && !logged.is_late {
             for account in certain {
-                self.record_untried(&claim, account);
+                let was_refused = self.outcomes(&claim, account).iter().any(is_final_refusal);
+                for channel in self.channels_for(model, account, step) {
+                    if !was_refused || channel != Channel::Phone(chat::ContactMethod::Pushover) {
+                        self.record_untried(&claim, account, channel);
+                    }
+                }
             }
         }
+    }
+
+    /// Returns whether the account can have had no channel, or has lost a phone before another replica could try it.
+    fn may_lack_phone(&self, model: &Model, claim: &Claim, account: u64) -> bool {
+        let channels = self.channels_for(model, account, claim.step);
+        channels.is_empty()
+            || self.attempts_for(claim, account).any(|attempt| !channels.contains(&channel_of(attempt.id)))
+    }
+
+    /// Returns whether a page can have waited in vain for a connection to a service, on any replica.
+    fn may_have_waited(&self, method: &str, step: &Step) -> bool {
+        let channel = Channel::Phone(SERVICES.into_iter().find(|one| one.as_str() == method).expect("a service"));
+        self.pagers
+            .values()
+            .any(|pager| self.was_busy(*pager, channel, self.commits[&step.since].at + CONNECTION_WAIT_MAX))
     }
 
     /// Checks that a room counts as listed if the leader's config or any of its peers says so.
@@ -108,12 +135,10 @@ impl Paging {
         };
         let own = self.pages.iter().filter(can_include).flat_map(|page| &page.outcomes);
         // Only a stop of its replica kills a command here, and the page is then the next leader's.
-        own.filter(|(channel, outcome)| {
-            (*channel == Channel::Command) == report.is_listed && *outcome != PageResult::Killed
-        })
-        .map(|(_, outcome)| *outcome)
-        .chain(self.attempts_for(claim, account).flat_map(|attempt| attempt.outcomes.clone()))
-        .collect()
+        own.filter(|(channel, outcome)| channel.is_push() != report.is_listed && *outcome != PageResult::Killed)
+            .map(|(_, outcome)| *outcome)
+            .chain(self.attempts_for(claim, account).flat_map(|attempt| attempt.outcomes.clone()))
+            .collect()
     }
 
     fn attempts_for(&self, claim: &Claim, account: u64) -> impl Iterator<Item = &Attempt> {
@@ -124,8 +149,9 @@ impl Paging {
     }
 
     /// Records the hosts that might still have sent a page which is logged as failed.
-    fn record_untried(&mut self, claim: &Claim, account: u64) {
-        let attempts: Vec<Attempt> = self.attempts_for(claim, account).cloned().collect();
+    fn record_untried(&mut self, claim: &Claim, account: u64, channel: Channel) {
+        let attempts: Vec<Attempt> =
+            self.attempts_for(claim, account).filter(|one| channel_of(one.id) == channel).cloned().collect();
         let leader = claim.pager.host;
         let since = self.commits[&claim.step.since].at;
         let untried = |hosts, attempts| Untried { incident: claim.incident.id, leader, hosts, attempts, since };

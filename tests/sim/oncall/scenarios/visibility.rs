@@ -10,7 +10,7 @@ use crate::sim::oncall::WATCHDOG_INTERVAL;
 impl World {
     /// Asserts that the `status` of each replica has one line for each of these phrases, and no other.
     #[track_caller]
-    fn assert_status(&mut self, phrases: &[&str]) {
+    pub(super) fn assert_status(&mut self, phrases: &[&str]) {
         self.run_for(LATENESS_MAX);
         for host in 0..self.scenario.hosts {
             let lines = self.paging_status(host);
@@ -20,7 +20,7 @@ impl World {
     }
 
     /// Runs for three of the watchdog's intervals, and returns whether it was requested in the last two.
-    fn observe_watchdog(&mut self) -> bool {
+    pub(super) fn observe_watchdog(&mut self) -> bool {
         self.run_for(3 * WATCHDOG_INTERVAL);
         self.watchdog_requests_since(self.now - 2 * WATCHDOG_INTERVAL) > 0
     }
@@ -60,7 +60,7 @@ fn failed_pages_to_a_name_or_in_an_unlisted_room_show_only_in_the_room() {
     assert_eq!(world.await_results(2, MINUTE), ["@all unreachable", "bob failed"]);
     assert!(world.observe_watchdog());
     world.assert_status(&[]);
-    assert!(world.names_in_events("notice")[0].starts_with("The page to bob"));
+    assert_eq!(world.notices_with("The page to bob").len(), 1);
 }
 
 #[test]
@@ -132,11 +132,11 @@ fn a_leader_without_the_oncall_section_pages_through_a_peer_and_is_reported_afte
 fn an_incident_for_a_suspended_person_pages_the_rotation_and_the_room_is_told() {
     let mut world = start_slow_team(6, scenario());
     world.change_account(0, "bob", AccountChange::Suspend);
-    world.await_events("notice", 1, SECOND);
+    world.await_notice("bob is suspended, and is skipped", SECOND);
     assert!(world.ask(0, "override|#ops|bob||1h").starts_with("err|FORBIDDEN|"));
     world.request("trigger|#ops|bob||disk 3 is full");
     assert_eq!(world.await_results(1, 2 * SECOND), ["anna accepted"]);
-    assert!(world.names_in_events("notice")[1].starts_with("bob is suspended, so incident"));
+    assert_eq!(world.notices_with("bob is suspended, so incident").len(), 1);
 }
 
 #[test]
@@ -147,8 +147,7 @@ fn a_phone_outlasts_twenty_tickets_and_the_room_is_told_when_a_new_password_disc
     world.take_first_step();
     assert_eq!(world.checkers.paging.counts["oncall_pushes"], 1);
     world.request("passwd|pw");
-    world.await_events("notice", 1, SECOND);
-    assert!(world.names_in_events("notice")[0].contains("has no device"));
+    world.await_notice("has no device", SECOND);
 }
 
 #[test]

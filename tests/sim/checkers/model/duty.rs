@@ -1,0 +1,260 @@
+//! Holds, and the handoffs that a room is told of.
+
+use std::ops::RangeInclusive;
+
+use super::calendar::{DAY, HOUR, Hours, format_minute, minutes_after};
+use super::roster::parse_duration;
+use super::{Applying, Expected, Model, NEVER, OrRefused, Step, Transition, number};
+
+/// A clock that is further behind the last change than this many milliseconds was set back.
+const CLOCK_LAG_MAX: u64 = 60_000;
+const LISTED_INCIDENTS_MAX: usize = 20;
+
+/// Why pages are held.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Hold {
+    Maintenance,
+    Hours,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub struct Maintenance {
+    pub by: u64,
+    pub since: u64,
+    pub until: u64,
+}
+
+/// What the log says about a room's person on call and its hold.
+#[derive(Clone, Debug, Default)]
+pub struct Duty {
+    pub on_call: Option<u64>,
+    /// The id of the last handoff or change of the schedule.
+    pub handoff_version: u64,
+    pub hold: Option<Hold>,
+    /// The id of the last change to the hold, the maintenance or the hours.
+    pub hold_version: u64,
+    pub maintenance: Option<Maintenance>,
+    pub hours: Option<Hours>,
+    /// The time spent in earlier maintenance, and when that ended.
+    spent: (u64, u64),
+    changed: u64,
+}
+
+impl Duty {
+    /// Returns the time that counts when a clock shows `clock`.
+    fn time_at(&self, clock: u64) -> u64 {
+        if clock + CLOCK_LAG_MAX < self.changed { clock } else { clock.max(self.changed) }
+    }
+
+    pub fn times_at(&self, clocks: &RangeInclusive<u64>) -> RangeInclusive<u64> {
+        self.time_at(*clocks.start())..=self.time_at(*clocks.end())
+    }
+
+    pub fn maintenance_at(&self, time: u64) -> Option<Maintenance> {
+        self.maintenance.filter(|one| (one.since..one.until).contains(&time))
+    }
+
+    pub fn hold_at(&self, time: u64) -> Option<Hold> {
+        let is_outside = self.hours.as_ref().is_some_and(|hours| !hours.contains(time));
+        self.maintenance_at(time).map(|_| Hold::Maintenance).or(is_outside.then_some(Hold::Hours))
+    }
+
+    /// Returns whether the settings call for this hold, or for none, by any of these clocks.
+    pub fn calls_for(&self, hold: Option<Hold>, clocks: &RangeInclusive<u64>) -> bool {
+        let times = self.times_at(clocks);
+        let edges = self.maintenance.iter().flat_map(|one| [one.since, one.until]).chain([*times.start()]);
+        let mut moments = edges
+            .filter(|time| times.contains(time))
+            .flat_map(|edge| [edge].into_iter().chain(minutes_after(edge)).take_while(|time| times.contains(time)));
+        moments.any(|time| self.hold_at(time) == hold)
+    }
+
+    fn end_maintenance(&mut self, now: u64) {
+        if let Some(Maintenance { since, until, .. }) = self.maintenance.take() {
+            self.spent = (DAY.min(self.spent.0 + now.clamp(since, until) - since), until.min(now));
+        }
+    }
+}
+
+impl Model {
+    pub fn duty(&self, room: u64) -> Duty {
+        self.duty_at(room, NEVER)
+    }
+
+    pub fn duty_at(&self, room: u64, at: u64) -> Duty {
+        self.paging.duties.get(&room).map(|duty| duty.at(at)).unwrap_or_default()
+    }
+
+    fn duty_mut(&mut self, entry: Applying, room: u64) -> &mut Duty {
+        self.paging.rosters.entry(room).or_default();
+        let duty = self.paging.duties.entry(room).or_default().change(entry.id);
+        duty.changed = duty.time_at(entry.time);
+        duty
+    }
+
+    /// Returns whether a step has been held for as long as it was awaited, by the log or by all of these clocks.
+    pub fn was_always_held(&self, room: u64, step: &Step, clocks: &RangeInclusive<u64>) -> bool {
+        let duty = self.duty_at(room, step.until.min(step.held) - 1);
+        let is_held_by_clocks =
+            || duty.hold_version <= step.since && !self.duty_at(room, step.since).calls_for(None, clocks);
+        step.named.is_none() && (step.held == step.since || is_held_by_clocks())
+    }
+
+    /// Returns whether the present schedule has this account, or nobody, on call at one of these times.
+    pub fn can_be_on_call(&self, room: u64, account: Option<u64>, times: &RangeInclusive<u64>) -> bool {
+        let members = self.rooms.available_throughout(room, NEVER - 1, NEVER);
+        self.paging.roster(room).orders(times, &members).iter().any(|order| order.first().copied() == account)
+    }
+
+    pub(super) fn announce_schedule(&mut self, entry: Applying, room: u64, me: u64, deed: &str) {
+        if self.paging.has_results {
+            self.tell_of_change(entry, room, format!("{} {deed}.", self.name_of(me)));
+            self.duty_mut(entry, room).handoff_version = entry.id;
+        }
+    }
+
+    /// Notes the scheduled accounts whose availability an entry has changed, and the steps that are held from now on.
+    pub(super) fn review_duties(&mut self, entry: Applying) {
+        for room in Vec::from_iter(self.paging.rosters.keys().copied().filter(|_| self.paging.has_results)) {
+            if self.paging.roster(room).accounts().any(|account| self.rooms.has_changed(room, account, entry.id)) {
+                self.duty_mut(entry, room).handoff_version = entry.id;
+            }
+            if self.duty(room).hold.is_some() {
+                let incidents =
+                    self.paging.incidents.values_mut().filter(|one| one.room == room && one.named.is_none());
+                for step in incidents.filter_map(|incident| incident.awaited_step()) {
+                    step.held = step.held.min(entry.id);
+                }
+            }
+        }
+    }
+
+    pub(super) fn set_maintenance(&mut self, entry: Applying, me: u64, fields: &[&str]) -> OrRefused<Expected> {
+        let room = self.room_of_member(me, fields[0])?;
+        let mut duty = self.duty(room);
+        let length = parse_duration(fields[1]);
+        if length == 0 && duty.maintenance.is_none() {
+            return Ok(Expected::RoomSet);
+        }
+        let now = duty.time_at(entry.time);
+        let running = duty.maintenance_at(now);
+        duty.end_maintenance(now);
+        let mut deed = "ended maintenance".to_owned();
+        if length > 0 {
+            let until = now + length;
+            duty.spent = (duty.spent.0.saturating_sub(now.saturating_sub(duty.spent.1) / HOUR * HOUR), now);
+            if duty.spent.0 + length > DAY && running.is_none_or(|running| running.until < until) {
+                self.owned_room(me, fields[0])?;
+            }
+            duty.maintenance = Some(Maintenance { by: me, since: now, until });
+            duty.hold = Some(Hold::Maintenance);
+            let verb = if running.is_some() { "set maintenance to end in" } else { "started maintenance for" };
+            deed = format!("{verb} {}: pages are held until {}", fields[1], format_minute(until));
+        }
+        *self.duty_mut(entry, room) = Duty { hold_version: entry.id, changed: now, ..duty };
+        self.tell_of_change(entry, room, format!("{} {deed}.", self.name_of(me)));
+        Ok(Expected::RoomSet)
+    }
+
+    pub(super) fn set_hours(&mut self, entry: Applying, me: u64, room: u64, text: &str) -> Expected {
+        let hours = (!text.is_empty()).then(|| Hours::parse(text));
+        if hours != self.duty(room).hours {
+            let duty = self.duty_mut(entry, room);
+            duty.hours = hours;
+            duty.hold_version = entry.id;
+            let name = self.name_of(me);
+            let line = match text {
+                "" => format!("{name} removed the paging hours."),
+                _ => format!("{name} set the paging hours to {text}. Outside them, pages are held."),
+            };
+            self.tell_of_change(entry, room, line);
+        }
+        Expected::RoomSet
+    }
+
+    /// Applies a leader's `version[|reason|until]`.
+    pub(super) fn change_hold(&mut self, entry: Applying, room: u64, fields: &[&str]) {
+        let before = self.duty(room);
+        if before.hold_version != number(fields[0]) {
+            return self.count("outdated_holds");
+        }
+        let hold = fields.get(1).map(|reason| if *reason == "hours" { Hold::Hours } else { Hold::Maintenance });
+        let duty = self.duty_mut(entry, room);
+        duty.hold = hold;
+        duty.hold_version = entry.id;
+        if duty.maintenance.is_some() && hold != Some(Hold::Maintenance) {
+            duty.end_maintenance(duty.changed);
+            let rest = if hold.is_some() { " Pages are held until the paging hours begin." } else { "" };
+            self.tell_of_change(entry, room, format!("Maintenance has ended.{rest}"));
+        }
+        if before.hold.is_some() && hold.is_none() {
+            self.release(entry, room);
+        }
+        self.paging.transitions.push(Transition::Hold { room, since: before.hold_version });
+    }
+
+    fn release(&mut self, entry: Applying, room: u64) {
+        self.paging.releases.insert(entry.id);
+        let held = self.paging.unresolved(room).filter(|one| one.named.is_none() && one.acknowledgement.is_none());
+        for id in Vec::from_iter(held.map(|incident| incident.id)) {
+            let incident = self.incident_mut(id);
+            incident.is_escalated = false;
+            incident.restart(entry.id, entry.time);
+            if let Some(record) = incident.record.as_mut().filter(|_| !incident.has_paged) {
+                record.flapping.turn = None;
+            }
+            self.count("released_incidents");
+        }
+    }
+
+    /// Applies a leader's `version|account|ways|until`.
+    pub(super) fn hand_off(&mut self, entry: Applying, room: u64, fields: &[&str]) {
+        let before = self.duty(room);
+        let account = fields[1].parse().ok();
+        if before.handoff_version != number(fields[0]) || before.on_call == account {
+            return self.count("outdated_handoffs");
+        }
+        let duty = self.duty_mut(entry, room);
+        duty.on_call = account;
+        duty.handoff_version = entry.id;
+        self.paging.transitions.push(Transition::Handoff { room, since: before.handoff_version });
+        // An upgrade is no handoff.
+        if before.handoff_version == 0 {
+            return;
+        }
+        let mut lines =
+            vec!["Nobody is on call now, so incidents page all members.".to_owned(), self.open_incidents(room)];
+        if let Some(account) = account {
+            let name = self.name_of(account);
+            let until = fields[3].trim_end_matches(']').split_once('[');
+            let until = until.map(|(time, zone)| format!(" until {} {zone}", time.replace('T', " ")));
+            let previous = before.on_call.map(|previous| format!(", taking over from {}", self.name_of(previous)));
+            lines[0] = format!("{name} is now on call{}{}.", until.unwrap_or_default(), previous.unwrap_or_default());
+            lines.extend(
+                before.maintenance.map(|one| format!("Maintenance holds pages until {}.", format_minute(one.until))),
+            );
+            if !fields[2].split(',').any(|way| self.is_reached_by(account, way)) {
+                lines.push(format!(
+                    "Warning: {name} cannot be reached, because no phone or device of theirs gets this room's pages."
+                ));
+            }
+        }
+        self.post_notice(entry, room, lines);
+    }
+
+    fn open_incidents(&self, room: u64) -> String {
+        let mut all = Vec::new();
+        for one in self.paging.unresolved(room) {
+            all.push(format!(
+                "{} ({})",
+                one.id,
+                if one.acknowledgement.is_some() { "acknowledged" } else { "triggered" }
+            ));
+        }
+        if all.len() > LISTED_INCIDENTS_MAX {
+            let more = all.split_off(LISTED_INCIDENTS_MAX).len();
+            all.push(format!("and {more} more"));
+        }
+        if all.is_empty() { "No open incidents.".to_owned() } else { format!("Open incidents: {}.", all.join(", ")) }
+    }
+}

@@ -1,0 +1,105 @@
+//! The replies to `shifts` and `oncall`.
+
+use super::calendar::format_time;
+use super::replies::Asker;
+use super::roster::{Roster, Shifts};
+use super::{Hold, Index, Model, OrRefused, number};
+
+fn or_dash(time: Option<u64>) -> String {
+    time.map_or("-".to_owned(), format_time)
+}
+
+/// Returns the last handoff or edge of an override up to a time, and the next one.
+fn changes_around(roster: &Roster, time: u64) -> (Option<u64>, Option<u64>) {
+    let handoffs =
+        roster.shifts.iter().flat_map(|shifts| [0, 1].map(|more| shifts.start_of(shifts.number_at(time) + more)));
+    let changes = roster.overrides.iter().flat_map(|one| [one.from, one.until]).chain(handoffs);
+    (changes.clone().filter(|change| *change <= time).max(), changes.filter(|change| *change > time).min())
+}
+
+impl Model {
+    fn join_names(&self, accounts: &[u64]) -> String {
+        Vec::from_iter(accounts.iter().map(|account| self.name_of(*account))).join(",")
+    }
+
+    fn rotation_line(&self, roster: &Roster) -> String {
+        let shifts = roster.shifts.as_ref().map_or("|", |shifts| &shifts.text);
+        format!("rotation|{}|{shifts}|+|+", self.join_names(&roster.rotation))
+    }
+
+    /// Answers `shifts`, whose `args` are the count and a rotation to preview.
+    pub(super) fn list_shifts(&self, asker: &Asker, name: &str, args: &[&str], at: Index) -> OrRefused<Vec<String>> {
+        let now = self.id_at(at);
+        let room = self.room_of_member_at(asker.account, name, now)?;
+        let times = self.duty_at(room, now).times_at(&asker.clocks);
+        let mut time = asker.first_shift.clamp(*times.start(), *times.end());
+        let mut roster = self.paging.roster_at(room, now).clone();
+        if let [_, names, shifts @ ..] = args {
+            roster.rotation.clear();
+            for member in names.split(',') {
+                let account = self.account(member, at).ok_or("NO_SUCH_USER")?;
+                self.room_of_member_at(account, name, now)?;
+                roster.rotation.push(account);
+            }
+            roster.shifts = Shifts::parse(shifts);
+            let turn = roster.turn_at(time);
+            roster.rotation.rotate_right(turn);
+        }
+        let mut turns = roster.rotation.clone();
+        turns.rotate_left(roster.turn_at(time));
+        turns.retain(|account| self.rooms.was_member_between(room, *account, now, now + 1));
+        let mut lines = vec![self.rotation_line(&roster), format!("turns|{}", self.join_names(&turns))];
+        let available = self.rooms.available_throughout(room, now, now + 1);
+        for _ in 0..args.first().map_or(10, |count| number(count)) {
+            let (from, until) = changes_around(&roster, time);
+            let on_call = roster.order_at(time, &available).first().map_or("", |account| self.name_of(*account));
+            lines.push(format!("shift|{on_call}|{}|{}", format_time(from.unwrap_or(time)), or_dash(until)));
+            let Some(until) = until else { break };
+            time = until;
+        }
+        lines.push(format!("ok|shifts|{name}|{}", lines.len() - 2));
+        Ok(lines)
+    }
+
+    pub(super) fn list_on_call(&self, me: u64, name: &str, time: u64, now: u64) -> OrRefused<Vec<String>> {
+        let room = self.room_of_member_at(me, name, now)?;
+        let roster = self.paging.roster_at(room, now);
+        let mut lines = vec![self.rotation_line(roster)];
+        for one in roster.overrides.iter().filter(|one| one.until > time) {
+            lines.push(format!(
+                "override|{}|{}|{}",
+                self.name_of(one.account),
+                format_time(one.from),
+                format_time(one.until)
+            ));
+        }
+        for account in roster.order_at(time, &self.rooms.available_throughout(room, now, now + 1)) {
+            lines.push(format!(
+                "oncall|{}|{}",
+                self.name_of(account),
+                self.tickets.subscriptions_at(account, now).len()
+            ));
+        }
+        let duty = self.duty_at(room, now);
+        let mut resumes = time;
+        if let Some(maintenance) = duty.maintenance_at(time) {
+            resumes = maintenance.until;
+            lines.push(format!("maintenance|{}|{}", self.name_of(maintenance.by), format_time(resumes)));
+        }
+        if let Some(hours) = &duty.hours {
+            lines.push(format!("hours|{}|{}", hours.text, format_time(hours.next_change(time))));
+            if !hours.contains(resumes) {
+                resumes = hours.next_change(resumes);
+            }
+        }
+        if let Some(hold) = duty.hold_at(time) {
+            lines.push(format!(
+                "hold|{}|{}",
+                if hold == Hold::Hours { "hours" } else { "maintenance" },
+                format_time(resumes)
+            ));
+        }
+        lines.push(format!("ok|oncall|{name}|{}", or_dash(changes_around(roster, time).1)));
+        Ok(lines)
+    }
+}

@@ -1,0 +1,61 @@
+//! Compares the holds and handoffs that leaders log with the schedule and the clocks.
+//!
+//! The model posts one notice for each handoff, and [`super::check_incident_events`] allows no other. `oncall/ending.rs` checks that none
+//! stays undone.
+
+use std::ops::RangeInclusive;
+
+use super::{Paging, SentPage};
+use crate::sim::checkers::ensure;
+use crate::sim::checkers::model::{Hold, Incident, Model, Step};
+use crate::sim::world::Time;
+
+impl Paging {
+    /// Returns what clocks can have shown from a time until now.
+    pub fn clocks_since(&self, time: Time) -> RangeInclusive<u64> {
+        self.clocks_at(time).0..=self.clocks_at(self.now()).1
+    }
+
+    fn clocks_since_entry(&self, id: u64) -> RangeInclusive<u64> {
+        self.clocks_since(self.commits.get(&id).map_or(0, |commit| commit.at))
+    }
+
+    pub(super) fn check_hold(&mut self, model: &Model, room: u64, since: u64) {
+        let before = model.duty_at(room, since);
+        let hold = model.duty(room).hold;
+        let clocks = self.clocks_since_entry(since);
+        ensure!(Holds, before.calls_for(hold, &clocks), "{before:?} is followed by {hold:?} at {clocks:?}");
+        self.count(match hold {
+            Some(Hold::Hours) => "holds_by_hours",
+            Some(Hold::Maintenance) => "holds_by_maintenance",
+            None => "ended_holds",
+        });
+    }
+
+    pub(super) fn check_handoff(&mut self, model: &Model, room: u64, since: u64) {
+        let account = model.duty(room).on_call;
+        let clocks = self.clocks_since_entry(since);
+        let times = model.duty_at(room, since).times_at(&clocks);
+        let roster = model.paging.roster(room);
+        ensure!(
+            Handoffs,
+            model.can_be_on_call(room, account, &times),
+            "{account:?} is not on call at {times:?} by {roster:?}"
+        );
+        self.count("handoffs");
+    }
+
+    /// Checks that the first page after a hold covers all the released incidents that still wait for it.
+    pub(super) fn check_release(&mut self, model: &Model, incident: &Incident, step: &Step, sent: &SentPage) {
+        let is_also_possible = |other: &Step| {
+            other.since != step.since && self.can_page(model, sent.began, sent.pager, incident, other, sent.account)
+        };
+        if !model.paging.releases.contains(&step.since) || incident.steps.iter().any(is_also_possible) {
+            return;
+        }
+        let steps = model.paging.unresolved(sent.room).filter_map(|incident| incident.steps.last());
+        let waiting = steps.filter(|other| other.since == step.since && other.stopped_by().is_none()).count();
+        ensure!(Holds, sent.count >= waiting, "{waiting} incidents were released together, and {sent:?} has fewer");
+        self.count("pages_after_a_hold");
+    }
+}

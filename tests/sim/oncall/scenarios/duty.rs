@@ -1,0 +1,170 @@
+//! Holds and handoffs, across changes of the leader and of daylight saving time.
+
+use super::*;
+use crate::sim::checkers::calendar::parse_time;
+use crate::sim::world::true_clock_at;
+
+/// The simulated time at which the clocks show the moment that a test is about.
+const MOMENT: Time = 8 * SECOND;
+
+fn start_before(seed: u64, moment: &str) -> World {
+    let clock_off = parse_time(moment).cast_signed() - true_clock_at(MOMENT);
+    start_team(seed, Scenario { clock_off, ..scenario() })
+}
+
+impl World {
+    fn page_sizes(&self) -> Vec<usize> {
+        self.checkers.paging.pages.iter().map(|page| page.count).collect()
+    }
+}
+
+#[test]
+fn maintenance_outlasts_its_leader_lets_a_named_page_through_and_ends_with_one_bundle() {
+    for mode in [Mode::Quorum, Mode::PrimaryBackup] {
+        let mut world = start_team(1, Scenario { mode, ..scenario() });
+        let (earlier, _) = world.take_first_step();
+        world.request("maintenance|#ops|12s");
+        let end = world.now + 12 * SECOND;
+        let held = [(); 4].map(|()| world.trigger());
+        world.request(&format!("escalate|{earlier}"));
+        world.request(&format!("acknowledge|{}", held[0]));
+        world.request(&format!("resolve|{}", held[1]));
+        world.replace_leader();
+        world.request("trigger|#ops|carol|named|are you there?");
+        world.await_events("paged", 2, SECOND);
+        world.request("resolve|#ops|named");
+        world.replace_leader();
+        assert_on_time(world.await_page(3, MINUTE), end);
+        world.run_for(ESCALATE - SECOND);
+        assert_eq!((world.paged_names(), world.page_sizes()), (vec!["anna", "carol", "anna"], vec![1, 1, 3]));
+        assert_eq!(world.notices_with("Maintenance has ended").len(), 1);
+    }
+}
+
+#[test]
+fn a_long_hold_fails_neither_the_watchdog_nor_status() {
+    let mut world = start_team(2, scenario());
+    world.request("maintenance|#ops|2h");
+    world.trigger();
+    world.run_for(65 * SECOND);
+    assert!(world.observe_watchdog());
+    world.assert_status(&[]);
+    assert!(world.paged_names().is_empty());
+    world.request("maintenance|#ops|0");
+    world.await_page(1, LATENESS_MAX);
+}
+
+/// A slow state widens the gap between the leader's plan for a bundle and its confirmation.
+#[test]
+#[ignore = "slow"]
+fn an_incident_that_a_hold_takes_out_of_its_bundle_is_not_logged_as_paged() {
+    let start = || {
+        let mut world = start_team(5, scenario());
+        world.take_first_step();
+        world.trigger();
+        world.request("trigger|#ops|anna||are you there?");
+        world.scenario.apply_max = 100 * MS;
+        world
+    };
+    let bundle = start().await_page(2, ESCALATE);
+    let mut sizes = Vec::new();
+    for lead in (0..300).step_by(15) {
+        let mut world = start();
+        world.run_until(bundle - lead * MS);
+        world.request("maintenance|#ops|1h");
+        world.run_for(2 * SECOND);
+        sizes.push(world.page_sizes()[1]);
+        assert_eq!(world.names_in_events("paged").len(), world.page_sizes().iter().sum::<usize>(), "{lead} ms before");
+    }
+    assert_eq!((sizes.first(), sizes.last()), (Some(&2), Some(&1)));
+}
+
+#[test]
+fn paging_hours_begin_by_the_local_clock_when_it_changes() {
+    for (hours, start) in [
+        ("sun 03:00-09:00", "2027-03-28T01:00Z"),
+        ("mon-fri 09:00-17:00", "2027-03-29T07:00Z"),
+        ("sun 03:00-09:00", "2027-10-31T02:00Z"),
+    ] {
+        let mut world = start_before(3, start);
+        world.request(&format!("set|#ops|hours|{hours}[Europe/Berlin]"));
+        world.trigger();
+        world.replace_leader();
+        world.trigger();
+        assert_on_time(world.await_page(1, MINUTE), MOMENT);
+        world.run_for(2 * SECOND);
+        assert_eq!(world.page_sizes(), [2], "{start}");
+    }
+}
+
+#[test]
+fn a_hold_from_friday_evening_lasts_an_hour_longer_when_the_clocks_go_back() {
+    let mut world = start_before(4, "2027-10-29T15:00Z");
+    world.request("set|#ops|hours|mon-fri 09:00-17:00[Europe/Berlin]");
+    world.run_until(MOMENT - SECOND);
+    world.take_first_step();
+    world.run_until(MOMENT - MS);
+    world.replace_leader();
+    world.trigger();
+    world.request("oncall|#ops|2027-10-30T12:00[Europe/Berlin]");
+    for (hours, sizes) in [(0, &[1][..]), (64, &[1]), (65, &[1, 2])] {
+        world.set_all_clocks(world.scenario.clock_off + hours * HOUR_MS);
+        world.run_for(ESCALATE);
+        assert_eq!(world.page_sizes(), sizes, "after {hours} hours");
+    }
+}
+
+#[test]
+fn a_handoff_keeps_its_local_time_after_a_shift_of_23_or_25_hours() {
+    for (start, handoff, next) in
+        [("2027-03-27", "2027-03-28T07:00Z", "2027-03-29"), ("2027-10-30", "2027-10-31T08:00Z", "2027-11-01")]
+    {
+        let mut world = start_before(6, handoff);
+        world.request(&format!("set|#ops|rotation|anna,bob,carol|1d|{start}T09:00[Europe/Berlin]"));
+        world.request("shifts|#ops");
+        world.replace_leader();
+        assert_on_time(world.await_notice("taking over", MINUTE), MOMENT);
+        world.replace_leader();
+        world.take_first_step();
+        let told = format!("bob is now on call until {next} 09:00 Europe/Berlin, taking over from anna.");
+        assert_eq!((world.notices_with("taking over"), world.paged_names()), (vec![told.as_str()], vec!["bob"]));
+    }
+}
+
+/// A leader that is cut off proposes the handoff too, and forwards it to its successor later.
+#[test]
+#[ignore = "slow"]
+fn a_handoff_is_told_once_whenever_its_leader_dies_or_is_cut_off() {
+    let start = || {
+        let mut world = start_before(7, "2027-01-05T09:00Z");
+        world.request("set|#ops|rotation|anna,bob,carol|1d|2027-01-04T09:00[UTC]");
+        world
+    };
+    let told = start().await_notice("taking over", MINUTE);
+    let mut was_logged_twice = false;
+    for (lead, is_killed) in [0, 1, 2, 3, 5, 100].into_iter().flat_map(|lead| [(lead, true), (lead, false)]) {
+        let mut world = start();
+        world.run_until(told - lead * MS);
+        let old = world.current_leader();
+        if is_killed {
+            world.replace_leader();
+        } else {
+            world.cut(world.now + 1_500 * MS, |from, to| from == old || to == old);
+        }
+        world.run_for(4 * SECOND);
+        assert_eq!(world.notices_with("taking over").len(), 1, "{lead} ms before");
+        was_logged_twice |= world.checkers.paging.counts.contains_key("oncall_outdated_handoffs");
+    }
+    assert!(was_logged_twice);
+}
+
+#[test]
+fn a_handoff_is_not_undone_by_clocks_that_are_a_little_behind() {
+    let mut world = start_before(8, "2027-01-05T09:00Z");
+    world.request("set|#ops|rotation|anna,bob,carol|1d|2027-01-04T09:00[UTC]");
+    world.await_notice("taking over", MINUTE);
+    world.set_all_clocks(world.scenario.clock_off - 5_000);
+    world.replace_leader();
+    world.run_for(7 * SECOND);
+    assert_eq!(world.notices_with("taking over").len(), 1);
+}

@@ -1,0 +1,23 @@
+//! Chooses the requests that extend and read threads.
+
+use crate::sim::world::World;
+
+impl World {
+    /// Returns the lines of a request about a recent thread, or else about `message`.
+    pub(super) fn draw_thread_request(&mut self, message: u64) -> Vec<String> {
+        let recent =
+            Vec::from_iter(self.checkers.model.originals.iter().rev().take(4).map(|(reply, to)| (*reply, *to)));
+        let (reply, original) = self.rng.choice(recent).filter(|_| self.rng.u8(..4) > 0).unwrap_or((message, message));
+        let id = if self.rng.bool() { reply } else { original };
+        self.sessions += 1;
+        let read = match self.rng.u8(..4) {
+            0 => format!("thread|{id}"),
+            1 => format!("thread|{id}|{reply}|{}", self.rng.u8(1..4)),
+            2 => format!("thread|{id}|>{original}|{}", self.rng.u8(1..4)),
+            _ => format!("threads|{reply},{message},{original}"),
+        };
+        let change =
+            if self.rng.u8(..8) == 0 { format!("erase|{id}") } else { format!("reply|{id}|x{}", self.sessions) };
+        vec![change, read]
+    }
+}
