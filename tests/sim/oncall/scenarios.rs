@@ -196,10 +196,10 @@ fn the_first_page_of_a_trigger_does_not_wait_for_a_tick() {
     let mut world = start_team(19, scenario());
     for number in 1..=8 {
         world.run_for(2 * SECOND + 17 * MS);
-        let typed = world.now;
         let id = world.trigger();
-        let delay = world.await_page(number, SECOND) - typed;
-        assert!(delay < 15 * MS, "page {number} begins after {delay} us");
+        let began = world.await_page(number, SECOND);
+        // Two reads from the disk and a round of heartbeats lie between the commit and the page.
+        assert!(world.checkers.paging.committed_before(began - 15 * MS) < id, "page {number} is late");
         world.request(&format!("resolve|{id}"));
     }
 }

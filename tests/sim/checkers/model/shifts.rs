@@ -11,10 +11,11 @@ fn or_dash(time: Option<u64>) -> String {
 
 /// Returns the last handoff or edge of an override up to a time, and the next one.
 fn changes_around(roster: &Roster, time: u64) -> (Option<u64>, Option<u64>) {
-    let handoffs =
-        roster.shifts.iter().flat_map(|shifts| [0, 1].map(|more| shifts.start_of(shifts.number_at(time) + more)));
-    let changes = roster.overrides.iter().flat_map(|one| [one.from, one.until]).chain(handoffs);
-    (changes.clone().filter(|change| *change <= time).max(), changes.filter(|change| *change > time).min())
+    let changes = |shifts_ahead| {
+        let handoff = roster.shifts.as_ref().map(|shifts| shifts.start_of(shifts.number_at(time) + shifts_ahead));
+        roster.overrides.iter().flat_map(|one| [one.from, one.until]).chain(handoff)
+    };
+    (changes(0).filter(|change| *change <= time).max(), changes(1).filter(|change| *change > time).min())
 }
 
 impl Model {

@@ -2,6 +2,8 @@
 //!
 //! The model posts one notice for each handoff, and [`super::check_incident_events`] allows no other. `oncall/ending.rs` checks that none
 //! stays undone.
+//!
+//! Holds: Each change of the person on call is announced once.
 
 use std::ops::RangeInclusive;
 

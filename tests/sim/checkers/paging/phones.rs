@@ -1,4 +1,6 @@
 //! Compares the acknowledgements from phones with the taps that really happened, and counts the connections to the services.
+//!
+//! Holds: A tap on a phone acknowledges the incidents of its page at most once, even if the leader has changed.
 
 use std::collections::BTreeMap;
 
