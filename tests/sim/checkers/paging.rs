@@ -262,6 +262,8 @@ impl Paging {
         ensure!(NoSkips, targets.contains(&target), "{id} logs {target:?} for {step:?}, and not one of {targets:?}");
         let accounts = match target {
             Target::Account(account) => vec![account],
+            // A hold spares the members whose pages have not begun. The result must still rest on a page that was sent.
+            Target::All if step.held < step.until => Vec::new(),
             Target::All => model.rooms.available_throughout(incident.room, step.since, step.until),
             Target::Nobody => Vec::new(),
         };

@@ -56,7 +56,9 @@ impl Paging {
         }
         let (possible, certain) = match logged.target {
             Target::Account(account) => (BTreeSet::from([account]), vec![account]),
-            Target::All if logged.is_late => (model.rooms.members_ever(incident.room), Vec::new()),
+            Target::All if logged.is_late || step.held < step.until => {
+                (model.rooms.members_ever(incident.room), Vec::new())
+            }
             Target::All => (
                 model.rooms.members_ever(incident.room),
                 model.rooms.available_throughout(incident.room, step.since, step.until),
@@ -127,7 +129,7 @@ impl Paging {
     /// Returns the outcomes on which a claim about an account can rest.
     fn outcomes(&self, claim: &Claim, account: u64) -> Vec<PageResult> {
         let Claim { pager, incident, step, report, is_late } = *claim;
-        // A step that ends while its bundle is being confirmed is left out of the page, and still gets the bundle's result.
+        // A step for `@all` that ends while its bundle is being confirmed is left out of the page, and still gets the bundle's result.
         let can_include = |page: &&SentPage| {
             (page.pager, page.room, page.account) == (pager, incident.room, account)
                 && page.committed >= step.since

@@ -54,29 +54,23 @@ fn a_long_hold_fails_neither_the_watchdog_nor_status() {
     world.await_page(1, LATENESS_MAX);
 }
 
-/// A slow state widens the gap between the leader's plan for a bundle and its confirmation.
+/// The followers commit the maintenance while the leader's disk hangs. So the leader plans a bundle, and then finds half of it held.
 #[test]
-#[ignore = "slow"]
 fn an_incident_that_a_hold_takes_out_of_its_bundle_is_not_logged_as_paged() {
-    let start = || {
-        let mut world = start_team(5, scenario());
-        world.take_first_step();
+    for rotation in ["anna", ""] {
+        let mut world = start_cluster(5, scenario(), &["anna"]);
+        world.request(&format!("set|#ops|rotation|{rotation}"));
+        world.request("set|#ops|escalate|5s");
+        let (_, logged) = world.take_first_step();
         world.trigger();
         world.request("trigger|#ops|anna||are you there?");
-        world.scenario.apply_max = 100 * MS;
-        world
-    };
-    let bundle = start().await_page(2, ESCALATE);
-    let mut sizes = Vec::new();
-    for lead in (0..300).step_by(15) {
-        let mut world = start();
-        world.run_until(bundle - lead * MS);
+        world.run_until(logged + ESCALATE / 5 - 30 * MS);
+        let leader = world.current_leader();
+        world.hosts[leader].hung_disk_until = world.now + 150 * MS;
         world.request("maintenance|#ops|1h");
         world.run_for(2 * SECOND);
-        sizes.push(world.page_sizes()[1]);
-        assert_eq!(world.names_in_events("paged").len(), world.page_sizes().iter().sum::<usize>(), "{lead} ms before");
+        assert_eq!((world.page_sizes(), world.results().len()), (vec![1, 1], 2), "the rotation is {rotation:?}");
     }
-    assert_eq!((sizes.first(), sizes.last()), (Some(&2), Some(&1)));
 }
 
 #[test]

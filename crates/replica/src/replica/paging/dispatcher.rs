@@ -59,6 +59,8 @@ pub(super) struct OpenPage {
     steps: Vec<Step>,
     /// Whether the page is also this account's share of the room's [`Broadcast`].
     is_in_broadcast: bool,
+    /// Whether any step of that broadcast was left when the page was confirmed.
+    has_broadcast_steps: bool,
 }
 
 /// How far the phones of a page are.
@@ -73,6 +75,13 @@ pub(super) struct AwaitedPhones {
 impl OpenPage {
     pub fn uses_command(&self) -> bool {
         self.report.is_listed
+    }
+
+    /// Drops the steps that were held or ended before the page was confirmed, so that they are not logged as paged.
+    pub fn keep_confirmed(&mut self, confirmed: &[Step]) {
+        let confirmed = BTreeSet::from_iter(confirmed);
+        self.steps.retain(|step| confirmed.contains(step));
+        self.has_broadcast_steps = confirmed.len() > self.steps.len();
     }
 }
 
@@ -221,6 +230,7 @@ impl Dispatcher {
                 phones: AwaitedPhones::default(),
                 steps,
                 is_in_broadcast,
+                has_broadcast_steps: is_in_broadcast,
             };
             let id = self.next_id();
             self.pages.insert(id, page);
@@ -247,13 +257,13 @@ impl Dispatcher {
             let broadcast = self.broadcasts.get_mut(&room).expect("a broadcast is kept while it has pages in flight");
             broadcast.open -= 1;
             match end {
-                PageEnd::Sent => {
+                PageEnd::Sent if page.has_broadcast_steps => {
                     broadcast.ended.insert(account, (now, page.report.result));
                 }
                 PageEnd::Abandoned => {
                     broadcast.waiting.insert(account);
                 }
-                PageEnd::Obsolete => {}
+                PageEnd::Sent | PageEnd::Obsolete => {}
             }
             if broadcast.open == 0 && broadcast.waiting.is_empty() {
                 if let Some(result) = broadcast.result() {

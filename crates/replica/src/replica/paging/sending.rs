@@ -29,6 +29,7 @@ impl Pager {
     /// Starts all channels and pushes of a page that a majority has confirmed.
     pub(super) fn send_page(&mut self, cx: &mut Cx<'_>, id: PageId, confirmed: ConfirmedPage) {
         let Some(open) = self.dispatcher.page(id) else { return };
+        open.keep_confirmed(&confirmed.steps);
         open.report.is_online = cx.is_online(&confirmed.account);
         let request = open.request.clone();
         let page = new_page(id, &request, &confirmed, open.escalate);
