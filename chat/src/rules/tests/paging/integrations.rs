@@ -85,8 +85,8 @@ fn a_use_is_recorded_once_an_hour() {
 #[test]
 fn another_room_neither_takes_nor_displaces_a_programs_idempotency_keys() {
     let mut world = with_key("post");
-    world.say("bob#2|14|#dev");
-    world.say(&creation("bob#2", "#dev", "post|bot"));
+    world.say("cy#5|14|#dev");
+    world.say(&creation("cy#5", "#dev", "post|bot"));
     let first = world.say("bot#8|@k0|5|#ops|once");
     for number in 0..=KEYS_PER_ACCOUNT_MAX {
         assert!(world.say(&format!("bot#8|@k{number}|5|#dev|flood")).starts_with("ok|sent"));
@@ -109,8 +109,8 @@ fn a_member_creates_a_limited_number_of_names() {
 fn each_room_has_its_own_limit_and_a_deletion_revokes_all_keys_in_batches() {
     let mut world = with_key("post");
     for number in 0..PROGRAM_KEYS_BATCH / ROOM_KEYS_MAX {
-        world.say(&format!("bob#2|14|#r{number}"));
-        let line = creation("bob#2", &format!("#r{number}"), "post|bot");
+        world.say(&format!("cy#5|14|#r{number}"));
+        let line = creation("cy#5", &format!("#r{number}"), "post|bot");
         assert_eq!((0..=ROOM_KEYS_MAX).position(|_| world.say(&line) == "err|TOO_MANY"), Some(ROOM_KEYS_MAX));
     }
     assert_eq!([(); 2].map(|()| world.say("operator|@a|4|bot")), ["ok|parting", "ok|deleted"]);
