@@ -303,6 +303,7 @@ async function loseMajority({ page, newcomer, look, press, type, unresolved }) {
   await row(page, 'the shop is down').getByText('Acknowledged by you').waitFor();
   await row(page, 'two servers are down').waitFor();
   assert.deepEqual(await unresolved(), ['the shop is down: acknowledged', 'two servers are down: triggered']);
+  await page.locator('#replicahealth').waitFor({ state: 'hidden' });
 }
 
 /** @param {Team} team */

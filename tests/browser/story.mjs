@@ -91,6 +91,21 @@ test('one day: sign up, chat, picture, search, a thread, a killed replica, sign 
   await browser.assertNoErrors();
 });
 
+test('a page is acknowledged on its card, and incidents are resolved together in the on-call view', async (context) => {
+  const { browser, bob } = await begin(context, 1);
+  await bob.ok('trigger|#ops|ann||disk 3 is full');
+  await bob.ok('trigger|#ops|bob||replica lag is 40 s');
+  await browser.click('.incident [name=acknowledge]:not([aria-disabled])');
+  await browser.see('#log', 'Acknowledged by you');
+  await browser.click('#openincidents', '2 incidents');
+  await browser.click('.list-count input');
+  await browser.click('.list-controls [name=resolve]:not([aria-disabled])');
+  await browser.click('dialog[open] .main', 'Resolve');
+  await browser.see('#oncallpane', 'There are no unresolved incidents.');
+  assert.deepEqual(await bob.ok('incidents'), ['0']);
+  await browser.assertNoErrors();
+});
+
 test('a copy of several messages has their texts, and no labels of buttons', { skip: IS_FIREFOX && 'only for WebKit' }, async (context) => {
   const { browser, bob } = await begin(context, 1);
   await browser.say('one');
