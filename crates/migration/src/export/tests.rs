@@ -207,3 +207,18 @@ fn the_export_of_an_account_has_only_what_it_wrote() {
     let time = chat.time;
     assert_eq!(imported.messages, [format!("{time} ann>#ops: hers <a.txt 23>"), format!("{time} ann>system: private")]);
 }
+
+#[test]
+fn a_bot_is_still_one_after_an_export_and_an_import() {
+    let mut chat = Chat::new();
+    let steps = ["begin-traced|3|0|8192|0", "account|jira|suspended|new|$hash", "identify|jira|5||bot"];
+    for (number, step) in (1..).zip(steps) {
+        chat.apply(&format!("operator|import|{:016x}|{number}|{step}", 1));
+    }
+    let plan = plan(chat.export(&Selection::Everything).path(), SETTINGS, &[]).expect("the export is readable");
+    let bots = plan.records_after(0).filter_map(|record| match record.expect("a record").step {
+        chat::ImportStep::Identify { name, is_bot: true, .. } => Some(name.to_string()),
+        _ => None,
+    });
+    assert_eq!(bots.collect::<Vec<_>>(), ["jira"]);
+}

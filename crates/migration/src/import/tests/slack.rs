@@ -298,3 +298,15 @@ fn dropped_content_is_counted_even_if_its_kind_is_unknown() {
         reaction|59 unknown-file|1";
     assert_eq!(left_out(&import(&files, SETTINGS).1), expected);
 }
+
+#[test]
+fn the_name_of_a_group_chat_keeps_people_with_cyrillic_names() {
+    let names = ["анна", "борис", "вера"];
+    let files = vec![
+        json_file("users.json", &json!(names.map(|name| json!({ "id": name, "name": name })))),
+        json_file("channels.json", &json!([])),
+        json_file("mpims.json", &json!([{ "id": "m1", "name": "m1", "members": names }])),
+        json_file("m1/1.json", &json!([{ "ts": 1, "user": "анна", "text": "x" }])),
+    ];
+    assert_eq!(import(&files, SETTINGS).0.rooms, ["#анна-борис-вера closed [анна борис вера]"]);
+}
