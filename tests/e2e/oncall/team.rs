@@ -197,8 +197,6 @@ pub struct Team {
     watcher: Connection,
     /// The file in which the command records the pages of `#ops`.
     page_file: PathBuf,
-    /// The id of the notice that announced the first rotation, or 0.
-    first_notice: String,
     _turn: Option<RwLockReadGuard<'static, ()>>,
 }
 
@@ -220,7 +218,6 @@ impl Team {
             watcher: Connection::open(cluster, 1, &suffix),
             page_file: cluster.config().with_file_name(format!("{RECORDER_FILE}.#ops{suffix}")),
             suffix,
-            first_notice: "0".to_owned(),
             _turn: None,
         };
         for name in MEMBERS {
@@ -233,7 +230,8 @@ impl Team {
             let find =
                 || team.by("anna").request("history|#ops").into_iter().find(|line| line.contains(" is now on call"));
             let notice = wait_until("the rotation is announced", PATIENCE, find).expect("it is announced");
-            team.first_notice = field(&notice, 1).to_owned();
+            // Each test begins without messages and mentions.
+            team.by("anna").expect(&format!("erase|{}", field(&notice, 1)), "ok|erase|1");
         }
         team.watcher.expect("login|anna", "ok|login|anna|*");
         team
@@ -357,10 +355,10 @@ impl Team {
         recorded.lines().map(|line| line.replace(&self.suffix, "")).collect()
     }
 
-    /// Returns the messages of `#ops` as `<from>|<text>`, without the notice of the first rotation.
+    /// Returns the messages of `#ops` as `<from>|<text>`.
     pub fn messages(&mut self) -> Vec<String> {
         let reply = self.by("anna").request("history|#ops||1000");
-        let messages = reply.iter().filter(|line| line.starts_with("past|") && field(line, 1) != self.first_notice);
+        let messages = reply.iter().filter(|line| line.starts_with("past|"));
         messages.map(|line| format!("{}|{}", field(line, 2), line.splitn(6, '|').last().unwrap_or_default())).collect()
     }
 }
