@@ -53,7 +53,8 @@ fn resolved<S: Storage>(
     limit: usize,
     bytes_max: usize,
 ) -> Result<LookBackAnswer, S::Error> {
-    if !records_results(storage) {
+    // A room without settings has had no incident, and gives the leader no reason to allow the format.
+    if !records_results(storage) && storage.room_paging(room)?.is_some() {
         return Ok(LookBackAnswer::NeedsUpgrade);
     }
     let positions = storage.resolved_incidents(room, from, before, limit + 1)?;

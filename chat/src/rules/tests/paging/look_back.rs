@@ -128,3 +128,9 @@ fn a_repeat_changes_the_severity_but_a_late_copy_does_not() {
     world.request("bob", first);
     assert!(world.timeline(id).0.contains("|#ops|critical|4|"));
 }
+
+#[test]
+fn a_room_that_has_never_paged_waits_for_no_upgrade() {
+    let empty = LookBackAnswer::Resolved { lines: bytes::Bytes::new(), count: 0, next: None };
+    assert_eq!(team().look_back("incidents|#ops|resolved|1970-01-01|2100-01-01"), empty);
+}
