@@ -1,6 +1,6 @@
 //! Translates `/pause` and `/quiet` into the protocol's terms, and decides whether notifications are paused. This module is pure.
 
-use chat::{QuietHours, TimeSpan};
+use chat::{LocalStart, Millis, QuietHours, TimeSpan};
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ZonedDateTime};
 
@@ -25,7 +25,10 @@ pub(super) fn pause_value(typed: &str, now: &ZonedDateTime) -> Result<String, &'
             let morning = morning.to_zoned_datetime(now.time_zone().clone()).map_err(|_| PAUSE_USAGE)?;
             Ok(morning.timestamp().strftime("%Y-%m-%dT%H:%M:%SZ").to_string())
         }
-        _ => parse_duration(typed).map(|duration| duration.to_string()).ok_or(PAUSE_USAGE),
+        _ => parse_duration(typed)
+            .map(|duration| duration.to_string())
+            .or_else(|| parse_time(typed, now.time_zone()))
+            .ok_or(PAUSE_USAGE),
     }
 }
 
@@ -53,6 +56,23 @@ pub(super) fn with_zone(typed: &str, local: &TimeZone) -> Result<String, &'stati
 /// Parses the duration of a command, in upper or lower case.
 pub(super) fn parse_duration(typed: &str) -> Option<TimeSpan> {
     TimeSpan::parse_typed(&typed.to_ascii_lowercase())
+}
+
+/// Converts a typed date or time for the protocol, in which one without a zone would be UTC.
+pub(super) fn parse_time(typed: &str, zone: &TimeZone) -> Option<String> {
+    if LocalStart::parse(typed).is_some() {
+        return Some(typed.to_owned());
+    }
+    Millis::parse_typed(typed)?;
+    let (date, clock) = typed.split_once(['T', 't']).unwrap_or((typed, "00:00"));
+    if clock.contains(['Z', 'z', '+', '-']) {
+        return Some(typed.to_owned());
+    }
+    let local = format!("{date}T{clock}");
+    match zone.iana_name() {
+        Some(name) => Some(format!("{local}[{name}]")),
+        None => Some(zone.to_timestamp(local.parse().ok()?).ok()?.to_string()),
+    }
 }
 
 /// Returns whether `now` is within daily quiet hours such as `22:00-07:00[Europe/Berlin]`. An empty setting has no such hours.

@@ -15,17 +15,23 @@ process.env.TZ = 'Europe/Berlin';
 const rows = readFileSync(new URL('slash-commands.txt', import.meta.url), 'utf8').split('\n').filter((row) => row.startsWith('/'));
 assert.ok(rows.length > 0);
 
+/** Opens #ops for a member of #db, and collects the requests from then on. */
+function openOps() {
+  const page = joined(new Fake(), 'ann', '#db');
+  const { talk } = page;
+  talk.search.find('#ops', (found) => talk.show(found));
+  page.settle();
+  /** @type {string[]} */
+  const sent = [];
+  talk.shell.write = (line) => sent.push(line.replace(/^@[^|]*\|/, ''));
+  return { page, talk, sent };
+}
+
 for (const row of rows) {
   test(row, async (context) => {
     context.mock.method(Date, 'now', () => Date.parse('2027-01-12T02:37+01:00'));
     const [command, wanted] = row.split(' => ');
-    const page = joined(new Fake(), 'ann', '#db');
-    const { talk } = page;
-    talk.search.find('#ops', (found) => talk.show(found));
-    page.settle();
-    /** @type {string[]} */
-    const sent = [];
-    talk.shell.write = (line) => sent.push(line.replace(/^@[^|]*\|/, ''));
+    const { page, talk, sent } = openOps();
     const acts = /** @type {Acts} */ ({
       sent() {},
       showOnCall(room, names) {
@@ -48,5 +54,16 @@ for (const row of rows) {
       await new Promise(setImmediate);
     }
     assert.equal(wanted.endsWith('…') ? `${sent[0]?.slice(0, wanted.length - 1)}…` : sent[0], wanted);
+  });
+}
+
+// The terminal client first lists the room's incidents, so these cannot be rows of the table.
+for (const [command, wanted] of [['/ack', 'acknowledge|51'], ['/resolve all', 'resolve|51'], ['/ack #db 2h', 'acknowledge|52|2h'], ['/resolve #db all', 'resolve|52']]) {
+  test(`${command} acts on the seen incidents of one room`, () => {
+    const { talk, sent } = openOps();
+    for (const one of [{ id: 51, room: '#ops' }, { id: 52, room: '#db' }, { id: 53, room: '#db' }]) talk.incidents.meet(one.id, one.room).text = 'down';
+    talk.incidents.markSeen([51, 52]);
+    runCommand(talk, /** @type {Acts} */ ({}), command);
+    assert.deepEqual(sent, [wanted]);
   });
 }

@@ -2,14 +2,14 @@
 
 use std::time::Instant;
 
-use chat::{DataLine, ErrCode, LocalStart, Millis, Name, PagingHours};
+use chat::{DataLine, ErrCode, Millis, Name, PagingHours};
 use jiff::tz::TimeZone;
 use plainsong_client::{Reply, Verdict};
 
 use super::oncall::{account_name, room_and_rest};
 use super::{Console, PendingRequest};
 use crate::client::oncall::describe_shifts;
-use crate::client::quiet_hours::{parse_duration, with_zone};
+use crate::client::quiet_hours::{parse_duration, parse_time, with_zone};
 use crate::client::render::refusal;
 use crate::client::rooms::is_room;
 
@@ -111,23 +111,6 @@ fn translate_override(room: &str, name: Name, period: &[&str], zone: &TimeZone) 
     let start = if from.is_empty() { String::new() } else { format!(" from {from}") };
     let done = format!("{name} is on call in {room}{start} {how_long} {until}");
     Some((format!("override|{room}|{name}|{from}|{until}"), Step::Override(name, done)))
-}
-
-/// Converts a typed date or time for the protocol, in which one without a zone would be UTC.
-fn parse_time(typed: &str, zone: &TimeZone) -> Option<String> {
-    if LocalStart::parse(typed).is_some() {
-        return Some(typed.to_owned());
-    }
-    Millis::parse_typed(typed)?;
-    let (date, clock) = typed.split_once(['T', 't']).unwrap_or((typed, "00:00"));
-    if clock.contains(['Z', 'z', '+', '-']) {
-        return Some(typed.to_owned());
-    }
-    let local = format!("{date}T{clock}");
-    match zone.iana_name() {
-        Some(name) => Some(format!("{local}[{name}]")),
-        None => Some(zone.to_timestamp(local.parse().ok()?).ok()?.to_string()),
-    }
 }
 
 /// Returns whose turn it is, and who is on call, in a reply to `shifts`. They differ during an override or a suspension.

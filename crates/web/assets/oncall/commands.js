@@ -51,9 +51,8 @@ async function actOnIds(talk, acts, op, words, duration) {
   return '';
 }
 
-/** Acts on those incidents of the open room that the person has seen. @param {Talk} talk @param {Acts} acts @param {string} op @param {string} [duration] */
-async function actOnSeen(talk, acts, op, duration) {
-  const room = talk.open;
+/** Acts on those incidents of a room that the person has seen. @param {Talk} talk @param {Acts} acts @param {string} op @param {string} room @param {string} [duration] */
+async function actOnSeen(talk, acts, op, room, duration) {
   if (!room.startsWith('#')) return actOnIds(talk, acts, op, []);
   const matching = talk.incidents.open.filter((incident) => incident.room === room && (op === 'resolve' || incident.state === 'triggered'));
   const ids = matching.filter(({ isSeen }) => isSeen).map(({ id }) => id);
@@ -64,19 +63,28 @@ async function actOnSeen(talk, acts, op, duration) {
   return problem;
 }
 
-/** `/ack [id… | all] [duration]` @type {Command} */
+/** Acts on what the words name: ids, or `[#room] all`. Only `/ack` can do without `all`. @param {Talk} talk @param {Acts} acts @param {string} op @param {string[]} words @param {string} [duration] */
+async function actOnNamed(talk, acts, op, words, duration) {
+  const { room, rest, problem } = splitRoom(talk, words.join(' '));
+  // A room can have a number as its name.
+  const isId = ID.test(words[0] ?? '') && words[0] !== talk.open;
+  const meansAll = /^all$/i.test(rest) || (op === 'acknowledge' && !rest && !isId);
+  return meansAll ? problem || actOnSeen(talk, acts, op, room || talk.open, duration) : actOnIds(talk, acts, op, words, duration);
+}
+
+/** `/ack id… [duration]` or `/ack [#room] [all] [duration]` @type {Command} */
 export function acknowledge(talk, acts, typed) {
   const words = splitWords(typed);
   const duration = parseDuration(words.at(-1) ?? '');
   if (duration) words.pop();
-  return /^(all)?$/i.test(words.join()) ? actOnSeen(talk, acts, 'acknowledge', duration) : actOnIds(talk, acts, 'acknowledge', words, duration);
+  return actOnNamed(talk, acts, 'acknowledge', words, duration);
 }
 
 /** @type {Command} */
 export const escalate = (talk, acts, typed) => actOnIds(talk, acts, 'escalate', splitWords(typed));
 
-/** `/resolve id…` or `/resolve all` @type {Command} */
-export const resolve = (talk, acts, typed) => (/^all$/i.test(typed) ? actOnSeen(talk, acts, 'resolve') : actOnIds(talk, acts, 'resolve', splitWords(typed)));
+/** `/resolve id…` or `/resolve [#room] all` @type {Command} */
+export const resolve = (talk, acts, typed) => actOnNamed(talk, acts, 'resolve', splitWords(typed));
 
 /** Splits off the room with which the arguments may begin. @param {Talk} talk @param {string} typed */
 export function splitRoom(talk, typed) {

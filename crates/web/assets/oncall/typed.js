@@ -7,7 +7,8 @@ const UNITS = Object.entries({ w: 604_800, d: 86_400, h: 3600, m: 60, s: 1 });
 const DURATION = new RegExp(`^${UNITS.map(([unit]) => `(?:(\\d{1,9})${unit})?`).join('')}$`, 'i');
 const TIME = /^(\d{4}-\d\d-\d\d)(T\d\d:\d\d(?::\d\d(?:\.\d+)?)?)?(Z|[+-]\d\d:\d\d|\[[\w/+-]+\])?$/i;
 const HOURS = /^(?:([a-z,-]+)\s+)?(\d\d?)(?::([0-5]\d))?-(\d\d?)(?::([0-5]\d))?(?:\s*\[([\w/+-]+)\]|\s+([\w/+-]+))?$/i;
-export const WEEKDAYS = ['mon', 'tue', 'wed', 'thu', 'fri', 'sat', 'sun'];
+const DAY_NAMES = ['monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'saturday', 'sunday'];
+export const WEEKDAYS = DAY_NAMES.map((name) => name.slice(0, 3));
 
 export const deviceZone = () => Intl.DateTimeFormat().resolvedOptions().timeZone;
 
@@ -30,9 +31,12 @@ export function parseTime(typed) {
   return date ? `${date}${time.toUpperCase()}${zone}` : '';
 }
 
+/** @param {string} typed three or more letters of a day's name */
+const findDay = (typed) => DAY_NAMES.findIndex((name) => typed.length >= 3 && name.startsWith(typed));
+
 /** Lists the days of `mon,wed,fri-sun`, or none if one is unknown. @param {string} typed */
 function listDays(typed) {
-  const ranges = typed.toLowerCase().split(',').map((range) => range.split('-').map((day) => WEEKDAYS.indexOf(day)));
+  const ranges = typed.toLowerCase().split(',').map((range) => range.split('-').map(findDay));
   if (ranges.some((range) => range.length > 2 || range.includes(-1))) return [];
   return WEEKDAYS.filter((_, day) => ranges.some(([first, last = first]) => (day - first + 7) % 7 <= (last - first + 7) % 7));
 }

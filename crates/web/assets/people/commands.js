@@ -14,7 +14,7 @@ export async function resume(talk, acts) {
 /** `/pause 2h`, `/pause tomorrow` or `/pause off` @type {Command} */
 export async function pause(talk, acts, typed) {
   if (/^off$/i.test(typed)) return resume(talk, acts, '');
-  const until = /^tomorrow$/i.test(typed) ? new Date(tomorrowMorning(Date.now())).toISOString() : parseDuration(typed) || parseTime(typed);
+  const until = /^(until )?tomorrow$/i.test(typed) ? new Date(tomorrowMorning(Date.now())).toISOString() : parseDuration(typed) || parseTime(typed);
   if (!until) return 'Type /pause 1h30m, /pause tomorrow or /pause off.';
   const problem = await talk.profile.pause(until);
   if (!problem) acts.fail(`${describePause(talk.profile, Date.now()) || 'Notifications paused'}. On-call pages still get through.`);
