@@ -76,6 +76,15 @@ pub trait AccountStorage: StorageBase {
     /// Returns the first account that ever had the name, whose id serves to identify the name. `None` if no account ever had it.
     fn first_account_named(&self, name: &Name) -> Result<Option<AccountId>, Self::Error>;
 
+    /// Returns what `decide` says about the name of an existing room. That never changes, so a storage may cache it.
+    fn is_named_after_people(
+        &self,
+        _room: AccountId,
+        decide: &dyn Fn() -> Result<bool, Self::Error>,
+    ) -> Result<bool, Self::Error> {
+        decide()
+    }
+
     /// Returns the newest `limit` accounts that have had the name and whose id is greater than `after`, in ascending order.
     fn accounts_ever_named(&self, name: &Name, after: AccountId, limit: usize) -> Result<Vec<AccountId>, Self::Error>;
 

@@ -23,6 +23,11 @@ pub(crate) fn is_group<S: Storage>(storage: &S, name: &Name, room: AccountId) ->
     if !may_be_group(name) || storage.room(room)?.is_none_or(|room| room.open) {
         return Ok(false);
     }
+    storage.is_named_after_people(room, &|| lists_people(storage, name, room))
+}
+
+/// Returns whether a room's name is a list of accounts. The answer is cached, so it must depend on nothing that can change.
+fn lists_people<S: Storage>(storage: &S, name: &Name, room: AccountId) -> Result<bool, S::Error> {
     let may_be_cut = name.as_str().len() >= CUT_BYTES_MIN;
     for (prefix, people_min) in [("#group-", 2), ("#", 3)] {
         let mut splitter = NameSplitter { storage, room, people_min, may_be_cut, lookups_left: LOOKUPS_MAX };

@@ -82,6 +82,22 @@ impl AccountStorage for StateStore {
         Ok(self.name_id(name)?.map(|first| AccountId(first.0)))
     }
 
+    fn is_named_after_people(
+        &self,
+        room: AccountId,
+        decide: &dyn Fn() -> Result<bool, StorageError>,
+    ) -> Result<bool, StorageError> {
+        let cached = self.accounts.borrow_mut().by_id(&self.conn, room)?.and_then(|room| room.is_named_after_people);
+        if let Some(answer) = cached {
+            return Ok(answer);
+        }
+        let answer = decide()?;
+        if let Some(room) = self.accounts.borrow_mut().by_id(&self.conn, room)? {
+            room.is_named_after_people = Some(answer);
+        }
+        Ok(answer)
+    }
+
     fn accounts_ever_named(&self, name: &Name, after: AccountId, limit: usize) -> Result<Vec<AccountId>, StorageError> {
         let sql = "SELECT id FROM accounts INDEXED BY all_names WHERE name = ?1 AND id > ?2 ORDER BY id DESC LIMIT ?3";
         let found = numbers(&self.conn, sql, params![name.as_str(), Num::bound(after.0), Num::bound(limit as u64)])?;

@@ -25,6 +25,8 @@ pub(crate) struct CachedAccount {
     /// The first few accounts and rooms about which this account has, or had, a setting; `None` until they are read. Each `send` checks
     /// this.
     pub chosen_about: Option<Box<[AccountId]>>,
+    /// Whether this room has the name of a group chat; `None` until that is asked.
+    pub is_named_after_people: Option<bool>,
 }
 
 /// A cache of existing accounts and rooms, by id and by name.
@@ -122,7 +124,10 @@ impl AccountCache {
     pub fn keep(&mut self, row: AccountRow) -> &mut CachedAccount {
         let id = row.account.id;
         self.by_name.insert(row.account.name.clone(), id);
-        self.by_id.entry(id).insert_entry(CachedAccount { row, dirty: false, chosen_about: None }).into_mut()
+        self.by_id
+            .entry(id)
+            .insert_entry(CachedAccount { row, dirty: false, chosen_about: None, is_named_after_people: None })
+            .into_mut()
     }
 
     /// Removes a deleted account or room from the cache.

@@ -156,3 +156,25 @@ fn random_changes_to_people_give_the_same_state_as_in_memory() {
         assert!(events.contains(event), "no entry caused the event {event}");
     }
 }
+
+#[test]
+fn the_name_of_a_room_is_examined_once_and_again_after_a_rollback() {
+    const ROOM: AccountId = AccountId(4);
+    let dir = dir();
+    let mut state = open(dir.path());
+    for (third, is_group) in [("|1|cyd", true), ("|1|dan", false)] {
+        state.begin().expect("it begins");
+        state.allow(Formats::RELEASED.newest()).expect("it knows all steps");
+        let lines = ["|1|ann", "|1|bob", third, "ann#1|14|#ann-bob-cyd", "ann#1|20|#ann-bob-cyd|access|closed"];
+        for (index, line) in (1..).zip(lines) {
+            let command = Command::parse(line).expect("a command");
+            chat::apply(&mut state, index, Millis(index), true, &Quota::NONE, &command, &mut Vec::new())
+                .expect("the state takes it");
+        }
+        let members = chat::answer(&state, &Query::GroupMembers(ROOM)).expect("it answers");
+        assert_eq!(members, chat::Answer::Listeners(Vec::from_iter(is_group.then_some(AccountId(1)))));
+        let cached = state.is_named_after_people(ROOM, &|| panic!("the name is examined again"));
+        assert_eq!(cached.expect("it answers"), is_group);
+        state.rollback().expect("it rolls back");
+    }
+}
