@@ -92,9 +92,12 @@ impl Model {
         }
     }
 
-    /// Lets an existing account join the rooms of an invitation. That costs a use only if there is a room to join.
+    /// Lets an existing account join the rooms of an invitation. That costs a use only if there is a room to join, so a
+    /// repeat succeeds even with a link that is used up, and that therefore never counts as expired.
     pub(super) fn accept_invitation(&mut self, entry: Applying, me: u64, id: u64) -> OrRefused<Expected> {
-        let is_valid = |link: &&mut Link| link.resets.is_none() && !link.is_revoked.now() && entry.time < link.expires;
+        let is_valid = |link: &&mut Link| {
+            link.resets.is_none() && !link.is_revoked.now() && (entry.time < link.expires || link.uses_left.now() == 0)
+        };
         let link = self.links.iter_mut().find(|link| link.id == id).filter(is_valid).ok_or("FORBIDDEN")?;
         let mut rooms = link.rooms.clone();
         rooms.retain(|room| {
