@@ -151,8 +151,8 @@ fn invariants_hold_with_admins_links_imports_and_erasures() {
     assert!(too_low.is_empty());
 }
 
-/// The requests that only the web port sends, and the forms that are counted on their own.
-const FORMS: &str = "key calendar contact_ntfy contact_pushover contact_remove contact_confirm contact_test contact_tested \
+/// The request with which the web port presents a key, and the forms that are counted on their own.
+const FORMS: &str = "key  contact_ntfy contact_pushover contact_remove contact_confirm contact_test contact_tested \
     integration_create integration_revoke set_hours shifts_several acknowledge_several resolve_several incidents_resolved \
     incidents_timeline admin_newcomers admin_welcome link_accept";
 
@@ -176,7 +176,7 @@ fn terminals_send_every_request_of_the_table() {
 }
 
 /// The minimum average of each on-call case per world.
-const MINIMUM_ON_CALL_ACTIVITY: [(&str, f64); 35] = [
+const MINIMUM_ON_CALL_ACTIVITY: [(&str, f64); 46] = [
     ("pages", 15.0),
     ("pushes", 1.0),
     ("bundles", 1.0),
@@ -213,6 +213,17 @@ const MINIMUM_ON_CALL_ACTIVITY: [(&str, f64); 35] = [
     ("copies", 1.0),
     ("outdated_resolves", 0.5),
     ("steps_before_format_16", 0.25),
+    ("handoffs", 5.0),
+    ("forwarded_notices", 2.0),
+    ("holds_by_hours", 0.1),
+    ("released_incidents", 3.0),
+    ("pages_after_a_hold", 0.5),
+    ("pages_to_phones", 15.0),
+    ("taps", 0.4),
+    ("taps_without_effect", 1.0),
+    ("forged_taps", 0.5),
+    ("tested_phones", 0.25),
+    ("cancelled_pages", 5.0),
 ];
 
 /// Returns `count` seeds with on-call paging, of which every fourth is in the mode `primary-backup`.

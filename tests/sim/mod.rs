@@ -16,8 +16,8 @@
 //! There are two kinds of clients. [`clients`] send what a session would send. [`terminals`] type lines into real session cores, over
 //! sockets whose kernels accept and acknowledge bytes at random.
 //!
-//! A third of the worlds without on-call paging have a *team*: terminals also use profiles, pins, admins and links, and an [`operator`]
-//! manages accounts, erases messages and imports history.
+//! A third of the worlds without on-call paging have a *team*: terminals also use profiles, pins, threads, admins and links, and an
+//! [`operator`] manages accounts, erases messages and imports history.
 //!
 //! In some worlds the hosts are at distant [`sites`], with thin links and cuts that last.
 //!

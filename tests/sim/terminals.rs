@@ -441,10 +441,14 @@ impl World {
         if self.hosts[host].replica.is_none() || self.hosts[host].paused_until > self.now {
             return;
         }
+        let is_monitor = self.scenario.on_call.is_some() && terminal == TERMINALS - 1 && self.rng.bool();
+        self.open_session(terminal, host, is_monitor);
+    }
+
+    fn open_session(&mut self, terminal: usize, host: usize, is_monitor: bool) {
         self.sessions += 1;
         let life = self.hosts[host].life;
         let session = SessionId(SESSIONS_FROM + self.sessions);
-        let is_monitor = self.scenario.on_call.is_some() && terminal == TERMINALS - 1 && self.rng.bool();
         let core =
             SessionCore::new(Arc::new(SessionConfig { send_only: is_monitor, ..session_config() }), self.instant());
         let backlog = Backlog::default();

@@ -1,5 +1,5 @@
 //! Simulates on-call paging. Terminals set up rotations, trigger incidents and report heartbeats, while the leader's commands and
-//! pushes are slow, fail, or die with their process.
+//! pushes are slow, fail, or die with their process. Two worlds in three also have ntfy and Pushover ([`services`]).
 //!
 //! Only the worlds of seeds from [`ON_CALL_FROM`](super::scenario::ON_CALL_FROM) on do this. `checkers/paging.rs` states what must hold.
 

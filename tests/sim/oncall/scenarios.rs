@@ -2,6 +2,7 @@
 
 mod attempts;
 mod duty;
+mod keys;
 mod phones;
 mod visibility;
 

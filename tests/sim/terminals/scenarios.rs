@@ -1,8 +1,20 @@
 //! Directed tests of what a connection receives.
 
+use super::TERMINALS;
 use crate::sim::scenario::Scenario;
 use crate::sim::trace::Trace;
 use crate::sim::world::{MS, SECOND, World};
+
+impl World {
+    /// Sends a request on a new session of the web port. Returns its final line, or the refusal of the key.
+    pub fn ask_with_key(&mut self, host: usize, purpose: &str, key: &str, request: &str) -> String {
+        let terminal = TERMINALS - 1;
+        self.reset_connection(terminal);
+        self.open_session(terminal, host, true);
+        let answer = self.ask(terminal, &format!("key|{purpose}||{key}"));
+        if answer.starts_with("ok|") { self.ask(terminal, request) } else { answer }
+    }
+}
 
 /// A replica that was stopping refused a `login`, and went on to show the messages of the previous account.
 #[test]
