@@ -95,7 +95,7 @@ for (const [name, options] of Object.entries(DEVICES)) {
 
     await page.getByLabel('Order of resolved incidents').selectOption('By severity');
     await rows.first().click();
-    await button(dialog, 'Open thread').click();
+    await button(dialog, 'Discuss').click();
     await page.locator('#thread').getByText('restarting the').waitFor();
   });
 }

@@ -42,7 +42,7 @@ function timelineParts(timeline, discuss) {
     el('p', { className: 'hint' }, severityLabel(incident), el('bdi', {}, incident.room), ` · ${day}`),
     quote(incident.text),
     el('ul', {}, ...describeAnswers(incident).map((answer) => el('li', {}, answer))),
-    el('div', {}, el('div', { className: 'buttons' }, copyButton, button('Open thread', { onclick: discuss })), result),
+    el('div', {}, el('div', { className: 'buttons' }, copyButton, button('Discuss', { onclick: discuss })), result),
     ...describeGaps(timeline).map((gap) => el('p', { className: 'past-gap' }, gap)),
     el('ol', { ariaLabel: 'Timeline' }, ...entries.map((entry) => entryRow(entry, incident.time))),
   ];
