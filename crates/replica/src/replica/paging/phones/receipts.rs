@@ -41,6 +41,8 @@ impl Receipts {
                 .map_or((Stage::Polling, Some(now + PUSHOVER_PAUSE)), |one| (one.stage, one.due));
             self.0.insert(status.id, Followed { status, stage, due });
         }
+        // A page stays until its call has ended. If it came back before then, the answer to a poll could pass for that to a cancellation.
+        self.0.extend(known.into_iter().filter(|(_, followed)| followed.due.is_none()));
     }
 
     /// Returns the calls to make now. [`Receipts::on_answer`] must follow for each.
