@@ -132,6 +132,19 @@ describe('pages to phones', { concurrency: 3 }, () => {
     assert.match(await cluster.run('check-config'), /warning: `oncall.pushover.token_file` cannot be used/);
   });
 
+  it('an accepted page names the methods that failed', async (t) => {
+    const { anna, pushover, add, addTopic, page, reaches } = await startTeam(t, { script: 'exit 7' });
+    const bob = await add('bob');
+    for (const person of [anna, bob]) await addTopic(person);
+    await anna.ok(`contact|pushover|${pushover.addUser([429, {}])}`);
+    await bob.ok(`contact|pushover|${pushover.addUser('hang')}`);
+    await reaches(await page('anna', 'a'), /accepted\|not by every method \(the Pushover message quota is exhausted; the command exited with status 7\)/);
+    await reaches(await page('bob', 'b'), /accepted\|not by every method \(Pushover did not answer;/);
+    await add('cy');
+    await anna.ok('set|#ops|rotation|');
+    await reaches(await page('', 'c'), /accepted\|2 of 3 members, not by every method \(.*status 7\)/);
+  });
+
   it('another replica sends and takes the acknowledgement if the leader reaches neither service', async (t) => {
     const { anna, cluster, leader, oncall, pushover, add, addTopic, page, reaches } = await startTeam(t, { replicas: 3 });
     const phone = await addTopic(anna);

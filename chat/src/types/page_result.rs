@@ -21,6 +21,8 @@ pub enum PageResult {
         /// The number of members that were paged.
         of: u8,
     },
+    /// The page was accepted, but some of its channels failed. See [`Self::despite`].
+    Degraded(Degraded),
     /// The command exited with this status.
     Exited(u8),
     /// A signal ended the command.
@@ -43,6 +45,31 @@ pub enum PageResult {
     NoPhone,
     /// ntfy or Pushover did not accept the page.
     Service(ContactMethod, ServiceFailure),
+}
+
+/// The failed channels of an accepted page.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Degraded {
+    /// The numbers of [`PageResult::Partly`], if not everybody was reached.
+    members: Option<(u8, u8)>,
+    ntfy: Option<ServiceFailure>,
+    pushover: Option<ServiceFailure>,
+    command: Option<CommandFailure>,
+}
+
+impl Degraded {
+    fn acceptance(self) -> PageResult {
+        self.members.map_or(PageResult::Accepted, |(reached, of)| PageResult::Partly { reached, of })
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum CommandFailure {
+    Exited(u8),
+    Killed,
+    TimedOut,
+    NotStarted,
+    NotSet,
 }
 
 tokens! {
@@ -91,7 +118,44 @@ impl ServiceFailure {
 impl PageResult {
     /// Returns whether somebody can have been woken. Any other result counts as a failure.
     pub fn is_accepted(self) -> bool {
-        matches!(self, Self::Accepted | Self::Partly { .. })
+        matches!(self, Self::Accepted | Self::Partly { .. } | Self::Degraded(_))
+    }
+
+    /// Adds a channel's failure to an accepted result. With any other two results, it returns `self`.
+    #[must_use]
+    pub fn despite(self, failure: Self) -> Self {
+        let mut degraded = match self {
+            Self::Accepted => Degraded::default(),
+            Self::Partly { reached, of } => Degraded { members: Some((reached, of)), ..Degraded::default() },
+            Self::Degraded(degraded) => degraded,
+            _ => return self,
+        };
+        match failure {
+            Self::Service(ContactMethod::Ntfy, cause) => degraded.ntfy = Some(cause),
+            Self::Service(ContactMethod::Pushover, cause) => degraded.pushover = Some(cause),
+            Self::Exited(status) => degraded.command = Some(CommandFailure::Exited(status)),
+            Self::Killed => degraded.command = Some(CommandFailure::Killed),
+            Self::TimedOut => degraded.command = Some(CommandFailure::TimedOut),
+            Self::NotStarted => degraded.command = Some(CommandFailure::NotStarted),
+            Self::NoCommand => degraded.command = Some(CommandFailure::NotSet),
+            _ => return self,
+        }
+        Self::Degraded(degraded)
+    }
+
+    /// Returns the failures that [`Self::despite`] has added.
+    pub fn failed_channels(self) -> Vec<Self> {
+        let Self::Degraded(Degraded { ntfy, pushover, command, .. }) = self else { return Vec::new() };
+        let ntfy = ntfy.map(|cause| Self::Service(ContactMethod::Ntfy, cause));
+        let pushover = pushover.map(|cause| Self::Service(ContactMethod::Pushover, cause));
+        let command = command.map(|cause| match cause {
+            CommandFailure::Exited(status) => Self::Exited(status),
+            CommandFailure::Killed => Self::Killed,
+            CommandFailure::TimedOut => Self::TimedOut,
+            CommandFailure::NotStarted => Self::NotStarted,
+            CommandFailure::NotSet => Self::NoCommand,
+        });
+        [ntfy, pushover, command].into_iter().flatten().collect()
     }
 
     /// Returns whether nothing is broken, but no way to reach a person has been set up.
@@ -104,6 +168,12 @@ impl PageResult {
         match self {
             Self::Accepted => String::new(),
             Self::Partly { reached, of } => format!("{reached} of {of} members"),
+            Self::Degraded(degraded) => {
+                let members = degraded.members.map(|_| degraded.acceptance());
+                let causes = Vec::from_iter(self.failed_channels().into_iter().map(Self::reason)).join("; ");
+                let prefix = members.map_or_else(String::new, |partly| format!("{}, ", partly.reason()));
+                format!("{prefix}not by every method ({causes})")
+            }
             Self::Exited(status) => format!("the command exited with status {status}"),
             Self::Killed => "the command was killed".to_owned(),
             Self::TimedOut => "the command timed out".to_owned(),
@@ -129,6 +199,12 @@ impl PageResult {
 
     /// Parses the form that `Display` prints.
     pub fn parse(word: &str) -> Option<Self> {
+        let mut parts = word.split('+').map(Self::parse_part);
+        let first = parts.next()??;
+        parts.try_fold(first, |result, failure| Some(result.despite(failure?)).filter(|added| *added != result))
+    }
+
+    fn parse_part(word: &str) -> Option<Self> {
         let byte = |digits| u8::try_from(number::parse(digits)?).ok();
         Some(match word.split(':').collect::<Vec<_>>()[..] {
             ["accepted"] => Self::Accepted,
@@ -157,6 +233,10 @@ impl fmt::Display for PageResult {
         f.write_str(match self {
             Self::Accepted => "accepted",
             Self::Partly { reached, of } => return write!(f, "partly:{reached}:{of}"),
+            Self::Degraded(degraded) => {
+                write!(f, "{}", degraded.acceptance())?;
+                return self.failed_channels().iter().try_for_each(|failure| write!(f, "+{failure}"));
+            }
             Self::Exited(status) => return write!(f, "exited:{status}"),
             Self::Killed => "killed",
             Self::TimedOut => "timed-out",
@@ -189,5 +269,17 @@ mod tests {
             }
         }
         assert_eq!(["", "exited", "exited:256", "accepted:1"].map(PageResult::parse), [None; 4]);
+    }
+
+    #[test]
+    fn an_accepted_result_keeps_its_failed_channels() {
+        let word = "partly:1:2+ntfy:no-answer+exited:7";
+        let result = PageResult::parse(word).unwrap();
+        assert_eq!((result.to_string().as_str(), result.outcome()), (word, "accepted"));
+        assert_eq!(
+            result.reason(),
+            "1 of 2 members, not by every method (ntfy did not answer; the command exited with status 7)"
+        );
+        assert_eq!(["accepted+", "accepted+no-contact", "killed+exited:1"].map(PageResult::parse), [None; 3]);
     }
 }

@@ -13,7 +13,7 @@ use chat::{AccountId, ContactMethod, DueWork, LeaderEntry, Millis, PageReport, P
 use super::page::{PageCounts, PageId};
 use super::plan::{Plan, is_in_future, step_records};
 use super::standby::Standby;
-use crate::wire::paging::PageRequest;
+use crate::wire::paging::{Channel, PageRequest};
 
 /// The maximum number of `oncall.command` processes that run at a time.
 pub const COMMANDS_MAX: usize = 8;
@@ -68,6 +68,8 @@ pub(super) struct OpenPage {
 pub(super) struct AwaitedPhones {
     /// The services that have no final result yet.
     pub methods: BTreeSet<ContactMethod>,
+    /// The latest result of each channel. A service counts as not answering until it has.
+    pub results: BTreeMap<Channel, PageResult>,
     /// When the page ends even though something is still awaited. It is set once the page is accepted.
     pub deadline: Option<Instant>,
 }
@@ -103,11 +105,12 @@ impl Broadcast {
         let results = || self.ended.values().map(|(_, result)| *result);
         let [reached, of] = [results().filter(|result| result.is_accepted()).count(), self.ended.len()]
             .map(|count| u8::try_from(count).expect("`@all` pages at most 100 members"));
-        match reached {
+        let sum = match reached {
             0 => results().min_by_key(|result| result.is_unreachable()),
             _ if reached == of => Some(PageResult::Accepted),
             _ => Some(PageResult::Partly { reached, of }),
-        }
+        }?;
+        Some(results().flat_map(PageResult::failed_channels).fold(sum, PageResult::despite))
     }
 }
 
@@ -246,6 +249,8 @@ impl Dispatcher {
         let mut records = Vec::new();
         if end == PageEnd::Sent {
             if page.report.result.is_accepted() {
+                page.report.result =
+                    page.phones.results.values().copied().fold(page.report.result, PageResult::despite);
                 self.counts.done += 1;
                 page.report.order.clear();
             } else {

@@ -38,6 +38,11 @@ impl Pager {
             let available = cx.paging_setups.channels(&page.room);
             let methods = confirmed.phones.iter().map(|phone| phone.method);
             open.phones.methods = methods.filter(|method| available.contains(&Channel::Phone(*method))).collect();
+            for &method in &open.phones.methods {
+                open.phones
+                    .results
+                    .insert(Channel::Phone(method), PageResult::Service(method, ServiceFailure::NoAnswer));
+            }
             // A listed room without any channel fails for its missing command.
             open.awaits_command = available.is_empty() || available.contains(&Channel::Command);
             open.report.result = PageResult::NoPhone;
@@ -98,6 +103,7 @@ impl Pager {
         match self.dispatcher.page(id) {
             Some(_) if result.is_accepted() => self.end_channel(cx, id, channel, Some(result)),
             Some(page) => {
+                page.phones.results.insert(channel, result);
                 self.retries.begin((id, channel), cx.node.status().term, page.request.clone(), result, cx.now.at)
             }
             None => self.dispatcher.standby.end(cx, id, AttemptEnd::Ran(result)),
@@ -189,6 +195,7 @@ impl Pager {
         let had_phones = !page.phones.methods.is_empty();
         page.awaits_command &= channel != Channel::Command;
         page.phones.methods.retain(|method| channel != Channel::Phone(*method));
+        page.phones.results.extend(result.map(|result| (channel, result)));
         match result {
             _ if page.report.result.is_accepted() => {}
             Some(result) if result.is_accepted() => {
