@@ -145,6 +145,23 @@ describe('pages to phones', { concurrency: 3 }, () => {
     await reaches(await page('', 'c'), /accepted\|2 of 3 members, not by every method \(.*status 7\)/);
   });
 
+  it('a tap counts after many later events, and still only once', async (t) => {
+    const { anna, addTopic, page, reaches, shows } = await startTeam(t);
+    const phone = await addTopic(anna);
+    const id = await page('', 'disk');
+    const escalateOften = async () => {
+      for (let count = 0; count < 22; count++) await anna.ok(`escalate|${id}`);
+    };
+    const note = await phone.awaitNote('disk');
+    await escalateOften();
+    await phone.tap(note);
+    await reaches(id, /\|acknowledged\|anna/);
+    await escalateOften();
+    await phone.tap(note);
+    await passTest(anna, phone);
+    assert.ok(await shows(id, /triggered/));
+  });
+
   it('another replica sends and takes the acknowledgement if the leader reaches neither service', async (t) => {
     const { anna, cluster, leader, oncall, pushover, add, addTopic, page, reaches } = await startTeam(t, { replicas: 3 });
     const phone = await addTopic(anna);

@@ -15,7 +15,7 @@ use std::fmt::{self, Write};
 use super::actions::IncidentSelector;
 use super::incidents;
 use crate::grammar::number;
-use crate::limits::{INCIDENT_EVENTS_MAX, INCIDENTS_MAX, MESSAGE_ID_MAX, RINGING_PAGES_MAX};
+use crate::limits::{ARCHIVED_EVENTS_MAX, INCIDENT_EVENTS_MAX, INCIDENTS_MAX, MESSAGE_ID_MAX, RINGING_PAGES_MAX};
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
     AccountId, Contact, ContactState, ErrCode, Fact, Incident, IncidentEvent, MessageId, Outcome, PhonePage, Principal,
@@ -166,17 +166,20 @@ fn awaits<S: Storage>(storage: &S, incident: &Incident, page: &PhonePage) -> Res
     if Some(incident.room) != page.room || incident.acknowledged_by.is_some() || is_for_another {
         return Ok(false);
     }
-    let mut later_events = 0;
-    for fact in storage.facts(incident.id)?.incident_events() {
-        if let Fact::Incident { at, what, .. } = fact
-            && at.0 > page.as_of
-        {
-            if *what == IncidentEvent::Acknowledged {
-                return Ok(false);
-            }
-            later_events += 1;
-        }
+    let is_later = |fact: &&Fact| matches!(fact, Fact::Incident { at, .. } if at.0 > page.as_of);
+    let is_answer = |fact: &Fact| matches!(fact, Fact::Incident { what, .. } if *what == IncidentEvent::Acknowledged);
+    let facts = storage.facts(incident.id)?;
+    if facts.incident_events().filter(is_later).any(is_answer) {
+        return Ok(false);
     }
-    // Beyond that many, an acknowledgement may have been dropped from the stored events.
-    Ok(later_events < INCIDENT_EVENTS_MAX)
+    if facts.incident_events().filter(is_later).count() < INCIDENT_EVENTS_MAX {
+        return Ok(true);
+    }
+    let archive = storage.incident_archive(incident.id)?;
+    if archive.acknowledged.is_none() {
+        return Ok(true);
+    }
+    // A full archive may have omitted an acknowledgement.
+    Ok(archive.events < ARCHIVED_EVENTS_MAX
+        && !storage.archived_events(incident.id)?.iter().filter(is_later).any(is_answer))
 }
