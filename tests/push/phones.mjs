@@ -162,6 +162,15 @@ describe('pages to phones', { concurrency: 3 }, () => {
     assert.ok(await shows(id, /triggered/));
   });
 
+  it('a server error of Pushover is tried elsewhere although ntfy has accepted', async (t) => {
+    const { anna, pushover, addTopic, page, reaches } = await startTeam(t, { replicas: 3 });
+    await addTopic(anna);
+    await anna.ok(`contact|pushover|${pushover.addUser([500, {}])}`);
+    const id = await page('', 'disk');
+    await pushover.awaitMessage('disk');
+    await reaches(id, /accepted\|$/m);
+  });
+
   it('another replica sends and takes the acknowledgement if the leader reaches neither service', async (t) => {
     const { anna, cluster, leader, oncall, pushover, add, addTopic, page, reaches } = await startTeam(t, { replicas: 3 });
     const phone = await addTopic(anna);

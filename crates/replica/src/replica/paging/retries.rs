@@ -46,6 +46,8 @@ struct Retry {
     runs: usize,
     /// When the next peer may be asked, or `None` if no further one may.
     next_ask: Option<Instant>,
+    /// When the latest pause that the service requires is over.
+    pause_end: Option<Instant>,
     /// The failure is not final before this time.
     not_before: Instant,
 }
@@ -63,6 +65,7 @@ impl Retries {
             awaited: BTreeMap::new(),
             runs: 0,
             next_ask: next_ask(result, now),
+            pause_end: next_ask(result, now).filter(|time| *time > now),
             not_before,
         };
         self.pages.insert(id, retry);
@@ -80,6 +83,7 @@ impl Retries {
                     self.misses.remove(&from);
                 }
                 retry.next_ask = retry.next_ask.and(next_ask(result, now));
+                retry.pause_end = retry.next_ask.filter(|time| *time > now).or(retry.pause_end);
                 // An answer says more than an attempt that got none.
                 let is_vague = matches!(
                     retry.result,
@@ -97,6 +101,11 @@ impl Retries {
             AttemptEnd::Obsolete => retry.next_ask = None,
             AttemptEnd::Declined => retry.runs -= usize::from(was_awaited),
         }
+    }
+
+    /// Returns when the latest pause of a page's unfinished channels is over, if a service has required one.
+    pub fn pause_end(&self, id: PageId) -> Option<Instant> {
+        self.pages.iter().filter(|((page, _), _)| *page == id).filter_map(|(_, retry)| retry.pause_end).max()
     }
 
     /// Stops trying for a page. Returns whether its command was being retried, and so is not running here.

@@ -119,6 +119,10 @@ impl Pager {
             self.end_channel(cx, id, channel, result);
         }
         for id in self.dispatcher.past_deadline(cx.now.at) {
+            // No replica can confirm a page once it is logged, so the grace begins again after a pause.
+            if self.retries.pause_end(id).is_some_and(|end| cx.now.at < end + GRACE) {
+                continue;
+            }
             if !self.retries.give_up(id) && self.dispatcher.page(id).is_some_and(|page| page.awaits_command) {
                 self.dispatcher.late_commands.insert(id);
             }
