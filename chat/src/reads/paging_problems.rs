@@ -6,6 +6,10 @@ use crate::{AccountId, Hold, HoldReason, MessageId, Millis, Name, PageResult, St
 
 /// A timer is overdue this long after its deadline and any pause for bundling. That allows for a command that hangs on one replica.
 const OVERDUE_MILLIS: u64 = 60_000;
+/// Holds outside `oncall.rooms` are looked for in this many rooms.
+const HELD_ROOMS_MAX: usize = 100;
+/// This many public rooms outside `oncall.rooms` are named.
+const NAMED_ROOMS_MAX: usize = 10;
 
 /// A reason to think that a room's alerts wake nobody.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -48,10 +52,22 @@ pub(super) fn find<S: Storage>(storage: &S, rooms: &[Name], now: Millis) -> Resu
     Ok(problems)
 }
 
-/// Describes the holds and the paging hours of the rooms. They are intended, and so are no problems.
-pub(super) fn describe_holds<S: Storage>(storage: &S, rooms: &[Name]) -> Result<Vec<String>, S::Error> {
+/// Describes the holds of all rooms, and the paging hours of the listed ones. They are intended, and so are no problems.
+/// A private room that is not listed is only counted, because `status` needs no login.
+pub(super) fn describe_holds<S: Storage>(storage: &S, listed: &[Name]) -> Result<Vec<String>, S::Error> {
+    let held = storage.held_rooms(listed.len() + HELD_ROOMS_MAX)?;
+    let at_least = if held.len() == listed.len() + HELD_ROOMS_MAX { "at least " } else { "" };
+    let mut named = Vec::new();
+    let mut unnamed = 0;
+    for id in held {
+        match storage.room(id)?.filter(|room| !listed.contains(&room.name)) {
+            Some(room) if room.open && named.len() < NAMED_ROOMS_MAX => named.push(room.name),
+            Some(_) => unnamed += 1,
+            None => {}
+        }
+    }
     let mut holds = Vec::new();
-    for name in rooms {
+    for name in listed.iter().chain(&named) {
         let Some(room) = storage.account_id(name)? else { continue };
         let duty = storage.duty(room)?;
         if let Some(maintenance) = duty.maintenance {
@@ -63,6 +79,10 @@ pub(super) fn describe_holds<S: Storage>(storage: &S, rooms: &[Name]) -> Result<
             }
             _ => format!("{name} has the paging hours {hours}"),
         }));
+    }
+    if unnamed > 0 {
+        let rooms = if unnamed == 1 { "room that is" } else { "rooms that are" };
+        holds.push(format!("pages are held in {at_least}{unnamed} {rooms} not named here"));
     }
     Ok(holds)
 }

@@ -24,6 +24,9 @@ pub trait PagingRecordStorage: StorageBase {
     /// Returns the duty of a room, or the default if none is stored.
     fn duty(&self, room: AccountId) -> Result<Duty, Self::Error>;
 
+    /// Returns the first `limit` rooms whose pages are held, in ascending order.
+    fn held_rooms(&self, limit: usize) -> Result<Vec<AccountId>, Self::Error>;
+
     /// Stores the duty of a room.
     fn set_duty(&mut self, room: AccountId, duty: &Duty) -> Result<(), Self::Error>;
 

@@ -156,6 +156,17 @@ impl PagingRecordStorage for MapStorage {
         Ok(())
     }
 
+    fn held_rooms(&self, limit: usize) -> MapResult<Vec<AccountId>> {
+        Ok(self
+            .paging
+            .duties
+            .iter()
+            .filter(|(_, duty)| duty.hold.is_some())
+            .map(|(room, _)| *room)
+            .take(limit)
+            .collect())
+    }
+
     fn duty(&self, room: AccountId) -> MapResult<Duty> {
         Ok(self.paging.duties.get(&room).cloned().unwrap_or_default())
     }

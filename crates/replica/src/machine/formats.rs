@@ -209,6 +209,7 @@ const STEPS: [&str; 16] = [
             forwarded INTEGER NOT NULL, held_until INTEGER NOT NULL, hold_version INTEGER NOT NULL, spent INTEGER NOT NULL,
             spent_until INTEGER NOT NULL, changed INTEGER NOT NULL, hold TEXT NOT NULL, maintenance TEXT NOT NULL, hours TEXT NOT NULL,
             crc INTEGER NOT NULL) STRICT;
+        CREATE INDEX held_rooms ON duties (room) WHERE hold != '';
         CREATE TABLE import_traces (
             import INTEGER NOT NULL, entry INTEGER NOT NULL, kind INTEGER NOT NULL, subject INTEGER NOT NULL, object INTEGER NOT NULL,
             value INTEGER NOT NULL, crc INTEGER NOT NULL, PRIMARY KEY (import, entry)) STRICT, WITHOUT ROWID;

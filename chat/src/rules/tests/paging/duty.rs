@@ -37,6 +37,13 @@ impl World {
         outcome.starts_with("ok|")
     }
 
+    fn holds_in_status(&self, listed: &[&str]) -> Vec<String> {
+        let rooms = listed.iter().map(|name| Name::from_stored(name)).collect();
+        let answer = self.read_paging(PagingQuery::Problems { rooms, now: time_of(self.index) });
+        let PagingAnswer::Problems(_, holds) = answer else { panic!("another answer") };
+        holds
+    }
+
     fn due_ids(&self) -> Vec<u64> {
         let work = self.read_paging(PagingQuery::DueWork { room: ROOM, now: time_of(self.index) });
         let PagingAnswer::DueWork(Some(work)) = work else { panic!("another answer") };
@@ -175,4 +182,24 @@ fn held_pages_are_overdue_only_if_the_hold_is_not_ended_in_time() {
     assert!(matches!(world.problems()[..], [PagingProblem::Overdue(_)]));
     world.end_hold();
     assert_eq!(world.problems(), []);
+}
+
+#[test]
+fn status_names_held_rooms_that_are_listed_or_public_and_counts_the_others() {
+    let mut world = rotation();
+    assert!(world.may_hold("bob", "1h"));
+    let until = time_of(world.index + HOUR * 1_000);
+    let named = [format!("#ops is in maintenance, so its pages are held until {until}")];
+    assert_eq!(world.holds_in_status(&[]), named);
+    assert!(world.request("ann", "set|#ops|access|closed").starts_with("ok|"));
+    assert_eq!(world.holds_in_status(&[]), ["pages are held in 1 room that is not named here"]);
+    assert_eq!(world.holds_in_status(&["#ops"]), named);
+    world.end_hold();
+    assert!(world.holds_in_status(&[]).is_empty());
+    for room in 0..120 {
+        let name = ["ann", "bob"][room % 2];
+        world.request(name, &format!("join|#r{room}"));
+        world.request(name, &format!("maintenance|#r{room}|1h"));
+    }
+    assert_eq!(world.holds_in_status(&[])[10..], ["pages are held in at least 90 rooms that are not named here"]);
 }

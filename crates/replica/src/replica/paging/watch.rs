@@ -4,16 +4,19 @@
 
 use std::time::{Duration, Instant};
 
-use chat::{Answer, Effect, Millis, Name, PagingAnswer, PagingProblem, PagingQuery, Query};
+use chat::{Answer, Effect, EventKind, Millis, Name, PagingAnswer, PagingProblem, PagingQuery, Query};
 
+use crate::machine::formats::PAGE_RESULTS;
 use crate::replica::events::Action;
 use crate::replica::fair_use::user::User;
 use crate::replica::tasks::{Consistency, LeaderTask, TaskContext, TaskReply};
 
 /// How often the listed rooms are looked at while nothing happens in them, and while the watchdog's request is withheld.
 const INTERVAL: Duration = Duration::from_secs(1);
+/// How often holds are looked for while no room is listed or held. A snapshot can bring one without any effect.
+const IDLE_INTERVAL: Duration = Duration::from_secs(60);
 
-/// The task that watches the rooms in `oncall.rooms`. Every replica does so for its own `status`.
+/// The task that watches the rooms in `oncall.rooms`, and the holds of all rooms. Every replica does so for its own `status`.
 #[derive(Debug)]
 pub(crate) struct PagingWatch {
     rooms: Vec<Name>,
@@ -26,6 +29,8 @@ pub(crate) struct PagingWatch {
     status_due: Option<Instant>,
     /// When the next read for the watchdog is due, or `None` while one is in flight.
     watchdog_due: Option<Instant>,
+    /// Until then, no read for `status` is needed unless a room is listed or held.
+    idle_until: Instant,
     is_withholding: bool,
 }
 
@@ -45,6 +50,7 @@ impl PagingWatch {
             has_news: false,
             status_due: Some(now),
             watchdog_due: Some(now),
+            idle_until: now,
             is_withholding: false,
         }
     }
@@ -83,9 +89,11 @@ impl LeaderTask for PagingWatch {
     type Tag = Purpose;
 
     #[inline]
-    fn on_applied(&mut self, effect: &Effect, _: Instant) {
+    fn on_applied(&mut self, effect: &Effect, now: Instant) {
         if let Effect::Event(event) | Effect::Ended(event) = effect {
-            self.has_news |= self.rooms.contains(&event.chat);
+            self.has_news |= self.rooms.contains(&event.chat) || event.what == EventKind::OnCall;
+        } else if matches!(effect, Effect::PagingTimer { .. }) {
+            self.idle_until = now;
         }
     }
 
@@ -94,8 +102,10 @@ impl LeaderTask for PagingWatch {
         self.rooms = cx.paging_setups.rooms();
         if self.rooms.is_empty() {
             self.problems.clear();
-            self.holds.clear();
-        } else if self.status_due.take_if(|due| *due <= now).is_some() {
+        }
+        let may_have_holds = !self.holds.is_empty() || cx.formats.allowed >= PAGE_RESULTS && self.idle_until <= now;
+        if (may_have_holds || !self.rooms.is_empty()) && self.status_due.take_if(|due| *due <= now).is_some() {
+            self.idle_until = now + IDLE_INTERVAL;
             self.read(cx, Purpose::Status, Consistency::Local);
         }
         if cx.settings.watchdog.is_some()

@@ -129,6 +129,14 @@ impl PagingRecordStorage for StateStore {
             .unwrap_or_default())
     }
 
+    fn held_rooms(&self, limit: usize) -> Result<Vec<AccountId>, StorageError> {
+        if self.format_version() < PAGE_RESULTS_FORMAT {
+            return Ok(Vec::new());
+        }
+        let which = format!("WHERE hold != '' AND {ROOM_EXISTS} ORDER BY room LIMIT ?1");
+        self.paging_rows(&DUTIES, &which, [Num::bound(limit as u64)], |[room, ..], _| Some(AccountId(room)))
+    }
+
     fn set_duty(&mut self, room: AccountId, duty: &Duty) -> Result<(), StorageError> {
         let (numbers, texts) = duties::encode(room, duty);
         DUTIES.put(self.writer(), numbers, texts.each_ref().map(String::as_str))

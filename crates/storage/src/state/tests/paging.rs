@@ -133,6 +133,7 @@ fn compare_paging(model: &MapMachine, state: &StateStore) {
     let look_back = |wanted| same(Query::Paging(PagingQuery::LookBack { account, wanted, limit: 5, bytes_max: 9_999 }));
     same(Query::Paging(PagingQuery::Rooms { after: AccountId(0), limit: 9, names: ROOMS.map(name).into() }));
     same(Query::Paging(PagingQuery::IncidentIds { account, scope: IncidentScope::All }));
+    same(Query::Paging(PagingQuery::Problems { rooms: Vec::new(), now: now(model) }));
     same(Query::Paging(PagingQuery::Problems { rooms: ROOMS.map(name).into(), now: now(model) }));
     let ids = (0..=model.applied().0).chain([u64::MAX]).map(MessageId).collect();
     same(Query::Paging(PagingQuery::IncidentLines { account, ids, with_details: true, bytes_max: 400 }));
