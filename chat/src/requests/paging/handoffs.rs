@@ -69,7 +69,7 @@ impl Handoff {
         room: Room,
     ) -> Result<(), S::Error> {
         let duty = storage.duty(room.id)?;
-        if duty.handoff_version != self.version || duty.on_call == self.account {
+        if duty.handoff_version != self.version || duty.on_call == self.account && self.version != 0 {
             return Ok(());
         }
         let lines = self.describe(storage, room.id, &duty)?;

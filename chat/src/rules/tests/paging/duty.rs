@@ -203,3 +203,13 @@ fn status_names_held_rooms_that_are_listed_or_public_and_counts_the_others() {
     }
     assert_eq!(world.holds_in_status(&[])[10..], ["pages are held in at least 90 rooms that are not named here"]);
 }
+
+#[test]
+fn the_first_handoff_is_posted_if_nobody_was_on_call_at_the_upgrade() {
+    let mut world = team();
+    world.request("ann", "override|#ops|bob|2026-01-03T00:00Z|1h");
+    world.state.set_format(crate::PAGE_RESULTS_FORMAT);
+    assert_eq!(world.posted_by(&world.handoff_to("")), None);
+    let (text, _) = world.posted_by(&world.handoff_to("2")).expect("a message");
+    assert!(text.starts_with("bob is now on call."), "{text}");
+}

@@ -121,7 +121,9 @@ fn review(schedule: &Schedule, ways: impl FnOnce() -> Vec<PagingWay>, now: Milli
         records.push(LeaderRecord::Hold(duty.hold_version, hold));
     }
     let account = rotation.order(at).first().copied();
-    if account != duty.on_call {
+    // The first entry for a schedule from before format 16 is silent, so it must not wait for a real handoff.
+    let lacks_first_entry = duty.handoff_version == 0 && rotation.next_change(at).is_some();
+    if account != duty.on_call || lacks_first_entry {
         let successor = rotation.periods(at).take(PERIODS_MAX).find(|period| period.account != account);
         let until = successor.and_then(|period| local_time(schedule, period.from));
         records.push(LeaderRecord::Handoff(Handoff { version: duty.handoff_version, account, ways: ways(), until }));
@@ -172,8 +174,13 @@ mod tests {
     #[test]
     fn a_leader_with_a_slow_clock_undoes_neither_a_handoff_nor_the_end_of_a_hold() {
         let hours = PagingHours::parse("9-17[Europe/Berlin]");
-        let schedule =
-            weekly(Duty { on_call: Some(AccountId(2)), hours, changed: time("2027-10-25T07:00Z"), ..Duty::default() });
+        let schedule = weekly(Duty {
+            on_call: Some(AccountId(2)),
+            handoff_version: 7,
+            hours,
+            changed: time("2027-10-25T07:00Z"),
+            ..Duty::default()
+        });
         assert_eq!(review(&schedule, Vec::new, time("2027-10-25T06:59:50Z")).records, []);
     }
 
@@ -181,7 +188,14 @@ mod tests {
     fn a_leader_that_does_not_know_the_zone_ends_the_hold() {
         let hold = Some(Hold { reason: HoldReason::Hours, until: time("2027-10-21") });
         let hours = PagingHours::parse("9-17[Mars/Olympus]");
-        let schedule = weekly(Duty { on_call: Some(AccountId(1)), hours, hold, hold_version: 9, ..Duty::default() });
+        let schedule = weekly(Duty {
+            on_call: Some(AccountId(1)),
+            handoff_version: 7,
+            hours,
+            hold,
+            hold_version: 9,
+            ..Duty::default()
+        });
         assert_eq!(review(&schedule, Vec::new, time("2027-10-20")).records, [LeaderRecord::Hold(9, None)]);
     }
 
@@ -191,5 +205,20 @@ mod tests {
         assert_eq!((0..20).filter(|_| budget.take(time("2027-01-04")).is_ok()).count(), 10);
         let later = time("2027-01-04T00:15Z");
         assert_eq!([budget.take(later), budget.take(later)], [Ok(()), Err(time("2027-01-04T00:30Z"))]);
+    }
+
+    #[test]
+    fn an_upgraded_room_records_that_nobody_is_on_call_before_an_override_starts() {
+        let mut schedule = Schedule { available: [AccountId(1)].into(), ..Schedule::default() };
+        let records = |schedule: &Schedule| review(schedule, Vec::new, time("2027-10-20")).records;
+        assert_eq!(records(&schedule), []);
+        schedule.paging.overrides.push(chat::Override {
+            account: AccountId(1),
+            from: time("2027-10-21"),
+            until: time("2027-10-22"),
+        });
+        assert!(matches!(records(&schedule)[..], [LeaderRecord::Handoff(Handoff { version: 0, account: None, .. })]));
+        schedule.duty.handoff_version = 7;
+        assert_eq!(records(&schedule), []);
     }
 }
