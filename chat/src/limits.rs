@@ -191,6 +191,8 @@ pub const JOB_NAME_BYTES_MAX: usize = 64;
 
 /// The maximum number of unresolved incidents that requests can open in a room, and of those that `incidents` lists.
 pub const INCIDENTS_MAX: usize = 1_000;
+/// During a hold, pages that name a person open incidents until the room has this many.
+pub const INCIDENTS_DURING_HOLD_MAX: usize = INCIDENTS_MAX + 200;
 
 /// The maximum length of an incident's deduplication key.
 pub const DEDUP_BYTES_MAX: usize = 255;

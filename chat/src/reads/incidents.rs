@@ -5,14 +5,14 @@ use std::collections::BinaryHeap;
 
 use bytes::BytesMut;
 
-use crate::limits::{INCIDENTS_MAX, PAGE_TEXT_CHARS_MAX};
+use crate::limits::{INCIDENTS_DURING_HOLD_MAX, INCIDENTS_MAX, PAGE_TEXT_CHARS_MAX};
 use crate::requests::rooms::room_and_membership;
 use crate::rules::OrRefused;
 use crate::{
     AccountId, Acknowledgement, DataLine, Fact, Incident, IncidentScope, MessageId, Name, PageFields, Storage, Text,
 };
 
-/// Returns the oldest unresolved incidents in a scope, and all overflow incidents.
+/// Returns the oldest unresolved incidents in a scope, all overflow incidents, and those that name the account during a hold.
 pub(super) fn ids<S: Storage>(storage: &S, account: AccountId, scope: &IncidentScope) -> OrRefused<Vec<MessageId>, S> {
     let rooms = match scope {
         IncidentScope::One(id) => return Ok(vec![*id]),
@@ -21,8 +21,19 @@ pub(super) fn ids<S: Storage>(storage: &S, account: AccountId, scope: &IncidentS
     };
     let mut ids = oldest_incidents(storage, &rooms)?;
     if let Some(&last) = ids.get(INCIDENTS_MAX - 1) {
+        let mut lookups_left = INCIDENTS_DURING_HOLD_MAX;
         for room in rooms {
             ids.extend(storage.paging_condition(room)?.overflow.filter(|id| *id > last));
+            if storage.duty(room)?.hold.is_none() {
+                continue;
+            }
+            let later = storage.incident_ids(room, last, lookups_left)?;
+            lookups_left -= later.len();
+            for id in later {
+                if storage.incident(id)?.is_some_and(|incident| incident.only == Some(account)) {
+                    ids.push(id);
+                }
+            }
         }
         ids.sort_unstable();
     }

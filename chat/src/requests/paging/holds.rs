@@ -14,8 +14,8 @@ use crate::requests::numbers::{MAINTENANCE, SET};
 use crate::requests::rooms::room_and_membership;
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
-    AccountId, Done, Duty, Effect, ErrCode, EventKind, Hold, HoldReason, Incident, Maintenance, MessageId, Millis,
-    Name, OkLine, Outcome, PagingHours, Principal, Quota, Refusal, Room, Storage, TimeSpan, split_field,
+    AccountId, Done, Duty, Effect, ErrCode, EventKind, Hold, HoldReason, Incident, Maintenance, Millis, Name, OkLine,
+    Outcome, PagingHours, Principal, Quota, Refusal, Room, Storage, TimeSpan, split_field,
 };
 
 const HOUR_MILLIS: u64 = 60 * 60 * 1_000;
@@ -209,30 +209,8 @@ pub(super) fn change<S: Storage>(
     storage.set_duty(room, &Duty { hold, hold_version: entry.index, changed: now, ..duty })
 }
 
-/// Makes the overflow incident page the account that one of its alerts names, if it would otherwise be held.
-pub(super) fn let_through<S: Storage>(
-    storage: &mut S,
-    entry: &mut ApplyContext<'_>,
-    overflow: MessageId,
-    account: AccountId,
-) -> Result<(), S::Error> {
-    if let Some(mut incident) = storage.incident(overflow)?
-        && storage.duty(incident.room)?.hold.is_some()
-    {
-        incident.only = Some(account);
-        entry.restart_paging(storage, &mut incident)?;
-        entry.announce_timer(incident.room, 0);
-    }
-    Ok(())
-}
-
 fn release<S: Storage>(storage: &mut S, entry: &ApplyContext<'_>, room: AccountId) -> Result<(), S::Error> {
-    let overflow = storage.paging_condition(room)?.overflow;
-    for mut incident in storage.incidents(room)? {
-        let was_let_through = overflow == Some(incident.id) && incident.only.take().is_some();
-        if !was_let_through && !incident.can_be_held() {
-            continue;
-        }
+    for mut incident in storage.incidents(room)?.into_iter().filter(Incident::can_be_held) {
         incident.is_escalation_pending = false;
         entry.restart_paging(storage, &mut incident)?;
         // The turn of a flapping alert would have run out during the hold.

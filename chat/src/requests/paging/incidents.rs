@@ -5,7 +5,7 @@ use super::archives;
 use super::events::{named_member, register_room};
 use super::notices::register_monitor;
 use super::records::{self, records_results};
-use crate::limits::INCIDENTS_MAX;
+use crate::limits::{INCIDENTS_DURING_HOLD_MAX, INCIDENTS_MAX};
 use crate::requests::choices::has_blocked;
 use crate::requests::integrations::access::{PAGING, room_for};
 use crate::requests::rooms::room_and_membership;
@@ -21,8 +21,8 @@ pub(super) enum TriggerPlan {
     Open(Room, Origin),
     /// The trigger repeats this unresolved incident.
     Repeat(Room, Box<Incident>),
-    /// The room is full, so the alert joins its overflow incident. It may name an account.
-    Overflow(Room, Option<AccountId>),
+    /// The room is full, so the alert joins its overflow incident.
+    Overflow(Room),
 }
 
 /// The fields of a new [`Incident`] that depend on how it was triggered.
@@ -49,7 +49,13 @@ pub(super) fn check_trigger<S: Storage>(
         return Ok(TriggerPlan::Repeat(room, Box::new(incident)));
     }
     if overflows(storage, &room)? {
-        return Ok(TriggerPlan::Overflow(room, only));
+        if only.is_none() || storage.duty(room.id)?.hold.is_none() {
+            return Ok(TriggerPlan::Overflow(room));
+        }
+        // The overflow incident is held, so a page that names a person needs its own.
+        if storage.incidents_count(room.id)? >= INCIDENTS_DURING_HOLD_MAX as u64 {
+            return Err(Refused(ErrCode::TooMany));
+        }
     }
     Ok(TriggerPlan::Open(room, Origin { dedup: dedup.cloned(), job: None, only }))
 }
@@ -71,13 +77,7 @@ pub(super) fn trigger<S: Storage>(
     let (id, result) = match plan {
         TriggerPlan::Open(room, origin) => (open(storage, entry, me, room, origin, alert)?, TriggerResult::New),
         TriggerPlan::Repeat(room, incident) => (incident.id, repeat(storage, entry, me, room, *incident, alert)?),
-        TriggerPlan::Overflow(room, only) => {
-            let (id, result) = overflow(storage, entry, me, room, alert)?;
-            if let Some(account) = only {
-                super::holds::let_through(storage, entry, id, account)?;
-            }
-            (id, result)
-        }
+        TriggerPlan::Overflow(room) => overflow(storage, entry, me, room, alert)?,
     };
     Ok(Outcome::Triggered { id, result, time: entry.time })
 }
@@ -99,7 +99,6 @@ pub(super) fn overflow<S: Storage>(
         return Ok((open(storage, entry, me, room, Origin::default(), &alert)?, TriggerResult::New));
     };
     if incident.acknowledged_by.is_some() || incident.timer.is_none() {
-        incident.only = None;
         entry.restart_paging(storage, &mut incident)?;
         entry.record_incident_event(storage, &room, incident.id, IncidentEvent::Escalated, me.id)?;
         entry.announce_timer(room.id, 0);

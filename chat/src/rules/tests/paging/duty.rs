@@ -158,17 +158,26 @@ fn a_hold_lets_only_named_pages_through_and_its_end_starts_one_round_for_all() {
 }
 
 #[test]
-fn a_named_page_gets_through_a_hold_in_a_full_room() {
+fn each_named_page_gets_through_a_hold_in_a_full_room() {
     let mut world = rotation();
     assert!(world.may_hold("bob", "1h"));
     for _ in 0..=INCIDENTS_MAX {
         world.open("trigger|#ops|||storm");
     }
     let overflow = world.index;
-    world.request("bob", "trigger|#ops|cy||wake up");
-    assert_eq!((world.due_ids(), world.incident(overflow).only), (vec![overflow], Some(AccountId(5))));
+    let named = ["cy", "ann"].map(|name| world.open(&format!("trigger|#ops|{name}||wake up")));
+    assert_eq!(world.due_ids(), named);
+    assert_eq!(named.map(|id| world.incident(id).only), [Some(AccountId(5)), Some(AccountId(1))]);
+    let list = world.read_paging(PagingQuery::IncidentIds { account: AccountId(5), scope: crate::IncidentScope::All });
+    let PagingAnswer::IncidentIds(ids) = list else { panic!("another answer") };
+    assert_eq!(ids[INCIDENTS_MAX..], [overflow, named[0]].map(MessageId));
+    for _ in world.unresolved()..1_200 {
+        world.open("trigger|#ops|cy||again");
+    }
+    assert_eq!(world.request("bob", "trigger|#ops|cy||again"), "err|TOO_MANY");
+    world.request("ann", &format!("acknowledge|{overflow},{}", named[1]));
     world.end_hold();
-    assert_eq!(world.incident(overflow).only, None);
+    assert_eq!([overflow, named[1]].map(|id| world.incident(id).acknowledged_by), [Some(AccountId(1)); 2]);
 }
 
 #[test]
