@@ -229,7 +229,8 @@ pub(super) fn reroute<S: Storage>(
             record.failures = 0;
         })?;
         if let Some(name) = storage.name_of(account)? {
-            let line = format!("{name} {cause}, so incident {} pages whoever is on call.", incident.id);
+            let wait = if storage.duty(room.id)?.hold.is_some() { "waits until the hold ends, and then " } else { "" };
+            let line = format!("{name} {cause}, so incident {} {wait}pages whoever is on call.", incident.id);
             entry.tell_room(storage, room.id, line, [incident.sender])?;
         }
     }

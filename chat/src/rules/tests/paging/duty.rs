@@ -222,3 +222,16 @@ fn the_first_handoff_is_posted_if_nobody_was_on_call_at_the_upgrade() {
     let (text, _) = world.posted_by(&world.handoff_to("2")).expect("a message");
     assert!(text.starts_with("bob is now on call."), "{text}");
 }
+
+#[test]
+fn the_notice_of_a_rerouted_page_says_that_it_is_held() {
+    let mut world = rotation();
+    assert!(world.may_hold("bob", "1h"));
+    let id = world.open("trigger|#ops|cy||wake up");
+    world.say("cy#5|15|#ops");
+    world.notice();
+    world.say(&format!("|reroute|3|{id}:{id}"));
+    let text =
+        format!("cy has left the room, so incident {id} waits until the hold ends, and then pages whoever is on call.");
+    assert_eq!((world.notice(), world.due_ids()), (text, vec![]));
+}
