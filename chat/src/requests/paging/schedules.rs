@@ -65,7 +65,9 @@ fn describe_rotation(names: &[Name], shifts: Option<&Shifts>) -> String {
     }
     match shifts {
         _ if names.is_empty() => "removed the rotation".to_owned(),
-        Some(Shifts { length, start }) => format!("set the rotation to {list}, in shifts of {length} from {start}"),
+        Some(Shifts { length, start }) => format!(
+            "set the rotation to shifts of {length}, counted from a first shift at {start} with the order {list}"
+        ),
         None => format!("set the rotation to {list}, in a fixed order"),
     }
 }

@@ -235,3 +235,13 @@ fn the_notice_of_a_rerouted_page_says_that_it_is_held() {
         format!("cy has left the room, so incident {id} waits until the hold ends, and then pages whoever is on call.");
     assert_eq!((world.notice(), world.due_ids()), (text, vec![]));
 }
+
+#[test]
+fn the_notice_of_a_rotation_ties_its_order_to_the_first_shift() {
+    let mut world = rotation();
+    world.request("ann", "set|#ops|rotation|bob,ann|1w|2025-12-22T09:00[UTC]");
+    assert_eq!(
+        world.notice(),
+        "ann set the rotation to shifts of 1w, counted from a first shift at 2025-12-22T09:00[UTC] with the order bob, ann."
+    );
+}
