@@ -20,6 +20,8 @@ use crate::{
 
 const HOUR_MILLIS: u64 = 60 * 60 * 1_000;
 const MEMBER_MILLIS_MAX: u64 = MEMBER_MAINTENANCE_HOURS_MAX * HOUR_MILLIS;
+/// The limit on the sum has a minute to spare, so that a member can correct a duration. That minute is spent like any other.
+const SPENT_MILLIS_MAX: u64 = MEMBER_MILLIS_MAX + 60_000;
 
 /// A request that changes when a room's pages are held.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -160,7 +162,8 @@ fn start_maintenance(duty: &mut Duty, room: &Room, by: AccountId, duration: &Tim
     // Each whole hour without maintenance gives one back. So a short break gains nothing, and a nightly window never adds up.
     let (spent, ended) = duty.spent;
     let spent = spent.saturating_sub(now.0.saturating_sub(ended.0) / HOUR_MILLIS * HOUR_MILLIS);
-    if spent + duration.millis() > MEMBER_MILLIS_MAX && !shortens && room.owner != Some(by) {
+    let is_too_long = duration.millis() > MEMBER_MILLIS_MAX || spent + duration.millis() > SPENT_MILLIS_MAX;
+    if is_too_long && !shortens && room.owner != Some(by) {
         return None;
     }
     duty.spent = (spent, now);
@@ -173,7 +176,7 @@ fn start_maintenance(duty: &mut Duty, room: &Room, by: AccountId, duration: &Tim
 fn end_maintenance(duty: &mut Duty, now: Millis) {
     if let Some(Maintenance { since, until, .. }) = duty.maintenance.take() {
         let end = until.min(now);
-        duty.spent = ((duty.spent.0 + end.0.saturating_sub(since.0)).min(MEMBER_MILLIS_MAX), end);
+        duty.spent = ((duty.spent.0 + end.0.saturating_sub(since.0)).min(SPENT_MILLIS_MAX), end);
     }
 }
 

@@ -245,3 +245,15 @@ fn the_notice_of_a_rotation_ties_its_order_to_the_first_shift() {
         "ann set the rotation to shifts of 1w, counted from a first shift at 2025-12-22T09:00[UTC] with the order bob, ann."
     );
 }
+
+#[test]
+fn a_minute_of_maintenance_is_forgiven_only_once() {
+    let mut world = rotation();
+    assert_eq!([world.may_hold("bob", "1441m"), world.may_hold("bob", "2h")], [false, true]);
+    world.wait(40);
+    assert!(world.may_hold("bob", "0") && world.may_hold("bob", "24h"));
+    world.wait(40);
+    assert!(!world.may_hold("bob", "24h"));
+    world.wait(24 * HOUR);
+    assert!(!world.may_hold("bob", "1m"));
+}
