@@ -67,3 +67,12 @@ for (const [command, wanted] of [['/ack', 'acknowledge|51'], ['/resolve all', 'r
     assert.deepEqual(sent, [wanted]);
   });
 }
+
+test('outside a room, /page takes the name of one', async () => {
+  const { talk, sent } = openOps();
+  talk.open = 'bob';
+  const acts = /** @type {Acts} */ ({ sent() {} });
+  assert.match(await runCommand(talk, acts, '/page down') ?? '', /only in a room/);
+  runCommand(talk, acts, '/page #db @bob down');
+  assert.deepEqual(sent, ['trigger|#db|bob||down']);
+});

@@ -79,6 +79,15 @@ fn split_word(text: &str) -> (&str, &str) {
     text.split_once(' ').map_or((text, ""), |(word, rest)| (word, rest.trim_start()))
 }
 
+/// Puts the keywords among a command's arguments into lower case. Times and time zones keep their case.
+pub(super) fn fold_keywords(rest: &str) -> String {
+    const KEYWORDS: [&str; 5] = ["all", "now", "off", "severity", "shift"];
+    let words = rest
+        .split(' ')
+        .map(|word| KEYWORDS.into_iter().find(|keyword| keyword.eq_ignore_ascii_case(word)).unwrap_or(word));
+    Vec::from_iter(words).join(" ")
+}
+
 fn parse_id(word: &str) -> Option<MessageId> {
     word.strip_prefix('#').unwrap_or(word).parse().ok().map(MessageId)
 }
@@ -116,7 +125,8 @@ fn usage(command: &str) -> String {
 
 /// Translates a command into a request. `open` is the open room.
 fn translate(command: &str, rest: &str, open: Option<&str>) -> Translation {
-    match (command, rest) {
+    let rest = &if command == "/page" { rest.to_owned() } else { fold_keywords(rest) };
+    match (command, rest.as_str()) {
         ("/ack" | "/resolve", _) => translate_answer(command, rest, open),
         ("/escalate", _) => {
             let id = parse_id(rest.trim_end()).ok_or_else(|| usage(command))?;
@@ -349,5 +359,17 @@ impl Console {
             self.wanted_expiries.add_incident(message.id);
         }
         lines
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn all_may_be_in_upper_case() {
+        for command in ["/ack", "/resolve"] {
+            assert_eq!(translate(command, "#db ALL", None).expect(command).0, "incidents|#db");
+        }
     }
 }

@@ -6,7 +6,7 @@ use chat::{DataLine, ErrCode, Millis, Name, PagingHours};
 use jiff::tz::TimeZone;
 use plainsong_client::{Reply, Verdict};
 
-use super::oncall::{account_name, room_and_rest};
+use super::oncall::{account_name, fold_keywords, room_and_rest};
 use super::{Console, PendingRequest};
 use crate::client::oncall::describe_shifts;
 use crate::client::quiet_hours::{parse_duration, parse_time, with_zone};
@@ -57,6 +57,7 @@ fn usage(command: &str) -> String {
 
 fn translate(command: &str, room: &str, rest: &str, zone: &TimeZone) -> Translation {
     let change = |line: String, done: String| Ok((line, Step::Change(vec![done])));
+    let rest = fold_keywords(rest);
     let words = Vec::from_iter(rest.split_whitespace());
     match (command, &words[..]) {
         ("/shifts" | "/rotation", []) => Ok((format!("shifts|{room}"), Step::Show)),

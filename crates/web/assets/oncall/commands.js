@@ -20,16 +20,20 @@ function warnIfOffline(talk, acts, isStored = true) {
 /** @param {string} typed */
 const asAccount = (typed) => asName(foldName(typed).replace(/^@/, ''));
 
-/** `/page [@name] text` @type {Command} */
+/** `/page [@name] text`, or outside a room `/page #room [@name] text` @type {Command} */
 export async function page(talk, acts, typed) {
-  if (!talk.open.startsWith('#')) return '/page works only in a room.';
-  const [, mention = '', text] = /** @type {string[]} */ (typed.match(/^(?:@(\S+?)[,:]?(?:\s+|$))?(.*)$/s));
+  // In a room, the text may begin with the name of another room, whose members it must not wake.
+  const { room, rest, problem } = talk.open.startsWith('#') ? { room: talk.open, rest: typed, problem: '' } : splitRoom(talk, typed);
+  if (problem || !room) return problem || '/page works only in a room, or with its name: /page #ops text.';
+  const [, mention = '', text] = /** @type {string[]} */ (rest.match(/^(?:@(\S+?)[,:]?(?:\s+|$))?(.*)$/s));
   const name = asAccount(mention);
   if (mention && !name) return `No account is called ${inside(mention)}.`;
   if (!asText(text)) return 'Say what is wrong: /page text, or /page @name text.';
   warnIfOffline(talk, acts);
   acts.sent();
-  return (await talk.incidents.trigger(talk.open, name, text)).problem;
+  const result = await talk.incidents.trigger(room, name, text);
+  if (!result.problem && room !== talk.open) acts.fail(`You triggered an incident in ${inside(room)}.`);
+  return result.problem;
 }
 
 /** @param {string} typed */
