@@ -136,8 +136,18 @@ class Ring {
 
   /** Shows an on-call page. @param {ServiceWorkerRegistration} worker @param {News} page @param {string} [problem] */
   showPage(worker, page, problem) {
+    return this.showNoteOfPage(worker, Ring.noteOfPage(page, problem));
+  }
+
+  /** Says that a page has more incidents than its button has acknowledged. @param {ServiceWorkerRegistration} worker @param {News} page */
+  showRestOfPage(worker, page) {
+    const title = `Acknowledged ${Ring.incidentsOf(page).length} of ${page.count} incidents in ${page.chat}`;
+    return this.showNoteOfPage(worker, { ...Ring.noteOfPage(page), title, body: 'The rest will page again. Tap to open the room.', actions: [] });
+  }
+
+  /** @param {ServiceWorkerRegistration} worker @param {ReturnType<typeof Ring.noteOfPage>} note */
+  showNoteOfPage(worker, note) {
     return this.inTurn(async () => {
-      const note = Ring.noteOfPage(page, problem);
       const isRepeat = (await worker.getNotifications()).some(({ tag }) => tag === note.tag);
       await worker.showNotification(note.title, note);
       if (isRepeat) await Ring.closeReplaced(worker, note);

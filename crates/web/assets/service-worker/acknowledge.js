@@ -20,7 +20,12 @@ async function acknowledge(page) {
   const ids = Ring.incidentsOf(page);
   const problem = await sendAcknowledgement(ids).catch(() => 'The browser could not send it.');
   if (problem) return ring.showPage(worker.registration, page, problem);
-  return ring.closePages(worker.registration, (other) => Ring.incidentsOf(other).every((id) => ids.includes(id)));
+  if (page.count > ids.length) await ring.showRestOfPage(worker.registration, page);
+  return ring.closePages(worker.registration, (other) => {
+    const named = Ring.incidentsOf(other);
+    const hasMore = other.count > named.length;
+    return !hasMore && named.every((id) => ids.includes(id));
+  });
 }
 
 /** A test page takes the same route as a real one. @param {Notification} notification */
