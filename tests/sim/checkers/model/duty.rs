@@ -9,6 +9,7 @@ use super::{Applying, Expected, Model, NEVER, OrRefused, Step, Transition, numbe
 /// A clock that is further behind the last change than this many milliseconds was set back.
 const CLOCK_LAG_MAX: u64 = 60_000;
 const LISTED_INCIDENTS_MAX: usize = 20;
+const SPENT_MAX: u64 = DAY + 60_000;
 
 /// Why pages are held.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -71,7 +72,7 @@ impl Duty {
 
     fn end_maintenance(&mut self, now: u64) {
         if let Some(Maintenance { since, until, .. }) = self.maintenance.take() {
-            self.spent = (DAY.min(self.spent.0 + now.clamp(since, until) - since), until.min(now));
+            self.spent = (SPENT_MAX.min(self.spent.0 + now.clamp(since, until) - since), until.min(now));
         }
     }
 }
@@ -143,7 +144,8 @@ impl Model {
         if length > 0 {
             let until = now + length;
             duty.spent = (duty.spent.0.saturating_sub(now.saturating_sub(duty.spent.1) / HOUR * HOUR), now);
-            if duty.spent.0 + length > DAY && running.is_none_or(|running| running.until < until) {
+            let is_too_long = length > DAY || duty.spent.0 + length > SPENT_MAX;
+            if is_too_long && running.is_none_or(|running| running.until < until) {
                 self.owned_room(me, fields[0])?;
             }
             duty.maintenance = Some(Maintenance { by: me, since: now, until });
@@ -211,7 +213,7 @@ impl Model {
     pub(super) fn hand_off(&mut self, entry: Applying, room: u64, fields: &[&str]) {
         let before = self.duty(room);
         let account = fields[1].parse().ok();
-        if before.handoff_version != number(fields[0]) || before.on_call == account {
+        if before.handoff_version != number(fields[0]) || before.on_call == account && before.handoff_version != 0 {
             return self.count("outdated_handoffs");
         }
         let duty = self.duty_mut(entry, room);

@@ -7,6 +7,7 @@ use super::steps::Report;
 use super::{Expected, Model, NEVER, OrRefused, number};
 
 const INCIDENTS_MAX: usize = 1_000;
+const INCIDENTS_DURING_HOLD_MAX: usize = 1_200;
 /// What precedes the text of an alert in a full room.
 pub const OVERFLOW: &str = "Overflow (too many unresolved incidents): ";
 /// The timeout of a heartbeat whose first report names none, in milliseconds.
@@ -117,7 +118,9 @@ impl Model {
                     let names = names.replace(' ', ", ");
                     let deed = match shifts {
                         _ if names.is_empty() => "removed the rotation".to_owned(),
-                        [length, start] => format!("set the rotation to {names}, in shifts of {length} from {start}"),
+                        [length, start] => format!(
+                            "set the rotation to shifts of {length}, counted from a first shift at {start} with the order {names}"
+                        ),
                         _ => format!("set the rotation to {names}, in a fixed order"),
                     };
                     self.announce_schedule(entry, room, me, &deed);
@@ -166,8 +169,12 @@ impl Model {
         if let Some(id) = self.find_by_dedup(room, me, dedup) {
             return Ok(Expected::Triggered(id, self.repeat_trigger(entry, me, id, text)));
         }
-        if self.paging.unresolved(room).count() >= INCIDENTS_MAX {
+        let count = self.paging.unresolved(room).count();
+        if count >= INCIDENTS_MAX && (named.is_none() || self.duty(room).hold.is_none()) {
             return self.overflow(entry, me, room, text);
+        }
+        if count >= INCIDENTS_DURING_HOLD_MAX {
+            return Err("TOO_MANY");
         }
         let alert = (!dedup.is_empty()).then(|| (me, dedup.to_owned()));
         if alert.is_some() && named.is_none() {

@@ -207,7 +207,8 @@ impl Model {
         incident.restart(entry.id, entry.time);
         self.record_of(id).expect("rerouting needs format 16").failures = 0;
         let cause = if is_member { "is suspended" } else { "has left the room" };
-        let line = format!("{} {cause}, so incident {id} pages whoever is on call.", self.name_of(account));
+        let wait = if self.duty(room).hold.is_some() { "waits until the hold ends, and then " } else { "" };
+        let line = format!("{} {cause}, so incident {id} {wait}pages whoever is on call.", self.name_of(account));
         self.tell_room(entry, room, line);
         self.count("rerouted_incidents");
     }
