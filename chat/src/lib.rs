@@ -158,7 +158,7 @@ pub use types::link::{Link, LinkId, LinkKind, LinkPurpose, LinkState, LinkToken}
 pub use types::mention::Mentions;
 pub use types::message::{AccountId, IdRange, Message, MessageId, MessageIds};
 pub use types::name::{BadName, Name};
-pub use types::page_result::{PAGE_RESULTS_FORMAT, PageResult, ServiceFailure};
+pub use types::page_result::{Degraded, PAGE_RESULTS_FORMAT, PageResult, ServiceFailure};
 pub use types::paging::{
     Incident, IncidentEvent, JobHeartbeat, Override, PAGING_FORMAT, RoomPaging, Shifts, Step, Timer, TriggerResult,
 };
