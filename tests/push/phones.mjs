@@ -141,6 +141,8 @@ describe('pages to phones', { concurrency: 3 }, () => {
     await reaches(await page('anna', 'a'), /accepted\|not by every method \(the Pushover message quota is exhausted; the command exited with status 7\)/);
     await reaches(await page('bob', 'b'), /accepted\|not by every method \(Pushover did not answer;/);
     await add('cy');
+    // This shortens the pause between two pages to one person.
+    await anna.ok('set|#ops|escalate|20s');
     await anna.ok('set|#ops|rotation|');
     await reaches(await page('', 'c'), /accepted\|2 of 3 members, not by every method \(.*status 7\)/);
   });
