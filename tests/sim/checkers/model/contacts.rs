@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use super::calendar::{DAY, HOUR, format_time};
-use super::look_back::KEPT_EVENTS;
 use super::replies::Asker;
 use super::{Applying, Expected, Loss, Model, NEVER, OrRefused, Timeline, Transition, number};
 use crate::sim::oncall::{COMMAND_ROOMS, NTFY_URL};
@@ -204,10 +203,7 @@ impl Model {
         self.phone(page.account, &page.method)
             .filter(|phone| phone.state == "active" && phone.version == page.contact)?;
         let is_member = page.room == 0 || self.rooms.member_ids(page.room).any(|member| member == page.account);
-        let awaits = |id: &u64| {
-            let later = self.timeline(*id, NEVER).into_iter().filter(|event| event.at > page.as_of);
-            !self.was_answered_since(*id, page.as_of) && later.count() < KEPT_EVENTS
-        };
+        let awaits = |id: &u64| !self.was_answered_since(*id, page.as_of);
         (is_member && !self.is_deleted(page.account) && !self.rooms.is_suspended(page.account))
             .then(|| page.incidents.iter().copied().filter(awaits).collect())
     }

@@ -35,7 +35,17 @@ impl Report {
 
     /// Returns the word and the reason that the room is shown.
     fn describe(&self) -> (&'static str, String) {
-        match self.result.split(':').collect::<Vec<_>>()[..] {
+        let Some((acceptance, failures)) = self.result.split_once('+') else {
+            return Self::describe_part(&self.result);
+        };
+        let (word, members) = Self::describe_part(acceptance);
+        let causes = Vec::from_iter(failures.split('+').map(|failure| Self::describe_part(failure).1)).join("; ");
+        let comma = if members.is_empty() { "" } else { ", " };
+        (word, format!("{members}{comma}not by every method ({causes})"))
+    }
+
+    fn describe_part(part: &str) -> (&'static str, String) {
+        match part.split(':').collect::<Vec<_>>()[..] {
             ["accepted"] => ("accepted", String::new()),
             ["partly", reached, of] => ("accepted", format!("{reached} of {of} members")),
             ["exited", status] => ("failed", format!("the command exited with status {status}")),
@@ -49,7 +59,7 @@ impl Report {
             ["no-phone"] => ("unreachable", "no phone is set up for this person".into()),
             [method @ ("ntfy" | "pushover"), failure] => ("failed", describe_failure(method, failure)),
             ["nobody"] => ("unreachable", "the room has nobody to page".into()),
-            _ => panic!("{} is no result", self.result),
+            _ => panic!("{part} is no result"),
         }
     }
 }

@@ -69,17 +69,20 @@ impl Paging {
         let reached = possible.iter().copied().filter(is_reached).count();
         let outcomes: Vec<PageResult> = possible.iter().flat_map(|account| self.outcomes(&claim, *account)).collect();
         let has_device = |account: &u64| self.has_pushes && model.tickets.is_subscribed_since(*account, step.since);
-        let is_true = match report.result.split(':').collect::<Vec<_>>()[..] {
+        let is_part_true = |part: &str| match part.split(':').collect::<Vec<_>>()[..] {
             ["accepted"] => reached > 0 && certain.iter().all(is_reached),
             ["partly", count, _] => (1..=reached).contains(&count.parse().expect("a number")),
             ["no-phone"] => {
                 report.is_listed && possible.iter().any(|account| self.may_lack_phone(model, &claim, *account))
             }
+            // An accepted page waits neither for a slow service, nor to learn whether its replica is being stopped.
+            [_, "no-answer"] | ["killed"] if report.is_accepted() => report.is_listed,
             [method, "no-answer"] if self.may_have_waited(method, step) => report.is_listed,
             ["no-command"] | [_, "not-set-up"] => report.is_listed && !claim.pager.is_configured,
             ["no-device"] => !report.is_listed && !certain.iter().any(has_device),
-            _ => outcomes.iter().any(|outcome| outcome.to_string() == report.result),
+            _ => outcomes.iter().any(|outcome| outcome.to_string() == part),
         };
+        let is_true = report.result.split('+').all(is_part_true);
         ensure!(Results, is_true, "the pages have ended with {outcomes:?}, and the log has {logged:?}");
         self.count(if logged.is_late { "late_results" } else { "results" });
         if report.is_accepted() {
