@@ -32,7 +32,7 @@ pub const NAMES_BYTES_MAX: usize = 16 * 1024;
 /// The maximum size of a final line with its idempotency key, of a `note` line, or of a connection's last line.
 pub const REPLY_BYTES_MAX: usize = 512;
 /// The maximum size of the data lines of `help` or `status`, in bytes.
-const DATA_BYTES_MAX: usize = 6 * 1024;
+const DATA_BYTES_MAX: usize = 8 * 1024;
 
 /// The bytes that are always reserved: for delivery receipts, and for the unused parts of the input and output buffers.
 const RESERVED_BYTES: usize = RECEIPTS_BYTES_MAX + 2 * UNUSED_BYTES_MAX;
@@ -43,6 +43,8 @@ const _: () = {
     assert!(printing < BASE_BYTES, "else a page is never asked for");
     let names = RESERVED_BYTES + INPUT_BYTES_MAX + OUTPUT_BYTES_LOW + REPLY_BYTES_MAX + NAMES_BYTES_MAX;
     assert!(names <= HELD_BYTES_MAX, "else a list is shorter for a slow reader");
+    let help = RESERVED_BYTES + INPUT_BYTES_MAX + REPLY_BYTES_MAX + DATA_BYTES_MAX;
+    assert!(help <= BASE_BYTES, "else no request begins while the input is full");
 };
 
 /// The memory that a connection holds, in bytes.
