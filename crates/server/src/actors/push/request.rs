@@ -162,7 +162,7 @@ mod tests {
             assert!(plain.len() <= PLAIN_BYTES_MAX, "{letter:?} takes {} bytes", plain.len());
             let fields: serde_json::Value = serde_json::from_slice(&plain).expect("it is JSON");
             assert_eq!(fields["text"], page.text);
-            assert_eq!(fields["ids"][50], u64::MAX);
+            assert_eq!(fields["ids"][20], u64::MAX);
         }
     }
 
