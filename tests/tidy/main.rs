@@ -29,9 +29,14 @@ const MAY_IMPORT: &[(&str, &[&str], &str)] = &[
     ("time_zones", &[], "converting a time needs only the time zone database"),
     ("rotation", &["time_zones"], "the on-call order depends only on a schedule and the time"),
     ("quiet_hours", &["time_zones"], "a pause depends only on a profile and the time"),
-    ("session", &["quiet_hours", "rotation", "time_zones"], "a session knows nothing of replication"),
+    ("holds", &["time_zones"], "a hold depends only on a room's settings and the time"),
+    ("session", &["holds", "quiet_hours", "rotation", "time_zones"], "a session knows nothing of replication"),
     ("wire", &["machine"], "the messages between replicas do not depend on what a replica does with them"),
-    ("replica", &["machine", "quiet_hours", "rotation", "session", "wire"], "the replica connects the other modules"),
+    (
+        "replica",
+        &["holds", "machine", "quiet_hours", "rotation", "session", "time_zones", "wire"],
+        "the replica connects the other modules",
+    ),
 ];
 
 /// Folders whose files must not import each other in a cycle, each with the module that it is in its crate.

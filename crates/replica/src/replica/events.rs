@@ -19,7 +19,7 @@ use crate::replica::network::map::LinkMap;
 use crate::replica::notifications::away::AwayCommandResult;
 use crate::replica::notifications::pushes::{OutgoingPush, PushEnd, Subscriber};
 use crate::replica::paging::page::{Page, PageId, PagePush};
-use crate::replica::paging::phones::{PhoneAction, PhoneEvent};
+use crate::replica::paging::phones::calls::{PhoneAction, PhoneEvent};
 use crate::session::delivery::backlog::Backlog;
 use crate::session::messages::{SessionId, SessionRequest, SessionUpdate};
 use crate::wire::forget::FreeSpace;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use chat::{ContactMethod, ServiceFailure, ServiceId};
 
-use crate::replica::paging::Page;
+use crate::replica::paging::page::Page;
 
 /// Identifies a call among those of this process.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]

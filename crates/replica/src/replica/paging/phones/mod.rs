@@ -8,7 +8,7 @@
 //! The replica that has sent a page also waits for its answer, because it may be the only one that reaches the service. The leader always
 //! reads the reply topic, and takes over the receipts of replicas that are gone.
 
-mod calls;
+pub(in crate::replica) mod calls;
 mod queue;
 mod receipts;
 mod replies;
@@ -192,7 +192,7 @@ impl Phones {
 
     /// Handles a message in the reply topic.
     pub fn on_token(&mut self, cx: &mut Cx<'_>, token: String) {
-        if let Some(page) = self.signer.and_then(|signer| self.replies.accept(&signer, token, now(cx))) {
+        if let Some(page) = self.signer.and_then(|signer| self.replies.admit(&signer, token, now(cx))) {
             write(cx, PhoneEntry::Acknowledged(page));
         }
     }

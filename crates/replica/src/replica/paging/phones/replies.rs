@@ -47,7 +47,7 @@ impl Replies {
     }
 
     /// Returns the page of a token, unless that is forged, expired or known.
-    pub fn accept(&mut self, signer: &Signer, token: String, now: Millis) -> Option<PhonePage> {
+    pub fn admit(&mut self, signer: &Signer, token: String, now: Millis) -> Option<PhonePage> {
         let page = signer.verify(&token).filter(|page| now < page.expires)?;
         let is_new = self.seen.insert((page.expires, token));
         if self.seen.len() > SEEN_MAX {
