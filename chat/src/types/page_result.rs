@@ -274,7 +274,7 @@ mod tests {
     #[test]
     fn an_accepted_result_keeps_its_failed_channels() {
         let word = "partly:1:2+ntfy:no-answer+exited:7";
-        let result = PageResult::parse(word).unwrap();
+        let result = PageResult::parse(word).expect("a result");
         assert_eq!((result.to_string().as_str(), result.outcome()), (word, "accepted"));
         assert_eq!(
             result.reason(),
