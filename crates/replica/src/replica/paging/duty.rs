@@ -16,28 +16,6 @@ use crate::wire::paging::Channel;
 const PERIODS_MAX: usize = 32;
 /// Pushover takes 1,024 characters.
 const FORWARDED_BYTES_MAX: usize = 1_000;
-/// A room sends this many notices to phones at once, and then one in each interval.
-const NOTICE_BURST: u64 = 10;
-const NOTICE_INTERVAL_MILLIS: u64 = 15 * 60 * 1_000;
-
-/// Keeps notices from using up the quota that pages need at ntfy and Pushover.
-#[derive(Debug, Default)]
-pub(super) struct NoticeBudget {
-    full_at: u64,
-}
-
-impl NoticeBudget {
-    /// Counts a notice, or returns when the next may be sent.
-    fn take(&mut self, Millis(now): Millis) -> Result<(), Millis> {
-        self.full_at = self.full_at.clamp(now, now + NOTICE_BURST * NOTICE_INTERVAL_MILLIS);
-        let earliest = self.full_at.saturating_sub((NOTICE_BURST - 1) * NOTICE_INTERVAL_MILLIS);
-        if earliest > now {
-            return Err(Millis(earliest));
-        }
-        self.full_at += NOTICE_INTERVAL_MILLIS;
-        Ok(())
-    }
-}
 
 /// What the clock and the schedule call for in one room.
 #[derive(Debug, PartialEq, Eq)]
@@ -197,14 +175,6 @@ mod tests {
             ..Duty::default()
         });
         assert_eq!(review(&schedule, Vec::new, time("2027-10-20")).records, [LeaderRecord::Hold(9, None)]);
-    }
-
-    #[test]
-    fn notices_beyond_a_burst_wait_for_their_interval() {
-        let mut budget = NoticeBudget::default();
-        assert_eq!((0..20).filter(|_| budget.take(time("2027-01-04")).is_ok()).count(), 10);
-        let later = time("2027-01-04T00:15Z");
-        assert_eq!([budget.take(later), budget.take(later)], [Ok(()), Err(time("2027-01-04T00:30Z"))]);
     }
 
     #[test]

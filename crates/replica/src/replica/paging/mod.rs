@@ -10,10 +10,12 @@
 //! is found again: a page can be repeated, but not skipped. A new leader looks at every room once. After that, a room costs nothing until
 //! one of its timers is due.
 
+mod context;
 mod dispatcher;
 mod duty;
 mod journal;
 mod lane;
+mod notice_budget;
 pub(super) mod page;
 pub mod phones;
 mod plan;
@@ -33,14 +35,17 @@ use plainsong_consensus::Term;
 
 use crate::machine::formats::{PAGE_RESULTS, PAGING};
 use crate::replica::fair_use::user::User;
-use crate::replica::tasks::{Consistency, LeaderTask, TaskContext, TaskReply};
+use crate::replica::tasks::{Consistency, LeaderTask, TaskReply};
 use crate::wire::paging::PageRequest;
+pub(crate) use context::Cx;
+use context::{Tag, now};
 pub use dispatcher::{COMMANDS_MAX, PAGES_MAX};
 use dispatcher::{Dispatcher, PageEnd};
 use journal::Journal;
 use lane::Lane;
+use notice_budget::NoticeBudget;
 pub use page::{Page, PageCounts, PageId, PagePush};
-use phones::{PhoneTag, Phones};
+use phones::Phones;
 use plan::{CLOCK_TOLERANCE_MILLIS, Plan, is_in_future};
 use retries::Retries;
 
@@ -52,8 +57,6 @@ const READS_MAX: usize = 8;
 const WRITING_ROOMS_MAX: usize = 256;
 /// The pager asks for frequent ticks if a room is due within this many milliseconds, which is the interval of an idle replica's ticks.
 const SOON_MILLIS: u64 = 250;
-
-pub(crate) type Cx<'a> = TaskContext<'a, Tag>;
 
 /// The leader's task that acts on the timers of incidents and job heartbeats.
 #[derive(Debug, Default)]
@@ -92,7 +95,7 @@ struct Leading {
     /// Whether the rooms were searched with log format 16, from which a rotation alone makes a room due.
     tracks_handoffs: bool,
     /// The notices that each room in `oncall.rooms` may send to phones.
-    notice_budgets: BTreeMap<AccountId, duty::NoticeBudget>,
+    notice_budgets: BTreeMap<AccountId, NoticeBudget>,
 }
 
 impl Leading {
@@ -107,17 +110,6 @@ impl Leading {
             lane.take_turn(room, 0);
         }
     }
-}
-
-/// Identifies a read or a write of the pager.
-#[derive(Debug)]
-pub(crate) enum Tag {
-    Scan(Term, AccountId),
-    DueWork(Term, AccountId),
-    Confirm(Term, PageId),
-    ConfirmAttempt(PageId),
-    Phone(PhoneTag),
-    Write(LeaderEntry),
 }
 
 impl Pager {
@@ -375,9 +367,4 @@ fn confirm(cx: &mut Cx<'_>, tag: Tag, request: PageRequest, uses_command: bool) 
 /// Returns the user whose share of the replica's time the queries for a room use.
 fn fair_share_of(uses_command: bool) -> User {
     if uses_command { User::Replica } else { User::Pages }
-}
-
-/// Returns the time with which this replica stamps entries.
-fn now(cx: &Cx<'_>) -> Millis {
-    Millis(cx.agreed_time())
 }

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use chat::{ContactMethod, PageResult, ServiceFailure};
 use plainsong_consensus::{ReplicaId, Term};
 
+use super::context::is_reachable;
 use super::page::PageId;
 use super::phones::PUSHOVER_PAUSE;
 use crate::machine::formats::PAGE_RESULTS;
@@ -170,10 +171,6 @@ fn next_ask(result: PageResult, now: Instant) -> Option<Instant> {
         PageResult::Service(ContactMethod::Pushover, ServiceFailure::Broken) => Some(now + PUSHOVER_PAUSE),
         _ => Some(now),
     }
-}
-
-pub(super) fn is_reachable(cx: &Context, peer: ReplicaId) -> bool {
-    cx.cluster.links.contains(peer) && !cx.cluster.is_silent(peer)
 }
 
 impl Retry {

@@ -8,7 +8,7 @@
 //! The replica that has sent a page also waits for its answer, because it may be the only one that reaches the service. The leader always
 //! reads the reply topic, and takes over the receipts of replicas that are gone.
 
-pub(in crate::replica) mod calls;
+pub(crate) mod calls;
 mod queue;
 mod receipts;
 mod replies;
@@ -23,8 +23,8 @@ use chat::{
 };
 use plainsong_consensus::ReplicaId;
 
-use super::retries::is_reachable;
-use super::{Cx, PageId, Tag, now};
+use super::context::{Cx, PhoneTag, Tag, is_reachable, now};
+use super::page::PageId;
 use crate::replica::events::Action;
 use crate::replica::fair_use::user::User;
 use crate::replica::tasks::{Consistency, TaskReply};
@@ -72,14 +72,6 @@ enum Purpose {
     Ring(Requester, PhonePage),
     Follow(u64),
     Notify,
-}
-
-#[derive(Debug)]
-pub(crate) enum PhoneTag {
-    Ringing,
-    /// Reads the contacts to notify: those with this method, or all.
-    Recipient(Content, Option<ContactMethod>),
-    Write(PhoneEntry),
 }
 
 impl Phones {

@@ -9,7 +9,7 @@ use super::calls::{Call, CallAnswer};
 use super::signer::Signer;
 
 /// Pushover asks for this pause between two polls of a receipt, and before a failed request is repeated.
-pub(in crate::replica::paging) const PUSHOVER_PAUSE: Duration = Duration::from_secs(5);
+pub(crate) const PUSHOVER_PAUSE: Duration = Duration::from_secs(5);
 
 /// The ringing pages for which this replica is responsible, by their ids.
 #[derive(Debug, Default)]

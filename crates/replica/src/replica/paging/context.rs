@@ -1,0 +1,39 @@
+//! The pager's access to its replica, and the tags by which its parts recognise replies.
+
+use chat::{AccountId, ContactMethod, LeaderEntry, Millis, PhoneEntry};
+use plainsong_consensus::{ReplicaId, Term};
+
+use super::page::PageId;
+use super::phones::calls::Content;
+use crate::replica::context::Context;
+use crate::replica::tasks::TaskContext;
+
+pub(crate) type Cx<'a> = TaskContext<'a, Tag>;
+
+/// Identifies a read or a write of the pager.
+#[derive(Debug)]
+pub(crate) enum Tag {
+    Scan(Term, AccountId),
+    DueWork(Term, AccountId),
+    Confirm(Term, PageId),
+    ConfirmAttempt(PageId),
+    Phone(PhoneTag),
+    Write(LeaderEntry),
+}
+
+#[derive(Debug)]
+pub(crate) enum PhoneTag {
+    Ringing,
+    /// Reads the contacts to notify: those with this method, or all.
+    Recipient(Content, Option<ContactMethod>),
+    Write(PhoneEntry),
+}
+
+/// Returns the time with which this replica stamps entries.
+pub(super) fn now(cx: &Cx<'_>) -> Millis {
+    Millis(cx.agreed_time())
+}
+
+pub(super) fn is_reachable(cx: &Context, peer: ReplicaId) -> bool {
+    cx.cluster.links.contains(peer) && !cx.cluster.is_silent(peer)
+}
