@@ -1,7 +1,7 @@
 //! Estimates the cost of a write in microseconds, because it enters the log before its real cost is known. Its user is charged the rest
 //! when it is applied.
 
-use chat::{AccountChange, Command};
+use chat::{AccountChange, Change, Command};
 
 use crate::replica::delivery::fanout::FANOUT_CONNECTIONS_MIN;
 
@@ -27,6 +27,7 @@ pub fn estimate(command: &Command, bytes: usize, readers: u32) -> u32 {
         Command::Send { context, .. } => {
             message_pushes(readers.saturating_sub(1) as usize) + FEW_ROWS * context.mentions.names()
         }
+        Command::Change { change: change @ Change::Paging(_), .. } => MANY_ROWS.max(FEW_ROWS * change.rows() as usize),
         Command::Change { .. } | Command::Delete { .. } | Command::Ticket { .. } | Command::Redeem(_) => MANY_ROWS,
         Command::Operator { change: AccountChange::Close | AccountChange::CloseById(_), .. } => MANY_ROWS,
         Command::Erase { ids, .. } => ids.as_slice().len(),
@@ -66,6 +67,12 @@ mod tests {
         assert_eq!(cost(send, 0, 11), FEW_ROWS + 10 * PUSH);
         assert_eq!(cost(send, 0, 1_001), FEW_ROWS + 1_000 * PUSH_IN_ROUNDS);
         assert_eq!(cost("ann#2|8|70,71,77", 0, 0), FEW_ROWS + 3);
+    }
+
+    #[test]
+    fn an_action_on_several_incidents_costs_as_much_as_one_on_each() {
+        let cost = |line| estimate(&Command::parse(line).expect(line), 0, 0) as usize;
+        assert_eq!(["ann#2|38|72", "ann#2|38|72,75,80"].map(cost), [FEW_ROWS + MANY_ROWS, FEW_ROWS + 3 * MANY_ROWS]);
     }
 
     #[test]
