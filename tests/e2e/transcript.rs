@@ -106,10 +106,11 @@ impl Names {
         let line = &tickets.fold(line.to_owned(), |line, (page, run)| line.replace(page, run));
         let fields: Vec<&str> = line.split('|').collect();
         let op = usize::from(fields[0].starts_with('@'));
-        let place = match fields.get(op).copied().unwrap_or_default() {
-            "ack" | "9" | "erase" | "8" | "edit" | "react" | "reply" => op + 1,
-            "acknowledge" | "escalate" | "resolve" | "pin" | "mentions" => op + 1,
-            "history" | "7" | "read" | "19" => op + 2,
+        let places: &[usize] = match fields.get(op).copied().unwrap_or_default() {
+            "ack" | "9" | "erase" | "8" | "edit" | "react" | "reply" => &[1],
+            "acknowledge" | "escalate" | "resolve" | "pin" | "mentions" | "threads" => &[1],
+            "history" | "7" | "read" | "19" => &[2],
+            "thread" => &[1, 2],
             _ => return line.to_owned(),
         };
         let real = |id: &str| {
@@ -118,8 +119,9 @@ impl Names {
             known.map_or_else(|| id.to_owned(), |known| format!("{mark}{known}"))
         };
         let ids = |field: &str| field.split(',').map(real).collect::<Vec<_>>().join(",");
+        let has_ids = |at| places.iter().any(|place| op + place == at);
         let fields =
-            fields.iter().enumerate().map(|(at, field)| if at == place { ids(field) } else { (*field).to_owned() });
+            fields.iter().enumerate().map(|(at, field)| if has_ids(at) { ids(field) } else { (*field).to_owned() });
         fields.collect::<Vec<_>>().join("|")
     }
 
@@ -190,7 +192,8 @@ fn shape(line: &str) -> Vec<Field> {
         ("chat", _) => vec![Exact, Exact, Id, Time, Id, Exact],
         ("ok", "ack" | "edit" | "react" | "pin") => vec![Exact, Exact, Id],
         ("ok", "trigger") => vec![Exact, Exact, Id, Exact, Time],
-        ("incident", _) => vec![Exact, Id, Exact],
+        ("ok", "thread") => vec![Exact, Exact, Id, Exact],
+        ("incident" | "thread", _) => vec![Exact, Id, Exact],
         ("heartbeat", _) => vec![Exact, Exact, Exact, Time, Exact],
         ("ok", "ticket") => vec![Exact, Exact, Given],
         ("err" | "retry" | "note" | "bye", _) => vec![Exact, Exact, Human],
