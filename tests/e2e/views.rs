@@ -64,6 +64,7 @@ fn a_hung_member_blocks_all_writes_and_nothing_is_lost_or_doubled_when_it_resume
     }
     let contact = cluster.internal_address(1).to_string();
     cluster.terminate(3).expect("it ran");
+    story.goes_on(&cluster, &[1, 2], STEADY);
     let said = says(&cluster, EXIT_CONFIG, &["server", "-i", "3", "--join", &contact]);
     assert!(said.contains("--join is for `replication: quorum`"), "{said}");
     let said = says(&cluster, 1, &["recover", "-i", "3", "--force", "--yes"]);
