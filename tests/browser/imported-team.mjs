@@ -92,7 +92,11 @@ const row = (page, list, name) => page.locator(`#${list} button[value="${name}"]
 
 /** Waits for a notification. @param {Page} page @param {string} text */
 const notified = (page, text) => until(`a notification says: ${text}`, async () => {
-  const bodies = await page.evaluate(async () => (await (await navigator.serviceWorker.ready).getNotifications()).map(({ body }) => body));
+  // It takes the client's lock, because Chromium forgets a notification that is listed while it is being shown.
+  const bodies = await page.evaluate(() => navigator.locks.request('plainsong-rung', async () => {
+    const worker = await navigator.serviceWorker.ready;
+    return (await worker.getNotifications()).map(({ body }) => body);
+  }));
   return bodies.includes(text);
 });
 
