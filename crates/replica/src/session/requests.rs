@@ -239,7 +239,8 @@ impl SessionCore {
         }
         let mut group = BytesMut::from(data);
         reply.write(key, &mut group);
-        self.next_line_is_blocked = !self.memory.may_wait(&self.held(), self.replies.grows_by(group.len()));
+        self.next_line_is_blocked = group.len() > self.memory.message_reserve()
+            || !self.memory.may_wait(&self.held(), self.replies.grows_by(group.len()));
         if !self.next_line_is_blocked {
             let Slot(slot) = self.next_slot();
             self.replies.add(slot, &group);

@@ -92,8 +92,14 @@ impl MemoryBudget {
         self.bytes_max().saturating_sub(RESERVED_BYTES + held.total() + kept)
     }
 
+    /// Returns the bytes that input and waiting replies leave free. A longer reply must not wait, because there might never be room to
+    /// copy it to the output.
+    pub fn message_reserve(&self) -> usize {
+        self.server_line_bytes() + REPLY_BYTES_MAX
+    }
+
     fn free_after_message_reserve(&self, held: &MemoryUsage) -> usize {
-        self.free(held, self.server_line_bytes() + REPLY_BYTES_MAX)
+        self.free(held, self.message_reserve())
     }
 
     /// Returns how many bytes may be read. `is_idle` says that no request is in progress, so that the input is one unfinished line.
