@@ -91,6 +91,8 @@ impl Model {
             lines.push(format!("hours|{}|{}", hours.text, format_time(hours.next_change(time))));
             if !hours.contains(resumes) {
                 resumes = hours.next_change(resumes);
+                // Seen from a past time, maintenance that began later can cover the start of the hours.
+                resumes = duty.maintenance_at(resumes).map_or(resumes, |maintenance| maintenance.until);
             }
         }
         if let Some(hold) = duty.hold_at(time) {
