@@ -238,3 +238,28 @@ fn parse_founding(text: &str) -> Option<FoundingState> {
         .into_iter()
         .find(|&founding| founding_text(founding) == text)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::LogReader;
+
+    #[test]
+    fn a_reader_does_not_mistake_a_concurrent_change_of_the_schema_for_damage() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let conn = db::open_writer(&dir.path().join(FILE), db::Sync::Normal, 64).expect("the file is created");
+        let mut meta = Meta::new(ReplicaId(1), "plainsong", Incarnation(1));
+        create_tables(&conn).and_then(|()| save(&conn, &meta)).expect("the row is written");
+        let reader = LogReader::open(dir.path()).expect("the log opens");
+        let writer = std::thread::spawn(move || {
+            for schema in [SCHEMA, SCHEMA_UNCOMPACTED].repeat(1_000) {
+                meta.schema = schema;
+                save(&conn, &meta).expect("the row is written");
+            }
+        });
+        while !writer.is_finished() {
+            assert_eq!(reader.owner().expect("the row is intact").cluster, "plainsong");
+        }
+        writer.join().expect("the writer succeeds");
+    }
+}

@@ -79,19 +79,23 @@ impl LogReader {
         Ok(())
     }
 
+    /// The row takes several queries. Without a transaction, a commit between them would look like damage.
+    fn meta(&self) -> Result<Option<meta::Meta>, StorageError> {
+        let moment = self.conn.unchecked_transaction()?;
+        meta::load(&moment).map_err(|error| error.in_file(meta::FILE))
+    }
+
     /// Reads the owner of the log, with its term and vote.
     pub fn owner(&self) -> Result<LogOwner, StorageError> {
-        let meta = meta::load(&self.conn).map_err(|error| error.in_file(meta::FILE))?;
-        let meta = meta.ok_or_else(|| StorageError::corrupt(meta::FILE, "it has no tables"))?;
+        let meta = self.meta()?.ok_or_else(|| StorageError::corrupt(meta::FILE, "it has no tables"))?;
         Ok(LogOwner { member: meta.me(), cluster: meta.cluster, boot: meta.boot, hard_state: meta.hard_state })
     }
 
     /// Returns the id of the log's cluster, or `None` before the cluster is created.
     pub fn cluster(&self) -> Result<Option<ClusterId>, StorageError> {
-        let meta = meta::load(&self.conn).map_err(|error| error.in_file(meta::FILE))?;
-        let anew = meta.and_then(|meta| meta.cluster_id);
+        let replaced = self.meta()?.and_then(|meta| meta.cluster_id);
         // Compaction never removes the founding record.
-        Ok(anew.or(self.original_cluster_id()?))
+        Ok(replaced.or(self.original_cluster_id()?))
     }
 
     /// Returns the cluster id in the log's first entry, or `None` if there is none. A cluster that was created again
