@@ -5,7 +5,8 @@
 use std::fs;
 
 use drill::{Cluster, read_mailbox, wait_until};
-use plainsong_storage::LogReader;
+use plainsong_replica::machine::MachineStorage as _;
+use plainsong_storage::{LogReader, StateView};
 
 use crate::harness::{PATIENCE, await_log, last_follower, says, start, together};
 use crate::person::{Person, matches};
@@ -35,6 +36,14 @@ fn base(cluster: &Cluster, id: u16) -> u64 {
 pub fn await_cut(cluster: &Cluster, ids: &[u16], beyond: u64) {
     wait_until("the logs are cut", PATIENCE, || ids.iter().all(|&id| base(cluster, id) > beyond).then_some(()))
         .expect("old entries go");
+}
+
+/// Returns the state file of a replica once it has every entry that is now in the log. The file is committed later than clients are answered.
+pub fn await_committed_state(cluster: &Cluster, id: u16) -> StateView {
+    let dir = cluster.data_dir(id);
+    let last = LogReader::open(&dir).and_then(|log| log.last()).expect("there is a log");
+    let committed = || StateView::open(&dir).ok()?.filter(|view| view.store().applied() >= last);
+    wait_until("the state is committed", PATIENCE, committed).expect("it catches up with the log")
 }
 
 /// Removes the state of a replica that was killed.
@@ -163,12 +172,16 @@ fn a_log_stays_short_through_restarts_and_earlier_mailboxes_can_be_read_from_it(
         }
         cluster.restart(1).expect("it starts");
     }
+    drop(await_committed_state(&cluster, 1));
     let into = |name: &str| cluster.dir().join(name).display().to_string();
     let then = &times[ROUNDS - 2];
     let mail = says(&cluster, 0, &["replay", "-i", "1", "--into", &into("then"), "--until", then, "--mailbox", "ann"]);
     assert_eq!(mail.lines().filter(|line| line.starts_with("msg|")).count(), (ROUNDS - 1) * EACH, "{mail}");
+    let base_before = base(&cluster, 1);
     let said = says(&cluster, 1, &["replay", "-i", "1", "--into", &into("early"), "--until", &times[0]]);
-    assert!(said.contains(&format!("the one after entry {}, of 20", base(&cluster, 1))), "{said}");
+    // The replica may be compacting, and its base state advances first.
+    let mut bases = base_before..=base_before + SLACK;
+    assert!(bases.any(|base| said.contains(&format!("the one after entry {base}, of 20"))), "{said}");
     let verified = says(&cluster, 0, &["verify", "-i", "1"]);
     assert!(verified.contains("it matches the log"), "{verified}");
     cluster.kill(1).expect("it ran");

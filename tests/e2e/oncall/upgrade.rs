@@ -6,12 +6,11 @@ use std::fs;
 
 use drill::{Cluster, Host, wait_until};
 use plainsong_replica::machine::{Formats, MachineStorage as _};
-use plainsong_storage::StateView;
 
 use super::team::{Team, cluster_options, field, install_recorder};
 use crate::harness::{PATIENCE, binary, run, together};
 use crate::person::Person;
-use crate::snapshots::{MESSAGES, await_cut, send};
+use crate::snapshots::{MESSAGES, await_committed_state, await_cut, send};
 use crate::upgrades::{run_with_formats, shell_line_of};
 use crate::web::{basic, post, web};
 
@@ -21,8 +20,8 @@ fn a_release_with_format_15() {
     run_with_formats(Formats { steps: &Formats::RELEASED.steps[..15], ..Formats::RELEASED });
 }
 
-fn format_of(cluster: &Cluster, id: u16) -> Option<u64> {
-    Some(StateView::open(&cluster.data_dir(id)).ok()??.store().format().0)
+fn format_of(cluster: &Cluster, id: u16) -> u64 {
+    await_committed_state(cluster, id).store().format().0
 }
 
 /// Triggers an incident by HTTP at one replica while it leads, and checks that the page has no result.
@@ -39,7 +38,7 @@ fn assert_pages_as_before(cluster: &Cluster, team: &mut Team, id: u16, name: &st
     team.expect_event(&format!("paged|{name}"), field(&reply, 2));
     team.by("alerts").request_all(["heartbeat|#ops|backup", "heartbeat|#ops|backup|0"].map(str::to_owned));
     assert_eq!(team.take_pushed(), [""; 0]);
-    assert_eq!(format_of(cluster, id), Some(15));
+    assert_eq!(format_of(cluster, id), 15);
 }
 
 #[test]
@@ -84,7 +83,7 @@ fn results_begin_when_the_last_replica_is_upgraded() {
     assert_pages_as_before(&cluster, &mut team, 3, "carol");
 
     upgrade(&mut cluster, 3);
-    wait_until("format 16 is enabled", PATIENCE, || format_of(&cluster, 3).filter(|format| *format == 16))
+    wait_until("format 16 is enabled", PATIENCE, || (format_of(&cluster, 3) == 16).then_some(()))
         .expect("no request is needed");
     team.reconnect(&cluster, 3);
     team.set("rotation|dave");
