@@ -9,10 +9,9 @@
 
 use std::borrow::Cow;
 use std::io;
-use std::sync::mpsc::{Receiver, Sender, channel};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::thread;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use actix::{Actor, Addr, Context, Handler, Recipient};
 use argon2::password_hash::phc;
@@ -22,7 +21,7 @@ use plainsong_replica::replica::fair_use::hash_queue::{HashQueue, HashRequest, T
 use plainsong_replica::session::jobs::JobResult;
 use plainsong_replica::session::messages::Slot;
 
-use super::worker::lower_priority;
+use super::worker::{lower_priority, next_job};
 use crate::actors::messages::{JobEnded, one_way};
 use crate::actors::session::turns;
 use crate::actors::timer::Timer;
@@ -32,6 +31,9 @@ const THREADS: usize = 2;
 
 /// On a core that it shares with one busy thread, a thread with this niceness gets a quarter of the time.
 const NICENESS: i32 = 5;
+
+/// How long an idle thread keeps its memory. Getting 19 MiB back from the operating system takes as long as the hash itself.
+const RELEASE_AFTER: Duration = Duration::from_millis(250);
 
 /// Bytes of random salt: what RFC 9106 recommends.
 const SALT_BYTES: usize = 16;
@@ -54,6 +56,7 @@ pub struct HashJob {
 
 /// Tells the Hasher that one of its threads has finished a job.
 struct HashFinished {
+    thread: usize,
     request: HashRequest,
     to: Recipient<JobEnded>,
     answer: JobEnded,
@@ -64,23 +67,21 @@ one_way!(HashJob, HashFinished);
 /// The actor that queues password jobs, and hands them to the threads that hash. Those threads end with it.
 pub struct Hasher {
     queue: HashQueue<HashJob>,
-    jobs: Sender<HashJob>,
-    /// The number of jobs that the threads are working on.
-    under_way: usize,
+    threads: Vec<Sender<HashJob>>,
+    /// The positions of the threads without a job. The last one has worked most recently.
+    idle: Vec<usize>,
     timer: Timer,
 }
 
 impl Hasher {
     /// Starts the actor on the calling thread, and spawns the threads that hash passwords.
     pub fn open() -> io::Result<Addr<Self>> {
-        let (jobs, queue) = channel();
+        let (threads, queues): (_, Vec<_>) = (0..THREADS).map(|_| channel()).unzip();
         let waiting = HashQueue::new(|job: &HashJob| job.to.connected());
-        let hasher = Self { queue: waiting, jobs, under_way: 0, timer: Timer::default() }.start();
-        let queue = Arc::new(Mutex::new(queue));
-        for n in 0..THREADS {
-            let queue = Arc::clone(&queue);
+        let hasher = Self { queue: waiting, threads, idle: (0..THREADS).collect(), timer: Timer::default() }.start();
+        for (n, queue) in queues.into_iter().enumerate() {
             let hasher = hasher.clone();
-            thread::Builder::new().name(format!("hasher-{n}")).spawn(move || serve(&queue, &hasher))?;
+            thread::Builder::new().name(format!("hasher-{n}")).spawn(move || serve(n, &queue, &hasher))?;
         }
         Ok(hasher)
     }
@@ -88,13 +89,13 @@ impl Hasher {
     /// Gives jobs to free threads.
     fn turn(&mut self, ctx: &mut Context<Self>) {
         let now = Instant::now();
-        while self.under_way < THREADS
+        while let Some(&thread) = self.idle.last()
             && let Some((_, job)) = self.queue.next(now)
         {
-            self.under_way += 1;
-            self.jobs.send(job).expect("the threads live as long as this actor");
+            self.idle.pop();
+            self.threads[thread].send(job).expect("the threads live as long as this actor");
         }
-        turns::set_hashing(self.under_way > 0);
+        turns::set_hashing(self.idle.len() < THREADS);
         if !self.queue.is_empty() {
             self.timer.set(now + TICK, ctx, Self::tick);
         }
@@ -133,8 +134,8 @@ impl Handler<HashJob> for Hasher {
 impl Handler<HashFinished> for Hasher {
     type Result = ();
 
-    fn handle(&mut self, HashFinished { request, to, answer }: HashFinished, ctx: &mut Self::Context) {
-        self.under_way -= 1;
+    fn handle(&mut self, HashFinished { thread, request, to, answer }: HashFinished, ctx: &mut Self::Context) {
+        self.idle.push(thread);
         let was_right =
             matches!(answer.done, JobResult::Right | JobResult::Wrong).then_some(answer.done == JobResult::Right);
         self.queue.end(request, was_right, Instant::now());
@@ -143,17 +144,19 @@ impl Handler<HashFinished> for Hasher {
     }
 }
 
-fn serve(queue: &Mutex<Receiver<HashJob>>, hasher: &Addr<Hasher>) {
+fn serve(thread: usize, queue: &Receiver<HashJob>, hasher: &Addr<Hasher>) {
     lower_priority(NICENESS, "many logins");
+    let mut release_at = None;
     loop {
-        // One thread waits for the queue, and the other for the lock.
-        let Ok(HashJob { slot, request, work, to }) = queue.lock().unwrap_or_else(PoisonError::into_inner).recv()
-        else {
-            return;
-        };
-        let answer = JobEnded { slot, done: perform(work) };
-        hasher.do_send(HashFinished { request, to, answer });
-        memory::release_to_os();
+        match next_job(queue, release_at.take()) {
+            Ok(HashJob { slot, request, work, to }) => {
+                let answer = JobEnded { slot, done: perform(work) };
+                hasher.do_send(HashFinished { thread, request, to, answer });
+                release_at = Some(Instant::now() + RELEASE_AFTER);
+            }
+            Err(RecvTimeoutError::Timeout) => memory::release_to_os(),
+            Err(RecvTimeoutError::Disconnected) => return,
+        }
     }
 }
 
