@@ -6,6 +6,10 @@
 use std::time::{Duration, Instant};
 
 const ALLOWANCE: Duration = Duration::from_millis(2);
+/// A connection that has been idle for this long gets a new allowance, as it would by reconnecting.
+const RENEWED_AFTER: Duration = Duration::from_secs(2);
+/// The least that a turn costs. Its system calls and its queries of the state are not in its measured time.
+const TURN_MIN: Duration = Duration::from_micros(100);
 /// The inverse of the share.
 const PAUSE_PER_WORK: u32 = 10;
 /// A pause stays well below the timeouts of clients, however many connections flood.
@@ -15,11 +19,12 @@ const PAUSE_MAX: Duration = Duration::from_secs(1);
 #[derive(Debug, Default)]
 pub struct AnonymousUse {
     worked: Duration,
+    worked_at: Option<Instant>,
     paused_until: Option<Instant>,
 }
 
 impl AnonymousUse {
-    /// Returns when the connection may read again, or `None` if it may now.
+    /// Returns when the connection may work again, or `None` if it may now.
     pub fn paused_until(&self, now: Instant) -> Option<Instant> {
         self.paused_until.filter(|until| *until > now)
     }
@@ -40,6 +45,10 @@ impl AnonymousShare {
 
     /// Records a turn that took `time`, and pauses its connection if necessary.
     pub fn charge(&mut self, connection: &mut AnonymousUse, time: Duration, now: Instant) {
+        let time = time.max(TURN_MIN);
+        if connection.worked_at.replace(now).is_some_and(|at| at + RENEWED_AFTER <= now) {
+            connection.worked = Duration::ZERO;
+        }
         connection.worked += time;
         if self.is_hashing && connection.worked > ALLOWANCE {
             let start = self.paid_at.map_or(now, |at| at.max(now));
@@ -58,7 +67,8 @@ mod tests {
     /// Lets connections work whenever they may, and returns how many of 10,000 possible turns they took, and the time after that.
     fn flood(share: &mut AnonymousShare, connections: usize) -> (usize, Instant) {
         let mut now = Instant::now();
-        let mut all = Vec::from_iter((0..connections).map(|_| AnonymousUse { worked: ALLOWANCE, paused_until: None }));
+        let mut all =
+            Vec::from_iter((0..connections).map(|_| AnonymousUse { worked: ALLOWANCE, ..AnonymousUse::default() }));
         let mut turns = 0;
         for _ in 0..10_000 {
             now += TURN;
@@ -86,5 +96,20 @@ mod tests {
     #[test]
     fn nobody_pauses_without_hashing() {
         assert_eq!(flood(&mut AnonymousShare::default(), 1).0, 10_000);
+    }
+
+    #[test]
+    fn short_turns_use_up_the_allowance_and_an_idle_time_renews_it() {
+        let now = Instant::now();
+        let mut share = AnonymousShare::default();
+        let mut connection = AnonymousUse::default();
+        share.set_hashing(true);
+        for _ in 0..21 {
+            assert_eq!(connection.paused_until(now), None);
+            share.charge(&mut connection, Duration::from_micros(1), now);
+        }
+        assert_eq!(connection.paused_until(now), Some(now + Duration::from_millis(1)));
+        share.charge(&mut connection, TURN, now + RENEWED_AFTER);
+        assert_eq!(connection.paused_until(now + RENEWED_AFTER), None);
     }
 }

@@ -121,7 +121,7 @@ impl Session {
         }
     }
 
-    /// Returns when the connection may read again, if it has not logged in and must leave the processor to others.
+    /// Returns when the connection may work again, if it has not logged in and must leave the processor to others.
     pub(super) fn paused_until(&self, now: Instant) -> Option<Instant> {
         self.anonymous.paused_until(now).filter(|_| self.core.account().is_none())
     }
@@ -226,7 +226,10 @@ impl Handler<SessionUpdates> for Session {
             self.turn(ctx, |core| core.on_updates(earlier.collect()));
         }
         self.updates = updates.into_iter();
-        self.process_next_update(ctx);
+        // An answer starts the next request of a pipeline, so a paused connection must wait for it, too.
+        if self.core.account().is_some() || self.paused_until(Instant::now()).is_none() {
+            self.process_next_update(ctx);
+        }
     }
 }
 

@@ -71,7 +71,7 @@ where
         let mut has_progress = !self.is_write_closed
             && self.writer.poll_kernel_if_due(&mut session.outgoing, session.core.watch(), now)?;
         self.write(session, &mut budget, ctx, task)?;
-        while session.has_updates() {
+        while session.has_updates() && session.paused_until(now).is_none() {
             has_progress = false;
             if session.core.watch() == AckPolling::Close {
                 self.writer.poll_kernel_now(&mut session.outgoing)?;
