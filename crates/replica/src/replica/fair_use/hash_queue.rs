@@ -9,13 +9,15 @@
 //! - Within a share, logins come before new accounts, then connections with the fewest hashes, then the newest. So a newcomer
 //!   overtakes a flood from the same connections. If the flood makes new connections faster than it is served, the newcomer can
 //!   be refused in the end. Every other time a connection that was refused goes first, so the second try succeeds.
+//! - While the last hash of an address was an account's first successful login there, the address is treated as an office, not a flood: its
+//!   earlier hashes do not count, and its oldest connection goes first.
 //! - Checks that [`LoginThrottle`] holds back keep their places, so an owner overtakes a guesser at the same address.
 //! - A full queue gives up the last job of the share with the most jobs.
 //! - A job whose connection is gone costs nothing: no hash, no turn and no share.
 
 use std::cell::Cell;
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
 
 use chat::AccountId;
@@ -38,6 +40,7 @@ pub const TICK: Duration = Duration::from_millis(50);
 /// The address or account that caused the fewest recent password hashes is served first. All that caused at least this many within about a
 /// minute rank the same.
 pub const HEAVY: u32 = 8;
+const OFFICES_MAX: usize = 16;
 
 /// A connection's request to hash a password.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -99,6 +102,8 @@ struct Usage {
     logins: DecayingCounts<Pair>,
     /// All other hashes, by address.
     others: DecayingCounts<ClientAddress>,
+    /// The addresses that are treated as offices, the most recent first.
+    offices: VecDeque<ClientAddress>,
 }
 
 #[derive(Debug)]
@@ -157,6 +162,10 @@ impl Usage {
         }
     }
 
+    fn is_office(&self, share: HashShare) -> bool {
+        matches!(share, HashShare::Address(address) if self.offices.contains(&address))
+    }
+
     /// How many hashes a share caused lately.
     fn hashes(&self, share: HashShare, now: Instant) -> u32 {
         let hashes = match share {
@@ -168,6 +177,13 @@ impl Usage {
     }
 
     fn add(&mut self, request: &HashRequest, was_right: bool, now: Instant) {
+        if let HashShare::Address(address) = self.share(request, now) {
+            self.offices.retain(|office| *office != address);
+            if was_right {
+                self.offices.push_front(address);
+                self.offices.truncate(OFFICES_MAX);
+            }
+        }
         match request.pair() {
             Some(pair) if was_right || self.logins.count(pair, now).is_some() => self.logins.add(pair, now),
             _ => self.others.add(request.origin, now),
@@ -177,10 +193,17 @@ impl Usage {
 
 impl<Job> HashGroup<Job> {
     /// Returns a job's sort key within its share. The job with the lowest key goes first.
-    fn rank(&self, QueuedHash { request, step, .. }: &QueuedHash<Job>) -> impl Ord + use<Job> {
+    fn rank(&self, QueuedHash { request, step, .. }: &QueuedHash<Job>, is_office: bool) -> impl Ord + use<Job> {
         let creates = request.purpose == HashPurpose::Create;
         let overtakes = self.prefers_refused && request.before.was_refused;
-        (creates, request.before.times, !overtakes, Reverse(request.connection), *step)
+        (
+            creates,
+            request.before.times,
+            !overtakes,
+            is_office.then_some(request.connection),
+            Reverse(request.connection),
+            *step,
+        )
     }
 }
 
@@ -221,9 +244,11 @@ impl<Job> HashQueue<Job> {
             !is_held && is_live(&row.job)
         };
         let ready = self.shares.iter_mut().filter(|(_, group)| group.rows.iter().any(may_begin));
-        let (&share, group) = ready.min_by_key(|(_, group)| (group.hashes, group.since))?;
+        let (&share, group) = ready
+            .min_by_key(|(share, group)| (if self.usage.is_office(**share) { 0 } else { group.hashes }, group.since))?;
+        let is_office = self.usage.is_office(share);
         let rows = group.rows.iter().enumerate().filter(|(_, row)| may_begin(row));
-        let (first, _) = rows.min_by_key(|(_, row)| group.rank(row))?;
+        let (first, _) = rows.min_by_key(|(_, row)| group.rank(row, is_office))?;
         let QueuedHash { request, job, .. } = group.rows.swap_remove(first);
         self.steps += 1;
         group.hashes = self.usage.hashes(share, now);
@@ -282,7 +307,7 @@ impl<Job> HashQueue<Job> {
     /// lately, then from the one that came last.
     fn evict(&mut self) -> Option<Job> {
         let group = self.shares.values_mut().max_by_key(|group| (group.rows.len(), group.hashes, group.since))?;
-        let (last, _) = group.rows.iter().enumerate().max_by_key(|(_, row)| group.rank(row))?;
+        let (last, _) = group.rows.iter().enumerate().max_by_key(|(_, row)| group.rank(row, false))?;
         Some(group.rows.swap_remove(last).job)
     }
 }

@@ -337,3 +337,21 @@ fn accounts_can_be_created_during_a_flood_of_logins_from_elsewhere() {
         assert!(answer == JobResult::Right && took <= Duration::from_secs(3), "{answer:?} after {took:?}");
     }
 }
+
+#[test]
+fn an_office_that_has_just_signed_up_logs_in_in_order_and_in_turn_with_another() {
+    let mut world = World::new();
+    let first_logins = [(1, HashPurpose::Login(BOB)), (2, HashPurpose::Login(BOB))];
+    for (from, purpose) in [(1, HashPurpose::Create); 20].into_iter().chain(first_logins) {
+        let client = world.connect(from);
+        world.ask(client, purpose, true);
+        world.until_answered(client, &mut |_, _| ());
+    }
+    let clients: Vec<_> = (0..20).map(|n| world.connect(1 + n % 2)).collect();
+    for &client in &clients {
+        world.ask(client, HashPurpose::Login(AccountId(client as u64)), true);
+    }
+    let mut answered = Vec::new();
+    world.run(20 * HASH, &mut |_, client| answered.push(client));
+    assert_eq!(answered, clients);
+}
