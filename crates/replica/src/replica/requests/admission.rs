@@ -4,7 +4,8 @@
 //! nothing. At the limit, the users share the capacity that becomes free ([`FairQueue`]). So a user waits for the work
 //! in flight and for its own jobs, but not for all jobs that others have queued.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Instant;
 
 use crate::replica::fair_use::fair_queue::FairQueue;
 use crate::replica::fair_use::user::User;
@@ -15,8 +16,15 @@ use crate::replica::fair_use::user::User;
 pub struct Admission<Job> {
     arrived: VecDeque<(User, u32, Job)>,
     shared: FairQueue<(u32, Job)>,
+    paused: BTreeMap<User, Pause<Job>>,
     in_flight: u64,
     in_flight_max: u64,
+}
+
+#[derive(Debug)]
+struct Pause<Job> {
+    until: Instant,
+    jobs: VecDeque<(u32, Job)>,
 }
 
 impl<Job> Admission<Job> {
@@ -25,6 +33,7 @@ impl<Job> Admission<Job> {
         Self {
             arrived: VecDeque::new(),
             shared: FairQueue::default(),
+            paused: BTreeMap::new(),
             in_flight: 0,
             in_flight_max: in_flight_max.into(),
         }
@@ -36,7 +45,27 @@ impl<Job> Admission<Job> {
     }
 
     pub fn push(&mut self, user: User, cost: u32, job: Job) {
-        self.arrived.push_back((user, cost, job));
+        match self.paused.get_mut(&user) {
+            Some(pause) => pause.jobs.push_back((cost, job)),
+            None => self.arrived.push_back((user, cost, job)),
+        }
+    }
+
+    /// Holds back the jobs of `user`, which `is_theirs` recognises, until [`Admission::end_pauses`] is called at or after `until`.
+    pub fn pause(&mut self, user: User, until: Instant, is_theirs: impl Fn(&Job) -> bool) {
+        self.share();
+        let pause = self.paused.entry(user).or_insert_with(|| Pause { until, jobs: VecDeque::new() });
+        pause.until = pause.until.max(until);
+        pause.jobs.extend(self.shared.remove_matching(|(_, job)| is_theirs(job)));
+    }
+
+    pub fn end_pauses(&mut self, now: Instant) {
+        if self.paused.is_empty() {
+            return;
+        }
+        for (user, pause) in self.paused.extract_if(.., |_, pause| pause.until <= now) {
+            self.arrived.extend(pause.jobs.into_iter().map(|(cost, job)| (user, cost, job)));
+        }
     }
 
     /// Admits the next job, if there is one and room for it. Its cost is in flight until [`Admission::release`].
@@ -69,21 +98,24 @@ impl<Job> Admission<Job> {
         }
     }
 
-    /// Removes and returns the newest waiting job of the user that has queued the most, or `None` if no job waits.
+    /// Removes and returns the newest waiting job of a paused user, or else of the user that has queued the most, or `None` if no job waits.
     pub fn evict(&mut self) -> Option<Job> {
         self.share();
-        self.shared.pop_last().map(|(_, (_, job))| job)
+        let paused = self.paused.values_mut().find_map(|pause| pause.jobs.pop_back());
+        paused.or_else(|| self.shared.pop_last().map(|(_, last)| last)).map(|(_, job)| job)
     }
 
     /// Takes out the jobs that match. The others keep their places.
     pub fn remove_matching(&mut self, matches: impl Fn(&Job) -> bool) -> Vec<Job> {
         let shared = self.shared.remove_matching(|(_, job)| matches(job)).into_iter().map(|(_, job)| job);
         let arrived = remove_matching(&mut self.arrived, |(.., job)| matches(job)).into_iter().map(|(.., job)| job);
-        shared.chain(arrived).collect()
+        let paused =
+            self.paused.values_mut().flat_map(|pause| remove_matching(&mut pause.jobs, |(_, job)| matches(job)));
+        shared.chain(arrived).chain(paused.map(|(_, job)| job)).collect()
     }
 
     pub fn is_empty(&self) -> bool {
-        self.arrived.is_empty() && self.shared.is_empty()
+        self.arrived.is_empty() && self.shared.is_empty() && self.paused.values().all(|pause| pause.jobs.is_empty())
     }
 
     fn share(&mut self) {

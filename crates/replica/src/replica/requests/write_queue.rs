@@ -33,6 +33,12 @@ const WRITES_IN_FLIGHT_MAX: u32 = 3_072;
 /// The limit to which [`WriteWindow`] may lower the cost in flight while the cluster is overloaded: 128 sends. Fewer would make batches
 /// small, and so each message more expensive.
 const WRITES_IN_FLIGHT_MIN: u32 = 640;
+/// A client's write is long if it fills the window by itself, and exceeds its estimate by this many microseconds. The window cannot limit
+/// such writes any further, and a series of them would keep every state busy. So each is followed by a pause of its user.
+const LONG_WRITE_EXCESS: u32 = 4_000;
+/// That pause is this multiple of the write's time, and at most [`PAUSE_MAX`]. The user may be writing at every replica.
+const PAUSE_FACTOR: u64 = 8;
+const PAUSE_MAX: Duration = Duration::from_millis(200);
 /// The maximum number of bytes of writes that wait to be sent to the leader. Beyond that, the user that has queued the
 /// most is refused with `BUSY`.
 pub const HELD_BYTES_MAX: usize = 16 << 20;
@@ -154,6 +160,7 @@ impl WriteQueue {
     /// Returns the writes that the present leader has not been sent, in order, and marks them as sent. They have about `bytes_max` bytes at
     /// most, but include at least one write if there is any.
     pub fn send(&mut self, bytes_max: usize, now: Instant) -> Vec<Bytes> {
+        self.held.end_pauses(now);
         while self.sent_bytes < SENT_BYTES_MAX
             && let Some((cost, held)) = self.held.admit()
         {
@@ -199,7 +206,12 @@ impl WriteQueue {
             self.first += 1;
             self.sent_bytes -= sent.payload.len();
             self.held.release(sent.cost);
-            self.held.charge(sent.user, cost.saturating_sub(sent.cost));
+            let excess = cost.saturating_sub(sent.cost);
+            self.held.charge(sent.user, excess);
+            if excess >= LONG_WRITE_EXCESS && sent.cost >= WRITES_IN_FLIGHT_MAX && sent.user.address().is_some() {
+                let pause = PAUSE_MAX.min(Duration::from_micros(PAUSE_FACTOR * u64::from(cost)));
+                self.held.pause(sent.user, now + pause, |held| held.user == sent.user);
+            }
             self.window.record_cost(sent.cost, cost);
             self.window.on_write_done(sent.at, now);
             waiter = sent.waiter;
@@ -249,6 +261,7 @@ impl WriteQueue {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::replica::fair_use::user::ClientAddress;
     use plainsong_consensus::{Incarnation, ReplicaId};
 
     const SECOND: Duration = Duration::from_secs(1);
@@ -353,5 +366,37 @@ mod tests {
             }
         }
         assert!(order[WRITES_IN_FLIGHT_MAX as usize / 4..].matches('e').count() < 20, "{order}");
+    }
+
+    /// A queue in which a client's write 1 has taken 20 ms, while its writes 2 and 3 were waiting. Its write 4 has arrived since.
+    fn after_long_write(now: Instant) -> WriteQueue {
+        let of_client = |slot, cost| HeldWrite { user: User::Address(ClientAddress::LOCAL), cost, ..held(slot, now) };
+        let mut queue = queue([]);
+        for write in [of_client(1, WRITES_IN_FLIGHT_MAX), of_client(2, 1), of_client(3, 1)] {
+            assert!(queue.hold(write).is_empty());
+        }
+        assert_eq!(sent(&mut queue, usize::MAX, now), "1");
+        queue.resolve(1, 20_000, now);
+        assert!(queue.hold(of_client(4, 1)).is_empty());
+        queue
+    }
+
+    #[test]
+    fn a_long_write_pauses_only_its_user_whose_writes_keep_their_order() {
+        let now = Instant::now();
+        let mut queue = after_long_write(now);
+        assert!(queue.hold(held(5, now)).is_empty());
+        assert_eq!(sent(&mut queue, usize::MAX, now + Duration::from_millis(159)), "5");
+        assert_eq!(sent(&mut queue, usize::MAX, now + Duration::from_millis(160)), "2 3 4");
+    }
+
+    #[test]
+    fn paused_writes_are_evicted_and_expire_like_others() {
+        let now = Instant::now();
+        let mut queue = after_long_write(now);
+        assert!(!queue.is_idle());
+        assert_eq!(queue.held.evict().map(|held| held.waiter), Some(waiter(4)));
+        assert_eq!(queue.expire(now + SECOND, SECOND), [(waiter(2), false), (waiter(3), false)]);
+        assert!(queue.is_empty());
     }
 }
