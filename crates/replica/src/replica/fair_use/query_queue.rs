@@ -18,7 +18,7 @@ const LONG_QUERY: Duration = Duration::from_millis(4);
 const PAUSE_FACTOR: u32 = 2;
 const PAUSE_MAX: Duration = Duration::from_millis(50);
 /// Applying entries can extend a pause to this multiple of its length. So a flood of writes cannot stop a user's queries.
-const EXTENSION_FACTOR: u32 = 5;
+const EXTENSION_FACTOR: u32 = 10;
 
 /// The queries that are waiting for the thread that owns the state. Those of one user keep their order.
 #[derive(Debug, Default)]
@@ -154,8 +154,8 @@ mod tests {
         let (mut queue, start) = paused_queue();
         queue.record_applying(start, start + 90 * MS);
         assert_eq!(queue.due_in(start + 90 * MS), Some(40 * MS));
-        queue.record_applying(start + 90 * MS, start + 200 * MS);
-        assert_eq!(answer_due(&mut queue, MS, start + 200 * MS), [2]);
+        queue.record_applying(start + 90 * MS, start + 400 * MS);
+        assert_eq!(answer_due(&mut queue, MS, start + 400 * MS), [2]);
     }
 
     #[test]
