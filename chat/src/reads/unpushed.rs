@@ -123,10 +123,14 @@ pub(super) fn unpushed<S: Storage>(
                 found.earlier.push(EarlierPush { chat, chat_name: name.clone(), id, from, time });
             }
         }
-        if let (Some(oldest), Some(newest)) = (message(fresh.first())?, message(fresh.last())?) {
+        let Some(newest) = message(fresh.last())? else { continue };
+        // The oldest message and the newest mention are often the newest message.
+        let other =
+            |id: Option<&MessageId>| if id == Some(&newest.id) { Ok(Some(newest.clone())) } else { message(id) };
+        if let Some(oldest) = other(fresh.first())? {
             let oldest = (oldest.id, oldest.time);
             let is_urgent = personal.last().is_some_and(|id| *id > pushed);
-            let mention = message(fresh_mentions.last())?;
+            let mention = other(fresh_mentions.last())?;
             found.fresh.push(UnpushedChat { chat, name, read, count, oldest, newest, mention, is_urgent });
         }
     }
