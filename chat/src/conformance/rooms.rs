@@ -358,6 +358,7 @@ fn a_walk_through_rooms_agrees_with_the_map<S: Storage>(storage: &mut S) {
         }
         compare(&map, storage, &room, index);
         for person in &people {
+            assert!(ok(storage.rooms_bound(person.id)) >= ok(map.rooms_of(person.id, ALL)).len() as u64);
             assert_eq!(ok(storage.rooms_of(person.id, ALL)), ok(map.rooms_of(person.id, ALL)), "at step {index}");
             assert_eq!(entries(storage, person.id, 9), entries(&map, person.id, 9), "at step {index}");
             assert_eq!(

@@ -32,6 +32,10 @@ pub trait MemberStorage: StorageBase {
     /// Returns up to `limit` rooms of an account, each with the account's membership, ordered by room id.
     fn rooms_of(&self, account: AccountId, limit: usize) -> Result<Vec<(AccountId, RoomMember)>, Self::Error>;
 
+    /// Returns an upper bound for the number of an account's rooms, without reading them. It may include deleted rooms, and so can differ
+    /// between replicas.
+    fn rooms_bound(&self, account: AccountId) -> Result<u64, Self::Error>;
+
     /// Adds a member of a room, or stores its changes. The caller updates [`Room::members`](crate::Room::members).
     fn set_member(&mut self, room: AccountId, member: &RoomMember) -> Result<(), Self::Error>;
 

@@ -168,6 +168,13 @@ fn check_room_limit<S: Storage>(
     if quota.account_rooms.is_none() && added_by.is_none() {
         return Ok(());
     }
+    // Empty rooms that the account created count too: otherwise one account could use up all rooms.
+    let counts_empty_rooms = added_by.is_none() && storage.format_version() >= ROOM_ORIGINS_FORMAT;
+    let empty = if counts_empty_rooms { storage.empty_rooms_of(account, usize::MAX)?.len() } else { 0 };
+    let bound = storage.rooms_bound(account)? + empty as u64;
+    if quota.account_rooms.is_none_or(|max| bound < max) && (added_by.is_none() || bound < ADDED_ROOMS_MAX as u64) {
+        return Ok(());
+    }
     let rooms = storage.rooms_of(account, usize::MAX)?;
     let count =
         |counts: &dyn Fn(Option<AccountId>) -> bool| rooms.iter().filter(|(_, member)| counts(member.added_by)).count();
@@ -177,8 +184,7 @@ fn check_room_limit<S: Storage>(
             (rooms.len(), if added_by.is_some() { by_others } else { 0 })
         }
         Some(_) => (by_others, count(&|by| by == added_by)),
-        // Empty rooms that the account created count too: otherwise one account could use up all rooms.
-        None => (rooms.len() - by_others + storage.empty_rooms_of(account, usize::MAX)?.len(), 0),
+        None => (rooms.len() - by_others + empty, 0),
     };
     let is_full = quota.account_rooms.is_some_and(|max| all as u64 >= max);
     if is_full || by_this_one >= ADDED_ROOMS_MAX { Err(Refused(ErrCode::TooMany)) } else { Ok(()) }

@@ -69,6 +69,10 @@ impl MemberStorage for MapStorage {
         Ok(rooms.map(|((room, _), member)| (*room, member.clone())).take(limit).collect())
     }
 
+    fn rooms_bound(&self, account: AccountId) -> MapResult<u64> {
+        Ok(self.members.present.keys().filter(|(_, of)| *of == account).count() as u64)
+    }
+
     fn set_member(&mut self, room: AccountId, member: &RoomMember) -> MapResult<()> {
         self.members.present.insert((room, member.account), member.clone());
         Ok(())

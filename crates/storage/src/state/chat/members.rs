@@ -5,7 +5,7 @@ use rusqlite::{Params, params};
 
 use crate::db;
 use crate::error::StorageError;
-use crate::number::Num;
+use crate::number::{Num, number};
 use crate::state::StateStore;
 use crate::state::tables::rooms;
 use crate::state::tables::rows::DEPARTURES;
@@ -59,6 +59,10 @@ impl MemberStorage for StateStore {
         let which = "WHERE account = ?1 AND EXISTS (SELECT 1 FROM rooms WHERE id = members.room)
                      ORDER BY room LIMIT ?2";
         rooms::members(&self.conn, which, [Num::bound(account.0), Num::bound(limit as u64)])
+    }
+
+    fn rooms_bound(&self, account: AccountId) -> Result<u64, StorageError> {
+        Ok(number(&self.conn, "SELECT count(*) FROM members WHERE account = ?1", [Num::bound(account.0)])?.unwrap_or(0))
     }
 
     fn set_member(&mut self, room: AccountId, member: &RoomMember) -> Result<(), StorageError> {
