@@ -55,7 +55,7 @@ pub struct MailboxItem {
 pub trait MailboxStorage: StorageBase {
     /// Returns up to `limit` ids from a page of the account's stored messages, in ascending order. `with` selects messages to and from
     /// accounts of that name, as the messages show it, whether the account exists or not. The account's own name selects its messages to
-    /// itself.
+    /// itself. For a room, `with` must be `None`.
     fn history(
         &self,
         account: AccountId,
@@ -65,7 +65,7 @@ pub trait MailboxStorage: StorageBase {
     ) -> Result<Vec<MessageId>, Self::Error>;
 
     /// Visits the stored messages of an account or a room, the newest first, until `visit` returns `false`. `with` selects only those
-    /// exchanged with this name, which is identified by the first account that had it.
+    /// exchanged with this name, which is identified by the first account that had it. For a room, it must be `None`.
     fn entries(
         &self,
         mailbox: AccountId,

@@ -228,12 +228,13 @@ impl<'a> ComparedState<'a> {
     }
 
     /// Returns the digest of the table `conversations`, and the digest that it should have. Page boundaries are not part of the state, so
-    /// the expected rows are computed from this state's own pages.
+    /// the expected rows are computed from this state's own pages. Rooms need no rows.
     fn conversations(&self) -> Result<(RowsDigest, RowsDigest), StorageError> {
-        let sql = "SELECT account, name_id, first FROM conversations ORDER BY account, name_id, first";
+        let sql = "SELECT account, name_id, first FROM conversations WHERE account NOT IN (SELECT id FROM rooms)
+                   ORDER BY account, name_id, first";
         let found = self.merged::<3>("conversations", sql, Vec::new(), |row| Ok(vec![columns(row)?]))?;
         let mut expected = RowsDigest::new(found.table);
-        for &account in &self.living {
+        for [account] in numbers(&self.state.conn, "SELECT id FROM accounts WHERE living = 1 ORDER BY id", [])? {
             let mut names = pages::names(&self.state.conn, account)?;
             names.sort_unstable();
             for [name, first] in names {

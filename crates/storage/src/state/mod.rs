@@ -218,7 +218,7 @@ impl StateStore {
     pub fn work_ahead(&mut self) -> Result<(), StorageError> {
         self.assert_open();
         self.buffer.get_mut().write_ahead(&self.conn)?;
-        self.memtable.flush(&self.conn, self.accounts.get_mut(), 0)?;
+        self.memtable.flush(&self.conn, self.accounts.get_mut(), self.progress.format, 0)?;
         self.purge()
     }
 
@@ -250,7 +250,7 @@ impl StateStore {
         self.import_cache.get_mut().write(&self.conn)?;
         let accounts = self.accounts.get_mut();
         let rows_min = self.memtable.read().pace.rows_min;
-        self.memtable.flush(&self.conn, accounts, rows_min)?;
+        self.memtable.flush(&self.conn, accounts, self.progress.format, rows_min)?;
         self.progress.flushed = self.memtable.read().flushed();
         accounts.write(&self.conn)
     }

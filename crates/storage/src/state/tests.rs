@@ -347,7 +347,8 @@ fn assert_tidy(state: &StateStore) {
         "views WHERE account NOT IN (SELECT id FROM accounts WHERE living IN (1, 2))",
         "inbox WHERE NOT EXISTS (SELECT 1 FROM views WHERE account = inbox.account AND id = inbox.id AND received = 1)",
         "conversations WHERE (account, name_id, first) NOT IN (SELECT account, name_id, first FROM views)",
-        "views WHERE (account, name_id, first) NOT IN (SELECT account, name_id, first FROM conversations)",
+        "views WHERE (account, name_id, first) NOT IN (SELECT account, name_id, first FROM conversations)
+         AND (account NOT IN (SELECT id FROM rooms) OR (SELECT user_version FROM pragma_user_version) < 16)",
         "keys WHERE account > 0 AND account NOT IN (SELECT id FROM accounts WHERE living IN (1, 2))",
         "tickets WHERE account NOT IN (SELECT id FROM accounts WHERE living IN (1, 2))",
         "messages WHERE id NOT IN (SELECT id FROM views)",

@@ -135,7 +135,7 @@ impl StateStore {
         self.assert_open();
         // Write the entries that are still in memory to pages, where the purge finds them.
         for some in self.memtable.write().take(account.id).chunks(pages::ENTRIES_MAX) {
-            pages::add(&self.conn, account.id.0, some.to_vec())?;
+            pages::add(&self.conn, account.id.0, some.to_vec(), pages::NameIndex::Complete)?;
         }
         let name_id = self.accounts.get_mut().name_id(&self.conn, account.id)?;
         AccountRow::empty(Account { password: None, ..account.clone() }, false, name_id).write(&self.conn)?;

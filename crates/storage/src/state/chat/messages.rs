@@ -96,7 +96,7 @@ impl MessageStorage for StateStore {
         let mut memtable = self.memtable.write();
         let flushed: Vec<u64> = ids.iter().filter(|id| memtable.erase(room, **id).is_none()).map(|id| id.0).collect();
         drop(memtable);
-        pages::remove(&self.conn, room.0, &flushed)?;
+        pages::remove(&self.conn, room.0, &flushed, pages::NameIndex::of_rooms(self.progress.format))?;
         ids.iter().try_for_each(|id| self.delete_message(*id))
     }
 
@@ -190,7 +190,7 @@ impl StateStore {
         let id = message.id;
         let accounts = self.accounts.get_mut();
         let other = accounts.name_id(&self.conn, message.other(account))?;
-        let removed = pages::remove(&self.conn, account.0, &[id.0])?;
+        let removed = pages::remove(&self.conn, account.0, &[id.0], pages::NameIndex::Complete)?;
         if removed.iter().any(|entry| entry.other != other) {
             return Err(damaged(format!("message {id} has inconsistent entries in the mailbox of account {account}")));
         }

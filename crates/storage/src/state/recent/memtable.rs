@@ -27,6 +27,7 @@ use std::sync::{Arc, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use chat::limits::MESSAGE_ID_MAX;
 use chat::{AccountId, HistoryPage, IdRange, MessageId};
+use plainsong_consensus::Format;
 use rusqlite::Connection;
 
 use super::account_cache::AccountCache;
@@ -34,7 +35,7 @@ use super::account_rows::{AccountRows, MailboxRow, Undelivered};
 use crate::db;
 use crate::error::StorageError;
 use crate::number::Num;
-use crate::state::tables::pages::{self, ENTRIES_MAX};
+use crate::state::tables::pages::{self, ENTRIES_MAX, NameIndex};
 use crate::state::tables::rows::{self, FROM_RECIPIENT, FROM_SENDER, MESSAGE, NameId};
 
 /// Limits for how many mailbox entries stay in memory, and how fast they are flushed to the tables.
@@ -113,13 +114,16 @@ impl SharedMemtable {
         &mut self,
         conn: &Connection,
         accounts: &mut AccountCache,
+        format: Format,
         rows_min: usize,
     ) -> Result<(), StorageError> {
         self.write().begin_flush(rows_min);
         loop {
             let next = self.write().next_to_flush();
             let Some((account, some)) = next else { return Ok(()) };
-            pages::add(conn, account, some.iter().map(entry).collect())?;
+            let is_room = accounts.recipient(conn, AccountId(account))?.is_none();
+            let index = if is_room { NameIndex::of_rooms(format) } else { NameIndex::Complete };
+            pages::add(conn, account, some.iter().map(entry).collect(), index)?;
             for row in &some {
                 flush_undelivered(conn, accounts, account, row)?;
             }

@@ -1,5 +1,6 @@
 //! The mailboxes on disk. A *mailbox* lists the messages of an account or a room, and is stored as *pages* of up to [`ENTRIES_MAX`]
-//! entries, each one row of `pages`. `conversations` has one row for each page and each name on it.
+//! entries, each one row of `pages`. `conversations` has one row for each page and each name on it, except in rooms: see
+//! [`NameIndex`].
 //!
 //! Why: one row for each entry and one for each conversation were four rows a message, and most of its cost in the
 //! state (NOTEBOOK, "The log and the state on disk"). Recent messages are written many at a time, in the order of accounts (see
@@ -11,7 +12,8 @@
 //! - Reads return what was written: the crc covers account, key and body, and the order of ids is checked.
 //! - A history with a name reads only pages that contain the name.
 
-use chat::{HistoryPage, MessageId};
+use chat::{HistoryPage, MessageId, PAGE_RESULTS_FORMAT};
+use plainsong_consensus::Format;
 use rusqlite::{Connection, Row, params};
 
 use super::rows::{NameId, damaged};
@@ -25,6 +27,22 @@ pub(crate) const ENTRIES_MAX: usize = 128;
 
 /// The usual encoded size of an entry, used for the initial capacity of a body.
 const ENTRY_BYTES_USUAL: usize = 4;
+
+/// Whether `conversations` has all rows for a mailbox.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum NameIndex {
+    Complete,
+    /// New pages get no rows, but older ones may have them.
+    Abandoned,
+}
+
+impl NameIndex {
+    /// No query reads the rows of a room, and in a large state each of them changes another database page. But releases that cannot read
+    /// format 16 take a missing row for damage.
+    pub fn of_rooms(format: Format) -> Self {
+        if format.0 < PAGE_RESULTS_FORMAT { Self::Complete } else { Self::Abandoned }
+    }
+}
 
 /// The entry of one message in a mailbox.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -113,13 +131,21 @@ pub(crate) fn read(account: u64, row: &Row<'_>) -> Result<MailboxPage, StorageEr
 }
 
 /// Appends a page to an account's mailbox. The entries, at most [`ENTRIES_MAX`], must be sorted by id and newer than all existing ones.
-pub(crate) fn add(conn: &Connection, account: u64, entries: Vec<MailboxEntry>) -> Result<(), StorageError> {
+pub(crate) fn add(
+    conn: &Connection,
+    account: u64,
+    entries: Vec<MailboxEntry>,
+    index: NameIndex,
+) -> Result<(), StorageError> {
     let Some(first) = entries.first().map(|entry| entry.id) else { return Ok(()) };
     let page = MailboxPage { first, entries };
     let sql = "INSERT INTO pages (account, first, body, crc) VALUES (?1, ?2, ?3, ?4)";
     let body = page.body();
     let crc = crc(account, first, &body);
     db::execute(conn, sql, params![Num(account), Num(first), body, crc])?;
+    if index == NameIndex::Abandoned {
+        return Ok(());
+    }
     let mut conversations =
         conn.prepare_cached("INSERT INTO conversations (account, name_id, first) VALUES (?1, ?2, ?3)")?;
     for name in page.names() {
@@ -143,7 +169,12 @@ pub(crate) fn has(conn: &Connection, account: u64, id: u64) -> Result<bool, Stor
 
 /// Removes messages from the account's mailbox, and returns their entries. `ids` must ascend. If one is missing, the state is reported as
 /// damaged.
-pub(crate) fn remove(conn: &Connection, account: u64, mut ids: &[u64]) -> Result<Vec<MailboxEntry>, StorageError> {
+pub(crate) fn remove(
+    conn: &Connection,
+    account: u64,
+    mut ids: &[u64],
+    index: NameIndex,
+) -> Result<Vec<MailboxEntry>, StorageError> {
     let mut removed = Vec::with_capacity(ids.len());
     while let Some(id) = ids.first() {
         let missing = || damaged(format!("message {id} has inconsistent entries in the mailbox of account {account}"));
@@ -160,7 +191,8 @@ pub(crate) fn remove(conn: &Connection, account: u64, mut ids: &[u64]) -> Result
         let before = MailboxPage { first: page.first, entries: gone };
         for name in before.names().into_iter().filter(|name| !left.contains(name)) {
             let sql = "DELETE FROM conversations WHERE account = ?1 AND name_id = ?2 AND first = ?3";
-            if conn.prepare_cached(sql)?.execute([Num(account), Num(name.0), Num(page.first)])? != 1 {
+            let deleted = conn.prepare_cached(sql)?.execute([Num(account), Num(name.0), Num(page.first)])?;
+            if deleted != 1 && index == NameIndex::Complete {
                 return Err(missing());
             }
         }

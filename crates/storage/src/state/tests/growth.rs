@@ -48,3 +48,28 @@ fn a_file_shared_by_many_messages_is_listed_quickly() {
     let time = fastest(|| drop(state.files(None, 9).expect("it answers")));
     assert!(time < Duration::from_millis(5), "{time:?}");
 }
+
+#[test]
+fn a_room_stops_indexing_names_with_format_16_and_can_erase_messages_from_before_and_after() {
+    let dir = dir();
+    let mut state = open(dir.path());
+    let mut index = 0;
+    let mut rows_after = |format, lines: &[&str]| {
+        state.begin().expect("it begins");
+        state.allow(Format(format)).expect("it knows all steps");
+        for line in lines {
+            index += 1;
+            let command = Command::parse(line).expect("a command");
+            chat::apply(&mut state, index, Millis(index), true, &Quota::NONE, &command, &mut Vec::<Effect>::new())
+                .expect("the state takes it");
+        }
+        state.commit().expect("it commits");
+        settle(&mut state);
+        assert_tidy(&state);
+        crate::number::number(&state.conn, "SELECT count(*) FROM conversations", []).expect("it counts")
+    };
+    assert_eq!(rows_after(15, &["|1|ann", "ann#1|14|#ops", "ann#1|5|#ops|before"]), Some(1));
+    assert_eq!(rows_after(16, &["ann#1|5|#ops|after", "ann#1|5|#ops|later"]), Some(1));
+    assert_eq!(rows_after(16, &["operator|@k|8|3,4,5"]), Some(0));
+    assert_eq!(state.messages_count().expect("it counts"), 0);
+}
