@@ -7,9 +7,10 @@
 
 use std::cell::RefCell;
 use std::cmp::Ordering;
-use std::collections::HashSet;
 use std::hash::{BuildHasher, RandomState};
 use std::rc::Rc;
+
+use foldhash::HashSet;
 
 /// The average number of names in a block.
 const BLOCK_NAMES: u64 = 32;
