@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use anyhow::Context;
 use drill::{Cluster, pass};
 use rustix::process::{Pid, Resource, Rlimit, getrlimit, setrlimit};
-use rustix::thread::{CpuSet, sched_getcpu, sched_setaffinity};
+use rustix::thread::{CpuSet, sched_getaffinity, sched_getcpu, sched_setaffinity};
 use socket2::{Domain, Socket, Type};
 
 /// The unit in which `/proc` counts processor time, on every Linux.
@@ -38,12 +38,21 @@ pub fn cpu_of(pid: &str) -> anyhow::Result<Duration> {
     Ok(Duration::from_millis(ticks * 1000 / TICKS_PER_SECOND))
 }
 
-/// Confines all threads of a replica to one core. Threads that it starts later inherit that.
-pub fn confine_to_one_core(cluster: &Cluster, id: u16) -> anyhow::Result<()> {
+/// Confines a replica to one core, and moves the other replicas to the remaining cores, as if they had other hosts.
+pub fn confine_to_one_core(cluster: &Cluster, confined: u16) -> anyhow::Result<()> {
+    let number = sched_getcpu();
     let mut core = CpuSet::new();
-    core.set(sched_getcpu());
-    for thread in fs::read_dir(format!("/proc/{}/task", cluster.pid(id)?.as_raw_nonzero()))? {
-        sched_setaffinity(Pid::from_raw(thread?.file_name().to_string_lossy().parse()?), &core)?;
+    core.set(number);
+    let mut others = sched_getaffinity(None)?;
+    if others.count() > 1 {
+        others.unset(number);
+    }
+    for id in cluster.ids() {
+        // Threads that start later inherit their cores.
+        for thread in fs::read_dir(format!("/proc/{}/task", cluster.pid(id)?.as_raw_nonzero()))? {
+            let thread = Pid::from_raw(thread?.file_name().to_string_lossy().parse()?);
+            sched_setaffinity(thread, if id == confined { &core } else { &others })?;
+        }
     }
     Ok(())
 }
