@@ -65,17 +65,18 @@ pub fn run(args: &Args) -> anyhow::Result<()> {
     for load in loads {
         let written = load.finish();
         anyhow::ensure!(written.gave_up.is_none(), "a client gave up: {:?}", written.gave_up);
-        waits.extend(written.sent.iter().map(|sent| sent.acked - sent.began));
+        waits.extend(written.sent.iter().map(|sent| (sent.acked - sent.began, sent.began)));
     }
     waits.sort_unstable();
-    let [p99, longest] = [waits.len() * 99 / 100, waits.len() - 1].map(|at| waits[at]);
+    let [(p99, _), (longest, longest_at)] = [waits.len() * 99 / 100, waits.len() - 1].map(|at| waits[at]);
     println!(
-        "import|messages={}|seconds={:.1}|memory_mib={memory_mib}|sent={}|p99_wait_ms={}|longest_wait_ms={}",
+        "import|messages={}|seconds={:.1}|memory_mib={memory_mib}|sent={}|p99_wait_ms={}|longest_wait_ms={}|longest_wait_at_s={:.1}",
         args.messages,
         took.as_secs_f64(),
         waits.len(),
         p99.as_millis(),
-        longest.as_millis()
+        longest.as_millis(),
+        longest_at.saturating_duration_since(began).as_secs_f64()
     );
     anyhow::ensure!(took <= time_max && memory_mib <= MEMORY_MIB_MAX && longest < WAIT_MAX, "a limit was exceeded");
     Ok(())
