@@ -19,8 +19,11 @@ const cluster = await startReplicas({ accounts: { signup: 'closed' } });
 const told = (page, text) => until(`an alert says: ${text}`, async () => `${await page.getByRole('alert').allInnerTexts()}`.replace(/[\u2068\u2069]/g, '').includes(text));
 /** @param {Page} page */
 const dialog = (page) => page.getByRole('dialog').last();
-/** @param {Page} page */
-const close = (page) => page.keyboard.press('Escape');
+/** Closes all dialogs. A form on top of one stays open until its request is answered. @param {Page} page */
+const close = (page) => until('no dialog is open', async () => {
+  await page.keyboard.press('Escape');
+  return (await page.getByRole('dialog').count()) === 0;
+});
 /** @param {Page} page */
 const stored = (page) => page.evaluate(() => JSON.stringify([localStorage, sessionStorage, location.href]));
 
