@@ -17,7 +17,7 @@ use plainsong_replica::session::SessionConfig;
 use plainsong_replica::session::core::{SessionActions, SessionCore};
 use plainsong_replica::session::delivery::backlog::Backlog;
 use plainsong_replica::session::limits::window::MemoryBudget;
-use plainsong_replica::session::messages::{SessionId, SessionUpdate};
+use plainsong_replica::session::messages::{SessionId, SessionResponse, SessionUpdate};
 use tokio::io::{AsyncRead, AsyncWrite};
 
 use super::io::Io;
@@ -163,6 +163,11 @@ impl Session {
         !self.updates.as_slice().is_empty()
     }
 
+    /// Returns whether updates are waiting, and all of them are answers to queries.
+    pub(super) fn has_only_answers(&self) -> bool {
+        self.has_updates() && self.updates.as_slice().iter().all(is_answer)
+    }
+
     /// Lets the core process some of the waiting updates, in one turn.
     pub(super) fn process_next_update(&mut self, ctx: &mut Context<Self>) {
         let mut updates = std::mem::take(&mut self.updates);
@@ -216,18 +221,24 @@ impl Actor for Session {
     }
 }
 
+fn is_answer(update: &SessionUpdate) -> bool {
+    matches!(update, SessionUpdate::Answered(_, Ok(SessionResponse::Answer(_)), _))
+}
+
 impl Handler<SessionUpdates> for Session {
     type Result = ();
 
-    fn handle(&mut self, SessionUpdates(updates): SessionUpdates, ctx: &mut Self::Context) {
+    fn handle(&mut self, SessionUpdates(mut updates): SessionUpdates, ctx: &mut Self::Context) {
         self.backlog.handled(updates.len());
-        if self.has_updates() {
+        if self.has_only_answers() {
+            updates.splice(..0, std::mem::take(&mut self.updates));
+        } else if self.has_updates() {
             let earlier = std::mem::take(&mut self.updates);
             self.turn(ctx, |core| core.on_updates(earlier.collect()));
         }
         self.updates = updates.into_iter();
-        // An answer starts the next request of a pipeline, so a paused connection must wait for it, too.
-        if self.core.account().is_some() || self.paused_until(Instant::now()).is_none() {
+        // `Io` passes answers on when it is their user's turn.
+        if !self.has_only_answers() {
             self.process_next_update(ctx);
         }
     }

@@ -71,7 +71,7 @@ where
         let mut has_progress = !self.is_write_closed
             && self.writer.poll_kernel_if_due(&mut session.outgoing, session.core.watch(), now)?;
         self.write(session, &mut budget, ctx, task)?;
-        while session.has_updates() && session.paused_until(now).is_none() {
+        while session.has_updates() && self.may_update(session, now, task) {
             has_progress = false;
             if session.core.watch() == AckPolling::Close {
                 self.writer.poll_kernel_now(&mut session.outgoing)?;
@@ -110,6 +110,12 @@ where
         };
         self.alarm.set([deadline, next_poll_at, session.paused_until(now)].into_iter().flatten().min(), now, task);
         Ok(())
+    }
+
+    /// An answer can take long to print, and starts the next request of a pipeline. So it waits for its user's turn, like input.
+    fn may_update(&mut self, session: &Session, now: Instant, task: &TaskContext<'_>) -> bool {
+        !session.has_only_answers()
+            || session.paused_until(now).is_none() && self.scheduler_entry.may_work(session.user(), task.waker())
     }
 
     fn write(
