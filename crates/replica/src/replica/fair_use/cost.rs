@@ -9,6 +9,8 @@ use crate::replica::delivery::fanout::FANOUT_CONNECTIONS_MIN;
 const FEW_ROWS: usize = 4;
 /// The cost of storing an idempotency key and deleting the oldest one, in microseconds.
 const KEY: usize = 12;
+/// The cost of storing and indexing the mentions of a message, in microseconds. Unlike the message, they are not written in batches.
+const MENTIONS: usize = 24;
 /// The cost of a write that can touch thousands of rows, in microseconds. Most touch few, but hundreds of such writes must not be in flight
 /// at once.
 const MANY_ROWS: usize = 200;
@@ -25,7 +27,8 @@ const BYTES: usize = 64;
 pub fn estimate(command: &Command, bytes: usize, readers: u32) -> u32 {
     let more = match command {
         Command::Send { context, .. } => {
-            message_pushes(readers.saturating_sub(1) as usize) + FEW_ROWS * context.mentions.names()
+            let mentions = if context.mentions.is_empty() { 0 } else { MENTIONS + FEW_ROWS * context.mentions.names() };
+            message_pushes(readers.saturating_sub(1) as usize) + mentions
         }
         Command::Change { change: change @ Change::Paging(_), .. } => MANY_ROWS.max(FEW_ROWS * change.rows() as usize),
         Command::Change { .. } | Command::Delete { .. } | Command::Ticket { .. } | Command::Redeem(_) => MANY_ROWS,
@@ -85,5 +88,13 @@ mod tests {
     #[test]
     fn a_larger_room_never_costs_less() {
         assert!((0..2_000).map(message_pushes).is_sorted());
+    }
+
+    #[test]
+    fn a_single_mention_costs_more_than_its_message() {
+        let mut send = Command::parse("ann#2|5|#ops|@all").expect("a command");
+        let Command::Send { context, .. } = &mut send else { panic!("{send:?}") };
+        context.mentions = chat::Mentions::of("@all");
+        assert_eq!(estimate(&send, 0, 1) as usize, 2 * FEW_ROWS + MENTIONS);
     }
 }
