@@ -232,7 +232,7 @@ impl Replica {
             }
             self.requests.send_writes(cx, leader);
         }
-        self.requests.propose_batch(cx, &self.clients.online);
+        self.requests.propose_batch(cx, &self.clients.online, self.state.last_submitted());
         if destination.is_some() {
             self.requests.submit_reads(cx);
         }

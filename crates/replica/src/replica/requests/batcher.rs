@@ -16,6 +16,8 @@ const IN_ROUND: (Duration, Duration) = (Duration::from_millis(2), Duration::from
 const AFTER_ROUND: (Duration, Duration) = (Duration::from_millis(1), Duration::from_micros(40));
 /// The upper limit for each of the two waits for more proposals.
 const WAIT_MAX: Duration = Duration::from_millis(8);
+/// The longest that proposals wait for a state that is behind.
+const HOLD_MAX: Duration = Duration::from_millis(50);
 /// Proposals of this many bytes go at once: while the disks write them, the processors can work on the next round. With less, the
 /// state is rarely idle under load, and each of the queries of a `find` waits for it.
 const BYTES_MAX: usize = 64 << 10;
@@ -28,6 +30,7 @@ pub struct ProposalBatcher {
     bytes: usize,
     /// When the gathered proposals must be appended, or `None` if there are none.
     pub due: Option<Instant>,
+    held_until: Option<Instant>,
     /// The number of proposals in the last round.
     last: usize,
     /// After a round has ended: how many proposals the next one waits for, and until when.
@@ -45,6 +48,12 @@ impl ProposalBatcher {
         self.due = self.due.or(Some(now + self.wait(IN_ROUND)));
     }
 
+    /// Holds the gathered proposals back. Returns `false` if there are none, or they have been held for long enough.
+    pub fn try_hold(&mut self, now: Instant) -> bool {
+        self.due = self.due.map(|_| *self.held_until.get_or_insert(now + HOLD_MAX));
+        self.due.is_some_and(|due| now < due)
+    }
+
     /// Takes the gathered proposals, unless they should wait for more or are not for `term`. `is_in_round` says whether the log has
     /// uncommitted entries. Call it after each batch of events, so that it notices when those are committed.
     pub fn take(&mut self, term: Term, is_in_round: bool, now: Instant) -> Option<Vec<Bytes>> {
@@ -56,7 +65,7 @@ impl ProposalBatcher {
             are_few = self.payloads.len() < count;
             self.due = self.due.and(Some(until));
         }
-        if now < self.due? && are_few && self.bytes < BYTES_MAX {
+        if now < self.due? && are_few && self.bytes < BYTES_MAX && self.held_until.is_none() {
             return None;
         }
         let gathered = std::mem::replace(self, Self { term: self.term, last: self.payloads.len(), ..Self::default() });
@@ -118,5 +127,16 @@ mod tests {
         let mut batcher = gathered(&[1], now);
         batcher.add(Term(2), vec![Bytes::from("ab")], now);
         assert_eq!(sizes(batcher.take(Term(2), false, now)), [2]);
+    }
+
+    #[test]
+    fn proposals_are_held_for_a_limited_time_and_then_wait_for_nothing_else() {
+        let now = Instant::now();
+        let mut batcher = gathered(&[1], now);
+        assert!(batcher.try_hold(now) && batcher.try_hold(now + HOLD_MAX / 2));
+        assert_eq!(batcher.due, Some(now + HOLD_MAX));
+        assert!(!batcher.try_hold(now + HOLD_MAX));
+        assert_eq!(sizes(batcher.take(Term(1), true, now + HOLD_MAX)), [1]);
+        assert!(!batcher.try_hold(now + HOLD_MAX) && batcher.due.is_none());
     }
 }

@@ -1,6 +1,7 @@
 //! The path of a request from its arrival to its reply, and the order in which waiting requests are served.
 
 pub(super) mod admission;
+mod apply_lag;
 pub(crate) mod batcher;
 pub(crate) mod idle_followers;
 pub mod metrics;
@@ -38,6 +39,7 @@ pub(crate) struct Requests {
     /// The leader to which requests were sent last.
     sent_to: Option<(Term, ReplicaId)>,
     pub batcher: ProposalBatcher,
+    apply_lag: apply_lag::ApplyLag,
     pub idle_followers: IdleFollowers,
     /// The refusals that are not delivered yet. The replica empties this queue after each batch of events.
     pub refusals: VecDeque<Refusal>,
@@ -52,6 +54,7 @@ impl Requests {
             reads: ReadQueue::default(),
             sent_to: None,
             batcher: ProposalBatcher::default(),
+            apply_lag: apply_lag::ApplyLag::default(),
             idle_followers: IdleFollowers::default(),
             refusals: VecDeque::new(),
             last_task_request: TaskRequest(0),

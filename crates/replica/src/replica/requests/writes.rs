@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use bytes::{Bytes, BytesMut};
 use chat::{Command, Outcome, Quota, RetryCode};
-use plainsong_consensus::{Frame, Input, ReplicaId, Term};
+use plainsong_consensus::{Frame, Index, Input, ReplicaId, Term};
 
 use super::Requests;
 use super::refusals::{self, Refusal, retry};
@@ -107,8 +107,12 @@ impl Requests {
         }
     }
 
-    /// Appends the proposals that have gathered at the leader, unless they wait for more.
-    pub fn propose_batch(&mut self, cx: &mut Context, online: &Online) {
+    /// Appends the proposals that have gathered at the leader, unless they wait for more, or for the state to apply the entries up to
+    /// `submitted`.
+    pub fn propose_batch(&mut self, cx: &mut Context, online: &Online, submitted: Index) {
+        if self.apply_lag.observe(submitted, cx.node.applied(), cx.now.at) && self.batcher.try_hold(cx.now.at) {
+            return;
+        }
         let is_in_round = cx.node.commit() < cx.node.last();
         if let Some(payloads) = self.batcher.take(cx.node.status().term, is_in_round, cx.now.at) {
             cx.step(Input::Propose(stamp(cx, online, payloads)));
