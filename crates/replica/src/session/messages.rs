@@ -221,6 +221,12 @@ pub enum SessionUpdate {
     DiskIsSlow,
 }
 
+/// Returns whether there are updates, and all of them answer queries. Only such updates may wait for their user's turn.
+pub fn are_only_answers(updates: &[SessionUpdate]) -> bool {
+    let is_answer = |update| matches!(update, &SessionUpdate::Answered(_, Ok(SessionResponse::Answer(_)), _));
+    !updates.is_empty() && updates.iter().all(is_answer)
+}
+
 /// The content of `status`, as this replica knows it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ClusterStatus {

@@ -17,7 +17,7 @@ use plainsong_replica::session::SessionConfig;
 use plainsong_replica::session::core::{SessionActions, SessionCore};
 use plainsong_replica::session::delivery::backlog::Backlog;
 use plainsong_replica::session::limits::window::MemoryBudget;
-use plainsong_replica::session::messages::{SessionId, SessionResponse, SessionUpdate};
+use plainsong_replica::session::messages::{SessionId, SessionUpdate, are_only_answers};
 use tokio::io::{AsyncRead, AsyncWrite};
 
 use super::io::Io;
@@ -165,7 +165,7 @@ impl Session {
 
     /// Returns whether updates are waiting, and all of them are answers to queries.
     pub(super) fn has_only_answers(&self) -> bool {
-        self.has_updates() && self.updates.as_slice().iter().all(is_answer)
+        are_only_answers(self.updates.as_slice())
     }
 
     /// Lets the core process some of the waiting updates, in one turn.
@@ -219,10 +219,6 @@ impl Actor for Session {
     fn stopped(&mut self, _: &mut Self::Context) {
         self.notify_closed();
     }
-}
-
-fn is_answer(update: &SessionUpdate) -> bool {
-    matches!(update, SessionUpdate::Answered(_, Ok(SessionResponse::Answer(_)), _))
 }
 
 impl Handler<SessionUpdates> for Session {
