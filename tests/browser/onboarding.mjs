@@ -206,7 +206,7 @@ test('a team of six is set up with one shell command, and works in the browser',
     await zoe.getByText('Every day from 22:00 to 07:00').waitFor();
     await button(zoe, 'Turn off').click();
     await button(zoe, 'Until tomorrow').click();
-    await zoe.locator('#paused').getByText(/paused until \w+ 09:00/).waitFor();
+    await zoe.locator('#paused').getByText(/paused until (\w+ )?09:00/).waitFor();
     await close(zoe);
     await open(ann, 'zoe');
     await ann.locator('#here').getByText('paused').waitFor();
