@@ -80,15 +80,16 @@ impl History {
     /// Reads the entries `from..=to`, like [`LogReader::read`]: as many as fit in `bytes_max`, and at least one if there is any. The result
     /// begins after `from` only if neither the archive nor the log has that entry.
     pub fn read(&self, from: Index, to: Index, bytes_max: usize) -> Result<Vec<Entry>, StorageError> {
-        if from < self.log.first()?
-            && let Some(dir) = &self.archive
-        {
-            let entries = self.read_archive(dir, from, to, bytes_max)?;
-            if !entries.is_empty() {
+        let Some(dir) = &self.archive else { return self.log.read(from, to, bytes_max) };
+        if from >= self.log.first()? {
+            let entries = self.log.read(from, to, bytes_max)?;
+            // Otherwise a running replica has just moved the entry to the archive.
+            if from >= self.log.first()? {
                 return Ok(entries);
             }
         }
-        self.log.read(from, to, bytes_max)
+        let entries = self.read_archive(dir, from, to, bytes_max)?;
+        if entries.is_empty() { self.log.read(from, to, bytes_max) } else { Ok(entries) }
     }
 
     fn read_archive(&self, dir: &Path, from: Index, to: Index, bytes_max: usize) -> Result<Vec<Entry>, StorageError> {
