@@ -15,7 +15,7 @@ use plainsong_storage::{CurrentState, FileStore};
 
 use super::backup::is_serving;
 use super::missing::{self, FETCHED_WITHIN};
-use super::{ReplicaDirArgs, cannot_proceed};
+use super::{ReplicaDirArgs, WRITTEN_WITHIN, cannot_proceed};
 use crate::terminal::output;
 use crate::terminal::progress::ProgressLine;
 use crate::terminal::time::utc;
@@ -29,8 +29,6 @@ pub const HELP: &str = "Examples:\n  plainsong export -i 1 --to team.zip\n  plai
 const LEFT_OUT: &str = "an export is not a backup: it leaves out passwords, tickets, links, push subscriptions, read marks, blocks, quiet \
     hours, on-call settings and job heartbeats; see docs/hosting/export.md";
 
-/// How long to wait for a serving replica to write its state, before the rest of its log is applied to a copy.
-const WRITTEN_WITHIN: Duration = Duration::from_secs(5);
 /// The pause between two checks for a file that the replica is still fetching.
 const FETCH_PAUSE: Duration = Duration::from_millis(500);
 

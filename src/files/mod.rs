@@ -13,11 +13,15 @@ pub(super) mod verify;
 
 use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use clap::{ArgGroup, Args, ValueHint};
 
 use super::{DataArg, Exit, Failure, load};
 use crate::terminal::output;
+
+/// How long a tool waits for a running replica to write its state.
+const WRITTEN_WITHIN: Duration = Duration::from_secs(5);
 
 /// The replica whose files a tool uses.
 #[derive(Args, Debug, Default)]

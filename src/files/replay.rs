@@ -6,6 +6,7 @@
 use std::fs;
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use chat::prelude::*;
 use chat::{HistoryPage, MessageId, Millis, Name};
@@ -13,10 +14,10 @@ use clap::{Args, ValueHint};
 use plainsong_consensus::Index;
 use plainsong_replica::machine::MachineStorage as _;
 use plainsong_storage::{
-    History, LogReader, ReplaySources, ReplayTarget, ScratchDir, StateSource, StateStore, StateView, replay,
+    History, LogReader, ReplaySources, ReplayTarget, ScratchDir, StateSource, StateStore, StateView, is_backup, replay,
 };
 
-use super::{LogSourceArgs, cannot_proceed};
+use super::{LogSourceArgs, WRITTEN_WITHIN, cannot_proceed};
 use crate::terminal::output;
 use crate::terminal::progress::ProgressLine;
 use crate::terminal::time::past;
@@ -95,12 +96,14 @@ fn fill(from: ReplaySources<'_>, args: &ReplayArgs) -> Result<(), Failure> {
 
 fn goal(history: &History, origin: &StateSource, dir: &Path, args: &ReplayArgs) -> Result<ReplayTarget, Failure> {
     let last = history.last()?;
-    // The entries that the replica has applied are committed. Later ones may be committed or replaced.
-    let committed = StateView::open(dir).ok().flatten().map(|view| view.store().applied());
     let asked = args.to_index.map(Index);
     if let Some(asked) = asked.filter(|asked| *asked > last) {
         return Err(cannot_proceed(format!("the log ends at entry {last}: there is no entry {asked}")));
     }
+    // The entries that the replica has applied are committed. Later ones may be committed or replaced.
+    let patience = if is_backup(dir) { Duration::ZERO } else { WRITTEN_WITHIN };
+    let written = StateView::open_after(dir, asked.unwrap_or(last), patience);
+    let committed = written.ok().flatten().map(|view| view.store().applied());
     let index = asked.unwrap_or(committed.unwrap_or(last)).min(last);
     if committed.is_none_or(|committed| index > committed) {
         let known = committed.unwrap_or_default();
@@ -113,6 +116,12 @@ fn goal(history: &History, origin: &StateSource, dir: &Path, args: &ReplayArgs) 
         // Between the base and the first entry of the log, there is only the base state.
         Some(until) => history.last_at(until.0, index)?.or((origin.time <= until.0).then_some(origin.at)),
     };
+    if asked.is_none() && found == Some(index) && index < last {
+        output::print_stderr(&format!(
+            "the entries after {index} are left out, because this replica has not stored their results. They may include acknowledged \
+             messages: to replay them too, use --to-index {last}"
+        ));
+    }
     match (found, args.until) {
         (Some(Index(0)), Some(until)) => Err(cannot_proceed(format!("all entries are later than {until}"))),
         (Some(found), _) if found >= origin.at => Ok(ReplayTarget::index(found)),

@@ -16,6 +16,7 @@ use rusqlite::Connection;
 
 use crate::harness::{EXIT_UNAVAILABLE, PATIENCE, await_log, last_follower, run, says, start, three, together};
 use crate::person::Person;
+use crate::snapshots::lose_state;
 
 /// Two entries with so much between them have different times.
 const CLOCK_STEP: Duration = Duration::from_millis(20);
@@ -23,6 +24,33 @@ const CLOCK_STEP: Duration = Duration::from_millis(20);
 fn run_sql(cluster: &Cluster, id: u16, file: &str, sql: &str) {
     let conn = Connection::open(cluster.data_dir(id).join(file)).expect("a stopped replica's file");
     assert!(conn.execute(sql, []).expect("it is written") > 0, "{sql}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn replay_includes_the_newest_message_or_says_how_to_get_it() {
+    let _turn = together();
+    let mut cluster = start(1, "");
+    let replay = |cluster: &Cluster, name: &str, more: &[&str]| {
+        let into = cluster.dir().join(name).display().to_string();
+        says(cluster, 0, &[&["replay", "-i", "1", "--into", &into, "--mailbox", "ann"], more].concat())
+    };
+    let mut ann = Person::new(&cluster, 1, "ann");
+    ann.sends("ann", "the first");
+    let running = replay(&cluster, "running", &[]);
+    assert!(running.contains("|the first\n") && !running.contains("left out"), "{running}");
+
+    // A crash leaves a state that is older than the log.
+    let dir = cluster.data_dir(1);
+    let older = cluster.dir().join("running/state.db");
+    ann.sends("ann", "the second");
+    cluster.kill(1).expect("it ran");
+    lose_state(&cluster, 1);
+    fs::copy(older, dir.join("state.db")).expect("it is copied");
+    let last = LogReader::open(&dir).and_then(|log| log.last()).expect("there is a log").to_string();
+    let crashed = replay(&cluster, "crashed", &[]);
+    assert!(crashed.contains(&format!("use --to-index {last}")) && !crashed.contains("the second"), "{crashed}");
+    assert!(replay(&cluster, "whole", &["--to-index", &last]).contains("|the second\n"));
 }
 
 #[test]
@@ -40,18 +68,12 @@ fn replay_shows_an_earlier_mailbox_and_damage_is_reported_and_repaired() {
     let then = says(&cluster, 0, &words);
     assert!(then.contains(&format!("msg|{first}|ann|")) && then.contains("|the first\n"), "{then}");
     assert!(!then.contains("the second"), "{then}");
-    // By a time: that of the first one, in which it is. What a running replica has applied it writes a little later.
     let log = says(&cluster, 0, &["log", "-i", "1", "--kind", "send"]);
     let sent = log.lines().find(|line| line.ends_with("|the first")).and_then(|line| line.split('|').nth(2));
-    let mut rounds = 0;
-    let mail = wait_until("the first one is in the state", PATIENCE, || {
-        rounds += 1;
-        let then = cluster.dir().join(format!("by-time-{rounds}")).display().to_string();
-        let by_time = ["replay", "-i", "1", "--into", &then, "--until", sent?, "--mailbox", "ann"];
-        let mail = String::from_utf8(run(&cluster, &by_time).stdout).ok()?;
-        mail.contains("|the first\n").then_some(mail)
-    });
-    assert!(!mail.expect("it is written").contains("the second"));
+    let then = cluster.dir().join("by-time").display().to_string();
+    let until = sent.expect("the log has the first message");
+    let mail = says(&cluster, 0, &["replay", "-i", "1", "--into", &then, "--until", until, "--mailbox", "ann"]);
+    assert!(mail.contains("|the first\n") && !mail.contains("the second"), "{mail}");
     assert!(says(&cluster, 1, &["replay", "-i", "1", "--into", &into, "--to-index", "2"]).contains("new directory"));
 
     let leader = cluster.await_leader().expect("a leader");

@@ -1,7 +1,7 @@
 //! Gives a tool the state after all entries that a replica's log has, whether the replica runs or not.
 
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use plainsong_replica::machine::MachineStorage as _;
 
@@ -11,9 +11,6 @@ use super::log::LogReader;
 use super::replay::{ReplaySources, ReplayTarget, replay};
 use super::scratch::ScratchDir;
 use super::state::{self, StateStore, StateView};
-
-/// The pause between two checks of whether a running replica has written its state.
-const WRITE_PAUSE: Duration = Duration::from_millis(50);
 
 /// A consistent, read-only state that includes every entry that the replica's log had when it was opened.
 #[derive(Debug)]
@@ -29,13 +26,8 @@ impl CurrentState {
     pub fn open(dir: &Path, patience: Duration, scratch: &Path) -> Result<Self, StorageError> {
         let log = LogReader::open(dir)?;
         let last = log.last()?;
-        let deadline = Instant::now() + patience;
-        loop {
-            match StateView::open(dir)? {
-                Some(view) if view.store().applied() >= last => return Ok(Self { view, _copy: None }),
-                _ if Instant::now() >= deadline => break,
-                _ => std::thread::sleep(WRITE_PAUSE),
-            }
+        if let Some(view) = StateView::open_after(dir, last, patience)?.filter(|view| view.store().applied() >= last) {
+            return Ok(Self { view, _copy: None });
         }
         let folder = ScratchDir::new_in(scratch)?;
         if dir.join(state::FILE).exists() {

@@ -5,8 +5,10 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
 
-use plainsong_replica::machine::Formats;
+use plainsong_consensus::Index;
+use plainsong_replica::machine::{Formats, MachineStorage as _};
 
 use super::{Difference, StateStore, compare};
 use crate::db;
@@ -19,6 +21,9 @@ use crate::state::tables::schema;
 /// How many messages stay in the memtable of a scratch state, from which no replica serves: about 50 MB. Their rows are written together,
 /// in the order of the file.
 const SCRATCH_MEMTABLE_MAX: usize = 1 << 18;
+
+/// The pause between two checks of whether a running replica has written its state.
+const WRITE_PAUSE: Duration = Duration::from_millis(50);
 
 /// A read-only view of a state's file at one moment. A running replica's write-ahead log grows until the view is dropped.
 #[derive(Debug)]
@@ -37,6 +42,19 @@ impl StateView {
             StateStore::load(conn, Formats::for_this_process()).map(Self)
         };
         open().map(Some).map_err(StorageError::of_state)
+    }
+
+    /// Opens a view once the file includes the entry `index`, or as it is after `patience`. A running replica writes its state up to a
+    /// second after it has answered its clients.
+    pub fn open_after(dir: &Path, index: Index, patience: Duration) -> Result<Option<Self>, StorageError> {
+        let deadline = Instant::now() + patience;
+        while Instant::now() < deadline {
+            if let Some(view) = Self::open(dir)?.filter(|view| view.0.applied() >= index) {
+                return Ok(Some(view));
+            }
+            std::thread::sleep(WRITE_PAUSE);
+        }
+        Self::open(dir)
     }
 
     /// Returns the store, which is read through [`chat::Storage`] and [`plainsong_replica::machine::MachineStorage`].
