@@ -16,6 +16,7 @@ mod report;
 mod roster;
 mod scratch;
 mod slack;
+mod sorter;
 mod source;
 mod spool;
 mod team;

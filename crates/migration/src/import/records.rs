@@ -44,7 +44,7 @@ impl Plan {
         let parse = |line: io::Result<String>| {
             ImportStep::parse(&line?).ok_or_else(|| io::Error::other("the temporary file of the messages is damaged"))
         };
-        let messages = BufReader::new(self.messages.reader()).lines().map(parse);
+        let messages = BufReader::new(self.messages.reader(0)).lines().map(parse);
 
         let rooms: Vec<_> =
             self.rooms.iter().map(|room| (room.name.clone(), room.members.clone(), room.is_open)).collect();

@@ -3,22 +3,67 @@
 //! The command usually runs on a replica's host. If the kernel wrote hundreds of megabytes at once, or freed them, that replica's `fsync`
 //! would wait for most of a second. So these files are written to the disk, and later freed, a few megabytes at a time.
 
-use std::env;
+use std::cell::Cell;
 use std::fs::File;
 use std::io::{self, BufWriter, Read, Write};
 use std::os::unix::fs::FileExt as _;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
+use std::{env, thread};
+
+use rusqlite::{CachedStatement, Connection};
+use tempfile::NamedTempFile;
+
+use crate::error::Result;
 
 /// The bytes after which a file is flushed to the disk.
 const WRITE_STEP_BYTES: u64 = 4 << 20;
 /// The bytes that are freed at a time.
-const FREE_STEP_BYTES: u64 = 16 << 20;
+const FREE_STEP_BYTES: u64 = 4 << 20;
+/// After freeing one step, the disk is left to others for this many times as long as the step took.
+const FREE_PAUSE_FACTOR: u32 = 4;
+const FREE_PAUSE_MAX: Duration = Duration::from_millis(20);
+/// The number of statements after which a database's file is flushed to the disk.
+const WRITE_STEP_STATEMENTS: u64 = 1 << 16;
 
-/// Creates a file without a name, which the system deletes even if the process is killed. Like SQLite, it tries `$TMPDIR`, `/var/tmp`, `/tmp`
-/// and the current directory. `/tmp` comes late because it may be in memory, and the container image has none.
+/// Creates a file without a name, which the system deletes even if the process is killed.
 pub(super) fn temporary_file() -> io::Result<File> {
+    named_file().map(NamedTempFile::into_file)
+}
+
+/// Like SQLite, this tries `$TMPDIR`, `/var/tmp`, `/tmp` and the current directory. `/tmp` comes late because it may be in memory, and the
+/// container image has none.
+fn named_file() -> io::Result<NamedTempFile> {
     let folders = env::var_os("TMPDIR").into_iter().chain(["/var/tmp".into(), "/tmp".into()]);
-    folders.map(tempfile::tempfile_in).find(Result::is_ok).unwrap_or_else(|| tempfile::tempfile_in("."))
+    folders.map(NamedTempFile::new_in).find(io::Result::is_ok).unwrap_or_else(|| NamedTempFile::new_in("."))
+}
+
+/// A database in a temporary file.
+pub(super) struct ScratchDb {
+    // It is closed before the file is freed.
+    conn: Connection,
+    file: ScratchFile,
+    statements: Cell<u64>,
+}
+
+impl ScratchDb {
+    pub fn new(schema: &str) -> Result<Self> {
+        let file = named_file()?;
+        let conn = Connection::open(file.path())?;
+        // Within one transaction and without a journal, SQLite does not need the file's name again.
+        conn.execute_batch("PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; PRAGMA cache_size = -24000; BEGIN")?;
+        conn.execute_batch(schema)?;
+        Ok(Self { conn, file: ScratchFile(file.into_file()), statements: Cell::new(0) })
+    }
+
+    /// Returns a statement for one execution.
+    pub fn prepare(&self, sql: &str) -> Result<CachedStatement<'_>> {
+        self.statements.set(self.statements.get() + 1);
+        if self.statements.get().is_multiple_of(WRITE_STEP_STATEMENTS) {
+            self.file.0.sync_data()?;
+        }
+        Ok(self.conn.prepare_cached(sql)?)
+    }
 }
 
 /// Writes a large temporary file, and flushes it to the disk in steps.
@@ -67,14 +112,17 @@ impl Write for ScratchWriter {
 pub(super) struct ScratchFile(File);
 
 impl ScratchFile {
-    /// Fills `buffer` with the bytes at `offset`.
-    pub fn read_exact_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<()> {
-        self.0.read_exact_at(buffer, offset)
+    /// Returns a reader that starts at `offset`.
+    pub fn reader(self: &Arc<Self>, offset: u64) -> impl Read + use<> {
+        ScratchReader { file: Arc::clone(self), offset }
     }
 
-    /// Returns a reader that starts at the beginning of the file.
-    pub fn reader(self: &Arc<Self>) -> impl Read + use<> {
-        ScratchReader { file: Arc::clone(self), offset: 0 }
+    fn shrink_and_pause(&self, length: u64) -> io::Result<()> {
+        let began = Instant::now();
+        self.0.set_len(length)?;
+        self.0.sync_data()?;
+        thread::sleep(FREE_PAUSE_MAX.min(FREE_PAUSE_FACTOR * began.elapsed()));
+        Ok(())
     }
 }
 
@@ -82,9 +130,8 @@ impl Drop for ScratchFile {
     fn drop(&mut self) {
         let length = self.0.metadata().map_or(0, |found| found.len());
         // After an error, closing the file frees the rest.
-        let _ = (1..=length / FREE_STEP_BYTES)
-            .rev()
-            .try_for_each(|steps| self.0.set_len(steps * FREE_STEP_BYTES).and_then(|()| self.0.sync_data()));
+        let _ =
+            (1..=length / FREE_STEP_BYTES).rev().try_for_each(|steps| self.shrink_and_pause(steps * FREE_STEP_BYTES));
     }
 }
 
@@ -113,12 +160,24 @@ mod tests {
         assert_eq!(writer.length(), written.len() as u64);
         let file = writer.share().expect("flushed");
         drop(writer);
-        let readers = [file.reader(), file.reader()];
+        let readers = [file.reader(0), file.reader(0)];
         drop(file);
         for mut reader in readers {
             let mut read = Vec::new();
             reader.read_to_end(&mut read).expect("read");
             assert!(read == written);
         }
+    }
+
+    #[test]
+    fn a_database_outgrows_its_cache_in_a_file_without_a_name() {
+        let db = ScratchDb::new("CREATE TABLE rows (value); PRAGMA cache_size = 10").expect("a temporary file");
+        assert!(!std::fs::exists(db.conn.path().expect("it had a name")).expect("its folder is readable"));
+        for _ in 0..1_000 {
+            db.prepare("INSERT INTO rows VALUES (zeroblob(1000))").expect("valid").execute([]).expect("written");
+        }
+        assert!(db.file.0.metadata().expect("it is open").len() > 500_000);
+        let mut sum = db.prepare("SELECT sum(length(value)) FROM rows").expect("valid");
+        assert_eq!(sum.query_row([], |row| row.get::<_, i64>(0)).expect("read"), 1_000_000);
     }
 }

@@ -1,21 +1,19 @@
-//! Keeps the messages of an export in a temporary file, and returns them oldest first. A temporary database sorts their positions.
+//! Keeps the messages of an export in temporary files, and returns them oldest first.
 
-use std::io::Write as _;
-
-use rusqlite::{Connection, params};
+use rusqlite::OptionalExtension as _;
 use sha2::{Digest as _, Sha256};
 
-use super::scratch::ScratchWriter;
+use super::scratch::ScratchDb;
+use super::sorter::Sorter;
 use super::team::{ChatId, Post};
 use crate::error::Result;
 
-/// The database has no name, so the system deletes it even if the process is killed. Its cache also bounds the memory for sorting.
-const SETUP: &str = "
-    PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; PRAGMA cache_size = -24000;
-    CREATE TABLE posts (chat INTEGER, key INTEGER, micros INTEGER, rank INTEGER, replies_to INTEGER, start INTEGER, bytes INTEGER,
-        UNIQUE (chat, key));
-    CREATE TABLE threads (number INTEGER PRIMARY KEY, chat INTEGER, key INTEGER, UNIQUE (chat, key));
-    BEGIN;";
+const SCHEMA: &str = "
+    CREATE TABLE seen (chat INTEGER, key INTEGER, PRIMARY KEY (chat, key)) WITHOUT ROWID;
+    CREATE TABLE threads (number INTEGER PRIMARY KEY, chat INTEGER, key INTEGER, UNIQUE (chat, key));";
+
+/// The memory for sorting messages.
+const SORT_BYTES: usize = 16 << 20;
 
 /// The first time that a message cannot have, in Unix microseconds: the start of the year 10000.
 pub(super) const MICROS_END: u64 = 253_402_300_800_000_000;
@@ -48,9 +46,9 @@ pub(super) struct Spooled {
 }
 
 pub(super) struct Spool {
-    conn: Connection,
-    /// The messages as JSON, one after the other.
-    posts: ScratchWriter,
+    db: ScratchDb,
+    /// The messages as JSON. The first three numbers of a key decide the order.
+    posts: Sorter<6>,
     /// The hash of everything that was added.
     pub hasher: Sha256,
     /// The number of messages that were added.
@@ -59,60 +57,49 @@ pub(super) struct Spool {
 
 impl Spool {
     pub fn new() -> Result<Self> {
-        let conn = Connection::open("")?;
-        conn.execute_batch(SETUP)?;
-        Ok(Self { conn, posts: ScratchWriter::new()?, hasher: Sha256::new(), count: 0 })
+        Ok(Self { db: ScratchDb::new(SCHEMA)?, posts: Sorter::new(SORT_BYTES)?, hasher: Sha256::new(), count: 0 })
     }
 
     /// Adds a message. Returns `false`, and drops the message, if its chat already has one with the identifying key in `place`.
     pub fn add(&mut self, place: Place, post: &Post) -> Result<bool> {
         let Place { chat, key, parent, micros, rank } = place;
-        let replies_to = parent.map(|parent| self.thread_number(chat, parent)).transpose()?;
-        let json = serde_json::to_vec(post).expect("a post has only texts and numbers");
-        let numbers = [chat as u64, key, micros, rank].map(u64::cast_signed);
-        let [start, bytes] = [self.posts.length(), json.len() as u64].map(u64::cast_signed);
-        let row = params![numbers[0], numbers[1], numbers[2], numbers[3], replies_to, start, bytes];
-        if self.conn.prepare_cached("INSERT OR IGNORE INTO posts VALUES (?, ?, ?, ?, ?, ?, ?)")?.execute(row)? == 0 {
+        let chat = chat as u64;
+        let replies_to = parent.map_or(Ok(0), |parent| self.thread_number(chat, parent))?;
+        if self.db.prepare("INSERT OR IGNORE INTO seen VALUES (?, ?)")?.execute([chat, key].map(u64::cast_signed))? == 0
+        {
             return Ok(false);
         }
-        self.posts.write_all(&json)?;
-        for number in numbers.into_iter().chain([replies_to.unwrap_or(0)]) {
-            self.hasher.update(number.to_le_bytes());
-        }
+        let json = serde_json::to_vec(post).expect("a post has only texts and numbers");
+        // Ranks compare as signed numbers. The order must not change, because another release may continue an import.
+        self.posts.add([micros, rank ^ (1 << 63), self.count, chat, key, replies_to], &json)?;
+        self.hasher.update([chat, key, micros, rank, replies_to].map(u64::to_le_bytes).as_flattened());
         self.hasher.update(&json);
         self.count += 1;
         Ok(true)
     }
 
-    fn thread_number(&self, chat: ChatId, key: u64) -> Result<i64> {
+    /// Returns the number of the thread that a message begins, counted from 1.
+    fn thread_number(&self, chat: u64, key: u64) -> Result<u64> {
         let sql = "INSERT INTO threads (chat, key) VALUES (?, ?) ON CONFLICT DO UPDATE SET key = key RETURNING number";
-        Ok(self.conn.prepare_cached(sql)?.query_row([chat as u64, key].map(u64::cast_signed), |row| row.get(0))?)
+        let number: i64 = self.db.prepare(sql)?.query_row([chat, key].map(u64::cast_signed), |row| row.get(0))?;
+        Ok(number.cast_unsigned())
     }
 
     /// Passes all messages to `visit`, oldest first.
     pub fn visit(&mut self, mut visit: impl FnMut(Spooled) -> Result<()>) -> Result<()> {
-        let sql =
-            "SELECT posts.chat, micros, number, replies_to, start, bytes FROM posts LEFT JOIN threads USING (chat, key)
-                   ORDER BY micros, rank, posts.rowid";
-        let mut statement = self.conn.prepare(sql)?;
-        let posts = self.posts.share()?;
-        let mut post = Vec::new();
-        let mut rows = statement.query([])?;
+        let mut find_thread = self.db.prepare("SELECT number FROM threads WHERE chat = ? AND key = ?")?;
         let mut position = 0;
-        while let Some(row) = rows.next()? {
+        self.posts.visit(|[micros, _, _, chat, key, replies_to], json| {
             position += 1;
-            let number = |column| row.get::<_, Option<i64>>(column).map(|number| number.map(i64::cast_unsigned));
-            post.resize(number(5)?.unwrap_or_default() as usize, 0);
-            posts.read_exact_at(&mut post, number(4)?.unwrap_or_default())?;
+            let thread = find_thread.query_row([chat, key].map(u64::cast_signed), |row| row.get(0)).optional()?;
             visit(Spooled {
                 position,
-                chat: number(0)?.unwrap_or_default() as ChatId,
-                micros: number(1)?.unwrap_or_default(),
-                thread: number(2)?,
-                replies_to: number(3)?,
-                post: serde_json::from_slice(&post).map_err(std::io::Error::other)?,
-            })?;
-        }
-        Ok(())
+                chat: chat as ChatId,
+                micros,
+                thread: thread.map(i64::cast_unsigned),
+                replies_to: (replies_to > 0).then_some(replies_to),
+                post: serde_json::from_slice(json).map_err(std::io::Error::other)?,
+            })
+        })
     }
 }

@@ -3,20 +3,19 @@
 use std::ops::RangeInclusive;
 
 use chat::{AccountId, Fingerprint, ImportId, MessageId, Millis};
-use rusqlite::{Connection, OptionalExtension as _, Row, params_from_iter};
+use rusqlite::{OptionalExtension as _, Row, params_from_iter};
 use sha2::{Digest as _, Sha256};
 
 use crate::error::Result;
+use crate::import::scratch::ScratchDb;
 use crate::import::team::{ChatId, PersonId};
 
 /// `old` lists the posts that were imported before, each with its first message, or 0 if that is unknown.
-const SETUP: &str = "
-    PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; PRAGMA cache_size = -24000;
+const SCHEMA: &str = "
     CREATE TABLE messages (import, id, time, sender, recipient, text, reactions, PRIMARY KEY (import, time, id)) WITHOUT ROWID;
     CREATE TABLE posts (number INTEGER PRIMARY KEY, time, chat, author, user, text, thread, reactions);
     CREATE TABLE old (post INTEGER PRIMARY KEY, message, thread);
-    CREATE INDEX threads ON old (thread) WHERE thread > 0;
-    BEGIN;";
+    CREATE INDEX threads ON old (thread) WHERE thread > 0;";
 
 /// A message that the cluster has stored.
 #[derive(Clone, Copy)]
@@ -46,13 +45,11 @@ pub(in crate::import) struct PostStamp {
     pub reactions: u64,
 }
 
-pub(in crate::import) struct Stamps(Connection);
+pub(in crate::import) struct Stamps(ScratchDb);
 
 impl Stamps {
     pub(super) fn new() -> Result<Self> {
-        let conn = Connection::open("")?;
-        conn.execute_batch(SETUP)?;
-        Ok(Self(conn))
+        ScratchDb::new(SCHEMA).map(Self)
     }
 
     pub(super) fn add_message(&self, import: ImportId, message: MessageStamp) -> Result<()> {
@@ -164,12 +161,12 @@ impl Stamps {
     }
 
     fn execute(&self, sql: &str, values: &[u64]) -> Result<()> {
-        self.0.prepare_cached(sql)?.execute(signed(values))?;
+        self.0.prepare(sql)?.execute(signed(values))?;
         Ok(())
     }
 
     fn row<const COUNT: usize>(&self, sql: &str, values: &[u64]) -> Result<Option<[u64; COUNT]>> {
-        Ok(self.0.prepare_cached(sql)?.query_row(signed(values), columns).optional()?)
+        Ok(self.0.prepare(sql)?.query_row(signed(values), columns).optional()?)
     }
 
     fn visit<const COUNT: usize>(
@@ -178,7 +175,7 @@ impl Stamps {
         values: &[u64],
         mut visit: impl FnMut([u64; COUNT]) -> Result<()>,
     ) -> Result<()> {
-        self.0.prepare_cached(sql)?.query_map(signed(values), columns)?.try_for_each(|row| visit(row?))
+        self.0.prepare(sql)?.query_map(signed(values), columns)?.try_for_each(|row| visit(row?))
     }
 }
 
