@@ -139,4 +139,12 @@ mod tests {
         assert_eq!(sizes(batcher.take(Term(1), true, now + HOLD_MAX)), [1]);
         assert!(!batcher.try_hold(now + HOLD_MAX) && batcher.due.is_none());
     }
+
+    #[test]
+    fn held_proposals_go_as_soon_as_the_state_has_caught_up() {
+        let now = Instant::now();
+        let mut batcher = gathered(&[1], now);
+        assert!(batcher.try_hold(now));
+        assert_eq!(sizes(batcher.take(Term(1), true, now)), [1]);
+    }
 }
