@@ -40,6 +40,7 @@ pub const TICK: Duration = Duration::from_millis(50);
 /// The address or account that caused the fewest recent password hashes is served first. All that caused at least this many within about a
 /// minute rank the same.
 pub const HEAVY: u32 = 8;
+/// How many addresses are remembered as offices, from which the last password was right.
 const OFFICES_MAX: usize = 16;
 
 /// A connection's request to hash a password.
