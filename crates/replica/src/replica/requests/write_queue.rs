@@ -33,9 +33,9 @@ const WRITES_IN_FLIGHT_MAX: u32 = 3_072;
 /// The limit to which [`WriteWindow`] may lower the cost in flight while the cluster is overloaded: 128 sends. Fewer would make batches
 /// small, and so each message more expensive.
 const WRITES_IN_FLIGHT_MIN: u32 = 640;
-/// A client's write is long if it fills the window by itself, and exceeds its estimate by this many microseconds. The window cannot limit
-/// such writes any further, and a series of them would keep every state busy. So each is followed by a pause of its user.
-const LONG_WRITE_EXCESS: u32 = 4_000;
+/// A client's write is long if it fills the window by itself, and applying it takes this many microseconds. The window cannot limit such
+/// writes any further, and a series of them would keep every state busy. So each is followed by a pause of its user.
+const LONG_WRITE: u32 = 4_000;
 /// That pause is this multiple of the write's time, and at most [`PAUSE_MAX`]. The user may be writing at every replica.
 const PAUSE_FACTOR: u64 = 8;
 const PAUSE_MAX: Duration = Duration::from_millis(200);
@@ -197,19 +197,19 @@ impl WriteQueue {
         }
     }
 
-    /// Records that write `n` was applied at this cost, and all earlier ones too. Returns the receiver of the outcome and when its request
-    /// arrived, or `None` if it was already told `UNKNOWN`.
-    pub fn resolve(&mut self, n: u64, cost: u32, now: Instant) -> Option<(WriteWaiter, Instant)> {
+    /// Records that write `n` was applied, and all earlier ones too. `applying` and `pushing` are its costs in microseconds. Returns the
+    /// receiver of the outcome and when its request arrived, or `None` if it was already told `UNKNOWN`.
+    pub fn resolve(&mut self, n: u64, applying: u32, pushing: u32, now: Instant) -> Option<(WriteWaiter, Instant)> {
+        let cost = applying.saturating_add(pushing);
         let mut waiter = None;
         while self.first <= n {
             let sent = self.sent.pop_front().expect("what is applied was sent");
             self.first += 1;
             self.sent_bytes -= sent.payload.len();
             self.held.release(sent.cost);
-            let excess = cost.saturating_sub(sent.cost);
-            self.held.charge(sent.user, excess);
-            if excess >= LONG_WRITE_EXCESS && sent.cost >= WRITES_IN_FLIGHT_MAX && sent.user.address().is_some() {
-                let pause = PAUSE_MAX.min(Duration::from_micros(PAUSE_FACTOR * u64::from(cost)));
+            self.held.charge(sent.user, cost.saturating_sub(sent.cost));
+            if applying >= LONG_WRITE && sent.cost >= WRITES_IN_FLIGHT_MAX && sent.user.address().is_some() {
+                let pause = PAUSE_MAX.min(Duration::from_micros(PAUSE_FACTOR * u64::from(applying)));
                 self.held.pause(sent.user, now + pause, |held| held.user == sent.user);
             }
             self.window.record_cost(sent.cost, cost);
@@ -295,12 +295,12 @@ mod tests {
         let mut queue = queue([(1, now), (2, now), (3, now)]);
         assert_eq!(sent(&mut queue, usize::MAX, now), "1 2 3");
         assert_eq!(sent(&mut queue, usize::MAX, now), "");
-        assert_eq!(queue.resolve(1, 1, now).map(|(waiter, _)| waiter), Some(waiter(1)));
+        assert_eq!(queue.resolve(1, 1, 0, now).map(|(waiter, _)| waiter), Some(waiter(1)));
         queue.send_again();
         assert!(queue.hold(held(4, now)).is_empty());
         assert_eq!(sent(&mut queue, 1, now), "2", "one at least");
         assert_eq!(sent(&mut queue, usize::MAX, now), "3 4");
-        assert_eq!(queue.resolve(4, 1, now).map(|(waiter, _)| waiter), Some(waiter(4)));
+        assert_eq!(queue.resolve(4, 1, 0, now).map(|(waiter, _)| waiter), Some(waiter(4)));
         assert!(queue.is_empty() && queue.sent_bytes == 0);
     }
 
@@ -309,7 +309,7 @@ mod tests {
         let now = Instant::now();
         let mut queue = queue([(1, now), (2, now), (3, now), (4, now)]);
         sent(&mut queue, usize::MAX, now);
-        queue.resolve(1, 1, now);
+        queue.resolve(1, 1, 0, now);
         queue.on_gap(3, 2);
         queue.on_gap(4, 2);
         assert_eq!(sent(&mut queue, usize::MAX, now), "2 3 4");
@@ -328,9 +328,9 @@ mod tests {
         queue.send_again();
         let nothing = Command::Mark { marks: Vec::new(), reads: Vec::new() }.to_string();
         assert!(queue.send(1, start)[0].ends_with(nothing.as_bytes()));
-        assert_eq!(queue.resolve(1, 1, start), None, "it was told UNKNOWN before");
+        assert_eq!(queue.resolve(1, 1, 0, start), None, "it was told UNKNOWN before");
         assert_eq!(sent(&mut queue, usize::MAX, start), "2");
-        assert_eq!(queue.resolve(2, 1, start).map(|(waiter, _)| waiter), Some(waiter(2)));
+        assert_eq!(queue.resolve(2, 1, 0, start).map(|(waiter, _)| waiter), Some(waiter(2)));
         assert!(queue.is_idle());
         assert_eq!((queue.held_bytes, queue.sent_bytes), (0, 0), "expired writes take no room from later ones");
     }
@@ -361,7 +361,7 @@ mod tests {
         while order.len() < 1_500 {
             for command in sent(&mut queue, usize::MAX, now).split(' ') {
                 n += 1;
-                queue.resolve(n, if command == "e" { 400 } else { 4 }, now);
+                queue.resolve(n, if command == "e" { 400 } else { 4 }, 0, now);
                 order += command;
             }
         }
@@ -376,7 +376,7 @@ mod tests {
             assert!(queue.hold(write).is_empty());
         }
         assert_eq!(sent(&mut queue, usize::MAX, now), "1");
-        queue.resolve(1, 20_000, now);
+        queue.resolve(1, 20_000, 0, now);
         assert!(queue.hold(of_client(4, 1)).is_empty());
         queue
     }
@@ -398,5 +398,20 @@ mod tests {
         assert_eq!(queue.held.evict().map(|held| held.waiter), Some(waiter(4)));
         assert_eq!(queue.expire(now + SECOND, SECOND), [(waiter(2), false), (waiter(3), false)]);
         assert!(queue.is_empty());
+    }
+
+    #[test]
+    fn a_pause_depends_on_the_time_of_applying_and_not_on_the_estimate_or_the_readers() {
+        let now = Instant::now();
+        let user = User::Address(ClientAddress::LOCAL);
+        for (applying, pushing, next) in [(10_000, 0, ""), (10, 40_000, "2")] {
+            let mut queue = queue([]);
+            for slot in [1, 2] {
+                assert!(queue.hold(HeldWrite { user, cost: 20_000, ..held(slot, now) }).is_empty());
+            }
+            assert_eq!(sent(&mut queue, usize::MAX, now), "1");
+            queue.resolve(1, applying, pushing, now);
+            assert_eq!(sent(&mut queue, usize::MAX, now), next);
+        }
     }
 }

@@ -2,7 +2,7 @@
 //! own state has applied it.
 
 use std::fmt::Write as _;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use bytes::{Bytes, BytesMut};
 use chat::{Command, Outcome, Quota, RetryCode};
@@ -138,8 +138,8 @@ impl Requests {
         let online_readers = if readers > 1 { readers.min(online.count() as u64) as usize } else { 0 };
         let pushes =
             if is_room_message { cost::message_pushes(online_readers) } else { cost::event_pushes(online_readers) };
-        let cost = micros(took + Duration::from_micros(pushes as u64));
-        let (waiter, arrived) = self.writes.resolve(n, cost, cx.now.at)?;
+        let pushes = u32::try_from(pushes).unwrap_or(u32::MAX);
+        let (waiter, arrived) = self.writes.resolve(n, micros(took), pushes, cx.now.at)?;
         Some((waiter, arrived, outcome))
     }
 }
