@@ -218,7 +218,12 @@ impl Replica {
 
     /// Returns the time by which `turn` must be called, even if no event arrives.
     pub fn next_wakeup(&self) -> Instant {
-        let times = [self.clients.receipts.due, self.clients.registry.next_flush_at(), self.requests.batcher.due];
+        let times = [
+            self.clients.receipts.due,
+            self.clients.registry.next_flush_at(),
+            self.requests.batcher.due,
+            self.requests.writes.next_pause_end(),
+        ];
         times.into_iter().flatten().fold(self.next_tick_at, Instant::min)
     }
 

@@ -59,10 +59,11 @@ impl<Job> Admission<Job> {
         pause.jobs.extend(self.shared.remove_matching(|(_, job)| is_theirs(job)));
     }
 
+    pub fn next_pause_end(&self) -> Option<Instant> {
+        self.paused.values().map(|pause| pause.until).min()
+    }
+
     pub fn end_pauses(&mut self, now: Instant) {
-        if self.paused.is_empty() {
-            return;
-        }
         for (user, pause) in self.paused.extract_if(.., |_, pause| pause.until <= now) {
             self.arrived.extend(pause.jobs.into_iter().map(|(cost, job)| (user, cost, job)));
         }

@@ -33,7 +33,7 @@ use write_queue::WriteQueue;
 /// The reads and writes of one replica that have no reply yet.
 #[derive(Debug)]
 pub(crate) struct Requests {
-    writes: WriteQueue,
+    pub writes: WriteQueue,
     postponed: Postponed,
     pub reads: ReadQueue,
     /// The leader to which requests were sent last.

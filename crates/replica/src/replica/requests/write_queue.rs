@@ -35,7 +35,7 @@ const WRITES_IN_FLIGHT_MAX: u32 = 3_072;
 const WRITES_IN_FLIGHT_MIN: u32 = 640;
 /// A client's write is long if it fills the window by itself, and applying it takes this many microseconds. The window cannot limit such
 /// writes any further, and a series of them would keep every state busy. So each is followed by a pause of its user.
-const LONG_WRITE: u32 = 4_000;
+const LONG_WRITE: u32 = 1_000;
 /// That pause is this multiple of the write's time, and at most [`PAUSE_MAX`]. The user may be writing at every replica.
 const PAUSE_FACTOR: u64 = 8;
 const PAUSE_MAX: Duration = Duration::from_millis(200);
@@ -157,10 +157,19 @@ impl WriteQueue {
         evicted
     }
 
+    /// Returns when [`WriteQueue::end_pauses`] must be called next.
+    pub fn next_pause_end(&self) -> Option<Instant> {
+        self.held.next_pause_end()
+    }
+
+    /// Lets the users whose pauses are over write again.
+    pub fn end_pauses(&mut self, now: Instant) {
+        self.held.end_pauses(now);
+    }
+
     /// Returns the writes that the present leader has not been sent, in order, and marks them as sent. They have about `bytes_max` bytes at
     /// most, but include at least one write if there is any.
     pub fn send(&mut self, bytes_max: usize, now: Instant) -> Vec<Bytes> {
-        self.held.end_pauses(now);
         while self.sent_bytes < SENT_BYTES_MAX
             && let Some((cost, held)) = self.held.admit()
         {
@@ -386,8 +395,13 @@ mod tests {
         let now = Instant::now();
         let mut queue = after_long_write(now);
         assert!(queue.hold(held(5, now)).is_empty());
-        assert_eq!(sent(&mut queue, usize::MAX, now + Duration::from_millis(159)), "5");
-        assert_eq!(sent(&mut queue, usize::MAX, now + Duration::from_millis(160)), "2 3 4");
+        let end = now + Duration::from_millis(160);
+        assert_eq!(queue.next_pause_end(), Some(end));
+        queue.end_pauses(now + Duration::from_millis(159));
+        assert_eq!(sent(&mut queue, usize::MAX, end), "5");
+        queue.end_pauses(end);
+        assert_eq!(sent(&mut queue, usize::MAX, end), "2 3 4");
+        assert_eq!(queue.next_pause_end(), None);
     }
 
     #[test]

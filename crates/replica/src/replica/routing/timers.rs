@@ -24,6 +24,10 @@ impl Replica {
         }
         self.cx.needs_turn |= self.clients.registry.next_flush_at().is_some_and(|at| at <= now);
         self.cx.needs_turn |= self.requests.batcher.due.is_some_and(|due| due <= now);
+        if self.requests.writes.next_pause_end().is_some_and(|end| end <= now) {
+            self.cx.needs_turn = true;
+            self.requests.writes.end_pauses(now);
+        }
         if self.next_tick_at <= now {
             self.cx.needs_turn = true;
             self.next_tick_at = now + IDLE_TICK_INTERVAL;
