@@ -43,14 +43,6 @@ const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
 /// The capacity of a connection's cache of prepared statements. No store has this many, so each is prepared only once.
 const STATEMENTS_CACHED: usize = 128;
 
-/// After this many pages, a commit also copies the write-ahead log into the file: 16 MiB. More would make a start after
-/// a crash slower, less would cost more writes.
-const CHECKPOINT_PAGES: i32 = 4096;
-
-/// The checkpoint threshold for a store whose commits are synced: 4 MiB. So no commit waits long for the checkpoint, and the write-ahead
-/// log stays within its reserved space.
-const CHECKPOINT_PAGES_SYNCED: i32 = 1024;
-
 /// The size limit of a write-ahead log. One that grew larger, because a long reader delayed it, is truncated as soon as possible.
 pub(super) const WAL_BYTES_KEPT: u32 = 64 << 20;
 
@@ -126,9 +118,9 @@ pub(super) fn open_without_wal_rewrite(path: &Path, sync: Sync, cache_kib: u32) 
     if mode != "wal" {
         return Err(StorageError::NoWal(mode));
     }
-    let (synchronous, checkpoint_pages) = match sync {
-        Sync::Full => ("FULL", CHECKPOINT_PAGES_SYNCED),
-        Sync::Normal => ("NORMAL", CHECKPOINT_PAGES),
+    let synchronous = match sync {
+        Sync::Full => "FULL",
+        Sync::Normal => "NORMAL",
     };
     conn.execute_batch(&format!(
         "PRAGMA synchronous = {synchronous};
@@ -136,8 +128,7 @@ pub(super) fn open_without_wal_rewrite(path: &Path, sync: Sync, cache_kib: u32) 
          PRAGMA cache_size = -{cache_kib};
          PRAGMA temp_store = MEMORY;"
     ))?;
-    let after_commit =
-        move |wal: &mut Wal, pages| if pages < checkpoint_pages { Ok(()) } else { ignore_postponed(wal.checkpoint()) };
+    let after_commit = move |wal: &mut Wal, pages| ignore_postponed(wal::checkpoint_if_due(wal, sync, pages));
     conn.wal_hook(Some(after_commit))?;
     Ok(conn)
 }

@@ -1,4 +1,4 @@
-//! Works on a database's write-ahead log: rewrites it at a start, checkpoints it from another thread, and preallocates it.
+//! Works on a database's write-ahead log: rewrites it at a start, checkpoints it, and preallocates it.
 
 use std::fs::File;
 use std::io::{self, Read as _, Seek as _, SeekFrom};
@@ -6,10 +6,22 @@ use std::os::unix::fs::FileExt as _;
 use std::path::Path;
 
 use rusqlite::Connection;
+use rusqlite::hooks::Wal;
+use rusqlite::wal::CheckpointMode;
 
 use super::{Sync, no_follow_options, open_without_wal_rewrite, wal_path};
 use crate::dir::sync_dir;
 use crate::error::StorageError;
+
+/// The size of a write-ahead log (4 MiB) at which a synced commit checkpoints it. So no commit waits long for the checkpoint, and the file
+/// stays within its reserved space.
+const CHECKPOINT_PAGES_SYNCED: i32 = 1024;
+
+/// The size (16 MiB) from which any other commit checkpoints it, if a [`WalCopier`] has left little to copy.
+const CHECKPOINT_PAGES: i32 = 4096;
+
+/// The size (48 MiB) at which it does so however much is left. More would make a start after a crash slower.
+const CHECKPOINT_PAGES_MAX: i32 = 3 * CHECKPOINT_PAGES;
 
 /// The minimum number of pages (2 MiB) that is worth a [`WalCopier`]'s two waits for the disk. A larger batch would hold up the fsyncs of
 /// the log, which shares the disk.
@@ -86,6 +98,22 @@ fn read_at(file: &File, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
     Ok(read)
 }
 
+/// Decides after a commit whether the writer itself checkpoints a write-ahead log of this many pages.
+///
+/// Under steady load only that lets the file start again, because the next transaction begins before a [`WalCopier`] has finished. Replies
+/// wait meanwhile, so the writer leaves large commits to the copier for as long as it can.
+pub(super) fn checkpoint_if_due(wal: &mut Wal, sync: Sync, pages: i32) -> rusqlite::Result<()> {
+    let is_due = match sync {
+        Sync::Full => pages >= CHECKPOINT_PAGES_SYNCED,
+        Sync::Normal if (CHECKPOINT_PAGES..CHECKPOINT_PAGES_MAX).contains(&pages) => {
+            let (_, copied) = wal.checkpoint_v2(CheckpointMode::NOOP)?;
+            i64::from(pages - copied) < COPIED_PAGES_MIN
+        }
+        Sync::Normal => pages >= CHECKPOINT_PAGES_MAX,
+    };
+    if is_due { wal.checkpoint() } else { Ok(()) }
+}
+
 /// Checkpoints a database: copies its write-ahead log into the main file, alongside the database's only writer.
 ///
 /// SQLite continues after what any process has copied before, and restarts the write-ahead log once a commit finds all of it copied.
@@ -157,4 +185,33 @@ pub(crate) fn reserve(file: &Path) -> io::Result<()> {
         wal.set_len(end)?;
     }
     zeros.map(drop)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_writer_checkpoints_only_a_small_rest_or_an_oversized_log() {
+        let dir = tempfile::tempdir().expect("a temporary folder");
+        let path = dir.path().join("test.db");
+        let writer = open_without_wal_rewrite(&path, Sync::Normal, 64).expect("it is created");
+        let copier = WalCopier::open(&path).expect("it opens");
+        writer.execute_batch("CREATE TABLE blobs (value)").expect("written");
+        let write =
+            |pages: i32| writer.execute("INSERT INTO blobs VALUES (zeroblob(?))", [pages * 4096]).expect("written");
+        let uncopied = || copier.checkpoint("NOOP").expect("it is readable");
+
+        write(CHECKPOINT_PAGES);
+        assert!(uncopied() > CHECKPOINT_PAGES.into());
+
+        writer.execute_batch("BEGIN IMMEDIATE").expect("it begins");
+        copier.copy().expect("copied");
+        write(1);
+        writer.execute_batch("COMMIT").expect("written");
+        assert_eq!(uncopied(), 0);
+
+        write(CHECKPOINT_PAGES_MAX);
+        assert_eq!(uncopied(), 0);
+    }
 }
