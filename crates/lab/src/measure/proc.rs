@@ -72,6 +72,26 @@ pub fn bytes_in(cluster: &Cluster, id: u16, prefix: &str) -> anyhow::Result<u64>
         .sum()
 }
 
+/// Syncs a small file again and again for `time`, and returns the longest wait.
+pub fn longest_disk_wait(time: Duration) -> anyhow::Result<Duration> {
+    const PAUSE: Duration = Duration::from_millis(20);
+    let mut file = tempfile::tempfile()?;
+    let end = Instant::now() + time;
+    let mut longest = Duration::ZERO;
+    while Instant::now() < end {
+        longest = longest.max(time_synced_write(&mut file)?);
+        drill::pass(PAUSE);
+    }
+    Ok(longest)
+}
+
+fn time_synced_write(file: &mut std::fs::File) -> anyhow::Result<Duration> {
+    let begun = Instant::now();
+    file.write_all(&[0; 4096])?;
+    file.sync_data()?;
+    Ok(begun.elapsed())
+}
+
 /// Waits until writes to the disk are quick again. What was written and removed before can make them slow for some seconds, also after
 /// a `sync`.
 pub fn settle_disk() -> anyhow::Result<()> {
@@ -84,10 +104,7 @@ pub fn settle_disk() -> anyhow::Result<()> {
     let mut quiet_since = Instant::now();
     while quiet_since.elapsed() < QUIET {
         anyhow::ensure!(begun.elapsed() < WAIT_MAX, "the disk is busy with something else: a write took over {SLOW:?}");
-        let write = Instant::now();
-        file.write_all(&[0; 4096])?;
-        file.sync_data()?;
-        if write.elapsed() > SLOW {
+        if time_synced_write(&mut file)? > SLOW {
             quiet_since = Instant::now();
         }
         pass(Duration::from_millis(10));

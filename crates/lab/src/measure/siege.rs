@@ -149,6 +149,7 @@ fn run_attack(attack: &'static Attack, program: &Path, args: &Args) -> anyhow::R
     let resident = resident_mib(&cluster)?;
     let begun = Instant::now();
     begin.send(())?;
+    let disk = thread::spawn(move || proc::longest_disk_wait(time));
     let probed = thread::scope(|scope| {
         scope.spawn(|| show_progress(attack.name, args.seconds, &users));
         attack.probe.measure(&mut cluster, leader, follower, time)
@@ -157,6 +158,7 @@ fn run_attack(attack: &'static Attack, program: &Path, args: &Args) -> anyhow::R
     let context = attacker.join().expect("an attacker does not panic")?;
     let mut figures =
         summarize_answers(answers?.into_iter().filter(|answer| (begun..begun + time).contains(&answer.due)));
+    figures.push(("disk_max_ms", disk.join().expect("a write does not panic")?.as_secs_f64() * 1000.0));
     figures.extend(probed?);
     let held = resident_mib(&cluster)?;
     figures.extend([("memory_mib_before", resident), ("memory_mib_after", held)]);
