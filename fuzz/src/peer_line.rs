@@ -82,7 +82,11 @@ fn check_invariants(line: &PeerLine) {
         }
         PeerLine::Ping(stamp) | PeerLine::Pong(stamp) => assert!(*stamp <= NUMBER_MAX),
         PeerLine::Links(report) => assert!(report.links.iter().all(|link| link.round_trip_ms <= NUMBER_MAX)),
-        PeerLine::Release(_) | PeerLine::StandIn(_) | PeerLine::Forget(_) | PeerLine::Paging(_) => {}
+        PeerLine::Behind(_)
+        | PeerLine::Release(_)
+        | PeerLine::StandIn(_)
+        | PeerLine::Forget(_)
+        | PeerLine::Paging(_) => {}
         PeerLine::Fetch(fetch) => assert!(fetch.offset <= NUMBER_MAX),
         PeerLine::File(FileLine::Fetch { offset, .. } | FileLine::Part { offset, .. }) => {
             assert!(*offset <= NUMBER_MAX)

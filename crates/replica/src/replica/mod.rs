@@ -237,7 +237,8 @@ impl Replica {
             }
             self.requests.send_writes(cx, leader);
         }
-        self.requests.propose_batch(cx, &self.clients.online, self.state.last_submitted());
+        self.requests.watch_state(cx, self.state.last_submitted(), destination.map(|(_, leader)| leader));
+        self.requests.propose_batch(cx, &self.clients.online);
         if destination.is_some() {
             self.requests.submit_reads(cx);
         }

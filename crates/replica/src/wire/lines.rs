@@ -36,6 +36,9 @@ pub enum PeerLine {
     /// How long a write takes on the sender's disk, in milliseconds, or 0 if it is too short to matter. It is sent only to replicas that
     /// read format 6.
     Disk(u64),
+    /// Asks the leader to hold proposals back because the sender's state is behind, or ends that request. It is sent only to replicas that
+    /// read format 16.
+    Behind(bool),
     /// Asks the leader to allow entries of this format, because a request needs them.
     Allow(Format),
     /// A message about an attached file. It is sent only once the format for files is allowed, because an earlier release would end the
@@ -156,6 +159,7 @@ variants!(PeerLine {
     "news" Report(reports),
     "clock" Clock(millis),
     "disk" Disk(millis),
+    "behind" Behind(is_behind),
     "release" Release(release),
     "allow" Allow(format),
     "file" File(line),

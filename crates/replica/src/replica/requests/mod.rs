@@ -1,7 +1,7 @@
 //! The path of a request from its arrival to its reply, and the order in which waiting requests are served.
 
 pub(super) mod admission;
-mod apply_lag;
+mod backpressure;
 pub(crate) mod batcher;
 pub(crate) mod idle_followers;
 pub mod metrics;
@@ -39,7 +39,7 @@ pub(crate) struct Requests {
     /// The leader to which requests were sent last.
     sent_to: Option<(Term, ReplicaId)>,
     pub batcher: ProposalBatcher,
-    apply_lag: apply_lag::ApplyLag,
+    pub backpressure: backpressure::Backpressure,
     pub idle_followers: IdleFollowers,
     /// The refusals that are not delivered yet. The replica empties this queue after each batch of events.
     pub refusals: VecDeque<Refusal>,
@@ -54,7 +54,7 @@ impl Requests {
             reads: ReadQueue::default(),
             sent_to: None,
             batcher: ProposalBatcher::default(),
-            apply_lag: apply_lag::ApplyLag::default(),
+            backpressure: backpressure::Backpressure::default(),
             idle_followers: IdleFollowers::default(),
             refusals: VecDeque::new(),
             last_task_request: TaskRequest(0),

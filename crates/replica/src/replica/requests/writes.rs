@@ -107,10 +107,20 @@ impl Requests {
         }
     }
 
-    /// Appends the proposals that have gathered at the leader, unless they wait for more, or for the state to apply the entries up to
-    /// `submitted`.
-    pub fn propose_batch(&mut self, cx: &mut Context, online: &Online, submitted: Index) {
-        if self.apply_lag.observe(submitted, cx.node.applied(), cx.now.at) && self.batcher.try_hold(cx.now.at) {
+    /// Checks whether the state keeps up with the entries up to `submitted`. A follower tells its leader if it does not.
+    pub fn watch_state(&mut self, cx: &mut Context, submitted: Index, leader: Option<ReplicaId>) {
+        self.backpressure.observe(submitted, cx.node.applied(), cx.now.at);
+        if let Some(leader) = leader.filter(|leader| *leader != cx.id())
+            && let Some(is_behind) = self.backpressure.take_report(!self.is_idle(), cx.now.at)
+            && cx.formats.is_read_by(leader, machine::formats::PAGE_RESULTS)
+        {
+            cx.send_to_peer(leader, PeerLine::Behind(is_behind));
+        }
+    }
+
+    /// Appends the proposals that have gathered at the leader, unless they wait for more, or for a state that is behind.
+    pub fn propose_batch(&mut self, cx: &mut Context, online: &Online) {
+        if self.backpressure.should_hold(cx.now.at) && self.batcher.try_hold(cx.now.at) {
             return;
         }
         let is_in_round = cx.node.commit() < cx.node.last();

@@ -84,6 +84,7 @@ impl Replica {
             PeerLine::Ping(_) | PeerLine::Pong(_) | PeerLine::Links(_) => {}
             PeerLine::Clock(theirs) => cx.clocks.on_peer_clock(from.id, theirs, now),
             PeerLine::Disk(millis) => self.disks.on_peer_report(from.id, millis),
+            PeerLine::Behind(is_behind) => self.requests.backpressure.on_report(from.id, is_behind, now),
             PeerLine::Release(release) => self.peers.on_release(from.id, release),
             PeerLine::Allow(format) => cx.allow_format(format),
             PeerLine::Removed(member, run) if is_this_run(cx, member, run) => self.on_removed(),
