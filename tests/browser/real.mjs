@@ -6,6 +6,7 @@ import net from 'node:net';
 import { after, afterEach, before } from 'node:test';
 
 import { freePort } from '../push/cluster.mjs';
+import { chooseChat } from './chat-list.mjs';
 import { startCluster } from './cluster.mjs';
 import { launch } from './launch.mjs';
 import { Proxy } from './proxy.mjs';
@@ -128,7 +129,7 @@ export async function sign(page, how, name) {
 /** Opens a chat. A room that does not exist is created as a public one. @param {Page} page @param {string} name */
 export async function open(page, name) {
   await box(page, 'Open').fill(name);
-  await page.locator(`#lists button[value="${name}"]:visible`).click();
+  await chooseChat(page, name);
   const field = page.getByPlaceholder(`Message ${name}`, { exact: true }).filter({ visible: true });
   const create = button(page.getByRole('dialog'), 'Create');
   await field.or(create).waitFor();

@@ -7,6 +7,7 @@ import { readFileSync, readdirSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { after, afterEach, before, beforeEach } from 'node:test';
 
+import { chooseChat } from './chat-list.mjs';
 import { Fake } from './fake.mjs';
 import { launch } from './launch.mjs';
 import { accept } from './socket.mjs';
@@ -232,7 +233,7 @@ export async function sign(page, how, name, password = PASSWORD) {
 /** Opens a chat. A room that does not exist is created as a public one. @param {Page} page @param {string} name */
 export async function open(page, name) {
   await box(page, 'Open').fill(name);
-  await page.locator(`#lists button[value="${name}"]:visible`).click();
+  await chooseChat(page, name);
   const field = page.getByPlaceholder(`Message ${name}`, { exact: true }).filter({ visible: true });
   const create = button(page.getByRole('dialog'), 'Create');
   await field.or(create).waitFor();
