@@ -46,6 +46,7 @@ use recent::account_cache::AccountCache;
 use recent::facts_cache::FactsCache;
 use recent::import_cache::ImportCache;
 use recent::inbox_counts::InboxCountCache;
+use recent::membership_cache::MembershipCache;
 use recent::memtable::{FlushLimits, Memtable, SharedMemtable};
 use recent::write_buffer::WriteBuffer;
 
@@ -77,6 +78,7 @@ pub struct StateStore {
     inbox_counts: RefCell<InboxCountCache>,
     facts_cache: RefCell<FactsCache>,
     import_cache: RefCell<ImportCache>,
+    memberships: RefCell<MembershipCache>,
     memtable: SharedMemtable,
     feed: search_index::Feed,
     /// The names that were created or deleted since the last commit, which readers of the file do not see yet.
@@ -153,6 +155,7 @@ impl StateStore {
             inbox_counts: RefCell::default(),
             facts_cache: RefCell::default(),
             import_cache: RefCell::default(),
+            memberships: RefCell::default(),
             feed: search_index::Feed::default(),
             conn,
             owner,
@@ -228,6 +231,7 @@ impl StateStore {
             *self.buffer.get_mut() = WriteBuffer::default();
         }
         self.facts_cache.take();
+        self.memberships.take();
         db::shrink_cache(&self.conn, CACHE_KIB)
     }
 
@@ -268,6 +272,7 @@ impl StateStore {
         self.inbox_counts = RefCell::default();
         self.facts_cache = RefCell::default();
         self.import_cache = RefCell::default();
+        self.memberships = RefCell::default();
         let pace = self.memtable.read().pace;
         let memtable = Memtable::load(&self.conn, self.progress.flushed, pace)?;
         *self.memtable.write() = memtable;

@@ -55,21 +55,34 @@ impl MemberStorage for StateStore {
     }
 
     fn rooms_of(&self, account: AccountId, limit: usize) -> Result<Vec<(AccountId, RoomMember)>, StorageError> {
+        let mut cache = self.memberships.borrow_mut();
+        if let Some(rooms) = cache.get(account) {
+            return Ok(rooms[..limit.min(rooms.len())].to_vec());
+        }
         // Rows for the members of deleted rooms may not be purged yet.
         let which = "WHERE account = ?1 AND EXISTS (SELECT 1 FROM rooms WHERE id = members.room)
                      ORDER BY room LIMIT ?2";
-        rooms::members(&self.conn, which, [Num::bound(account.0), Num::bound(limit as u64)])
+        let rooms = rooms::members(&self.conn, which, [Num::bound(account.0), Num::bound(limit as u64)])?;
+        if rooms.len() < limit {
+            cache.offer(account, &rooms);
+        }
+        Ok(rooms)
     }
 
     fn rooms_bound(&self, account: AccountId) -> Result<u64, StorageError> {
+        if let Some(rooms) = self.memberships.borrow().get(account) {
+            return Ok(rooms.len() as u64);
+        }
         Ok(number(&self.conn, "SELECT count(*) FROM members WHERE account = ?1", [Num::bound(account.0)])?.unwrap_or(0))
     }
 
     fn set_member(&mut self, room: AccountId, member: &RoomMember) -> Result<(), StorageError> {
+        self.memberships.get_mut().set(room, member);
         rooms::put_member(self.writer(), room, member)
     }
 
     fn remove_member(&mut self, room: AccountId, member: &RoomMember) -> Result<(), StorageError> {
+        self.memberships.get_mut().remove(room, member.account);
         let sql = "DELETE FROM members WHERE account = ?1 AND room = ?2";
         db::execute(self.writer(), sql, [Num(member.account.0), Num(room.0)])
     }

@@ -50,6 +50,7 @@ impl RoomStorage for StateStore {
     fn remove_room(&mut self, room: &Room) -> Result<(), StorageError> {
         self.mark_deleted(&Account { id: room.id, name: room.name.clone(), password: None })?;
         db::execute(&self.conn, "DELETE FROM rooms WHERE id = ?1", [Num(room.id.0)])?;
+        self.memberships.take();
         self.forget_integrations(room.id)?;
         self.forget_choices(room.id, true)
     }
