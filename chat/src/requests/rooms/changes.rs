@@ -5,6 +5,7 @@
 use std::fmt::{self, Write};
 
 use super::abandoned;
+use super::groups::is_group;
 use super::ownership::{self, take_offer};
 use super::plan::{Plan, other_member, plan};
 use crate::limits::{LEAVE_BATCH_ROOMS_MAX, READD_INTERVAL_MILLIS, TOPIC_BYTES_MAX};
@@ -192,6 +193,10 @@ impl ApplyContext<'_> {
                     take_offer(storage, &room)?;
                 }
                 storage.set_room(&room)?;
+                if what == EventKind::Access {
+                    // This fills the cache room by room. Otherwise one query would examine all new rooms of an account.
+                    is_group(storage, &room.name, room.id)?;
+                }
                 self.effects.push(Effect::Event(self.event(&room.name, what, &me.name, value)));
                 Outcome::RoomSet
             }
