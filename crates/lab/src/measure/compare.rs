@@ -26,6 +26,9 @@ pub struct Args {
     /// How long each run is measured, after a second of warming up.
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=60))]
     seconds: u64,
+    /// Runs only this load, which leaves time for more rounds.
+    #[arg(long, value_name = "IN_FLIGHT/CONNECTIONS", value_parser = find_workload, conflicts_with = "chart")]
+    load: Option<Workload>,
     /// Another build of Plainsong to compare with, such as the last release.
     #[arg(long, value_name = "PROGRAM")]
     baseline: Option<PathBuf>,
@@ -45,53 +48,57 @@ const WORKLOADS: [Workload; 5] = [
 /// From this many connections on, they are spread over all replicas. Fewer all go to the leader.
 const SPREAD_CONNECTIONS: usize = 16;
 
-/// One sample for each of [`WORKLOADS`].
+/// One sample for each workload.
 type Round = Vec<Sample>;
+
+fn find_workload(name: &str) -> Result<Workload, String> {
+    let found = WORKLOADS.into_iter().find(|workload| workload.to_string() == name);
+    found.ok_or_else(|| format!("the loads are {}", WORKLOADS.map(|workload| workload.to_string()).join(", ")))
+}
 
 pub fn run(args: &Args) -> anyhow::Result<()> {
     let program = binary()?;
     let baseline = args.baseline.as_deref().map(Path::canonicalize).transpose().context("--baseline")?;
     let time = Duration::from_secs(args.seconds);
+    let workloads = if args.load.is_some() { args.load.as_slice() } else { &WORKLOADS };
     proc::raise_descriptor_limit(WORKLOADS.iter().map(|workload| workload.connections).sum())?;
     let mut of_plainsong = Vec::new();
     let mut of_redis = Vec::new();
     let mut of_baseline = Vec::new();
     for round in 1..=args.rounds {
         eprintln!("round {round} of {}", args.rounds);
-        of_redis.push(measure_redis(time)?);
-        of_plainsong.push(measure_plainsong("plainsong", &program, time)?);
+        of_redis.push(measure_redis(workloads, time)?);
+        of_plainsong.push(measure_plainsong("plainsong", &program, workloads, time)?);
         if let Some(baseline) = &baseline {
-            of_baseline.push(measure_plainsong("baseline", baseline, time)?);
+            of_baseline.push(measure_plainsong("baseline", baseline, workloads, time)?);
         }
     }
-    let plainsong = medians(&of_plainsong);
-    let redis = medians(&of_redis);
-    print_ratios(&plainsong, "redis", &redis);
+    print_ratios(workloads, &of_plainsong, "redis", &of_redis);
     if baseline.is_some() {
-        print_ratios(&plainsong, "baseline", &medians(&of_baseline));
+        print_ratios(workloads, &of_plainsong, "baseline", &of_baseline);
     }
     if let Some(path) = &args.chart {
-        let svg = chart::draw(&WORKLOADS, &plainsong, &redis);
+        let svg = chart::draw(workloads, &medians(&of_plainsong), &medians(&of_redis));
         std::fs::write(path, svg).with_context(|| format!("cannot write {}", path.display()))?;
     }
     Ok(())
 }
 
-fn measure_redis(time: Duration) -> anyhow::Result<Round> {
+fn measure_redis(workloads: &[Workload], time: Duration) -> anyhow::Result<Round> {
     let redis = Redis::start(NODES.into())?;
-    measure_round("redis", time, |_| {
+    measure_round("redis", workloads, time, |_| {
         Ok(Target { protocol: Protocol::Redis, addresses: vec![redis.primary], pids: redis.pids() })
     })
 }
 
-fn measure_plainsong(name: &str, program: &Path, time: Duration) -> anyhow::Result<Round> {
+fn measure_plainsong(name: &str, program: &Path, workloads: &[Workload], time: Duration) -> anyhow::Result<Round> {
     let options = ClusterOptions { replicas: NODES, ..ClusterOptions::default() };
     let cluster = Cluster::start_on(program, &options, &Host::loopback(NODES), |_| Ok(()))?;
     let mut pids = Vec::new();
     for id in cluster.ids() {
         pids.push(cluster.pid(id)?.as_raw_nonzero().to_string());
     }
-    measure_round(name, time, |workload| {
+    measure_round(name, workloads, time, |workload| {
         let leader = cluster.await_leader()?;
         let ids = if workload.connections < SPREAD_CONNECTIONS { vec![leader] } else { cluster.ids() };
         Ok(Target { protocol: Protocol::Plainsong, addresses: cluster.addresses(&ids), pids: pids.clone() })
@@ -100,12 +107,13 @@ fn measure_plainsong(name: &str, program: &Path, time: Duration) -> anyhow::Resu
 
 fn measure_round(
     name: &str,
+    workloads: &[Workload],
     time: Duration,
     target: impl Fn(Workload) -> anyhow::Result<Target>,
 ) -> anyhow::Result<Round> {
     proc::settle_disk()?;
     let mut round = Round::new();
-    for workload in WORKLOADS {
+    for &workload in workloads {
         let sample =
             generator::measure(&target(workload)?, workload, time).with_context(|| format!("{name} at {workload}"))?;
         eprintln!("{name} at {workload}: {:.0} a second, {:.0} µs of CPU each", sample.rate, sample.cpu_micros);
@@ -118,19 +126,23 @@ fn medians(rounds: &[Round]) -> Round {
     let median = |at: usize, figure: fn(&Sample) -> f64| {
         quantile(&Vec::from_iter(rounds.iter().map(|round| figure(&round[at]))), 0.5)
     };
-    (0..WORKLOADS.len())
+    (0..rounds[0].len())
         .map(|at| Sample { rate: median(at, |sample| sample.rate), cpu_micros: median(at, |sample| sample.cpu_micros) })
         .collect()
 }
 
-fn print_ratios(plainsong: &[Sample], name: &str, other: &[Sample]) {
-    for ((workload, ours), theirs) in WORKLOADS.iter().zip(plainsong).zip(other) {
+/// Prints the ratios of the medians, and in how many rounds Plainsong was faster. About half of them means that a difference is noise.
+fn print_ratios(workloads: &[Workload], plainsong: &[Round], name: &str, other: &[Round]) {
+    for (at, (ours, theirs)) in medians(plainsong).into_iter().zip(medians(other)).enumerate() {
+        let workload = workloads[at];
+        let faster = plainsong.iter().zip(other).filter(|(ours, theirs)| ours[at].rate > theirs[at].rate).count();
         println!(
-            "compare|with={name}|load={workload}|rate={:.0}|rate_ratio={:.2}|cpu_us={:.0}|cpu_ratio={:.2}",
+            "compare|with={name}|load={workload}|rate={:.0}|rate_ratio={:.2}|cpu_us={:.0}|cpu_ratio={:.2}|faster_rounds={faster}/{}",
             ours.rate,
             ours.rate / theirs.rate,
             ours.cpu_micros,
-            ours.cpu_micros / theirs.cpu_micros
+            ours.cpu_micros / theirs.cpu_micros,
+            plainsong.len()
         );
     }
 }
