@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use drill::load::{Load, Pace};
 use drill::{Cluster, ClusterOptions, KeyedWriter, pass};
 
-use super::{ANSWER_WAIT, binary};
+use super::{ANSWER_WAIT, binary, proc};
 
 /// The limits for an import of a million messages. The time grows with the number of messages.
 const TIME_MAX: Duration = Duration::from_secs(120);
@@ -33,7 +33,7 @@ pub fn run(args: &Args) -> anyhow::Result<()> {
     let cluster = Cluster::start(&binary()?, &ClusterOptions { replicas: 3, ..ClusterOptions::default() })?;
     let export = cluster.dir().join("export");
     write_export(&export, args.messages)?;
-    rustix::fs::sync();
+    proc::settle_disk()?;
     cluster.connect(1, ANSWER_WAIT)?.request_with_retries("1|reader")?;
     let mut loads = Vec::new();
     for id in cluster.ids() {
