@@ -27,7 +27,11 @@ run() { # PROGRAM LOAD
 median() { grep -o "$1=[0-9.]*" "$2" | cut -d= -f2 | sort -n | awk '{ v[NR] = $1 } END { print v[int((NR + 1) / 2)] }'; }
 for load; do
   rm -f "$work/a" "$work/b"
-  for _ in $(seq "${ROUNDS:-3}"); do run "$a" "$load" a; run "$b" "$load" b; done
+  for round in $(seq "${ROUNDS:-3}"); do
+    if ((round % 2)); then run "$a" "$load" a; fi
+    run "$b" "$load" b
+    if ! ((round % 2)); then run "$a" "$load" a; fi
+  done
   for key in rate srv_us_op; do
     echo "$key=$(echo "$(median $key "$work/b") $(median $key "$work/a")" | awk '{ printf "%.2f", $1 / $2 }')"
   done | paste -sd '|' | sed "s/^/vs|$load|/"

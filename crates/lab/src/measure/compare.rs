@@ -68,9 +68,14 @@ pub fn run(args: &Args) -> anyhow::Result<()> {
     for round in 1..=args.rounds {
         eprintln!("round {round} of {}", args.rounds);
         of_redis.push(measure_redis(workloads, time)?);
-        of_plainsong.push(measure_plainsong("plainsong", &program, workloads, time)?);
-        if let Some(baseline) = &baseline {
-            of_baseline.push(measure_plainsong("baseline", baseline, workloads, time)?);
+        let mut builds = vec![("plainsong", &program, &mut of_plainsong)];
+        builds.extend(baseline.as_ref().map(|baseline| ("baseline", baseline, &mut of_baseline)));
+        // The order matters: in a virtual machine, memory that the first build has just freed is cheaper than untouched memory.
+        if round % 2 == 0 {
+            builds.reverse();
+        }
+        for (name, program, rounds) in builds {
+            rounds.push(measure_plainsong(name, program, workloads, time)?);
         }
     }
     print_ratios(workloads, &of_plainsong, "redis", &of_redis);
