@@ -178,3 +178,20 @@ fn the_name_of_a_room_is_examined_once_and_again_after_a_rollback() {
         state.rollback().expect("it rolls back");
     }
 }
+
+#[test]
+fn the_rooms_of_an_account_are_read_again_after_a_rollback() {
+    const ANN: AccountId = AccountId(1);
+    let dir = dir();
+    let mut state = open(dir.path());
+    state.begin().expect("it begins");
+    for (index, line) in (1..).zip(["|1|ann", "ann#1|14|#ops", "ann#1|14|#dev"]) {
+        let command = Command::parse(line).expect("a command");
+        chat::apply(&mut state, index, Millis(index), true, &Quota::NONE, &command, &mut Vec::new())
+            .expect("the state takes it");
+    }
+    let count = |state: &StateStore, limit| state.rooms_of(ANN, limit).expect("it answers").len();
+    assert_eq!([1, 9, 1].map(|limit| count(&state, limit)), [1, 2, 1], "only a complete list is cached");
+    state.rollback().expect("it rolls back");
+    assert_eq!(count(&state, 9), 0);
+}
