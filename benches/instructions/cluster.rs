@@ -149,7 +149,7 @@ impl Host {
             config_digest: 0,
             joins: false,
             fresh_cluster: ClusterId(1),
-            reads: formats.newest(),
+            reads: formats.newest,
         };
         let node = Core::new(Mode::Quorum, &disk.recovered, settings);
         let settings = ReplicaSettings {

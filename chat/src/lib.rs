@@ -19,6 +19,7 @@
 //! `docs/reference/glossary.md` defines the words.
 
 mod credentials;
+mod features;
 mod fnv;
 mod grammar;
 mod reads;
@@ -42,6 +43,7 @@ pub mod prelude {
 }
 
 pub use credentials::find_password_command;
+pub use features::{Feature, NEWEST_FORMAT};
 pub use grammar::code::{ByeCode, Code, ErrCode, NoteCode, RetryCode};
 pub use grammar::comma_separated;
 pub use grammar::data_line::{Acknowledgement, DataLine};
@@ -103,20 +105,18 @@ pub use requests::pruning::PruneBlocks;
 pub use requests::rooms::MemberSummary;
 pub use requests::rooms::changes::RoomRequest;
 pub use requests::rooms::groups::may_be_group;
-pub use requests::rooms::ownership::{MEMBER_RECORDS_FORMAT, ROOM_OFFERS_FORMAT};
-pub use requests::tickets::push::{PushChange, PushRequest, Pushed, SUBSCRIPTIONS_FORMAT};
+pub use requests::tickets::push::{PushChange, PushRequest, Pushed};
 pub use requests::{Parsed, Request};
 pub use rules::command::{Command, Principal, recipient};
-pub use rules::erasure::{Erasure, MODERATION_FORMAT};
-pub use rules::forget::{FORGET_FORMAT, ForgetRecord};
+pub use rules::erasure::Erasure;
+pub use rules::forget::ForgetRecord;
 pub use rules::message_extras::MessageExtras;
 pub use rules::notices::ActivityKind;
 pub use rules::operator::{AccountChange, AccountOverview, RoomOverview};
 pub use rules::outcome::Outcome;
 pub use rules::quota::Quota;
-pub use rules::retention::EXACT_RETENTION_FORMAT;
 pub use rules::retention::legacy::protect_earlier_history;
-pub use rules::{Effect, SAFEGUARDS_FORMAT, apply, predict_outcome};
+pub use rules::{Effect, apply, predict_outcome};
 pub use storage::Storage;
 pub use storage::accounts::{Account, AccountStorage};
 pub use storage::activity::{ActivityRecord, ActivityStorage};
@@ -147,20 +147,18 @@ pub use types::contact::{Contact, ContactMethod, ContactState, Contacts, PhoneKe
 pub use types::duty::{Duty, Hold, HoldReason, Maintenance};
 pub use types::fact::{Choice, Fact, Facts, Level, Reaction};
 pub use types::file::{File, FileHash, FileKind, FileName};
-pub use types::import::{
-    IMPORT_FORMAT, ImportId, ImportProgress, ImportRecord, ImportSettings, ImportStep, ImportedMessage,
-};
+pub use types::import::{ImportId, ImportProgress, ImportRecord, ImportSettings, ImportStep, ImportedMessage};
 pub use types::import_trace::{ImportOrigin, ImportTrace};
 pub use types::incident_archive::{IncidentArchive, IncidentPosition};
-pub use types::integration::{INTEGRATIONS_FORMAT, Integration, IntegrationId, IntegrationKey, KeyLogin, KeyPurpose};
+pub use types::integration::{Integration, IntegrationId, IntegrationKey, KeyLogin, KeyPurpose};
 pub use types::key::{BadKey, Key};
 pub use types::link::{Link, LinkId, LinkKind, LinkPurpose, LinkState, LinkToken};
 pub use types::mention::Mentions;
 pub use types::message::{AccountId, IdRange, Message, MessageId, MessageIds};
 pub use types::name::{BadName, Name};
-pub use types::page_result::{Degraded, PAGE_RESULTS_FORMAT, PageResult, ServiceFailure};
+pub use types::page_result::{Degraded, PageResult, ServiceFailure};
 pub use types::paging::{
-    Incident, IncidentEvent, JobHeartbeat, Override, PAGING_FORMAT, RoomPaging, Shifts, Step, Timer, TriggerResult,
+    Incident, IncidentEvent, JobHeartbeat, Override, RoomPaging, Shifts, Step, Timer, TriggerResult,
 };
 pub use types::paging_fields::{Dedup, JobName, LocalStart, TimeSpan};
 pub use types::paging_hours::PagingHours;
@@ -168,7 +166,7 @@ pub use types::paging_records::{AlertId, Flapping, IncidentRecord, PagingConditi
 pub use types::password::{Password, PasswordFingerprint, PasswordHash, TicketText};
 pub use types::pattern::Pattern;
 pub use types::phone_page::{PhonePage, RingingPage};
-pub use types::profile::{DisplayName, PEOPLE_FORMAT, PasswordReset, Pause, Person, Profile, QuietHours, role_word};
+pub use types::profile::{DisplayName, PasswordReset, Pause, Person, Profile, QuietHours, role_word};
 pub use types::push_hosts::PushHosts;
 pub use types::room::{
     ConversationEvent, Departure, EventKind, MemberRecord, ReadMark, Room, RoomChange, RoomMember, UNKNOWN_ADDER,

@@ -12,7 +12,7 @@
 //! **Passwords.** A connection can be logged in with a password that has just been replaced. So a command whose effect outlasts the
 //! connection (a new password, a ticket, a deletion) names the password of its login, and is refused if that has changed.
 //!
-//! **Formats.** A rule that came with a later release applies from the log entry that enabled its format ([`StorageBase::format_version`]).
+//! **Formats.** A rule that came with a later release applies from the log entry that enabled its format ([`StorageBase::has_feature`]).
 //!
 //! **Keys.** The key is looked up before the state. So a repeat gets the first answer even if the request would now be
 //! refused, perhaps because the recipient was deleted meanwhile. Only `ok` is remembered.
@@ -22,8 +22,8 @@ use crate::requests::change::Change;
 use crate::requests::integrations::access::{POSTING, room_for, room_of_program};
 use crate::requests::{accounts, message_changes, messages, tickets};
 use crate::{
-    Account, AccountId, Command, ConversationEvent, ErrCode, EventKind, Fact, FileHash, IdempotencyRecord, Message,
-    MessageId, Millis, Name, OPERATOR, Outcome, PasswordFingerprint, Quota, ReadMark, Storage, StorageBase,
+    Account, AccountId, Command, ConversationEvent, ErrCode, EventKind, Fact, Feature, FileHash, IdempotencyRecord,
+    Message, MessageId, Millis, Name, OPERATOR, Outcome, PasswordFingerprint, Quota, ReadMark, Storage, StorageBase,
     SubscriptionId, Timer,
 };
 use notices::ActivityKind;
@@ -40,15 +40,6 @@ pub(super) mod operator;
 pub(super) mod outcome;
 pub(super) mod quota;
 pub(crate) mod retention;
-
-/// The first log format that records which account created a room, and which member added another one to it.
-pub(crate) const ROOM_ORIGINS_FORMAT: u64 = 1;
-/// The first log format that stores facts about messages: edits, reactions, replies and mentions.
-pub(crate) const MESSAGE_FACTS_FORMAT: u64 = 2;
-/// The first log format that records the activity of accounts: their last login, and whether they are away.
-pub(crate) const ACTIVITY_FORMAT: u64 = 5;
-/// The first log format in which no room with other people's messages is deleted as a side effect, or passes to a suspended account.
-pub const SAFEGUARDS_FORMAT: u64 = 16;
 
 /// Why a rule or a query has no result. `?` passes on both.
 pub(crate) enum RuleError<E> {
@@ -217,7 +208,7 @@ fn execute<S: Storage>(storage: &mut S, command: &Command, entry: &mut ApplyCont
         Command::Change { principal, change, .. } => change.apply(storage, principal, entry)?,
         Command::Passwd { principal, password, .. } => {
             entry.effects.push(Effect::PasswordChanged { at: MessageId(index), account: principal.id });
-            if storage.format_version() >= SAFEGUARDS_FORMAT {
+            if storage.has_feature(Feature::Safeguards) {
                 // Whoever knew the old password could have created links with it.
                 entry.revoke_links_of(storage, principal.id)?;
             } else {

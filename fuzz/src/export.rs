@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use chat::{Command, IMPORT_FORMAT, ImportSettings, MapStorage, Millis, Outcome, Quota};
+use chat::{Command, Feature, ImportSettings, MapStorage, Millis, Outcome, Quota};
 use plainsong_migration::MigrationError;
 use plainsong_migration::import::{Plan, Source};
 
@@ -33,7 +33,7 @@ pub fn run(input: &[u8]) {
 
 fn check_records(plan: &Plan) {
     let mut state = MapStorage::new();
-    state.set_format(IMPORT_FORMAT);
+    state.set_format(Feature::Import.format());
     let mut applied = 0;
     for record in plan.records_after(0) {
         let command = Command::Import(Box::new(record.expect("a record")));

@@ -6,9 +6,9 @@
 use std::collections::HashSet;
 
 use chat::limits::{LINE_BYTES_DEFAULT, LINE_BYTES_MIN};
-use chat::{Change, Key, KeyLogin, KeyPurpose, MessageId, Millis, Name, Refusal, Reply, Request, requests};
+use chat::{Change, Feature, Key, KeyLogin, KeyPurpose, MessageId, Millis, Name, Refusal, Reply, Request, requests};
 use hyper::{Method, StatusCode};
-use plainsong_replica::machine::formats::PAGE_RESULTS;
+use plainsong_replica::machine::format_of;
 use plainsong_server::http::paging::pagerduty::{self, Event};
 use plainsong_server::http::paging::ping::{JobOutput, Ping, failure_text};
 use plainsong_server::http::posts::query::{BodyFormat, PostParameters};
@@ -76,8 +76,14 @@ impl Post<'_> {
         self.check_content(&content, query.form);
         let text = content.text.clone();
         let must_page = kind == PostKind::Incident && content.alert_group.as_ref().is_none_or(|group| group.is_firing);
-        let submission =
-            Submission::new(kind, to.clone(), content, query.dedup.as_deref(), self.line_bytes, PAGE_RESULTS);
+        let submission = Submission::new(
+            kind,
+            to.clone(),
+            content,
+            query.dedup.as_deref(),
+            self.line_bytes,
+            format_of(Feature::IncidentRecords),
+        );
         let stored = Stored { id: MessageId(7), time: Millis(1), is_changed: false };
         let mut lines = vec![submission.first_request(&self.key)];
         lines.extend(submission.later_requests(&self.key, false, &key_of(&[&"fresh"]), &stored));

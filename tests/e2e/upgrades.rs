@@ -1,7 +1,7 @@
 //! A later release is installed on one replica at a time, under load, and can be rolled back until one of its new features is used.
 //!
-//! This test program acts as the later release ([`a_later_release`]): it runs the product as if `erase` needed a new kind of entry and a
-//! new table. A wrapper script chooses which release each replica starts.
+//! This test program acts as the later release ([`a_later_release`]): it runs the product as if `erase` needed a new format.
+//! A wrapper script chooses which release each replica starts.
 //!
 //! Holds: A new release can be installed on one replica at a time.
 
@@ -18,16 +18,11 @@ use crate::load::Crew;
 use crate::person::Person;
 use crate::scripted::Installed;
 
-const NEWS: &str = "CREATE TABLE news (id INTEGER PRIMARY KEY, text TEXT NOT NULL) STRICT;";
-const STEPS: [&str; Formats::RELEASED.steps.len() + 1] = {
-    let mut steps = [NEWS; _];
-    steps.split_at_mut(Formats::RELEASED.steps.len()).0.copy_from_slice(Formats::RELEASED.steps);
-    steps
-};
-const LATER: Formats = Formats { steps: &STEPS, needs, wants: needs };
+const LATER_FORMAT: Format = Format(chat::NEWEST_FORMAT + 1);
+const LATER: Formats = Formats { newest: LATER_FORMAT, needs, wants: needs };
 
 fn needs(command: &Command) -> Format {
-    Format(if matches!(command, Command::Erase { .. }) { STEPS.len() as u64 } else { 0 })
+    if matches!(command, Command::Erase { .. }) { LATER_FORMAT } else { Format(0) }
 }
 
 /// What the script gives to [`a_later_release`].
@@ -54,9 +49,10 @@ pub fn run_with_formats(formats: Formats) {
     std::process::exit(exit as i32);
 }
 
-fn has_new_table(cluster: &Cluster, id: u16) -> bool {
+fn has_later_format(cluster: &Cluster, id: u16) -> bool {
     let conn = Connection::open(cluster.data_dir(id).join("state.db")).expect("the state's file");
-    conn.table_exists(None, "news").expect("it reads")
+    let format: u32 = conn.query_row("PRAGMA user_version", [], |row| row.get(0)).expect("it reads");
+    Format(format.into()) == LATER_FORMAT
 }
 
 #[test]
@@ -87,7 +83,7 @@ fn upgrade(installed: &mut Installed, crew: &Crew) {
         installed.install(id, true);
         crew.gets_on();
     }
-    assert!(!(1..=3).any(|id| has_new_table(&installed.cluster, id)), "it comes with the first use");
+    assert!(!(1..=3).any(|id| has_later_format(&installed.cluster, id)), "it comes with the first use");
     let (mut ann, _) = Person::back(&installed.cluster, 2, "ann");
     let erased = wait_until("the first use is allowed", PATIENCE, || match ann.asks(&format!("8|{first}")) {
         answer if answer.starts_with("retry|UPGRADING|") => None,
@@ -97,8 +93,8 @@ fn upgrade(installed: &mut Installed, crew: &Crew) {
     crew.gets_on();
     // From now on the release before is refused, and the data is as it was.
     installed.cluster.terminate(3).expect("it ran");
-    let grown = || (1..=3).all(|id| has_new_table(&installed.cluster, id)).then_some(());
-    wait_until("all states have the new table", PATIENCE, grown).expect("they have applied its first use");
+    let grown = || (1..=3).all(|id| has_later_format(&installed.cluster, id)).then_some(());
+    wait_until("all states have the new format", PATIENCE, grown).expect("they have applied its first use");
     installed.choose(3, false);
     installed.cluster.spawn(3).expect("it is run");
     let ended = installed.cluster.await_end(3, PATIENCE).expect("it does not serve");

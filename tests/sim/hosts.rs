@@ -177,7 +177,7 @@ impl World {
             config_digest: 7,
             joins: self.hosts[host].joins,
             fresh_cluster: ClusterId(self.rng.u64(1..)),
-            reads: self.formats(host).newest(),
+            reads: self.formats(host).newest,
         };
         let config = ProcessConfig {
             quota: self.hosts[host].quota,

@@ -24,7 +24,7 @@ impl World {
         match self.scenario.upgrades {
             false => Formats::RELEASED,
             true if self.hosts[host].is_newer => NEWER,
-            true => Formats { steps: &NEWER.steps[..self.scenario.older_format.0 as usize], ..NEWER },
+            true => Formats { newest: self.scenario.older_format, ..NEWER },
         }
     }
 
@@ -100,6 +100,6 @@ pub fn check_formats(formats: Formats, mut allowed: Format, entries: &[Entry]) {
             Body::Noop | Body::Membership(_) => Format(0),
         };
         ensure!(Formats, needed <= allowed, "{} needs format {needed}, and {allowed} is allowed", entry.index);
-        ensure!(Formats, needed <= formats.newest(), "a build applies {}, which it does not know", entry.index);
+        ensure!(Formats, needed <= formats.newest, "a build applies {}, which it does not know", entry.index);
     }
 }

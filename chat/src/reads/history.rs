@@ -9,10 +9,10 @@ use crate::grammar::server_line::past_line;
 use crate::limits::QUERY_FACTS_MAX;
 use crate::requests::rooms::room_and_membership;
 use crate::requests::successors;
-use crate::rules::{MESSAGE_FACTS_FORMAT, OrRefused};
+use crate::rules::OrRefused;
 use crate::{
-    AccountId, Answer, ConversationEvent, HistoryPage, HistoryPosition, IdRange, MessageId, Name, RenderedMessage,
-    Storage,
+    AccountId, Answer, ConversationEvent, Feature, HistoryPage, HistoryPosition, IdRange, MessageId, Name,
+    RenderedMessage, Storage,
 };
 
 /// Selects all messages of an answer to `history`, and renders its first page.
@@ -40,7 +40,7 @@ pub(super) fn history<S: Storage>(
         Some(name) => successors::in_page(storage, mailbox, name, page, &ids, limit)?,
         None => Vec::new(),
     };
-    let noted = if storage.format_version() < MESSAGE_FACTS_FORMAT { ids.len() } else { 0 };
+    let noted = if !storage.has_feature(Feature::MessageFacts) { ids.len() } else { 0 };
     Ok(render(storage, account, Some(mailbox), &ids, noted, successors, bytes_max)?)
 }
 

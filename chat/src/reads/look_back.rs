@@ -5,12 +5,11 @@ use bytes::{Bytes, BytesMut};
 use super::incidents::beginning;
 use crate::limits::{INCIDENT_EVENTS_MAX, QUERY_FACTS_MAX, QUERY_PAGE_MESSAGES};
 use crate::requests::paging::incidents::room_of_incident;
-use crate::requests::paging::records::records_results;
 use crate::requests::rooms::room_and_membership;
 use crate::rules::OrRefused;
 use crate::{
-    AccountId, DataLine, Fact, Facts, IncidentEvent, IncidentPosition, LookBack, MessageId, Millis, Name, PageFields,
-    PageResult, Severity, Storage,
+    AccountId, DataLine, Fact, Facts, Feature, IncidentEvent, IncidentPosition, LookBack, MessageId, Millis, Name,
+    PageFields, PageResult, Severity, Storage,
 };
 
 /// The maximum number of characters in the name of an alert.
@@ -54,7 +53,7 @@ fn resolved<S: Storage>(
     bytes_max: usize,
 ) -> Result<LookBackAnswer, S::Error> {
     // A room without settings has had no incident, and gives the leader no reason to allow the format.
-    if !records_results(storage) && storage.room_paging(room)?.is_some() {
+    if !storage.has_feature(Feature::IncidentArchives) && storage.room_paging(room)?.is_some() {
         return Ok(LookBackAnswer::NeedsUpgrade);
     }
     let positions = storage.resolved_incidents(room, from, before, limit + 1)?;

@@ -4,10 +4,10 @@ use bytes::{Bytes, BytesMut};
 
 use crate::limits::REACTORS_NAMED_MAX;
 use crate::requests::visible::visible_message;
-use crate::rules::{MESSAGE_FACTS_FORMAT, OrRefused, Refused, catch_refusal};
+use crate::rules::{OrRefused, Refused, catch_refusal};
 use crate::{
-    AccountId, ErrCode, EventDetail, EventKind, Fact, Facts, File, Key, Message, MessageEvent, MessageId, Name,
-    Outcome, ServerLine, Storage,
+    AccountId, ErrCode, EventDetail, EventKind, Fact, Facts, Feature, File, Key, Message, MessageEvent, MessageId,
+    Name, Outcome, ServerLine, Storage,
 };
 
 /// The `event` lines that precede a message for one reader. They describe its current facts, such as edits and reactions.
@@ -20,7 +20,7 @@ pub(crate) struct MetadataLines {
 
 /// Renders the `event` lines that precede `message` for `reader`.
 pub(super) fn lines<S: Storage>(storage: &S, reader: AccountId, message: &Message) -> Result<MetadataLines, S::Error> {
-    if storage.format_version() < MESSAGE_FACTS_FORMAT {
+    if !storage.has_feature(Feature::MessageFacts) {
         return Ok(MetadataLines::default());
     }
     let facts = storage.facts(message.id)?;

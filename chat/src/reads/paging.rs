@@ -9,12 +9,12 @@ use crate::limits::{INCIDENT_IDS_MAX, PAGED_ALL_MAX};
 use crate::requests::integrations::access::{PAGING, room_for};
 use crate::requests::paging::events::named_member;
 use crate::requests::paging::notices::is_program;
-use crate::requests::paging::records::records_results;
 use crate::requests::rooms::room_and_membership;
 use crate::rules::OrRefused;
 use crate::{
-    AccountId, Contact, DraftRotation, Duty, Incident, IncidentScope, JobHeartbeat, JobName, KeyPurpose, LookBack,
-    MessageId, Millis, Name, PhoneKey, PushKey, RoomPaging, Step, Storage, Subscribed, Subscription, Text, Timer,
+    AccountId, Contact, DraftRotation, Duty, Feature, Incident, IncidentScope, JobHeartbeat, JobName, KeyPurpose,
+    LookBack, MessageId, Millis, Name, PhoneKey, PushKey, RoomPaging, Step, Storage, Subscribed, Subscription, Text,
+    Timer,
 };
 
 /// A query about on-call paging. `account` is the account that asks.
@@ -294,7 +294,7 @@ fn due_work<S: Storage>(storage: &S, room: AccountId, now: Millis) -> Result<Opt
         urgent,
         unforwarded: unforwarded.map(|message| message.text),
         has_notice: !condition.notice.lines.is_empty(),
-        records_results: records_results(storage),
+        records_results: storage.has_feature(Feature::PageResults),
         missed: Vec::new(),
         next_due: pending.next_due,
         latest_start: pending.latest_start,

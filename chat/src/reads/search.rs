@@ -7,10 +7,10 @@
 use super::by_time::{Timeline, has_clock_regressions};
 use crate::requests::rooms::room_and_membership;
 use crate::requests::visible::visible_message;
-use crate::rules::{MESSAGE_FACTS_FORMAT, OrRefused, catch_refusal};
+use crate::rules::{OrRefused, catch_refusal};
 use crate::{
-    AccountId, Answer, HistoryPage, HistoryPosition, MessageId, Millis, Name, Principal, SearchQuery, SearchScope,
-    Storage,
+    AccountId, Answer, Feature, HistoryPage, HistoryPosition, MessageId, Millis, Name, Principal, SearchQuery,
+    SearchScope, Storage,
 };
 
 /// The maximum number of candidates that one step of a search returns.
@@ -49,7 +49,7 @@ pub(super) fn scope<S: Storage>(storage: &S, me: &Principal, wanted: &SearchQuer
     for mailbox in &mailboxes {
         newest = newest.max(storage.room(*mailbox)?.map(|room| room.newest));
     }
-    let tracks_changes = storage.format_version() >= MESSAGE_FACTS_FORMAT;
+    let tracks_changes = storage.has_feature(Feature::MessageFacts);
     let changes = storage.changes_count()?;
     Ok(SearchScope {
         mailboxes,

@@ -6,8 +6,8 @@ use super::*;
 use crate::limits::QUERY_PAGE_MESSAGES;
 use crate::prelude::*;
 use crate::{
-    Account, AccountId, Credential, IdRange, LoggedIn, MapStorage, MessageId, Millis, Name, PasswordFingerprint, Regex,
-    RenderedMessage, ShownRanges, Text, TicketHash,
+    Account, AccountId, Credential, Feature, IdRange, LoggedIn, MapStorage, MessageId, Millis, Name,
+    PasswordFingerprint, Regex, RenderedMessage, ShownRanges, Text, TicketHash,
 };
 
 const BOB: AccountId = AccountId(2);
@@ -241,7 +241,7 @@ fn an_oversized_history_returns_the_remaining_ids_for_a_later_query() {
 #[test]
 fn a_page_of_history_has_a_message_even_if_its_event_lines_fill_it() {
     let mut state = mailbox([10]);
-    state.set_format(crate::rules::MESSAGE_FACTS_FORMAT);
+    state.set_format(Feature::MessageFacts.format());
     let Ok(()) = state.set_fact(MessageId(10), &crate::Fact::Edited(Millis(11)), true);
     let page = HistoryPage::Before(MessageId::MAX).into();
     let query = Query::History { account: BOB, with: None, page, limit: 9, bytes_max: 1 };

@@ -5,10 +5,10 @@ use super::{Op, OpKind, Request};
 use crate::requests::paging::contacts::change_phones;
 use crate::requests::paging::notices::Loss;
 use crate::requests::rooms::room;
-use crate::rules::{ApplyContext, OrRefused, ROOM_ORIGINS_FORMAT, Refused};
+use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
-    Account, AccountChange, AccountId, ActivityRecord, ContactState, Effect, ErrCode, MessageId, Name, OPERATOR,
-    Outcome, Password, PasswordHash, Principal, Quota, SAFEGUARDS_FORMAT, Storage, split_field,
+    Account, AccountChange, AccountId, ActivityRecord, ContactState, Effect, ErrCode, Feature, MessageId, Name,
+    OPERATOR, Outcome, Password, PasswordHash, Principal, Quota, Storage, split_field,
 };
 
 pub(super) const CREATE: Op = Op {
@@ -72,7 +72,7 @@ pub(crate) fn create<S: Storage>(storage: &mut S, account: Account) -> OrRefused
         return Err(Refused(ErrCode::NameTaken));
     }
     storage.insert_account(&account)?;
-    if account.name.is_alias_of_all() && storage.format_version() >= SAFEGUARDS_FORMAT {
+    if account.name.is_alias_of_all() && storage.has_feature(Feature::Safeguards) {
         storage.set_activity_record(account.id, ActivityRecord::NewerThanAlias, Some(1))?;
     }
     Ok(Outcome::Created(account.id))
@@ -200,7 +200,7 @@ pub(crate) fn apply_operator_change<S: Storage>(
         (AccountChange::Close | AccountChange::CloseById(_), Some(found)) => {
             let account = found.id;
             let outcome = delete(storage, &Principal { name: found.name.clone(), id: account }, entry)?;
-            if outcome == Outcome::Deleted && storage.format_version() >= ROOM_ORIGINS_FORMAT {
+            if outcome == Outcome::Deleted && storage.has_feature(Feature::ReservedNames) {
                 // Others still write to this name.
                 storage.reserve_name(&found)?;
             }

@@ -9,10 +9,10 @@ use super::rooms::groups::is_group;
 use super::rooms::room_and_membership;
 use super::{Op, OpKind, Request};
 use crate::limits::CHOICES_MAX;
-use crate::rules::{ApplyContext, MESSAGE_FACTS_FORMAT, OrRefused, Refused};
+use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
-    AccountId, Choice, DataLine, Effect, ErrCode, EventKind, Level, MessageId, Name, OkLine, Outcome,
-    PAGE_RESULTS_FORMAT, Principal, Quota, Refusal, Room, Storage, split_field,
+    AccountId, Choice, DataLine, Effect, ErrCode, EventKind, Feature, Level, MessageId, Name, OkLine, Outcome,
+    Principal, Quota, Refusal, Room, Storage, split_field,
 };
 
 pub(super) const NOTIFY: Op = Op {
@@ -106,7 +106,7 @@ pub(crate) fn default_of<S: Storage>(storage: &S, chat: &Name, id: AccountId) ->
 
 /// Returns the default level with which an entry is applied. Before log format 16, the rules knew no group chats.
 fn default_for_entry<S: Storage>(storage: &S, chat: &Name, id: AccountId) -> Result<Level, S::Error> {
-    if !chat.is_room() || storage.format_version() >= PAGE_RESULTS_FORMAT {
+    if !chat.is_room() || storage.has_feature(Feature::GroupChats) {
         return default_of(storage, chat, id);
     }
     Ok(level(&storage.choices_about(id, id)?).unwrap_or(Level::Mentioned))
@@ -118,13 +118,12 @@ fn level(choices: &[Choice]) -> Option<Level> {
 
 /// Returns whether `account` has blocked `other`.
 pub(crate) fn has_blocked<S: Storage>(storage: &S, account: AccountId, other: AccountId) -> Result<bool, S::Error> {
-    Ok(storage.format_version() >= MESSAGE_FACTS_FORMAT
-        && storage.choices_about(account, other)?.contains(&Choice::Blocked))
+    Ok(storage.has_feature(Feature::Choices) && storage.choices_about(account, other)?.contains(&Choice::Blocked))
 }
 
 /// Removes the account's notification level for a room that it has left.
 pub(crate) fn forget_level<S: Storage>(storage: &mut S, account: AccountId, room: AccountId) -> Result<(), S::Error> {
-    if storage.format_version() < MESSAGE_FACTS_FORMAT {
+    if !storage.has_feature(Feature::Choices) {
         return Ok(());
     }
     match level(&storage.choices_about(account, room)?) {

@@ -4,11 +4,11 @@ use super::arguments::{BadArguments, count, id, id_and_text, pair, required};
 use super::choices::has_blocked;
 use super::{Op, OpKind, Request, successors};
 use crate::limits::{DELIVER_MESSAGES_MAX, ERASE_IDS_MAX};
-use crate::rules::retention::{self, EXACT_RETENTION_FORMAT};
+use crate::rules::retention;
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
-    Account, AccountId, Effect, ErrCode, IdRange, Message, MessageExtras, MessageId, MessageIds, Name, Outcome,
-    Principal, Quota, Storage, Text,
+    Account, AccountId, Effect, ErrCode, Feature, IdRange, Message, MessageExtras, MessageId, MessageIds, Name,
+    Outcome, Principal, Quota, Storage, Text,
 };
 
 pub(super) const SEND: Op = Op {
@@ -189,7 +189,7 @@ pub(crate) fn mark<S: Storage>(
         let expiring = match entry.quota.retention {
             None => Vec::new(),
             // The range can include messages that were delivered before the retention was set.
-            Some(_) if storage.format_version() >= EXACT_RETENTION_FORMAT => {
+            Some(_) if storage.has_feature(Feature::ExactRetention) => {
                 retention::undelivered_runs(storage, account, range)?
             }
             Some(_) => vec![range],

@@ -10,7 +10,7 @@ use crate::grammar::number;
 use crate::limits::{DISPLAY_NAME_BYTES_MAX, PASSWORD_RESETS_MAX, PAUSE_MILLIS_MAX, PEOPLE_MAX};
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
-    AccountId, DisplayName, Effect, ErrCode, EventKind, Millis, Name, OkLine, Outcome, PEOPLE_FORMAT, PasswordReset,
+    AccountId, DisplayName, Effect, ErrCode, EventKind, Feature, Millis, Name, OkLine, Outcome, PasswordReset,
     Principal, QuietHours, Quota, Refusal, Storage, TimeSpan, Until, split_field,
 };
 
@@ -202,7 +202,7 @@ impl ApplyContext<'_> {
         account: AccountId,
         by: AccountId,
     ) -> Result<(), S::Error> {
-        if storage.format_version() < PEOPLE_FORMAT {
+        if !storage.has_feature(Feature::Profiles) {
             return Ok(());
         }
         let mut profile = storage.profile(account)?;

@@ -4,11 +4,10 @@ pub(crate) mod push;
 
 use super::arguments::{BadArguments, pair};
 use super::paging::notices::Loss;
-use super::paging::records::records_results;
 use super::{Op, OpKind, Request};
 use crate::limits::TICKETS_PER_ACCOUNT_MAX;
 use crate::rules::ApplyContext;
-use crate::{AccountId, Name, Outcome, Storage, Subscribed, TicketHash};
+use crate::{AccountId, Feature, Name, Outcome, Storage, Subscribed, TicketHash};
 
 pub(super) const TICKET: Op = Op {
     name: "ticket",
@@ -46,7 +45,7 @@ pub(crate) fn change<S: Storage>(
             entry.report_loss(storage, account, Loss::Ticket)?;
         }
     } else {
-        if known.len() >= TICKETS_PER_ACCOUNT_MAX && records_results(storage) {
+        if known.len() >= TICKETS_PER_ACCOUNT_MAX && storage.has_feature(Feature::SubscribedTicketsLast) {
             // The oldest ticket is often that of the phone that gets the account's pages.
             let subscriptions = storage.subscriptions(Subscribed::Account(account))?;
             let unsubscribed =

@@ -16,9 +16,6 @@ use crate::{
     AccountId, Effect, ErrCode, EventKind, Key, Message, MessageId, MessageIds, Name, Outcome, Storage, split_field,
 };
 
-/// The first log format in which an operator can erase messages, and give a room to another owner.
-pub const MODERATION_FORMAT: u64 = 12;
-
 /// The log's word for an [`Erasure::Batch`]. It has no op number, because clients have no such request.
 const BATCH: &str = "erase";
 

@@ -6,9 +6,6 @@
 use crate::rules::{ApplyContext, Effect};
 use crate::{ActivityRecord, MessageId, Millis, OPERATOR, Outcome, Storage};
 
-/// The first log format that has the `forget` entry.
-pub const FORGET_FORMAT: u64 = 13;
-
 /// The position and the time of a `forget` entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ForgetRecord {

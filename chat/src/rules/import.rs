@@ -13,9 +13,9 @@ use crate::limits::{IMPORT_CLEAN_IDS_MAX, QUIET_RANGES_MAX, UNREAD_MAX};
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::types::room::access_word;
 use crate::{
-    Account, AccountId, ActivityRecord, Departure, Effect, ErrCode, EventKind, Fact, HistoryPage, IdRange, ImportId,
-    ImportRecord, ImportStep, ImportTrace, ImportedMessage, MessageId, Millis, Name, Outcome, PAGE_RESULTS_FORMAT,
-    PasswordHash, Principal, Profile, Room, Storage,
+    Account, AccountId, ActivityRecord, Departure, Effect, ErrCode, EventKind, Fact, Feature, HistoryPage, IdRange,
+    ImportId, ImportRecord, ImportStep, ImportTrace, ImportedMessage, MessageId, Millis, Name, Outcome, PasswordHash,
+    Principal, Profile, Room, Storage,
 };
 
 /// The key under which an import that leaves traces remembers the index of its first entry. No name contains a `>`.
@@ -67,7 +67,7 @@ pub(crate) fn apply<S: Storage>(
             let id = match storage.account(name)? {
                 Some(existing) if *may_merge && !existing.is_program() => existing.id,
                 Some(_) => return Err(Refused(ErrCode::NameTaken)),
-                None if storage.format_version() >= PAGE_RESULTS_FORMAT && storage.is_name_reserved(name)? => {
+                None if storage.has_feature(Feature::ImportTraces) && storage.is_name_reserved(name)? => {
                     return Err(Refused(ErrCode::NameTaken));
                 }
                 None => {

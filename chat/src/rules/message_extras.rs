@@ -1,13 +1,10 @@
 //! The parts of a new message besides its text, and whom it mentions.
 
 use crate::requests::choices::has_blocked;
-use crate::requests::rooms::ownership::MEMBER_RECORDS_FORMAT;
 use crate::requests::visible::replied_message;
-use crate::rules::{MESSAGE_FACTS_FORMAT, OrRefused, Refused, catch_refusal};
+use crate::rules::{OrRefused, Refused, catch_refusal};
 use crate::types::name::ALL;
-use crate::{
-    AccountId, ActivityRecord, ErrCode, Fact, File, Mentions, MessageId, Name, PEOPLE_FORMAT, Principal, Storage,
-};
+use crate::{AccountId, ActivityRecord, ErrCode, Fact, Feature, File, Mentions, MessageId, Name, Principal, Storage};
 
 /// The parts of a new message besides its text: mentions, the message it replies to, and a file.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -24,8 +21,7 @@ impl MessageExtras {
     /// Returns the facts to store with a message from `me` to the account or room `to`. Refuses a reply whose original is not in that chat.
     pub(crate) fn facts<S: Storage>(&self, storage: &S, me: &Principal, to: AccountId) -> OrRefused<Vec<Fact>, S> {
         let Self { mentions, replies_to, file } = self;
-        if storage.format_version() < MESSAGE_FACTS_FORMAT
-            || mentions.is_empty() && replies_to.is_none() && file.is_none()
+        if !storage.has_feature(Feature::MessageFacts) || mentions.is_empty() && replies_to.is_none() && file.is_none()
         {
             return Ok(Vec::new());
         }
@@ -50,7 +46,7 @@ impl MessageExtras {
             if !can_read || id == me.id || facts.contains(&fact) {
                 continue;
             }
-            if storage.format_version() < MEMBER_RECORDS_FORMAT || !has_blocked(storage, id, me.id)? {
+            if !storage.has_feature(Feature::BlockedMentions) || !has_blocked(storage, id, me.id)? {
                 facts.push(fact);
             }
         }
@@ -71,7 +67,7 @@ pub(crate) fn resolve_mention<S: Storage>(
         let Some(account) = storage.account_id(name)? else { continue };
         // An account called `here` keeps `@here` for itself only in its own rooms, and only if it is older than the alias.
         let is_passed_over = match room {
-            Some(room) if name.is_alias_of_all() && storage.format_version() >= PEOPLE_FORMAT => {
+            Some(room) if name.is_alias_of_all() && storage.has_feature(Feature::AliasesOfAll) => {
                 storage.member(room, account)?.is_none()
                     || names.iter().any(|name| name.as_str() == ALL)
                         && storage.activity_record(account, ActivityRecord::NewerThanAlias)?.is_some()

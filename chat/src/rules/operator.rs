@@ -5,9 +5,8 @@ use std::fmt::{self, Write};
 
 use crate::grammar::number;
 use crate::requests::numbers::{CREATE, DELETE, END, PASSWD, SET};
-use crate::rules::ACTIVITY_FORMAT;
 use crate::types::room::{access_word, parse_access};
-use crate::{AccountId, ActivityRecord, Millis, Name, PasswordHash, Storage, role_word, split_field};
+use crate::{AccountId, ActivityRecord, Feature, Millis, Name, PasswordHash, Storage, role_word, split_field};
 
 /// A room in the list that an operator gets.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -169,7 +168,7 @@ fn overviews<S: Storage>(storage: &S, names: Vec<Name>) -> Result<Vec<AccountOve
             rooms.extend(storage.name_of(room)?.map(|name| name.to_string()));
         }
         rooms.sort_unstable();
-        let login = if storage.format_version() >= ACTIVITY_FORMAT {
+        let login = if storage.has_feature(Feature::Activity) {
             storage.activity_record(id, ActivityRecord::Login)?.map(Millis)
         } else {
             None

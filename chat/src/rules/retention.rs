@@ -37,11 +37,8 @@ use crate::limits::{EXPIRE_MESSAGES_MAX, RETENTION_PARTS, RETENTION_PAUSE_MS};
 use crate::requests::rooms::messages::remove_messages;
 use crate::rules::ApplyContext;
 use crate::{
-    AccountId, AgreedTime, Delivery, HistoryPage, IdRange, Message, MessageId, Millis, Outcome, Room, Storage,
+    AccountId, AgreedTime, Delivery, Feature, HistoryPage, IdRange, Message, MessageId, Millis, Outcome, Room, Storage,
 };
-
-/// The first log format that records exactly which messages were delivered, or sent to a room, while a retention period was configured.
-pub const EXACT_RETENTION_FORMAT: u64 = 9;
 
 impl ApplyContext<'_> {
     /// Records that this log entry has delivered the messages of an account or a room in the range, which starts their retention period.
@@ -110,7 +107,7 @@ pub(crate) fn expire<S: Storage>(
 fn expire_oldest<S: Storage>(storage: &mut S, entry: &mut ApplyContext<'_>, over: u64) -> Result<Outcome, S::Error> {
     let mut messages = 0;
     let mut left = EXPIRE_MESSAGES_MAX;
-    let is_exact = storage.format_version() >= EXACT_RETENTION_FORMAT;
+    let is_exact = storage.has_feature(Feature::ExactRetention);
     let protected = if is_exact { storage.protected_ranges()? } else { Vec::new() };
     while left > 0 {
         let taken = if let Some(delivery) = storage.oldest_delivery()?.filter(|delivery| delivery.at <= over) {

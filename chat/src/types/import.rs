@@ -27,9 +27,6 @@ use crate::grammar::number;
 use crate::limits::{IMPORT_CLEAN_IDS_MAX, TOPIC_BYTES_MAX};
 use crate::{AccountId, DisplayName, File, MessageId, Millis, Name, PasswordHash, Reaction, Text, split_field};
 
-/// The first log format in which exports can be imported.
-pub const IMPORT_FORMAT: u64 = 14;
-
 /// A hash of an export and of the names chosen for it. It identifies an import when the command is repeated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ImportId(pub u64);

@@ -6,9 +6,6 @@ use crate::grammar::code::tokens;
 use crate::grammar::hex;
 use crate::{AccountId, ErrCode, Millis, Name, Refusal, TicketHash, split_field};
 
-/// The first log format that has integration keys.
-pub const INTEGRATIONS_FORMAT: u64 = 16;
-
 /// How old the recorded use of a key must be before another one is logged.
 const USE_INTERVAL_MILLIS: u64 = 60 * 60 * 1_000;
 

@@ -6,9 +6,6 @@ use crate::ContactMethod;
 use crate::grammar::code::tokens;
 use crate::grammar::number;
 
-/// The first log format that records the results of pages, and tells a room when its paging breaks.
-pub const PAGE_RESULTS_FORMAT: u64 = 16;
-
 /// How a page ended. It holds none of the command's output, which can contain secrets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum PageResult {

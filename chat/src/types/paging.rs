@@ -7,9 +7,6 @@
 use crate::grammar::code::{codes, tokens};
 use crate::{AccountId, Code, Dedup, JobName, LocalStart, MessageId, Millis, TimeSpan};
 
-/// The first log format with on-call paging.
-pub const PAGING_FORMAT: u64 = 11;
-
 /// The on-call settings of a room.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RoomPaging {

@@ -11,9 +11,6 @@ use crate::grammar::number;
 use crate::limits::DISPLAY_NAME_BYTES_MAX;
 use crate::{AccountId, ErrCode, Millis, Name, Refusal};
 
-/// The first log format that has profiles, admins, links and pins.
-pub const PEOPLE_FORMAT: u64 = 15;
-
 /// The settings of an account besides its name and password. An account that has set nothing has the default.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Profile {

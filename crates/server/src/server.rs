@@ -312,7 +312,7 @@ impl OpenReplica<'_> {
         let joins = self.join.is_some();
         let addresses = self.given.addresses.clone();
         let config_digest = from_config::config_digest(config);
-        let reads = Formats::for_this_process().newest();
+        let reads = Formats::for_this_process().newest;
         let settings = Settings { run, ids, addresses, config_digest, joins, fresh_cluster, reads };
         let mode = from_config::mode(config);
         if let Some(founded) = recovered.record.as_ref().map(|record| record.mode).filter(|founded| *founded != mode) {
@@ -332,7 +332,7 @@ impl OpenReplica<'_> {
 
         let formats = Formats::for_this_process();
         let allowed = state.format();
-        let introduction = Introduction { reads: formats.newest(), uses: allowed, ..node.introduction() };
+        let introduction = Introduction { reads: formats.newest, uses: allowed, ..node.introduction() };
         let shared = Arc::new(Shared::new(introduction));
         panics::set_panic_context({
             let shared = Arc::clone(&shared);

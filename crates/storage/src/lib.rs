@@ -142,7 +142,7 @@ pub fn open(dir: &Path, id: ReplicaId, cluster_name: &str) -> Result<Opened, Sto
         return Err(StorageError::LogBehindState { last: recovered.last, applied });
     }
     // Entries that are not applied yet may need a later release, too.
-    if log.newest_format_after(applied)? > Formats::for_this_process().newest() {
+    if log.newest_format_after(applied)? > Formats::for_this_process().newest {
         return Err(StorageError::NewerRelease);
     }
     if applied < recovered.base.index {

@@ -48,7 +48,7 @@ fn a_log_with_a_newer_format_is_refused_at_the_start() {
     let mut opened = open(dir.path()).expect("it opens");
     live(&mut opened, 3, 3);
     let allow =
-        Entry { index: Index(4), term: Term(1), time: 1, body: Body::Allow(Format(Formats::RELEASED.newest().0 + 1)) };
+        Entry { index: Index(4), term: Term(1), time: 1, body: Body::Allow(Format(Formats::RELEASED.newest.0 + 1)) };
     opened.log.write(&[Batch { append: vec![allow], ..Batch::default() }]).expect("the log takes it");
     drop(opened);
     let error = refused(dir.path(), 3, "plainsong");

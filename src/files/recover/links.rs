@@ -1,8 +1,8 @@
 //! Revokes the invitations and reset links of a recovered cluster. The entries that used or revoked them may be among the lost ones.
 
-use chat::{Change, Command, LinkStorage as _, Millis};
+use chat::{Change, Command, Feature, LinkStorage as _, Millis};
 use plainsong_consensus::{Batch, Body, Boot, ClusterId, Entry, Incarnation, Member, Recovered};
-use plainsong_replica::machine::formats::SAFEGUARDS;
+use plainsong_replica::machine::format_of;
 use plainsong_replica::machine::payload::{self, Origin};
 use plainsong_storage::{Opened, StorageError};
 
@@ -38,7 +38,7 @@ pub(super) fn append_revocation(batch: &mut Batch, disk: &Recovered, cluster: Cl
     let revocation = payload::encode(Origin { member, boot: Boot(1), n: 1 }, &Command::RevokeLinks.to_string());
     let log_term = disk.term_starts.last().map(|(term, _)| *term).unwrap_or_default();
     // This replica is the only voter, so it can allow the format alone.
-    for body in [Body::Allow(SAFEGUARDS), Body::Command(revocation.freeze())] {
+    for body in [Body::Allow(format_of(Feature::Safeguards)), Body::Command(revocation.freeze())] {
         let (index, term) = batch.append.last().map_or((disk.last, log_term), |last| (last.index, last.term));
         batch.append.push(Entry { index: index.next(), term, time: now.0, body });
     }

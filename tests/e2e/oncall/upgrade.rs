@@ -5,6 +5,7 @@
 use std::fs;
 
 use drill::{Cluster, Host, wait_until};
+use plainsong_consensus::Format;
 use plainsong_replica::machine::{Formats, MachineStorage as _};
 
 use super::team::{Team, cluster_options, field, install_recorder};
@@ -17,7 +18,7 @@ use crate::web::{basic, post, web};
 #[test]
 #[ignore = "helper: another test starts it as a replica"]
 fn a_release_with_format_15() {
-    run_with_formats(Formats { steps: &Formats::RELEASED.steps[..15], ..Formats::RELEASED });
+    run_with_formats(Formats { newest: Format(15), ..Formats::RELEASED });
 }
 
 fn format_of(cluster: &Cluster, id: u16) -> u64 {

@@ -1,14 +1,14 @@
 //! Keeps the [`IncidentArchive`] of each incident.
 
-use super::records::records_results;
 use crate::limits::{ARCHIVED_EVENTS_MAX, ARCHIVED_EVENTS_OF_ANY_KIND};
 use crate::rules::ApplyContext;
 use crate::{
-    Effect, EventDetail, Fact, IncidentArchive, IncidentEvent, MessageEvent, MessageId, Name, Severity, Storage,
+    Effect, EventDetail, Fact, Feature, IncidentArchive, IncidentEvent, MessageEvent, MessageId, Name, Severity,
+    Storage,
 };
 
 pub(super) fn open<S: Storage>(storage: &mut S, id: MessageId) -> Result<(), S::Error> {
-    if !records_results(storage) {
+    if !storage.has_feature(Feature::IncidentArchives) {
         return Ok(());
     }
     storage.set_incident_archive(id, &IncidentArchive { is_from_start: true, ..IncidentArchive::default() })
@@ -16,7 +16,7 @@ pub(super) fn open<S: Storage>(storage: &mut S, id: MessageId) -> Result<(), S::
 
 /// Archives an event that has left the facts of its message, or counts it if the archive is full.
 pub(super) fn add<S: Storage>(storage: &mut S, id: MessageId, event: &Fact) -> Result<(), S::Error> {
-    if !records_results(storage) {
+    if !storage.has_feature(Feature::IncidentArchives) {
         return Ok(());
     }
     let mut archive = storage.incident_archive(id)?;

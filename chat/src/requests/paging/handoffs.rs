@@ -6,12 +6,11 @@
 use std::fmt;
 
 use super::notices::{to_the_minute, utc};
-use super::records::records_results;
 use super::request::{OrEmpty, optional};
 use crate::grammar::code::tokens;
 use crate::grammar::number;
 use crate::rules::ApplyContext;
-use crate::{AccountId, ContactMethod, Duty, LocalStart, MessageId, Room, Storage, Subscribed};
+use crate::{AccountId, ContactMethod, Duty, Feature, LocalStart, MessageId, Room, Storage, Subscribed};
 
 /// A handoff names this many open incidents, and counts the others.
 const LISTED_INCIDENTS_MAX: usize = 20;
@@ -159,7 +158,7 @@ impl ApplyContext<'_> {
         room: AccountId,
         account: AccountId,
     ) -> Result<(), S::Error> {
-        if records_results(storage)
+        if storage.has_feature(Feature::Duties)
             && let Some(paging) = storage.room_paging(room)?
             && (paging.rotation.contains(&account) || paging.overrides.iter().any(|one| one.account == account))
         {

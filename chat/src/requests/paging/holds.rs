@@ -6,7 +6,7 @@ use std::fmt::{self, Write};
 
 use super::events::register_room;
 use super::notices::utc;
-use super::records::{self, records_results};
+use super::records;
 use super::request::{OrEmpty, optional, read_room};
 use crate::limits::{MEMBER_MAINTENANCE_HOURS_MAX, MENTIONS_MAX};
 use crate::requests::change::Rule;
@@ -14,8 +14,8 @@ use crate::requests::numbers::{MAINTENANCE, SET};
 use crate::requests::rooms::room_and_membership;
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
-    AccountId, Done, Duty, Effect, ErrCode, EventKind, Hold, HoldReason, Incident, Maintenance, Millis, Name, OkLine,
-    Outcome, PagingHours, Principal, Quota, Refusal, Room, Storage, TimeSpan, split_field,
+    AccountId, Done, Duty, Effect, ErrCode, EventKind, Feature, Hold, HoldReason, Incident, Maintenance, Millis, Name,
+    OkLine, Outcome, PagingHours, Principal, Quota, Refusal, Room, Storage, TimeSpan, split_field,
 };
 
 const HOUR_MILLIS: u64 = 60 * 60 * 1_000;
@@ -84,7 +84,7 @@ impl Rule for Box<HoldRequest> {
         entry: &mut ApplyContext<'_>,
     ) -> OrRefused<Outcome, S> {
         let room = self.permitted_room(storage, me)?;
-        if !records_results(storage) {
+        if !storage.has_feature(Feature::Duties) {
             return Err(Refused(ErrCode::BadRequest));
         }
         let mut duty = storage.duty(room.id)?;

@@ -4,15 +4,15 @@ use super::actions::{Alert, IncidentSelector};
 use super::archives;
 use super::events::{named_member, register_room};
 use super::notices::register_monitor;
-use super::records::{self, records_results};
+use super::records;
 use crate::limits::{INCIDENTS_DURING_HOLD_MAX, INCIDENTS_MAX};
 use crate::requests::choices::has_blocked;
 use crate::requests::integrations::access::{PAGING, room_for};
 use crate::requests::rooms::room_and_membership;
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
-    AccountId, Dedup, Effect, ErrCode, EventKind, Fact, Incident, IncidentEvent, JobName, MessageExtras, MessageId,
-    Name, Outcome, PAGING_FORMAT, Principal, Room, Storage, Text, TimeSpan, TriggerResult,
+    AccountId, Dedup, Effect, ErrCode, EventKind, Fact, Feature, Incident, IncidentEvent, JobName, MessageExtras,
+    MessageId, Name, Outcome, Principal, Room, Storage, Text, TimeSpan, TriggerResult,
 };
 
 /// What a trigger is going to do.
@@ -63,7 +63,11 @@ pub(super) fn check_trigger<S: Storage>(
 /// Returns whether a new alert must join the overflow incident. Before format 16, it is refused instead.
 pub(super) fn overflows<S: Storage>(storage: &S, room: &Room) -> OrRefused<bool, S> {
     let is_full = storage.incidents_count(room.id)? >= INCIDENTS_MAX as u64;
-    if is_full && !records_results(storage) { Err(Refused(ErrCode::TooMany)) } else { Ok(is_full) }
+    if is_full && !storage.has_feature(Feature::OverflowIncidents) {
+        Err(Refused(ErrCode::TooMany))
+    } else {
+        Ok(is_full)
+    }
 }
 
 /// Opens an incident, or stores the new text of an unresolved one.
@@ -333,7 +337,7 @@ impl ApplyContext<'_> {
         ids: &[MessageId],
         by: &Name,
     ) -> Result<(), S::Error> {
-        if storage.format_version() < PAGING_FORMAT {
+        if !storage.has_feature(Feature::Paging) {
             return Ok(());
         }
         for id in ids {

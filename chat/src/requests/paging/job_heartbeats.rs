@@ -4,12 +4,12 @@ use super::actions::{Alert, JobAction};
 use super::events::register_room;
 use super::incidents::{self, Origin};
 use super::notices::register_monitor;
-use super::records::records_results;
 use crate::limits::JOB_HEARTBEATS_MAX;
 use crate::requests::integrations::access::{PAGING, has_key, room_for};
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
-    ErrCode, Incident, JobHeartbeat, JobName, Mentions, Name, Outcome, Principal, Room, Storage, Text, TimeSpan,
+    ErrCode, Feature, Incident, JobHeartbeat, JobName, Mentions, Name, Outcome, Principal, Room, Storage, Text,
+    TimeSpan,
 };
 
 /// The timeout of a heartbeat whose first report names none. It gives a daily job an hour of slack.
@@ -126,7 +126,7 @@ pub(super) fn miss<S: Storage>(
     };
     let sender = match sender {
         Some(sender) => sender,
-        None if records_results(storage) => entry.pager(storage)?,
+        None if storage.has_feature(Feature::PagerNotices) => entry.pager(storage)?,
         None => {
             // The room has no members. Someone may have joined when the timeout has passed again.
             heartbeat.since = entry.time;

@@ -25,15 +25,14 @@
 use std::fmt::{self, Write};
 
 use super::handoffs::{self, Handoff};
-use super::records::records_results;
 use super::steps::{self, PageReport, incident_at};
 use super::{holds, job_heartbeats};
 use crate::grammar::number;
 use crate::limits::{INCIDENTS_MAX, MENTIONS_MAX, MESSAGE_ID_MAX, STEPS_PER_ENTRY_MAX};
 use crate::rules::{ApplyContext, OrRefused};
 use crate::{
-    AccountId, Hold, HoldReason, IncidentEvent, JobName, MessageId, Millis, Outcome, PageResult, Room, RoomPaging,
-    Step, Storage, split_field,
+    AccountId, Feature, Hold, HoldReason, IncidentEvent, JobName, MessageId, Millis, Outcome, PageResult, Room,
+    RoomPaging, Step, Storage, split_field,
 };
 
 const LISTED: &str = "listed";
@@ -81,17 +80,18 @@ impl LeaderEntry {
     pub(crate) const NOTICE: &'static str = "notice";
     pub(crate) const HANDOFF: &'static str = "handoff";
 
-    /// Returns whether the entry needs log format 16.
-    pub fn needs_page_results(&self) -> bool {
-        matches!(
-            self.record,
-            LeaderRecord::PageResult(..)
-                | LeaderRecord::Reroute(_)
-                | LeaderRecord::Notice
-                | LeaderRecord::Handoff(_)
-                | LeaderRecord::Forwarded(_)
-                | LeaderRecord::Hold(..)
-        )
+    /// Returns the feature that this entry belongs to.
+    pub fn feature(&self) -> Feature {
+        match self.record {
+            LeaderRecord::PageResult(..) | LeaderRecord::Reroute(_) => Feature::PageResults,
+            LeaderRecord::Notice | LeaderRecord::Forwarded(_) => Feature::PagerNotices,
+            LeaderRecord::Handoff(_) | LeaderRecord::Hold(..) => Feature::Duties,
+            LeaderRecord::Paged(..)
+            | LeaderRecord::Skipped(_)
+            | LeaderRecord::AckExpired(_)
+            | LeaderRecord::Missed(..)
+            | LeaderRecord::RestartTimers => Feature::Paging,
+        }
     }
 
     /// Parses exactly the form that [`LeaderEntry::write`] writes.
@@ -164,7 +164,7 @@ impl LeaderEntry {
         let Some(room) = storage.room(self.room)? else { return Ok(Outcome::Noted) };
         let Some(paging) = storage.room_paging(room.id)? else { return Ok(Outcome::Noted) };
         match &self.record {
-            _ if self.needs_page_results() && !records_results(storage) => {}
+            _ if !storage.has_feature(self.feature()) => {}
             LeaderRecord::PageResult(report, steps) => steps::end(storage, entry, &room, paging, report, steps)?,
             LeaderRecord::Reroute(steps) => steps::reroute(storage, entry, &room, steps)?,
             LeaderRecord::Notice => entry.post_notice(storage, room, Vec::new(), None)?,

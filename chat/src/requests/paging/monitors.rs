@@ -19,8 +19,8 @@ use crate::requests::change::Rule;
 use crate::requests::integrations::access::{PAGING, room_for};
 use crate::rules::{ApplyContext, OrRefused};
 use crate::{
-    AccountId, Dedup, ErrCode, IncidentRecord, Millis, Name, OkLine, Outcome, Principal, Quota, Refusal, Severity,
-    Storage, TimeSpan, split_field,
+    AccountId, Dedup, ErrCode, Feature, IncidentRecord, Millis, Name, OkLine, Outcome, Principal, Quota, Refusal,
+    Severity, Storage, TimeSpan, split_field,
 };
 
 /// The op of a [`MonitorRequest`].
@@ -194,7 +194,7 @@ impl Rule for Box<MonitorRequest> {
         me: &Principal,
         entry: &mut ApplyContext<'_>,
     ) -> OrRefused<Outcome, S> {
-        let Some(room) = self.request.room().filter(|_| records::records_results(storage)) else {
+        let Some(room) = self.request.room().filter(|_| storage.has_feature(Feature::IncidentRecords)) else {
             return self.request.apply(storage, me, entry);
         };
         let room = room_for(storage, me.id, room, PAGING)?.id;

@@ -3,12 +3,11 @@
 //! One entry can concern many rooms, but stores at most one message. So a rule only queues a line in each room, and the leader then writes
 //! the entry that posts the room's lines as a message from `@pager`. Every client shows that, also to members who come back later.
 
-use super::records::records_results;
 use crate::limits::{MENTIONS_MAX, MONITORS_MAX, NOTICE_LINES_MAX};
 use crate::rules::ApplyContext;
 use crate::{
-    Account, AccountId, Duty, Fact, MessageId, Millis, Name, PendingNotice, Principal, Room, RoomMember, Storage,
-    Subscribed, Text,
+    Account, AccountId, Duty, Fact, Feature, MessageId, Millis, Name, PendingNotice, Principal, Room, RoomMember,
+    Storage, Subscribed, Text,
 };
 
 /// A program that logs in by password may take a ticket and drop it on every run, so [`Loss::Ticket`] is reported only this often.
@@ -67,7 +66,7 @@ impl Loss {
 /// Returns whether a member is taken for a program. `account create` makes a program decline to inherit its rooms. A person can do that
 /// too, but a program has no phone and no Web Push subscription.
 pub(crate) fn is_program<S: Storage>(storage: &S, room: AccountId, account: AccountId) -> Result<bool, S::Error> {
-    Ok(records_results(storage)
+    Ok(storage.has_feature(Feature::PagerNotices)
         && storage.member_record(room, account)?.declines
         && !storage.contacts(account)?.has_phone()
         && storage.subscriptions(Subscribed::Account(account))?.is_empty())
@@ -80,7 +79,7 @@ pub(super) fn register_monitor<S: Storage>(
     account: AccountId,
 ) -> Result<(), S::Error> {
     let mut condition = storage.paging_condition(room)?;
-    if !records_results(storage) || condition.monitors.iter().any(|(known, _)| *known == account) {
+    if !storage.has_feature(Feature::PagerNotices) || condition.monitors.iter().any(|(known, _)| *known == account) {
         return Ok(());
     }
     if condition.monitors.len() >= MONITORS_MAX {
@@ -108,7 +107,7 @@ impl ApplyContext<'_> {
         line: String,
         mentions: impl IntoIterator<Item = AccountId>,
     ) -> Result<(), S::Error> {
-        if !records_results(storage) {
+        if !storage.has_feature(Feature::PagerNotices) {
             return Ok(());
         }
         let mut condition = storage.paging_condition(room)?;
@@ -153,7 +152,7 @@ impl ApplyContext<'_> {
         account: AccountId,
         loss: Loss,
     ) -> Result<(), S::Error> {
-        if records_results(storage) {
+        if storage.has_feature(Feature::PagerNotices) {
             for (room, member) in storage.rooms_of(account, usize::MAX)? {
                 self.report_loss_in(storage, room, &member, loss)?;
             }
@@ -169,7 +168,7 @@ impl ApplyContext<'_> {
         member: &RoomMember,
         loss: Loss,
     ) -> Result<(), S::Error> {
-        if !records_results(storage) {
+        if !storage.has_feature(Feature::PagerNotices) {
             return Ok(());
         }
         let Some(paging) = storage.room_paging(room)? else { return Ok(()) };

@@ -4,17 +4,12 @@ use std::fmt::Write as _;
 
 use crate::fnv::Fnv1a;
 use crate::limits::{RESOLVED_RECORDS_MAX, ROUND_ACCOUNTS_MAX};
-use crate::{AccountId, AlertId, Flapping, Incident, IncidentRecord, Millis, PAGE_RESULTS_FORMAT, Storage};
+use crate::{AccountId, AlertId, Feature, Flapping, Incident, IncidentRecord, Millis, Storage};
 
 /// An alert escalates across its incidents from this many unanswered ones in a row.
 const FLAPPING_INCIDENTS: u64 = 3;
 /// An alert that stays resolved for this long starts afresh.
 const QUIET_MILLIS: u64 = 60 * 60 * 1_000;
-
-/// Returns whether the rules of log format 16 apply.
-pub(crate) fn records_results<S: Storage>(storage: &S) -> bool {
-    storage.format_version() >= PAGE_RESULTS_FORMAT
-}
 
 pub(super) fn alert_id(owner: AccountId, key: &str) -> AlertId {
     let mut hash = Fnv1a::new();
@@ -46,7 +41,7 @@ pub(super) fn update<S: Storage>(
     incident: &Incident,
     change: impl FnOnce(&mut IncidentRecord),
 ) -> Result<(), S::Error> {
-    if !records_results(storage) {
+    if !storage.has_feature(Feature::IncidentRecords) {
         return Ok(());
     }
     let mut record = of(storage, incident)?;
@@ -56,7 +51,7 @@ pub(super) fn update<S: Storage>(
 
 /// Stores the record of a new incident. If its alert is flapping, the incident takes over the round of the previous one.
 pub(super) fn open<S: Storage>(storage: &mut S, incident: &mut Incident, now: Millis) -> Result<(), S::Error> {
-    if !records_results(storage) {
+    if !storage.has_feature(Feature::IncidentRecords) {
         return Ok(());
     }
     let mut record = new_record(incident);
@@ -89,7 +84,7 @@ pub(super) fn answer<S: Storage>(storage: &mut S, incident: &Incident) -> Result
 
 /// Records that an incident is resolved, and drops the room's oldest records.
 pub(super) fn close<S: Storage>(storage: &mut S, incident: &Incident, now: Millis) -> Result<(), S::Error> {
-    if !records_results(storage) {
+    if !storage.has_feature(Feature::IncidentRecords) {
         return Ok(());
     }
     update(storage, incident, |record| {

@@ -3,13 +3,12 @@
 use super::actions::{PagingSetting, Period, Until};
 use super::events::named_member;
 use super::notices::utc;
-use super::records::records_results;
 use crate::limits::OVERRIDES_MAX;
 use crate::requests::rooms::room_and_membership;
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
-    AccountId, Effect, ErrCode, EventKind, Millis, Name, Outcome, Override, Principal, Room, RoomPaging, Shifts,
-    Storage, comma_separated,
+    AccountId, Effect, ErrCode, EventKind, Feature, Millis, Name, Outcome, Override, Principal, Room, RoomPaging,
+    Shifts, Storage, comma_separated,
 };
 
 /// A notice lists this many names of a rotation, and counts the others.
@@ -80,7 +79,7 @@ fn announce<S: Storage>(
     room: AccountId,
     deed: &str,
 ) -> Result<(), S::Error> {
-    if !records_results(storage) {
+    if !storage.has_feature(Feature::PagerNotices) {
         return Ok(());
     }
     entry.tell_of_change(storage, room, format!("{} {deed}.", me.name), None)?;
@@ -111,7 +110,7 @@ pub(super) fn check_override<S: Storage>(
 ) -> OrRefused<(Room, AccountId), S> {
     let (room, _) = room_and_membership(storage, me.id, room)?;
     let account = named_member(storage, &room, name)?;
-    if period.is_some() && records_results(storage) && storage.is_suspended(account)? {
+    if period.is_some() && storage.has_feature(Feature::Safeguards) && storage.is_suspended(account)? {
         return Err(Refused(ErrCode::Forbidden));
     }
     Ok((room, account))

@@ -4,15 +4,15 @@
 //! unless it may hold other people's messages. It then stays without a creator, like an imported room.
 
 use crate::limits::LEAVE_BATCH_ROOMS_MAX;
-use crate::rules::{ApplyContext, ROOM_ORIGINS_FORMAT, SAFEGUARDS_FORMAT};
-use crate::{AccountId, HistoryPage, MessageId, Name, Principal, Room, Storage};
+use crate::rules::ApplyContext;
+use crate::{AccountId, Feature, HistoryPage, MessageId, Name, Principal, Room, Storage};
 
 /// A room with more messages than this is kept without a look at their senders, so that an entry takes bounded time.
 const EXAMINED_MESSAGES_MAX: usize = 1_000;
 
 /// Returns whether the room is deleted as soon as its last member leaves.
 pub(super) fn ends_when_left<S: Storage>(storage: &S, room: &Room) -> bool {
-    room.newest == MessageId(0) || !room.open && storage.format_version() < SAFEGUARDS_FORMAT
+    room.newest == MessageId(0) || !room.open && !storage.has_feature(Feature::Safeguards)
 }
 
 /// Returns the account towards whose limit the room counts once its `last` member has left.
@@ -21,11 +21,11 @@ pub(super) fn creator_after<S: Storage>(
     room: &Room,
     last: AccountId,
 ) -> Result<Option<AccountId>, S::Error> {
-    let passes_to_last = match storage.format_version() {
-        ..ROOM_ORIGINS_FORMAT => false,
-        ROOM_ORIGINS_FORMAT..SAFEGUARDS_FORMAT => room.owner == Some(last) && !account_exists(storage, room.creator)?,
+    let passes_to_last = if storage.has_feature(Feature::Safeguards) {
         // The last member leaves a private room only by being deleted.
-        SAFEGUARDS_FORMAT.. => !room.open || room.creator.is_some() && !account_exists(storage, room.creator)?,
+        !room.open || room.creator.is_some() && !account_exists(storage, room.creator)?
+    } else {
+        storage.has_feature(Feature::RoomOrigins) && room.owner == Some(last) && !account_exists(storage, room.creator)?
     };
     Ok(if passes_to_last { Some(last) } else { room.creator })
 }
@@ -37,7 +37,7 @@ fn ends_with_creator<S: Storage>(
     creator: AccountId,
     examined: &mut usize,
 ) -> Result<bool, S::Error> {
-    Ok(storage.format_version() < SAFEGUARDS_FORMAT || is_only_author(storage, room, creator, examined)?)
+    Ok(!storage.has_feature(Feature::Safeguards) || is_only_author(storage, room, creator, examined)?)
 }
 
 fn is_only_author<S: Storage>(
@@ -82,11 +82,11 @@ pub(crate) fn ends_with<S: Storage>(
 
 /// Returns a room that may hold other people's messages, and that the rules before format 16 would delete with the account.
 pub(crate) fn find_endangered<S: Storage>(storage: &S, account: AccountId) -> Result<Option<Room>, S::Error> {
-    if storage.format_version() >= SAFEGUARDS_FORMAT {
+    if storage.has_feature(Feature::Safeguards) {
         return Ok(None);
     }
     let mut rooms: Vec<_> = storage.rooms_of(account, usize::MAX)?.into_iter().map(|(room, _)| room).collect();
-    if storage.format_version() >= ROOM_ORIGINS_FORMAT {
+    if storage.has_feature(Feature::RoomOrigins) {
         rooms.extend(storage.empty_rooms_of(account, usize::MAX)?);
     }
     let mut examined = 0;
@@ -108,7 +108,7 @@ impl ApplyContext<'_> {
         storage: &mut S,
         creator: &Principal,
     ) -> Result<bool, S::Error> {
-        if storage.format_version() < ROOM_ORIGINS_FORMAT {
+        if !storage.has_feature(Feature::RoomOrigins) {
             return Ok(false);
         }
         let rooms = storage.empty_rooms_of(creator.id, LEAVE_BATCH_ROOMS_MAX)?;

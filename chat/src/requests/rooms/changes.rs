@@ -14,11 +14,11 @@ use crate::requests::choices;
 use crate::requests::integrations::access::refuse_program;
 use crate::requests::numbers::{END, JOIN, LEAVE, SET};
 use crate::requests::paging::notices::Loss;
-use crate::rules::{ApplyContext, OrRefused, ROOM_ORIGINS_FORMAT, Refused, SAFEGUARDS_FORMAT};
+use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::types::room::{access_word, parse_access, parse_topic_by, parse_yes_or_no, topic_by_word, yes_or_no};
 use crate::{
-    AccountId, Choice, Departure, Done, Effect, ErrCode, EventKind, Level, MemberRecord, MessageId, Millis, Name,
-    OkLine, Outcome, Principal, Quota, Refusal, Room, RoomChange, RoomMember, Storage, Text, UNKNOWN_ADDER,
+    AccountId, Choice, Departure, Done, Effect, ErrCode, EventKind, Feature, Level, MemberRecord, MessageId, Millis,
+    Name, OkLine, Outcome, Principal, Quota, Refusal, Room, RoomChange, RoomMember, Storage, Text, UNKNOWN_ADDER,
     split_field,
 };
 
@@ -177,7 +177,7 @@ impl ApplyContext<'_> {
                 let id = AccountId(self.index);
                 let newest = MessageId(0);
                 let oldest = MessageId(0);
-                let creator = (storage.format_version() >= ROOM_ORIGINS_FORMAT).then_some(me.id);
+                let creator = (storage.has_feature(Feature::RoomOrigins)).then_some(me.id);
                 let room = Room { id, name, topic: None, open: true, owner: None, creator, members: 0, newest, oldest };
                 storage.insert_room(&room)?;
                 self.enter(storage, me, room, me)?
@@ -242,7 +242,7 @@ impl ApplyContext<'_> {
     /// Adds the account to the room if that has no members. Nobody else could let it into an abandoned private room.
     pub fn admit_if_abandoned<S: Storage>(&mut self, storage: &mut S, room: &Name, name: &Name) -> OrRefused<(), S> {
         let room = super::room(storage, room)?;
-        if room.members == 0 && storage.format_version() >= SAFEGUARDS_FORMAT {
+        if room.members == 0 && storage.has_feature(Feature::Safeguards) {
             let id = storage.account_id(name)?.ok_or(Refused(ErrCode::NoSuchUser))?;
             refuse_program(storage, name)?;
             let newcomer = Principal { name: name.clone(), id };
@@ -265,7 +265,7 @@ impl ApplyContext<'_> {
         mut room: Room,
         who: &Principal,
     ) -> Result<Outcome, S::Error> {
-        let knows_origins = storage.format_version() >= ROOM_ORIGINS_FORMAT;
+        let knows_origins = storage.has_feature(Feature::RoomOrigins);
         let added_by = (by.id != who.id).then_some(if knows_origins { by.id } else { UNKNOWN_ADDER });
         let account = who.id;
         let name = who.name.clone();
@@ -311,7 +311,7 @@ impl ApplyContext<'_> {
         storage.remove_member(room.id, member)?;
         choices::forget_level(storage, member.account, room.id)?;
         ownership::set_declines(storage, room.id, member.account, false)?;
-        if storage.format_version() >= ROOM_ORIGINS_FORMAT && (!leaves || member.added_by.is_some()) {
+        if storage.has_feature(Feature::RoomOrigins) && (!leaves || member.added_by.is_some()) {
             let added_by = member.added_by.filter(|_| leaves);
             storage.set_departure(&Departure { room: room.id, account: member.account, added_by }, true)?;
         }

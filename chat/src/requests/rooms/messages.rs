@@ -2,11 +2,10 @@
 
 use crate::limits::EVENT_IDS_MAX;
 use crate::requests::integrations::access::{POSTING, room_for};
-use crate::rules::retention::EXACT_RETENTION_FORMAT;
 use crate::rules::{ApplyContext, OrRefused};
 use crate::{
-    AccountId, Effect, EventKind, Fact, HistoryPage, IdRange, Message, MessageExtras, MessageId, Name, Outcome,
-    Principal, Room, Storage, Text,
+    AccountId, Effect, EventKind, Fact, Feature, HistoryPage, IdRange, Message, MessageExtras, MessageId, Name,
+    Outcome, Principal, Room, Storage, Text,
 };
 
 impl ApplyContext<'_> {
@@ -42,7 +41,7 @@ impl ApplyContext<'_> {
             storage.set_fact(id, fact, true)?;
         }
         room.newest = id;
-        if storage.format_version() >= EXACT_RETENTION_FORMAT {
+        if storage.has_feature(Feature::ExactRetention) {
             if self.quota.retention.is_some() {
                 self.record_delivery(storage, room.id, IdRange::new(id, id))?;
             }

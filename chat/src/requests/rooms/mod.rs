@@ -9,8 +9,8 @@ use crate::limits::TOPIC_BYTES_MAX;
 use crate::rules::{OrRefused, Refused};
 use crate::types::room::{parse_access, parse_topic_by, parse_yes_or_no};
 use crate::{
-    AccountId, Choice, ErrCode, Level, Name, PEOPLE_FORMAT, Refusal, Room, RoomChange, RoomMember, ServerLine, Storage,
-    Text, split_field,
+    AccountId, Choice, ErrCode, Feature, Level, Name, Refusal, Room, RoomChange, RoomMember, ServerLine, Storage, Text,
+    split_field,
 };
 
 pub(crate) mod abandoned;
@@ -168,6 +168,6 @@ pub(crate) fn room<S: Storage>(storage: &S, name: &Name) -> OrRefused<Room, S> {
 
 /// Returns whether the owner of the room lets all its members set the topic.
 pub(crate) fn members_set_topic<S: Storage>(storage: &S, room: AccountId) -> Result<bool, S::Error> {
-    Ok(storage.format_version() >= PEOPLE_FORMAT
+    Ok(storage.has_feature(Feature::MembersSetTopic)
         && storage.choices_about(room, room)?.contains(&Choice::MembersSetTopic))
 }

@@ -3,13 +3,7 @@
 //! A program that creates a room for its alerts should not end up as its owner. So a member can decline to inherit a room, and
 //! an owner that offers a room declines it too.
 
-use crate::{AccountId, Choice, MemberRecord, Room, RoomMember, SAFEGUARDS_FORMAT, Storage};
-
-/// The first log format in which a room's ownership can be offered to the next account that joins it.
-pub const ROOM_OFFERS_FORMAT: u64 = 8;
-
-/// The first log format with [`MemberRecord`]s: a member can decline to inherit a room, and an owner can add an account again.
-pub const MEMBER_RECORDS_FORMAT: u64 = 10;
+use crate::{AccountId, Choice, Feature, MemberRecord, Room, RoomMember, Storage};
 
 /// Offers a room to the next account that joins it.
 pub(super) fn offer<S: Storage>(storage: &mut S, room: AccountId) -> Result<(), S::Error> {
@@ -18,8 +12,8 @@ pub(super) fn offer<S: Storage>(storage: &mut S, room: AccountId) -> Result<(), 
 
 /// Withdraws the offer of a room, and returns whether there was one.
 pub(super) fn take_offer<S: Storage>(storage: &mut S, room: &Room) -> Result<bool, S::Error> {
-    let is_offered = storage.format_version() >= ROOM_OFFERS_FORMAT
-        && storage.choices_about(room.id, room.id)?.contains(&Choice::Offered);
+    let is_offered =
+        storage.has_feature(Feature::RoomOffers) && storage.choices_about(room.id, room.id)?.contains(&Choice::Offered);
     if is_offered {
         storage.set_choice(room.id, room.id, Choice::Offered, false)?;
     }
@@ -33,7 +27,7 @@ pub(super) fn set_declines<S: Storage>(
     member: AccountId,
     declines: bool,
 ) -> Result<(), S::Error> {
-    if storage.format_version() < MEMBER_RECORDS_FORMAT {
+    if !storage.has_feature(Feature::MemberRecords) {
         return Ok(());
     }
     let record = storage.member_record(room, member)?;
@@ -45,7 +39,7 @@ pub(super) fn set_declines<S: Storage>(
 
 /// Returns whether the account can become an owner without being named. A suspended one could not manage the room.
 fn is_eligible<S: Storage>(storage: &S, account: AccountId) -> Result<bool, S::Error> {
-    Ok(storage.format_version() < SAFEGUARDS_FORMAT || !storage.is_suspended(account)?)
+    Ok(!storage.has_feature(Feature::Safeguards) || !storage.is_suspended(account)?)
 }
 
 /// Gives the room to a new member if it is on offer or has no owner. Returns the owner who offered it, if any.
@@ -56,7 +50,7 @@ pub(super) fn pass_to_newcomer<S: Storage>(
 ) -> Result<Option<AccountId>, S::Error> {
     // Anybody can join an open room, and an owner can delete its history. An import adds its members before it opens the room.
     let awaits_appointment =
-        room.owner.is_none() && room.creator.is_none() && room.open && storage.format_version() >= SAFEGUARDS_FORMAT;
+        room.owner.is_none() && room.creator.is_none() && room.open && storage.has_feature(Feature::Safeguards);
     if awaits_appointment || !is_eligible(storage, newcomer)? {
         return Ok(None);
     }
@@ -68,7 +62,7 @@ pub(super) fn pass_to_newcomer<S: Storage>(
 /// Chooses the owner of a room whose owner has left: the eligible member that joined first, of those that do not decline. If all decline,
 /// the first of them keeps the room until the next account joins.
 pub(super) fn choose_heir<S: Storage>(storage: &mut S, room: &Room) -> Result<Option<RoomMember>, S::Error> {
-    if storage.format_version() < MEMBER_RECORDS_FORMAT {
+    if !storage.has_feature(Feature::MemberRecords) {
         return storage.first_member(room.id);
     }
     let mut heir = match storage.first_heir(room.id)? {
@@ -82,7 +76,7 @@ pub(super) fn choose_heir<S: Storage>(storage: &mut S, room: &Room) -> Result<Op
     }
     match &heir {
         Some(keeper) if storage.member_record(room.id, keeper.account)?.declines => offer(storage, room.id)?,
-        None if storage.format_version() < SAFEGUARDS_FORMAT => {}
+        None if !storage.has_feature(Feature::Safeguards) => {}
         _ => {
             take_offer(storage, room)?;
         }

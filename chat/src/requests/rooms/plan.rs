@@ -6,11 +6,11 @@ use super::{members_set_topic, room, room_and_membership};
 use crate::limits::ADDED_ROOMS_MAX;
 use crate::requests::choices;
 use crate::requests::integrations::access::refuse_program;
-use crate::rules::{OrRefused, ROOM_ORIGINS_FORMAT, Refused, catch_refusal};
+use crate::rules::{OrRefused, Refused, catch_refusal};
 use crate::types::room::access_word;
 use crate::{
-    AccountId, Departure, ErrCode, EventKind, Level, Name, Principal, Quota, Room, RoomChange, RoomMember, Storage,
-    Text,
+    AccountId, Departure, ErrCode, EventKind, Feature, Level, Name, Principal, Quota, Room, RoomChange, RoomMember,
+    Storage, Text,
 };
 
 /// The plan for a request that is not refused.
@@ -120,7 +120,7 @@ fn add<S: Storage>(
     if choices::has_blocked(storage, id, by.id)? {
         return Err(Refused(ErrCode::Forbidden));
     }
-    if storage.format_version() >= ROOM_ORIGINS_FORMAT && !may_readd {
+    if storage.has_feature(Feature::RoomOrigins) && !may_readd {
         let departure = |added_by| Departure { room: room.id, account: id, added_by };
         let was_removed = !room.open && room.owner != Some(by.id) && storage.has_departure(&departure(None))?;
         if was_removed || storage.has_departure(&departure(Some(by.id)))? {
@@ -169,7 +169,7 @@ fn check_room_limit<S: Storage>(
         return Ok(());
     }
     // Empty rooms that the account created count too: otherwise one account could use up all rooms.
-    let counts_empty_rooms = added_by.is_none() && storage.format_version() >= ROOM_ORIGINS_FORMAT;
+    let counts_empty_rooms = added_by.is_none() && storage.has_feature(Feature::RoomOrigins);
     let empty = if counts_empty_rooms { storage.empty_rooms_of(account, usize::MAX)?.len() } else { 0 };
     let bound = storage.rooms_bound(account)? + empty as u64;
     if quota.account_rooms.is_none_or(|max| bound < max) && (added_by.is_none() || bound < ADDED_ROOMS_MAX as u64) {
@@ -180,7 +180,7 @@ fn check_room_limit<S: Storage>(
         |counts: &dyn Fn(Option<AccountId>) -> bool| rooms.iter().filter(|(_, member)| counts(member.added_by)).count();
     let by_others = count(&|by| by.is_some());
     let (all, by_this_one) = match added_by {
-        _ if storage.format_version() < ROOM_ORIGINS_FORMAT => {
+        _ if !storage.has_feature(Feature::RoomOrigins) => {
             (rooms.len(), if added_by.is_some() { by_others } else { 0 })
         }
         Some(_) => (by_others, count(&|by| by == added_by)),

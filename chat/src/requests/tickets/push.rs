@@ -20,9 +20,6 @@ use crate::{
     Subscribed, Subscription, SubscriptionId, TicketHash, split_field,
 };
 
-/// The first log format that stores Web Push subscriptions.
-pub const SUBSCRIPTIONS_FORMAT: u64 = 7;
-
 const KEY: &str = "key";
 const END: &str = "end";
 const TEST: &str = "test";

@@ -1,4 +1,4 @@
-//! Retention of the messages from before format 9 ([`EXACT_RETENTION_FORMAT`]).
+//! Retention of the messages from before format 9 ([`Feature::ExactRetention`]).
 //!
 //! Earlier formats did not record which messages were sent or delivered under a retention. An `expire` command removed all old messages of
 //! a room, and everything in the range of a receipt, which often begins with the first message of the mailbox.
@@ -10,9 +10,9 @@
 //!
 //! A pause that was shorter than one part of the retention has left no trace in the dates, and protects nothing.
 
-use super::{EXACT_RETENTION_FORMAT, expire_from_room};
+use super::expire_from_room;
 use crate::limits::{RETENTION_PARTS, RETENTION_PAUSE_MS};
-use crate::{AgreedTime, Delivery, IdRange, MessageId, Room, Storage};
+use crate::{AgreedTime, Delivery, Feature, IdRange, MessageId, Room, Storage};
 
 /// One part of a retention of one day, in milliseconds. A retention is a whole number of days.
 const DAY_PART_MS: u64 = 24 * 60 * 60 * 1_000 / RETENTION_PARTS;
@@ -20,7 +20,7 @@ const DAY_PART_MS: u64 = 24 * 60 * 60 * 1_000 / RETENTION_PARTS;
 /// Stores the ranges of old message ids that must never expire, because no retention period is known to have applied to them. It does so
 /// only if the log entry `at` has upgraded the state from an earlier format, `format_before`, to format 9 or a later one.
 pub fn protect_earlier_history<S: Storage>(storage: &mut S, format_before: u64, at: MessageId) -> Result<(), S::Error> {
-    if format_before >= EXACT_RETENTION_FORMAT || storage.format_version() < EXACT_RETENTION_FORMAT {
+    if format_before >= Feature::ExactRetention.format() || !storage.has_feature(Feature::ExactRetention) {
         return Ok(());
     }
     let dates = storage.dates()?;

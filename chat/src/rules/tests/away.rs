@@ -1,12 +1,12 @@
 //! Suspended accounts, logins, and what waits for accounts that are away.
 
 use super::*;
-use crate::{ActivityRecord, Answer, Credential, PasswordFingerprint, Query, UnreadSummary, answer};
+use crate::{ActivityRecord, Answer, Credential, Feature, PasswordFingerprint, Query, UnreadSummary, answer};
 
 /// Accounts ann#1, bob#2, cyd#3, and the room #ops#4 with all of them.
 fn team() -> World {
     let mut world = two();
-    world.state.set_format(ACTIVITY_FORMAT);
+    world.state.set_format(Feature::Activity.format());
     for line in ["|1|cyd", "ann#1|14|#ops", "ann#1|14|#ops|bob", "ann#1|14|#ops|cyd"] {
         assert!(world.say(line).starts_with("ok|"), "{line}");
     }

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::limits::{ERASE_IDS_MAX, SENDER_SCAN_MAX};
-use crate::{Answer, ErasureCursor, ErasureSearch, ErasureTarget, MODERATION_FORMAT, Query, answer};
+use crate::{Answer, ErasureCursor, ErasureSearch, ErasureTarget, Feature, Query, answer};
 
 const ANN: u64 = 1;
 const BOB: u64 = 2;
@@ -11,7 +11,7 @@ const OPS: u64 = 4;
 /// Returns a state with the accounts ann#1, bob#2 and cyd#3, and the room #ops with the first two in it. The next entry is 6.
 fn ops() -> World {
     let mut world = World::default();
-    world.state.set_format(MODERATION_FORMAT);
+    world.state.set_format(Feature::Moderation.format());
     play(&mut world, &["|1|ann", "|1|bob", "|1|cyd", "ann#1|14|#ops", "bob#2|14|#ops"]);
     world
 }

@@ -2,7 +2,7 @@
 
 use super::people::play;
 use super::*;
-use crate::{Answer, Level, PAGE_RESULTS_FORMAT, PEOPLE_FORMAT, Query, answer};
+use crate::{Answer, Feature, Level, Query, answer};
 
 const BOB: AccountId = AccountId(2);
 const ROOM: AccountId = AccountId(6);
@@ -50,13 +50,13 @@ fn only_a_room_that_is_named_after_people_is_a_group_chat() {
         ("#group-team-leads", Level::Mentioned),
         ("#ann-has-a-room-with-a-very-long-name-that-is-no-list-at-all", Level::Mentioned),
     ] {
-        assert_eq!(level_of_bob(&world(PEOPLE_FORMAT, room), room), level, "{room}");
+        assert_eq!(level_of_bob(&world(Feature::Profiles.format(), room), room), level, "{room}");
     }
 }
 
 #[test]
 fn a_group_chat_outlasts_changes_of_its_people_until_it_is_opened() {
-    let mut world = world(PAGE_RESULTS_FORMAT, "#ann-bob-cy");
+    let mut world = world(Feature::GroupChats.format(), "#ann-bob-cy");
     play(&mut world, &["cy#3|4", "ann#1|14|#ann-bob-cy|ann-marie"]);
     assert_eq!(level_of_bob(&world, "#ann-bob-cy"), Level::All);
     play(&mut world, &["ann#1|20|#ann-bob-cy|access|open"]);
@@ -65,14 +65,14 @@ fn a_group_chat_outlasts_changes_of_its_people_until_it_is_opened() {
 
 #[test]
 fn a_new_account_does_not_turn_a_room_into_a_group_chat() {
-    let mut world = world(PAGE_RESULTS_FORMAT, "#ann-bob-wedding");
+    let mut world = world(Feature::GroupChats.format(), "#ann-bob-wedding");
     play(&mut world, &["|1|wedding"]);
     assert_eq!(answer(&world.state, &Query::GroupMembers(ROOM)), Ok(Answer::Listeners(Vec::new())));
 }
 
 #[test]
 fn a_message_in_a_group_chat_waits_for_those_who_have_chosen_no_lower_level() {
-    let mut world = world(PEOPLE_FORMAT, "#ann-bob-cy");
+    let mut world = world(Feature::Profiles.format(), "#ann-bob-cy");
     play(&mut world, &["ann#1|5|#ann-bob-cy|lunch?"]);
     assert_eq!(waiting_for_bob(&world), 1);
     let Ok(Answer::Recent(recent)) = answer(&world.state, &Query::Recent(vec![MessageId(world.index)])) else {
@@ -86,8 +86,11 @@ fn a_message_in_a_group_chat_waits_for_those_who_have_chosen_no_lower_level() {
 #[test]
 fn entries_use_the_default_of_a_group_chat_only_from_format_16() {
     let command = Command::parse("bob#2|28|#ann-bob-cy|default").expect("a command");
-    assert_eq!(world(PEOPLE_FORMAT, "#ann-bob-cy").apply(true, &command), Outcome::Level(Level::Mentioned));
-    let mut world = world(PAGE_RESULTS_FORMAT, "#ann-bob-cy");
+    assert_eq!(
+        world(Feature::Profiles.format(), "#ann-bob-cy").apply(true, &command),
+        Outcome::Level(Level::Mentioned)
+    );
+    let mut world = world(Feature::GroupChats.format(), "#ann-bob-cy");
     assert_eq!(world.apply(true, &command), Outcome::Level(Level::All));
     play(&mut world, &["ann#1|20|#ann-bob-cy|notify|mentioned"]);
     assert_eq!(level_of_bob(&world, "#ann-bob-cy"), Level::Mentioned);

@@ -3,14 +3,14 @@
 use proptest::collection::vec;
 
 use super::*;
-use crate::{Answer, HistoryPosition, IMPORT_FORMAT, ImportId, ImportRecord, Query, Request, answer};
+use crate::{Answer, Feature, HistoryPosition, ImportId, ImportRecord, Query, Request, answer};
 
 const IMPORT: ImportId = ImportId(0xab);
 
 /// Returns the accounts ann#1 and bob#2, and an import that has merged them, and has created cyd#6 and the room #ops.
 fn importing() -> World {
     let mut world = two();
-    world.state.set_format(IMPORT_FORMAT);
+    world.state.set_format(Feature::Import.format());
     world.import("begin|99|0|8192|0");
     world.import("account|ann|active|merge|$new");
     world.import("account|bob|suspended|merge|$new");
@@ -241,7 +241,7 @@ proptest! {
 
 #[test]
 fn a_reserved_name_is_refused_from_format_16() {
-    for (format, is_created) in [(IMPORT_FORMAT, true), (crate::PAGE_RESULTS_FORMAT, false)] {
+    for (format, is_created) in [(Feature::Import.format(), true), (Feature::ImportTraces.format(), false)] {
         let mut world = two();
         world.state.set_format(format);
         let Ok(Some(closed)) = world.state.account(&ann().name) else { panic!("ann exists") };

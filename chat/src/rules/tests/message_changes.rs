@@ -1,7 +1,7 @@
 //! Tests of edits, reactions, replies, mentions, blocks and notification levels.
 
 use super::*;
-use crate::{Answer, Effect, Fact, Query, answer};
+use crate::{Answer, Effect, Fact, Feature, Query, answer};
 
 /// Accounts ann#2, bob#3 and cyd#4, and #ops with the first two in it. The next entry is 7.
 fn world() -> World {
@@ -396,7 +396,7 @@ fn an_offered_room_belongs_to_its_next_member_unless_the_owner_names_another_one
     let owner = |world: &World| world.state.room(AccountId(5)).ok().flatten().and_then(|room| room.owner);
     for (meanwhile, expected) in [("ann#2|20|#ops|topic|x", 4), ("ann#2|20|#ops|owner|bob", 3)] {
         let mut world = world();
-        world.state.set_format(crate::ROOM_OFFERS_FORMAT);
+        world.state.set_format(Feature::Unsend.format());
         assert_eq!(world.say("bob#3|20|#ops|owner|*"), "err|FORBIDDEN");
         for line in ["ann#2|20|#ops|owner|*", "bob#3|14|#ops", meanwhile, "cyd#4|14|#ops", "|1|dan", "dan#12|14|#ops"] {
             assert!(world.say(line).starts_with("ok|"), "{line}");

@@ -12,8 +12,8 @@ use fastrand::Rng;
 use super::*;
 use crate::requests::{self, Request};
 use crate::{
-    Answer, IntegrationAction, IntegrationChange, Mentions, MessageExtras, NewIntegration, NewLink, PagingAnswer,
-    PagingQuery, PeopleAnswer, PeopleQuery, Query, ShownRanges, TicketHash, answer,
+    Answer, Feature, IntegrationAction, IntegrationChange, Mentions, MessageExtras, NewIntegration, NewLink,
+    PagingAnswer, PagingQuery, PeopleAnswer, PeopleQuery, Query, ShownRanges, TicketHash, answer,
 };
 use oracle::Oracle;
 
@@ -36,7 +36,7 @@ struct Run {
 impl Run {
     fn new(seed: u64) -> Self {
         let mut world = World::default();
-        world.state.set_format(SAFEGUARDS_FORMAT);
+        world.state.set_format(Feature::Safeguards.format());
         let quota = Quota { retention: seed.is_multiple_of(4).then_some(60), ..Quota::NONE };
         Self {
             world,
@@ -248,7 +248,7 @@ fn no_mix_of_requests_loses_a_message_or_reveals_a_private_chat() {
 fn the_search_finds_the_lost_rooms_of_format_15() {
     for seed in 0..SEEDS {
         let mut run = Run::new(seed);
-        run.world.state.set_format(SAFEGUARDS_FORMAT - 1);
+        run.world.state.set_format(Feature::Safeguards.format() - 1);
         for _ in 0..STEPS {
             run.act();
         }

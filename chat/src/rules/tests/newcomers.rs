@@ -3,12 +3,12 @@
 use super::people::{OPS, ask_for_link, create_link, operate, play, state_of, world_with_admin};
 use super::*;
 use crate::limits::{RESET_LINK_MILLIS, WELCOME_LINKS_MAX};
-use crate::{AccountChange, LinkState, PAGE_RESULTS_FORMAT};
+use crate::{AccountChange, Feature, LinkState};
 
 /// Returns a state with the admin ann#1, bob#2 and here#3. The private room #ops has ann and bob.
 fn world() -> World {
     let mut world = world_with_admin();
-    world.state.set_format(PAGE_RESULTS_FORMAT);
+    world.state.set_format(Feature::Welcomes.format());
     play(&mut world, &["ann#1|20|#ops|access|closed"]);
     world
 }

@@ -4,12 +4,12 @@
 
 use super::*;
 use crate::limits::{ADDED_ROOMS_MAX, LEAVE_BATCH_ROOMS_MAX};
-use crate::{Answer, HistoryPosition, Query, answer};
+use crate::{Answer, Feature, HistoryPosition, Query, answer};
 
 /// Accounts eve#2, ann#3, bob#4 and cyd#5, in a state that has taken the step.
 fn world() -> World {
     let mut world = World::default();
-    world.state.set_format(ROOM_ORIGINS_FORMAT);
+    world.state.set_format(Feature::RoomOrigins.format());
     world.say("|expire|0|0");
     for name in ["eve", "ann", "bob", "cyd"] {
         world.say(&format!("|1|{name}|$hash"));

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::limits::READD_INTERVAL_MILLIS;
-use crate::{Fact, MEMBER_RECORDS_FORMAT};
+use crate::{Fact, Feature};
 
 /// Accounts cron#2, ann#3, bob#4 and bot#5, and the room #ops, which cron has created.
 fn world(format: u64) -> World {
@@ -37,7 +37,8 @@ fn say_at(world: &mut World, millis: u64, line: &str) -> String {
 #[test]
 fn a_program_that_gave_a_room_away_does_not_inherit_it() {
     for departure in ["operator|@k|4|ann", "ann#3|4", "ann#3|15|#ops"] {
-        for (format, heir) in [(MEMBER_RECORDS_FORMAT, "bob"), (MEMBER_RECORDS_FORMAT - 1, "cron")] {
+        for (format, heir) in [(Feature::MemberRecords.format(), "bob"), (Feature::MemberRecords.format() - 1, "cron")]
+        {
             let mut world = world(format);
             play(&mut world, &["cron#2|20|#ops|owner|*", "ann#3|14|#ops", "bob#4|14|#ops", departure]);
             assert_eq!(owner(&world), heir, "{departure} in format {format}");
@@ -52,7 +53,7 @@ fn a_member_that_declines_is_passed_over_until_it_accepts_or_leaves() {
         (&["bot#5|20|#ops|inherit|yes"], "bot"),
         (&["bot#5|15|#ops", "bot#5|14|#ops", "bob#4|15|#ops", "bob#4|14|#ops"], "bot"),
     ] {
-        let mut world = world(MEMBER_RECORDS_FORMAT);
+        let mut world = world(Feature::MemberRecords.format());
         assert_eq!(world.say("bot#5|20|#ops|inherit|no"), "err|NOT_A_MEMBER");
         play(&mut world, &["bot#5|14|#ops", "bot#5|20|#ops|inherit|no", "bob#4|14|#ops"]);
         play(&mut world, then);
@@ -63,7 +64,7 @@ fn a_member_that_declines_is_passed_over_until_it_accepts_or_leaves() {
 
 #[test]
 fn a_room_with_only_programs_left_belongs_to_the_next_account_that_joins() {
-    let mut world = world(MEMBER_RECORDS_FORMAT);
+    let mut world = world(Feature::MemberRecords.format());
     play(&mut world, &["cron#2|20|#ops|owner|*", "ann#3|14|#ops", "operator|@k|4|ann"]);
     assert_eq!(owner(&world), "cron");
     play(&mut world, &["bob#4|14|#ops"]);
@@ -74,14 +75,14 @@ fn a_room_with_only_programs_left_belongs_to_the_next_account_that_joins() {
 
 #[test]
 fn an_heir_is_not_bound_by_the_offer_of_the_owner_that_left() {
-    let mut world = world(MEMBER_RECORDS_FORMAT);
+    let mut world = world(Feature::MemberRecords.format());
     play(&mut world, &["ann#3|14|#ops", "cron#2|20|#ops|owner|*", "cron#2|15|#ops", "bob#4|14|#ops"]);
     assert_eq!(owner(&world), "ann");
 }
 
 /// The room is private. Its owner cron has added bob, who has left.
 fn bob_has_left() -> World {
-    let mut world = world(MEMBER_RECORDS_FORMAT);
+    let mut world = world(Feature::MemberRecords.format());
     play(&mut world, &["cron#2|20|#ops|access|closed", "cron#2|14|#ops|bob", "bob#4|15|#ops"]);
     world
 }
@@ -118,7 +119,9 @@ fn no_one_is_added_again_by_a_blocked_owner_by_another_member_or_to_an_open_room
 
 #[test]
 fn a_message_does_not_mention_an_account_that_blocks_its_sender() {
-    for (format, mentioned) in [(MEMBER_RECORDS_FORMAT, vec![4]), (MEMBER_RECORDS_FORMAT - 1, vec![3, 4])] {
+    for (format, mentioned) in
+        [(Feature::MemberRecords.format(), vec![4]), (Feature::MemberRecords.format() - 1, vec![3, 4])]
+    {
         let mut world = world(format);
         play(&mut world, &["ann#3|14|#ops", "bob#4|14|#ops", "ann#3|29|cron", "cron#2|&ann bob|5|#ops|@ann @bob"]);
         let [Effect::MessagePosted { facts, .. }] = &world.effects[..] else { panic!("{:?}", world.effects) };

@@ -11,7 +11,7 @@ mod results;
 use super::*;
 use crate::limits::{INCIDENT_STEPS_MAX, INCIDENTS_MAX, OVERRIDES_MAX};
 use crate::{
-    AgreedTime, Answer, Incident, PAGING_FORMAT, PagingAnswer, PagingQuery, Query, Request, Timer, answer, requests,
+    AgreedTime, Answer, Feature, Incident, PagingAnswer, PagingQuery, Query, Request, Timer, answer, requests,
 };
 
 const ROOM: AccountId = AccountId(3);
@@ -19,7 +19,7 @@ const ROOM: AccountId = AccountId(3);
 /// Returns a state in which ann#1 owns the room #ops, and bob#2 is a member.
 fn team() -> World {
     let mut world = two();
-    world.state.set_format(PAGING_FORMAT);
+    world.state.set_format(Feature::Paging.format());
     world.say("ann#1|14|#ops");
     world.say("bob#2|14|#ops");
     world
@@ -28,7 +28,7 @@ fn team() -> World {
 /// Returns a [`team`] with format 16, in which ann, bob and cy#5 take turns.
 fn rotation() -> World {
     let mut world = team();
-    world.state.set_format(crate::PAGE_RESULTS_FORMAT);
+    world.state.set_format(Feature::PageResults.format());
     world.say("|1|cy");
     world.say("cy#5|14|#ops");
     world.request("ann", "set|#ops|rotation|ann,bob,cy");

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::limits::{PASSWORD_RESETS_MAX, PINS_MAX, STORED_LINKS_MAX, VALID_LINKS_MAX};
-use crate::{AccountChange, Fact, LinkId, LinkState, PEOPLE_FORMAT, PasswordFingerprint};
+use crate::{AccountChange, Fact, Feature, LinkId, LinkState, PasswordFingerprint};
 
 pub(super) const OPS: AccountId = AccountId(4);
 
@@ -15,7 +15,7 @@ fn world(format: u64) -> World {
 }
 
 pub(super) fn world_with_admin() -> World {
-    let mut world = world(PEOPLE_FORMAT);
+    let mut world = world(Feature::Profiles.format());
     operate(&mut world, "ann", AccountChange::Admin(true));
     world
 }
@@ -61,7 +61,7 @@ fn mentioned_by_here(world: &mut World) -> Vec<Fact> {
 
 #[test]
 fn the_mention_here_addresses_the_room_unless_a_member_has_that_name() {
-    let mut world = world(PEOPLE_FORMAT);
+    let mut world = world(Feature::Profiles.format());
     assert_eq!(mentioned_by_here(&mut world), [Fact::Mentioned(OPS)]);
     play(&mut world, &["here#3|14|#ops"]);
     assert_eq!(mentioned_by_here(&mut world), [Fact::Mentioned(AccountId(3))]);
@@ -69,7 +69,7 @@ fn the_mention_here_addresses_the_room_unless_a_member_has_that_name() {
 
 #[test]
 fn in_earlier_formats_an_account_outside_the_room_takes_the_mention() {
-    assert_eq!(mentioned_by_here(&mut world(PEOPLE_FORMAT - 1)), []);
+    assert_eq!(mentioned_by_here(&mut world(Feature::Profiles.format() - 1)), []);
 }
 
 #[test]
@@ -145,7 +145,7 @@ fn the_numbers_of_links_and_of_recorded_resets_are_bounded() {
 
 #[test]
 fn a_pin_ends_with_its_message_and_makes_room_for_another() {
-    let mut world = world(PEOPLE_FORMAT);
+    let mut world = world(Feature::Profiles.format());
     let first = world.index + 1;
     let last = first + PINS_MAX as u64;
     for _ in first..=last {

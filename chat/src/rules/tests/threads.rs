@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::limits::THREAD_WALK_MAX;
-use crate::{Answer, ErrCode, Fact, HistoryPage, PEOPLE_FORMAT, Query};
+use crate::{Answer, ErrCode, Fact, Feature, HistoryPage, Query};
 
 const ANN: u64 = 1;
 const BOB: u64 = 2;
@@ -13,7 +13,7 @@ const NEWEST: HistoryPage<MessageId> = HistoryPage::Before(MessageId::MAX);
 /// Returns a state in which ann has sent message 6 to `chat`, and then one reply to each of `originals`.
 fn world(chat: &str, originals: &[u64]) -> World {
     let mut world = World::default();
-    world.state.set_format(PEOPLE_FORMAT);
+    world.state.set_format(Feature::Profiles.format());
     let send = format!("ann#1|5|{chat}|x");
     for line in ["|1|ann", "|1|bob", "|1|cyd", "ann#1|14|#ops", "bob#2|14|#ops", &send] {
         world.say(line);

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{MapResult, MapStorage};
 use crate::{
-    AccountId, Fact, FactStorage as _, IncidentArchive, IncidentArchiveStorage, IncidentEvent, IncidentPosition,
-    MessageId, Millis, PAGE_RESULTS_FORMAT,
+    AccountId, Fact, FactStorage as _, Feature, IncidentArchive, IncidentArchiveStorage, IncidentEvent,
+    IncidentPosition, MessageId, Millis,
 };
 
 /// The archive of each incident, with its events.
@@ -37,7 +37,7 @@ impl IncidentArchiveStorage for MapStorage {
         before: IncidentPosition,
         limit: usize,
     ) -> MapResult<Vec<IncidentPosition>> {
-        if self.format < PAGE_RESULTS_FORMAT {
+        if self.format < Feature::IncidentArchives.format() {
             return Ok(Vec::new());
         }
         let mut resolved = BTreeSet::new();

@@ -6,7 +6,7 @@ mod mattermost;
 use std::fs::File;
 use std::io::{Cursor, Read};
 
-use chat::{Command, FileHash, ImportSettings, MapStorage, Millis, Name, Outcome, PAGE_RESULTS_FORMAT, Quota};
+use chat::{Command, Feature, FileHash, ImportSettings, MapStorage, Millis, Name, Outcome, Quota};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::{Index, select};
@@ -37,7 +37,7 @@ impl Chat {
     /// Creates [`ACCOUNTS`], with the ids 1 to 5.
     fn new() -> Self {
         let mut chat = Self { state: MapStorage::new(), index: 0, time: START.0, messages: Vec::new() };
-        chat.state.set_format(PAGE_RESULTS_FORMAT);
+        chat.state.set_format(Feature::ImportTraces.format());
         for name in ACCOUNTS {
             chat.apply(&format!("|1|{name}"));
         }

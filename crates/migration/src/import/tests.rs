@@ -10,7 +10,7 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 use chat::prelude::*;
-use chat::{Command, Fact, IMPORT_FORMAT, ImportSettings, MapStorage, MessageId, Millis, Name, Outcome, Quota};
+use chat::{Command, Fact, Feature, ImportSettings, MapStorage, MessageId, Millis, Name, Outcome, Quota};
 use serde_json::Value;
 use tempfile::TempDir;
 use zip::ZipWriter;
@@ -57,7 +57,7 @@ pub(crate) fn plan(path: &Path, settings: ImportSettings, renames: &[&str]) -> R
 /// Applies all records of a plan, each as it is printed in the log, to a new state.
 pub(crate) fn apply(plan: &Plan) -> MapStorage {
     let mut state = MapStorage::new();
-    state.set_format(IMPORT_FORMAT);
+    state.set_format(Feature::Import.format());
     let mut applied = 0;
     for record in plan.records_after(0) {
         let line = Command::Import(Box::new(record.expect("a record"))).to_string();

@@ -33,7 +33,7 @@ pub mod view;
 
 pub use apply::{Applied, ErrorOf, MachineStorage, apply};
 pub use cost::{affected_messages_max, request_name};
-pub use formats::Formats;
+pub use formats::{Formats, format_of};
 #[cfg(any(test, feature = "testing"))]
 pub use map::MapMachine;
 pub use payload::Origin;

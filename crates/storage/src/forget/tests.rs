@@ -64,7 +64,7 @@ fn replica_with_removals() -> (TempDir, Index) {
         Writer { opened: crate::open(dir.path(), ME, CLUSTER).expect("it opens"), proposals: 0, quota: Quota::NONE };
     let vote = HardState { term: Term(7), vote: Some(writer.opened.recovered.me) };
     writer.opened.log.write(&[Batch { hard_state: Some(vote), ..Batch::default() }]).expect("written");
-    writer.append(Body::Allow(Formats::RELEASED.newest()), true);
+    writer.append(Body::Allow(Formats::RELEASED.newest), true);
     let [ann, bob, eve] = ["ann", "bob", "eve"].map(|name| format!("{name}#{}", writer.run(&format!("|1|{name}"))));
     writer.run(&format!("{ann}|14|#ops"));
     writer.run(&format!("{ann}|14|#old"));

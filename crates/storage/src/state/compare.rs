@@ -10,7 +10,7 @@ use std::fmt;
 use std::hash::Hash;
 
 use chat::prelude::*;
-use chat::{AccountId, MessageId, OPERATOR};
+use chat::{AccountId, Feature, MessageId, OPERATOR};
 use rusqlite::Row;
 use xxhash_rust::xxh3::Xxh3;
 
@@ -138,28 +138,28 @@ impl<'a> ComparedState<'a> {
         if format >= 5 {
             all.push(self.table(&NOTICES, Some)?);
         }
-        if format >= chat::SUBSCRIPTIONS_FORMAT {
+        if format >= Feature::WebPush.format() {
             all.extend([self.table(&PUSH_KEY, Some)?, self.table(&SUBSCRIPTIONS, Some)?]);
         }
-        if format >= chat::EXACT_RETENTION_FORMAT {
+        if format >= Feature::ExactRetention.format() {
             all.push(self.table(&PROTECTED_RANGES, Some)?);
         }
-        if format >= chat::MEMBER_RECORDS_FORMAT {
+        if format >= Feature::MemberRecords.format() {
             all.push(self.table(&MEMBER_RECORDS, |row| self.account_exists(row[0]).then_some(row))?);
         }
-        if format >= chat::PAGING_FORMAT {
+        if format >= Feature::Paging.format() {
             all.push(self.table(&PAGING_ROOMS, |row| self.account_exists(row[0]).then_some(row))?);
             all.push(self.table(&INCIDENTS, |row| self.account_exists(row[1]).then_some(row))?);
             all.push(self.table(&JOB_HEARTBEATS, |row| self.account_exists(row[0]).then_some(row))?);
         }
-        if format >= chat::IMPORT_FORMAT {
+        if format >= Feature::Import.format() {
             all.extend([self.table(&IMPORTS, Some)?, self.table(&IMPORTED_IDS, Some)?]);
             all.extend([self.table(&BACKDATED, Some)?, self.table(&QUIET_RANGES, Some)?]);
         }
-        if format >= chat::PEOPLE_FORMAT {
+        if format >= Feature::Profiles.format() {
             all.extend([self.table(&PROFILES, Some)?, self.table(&LINKS, Some)?]);
         }
-        if format >= chat::PAGE_RESULTS_FORMAT {
+        if format >= Feature::PageResults.format() {
             all.push(self.table(&INTEGRATIONS, Some)?);
             all.push(self.table(&IMPORT_TRACES, Some)?);
             all.extend([

@@ -134,7 +134,7 @@ impl StateStore {
 
     fn load(conn: Connection, formats: Formats) -> Result<Self, StorageError> {
         let (owner, progress) = tables::schema::load(&conn)?;
-        if progress.format > formats.newest() {
+        if progress.format > formats.newest {
             return Err(StorageError::NewerRelease);
         }
         let memtable = SharedMemtable::new(Memtable::load(&conn, progress.flushed, FlushLimits::default())?);
@@ -344,12 +344,12 @@ impl MachineStorage for StateStore {
 
     fn allow(&mut self, format: Format) -> Result<(), StorageError> {
         self.assert_open();
-        let steps = self.formats.between(self.progress.format, format).ok_or(StorageError::NewerRelease)?;
+        if format > self.formats.newest {
+            return Err(StorageError::NewerRelease);
+        }
         // Flush first, so that the migrations see all rows in the tables.
         self.write()?;
-        for step in steps.iter() {
-            self.conn.execute_batch(step)?;
-        }
+        tables::migrations::migrate(&self.conn, self.progress.format, format)?;
         tables::schema::add_local_indexes(&self.conn)?;
         self.progress.format = format;
         Ok(())

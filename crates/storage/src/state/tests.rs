@@ -7,10 +7,10 @@ use bytes::Bytes;
 use chat::prelude::*;
 use chat::{
     AccountChange, AccountId, AgreedTime, Change, ChoiceAction, ChoiceRequest, Command, Credential, Effect, Erasure,
-    ErasureCursor, ErasureSearch, ErasureTarget, File, FileHash, FileKind, FileName, HistoryPage, HistoryPosition,
-    IdRange, Key, Level, Mentions, MessageChange, MessageExtras, MessageId, MessageIds, MessageRequest, Millis, Name,
-    OPERATOR, PasswordFingerprint, PasswordHash, Principal, Query, Quota, Reaction, ReadMark, RoomChange, RoomRequest,
-    ShownRanges, Text, TicketHash,
+    ErasureCursor, ErasureSearch, ErasureTarget, Feature, File, FileHash, FileKind, FileName, HistoryPage,
+    HistoryPosition, IdRange, Key, Level, Mentions, MessageChange, MessageExtras, MessageId, MessageIds,
+    MessageRequest, Millis, Name, OPERATOR, PasswordFingerprint, PasswordHash, Principal, Query, Quota, Reaction,
+    ReadMark, RoomChange, RoomRequest, ShownRanges, Text, TicketHash,
 };
 use fastrand::Rng;
 use rusqlite::StatementStatus;
@@ -62,7 +62,7 @@ fn the_sqlite_state_passes_the_conformance_checks() {
         let dir = dir();
         let mut state = open(dir.path());
         state.begin().expect("it begins");
-        state.allow(Formats::RELEASED.newest()).expect("it knows all steps");
+        state.allow(Formats::RELEASED.newest).expect("it knows all steps");
         check(&mut state);
         state.commit().expect("it commits");
     }
@@ -114,7 +114,7 @@ fn an_operator_erases_all_listed_messages_from_both_mailboxes_or_none() {
     let dir = dir();
     let mut state = open(dir.path());
     state.begin().expect("it begins");
-    state.allow(Formats::RELEASED.newest()).expect("it knows all steps");
+    state.allow(Formats::RELEASED.newest).expect("it knows all steps");
     let steps = [
         ("|1|ann", "ok|created|1"),
         ("|1|bob", "ok|created|2"),
@@ -167,7 +167,7 @@ fn compare(model: &MapMachine, state: &StateStore) {
         assert_eq!(chat::answer(state, &query).expect("the state answers"), should, "{query:?}");
     };
     assert_eq!(state.dates().expect("the state answers"), model.chat().dates().expect("a map does not fail"));
-    if state.format_version() >= chat::EXACT_RETENTION_FORMAT {
+    if state.has_feature(Feature::ExactRetention) {
         assert_eq!(Ok(state.protected_ranges().expect("the state answers")), model.chat().protected_ranges());
     }
     let deliveries = (model.chat().oldest_delivery().expect("a map does not fail"), state.oldest_delivery());
@@ -579,12 +579,6 @@ fn a_store_can_move_to_its_thread() {
     assert_send::<crate::LogStore>();
 }
 
-/// A build that knows two steps more; the second fills its table from what is there.
-const LATER: Formats = Formats {
-    steps: &["CREATE TABLE first (id INTEGER PRIMARY KEY) STRICT;", "CREATE TABLE texts AS SELECT text FROM messages;"],
-    ..Formats::RELEASED
-};
-
 #[test]
 fn replies_that_an_earlier_release_stored_are_indexed_when_the_state_opens() {
     let dir = dir();
@@ -603,13 +597,16 @@ fn replies_that_an_earlier_release_stored_are_indexed_when_the_state_opens() {
 #[test]
 fn a_state_is_migrated_by_the_entry_that_allows_a_format_and_older_builds_then_refuse_it() {
     let dir = dir();
-    let later = || StateStore::open_with_formats(dir.path(), ME, "plainsong", LATER);
+    let later = || {
+        StateStore::open_with_formats(dir.path(), ME, "plainsong", Formats { newest: Format(2), ..Formats::RELEASED })
+    };
     let earlier = || {
-        let formats = Formats { steps: &LATER.steps[..1], ..LATER };
+        let formats = Formats { newest: Format(1), ..Formats::RELEASED };
         StateStore::open_with_formats(dir.path(), ME, "plainsong", formats)
     };
-    let tables =
-        |state: &StateStore| ["first", "texts"].map(|table| state.conn.table_exists(None, table).expect("it reads"));
+    let tables = |state: &StateStore| {
+        ["departures", "notes"].map(|table| state.conn.table_exists(None, table).expect("it reads"))
+    };
     let mut state = later().expect("it opens");
     state.begin().expect("it begins");
     state.commit().expect("it commits");

@@ -1,6 +1,7 @@
 //! From format 9 on, the retention removes only what was delivered, or sent to a room, while it was in force.
 
 use super::*;
+use crate::Feature;
 use crate::protect_earlier_history;
 
 const ROOM: u64 = 3;
@@ -10,15 +11,16 @@ impl World {
     /// Ann, bob and the room #ops, in format 8.
     fn with_room() -> Self {
         let mut world = Self::new();
-        world.state.set_format(EXACT_RETENTION_FORMAT - 1);
+        world.state.set_format(Feature::ExactRetention.format() - 1);
         world.says("ann#1|14|#ops");
         world
     }
 
     fn upgraded(mut self) -> Self {
         self.index += 1;
-        self.state.set_format(EXACT_RETENTION_FORMAT);
-        let Ok(()) = protect_earlier_history(&mut self.state, EXACT_RETENTION_FORMAT - 1, MessageId(self.index));
+        self.state.set_format(Feature::ExactRetention.format());
+        let Ok(()) =
+            protect_earlier_history(&mut self.state, Feature::ExactRetention.format() - 1, MessageId(self.index));
         self
     }
 

@@ -1,7 +1,7 @@
 //! Handoffs, and the holds of maintenance and paging hours.
 
 use super::*;
-use crate::{Duty, Fact, PagingProblem};
+use crate::{Duty, Fact, Feature, PagingProblem};
 
 const HOUR: u64 = 3_600;
 
@@ -90,7 +90,7 @@ fn every_cause_of_a_handoff_wakes_the_leader_and_outdates_its_decision() {
 fn an_upgrade_is_no_handoff() {
     let mut world = team();
     world.request("ann", "set|#ops|rotation|ann,bob");
-    world.state.set_format(crate::PAGE_RESULTS_FORMAT);
+    world.state.set_format(Feature::Duties.format());
     assert_eq!(world.posted_by(&world.handoff_to("1")), None);
     let (text, _) = world.posted_by(&world.handoff_to("2")).expect("a message");
     assert!(text.starts_with("bob is now on call, taking over from ann."), "{text}");
@@ -217,7 +217,7 @@ fn status_names_held_rooms_that_are_listed_or_public_and_counts_the_others() {
 fn the_first_handoff_is_posted_if_nobody_was_on_call_at_the_upgrade() {
     let mut world = team();
     world.request("ann", "override|#ops|bob|2026-01-03T00:00Z|1h");
-    world.state.set_format(crate::PAGE_RESULTS_FORMAT);
+    world.state.set_format(Feature::Duties.format());
     assert_eq!(world.posted_by(&world.handoff_to("")), None);
     let (text, _) = world.posted_by(&world.handoff_to("2")).expect("a message");
     assert!(text.starts_with("bob is now on call."), "{text}");

@@ -1,7 +1,7 @@
 //! Requests for several incidents, severities, and the look back.
 
 use super::*;
-use crate::{LookBackAnswer, PAGE_RESULTS_FORMAT};
+use crate::{Feature, LookBackAnswer};
 
 impl World {
     /// Answers a request of ann, in pages of two incidents.
@@ -113,7 +113,7 @@ fn a_timeline_says_when_an_earlier_format_may_have_dropped_events() {
         world.page(long, 1);
     }
     assert_eq!(world.look_back("incidents|#ops|resolved|1970-01-01|2100-01-01"), LookBackAnswer::NeedsUpgrade);
-    world.state.set_format(PAGE_RESULTS_FORMAT);
+    world.state.set_format(Feature::IncidentArchives.format());
     world.request("ann", &format!("resolve|{short},{long}"));
     assert_eq!([short, long].map(|id| world.timeline(id).1), [(2, 0, true), (22, 0, false)]);
 }

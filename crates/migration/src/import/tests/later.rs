@@ -1,6 +1,8 @@
 //! Imports into a cluster that has accounts already, or an earlier export of the same workspace.
 
-use chat::{Answer, ImportId, ImportProgress, ImportRecord, ImportStep, ImportSurvey, Principal, Query, SurveyPage};
+use chat::{
+    Answer, Feature, ImportId, ImportProgress, ImportRecord, ImportStep, ImportSurvey, Principal, Query, SurveyPage,
+};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use serde_json::json;
@@ -36,7 +38,7 @@ impl Destination for Cluster {
 impl Cluster {
     fn new() -> Self {
         let mut cluster = Self::default();
-        cluster.state.set_format(chat::PAGE_RESULTS_FORMAT);
+        cluster.state.set_format(Feature::ImportTraces.format());
         cluster
     }
 

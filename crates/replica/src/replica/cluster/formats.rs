@@ -20,10 +20,11 @@
 
 use std::collections::BTreeMap;
 
-use chat::Command;
+use chat::{Command, Feature};
 use plainsong_consensus::{Entry, Format, Member, NodeRole, NodeStatus, ReplicaId, Term};
 
 use crate::machine;
+use crate::machine::format_of;
 
 #[derive(Debug)]
 pub struct ClusterFormats {
@@ -40,12 +41,12 @@ pub struct ClusterFormats {
 impl ClusterFormats {
     /// Creates the tracker for a replica whose state has applied an entry that allows the format `allowed`.
     pub fn new(me: ReplicaId, known: machine::Formats, allowed: Format) -> Self {
-        Self { known, allowed, reads: [(me, known.newest())].into(), written: None }
+        Self { known, allowed, reads: [(me, known.newest)].into(), written: None }
     }
 
     /// The newest format that this build reads.
     pub fn newest_readable(&self) -> Format {
-        self.known.newest()
+        self.known.newest
     }
 
     /// Records that the replica `id` is linked, and can read formats up to `reads`.
@@ -74,7 +75,17 @@ impl ClusterFormats {
         voters.iter().map(|voter| voter.id).filter(|id| !self.is_read_by(*id, format)).collect()
     }
 
-    pub fn is_read_by(&self, id: ReplicaId, format: Format) -> bool {
+    /// Returns whether a committed entry allows the format of `feature`.
+    pub fn allows(&self, feature: Feature) -> bool {
+        self.allowed >= format_of(feature)
+    }
+
+    /// Returns whether the replica `id` is linked, and runs a build with `feature`. Any other would close the link on one of its messages.
+    pub fn is_known_by(&self, id: ReplicaId, feature: Feature) -> bool {
+        self.is_read_by(id, format_of(feature))
+    }
+
+    fn is_read_by(&self, id: ReplicaId, format: Format) -> bool {
         self.reads.get(&id).is_some_and(|reads| *reads >= format)
     }
 
@@ -114,8 +125,7 @@ mod tests {
     use plainsong_consensus::{Body, Incarnation, Input};
 
     const EXPIRE: Command = Command::Expire(AgreedTime { time: Millis(0), upto: 0 });
-    const STEPS: [&str; 1] = [""];
-    const NEWER: machine::Formats = machine::Formats { steps: &STEPS, needs, wants: needs };
+    const NEWER: machine::Formats = machine::Formats { newest: Format(1), needs, wants: needs };
 
     fn needs(command: &Command) -> Format {
         Format(u64::from(matches!(command, Command::Expire(_))))
@@ -159,7 +169,7 @@ mod tests {
         assert_eq!(applies(&mut replica, now), (vec![Body::Allow(Format(1))], None));
         assert!(replica.cx.request_format_for(&command).is_none());
 
-        let (mut replica, now) = leader(machine::Formats { steps: &[], ..NEWER });
+        let (mut replica, now) = leader(machine::Formats { newest: Format(0), ..NEWER });
         assert!(replica.cx.request_format_for(&command).is_some_and(|why| why.text.ends_with("missing: 1")));
         replica.cx.allow_format(Format(1));
         assert_eq!(applies(&mut replica, now), (Vec::new(), None));
@@ -168,7 +178,7 @@ mod tests {
     #[test]
     fn a_build_stops_at_the_first_format_that_it_cannot_read() {
         let (mut replica, now) = leader(machine::Formats::RELEASED);
-        replica.cx.step(Input::Allow(Format(machine::Formats::RELEASED.newest().0 + 1)));
+        replica.cx.step(Input::Allow(Format(machine::Formats::RELEASED.newest.0 + 1)));
         assert_eq!(applies(&mut replica, now), (Vec::new(), Some(StopReason::Outdated)));
         replica.cx.step(Input::Propose(vec!["what comes behind it".into()]));
         assert_eq!(applies(&mut replica, now), (Vec::new(), None));
@@ -204,6 +214,6 @@ mod tests {
         let (mut replica, _) = leader(machine::Formats::RELEASED);
         replica.cx.formats.allowed = Format(1);
         let introduction = replica.introduction();
-        assert_eq!((introduction.reads, introduction.uses), (machine::Formats::RELEASED.newest(), Format(1)));
+        assert_eq!((introduction.reads, introduction.uses), (machine::Formats::RELEASED.newest, Format(1)));
     }
 }

@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use chat::Feature;
 use plainsong_consensus::{Index, ReplicaId};
 
 use super::condition;
@@ -10,7 +11,7 @@ use crate::replica::context::Context;
 use crate::replica::disks::write_times::WriteTimes;
 use crate::replica::files::{FileStats, LOST_FILES_DETAIL};
 use crate::replica::forgetting::Forgetting;
-use crate::replica::network::monitor::{LINKING_TIME, PINGS};
+use crate::replica::network::monitor::LINKING_TIME;
 use crate::replica::requests::metrics::{DurationHistogram, RequestMetrics};
 use crate::session::messages::{ClusterStatus, DetailStatus, ReplicaStatus};
 
@@ -115,8 +116,10 @@ impl HealthCheck<'_> {
     fn links(&self) -> Vec<(ReplicaId, LinkHealth)> {
         let me = self.cx.id();
         let network = &self.cx.cluster.network;
-        let is_silent =
-            |id| self.cx.formats.is_read_by(id, PINGS) && network.reports.get(&me).is_some_and(|own| own.misses(id));
+        let is_silent = |id| {
+            self.cx.formats.is_known_by(id, Feature::LinkReports)
+                && network.reports.get(&me).is_some_and(|own| own.misses(id))
+        };
         let health = |id| match self.cx.cluster.links.contains(id) && !is_silent(id) {
             true => LinkHealth::Up(network.round_trips.get(&id).copied()),
             false => LinkHealth::Down,
@@ -258,7 +261,7 @@ fn row(status: &ClusterStatus, id: u16) -> Option<&ReplicaStatus> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::machine::Formats;
+    use crate::machine::{Formats, format_of};
     use crate::replica::Replica;
     use crate::replica::cluster::condition::LAG_ENTRIES_MAX;
     use crate::replica::events::FileEvent;
@@ -342,7 +345,7 @@ mod tests {
         assert!(details(&replica.health_check(now.at), "isolated").is_empty(), "it has just started");
         assert_eq!(details(&replica.health_check(later), "isolated"), ["yes"]);
         replica.cx.cluster.link_up(member(2), now.at);
-        replica.cx.formats.link_up(ReplicaId(2), PINGS);
+        replica.cx.formats.link_up(ReplicaId(2), format_of(Feature::LinkReports));
         assert_eq!(details(&replica.health_check(later), "link"), ["2 up", "3 down"]);
         assert!(details(&replica.health_check(later), "isolated").is_empty());
     }

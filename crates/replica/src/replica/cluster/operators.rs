@@ -1,13 +1,13 @@
 //! Handles administrative requests from operators and other replicas: for the members' addresses, to change the membership or an account,
 //! and to found the cluster. Each request has a number, which its answer carries.
 
-use chat::{Answer, Command, ImpactKind, MessageId, Name, Outcome, Query, Refusal, Reply};
+use chat::{Answer, Command, Feature, ImpactKind, MessageId, Name, Outcome, Query, Refusal, Reply};
 use plainsong_consensus::{ChangeVerdict, Index, Input, Mode};
 
 use super::members;
 use super::membership::Members;
 use super::operator_changes::OperatorAnswer;
-use crate::machine::formats::{NOTICES, SAFEGUARDS};
+use crate::machine::format_of;
 use crate::replica::context::Context;
 use crate::replica::events::Action;
 use crate::replica::fair_use::user::User;
@@ -65,7 +65,7 @@ pub(crate) fn on_request(
         }
         OperatorRequest::Accounts(after) => {
             // The list shows the last login of each account, and the log can record logins only in this format.
-            cx.request_format(NOTICES);
+            cx.request_format(format_of(Feature::Activity));
             read(cx, requests, number, Query::AllAccounts { after: Name::fold(&after).ok(), limit: LISTED });
         }
         OperatorRequest::Admins(after) => {
@@ -159,7 +159,7 @@ pub(crate) fn on_listed(cx: &mut Context, number: u64, found: Answer, applied: I
         Answer::Count { messages, last } => OperatorReply::Count { messages: messages as u64, last },
         Answer::Erasable(page) => OperatorReply::Erasable(page),
         Answer::PagingImpact(mut found) => {
-            if cx.voters_without(SAFEGUARDS).is_empty() {
+            if cx.voters_without(format_of(Feature::Safeguards)).is_empty() {
                 // The deletion will enable the format first.
                 found.impacts.retain(|impact| impact.kind != ImpactKind::HistoryEnds);
             }
@@ -176,6 +176,7 @@ pub(crate) fn on_listed(cx: &mut Context, number: u64, found: Answer, applied: I
 #[cfg(test)]
 mod tests {
     use chat::{AccountChange, Key, Name};
+    use plainsong_consensus::Format;
 
     use super::*;
     use crate::machine::Formats;
@@ -192,7 +193,7 @@ mod tests {
 
     #[test]
     fn an_operator_who_closes_an_account_in_many_rooms_is_answered_once_it_is_gone() {
-        let (mut replica, now) = leader(Formats { steps: &[], ..Formats::RELEASED });
+        let (mut replica, now) = leader(Formats { newest: Format(0), ..Formats::RELEASED });
         let key = Key::from_stored("k");
         let name = Name::from_stored("bob");
         let close = Command::Operator { key, name, change: AccountChange::Close };

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use chat::Feature;
 use plainsong_consensus::founding::Introduction;
 use plainsong_consensus::{Frame, ReplicaId};
 
 use super::foreign::ForeignReplicas;
 use super::heartbeats::Heartbeats;
 use super::releases::RELEASE;
-use crate::machine::formats::NOTICES;
+use crate::machine::format_of;
 use crate::replica::context::Context;
 use crate::replica::network::lag::LAG_TIME_MAX;
 use crate::replica::state::act_on_comparison;
@@ -37,7 +38,7 @@ impl Peers {
         let id = peer.member.id;
         self.foreign.forget(id);
         cx.send_to_peer(id, PeerLine::Clock(cx.now.wall));
-        if peer.reads >= NOTICES {
+        if peer.reads >= format_of(Feature::ReleaseReports) {
             cx.send_to_peer(id, PeerLine::Release(RELEASE.to_owned()));
         }
     }
@@ -102,7 +103,8 @@ mod tests {
 
     #[test]
     fn the_release_is_told_only_to_peers_that_can_read_it() {
-        for (reads, is_told) in [(Format(NOTICES.0 - 1), false), (NOTICES, true)] {
+        let first = format_of(Feature::ReleaseReports);
+        for (reads, is_told) in [(Format(first.0 - 1), false), (first, true)] {
             let (mut replica, _) = voter(3, Formats::RELEASED);
             let peer = Introduction { member: member(2), reads, ..replica.introduction() };
             replica.peers.on_link_up(&mut replica.cx, &peer);

@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use chat::{AccountId, ActivityKind, Answer, ByeCode, Command, Effect, ErrCode, LoggedIn, Name, Outcome};
+use chat::{AccountId, ActivityKind, Answer, ByeCode, Command, Effect, ErrCode, Feature, LoggedIn, Name, Outcome};
 use plainsong_consensus::Index;
 
 use super::logins::Logins;
@@ -10,7 +10,6 @@ use super::outage::OutageNotes;
 use super::presence::Online;
 use super::receipts::Receipts;
 use super::registry::Registry;
-use crate::machine::formats::NOTICES;
 use crate::replica::context::Context;
 use crate::replica::events::Action;
 use crate::replica::fair_use::user::User;
@@ -96,7 +95,7 @@ impl Clients {
     /// Notifies the sessions of an outage, and proposes an entry for the recent logins.
     pub fn tick(&mut self, cx: &mut Context, requests: &mut Requests) {
         self.outage.tick(cx, &mut self.registry);
-        if cx.formats.allowed < NOTICES {
+        if !cx.formats.allows(Feature::Activity) {
             // The log cannot take logins yet. If they were kept, the list would grow without limit.
             self.logins = Logins::default();
             return;

@@ -18,13 +18,12 @@ pub mod write_times;
 
 use std::time::{Duration, Instant};
 
-use chat::ByeCode;
+use chat::{ByeCode, Feature};
 use plainsong_consensus::{Batch, Index, Mode, ReplicaId, Ticket};
 
 use super::context::Context;
 use super::delivery::registry::Registry;
 use super::events::{Action, LogJob};
-use crate::machine::formats::PRUNE_BLOCKS;
 use crate::session::messages::SessionUpdate;
 use crate::wire::PeerLine;
 use write_times::{Write, WriteTimes};
@@ -113,7 +112,7 @@ impl DiskMonitor {
     }
 
     fn report_to(&self, cx: &mut Context, id: ReplicaId) {
-        if cx.formats.is_read_by(id, PRUNE_BLOCKS) {
+        if cx.formats.is_known_by(id, Feature::DiskReports) {
             cx.send_to_peer(id, PeerLine::Disk(self.times.own().as_millis().try_into().unwrap_or(u64::MAX)));
         }
     }

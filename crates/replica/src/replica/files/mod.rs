@@ -39,7 +39,7 @@ pub(crate) mod table;
 
 use std::time::{Duration, Instant};
 
-use chat::{Answer, Effect, Fact, FileHash, Query, RetryCode};
+use chat::{Answer, Effect, Fact, Feature, FileHash, Query, RetryCode};
 use plainsong_consensus::{ChangeVerdict, ReplicaId};
 
 use super::cluster::operators;
@@ -50,7 +50,7 @@ use super::fair_use::user::User;
 use super::requests::Requests;
 use super::requests::read_queue::{QueuedRead, ReadWaiter};
 use super::requests::refusals::retry;
-use crate::machine::formats::FILES;
+use crate::machine::format_of;
 use crate::session::messages::{AsOf, FileDurability, RetryLater, SessionId, SessionResponse, Slot};
 use crate::wire::operator_reply::OperatorReply;
 use crate::wire::{FileLine, PeerLine};
@@ -101,7 +101,7 @@ impl FileReplication {
 
     fn wait_for(&mut self, cx: &mut Context, waiter: FileWaiter, hash: FileHash, bytes: u64) -> Result<(), RetryLater> {
         let needs_peers = waiter.needs_quorum();
-        if needs_peers && let Some(why) = cx.request_format(FILES) {
+        if needs_peers && let Some(why) = cx.request_format(format_of(Feature::Files)) {
             return Err(why);
         }
         let upto = cx.node.applied();
@@ -176,7 +176,7 @@ impl FileReplication {
         self.table.on_link_up(id);
         // The peer's disk may be blank. So it counts as lacking files until it reports that it has all.
         cx.cluster.disks.set_lacks_files(id, self.stats().count > 0);
-        if cx.formats.allowed >= FILES
+        if cx.formats.allows(Feature::Files)
             && let Some(is_behind) = self.table.reported_behind()
         {
             cx.send_to_peer(id, PeerLine::File(FileLine::Behind(is_behind)));
@@ -237,7 +237,7 @@ impl FileReplication {
             }
             cx.send_to_all_peers(PeerLine::File(FileLine::Behind(is_behind)));
         }
-        if cx.formats.allowed >= FILES
+        if cx.formats.allows(Feature::Files)
             && let Some(after) = self.table.begin_sweep_page(cx.node.applied(), now)
         {
             let query = Query::Files { after, limit: table::PAGE };

@@ -26,14 +26,13 @@ mod tests;
 
 use std::time::Instant;
 
-use chat::Effect;
+use chat::{Effect, Feature};
 use plainsong_consensus::{ChangeVerdict, Index, Mode, ReplicaId};
 
 use super::cluster::operators;
 use super::context::Context;
 use super::events::{Action, TransferJob};
 use super::settings::ForgetSettings;
-use crate::machine::formats::FORGET;
 use crate::session::messages::DetailStatus;
 use crate::wire::PeerLine;
 use crate::wire::forget::{ForgetLine, ForgetPhase, ForgetReport, ForgetStatus, FreeSpace, NO_CUT_IN_PRIMARY_BACKUP};
@@ -81,7 +80,7 @@ impl Forgetting {
     /// Tells a newly linked peer how far this replica and the others have come.
     pub fn on_link_up(&mut self, cx: &mut Context, peer: ReplicaId) {
         self.reports.on_link_up(peer);
-        if cx.formats.is_read_by(peer, FORGET) {
+        if cx.formats.is_known_by(peer, Feature::Forget) {
             for report in self.announced.into_iter().chain(self.reports.to_pass_on()) {
                 cx.send_to_peer(peer, PeerLine::Forget(ForgetLine::Report(report)));
             }
@@ -127,7 +126,9 @@ impl Forgetting {
             return false;
         };
         if leader != cx.id() {
-            if let Some(number) = self.own.take_request_due(cx).filter(|_| cx.formats.is_read_by(leader, FORGET)) {
+            if let Some(number) =
+                self.own.take_request_due(cx).filter(|_| cx.formats.is_known_by(leader, Feature::Forget))
+            {
                 cx.send_to_peer(leader, PeerLine::Forget(ForgetLine::Ask(number)));
             }
             return false;
@@ -191,7 +192,7 @@ impl Forgetting {
             return;
         }
         for peer in cx.cluster.links.ids() {
-            if cx.formats.is_read_by(peer, FORGET) {
+            if cx.formats.is_known_by(peer, Feature::Forget) {
                 cx.send_to_peer(peer, PeerLine::Forget(ForgetLine::Report(report)));
             }
         }

@@ -2,10 +2,10 @@
 
 use std::time::{Duration, Instant};
 
-use chat::{Command, Effect};
+use chat::{Command, Effect, Feature};
 use plainsong_consensus::{Entry, Index, Term};
 
-use crate::machine::formats::FORGET;
+use crate::machine::format_of;
 use crate::replica::settings::ForgetSettings;
 use crate::replica::tasks::{LeaderTask, TaskContext, TaskReply};
 
@@ -76,14 +76,15 @@ impl LeaderTask for ForgetSchedule {
         if cx.node.applied() < inherited || is_paused || !self.is_due(cx.agreed_time()) {
             return;
         }
-        if cx.require_format(FORGET) {
+        if cx.require_feature(Feature::Forget) {
             log::info!("`log.forget_days` have passed: all replicas forget what was removed");
             self.paused_until = Some(cx.now.at + RETRY_PAUSE);
             cx.write_unawaited(&Command::Forget);
-        } else if !self.has_warned && !cx.voters_without(FORGET).is_empty() {
+        } else if !self.has_warned && !cx.voters_without(format_of(Feature::Forget)).is_empty() {
             self.has_warned = true;
             log::warn!(
-                "`log.forget_days` has no effect until all replicas are up, with a release that reads format {FORGET}"
+                "`log.forget_days` has no effect until all replicas are up, with a release that reads format {}",
+                Feature::Forget.format()
             );
         }
     }

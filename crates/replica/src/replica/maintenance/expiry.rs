@@ -11,11 +11,11 @@
 
 use std::time::Instant;
 
-use chat::{AgreedTime, Command, Millis, Outcome, comma_separated};
+use chat::{AgreedTime, Command, Feature, Millis, Outcome, comma_separated};
 use plainsong_consensus::ReplicaId;
 
 use super::clocks::{AGREE_MS, ClockMajority};
-use crate::machine::formats::EXACT_RETENTION_FORMAT;
+use crate::machine::format_of;
 use crate::replica::settings::ExpiryPace;
 use crate::replica::tasks::{LeaderTask, TaskContext, TaskReply};
 
@@ -79,13 +79,14 @@ impl LeaderTask for Expiry {
     fn tick(&mut self, cx: &mut TaskContext<'_, ()>) {
         let mut is_enabled = cx.is_leader() && cx.settings.quota.retention.is_some();
         // In earlier formats, a step would also delete messages from before the retention was set.
-        if is_enabled && !cx.require_format(EXACT_RETENTION_FORMAT) {
+        if is_enabled && !cx.require_feature(Feature::ExactRetention) {
             is_enabled = false;
-            let missing = cx.voters_without(EXACT_RETENTION_FORMAT);
+            let missing = cx.voters_without(format_of(Feature::ExactRetention));
             if self.note_missing_voters(&missing) {
                 log::warn!(
                     "limits.retention_days removes nothing until all replicas are up, with a release that reads format \
-                     {EXACT_RETENTION_FORMAT}; missing: {}",
+                     {}; missing: {}",
+                    Feature::ExactRetention.format(),
                     comma_separated(missing.iter())
                 );
             }
@@ -117,7 +118,7 @@ mod tests {
     use crate::machine::Formats;
     use crate::replica::tasks::TaskRunner;
     use crate::replica::testkit::{leader, run_until_idle};
-    use plainsong_consensus::Body;
+    use plainsong_consensus::{Body, Format};
 
     const NOON: u64 = 1_800_000_000_000;
     const MINUTE: Duration = Duration::from_secs(60);
@@ -198,7 +199,7 @@ mod tests {
     #[test]
     fn a_leader_with_a_retention_enables_format_9_before_its_first_step() {
         let bodies = appended(Formats::RELEASED, Some(60));
-        assert!(matches!(bodies[..], [Body::Allow(EXACT_RETENTION_FORMAT), Body::Command(_)]), "{bodies:?}");
+        assert!(matches!(bodies[..], [Body::Allow(Format(9)), Body::Command(_)]), "{bodies:?}");
         assert_eq!(appended(Formats::RELEASED, None), [], "without a retention, the previous release can return");
     }
 
@@ -207,7 +208,7 @@ mod tests {
         for (more, steps) in [(false, 1), (true, 2)] {
             let (mut replica, now) = leader(Formats::RELEASED);
             replica.cx.settings.quota.retention = Some(60);
-            replica.cx.formats.allowed = EXACT_RETENTION_FORMAT;
+            replica.cx.formats.allowed = format_of(Feature::ExactRetention);
             let expiry = Expiry::new(ExpiryPace { steady_alone: Duration::ZERO, ..ExpiryPace::USUAL });
             TaskRunner::new(expiry).run(
                 &mut replica.cx,
@@ -224,13 +225,13 @@ mod tests {
 
     #[test]
     fn no_step_is_proposed_while_a_voter_does_not_read_format_9() {
-        let older = Formats { steps: &Formats::RELEASED.steps[..8], ..Formats::RELEASED };
+        let older = Formats { newest: Format(8), ..Formats::RELEASED };
         assert_eq!(appended(older, Some(60)), []);
     }
 
     #[test]
     fn a_step_that_arrives_before_format_9_is_stamped_without_a_retention() {
-        let (mut replica, now) = leader(Formats { steps: &Formats::RELEASED.steps[..8], ..Formats::RELEASED });
+        let (mut replica, now) = leader(Formats { newest: Format(8), ..Formats::RELEASED });
         replica.cx.settings.quota.retention = Some(60);
         replica.requests.batcher.add(replica.node().status().term, vec!["-2.7.1.1||expire|5|1".into()], now.at);
         replica.submit_to_leader();

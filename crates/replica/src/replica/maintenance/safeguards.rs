@@ -1,12 +1,12 @@
-//! Enables the format [`SAFEGUARDS`] after an upgrade, if the state has something that its rules protect.
+//! Enables [`Feature::Safeguards`] after an upgrade, if the state has something that its rules protect.
 //!
 //! A plain `join`, `leave` or `passwd` asks for no format, because that would rule out a rollback in every cluster. They can do harm only
 //! where there is an imported room, a suspended account or an admin. The commands that create those ask for the format, and this task
 //! looks for the ones that an earlier release has created.
 
-use chat::{Answer, Name, Query};
+use chat::{Answer, Feature, Name, Query};
 
-use crate::machine::formats::{IMPORT, NOTICES, SAFEGUARDS};
+use crate::machine::format_of;
 use crate::replica::fair_use::user::User;
 use crate::replica::tasks::{Consistency, LeaderTask, TaskContext, TaskReply};
 
@@ -35,16 +35,16 @@ impl LeaderTask for SafeguardSearch {
     type Tag = List;
 
     fn tick(&mut self, cx: &mut TaskContext<'_, List>) {
-        if !(NOTICES..SAFEGUARDS).contains(&cx.formats.allowed) || *self == Self::Running {
+        if !cx.formats.allows(Feature::Suspension) || cx.formats.allows(Feature::Safeguards) || *self == Self::Running {
             return;
         }
-        if !cx.is_leader() || !cx.voters_without(SAFEGUARDS).is_empty() {
+        if !cx.is_leader() || !cx.voters_without(format_of(Feature::Safeguards)).is_empty() {
             // Commands cannot enable the format while a voter is down or outdated, so the search must be repeated afterwards.
             *self = Self::Due;
         } else if *self == Self::Due {
             *self = read_page(cx, List::Admins, None);
         } else if *self == Self::Found {
-            cx.require_format(SAFEGUARDS);
+            cx.require_feature(Feature::Safeguards);
         }
     }
 
@@ -55,7 +55,7 @@ impl LeaderTask for SafeguardSearch {
         };
         *self = match (list, answer) {
             (List::Admins, Answer::AllAccounts(admins)) if !admins.is_empty() => Self::Found,
-            (List::Admins, _) if cx.formats.allowed >= IMPORT => read_page(cx, List::Rooms, None),
+            (List::Admins, _) if cx.formats.allows(Feature::Import) => read_page(cx, List::Rooms, None),
             (List::Admins, _) => read_page(cx, List::Accounts, None),
             (_, Answer::AllRooms(rooms)) => match rooms.last() {
                 _ if rooms.iter().any(|room| room.creator.is_none()) => Self::Found,
@@ -70,7 +70,7 @@ impl LeaderTask for SafeguardSearch {
             (_, other) => unreachable!("{other:?} is not a list"),
         };
         if *self == Self::Found {
-            cx.require_format(SAFEGUARDS);
+            cx.require_feature(Feature::Safeguards);
         }
     }
 }

@@ -7,13 +7,11 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
 
-use plainsong_consensus::{Format, ReplicaId, Run};
+use plainsong_consensus::{ReplicaId, Run};
 
 use super::map::LinkMap;
 use crate::wire::{LinkReport, PeerLine, PeerLink};
 
-/// The first log format whose builds know pings and link reports. An earlier build would close the link on receiving one.
-pub const PINGS: Format = Format(9);
 /// The time between two pings.
 pub const PING_INTERVAL: Duration = Duration::from_millis(250);
 /// A link is broken after this much silence plus [`SILENT_ROUND_TRIPS`]. That is enough for TCP to send a lost packet twice more.

@@ -23,9 +23,8 @@ pub mod test_notifications;
 
 use std::time::{Duration, Instant};
 
-use chat::{AccountId, Effect, Millis};
+use chat::{AccountId, Effect, Feature, Millis};
 
-use crate::machine::formats::{NOTICES, PUSHES};
 use crate::replica::events::Action;
 use crate::replica::fair_use::user::User;
 use crate::replica::tasks::{Consistency, LeaderTask, TaskContext, TaskReply};
@@ -58,9 +57,9 @@ impl Notifier {
 
     fn follow_leadership(&mut self, cx: &mut TaskContext<'_, Check>) {
         let leads = cx.is_active_leader();
-        let away = leads && self.0.away.is_some() && cx.require_format(NOTICES);
+        let away = leads && self.0.away.is_some() && cx.require_feature(Feature::Activity);
         // The first subscription enables this format, so there is nothing to push without it.
-        let push = leads && cx.formats.allowed >= PUSHES;
+        let push = leads && cx.formats.allows(Feature::WebPush);
         self.0.enable(away, push, cx.now.at);
     }
 
@@ -113,7 +112,7 @@ mod tests {
     use plainsong_consensus::{Body, Entry, Index, ReplicaId};
 
     use super::*;
-    use crate::machine::{Formats, payload};
+    use crate::machine::{Formats, format_of, payload};
     use crate::replica::events::Event;
     use crate::replica::tasks::TaskRunner;
     use crate::replica::testkit::{leader, run_until_idle};
@@ -124,7 +123,7 @@ mod tests {
     /// Returns a leader whose away command runs after ten minutes.
     fn leader_with_away_command() -> (Replica, Now) {
         let (mut replica, now) = leader(Formats::RELEASED);
-        replica.cx.formats.allowed = NOTICES;
+        replica.cx.formats.allowed = format_of(Feature::Activity);
         replica.tasks.notifier = TaskRunner::new(Notifier::new(Some(Duration::from_secs(600)), None, now.at));
         (replica, now)
     }

@@ -1,13 +1,12 @@
 //! Compares what the log says about a room's hold and its person on call with the schedule and the clock.
 
 use chat::{
-    AccountId, ContactMethod, DueWork, Handoff, LeaderEntry, LeaderRecord, LocalStart, Millis, Name, PagingWay,
-    Schedule,
+    AccountId, ContactMethod, DueWork, Feature, Handoff, LeaderEntry, LeaderRecord, LocalStart, Millis, Name,
+    PagingWay, Schedule,
 };
 
 use super::{Cx, Pager, now};
 use crate::holds::{hold_at, next_change};
-use crate::machine::formats::PAGE_RESULTS;
 use crate::rotation::Rotation;
 use crate::time_zones::{find_zone, signed, to_local};
 use crate::wire::paging::Channel;
@@ -29,7 +28,7 @@ impl Pager {
     /// Logs a handoff, or the start or end of a hold, and removes the held incidents from `work`.
     pub(super) fn review_duty(&mut self, cx: &mut Cx<'_>, room: AccountId, work: &mut DueWork) {
         if !work.records_results {
-            if cx.formats.allowed >= PAGE_RESULTS {
+            if cx.formats.allows(Feature::Duties) {
                 self.retry_room(room);
             }
             return;

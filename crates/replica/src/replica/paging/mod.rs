@@ -30,10 +30,11 @@ pub(super) mod watch;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
-use chat::{AccountId, Answer, Command, DueWork, Effect, LeaderEntry, Millis, PagingAnswer, PagingQuery, Query, Timer};
+use chat::{
+    AccountId, Answer, Command, DueWork, Effect, Feature, LeaderEntry, Millis, PagingAnswer, PagingQuery, Query, Timer,
+};
 use plainsong_consensus::Term;
 
-use crate::machine::formats::{PAGE_RESULTS, PAGING};
 use crate::replica::fair_use::user::User;
 use crate::replica::tasks::{Consistency, LeaderTask, TaskReply};
 use crate::wire::paging::PageRequest;
@@ -137,7 +138,7 @@ impl Pager {
 
     /// Starts afresh in each term that this replica leads.
     fn follow_leadership(&mut self, cx: &Cx<'_>) {
-        let term = (cx.is_active_leader() && cx.formats.allowed >= PAGING).then(|| cx.node.status().term);
+        let term = (cx.is_active_leader() && cx.formats.allows(Feature::Paging)).then(|| cx.node.status().term);
         if term == self.leading.as_ref().map(|leading| leading.term) {
             return;
         }
@@ -296,7 +297,7 @@ impl LeaderTask for Pager {
             let now = now(cx);
             if leading.has_rooms {
                 // A new format needs all replicas, and the next alert may well be about one of them.
-                cx.require_format(PAGE_RESULTS);
+                cx.require_feature(Feature::PageResults);
             }
             let (then_at, then) = std::mem::replace(&mut leading.last_tick, (cx.now.at, now));
             let elapsed = u64::try_from(cx.now.at.duration_since(then_at).as_millis()).unwrap_or(u64::MAX);
@@ -304,7 +305,7 @@ impl LeaderTask for Pager {
                 // The clocks were set back, so any room can have timers that start in the future.
                 leading.scan_after = Some(AccountId(0));
             }
-            if !leading.tracks_handoffs && cx.formats.allowed >= PAGE_RESULTS {
+            if !leading.tracks_handoffs && cx.formats.allows(Feature::Duties) {
                 leading.tracks_handoffs = true;
                 leading.scan_after = Some(AccountId(0));
             }

@@ -3,13 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use chat::{ContactMethod, PageResult, ServiceFailure};
+use chat::{ContactMethod, Feature, PageResult, ServiceFailure};
 use plainsong_consensus::{ReplicaId, Term};
 
 use super::context::is_reachable;
 use super::page::PageId;
 use super::phones::PUSHOVER_PAUSE;
-use crate::machine::formats::PAGE_RESULTS;
 use crate::replica::context::Context;
 use crate::replica::tasks::TaskContext;
 use crate::wire::PeerLine;
@@ -185,7 +184,7 @@ impl Retry {
     fn next_peer(&self, cx: &Context, channel: Channel, misses: &BTreeMap<ReplicaId, u64>) -> Option<ReplicaId> {
         let is_waiting =
             self.awaited.iter().any(|(peer, since)| cx.now.at < *since + PATIENCE && is_reachable(cx, *peer));
-        if is_waiting || self.next_ask.is_none() || self.runs >= RUNS_MAX || cx.formats.allowed < PAGE_RESULTS {
+        if is_waiting || self.next_ask.is_none() || self.runs >= RUNS_MAX || !cx.formats.allows(Feature::PeerPaging) {
             return None;
         }
         let can_try = |peer: &ReplicaId| {

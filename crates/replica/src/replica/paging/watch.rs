@@ -4,9 +4,8 @@
 
 use std::time::{Duration, Instant};
 
-use chat::{Answer, Effect, EventKind, Millis, Name, PagingAnswer, PagingProblem, PagingQuery, Query};
+use chat::{Answer, Effect, EventKind, Feature, Millis, Name, PagingAnswer, PagingProblem, PagingQuery, Query};
 
-use crate::machine::formats::PAGE_RESULTS;
 use crate::replica::events::Action;
 use crate::replica::fair_use::user::User;
 use crate::replica::tasks::{Consistency, LeaderTask, TaskContext, TaskReply};
@@ -103,7 +102,7 @@ impl LeaderTask for PagingWatch {
         if self.rooms.is_empty() {
             self.problems.clear();
         }
-        let may_have_holds = !self.holds.is_empty() || cx.formats.allowed >= PAGE_RESULTS && self.idle_until <= now;
+        let may_have_holds = !self.holds.is_empty() || cx.formats.allows(Feature::Duties) && self.idle_until <= now;
         if (may_have_holds || !self.rooms.is_empty()) && self.status_due.take_if(|due| *due <= now).is_some() {
             self.idle_until = now + IDLE_INTERVAL;
             self.read(cx, Purpose::Status, Consistency::Local);

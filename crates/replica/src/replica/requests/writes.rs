@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use std::time::Instant;
 
 use bytes::{Bytes, BytesMut};
-use chat::{Command, Outcome, Quota, RetryCode};
+use chat::{Command, Feature, Outcome, Quota, RetryCode};
 use plainsong_consensus::{Frame, Index, Input, ReplicaId, Term};
 
 use super::Requests;
@@ -112,7 +112,7 @@ impl Requests {
         self.backpressure.observe(submitted, cx.node.applied(), cx.now.at);
         if let Some(leader) = leader.filter(|leader| *leader != cx.id())
             && let Some(is_behind) = self.backpressure.take_report(!self.is_idle(), cx.now.at)
-            && cx.formats.is_read_by(leader, machine::formats::PAGE_RESULTS)
+            && cx.formats.is_known_by(leader, Feature::Backpressure)
         {
             cx.send_to_peer(leader, PeerLine::Behind(is_behind));
         }
@@ -163,7 +163,7 @@ fn stamp(cx: &Context, online: &Online, payloads: Vec<Bytes>) -> Vec<Bytes> {
     let is_online = |name: &str| online.is_online(name, |id| cx.cluster.is_silent(id));
     // A deposed leader with an earlier release can forward a step of the retention. Before format 9, that step would delete
     // messages from before the retention was set. Without a retention in its stamp, it has no effect.
-    let must_disarm = quota.retention.is_some() && cx.formats.allowed < machine::formats::EXACT_RETENTION_FORMAT;
+    let must_disarm = quota.retention.is_some() && !cx.formats.allows(Feature::ExactRetention);
     let stamp_one = |payload: Bytes| {
         let quota = if must_disarm && is_expiry(&payload) { Quota { retention: None, ..quota } } else { quota };
         machine::payload::stamp_into(&mut block, &payload, quota, is_online);

@@ -1,8 +1,8 @@
 //! Routes what replicas tell each other about paging, and what concerns phones.
 
+use chat::Feature;
 use plainsong_consensus::ReplicaId;
 
-use crate::machine::formats::PAGE_RESULTS;
 use crate::replica::Replica;
 use crate::replica::paging::Cx;
 use crate::replica::paging::phones::{Content, PhoneEvent, Phones, Requester};
@@ -14,14 +14,14 @@ impl Replica {
     pub(super) fn resume_paging_with(&mut self, peer: ReplicaId) {
         self.share_paging_setup(peer);
         let Self { cx, requests, clients, tasks, .. } = self;
-        if cx.formats.is_read_by(peer, PAGE_RESULTS) {
+        if cx.formats.is_known_by(peer, Feature::PeerPaging) {
             tasks.pager.run(cx, requests, &clients.online, |pager, cx| pager.on_link_up(cx, peer));
         }
     }
 
     fn share_paging_setup(&mut self, peer: ReplicaId) {
         let cx = &mut self.cx;
-        if cx.formats.is_read_by(peer, PAGE_RESULTS) {
+        if cx.formats.is_known_by(peer, Feature::PeerPaging) {
             cx.send_to_peer(peer, PeerLine::Paging(Box::new(PagingLine::Setup(cx.paging_setups.own().clone()))));
         } else {
             // The peer may have returned to an earlier release, which reports nothing.

@@ -1,13 +1,14 @@
 //! Routes what happens on the links to other replicas: their beginning, their end, and the lines that arrive.
 
+use chat::Feature;
 use plainsong_consensus::founding::Introduction;
 use plainsong_consensus::{Frame, Input, Member, ReplicaId, Run};
 
+use crate::machine::format_of;
 use crate::replica::Replica;
 use crate::replica::cluster::peers;
 use crate::replica::context::Context;
 use crate::replica::events::{Action, StopReason, ToHeartbeat, TransferJob};
-use crate::replica::network::monitor::PINGS;
 use crate::wire::PeerLine;
 
 impl Replica {
@@ -26,7 +27,10 @@ impl Replica {
         self.requests.on_link_up(id);
         self.files.on_link_up(cx, id);
         self.forgetting.on_link_up(cx, id);
-        cx.act(Action::Heartbeat(ToHeartbeat::DataLink(id, (peer.reads >= PINGS).then_some(peer.run))));
+        cx.act(Action::Heartbeat(ToHeartbeat::DataLink(
+            id,
+            (peer.reads >= format_of(Feature::LinkReports)).then_some(peer.run),
+        )));
         cx.step(Input::LinkUp(peer));
         self.resume_paging_with(id);
     }

@@ -13,8 +13,8 @@ use std::fmt::Debug;
 use std::ops::Deref;
 use std::time::Instant;
 
-use chat::{Answer, Command, Effect, Name, Outcome, Query};
-use plainsong_consensus::{Format, Index, ReplicaId};
+use chat::{Answer, Command, Effect, Feature, Name, Outcome, Query};
+use plainsong_consensus::{Index, ReplicaId};
 
 use super::context::Context;
 use super::delivery::presence::Online;
@@ -23,6 +23,7 @@ use super::fair_use::user::User;
 use super::requests::read_queue::{QueuedRead, ReadWaiter};
 use super::requests::write_queue::{WriteRequest, WriteWaiter};
 use super::requests::{Requests, TaskRequest};
+use crate::machine::format_of;
 use crate::wire::PeerLine;
 
 /// Work that the leader does on a timer.
@@ -113,10 +114,10 @@ impl<Tag> TaskContext<'_, Tag> {
         self.online.is_online(name.as_str(), |id| self.cx.cluster.is_silent(id))
     }
 
-    /// Returns whether the log may contain entries of `format`. If not, the leader enables it as soon as all voters can read it.
-    pub fn require_format(&mut self, format: Format) -> bool {
-        self.cx.allow_format(format);
-        format <= self.cx.formats.allowed
+    /// Returns whether the log may contain entries of `feature`. If not, the leader enables its format as soon as all voters can read it.
+    pub fn require_feature(&mut self, feature: Feature) -> bool {
+        self.cx.allow_format(format_of(feature));
+        self.cx.formats.allows(feature)
     }
 
     fn register(&mut self, tag: Tag) -> TaskRequest {

@@ -3,14 +3,14 @@
 //! The first request stores the beginning of the text. The keys of the later ones are derived from its key and its reply. So a sender's
 //! retry completes a `POST` that was interrupted, and a repeat of a completed one changes nothing.
 //!
-//! From log format [`PAGE_RESULTS`] on, the state recognizes copies of a notification's trigger and resolve by their fingerprint. Each
+//! With [`Feature::IncidentRecords`], the state recognizes copies of a notification's trigger and resolve by their fingerprint. Each
 //! copy must reach it, so their keys are not derived from the body.
 
 use chat::limits::{DEDUP_BYTES_MAX, KEY_BYTES_MAX, NAME_BYTES_MAX};
 use chat::requests::numbers::SEND;
-use chat::{Code, Dedup, Done, ErrCode, Key, MessageId, Millis, Name, OkLine, Reply, TriggerResult};
+use chat::{Code, Dedup, Done, ErrCode, Feature, Key, MessageId, Millis, Name, OkLine, Reply, TriggerResult};
 use plainsong_consensus::Format;
-use plainsong_replica::machine::formats::PAGE_RESULTS;
+use plainsong_replica::machine::format_of;
 
 use super::PostContent;
 use super::alerts::AlertGroup;
@@ -78,8 +78,9 @@ impl Submission {
             PostKind::Message => Action::Send,
             PostKind::Incident if group.is_none_or(|group| group.is_firing) => {
                 // The state looks for copies only among the notifications with one dedup.
-                let derived =
-                    group.filter(|_| format >= PAGE_RESULTS).map(|group| format!("alert:{}", group.fingerprint));
+                let derived = group
+                    .filter(|_| format >= format_of(Feature::IncidentRecords))
+                    .map(|group| format!("alert:{}", group.fingerprint));
                 Action::Trigger(dedup().or_else(|| fit_dedup(&derived?)))
             }
             PostKind::Incident => dedup().map_or(Action::Send, Action::SendAndResolve),
@@ -89,7 +90,7 @@ impl Submission {
 
     /// Returns the notification's group, if the state recognizes its copies.
     fn recognized_group(&self) -> Option<&AlertGroup> {
-        self.content.alert_group.as_ref().filter(|_| self.format >= PAGE_RESULTS)
+        self.content.alert_group.as_ref().filter(|_| self.format >= format_of(Feature::IncidentRecords))
     }
 
     fn is_recognized_trigger(&self) -> bool {
@@ -299,7 +300,7 @@ mod tests {
 
     #[test]
     fn copies_reach_the_state_once_it_can_recognize_them() {
-        for (format, is_recognized) in [(Format(15), false), (PAGE_RESULTS, true)] {
+        for (format, is_recognized) in [(Format(15), false), (format_of(Feature::IncidentRecords), true)] {
             let firing = in_format(format, PostKind::Incident, &notification("", &["firing"]), None);
             assert_eq!(firing.needs_notification_key(), !is_recognized);
             assert_eq!(requests(&firing)[0].starts_with("trigger|#ops||alert:"), is_recognized);

@@ -1,15 +1,12 @@
 //! Stores in SQLite the activity records of accounts, such as the last login.
 
-use chat::{AccountId, ActivityRecord, ActivityStorage, StorageBase as _};
+use chat::{AccountId, ActivityRecord, ActivityStorage, Feature, StorageBase as _};
 
 use crate::db;
 use crate::error::StorageError;
 use crate::number::Num;
 use crate::state::StateStore;
 use crate::state::tables::rows::NOTICES;
-
-/// The first format that has the table `notices`.
-const NOTICES_SINCE: u64 = 5;
 
 /// Returns the value of `notices.kind` for a kind of activity record. The index `away` hard-codes the value 3.
 fn kind(what: ActivityRecord) -> u64 {
@@ -27,7 +24,7 @@ fn kind(what: ActivityRecord) -> u64 {
 
 impl ActivityStorage for StateStore {
     fn activity_record(&self, account: AccountId, what: ActivityRecord) -> Result<Option<u64>, StorageError> {
-        if self.format_version() < NOTICES_SINCE {
+        if !self.has_feature(Feature::Activity) {
             return Ok(None);
         }
         let which = [Num::bound(account.0), Num(kind(what))];
@@ -50,7 +47,7 @@ impl ActivityStorage for StateStore {
     }
 
     fn accounts_with_activity(&self, what: ActivityRecord) -> Result<Vec<AccountId>, StorageError> {
-        if self.format_version() < NOTICES_SINCE {
+        if !self.has_feature(Feature::Activity) {
             return Ok(Vec::new());
         }
         let which = "WHERE kind = ?1 ORDER BY account";
@@ -60,7 +57,7 @@ impl ActivityStorage for StateStore {
 
 impl StateStore {
     pub(super) fn forget_activity(&self, gone: AccountId) -> Result<(), StorageError> {
-        if self.format_version() >= NOTICES_SINCE {
+        if self.has_feature(Feature::Activity) {
             db::execute(&self.conn, "DELETE FROM notices WHERE account = ?1", [Num(gone.0)])?;
         }
         Ok(())

@@ -1,9 +1,8 @@
 //! Stores in SQLite the blocks and notification levels that accounts have chosen.
 
-use chat::{AccountId, Choice, ChoiceStorage, Level, StorageBase as _};
+use chat::{AccountId, Choice, ChoiceStorage, Feature, Level, StorageBase as _};
 use rusqlite::Params;
 
-use super::facts::FACTS_SINCE;
 use crate::db;
 use crate::error::StorageError;
 use crate::number::Num;
@@ -84,7 +83,7 @@ impl StateStore {
     /// Returns the choices that the SQL clause `which` selects, each as the choosing account, the account or room concerned, and the
     /// choice.
     fn choices_where(&self, which: &str, of: impl Params) -> Result<Vec<(AccountId, AccountId, Choice)>, StorageError> {
-        if self.format_version() < FACTS_SINCE {
+        if !self.has_feature(Feature::Choices) {
             return Ok(Vec::new());
         }
         let read = |[account, about, kind, value]: [u64; 4], []: [&str; 0]| {
@@ -103,7 +102,7 @@ impl StateStore {
     /// Deletes the blocks and notification levels that a deleted account has set, or that accounts have set for a
     /// deleted room. There are rarely many, so they are deleted at once, not gradually like its other rows.
     pub(super) fn forget_choices(&self, gone: AccountId, is_room: bool) -> Result<(), StorageError> {
-        if self.format_version() < FACTS_SINCE {
+        if !self.has_feature(Feature::Choices) {
             return Ok(());
         }
         let sql =

@@ -1,8 +1,8 @@
 //! Stores contacts and ringing pages in SQLite.
 
 use chat::{
-    AccountId, Contact, ContactMethod, ContactStorage, Contacts, Hex, Millis, PAGE_RESULTS_FORMAT, PhoneKey,
-    PhoneLedger, PhonePage, RingingPage, ServiceId, StorageBase as _,
+    AccountId, Contact, ContactMethod, ContactStorage, Contacts, Feature, Hex, Millis, PhoneKey, PhoneLedger,
+    PhonePage, RingingPage, ServiceId, StorageBase as _,
 };
 
 use crate::db;
@@ -33,7 +33,7 @@ fn ringing_page([id, sender]: [u64; 2], [page, receipt]: [&str; 2]) -> Option<(u
 
 impl ContactStorage for StateStore {
     fn contacts(&self, account: AccountId) -> Result<Contacts, StorageError> {
-        if self.format_version() < PAGE_RESULTS_FORMAT {
+        if !self.has_feature(Feature::Phones) {
             return Ok(Contacts::default());
         }
         match CONTACTS.all(&self.conn, "WHERE account = ?1", [Num::bound(account.0)], contacts)?.pop() {
@@ -49,7 +49,7 @@ impl ContactStorage for StateStore {
     }
 
     fn phone_ledger(&self) -> Result<Option<PhoneLedger>, StorageError> {
-        if self.format_version() < PAGE_RESULTS_FORMAT {
+        if !self.has_feature(Feature::Phones) {
             return Ok(None);
         }
         let found = PHONE_LEDGER.all(&self.conn, "", [], ledger)?.pop();
@@ -62,7 +62,7 @@ impl ContactStorage for StateStore {
     }
 
     fn ringing_pages(&self) -> Result<Vec<(u64, RingingPage)>, StorageError> {
-        if self.format_version() < PAGE_RESULTS_FORMAT {
+        if !self.has_feature(Feature::Phones) {
             return Ok(Vec::new());
         }
         let found = RINGING_PAGES.all(&self.conn, "ORDER BY id", [], ringing_page)?;
@@ -83,7 +83,7 @@ impl ContactStorage for StateStore {
 
 impl StateStore {
     pub(super) fn forget_contacts(&self, gone: AccountId) -> Result<(), StorageError> {
-        if self.format_version() >= PAGE_RESULTS_FORMAT {
+        if self.has_feature(Feature::Phones) {
             db::execute(&self.conn, "DELETE FROM contacts WHERE account = ?1", [Num(gone.0)])?;
         }
         Ok(())

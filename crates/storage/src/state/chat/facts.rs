@@ -4,8 +4,8 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use chat::{
-    AccountId, Fact, FactStorage, Facts, File, FileHash, FileName, HistoryPage, IncidentEvent, Message, MessageId,
-    Millis, PageResult, Reaction, StorageBase as _,
+    AccountId, Fact, FactStorage, Facts, Feature, File, FileHash, FileName, HistoryPage, IncidentEvent, Message,
+    MessageId, Millis, PageResult, Reaction, StorageBase as _,
 };
 use rusqlite::params;
 
@@ -14,12 +14,6 @@ use crate::error::StorageError;
 use crate::number::Num;
 use crate::state::StateStore;
 use crate::state::tables::rows::{self, NOTES, damaged};
-
-/// The first log format that has the tables for facts, blocks and notification levels.
-pub(super) const FACTS_SINCE: u64 = 2;
-
-/// The first format in which messages can have files.
-const FILES_SINCE: u64 = 4;
 
 /// A value of `kind` in `notes`, the table of facts, like the four constants below. Indexes hard-code `REPLIED` and `MENTIONED`.
 const REPLIED: u64 = 1;
@@ -91,7 +85,7 @@ pub(super) fn fact([_, kind, account, number]: [u64; 4], [word]: [&str; 1]) -> O
 
 impl FactStorage for StateStore {
     fn facts(&self, id: MessageId) -> Result<Arc<Facts>, StorageError> {
-        if self.format_version() < FACTS_SINCE {
+        if !self.has_feature(Feature::MessageFacts) {
             return Ok(Arc::default());
         }
         if let Some(facts) = self.facts_cache.borrow().get(id) {
@@ -122,7 +116,7 @@ impl FactStorage for StateStore {
     }
 
     fn mentions(&self, account: AccountId, after: MessageId, limit: usize) -> Result<Vec<MessageId>, StorageError> {
-        if self.format_version() < FACTS_SINCE {
+        if !self.has_feature(Feature::MessageFacts) {
             return Ok(Vec::new());
         }
         let which =
@@ -132,7 +126,7 @@ impl FactStorage for StateStore {
     }
 
     fn original(&self, reply: MessageId) -> Result<Option<MessageId>, StorageError> {
-        if self.format_version() < FACTS_SINCE {
+        if !self.has_feature(Feature::MessageFacts) {
             return Ok(None);
         }
         let which = "WHERE message = ?1 AND kind = 1";
@@ -146,7 +140,7 @@ impl FactStorage for StateStore {
         limit: usize,
     ) -> Result<Vec<MessageId>, StorageError> {
         let mut found = Vec::new();
-        if self.format_version() < FACTS_SINCE || limit == 0 {
+        if !self.has_feature(Feature::MessageFacts) || limit == 0 {
             return Ok(found);
         }
         let (which, position) = match page {
@@ -166,7 +160,7 @@ impl FactStorage for StateStore {
     }
 
     fn pins(&self, room: AccountId) -> Result<Vec<MessageId>, StorageError> {
-        if self.format_version() < chat::PEOPLE_FORMAT {
+        if !self.has_feature(Feature::Pins) {
             return Ok(Vec::new());
         }
         let which = "INDEXED BY pins WHERE kind = 7 AND account = ?1 ORDER BY message";
@@ -175,7 +169,7 @@ impl FactStorage for StateStore {
 
     fn files(&self, after: Option<FileHash>, limit: usize) -> Result<Vec<(FileHash, u64)>, StorageError> {
         let mut found: Vec<(FileHash, u64)> = Vec::new();
-        if self.format_version() < FILES_SINCE || limit == 0 {
+        if !self.has_feature(Feature::Files) || limit == 0 {
             return Ok(found);
         }
         let which = "INDEXED BY files WHERE kind = 5 AND word > ?1 ORDER BY word";

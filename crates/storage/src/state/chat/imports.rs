@@ -1,8 +1,8 @@
 //! Stores in SQLite the progress of imports, and what they record about accounts.
 
 use chat::{
-    AccountId, IMPORT_FORMAT, IdRange, ImportId, ImportProgress, ImportSettings, ImportStorage, ImportTrace, MessageId,
-    Millis, PAGE_RESULTS_FORMAT, StorageBase as _, Text,
+    AccountId, Feature, IdRange, ImportId, ImportProgress, ImportSettings, ImportStorage, ImportTrace, MessageId,
+    Millis, StorageBase as _, Text,
 };
 use rusqlite::{Params, params};
 
@@ -20,7 +20,7 @@ impl StateStore {
         which: &str,
         params: impl Params,
     ) -> Result<Vec<[u64; NUMBERS]>, StorageError> {
-        if self.format_version() < IMPORT_FORMAT {
+        if !self.has_feature(Feature::Import) {
             return Ok(Vec::new());
         }
         table.all(&self.conn, which, params, |numbers, _| numbers)
@@ -72,7 +72,7 @@ impl ImportStorage for StateStore {
         after: MessageId,
         limit: usize,
     ) -> Result<Vec<(MessageId, ImportTrace)>, StorageError> {
-        if self.format_version() < PAGE_RESULTS_FORMAT {
+        if !self.has_feature(Feature::ImportTraces) {
             return Ok(Vec::new());
         }
         let which = "WHERE import = ?1 AND entry > ?2 ORDER BY entry LIMIT ?3";

@@ -3,8 +3,8 @@
 //! The table `resolved_incidents` follows from the facts of messages, so the migration to format 16 fills it for older incidents.
 
 use chat::{
-    AccountId, Fact, IncidentArchive, IncidentArchiveStorage, IncidentPosition, MessageId, Millis, PAGE_RESULTS_FORMAT,
-    Severity, StorageBase as _,
+    AccountId, Fact, Feature, IncidentArchive, IncidentArchiveStorage, IncidentPosition, MessageId, Millis, Severity,
+    StorageBase as _,
 };
 
 use super::facts;
@@ -27,7 +27,7 @@ fn archive([_, from_start, events, omitted, by, time]: [u64; 6], [severity]: [&s
 
 impl StateStore {
     fn has_archives(&self) -> bool {
-        self.format_version() >= PAGE_RESULTS_FORMAT
+        self.has_feature(Feature::IncidentArchives)
     }
 
     pub(super) fn index_resolved_incident(&self, id: MessageId) -> Result<(), StorageError> {

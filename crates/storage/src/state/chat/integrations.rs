@@ -2,8 +2,8 @@
 
 use chat::limits::PROGRAM_KEYS_BATCH;
 use chat::{
-    AccountId, INTEGRATIONS_FORMAT, Integration, IntegrationFilter, IntegrationId, IntegrationStorage, KeyPurpose,
-    Millis, StorageBase as _, TicketHash,
+    AccountId, Feature, Integration, IntegrationFilter, IntegrationId, IntegrationStorage, KeyPurpose, Millis,
+    StorageBase as _, TicketHash,
 };
 use rusqlite::ToSql;
 
@@ -31,7 +31,7 @@ fn from_row(
 
 impl IntegrationStorage for StateStore {
     fn integrations(&self, filter: IntegrationFilter) -> Result<Vec<Integration>, StorageError> {
-        if self.format_version() < INTEGRATIONS_FORMAT {
+        if !self.has_feature(Feature::Integrations) {
             return Ok(Vec::new());
         }
         let select = |column: &str, value: &dyn ToSql| {
@@ -67,7 +67,7 @@ impl IntegrationStorage for StateStore {
 impl StateStore {
     /// Removes the keys of a deleted room. They cannot wait for the purge, because they are also found by their hash.
     pub(super) fn forget_integrations(&mut self, room: AccountId) -> Result<(), StorageError> {
-        if self.format_version() < INTEGRATIONS_FORMAT {
+        if !self.has_feature(Feature::Integrations) {
             return Ok(());
         }
         db::execute(self.writer(), "DELETE FROM integrations WHERE room = ?1", [Num(room.0)])

@@ -1,6 +1,6 @@
 //! Stores in SQLite the invitations and reset links.
 
-use chat::{AccountId, Link, LinkId, LinkPurpose, LinkStorage, Millis, PEOPLE_FORMAT, StorageBase as _, TicketHash};
+use chat::{AccountId, Feature, Link, LinkId, LinkPurpose, LinkStorage, Millis, StorageBase as _, TicketHash};
 use rusqlite::Params;
 
 use crate::db;
@@ -72,7 +72,7 @@ impl LinkStorage for StateStore {
 impl StateStore {
     /// Returns the links that the SQL clause `which` selects.
     fn links_where(&self, which: &str, params: impl Params) -> Result<Vec<Link>, StorageError> {
-        if self.format_version() < PEOPLE_FORMAT {
+        if !self.has_feature(Feature::Links) {
             return Ok(Vec::new());
         }
         let found: Option<Vec<Link>> = LINKS.all(&self.conn, which, params, link)?.into_iter().collect();

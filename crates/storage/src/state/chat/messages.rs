@@ -1,9 +1,8 @@
 //! Stores in SQLite messages as they are sent, edited and erased.
 
 use chat::limits::CLOCK_REGRESSIONS_MAX;
-use chat::{AccountId, Envelope, IdRange, Message, MessageId, MessageStorage, Millis, StorageBase as _, Text};
+use chat::{AccountId, Envelope, Feature, IdRange, Message, MessageId, MessageStorage, Millis, StorageBase as _, Text};
 
-use super::facts::FACTS_SINCE;
 use crate::db;
 use crate::error::StorageError;
 use crate::number::Num;
@@ -101,13 +100,16 @@ impl MessageStorage for StateStore {
     }
 
     fn changed_after(&self, n: u64, limit: usize) -> Result<Vec<MessageId>, StorageError> {
-        let changes =
-            if self.format_version() < FACTS_SINCE { Vec::new() } else { search_index::changes(&self.conn, n, limit)? };
+        let changes = if !self.has_feature(Feature::MessageFacts) {
+            Vec::new()
+        } else {
+            search_index::changes(&self.conn, n, limit)?
+        };
         Ok(changes.into_iter().map(|[_, id]| MessageId(id)).collect())
     }
 
     fn changes_count(&self) -> Result<u64, StorageError> {
-        if self.format_version() < FACTS_SINCE { Ok(0) } else { search_index::last_change(&self.conn) }
+        if !self.has_feature(Feature::MessageFacts) { Ok(0) } else { search_index::last_change(&self.conn) }
     }
 
     fn last_clock_regression(&self, id: MessageId, time: Millis) -> Result<Option<MessageId>, StorageError> {
@@ -205,7 +207,7 @@ impl StateStore {
 
     /// Deletes a message that is in no mailbox any more, together with its facts.
     pub(in crate::state) fn delete_message(&self, id: MessageId) -> Result<(), StorageError> {
-        if self.format_version() >= FACTS_SINCE {
+        if self.has_feature(Feature::MessageFacts) {
             self.facts_cache.borrow_mut().forget(id);
             // A message without facts is not an incident.
             if self.conn.prepare_cached("DELETE FROM notes WHERE message = ?1")?.execute([Num(id.0)])? > 0 {

@@ -3,8 +3,8 @@
 //! The rows of a deleted room are purged later. So a query that does not name a room passes over them.
 
 use chat::{
-    AccountId, Dedup, Incident, JobHeartbeat, JobName, LocalStart, MessageId, Millis, Override, PAGING_FORMAT,
-    PagingStorage, RoomPaging, Shifts, StorageBase as _, TimeSpan, Timer, TimerSummary,
+    AccountId, Dedup, Feature, Incident, JobHeartbeat, JobName, LocalStart, MessageId, Millis, Override, PagingStorage,
+    RoomPaging, Shifts, StorageBase as _, TimeSpan, Timer, TimerSummary,
 };
 use rusqlite::Params;
 
@@ -121,7 +121,7 @@ fn due_bound(now: Millis) -> Num {
 
 impl StateStore {
     fn has_paging_tables(&self) -> bool {
-        self.format_version() >= PAGING_FORMAT
+        self.has_feature(Feature::Paging)
     }
 
     /// Reads and decodes rows of one of the tables for paging.
@@ -204,8 +204,7 @@ impl PagingStorage for StateStore {
     }
 
     fn triggered_incidents(&self, room: AccountId) -> Result<Vec<Incident>, StorageError> {
-        let index =
-            if self.format_version() < chat::PAGE_RESULTS_FORMAT { "room_incidents" } else { "triggered_incidents" };
+        let index = if !self.has_feature(Feature::PageResults) { "room_incidents" } else { "triggered_incidents" };
         let which = format!("INDEXED BY {index} WHERE room = ?1 AND acknowledged_by = 0 ORDER BY id");
         self.paging_rows(&INCIDENTS, &which, [Num::bound(room.0)], incident)
     }

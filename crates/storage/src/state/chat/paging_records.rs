@@ -1,8 +1,8 @@
 //! Stores in SQLite the records of incidents, and the condition of each room's paging.
 
 use chat::{
-    AccountId, AlertId, Duty, Flapping, IncidentRecord, MessageId, Millis, PAGE_RESULTS_FORMAT, PageResult,
-    PagingCondition, PagingRecordStorage, PendingNotice, SeenNotifications, StorageBase as _, TriggerResult,
+    AccountId, AlertId, Duty, Feature, Flapping, IncidentRecord, MessageId, Millis, PageResult, PagingCondition,
+    PagingRecordStorage, PendingNotice, SeenNotifications, StorageBase as _, TriggerResult,
 };
 use rusqlite::Params;
 
@@ -63,7 +63,7 @@ fn paging_condition(
 
 impl StateStore {
     fn find_incident_record(&self, which: &str, params: impl Params) -> Result<Option<IncidentRecord>, StorageError> {
-        if self.format_version() < PAGE_RESULTS_FORMAT {
+        if !self.has_feature(Feature::IncidentRecords) {
             return Ok(None);
         }
         Ok(self.paging_rows(&INCIDENT_RECORDS, which, params, incident_record)?.pop())
@@ -120,7 +120,7 @@ impl PagingRecordStorage for StateStore {
     }
 
     fn duty(&self, room: AccountId) -> Result<Duty, StorageError> {
-        if self.format_version() < PAGE_RESULTS_FORMAT {
+        if !self.has_feature(Feature::Duties) {
             return Ok(Duty::default());
         }
         Ok(self
@@ -130,7 +130,7 @@ impl PagingRecordStorage for StateStore {
     }
 
     fn held_rooms(&self, limit: usize) -> Result<Vec<AccountId>, StorageError> {
-        if self.format_version() < PAGE_RESULTS_FORMAT {
+        if !self.has_feature(Feature::Duties) {
             return Ok(Vec::new());
         }
         let which = format!("WHERE hold != '' AND {ROOM_EXISTS} ORDER BY room LIMIT ?1");
@@ -143,7 +143,7 @@ impl PagingRecordStorage for StateStore {
     }
 
     fn paging_condition(&self, room: AccountId) -> Result<PagingCondition, StorageError> {
-        if self.format_version() < PAGE_RESULTS_FORMAT {
+        if !self.has_feature(Feature::PagerNotices) {
             return Ok(PagingCondition::default());
         }
         let mut rows =

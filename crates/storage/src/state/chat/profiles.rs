@@ -1,7 +1,7 @@
 //! Stores in SQLite the profiles of accounts.
 
 use chat::{
-    AccountId, DisplayName, Millis, PEOPLE_FORMAT, PasswordReset, Pause, Profile, ProfileStorage, QuietHours,
+    AccountId, DisplayName, Feature, Millis, PasswordReset, Pause, Profile, ProfileStorage, QuietHours,
     StorageBase as _,
 };
 
@@ -29,7 +29,7 @@ fn profile([_, admin, paused_until]: [u64; 3], [display_name, quiet_hours, reset
 
 impl ProfileStorage for StateStore {
     fn profile(&self, account: AccountId) -> Result<Profile, StorageError> {
-        if self.format_version() < PEOPLE_FORMAT {
+        if !self.has_feature(Feature::Profiles) {
             return Ok(Profile::default());
         }
         match PROFILES.all(&self.conn, "WHERE account = ?1", [Num::bound(account.0)], profile)?.pop() {
@@ -48,7 +48,7 @@ impl ProfileStorage for StateStore {
     }
 
     fn admins(&self) -> Result<Vec<AccountId>, StorageError> {
-        if self.format_version() < PEOPLE_FORMAT {
+        if !self.has_feature(Feature::Profiles) {
             return Ok(Vec::new());
         }
         PROFILES.all(&self.conn, "INDEXED BY admins WHERE admin = 1 ORDER BY account", [], |[account, ..], _| {
@@ -59,7 +59,7 @@ impl ProfileStorage for StateStore {
 
 impl StateStore {
     pub(super) fn forget_profile(&self, gone: AccountId) -> Result<(), StorageError> {
-        if self.format_version() >= PEOPLE_FORMAT {
+        if self.has_feature(Feature::Profiles) {
             db::execute(&self.conn, "DELETE FROM profiles WHERE account = ?1", [Num(gone.0)])?;
         }
         Ok(())

@@ -1,8 +1,8 @@
 //! Stores in SQLite Web Push subscriptions and the cluster's push key.
 
 use chat::{
-    AccountId, Device, MessageId, PushKey, SUBSCRIPTIONS_FORMAT, StorageBase as _, Subscribed, Subscription,
-    SubscriptionId, SubscriptionStorage, TicketHash,
+    AccountId, Device, Feature, MessageId, PushKey, StorageBase as _, Subscribed, Subscription, SubscriptionId,
+    SubscriptionStorage, TicketHash,
 };
 
 use crate::db;
@@ -24,7 +24,7 @@ fn subscription([id, account, pushed]: [u64; 3], [ticket, p256dh, auth, url]: [&
 
 impl SubscriptionStorage for StateStore {
     fn subscriptions(&self, which: Subscribed<'_>) -> Result<Vec<Subscription>, StorageError> {
-        if self.format_version() < SUBSCRIPTIONS_FORMAT {
+        if !self.has_feature(Feature::WebPush) {
             return Ok(Vec::new());
         }
         let (sql, id, text) = match which {
@@ -51,7 +51,7 @@ impl SubscriptionStorage for StateStore {
     }
 
     fn push_key(&self) -> Result<Option<PushKey>, StorageError> {
-        if self.format_version() < SUBSCRIPTIONS_FORMAT {
+        if !self.has_feature(Feature::WebPush) {
             return Ok(None);
         }
         let found = PUSH_KEY.all(&self.conn, "", [], |_, [key]| PushKey::parse(key))?.pop();

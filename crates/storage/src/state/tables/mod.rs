@@ -1,5 +1,6 @@
 //! The tables of `state.db`.
 
+pub(super) mod migrations;
 pub(super) mod pages;
 pub(super) mod purge;
 pub(super) mod rooms;

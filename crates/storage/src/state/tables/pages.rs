@@ -12,7 +12,7 @@
 //! - Reads return what was written: the crc covers account, key and body, and the order of ids is checked.
 //! - A history with a name reads only pages that contain the name.
 
-use chat::{HistoryPage, MessageId, PAGE_RESULTS_FORMAT};
+use chat::{Feature, HistoryPage, MessageId};
 use plainsong_consensus::Format;
 use rusqlite::{Connection, Row, params};
 
@@ -40,7 +40,7 @@ impl NameIndex {
     /// No query reads the rows of a room, and in a large state each of them changes another database page. But releases that cannot read
     /// format 16 take a missing row for damage.
     pub fn of_rooms(format: Format) -> Self {
-        if format.0 < PAGE_RESULTS_FORMAT { Self::Complete } else { Self::Abandoned }
+        if format.0 < Feature::UnindexedRooms.format() { Self::Complete } else { Self::Abandoned }
     }
 }
 

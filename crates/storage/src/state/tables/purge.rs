@@ -5,7 +5,7 @@
 //! time of the removal is not part of the state: replicas may differ in it, but not in their answers.
 
 use chat::prelude::*;
-use chat::{AccountId, MessageId};
+use chat::{AccountId, Feature, MessageId};
 
 use super::pages;
 use super::rows::{self, damaged};
@@ -48,13 +48,13 @@ impl StateStore {
             "DELETE FROM paging_conditions WHERE room IN (SELECT room FROM paging_conditions WHERE room = ?1 LIMIT ?2)";
         let since_format = [
             (1, departures),
-            (chat::MEMBER_RECORDS_FORMAT, member_records),
-            (chat::PAGING_FORMAT, incidents),
-            (chat::PAGING_FORMAT, job_heartbeats),
-            (chat::PAGING_FORMAT, paging_rooms),
-            (chat::PAGE_RESULTS_FORMAT, incident_records),
-            (chat::PAGE_RESULTS_FORMAT, paging_conditions),
-            (chat::PAGE_RESULTS_FORMAT, duties),
+            (Feature::MemberRecords.format(), member_records),
+            (Feature::Paging.format(), incidents),
+            (Feature::Paging.format(), job_heartbeats),
+            (Feature::Paging.format(), paging_rooms),
+            (Feature::PageResults.format(), incident_records),
+            (Feature::PageResults.format(), paging_conditions),
+            (Feature::PageResults.format(), duties),
         ];
         let newer_tables =
             since_format.into_iter().filter(|(format, _)| self.format_version() >= *format).map(|(_, sql)| sql);

@@ -21,8 +21,8 @@ use crate::state::recent::memtable::FlushPosition;
 /// The name of the state's database file.
 pub(crate) const FILE: &str = STATE;
 
-/// The version of the tables of release 0.2.0. Later tables are added by migrations ([`plainsong_replica::machine::formats`]), which the file's
-/// `user_version` counts, because a replica whose log was compacted could not derive its state again.
+/// The version of the tables of release 0.2.0. Later tables are added by [`super::migrations`], because a replica whose log was compacted
+/// could not derive its state again. The file's `user_version` is its format.
 const SCHEMA: u64 = 8;
 
 /// Creates the tables of a new state.

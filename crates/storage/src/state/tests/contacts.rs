@@ -19,7 +19,7 @@ fn contacts_are_stored_and_are_deleted_with_their_account() {
         "ann#2|4".to_owned(),
         format!("|phone|silenced|{page}|1|receipt"),
     ];
-    let format = Formats::RELEASED.newest();
+    let format = Formats::RELEASED.newest;
     let founding = Body::Founding(Founding { cluster: ClusterId(7), mode: Mode::Quorum, members: vec![ME], format });
     let commands = (1..).zip(lines).map(|(n, line)| {
         Body::Command(payload::stamp(

@@ -9,7 +9,7 @@ use crate::state::tables::rows::NOTES;
 fn state(dir: &TempDir) -> StateStore {
     let mut state = open(dir.path());
     state.begin().expect("it begins");
-    state.allow(Formats::RELEASED.newest()).expect("it knows all steps");
+    state.allow(Formats::RELEASED.newest).expect("it knows all steps");
     state
 }
 

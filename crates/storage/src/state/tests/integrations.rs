@@ -42,7 +42,7 @@ fn random_changes_to_integrations_give_the_same_state_as_in_memory() {
         let mut state = open(dir.path());
         for index in 1..=300 {
             let body = if index == 1 {
-                let format = Formats::RELEASED.newest();
+                let format = Formats::RELEASED.newest;
                 Body::Founding(Founding { cluster: ClusterId(7), mode: Mode::Quorum, members: vec![ME], format })
             } else {
                 let line = if index == 2 { "|1|ann".to_owned() } else { random_line(&mut rng, &model) };

@@ -168,7 +168,7 @@ fn random_on_call_requests_give_the_same_state_as_in_memory() {
         let mut state = open(dir.path());
         for index in 1..=500 {
             let body = if index == 1 {
-                let format = Formats::RELEASED.newest();
+                let format = Formats::RELEASED.newest;
                 Body::Founding(Founding { cluster: ClusterId(7), mode: Mode::Quorum, members: vec![ME], format })
             } else {
                 let command = random_command(&mut rng, &model);

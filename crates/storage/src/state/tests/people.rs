@@ -118,7 +118,7 @@ fn random_changes_to_people_give_the_same_state_as_in_memory() {
         for index in 1..=600 {
             let mut is_redemption = false;
             let body = if index == 1 {
-                let format = Formats::RELEASED.newest();
+                let format = Formats::RELEASED.newest;
                 Body::Founding(Founding { cluster: ClusterId(7), mode: Mode::Quorum, members: vec![ME], format })
             } else {
                 let command = random_command(&mut rng, &model);
@@ -164,7 +164,7 @@ fn the_name_of_a_room_is_examined_once_and_again_after_a_rollback() {
     let mut state = open(dir.path());
     for (third, is_group) in [("|1|cyd", true), ("|1|dan", false)] {
         state.begin().expect("it begins");
-        state.allow(Formats::RELEASED.newest()).expect("it knows all steps");
+        state.allow(Formats::RELEASED.newest).expect("it knows all steps");
         let lines = ["|1|ann", "|1|bob", third, "ann#1|14|#ann-bob-cyd", "ann#1|20|#ann-bob-cyd|access|closed"];
         for (index, line) in (1..).zip(lines) {
             let command = Command::parse(line).expect("a command");

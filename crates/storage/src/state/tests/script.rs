@@ -1,5 +1,7 @@
 //! Entries at random, for two states that must not differ.
 
+use chat::Feature;
+
 use super::*;
 
 /// Entries at random, most of which make sense to the state that `model` holds.
@@ -28,8 +30,8 @@ impl Script {
             0 => Body::Noop,
             1 => Body::Command(Bytes::from_static(b"\xffno payload")),
             // The retention of earlier formats leaves dates and deliveries for the upgrade.
-            2 if index < Index(250) => Body::Allow(Format(chat::EXACT_RETENTION_FORMAT - 1)),
-            2 => Body::Allow(Formats::RELEASED.newest()),
+            2 if index < Index(250) => Body::Allow(Format(Feature::ExactRetention.format() - 1)),
+            2 => Body::Allow(Formats::RELEASED.newest),
             _ => Body::Command(self.payload(model)),
         };
         Entry { index, term: term_at(index), time: time_at(index).0, body }
@@ -103,7 +105,7 @@ impl Script {
                     password,
                 }
             }
-            17..20 if model.chat().format_version() >= chat::MODERATION_FORMAT => self.moderation(model, principal),
+            17..20 if model.chat().has_feature(Feature::Moderation) => self.moderation(model, principal),
             17..30 => Command::Erase { ids: self.ids(model, &principal), principal, key },
             30..72 => {
                 let text = Text::new(&format!("text {}|é", self.rng.u16(..))).expect("a text");
@@ -175,7 +177,7 @@ impl Script {
         match self.rng.u8(first..20) {
             0..4 => {
                 let change = match self.rng.u8(..5) {
-                    4 if model.chat().format_version() >= chat::ROOM_OFFERS_FORMAT => MessageChange::Unsend,
+                    4 if model.chat().has_feature(Feature::RoomOffers) => MessageChange::Unsend,
                     0 => MessageChange::Edit(Text::new(&"x".repeat(self.rng.usize(1..40))).expect("a text")),
                     1 | 2 => MessageChange::React(reaction),
                     _ => MessageChange::Unreact(reaction),
@@ -197,8 +199,8 @@ impl Script {
         let room = self.room();
         let other = (self.rng.u8(..3) == 0).then(|| self.name());
         let change = match self.rng.u8(..20) {
-            10 if model.chat().format_version() >= chat::ROOM_OFFERS_FORMAT => RoomChange::Offer,
-            9 if model.chat().format_version() >= chat::MEMBER_RECORDS_FORMAT => {
+            10 if model.chat().has_feature(Feature::RoomOffers) => RoomChange::Offer,
+            9 if model.chat().has_feature(Feature::MemberRecords) => {
                 other.map_or(RoomChange::Inherit(self.rng.bool()), RoomChange::Readd)
             }
             0..11 => RoomChange::Join(other),

@@ -34,7 +34,7 @@ impl World {
     fn in_folder(dir: TempDir, lines: &[&str]) -> Self {
         let mut state = StateStore::open(dir.path(), ME, "plainsong").expect("the state opens");
         state.begin().expect("it begins");
-        state.allow(Formats::RELEASED.newest()).expect("it knows all steps");
+        state.allow(Formats::RELEASED.newest).expect("it knows all steps");
         state.commit().expect("it commits");
         let mut world = Self { dir, state, next: 1, segment_size: None };
         world.play(lines);

@@ -1,7 +1,7 @@
 //! Tests of Web Push against a real state, with a clock that goes in steps of 100 ms.
 
 use chat::prelude::*;
-use chat::{Command, MapStorage, Millis, Outcome, Quota, SUBSCRIPTIONS_FORMAT, Subscribed};
+use chat::{Command, Feature, MapStorage, Millis, Outcome, Quota, Subscribed};
 use plainsong_consensus::Index;
 
 use super::slots::{ACCOUNT_ATTEMPTS_MAX, HOST_ATTEMPTS_MAX};
@@ -27,7 +27,7 @@ impl Leader {
     fn new() -> Self {
         let start = Instant::now();
         let mut state = MapStorage::new();
-        state.set_format(SUBSCRIPTIONS_FORMAT);
+        state.set_format(Feature::WebPush.format());
         let scheduler = Scheduler::new(None, Some(AFTER), start);
         let mut leader = Self { state, index: 1, scheduler, start, now: start, end: Some(PushEnd::Done), entries: 0 };
         leader.scheduler.enable(false, true, start);
@@ -167,7 +167,7 @@ fn a_message_read_in_time_is_not_pushed_and_later_activity_postpones_nothing() {
 #[test]
 fn a_message_is_pushed_when_the_pause_ends() {
     let mut leader = Leader::new();
-    leader.state.set_format(chat::PEOPLE_FORMAT);
+    leader.state.set_format(Feature::Profiles.format());
     leader.apply("bob#3|43|pause|5m");
     leader.apply("ann#2|5|bob|held");
     assert_eq!(leader.run(299), NONE);
@@ -177,7 +177,7 @@ fn a_message_is_pushed_when_the_pause_ends() {
 #[test]
 fn a_message_is_pushed_soon_after_quiet_hours_are_removed() {
     let mut leader = Leader::new();
-    leader.state.set_format(chat::PEOPLE_FORMAT);
+    leader.state.set_format(Feature::Profiles.format());
     leader.apply("bob#3|43|quiet|22:00-07:00[UTC]");
     leader.apply("ann#2|5|bob|held");
     assert_eq!(leader.run(100), NONE);

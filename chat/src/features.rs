@@ -1,0 +1,152 @@
+//! What each format has added to the log and the state since release 0.2.0, which is format 0.
+//!
+//! A *format* is a number that the log enables with an entry. Code asks for a [`Feature`] and never for a number, so that it says what it
+//! depends on. A released format never changes, because its entries must have the same effect in every later release.
+
+/// The newest format that this build reads.
+pub const NEWEST_FORMAT: u64 = Feature::ALL[Feature::ALL.len() - 1].format();
+
+macro_rules! features {
+    ($($(#[$doc:meta])* $name:ident = $format:literal,)*) => {
+        /// A kind of entry, a rule, a table or a message between replicas that exists from some format on.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        pub enum Feature {
+            $($(#[$doc])* $name,)*
+        }
+
+        impl Feature {
+            const ALL: &[Self] = &[$(Self::$name,)*];
+
+            /// Returns the first format that has this feature.
+            #[inline]
+            pub const fn format(self) -> u64 {
+                match self {
+                    $(Self::$name => $format,)*
+                }
+            }
+        }
+    };
+}
+
+features! {
+    /// A room records who created it, who added each member, and who has left.
+    RoomOrigins = 1,
+    /// The name of an account that an operator has closed stays reserved.
+    ReservedNames = 1,
+    /// An operator can delete a room.
+    OperatorEndsRoom = 1,
+    /// A request that sets a password carries its fingerprint.
+    PasswordFingerprints = 1,
+
+    /// Edits, reactions, replies and mentions.
+    MessageFacts = 2,
+    /// Notification levels and blocks.
+    Choices = 2,
+
+    /// The founding record enables the format that all founders read.
+    FoundingFormat = 3,
+
+    /// Files that are attached to messages.
+    Files = 4,
+
+    /// An operator can suspend an account.
+    Suspension = 5,
+    /// Records of logins, and of accounts that are away.
+    Activity = 5,
+    /// Replicas tell each other which release they run.
+    ReleaseReports = 5,
+
+    /// A choice can first remove the blocks on deleted accounts.
+    PruneBlocks = 6,
+    /// Replicas report the write times of their disks to each other.
+    DiskReports = 6,
+
+    /// Web Push subscriptions, the cluster's key for them, and the record of what was pushed.
+    WebPush = 7,
+
+    /// A sender can take a message back.
+    Unsend = 8,
+    /// A room can be offered to the next account that joins it.
+    RoomOffers = 8,
+
+    /// Retention removes only what was delivered, or sent to a room, while it was in force.
+    ExactRetention = 9,
+    /// Replicas exchange pings and reports on their links.
+    LinkReports = 9,
+
+    /// A member can decline to inherit a room, and the owner of a private room can add an account again.
+    MemberRecords = 10,
+    /// A message does not mention an account that blocks its sender.
+    BlockedMentions = 10,
+
+    /// Rotations, overrides, incidents and job heartbeats.
+    Paging = 11,
+
+    /// An operator can erase messages, and give a room to another owner.
+    Moderation = 12,
+
+    /// The `forget` entry, and the reports on it between replicas.
+    Forget = 13,
+
+    /// The records of an import.
+    Import = 14,
+
+    /// Display names, quiet hours and the role of an admin.
+    Profiles = 15,
+    /// Invitations and reset links.
+    Links = 15,
+    /// Pinned messages.
+    Pins = 15,
+    /// A room can let its members set the topic.
+    MembersSetTopic = 15,
+    /// `@here` and its like pass over an account of that name outside the room.
+    AliasesOfAll = 15,
+
+    /// The log records how each page ended.
+    PageResults = 16,
+    /// Replicas report their paging setups, and send pages for each other.
+    PeerPaging = 16,
+    /// Records that outlast an incident, by which flapping and the copies of a notification are recognised.
+    IncidentRecords = 16,
+    /// Messages from `@pager`, and the conditions of a room that they report.
+    PagerNotices = 16,
+    /// A full room adds further alerts to one incident.
+    OverflowIncidents = 16,
+    /// The severity and all events of an incident, and an index of the resolved ones.
+    IncidentArchives = 16,
+    /// One request can acknowledge or resolve several incidents.
+    IncidentBatches = 16,
+    /// Handoffs and holds.
+    Duties = 16,
+    /// Contact methods, and the pages that ring on them.
+    Phones = 16,
+    /// Integration keys.
+    Integrations = 16,
+    /// Tickets with a Web Push subscription are evicted last.
+    SubscribedTicketsLast = 16,
+    /// No room with other people's messages is deleted as a side effect, a suspended account gets no room or override, and links end with
+    /// their creator's password.
+    Safeguards = 16,
+    /// An import leaves traces for a later one, marks bots, and respects reserved names.
+    ImportTraces = 16,
+    /// Welcome links, and invitations that an existing account accepts.
+    Welcomes = 16,
+    /// Group chats notify like direct messages.
+    GroupChats = 16,
+    /// A follower tells its leader when its state falls behind.
+    Backpressure = 16,
+    /// The mailbox of a room has no index by name.
+    UnindexedRooms = 16,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_formats_ascend_without_a_gap() {
+        let mut formats: Vec<u64> = Feature::ALL.iter().map(|feature| feature.format()).collect();
+        formats.dedup();
+        assert_eq!(formats, Vec::from_iter(1..=NEWEST_FORMAT));
+    }
+}
