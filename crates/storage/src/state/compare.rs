@@ -10,18 +10,13 @@ use std::fmt;
 use std::hash::Hash;
 
 use chat::prelude::*;
-use chat::{AccountId, Feature, MessageId, OPERATOR};
+use chat::{AccountId, MessageId, OPERATOR};
 use rusqlite::Row;
 use xxhash_rust::xxh3::Xxh3;
 
+use super::tables::catalog::{ACCOUNTS, Comparison, Deletion, Description, tables_of};
 use super::tables::pages;
-use super::tables::rows::{
-    self, ACCOUNTS, ARCHIVED_EVENTS, BACKDATED, CHOICES, CONTACTS, DATES, DELIVERIES, DEPARTURES, DUTIES, FALLS,
-    FROM_RECIPIENT, FROM_SENDER, IMPORT_TRACES, IMPORTED_IDS, IMPORTS, INCIDENT_ARCHIVES, INCIDENT_RECORDS, INCIDENTS,
-    INTEGRATIONS, JOB_HEARTBEATS, KEYS, LINKS, MEMBER_RECORDS, MEMBERS, MESSAGE, MessageRow, NOTES, NOTICES,
-    PAGING_CONDITIONS, PAGING_ROOMS, PHONE_LEDGER, PROFILES, PROTECTED_RANGES, PUSH_KEY, QUIET_RANGES, READS,
-    RINGING_PAGES, ROOMS, SUBSCRIPTIONS, TICKETS, Table,
-};
+use super::tables::rows::{self, FROM_RECIPIENT, FROM_SENDER, MESSAGE, MessageRow};
 use super::{StateProgress, StateStore};
 use crate::error::StorageError;
 use crate::number::{Num, columns, numbers};
@@ -50,21 +45,24 @@ impl fmt::Display for Difference {
 pub(super) fn first_difference(left: &StateStore, right: &StateStore) -> Result<Option<Difference>, StorageError> {
     let format = left.format_version().min(right.format_version());
     let compared = ComparedState::new(left)?;
-    let tables = compared.digests(format)?.into_iter().zip(ComparedState::new(right)?.digests(format)?);
-    for (found, expected) in tables.chain([compared.conversations()?]) {
+    let reference = ComparedState::new(right)?;
+    for table in tables_of(format) {
+        let found = compared.digest(table)?;
+        let expected = match table.comparison {
+            Comparison::Conversations => compared.expected_conversations()?,
+            _ => reference.digest(table)?,
+        };
         if (found.rows, found.hasher.digest128()) != (expected.rows, expected.hasher.digest128()) {
             return Ok(Some(Difference { table: found.table, rows: found.rows.cmp(&expected.rows) }));
         }
     }
-    let counters =
-        |progress: &StateProgress| (progress.streams.clone(), progress.accounts, progress.time, progress.digest);
-    Ok((counters(&left.progress) != counters(&right.progress))
-        .then_some(Difference { table: "meta", rows: Ordering::Equal }))
+    Ok(None)
 }
 
 /// Reads every row of a state that its accounts can reach, which verifies their checksums.
 pub(super) fn read_all(state: &StateStore) -> Result<(), StorageError> {
-    ComparedState::new(state)?.digests(state.format_version()).map(drop)
+    let compared = ComparedState::new(state)?;
+    tables_of(state.format_version()).try_for_each(|table| compared.digest(table).map(drop))
 }
 
 /// The count and the hash of one table's rows, taken in the order of its key.
@@ -109,86 +107,69 @@ impl<'a> ComparedState<'a> {
         ends.is_some_and(|(from, to)| has(from.0) || has(to.0))
     }
 
-    /// Returns the digests of all tables that a state of format `steps` has.
-    fn digests(&self, format: u64) -> Result<Vec<RowsDigest>, StorageError> {
-        // What is undelivered is counted in the table or in memory.
-        let without_counts = |[id, life, _, _, keys, name]: [u64; 6]| Some([id, life, 0, 0, keys, name]);
-        let mut all = vec![
-            self.table(&ACCOUNTS, without_counts)?,
-            self.table(&ROOMS, Some)?,
-            self.table(&MEMBERS, |row| self.account_exists(row[1]).then_some(row))?,
-            self.table(&READS, |row| self.account_exists(row[0]).then_some(row))?,
-            self.messages()?,
-            self.views()?,
-            self.inbox()?,
-            self.table(&KEYS, |row| (self.account_exists(row[0]) || row[0] == OPERATOR.0).then_some(row))?,
-            self.table(&TICKETS, |row| self.account_exists(row[0]).then_some(row))?,
-            self.table(&DELIVERIES, Some)?,
-            self.table(&DATES, Some)?,
-            self.table(&FALLS, Some)?,
-        ];
-        if format >= 1 {
-            all.push(self.table(&DEPARTURES, |row| self.account_exists(row[0]).then_some(row))?);
+    fn digest(&self, table: &Description) -> Result<RowsDigest, StorageError> {
+        let keys = |sql| self.merged::<3>(table.name, sql, Vec::new(), |row| Ok(vec![columns(row)?]));
+        match table.comparison {
+            Comparison::Rows => self.rows(table),
+            Comparison::Local => Ok(RowsDigest::new(table.name)),
+            Comparison::Accounts => self.accounts(),
+            Comparison::Messages => self.messages(),
+            Comparison::Mailboxes => self.views(),
+            Comparison::Inbox => self.inbox(),
+            Comparison::Conversations => keys(
+                "SELECT account, name_id, first FROM conversations WHERE account NOT IN (SELECT id FROM rooms)
+                 ORDER BY account, name_id, first",
+            ),
+            Comparison::ResolvedIncidents => {
+                keys("SELECT room, time, message FROM resolved_incidents ORDER BY 1, 2, 3")
+            }
+            Comparison::Progress => {
+                let StateProgress { streams, accounts, time, digest, .. } = &self.state.progress;
+                let mut all = RowsDigest::new(table.name);
+                all.add((streams, accounts, time, digest));
+                Ok(all)
+            }
         }
-        if format >= 2 {
-            // A message's facts are deleted with the message, possibly later.
-            all.push(self.table(&NOTES, |row| self.has_message(MessageId(row[0])).then_some(row))?);
-            all.push(self.table(&CHOICES, Some)?);
-        }
-        if format >= 5 {
-            all.push(self.table(&NOTICES, Some)?);
-        }
-        if format >= Feature::WebPush.format() {
-            all.extend([self.table(&PUSH_KEY, Some)?, self.table(&SUBSCRIPTIONS, Some)?]);
-        }
-        if format >= Feature::ExactRetention.format() {
-            all.push(self.table(&PROTECTED_RANGES, Some)?);
-        }
-        if format >= Feature::MemberRecords.format() {
-            all.push(self.table(&MEMBER_RECORDS, |row| self.account_exists(row[0]).then_some(row))?);
-        }
-        if format >= Feature::Paging.format() {
-            all.push(self.table(&PAGING_ROOMS, |row| self.account_exists(row[0]).then_some(row))?);
-            all.push(self.table(&INCIDENTS, |row| self.account_exists(row[1]).then_some(row))?);
-            all.push(self.table(&JOB_HEARTBEATS, |row| self.account_exists(row[0]).then_some(row))?);
-        }
-        if format >= Feature::Import.format() {
-            all.extend([self.table(&IMPORTS, Some)?, self.table(&IMPORTED_IDS, Some)?]);
-            all.extend([self.table(&BACKDATED, Some)?, self.table(&QUIET_RANGES, Some)?]);
-        }
-        if format >= Feature::Profiles.format() {
-            all.extend([self.table(&PROFILES, Some)?, self.table(&LINKS, Some)?]);
-        }
-        if format >= Feature::PageResults.format() {
-            all.push(self.table(&INTEGRATIONS, Some)?);
-            all.push(self.table(&IMPORT_TRACES, Some)?);
-            all.extend([
-                self.table(&CONTACTS, Some)?,
-                self.table(&PHONE_LEDGER, Some)?,
-                self.table(&RINGING_PAGES, Some)?,
-            ]);
-            all.push(self.table(&INCIDENT_ARCHIVES, |row| self.has_message(MessageId(row[0])).then_some(row))?);
-            all.push(self.table(&ARCHIVED_EVENTS, |row| self.has_message(MessageId(row[0])).then_some(row))?);
-            let sql = "SELECT room, time, message FROM resolved_incidents ORDER BY 1, 2, 3";
-            all.push(self.merged::<3>("resolved_incidents", sql, Vec::new(), |row| Ok(vec![columns(row)?]))?);
-            all.push(self.table(&INCIDENT_RECORDS, |row| self.account_exists(row[1]).then_some(row))?);
-            all.push(self.table(&DUTIES, |row| self.account_exists(row[0]).then_some(row))?);
-            all.push(self.table(&PAGING_CONDITIONS, |row| self.account_exists(row[0]).then_some(row))?);
-        }
-        Ok(all)
     }
 
-    /// Digests one table. `counted` returns the numbers of a row that are part of the state, or `None` to skip the row.
-    fn table<const N: usize, const T: usize>(
-        &self,
-        table: &Table<N, T>,
-        counted: impl Fn([u64; N]) -> Option<[u64; N]>,
-    ) -> Result<RowsDigest, StorageError> {
-        let mut digest = RowsDigest::new(table.name);
-        table.visit(&self.state.conn, "ORDER BY 1, 2", [], |numbers, texts| {
-            if let Some(numbers) = counted(numbers) {
-                digest.add((numbers, texts));
+    fn rows(&self, table: &Description) -> Result<RowsDigest, StorageError> {
+        let Description { name, key, columns, .. } = table;
+        let mut digest = RowsDigest::new(name);
+        let mut statement = self.state.conn.prepare(&format!("SELECT {columns}, crc FROM {name} ORDER BY {key}"))?;
+        let mut rows = statement.query([])?;
+        while let Some(row) = rows.next()? {
+            let content = table.read(row)?;
+            if !self.awaits_deletion(table, row)? {
+                digest.add(content);
             }
+        }
+        Ok(digest)
+    }
+
+    fn awaits_deletion(&self, table: &Description, row: &Row<'_>) -> Result<bool, StorageError> {
+        for deletion in table.deletions {
+            let is_reachable = match *deletion {
+                Deletion::Purged(column) => {
+                    let Num(owner) = row.get(column)?;
+                    self.account_exists(owner) || owner == OPERATOR.0
+                }
+                Deletion::WithMessage | Deletion::WithIncident => {
+                    self.has_message(MessageId(row.get::<_, Num>("message")?.0))
+                }
+                Deletion::ByRules | Deletion::WithAccount(_) | Deletion::WithRoom(_) | Deletion::WithMailboxes => true,
+            };
+            if !is_reachable {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Leaves out the counts of undelivered messages, a part of which is in memory.
+    fn accounts(&self) -> Result<RowsDigest, StorageError> {
+        let mut digest = RowsDigest::new("accounts");
+        ACCOUNTS.visit(&self.state.conn, "ORDER BY id", [], |[id, life, _, _, keys, name], texts| {
+            digest.add(([id, life, keys, name], texts));
             Ok(true)
         })?;
         Ok(digest)
@@ -227,13 +208,10 @@ impl<'a> ComparedState<'a> {
         self.merged("inbox", sql, recent.collect(), |row| Ok(vec![columns(row)?]))
     }
 
-    /// Returns the digest of the table `conversations`, and the digest that it should have. Page boundaries are not part of the state, so
-    /// the expected rows are computed from this state's own pages. Rooms need no rows.
-    fn conversations(&self) -> Result<(RowsDigest, RowsDigest), StorageError> {
-        let sql = "SELECT account, name_id, first FROM conversations WHERE account NOT IN (SELECT id FROM rooms)
-                   ORDER BY account, name_id, first";
-        let found = self.merged::<3>("conversations", sql, Vec::new(), |row| Ok(vec![columns(row)?]))?;
-        let mut expected = RowsDigest::new(found.table);
+    /// Returns the digest that the table `conversations` should have. Page boundaries are not part of the state, so the rows are computed
+    /// from this state's own pages. Rooms need no rows.
+    fn expected_conversations(&self) -> Result<RowsDigest, StorageError> {
+        let mut expected = RowsDigest::new("conversations");
         for [account] in numbers(&self.state.conn, "SELECT id FROM accounts WHERE living = 1 ORDER BY id", [])? {
             let mut names = pages::names(&self.state.conn, account)?;
             names.sort_unstable();
@@ -241,7 +219,7 @@ impl<'a> ComparedState<'a> {
                 expected.add([account, name, first]);
             }
         }
-        Ok((found, expected))
+        Ok(expected)
     }
 
     /// Digests a table's rows for existing accounts, merged in order with the `recent` rows that are only in memory. Each row begins with

@@ -17,7 +17,8 @@ use super::StateStore;
 use crate::db::{self, WAL_BYTES_KEPT};
 use crate::error::StorageError;
 use crate::number::Num;
-use crate::state::tables::rows::{ACCOUNTS, AccountRow, damaged};
+use crate::state::tables::catalog::ACCOUNTS;
+use crate::state::tables::rows::{AccountRow, damaged};
 use crate::state::tables::schema;
 
 /// No view is opened while the write-ahead log is larger than this: readers have held it up, and it needs a moment without

@@ -29,7 +29,7 @@ use super::StateStore;
 use super::chat::keys::FORGET_KEYS;
 use crate::StorageError;
 use crate::state::recent::memtable::FlushLimits;
-use crate::state::tables::rows;
+use crate::state::tables::catalog;
 use crate::tier::runs;
 use plainsong_consensus::{
     Body, Boot, ClusterId, Entry, Format, Founding, Incarnation, Index, Member, Mode, ReplicaId, Term,
@@ -543,13 +543,13 @@ fn the_oldest_key_is_evicted_without_scanning_the_others() {
     let dir = dir();
     let state = open(dir.path());
     for at in 1..=KEYS {
-        rows::KEYS.put(&state.conn, [1, at, 7, 1], [&format!("key {at}"), "ok|marked"]).expect("it is inserted");
+        catalog::KEYS.put(&state.conn, [1, at, 7, 1], [&format!("key {at}"), "ok|marked"]).expect("it is inserted");
     }
     let mut forget = state.conn.prepare(FORGET_KEYS).expect("it is SQL");
     assert_eq!(forget.execute([1, 1]).expect("it deletes"), 1);
     let steps = forget.get_status(StatementStatus::VmStep);
     assert!(steps < 100, "{steps} steps of SQLite for one of {KEYS} keys");
-    let oldest = rows::KEYS.all(&state.conn, "ORDER BY at LIMIT 1", [], |[_, at, ..], _| at);
+    let oldest = catalog::KEYS.all(&state.conn, "ORDER BY at LIMIT 1", [], |[_, at, ..], _| at);
     assert_eq!(oldest.expect("it answers"), [2]);
 }
 

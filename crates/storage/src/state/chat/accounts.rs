@@ -6,8 +6,9 @@ use rusqlite::params;
 use crate::db;
 use crate::error::StorageError;
 use crate::number::{Num, numbers};
+use crate::state::tables::catalog::ACCOUNTS;
 use crate::state::tables::pages;
-use crate::state::tables::rows::{self, ACCOUNT, ACCOUNTS, AccountRow, NameId, damaged};
+use crate::state::tables::rows::{self, ACCOUNT, AccountRow, NameId, damaged};
 use crate::state::{StateProgress, StateStore};
 
 impl AccountStorage for StateStore {
@@ -54,11 +55,7 @@ impl AccountStorage for StateStore {
         let left = self.progress.accounts.checked_sub(1);
         self.progress.accounts = left.ok_or_else(|| damaged("there are more accounts than the counter says"))?;
         self.mark_deleted(account)?;
-        self.forget_choices(account.id, false)?;
-        self.forget_activity(account.id)?;
-        self.forget_contacts(account.id)?;
-        self.forget_profile(account.id)?;
-        self.forget_subscriptions(account.id)?;
+        self.delete_rows_of_account(account.id)?;
         self.names.push(account.name.clone(), false);
         Ok(())
     }

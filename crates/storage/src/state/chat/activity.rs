@@ -6,7 +6,7 @@ use crate::db;
 use crate::error::StorageError;
 use crate::number::Num;
 use crate::state::StateStore;
-use crate::state::tables::rows::NOTICES;
+use crate::state::tables::catalog::NOTICES;
 
 /// Returns the value of `notices.kind` for a kind of activity record. The index `away` hard-codes the value 3.
 fn kind(what: ActivityRecord) -> u64 {
@@ -52,14 +52,5 @@ impl ActivityStorage for StateStore {
         }
         let which = "WHERE kind = ?1 ORDER BY account";
         NOTICES.all(&self.conn, which, [Num(kind(what))], |[account, ..], []| AccountId(account))
-    }
-}
-
-impl StateStore {
-    pub(super) fn forget_activity(&self, gone: AccountId) -> Result<(), StorageError> {
-        if self.has_feature(Feature::Activity) {
-            db::execute(&self.conn, "DELETE FROM notices WHERE account = ?1", [Num(gone.0)])?;
-        }
-        Ok(())
     }
 }

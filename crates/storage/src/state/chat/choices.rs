@@ -7,7 +7,8 @@ use crate::db;
 use crate::error::StorageError;
 use crate::number::Num;
 use crate::state::StateStore;
-use crate::state::tables::rows::{CHOICES, damaged};
+use crate::state::tables::catalog::CHOICES;
+use crate::state::tables::rows::damaged;
 
 /// The `choices.kind` of a notification level. The row's `value` is the level.
 const LEVEL: u64 = 1;
@@ -97,16 +98,5 @@ impl StateStore {
         };
         let found: Option<Vec<_>> = CHOICES.all(&self.conn, which, of, read)?.into_iter().collect();
         found.ok_or_else(|| damaged("an account has an unknown setting"))
-    }
-
-    /// Deletes the blocks and notification levels that a deleted account has set, or that accounts have set for a
-    /// deleted room. There are rarely many, so they are deleted at once, not gradually like its other rows.
-    pub(super) fn forget_choices(&self, gone: AccountId, is_room: bool) -> Result<(), StorageError> {
-        if !self.has_feature(Feature::Choices) {
-            return Ok(());
-        }
-        let sql =
-            if is_room { "DELETE FROM choices WHERE about = ?1" } else { "DELETE FROM choices WHERE account = ?1" };
-        db::execute(&self.conn, sql, [Num(gone.0)])
     }
 }

@@ -9,7 +9,8 @@ use crate::db;
 use crate::error::StorageError;
 use crate::number::Num;
 use crate::state::StateStore;
-use crate::state::tables::rows::{CONTACTS, PHONE_LEDGER, RINGING_PAGES, damaged};
+use crate::state::tables::catalog::{CONTACTS, PHONE_LEDGER, RINGING_PAGES};
+use crate::state::tables::rows::damaged;
 
 fn contacts(_: [u64; 1], [list, tests]: [&str; 2]) -> Option<Contacts> {
     let test = |word: &str| {
@@ -78,14 +79,5 @@ impl ContactStorage for StateStore {
             [id, *sender],
             [&page.to_string(), receipt.as_ref().map_or("", ServiceId::as_str)],
         )
-    }
-}
-
-impl StateStore {
-    pub(super) fn forget_contacts(&self, gone: AccountId) -> Result<(), StorageError> {
-        if self.has_feature(Feature::Phones) {
-            db::execute(&self.conn, "DELETE FROM contacts WHERE account = ?1", [Num(gone.0)])?;
-        }
-        Ok(())
     }
 }

@@ -13,7 +13,8 @@ use crate::db;
 use crate::error::StorageError;
 use crate::number::Num;
 use crate::state::StateStore;
-use crate::state::tables::rows::{self, NOTES, damaged};
+use crate::state::tables::catalog::NOTES;
+use crate::state::tables::rows::{self, damaged};
 
 /// A value of `kind` in `notes`, the table of facts, like the four constants below. Indexes hard-code `REPLIED` and `MENTIONED`.
 const REPLIED: u64 = 1;
@@ -122,7 +123,7 @@ impl FactStorage for StateStore {
         let which =
             "INDEXED BY mentions WHERE kind = 2 AND account = ?1 AND message > ?2 ORDER BY message DESC LIMIT ?3";
         let within = [account.0, after.0, limit as u64].map(Num::bound);
-        rows::NOTES.all(&self.conn, which, within, |[message, ..], _| MessageId(message))
+        NOTES.all(&self.conn, which, within, |[message, ..], _| MessageId(message))
     }
 
     fn original(&self, reply: MessageId) -> Result<Option<MessageId>, StorageError> {

@@ -10,7 +10,8 @@ use crate::db;
 use crate::error::StorageError;
 use crate::number::{Bits, Num, numbers};
 use crate::state::StateStore;
-use crate::state::tables::rows::{BACKDATED, IMPORT_TRACES, IMPORTED_IDS, IMPORTS, QUIET_RANGES, Table, damaged};
+use crate::state::tables::catalog::{BACKDATED, IMPORT_TRACES, IMPORTED_IDS, IMPORTS, QUIET_RANGES, Table};
+use crate::state::tables::rows::damaged;
 
 impl StateStore {
     /// Returns the numbers of the selected rows of a table for imports, or none if the state has no such tables yet.

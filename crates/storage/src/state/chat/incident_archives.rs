@@ -13,7 +13,7 @@ use crate::db;
 use crate::error::StorageError;
 use crate::number::{Num, numbers};
 use crate::state::StateStore;
-use crate::state::tables::rows::{ARCHIVED_EVENTS, INCIDENT_ARCHIVES};
+use crate::state::tables::catalog::{ARCHIVED_EVENTS, INCIDENT_ARCHIVES};
 
 fn archive([_, from_start, events, omitted, by, time]: [u64; 6], [severity]: [&str; 1]) -> Option<IncidentArchive> {
     Some(IncidentArchive {
@@ -34,15 +34,6 @@ impl StateStore {
         let Some(message) = self.any_message(id)?.filter(|_| self.has_archives()) else { return Ok(()) };
         let sql = "INSERT OR REPLACE INTO resolved_incidents (message, room, time) VALUES (?1, ?2, ?3)";
         db::execute(&self.conn, sql, [id.0, message.to.0, message.time.0].map(Num::bound))
-    }
-
-    pub(super) fn delete_incident_archive(&self, id: MessageId) -> Result<(), StorageError> {
-        if self.has_archives() {
-            db::execute(&self.conn, "DELETE FROM incident_archives WHERE message = ?1", [Num(id.0)])?;
-            db::execute(&self.conn, "DELETE FROM archived_events WHERE message = ?1", [Num(id.0)])?;
-            db::execute(&self.conn, "DELETE FROM resolved_incidents WHERE message = ?1", [Num(id.0)])?;
-        }
-        Ok(())
     }
 }
 

@@ -11,7 +11,8 @@ use crate::db;
 use crate::error::StorageError;
 use crate::number::Num;
 use crate::state::StateStore;
-use crate::state::tables::rows::{INTEGRATIONS, damaged};
+use crate::state::tables::catalog::INTEGRATIONS;
+use crate::state::tables::rows::damaged;
 
 fn from_row(
     [id, room, program, creator, created, is_used, used]: [u64; 7],
@@ -61,15 +62,5 @@ impl IntegrationStorage for StateStore {
 
     fn remove_integration(&mut self, id: IntegrationId) -> Result<(), StorageError> {
         db::execute(self.writer(), "DELETE FROM integrations WHERE id = ?1", [Num(id.0)])
-    }
-}
-
-impl StateStore {
-    /// Removes the keys of a deleted room. They cannot wait for the purge, because they are also found by their hash.
-    pub(super) fn forget_integrations(&mut self, room: AccountId) -> Result<(), StorageError> {
-        if !self.has_feature(Feature::Integrations) {
-            return Ok(());
-        }
-        db::execute(self.writer(), "DELETE FROM integrations WHERE room = ?1", [Num(room.0)])
     }
 }

@@ -7,7 +7,7 @@ use crate::db;
 use crate::error::StorageError;
 use crate::number::Num;
 use crate::state::StateStore;
-use crate::state::tables::rows::KEYS;
+use crate::state::tables::catalog::KEYS;
 
 /// Deletes the `?2` oldest idempotency keys of account `?1`. The range condition lets SQLite search by age: with `at IN (…)` it would
 /// read all keys of the account.

@@ -7,7 +7,8 @@ use crate::db;
 use crate::error::StorageError;
 use crate::number::Num;
 use crate::state::StateStore;
-use crate::state::tables::rows::{LINKS, damaged};
+use crate::state::tables::catalog::LINKS;
+use crate::state::tables::rows::damaged;
 
 /// The `rooms` of a welcome link, which tell it from a reset link.
 const WELCOME: &str = "welcome";

@@ -8,8 +8,9 @@ use chat::{AccountId, HistoryPage, MailboxItem, MailboxStorage, Message, Message
 use crate::error::StorageError;
 use crate::number::Num;
 use crate::state::StateStore;
+use crate::state::tables::catalog::READS;
 use crate::state::tables::pages;
-use crate::state::tables::rows::{NameId, READS};
+use crate::state::tables::rows::NameId;
 
 impl MailboxStorage for StateStore {
     fn history(

@@ -7,8 +7,8 @@ use crate::db;
 use crate::error::StorageError;
 use crate::number::{Num, number};
 use crate::state::StateStore;
+use crate::state::tables::catalog::DEPARTURES;
 use crate::state::tables::rooms;
-use crate::state::tables::rows::DEPARTURES;
 
 fn departure_key(departure: &Departure) -> [Num; 3] {
     [departure.room, departure.account, departure.added_by.unwrap_or_default()].map(|id| Num(id.0))

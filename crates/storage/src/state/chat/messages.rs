@@ -8,8 +8,9 @@ use crate::error::StorageError;
 use crate::number::Num;
 use crate::state::StateStore;
 use crate::state::search_index::{self, IndexableMessage};
+use crate::state::tables::catalog::FALLS;
 use crate::state::tables::pages;
-use crate::state::tables::rows::{self, FALLS, FROM_RECIPIENT, FROM_SENDER, damaged};
+use crate::state::tables::rows::{self, FROM_RECIPIENT, FROM_SENDER, damaged};
 
 /// A scan of the table `messages` ends once it has read this many bytes of text, which it must read to verify the checksums.
 const SCAN_BYTES_MAX: u64 = 2 << 20;
@@ -209,10 +210,7 @@ impl StateStore {
     pub(in crate::state) fn delete_message(&self, id: MessageId) -> Result<(), StorageError> {
         if self.has_feature(Feature::MessageFacts) {
             self.facts_cache.borrow_mut().forget(id);
-            // A message without facts is not an incident.
-            if self.conn.prepare_cached("DELETE FROM notes WHERE message = ?1")?.execute([Num(id.0)])? > 0 {
-                self.delete_incident_archive(id)?;
-            }
+            self.delete_rows_of_message(id)?;
             search_index::changed(&self.conn, id)?;
         }
         rows::delete_message(&self.conn, id)

@@ -12,7 +12,8 @@ use crate::db;
 use crate::error::StorageError;
 use crate::number::{Num, number, numbers};
 use crate::state::StateStore;
-use crate::state::tables::rows::{INCIDENTS, JOB_HEARTBEATS, PAGING_ROOMS, Table, damaged};
+use crate::state::tables::catalog::{INCIDENTS, JOB_HEARTBEATS, PAGING_ROOMS, Table};
+use crate::state::tables::rows::damaged;
 
 /// The value of `incidents.due` for an incident without a timer. No timer is due later.
 const NEVER: u64 = i64::MAX as u64;
@@ -136,7 +137,7 @@ impl StateStore {
             return Ok(Vec::new());
         }
         let rows: Option<Vec<Row>> = table.all(&self.conn, which, params, decode)?.into_iter().collect();
-        rows.ok_or_else(|| damaged(format!("a row of {} cannot be decoded", table.name)))
+        rows.ok_or_else(|| damaged(format!("a row of {} cannot be decoded", table.0.name)))
     }
 
     /// Runs a query for one number on the tables for paging.

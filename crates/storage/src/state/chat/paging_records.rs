@@ -12,7 +12,7 @@ use crate::db;
 use crate::error::StorageError;
 use crate::number::Num;
 use crate::state::StateStore;
-use crate::state::tables::rows::{DUTIES, INCIDENT_RECORDS, PAGING_CONDITIONS};
+use crate::state::tables::catalog::{DUTIES, INCIDENT_RECORDS, PAGING_CONDITIONS};
 
 /// A result is stored as its position in this list.
 const TRIGGER_RESULTS: [TriggerResult; 3] = [TriggerResult::New, TriggerResult::Changed, TriggerResult::Same];

@@ -5,11 +5,11 @@ use chat::{
     StorageBase as _,
 };
 
-use crate::db;
 use crate::error::StorageError;
 use crate::number::Num;
 use crate::state::StateStore;
-use crate::state::tables::rows::{PROFILES, damaged};
+use crate::state::tables::catalog::PROFILES;
+use crate::state::tables::rows::damaged;
 
 /// Converts a row into a profile. A missing value is stored as 0 or as an empty text, and `resets` has a word `by:time` for each reset.
 fn profile([_, admin, paused_until]: [u64; 3], [display_name, quiet_hours, resets]: [&str; 3]) -> Option<Profile> {
@@ -54,14 +54,5 @@ impl ProfileStorage for StateStore {
         PROFILES.all(&self.conn, "INDEXED BY admins WHERE admin = 1 ORDER BY account", [], |[account, ..], _| {
             AccountId(account)
         })
-    }
-}
-
-impl StateStore {
-    pub(super) fn forget_profile(&self, gone: AccountId) -> Result<(), StorageError> {
-        if self.has_feature(Feature::Profiles) {
-            db::execute(&self.conn, "DELETE FROM profiles WHERE account = ?1", [Num(gone.0)])?;
-        }
-        Ok(())
     }
 }

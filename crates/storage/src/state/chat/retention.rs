@@ -6,7 +6,7 @@ use crate::db;
 use crate::error::StorageError;
 use crate::number::Num;
 use crate::state::StateStore;
-use crate::state::tables::rows::{DATES, DELIVERIES, PROTECTED_RANGES};
+use crate::state::tables::catalog::{DATES, DELIVERIES, PROTECTED_RANGES};
 
 impl RetentionStorage for StateStore {
     fn insert_delivery(&mut self, delivery: &Delivery) -> Result<(), StorageError> {

@@ -2,9 +2,8 @@
 
 use chat::{Account, AccountId, Name, Room, RoomStorage};
 
-use crate::db;
 use crate::error::StorageError;
-use crate::number::{Num, number};
+use crate::number::number;
 use crate::state::StateStore;
 use crate::state::tables::rooms;
 use crate::state::tables::rows::{ROOM, damaged};
@@ -49,9 +48,7 @@ impl RoomStorage for StateStore {
 
     fn remove_room(&mut self, room: &Room) -> Result<(), StorageError> {
         self.mark_deleted(&Account { id: room.id, name: room.name.clone(), password: None })?;
-        db::execute(&self.conn, "DELETE FROM rooms WHERE id = ?1", [Num(room.id.0)])?;
         self.memberships.take();
-        self.forget_integrations(room.id)?;
-        self.forget_choices(room.id, true)
+        self.delete_rows_of_room(room.id)
     }
 }

@@ -9,7 +9,8 @@ use crate::db;
 use crate::error::StorageError;
 use crate::number::Num;
 use crate::state::StateStore;
-use crate::state::tables::rows::{self, PUSH_KEY, SUBSCRIPTIONS, damaged};
+use crate::state::tables::catalog::{PUSH_KEY, SUBSCRIPTIONS};
+use crate::state::tables::rows::damaged;
 
 const ORPHANS: &str = "account = ?1 AND ticket NOT IN (SELECT hash FROM tickets WHERE account = ?1)";
 
@@ -59,16 +60,6 @@ impl SubscriptionStorage for StateStore {
     }
 
     fn set_push_key(&mut self, key: &PushKey) -> Result<(), StorageError> {
-        rows::PUSH_KEY.put(&self.conn, [0], [key.as_str()])
-    }
-}
-
-impl StateStore {
-    /// Deletes the subscriptions of a deleted account.
-    pub(super) fn forget_subscriptions(&mut self, gone: AccountId) -> Result<(), StorageError> {
-        for subscription in self.subscriptions(Subscribed::Account(gone))? {
-            self.set_subscription(&subscription, false)?;
-        }
-        Ok(())
+        PUSH_KEY.put(&self.conn, [0], [key.as_str()])
     }
 }

@@ -7,7 +7,8 @@ use crate::db;
 use crate::error::StorageError;
 use crate::number::Num;
 use crate::state::StateStore;
-use crate::state::tables::rows::{TICKETS, damaged};
+use crate::state::tables::catalog::TICKETS;
+use crate::state::tables::rows::damaged;
 
 impl TicketStorage for StateStore {
     fn has_ticket(&self, account: AccountId, ticket: &TicketHash) -> Result<bool, StorageError> {

@@ -9,8 +9,9 @@ use rusqlite::{Connection, params};
 
 use crate::error::StorageError;
 use crate::number::Num;
+use crate::state::tables::catalog::{ACCOUNTS, ROOMS};
 use crate::state::tables::rooms;
-use crate::state::tables::rows::{self, ACCOUNT, ACCOUNTS, AccountRow, NameId, ROOM, ROOMS, damaged};
+use crate::state::tables::rows::{self, ACCOUNT, AccountRow, NameId, ROOM, damaged};
 
 /// The maximum number of accounts cached between transactions, about 300 bytes each. A transaction may add the accounts that it touches.
 const ACCOUNTS_CACHED: usize = 1 << 16;

@@ -6,7 +6,7 @@ use foldhash::HashMap;
 use rusqlite::Connection;
 
 use crate::error::StorageError;
-use crate::state::tables::rows::IMPORTS;
+use crate::state::tables::catalog::IMPORTS;
 
 /// The number of cached ids at which they are dropped.
 const IDS_MAX: usize = 1 << 14;

@@ -10,7 +10,8 @@ use super::feed::{IndexableMessage, SharedQueue};
 use crate::db;
 use crate::error::StorageError;
 use crate::number::{Num, number, numbers};
-use crate::state::tables::rows::{self, MESSAGE, NOTES};
+use crate::state::tables::catalog::NOTES;
+use crate::state::tables::rows::{self, MESSAGE};
 use crate::state::tables::schema;
 
 /// How many edits and erasures the state remembers. An index that lags further behind is rebuilt.

@@ -1,5 +1,6 @@
 //! The tables of `state.db`.
 
+pub(super) mod catalog;
 pub(super) mod migrations;
 pub(super) mod pages;
 pub(super) mod purge;

@@ -1,12 +1,14 @@
-//! Removes the rows of deleted accounts and rooms, in short steps between other work.
+//! Removes the rows of deleted accounts, rooms and messages, as [`super::catalog`] describes. Most rows of accounts and rooms are *purged*:
+//! they are removed in short steps between other work.
 //!
 //! A deleted account is out of reach at once: no code reads the rows of a deleted account, and ids are never reused. So
 //! its rows can be removed later, and deleting a mailbox of a million messages does not delay the next entries. The
 //! time of the removal is not part of the state: replicas may differ in it, but not in their answers.
 
 use chat::prelude::*;
-use chat::{AccountId, Feature, MessageId};
+use chat::{AccountId, MessageId};
 
+use super::catalog::{Deletion, Description, tables_of};
 use super::pages;
 use super::rows::{self, damaged};
 use crate::db;
@@ -17,7 +19,59 @@ use crate::state::StateStore;
 /// The most rows of each table that one step deletes: a full page of a mailbox.
 const PURGE_ROWS: usize = 128;
 
+/// Returns the statement that deletes up to `?2` rows with `?1` in this column.
+pub(super) fn batch_sql(Description { name, key, .. }: &Description, column: &str) -> String {
+    // Without the first condition, SQLite may prefer to scan the table.
+    let others = Vec::from_iter(key.split(", ").filter(|other| *other != column)).join(", ");
+    let key = if others.is_empty() { column } else { &others };
+    format!(
+        "DELETE FROM {name} WHERE {column} = ?1 AND ({key}) IN (SELECT {key} FROM {name} WHERE {column} = ?1 LIMIT ?2)"
+    )
+}
+
 impl StateStore {
+    fn deletions(&self) -> impl Iterator<Item = (&'static Description, Deletion)> + use<> {
+        tables_of(self.format_version())
+            .flat_map(|table| table.deletions.iter().map(move |deletion| (table, *deletion)))
+    }
+
+    /// Deletes the rows of an account that do not wait for the purge.
+    pub(crate) fn delete_rows_of_account(&self, id: AccountId) -> Result<(), StorageError> {
+        self.delete_rows(
+            id.0,
+            |deletion| if let Deletion::WithAccount(column) = deletion { Some(column) } else { None },
+        )
+        .map(drop)
+    }
+
+    pub(crate) fn delete_rows_of_room(&self, id: AccountId) -> Result<(), StorageError> {
+        self.delete_rows(id.0, |deletion| if let Deletion::WithRoom(column) = deletion { Some(column) } else { None })
+            .map(drop)
+    }
+
+    pub(crate) fn delete_rows_of_message(&self, id: MessageId) -> Result<(), StorageError> {
+        if self.delete_rows(id.0, |deletion| (deletion == Deletion::WithMessage).then_some("message"))? > 0 {
+            self.delete_rows(id.0, |deletion| (deletion == Deletion::WithIncident).then_some("message"))?;
+        }
+        Ok(())
+    }
+
+    /// Deletes the rows with `id` from each table for which `column_of` returns a column. Returns their number.
+    fn delete_rows(
+        &self,
+        id: u64,
+        column_of: impl Fn(Deletion) -> Option<&'static str>,
+    ) -> Result<usize, StorageError> {
+        let mut deleted = 0;
+        for (table, deletion) in self.deletions() {
+            if let Some(column) = column_of(deletion) {
+                let sql = format!("DELETE FROM {} WHERE {column} = ?1", table.name);
+                deleted += self.conn.prepare_cached(&sql)?.execute([Num(id)])?;
+            }
+        }
+        Ok(deleted)
+    }
+
     /// Deletes one batch of the rows of a deleted account or room, in the running transaction.
     pub(crate) fn purge(&mut self) -> Result<(), StorageError> {
         if !self.purging {
@@ -32,43 +86,13 @@ impl StateStore {
         }
         self.buffer.get_mut().empty(&self.conn)?;
         let mut taken = self.purge_pages(AccountId(account))?;
-        let departures = "DELETE FROM departures WHERE (room, account, brought) IN
-             (SELECT room, account, brought FROM departures WHERE room = ?1 LIMIT ?2)";
-        let member_records = "DELETE FROM member_records WHERE room = ?1 AND account IN
-             (SELECT account FROM member_records WHERE room = ?1 LIMIT ?2)";
-        let incidents = "DELETE FROM incidents WHERE id IN (SELECT id FROM incidents WHERE room = ?1 LIMIT ?2)";
-        let job_heartbeats = "DELETE FROM job_heartbeats WHERE room = ?1 AND name IN
-             (SELECT name FROM job_heartbeats WHERE room = ?1 LIMIT ?2)";
-        let paging_rooms =
-            "DELETE FROM paging_rooms WHERE room IN (SELECT room FROM paging_rooms WHERE room = ?1 LIMIT ?2)";
-        let incident_records =
-            "DELETE FROM incident_records WHERE id IN (SELECT id FROM incident_records WHERE room = ?1 LIMIT ?2)";
-        let duties = "DELETE FROM duties WHERE room IN (SELECT room FROM duties WHERE room = ?1 LIMIT ?2)";
-        let paging_conditions =
-            "DELETE FROM paging_conditions WHERE room IN (SELECT room FROM paging_conditions WHERE room = ?1 LIMIT ?2)";
-        let since_format = [
-            (1, departures),
-            (Feature::MemberRecords.format(), member_records),
-            (Feature::Paging.format(), incidents),
-            (Feature::Paging.format(), job_heartbeats),
-            (Feature::Paging.format(), paging_rooms),
-            (Feature::PageResults.format(), incident_records),
-            (Feature::PageResults.format(), paging_conditions),
-            (Feature::PageResults.format(), duties),
-        ];
-        let newer_tables =
-            since_format.into_iter().filter(|(format, _)| self.format_version() >= *format).map(|(_, sql)| sql);
-        let tables = [
-            "DELETE FROM inbox WHERE account = ?1 AND id IN (SELECT id FROM inbox WHERE account = ?1 LIMIT ?2)",
-            "DELETE FROM conversations WHERE account = ?1 AND (name_id, first) IN
-             (SELECT name_id, first FROM conversations WHERE account = ?1 LIMIT ?2)",
-            "DELETE FROM members WHERE (account, room) IN (SELECT account, room FROM members WHERE room = ?1 LIMIT ?2)",
-            "DELETE FROM reads WHERE account = ?1 AND name_id IN (SELECT name_id FROM reads WHERE account = ?1 LIMIT ?2)",
-            "DELETE FROM keys WHERE account = ?1 AND key IN (SELECT key FROM keys WHERE account = ?1 LIMIT ?2)",
-            "DELETE FROM tickets WHERE account = ?1 AND at IN (SELECT at FROM tickets WHERE account = ?1 LIMIT ?2)",
-        ];
-        for sql in tables.into_iter().chain(newer_tables) {
-            taken += self.conn.prepare_cached(sql)?.execute([account, PURGE_ROWS as u64].map(Num))?;
+        for (table, deletion) in self.deletions() {
+            if let Deletion::Purged(column) = deletion {
+                taken += self
+                    .conn
+                    .prepare_cached(&batch_sql(table, column))?
+                    .execute([account, PURGE_ROWS as u64].map(Num))?;
+            }
         }
         if taken == 0 {
             db::execute(&self.conn, "DELETE FROM purges WHERE account = ?1", [Num(account)])?;

@@ -3,7 +3,7 @@
 use chat::{AccountId, MemberRecord, MessageId, Millis, Name, Room, RoomMember, Text};
 use rusqlite::{Connection, Params, params};
 
-use super::rows::{MEMBER_RECORDS, MEMBERS, ROOMS};
+use super::catalog::{MEMBER_RECORDS, MEMBERS, ROOMS};
 use crate::db;
 use crate::error::StorageError;
 use crate::number::{Bits, Num, numbers};

@@ -14,6 +14,7 @@ use std::sync::LazyLock;
 use chat::{Account, AccountId, MessageId, Millis, Name, PasswordHash, Text};
 use rusqlite::{Connection, Params, Row, params};
 
+use super::catalog::{ACCOUNTS, Description, Table};
 use super::schema::FILE;
 use crate::db::{self, inserts::BatchInserts};
 use crate::error::StorageError;
@@ -46,113 +47,10 @@ pub(crate) fn crc(numbers: &[u64], texts: &[&str]) -> u32 {
 
 // --- tables --------------------------------------------------------------------------------------------------
 
-/// A table whose rows consist of `NUMBERS` integers, `TEXTS` strings and a crc.
-pub(crate) struct Table<const NUMBERS: usize, const TEXTS: usize> {
-    pub name: &'static str,
-    /// The column list, in the order in which the crc covers the columns.
-    pub columns: &'static str,
-}
-
-pub(crate) const ROOMS: Table<6, 1> =
-    Table { name: "rooms", columns: "id, open, owner, members, newest, oldest, topic" };
-pub(crate) const MEMBERS: Table<5, 1> =
-    Table { name: "members", columns: "account, room, joined, brought, read, name" };
-/// The table that records that an account has left a room or was removed from it. Requires log format 1.
-pub(crate) const DEPARTURES: Table<3, 0> = Table { name: "departures", columns: "room, account, brought" };
-/// The table of facts about messages: replies, mentions, files, edits and reactions. Requires log format 2.
-pub(crate) const NOTES: Table<4, 1> = Table { name: "notes", columns: "message, kind, account, number, word" };
-pub(crate) const CHOICES: Table<4, 0> = Table { name: "choices", columns: "account, about, kind, value" };
-/// The table of accounts' activity records, such as the last login. Requires log format 5.
-pub(crate) const NOTICES: Table<3, 0> = Table { name: "notices", columns: "account, kind, value" };
-/// The table of Web Push subscriptions. Requires log format 7.
-pub(crate) const SUBSCRIPTIONS: Table<3, 4> =
-    Table { name: "subscriptions", columns: "id, account, pushed, ticket, p256dh, auth, endpoint" };
-pub(crate) const PUSH_KEY: Table<1, 1> = Table { name: "push_key", columns: "n, key" };
-/// The table of ranges of message ids that the retention policy must not delete. Requires log format 9.
-pub(crate) const PROTECTED_RANGES: Table<2, 0> = Table { name: "protected_ranges", columns: "first, last" };
-/// The table of what rooms record about present and former members besides their membership. Requires log format 10.
-pub(crate) const MEMBER_RECORDS: Table<4, 0> =
-    Table { name: "member_records", columns: "room, account, declines, readded" };
-/// The table of rooms' on-call settings. Requires log format 11, like the other on-call tables.
-pub(crate) const PAGING_ROOMS: Table<1, 7> = Table {
-    name: "paging_rooms",
-    columns: "room, rotation, shift, start, escalate, ack_timeout, overrides, recent_pages",
-};
-/// The table of unresolved incidents. Requires log format 11.
-pub(crate) const INCIDENTS: Table<13, 3> = Table {
-    name: "incidents",
-    columns: "id, room, sender, only_account, last_message, acknowledged_by, last_paged, steps, escalated, since, millis, due, version,
-              dedup, job, round",
-};
-pub(crate) const JOB_HEARTBEATS: Table<6, 2> =
-    Table { name: "job_heartbeats", columns: "room, version, reporter, reported, since, incident, name, timeout" };
-/// Requires log format 16, like [`PAGING_CONDITIONS`].
-pub(crate) const INCIDENT_RECORDS: Table<12, 4> = Table {
-    name: "incident_records",
-    columns: "id, room, owner, hash, is_resolved, resolved, named, last_step, failures, failed_round, unanswered, newest, turn, round,
-              triggers, resolves",
-};
-/// Requires log format 16.
-pub(crate) const IMPORT_TRACES: Table<6, 0> =
-    Table { name: "import_traces", columns: "import, entry, kind, subject, object, value" };
-pub(crate) const PAGING_CONDITIONS: Table<4, 4> = Table {
-    name: "paging_conditions",
-    columns: "room, failed_at, overflow, omitted, failure, monitors, lines, mentions",
-};
-/// Requires log format 16, like [`ARCHIVED_EVENTS`].
-pub(crate) const INCIDENT_ARCHIVES: Table<6, 1> = Table {
-    name: "incident_archives",
-    columns: "message, from_start, events, omitted, acknowledged_by, acknowledged, severity",
-};
-pub(crate) const ARCHIVED_EVENTS: Table<4, 1> = Table { name: "archived_events", columns: NOTES.columns };
-pub(crate) const CONTACTS: Table<1, 2> = Table { name: "contacts", columns: "account, list, tests" };
-pub(crate) const PHONE_LEDGER: Table<4, 1> =
-    Table { name: "phone_ledger", columns: "n, day, member_tests, other_tests, key" };
-pub(crate) const RINGING_PAGES: Table<2, 2> = Table { name: "ringing_pages", columns: "id, sender, page, receipt" };
-/// Requires log format 16.
-pub(crate) const DUTIES: Table<10, 3> = Table {
-    name: "duties",
-    columns: "room, on_call, handoff_version, notice, forwarded, held_until, hold_version, spent, spent_until, changed, hold, \
-              maintenance, hours",
-};
-/// The table of the progress of each import. Requires log format 14, like the other import tables.
-pub(crate) const IMPORTS: Table<7, 0> =
-    Table { name: "imports", columns: "id, applied, records, oldest, text_bytes, file_bytes, last_message" };
-/// The table that maps the keys of an unfinished import's accounts, rooms and threads to their ids here. Requires log
-/// format 14.
-pub(crate) const IMPORTED_IDS: Table<2, 1> = Table { name: "imported_ids", columns: "import, id, key" };
-/// The table of imported messages that are older than the message before them in an account's mailbox. Requires log format 14.
-pub(crate) const BACKDATED: Table<2, 0> = Table { name: "backdated", columns: "account, message" };
-/// The table of id ranges of imported direct messages that do not count as unread, although they come after the
-/// account's last read message. Requires log format 14.
-pub(crate) const QUIET_RANGES: Table<4, 0> = Table { name: "quiet_ranges", columns: "account, first, last, partner" };
-/// The table of accounts' display names, roles, pauses and password resets. Requires log format 15.
-pub(crate) const PROFILES: Table<3, 3> =
-    Table { name: "profiles", columns: "account, admin, paused_until, display_name, quiet_hours, resets" };
-/// The table of invitations and reset links. Requires log format 15.
-pub(crate) const LINKS: Table<6, 2> =
-    Table { name: "links", columns: "id, creator, expires, uses_left, revoked, reset_account, hash, rooms" };
-/// The table of integration keys. Requires log format 16.
-pub(crate) const INTEGRATIONS: Table<7, 2> =
-    Table { name: "integrations", columns: "id, room, program, creator, created, is_used, used, purpose, hash" };
-pub(crate) const READS: Table<3, 0> = Table { name: "reads", columns: "account, name_id, up_to" };
-pub(crate) const KEYS: Table<4, 2> = Table { name: "keys", columns: "account, at, time, request, key, outcome" };
-pub(crate) const TICKETS: Table<2, 1> = Table { name: "tickets", columns: "account, at, hash" };
-pub(crate) const DELIVERIES: Table<6, 0> = Table { name: "deliveries", columns: "at, n, time, account, first, last" };
-pub(crate) const DATES: Table<2, 0> = Table { name: "dates", columns: "upto, time" };
-pub(crate) const FALLS: Table<2, 0> = Table { name: "falls", columns: "upto, time" };
-/// The table of accounts and rooms, written by [`AccountRow::write`]. Its second column, `living`, also encodes whether
-/// there is a password.
-pub(crate) const ACCOUNTS: Table<6, 2> = Table {
-    name: "accounts",
-    columns: "id, living + 4 * (password IS NOT NULL), undelivered, undelivered_bytes, keys, name_id, name,
-              coalesce(password, '')",
-};
-
 impl<const NUMBERS: usize, const TEXTS: usize> Table<NUMBERS, TEXTS> {
     /// Builds the `SELECT` whose rows [`Table::read`] decodes. `which` is the SQL that follows the table's name.
     pub fn select(&self, which: &str) -> String {
-        format!("SELECT {}, crc FROM {} {which}", self.columns, self.name)
+        format!("SELECT {}, crc FROM {} {which}", self.0.columns, self.0.name)
     }
 
     /// Verifies a row's checksum, and returns its numbers and texts.
@@ -168,12 +66,8 @@ impl<const NUMBERS: usize, const TEXTS: usize> Table<NUMBERS, TEXTS> {
             }
             row.get::<_, u32>(NUMBERS + TEXTS)
         };
-        let stored = cells(read(), self.name)?;
-        if stored == crc(&numbers, &texts) {
-            Ok((numbers, texts))
-        } else {
-            Err(damaged(format!("the checksum of a row of {} ({}) does not match", self.name, numbers[0])))
-        }
+        let stored = cells(read(), self.0.name)?;
+        if stored == crc(&numbers, &texts) { Ok((numbers, texts)) } else { Err(self.0.wrong_checksum(&numbers)) }
     }
 
     /// Visits the rows that the SQL clause `which` selects, until `visit` returns `false`. Each row's checksum is verified.
@@ -214,7 +108,7 @@ impl<const NUMBERS: usize, const TEXTS: usize> Table<NUMBERS, TEXTS> {
     /// Inserts a row, replacing any row with the same key.
     pub fn put(&self, conn: &Connection, numbers: [u64; NUMBERS], texts: [&str; TEXTS]) -> Result<(), StorageError> {
         let values = "?, ".repeat(NUMBERS + TEXTS);
-        let sql = format!("INSERT OR REPLACE INTO {} ({}, crc) VALUES ({values}?)", self.name, self.columns);
+        let sql = format!("INSERT OR REPLACE INTO {} ({}, crc) VALUES ({values}?)", self.0.name, self.0.columns);
         let mut statement = conn.prepare_cached(&sql)?;
         for (position, number) in (1_usize..).zip(numbers) {
             statement.raw_bind_parameter(position, Bits(number))?;
@@ -225,6 +119,30 @@ impl<const NUMBERS: usize, const TEXTS: usize> Table<NUMBERS, TEXTS> {
         statement.raw_bind_parameter(NUMBERS + TEXTS + 1, crc(&numbers, &texts))?;
         statement.raw_execute()?;
         Ok(())
+    }
+}
+
+impl Description {
+    /// Like [`Table::read`], for code that goes through all tables.
+    pub fn read<'r>(&self, row: &'r Row<'_>) -> Result<(Vec<u64>, Vec<&'r str>), StorageError> {
+        let mut numbers = Vec::new();
+        let mut texts = Vec::new();
+        let mut read = || {
+            for column in 0..self.numbers + self.texts {
+                if column < self.numbers {
+                    numbers.push(row.get::<_, Bits>(column)?.0);
+                } else {
+                    texts.push(row.get_ref(column)?.as_str()?);
+                }
+            }
+            row.get::<_, u32>(self.numbers + self.texts)
+        };
+        let stored = cells(read(), self.name)?;
+        if stored == crc(&numbers, &texts) { Ok((numbers, texts)) } else { Err(self.wrong_checksum(&numbers)) }
+    }
+
+    fn wrong_checksum(&self, numbers: &[u64]) -> StorageError {
+        damaged(format!("the checksum of a row of {} ({}) does not match", self.name, numbers.first().unwrap_or(&0)))
     }
 }
 

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use super::*;
-use crate::state::tables::rows::NOTES;
+use crate::state::tables::catalog::NOTES;
 
 /// A state with all formats, in a transaction.
 fn state(dir: &TempDir) -> StateStore {
