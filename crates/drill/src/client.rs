@@ -22,7 +22,7 @@ const READ_BYTES: usize = 64 * 1024;
 const AT_ONCE: usize = 200;
 
 /// The first field of each kind of line that belongs to a reply and precedes its final line.
-const DATA_LINES: [&str; 24] = [
+const DATA_LINES: &[&str] = &[
     "user",
     "past",
     "replica",
@@ -47,6 +47,18 @@ const DATA_LINES: [&str; 24] = [
     "reset",
     "link",
     "unmatched",
+    "maintenance",
+    "hours",
+    "hold",
+    "turns",
+    "shift",
+    "service",
+    "contact",
+    "reach",
+    "thread",
+    "group",
+    "traits",
+    "integration",
 ];
 
 /// A parsed line `msg|<id>|<from>|<to>|<time>|<text>`.
