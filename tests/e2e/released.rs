@@ -17,6 +17,8 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::net::TcpListener;
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -54,8 +56,6 @@ const ABOUT_MESSAGES: [&str; 13] = [
     "resolved",
     "expired",
 ];
-/// A line that is added to the config while the files are written, so that the conversation can wait for timers to end.
-const SHORT_TIMERS: &str = "oncall: { min_seconds: 1 }";
 
 /// A cluster whose files are kept. Later releases may add another one. What is here stays as it is: it says how to open the files.
 struct Kept {
@@ -162,8 +162,19 @@ impl Kept {
         // The log may keep these addresses, and later builds try them. So no other cluster has them.
         let hosts = Host::loopback(self.replicas).into_iter().zip(1..);
         let hosts: Vec<Host> = hosts.map(|(host, id)| Host { address: [127, 77, 0, id].into(), ..host }).collect();
-        let options = ClusterOptions { replicas: self.replicas, extra: format!("{}\n{SHORT_TIMERS}", self.config) };
-        let cluster = Cluster::start_on(program, &options, &hosts, |cluster| cluster.add_ports("web_port"));
+        // The services for phones never answer, so a page stays in the state as one that may be ringing.
+        let services = TcpListener::bind("127.0.0.1:0").expect("a free port");
+        let url = format!("url: 'http://{}'", services.local_addr().expect("it is bound"));
+        let oncall = format!(
+            "oncall: {{ min_seconds: 1, rooms: ['#phones'], ntfy: {{ {url} }}, pushover: {{ {url}, token_file: token }} }}"
+        );
+        let options = ClusterOptions { replicas: self.replicas, extra: format!("{}\n{oncall}", self.config) };
+        let cluster = Cluster::start_on(program, &options, &hosts, |cluster| {
+            let token = cluster.dir().join("token");
+            fs::write(&token, "t".repeat(30)).expect("written");
+            fs::set_permissions(token, fs::Permissions::from_mode(0o600)).expect("our own file");
+            cluster.add_ports("web_port")
+        });
         let mut cluster = cluster.expect("a fresh cluster");
         if self.name == QUORUM.name {
             // Since a disk was replaced, the log has an entry with the members and their addresses.
@@ -298,6 +309,7 @@ impl<'c> Player<'c> {
                     }
                     ["ok", "trigger", id, _, _] | [_, "ok", "trigger", id, _, _] => id,
                     ["ok", "ticket", ticket] => ticket,
+                    ["ok", "integration", id, _] => id,
                     ["ok", "admin", "invite" | "reset", _, token] => token,
                     _ => answer,
                 };
