@@ -242,7 +242,7 @@ pub const MEMBER_TEST_PAGES_MAX: u64 = 60;
 /// The maximum number of test pages in a day to the phones of all other accounts.
 pub const OTHER_TEST_PAGES_MAX: u64 = 20;
 
-/// The maximum number of Pushover pages that are followed. A further one replaces the oldest.
+/// The maximum number of ringing Pushover pages in the state. A further one replaces the oldest.
 pub const RINGING_PAGES_MAX: usize = 256;
 
 /// The number of resolved incidents whose records a room keeps.

@@ -16,8 +16,8 @@ pub enum ContactQuery {
     Own(AccountId, Vec<Name>),
     /// For a member: reads the contacts of the people in a room's schedule.
     Reach(AccountId, Name),
-    /// Reads the cluster's key and the ringing pages.
-    Ringing,
+    /// Reads the cluster's key and the ringing pages. The answer also covers these pages, with their ids, which the state has dropped.
+    Ringing(Vec<(u64, RingingPage)>),
 }
 
 /// The answer to the [`ContactQuery`] of the same name.
@@ -73,7 +73,7 @@ pub(super) fn answer<S: Storage>(storage: &S, query: &ContactQuery) -> OrRefused
             }
             ContactAnswer::Reach(people)
         }
-        ContactQuery::Ringing => ContactAnswer::Ringing(key, ringing(storage)?),
+        ContactQuery::Ringing(displaced) => ContactAnswer::Ringing(key, ringing(storage, displaced)?),
     })
 }
 
@@ -100,10 +100,10 @@ pub(super) fn current<S: Storage>(storage: &S, account: AccountId) -> Result<Vec
     Ok(contacts.list)
 }
 
-fn ringing<S: Storage>(storage: &S) -> Result<Vec<RingingStatus>, S::Error> {
+fn ringing<S: Storage>(storage: &S, displaced: &[(u64, RingingPage)]) -> Result<Vec<RingingStatus>, S::Error> {
     let mut rooms = BTreeMap::new();
     let mut pages = Vec::new();
-    for (id, ringing) in storage.ringing_pages()? {
+    for (id, ringing) in displaced.iter().cloned().chain(storage.ringing_pages()?) {
         let page = &ringing.page;
         let mut awaited = None;
         if let Some(contact) = recipient(storage, page)?

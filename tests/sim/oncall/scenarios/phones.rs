@@ -239,3 +239,16 @@ fn a_handoff_reaches_the_phone_once_and_does_not_ring() {
     assert_eq!(Vec::from_iter(world.services.notifications.iter().map(|one| is_handoff(&one.content))), [true; 2]);
     assert!(!world.is_ringing());
 }
+
+#[test]
+#[ignore = "slow"]
+fn a_page_that_newer_ones_displace_from_the_state_is_still_polled_and_cancelled() {
+    let mut world = start_with_phones(10, &[Pushover], false);
+    world.scenario.on_call.as_mut().expect("the world has paging").delivery_time = MS..2 * MS;
+    world.request("set|#ops|escalate|1s");
+    world.request("trigger|#ops|anna||disk 3 is full");
+    world.await_page(chat::limits::RINGING_PAGES_MAX + 10, 10 * MINUTE);
+    world.tap(0);
+    world.await_events("acknowledged", 1, TAP_MAX);
+    world.await_condition(TAP_MAX, |world| !world.is_ringing());
+}

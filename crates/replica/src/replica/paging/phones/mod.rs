@@ -118,7 +118,7 @@ impl Phones {
             self.next_read = Some(at + INTERVAL);
             cx.read(
                 Tag::Phone(PhoneTag::Ringing),
-                Query::Contacts(ContactQuery::Ringing),
+                Query::Contacts(ContactQuery::Ringing(self.receipts.displaced())),
                 Consistency::Local,
                 User::Replica,
             );
@@ -143,7 +143,11 @@ impl Phones {
                 self.is_reading = false;
                 if let TaskReply::Answer(Answer::Contacts(ContactAnswer::Ringing(Some(key), mut pages)), _) = reply {
                     self.signer = Some(Signer { key, cluster: cx.node.cluster() });
-                    pages.retain(|status| is_responsible(cx, status));
+                    self.receipts.find_displaced(&mut pages);
+                    pages.retain(|status| {
+                        now(cx) < status.ringing.page.expires
+                            && (self.receipts.is_displaced(status.id) || is_responsible(cx, status))
+                    });
                     self.receipts.follow(pages, cx.now.at);
                 }
             }
@@ -250,7 +254,7 @@ impl Phones {
 /// Returns whether this replica follows a ringing page. Only one does, because of Pushover's limit on polls.
 fn is_responsible(cx: &Cx<'_>, status: &RingingStatus) -> bool {
     let RingingPage { page, sender, .. } = &status.ringing;
-    if page.expires <= now(cx) || !cx.paging_setups.has_service(cx.id(), page.method) {
+    if !cx.paging_setups.has_service(cx.id(), page.method) {
         return false;
     }
     match u16::try_from(*sender).map(ReplicaId) {

@@ -1,8 +1,12 @@
 //! Follows the pages that Pushover is repeating: polls their receipts, and cancels those that are not needed any more.
+//!
+//! The state has room for [`RINGING_PAGES_MAX`] pages, and a further one *displaces* the oldest. That page may still ring, so the replica
+//! that was following it keeps it in memory.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use chat::limits::RINGING_PAGES_MAX;
 use chat::{PhoneEntry, RingingPage, RingingStatus, ServiceFailure};
 
 use super::calls::{Call, CallAnswer};
@@ -10,6 +14,8 @@ use super::signer::Signer;
 
 /// Pushover asks for this pause between two polls of a receipt, and before a failed request is repeated.
 pub(crate) const PUSHOVER_PAUSE: Duration = Duration::from_secs(5);
+/// The maximum number of displaced pages that are followed.
+const DISPLACED_MAX: usize = 1_024;
 
 /// The ringing pages for which this replica is responsible, by their ids.
 #[derive(Debug, Default)]
@@ -19,6 +25,7 @@ pub(super) struct Receipts(BTreeMap<u64, Followed>);
 struct Followed {
     status: RingingStatus,
     stage: Stage,
+    is_displaced: bool,
     /// When the next request may begin, or `None` while one is in flight.
     due: Option<Instant>,
 }
@@ -32,14 +39,41 @@ enum Stage {
 }
 
 impl Receipts {
+    /// Returns the displaced pages whose status must be read together with those in the state.
+    pub fn displaced(&self) -> Vec<(u64, RingingPage)> {
+        let all = self.0.iter().rev().filter(|(_, one)| one.is_displaced && one.stage != Stage::Ended);
+        if all.clone().count() > DISPLACED_MAX {
+            log::warn!("too many Pushover pages are ringing: the oldest can no longer be acknowledged or cancelled");
+        }
+        all.take(DISPLACED_MAX).map(|(id, one)| (*id, one.status.ringing.clone())).collect()
+    }
+
+    pub fn is_displaced(&self, id: u64) -> bool {
+        self.0.get(&id).is_some_and(|one| one.is_displaced)
+    }
+
+    /// Adds to the pages of a read those that have been displaced since the previous one.
+    pub fn find_displaced(&mut self, pages: &mut Vec<RingingStatus>) {
+        let stored: Vec<u64> = pages.iter().map(|status| status.id).filter(|id| !self.is_displaced(*id)).collect();
+        // Some pages may have ended since the state was full. To take one of those for displaced costs only a request.
+        let Some(oldest) = stored.iter().min().filter(|_| stored.len() >= RINGING_PAGES_MAX / 2) else { return };
+        for (_, one) in self.0.range_mut(..oldest).filter(|(_, one)| !one.is_displaced) {
+            one.is_displaced = true;
+            pages.push(one.status.clone());
+        }
+    }
+
     pub fn follow(&mut self, pages: Vec<RingingStatus>, now: Instant) {
         let mut known = std::mem::take(&mut self.0);
         for status in pages {
-            // Another replica may have polled a moment ago.
-            let (stage, due) = known
-                .remove(&status.id)
-                .map_or((Stage::Polling, Some(now + PUSHOVER_PAUSE)), |one| (one.stage, one.due));
-            self.0.insert(status.id, Followed { status, stage, due });
+            let followed = match known.remove(&status.id) {
+                Some(known) => Followed { status, ..known },
+                // Another replica may have polled a moment ago.
+                None => {
+                    Followed { status, stage: Stage::Polling, is_displaced: false, due: Some(now + PUSHOVER_PAUSE) }
+                }
+            };
+            self.0.insert(followed.status.id, followed);
         }
         // A page stays until its call has ended. If it came back before then, the answer to a poll could pass for that to a cancellation.
         self.0.extend(known.into_iter().filter(|(_, followed)| followed.due.is_none()));
@@ -48,7 +82,7 @@ impl Receipts {
     /// Returns the calls to make now. [`Receipts::on_answer`] must follow for each.
     pub fn take_due(&mut self, signer: &Signer, now: Instant) -> Vec<(u64, Call)> {
         let mut calls = Vec::new();
-        for (id, Followed { status, stage, due }) in &mut self.0 {
+        for (id, Followed { status, stage, due, .. }) in &mut self.0 {
             if *stage == Stage::Polling && status.awaited.is_none() && due.is_some() {
                 *stage = Stage::Cancelling;
                 *due = Some(now);
@@ -67,7 +101,7 @@ impl Receipts {
 
     /// Returns the entries that record an answer.
     pub fn on_answer(&mut self, id: u64, answer: Result<CallAnswer, ServiceFailure>, now: Instant) -> Vec<PhoneEntry> {
-        let Some(Followed { status, stage, due }) = self.0.get_mut(&id) else { return Vec::new() };
+        let Some(Followed { status, stage, due, .. }) = self.0.get_mut(&id) else { return Vec::new() };
         let ringing = &status.ringing;
         *due = Some(now + PUSHOVER_PAUSE);
         match (*stage, answer) {
