@@ -95,15 +95,25 @@ struct Broadcast {
     waiting: BTreeSet<AccountId>,
     /// The number of pages in flight.
     open: usize,
-    /// When and how the page of each account ended. The state learns of these pages only at the end.
-    ended: BTreeMap<AccountId, (Millis, PageResult)>,
+    /// When the page of each account ended. The state learns of these pages only at the end.
+    ended: BTreeMap<AccountId, Millis>,
+    results: BTreeMap<AccountId, PageResult>,
+    /// Whether the room counts as one of `oncall.rooms`.
+    is_listed: bool,
 }
 
 impl Broadcast {
+    /// Starts over if the room's listing has changed, by an upgrade or by a peer's config. The pages so far have used other channels.
+    fn set_listed(&mut self, is_listed: bool) {
+        if std::mem::replace(&mut self.is_listed, is_listed) != is_listed {
+            self.waiting.extend(std::mem::take(&mut self.results).into_keys());
+        }
+    }
+
     /// Sums up the results of the members. Returns `None` if none of them was paged.
     fn result(&self) -> Option<PageResult> {
-        let results = || self.ended.values().map(|(_, result)| *result);
-        let [reached, of] = [results().filter(|result| result.is_accepted()).count(), self.ended.len()]
+        let results = || self.results.values().copied();
+        let [reached, of] = [results().filter(|result| result.is_accepted()).count(), self.results.len()]
             .map(|count| u8::try_from(count).expect("`@all` pages at most 100 members"));
         let sum = match reached {
             0 => results().min_by_key(|result| result.is_unreachable()),
@@ -182,8 +192,18 @@ impl Dispatcher {
     ) -> Dispatch {
         if !plan.steps_for_all.is_empty() {
             let waiting = work.everyone.iter().copied().collect();
-            let new = Broadcast { steps: plan.steps_for_all, waiting, open: 0, ended: BTreeMap::new() };
+            let new = Broadcast {
+                steps: plan.steps_for_all,
+                waiting,
+                open: 0,
+                ended: BTreeMap::new(),
+                results: BTreeMap::new(),
+                is_listed: uses_command,
+            };
             self.broadcasts.entry(room).or_insert(new);
+        }
+        if let Some(broadcast) = self.broadcasts.get_mut(&room) {
+            broadcast.set_listed(uses_command);
         }
         let waiting_for_all = self.broadcasts.get(&room).into_iter().flat_map(|broadcast| &broadcast.waiting);
         let accounts: BTreeSet<AccountId> = plan.steps.keys().chain(waiting_for_all).copied().collect();
@@ -263,7 +283,12 @@ impl Dispatcher {
             broadcast.open -= 1;
             match end {
                 PageEnd::Sent if page.has_broadcast_steps => {
-                    broadcast.ended.insert(account, (now, page.report.result));
+                    broadcast.ended.insert(account, now);
+                    if page.report.is_listed == broadcast.is_listed {
+                        broadcast.results.insert(account, page.report.result);
+                    } else {
+                        broadcast.waiting.insert(account);
+                    }
                 }
                 PageEnd::Abandoned => {
                     broadcast.waiting.insert(account);
@@ -272,8 +297,13 @@ impl Dispatcher {
             }
             if broadcast.open == 0 && broadcast.waiting.is_empty() {
                 if let Some(result) = broadcast.result() {
-                    let report =
-                        PageReport { account: room, result, is_online: false, order: Vec::new(), ..page.report };
+                    let report = PageReport {
+                        account: room,
+                        result,
+                        is_listed: broadcast.is_listed,
+                        is_online: false,
+                        order: Vec::new(),
+                    };
                     records.extend(step_records(&report, &broadcast.steps, page.records_results));
                 }
                 self.broadcasts.remove(&room);
@@ -303,8 +333,7 @@ impl Dispatcher {
         let paging = &work.schedule.paging;
         let logged =
             paging.recent_pages.iter().filter(|(paged, _)| [account, room].contains(paged)).map(|(_, time)| time);
-        let not_yet_logged =
-            self.broadcasts.get(&room).and_then(|broadcast| broadcast.ended.get(&account)).map(|(time, _)| time);
+        let not_yet_logged = self.broadcasts.get(&room).and_then(|broadcast| broadcast.ended.get(&account));
         let last = logged.chain(not_yet_logged).filter(|time| !is_in_future(**time, now)).max()?;
         let pause =
             if is_urgent { paging.bundling_millis().min(URGENT_PAUSE_MILLIS) } else { paging.bundling_millis() };
