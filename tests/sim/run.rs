@@ -60,8 +60,10 @@ pub fn run_scenario(seed: u64, scenario: Option<Scenario>, trace: Trace) -> (Sum
     }
     world.clients_enabled = false;
     if world.scenario.on_call.is_some() {
+        await_leader(&mut world);
         world.await_paging_timers();
         await_all_messages_received(&mut world);
+        world.await_typed_requests();
         world.resolve_all_incidents();
         world.await_paging_recovered();
     }
@@ -123,6 +125,15 @@ pub fn run_scenario(seed: u64, scenario: Option<Scenario>, trace: Trace) -> (Sum
 
 fn served_max(world: &World) -> Time {
     SERVED_MAX + FSYNCS_OF_A_REQUEST_MAX * world.scenario.fsync.end + world.round_trips(ROUND_TRIPS_OF_A_REQUEST_MAX)
+}
+
+/// The deadlines for paging begin once there is a leader. After a disk has hung, an election may take several times as long as that.
+fn await_leader(world: &mut World) {
+    let deadline = world.now + SETTLE_MAX;
+    while world.leader().is_none() {
+        ensure!(Serves, world.now < deadline, "no leader {} ms after the last fault", SETTLE_MAX / MS);
+        world.run_until(world.now + 20 * MS);
+    }
 }
 
 fn await_settled(world: &mut World) {

@@ -34,8 +34,8 @@ use crate::sim::oncall::COMMAND_ROOMS;
 use crate::sim::run::Summary;
 use crate::sim::world::{MS, SECOND, Time, true_clock_at};
 use attempts::{Attempt, AttemptRun};
-use results::HANDLED_MAX;
 pub use results::Untried;
+use results::{CONNECTION_WAIT_MAX, HANDLED_MAX};
 
 /// The number of commands that the specification allows at a time.
 const COMMANDS_MAX: usize = 8;
@@ -133,6 +133,8 @@ pub struct Paging {
     turns: Vec<Time>,
     /// The lowest and the highest error that any clock has had, in milliseconds.
     clock_errors: Option<(i64, i64)>,
+    /// The lowest error of a peer's clock on its arrival at a replica that may use it in place of its own.
+    adopted_clock_error: Option<i64>,
     commits: BTreeMap<u64, Commit>,
     /// Whether the replicas have Web Push.
     pub has_pushes: bool,
@@ -314,7 +316,16 @@ impl Paging {
         subscriptions: &[Subscription],
     ) {
         if self.find_page(pager, page.id).is_none() {
-            let sent = self.check_new_page(model, now, (pager, term), page, subscriptions);
+            let mut sent = self.check_new_page(model, now, (pager, term), page, subscriptions);
+            if self.was_busy(pager, channel, now.saturating_sub(HANDLED_MAX)) {
+                // A page that has waited for a connection knows nothing of the devices that were added meanwhile.
+                let confirmed = self.committed_before(now.saturating_sub(CONNECTION_WAIT_MAX));
+                sent.missing.retain(|other| match other {
+                    Channel::Command => true,
+                    Channel::Phone(method) => model.has_phone_since(sent.account, method.as_str(), confirmed),
+                    Channel::Push(id) => id.0 <= confirmed,
+                });
+            }
             self.pages.push(sent);
         }
         let sent = self.find_page(pager, page.id).expect("it was added");

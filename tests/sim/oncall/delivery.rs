@@ -98,6 +98,8 @@ impl World {
         for line in lines {
             if let PeerLine::Paging(line) = line {
                 self.checkers.paging.record_received_line(self.now, from, self.pager(to), line);
+            } else if let PeerLine::Clock(theirs) = line {
+                self.checkers.paging.record_peer_clock(self.now, self.wall_clock(to), *theirs);
             }
         }
     }

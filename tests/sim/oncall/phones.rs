@@ -74,8 +74,13 @@ impl World {
         let notification = &mut self.services.notifications[at];
         if notification.is_ringing(self.now) || notification.button.is_some() && !notification.is_tapped {
             notification.is_tapped = true;
-            let account = self.checkers.model.contacts.owners[notification.address.as_str()];
-            self.checkers.paging.record_tap(account, &notification.incidents());
+            let model = &self.checkers.model;
+            for owner in &model.contacts.owners[notification.address.as_str()] {
+                let is_for_another = matches!(&notification.content, Content::Page { page, .. } if page.account.as_str() != model.name_of(*owner));
+                if !is_for_another {
+                    self.checkers.paging.record_tap(*owner, &notification.incidents());
+                }
+            }
         }
         if let Some(Button { topic, token }) = notification.button.clone() {
             self.publish(&topic, &token);

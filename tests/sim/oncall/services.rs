@@ -123,8 +123,8 @@ impl World {
             && let Content::Page { page: sent, .. } = content
         {
             let model = &self.checkers.model;
-            let owner = model.name_of(model.contacts.owners[to.as_str()]);
-            ensure!(NoSkips, owner == sent.account.as_str(), "{sent:?} goes to a phone of {owner}");
+            let owners = Vec::from_iter(model.contacts.owners[to.as_str()].iter().map(|owner| model.name_of(*owner)));
+            ensure!(NoSkips, owners.contains(&sent.account.as_str()), "{sent:?} goes to a phone of {owners:?}");
             self.on_page_sent(host, sent, Channel::Phone(method));
             page = Some(sent.id);
         }

@@ -1,6 +1,6 @@
 //! Lets a test decide what a terminal types. The checkers still see every line.
 
-use super::PASSWORD;
+use super::{Connection, PASSWORD};
 use crate::sim::checkers::ensure;
 use crate::sim::world::{MS, SECOND, Time, World};
 
@@ -26,6 +26,18 @@ impl World {
             }
             ensure!(Serves, self.now < deadline, "{name} cannot log in: {answer:?}");
             self.run_until(self.now + 100 * MS);
+        }
+    }
+
+    /// Runs until the sessions have answered all that was typed. A test page can hold up the requests behind it for many seconds.
+    pub fn await_typed_requests(&mut self) {
+        let deadline = self.now + ANSWERED_MAX;
+        let is_waiting =
+            |one: &Connection| one.core.is_some() && !one.dead && !one.ended && one.conversation.pending_count() > 0;
+        while let Some(terminal) = self.terminals.iter().position(|one| one.connection.as_ref().is_some_and(is_waiting))
+        {
+            ensure!(Serves, self.now < deadline, "terminal {terminal} gets no answer");
+            self.run_until(self.now + 20 * MS);
         }
     }
 

@@ -1,6 +1,6 @@
 //! People's phones, their test pages, and the acknowledgements that come from them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::calendar::{DAY, HOUR, format_time};
 use super::replies::Asker;
@@ -30,8 +30,8 @@ pub struct Contacts {
     tests: BTreeMap<u64, Vec<(String, u64)>>,
     /// A day, and its test pages for other accounts and for members of listed rooms.
     daily_tests: (u64, [u64; 2]),
-    /// The account that has added each address.
-    pub owners: BTreeMap<String, u64>,
+    /// The accounts that have added each address. A terminal can type a key while it is logged in to another account than it expects.
+    pub owners: BTreeMap<String, BTreeSet<u64>>,
     /// Each `ringing` entry, as its page and its receipt.
     pub ringing: Vec<(PhonePage, String)>,
     /// The page of each `acknowledged` entry.
@@ -135,7 +135,7 @@ impl Model {
         let contact = match fields[0] {
             "add" => {
                 let address = fields[3].split_once(':').expect("a key and an address").1.to_owned();
-                self.contacts.owners.insert(address.clone(), me);
+                self.contacts.owners.entry(address.clone()).or_default().insert(me);
                 active.filter(|phone| phone.address == address).or(Some(Contact { address, ..new }))
             }
             "remove" => None,

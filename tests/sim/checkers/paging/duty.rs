@@ -10,12 +10,25 @@ use std::ops::RangeInclusive;
 use super::{Paging, SentPage};
 use crate::sim::checkers::ensure;
 use crate::sim::checkers::model::{Hold, Incident, Model, Step};
-use crate::sim::world::Time;
+use crate::sim::world::{Time, true_clock_at};
+
+/// A replica whose clock is further off than this many milliseconds goes by those of its peers.
+const SKEW_MAX: u64 = 2_000;
 
 impl Paging {
+    /// Records that the reading `theirs` of a peer's clock arrives at a replica. It is behind by the time that it has travelled.
+    pub fn record_peer_clock(&mut self, now: Time, own: u64, theirs: u64) {
+        if own.abs_diff(theirs) > SKEW_MAX {
+            let error = theirs.cast_signed() - true_clock_at(now) - 1;
+            self.adopted_clock_error = Some(self.adopted_clock_error.map_or(error, |lowest| lowest.min(error)));
+        }
+    }
+
     /// Returns what clocks can have shown from a time until now.
     pub fn clocks_since(&self, time: Time) -> RangeInclusive<u64> {
-        self.clocks_at(time).0..=self.clocks_at(self.now()).1
+        let adopted =
+            self.adopted_clock_error.map_or(u64::MAX, |error| u64::try_from(true_clock_at(time) + error).unwrap_or(0));
+        self.clocks_at(time).0.min(adopted)..=self.clocks_at(self.now()).1
     }
 
     fn clocks_since_entry(&self, id: u64) -> RangeInclusive<u64> {

@@ -74,7 +74,7 @@ impl Paging {
         let attempts = self.attempts.iter().filter(|one| (one.leader, one.id.page) == (page.pager, page.id.0));
         let mut outcomes = own.chain(attempts.flat_map(|one| &one.outcomes));
         page.running.is_empty()
-            || model.contacts.owners.values().any(|owner| *owner == page.account)
+            || model.contacts.owners.values().any(|owners| owners.contains(&page.account))
                 && outcomes.any(|one| *one == PageResult::Accepted)
     }
 

@@ -21,7 +21,7 @@ use crate::sim::world::{SECOND, Time};
 /// The time within which a process acts on a line that it has received, even if it is paused.
 pub const HANDLED_MAX: Time = 5 * SECOND;
 /// How long a page waits for a connection to a service.
-const CONNECTION_WAIT_MAX: Time = 9 * SECOND;
+pub const CONNECTION_WAIT_MAX: Time = 9 * SECOND;
 
 /// A failure that was logged without the answers of some hosts. That is right only if the leader could not reach them, or has
 /// spent its attempts on those that it could not.
