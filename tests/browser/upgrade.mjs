@@ -1,11 +1,9 @@
 // @ts-check
 // Pages in a real browser, behind the nginx of docs/hosting/proxy.md, while replicas of the release before are upgraded one by one.
-// `PLAINSONG_RELEASED` names the program of that release.
 
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
@@ -13,13 +11,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { Client } from '../push/client.mjs';
 import { freePort } from '../push/cluster.mjs';
+import { RELEASED } from '../push/released.mjs';
 import { until } from '../push/wait.mjs';
 import { startCluster } from './cluster.mjs';
 import { launch } from './launch.mjs';
 
 /** @typedef {import('playwright-core').Page} Page */
 
-const RELEASED = process.env.PLAINSONG_RELEASED ?? assert.fail('set PLAINSONG_RELEASED to the program of the previous release');
 const ADDRESS = `http://127.0.0.1:${await freePort()}/`;
 const WITHIN = 60_000;
 
@@ -43,35 +41,6 @@ async function startProxy(context) {
   for (const end = Date.now() + WITHIN; !(await fetch(ADDRESS, { method: 'HEAD' }).catch(() => null)); await sleep(50)) assert.ok(Date.now() < end, 'nginx is up');
 }
 
-/**
- * Takes an incident through all its states in each of two rooms, and checks that a web client without on-call paging shows it as a plain
- * message: as it happens in `#ops`, which is open, and from the history of `#alerts`.
- * @param {Page} page
- */
-async function checkIncidentsArePlainMessages(page) {
-  const socket = connect(replicas[0].port, '127.0.0.1');
-  const founder = new Client(socket);
-  let received = '';
-  socket.on('data', (text) => (received += text));
-  await founder.ok('login|founder');
-  await founder.ok('join|#alerts');
-  for (const room of ['#ops', '#alerts']) {
-    await founder.ok(`set|${room}|rotation|founder`);
-    const [id] = await founder.ok(`trigger|${room}|||disk 3 is full in ${room}`);
-    await until('the incident has paged', () => received.includes(`|paged|founder|${id}\n`));
-    for (const request of ['acknowledge', 'escalate', 'resolve']) assert.deepEqual(await founder.ok(`${request}|${id}`), ['1']);
-    await founder.ok(`send|${room}|all clear in ${room}`);
-  }
-  await founder.ok('join|#alerts|ann');
-  founder.close();
-  for (const room of ['#alerts', '#ops']) {
-    await page.evaluate((hash) => void (location.hash = hash), room);
-    await page.getByRole('log').getByText(`all clear in ${room}`).waitFor();
-    assert.equal(await page.locator('.line:not(.note)', { hasText: `disk 3 is full in ${room}` }).count(), 1);
-    assert.doesNotMatch(await page.getByRole('log').innerText(), /triggered|paged|acknowledged|escalated|resolved|undefined/i);
-  }
-}
-
 test('an open page goes on, one that is loaded is whole, and drafts and unsent messages survive', async (context) => {
   await startProxy(context);
   const browser = await launch();
@@ -80,7 +49,6 @@ test('an open page goes on, one that is loaded is whole, and drafts and unsent m
   const founder = await Client.connect(replicas[0].port);
   await founder.ok('create|founder');
   await founder.ok('join|#ops');
-  const knewPaging = (await founder.ask('incidents')).startsWith('ok|');
   founder.close();
 
   /** The sockets of the pages that can be cut off, while they are not. @type {import('playwright-core').WebSocketRoute[]} */
@@ -160,7 +128,6 @@ test('an open page goes on, one that is loaded is whole, and drafts and unsent m
     assert.equal(await page.locator('#message').inputValue(), `draft of ${name}`);
   }
   assert.equal(await ann.locator('.line:not(.note)').count(), said + 2);
-  if (!knewPaging) await checkIncidentsArePlainMessages(ann);
   await writers.cyd.evaluate(async () => void (await (await navigator.serviceWorker.ready).update()));
   await until('the new worker has started', () => hasNewWorker);
   await writers.cyd.reload();

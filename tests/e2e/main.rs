@@ -50,6 +50,8 @@ mod profiles;
 mod prometheus;
 mod proxy;
 mod released;
+#[path = "../released/programs.rs"]
+mod released_programs;
 mod robustness;
 mod rolling;
 mod rooms;

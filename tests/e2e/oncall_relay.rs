@@ -3,7 +3,6 @@
 use std::fs;
 use std::io::{self, Read as _, Write as _};
 use std::net::{SocketAddr, TcpStream};
-use std::path::PathBuf;
 use std::process::Command;
 use std::thread;
 use std::time::{Duration, Instant};
@@ -15,7 +14,7 @@ use serde_json::json;
 
 use crate::harness::{PATIENCE, alone, await_log, binary, is_timed, run, said, soon, together, with_web_ports};
 use crate::oncall_http::{Team, triggered};
-use crate::released::PROGRAM;
+use crate::released_programs::released_program;
 use crate::scripted::Installed;
 use crate::slow_disks;
 use crate::web::{basic, get, http, post, web};
@@ -222,10 +221,10 @@ fn a_replica_that_stops_passes_on_the_alert_that_it_is_receiving() {
 }
 
 #[test]
-#[ignore = "manual: set PLAINSONG_RELEASED to the binary of release 0.5.0"]
+#[ignore = "nightly: it builds release 0.5.0"]
 fn a_peer_of_the_earlier_release_is_skipped() {
     let _turn = together();
-    let released = PathBuf::from(std::env::var_os(PROGRAM).expect("the program of release 0.5.0"));
+    let released = released_program("0.5.0");
     let this_build = format!("exec {} \"$@\"", binary().display());
     let options = ClusterOptions { replicas: 3, ..ClusterOptions::default() };
     let add_web_ports = |cluster: &Cluster| cluster.add_ports("web_port").expect("free ports");

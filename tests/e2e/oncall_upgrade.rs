@@ -3,7 +3,7 @@
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 
 use drill::{Cluster, ClusterOptions, wait_until};
@@ -11,7 +11,7 @@ use drill::{Cluster, ClusterOptions, wait_until};
 use crate::harness::{EXIT_CONFIG, PATIENCE, binary, run, said, together};
 use crate::load::Crew;
 use crate::person::{Person, matches};
-use crate::released::PROGRAM;
+use crate::released_programs::released_program;
 use crate::scripted::Installed;
 use crate::web::{basic, get, post, web};
 
@@ -31,17 +31,15 @@ const READS: [(&str, &str); 3] =
     [("oncall|#ops", "ok|oncall|#ops|-"), ("incidents", "ok|incidents|0"), ("heartbeat|#ops", "ok|heartbeat|#ops|0")];
 
 #[test]
-#[ignore = "manual: set PLAINSONG_RELEASED to the binary of release 0.4.0"]
+#[ignore = "nightly: it builds release 0.4.0"]
 fn paging_begins_when_the_last_replica_is_upgraded() {
     let _turn = together();
-    let released = PathBuf::from(std::env::var_os(PROGRAM).expect("the program of release 0.4.0"));
+    let released = released_program("0.4.0");
     let this_build = format!("exec {} \"$@\"", binary().display());
     let options = ClusterOptions { replicas: 3, ..ClusterOptions::default() };
     let add_web_ports = |cluster: &Cluster| cluster.add_ports("web_port").expect("free ports");
     let mut installed = Installed::start(&released, &this_build, &options, add_web_ports);
     let ticket = create_team(&installed.cluster);
-    let has_paging = as_alerts(&installed.cluster, 1).insists("incidents").starts_with("ok|");
-    assert!(!has_paging, "{PROGRAM} must name a release without on-call paging");
     let crew = Crew::start(&installed.cluster, &[("writer", &[3, 2, 1])]);
 
     for upgraded in [1, 2] {

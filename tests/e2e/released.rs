@@ -31,7 +31,7 @@ use crate::person::Person;
 use crate::snapshots::{MESSAGES, await_cut, send};
 
 /// The program of a release. [`record`] keeps its files.
-pub const PROGRAM: &str = "PLAINSONG_RELEASED";
+const PROGRAM: &str = "PLAINSONG_RELEASED";
 /// What one release may take in the repository.
 const RELEASE_BYTES_MAX: u64 = 2 << 20;
 /// Longer answers are recorded by their first lines and a checksum.

@@ -3,13 +3,13 @@
 use std::fs;
 use std::net::TcpStream;
 use std::os::unix::fs::PermissionsExt as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use drill::{Cluster, ClusterOptions, wait_until};
 
 use crate::harness::{PATIENCE, binary, says, together};
 use crate::load::Crew;
-use crate::released::PROGRAM;
+use crate::released_programs::released_program;
 use crate::scripted::Installed;
 
 const PLAIN: &str = "0123456789abcdef0123456789abcdef\n";
@@ -46,10 +46,10 @@ fn hosts_whose_secret_files_look_the_same_found_a_cluster() {
 
 /// Release 0.2.0 takes these characters for a part of the secret.
 #[test]
-#[ignore = "manual: set PLAINSONG_RELEASED to the binary of release 0.2.0"]
+#[ignore = "nightly: it builds release 0.2.0"]
 fn a_cluster_whose_secret_has_white_space_is_upgraded_one_replica_at_a_time() {
     let _turn = together();
-    let released = PathBuf::from(std::env::var_os(PROGRAM).expect("the program of release 0.2.0"));
+    let released = released_program("0.2.0");
     // The one in the middle dials an earlier release and is dialed by one.
     for (text, order) in [(WITH_MARK, [2, 1, 3]), (WITH_SPACE, [3, 2, 1])] {
         upgrade(&released, text, order);

@@ -14,6 +14,8 @@ mod neighbours;
 mod network;
 mod orders;
 mod program;
+#[path = "../released/programs.rs"]
+mod released_programs;
 mod second_day;
 mod unit;
 mod year;

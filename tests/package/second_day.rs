@@ -7,7 +7,7 @@ use std::process::Command;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
-use std::{env, fs, thread};
+use std::{fs, thread};
 
 use drill::wait_until;
 
@@ -16,6 +16,7 @@ use crate::hosts::HUB;
 use crate::machines::{self, Internet, Machine};
 use crate::manual::scripts;
 use crate::network::enclosed;
+use crate::released_programs::released_program;
 use crate::{PATIENCE, run, uninterrupted};
 
 /// The addresses in the manual: three hosts, and the replacement of the third. They exist only in this test's network.
@@ -189,7 +190,7 @@ fn write(internet: &Internet, acknowledged: &AtomicU32, stop: Receiver<()>) {
 }
 
 #[test]
-#[ignore = "manual: takes several minutes, and needs root, mmdebstrap and Pebble"]
+#[ignore = "nightly: it takes several minutes, and needs root, mmdebstrap and Pebble"]
 fn one_host_grows_pages_is_replaced_and_is_restored_by_the_manual() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     machines::prepare(folder.path());
@@ -286,9 +287,9 @@ fn restore_on_empty_hosts(site: &mut Site<'_>) {
 }
 
 #[test]
-#[ignore = "manual: needs release 0.5.0 in PLAINSONG_RELEASED, root, mmdebstrap and Pebble"]
+#[ignore = "nightly: it builds release 0.5.0, and needs root, mmdebstrap and Pebble"]
 fn a_config_is_applied_to_hosts_that_still_have_release_0_5() {
-    let released = env::var("PLAINSONG_RELEASED").expect("PLAINSONG_RELEASED names the program");
+    let released = released_program("0.5.0");
     let folder = tempfile::tempdir().expect("a temporary folder");
     machines::prepare(folder.path());
     enclosed(|| {

@@ -183,7 +183,7 @@ fn a_phone_that_is_added_in_the_browser_acknowledges_after_the_leader_has_died()
 }
 
 #[test]
-#[ignore = "manual: set PLAINSONG_RELEASED to the binary of the previous release"]
+#[ignore = "needs the previous release, Chromium and nginx"]
 fn web_clients_keep_working_behind_nginx_while_the_cluster_is_upgraded() {
     browse("upgrade.mjs");
 }

@@ -18,3 +18,9 @@ fn notifications_reach_a_mock_push_service() {
 fn phones_are_paged_and_acknowledge_through_ntfy_and_pushover() {
     run_tests(&mut Command::new("node"), "push", &["phones.mjs"]);
 }
+
+#[test]
+#[ignore = "needs the previous release, Node.js and ntfy"]
+fn the_previous_release_is_upgraded_and_rolled_back_and_its_clients_keep_working() {
+    run_tests(&mut Command::new("node"), "push", &["previous-release.mjs"]);
+}

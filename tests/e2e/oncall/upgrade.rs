@@ -1,6 +1,4 @@
 //! Paging works as in release 0.5.0 until the last replica reads format 16, and incidents from before then continue with results.
-//!
-//! The earlier release is the program in `PLAINSONG_0_5` if that is set, and otherwise this build without format 16.
 
 use std::fs;
 
@@ -11,6 +9,7 @@ use plainsong_replica::machine::{Formats, MachineStorage as _};
 use super::team::{Team, cluster_options, field, install_recorder};
 use crate::harness::{PATIENCE, binary, run, together};
 use crate::person::Person;
+use crate::released_programs::released_program;
 use crate::snapshots::{MESSAGES, await_committed_state, await_cut, send};
 use crate::upgrades::{run_with_formats, shell_line_of};
 use crate::web::{basic, post, web};
@@ -45,11 +44,18 @@ fn assert_pages_as_before(cluster: &Cluster, team: &mut Team, id: u16, name: &st
 #[test]
 #[ignore = "slow"]
 fn results_begin_when_the_last_replica_is_upgraded() {
+    upgrade_from(&shell_line_of("oncall::upgrade::a_release_with_format_15"));
+}
+
+#[test]
+#[ignore = "nightly: it builds release 0.5.0"]
+fn results_begin_when_the_last_replica_of_release_0_5_is_upgraded() {
+    upgrade_from(&format!("exec '{}' \"$@\"", released_program("0.5.0").display()));
+}
+
+/// `earlier` is the line of shell that starts a replica without format 16.
+fn upgrade_from(earlier: &str) {
     let _turn = together();
-    let earlier = match std::env::var("PLAINSONG_0_5") {
-        Ok(program) => format!("exec {program} \"$@\""),
-        Err(_) => shell_line_of("oncall::upgrade::a_release_with_format_15"),
-    };
     let folder = tempfile::tempdir().expect("a temporary folder");
     let upgraded = |id: u16| folder.path().join(id.to_string());
     let mut hosts = Host::loopback(3);
