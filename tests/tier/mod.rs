@@ -3,6 +3,7 @@
 #![allow(dead_code)] // Each test program uses only a part of this module.
 
 use std::env::{self, VarError};
+use std::time::Duration;
 
 /// A value of `PLAINSONG_TIER`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,4 +32,9 @@ impl Tier {
 /// Returns the size of a random search: `few` in the quick tier, and otherwise `all`.
 pub fn runs<T>(few: T, all: T) -> T {
     if Tier::chosen() == Tier::Quick { few } else { all }
+}
+
+/// Returns `promised` in the full tier, and otherwise a limit that a busy machine also keeps.
+pub fn time_limit(promised: Duration) -> Duration {
+    if Tier::chosen() == Tier::Full { promised } else { promised + Duration::from_secs(5) }
 }

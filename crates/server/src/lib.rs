@@ -14,6 +14,9 @@ pub mod outbound;
 pub mod panics;
 pub mod server;
 pub mod text;
+#[cfg(test)]
+#[path = "../../../tests/tier/mod.rs"]
+mod tier;
 
 // What commands share with a replica.
 pub use actors::clients::irc::IrcListener;

@@ -16,6 +16,7 @@ use super::Session;
 use super::testkit::{Bench, Client, Pipe, run};
 use crate::actors::clients::client_listener::{ClientPorts, ConnectionSettings, PortProtocol, SessionFactory};
 use crate::actors::clients::connection_limits::ConnectionLimit;
+use crate::tier::time_limit;
 
 #[test]
 #[ignore = "slow"]
@@ -46,7 +47,7 @@ fn after_five_wrong_passwords_checks_take_turns() {
 }
 
 #[test]
-fn messages_are_marked_within_100_ms_of_the_kernels_acknowledgement() {
+fn messages_are_marked_soon_after_the_kernels_acknowledgement() {
     run(async {
         let bench = Bench::new();
         let mut eve = bench.client("eve").await;
@@ -57,7 +58,7 @@ fn messages_are_marked_within_100_ms_of_the_kernels_acknowledgement() {
             assert!(eve.ask("5|bob|hi").await.starts_with("ok|sent|bob|"));
             quickest = quickest.min(bench.until_undelivered("bob", 0).await);
         }
-        assert!(quickest < Duration::from_millis(100), "{quickest:?}");
+        assert!(quickest < time_limit(Duration::from_millis(100)), "{quickest:?}");
         for _ in 0..10 {
             assert!(bob.line().await.starts_with("msg|"));
         }
@@ -66,7 +67,7 @@ fn messages_are_marked_within_100_ms_of_the_kernels_acknowledgement() {
         bob.line().await;
         let started = Instant::now();
         assert_eq!(bob.ask("6").await, "ok|deliver|0|0");
-        assert!(started.elapsed() < Duration::from_millis(50));
+        assert!(started.elapsed() < time_limit(Duration::from_millis(50)), "{:?}", started.elapsed());
     });
 }
 
@@ -87,7 +88,7 @@ fn the_backlog_is_marked_before_its_final_line() {
         assert!(bob.line().await.starts_with("msg|4|"));
         assert!(bob.line().await.starts_with("msg|5|"));
         assert_eq!(bob.line().await, "ok|deliver|3|0");
-        assert!(started.elapsed() < Duration::from_millis(500), "{:?}", started.elapsed());
+        assert!(started.elapsed() < time_limit(Duration::from_millis(500)), "{:?}", started.elapsed());
         assert_eq!(bench.undelivered("bob").await, 0);
     });
 }

@@ -28,6 +28,7 @@ use super::turns;
 use crate::actors::stopwatch::tests::works;
 use crate::actors::web::channel::Channel;
 use crate::actors::web::transport;
+use crate::tier::time_limit;
 
 /// What the kernel of a client with the smallest buffer can have acknowledged, generously.
 const SWALLOWED_MAX: u64 = 8;
@@ -142,7 +143,7 @@ fn delivered_means_the_same_on_every_transport() {
 
             eve.ask("5|bob|hi").await;
             let took = bench.until_undelivered("bob", 0).await;
-            assert!(took < Duration::from_secs(1), "his kernel has it, though he reads nothing: {took:?}");
+            assert!(took < time_limit(Duration::from_secs(1)), "his kernel has it, though he reads nothing: {took:?}");
             assert!(bob.line().await.ends_with("|hi"));
 
             let text = "x".repeat(TEXT_BYTES);
