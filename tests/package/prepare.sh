@@ -7,8 +7,11 @@ if [ "${2-}" = systemd ]; then
   packages=adduser,curl,dbus,iproute2,nftables,openssh-client,openssh-server,systemd-container,systemd-sysv variant=apt
 fi
 if [ ! -e "$1" ] || [ "$(cat "$1.packages" 2>/dev/null)" != $packages ]; then
-  # In memory, because dpkg waits for the disk after each file.
-  if [ -w /dev/shm ]; then export TMPDIR=/dev/shm; fi
+  # In memory, because dpkg waits for the disk after each file. In a container, no program can run from there, or it is too small.
+  if [ -w /dev/shm ] && ! findmnt --noheadings --output OPTIONS --target /dev/shm | grep -qw noexec &&
+    [ "$(df --block-size=M --output=avail /dev/shm | tr -dc 0-9)" -ge 1024 ]; then
+    export TMPDIR=/dev/shm
+  fi
   mkdir -p "$(dirname "$1")"
   mmdebstrap --quiet --format=tar --variant=$variant --include=$packages bookworm "$1.new"
   mv "$1.new" "$1"
