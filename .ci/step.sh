@@ -29,3 +29,35 @@ exit_if_failed() {
     exit 1
   fi
 }
+
+background_pid=''
+
+# Starts a command that gets only the processor time which nothing else wants. The caller runs `stop_background` when it exits.
+start_background() {
+  background_log=$(mktemp)
+  # With job control, it gets a process group, which can be stopped as a whole.
+  set -m
+  (
+    chrt --idle --pid 0 $BASHPID || renice -n 19 $BASHPID
+    "$@"
+  ) </dev/null &>"$background_log" &
+  background_pid=$!
+  set +m
+}
+
+# Waits for that command, if it has not been awaited yet, and passes on its output and its status.
+await_background() {
+  local status=0
+  [[ -n $background_pid ]] || return 0
+  tail -n +1 --follow --pid "$background_pid" "$background_log"
+  wait "$background_pid" || status=$?
+  background_pid=''
+  rm "$background_log"
+  return $status
+}
+
+stop_background() {
+  [[ -n $background_pid ]] || return 0
+  kill -- "-$background_pid" 2>/dev/null || true
+  rm "$background_log"
+}

@@ -40,5 +40,13 @@ jobs:
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
+        with:
+          # The tests build the previous release.
+          fetch-depth: 0
       - uses: ./.github/actions/setup
+      - uses: actions/cache@v4
+        with:
+          path: ~/.cache/plainsong/releases
+          key: releases-${{ hashFiles('tests/released/commits.txt', 'scripts/build_release.sh') }}
+      - run: scripts/build_release.sh --check
       - run: .ci/run tests

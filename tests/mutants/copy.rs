@@ -25,7 +25,7 @@ const OTHER_PATHS: [&str; 8] = [
     "tests/tier",
     "tests/views",
 ];
-/// The tests that look for bugs, and the name of each one's Cargo target. The tier `ci` has time for the first one only.
+/// The tests that look for bugs, and the name of each one's Cargo target. CI has time for the first one only.
 pub const HUNTERS: [(&str, &str); 9] = [
     ("golden", "cores"),
     ("sim", "sim"),
@@ -136,6 +136,8 @@ impl Copy {
         for (name, _) in std::env::vars().filter(|(name, _)| is_package_variable(name)) {
             command.env_remove(name);
         }
+        // `.ci/tests` sets this one for the test harness.
+        command.env_remove("RUSTC_BOOTSTRAP");
         let output = command.env("CARGO_TARGET_DIR", &self.target).current_dir(&self.root).output();
         let output = output.map_err(|why| format!("cargo does not start: {why}"))?;
         if !output.status.success() {

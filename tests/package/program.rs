@@ -54,6 +54,8 @@ fn libraries() -> [PathBuf; 3] {
     for (name, _) in std::env::vars().filter(|(name, _)| told(name)) {
         cargo.env_remove(name);
     }
+    // `.ci/tests` sets this one for the test harness.
+    cargo.env_remove("RUSTC_BOOTSTRAP");
     let said = run(&mut cargo);
     LIBRARIES.map(|library| {
         let is_library =
