@@ -3,55 +3,51 @@ on:
   schedule:
     - cron: "43 2 * * *"
   workflow_dispatch:
+  workflow_call:
 permissions:
   contents: read
 defaults:
   run:
     shell: bash
 jobs:
-  fresh-seeds:
+  parts:
     runs-on: ubuntu-latest
-    container: rust:1-bookworm
-    timeout-minutes: 240
+    timeout-minutes: 5
+    outputs:
+      names: ${{ steps.list.outputs.names }}
     steps:
       - uses: actions/checkout@v4
-      - uses: ./.github/actions/setup
-      - run: echo "FIRST_SEED=$(date +%s)" | tee -a "$GITHUB_ENV"
-      - run: cargo run --locked --release -p lab --bin sim -- --from "$FIRST_SEED" --seeds 10000
-      - run: cargo run --locked --release -p lab --bin sim -- --from "$FIRST_SEED" --seeds 10000 --on-call
-      - run: PROPTEST_RNG_SEED=$FIRST_SEED PROPTEST_CASES=1024 cargo test --locked --lib --no-fail-fast
+      - id: list
+        run: scripts/release_checks.sh --list | jq -Rrn '"names=\([inputs | split(" ")[0]])"' >>"$GITHUB_OUTPUT"
 
-  fuzz:
+  check:
+    needs: parts
+    strategy:
+      fail-fast: false
+      matrix:
+        part: ${{ fromJSON(needs.parts.outputs.names) }}
     runs-on: ubuntu-latest
-    container: rust:1-bookworm
-    timeout-minutes: 180
+    # As in the job `tests` of ci.yml.
+    container:
+      image: rust:1-bookworm
+      options: --privileged --init --shm-size=2g
+      volumes:
+        - /tmp
+    timeout-minutes: 300
     steps:
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
       - uses: ./.github/actions/setup
-      - run: rustup toolchain install nightly --profile minimal
-      - run: cargo install --locked cargo-fuzz
-      - run: scripts/fuzz.sh 300
+        with:
+          cache-key: ${{ matrix.part }}
+      - if: matrix.part == 'fuzz'
+        run: rustup toolchain install nightly --profile minimal && cargo install --locked cargo-fuzz
+      - run: scripts/release_checks.sh --again ${{ matrix.part }}
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: fuzz-inputs
-          path: fuzz/artifacts
-
-  model:
-    runs-on: ubuntu-latest
-    container: rust:1-bookworm
-    timeout-minutes: 120
-    steps:
-      - uses: actions/checkout@v4
-      - uses: ./.github/actions/setup
-      - run: .ci/tests --nightly --release -p model
-
-  long-tests:
-    runs-on: ubuntu-latest
-    container: rust:1-bookworm
-    timeout-minutes: 180
-    steps:
-      - uses: actions/checkout@v4
-      - uses: ./.github/actions/setup
-      - run: .ci/tests --nightly --test e2e oncall::steps
-      - run: PLAINSONG_TIER=full .ci/tests --test mutants
+          name: failure-${{ matrix.part }}-${{ github.run_attempt }}
+          path: |
+            target/release-checks
+            fuzz/artifacts

@@ -11,6 +11,9 @@ jobs:
   checks:
     uses: ./.github/workflows/ci.yml
 
+  release-checks:
+    uses: ./.github/workflows/nightly.yml
+
   build:
     runs-on: ubuntu-latest
     container: rust:1-bookworm
@@ -30,7 +33,7 @@ jobs:
           if-no-files-found: error
 
   draft:
-    needs: [checks, build]
+    needs: [checks, release-checks, build]
     runs-on: ubuntu-latest
     timeout-minutes: 10
     permissions:

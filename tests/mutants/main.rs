@@ -6,7 +6,7 @@
 //!
 //! ```text
 //! cargo test --test mutants -- --ignored                                             those that the golden scripts find
-//! PLAINSONG_TIER=full cargo test --test mutants -- --ignored --nocapture             all, and the table at the end
+//! PLAINSONG_MUTANT=all cargo test --test mutants -- --ignored --nocapture            all, and the table at the end
 //! PLAINSONG_MUTANT=late-ticket cargo test --test mutants -- --ignored --nocapture    one, or a,b
 //! HUNT_SEEDS=5000 PLAINSONG_MUTANT=…                                                 with more seeds
 //! ```
@@ -19,8 +19,6 @@ mod copy;
 mod hunt;
 mod insert;
 mod list;
-#[path = "../tier/mod.rs"]
-mod tier;
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -30,11 +28,10 @@ use std::time::Instant;
 use copy::{Copy, HUNTERS, mutated};
 use hunt::{Detection, hunt};
 use list::Mutant;
-use tier::Tier;
 
 /// Seeds that a simulation tries with a bug.
 const SEEDS: u64 = 2_000;
-/// The number of seeds with a bug in the shorter test tiers.
+/// The number of seeds unless bugs are chosen.
 const SEEDS_QUICK: u64 = 150;
 /// The number of seeds that verify that the copy passes with no bug enabled.
 const SEEDS_WITHOUT_BUG: u64 = 20;
@@ -63,12 +60,11 @@ fn row(mutant: &Mutant, found: &Detection) -> String {
 fn deliberate_bugs_are_found() {
     let all = list::all(package());
     let chosen = std::env::var("PLAINSONG_MUTANT").ok();
-    let full = chosen.is_some() || Tier::chosen() == Tier::Full;
     let asked = std::env::var("HUNT_SEEDS").ok().map(|text| text.parse().expect("a number"));
-    let seeds = asked.unwrap_or(if full { SEEDS } else { SEEDS_QUICK });
+    let seeds = asked.unwrap_or(if chosen.is_some() { SEEDS } else { SEEDS_QUICK });
     let wanted = |mutant: &&Mutant| match &chosen {
-        Some(names) => names.split(',').any(|name| mutant.name == name),
-        None => full || mutant.hunter == "golden",
+        Some(names) => names == "all" || names.split(',').any(|name| mutant.name == name),
+        None => mutant.hunter == "golden",
     };
     let mutants: Vec<&Mutant> = all.iter().filter(wanted).collect();
     let last_hunter = mutants.iter().map(|mutant| hunter_of(mutant)).max().expect("there is no such bug in the list");

@@ -8,4 +8,4 @@ assert.ok(['quick', 'ci', 'full'].includes(tier), `PLAINSONG_TIER is "${tier}"; 
 
 export const IS_FULL = tier === 'full';
 /** The options of a test that is reported as skipped in the other tiers. */
-export const FULL_ONLY = { skip: !IS_FULL && 'manual: set PLAINSONG_TIER=full' };
+export const FULL_ONLY = { skip: !IS_FULL && 'nightly: set PLAINSONG_TIER=full' };

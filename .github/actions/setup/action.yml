@@ -1,5 +1,9 @@
 name: Set up
 description: Prepares a job that runs in the Debian container, after the checkout.
+inputs:
+  cache-key:
+    description: Separates the build caches of the jobs of a matrix.
+    default: ""
 runs:
   using: composite
   steps:
@@ -15,6 +19,8 @@ runs:
     # `.ci/packages` installs ntfy with it.
     - uses: mamba-org/setup-micromamba@v2
     - uses: Swatinem/rust-cache@v2
+      with:
+        key: ${{ inputs.cache-key }}
     # The cache keeps only parts of the tools in this folder.
     - run: rm -rf target/tmp
       shell: bash
