@@ -94,6 +94,8 @@ test('an open page goes on, one that is loaded is whole, and drafts and unsent m
     await page.locator('.sending', { hasText: `unsent by ${name}` }).waitFor();
     await page.locator('#message').fill(`draft of ${name}`);
   }
+  const fetchWorker = async () => (await fetch(`${ADDRESS}worker.js`)).text();
+  const oldWorker = await fetchWorker();
   let hasNewWorker = false;
   writers.cyd.context().on('serviceworker', () => (hasNewWorker = true));
   await ann.locator('#message').fill('draft of ann');
@@ -116,10 +118,13 @@ test('an open page goes on, one that is loaded is whole, and drafts and unsent m
   await talk(ann, bob);
   assert.equal(await ann.locator('.line:not(.note)').count(), said);
 
-  // Their old workers fetch the new release: for Cyd at a reload, and for Dee in a new tab.
+  // Their old workers fetch the new release: for Cyd at a reload, and for Dee, whose new tab starts from the stored copy, for a later visit.
   assert.equal((await writers.cyd.reload())?.headers()['plainsong-release'], release);
   await writers.dee.goto('about:blank');
   writers.dee = await writers.dee.context().newPage();
+  await writers.dee.goto(ADDRESS);
+  await until('the new release is stored', () => writers.dee.evaluate((cacheName) => caches.match('/', { cacheName }).then(Boolean), `plainsong ${release}`));
+  await writers.dee.goto('about:blank');
   assert.equal((await writers.dee.goto(`${ADDRESS}#ops`))?.headers()['plainsong-release'], release);
   isCut = false;
   for (const [name, page] of Object.entries(writers)) {
@@ -129,7 +134,7 @@ test('an open page goes on, one that is loaded is whole, and drafts and unsent m
   }
   assert.equal(await ann.locator('.line:not(.note)').count(), said + 2);
   await writers.cyd.evaluate(async () => void (await (await navigator.serviceWorker.ready).update()));
-  await until('the new worker has started', () => hasNewWorker);
+  if ((await fetchWorker()) !== oldWorker) await until('the new worker has started', () => hasNewWorker);
   await writers.cyd.reload();
 
   await ann.locator('#message').fill('draft of ann');
