@@ -8,10 +8,14 @@ use super::phones::is_final_refusal;
 use super::{Channel, Pager, Paging};
 use crate::sim::checkers::ensure;
 use crate::sim::checkers::model::{Model, Step};
-use crate::sim::world::Time;
+use crate::sim::world::{MS, Time};
 
 /// The number of other replicas that may try one channel of a page.
 pub const ATTEMPTS_MAX: usize = 2;
+/// The shortest time after which a leader takes a peer for silent.
+const SILENCE_MIN: Time = 200 * MS;
+/// How long a line waits in the mailbox of a running replica.
+const MAILBOX_MAX: Time = 5 * MS;
 
 /// A request to send a page, and what has become of it.
 #[derive(Clone, Debug)]
@@ -28,6 +32,8 @@ pub struct Attempt {
     pub outcomes: Vec<PageResult>,
     pub answers: Vec<AttemptEnd>,
     pub has_answer_arrived: bool,
+    /// When the answer arrived, if the leader can have stopped waiting for it by then.
+    late_answer_at: Option<Time>,
 }
 
 /// A command or a call that is running for a leader.
@@ -71,7 +77,11 @@ impl Paging {
                 self.count(if earlier == 0 { "attempts" } else { "second_attempts" });
                 let channel = channel_of(*id);
                 let own = self.find_page(from, PageId(id.page)).and_then(|page| page.outcome(channel));
-                let answered = self.attempts.iter().filter(|one| one.id == *id && one.has_answer_arrived);
+                // The leader can give up on a replica just before it reads the answer in its mailbox.
+                let is_read = |one: &Attempt| {
+                    one.has_answer_arrived && one.late_answer_at.is_none_or(|at| at + MAILBOX_MAX < now)
+                };
+                let answered = self.attempts.iter().filter(|one| one.id == *id && is_read(one));
                 let refusal =
                     answered.flat_map(|one| &one.outcomes).chain(&own).find(|outcome| is_final_refusal(outcome));
                 ensure!(Services, refusal.is_none(), "{from:?} passes on {request:?} after {refusal:?}");
@@ -90,6 +100,7 @@ impl Paging {
                     outcomes: Vec::new(),
                     answers: Vec::new(),
                     has_answer_arrived: false,
+                    late_answer_at: None,
                 });
             }
             PagingLine::Tried(id, end) => self.attempt_mut(*id, from.host).answers.push(*end),
@@ -103,7 +114,11 @@ impl Paging {
             }
             PagingLine::Setup(_) => {}
             PagingLine::Try(id, _) => self.attempt_mut(*id, to.host).receipts.push((to, now)),
-            PagingLine::Tried(id, _) => self.attempt_mut(*id, from).has_answer_arrived = true,
+            PagingLine::Tried(id, _) => {
+                let attempt = self.attempt_mut(*id, from);
+                attempt.has_answer_arrived = true;
+                attempt.late_answer_at = Some(now).filter(|_| attempt.asked_at + SILENCE_MIN < now);
+            }
         }
     }
 
