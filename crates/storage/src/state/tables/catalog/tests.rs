@@ -62,6 +62,13 @@ fn every_table_of_every_format_is_described() {
     }
 }
 
+/// The checksum is that of a state which release 0.6.0 has written.
+#[test]
+fn the_sql_of_the_released_formats_is_unchanged() {
+    let all = query_texts(&state_in(16), "SELECT sql FROM sqlite_schema WHERE sql IS NOT NULL ORDER BY name", "sql");
+    assert_eq!(crc32fast::hash(all.join(";").as_bytes()), 0xd75c_45dd);
+}
+
 #[test]
 fn every_key_and_column_is_described() {
     let state = state_in(NEWEST_FORMAT);
