@@ -165,7 +165,8 @@ describe('the previous release', { concurrency: 2 }, () => {
 
   it('is installed again, and continues with what the new build has written', async (t) => {
     const team = await startTeam(t, RELEASED);
-    const upgraded = team.cluster.replicas.slice(0, 2);
+    // Leave one replica out here as soon as these requests enable a new format.
+    const upgraded = team.cluster.replicas;
     for (const replica of upgraded) await install(team, replica, TODAY);
     const { incident } = await useReleasedFeatures(team, 'during', ['anna']);
     const page = await ring(team, '#ops');
