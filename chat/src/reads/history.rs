@@ -40,7 +40,7 @@ pub(super) fn history<S: Storage>(
         Some(name) => successors::in_page(storage, mailbox, name, page, &ids, limit)?,
         None => Vec::new(),
     };
-    let noted = if !storage.has_feature(Feature::MessageFacts) { ids.len() } else { 0 };
+    let noted = if storage.has_feature(Feature::MessageFacts) { 0 } else { ids.len() };
     Ok(render(storage, account, Some(mailbox), &ids, noted, successors, bytes_max)?)
 }
 

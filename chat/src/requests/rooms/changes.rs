@@ -177,7 +177,7 @@ impl ApplyContext<'_> {
                 let id = AccountId(self.index);
                 let newest = MessageId(0);
                 let oldest = MessageId(0);
-                let creator = (storage.has_feature(Feature::RoomOrigins)).then_some(me.id);
+                let creator = storage.has_feature(Feature::RoomOrigins).then_some(me.id);
                 let room = Room { id, name, topic: None, open: true, owner: None, creator, members: 0, newest, oldest };
                 storage.insert_room(&room)?;
                 self.enter(storage, me, room, me)?

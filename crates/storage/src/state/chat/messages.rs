@@ -101,16 +101,16 @@ impl MessageStorage for StateStore {
     }
 
     fn changed_after(&self, n: u64, limit: usize) -> Result<Vec<MessageId>, StorageError> {
-        let changes = if !self.has_feature(Feature::MessageFacts) {
-            Vec::new()
-        } else {
+        let changes = if self.has_feature(Feature::MessageFacts) {
             search_index::changes(&self.conn, n, limit)?
+        } else {
+            Vec::new()
         };
         Ok(changes.into_iter().map(|[_, id]| MessageId(id)).collect())
     }
 
     fn changes_count(&self) -> Result<u64, StorageError> {
-        if !self.has_feature(Feature::MessageFacts) { Ok(0) } else { search_index::last_change(&self.conn) }
+        if self.has_feature(Feature::MessageFacts) { search_index::last_change(&self.conn) } else { Ok(0) }
     }
 
     fn last_clock_regression(&self, id: MessageId, time: Millis) -> Result<Option<MessageId>, StorageError> {

@@ -205,7 +205,7 @@ impl PagingStorage for StateStore {
     }
 
     fn triggered_incidents(&self, room: AccountId) -> Result<Vec<Incident>, StorageError> {
-        let index = if !self.has_feature(Feature::PageResults) { "room_incidents" } else { "triggered_incidents" };
+        let index = if self.has_feature(Feature::PageResults) { "triggered_incidents" } else { "room_incidents" };
         let which = format!("INDEXED BY {index} WHERE room = ?1 AND acknowledged_by = 0 ORDER BY id");
         self.paging_rows(&INCIDENTS, &which, [Num::bound(room.0)], incident)
     }
