@@ -7,11 +7,11 @@ use plainsong_replica::replica::events::Event as ReplicaEvent;
 use plainsong_replica::replica::notifications::pushes::PushEnd;
 use plainsong_replica::replica::paging::{Page, PageId, PagePush};
 use plainsong_replica::wire::PeerLine;
-use plainsong_replica::wire::paging::PagingSetup;
+use plainsong_replica::wire::paging::{PagingLine, PagingSetup};
 
 use super::{COMMAND_ROOMS, CommandState, NTFY_URL, SERVICES};
 use crate::sim::checkers::{Channel, Pager};
-use crate::sim::world::{Event, MS, SECOND, Time, World};
+use crate::sim::world::{Event, MS, SECOND, Time, World, host_of};
 
 /// The time after which the server ends a command.
 const COMMAND_TIMEOUT: Time = 30 * SECOND;
@@ -96,12 +96,24 @@ impl World {
     pub fn observe_received_lines(&mut self, from: usize, to: usize, lines: &[PeerLine]) {
         self.hosts[to].observed.heard_at.insert(from, self.now);
         for line in lines {
-            if let PeerLine::Paging(line) = line {
-                self.checkers.paging.record_received_line(self.now, from, self.pager(to), line);
-            } else if let PeerLine::Clock(theirs) = line {
-                self.checkers.paging.record_peer_clock(self.now, self.wall_clock(to), *theirs);
+            match line {
+                // A replica forgets the rooms of a peer that is no member as soon as their link breaks.
+                PeerLine::Paging(line)
+                    if matches!(**line, PagingLine::Setup(_)) && self.is_outside_cluster(from, to) => {}
+                PeerLine::Paging(line) => {
+                    self.checkers.paging.record_received_line(self.now, from, self.pager(to), line)
+                }
+                PeerLine::Clock(theirs) => {
+                    self.checkers.paging.record_peer_clock(self.now, self.wall_clock(to), *theirs)
+                }
+                _ => {}
             }
         }
+    }
+
+    fn is_outside_cluster(&self, host: usize, seen_by: usize) -> bool {
+        let voters = self.hosts[seen_by].replica.as_ref().expect("it runs").node().voters();
+        !voters.is_empty() && voters.iter().all(|voter| host_of(voter.id) != host)
     }
 
     /// Sends a page to a push service.

@@ -7,6 +7,8 @@ use super::{Incident, Model, OrRefused, number};
 pub const KEPT_EVENTS: usize = 20;
 /// Of the other events, this many are archived, and then only acknowledgements.
 const ARCHIVED_OF_ANY_KIND: usize = 100;
+/// The number of resolved incidents in one reply.
+const LISTED_MAX: usize = 500;
 
 pub struct Event<'a> {
     /// The id of its entry.
@@ -66,8 +68,11 @@ impl Model {
             one.resolved <= now && self.rooms.had_message(one.id, now) && period.contains(&position(one))
         });
         found.sort_by_key(position);
+        let older = found.drain(..found.len().saturating_sub(LISTED_MAX)).count();
+        let next =
+            found.first().filter(|_| older > 0).map(position).map(|(time, id)| format!("{},{id}", format_time(time)));
         let lines = found.iter().rev().map(|incident| self.summarize(incident, now));
-        Ok(lines.chain([format!("ok|incidents|resolved|{}|", found.len())]).collect())
+        Ok(lines.chain([format!("ok|incidents|resolved|{}|{}", found.len(), next.unwrap_or_default())]).collect())
     }
 
     /// Returns `None` for a partial timeline.
