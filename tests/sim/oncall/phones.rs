@@ -138,7 +138,7 @@ impl World {
         })
     }
 
-    /// The others may know nothing of a page whose sender has died before it could log the receipt.
+    /// The others may know nothing of a page whose sender has died before it could log the receipt. Wrong clocks can expire a page early.
     fn must_stop_ringing(&self, at: usize) -> bool {
         let model = &self.checkers.model;
         let one = &self.services.notifications[at];
@@ -148,7 +148,8 @@ impl World {
         let incidents = one.incidents();
         let sent = self.checkers.paging.committed_before(one.sent_at);
         let is_logged = model.contacts.ringing.iter().any(|(.., receipt)| receipt.parse() == Ok(at));
-        (is_logged || self.hosts[one.sender.0].life == one.sender.1)
+        let has_expired = model.contacts.expired.iter().any(|(page, _)| page.incidents == incidents);
+        (is_logged || !has_expired && self.hosts[one.sender.0].life == one.sender.1)
             && incidents.iter().all(|id| model.was_answered_since(*id, sent))
     }
 }

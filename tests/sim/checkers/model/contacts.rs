@@ -34,6 +34,8 @@ pub struct Contacts {
     pub owners: BTreeMap<String, BTreeSet<u64>>,
     /// Each `ringing` entry, as its page and its receipt.
     pub ringing: Vec<(PhonePage, String)>,
+    /// Those that were taken from `ringing`, because the time of a later entry was past their hour.
+    pub expired: Vec<(PhonePage, String)>,
     /// The page of each `acknowledged` entry.
     pub taps: Vec<PhonePage>,
 }
@@ -174,10 +176,13 @@ impl Model {
     pub(super) fn phone_entry(&mut self, entry: Applying, args: &str) -> OrRefused<Expected> {
         let fields: Vec<&str> = args.split('|').collect();
         let page = PhonePage::parse(fields[1]);
-        match fields[0] {
-            "acknowledged" => return self.apply_tap(entry, &page),
-            "ringing" => self.contacts.ringing.push((page, fields[3].to_owned())),
-            _ => {}
+        if fields[0] == "acknowledged" {
+            return self.apply_tap(entry, &page);
+        }
+        let Contacts { ringing, expired, .. } = &mut self.contacts;
+        expired.extend(ringing.extract_if(.., |(page, _)| page.expires <= entry.time));
+        if fields[0] == "ringing" {
+            ringing.push((page, fields[3].to_owned()));
         }
         Ok(Expected::Noted)
     }
