@@ -133,8 +133,8 @@ pub struct Paging {
     turns: Vec<Time>,
     /// The lowest and the highest error that any clock has had, in milliseconds.
     clock_errors: Option<(i64, i64)>,
-    /// The lowest error of a peer's clock on its arrival at a replica that may use it in place of its own.
-    adopted_clock_error: Option<i64>,
+    /// The lowest error of a peer's clock on its arrival at a replica.
+    received_clock_error: Option<i64>,
     commits: BTreeMap<u64, Commit>,
     /// Whether the replicas have Web Push.
     pub has_pushes: bool,

@@ -103,9 +103,7 @@ impl World {
                 PeerLine::Paging(line) => {
                     self.checkers.paging.record_received_line(self.now, from, self.pager(to), line)
                 }
-                PeerLine::Clock(theirs) => {
-                    self.checkers.paging.record_peer_clock(self.now, self.wall_clock(to), *theirs)
-                }
+                PeerLine::Clock(theirs) => self.checkers.paging.record_peer_clock(self.now, *theirs),
                 _ => {}
             }
         }

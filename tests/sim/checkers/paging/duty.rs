@@ -17,18 +17,20 @@ const SKEW_MAX: u64 = 2_000;
 
 impl Paging {
     /// Records that the reading `theirs` of a peer's clock arrives at a replica. It is behind by the time that it has travelled.
-    pub fn record_peer_clock(&mut self, now: Time, own: u64, theirs: u64) {
-        if own.abs_diff(theirs) > SKEW_MAX {
-            let error = theirs.cast_signed() - true_clock_at(now) - 1;
-            self.adopted_clock_error = Some(self.adopted_clock_error.map_or(error, |lowest| lowest.min(error)));
-        }
+    pub fn record_peer_clock(&mut self, now: Time, theirs: u64) {
+        let error = theirs.cast_signed() - true_clock_at(now) - 1;
+        self.received_clock_error = Some(self.received_clock_error.map_or(error, |lowest| lowest.min(error)));
     }
 
     /// Returns what clocks can have shown from a time until now.
     pub fn clocks_since(&self, time: Time) -> RangeInclusive<u64> {
-        let adopted =
-            self.adopted_clock_error.map_or(u64::MAX, |error| u64::try_from(true_clock_at(time) + error).unwrap_or(0));
-        self.clocks_at(time).0.min(adopted)..=self.clocks_at(self.now()).1
+        let (earliest, latest) = self.clocks_at(time);
+        let received = self
+            .received_clock_error
+            .map_or(earliest, |error| u64::try_from(true_clock_at(time) + error).unwrap_or(0))
+            .min(earliest);
+        let can_be_used = latest - received > SKEW_MAX;
+        (if can_be_used { received } else { earliest })..=self.clocks_at(self.now()).1
     }
 
     fn clocks_since_entry(&self, id: u64) -> RangeInclusive<u64> {
