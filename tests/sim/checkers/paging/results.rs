@@ -163,7 +163,10 @@ impl Paging {
         let (asked, others): (Vec<usize>, Vec<usize>) = (0..self.turns.len())
             .filter(|host| *host != leader)
             .partition(|host| attempts.iter().any(|one| one.host == *host));
-        for host in asked {
+        // A process that leads again sends the page anew, and awaits no answer from its earlier term.
+        let term = attempts.iter().map(|one| one.id.term).max();
+        let is_awaited = |host: &usize| attempts.iter().any(|one| one.host == *host && Some(one.id.term) == term);
+        for host in asked.into_iter().filter(is_awaited) {
             let mut answers = attempts.iter().filter(|one| one.host == host).flat_map(|one| &one.answers);
             if answers.all(|answer| *answer == AttemptEnd::Ran(PageResult::Accepted)) {
                 self.untried.push(untried(vec![host], 1));
