@@ -163,7 +163,7 @@ impl Paging {
         let (asked, others): (Vec<usize>, Vec<usize>) = (0..self.turns.len())
             .filter(|host| *host != leader)
             .partition(|host| attempts.iter().any(|one| one.host == *host));
-        // A process that leads again sends the page anew, and awaits no answer from its earlier term.
+        // A re-elected leader sends the page again, and ignores the attempts of its previous term.
         let term = attempts.iter().map(|one| one.id.term).max();
         let is_awaited = |host: &usize| attempts.iter().any(|one| one.host == *host && Some(one.id.term) == term);
         for host in asked.into_iter().filter(is_awaited) {
