@@ -29,9 +29,10 @@ title="Incident $id in $room"
 text=$(sed "s/$(printf '\342\200\250')/\\n/g")
 
 # Every user of this host can see a command line, so curl reads the secrets and the text from pipes. The title is encoded as in RFC 2047,
-# because the name of a room need not be ASCII.
+# because the name of a room need not be ASCII. The link is a button, because `Click` would remove the notification while Android
+# keeps sounding its alarm.
 answer=$(printf '%s' "$text" | curl --disable --silent --show-error --connect-timeout 7 --max-time 25 --write-out ' (status %{http_code})' \
-    --header "Title: =?UTF-8?B?$(printf '%s' "$title" | base64 | tr -d '\n')?=" --header "Click: $link" \
+    --header "Title: =?UTF-8?B?$(printf '%s' "$title" | base64 | tr -d '\n')?=" ${link:+--header "Actions: view, Open, $link"} \
     --header 'Priority: 5' --header 'Tags: rotating_light' --data-binary @- --config /dev/fd/3 3<<END
 url = "${server%/}/$topic"
 $authorization

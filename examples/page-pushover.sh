@@ -38,3 +38,4 @@ data-urlencode = "user=$user"
 END
 )
 case $answer in *'(status 2'??')') ;; *) fail "Pushover refused the page: $answer" ;; esac
+case $answer in *'no active devices'*) fail "$account has no active device at Pushover: $answer" ;; esac

@@ -110,6 +110,7 @@ fn ntfy(request: &Request) -> Result<Delivery, &'static str> {
     require((1..=64).contains(&topic.len()) && topic.bytes().all(is_allowed), "there is no such topic")?;
     require(request.header("authorization") == format!("Bearer {NTFY_TOKEN}"), "the token is wrong")?;
     require(["5", "max", "urgent"].contains(&request.header("priority")), "the priority is not the highest")?;
+    require(request.header("click").is_empty(), "a click leaves the alarm sounding")?;
     require(request.body.len() <= 4096, "the message is too long")?;
     let title = request.header("title").strip_prefix("=?UTF-8?B?").and_then(|rest| rest.strip_suffix("?="));
     let title = title.and_then(|encoded| String::from_utf8(Base64::decode_vec(encoded).ok()?).ok());
@@ -117,7 +118,7 @@ fn ntfy(request: &Request) -> Result<Delivery, &'static str> {
         recipient: topic.to_owned(),
         title: title.ok_or("the title is not encoded as in RFC 2047")?,
         text: request.body.clone(),
-        link: request.header("click").to_owned(),
+        link: request.header("actions").strip_prefix("view, Open, ").unwrap_or_default().to_owned(),
     })
 }
 
@@ -179,6 +180,7 @@ struct Run<'a> {
     is_from_windows: bool,
     /// The status with which the mock answers a valid request.
     status: u16,
+    answer: &'a str,
 }
 
 const USUAL: Run<'_> = Run {
@@ -191,6 +193,7 @@ const USUAL: Run<'_> = Run {
     directory: "# The team\nother wrong\n10 VALUE\nanna VALUE\n-v VALUE\n../a/b VALUE\njürgen VALUE\nblank\n",
     is_from_windows: false,
     status: 200,
+    answer: "{}",
 };
 
 /// The results of one run of a script.
@@ -204,10 +207,10 @@ struct Outcome {
 }
 
 /// Answers one request. Returns what was delivered.
-fn serve(listener: &TcpListener, service: &Service, status: u16) -> Option<Delivery> {
+fn serve(listener: &TcpListener, service: &Service, run: Run<'_>) -> Option<Delivery> {
     let (mut stream, _) = listener.accept().expect("the test connects if the script does not");
     let verdict = (service.mock)(&Request::read(&stream)?);
-    let (status, body) = verdict.as_ref().map_or_else(|reason| (400, *reason), |_| (status, "{}"));
+    let (status, body) = verdict.as_ref().map_or_else(|reason| (400, *reason), |_| (run.status, run.answer));
     write!(stream, "HTTP/1.1 {status} Status\r\nContent-Length: {}\r\n\r\n{body}", body.len()).expect("curl waits");
     verdict.ok()
 }
@@ -237,7 +240,7 @@ fn page(service: &Service, run: Run<'_>) -> Outcome {
     command.env_clear().env("ONCALL_ENV", folder.join("oncall.env"));
     command.env("PATH", env::var("PATH").expect("it is set"));
     let (output, delivery) = thread::scope(|scope| {
-        let mock = scope.spawn(|| serve(&listener, service, run.status));
+        let mock = scope.spawn(|| serve(&listener, service, run));
         let output = command.output();
         // This ends the mock if the script has sent nothing.
         drop(TcpStream::connect(address));
@@ -375,4 +378,11 @@ fn a_page_that_is_not_accepted_fails_with_the_cause() {
         assert!(why.contains(name) && why.ends_with("/oncall.env\n"), "{why}");
     }
     assert!(failure(&TWILIO, Run { account: "other", ..USUAL }).contains("must be a + and digits"));
+}
+
+#[test]
+fn a_pushover_user_without_a_device_is_a_failure() {
+    let answer = r#"{"info":"no active devices to send to","status":1}"#;
+    let outcome = page(&PUSHOVER, Run { answer, ..USUAL });
+    assert!(outcome.result.is_err_and(|error| error.contains("anna has no active device")));
 }
