@@ -241,3 +241,25 @@ fn a_peer_of_the_earlier_release_is_skipped() {
     let id = finish();
     assert_eq!(team.incidents(), [format!("{id} triggered")]);
 }
+
+#[test]
+#[ignore = "slow"]
+fn in_primary_backup_no_replica_is_healthy_while_one_is_frozen() {
+    let _turn = together();
+    let mut cluster = with_web_ports("replication: primary-backup");
+    let leader = cluster.await_leader().expect("a leader");
+    let await_all = |cluster: &Cluster, status| {
+        for id in cluster.running() {
+            await_health(web(cluster, id), status);
+        }
+    };
+    for frozen in [leader % 3 + 1, leader] {
+        cluster.pause(frozen).expect("it runs");
+        await_all(&cluster, 503);
+        cluster.resume(frozen).expect("it is paused");
+        await_all(&cluster, 200);
+    }
+    cluster.kill(leader).expect("it runs");
+    cluster.await_leader().expect("the crash is proven");
+    await_all(&cluster, 200);
+}

@@ -22,6 +22,8 @@ pub const BACKUP_DETAIL: &str = "backup";
 /// The number of election timeouts without a leader after which a starting replica counts as waiting for other replicas or the operator. An
 /// election takes one or two.
 const ELECTIONS_MAX: u32 = 10;
+/// How long a silent voter may hold up a healthy replica. One that has crashed is left out sooner.
+const BLOCKED_MAX: Duration = Duration::from_secs(1);
 
 /// The name of the `detail` lines that say what is wrong with paging in a room.
 pub const PAGING_DETAIL: &str = "paging";
@@ -198,6 +200,11 @@ impl HealthCheck<'_> {
         if let Some(lost) = self.cx.cluster.out_of_contact(self.now) {
             let is_long = lost >= self.cx.settings.request_timeout || !self.cx.cluster.was_in_contact;
             return is_long.then(|| format!("no leader for {:.1} s", lost.as_secs_f64()));
+        }
+        if let Some((id, _)) = self.cx.cluster.blocking_voter.filter(|(_, since)| *since + BLOCKED_MAX <= self.now) {
+            return Some(format!(
+                "replica {id} does not answer, and in `primary-backup` mode every request waits for it"
+            ));
         }
         if !self.knows_lag(status) {
             return Some("this replica is catching up".to_owned());

@@ -48,6 +48,7 @@ impl Replica {
     }
 
     fn tick(&mut self) {
+        self.cx.cluster.track_blocking_voter(self.cx.now.at);
         self.disks.tick(&mut self.cx, &mut self.clients.registry);
         self.leadership.hand_over_if_disk_slow(&mut self.cx, &self.disks.times);
         if self.leadership.campaign_delay.take_delayed() && self.cx.cluster.reachable_leader().is_none() {

@@ -11,6 +11,9 @@ use crate::replica::network::lag::LagTracker;
 use crate::replica::network::map::LinkMap;
 use crate::wire::ReplicaReport;
 
+/// A leader that has sent nothing for this long hangs, because it sends its clock every second.
+const LEADER_SILENCE_MAX: Duration = Duration::from_secs(2);
+
 /// One replica's view of the cluster.
 #[derive(Debug)]
 pub struct Cluster {
@@ -25,6 +28,8 @@ pub struct Cluster {
     reports: BTreeMap<ReplicaId, ReplicaReport>,
     /// The time since which there has been no leader to send requests to, or `None` while there is one.
     contact_lost: Option<Instant>,
+    /// In `primary-backup` mode, a silent voter for which every write waits, and since when there has been one.
+    pub blocking_voter: Option<(ReplicaId, Instant)>,
     /// Whether this process has ever had a leader to send requests to.
     pub was_in_contact: bool,
     pub disks: DiskConditions,
@@ -84,6 +89,7 @@ impl Cluster {
             links: PeerLinks::default(),
             reports: BTreeMap::new(),
             contact_lost: Some(now),
+            blocking_voter: None,
             was_in_contact: false,
             host_details: BTreeMap::new(),
             disks: DiskConditions::default(),
@@ -235,6 +241,18 @@ impl Cluster {
             Some(report) if follows => report.up,
             _ => self.links.is_up(id),
         }
+    }
+
+    /// Updates [`Self::blocking_voter`].
+    pub fn track_blocking_voter(&mut self, now: Instant) {
+        let leader = self.reachable_leader();
+        // The last report of a leader that hangs still says that it is up.
+        let hangs =
+            |id| Some(id) == leader && self.links.last_line_at(id).is_some_and(|at| at + LEADER_SILENCE_MAX < now);
+        let is_blocking =
+            |id: &ReplicaId| self.mode == Mode::PrimaryBackup && leader.is_some() && (!self.is_up(*id) || hangs(*id));
+        let since = self.blocking_voter.map_or(now, |(_, since)| since);
+        self.blocking_voter = self.voters.iter().map(|voter| voter.id).find(is_blocking).map(|id| (id, since));
     }
 
     // --- disks -------------------------------------------------------------------------------------------------
