@@ -137,6 +137,9 @@ features! {
     Backpressure = 16,
     /// The mailbox of a room has no index by name.
     UnindexedRooms = 16,
+
+    /// The requests about an alert count in the order of their arrival, even if one has waited through a stall.
+    ArrivalOrder = 17,
 }
 
 #[cfg(test)]

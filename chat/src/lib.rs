@@ -143,6 +143,7 @@ pub use storage::retention::{AgreedTime, Delivery, RetentionStorage};
 pub use storage::rooms::RoomStorage;
 pub use storage::subscriptions::{Subscribed, SubscriptionStorage};
 pub use storage::tickets::TicketStorage;
+pub use types::arrival::{AlertArrivals, Arrival};
 pub use types::contact::{Contact, ContactMethod, ContactState, Contacts, PhoneKey, PhoneLedger, ServiceId};
 pub use types::duty::{Duty, Hold, HoldReason, Maintenance};
 pub use types::fact::{Choice, Fact, Facts, Level, Reaction};

@@ -248,6 +248,9 @@ pub const RINGING_PAGES_MAX: usize = 256;
 /// The number of resolved incidents whose records a room keeps.
 pub const RESOLVED_RECORDS_MAX: usize = 1_000;
 
+/// The number of alerts in a room whose last requests are remembered, to put late ones in order.
+pub const ORDERED_ALERTS_MAX: usize = 2_500;
+
 /// The number of triggers, and of resolves, whose copies are recognised for each alert.
 pub const SEEN_NOTIFICATIONS_MAX: usize = 8;
 

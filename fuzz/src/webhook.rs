@@ -132,7 +132,7 @@ impl Post<'_> {
         let routing = pagerduty::routing_key(self.body)?;
         check_login(&routing.sender);
         let event = Event::parse(self.body, text_bytes_max(self.line_bytes), &self.key)?;
-        let request = self.parse_request(&event.request(&self.key, &routing.room.unwrap_or_else(room_of_keys)));
+        let request = self.parse_request(&event.request(&self.key, &routing.room.unwrap_or_else(room_of_keys), None));
         assert!(matches!(request, Request::Change(Change::Paging(_) | Change::Monitor(_))), "{request:?}");
         let response: Value = serde_json::from_slice(event.success().body()).expect("the response is JSON");
         assert!(response["dedup_key"].is_string() || response["dedup_key"].is_number(), "{response}");
@@ -154,7 +154,7 @@ impl Post<'_> {
             });
         assert_eq!(whole, cut);
         assert!(whole.len() <= text_bytes, "{whole:?}");
-        self.parse_request(&ping.request(&self.key, &routing.room.unwrap_or_else(room_of_keys), &whole));
+        self.parse_request(&ping.request(&self.key, &routing.room.unwrap_or_else(room_of_keys), &whole, None));
         Ok(())
     }
 

@@ -36,6 +36,7 @@ mod oncall;
 mod oncall_http;
 mod oncall_notifications;
 mod oncall_relay;
+mod oncall_stalls;
 mod oncall_upgrade;
 mod outages;
 mod ownership;

@@ -1,7 +1,7 @@
 //! The storage of the records of incidents, and of the condition of each room's paging.
 
 use super::base::StorageBase;
-use crate::{AccountId, AlertId, Duty, IncidentRecord, MessageId, PagingCondition};
+use crate::{AccountId, AlertArrivals, AlertId, Duty, IncidentRecord, MessageId, PagingCondition};
 
 /// Stores what log format 16 adds to paging. Before that format, reads find nothing, and nothing may be written. All of it is deleted with
 /// its room, and a room id that is passed must be that of an existing room.
@@ -20,6 +20,15 @@ pub trait PagingRecordStorage: StorageBase {
 
     /// Removes the records of the room's resolved incidents, except for the last `keep` by time of resolution, and then by id.
     fn trim_incident_records(&mut self, room: AccountId, keep: usize) -> Result<(), Self::Error>;
+
+    /// Returns what was last said about an alert. There is nothing before [`crate::Feature::ArrivalOrder`].
+    fn alert_arrivals(&self, room: AccountId, alert: AlertId) -> Result<Option<AlertArrivals>, Self::Error>;
+
+    /// Stores what was last said about an alert.
+    fn set_alert_arrivals(&mut self, arrivals: &AlertArrivals) -> Result<(), Self::Error>;
+
+    /// Removes the arrivals of the room's alerts, except for the `keep` with the highest versions. No two have the same version.
+    fn trim_alert_arrivals(&mut self, room: AccountId, keep: usize) -> Result<(), Self::Error>;
 
     /// Returns the duty of a room, or the default if none is stored.
     fn duty(&self, room: AccountId) -> Result<Duty, Self::Error>;

@@ -28,7 +28,7 @@ pub struct IncidentRecord {
 }
 
 /// Identifies an alert in its room, across incidents.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct AlertId {
     /// The sender of the deduplication key, or the room for a job heartbeat.
     pub owner: AccountId,

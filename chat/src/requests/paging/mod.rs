@@ -14,6 +14,7 @@
 
 pub(crate) mod actions;
 mod archives;
+mod arrival_order;
 pub(crate) mod contacts;
 pub(crate) mod events;
 pub(crate) mod handoffs;

@@ -3,6 +3,7 @@
 //! ```text
 //! monitor|7301|1798513200000||35|#ops||db1||FIRING HostDown     fingerprint, time, timeout, and the request
 //! monitor||||severity=critical|35|#ops||db1||down               a severity, if there is one, precedes the request
+//! monitor||||arrival=7.90.1500.1500.1.0|38|#ops|db1             and so does an `Arrival`
 //! ```
 //!
 //! A monitor sends each notification to several replicas, and repeats it. The state recognises the copies, because only the state knows
@@ -11,6 +12,7 @@
 use std::fmt::{self, Write};
 
 use super::actions::{IncidentSelector, JobAction};
+use super::arrival_order::{self, Timing};
 use super::request::{OrEmpty, PagingRequest, optional};
 use super::{notices, records};
 use crate::grammar::number;
@@ -19,8 +21,8 @@ use crate::requests::change::Rule;
 use crate::requests::integrations::access::{PAGING, room_for};
 use crate::rules::{ApplyContext, OrRefused};
 use crate::{
-    AccountId, Dedup, ErrCode, Feature, IncidentRecord, Millis, Name, OkLine, Outcome, Principal, Quota, Refusal,
-    Severity, Storage, TimeSpan, split_field,
+    AccountId, Arrival, Dedup, ErrCode, Feature, IncidentRecord, Millis, Name, OkLine, Outcome, Principal, Quota,
+    Refusal, Severity, Storage, TimeSpan, split_field,
 };
 
 /// The op of a [`MonitorRequest`].
@@ -46,6 +48,7 @@ pub(crate) struct MonitorDetails {
     /// The timeout that a job's failure gives to its heartbeat.
     timeout: Option<TimeSpan>,
     severity: Option<Severity>,
+    arrival: Option<Arrival>,
 }
 
 impl MonitorDetails {
@@ -56,17 +59,51 @@ impl MonitorDetails {
         let (time, args) = split_field(args)?;
         let (timeout, request) = split_field(args)?;
         let (severity, request) = request.strip_prefix("severity=").map_or(Some(("", request)), split_field)?;
+        let (arrival, request) = request.strip_prefix("arrival=").map_or(Some(("", request)), split_field)?;
         let details = Self {
             fingerprint: optional(fingerprint, storable)?,
             time: optional(time, storable)?.map(Millis),
             timeout: optional(timeout, TimeSpan::parse)?,
             severity: optional(severity, Severity::parse)?,
+            arrival: optional(arrival, Arrival::parse)?,
         };
         Some((details, request))
     }
 }
 
 impl MonitorRequest {
+    /// Returns the feature that the log needs for this request.
+    pub fn feature(&self) -> Feature {
+        if self.details.arrival.is_some() { Feature::ArrivalOrder } else { Feature::IncidentRecords }
+    }
+
+    fn perform<S: Storage>(
+        &self,
+        storage: &mut S,
+        me: &Principal,
+        entry: &mut ApplyContext<'_>,
+        room: AccountId,
+    ) -> OrRefused<Outcome, S> {
+        let outcome = match (&*self.request, self.details.fingerprint) {
+            (PagingRequest::Trigger { dedup: Some(dedup), .. }, Some(fingerprint)) => {
+                self.trigger(storage, me, entry, (room, dedup), fingerprint)?
+            }
+            (PagingRequest::Resolve(IncidentSelector::Dedup(_, dedup)), Some(fingerprint)) => {
+                self.resolve(storage, me, entry, (room, dedup), fingerprint)?
+            }
+            _ => self.apply_with_severity(storage, me, entry, room)?,
+        };
+        // A failure must page even if its timeout is too short, so that is not a reason to refuse it.
+        if let PagingRequest::Heartbeat { name, action: JobAction::Fail(_), .. } = &*self.request
+            && let Some(timeout) = self.details.timeout.as_ref().filter(|timeout| entry.allows_duration(timeout))
+            && let Some(mut heartbeat) = storage.job_heartbeat(room, name)?
+        {
+            heartbeat.timeout = timeout.clone();
+            storage.set_job_heartbeat(&heartbeat)?;
+        }
+        Ok(outcome)
+    }
+
     /// Applies the inner request, and gives the severity to the incident that it has opened or repeated.
     fn apply_with_severity<S: Storage>(
         &self,
@@ -75,7 +112,7 @@ impl MonitorRequest {
         entry: &mut ApplyContext<'_>,
         room: AccountId,
     ) -> OrRefused<Outcome, S> {
-        let outcome = self.request.apply(storage, me, entry)?;
+        let outcome = self.request.perform(storage, me, entry)?;
         let Some((severity, room_name)) = self.details.severity.as_ref().zip(self.request.room()) else {
             return Ok(outcome);
         };
@@ -145,7 +182,7 @@ impl MonitorRequest {
                 return Ok(Outcome::Counted(0));
             }
         }
-        self.request.apply(storage, me, entry)
+        self.request.perform(storage, me, entry)
     }
 }
 
@@ -176,10 +213,13 @@ impl Rule for Box<MonitorRequest> {
     }
 
     fn write(&self, out: &mut impl Write) -> fmt::Result {
-        let MonitorDetails { fingerprint, time, timeout, severity } = &self.details;
+        let MonitorDetails { fingerprint, time, timeout, severity, arrival } = &self.details;
         write!(out, "{MONITOR}|{}|{}|{}|", OrEmpty(fingerprint), OrEmpty(&time.map(|time| time.0)), OrEmpty(timeout))?;
         if let Some(severity) = severity {
             write!(out, "severity={severity}|")?;
+        }
+        if let Some(arrival) = arrival {
+            write!(out, "arrival={arrival}|")?;
         }
         self.request.write(out)
     }
@@ -198,23 +238,11 @@ impl Rule for Box<MonitorRequest> {
             return self.request.apply(storage, me, entry);
         };
         let room = room_for(storage, me.id, room, PAGING)?.id;
-        let outcome = match (&*self.request, self.details.fingerprint) {
-            (PagingRequest::Trigger { dedup: Some(dedup), .. }, Some(fingerprint)) => {
-                self.trigger(storage, me, entry, (room, dedup), fingerprint)?
-            }
-            (PagingRequest::Resolve(IncidentSelector::Dedup(_, dedup)), Some(fingerprint)) => {
-                self.resolve(storage, me, entry, (room, dedup), fingerprint)?
-            }
-            _ => self.apply_with_severity(storage, me, entry, room)?,
-        };
-        // A failure must page even if its timeout is too short, so that is not a reason to refuse it.
-        if let PagingRequest::Heartbeat { name, action: JobAction::Fail(_), .. } = &*self.request
-            && let Some(timeout) = self.details.timeout.as_ref().filter(|timeout| entry.allows_duration(timeout))
-            && let Some(mut heartbeat) = storage.job_heartbeat(room, name)?
-        {
-            heartbeat.timeout = timeout.clone();
-            storage.set_job_heartbeat(&heartbeat)?;
-        }
+        self.request.check_duration::<S>(entry)?;
+        let timing = Timing { arrival: self.details.arrival, monitor_time: self.details.time };
+        let outcome = arrival_order::apply(storage, me, entry, &self.request, timing, |storage, entry| {
+            self.perform(storage, me, entry, room)
+        })?;
         notices::register_monitor(storage, room, me.id)?;
         Ok(outcome)
     }

@@ -12,9 +12,14 @@ const FLAPPING_INCIDENTS: u64 = 3;
 const QUIET_MILLIS: u64 = 60 * 60 * 1_000;
 
 pub(super) fn alert_id(owner: AccountId, key: &str) -> AlertId {
+    AlertId { owner, hash: hash_text(key) }
+}
+
+/// Returns a hash below 2^63.
+pub(super) fn hash_text(text: &str) -> u64 {
     let mut hash = Fnv1a::new();
-    hash.write_str(key).expect("writing to a digest cannot fail");
-    AlertId { owner, hash: hash.0 >> 1 }
+    hash.write_str(text).expect("writing to a digest cannot fail");
+    hash.0 >> 1
 }
 
 fn new_record(incident: &Incident) -> IncidentRecord {

@@ -11,6 +11,7 @@
 use std::fmt::{self, Display, Write};
 
 use super::actions::{Alert, IncidentSelector, JobAction, PagingSetting, Period, Until};
+use super::arrival_order::{self, Timing};
 use super::{incidents, job_heartbeats, schedules};
 use crate::grammar::number;
 use crate::limits::{
@@ -105,6 +106,36 @@ impl PagingRequest {
                 duration.as_ref()
             }
             _ => None,
+        }
+    }
+
+    pub(super) fn check_duration<S: Storage>(&self, entry: &ApplyContext<'_>) -> OrRefused<(), S> {
+        let is_allowed = self.duration().is_none_or(|duration| entry.allows_duration(duration));
+        if is_allowed { Ok(()) } else { Err(Refused(ErrCode::BadRequest)) }
+    }
+
+    /// Carries out a request that has passed [`Self::check_duration`], whenever it has arrived.
+    pub(super) fn perform<S: Storage>(
+        &self,
+        storage: &mut S,
+        me: &Principal,
+        entry: &mut ApplyContext<'_>,
+    ) -> OrRefused<Outcome, S> {
+        match self {
+            Self::Set { room, setting } => schedules::set(storage, entry, me, room, setting),
+            Self::Override { room, name, period } => {
+                schedules::change_overrides(storage, entry, me, room, name, period.as_ref())
+            }
+            Self::Trigger { room, only, dedup, alert } => {
+                let plan = incidents::check_trigger(storage, me, room, only.as_ref(), dedup.as_ref())?;
+                incidents::trigger(storage, entry, me, plan, alert)
+            }
+            Self::Acknowledge { which, duration } => {
+                incidents::acknowledge(storage, entry, me, which, duration.as_ref())
+            }
+            Self::Escalate(id) => incidents::escalate(storage, entry, me, *id),
+            Self::Resolve(which) => incidents::resolve(storage, entry, me, which),
+            Self::Heartbeat { room, name, action } => job_heartbeats::apply(storage, entry, me, room, name, action),
         }
     }
 }
@@ -211,27 +242,10 @@ impl Rule for Box<PagingRequest> {
         me: &Principal,
         entry: &mut ApplyContext<'_>,
     ) -> OrRefused<Outcome, S> {
-        if self.duration().is_some_and(|duration| !entry.allows_duration(duration)) {
-            return Err(Refused(ErrCode::BadRequest));
-        }
-        match &**self {
-            PagingRequest::Set { room, setting } => schedules::set(storage, entry, me, room, setting),
-            PagingRequest::Override { room, name, period } => {
-                schedules::change_overrides(storage, entry, me, room, name, period.as_ref())
-            }
-            PagingRequest::Trigger { room, only, dedup, alert } => {
-                let plan = incidents::check_trigger(storage, me, room, only.as_ref(), dedup.as_ref())?;
-                incidents::trigger(storage, entry, me, plan, alert)
-            }
-            PagingRequest::Acknowledge { which, duration } => {
-                incidents::acknowledge(storage, entry, me, which, duration.as_ref())
-            }
-            PagingRequest::Escalate(id) => incidents::escalate(storage, entry, me, *id),
-            PagingRequest::Resolve(which) => incidents::resolve(storage, entry, me, which),
-            PagingRequest::Heartbeat { room, name, action } => {
-                job_heartbeats::apply(storage, entry, me, room, name, action)
-            }
-        }
+        self.check_duration::<S>(entry)?;
+        arrival_order::apply(storage, me, entry, self, Timing::default(), |storage, entry| {
+            self.perform(storage, me, entry)
+        })
     }
 
     fn refusal(&self, code: ErrCode) -> Refusal {

@@ -1,5 +1,6 @@
 //! The rules that end the steps of incidents, record the results of their pages, and start the following steps.
 
+use super::arrival_order;
 use super::records::{self, advance_round};
 use crate::limits::{INCIDENT_STEPS_MAX, RECENT_PAGES_MAX};
 use crate::rules::ApplyContext;
@@ -82,6 +83,9 @@ pub(super) fn end<S: Storage>(
             Some(incident) => Some(end_step(storage, entry, room, &paging, report, incident)?),
             None => record_late_result(storage, entry, room, report, *step)?,
         };
+        if let Some(record) = record.as_ref().filter(|_| is_accepted || !report.is_listed) {
+            arrival_order::resolve_if_over(storage, entry, room, record)?;
+        }
         // Any member can page somebody who has no phone, which says nothing about the room.
         changes_condition |= record.is_some_and(|record| is_accepted || !record.is_named);
     }

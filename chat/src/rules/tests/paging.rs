@@ -1,5 +1,6 @@
 //! The rules of incidents, overrides and job heartbeats, and of the entries with which the leader ends their timers.
 
+mod arrival_order;
 mod copies;
 mod duty;
 mod integrations;

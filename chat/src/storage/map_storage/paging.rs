@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::{MapResult, MapStorage};
 use crate::{
-    AccountId, AlertId, Dedup, Duty, Incident, IncidentRecord, JobHeartbeat, JobName, MessageId, Millis,
+    AccountId, AlertArrivals, AlertId, Dedup, Duty, Incident, IncidentRecord, JobHeartbeat, JobName, MessageId, Millis,
     PagingCondition, PagingRecordStorage, PagingStorage, RoomPaging, TimerSummary,
 };
 
@@ -15,6 +15,7 @@ pub(super) struct Paging {
     incidents: BTreeMap<MessageId, Incident>,
     heartbeats: BTreeMap<(AccountId, JobName), JobHeartbeat>,
     records: BTreeMap<MessageId, IncidentRecord>,
+    arrivals: BTreeMap<(AccountId, AlertId), AlertArrivals>,
     duties: BTreeMap<AccountId, Duty>,
     conditions: BTreeMap<AccountId, PagingCondition>,
 }
@@ -24,6 +25,7 @@ impl Paging {
         self.rooms.remove(&room);
         self.duties.remove(&room);
         self.conditions.remove(&room);
+        self.arrivals.retain(|_, arrivals| arrivals.room != room);
         self.records.retain(|_, record| record.room != room);
         self.incidents.retain(|_, incident| incident.room != room);
         self.heartbeats.retain(|_, heartbeat| heartbeat.room != room);
@@ -152,6 +154,24 @@ impl PagingRecordStorage for MapStorage {
         resolved.sort_unstable();
         for (_, id) in resolved.iter().rev().skip(keep) {
             self.paging.records.remove(id);
+        }
+        Ok(())
+    }
+
+    fn alert_arrivals(&self, room: AccountId, alert: AlertId) -> MapResult<Option<AlertArrivals>> {
+        Ok(self.paging.arrivals.get(&(room, alert)).cloned())
+    }
+
+    fn set_alert_arrivals(&mut self, arrivals: &AlertArrivals) -> MapResult<()> {
+        self.paging.arrivals.insert((arrivals.room, arrivals.alert), arrivals.clone());
+        Ok(())
+    }
+
+    fn trim_alert_arrivals(&mut self, room: AccountId, keep: usize) -> MapResult<()> {
+        let of_room = self.paging.arrivals.values().filter(|one| one.room == room);
+        let by_version: BTreeMap<u64, AlertId> = of_room.map(|one| (one.version, one.alert)).collect();
+        for alert in by_version.into_values().rev().skip(keep) {
+            self.paging.arrivals.remove(&(room, alert));
         }
         Ok(())
     }

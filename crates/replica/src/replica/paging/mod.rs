@@ -35,6 +35,7 @@ use chat::{
 };
 use plainsong_consensus::Term;
 
+use crate::machine::format_of;
 use crate::replica::fair_use::user::User;
 use crate::replica::tasks::{Consistency, LeaderTask, TaskReply};
 use crate::wire::paging::PageRequest;
@@ -297,7 +298,9 @@ impl LeaderTask for Pager {
             let now = now(cx);
             if leading.has_rooms {
                 // A new format needs all replicas, and the next alert may well be about one of them.
-                cx.require_feature(Feature::PageResults);
+                let newest = Feature::ArrivalOrder;
+                let is_known = cx.voters_without(format_of(newest)).is_empty();
+                cx.require_feature(if is_known { newest } else { Feature::PageResults });
             }
             let (then_at, then) = std::mem::replace(&mut leading.last_tick, (cx.now.at, now));
             let elapsed = u64::try_from(cx.now.at.duration_since(then_at).as_millis()).unwrap_or(u64::MAX);

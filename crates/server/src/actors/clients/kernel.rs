@@ -1,4 +1,4 @@
-//! Asks the kernel how many bytes a client's machine has not acknowledged yet, and whether it is still there.
+//! Asks the kernel how many bytes a client's machine has not acknowledged yet, whether it is still there, and when it last sent any.
 //!
 //! A message counts as delivered when the *recipient's* kernel has acknowledged its bytes. Two measured facts:
 //!
@@ -10,6 +10,8 @@
 //! Only Linux is supported.
 
 use std::io;
+use std::os::fd::RawFd;
+use std::time::Duration;
 
 pub trait Kernel {
     /// Returns the number of bytes that the peer has not acknowledged. An error means that the connection was reset or closed, or that the
@@ -43,12 +45,29 @@ pub fn unacknowledged(socket: &impl std::os::fd::AsRawFd) -> io::Result<u64> {
     Ok(bytes)
 }
 
+/// What the kernel knows about a connection's input. It goes on receiving while this process is frozen.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Input {
+    /// The time since the newest bytes arrived, or else since the connection was established.
+    pub age: Duration,
+    /// Whether the peer has closed its end.
+    pub is_closed: bool,
+}
+
+pub fn input(socket: RawFd) -> io::Result<Input> {
+    Ok(syscalls::state(socket)?.input)
+}
+
 #[allow(unsafe_code, reason = "neither rustix nor socket2 wraps SIOCOUTQ and TCP_INFO")]
 mod syscalls {
     use std::io;
     use std::mem::{MaybeUninit, size_of};
     use std::os::fd::RawFd;
+    use std::time::Duration;
 
+    use super::Input;
+
+    const TCP_ESTABLISHED: u8 = 1;
     /// `TCP_CLOSE` of the kernel's `tcp_states.h`: reset, timed out, or closed from both sides.
     const TCP_CLOSE: u8 = 7;
 
@@ -57,6 +76,7 @@ mod syscalls {
         pub(crate) unanswered: u8,
         /// Whether the peer has acknowledged everything. It is also `false` if the kernel does not report this.
         pub(crate) has_sent_all: bool,
+        pub(crate) input: Input,
     }
 
     /// The kernel's `tcp_info`, as far as Linux 4.6 has it.
@@ -68,7 +88,9 @@ mod syscalls {
         probes: u8,
         _before: [u32; 5],
         unacked_packets: u32,
-        _between: [u32; 28],
+        _counters: [u32; 6],
+        millis_since_data: u32,
+        _between: [u32; 21],
         segments_in: u32,
         unsent_bytes: u32,
     }
@@ -100,7 +122,11 @@ mod syscalls {
         // A sandbox that imitates Linux may leave the counters at 0. No real connection has received no segment.
         let is_whole = len as usize == size_of::<Info>() && info.segments_in > 0;
         let has_sent_all = is_whole && info.unacked_packets == 0 && info.unsent_bytes == 0;
-        Ok(State { open: info.state != TCP_CLOSE, unanswered, has_sent_all })
+        let input = Input {
+            age: Duration::from_millis(info.millis_since_data.into()),
+            is_closed: info.state != TCP_ESTABLISHED,
+        };
+        Ok(State { open: info.state != TCP_CLOSE, unanswered, has_sent_all, input })
     }
 }
 

@@ -7,9 +7,10 @@ use std::time::{Duration, Instant, SystemTime};
 
 use bytes::Bytes;
 use chat::limits::KEYS_PER_ACCOUNT_MAX;
-use chat::{AccountId, Code, IntegrationId, Key, Millis, Name, OkLine, Refusal, Reply, RetryCode};
+use chat::{AccountId, Arrival, Code, Feature, IntegrationId, Key, Millis, Name, OkLine, Refusal, Reply, RetryCode};
 use hyper::body::Incoming;
 use hyper::{Response, StatusCode};
+use plainsong_replica::machine::format_of;
 use plainsong_replica::replica::fair_use::user::User;
 use plainsong_replica::session::SessionConfig;
 use plainsong_replica::session::limits::pace::RateDecision;
@@ -20,6 +21,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::HttpListener;
 use super::body::arrive;
 use super::memory::{BodyMemory, SharedBodies};
+use super::origin::RequestOrigin;
 use super::relay::MonitorSession;
 use super::session_pipe::SessionPipe;
 use crate::actors::links::relay_lines::LogProgress;
@@ -212,6 +214,15 @@ impl<'a> PostContext<'a> {
             PostSession::Local(_) => self.listener.relay.progress(),
             PostSession::Monitor(session) => session.progress,
         }
+    }
+
+    /// Returns when a monitor's request arrived, if the log can record that.
+    pub(super) async fn arrival(&self, session: &PostSession, origin: RequestOrigin) -> Option<Arrival> {
+        if matches!(session, PostSession::Local(_)) || self.progress(session).format < format_of(Feature::ArrivalOrder)
+        {
+            return None;
+        }
+        Some(origin.stamp(self.listener.condition().await.and_then(|health| health.clock_off).unwrap_or(0)))
     }
 
     /// Returns the user that is charged for the body's memory and time. The web port knows an account only by its name.

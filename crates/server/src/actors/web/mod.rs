@@ -14,6 +14,7 @@ pub(super) mod channel;
 mod context;
 mod files;
 mod memory;
+mod origin;
 mod paging;
 pub mod plain_http;
 mod post;
@@ -26,9 +27,10 @@ use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, UdpSocket};
+use std::os::fd::{AsRawFd as _, RawFd};
 use std::path::PathBuf;
 use std::rc::Rc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use actix::Recipient;
 use bytes::Bytes;
@@ -51,17 +53,20 @@ use tokio::time::timeout;
 use self::bounded::{BoundedStream, HttpBudget};
 use self::certificates::{Certificates, TlsAccept};
 use self::channel::{Channel, socket};
+use self::origin::RequestOrigin;
 pub use self::post::random_key;
 use self::relay::Relay;
 use super::messages::ConditionRequest;
 use super::session::{Peer, Session, turns};
 use crate::actors::clients::client_listener::{REFUSED_LINGER, SessionFactory};
 use crate::actors::clients::connection_limits::ConnectionRefusal;
+use crate::actors::clients::kernel;
 use crate::actors::clients::refusal::refuse_connection;
 use crate::actors::stopwatch::slow_laps;
 use crate::actors::threads::files::FileThreads;
 use crate::http::metrics_access::{MetricsAccess, WebRequest};
 use crate::http::paging::pagerduty;
+use crate::http::posts::arrival::{ArrivalClock, Prelude};
 use crate::http::posts::query::PostParameters;
 use crate::http::posts::submission::PostKind;
 use crate::http::proxies::{FORWARDED_FOR, Network, client, is_listed};
@@ -126,6 +131,7 @@ pub struct HttpListener {
     files: FileThreads,
     relay: Rc<Relay>,
     posts: context::PostState,
+    arrivals: RefCell<ArrivalClock>,
     /// The proxies that the log has named.
     logged_proxies: RefCell<BTreeSet<IpAddr>>,
 }
@@ -143,6 +149,8 @@ struct HttpConnection {
     /// The address of this end.
     here: IpAddr,
     becomes_web_socket: Cell<bool>,
+    descriptor: RawFd,
+    prelude: Cell<Prelude>,
 }
 
 impl HttpListener {
@@ -165,6 +173,7 @@ impl HttpListener {
             files,
             relay,
             posts: context::PostState::default(),
+            arrivals: RefCell::new(ArrivalClock::new(fastrand::u64(1..1 << 40), Instant::now())),
             logged_proxies: RefCell::default(),
         }
     }
@@ -205,6 +214,9 @@ pub async fn serve(
     listener: Rc<HttpListener>,
 ) {
     let Ok(here) = stream.local_addr().map(|here| here.ip()) else { return };
+    let descriptor = stream.as_raw_fd();
+    let waited = kernel::input(descriptor).unwrap_or_default().age;
+    let prelude = Cell::new(Prelude::Accepted { at: Instant::now(), waited });
     let accepted = match &listener.certificates {
         Some(certificates) => certificates.accept(stream).await,
         None => TlsAccept::Secure(Channel::Left(stream.into())),
@@ -225,7 +237,8 @@ pub async fn serve(
     let becomes_web_socket = Cell::new(false);
     let client = Cell::new(address);
     let peer = RefCell::new(peer.ok());
-    let http_connection = HttpConnection { listener, address, client, refused, here, peer, becomes_web_socket };
+    let http_connection =
+        HttpConnection { listener, address, client, refused, here, peer, becomes_web_socket, descriptor, prelude };
     let service = service_fn(|request| http_connection.answer(request).map(Ok::<_, Infallible>));
     let budget = HttpBudget::default();
     let connection = http1::Builder::new()
@@ -285,6 +298,7 @@ impl HttpConnection {
         }
         response.headers_mut().entry(VARY).or_insert(HeaderValue::from_static("origin"));
         complete(&mut response, self.listener.is_secure());
+        self.prelude.set(Prelude::Answered(Instant::now()));
         response
     }
 
@@ -293,6 +307,9 @@ impl HttpConnection {
             return refusal(&request, StatusCode::SERVICE_UNAVAILABLE, why.text()).map(whole);
         }
         let headers = request.headers();
+        let origin = || {
+            RequestOrigin::new(client, self.descriptor, self.prelude.get(), &mut self.listener.arrivals.borrow_mut())
+        };
         let response = match route {
             Route::File(file) => self.file(file, request.uri().query(), headers),
             Route::Metrics
@@ -334,10 +351,10 @@ impl HttpConnection {
             Route::Send(to) if PostParameters::parse(request.uri().query()).file.is_some() => {
                 files::receive(&self.listener, client, to, request).await
             }
-            Route::Send(to) => post::send(&self.listener, client, PostKind::Message, to, request).await,
-            Route::Incidents(room) => post::send(&self.listener, client, PostKind::Incident, room, request).await,
-            Route::Enqueue => paging::enqueue(&self.listener, client, request).await,
-            Route::Ping => paging::ping(&self.listener, client, request).await,
+            Route::Send(to) => post::send(&self.listener, origin(), PostKind::Message, to, request).await,
+            Route::Incidents(room) => post::send(&self.listener, origin(), PostKind::Incident, room, request).await,
+            Route::Enqueue => paging::enqueue(&self.listener, origin(), request).await,
+            Route::Ping => paging::ping(&self.listener, origin(), request).await,
             Route::Calendar(room) => paging::show_calendar(&self.listener, client, room, &request.into_parts().0).await,
             Route::FileLimit => text(StatusCode::OK, self.listener.settings.file_bytes.to_string()),
             Route::Preflight => {

@@ -18,6 +18,7 @@ use super::HttpListener;
 use super::body::{BODY_MAX, arrive, discard_body, next_data};
 use super::context::{PostContext, RefusedPost};
 use super::memory::BodyMemory;
+use super::origin::RequestOrigin;
 use super::post::{addressed, random_key};
 use crate::http::paging::calendar;
 use crate::http::paging::pagerduty::{self, Event};
@@ -28,9 +29,13 @@ use crate::http::posts::query::PostParameters;
 use crate::http::posts::submission::text_bytes_max;
 
 /// Answers `POST /v2/enqueue`, which accepts events in the format of PagerDuty's Events API v2.
-pub(super) async fn enqueue(listener: &HttpListener, client: IpAddr, request: Request<Incoming>) -> Response<Bytes> {
+pub(super) async fn enqueue(
+    listener: &HttpListener,
+    origin: RequestOrigin,
+    request: Request<Incoming>,
+) -> Response<Bytes> {
     let (head, mut body) = request.into_parts();
-    match process_event(listener, client, &mut body).await {
+    match process_event(listener, origin, &mut body).await {
         Ok(event) => event.success(),
         Err(refused) => {
             discard_body(body, &head.headers, refused.status);
@@ -40,16 +45,20 @@ pub(super) async fn enqueue(listener: &HttpListener, client: IpAddr, request: Re
     }
 }
 
-async fn process_event(listener: &HttpListener, client: IpAddr, body: &mut Incoming) -> Result<Event, RefusedPost> {
+async fn process_event(
+    listener: &HttpListener,
+    origin: RequestOrigin,
+    body: &mut Incoming,
+) -> Result<Event, RefusedPost> {
     let config = listener.session_factory.limits().session;
     let text_bytes = text_bytes_max(config.line_bytes);
     let state = &listener.posts;
     // The credentials are in the body, so the client's address is charged for its memory and for the first pass over it.
-    let address = User::from(client);
+    let address = User::from(origin.client);
     let reading = BodyMemory::lend(&state.bodies, address, async |memory| {
         let body = Arc::new(arrive(body, memory, pagerduty::BODY_BYTES_MAX).await?);
         let key = state.parse(address, Arc::clone(&body), pagerduty::routing_key).await?;
-        let posting = PostContext::new(listener, client, &config, key.sender);
+        let posting = PostContext::new(listener, origin.client, &config, key.sender);
         let session = posting.log_in_monitor().await?;
         let random = random_key();
         let event = state.parse(posting.user(), body, move |body| Event::parse(body, text_bytes, &random)).await?;
@@ -57,35 +66,41 @@ async fn process_event(listener: &HttpListener, client: IpAddr, body: &mut Incom
     });
     let (mut posting, mut session, room, event) = reading.await?;
     let room = posting.routed_room(room);
-    require_ok(posting.submit(&mut session, &event.request(&random_key(), &room), true).await)?;
+    let arrival = posting.arrival(&session, origin).await;
+    require_ok(posting.submit(&mut session, &event.request(&random_key(), &room, arrival), true).await)?;
     Ok(event)
 }
 
 /// Answers a request to `/ping/…`, with which a scheduled job reports that it has run or failed.
-pub(super) async fn ping(listener: &HttpListener, client: IpAddr, request: Request<Incoming>) -> Response<Bytes> {
+pub(super) async fn ping(
+    listener: &HttpListener,
+    origin: RequestOrigin,
+    request: Request<Incoming>,
+) -> Response<Bytes> {
     let (head, mut body) = request.into_parts();
-    let result = process_ping(listener, client, &head, &mut body).await;
+    let result = process_ping(listener, origin, &head, &mut body).await;
     discard_body(body, &head.headers, None);
     result.map_or_else(|refused| refused.response(false), |()| ping::success())
 }
 
 async fn process_ping(
     listener: &HttpListener,
-    client: IpAddr,
+    origin: RequestOrigin,
     head: &Parts,
     body: &mut Incoming,
 ) -> Result<(), RefusedPost> {
     refuse_preview(&head.method, &head.headers)?;
     let (ping, key) = Ping::parse(head.uri.path(), head.uri.query())?;
     let config = listener.session_factory.limits().session;
-    let mut posting = PostContext::new(listener, client, &config, key.sender);
+    let mut posting = PostContext::new(listener, origin.client, &config, key.sender);
     let mut session = posting.log_in_monitor().await?;
     let output = match ping.signal {
         Signal::Failure(_) => read_job_output(&posting, body).await?,
         Signal::Success | Signal::Progress => String::new(),
     };
     let room = posting.routed_room(key.room);
-    require_ok(posting.submit(&mut session, &ping.request(&random_key(), &room, &output), true).await)
+    let arrival = posting.arrival(&session, origin).await;
+    require_ok(posting.submit(&mut session, &ping.request(&random_key(), &room, &output, arrival), true).await)
 }
 
 /// Receives the output of a failed job, and returns it as the text of one message.

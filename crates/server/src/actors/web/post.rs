@@ -1,7 +1,6 @@
 //! Handles a `POST` of text: sends its body as a message, or as several if it is long. The first one may trigger an incident.
 
 use std::cell::Cell;
-use std::net::IpAddr;
 
 use bytes::Bytes;
 use chat::{BadName, ErrCode, Key, KeyPurpose, Name, Refusal};
@@ -12,6 +11,7 @@ use hyper::{Request, Response};
 use super::HttpListener;
 use super::body::discard_body;
 use super::context::{PostContext, PostSession, RefusedPost};
+use super::origin::RequestOrigin;
 use crate::http::posts;
 use crate::http::posts::query::{BodyFormat, PostParameters};
 use crate::http::posts::sender::{KeyScope, Sender};
@@ -26,7 +26,7 @@ const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 /// Handles a `POST` of text: logs in, sends the body as messages to `to`, and returns the HTTP response.
 pub(super) async fn send(
     listener: &HttpListener,
-    client: IpAddr,
+    origin: RequestOrigin,
     kind: PostKind,
     to: Result<Name, BadName>,
     request: Request<Incoming>,
@@ -53,7 +53,7 @@ pub(super) async fn send(
             let why = "the body is a form, and not the text alone; curl sends a text with -d TEXT, and not with -F";
             return Err(Refusal::new(ErrCode::BadRequest, why).into());
         }
-        let mut posting = PostContext::new(listener, client, &config, sender);
+        let mut posting = PostContext::new(listener, origin.client, &config, sender);
         // Only an account may fill memory with a body.
         let mut session = match kind {
             PostKind::Message => PostSession::Local(posting.log_in().await?),
@@ -76,7 +76,8 @@ pub(super) async fn send(
                 (submission.needs_notification_key() && !has_key).then(|| submission.notification_key(&from, body));
             Ok((submission, first))
         };
-        let (submission, notification_key) = posting.read(&mut body, read).await?;
+        let (mut submission, notification_key) = posting.read(&mut body, read).await?;
+        submission.arrival = posting.arrival(&session, origin).await;
         is_notification.set(submission.is_notification());
         Ok::<_, RefusedPost>(submit_all(&mut posting, &mut session, &submission, own_key, notification_key).await?)
     };

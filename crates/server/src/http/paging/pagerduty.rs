@@ -14,7 +14,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use chat::{Dedup, ErrCode, Key, Name, Refusal, Reply, RetryCode, Severity};
+use chat::{Arrival, Dedup, ErrCode, Key, Name, Refusal, Reply, RetryCode, Severity};
 use hyper::header::{CONTENT_TYPE, HeaderValue};
 use hyper::{Response, StatusCode};
 use serde::Deserialize;
@@ -97,13 +97,14 @@ impl Event {
     }
 
     /// Returns the request that carries out the event in `room`.
-    pub fn request(&self, key: &Key, room: &Name) -> String {
+    pub fn request(&self, key: &Key, room: &Name, arrival: Option<Arrival>) -> String {
         let dedup = &self.dedup;
-        let prefix = MonitorPrefix::default();
+        let prefix = MonitorPrefix { arrival, ..MonitorPrefix::default() };
         match &self.action {
             Action::Trigger { text, severity } => {
                 trigger_line(key, &MonitorPrefix { severity: severity.clone(), ..prefix }, room, Some(dedup), text)
             }
+            Action::Acknowledge if arrival.is_some() => format!("@{key}|{prefix}|acknowledge|{room}|{dedup}"),
             Action::Acknowledge => format!("@{key}|acknowledge|{room}|{dedup}"),
             Action::Resolve => format!("@{key}|{prefix}|resolve|{room}|{dedup}"),
         }
@@ -222,7 +223,7 @@ mod tests {
     fn request(event: &Value) -> String {
         let event = parse(&event.to_string(), 1_000).expect("it is valid");
         let room = Name::fold_room("#ops").expect("a name");
-        event.request(&Key::new("k").expect("a key"), &room).replace(LINE_SEPARATOR, "\n")
+        event.request(&Key::new("k").expect("a key"), &room, None).replace(LINE_SEPARATOR, "\n")
     }
 
     #[test]

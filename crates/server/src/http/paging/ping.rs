@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use bytes::Bytes;
-use chat::{ErrCode, JobName, Key, Name, Refusal, Severity, TimeSpan};
+use chat::{Arrival, ErrCode, JobName, Key, Name, Refusal, Severity, TimeSpan};
 use hyper::{Response, StatusCode};
 use percent_encoding::percent_decode_str;
 
@@ -100,7 +100,7 @@ impl Ping {
     }
 
     /// Returns the `heartbeat` request for this ping. Only a failure uses the job's `output`, which must be empty or a valid text.
-    pub fn request(&self, key: &Key, room: &Name, output: &str) -> String {
+    pub fn request(&self, key: &Key, room: &Name, output: &str, arrival: Option<Arrival>) -> String {
         let Self { signal, job, timeout, severity } = self;
         let arguments = match (signal, output) {
             (Signal::Success, _) => timeout.as_ref().map(|timeout| format!("|{timeout}")).unwrap_or_default(),
@@ -112,7 +112,7 @@ impl Ping {
             (Signal::Progress, _) => return format!("heartbeat|{room}"),
         };
         let timeout = timeout.clone().filter(|_| *signal != Signal::Success);
-        let prefix = MonitorPrefix { timeout, severity: severity.clone(), ..MonitorPrefix::default() };
+        let prefix = MonitorPrefix { timeout, severity: severity.clone(), arrival, ..MonitorPrefix::default() };
         // A report needs the key too: a late attempt at another replica must not resolve a failure that came after it.
         format!("@{key}|{prefix}|heartbeat|{room}|{job}{arguments}")
     }
@@ -184,7 +184,7 @@ mod tests {
         let (path, query) = rest.split_once('?').map_or((rest, None), |(path, query)| (path, Some(query)));
         let parsed = Ping::parse(&format!("/ping/ops:cron:ticket-1f{path}"), query);
         parsed
-            .map(|(ping, key)| ping.request(&Key::new("k").expect("a key"), &key.room.expect("a room"), output))
+            .map(|(ping, key)| ping.request(&Key::new("k").expect("a key"), &key.room.expect("a room"), output, None))
             .map_err(|refusal| refusal.code)
     }
 

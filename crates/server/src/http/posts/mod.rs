@@ -4,6 +4,7 @@
 //! can contain a second request.
 
 pub mod alerts;
+pub mod arrival;
 pub mod dedup;
 pub mod failover;
 mod grafana;

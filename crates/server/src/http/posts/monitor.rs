@@ -1,9 +1,9 @@
-//! The prefix `monitor|FINGERPRINT|TIME|TIMEOUT|[severity=WORD|]`, which marks a request as a monitor's, and adds what the line protocol
-//! cannot say.
+//! The prefix `monitor|FINGERPRINT|TIME|TIMEOUT|[severity=WORD|][arrival=WORD|]`, which marks a request as a monitor's, and adds what the
+//! line protocol cannot say.
 
 use std::fmt;
 
-use chat::{Millis, Severity, TimeSpan};
+use chat::{Arrival, Millis, Severity, TimeSpan};
 use sha2::{Digest as _, Sha256};
 
 /// A hash below 2^63 by which copies of a notification are recognized. It is stored, so every release must compute the same one.
@@ -46,18 +46,22 @@ pub struct MonitorPrefix {
     pub timeout: Option<TimeSpan>,
     /// The severity of a trigger, or of a job's failure.
     pub severity: Option<Severity>,
+    /// When the request arrived, if the log can record that.
+    pub arrival: Option<Arrival>,
 }
 
 impl MonitorPrefix {
     /// The maximum length of a trigger's prefix, whose two numbers have up to 19 digits.
-    pub const BYTES_MAX: usize = "monitor||||severity=|".len() + 2 * 19 + chat::limits::SEVERITY_BYTES_MAX;
+    pub const BYTES_MAX: usize =
+        "monitor||||severity=|arrival=|".len() + Arrival::BYTES_MAX + 2 * 19 + chat::limits::SEVERITY_BYTES_MAX;
 }
 
 impl fmt::Display for MonitorPrefix {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let time = self.time.map(|time| time.0);
         write!(f, "monitor|{}|{}|{}", or_empty(self.fingerprint), or_empty(time), or_empty(self.timeout.as_ref()))?;
-        self.severity.iter().try_for_each(|severity| write!(f, "|severity={severity}"))
+        self.severity.iter().try_for_each(|severity| write!(f, "|severity={severity}"))?;
+        self.arrival.iter().try_for_each(|arrival| write!(f, "|arrival={arrival}"))
     }
 }
 

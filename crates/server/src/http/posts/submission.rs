@@ -8,7 +8,7 @@
 
 use chat::limits::{DEDUP_BYTES_MAX, KEY_BYTES_MAX, NAME_BYTES_MAX};
 use chat::requests::numbers::SEND;
-use chat::{Code, Dedup, Done, ErrCode, Feature, Key, MessageId, Millis, Name, OkLine, Reply, TriggerResult};
+use chat::{Arrival, Code, Dedup, Done, ErrCode, Feature, Key, MessageId, Millis, Name, OkLine, Reply, TriggerResult};
 use plainsong_consensus::Format;
 use plainsong_replica::machine::format_of;
 
@@ -52,6 +52,8 @@ pub struct Submission {
     action: Action,
     line_bytes: usize,
     format: Format,
+    /// When the `POST` arrived, if the log can record that.
+    pub arrival: Option<Arrival>,
 }
 
 #[derive(Debug)]
@@ -85,7 +87,7 @@ impl Submission {
             }
             PostKind::Incident => dedup().map_or(Action::Send, Action::SendAndResolve),
         };
-        Self { to, content, action, line_bytes, format }
+        Self { to, content, action, line_bytes, format, arrival: None }
     }
 
     /// Returns the notification's group, if the state recognizes its copies.
@@ -103,6 +105,7 @@ impl Submission {
             fingerprint: group.map(|group| group.fingerprint),
             time: group.and_then(|group| group.time),
             timeout: None,
+            arrival: self.arrival,
             severity: self.content.severity.clone().filter(|_| matches!(self.action, Action::Trigger(_))),
         }
     }

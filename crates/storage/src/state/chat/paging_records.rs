@@ -1,8 +1,8 @@
 //! Stores in SQLite the records of incidents, and the condition of each room's paging.
 
 use chat::{
-    AccountId, AlertId, Duty, Feature, Flapping, IncidentRecord, MessageId, Millis, PageResult, PagingCondition,
-    PagingRecordStorage, PendingNotice, SeenNotifications, StorageBase as _, TriggerResult,
+    AccountId, AlertArrivals, AlertId, Arrival, Duty, Feature, Flapping, IncidentRecord, MessageId, Millis, PageResult,
+    PagingCondition, PagingRecordStorage, PendingNotice, SeenNotifications, StorageBase as _, TriggerResult,
 };
 use rusqlite::Params;
 
@@ -12,7 +12,7 @@ use crate::db;
 use crate::error::StorageError;
 use crate::number::Num;
 use crate::state::StateStore;
-use crate::state::tables::catalog::{DUTIES, INCIDENT_RECORDS, PAGING_CONDITIONS};
+use crate::state::tables::catalog::{ALERT_ARRIVALS, DUTIES, INCIDENT_RECORDS, PAGING_CONDITIONS};
 
 /// A result is stored as its position in this list.
 const TRIGGER_RESULTS: [TriggerResult; 3] = [TriggerResult::New, TriggerResult::Changed, TriggerResult::Same];
@@ -42,6 +42,21 @@ fn incident_record(numbers: [u64; 12], [turn, round, triggers, resolves]: [&str;
             resolves: split(resolves, |[fingerprint, time]| (fingerprint, Millis(time)))?,
             newest: Millis(newest),
         },
+    })
+}
+
+fn alert_arrivals(numbers: [u64; 7], [trigger, resolve, ended]: [&str; 3]) -> Option<AlertArrivals> {
+    let [room, owner, hash, version, text_hash, firing, ends_after_page] = numbers;
+    Some(AlertArrivals {
+        room: AccountId(room),
+        alert: AlertId { owner: AccountId(owner), hash },
+        version,
+        trigger: optional(trigger, Arrival::parse)?,
+        text_hash,
+        resolve: optional(resolve, Arrival::parse)?,
+        ended: split(ended, |[time]| Millis(time))?.pop(),
+        is_firing: firing == 1,
+        ends_after_page: (ends_after_page != 0).then_some(MessageId(ends_after_page)),
     })
 }
 
@@ -116,6 +131,38 @@ impl PagingRecordStorage for StateStore {
         let sql =
             "DELETE FROM incident_records WHERE id IN (SELECT id FROM incident_records INDEXED BY resolved_records
                    WHERE room = ?1 AND is_resolved = 1 ORDER BY resolved DESC, id DESC LIMIT -1 OFFSET ?2)";
+        db::execute(self.writer(), sql, [room.0, keep as u64].map(Num::bound))
+    }
+
+    fn alert_arrivals(&self, room: AccountId, alert: AlertId) -> Result<Option<AlertArrivals>, StorageError> {
+        if !self.has_feature(Feature::ArrivalOrder) {
+            return Ok(None);
+        }
+        let key = [room.0, alert.owner.0, alert.hash].map(Num::bound);
+        Ok(self
+            .paging_rows(&ALERT_ARRIVALS, "WHERE room = ?1 AND owner = ?2 AND hash = ?3", key, alert_arrivals)?
+            .pop())
+    }
+
+    fn set_alert_arrivals(&mut self, arrivals: &AlertArrivals) -> Result<(), StorageError> {
+        let AlertArrivals { room, alert, version, trigger, text_hash, resolve, ended, is_firing, ends_after_page } =
+            *arrivals;
+        let numbers = [
+            room.0,
+            alert.owner.0,
+            alert.hash,
+            version,
+            text_hash,
+            is_firing.into(),
+            ends_after_page.unwrap_or_default().0,
+        ];
+        let [trigger, resolve] = [trigger, resolve].map(|one| one.map(|one| one.to_string()).unwrap_or_default());
+        ALERT_ARRIVALS.put(self.writer(), numbers, [&trigger, &resolve, &join(ended.iter().map(|time| [time.0]))])
+    }
+
+    fn trim_alert_arrivals(&mut self, room: AccountId, keep: usize) -> Result<(), StorageError> {
+        let sql = "DELETE FROM alert_arrivals INDEXED BY recent_arrivals WHERE room = ?1 AND version <=
+                   (SELECT version FROM alert_arrivals WHERE room = ?1 ORDER BY version DESC LIMIT 1 OFFSET ?2)";
         db::execute(self.writer(), sql, [room.0, keep as u64].map(Num::bound))
     }
 

@@ -217,6 +217,9 @@ tables! {
         .since(Feature::IncidentRecords)
         .columns("id, room, owner, hash, is_resolved, resolved, named, last_step, failures, failed_round, unanswered, newest, turn, round,
                   triggers, resolves");
+    ALERT_ARRIVALS<7, 3> = table("alert_arrivals", "room, owner, hash", &[Purged("room")])
+        .since(Feature::ArrivalOrder)
+        .columns("room, owner, hash, version, text_hash, firing, ends_after_page, last_trigger, last_resolve, ended");
     DUTIES<10, 3> = table("duties", "room", &[Purged("room")])
         .since(Feature::Duties)
         .columns("room, on_call, handoff_version, notice, forwarded, held_until, hold_version, spent, spent_until, changed, hold,

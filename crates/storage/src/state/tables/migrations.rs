@@ -194,4 +194,12 @@ const MIGRATIONS: &[(Feature, &str)] = &[
             import INTEGER NOT NULL, entry INTEGER NOT NULL, kind INTEGER NOT NULL, subject INTEGER NOT NULL, object INTEGER NOT NULL,
             value INTEGER NOT NULL, crc INTEGER NOT NULL, PRIMARY KEY (import, entry)) STRICT, WITHOUT ROWID;",
     ),
+    (
+        Feature::ArrivalOrder,
+        "CREATE TABLE alert_arrivals (
+            room INTEGER NOT NULL, owner INTEGER NOT NULL, hash INTEGER NOT NULL, version INTEGER NOT NULL, text_hash INTEGER NOT NULL,
+            firing INTEGER NOT NULL, ends_after_page INTEGER NOT NULL, last_trigger TEXT NOT NULL, last_resolve TEXT NOT NULL,
+            ended TEXT NOT NULL, crc INTEGER NOT NULL, PRIMARY KEY (room, owner, hash)) STRICT, WITHOUT ROWID;
+        CREATE INDEX recent_arrivals ON alert_arrivals (room, version);",
+    ),
 ];

@@ -113,7 +113,10 @@ fn random_command(rng: &mut Rng, model: &MapMachine) -> Command {
         return Command::Paging(entry);
     }
     let line = random_request(rng, model);
-    let from_monitor = format!("monitor|{}|{}|1h|severity=p{}|{line}", rng.u8(..3), rng.u8(..3), applied % 3);
+    let time = rng.u64(..=now(model).0);
+    let arrival = format!("{}.{time}.{time}.{time}.{}.{}", rng.u8(..3), rng.u8(..2), rng.u8(..2));
+    let from_monitor =
+        format!("monitor|{}|{}|1h|severity=p{}|arrival={arrival}|{line}", rng.u8(..3), rng.u8(..3), applied % 3);
     let parsed = requests::parse_from_monitor(&from_monitor, true).filter(|_| rng.bool());
     let Ok(Request::Change(change)) = parsed.unwrap_or_else(|| requests::parse(&line, true)).request else {
         panic!("{line} is a change")

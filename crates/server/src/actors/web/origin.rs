@@ -1,0 +1,32 @@
+//! Where a monitor's request comes from, and when it came. [`crate::http::posts::arrival`] interprets what the kernel says.
+
+use std::net::IpAddr;
+use std::os::fd::RawFd;
+use std::time::{Instant, SystemTime};
+
+use chat::{Arrival, Millis};
+
+use crate::actors::clients::kernel;
+use crate::http::posts::arrival::{ArrivalClock, Prelude, Received};
+
+/// The client and the connection of one request. It must not outlive that connection.
+#[derive(Clone, Copy)]
+pub(super) struct RequestOrigin {
+    pub client: IpAddr,
+    socket: RawFd,
+    received: Received,
+}
+
+impl RequestOrigin {
+    /// Dates a request whose head has just been read.
+    pub fn new(client: IpAddr, socket: RawFd, prelude: Prelude, clock: &mut ArrivalClock) -> Self {
+        let age = kernel::input(socket).unwrap_or_default().age;
+        Self { client, socket, received: clock.receive(prelude, age, Instant::now()) }
+    }
+
+    /// Describes the arrival of a request that is about to be submitted.
+    pub fn stamp(self, clock_off: i64) -> Arrival {
+        let is_closed = kernel::input(self.socket).unwrap_or_default().is_closed;
+        self.received.stamp(is_closed, Instant::now(), Millis::from_system_time(SystemTime::now()), clock_off)
+    }
+}
