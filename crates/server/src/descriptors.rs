@@ -4,7 +4,7 @@
 //! must never use the descriptors that the replica needs for itself: without them it cannot accept a link from another
 //! replica, and many clients could cut it off from the cluster.
 use plainsong_replica::replica::paging::COMMANDS_MAX;
-use plainsong_replica::replica::paging::phones::PHONE_CONNECTIONS_MAX;
+use plainsong_replica::replica::paging::channels::PHONE_CONNECTIONS_MAX;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use crate::actors::push::PAGE_PUSHES_MAX;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use chat::ServiceId;
-use plainsong_replica::replica::paging::phones::{Button, Content};
+use plainsong_replica::replica::paging::channels::{Button, Content};
 
 use super::services::{CALL_TIMEOUT, PUSHOVER_PAUSE};
 use crate::sim::checkers::{PhonePage, ensure};

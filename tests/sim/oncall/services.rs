@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use chat::{ContactMethod, PageResult, ServiceFailure, ServiceId};
 use plainsong_replica::replica::events::Event as ReplicaEvent;
 use plainsong_replica::replica::paging::PageId;
-use plainsong_replica::replica::paging::phones::{Call, CallAnswer, CallId, Content, PhoneAction, PhoneEvent};
+use plainsong_replica::replica::paging::channels::{Call, CallAnswer, CallId, Content, PhoneAction, PhoneEvent};
 
 use super::phones::Notification;
 use crate::sim::checkers::{Channel, ensure};

@@ -2,7 +2,7 @@
 
 use chat::ContactMethod::{self, Ntfy, Pushover};
 use chat::ServiceFailure;
-use plainsong_replica::replica::paging::phones::{Call, Content};
+use plainsong_replica::replica::paging::channels::{Call, Content};
 
 use super::*;
 use crate::sim::oncall::services::ServiceState::{Fails, Hangs, LosesAnswers};

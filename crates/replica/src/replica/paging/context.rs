@@ -3,8 +3,8 @@
 use chat::{AccountId, ContactMethod, LeaderEntry, Millis, PhoneEntry};
 use plainsong_consensus::{ReplicaId, Term};
 
+use super::channels::calls::Content;
 use super::page::PageId;
-use super::phones::calls::Content;
 use crate::replica::context::Context;
 use crate::replica::tasks::TaskContext;
 

@@ -17,7 +17,7 @@ use crate::wire::paging::{Channel, PageRequest};
 
 /// The maximum number of `oncall.command` processes that run at a time.
 pub const COMMANDS_MAX: usize = 8;
-/// The maximum number of pages in flight. Half are reserved for the rooms that use `oncall.command`, so that other rooms cannot delay
+/// The maximum number of pages in flight. Half are reserved for the rooms in `oncall.rooms`, so that other rooms cannot delay
 /// those.
 pub const PAGES_MAX: usize = 128;
 /// The maximum number of pages in flight for one room.
@@ -75,7 +75,7 @@ pub(super) struct AwaitedPhones {
 }
 
 impl OpenPage {
-    pub fn uses_command(&self) -> bool {
+    pub fn is_listed(&self) -> bool {
         self.report.is_listed
     }
 
@@ -170,13 +170,13 @@ impl Dispatcher {
         self.pages_of(room).map(|page| &page.steps).chain(for_all).flatten().copied().collect()
     }
 
-    /// Returns how many more pages may begin, either in the rooms with the command or in the others.
-    pub fn free_slots(&self, uses_command: bool) -> usize {
-        let pages = || self.pages.values().filter(|page| page.uses_command() == uses_command);
+    /// Returns how many more pages may begin, either in the listed rooms or in the others.
+    pub fn free_slots(&self, is_listed: bool) -> usize {
+        let pages = || self.pages.values().filter(|page| page.is_listed() == is_listed);
         let free = PAGES_MAX / 2 - pages().count();
         let commands =
             pages().filter(|page| page.awaits_command).count() + self.standby.commands() + self.late_commands.len();
-        if uses_command { free.min(COMMANDS_MAX - commands) } else { free }
+        if is_listed { free.min(COMMANDS_MAX - commands) } else { free }
     }
 
     /// Begins a page for each account in `plan`, but at most `slots`. An account that this room is paging, or has paged recently, must
@@ -186,7 +186,7 @@ impl Dispatcher {
         room: AccountId,
         work: &DueWork,
         mut plan: Plan,
-        uses_command: bool,
+        is_listed: bool,
         slots: usize,
         now: Millis,
     ) -> Dispatch {
@@ -198,12 +198,12 @@ impl Dispatcher {
                 open: 0,
                 ended: BTreeMap::new(),
                 results: BTreeMap::new(),
-                is_listed: uses_command,
+                is_listed,
             };
             self.broadcasts.entry(room).or_insert(new);
         }
         if let Some(broadcast) = self.broadcasts.get_mut(&room) {
-            broadcast.set_listed(uses_command);
+            broadcast.set_listed(is_listed);
         }
         let waiting_for_all = self.broadcasts.get(&room).into_iter().flat_map(|broadcast| &broadcast.waiting);
         let accounts: BTreeSet<AccountId> = plan.steps.keys().chain(waiting_for_all).copied().collect();
@@ -242,13 +242,13 @@ impl Dispatcher {
                 report: PageReport {
                     account,
                     result: PageResult::NoDevice,
-                    is_listed: uses_command,
+                    is_listed,
                     is_online: false,
                     order: plan.order.clone(),
                 },
                 end: PageEnd::Sent,
                 records_results: work.records_results,
-                awaits_command: uses_command,
+                awaits_command: is_listed,
                 awaited_pushes: BTreeSet::new(),
                 phones: AwaitedPhones::default(),
                 steps,

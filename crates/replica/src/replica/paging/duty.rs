@@ -60,7 +60,7 @@ impl Pager {
                 self.wake_room(room, later);
                 return None;
             }
-            self.phones.notify(cx, account, &work.room, end_of(text.as_str()));
+            self.channels.notify(cx, account, &work.room, end_of(text.as_str()));
         }
         Some(LeaderRecord::Forwarded(duty.notice))
     }

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, VecDeque};
 use chat::limits::STEPS_PER_ENTRY_MAX;
 use chat::{AccountId, LeaderEntry};
 
-/// No room without the command begins to write while the entries in flight change this many incidents and heartbeats. Every other write
+/// No unlisted room begins to write while the entries in flight change this many incidents and heartbeats. Every other write
 /// of the cluster waits while they are applied.
 const ROWS_IN_FLIGHT_MAX: usize = 400;
 
@@ -16,7 +16,7 @@ const ROWS_IN_FLIGHT_MAX: usize = 400;
 #[derive(Debug, Default)]
 pub(super) struct Journal {
     rooms: BTreeMap<AccountId, RoomEntries>,
-    /// The rooms that have queued entries and none in flight, in the order of their turns. Those with the command are at the front.
+    /// The rooms that have queued entries and none in flight, in the order of their turns. Listed rooms are at the front.
     ready: VecDeque<AccountId>,
     /// The rooms that wait for the next tick, because an entry was refused.
     paused: Vec<AccountId>,
@@ -28,7 +28,7 @@ struct RoomEntries {
     queued: VecDeque<LeaderEntry>,
     in_flight: usize,
     was_refused: bool,
-    uses_command: bool,
+    is_listed: bool,
 }
 
 impl Journal {
@@ -42,11 +42,11 @@ impl Journal {
         self.rooms.len()
     }
 
-    /// Queues an entry. Rooms with the command are exempt from the shared limit on entries in flight.
-    pub fn push(&mut self, entry: LeaderEntry, uses_command: bool) {
+    /// Queues an entry. Listed rooms are exempt from the shared limit on entries in flight.
+    pub fn push(&mut self, entry: LeaderEntry, is_listed: bool) {
         let id = entry.room;
         let is_new = !self.is_writing(id);
-        let room = self.rooms.entry(id).or_insert_with(|| RoomEntries { uses_command, ..RoomEntries::default() });
+        let room = self.rooms.entry(id).or_insert_with(|| RoomEntries { is_listed, ..RoomEntries::default() });
         room.queued.push_back(entry);
         if is_new {
             self.make_ready(id);
@@ -64,7 +64,7 @@ impl Journal {
     pub fn take(&mut self) -> Vec<LeaderEntry> {
         let mut entries = Vec::new();
         while let Some(room) =
-            self.ready.pop_front_if(|room| self.rooms[room].uses_command || self.rows_in_flight < ROWS_IN_FLIGHT_MAX)
+            self.ready.pop_front_if(|room| self.rooms[room].is_listed || self.rows_in_flight < ROWS_IN_FLIGHT_MAX)
         {
             let room = self.rooms.get_mut(&room).expect("a room that is ready has entries");
             let mut rows = 0;
@@ -104,7 +104,7 @@ impl Journal {
     }
 
     fn make_ready(&mut self, room: AccountId) {
-        if self.rooms[&room].uses_command {
+        if self.rooms[&room].is_listed {
             self.ready.push_front(room);
         } else {
             self.ready.push_back(room);

@@ -1,6 +1,6 @@
 //! Decides which room the pager looks at next, and which room gets a free slot.
 //!
-//! The rooms that use `oncall.command` have a lane of their own, so that the rooms which anybody can create do not delay them.
+//! The rooms in `oncall.rooms` have a lane of their own, so that the rooms which anybody can create do not delay them.
 
 use std::collections::{BTreeSet, VecDeque};
 

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!  a room is due  ->  read its due timers  ->  plan  ->  a majority confirms  ->  command and pushes  ->  log the result
-//!  (wakeups)          (a local read)             |       (dispatcher)             (sending, retries)      (journal)
+//!  (wakeups)          (a local read)             |       (dispatcher)             (sending, channels)     (journal)
 //!                                                +-->  log an expired acknowledgement, a missed heartbeat, a notice, a handoff or a hold
 //! ```
 //!
@@ -10,16 +10,16 @@
 //! is found again: a page can be repeated, but not skipped. A new leader looks at every room once. After that, a room costs nothing until
 //! one of its timers is due.
 
+pub mod channels;
 mod context;
 mod dispatcher;
 mod duty;
+mod failover;
 mod journal;
 mod lane;
 mod notice_budget;
 pub(super) mod page;
-pub mod phones;
 mod plan;
-mod retries;
 mod sending;
 mod standby;
 #[cfg(test)]
@@ -39,23 +39,23 @@ use crate::machine::format_of;
 use crate::replica::fair_use::user::User;
 use crate::replica::tasks::{Consistency, LeaderTask, TaskReply};
 use crate::wire::paging::PageRequest;
+use channels::Channels;
 pub(crate) use context::Cx;
 use context::{Tag, now};
 pub use dispatcher::{COMMANDS_MAX, PAGES_MAX};
 use dispatcher::{Dispatcher, PageEnd};
+use failover::Failovers;
 use journal::Journal;
 use lane::Lane;
 use notice_budget::NoticeBudget;
 pub use page::{Page, PageCounts, PageId, PagePush};
-use phones::Phones;
 use plan::{CLOCK_TOLERANCE_MILLIS, Plan, is_in_future};
-use retries::Retries;
 
 /// The number of rooms that a new leader lists with one query.
 const SCAN_ROOMS: usize = 1_000;
-/// The maximum number of rooms without the command whose timers are being read. Rooms with it may add as many.
+/// The maximum number of unlisted rooms whose timers are being read. Listed rooms may add as many.
 const READS_MAX: usize = 8;
-/// No further room without the command is read while this many rooms have entries that are not applied yet.
+/// No further unlisted room is read while this many rooms have entries that are not applied yet.
 const WRITING_ROOMS_MAX: usize = 256;
 /// The pager asks for frequent ticks if a room is due within this many milliseconds, which is the interval of an idle replica's ticks.
 const SOON_MILLIS: u64 = 250;
@@ -68,8 +68,8 @@ pub(crate) struct Pager {
     /// Pages in flight, and their entries, outlast the leadership. So a planned handover repeats as few pages as possible.
     dispatcher: Dispatcher,
     journal: Journal,
-    retries: Retries,
-    pub phones: Phones,
+    failovers: Failovers,
+    pub channels: Channels,
     is_busy: bool,
 }
 
@@ -84,10 +84,10 @@ struct Leading {
     /// The rooms that have just become due for the first time since the last tick. They are read at once. Later entries wait for the
     /// next tick, so a storm causes two reads for each tick.
     newly_due: Vec<AccountId>,
-    /// The rooms without the command, and those with it.
+    /// The unlisted rooms, and the listed ones.
     lanes: [Lane; 2],
-    /// The ids of the rooms with the command, as far as they are known.
-    command_rooms: BTreeSet<AccountId>,
+    /// The ids of the listed rooms, as far as they are known.
+    listed_rooms: BTreeSet<AccountId>,
     /// The rooms whose timers are being read, each with whether it became due again meanwhile.
     reading: BTreeMap<AccountId, bool>,
     /// The monotonic and the agreed time of the last tick.
@@ -103,7 +103,7 @@ struct Leading {
 impl Leading {
     /// Ensures that the room is looked at by `time`.
     fn wake(&mut self, room: AccountId, time: Millis) {
-        self.lanes[usize::from(self.command_rooms.contains(&room))].wakeups.add(room, time);
+        self.lanes[usize::from(self.listed_rooms.contains(&room))].wakeups.add(room, time);
     }
 
     /// Gives up the slot that may be kept for a room which cannot take its turn now.
@@ -150,7 +150,7 @@ impl Pager {
             announced: BTreeMap::new(),
             newly_due: Vec::new(),
             lanes: Default::default(),
-            command_rooms: BTreeSet::new(),
+            listed_rooms: BTreeSet::new(),
             reading: BTreeMap::new(),
             last_tick: (cx.now.at, now(cx)),
             has_rooms: false,
@@ -186,12 +186,12 @@ impl Pager {
         self.is_busy = self.journal.rooms() > 0;
         let Some(leading) = &mut self.leading else { return };
         let now = now(cx);
-        for uses_command in [true, false] {
-            let lane = usize::from(uses_command);
-            let reads_max = if uses_command { 2 * READS_MAX } else { READS_MAX };
-            leading.lanes[lane].invite(self.dispatcher.free_slots(uses_command));
+        for is_listed in [true, false] {
+            let lane = usize::from(is_listed);
+            let reads_max = if is_listed { 2 * READS_MAX } else { READS_MAX };
+            leading.lanes[lane].invite(self.dispatcher.free_slots(is_listed));
             while leading.reading.len() < reads_max
-                && (uses_command || self.journal.rooms() < WRITING_ROOMS_MAX)
+                && (is_listed || self.journal.rooms() < WRITING_ROOMS_MAX)
                 && let Some(room) = leading.lanes[lane].wakeups.pop_due(now)
             {
                 if let Some(is_due_again) = leading.reading.get_mut(&room) {
@@ -201,7 +201,7 @@ impl Pager {
                 } else {
                     leading.reading.insert(room, false);
                     let query = Query::Paging(PagingQuery::DueWork { room, now });
-                    cx.read(Tag::DueWork(leading.term, room), query, Consistency::Local, fair_share_of(uses_command));
+                    cx.read(Tag::DueWork(leading.term, room), query, Consistency::Local, fair_share_of(is_listed));
                 }
             }
         }
@@ -249,23 +249,23 @@ impl Pager {
         let Some(leading) = &mut self.leading else { return };
         leading.has_rooms = true;
         let setups = &cx.paging_setups;
-        let uses_command =
+        let is_listed =
             setups.has_command_for(cx.id(), &work.room) || work.records_results && setups.is_listed(&work.room);
-        if uses_command {
-            leading.command_rooms.insert(room);
+        if is_listed {
+            leading.listed_rooms.insert(room);
         }
-        let mut plan = Plan::new(room, work, &self.dispatcher.begun_steps(room), uses_command, now);
+        let mut plan = Plan::new(room, work, &self.dispatcher.begun_steps(room), is_listed, now);
         for record in plan.records.drain(..) {
-            self.journal.push(LeaderEntry { room, record }, uses_command);
+            self.journal.push(LeaderEntry { room, record }, is_listed);
         }
-        let lane = &mut leading.lanes[usize::from(uses_command)];
-        let slots = lane.take_turn(room, self.dispatcher.free_slots(uses_command));
-        let dispatch = self.dispatcher.begin_pages(room, work, plan, uses_command, slots, now);
+        let lane = &mut leading.lanes[usize::from(is_listed)];
+        let slots = lane.take_turn(room, self.dispatcher.free_slots(is_listed));
+        let dispatch = self.dispatcher.begin_pages(room, work, plan, is_listed, slots, now);
         if dispatch.needs_slot {
             lane.wait_for_slot(room);
         }
         for (id, request) in dispatch.pages {
-            confirm(cx, Tag::Confirm(term, id), request, uses_command);
+            confirm(cx, Tag::Confirm(term, id), request, is_listed);
         }
         for time in work.next_due.into_iter().chain(dispatch.paused_until) {
             self.wake_room(room, time);
@@ -292,7 +292,7 @@ impl LeaderTask for Pager {
 
     fn tick(&mut self, cx: &mut Cx<'_>) {
         self.follow_leadership(cx);
-        self.phones.tick(cx);
+        self.channels.tick(cx);
         self.journal.resume();
         if let Some(leading) = &mut self.leading {
             let now = now(cx);
@@ -327,14 +327,14 @@ impl LeaderTask for Pager {
     fn on_reply(&mut self, cx: &mut Cx<'_>, tag: Tag, reply: TaskReply) {
         self.follow_leadership(cx);
         if let Tag::Phone(tag) = tag {
-            return self.phones.on_reply(cx, tag, reply);
+            return self.channels.on_reply(cx, tag, reply);
         }
         let was_refused = matches!(reply, TaskReply::Refused);
         let answer = if let TaskReply::Answer(Answer::Paging(answer), _) = reply { Some(answer) } else { None };
         match (tag, answer) {
-            (Tag::Scan(term, after), Some(PagingAnswer::Rooms(rooms, command_rooms))) => {
+            (Tag::Scan(term, after), Some(PagingAnswer::Rooms(rooms, listed_rooms))) => {
                 if let Some(leading) = self.leading_in(term) {
-                    leading.command_rooms = command_rooms.into_iter().collect();
+                    leading.listed_rooms = listed_rooms.into_iter().collect();
                 }
                 self.on_rooms(term, after, Some(rooms), now(cx))
             }
@@ -362,13 +362,13 @@ impl LeaderTask for Pager {
 }
 
 /// Asks a majority whether a page is still needed. A replica that is cut off must not page for an incident that has been acknowledged.
-fn confirm(cx: &mut Cx<'_>, tag: Tag, request: PageRequest, uses_command: bool) {
+fn confirm(cx: &mut Cx<'_>, tag: Tag, request: PageRequest, is_listed: bool) {
     let PageRequest { room, account, steps, .. } = request;
     let query = Query::Paging(PagingQuery::ConfirmPage { room, account, steps });
-    cx.read(tag, query, Consistency::Linearizable, fair_share_of(uses_command));
+    cx.read(tag, query, Consistency::Linearizable, fair_share_of(is_listed));
 }
 
 /// Returns the user whose share of the replica's time the queries for a room use.
-fn fair_share_of(uses_command: bool) -> User {
-    if uses_command { User::Replica } else { User::Pages }
+fn fair_share_of(is_listed: bool) -> User {
+    if is_listed { User::Replica } else { User::Pages }
 }

@@ -8,9 +8,9 @@ use chat::{
 };
 use plainsong_consensus::ReplicaId;
 
+use super::channels::{Content, Requester};
 use super::dispatcher::PageEnd;
 use super::page::{Page, PageId, PagePush};
-use super::phones::{Content, Requester};
 use super::{Cx, Pager, Tag, confirm, now};
 use crate::replica::events::Action;
 use crate::replica::notifications::pushes::PushEnd;
@@ -34,7 +34,7 @@ impl Pager {
         let request = open.request.clone();
         let page = new_page(id, &request, &confirmed, open.escalate);
         let mut channels = Vec::new();
-        if open.uses_command() {
+        if open.is_listed() {
             let available = cx.paging_setups.channels(&page.room);
             let methods = confirmed.phones.iter().map(|phone| phone.method);
             open.phones.methods = methods.filter(|method| available.contains(&Channel::Phone(*method))).collect();
@@ -87,7 +87,7 @@ impl Pager {
                 };
                 let named = PhonePage::new(request.account, phone, request.room, &confirmed.steps, now(cx));
                 let content = Content::Page { page, can_acknowledge: phone.state == ContactState::Active };
-                self.phones.ring(cx, Requester::Pager(id), key, phone, named, content);
+                self.channels.ring(cx, Requester::Pager(id), key, phone, named, content);
             }
         }
     }
@@ -104,7 +104,7 @@ impl Pager {
             Some(_) if result.is_accepted() => self.end_channel(cx, id, channel, Some(result)),
             Some(page) => {
                 page.phones.results.insert(channel, result);
-                self.retries.begin((id, channel), cx.node.status().term, page.request.clone(), result, cx.now.at)
+                self.failovers.begin((id, channel), cx.node.status().term, page.request.clone(), result, cx.now.at)
             }
             None => self.dispatcher.standby.end(cx, id, AttemptEnd::Ran(result)),
         }
@@ -112,18 +112,18 @@ impl Pager {
 
     /// Takes the results of phones and of other replicas, and ends the pages whose [`GRACE`] is over.
     pub(super) fn collect_results(&mut self, cx: &mut Cx<'_>) {
-        for (id, method, result) in std::mem::take(&mut self.phones.ended_pages) {
+        for (id, method, result) in std::mem::take(&mut self.channels.ended_pages) {
             self.on_tried_here(cx, id, Channel::Phone(method), result);
         }
-        for ((id, channel), result) in self.retries.advance(cx) {
+        for ((id, channel), result) in self.failovers.advance(cx) {
             self.end_channel(cx, id, channel, result);
         }
         for id in self.dispatcher.past_deadline(cx.now.at) {
             // No replica can confirm a page once it is logged, so the grace begins again after a pause.
-            if self.retries.pause_end(id).is_some_and(|end| cx.now.at < end + GRACE) {
+            if self.failovers.pause_end(id).is_some_and(|end| cx.now.at < end + GRACE) {
                 continue;
             }
-            if !self.retries.give_up(id) && self.dispatcher.page(id).is_some_and(|page| page.awaits_command) {
+            if !self.failovers.give_up(id) && self.dispatcher.page(id).is_some_and(|page| page.awaits_command) {
                 self.dispatcher.late_commands.insert(id);
             }
             self.end_page(cx, id, PageEnd::Sent);
@@ -138,7 +138,7 @@ impl Pager {
         if let Some(page) = self.dispatcher.page(id) {
             page.awaited_pushes.remove(&subscription);
             // Web Push cannot wake a silenced phone, so it decides only where there is nothing else.
-            if !page.uses_command() && !page.report.result.is_accepted() {
+            if !page.is_listed() && !page.report.result.is_accepted() {
                 page.report.result = if end == PushEnd::Done { PageResult::Accepted } else { PageResult::PushFailed };
             }
         }
@@ -148,7 +148,7 @@ impl Pager {
 
     /// Handles a new link to a peer that reads log format 16.
     pub fn on_link_up(&self, cx: &mut Cx<'_>, peer: ReplicaId) {
-        self.retries.on_link_up(cx, peer);
+        self.failovers.on_link_up(cx, peer);
     }
 
     /// Handles a leader's request to send a page. The leader repeats it on each new link.
@@ -189,7 +189,7 @@ impl Pager {
 
     /// Handles the answer of a replica that was asked to send a page.
     pub fn on_attempt_ended(&mut self, cx: &mut Cx<'_>, from: ReplicaId, attempt: AttemptId, end: AttemptEnd) {
-        self.retries.on_answer(from, attempt, end, cx.now.at);
+        self.failovers.on_answer(from, attempt, end, cx.now.at);
         self.advance(cx);
     }
 
@@ -230,7 +230,7 @@ impl Pager {
     pub(super) fn end_page(&mut self, cx: &Cx<'_>, id: PageId, end: PageEnd) {
         let Some((page, entries)) = self.dispatcher.end_page(id, end, now(cx)) else { return };
         for entry in entries {
-            self.journal.push(entry, page.uses_command());
+            self.journal.push(entry, page.is_listed());
         }
         let room = page.request.room;
         match end {

@@ -57,9 +57,9 @@ fn work(members: u64, rotation: &[u64], incidents: Vec<Incident>) -> DueWork {
     }
 }
 
-fn begin(dispatcher: &mut Dispatcher, room: AccountId, work: &DueWork, uses_command: bool, now: Millis) -> Dispatch {
-    let plan = Plan::new(room, work, &dispatcher.begun_steps(room), uses_command, now);
-    dispatcher.begin_pages(room, work, plan, uses_command, dispatcher.free_slots(uses_command), now)
+fn begin(dispatcher: &mut Dispatcher, room: AccountId, work: &DueWork, is_listed: bool, now: Millis) -> Dispatch {
+    let plan = Plan::new(room, work, &dispatcher.begun_steps(room), is_listed, now);
+    dispatcher.begin_pages(room, work, plan, is_listed, dispatcher.free_slots(is_listed), now)
 }
 
 fn begun(dispatch: Dispatch) -> Vec<(PageId, Vec<Step>)> {
@@ -144,8 +144,8 @@ fn a_step_after_a_failed_page_waits_at_most_ten_seconds_for_bundling() {
 fn pages_without_the_command_cannot_take_its_slots() {
     let mut dispatcher = Dispatcher::default();
     let crowd = work(100, &[], vec![incident(10, None, &[])]);
-    let mut begun = |room, uses_command| {
-        let dispatch = begin(&mut dispatcher, AccountId(room), &crowd, uses_command, NOW);
+    let mut begun = |room, is_listed| {
+        let dispatch = begin(&mut dispatcher, AccountId(room), &crowd, is_listed, NOW);
         (dispatch.pages.len(), dispatch.needs_slot)
     };
     assert_eq!([501, 502, 503, 504].map(|room| begun(room, false)), [(16, false); 4]);

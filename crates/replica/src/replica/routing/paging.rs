@@ -5,7 +5,7 @@ use plainsong_consensus::ReplicaId;
 
 use crate::replica::Replica;
 use crate::replica::paging::Cx;
-use crate::replica::paging::phones::{Content, PhoneEvent, Phones, Requester};
+use crate::replica::paging::channels::{Channels, Content, PhoneEvent, Requester};
 use crate::session::messages::{PagingServices, PhoneTest, SessionId, SessionResponse, Slot};
 use crate::wire::PeerLine;
 use crate::wire::paging::{PagingLine, PagingSetup};
@@ -65,27 +65,27 @@ impl Replica {
 
     pub(super) fn test_phone(&mut self, session: SessionId, slot: Slot, test: PhoneTest) {
         let PhoneTest { page, contact, key } = test;
-        self.with_phones(|phones, cx| {
-            phones.ring(cx, Requester::Session(session, slot), key, &contact, page, Content::Test)
+        self.with_channels(|channels, cx| {
+            channels.ring(cx, Requester::Session(session, slot), key, &contact, page, Content::Test)
         });
     }
 
     pub(super) fn on_phone_event(&mut self, event: PhoneEvent) {
         match event {
-            PhoneEvent::Answered(id, answer) => self.with_phones(|phones, cx| phones.on_answer(cx, id, answer)),
-            PhoneEvent::Reply(text) => self.with_phones(|phones, cx| phones.on_token(cx, text)),
-            PhoneEvent::SubscriptionEnded => self.with_phones(|phones, _| phones.on_subscription_ended()),
+            PhoneEvent::Answered(id, answer) => self.with_channels(|channels, cx| channels.on_answer(cx, id, answer)),
+            PhoneEvent::Reply(text) => self.with_channels(|channels, cx| channels.on_token(cx, text)),
+            PhoneEvent::SubscriptionEnded => self.with_channels(|channels, _| channels.on_subscription_ended()),
             PhoneEvent::TokensChecked(methods) => self.change_paging_setup(|setup| setup.unreadable_tokens = methods),
         }
     }
 
     /// Runs `work`, and passes on the results of the pages and test pages that it has ended.
-    fn with_phones(&mut self, work: impl FnOnce(&mut Phones, &mut Cx<'_>)) {
+    fn with_channels(&mut self, work: impl FnOnce(&mut Channels, &mut Cx<'_>)) {
         let Self { cx, requests, clients, tasks, .. } = self;
         let mut tests = Vec::new();
         tasks.pager.run(cx, requests, &clients.online, |pager, cx| {
-            work(&mut pager.phones, cx);
-            tests = std::mem::take(&mut pager.phones.ended_tests);
+            work(&mut pager.channels, cx);
+            tests = std::mem::take(&mut pager.channels.ended_tests);
             pager.advance(cx);
         });
         for (session, slot, result) in tests {

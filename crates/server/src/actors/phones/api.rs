@@ -6,7 +6,7 @@ use http_body_util::Full;
 use hyper::header::{AUTHORIZATION, CONTENT_TYPE};
 use hyper::http::{self, request::Builder};
 use hyper::{Request, StatusCode};
-use plainsong_replica::replica::paging::phones::{Button, Call, CallAnswer, Content};
+use plainsong_replica::replica::paging::channels::{Button, Call, CallAnswer, Content};
 use serde_json::{Value, json};
 
 use super::wording::Wording;

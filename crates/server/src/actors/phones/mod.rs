@@ -16,7 +16,7 @@ use http_body_util::BodyExt as _;
 use hyper::Response;
 use hyper::body::Incoming;
 use plainsong_replica::replica::events::Event;
-use plainsong_replica::replica::paging::phones::{Call, CallAnswer, Content, PhoneAction, PhoneEvent};
+use plainsong_replica::replica::paging::channels::{Call, CallAnswer, Content, PhoneAction, PhoneEvent};
 use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};

@@ -1,6 +1,6 @@
 //! The title, text and link of a notification, which are the same for both services. Pure.
 
-use plainsong_replica::replica::paging::phones::Content;
+use plainsong_replica::replica::paging::channels::Content;
 
 use crate::actors::threads::paging_command::link;
 use crate::text::without_markup;

@@ -6,9 +6,9 @@ use std::time::{Duration, Instant};
 use chat::{ContactMethod, Feature, PageResult, ServiceFailure};
 use plainsong_consensus::{ReplicaId, Term};
 
+use super::channels::PUSHOVER_PAUSE;
 use super::context::is_reachable;
 use super::page::PageId;
-use super::phones::PUSHOVER_PAUSE;
 use crate::replica::context::Context;
 use crate::replica::tasks::TaskContext;
 use crate::wire::PeerLine;
@@ -25,18 +25,18 @@ const ANSWER_MAX: Duration = Duration::from_secs(45);
 const SIGNAL_GRACE: Duration = Duration::from_secs(1);
 
 /// Each channel of a page is retried on its own.
-type RetryId = (PageId, Channel);
+type FailoverId = (PageId, Channel);
 
 /// The pages that have failed here, and have no final result yet.
 #[derive(Debug, Default)]
-pub(super) struct Retries {
-    pages: BTreeMap<RetryId, Retry>,
+pub(super) struct Failovers {
+    pages: BTreeMap<FailoverId, Failover>,
     /// How many attempts each peer has had since its last success. Those with the fewest are asked first.
     misses: BTreeMap<ReplicaId, u64>,
 }
 
 #[derive(Debug)]
-struct Retry {
+struct Failover {
     term: Term,
     request: PageRequest,
     result: PageResult,
@@ -52,12 +52,12 @@ struct Retry {
     not_before: Instant,
 }
 
-impl Retries {
-    pub fn begin(&mut self, id: RetryId, term: Term, request: PageRequest, result: PageResult, now: Instant) {
+impl Failovers {
+    pub fn begin(&mut self, id: FailoverId, term: Term, request: PageRequest, result: PageResult, now: Instant) {
         // A shell reports a signal as 128 plus its number.
         let was_signalled = matches!(result, PageResult::Killed | PageResult::Exited(129..));
         let not_before = if was_signalled { now + SIGNAL_GRACE } else { now };
-        let retry = Retry {
+        let failover = Failover {
             term,
             request,
             result,
@@ -68,25 +68,26 @@ impl Retries {
             pause_end: next_ask(result, now).filter(|time| *time > now),
             not_before,
         };
-        self.pages.insert(id, retry);
+        self.pages.insert(id, failover);
     }
 
     pub fn on_answer(&mut self, from: ReplicaId, id: AttemptId, end: AttemptEnd, now: Instant) {
-        let Some(retry) = self.pages.get_mut(&(PageId(id.page), id.channel)).filter(|retry| retry.term == id.term)
+        let Some(failover) =
+            self.pages.get_mut(&(PageId(id.page), id.channel)).filter(|failover| failover.term == id.term)
         else {
             return;
         };
-        let was_awaited = retry.awaited.remove(&from).is_some();
+        let was_awaited = failover.awaited.remove(&from).is_some();
         match end {
             AttemptEnd::Ran(result) => {
                 if result.is_accepted() {
                     self.misses.remove(&from);
                 }
-                retry.next_ask = retry.next_ask.and(next_ask(result, now));
-                retry.pause_end = retry.next_ask.filter(|time| *time > now).or(retry.pause_end);
+                failover.next_ask = failover.next_ask.and(next_ask(result, now));
+                failover.pause_end = failover.next_ask.filter(|time| *time > now).or(failover.pause_end);
                 // An answer says more than an attempt that got none.
                 let is_vague = matches!(
-                    retry.result,
+                    failover.result,
                     PageResult::NoCommand
                         | PageResult::NotStarted
                         | PageResult::Service(
@@ -95,17 +96,17 @@ impl Retries {
                         )
                 );
                 if result.is_accepted() || is_vague {
-                    retry.result = result;
+                    failover.result = result;
                 }
             }
-            AttemptEnd::Obsolete => retry.next_ask = None,
-            AttemptEnd::Declined => retry.runs -= usize::from(was_awaited),
+            AttemptEnd::Obsolete => failover.next_ask = None,
+            AttemptEnd::Declined => failover.runs -= usize::from(was_awaited),
         }
     }
 
     /// Returns when the latest pause of a page's unfinished channels is over, if a service has required one.
     pub fn pause_end(&self, id: PageId) -> Option<Instant> {
-        self.pages.iter().filter(|((page, _), _)| *page == id).filter_map(|(_, retry)| retry.pause_end).max()
+        self.pages.iter().filter(|((page, _), _)| *page == id).filter_map(|(_, failover)| failover.pause_end).max()
     }
 
     /// Stops trying for a page. Returns whether its command was being retried, and so is not running here.
@@ -117,39 +118,44 @@ impl Retries {
 
     /// Repeats the requests that a peer has not answered, because they or their answers may have been lost with its previous link.
     pub fn on_link_up<Tag>(&self, cx: &mut TaskContext<'_, Tag>, peer: ReplicaId) {
-        for (id, retry) in self.pages.iter().filter(|(_, retry)| retry.awaited.contains_key(&peer)) {
-            cx.send_to_peer(peer, retry.line(*id));
+        for (id, failover) in self.pages.iter().filter(|(_, failover)| failover.awaited.contains_key(&peer)) {
+            cx.send_to_peer(peer, failover.line(*id));
         }
     }
 
     /// Asks the next peers, and returns the pages that have ended. A page has no result if this replica has stopped leading before it
     /// could try everything. Its step then stays due, and the next leader sends it.
-    pub fn advance<Tag>(&mut self, cx: &mut TaskContext<'_, Tag>) -> Vec<(RetryId, Option<PageResult>)> {
+    pub fn advance<Tag>(&mut self, cx: &mut TaskContext<'_, Tag>) -> Vec<(FailoverId, Option<PageResult>)> {
         let now = cx.now.at;
         let mut ended = Vec::new();
-        for (id, retry) in &mut self.pages {
-            if retry.result.is_accepted() || !cx.is_active_leader() || cx.node.status().term != retry.term {
-                ended
-                    .push((*id, Some(retry.result).filter(|result| result.is_accepted() || is_final_refusal(*result))));
+        for (id, failover) in &mut self.pages {
+            if failover.result.is_accepted() || !cx.is_active_leader() || cx.node.status().term != failover.term {
+                ended.push((
+                    *id,
+                    Some(failover.result).filter(|result| result.is_accepted() || is_final_refusal(*result)),
+                ));
                 continue;
             }
-            retry.awaited.retain(|peer, since| {
+            failover.awaited.retain(|peer, since| {
                 let limit = if is_reachable(cx, *peer) { ANSWER_MAX } else { PATIENCE };
                 now < *since + limit
             });
-            if let Some(peer) = retry.next_peer(cx, id.1, &self.misses) {
-                if retry.next_ask.is_some_and(|time| now < time) {
+            if let Some(peer) = failover.next_peer(cx, id.1, &self.misses) {
+                if failover.next_ask.is_some_and(|time| now < time) {
                     continue;
                 }
-                log::info!("a page in {} has not gone out: asking replica {peer} to send it", retry.request.room_name);
-                retry.asked.insert(peer);
-                retry.awaited.insert(peer, now);
-                retry.runs += 1;
+                log::info!(
+                    "a page in {} has not gone out: asking replica {peer} to send it",
+                    failover.request.room_name
+                );
+                failover.asked.insert(peer);
+                failover.awaited.insert(peer, now);
+                failover.runs += 1;
                 *self.misses.entry(peer).or_default() += 1;
-                cx.send_to_peer(peer, retry.line(*id));
+                cx.send_to_peer(peer, failover.line(*id));
             }
-            if retry.awaited.is_empty() && now >= retry.not_before {
-                ended.push((*id, Some(retry.result)));
+            if failover.awaited.is_empty() && now >= failover.not_before {
+                ended.push((*id, Some(failover.result)));
             }
         }
         for (id, _) in &ended {
@@ -172,8 +178,8 @@ fn next_ask(result: PageResult, now: Instant) -> Option<Instant> {
     }
 }
 
-impl Retry {
-    fn line(&self, (id, channel): RetryId) -> PeerLine {
+impl Failover {
+    fn line(&self, (id, channel): FailoverId) -> PeerLine {
         PeerLine::Paging(Box::new(PagingLine::Try(
             AttemptId { term: self.term, page: id.0, channel },
             self.request.clone(),

@@ -44,7 +44,7 @@ const UNWRITTEN_MAX: usize = 1_024;
 
 /// The part of the pager that talks to the two services. It works on followers too.
 #[derive(Debug, Default)]
-pub(crate) struct Phones {
+pub(crate) struct Channels {
     signer: Option<Signer>,
     queue: CallQueue,
     purposes: BTreeMap<CallId, Purpose>,
@@ -74,7 +74,7 @@ enum Purpose {
     Notify,
 }
 
-impl Phones {
+impl Channels {
     /// Sends a page or a test page through a service that this replica has.
     pub fn ring(
         &mut self,
