@@ -38,8 +38,8 @@ pub enum PagingQuery {
     /// For the leader: finds the timers of a room that are due at `now`.
     DueWork { room: AccountId, now: Millis },
     /// For the leader, immediately before it pages `account`: checks which of these steps are still pending, because an incident may have
-    /// been acknowledged or resolved meanwhile.
-    ConfirmPage { room: AccountId, account: AccountId, steps: Vec<Step> },
+    /// been acknowledged or resolved meanwhile. With `may_be_logged`, a step also counts if it has just ended through another channel.
+    ConfirmPage { room: AccountId, account: AccountId, steps: Vec<Step>, may_be_logged: bool },
     /// For `status` and the watchdog: finds what is wrong with paging in `rooms` at the time `now`.
     Problems { rooms: Vec<Name>, now: Millis },
 }
@@ -186,8 +186,8 @@ pub(super) fn answer<S: Storage>(storage: &S, query: &PagingQuery) -> OrRefused<
             PagingAnswer::Rooms(storage.paging_rooms(*after, *limit)?, named)
         }
         PagingQuery::DueWork { room, now } => PagingAnswer::DueWork(due_work(storage, *room, *now)?.map(Box::new)),
-        PagingQuery::ConfirmPage { room, account, steps } => {
-            PagingAnswer::ConfirmPage(confirm_page(storage, *room, *account, steps)?.map(Box::new))
+        PagingQuery::ConfirmPage { room, account, steps, may_be_logged } => {
+            PagingAnswer::ConfirmPage(confirm_page(storage, *room, *account, steps, *may_be_logged)?.map(Box::new))
         }
     })
 }
@@ -316,19 +316,26 @@ impl DueWork {
     }
 }
 
+/// Returns whether `step` is the last that was logged for an incident, and nobody has reacted since.
+fn is_unanswered_since<S: Storage>(storage: &S, incident: &Incident, step: Step) -> Result<bool, S::Error> {
+    Ok(incident.acknowledged_by.is_none()
+        && incident.steps > 0
+        && storage.incident_record(incident.id)?.is_some_and(|record| record.last_step == step.version))
+}
+
 fn confirm_page<S: Storage>(
     storage: &S,
     room: AccountId,
     account: AccountId,
     steps: &[Step],
+    may_be_logged: bool,
 ) -> Result<Option<ConfirmedPage>, S::Error> {
     let is_held = storage.duty(room)?.hold.is_some();
     let mut open = Vec::new();
     for step in steps {
-        if storage
-            .incident(step.incident)?
-            .is_some_and(|incident| incident.step() == *step && !(is_held && incident.can_be_held()))
-        {
+        let Some(incident) = storage.incident(step.incident)? else { continue };
+        let is_needed = incident.step() == *step || may_be_logged && is_unanswered_since(storage, &incident, *step)?;
+        if is_needed && !(is_held && incident.can_be_held()) {
             open.push(*step);
         }
     }

@@ -107,7 +107,7 @@ pub struct SentPage {
 }
 
 impl SentPage {
-    fn outcome(&self, of: Channel) -> Option<PageResult> {
+    pub fn outcome(&self, of: Channel) -> Option<PageResult> {
         self.outcomes.iter().find(|(channel, _)| *channel == of).map(|(_, outcome)| *outcome)
     }
 
@@ -514,6 +514,9 @@ impl Paging {
 
     /// Records that a command or a push has ended.
     pub fn record_end(&mut self, pager: Pager, id: PageId, channel: Channel, outcome: PageResult) {
+        if channel == Channel::Command && self.are_commands_full(pager) {
+            self.phones.commands_full_at.insert(pager.origin(), self.now());
+        }
         if let Some(run) = self.attempt_runs.extract_if(.., |run| (run.pager, run.page) == (pager, id)).next() {
             for at in run.attempts {
                 self.attempts[at].outcomes.push(outcome);

@@ -5,7 +5,7 @@ use plainsong_replica::replica::paging::{Page, PageId};
 use plainsong_replica::wire::paging::{self as wire, AttemptEnd, AttemptId, PageRequest, PagingLine};
 
 use super::phones::is_final_refusal;
-use super::{Channel, Pager, Paging};
+use super::{COMMANDS_MAX, Channel, Pager, Paging};
 use crate::sim::checkers::ensure;
 use crate::sim::checkers::model::{Model, Step};
 use crate::sim::world::{MS, Time};
@@ -141,6 +141,12 @@ impl Paging {
         ensure!(Attempts, !attempts.is_empty(), "{pager:?} sends {page:?}, which no majority can have confirmed");
         self.attempt_runs.push(AttemptRun { pager, page: page.id, channel, attempts });
         if channel == Channel::Command { self.check_command(pager, page) } else { self.check_phone_page(page) }
+    }
+
+    /// Returns whether a process can be at its limit on commands, which includes those that it is confirming for a leader.
+    pub(super) fn are_commands_full(&self, pager: Pager) -> bool {
+        let is_open = |one: &&Attempt| one.answers.is_empty() && one.receipts.iter().any(|(by, _)| *by == pager);
+        self.running_commands(pager).len() + self.attempts.iter().filter(is_open).count() >= COMMANDS_MAX
     }
 
     /// Returns the pages whose command a process is running, for itself or for a leader.

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use chat::{ContactMethod, PageResult, ServiceFailure};
 
-use super::{Channel, Pager, Paging, SentPage};
+use super::{Channel, HANDLED_MAX, Pager, Paging, SentPage};
 use crate::sim::checkers::ensure;
 use crate::sim::checkers::model::{Model, PhonePage, Step};
 use crate::sim::oncall::SERVICES;
@@ -16,6 +16,8 @@ use crate::sim::world::Time;
 pub struct Phones {
     /// The open connections of each process to each service, and when all were last in use.
     connections: BTreeMap<(String, ContactMethod), (usize, Option<Time>)>,
+    /// When each process last had as many commands as it may.
+    pub commands_full_at: BTreeMap<String, Time>,
     taps: Vec<Tap>,
 }
 
@@ -55,9 +57,13 @@ impl Paging {
         *open -= 1;
     }
 
-    /// Returns whether a page can have waited for a connection since a time. It then begins late, or fails without a call.
+    /// Returns whether a page can have waited for a connection or a command since a time. It then begins late, or fails without a call.
     pub(super) fn was_busy(&self, pager: Pager, channel: Channel, since: Time) -> bool {
-        let Channel::Phone(method) = channel else { return false };
+        let Channel::Phone(method) = channel else {
+            let was_full =
+                self.phones.commands_full_at.get(&pager.origin()).is_some_and(|at| at + HANDLED_MAX >= since);
+            return channel == Channel::Command && (was_full || self.are_commands_full(pager));
+        };
         let known = self.phones.connections.get(&(pager.origin(), method));
         known.is_some_and(|(open, busy_at)| *open == connections_max(method) || *busy_at >= Some(since))
     }

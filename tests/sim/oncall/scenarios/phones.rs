@@ -279,3 +279,29 @@ fn a_step_for_all_reaches_every_phone_if_the_room_becomes_listed_midway() {
     world.await_results(1, 2 * MINUTE);
     assert!(world.services.notifications.iter().any(|one| one.incidents() == [id]));
 }
+
+#[test]
+#[ignore = "slow"]
+fn eight_hanging_commands_delay_no_phone_and_the_waiting_command_runs_unless_it_is_needless() {
+    for is_acknowledged in [false, true] {
+        let mut world = start_with_phones(12, &[Ntfy], true);
+        for member in 0..20 {
+            world.log_terminal_in(0, world.follower(), &format!("member{member}"));
+            world.request("join|#dev");
+        }
+        world.set_all_commands(CommandState::Hangs);
+        world.request("trigger|#dev|||everybody");
+        world.await_page(8, SECOND);
+        world.set_all_commands(CommandState::Works);
+        world.log_terminal_in(0, world.follower(), "anna");
+        let id = world.trigger();
+        world.await_condition(50 * MS, |world| !world.services.notifications.is_empty());
+        assert_eq!(world.await_results(1, 3 * SECOND), ["anna accepted"]);
+        if is_acknowledged {
+            world.request(&format!("acknowledge|{id}"));
+        }
+        world.run_for(31 * SECOND);
+        let page = world.checkers.paging.pages.iter().find(|page| page.incident == id).expect("it has begun");
+        assert_eq!(page.outcome(crate::sim::checkers::Channel::Command).is_none(), is_acknowledged);
+    }
+}

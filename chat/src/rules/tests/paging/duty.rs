@@ -144,8 +144,12 @@ fn a_hold_lets_only_named_pages_through_and_its_end_starts_one_round_for_all() {
     let escalated = world.open("trigger|#ops|||old");
     world.log_result(escalated, "1|accepted||");
     let fresh = world.open("trigger|#ops|||new");
-    let planned =
-        PagingQuery::ConfirmPage { room: ROOM, account: AccountId(1), steps: vec![world.incident(fresh).step()] };
+    let planned = PagingQuery::ConfirmPage {
+        room: ROOM,
+        account: AccountId(1),
+        steps: vec![world.incident(fresh).step()],
+        may_be_logged: false,
+    };
     let outdated_end = format!("|hold|3|{}", world.duty().hold_version);
     assert!(world.may_hold("bob", "1m"));
     world.say(&outdated_end);

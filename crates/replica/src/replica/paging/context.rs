@@ -4,6 +4,7 @@ use chat::{AccountId, ContactMethod, LeaderEntry, Millis, PhoneEntry};
 use plainsong_consensus::{ReplicaId, Term};
 
 use super::channels::calls::Content;
+use super::channels::command::WaitingCommand;
 use super::page::PageId;
 use crate::replica::context::Context;
 use crate::replica::tasks::TaskContext;
@@ -17,6 +18,7 @@ pub(crate) enum Tag {
     DueWork(Term, AccountId),
     Confirm(Term, PageId),
     ConfirmAttempt(PageId),
+    ConfirmCommand(WaitingCommand),
     Phone(PhoneTag),
     Write(LeaderEntry),
 }

@@ -2,7 +2,7 @@
 //! incidents for one account are *bundled* into one page.
 //!
 //! ```text
-//!  begin: a slot is taken  ->  a majority confirms the steps  ->  the command and the pushes run  ->  all have ended: it is logged
+//!  begin: a slot is taken  ->  a majority confirms the steps  ->  its channels run  ->  all have ended: it is logged
 //! ```
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,11 +12,8 @@ use chat::{AccountId, ContactMethod, DueWork, LeaderEntry, Millis, PageReport, P
 
 use super::page::{PageCounts, PageId};
 use super::plan::{Plan, is_in_future, step_records};
-use super::standby::Standby;
 use crate::wire::paging::{Channel, PageRequest};
 
-/// The maximum number of `oncall.command` processes that run at a time.
-pub const COMMANDS_MAX: usize = 8;
 /// The maximum number of pages in flight. Half are reserved for the rooms in `oncall.rooms`, so that other rooms cannot delay
 /// those.
 pub const PAGES_MAX: usize = 128;
@@ -31,15 +28,11 @@ pub(super) struct Dispatcher {
     pages: BTreeMap<PageId, OpenPage>,
     /// For each room, the steps that are paging `@all`.
     broadcasts: BTreeMap<AccountId, Broadcast>,
-    /// The pages of other replicas, which share the limit on commands.
-    pub standby: Standby,
-    /// The pages that have ended while their command is still running.
-    pub late_commands: BTreeSet<PageId>,
     last_id: PageId,
     pub counts: PageCounts,
 }
 
-/// A page from the moment that it takes a slot until its command and its pushes have ended.
+/// A page from the moment that it takes a slot until all its channels have ended.
 #[derive(Debug)]
 pub(super) struct OpenPage {
     pub request: PageRequest,
@@ -49,8 +42,7 @@ pub(super) struct OpenPage {
     /// How the page will end when nothing is awaited any more.
     pub end: PageEnd,
     records_results: bool,
-    /// Whether the page counts towards the limit on concurrent runs of `oncall.command`. In a room that uses that
-    /// command, it does from the page's beginning until the command has ended.
+    /// Whether the command has no final result yet.
     pub awaits_command: bool,
     /// The subscriptions whose pushes have not ended.
     pub awaited_pushes: BTreeSet<SubscriptionId>,
@@ -77,6 +69,15 @@ pub(super) struct AwaitedPhones {
 impl OpenPage {
     pub fn is_listed(&self) -> bool {
         self.report.is_listed
+    }
+
+    /// Returns whether the page counts towards the limits. One that awaits only the command must not hold up the other channels.
+    pub fn has_slot(&self) -> bool {
+        !self.awaits_command || self.awaits_services()
+    }
+
+    pub fn awaits_services(&self) -> bool {
+        !self.awaited_pushes.is_empty() || !self.phones.methods.is_empty()
     }
 
     /// Drops the steps that were held or ended before the page was confirmed, so that they are not logged as paged.
@@ -156,6 +157,16 @@ impl Dispatcher {
         self.pages.get_mut(&id)
     }
 
+    /// Returns whether a page is in flight, and no channel has accepted it.
+    pub fn is_unaccepted(&self, id: PageId) -> bool {
+        self.pages.get(&id).is_some_and(|page| !page.report.result.is_accepted())
+    }
+
+    /// Returns whether a room can have pages that wait for its own limit.
+    pub fn is_crowded(&self, room: AccountId) -> bool {
+        self.pages_of(room).count() >= ROOM_PAGES_MAX
+    }
+
     pub fn past_deadline(&self, now: Instant) -> Vec<PageId> {
         let late = self.pages.iter().filter(|(_, page)| page.phones.deadline.is_some_and(|deadline| deadline <= now));
         late.map(|(id, _)| *id).collect()
@@ -172,11 +183,7 @@ impl Dispatcher {
 
     /// Returns how many more pages may begin, either in the listed rooms or in the others.
     pub fn free_slots(&self, is_listed: bool) -> usize {
-        let pages = || self.pages.values().filter(|page| page.is_listed() == is_listed);
-        let free = PAGES_MAX / 2 - pages().count();
-        let commands =
-            pages().filter(|page| page.awaits_command).count() + self.standby.commands() + self.late_commands.len();
-        if is_listed { free.min(COMMANDS_MAX - commands) } else { free }
+        PAGES_MAX / 2 - self.pages.values().filter(|page| page.has_slot() && page.is_listed() == is_listed).count()
     }
 
     /// Begins a page for each account in `plan`, but at most `slots`. An account that this room is paging, or has paged recently, must
@@ -210,7 +217,7 @@ impl Dispatcher {
         let mut dispatch = Dispatch::default();
         for account in accounts {
             // When a page of this room ends, the room is looked at again.
-            if self.pages_of(room).count() >= ROOM_PAGES_MAX {
+            if self.pages_of(room).filter(|page| page.has_slot()).count() >= ROOM_PAGES_MAX {
                 break;
             }
             if self.pages_of(room).any(|page| page.request.account == account) {
@@ -248,7 +255,7 @@ impl Dispatcher {
                 },
                 end: PageEnd::Sent,
                 records_results: work.records_results,
-                awaits_command: is_listed,
+                awaits_command: false,
                 awaited_pushes: BTreeSet::new(),
                 phones: AwaitedPhones::default(),
                 steps,

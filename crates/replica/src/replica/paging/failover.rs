@@ -109,11 +109,8 @@ impl Failovers {
         self.pages.iter().filter(|((page, _), _)| *page == id).filter_map(|(_, failover)| failover.pause_end).max()
     }
 
-    /// Stops trying for a page. Returns whether its command was being retried, and so is not running here.
-    pub fn give_up(&mut self, id: PageId) -> bool {
-        let had_command = self.pages.contains_key(&(id, Channel::Command));
+    pub fn give_up(&mut self, id: PageId) {
         self.pages.retain(|(page, _), _| *page != id);
-        had_command
     }
 
     /// Repeats the requests that a peer has not answered, because they or their answers may have been lost with its previous link.

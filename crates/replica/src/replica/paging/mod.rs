@@ -40,9 +40,10 @@ use crate::replica::fair_use::user::User;
 use crate::replica::tasks::{Consistency, LeaderTask, TaskReply};
 use crate::wire::paging::PageRequest;
 use channels::Channels;
+pub use channels::command::COMMANDS_MAX;
 pub(crate) use context::Cx;
 use context::{Tag, now};
-pub use dispatcher::{COMMANDS_MAX, PAGES_MAX};
+pub use dispatcher::PAGES_MAX;
 use dispatcher::{Dispatcher, PageEnd};
 use failover::Failovers;
 use journal::Journal;
@@ -50,6 +51,7 @@ use lane::Lane;
 use notice_budget::NoticeBudget;
 pub use page::{Page, PageCounts, PageId, PagePush};
 use plan::{CLOCK_TOLERANCE_MILLIS, Plan, is_in_future};
+use standby::Standby;
 
 /// The number of rooms that a new leader lists with one query.
 const SCAN_ROOMS: usize = 1_000;
@@ -69,6 +71,7 @@ pub(crate) struct Pager {
     dispatcher: Dispatcher,
     journal: Journal,
     failovers: Failovers,
+    standby: Standby,
     pub channels: Channels,
     is_busy: bool,
 }
@@ -157,6 +160,7 @@ impl Pager {
             tracks_handoffs: false,
             notice_budgets: BTreeMap::new(),
         });
+        self.abandon_waiting_commands(cx);
     }
 
     /// Returns the leader's state if this replica still leads the term in which a request was made.
@@ -180,6 +184,7 @@ impl Pager {
     /// Writes the entries and starts the reads that are due.
     pub fn advance(&mut self, cx: &mut Cx<'_>) {
         self.collect_results(cx);
+        self.confirm_waiting_commands(cx);
         for entry in self.journal.take() {
             cx.write(Tag::Write(entry.clone()), &Command::Paging(entry));
         }
@@ -348,6 +353,7 @@ impl LeaderTask for Pager {
             }
             (Tag::Confirm(_, id), _) => self.end_page(cx, id, PageEnd::Abandoned),
             (Tag::ConfirmAttempt(id), answer) => self.on_attempt_confirmed(cx, id, answer),
+            (Tag::ConfirmCommand(page), answer) => self.on_command_confirmed(cx, &page, answer),
             (Tag::Phone(_), _) => unreachable!("it is handled above"),
             (Tag::Write(entry), _) => {
                 let room = entry.room;
@@ -364,7 +370,8 @@ impl LeaderTask for Pager {
 /// Asks a majority whether a page is still needed. A replica that is cut off must not page for an incident that has been acknowledged.
 fn confirm(cx: &mut Cx<'_>, tag: Tag, request: PageRequest, is_listed: bool) {
     let PageRequest { room, account, steps, .. } = request;
-    let query = Query::Paging(PagingQuery::ConfirmPage { room, account, steps });
+    let may_be_logged = matches!(tag, Tag::ConfirmCommand(_));
+    let query = Query::Paging(PagingQuery::ConfirmPage { room, account, steps, may_be_logged });
     cx.read(tag, query, Consistency::Linearizable, fair_share_of(is_listed));
 }
 

@@ -3,14 +3,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use chat::{
-    Command, ConfirmedPage, ContactState, PageResult, PagingAnswer, PhonePage, Pushed, ServiceFailure, SubscriptionId,
-};
+use chat::{ConfirmedPage, ContactState, PageResult, PagingAnswer, PhonePage, ServiceFailure, SubscriptionId};
 use plainsong_consensus::ReplicaId;
 
-use super::channels::{Content, Requester};
+use super::channels::command::WaitingCommand;
+use super::channels::{Content, Requester, web_push};
 use super::dispatcher::PageEnd;
-use super::page::{Page, PageId, PagePush};
+use super::page::{Page, PageId};
 use super::{Cx, Pager, Tag, confirm, now};
 use crate::replica::events::Action;
 use crate::replica::notifications::pushes::PushEnd;
@@ -49,16 +48,14 @@ impl Pager {
             channels.extend(open.awaits_command.then_some(Channel::Command));
             channels.extend(open.phones.methods.iter().copied().map(Channel::Phone));
         }
-        let push_key = confirmed.key.clone().filter(|_| cx.settings.push.is_some());
-        if push_key.is_some() {
-            open.awaited_pushes = confirmed.subscriptions.iter().map(|subscription| subscription.id).collect();
-        }
+        open.awaited_pushes = web_push::send(cx, &page, &confirmed);
         for channel in channels {
-            self.start_channel(cx, channel, &request, &confirmed, page.clone());
-        }
-        if let Some(key) = push_key {
-            for subscription in confirmed.subscriptions {
-                cx.act(Action::PushPage(Box::new(PagePush { page: page.clone(), subscription, key: key.clone() })));
+            let runs_here = channel == Channel::Command && cx.paging_setups.has_command_for(cx.id(), &page.room);
+            if runs_here && !self.channels.command.try_reserve(id, request.room) {
+                let request = PageRequest { steps: confirmed.steps.clone(), ..request.clone() };
+                self.channels.command.wait(WaitingCommand { id, request, escalate: page.escalate });
+            } else {
+                self.start_channel(cx, channel, &request, &confirmed, page.clone());
             }
         }
         self.end_page_if_sent(cx, id);
@@ -92,9 +89,47 @@ impl Pager {
         }
     }
 
+    pub(super) fn confirm_waiting_commands(&mut self, cx: &mut Cx<'_>) {
+        while let Some(page) = self.channels.command.reserve_next() {
+            let request = page.request.clone();
+            confirm(cx, Tag::ConfirmCommand(page), request, true);
+        }
+    }
+
+    /// Leaves the pages that still wait for the command to the next leader, unless a phone has accepted them.
+    pub(super) fn abandon_waiting_commands(&mut self, cx: &Cx<'_>) {
+        for id in self.channels.command.withdraw(|id| self.dispatcher.is_unaccepted(id)) {
+            self.end_channel(cx, id, Channel::Command, None);
+        }
+    }
+
+    pub(super) fn on_command_confirmed(
+        &mut self,
+        cx: &mut Cx<'_>,
+        page: &WaitingCommand,
+        answer: Option<PagingAnswer>,
+    ) {
+        let id = page.id;
+        if let Some(PagingAnswer::ConfirmPage(Some(confirmed))) = answer {
+            if let Some(open) = self.dispatcher.page(id).filter(|open| !open.report.result.is_accepted()) {
+                open.keep_confirmed(&confirmed.steps);
+            }
+            cx.act(Action::RunPageCommand(new_page(id, &page.request, &confirmed, page.escalate)));
+        } else {
+            if answer.is_none() {
+                log::warn!(
+                    "`oncall.command` is not run for a page in {}: no majority has confirmed it",
+                    page.request.room_name
+                );
+            }
+            self.channels.command.release(id);
+            self.end_channel(cx, id, Channel::Command, None);
+        }
+    }
+
     /// Handles the end of a run of `oncall.command` on this replica.
     pub fn on_command_ended(&mut self, cx: &mut Cx<'_>, id: PageId, result: PageResult) {
-        self.dispatcher.late_commands.remove(&id);
+        self.channels.command.release(id);
         self.on_tried_here(cx, id, Channel::Command, result);
         self.advance(cx);
     }
@@ -106,7 +141,7 @@ impl Pager {
                 page.phones.results.insert(channel, result);
                 self.failovers.begin((id, channel), cx.node.status().term, page.request.clone(), result, cx.now.at)
             }
-            None => self.dispatcher.standby.end(cx, id, AttemptEnd::Ran(result)),
+            None => self.standby.end(cx, id, AttemptEnd::Ran(result)),
         }
     }
 
@@ -123,23 +158,19 @@ impl Pager {
             if self.failovers.pause_end(id).is_some_and(|end| cx.now.at < end + GRACE) {
                 continue;
             }
-            if !self.failovers.give_up(id) && self.dispatcher.page(id).is_some_and(|page| page.awaits_command) {
-                self.dispatcher.late_commands.insert(id);
-            }
+            self.failovers.give_up(id);
             self.end_page(cx, id, PageEnd::Sent);
         }
     }
 
-    /// Handles the end of a Web Push request. A failed one is not repeated.
+    /// Handles the end of a Web Push request.
     pub fn on_push_ended(&mut self, cx: &mut Cx<'_>, id: PageId, subscription: SubscriptionId, end: PushEnd) {
-        if end == PushEnd::Gone {
-            cx.write_unawaited(&Command::Pushed(Pushed(vec![(subscription, Pushed::GONE)])));
-        }
+        let result = web_push::end(cx, subscription, end);
         if let Some(page) = self.dispatcher.page(id) {
             page.awaited_pushes.remove(&subscription);
             // Web Push cannot wake a silenced phone, so it decides only where there is nothing else.
             if !page.is_listed() && !page.report.result.is_accepted() {
-                page.report.result = if end == PushEnd::Done { PageResult::Accepted } else { PageResult::PushFailed };
+                page.report.result = result;
             }
         }
         self.end_page_if_sent(cx, id);
@@ -159,31 +190,33 @@ impl Pager {
         attempt: AttemptId,
         request: PageRequest,
     ) {
-        if self.dispatcher.standby.contains(attempt) {
+        if self.standby.contains(attempt) {
             return;
         }
-        let can_run = !cx.is_stopping
-            && (attempt.channel != Channel::Command || self.dispatcher.free_slots(true) > 0)
-            && cx.paging_setups.can_send(cx.id(), attempt.channel, &request.room_name);
         let id = self.dispatcher.next_id();
-        self.dispatcher.standby.begin(id, leader, attempt, request.clone());
+        let can_run = !cx.is_stopping
+            && cx.paging_setups.can_send(cx.id(), attempt.channel, &request.room_name)
+            && (attempt.channel != Channel::Command || self.channels.command.try_reserve(id, request.room));
+        self.standby.begin(id, leader, attempt, request.clone());
         if can_run {
             confirm(cx, Tag::ConfirmAttempt(id), request, true);
         } else {
-            self.dispatcher.standby.end(cx, id, AttemptEnd::Declined);
+            self.standby.end(cx, id, AttemptEnd::Declined);
         }
     }
 
     pub(super) fn on_attempt_confirmed(&mut self, cx: &mut Cx<'_>, id: PageId, answer: Option<PagingAnswer>) {
         match answer {
             Some(PagingAnswer::ConfirmPage(Some(confirmed))) => {
-                let (channel, request) = self.dispatcher.standby.request(id);
+                let (channel, request) = self.standby.request(id);
                 // Only Web Push needs `escalate`, and the leader has sent that.
                 let page = new_page(id, &request, &confirmed, Duration::ZERO);
                 self.start_channel(cx, channel, &request, &confirmed, page);
             }
-            Some(_) => self.dispatcher.standby.end(cx, id, AttemptEnd::Obsolete),
-            None => self.dispatcher.standby.end(cx, id, AttemptEnd::Declined),
+            answer => {
+                self.channels.command.release(id);
+                self.standby.end(cx, id, if answer.is_some() { AttemptEnd::Obsolete } else { AttemptEnd::Declined });
+            }
         }
     }
 
@@ -217,13 +250,12 @@ impl Pager {
 
     /// Logs the steps of a page once all of its channels and pushes have ended. A crash before then repeats the page.
     fn end_page_if_sent(&mut self, cx: &Cx<'_>, id: PageId) {
-        if let Some(page) = self
-            .dispatcher
-            .page(id)
-            .filter(|page| !page.awaits_command && page.awaited_pushes.is_empty() && page.phones.methods.is_empty())
-        {
-            let end = page.end;
+        let Some(page) = self.dispatcher.page(id).filter(|page| !page.awaits_services()) else { return };
+        let (room, end) = (page.request.room, page.end);
+        if !page.awaits_command {
             self.end_page(cx, id, end);
+        } else if self.dispatcher.is_crowded(room) {
+            self.wake_room(room, now(cx));
         }
     }
 

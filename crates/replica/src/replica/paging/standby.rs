@@ -23,10 +23,6 @@ struct Attempt {
 }
 
 impl Standby {
-    pub fn commands(&self) -> usize {
-        self.0.values().filter(|attempt| attempt.id.channel == Channel::Command).count()
-    }
-
     pub fn contains(&self, id: AttemptId) -> bool {
         self.0.values().any(|attempt| attempt.id == id)
     }

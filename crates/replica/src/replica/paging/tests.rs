@@ -141,7 +141,7 @@ fn a_step_after_a_failed_page_waits_at_most_ten_seconds_for_bundling() {
 }
 
 #[test]
-fn pages_without_the_command_cannot_take_its_slots() {
+fn unlisted_rooms_cannot_take_the_slots_of_listed_ones() {
     let mut dispatcher = Dispatcher::default();
     let crowd = work(100, &[], vec![incident(10, None, &[])]);
     let mut begun = |room, is_listed| {
@@ -150,7 +150,7 @@ fn pages_without_the_command_cannot_take_its_slots() {
     };
     assert_eq!([501, 502, 503, 504].map(|room| begun(room, false)), [(16, false); 4]);
     assert_eq!(begun(505, false), (0, true));
-    assert_eq!(begun(506, true), (COMMANDS_MAX, true));
+    assert_eq!(begun(506, true), (16, false));
 }
 
 #[test]
@@ -173,7 +173,7 @@ fn a_room_writes_a_hundred_steps_at_a_time_and_repeats_a_refused_entry_after_a_t
 }
 
 #[test]
-fn a_room_with_the_command_writes_while_other_rooms_wait() {
+fn a_listed_room_writes_while_other_rooms_wait() {
     let mut journal = Journal::default();
     let entry =
         |room| LeaderEntry { room: AccountId(room), record: LeaderRecord::Skipped(steps(&Vec::from_iter(0..100))) };

@@ -9,10 +9,12 @@
 //! reads the reply topic, and takes over the receipts of replicas that are gone.
 
 pub(crate) mod calls;
+pub(super) mod command;
 mod queue;
 mod receipts;
 mod replies;
 mod signer;
+pub(super) mod web_push;
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -30,6 +32,7 @@ use crate::replica::fair_use::user::User;
 use crate::replica::tasks::{Consistency, TaskReply};
 use crate::session::messages::{SessionId, Slot};
 pub use calls::{Button, Call, CallAnswer, CallId, Content, PhoneAction, PhoneEvent};
+use command::CommandChannel;
 use queue::CallQueue;
 pub use queue::PHONE_CONNECTIONS_MAX;
 pub(super) use receipts::PUSHOVER_PAUSE;
@@ -45,6 +48,7 @@ const UNWRITTEN_MAX: usize = 1_024;
 /// The part of the pager that talks to the two services. It works on followers too.
 #[derive(Debug, Default)]
 pub(crate) struct Channels {
+    pub command: CommandChannel,
     signer: Option<Signer>,
     queue: CallQueue,
     purposes: BTreeMap<CallId, Purpose>,
