@@ -140,6 +140,8 @@ features! {
 
     /// The requests about an alert count in the order of their arrival, even if one has waited through a stall.
     ArrivalOrder = 17,
+    /// Replicas tell each other whether ntfy, Pushover and the watchdog work, and a page can fail for a certificate or to save quota.
+    ServiceHealth = 17,
 }
 
 #[cfg(test)]

@@ -74,7 +74,7 @@ export class NtfyPhone {
   /** Performs the action of a notification. @param {Note} note @param {(body: string) => string} [alter] */
   async tap({ actions = [] }, alter = (body) => body) {
     const [{ action, method, url, body, clear }] = actions;
-    assert.deepEqual([actions.length, action, clear], [1, 'http', false]);
+    assert.deepEqual([action, clear], ['http', false]);
     assert.equal((await fetch(url, { method, body: alter(body), signal: AbortSignal.timeout(WITHIN) })).status, 200);
   }
 }

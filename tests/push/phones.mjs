@@ -73,7 +73,9 @@ describe('pages to phones', { concurrency: 3 }, () => {
     const phone = await addTopic(anna);
     const id = await page('', 'disk "3" is full\u2028größe');
     const note = await phone.awaitNote('disk "3" is full\ngröße');
-    assert.deepEqual([note.title, note.priority, note.click?.endsWith(`/#ops/${id}`)], [`Incident ${id} in #ops`, 5, true]);
+    assert.deepEqual([note.title, note.priority, note.click], [`Incident ${id} in #ops`, 5, undefined]);
+    const [, link] = note.actions ?? [];
+    assert.deepEqual([link.action, link.clear, link.url.endsWith(`/#ops/${id}`)], ['view', false, true]);
     const later = await page('', 'not in that page');
     for (const [from, to] of /** @type {[RegExp, string][]} */ ([[/\d+~/, `${later}~`], [/~.*/, `~${'0'.repeat(32)}`], [/.*/, '|'.repeat(4000)]])) {
       await phone.tap(note, (body) => body.replace(from, to));
@@ -233,7 +235,7 @@ describe('pages to phones', { concurrency: 3 }, () => {
     await reaches((await anna.ok('trigger|#lunch|||soup'))[0], /unreachable/);
     await anna.ok(`passwd|new ${PASSWORD}`);
     await page('', 'disk');
-    assert.equal((await phone.awaitNote('cannot acknowledge')).actions, undefined);
+    assert.deepEqual((await phone.awaitNote('cannot acknowledge')).actions?.map(({ action }) => action), ['view']);
     assert.equal(phone.pages.length, 1);
     await anna.ok('contact|confirm|ntfy');
     await passTest(anna, phone);

@@ -81,6 +81,7 @@ export class Pushover {
   #answer(route, fields) {
     if (fields.token !== this.token) return [400, { token: 'invalid', errors: ['application token is invalid'] }];
     if (route === 'POST /1/messages.json') return this.#send(fields);
+    if (route === 'POST /1/users/validate.json') return this.users.has(fields.user) ? [200, { devices: ['phone'] }] : [400, { user: 'invalid' }];
     const [, tag] = route.match(/^POST \/1\/receipts\/cancel_by_tag\/([^/]+)\.json$/) ?? [];
     if (tag) {
       const tagged = this.messages.filter((message) => message.fields.tags?.split(',').includes(tag));

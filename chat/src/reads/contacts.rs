@@ -1,12 +1,13 @@
 //! The queries about contacts, for the `contact` request and for the pager.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::requests::paging::phone_entries::{awaits_test, recipient, waiting_incidents};
 use crate::requests::rooms::room_and_membership;
 use crate::rules::OrRefused;
 use crate::{
-    AccountId, Contact, ContactMethod, ContactState, Name, PhoneKey, RingingPage, ServiceId, Storage, Subscribed,
+    AccountId, Contact, ContactMethod, ContactState, HoldReason, Incident, Name, PhoneKey, PhonePage, RingingPage,
+    ServiceId, Storage, Subscribed,
 };
 
 /// A query about contacts.
@@ -18,6 +19,8 @@ pub enum ContactQuery {
     Reach(AccountId, Name),
     /// Reads the cluster's key and the ringing pages. The answer also covers these pages, with their ids, which the state has dropped.
     Ringing(Vec<(u64, RingingPage)>),
+    /// Reads the Pushover phones of the people whom these rooms page.
+    PushoverUsers(Vec<Name>),
 }
 
 /// The answer to the [`ContactQuery`] of the same name.
@@ -29,6 +32,8 @@ pub enum ContactAnswer {
     Reach(Vec<(Name, Vec<Contact>)>),
     /// The key, and the ringing pages.
     Ringing(Option<PhoneKey>, Vec<RingingStatus>),
+    /// The phones, in the order of their accounts.
+    PushoverUsers(Vec<Contact>),
 }
 
 /// What is needed to list or to use an account's contacts.
@@ -73,6 +78,7 @@ pub(super) fn answer<S: Storage>(storage: &S, query: &ContactQuery) -> OrRefused
             }
             ContactAnswer::Reach(people)
         }
+        ContactQuery::PushoverUsers(rooms) => ContactAnswer::PushoverUsers(pushover_users(storage, rooms)?),
         ContactQuery::Ringing(displaced) => ContactAnswer::Ringing(key, ringing(storage, displaced)?),
     })
 }
@@ -100,6 +106,35 @@ pub(super) fn current<S: Storage>(storage: &S, account: AccountId) -> Result<Vec
     Ok(contacts.list)
 }
 
+fn pushover_users<S: Storage>(storage: &S, rooms: &[Name]) -> Result<Vec<Contact>, S::Error> {
+    let mut accounts = BTreeSet::new();
+    for name in rooms {
+        let Some(room) = storage.account_id(name)? else { continue };
+        let schedule = super::paging::schedule(storage, room)?;
+        if !schedule.has_rotation() {
+            accounts.extend(super::paging::everyone(storage, room)?);
+        }
+        accounts.extend(schedule.available);
+    }
+    let mut phones = Vec::new();
+    for account in accounts {
+        phones.extend(storage.contacts(account)?.get(ContactMethod::Pushover).filter(|phone| phone.rings()).cloned());
+    }
+    Ok(phones)
+}
+
+/// Returns whether one of a page's incidents still waits for its tap, and is not held by maintenance.
+fn needs_answer<S: Storage>(
+    storage: &S,
+    page: &PhonePage,
+    rooms: &mut BTreeMap<AccountId, Vec<Incident>>,
+) -> Result<bool, S::Error> {
+    let Some(room) = page.room else { return Ok(false) };
+    let is_in_maintenance = storage.duty(room)?.hold.is_some_and(|hold| hold.reason == HoldReason::Maintenance);
+    let rings = |incident: &Incident| !(is_in_maintenance && incident.can_be_held());
+    Ok(!waiting_incidents(storage, page, rooms, rings, 1)?.is_empty())
+}
+
 fn ringing<S: Storage>(storage: &S, displaced: &[(u64, RingingPage)]) -> Result<Vec<RingingStatus>, S::Error> {
     let mut rooms = BTreeMap::new();
     let mut pages = Vec::new();
@@ -107,7 +142,7 @@ fn ringing<S: Storage>(storage: &S, displaced: &[(u64, RingingPage)]) -> Result<
         let page = &ringing.page;
         let mut awaited = None;
         if let Some(contact) = recipient(storage, page)?
-            && (awaits_test(&contact, page) || !waiting_incidents(storage, page, &mut rooms, 1)?.is_empty())
+            && (awaits_test(&contact, page) || needs_answer(storage, page, &mut rooms)?)
         {
             awaited = Some(contact.address);
         }

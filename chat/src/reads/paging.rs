@@ -12,9 +12,9 @@ use crate::requests::paging::notices::is_program;
 use crate::requests::rooms::room_and_membership;
 use crate::rules::OrRefused;
 use crate::{
-    AccountId, Contact, DraftRotation, Duty, Feature, Incident, IncidentScope, JobHeartbeat, JobName, KeyPurpose,
-    LookBack, MessageId, Millis, Name, PhoneKey, PushKey, RoomPaging, Step, Storage, Subscribed, Subscription, Text,
-    Timer,
+    AccountId, Contact, DraftRotation, Duty, Fact, Feature, Incident, IncidentScope, JobHeartbeat, JobName, KeyPurpose,
+    LookBack, MessageId, Millis, Name, PageResult, PhoneKey, PushKey, RoomPaging, ServiceFailure, Step, Storage,
+    Subscribed, Subscription, Text, Timer,
 };
 
 /// A query about on-call paging. `account` is the account that asks.
@@ -95,6 +95,13 @@ pub struct Schedule {
     pub available: BTreeSet<AccountId>,
 }
 
+impl Schedule {
+    /// Returns whether somebody is on call even without an override.
+    pub(super) fn has_rotation(&self) -> bool {
+        self.paging.rotation.iter().any(|account| self.available.contains(account))
+    }
+}
+
 /// The timers of a room that are due, and what the leader needs to act on them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DueWork {
@@ -147,6 +154,8 @@ pub struct ConfirmedPage {
     pub phones: Vec<Contact>,
     /// The cluster's key for phones, which it has if there are any.
     pub phone_key: Option<PhoneKey>,
+    /// Whether the account has been paged for all of the incidents, and nobody has reacted since.
+    pub is_repeat: bool,
 }
 
 pub(super) fn answer<S: Storage>(storage: &S, query: &PagingQuery) -> OrRefused<PagingAnswer, S> {
@@ -238,7 +247,7 @@ fn is_available<S: Storage>(storage: &S, room: AccountId, account: AccountId) ->
 }
 
 /// Returns the members that `@all` pages.
-fn everyone<S: Storage>(storage: &S, room: AccountId) -> Result<Vec<AccountId>, S::Error> {
+pub(super) fn everyone<S: Storage>(storage: &S, room: AccountId) -> Result<Vec<AccountId>, S::Error> {
     let mut people = Vec::new();
     let mut after = None;
     while people.len() < PAGED_ALL_MAX {
@@ -269,7 +278,7 @@ fn due_work<S: Storage>(storage: &S, room: AccountId, now: Millis) -> Result<Opt
                 schedule.available.insert(account);
             }
         }
-        if !schedule.paging.rotation.iter().any(|account| schedule.available.contains(account)) {
+        if !schedule.has_rotation() {
             everyone = self::everyone(storage, room.id)?;
         }
     }
@@ -316,6 +325,18 @@ impl DueWork {
     }
 }
 
+/// Returns the account and the result of an incident's pages, newest first, as far as they stay with its message.
+pub(super) fn latest_pages<S: Storage>(storage: &S, id: MessageId) -> Result<Vec<(AccountId, PageResult)>, S::Error> {
+    let mut pages = Vec::new();
+    for event in storage.facts(id)?.incident_events() {
+        if let Fact::Incident { by, result: Some(result), .. } = event {
+            pages.push((*by, *result));
+        }
+    }
+    pages.reverse();
+    Ok(pages)
+}
+
 /// Returns whether `step` is the last that was logged for an incident, and nobody has reacted since.
 fn is_unanswered_since<S: Storage>(storage: &S, incident: &Incident, step: Step) -> Result<bool, S::Error> {
     Ok(incident.acknowledged_by.is_none()
@@ -332,11 +353,13 @@ fn confirm_page<S: Storage>(
 ) -> Result<Option<ConfirmedPage>, S::Error> {
     let is_held = storage.duty(room)?.hold.is_some();
     let mut open = Vec::new();
+    let mut least_paged = None;
     for step in steps {
         let Some(incident) = storage.incident(step.incident)? else { continue };
         let is_needed = incident.step() == *step || may_be_logged && is_unanswered_since(storage, &incident, *step)?;
         if is_needed && !(is_held && incident.can_be_held()) {
             open.push(*step);
+            least_paged = least_paged.into_iter().chain([(incident.steps, incident.id)]).min();
         }
     }
     open.sort_unstable_by_key(|step| step.incident);
@@ -353,7 +376,16 @@ fn confirm_page<S: Storage>(
     if storage.is_suspended(account)? {
         return Ok(None);
     }
+    let has_rung = |(paged, result): &(AccountId, PageResult)| {
+        [account, room].contains(paged)
+            && (result.is_accepted() || matches!(result, PageResult::Service(_, ServiceFailure::Reserved)))
+    };
+    let is_repeat = match least_paged {
+        Some((steps @ 1.., id)) => latest_pages(storage, id)?.iter().take(steps as usize).any(has_rung),
+        _ => false,
+    };
     Ok(Some(ConfirmedPage {
+        is_repeat,
         account: member.name,
         incident: oldest,
         text: beginning(&message.text).to_owned(),

@@ -98,6 +98,12 @@ impl Contact {
         self.method != ContactMethod::Push && self.state != ContactState::Disabled
     }
 
+    /// Returns the index of the entry that last showed this phone to work: its test, or else its setup. No two phones of one method
+    /// have the same.
+    pub fn proven_at(&self) -> u64 {
+        self.tested.map_or(self.version, |(index, _)| index)
+    }
+
     /// Returns the word that the state stores, which includes the address.
     pub fn to_stored(&self) -> String {
         let (index, time) = self.tested.unwrap_or((0, Millis(0)));

@@ -88,13 +88,27 @@ tokens! {
         InvalidToken = "invalid-token",
         /// The service has refused the request for another reason.
         Refused = "refused",
+        /// The service's certificate is not trusted. It needs [`crate::Feature::ServiceHealth`].
+        Certificate = "certificate",
+        /// A repeat was not sent, because the rest of the quota is kept for new incidents. It needs that feature too.
+        Reserved = "reserved",
     }
 }
 
 impl ServiceFailure {
     /// Returns whether the service has answered with a status from 400 to 499.
     pub fn is_refusal(self) -> bool {
-        !matches!(self, Self::NoAnswer | Self::Broken | Self::NotSetUp)
+        !matches!(self, Self::NoAnswer | Self::Broken | Self::NotSetUp | Self::Certificate | Self::Reserved)
+    }
+
+    /// Returns the closest failure that log format 16 has.
+    #[must_use]
+    pub fn downgraded(self) -> Self {
+        match self {
+            Self::Certificate => Self::NoAnswer,
+            Self::Reserved => Self::Quota,
+            other => other,
+        }
     }
 
     fn reason(self, method: ContactMethod) -> String {
@@ -108,6 +122,8 @@ impl ServiceFailure {
             Self::InvalidKey => format!("the {service} user key is invalid, or has no device"),
             Self::InvalidToken => format!("the operator's {service} token is missing or invalid"),
             Self::Refused => format!("{service} refused the request"),
+            Self::Certificate => format!("the {service} certificate is not trusted"),
+            Self::Reserved => format!("the rest of today's {service} quota is kept for new incidents"),
         }
     }
 }

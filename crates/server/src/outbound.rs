@@ -12,6 +12,7 @@ use std::time::Duration;
 use std::{env, io, vec};
 
 use bytes::Bytes;
+use chat::ServiceFailure;
 use futures_util::future::BoxFuture;
 use http_body_util::{BodyExt as _, Full, Limited};
 use hyper::body::Incoming;
@@ -105,8 +106,9 @@ pub(crate) struct HttpClient {
 }
 
 impl HttpClient {
-    pub fn from_env() -> Self {
-        Self { connector: HttpsConnector::from_env(Vec::new()), resolver: HostResolver::default() }
+    /// Creates a client that trusts `authorities` in addition to those of the system.
+    pub fn from_env(authorities: Vec<CertificateDer<'static>>) -> Self {
+        Self { connector: HttpsConnector::from_env(authorities), resolver: HostResolver::default() }
     }
 
     /// Sends a request that has a whole URL, and reads the whole response.
@@ -195,6 +197,16 @@ async fn converse<T, F: Future<Output = Result<T, AnyError>>>(
         result = &mut response => result,
         // An error of the connection also fails the request.
         _ = connection => response.await,
+    }
+}
+
+/// Returns why a request has got no answer.
+pub(crate) fn failure_of(error: &AnyError) -> ServiceFailure {
+    let cause = error.downcast_ref::<io::Error>().and_then(|error| error.get_ref()?.downcast_ref());
+    if let Some(rustls::Error::InvalidCertificate(_)) = cause {
+        ServiceFailure::Certificate
+    } else {
+        ServiceFailure::NoAnswer
     }
 }
 

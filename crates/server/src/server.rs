@@ -390,7 +390,9 @@ impl OpenReplica<'_> {
         let away_command = from_config::away(config).map(|_| AwayCommand::start(&config.away.command, events()));
         let web_url = config.paging_web_url(self.replica);
         let services = config.oncall.services();
-        let phones = (!services.is_empty()).then(|| PhoneCaller::start(services, web_url.clone(), events()));
+        let authorities = config.own_authorities().map_err(|error| ServerError::Config(error.to_string()))?;
+        let phones = (!services.is_empty())
+            .then(|| PhoneCaller::start(services, web_url.clone(), authorities.clone(), events()));
         let paging_command = config.oncall.program().map(|program| PagingCommand::start(program, web_url, events()));
         let hosts = from_config::push_hosts(config);
         let contact = config.push_contact().unwrap_or_default();
@@ -425,7 +427,12 @@ impl OpenReplica<'_> {
             files: files.clone(),
             away_command: away_command.transpose().map_err(no_thread)?,
             paging_command: paging_command.transpose().map_err(no_thread)?,
-            watchdog: config.oncall.watchdog().map(|(url, _)| Watchdog::start(url)).transpose().map_err(no_thread)?,
+            watchdog: config
+                .oncall
+                .watchdog()
+                .map(|(url, _)| Watchdog::start(url, authorities))
+                .transpose()
+                .map_err(no_thread)?,
             phones: phones.transpose().map_err(no_thread)?,
             pusher: pusher.transpose().map_err(no_thread)?,
             compaction: compaction.as_ref().map(|compaction| compaction.jobs.clone()),

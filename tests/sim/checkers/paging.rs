@@ -140,6 +140,8 @@ pub struct Paging {
     pub has_pushes: bool,
     /// Whether the `oncall` section has a command.
     pub has_command: bool,
+    /// Whether ntfy has told any replica that its quota is used up.
+    pub has_had_low_quota: bool,
     phones: phones::Phones,
     /// All processes, by their origin.
     pagers: BTreeMap<String, Pager>,
@@ -280,7 +282,8 @@ impl Paging {
             };
             let (ended, running): (Vec<_>, Vec<_>) =
                 self.pages.iter().enumerate().filter(is_meant).partition(|(_, page)| self.has_ended(model, page));
-            let were_busy = |channels: &[Channel]| channels.iter().all(|channel| self.was_busy(pager, *channel, since));
+            let were_busy =
+                |channels: &[Channel]| channels.iter().all(|channel| self.may_have_skipped(pager, *channel, since));
             match ended.into_iter().min_by_key(|(_, page)| page.incident != id) {
                 Some((at, page)) => {
                     ensure!(NoSkips, were_busy(&page.missing), "{id} is logged, and {page:?} is incomplete");

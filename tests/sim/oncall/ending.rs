@@ -1,8 +1,8 @@
 //! The end of a world with on-call paging: after the faults, every timer must end in time. Then all incidents are resolved, so that the
 //! cluster can settle.
 
-use super::ROOMS;
-use super::services::PUSHOVER_PAUSE;
+use super::services::{PUSHOVER_PAUSE, ServiceState};
+use super::{ROOMS, SERVICES};
 use crate::sim::checkers::{Timer, ensure};
 use crate::sim::world::{MS, SECOND, Time, World};
 
@@ -21,6 +21,9 @@ const RESOLVED_MAX: Time = 120 * SECOND;
 impl World {
     /// Runs until each triggered incident has taken a step, each acknowledgement has expired, and each heartbeat was missed.
     pub fn await_paging_timers(&mut self) {
+        for method in SERVICES {
+            self.set_service_everywhere(method, ServiceState::Works);
+        }
         let since = self.now;
         while self.pagers().any(|pager| self.checkers.paging.has_page_from_before(pager, since)) {
             assert!(self.now < since + COMMANDS_ENDED_MAX, "each command and each push has a timeout");

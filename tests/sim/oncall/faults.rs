@@ -60,12 +60,15 @@ impl World {
 
     fn inject_phone_fault(&mut self, host: usize) {
         let method = SERVICES[self.rng.usize(..SERVICES.len())];
-        let state = match self.rng.u8(..10) {
+        let state = match self.rng.u8(..14) {
             0 => ServiceState::Hangs,
             1 => ServiceState::LosesAnswers,
             2 => ServiceState::Fails(ServiceFailure::Broken),
             3 => ServiceState::Fails(ServiceFailure::Quota),
             4 => ServiceState::Fails(ServiceFailure::InvalidToken),
+            5 => ServiceState::Fails(ServiceFailure::Certificate),
+            6 => ServiceState::Buffers,
+            7 => ServiceState::Unreachable,
             _ => ServiceState::Works,
         };
         match self.rng.u8(..12) {

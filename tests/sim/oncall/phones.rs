@@ -5,12 +5,14 @@ use std::collections::BTreeMap;
 use chat::ServiceId;
 use plainsong_replica::replica::paging::channels::{Button, Content};
 
-use super::services::{CALL_TIMEOUT, PUSHOVER_PAUSE};
+use super::services::CALL_TIMEOUT;
 use crate::sim::checkers::{PhonePage, ensure};
 use crate::sim::world::{Event, MS, SECOND, Time, World};
 
 /// How long Pushover repeats a page: fifty times, every thirty seconds.
 const RINGING_MAX: Time = 50 * 30 * SECOND;
+/// The longest time between two of the leader's polls for taps.
+const POLL_PAUSE_MAX: Time = 30 * SECOND;
 
 #[derive(Debug)]
 pub struct Notification {
@@ -104,7 +106,7 @@ impl World {
 
     /// Runs until each tap has been logged or has become needless, and no answered page rings.
     pub(super) fn await_phones(&mut self) {
-        let deadline = self.now + CALL_TIMEOUT + PUSHOVER_PAUSE + self.lateness_max();
+        let deadline = self.now + CALL_TIMEOUT + POLL_PAUSE_MAX + self.lateness_max();
         let all = 0..self.services.notifications.len();
         let mut taps = Vec::from_iter(all.clone().filter(|at| self.is_tap_pending(*at)));
         let mut ringing = Vec::from_iter(all.filter(|at| self.must_stop_ringing(*at)));

@@ -104,7 +104,7 @@ fn acknowledge<S: Storage>(storage: &mut S, entry: &mut ApplyContext<'_>, page: 
         return Ok(Outcome::Counted(1));
     }
     let me = Principal { name: storage.name_of(page.account)?.ok_or(Refused(ErrCode::Forbidden))?, id: page.account };
-    let ids = waiting_incidents(storage, page, &mut BTreeMap::new(), INCIDENTS_MAX + 1)?;
+    let ids = waiting_incidents(storage, page, &mut BTreeMap::new(), |_| true, INCIDENTS_MAX + 1)?;
     for id in &ids {
         incidents::acknowledge(storage, entry, &me, &IncidentSelector::Id(*id), None)?;
     }
@@ -130,11 +130,12 @@ pub(crate) fn awaits_test(contact: &Contact, page: &PhonePage) -> bool {
     page.room.is_none() && contact.tested.is_none_or(|(index, _)| index < page.as_of)
 }
 
-/// Returns up to `limit` incidents that the page can still acknowledge. `rooms` caches the incidents of rooms with large bundles.
+/// Returns up to `limit` wanted incidents that the page can still acknowledge. `rooms` caches the incidents of rooms with large bundles.
 pub(crate) fn waiting_incidents<S: Storage>(
     storage: &S,
     page: &PhonePage,
     rooms: &mut BTreeMap<AccountId, Vec<Incident>>,
+    is_wanted: impl Fn(&Incident) -> bool,
     limit: usize,
 ) -> Result<Vec<MessageId>, S::Error> {
     let mut waiting = Vec::new();
@@ -150,7 +151,7 @@ pub(crate) fn waiting_incidents<S: Storage>(
             }
         };
         for incident in candidates.iter().filter(|incident| (ids.from..=ids.to).contains(&incident.id)) {
-            if awaits(storage, incident, page)? {
+            if is_wanted(incident) && awaits(storage, incident, page)? {
                 waiting.push(incident.id);
             }
             if waiting.len() >= limit {

@@ -9,6 +9,7 @@ use plainsong_consensus::{Address, Format, Index, Input, Mode, NodeRole, Replica
 
 use super::cluster::condition::{Cluster, Readiness};
 use super::cluster::formats::ClusterFormats;
+use super::cluster::paging_health::PagingHealth;
 use super::cluster::paging_setups::PagingSetups;
 use super::events::Action;
 use super::maintenance::clocks::Clocks;
@@ -31,6 +32,7 @@ pub(crate) struct Context {
     pub clocks: Clocks,
     pub formats: ClusterFormats,
     pub paging_setups: PagingSetups,
+    pub paging_health: PagingHealth,
     /// Whether an orderly shutdown has begun.
     pub is_stopping: bool,
     /// The I/O actions that the next call of `Replica::turn` returns, in order.
@@ -52,6 +54,7 @@ impl Context {
             clocks: Clocks::new(now.at),
             formats: ClusterFormats::new(settings.me.id, settings.formats, settings.allowed),
             paging_setups: PagingSetups::new(settings.me.id, settings.paging.clone()),
+            paging_health: PagingHealth::default(),
             is_stopping: false,
             actions: Vec::new(),
             to_peers: BTreeMap::new(),

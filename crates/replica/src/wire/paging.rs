@@ -1,7 +1,7 @@
 //! The lines with which replicas send pages for each other. They go only to replicas that read log format 16.
 
 use bytes::BytesMut;
-use chat::{AccountId, ContactMethod, MessageId, Name, PageResult, Step};
+use chat::{AccountId, ContactMethod, MessageId, Name, PageResult, ServiceFailure, Step};
 use plainsong_consensus::Term;
 
 use super::fields::{PeerField, PeerFields, put};
@@ -14,6 +14,47 @@ pub enum PagingLine {
     Try(AttemptId, PageRequest),
     /// The answer to [`PagingLine::Try`].
     Tried(AttemptId, AttemptEnd),
+    /// What works for the sender. This and the following lines need [`chat::Feature::ServiceHealth`].
+    Health(HealthReport),
+    /// For how many seconds a channel has failed on all replicas. A replica that has just started cannot know that.
+    Outage(Channel, u64),
+    /// Asks the receiver to poll ntfy for taps.
+    PollTaps,
+}
+
+/// What one replica has found out about the services that paging needs.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct HealthReport {
+    pub ntfy: ServiceState,
+    pub pushover: ServiceState,
+    /// Why the last request to the watchdog has failed. Only the leader says.
+    pub watchdog: Option<ServiceFailure>,
+    /// The [`chat::Contact::proven_at`] of the phones whose key Pushover has refused.
+    pub invalid_keys: Vec<u64>,
+}
+
+impl HealthReport {
+    pub fn state(&self, method: ContactMethod) -> ServiceState {
+        match method {
+            ContactMethod::Ntfy => self.ntfy,
+            ContactMethod::Pushover => self.pushover,
+            ContactMethod::Push => ServiceState::Unknown,
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum ServiceState {
+    #[default]
+    Unknown,
+    Works,
+    Fails(ServiceFailure),
+}
+
+impl ServiceState {
+    pub fn failure(self) -> Option<ServiceFailure> {
+        if let Self::Fails(failure) = self { Some(failure) } else { None }
+    }
 }
 
 /// How a replica is set up for paging.
@@ -39,6 +80,10 @@ pub struct PagingSetup {
 pub enum Channel {
     Command,
     Phone(ContactMethod),
+}
+
+impl Channel {
+    pub const ALL: [Self; 3] = [Self::Phone(ContactMethod::Ntfy), Self::Phone(ContactMethod::Pushover), Self::Command];
 }
 
 /// Identifies a page between replicas. The term keeps a late answer from counting for a page of the leader's next process.
@@ -72,6 +117,9 @@ variants!(PagingLine {
     "setup" Setup(setup),
     "try" Try(id, request),
     "tried" Tried(id, end),
+    "health" Health(report),
+    "outage" Outage(channel, seconds),
+    "poll-taps" PollTaps {},
 });
 
 variants!(AttemptEnd {
@@ -118,6 +166,49 @@ impl PeerField for PageResult {
 
     fn read(from: &mut PeerFields<'_>) -> Option<Self> {
         Self::parse(from.word()?)
+    }
+}
+
+impl PeerField for ServiceState {
+    fn write(&self, out: &mut BytesMut) {
+        match self {
+            Self::Unknown => put(out, "-"),
+            Self::Works => put(out, "works"),
+            Self::Fails(failure) => put(out, failure.as_str()),
+        }
+    }
+
+    /// Takes a failure of a later release for an error of the service.
+    fn read(from: &mut PeerFields<'_>) -> Option<Self> {
+        Some(match from.word()? {
+            "-" => Self::Unknown,
+            "works" => Self::Works,
+            failure => Self::Fails(ServiceFailure::from_token(failure).unwrap_or(ServiceFailure::Broken)),
+        })
+    }
+}
+
+impl PeerField for HealthReport {
+    fn write(&self, out: &mut BytesMut) {
+        self.ntfy.write(out);
+        self.pushover.write(out);
+        self.watchdog.map_or(ServiceState::Unknown, ServiceState::Fails).write(out);
+        for phone in &self.invalid_keys {
+            phone.write(out);
+        }
+    }
+
+    fn read(from: &mut PeerFields<'_>) -> Option<Self> {
+        let mut report = Self {
+            ntfy: from.read()?,
+            pushover: from.read()?,
+            watchdog: from.read::<ServiceState>()?.failure(),
+            invalid_keys: Vec::new(),
+        };
+        while !from.is_empty() {
+            report.invalid_keys.push(from.read()?);
+        }
+        Some(report)
     }
 }
 
@@ -184,6 +275,10 @@ mod tests {
         for text in [
             "setup|ffffffffffffffff|1|is not executable|ntfy,pushover|ntfy|https://ntfy.example|#ops|#größe",
             "setup|0|0||||",
+            "health|works|certificate|-|52|60",
+            "health|-|-|refused",
+            "outage|ntfy|300",
+            "poll-taps",
             "try|3|9|command|7|#ops|12|52|52|60|61",
             "tried|3|9|command|ran|exited:1",
             "tried|3|9|ntfy|obsolete",

@@ -74,6 +74,8 @@ fn describe_failure(method: &str, failure: &str) -> String {
         "quota" => format!("the {service} message quota is exhausted"),
         "invalid-key" => format!("the {service} user key is invalid, or has no device"),
         "invalid-token" => format!("the operator's {service} token is missing or invalid"),
+        "certificate" => format!("the {service} certificate is not trusted"),
+        "reserved" => format!("the rest of today's {service} quota is kept for new incidents"),
         _ => panic!("no simulated service fails with {failure}"),
     }
 }

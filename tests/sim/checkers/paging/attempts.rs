@@ -67,7 +67,7 @@ impl Paging {
     /// Checks a line that a process sends to another host.
     pub fn check_sent_line(&mut self, now: Time, from: Pager, to: usize, line: &PagingLine) {
         match line {
-            PagingLine::Setup(_) => {}
+            PagingLine::Setup(_) | PagingLine::Health(_) | PagingLine::Outage(..) | PagingLine::PollTaps => {}
             PagingLine::Try(id, _) if self.attempts.iter().any(|one| (one.id, one.host) == (*id, to)) => {
                 self.count("repeated_attempts")
             }
@@ -86,9 +86,10 @@ impl Paging {
                     answered.flat_map(|one| &one.outcomes).chain(&own).find(|outcome| is_final_refusal(outcome));
                 ensure!(Services, refusal.is_none(), "{from:?} passes on {request:?} after {refusal:?}");
                 let since = self.commits[&request.steps[0].version].at;
-                let has_failed = own.map_or(!from.is_configured || self.was_busy(from, channel, since), |outcome| {
-                    outcome != PageResult::Accepted
-                });
+                let has_failed = own
+                    .map_or(!from.is_configured || self.may_have_skipped(from, channel, since), |outcome| {
+                        outcome != PageResult::Accepted
+                    });
                 ensure!(Attempts, has_failed, "{from:?} passes on {request:?}, and its own {channel:?} has not failed");
                 self.attempts.push(Attempt {
                     leader: from,
@@ -112,7 +113,7 @@ impl Paging {
             PagingLine::Setup(setup) if !setup.rooms.is_empty() => {
                 self.knows_rooms_since.entry(to.origin()).or_insert(now);
             }
-            PagingLine::Setup(_) => {}
+            PagingLine::Setup(_) | PagingLine::Health(_) | PagingLine::Outage(..) | PagingLine::PollTaps => {}
             PagingLine::Try(id, _) => self.attempt_mut(*id, to.host).receipts.push((to, now)),
             PagingLine::Tried(id, _) => {
                 let attempt = self.attempt_mut(*id, from);

@@ -2,7 +2,7 @@
 //!
 //! Holds: A tap on a phone acknowledges the incidents of its page at most once, even if the leader has changed.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use chat::{ContactMethod, PageResult, ServiceFailure};
 
@@ -18,6 +18,8 @@ pub struct Phones {
     connections: BTreeMap<(String, ContactMethod), (usize, Option<Time>)>,
     /// When each process last had as many commands as it may.
     pub commands_full_at: BTreeMap<String, Time>,
+    /// The processes whose token ntfy has refused.
+    pub failed_logins: BTreeSet<String>,
     taps: Vec<Tap>,
 }
 
@@ -47,6 +49,16 @@ impl Paging {
             pager.is_configured && *open <= connections_max(method),
             "{pager:?} opens connection {open} to {method}"
         );
+    }
+
+    pub fn record_failed_login(&mut self, pager: Pager, method: ContactMethod) {
+        self.phones.failed_logins.extend((method == ContactMethod::Ntfy).then(|| pager.origin()));
+    }
+
+    /// Returns whether a page can have failed without a call since a time: for lack of a connection, or to spare ntfy's limits.
+    pub(super) fn may_have_skipped(&self, pager: Pager, channel: Channel, since: Time) -> bool {
+        let spares_ntfy = self.has_had_low_quota || self.phones.failed_logins.contains(&pager.origin());
+        self.was_busy(pager, channel, since) || channel == Channel::Phone(ContactMethod::Ntfy) && spares_ntfy
     }
 
     pub fn record_answer(&mut self, now: Time, pager: Pager, method: ContactMethod) {

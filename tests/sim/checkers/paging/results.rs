@@ -78,9 +78,14 @@ impl Paging {
             // An accepted page waits neither for a slow service, nor to learn whether its replica is being stopped.
             [_, "no-answer"] | ["killed"] if report.is_accepted() => report.is_listed,
             [method, "no-answer"] if self.may_have_waited(method, step) => report.is_listed,
+            ["ntfy", "invalid-token"] => !self.phones.failed_logins.is_empty(),
+            ["ntfy", "reserved" | "quota"] if self.has_had_low_quota => true,
             ["no-command"] | [_, "not-set-up"] => report.is_listed && !claim.pager.is_configured,
             ["no-device"] => !report.is_listed && !certain.iter().any(has_device),
-            _ => outcomes.iter().any(|outcome| outcome.to_string() == part),
+            _ => outcomes
+                .iter()
+                .flat_map(|outcome| [*outcome, in_format_16(*outcome)])
+                .any(|outcome| outcome.to_string() == part),
         };
         let is_true = report.result.split('+').all(is_part_true);
         ensure!(Results, is_true, "the pages have ended with {outcomes:?}, and the log has {logged:?}");
@@ -97,7 +102,12 @@ impl Paging {
             for account in certain {
                 let was_refused = self.outcomes(&claim, account).iter().any(is_final_refusal);
                 for channel in self.channels_for(model, account, step) {
-                    if !was_refused || channel != Channel::Phone(chat::ContactMethod::Pushover) {
+                    let is_final = match channel {
+                        Channel::Phone(chat::ContactMethod::Pushover) => was_refused,
+                        Channel::Phone(_) => self.has_had_low_quota,
+                        Channel::Command | Channel::Push(_) => false,
+                    };
+                    if !is_final {
                         self.record_untried(&claim, account, channel);
                     }
                 }
@@ -176,5 +186,13 @@ impl Paging {
             let spent = attempts.iter().filter(|one| !(one.was_declined() && one.has_answer_arrived)).count();
             self.untried.push(untried(others, ATTEMPTS_MAX.saturating_sub(spent)));
         }
+    }
+}
+
+fn in_format_16(outcome: PageResult) -> PageResult {
+    if let PageResult::Service(method, failure) = outcome {
+        PageResult::Service(method, failure.downgraded())
+    } else {
+        outcome
     }
 }

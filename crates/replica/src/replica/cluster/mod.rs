@@ -14,6 +14,7 @@ pub mod members;
 pub(super) mod membership;
 pub mod operator_changes;
 pub(super) mod operators;
+pub(crate) mod paging_health;
 pub(crate) mod paging_setups;
 pub(super) mod peers;
 pub mod releases;

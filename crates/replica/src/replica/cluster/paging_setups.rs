@@ -62,6 +62,18 @@ impl PagingSetups {
         self.setups.get(&id).is_some_and(|setup| setup.services.contains(&method))
     }
 
+    pub fn has_channel(&self, id: ReplicaId, channel: Channel) -> bool {
+        match channel {
+            Channel::Command => self.setups.get(&id).is_some_and(|setup| setup.has_command),
+            Channel::Phone(method) => self.has_service(id, method),
+        }
+    }
+
+    /// Returns the replicas whose setup is known.
+    pub fn ids(&self) -> impl Iterator<Item = ReplicaId> {
+        self.setups.keys().copied()
+    }
+
     pub fn can_send(&self, id: ReplicaId, channel: Channel, room: &Name) -> bool {
         match channel {
             Channel::Command => self.has_command_for(id, room),
@@ -71,8 +83,10 @@ impl PagingSetups {
 
     /// Returns the channels that any replica has for a room.
     pub fn channels(&self, room: &Name) -> Vec<Channel> {
-        let all = ContactMethod::ALL.iter().copied().map(Channel::Phone).chain([Channel::Command]);
-        all.filter(|channel| self.setups.keys().any(|id| self.can_send(*id, *channel, room))).collect()
+        Channel::ALL
+            .into_iter()
+            .filter(|channel| self.setups.keys().any(|id| self.can_send(*id, *channel, room)))
+            .collect()
     }
 
     pub fn has_problem(&self, id: ReplicaId, channel: Channel) -> bool {

@@ -26,6 +26,7 @@ pub(crate) enum Tag {
 #[derive(Debug)]
 pub(crate) enum PhoneTag {
     Ringing,
+    PushoverUsers,
     /// Reads the contacts to notify: those with this method, or all.
     Recipient(Content, Option<ContactMethod>),
     Write(PhoneEntry),

@@ -170,6 +170,7 @@ fn is_final_refusal(result: PageResult) -> bool {
 fn next_ask(result: PageResult, now: Instant) -> Option<Instant> {
     match result {
         _ if is_final_refusal(result) => None,
+        PageResult::Service(_, ServiceFailure::Reserved) => None,
         PageResult::Service(ContactMethod::Pushover, ServiceFailure::Broken) => Some(now + PUSHOVER_PAUSE),
         _ => Some(now),
     }

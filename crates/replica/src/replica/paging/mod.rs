@@ -17,6 +17,7 @@ mod duty;
 mod failover;
 mod journal;
 mod lane;
+mod last_poll;
 mod notice_budget;
 pub(super) mod page;
 mod plan;
@@ -31,7 +32,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use chat::{
-    AccountId, Answer, Command, DueWork, Effect, Feature, LeaderEntry, Millis, PagingAnswer, PagingQuery, Query, Timer,
+    AccountId, Answer, Command, DueWork, Effect, Feature, Incident, LeaderEntry, Millis, PagingAnswer, PagingQuery,
+    Query, Step, Timer,
 };
 use plainsong_consensus::Term;
 
@@ -48,6 +50,7 @@ use dispatcher::{Dispatcher, PageEnd};
 use failover::Failovers;
 use journal::Journal;
 use lane::Lane;
+use last_poll::AwaitedPoll;
 use notice_budget::NoticeBudget;
 pub use page::{Page, PageCounts, PageId, PagePush};
 use plan::{CLOCK_TOLERANCE_MILLIS, Plan, is_in_future};
@@ -72,6 +75,7 @@ pub(crate) struct Pager {
     journal: Journal,
     failovers: Failovers,
     standby: Standby,
+    awaited_polls: Vec<AwaitedPoll>,
     pub channels: Channels,
     is_busy: bool,
 }
@@ -185,10 +189,11 @@ impl Pager {
     pub fn advance(&mut self, cx: &mut Cx<'_>) {
         self.collect_results(cx);
         self.confirm_waiting_commands(cx);
+        self.confirm_polled_pages(cx);
         for entry in self.journal.take() {
             cx.write(Tag::Write(entry.clone()), &Command::Paging(entry));
         }
-        self.is_busy = self.journal.rooms() > 0;
+        self.is_busy = self.journal.rooms() > 0 || !self.awaited_polls.is_empty();
         let Some(leading) = &mut self.leading else { return };
         let now = now(cx);
         for is_listed in [true, false] {
@@ -269,8 +274,14 @@ impl Pager {
         if dispatch.needs_slot {
             lane.wait_for_slot(room);
         }
+        let unanswered = work.incidents.iter().filter(|incident| incident.timer.is_some_and(|timer| timer.millis > 0));
+        let unanswered: BTreeSet<Step> = unanswered.map(Incident::step).collect();
         for (id, request) in dispatch.pages {
-            confirm(cx, Tag::Confirm(term, id), request, is_listed);
+            if is_listed && request.steps.iter().any(|step| unanswered.contains(step)) && self.channels.poll_taps(cx) {
+                self.awaited_polls.push(AwaitedPoll { term, id, request, since: cx.now.at, has_asked_peers: false });
+            } else {
+                confirm(cx, Tag::Confirm(term, id), request, is_listed);
+            }
         }
         for time in work.next_due.into_iter().chain(dispatch.paused_until) {
             self.wake_room(room, time);
@@ -332,7 +343,8 @@ impl LeaderTask for Pager {
     fn on_reply(&mut self, cx: &mut Cx<'_>, tag: Tag, reply: TaskReply) {
         self.follow_leadership(cx);
         if let Tag::Phone(tag) = tag {
-            return self.channels.on_reply(cx, tag, reply);
+            self.channels.on_reply(cx, tag, reply);
+            return self.confirm_polled_pages(cx);
         }
         let was_refused = matches!(reply, TaskReply::Refused);
         let answer = if let TaskReply::Answer(Answer::Paging(answer), _) = reply { Some(answer) } else { None };

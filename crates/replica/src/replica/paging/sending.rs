@@ -83,7 +83,11 @@ impl Pager {
                     return self.on_tried_here(cx, id, channel, PageResult::NoPhone);
                 };
                 let named = PhonePage::new(request.account, phone, request.room, &confirmed.steps, now(cx));
-                let content = Content::Page { page, can_acknowledge: phone.state == ContactState::Active };
+                let content = Content::Page {
+                    page,
+                    can_acknowledge: phone.state == ContactState::Active,
+                    is_repeat: confirmed.is_repeat,
+                };
                 self.channels.ring(cx, Requester::Pager(id), key, phone, named, content);
             }
         }

@@ -1,5 +1,7 @@
 //! Routes what replicas tell each other about paging, and what concerns phones.
 
+use std::time::Duration;
+
 use chat::Feature;
 use plainsong_consensus::ReplicaId;
 
@@ -8,11 +10,13 @@ use crate::replica::paging::Cx;
 use crate::replica::paging::channels::{Channels, Content, PhoneEvent, Requester};
 use crate::session::messages::{PagingServices, PhoneTest, SessionId, SessionResponse, Slot};
 use crate::wire::PeerLine;
-use crate::wire::paging::{PagingLine, PagingSetup};
+use crate::wire::paging::{HealthReport, PagingLine, PagingSetup};
 
 impl Replica {
     pub(super) fn resume_paging_with(&mut self, peer: ReplicaId) {
         self.share_paging_setup(peer);
+        self.cx.paging_health.forget(peer);
+        self.share_paging_health(peer);
         let Self { cx, requests, clients, tasks, .. } = self;
         if cx.formats.is_known_by(peer, Feature::PeerPaging) {
             tasks.pager.run(cx, requests, &clients.online, |pager, cx| pager.on_link_up(cx, peer));
@@ -26,6 +30,36 @@ impl Replica {
         } else {
             // The peer may have returned to an earlier release, which reports nothing.
             cx.paging_setups.retain(|id| id != peer);
+        }
+    }
+
+    fn share_paging_health(&mut self, peer: ReplicaId) {
+        let cx = &mut self.cx;
+        if !cx.formats.is_known_by(peer, Feature::ServiceHealth) {
+            return;
+        }
+        let mut lines = vec![PagingLine::Health(cx.paging_health.report_of(cx.id()).cloned().unwrap_or_default())];
+        for (channel, outage) in &cx.paging_health.outages {
+            lines.push(PagingLine::Outage(*channel, cx.now.at.duration_since(outage.since).as_secs()));
+        }
+        for line in lines {
+            cx.send_to_peer(peer, PeerLine::Paging(Box::new(line)));
+        }
+    }
+
+    /// Works out which channels have an outage, and tells the peers if something has changed for this replica.
+    pub(super) fn update_paging_health(&mut self) {
+        let Self { cx, tasks, .. } = self;
+        let me = cx.id();
+        let report = tasks.pager.task().channels.health();
+        let has_changed = *cx.paging_health.report_of(me).unwrap_or(&HealthReport::default()) != report;
+        cx.paging_health.record(me, report, cx.now.at);
+        let is_present = |id| id == me || cx.cluster.links.contains(id) && !cx.cluster.is_silent(id);
+        cx.paging_health.update(&cx.paging_setups, is_present, cx.now.at);
+        if has_changed {
+            for peer in cx.cluster.links.ids() {
+                self.share_paging_health(peer);
+            }
         }
     }
 
@@ -47,6 +81,14 @@ impl Replica {
         let Self { cx, requests, clients, tasks, .. } = self;
         match line {
             PagingLine::Setup(setup) => cx.paging_setups.record(from, setup, cx.now.at),
+            PagingLine::Health(report) => {
+                cx.paging_health.record(from, report, cx.now.at);
+                self.update_paging_health();
+            }
+            PagingLine::Outage(channel, seconds) => {
+                cx.paging_health.backdate(channel, Duration::from_secs(seconds), cx.now.at)
+            }
+            PagingLine::PollTaps => self.with_channels(|channels, cx| _ = channels.poll_taps(cx)),
             PagingLine::Try(id, request) => {
                 tasks
                     .pager
@@ -72,10 +114,8 @@ impl Replica {
 
     pub(super) fn on_phone_event(&mut self, event: PhoneEvent) {
         match event {
-            PhoneEvent::Answered(id, answer) => self.with_channels(|channels, cx| channels.on_answer(cx, id, answer)),
-            PhoneEvent::Reply(text) => self.with_channels(|channels, cx| channels.on_token(cx, text)),
-            PhoneEvent::SubscriptionEnded => self.with_channels(|channels, _| channels.on_subscription_ended()),
             PhoneEvent::TokensChecked(methods) => self.change_paging_setup(|setup| setup.unreadable_tokens = methods),
+            event => self.with_channels(|channels, cx| channels.on_event(cx, event)),
         }
     }
 

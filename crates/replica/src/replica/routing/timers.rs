@@ -75,6 +75,7 @@ impl Replica {
         if self.forgetting.tick(cx) {
             self.stop_to_forget();
         }
+        self.update_paging_health();
     }
 }
 

@@ -17,6 +17,8 @@ const PAGE_RINGING: [(&str, &str); 2] = [("retry", "30"), ("expire", "1500")];
 const TEST_RINGING: [(&str, &str); 2] = [("retry", "300"), ("expire", "240")];
 /// ntfy's error code for its limit on messages per day.
 const NTFY_DAILY_QUOTA: u64 = 42908;
+/// Its code for an address with too many failed logins.
+const NTFY_LOCKED_OUT: u64 = 42909;
 
 type Built = http::Result<Request<Full<Bytes>>>;
 
@@ -32,6 +34,9 @@ impl Api<'_> {
         match call {
             Call::Publish { topic, content, button } => self.publish(topic, content, button.as_ref()),
             Call::Send { user, content, tag } => self.send(user, content, tag.as_ref()),
+            Call::ReadTopic { topic, seconds } => self.get(&format!("{}/json?poll=1&since={seconds}s", topic.as_str())),
+            Call::ReadQuota => self.get("v1/account"),
+            Call::Validate { user } => self.post_form("users/validate", &[("user", user.as_str())]),
             Call::Poll { receipt } => {
                 Request::get(format!("{}/1/receipts/{}.json?{}", self.url, receipt.as_str(), self.form(&[])))
                     .body(Full::default())
@@ -41,7 +46,11 @@ impl Api<'_> {
     }
 
     pub fn subscribe(&self, topic: &ServiceId) -> Built {
-        self.authorize(Request::get(format!("{}/{}/json?since=1h", self.url, topic.as_str()))).body(Full::default())
+        self.get(&format!("{}/json?since=1h", topic.as_str()))
+    }
+
+    fn get(&self, path: &str) -> Built {
+        self.authorize(Request::get(format!("{}/{path}", self.url))).body(Full::default())
     }
 
     fn publish(&self, topic: &ServiceId, content: &Content, button: Option<&Button>) -> Built {
@@ -52,14 +61,16 @@ impl Api<'_> {
             Content::Acknowledged(_) => 2,
         };
         let mut body = json!({ "topic": topic.as_str(), "title": title, "message": text, "priority": priority });
-        if let Some(link) = link {
-            body["click"] = link.into();
-        }
+        // With `click` or `clear`, Android would keep sounding its alarm with no notification left to dismiss.
+        let mut actions = Vec::new();
         if let Some(Button { topic, token }) = button {
-            // With `clear`, Android would keep sounding its alarm with no notification left to dismiss.
             let url = format!("{}/{}", self.url, topic.as_str());
-            body["actions"] =
-                json!([{ "action": "http", "label": "Acknowledge", "method": "POST", "url": url, "body": token }]);
+            actions
+                .push(json!({ "action": "http", "label": "Acknowledge", "method": "POST", "url": url, "body": token }));
+        }
+        actions.extend(link.map(|link| json!({ "action": "view", "label": "Open", "url": link })));
+        if !actions.is_empty() {
+            body["actions"] = actions.into();
         }
         self.authorize(Request::post(format!("{}/", self.url)))
             .header(CONTENT_TYPE, "application/json")
@@ -99,6 +110,14 @@ impl Api<'_> {
 
 /// Interprets the answer to a call. None of its text is kept, because a service may quote the request.
 pub(super) fn read_answer(call: &Call, status: StatusCode, body: &[u8]) -> Result<CallAnswer, ServiceFailure> {
+    match (call, status) {
+        (Call::ReadTopic { .. }, StatusCode::OK) if matches!(body.trim_ascii_start(), [] | [b'{', ..]) => {
+            return Ok(CallAnswer::Done);
+        }
+        // The token is valid, or there is none.
+        (Call::ReadTopic { .. } | Call::ReadQuota, StatusCode::FORBIDDEN) => return Err(ServiceFailure::Refused),
+        _ => {}
+    }
     let body: Value = serde_json::from_slice(body).unwrap_or_default();
     if status.is_client_error() || status.is_success() && body["status"] == 0 {
         return Err(refusal(call.method(), status, &body));
@@ -118,6 +137,12 @@ pub(super) fn read_answer(call: &Call, status: StatusCode, body: &[u8]) -> Resul
         Call::Send { tag: Some(_), .. } => id("receipt").map(CallAnswer::Receipt),
         Call::Poll { .. } if body["acknowledged"] == 1 => id("acknowledged_by").map(CallAnswer::AcknowledgedBy),
         Call::Poll { .. } if body["expired"] == 1 => Ok(CallAnswer::Expired),
+        Call::ReadQuota => {
+            Ok(match (body["limits"]["messages"].as_u64(), body["stats"]["messages_remaining"].as_u64()) {
+                (Some(limit @ 1..), Some(remaining)) => CallAnswer::Quota { limit, remaining },
+                _ => CallAnswer::Done,
+            })
+        }
         _ => Ok(CallAnswer::Done),
     }
 }
@@ -127,6 +152,7 @@ fn refusal(method: ContactMethod, status: StatusCode, body: &Value) -> ServiceFa
         body.get(field).is_some() || body["errors"][0].as_str().is_some_and(|error| error.contains(field))
     };
     match (method, status.as_u16()) {
+        (ContactMethod::Ntfy, 429) if body["code"] == NTFY_LOCKED_OUT => ServiceFailure::InvalidToken,
         (ContactMethod::Ntfy, 429) if body["code"] != NTFY_DAILY_QUOTA => ServiceFailure::RateLimit,
         (_, 429) => ServiceFailure::Quota,
         (ContactMethod::Ntfy, 401 | 403) => ServiceFailure::InvalidToken,
@@ -152,7 +178,12 @@ mod tests {
         let ntfy = Call::Publish { topic: ServiceId::default(), content: Content::Test, button: None };
         let pushover =
             Call::Send { user: ServiceId::default(), content: Content::Test, tag: Some(ServiceId::default()) };
+        let poll = Call::ReadTopic { topic: ServiceId::default(), seconds: 1 };
         for (call, status, body, failure) in [
+            (&poll, 200, "<html>", Broken),
+            (&poll, 401, "", InvalidToken),
+            (&poll, 403, "", Refused),
+            (&poll, 429, r#"{"code":42909}"#, InvalidToken),
             (&ntfy, 429, r#"{"code":42908}"#, Quota),
             (&ntfy, 429, r#"{"code":42901}"#, RateLimit),
             (&ntfy, 403, "", InvalidToken),

@@ -11,12 +11,14 @@ use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use chat::{ContactMethod, PageResult, ServiceFailure, ServiceId};
 use http_body_util::BodyExt as _;
 use hyper::Response;
 use hyper::body::Incoming;
 use plainsong_replica::replica::events::Event;
 use plainsong_replica::replica::paging::channels::{Call, CallAnswer, Content, PhoneAction, PhoneEvent};
+use rustls::pki_types::CertificateDer;
 use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
@@ -24,7 +26,7 @@ use tokio::time::{sleep, timeout};
 use super::envelope::ActorSender;
 use super::threads::worker::start_tasks;
 use crate::config::PhoneService;
-use crate::outbound::{AnyError, HttpClient, with_causes};
+use crate::outbound::{AnyError, HttpClient, failure_of, with_causes};
 use api::Api;
 
 /// The time limit for a call, and for the beginning of a subscription.
@@ -53,10 +55,11 @@ struct Caller {
 }
 
 impl PhoneCaller {
-    /// Starts the thread. `web_url` is the address of the web client, for links.
+    /// Starts the thread. `web_url` is the address of the web client, for links. `authorities` are those of `tls.ca`.
     pub fn start(
         services: Vec<PhoneService>,
         web_url: Option<String>,
+        authorities: Vec<CertificateDer<'static>>,
         replicator: ActorSender<Event>,
     ) -> io::Result<Self> {
         let caller = || {
@@ -64,7 +67,7 @@ impl PhoneCaller {
             Caller {
                 services,
                 web_url,
-                client: HttpClient::from_env(),
+                client: HttpClient::from_env(authorities),
                 replicator,
                 subscription: RefCell::default(),
                 failures: RefCell::default(),
@@ -79,7 +82,7 @@ impl PhoneCaller {
 }
 
 impl Caller {
-    const READING: &str = "reading acknowledgements from ntfy";
+    const READING: &str = "subscribing to ntfy, which makes acknowledgements faster,";
 
     async fn perform(&self, action: PhoneAction) {
         match action {
@@ -127,8 +130,14 @@ impl Caller {
     async fn call(&self, call: &Call) -> Result<CallAnswer, (ServiceFailure, String)> {
         let request =
             self.build(call.method(), |api| api.request(call)).map_err(|why| (ServiceFailure::NotSetUp, why))?;
-        let response = match timeout(CALL_MAX, self.client.fetch(request)).await {
-            Ok(response) => response.map_err(|error| (ServiceFailure::NoAnswer, with_causes(&*error)))?,
+        let fetching = async {
+            match call {
+                Call::ReadTopic { .. } => self.client.stream(request, |response| self.read_poll(response)).await,
+                _ => self.client.fetch(request).await,
+            }
+        };
+        let response = match timeout(CALL_MAX, fetching).await {
+            Ok(response) => response.map_err(|error| (failure_of(&error), with_causes(&*error)))?,
             Err(_) => return Err((ServiceFailure::NoAnswer, format!("waited {CALL_MAX:?}"))),
         };
         api::read_answer(call, response.status(), response.body())
@@ -138,9 +147,14 @@ impl Caller {
     async fn subscribe(&self, topic: &ServiceId) -> Result<(), AnyError> {
         let request = self.build(ContactMethod::Ntfy, |api| api.subscribe(topic))?;
         let (begun, has_begun) = oneshot::channel();
-        let reading = self.client.stream(request, async |response| {
+        let reading = self.client.stream(request, async |mut response| {
             let _ = begun.send(());
-            self.read_replies(response).await
+            if !response.status().is_success() {
+                return Err(format!("status {}", response.status()).into());
+            }
+            self.log_change(Self::READING, None);
+            self.report(PhoneEvent::Subscribed);
+            self.read_replies(response.body_mut()).await.map(drop)
         });
         tokio::select! {
             ended = reading => ended,
@@ -148,14 +162,20 @@ impl Caller {
         }
     }
 
-    async fn read_replies(&self, mut response: Response<Incoming>) -> Result<(), AnyError> {
-        if !response.status().is_success() {
-            return Err(format!("status {}", response.status()).into());
-        }
-        self.log_change(Self::READING, None);
+    /// Reads the answer to a poll, which can be of any length. Only its first bytes stay in the response.
+    async fn read_poll(&self, mut response: Response<Incoming>) -> Result<Response<Bytes>, AnyError> {
+        let beginning = self.read_replies(response.body_mut()).await?;
+        Ok(response.map(|_| beginning))
+    }
+
+    /// Reports each message in a body, and returns the body's first bytes.
+    async fn read_replies(&self, body: &mut Incoming) -> Result<Bytes, AnyError> {
+        let mut beginning = None;
         let mut line = Vec::new();
-        while let Some(frame) = timeout(SILENCE_MAX, response.frame()).await? {
-            for piece in frame?.into_data().unwrap_or_default().split_inclusive(|byte| *byte == b'\n') {
+        while let Some(frame) = timeout(SILENCE_MAX, body.frame()).await? {
+            let data = frame?.into_data().unwrap_or_default();
+            beginning.get_or_insert_with(|| data.clone());
+            for piece in data.split_inclusive(|byte| *byte == b'\n') {
                 line.extend(piece.iter().take(LINE_BYTES_MAX - line.len()));
                 if piece.ends_with(b"\n")
                     && let Some(text) = api::read_message(&std::mem::take(&mut line))
@@ -165,7 +185,7 @@ impl Caller {
                 }
             }
         }
-        Ok(())
+        Ok(beginning.unwrap_or_default())
     }
 
     fn log_call(&self, call: &Call, failure: Option<&(ServiceFailure, String)>) {
@@ -178,6 +198,9 @@ impl Caller {
                     log::warn!("paging {} for incident {} in {} failed: {why}", page.account, page.incident, page.room);
                 }
             }
+            Call::ReadTopic { .. } => self.log_change("reading acknowledgements from ntfy", why),
+            Call::ReadQuota => self.log_change("reading the quota from ntfy", why),
+            Call::Validate { .. } => self.log_change("checking the token and a user key at Pushover", why),
             Call::Publish { .. } => self.log_change("sending tests and notices to ntfy", why),
             Call::Send { .. } => self.log_change("sending tests and notices to Pushover", why),
             Call::Poll { .. } => self.log_change("reading acknowledgements from Pushover", why),
@@ -197,14 +220,21 @@ impl Caller {
     }
 }
 
-/// Tells the replica whenever a token becomes unreadable, or readable again. It runs until the thread ends.
+/// Tells the replica whenever a token changes, becomes unreadable, or becomes readable again. It runs until the thread ends.
 async fn watch_tokens(services: Vec<PhoneService>, replicator: ActorSender<Event>) {
     let mut known = BTreeMap::new();
+    let mut tokens = BTreeMap::new();
     let mut checks = tokio::time::interval(TOKEN_CHECK_INTERVAL);
     loop {
         checks.tick().await;
-        let problems: BTreeMap<_, _> =
-            services.iter().filter_map(|service| Some((service.method, service.read_token().err()?))).collect();
+        let mut problems = BTreeMap::new();
+        for service in &services {
+            let token = service.read_token();
+            problems.extend(token.clone().err().map(|problem| (service.method, problem)));
+            if tokens.insert(service.method, token.clone()).is_some_and(|earlier| earlier != token) {
+                replicator.do_send(Event::Phone(PhoneEvent::TokenChanged(service.method)));
+            }
+        }
         if problems != known {
             for problem in problems.values() {
                 log::warn!("{problem}");

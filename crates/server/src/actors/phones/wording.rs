@@ -30,7 +30,7 @@ impl Wording {
             link: None,
         };
         match content {
-            Content::Page { page, can_acknowledge } => {
+            Content::Page { page, can_acknowledge, .. } => {
                 let title = match page.count {
                     1 => format!("Incident {} in {}", page.incident, page.room),
                     count => format!("{count} incidents in {}", page.room),

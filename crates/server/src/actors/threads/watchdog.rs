@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use http_body_util::Full;
 use hyper::{Request, Uri};
+use rustls::pki_types::CertificateDer;
 use tokio::sync::mpsc::UnboundedSender;
 use tokio::time::timeout;
 
@@ -26,8 +27,9 @@ struct Requester {
 }
 
 impl Watchdog {
-    pub fn start(url: Uri) -> io::Result<Self> {
-        let requester = || Requester { url, client: HttpClient::from_env(), last_failure: RefCell::default() };
+    pub fn start(url: Uri, authorities: Vec<CertificateDer<'static>>) -> io::Result<Self> {
+        let requester =
+            || Requester { url, client: HttpClient::from_env(authorities), last_failure: RefCell::default() };
         start_tasks("watchdog", requester, async |requester, ()| requester.run().await).map(Self)
     }
 

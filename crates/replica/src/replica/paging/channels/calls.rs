@@ -8,9 +8,11 @@ use chat::{ContactMethod, ServiceFailure, ServiceId};
 
 use crate::replica::paging::page::Page;
 
+pub type CallResult = Result<CallAnswer, ServiceFailure>;
+
 /// Identifies a call among those of this process.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct CallId(pub u64);
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct CallId(pub ContactMethod, pub u64);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PhoneAction {
@@ -23,19 +25,29 @@ pub enum PhoneAction {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PhoneEvent {
-    Answered(CallId, Result<CallAnswer, ServiceFailure>),
-    /// The subscription has brought a message with this text, which anybody may have written.
+    Answered(CallId, CallResult),
+    /// The subscription or a poll has brought a message with this text, which anybody may have written.
     Reply(String),
+    /// ntfy has accepted the subscription.
+    Subscribed,
     /// The subscription has failed.
     SubscriptionEnded,
     /// These are now the services whose token cannot be read.
     TokensChecked(Vec<ContactMethod>),
+    /// This service's token file has a new content.
+    TokenChanged(ContactMethod),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Call {
     /// Publishes at ntfy.
     Publish { topic: ServiceId, content: Content, button: Option<Button> },
+    /// Polls the last `seconds` of an ntfy topic. Each message is reported as a [`PhoneEvent::Reply`] before the answer.
+    ReadTopic { topic: ServiceId, seconds: u64 },
+    /// Asks ntfy how many messages are left today.
+    ReadQuota,
+    /// Asks Pushover whether it would accept a message for a user.
+    Validate { user: ServiceId },
     /// Sends a message through Pushover. Only one that rings has a tag.
     Send { user: ServiceId, content: Content, tag: Option<ServiceId> },
     /// Asks Pushover about a receipt.
@@ -47,8 +59,10 @@ pub enum Call {
 impl Call {
     pub fn method(&self) -> ContactMethod {
         match self {
-            Self::Publish { .. } => ContactMethod::Ntfy,
-            Self::Send { .. } | Self::Poll { .. } | Self::Cancel { .. } => ContactMethod::Pushover,
+            Self::Publish { .. } | Self::ReadTopic { .. } | Self::ReadQuota => ContactMethod::Ntfy,
+            Self::Send { .. } | Self::Poll { .. } | Self::Cancel { .. } | Self::Validate { .. } => {
+                ContactMethod::Pushover
+            }
         }
     }
 }
@@ -58,14 +72,13 @@ pub enum Content {
     Page {
         page: Arc<Page>,
         can_acknowledge: bool,
+        /// Whether the phone has rung for all of its incidents before.
+        is_repeat: bool,
     },
     /// A test page, which rings once.
     Test,
     /// An ordinary notification.
-    Notice {
-        title: String,
-        text: String,
-    },
+    Notice { title: String, text: String },
     /// Says without a sound that a tap has counted, for this many incidents or, with `None`, for a test page.
     Acknowledged(Option<u64>),
 }
@@ -87,4 +100,6 @@ pub enum CallAnswer {
     AcknowledgedBy(ServiceId),
     /// The page has stopped ringing unanswered.
     Expired,
+    /// The messages that ntfy allows in a day, and those that are left.
+    Quota { limit: u64, remaining: u64 },
 }

@@ -1,146 +1,99 @@
-//! Keeps this replica's calls within the limits of each service. The services share nothing here, so one that hangs delays no other.
+//! Keeps the calls to one service within its limit on connections.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use chat::{ContactMethod, ServiceFailure};
+use chat::ContactMethod;
 
-use super::calls::{Call, CallId, Content};
+use super::calls::{Call, CallId};
 
-const NTFY_CONNECTIONS_MAX: usize = 8;
-/// Pushover allows no more.
-const PUSHOVER_CONNECTIONS_MAX: usize = 2;
-/// The connections to both services, with the subscription.
-pub const PHONE_CONNECTIONS_MAX: usize = NTFY_CONNECTIONS_MAX + PUSHOVER_CONNECTIONS_MAX + 1;
-/// The maximum number of waiting calls for each service and priority.
+/// The maximum number of waiting calls for each priority.
 const WAITING_MAX: usize = chat::limits::RINGING_PAGES_MAX;
-/// A call that has waited this long for a connection fails, unless it is a poll.
+/// A call that has waited this long for a connection is dropped, unless it is a poll.
 const WAIT_MAX: Duration = Duration::from_secs(9);
-/// By default, ntfy allows a burst of requests, and then one in each interval.
-const NTFY_INTERVAL: Duration = Duration::from_secs(5);
-const NTFY_BURST: u32 = 60;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Priority {
+pub(super) enum Priority {
     Page,
     Other,
+    UrgentPoll,
     Poll,
 }
 
-impl Priority {
-    fn of(call: &Call) -> Self {
-        match call {
-            Call::Publish { content: Content::Page { .. }, .. } | Call::Send { content: Content::Page { .. }, .. } => {
-                Self::Page
-            }
-            Call::Publish { .. } | Call::Send { .. } | Call::Cancel { .. } => Self::Other,
-            Call::Poll { .. } => Self::Poll,
+/// The waiting and the open calls, each with its purpose `P`.
+#[derive(Debug)]
+pub(super) struct CallQueue<P> {
+    connections_max: usize,
+    last_id: CallId,
+    waiting: BTreeMap<(Priority, u64), (Call, P, Instant)>,
+    open: BTreeMap<CallId, (Priority, P)>,
+    /// The calls that will never be made, because too many wait, or they have waited too long.
+    pub dropped: Vec<P>,
+}
+
+impl<P> CallQueue<P> {
+    pub fn new(method: ContactMethod, connections_max: usize) -> Self {
+        Self {
+            connections_max,
+            last_id: CallId(method, 0),
+            waiting: BTreeMap::new(),
+            open: BTreeMap::new(),
+            dropped: Vec::new(),
         }
     }
-}
 
-#[derive(Debug, Default)]
-pub(super) struct CallQueue {
-    waiting: BTreeMap<(ContactMethod, Priority, CallId), (Call, Instant)>,
-    open: BTreeMap<CallId, (ContactMethod, Priority)>,
-    /// When ntfy allows a whole burst again.
-    ntfy_rested: Option<Instant>,
-}
-
-impl CallQueue {
-    /// Queues a call. Half of ntfy's burst is kept for pages. Those are always tried, because the server may have higher limits.
-    pub fn push(&mut self, id: CallId, call: Call, now: Instant) -> Result<(), ServiceFailure> {
-        let (method, priority) = (call.method(), Priority::of(&call));
-        if self.waiting.range((method, priority, CallId(0))..(method, priority, id)).count() >= WAITING_MAX {
-            return Err(ServiceFailure::NoAnswer);
+    pub fn push(&mut self, call: Call, priority: Priority, purpose: P, now: Instant) {
+        self.last_id.1 += 1;
+        let key = (priority, self.last_id.1);
+        if self.waiting.range((priority, 0)..key).count() >= WAITING_MAX {
+            self.dropped.push(purpose);
+        } else {
+            self.waiting.insert(key, (call, purpose, now));
         }
-        if method == ContactMethod::Ntfy {
-            let used = self.ntfy_rested.map_or(Duration::ZERO, |rested| rested.saturating_duration_since(now));
-            if priority != Priority::Page && used >= NTFY_INTERVAL * NTFY_BURST / 2 {
-                return Err(ServiceFailure::RateLimit);
-            }
-            self.ntfy_rested = Some(now + (used + NTFY_INTERVAL).min(NTFY_INTERVAL * NTFY_BURST));
-        }
-        self.waiting.insert((method, priority, id), (call, now));
-        Ok(())
     }
 
     /// Returns a call that may begin now. Half of the connections are kept for pages.
     pub fn pop(&mut self) -> Option<(CallId, Call)> {
-        let key = *self.waiting.keys().find(|(method, priority, _)| {
-            let max = if *method == ContactMethod::Ntfy { NTFY_CONNECTIONS_MAX } else { PUSHOVER_CONNECTIONS_MAX };
-            let open = || self.open.values().filter(|(other, _)| other == method);
-            open().count() < max
-                && (*priority == Priority::Page || open().filter(|(_, one)| *one != Priority::Page).count() < max / 2)
-        })?;
-        let ((method, priority, id), (call, _)) = self.waiting.remove_entry(&key)?;
-        self.open.insert(id, (method, priority));
+        let first = self.waiting.first_entry()?;
+        let (priority, number) = *first.key();
+        let others = self.open.values().filter(|(priority, _)| *priority != Priority::Page).count();
+        if self.open.len() >= self.connections_max || priority != Priority::Page && others >= self.connections_max / 2 {
+            return None;
+        }
+        let (call, purpose, _) = first.remove();
+        let id = CallId(self.last_id.0, number);
+        self.open.insert(id, (priority, purpose));
         Some((id, call))
     }
 
-    /// Frees the connection of a call. Removes and returns the calls that have waited too long.
-    pub fn end(&mut self, id: CallId, now: Instant) -> Vec<CallId> {
-        self.open.remove(&id);
-        let late = self
-            .waiting
-            .extract_if(.., |(_, priority, _), (_, since)| *priority != Priority::Poll && now >= *since + WAIT_MAX);
-        late.map(|((.., id), _)| id).collect()
+    /// Frees the connection of a call, and returns its purpose.
+    pub fn end(&mut self, id: CallId, now: Instant) -> P {
+        let late = self.waiting.extract_if(..(Priority::UrgentPoll, 0), |_, (.., since)| now >= *since + WAIT_MAX);
+        self.dropped.extend(late.map(|(_, (_, purpose, _))| purpose));
+        self.open.remove(&id).expect("each call ends once").1
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Arc;
-
-    use chat::{MessageId, Name, ServiceId};
-
+    use super::Priority::{Page, Poll, UrgentPoll};
     use super::*;
-    use crate::replica::paging::{Page, PageId};
-
-    fn page() -> Content {
-        let [account, room, from] = ["anna", "#ops", "bob"].map(Name::from_stored);
-        let page = Page {
-            id: PageId(1),
-            account,
-            room,
-            incident: MessageId(1),
-            from,
-            text: String::new(),
-            count: 1,
-            incidents: Vec::new(),
-            escalate: Duration::ZERO,
-        };
-        Content::Page { page: Arc::new(page), can_acknowledge: true }
-    }
-
-    fn publish(content: Content) -> Call {
-        Call::Publish { topic: ServiceId::default(), content, button: None }
-    }
 
     #[test]
-    fn pages_overtake_polls_on_two_connections_and_do_not_hold_up_ntfy() {
-        let mut queue = CallQueue::default();
+    fn pages_overtake_polls_on_two_connections() {
+        let method = ContactMethod::Pushover;
+        let mut queue = CallQueue::new(method, 2);
+        let pop = |queue: &mut CallQueue<u64>| queue.pop().map(|(id, _)| id.1);
         let now = Instant::now();
-        let poll = Call::Poll { receipt: ServiceId::default() };
-        let send = Call::Send { user: ServiceId::default(), content: page(), tag: None };
         let mut begun = Vec::new();
-        for (id, call) in (1..).zip([&poll, &poll, &send, &send, &send, &publish(page())]) {
-            queue.push(CallId(id), call.clone(), now).expect("there is room");
-            begun.extend(queue.pop().map(|(id, _)| id.0));
+        for (number, priority) in (1..).zip([Poll, Poll, Page, Page, Page, UrgentPoll]) {
+            queue.push(Call::ReadQuota, priority, number, now);
+            begun.extend(pop(&mut queue));
         }
-        assert_eq!(begun, [1, 3, 6]);
-        assert_eq!(queue.end(CallId(1), now), []);
-        assert_eq!([queue.pop(), queue.pop()], [Some((CallId(4), send)), None]);
-        assert_eq!(queue.end(CallId(3), now + WAIT_MAX), [CallId(5)]);
-        assert_eq!(queue.pop(), Some((CallId(2), poll)));
-    }
-
-    #[test]
-    fn tests_leave_half_of_the_ntfy_burst_to_pages() {
-        let mut queue = CallQueue::default();
-        let now = Instant::now();
-        assert_eq!((1..=60).filter(|id| queue.push(CallId(*id), publish(Content::Test), now).is_ok()).count(), 30);
-        assert_eq!(queue.push(CallId(61), publish(page()), now), Ok(()));
-        assert_eq!(queue.push(CallId(62), publish(Content::Test), now + 2 * NTFY_INTERVAL), Ok(()));
+        assert_eq!(begun, [1, 3]);
+        assert_eq!(queue.end(CallId(method, 1), now), 1);
+        assert_eq!([pop(&mut queue), pop(&mut queue)], [Some(4), None]);
+        queue.end(CallId(method, 3), now + WAIT_MAX);
+        assert_eq!((pop(&mut queue), queue.dropped), (Some(6), vec![5]));
     }
 }

@@ -9,13 +9,16 @@ use std::time::{Duration, Instant};
 use chat::limits::RINGING_PAGES_MAX;
 use chat::{PhoneEntry, RingingPage, RingingStatus, ServiceFailure};
 
-use super::calls::{Call, CallAnswer};
-use super::signer::Signer;
+use crate::replica::paging::channels::calls::{Call, CallAnswer};
+use crate::replica::paging::channels::queue::Priority;
+use crate::replica::paging::channels::signer::Signer;
 
 /// Pushover asks for this pause between two polls of a receipt, and before a failed request is repeated.
 pub(crate) const PUSHOVER_PAUSE: Duration = Duration::from_secs(5);
 /// The maximum number of displaced pages that are followed.
 const DISPLACED_MAX: usize = 1_024;
+/// The polls of this many newest pages overtake the others, because a tap is most likely there.
+const URGENT_POLLS_MAX: usize = 4;
 
 /// The ringing pages for which this replica is responsible, by their ids.
 #[derive(Debug, Default)]
@@ -80,9 +83,9 @@ impl Receipts {
     }
 
     /// Returns the calls to make now. [`Receipts::on_answer`] must follow for each.
-    pub fn take_due(&mut self, signer: &Signer, now: Instant) -> Vec<(u64, Call)> {
+    pub fn take_due(&mut self, signer: &Signer, now: Instant) -> Vec<(u64, Call, Priority)> {
         let mut calls = Vec::new();
-        for (id, Followed { status, stage, due, .. }) in &mut self.0 {
+        for (newer, (id, Followed { status, stage, due, .. })) in self.0.iter_mut().rev().enumerate() {
             if *stage == Stage::Polling && status.awaited.is_none() && due.is_some() {
                 *stage = Stage::Cancelling;
                 *due = Some(now);
@@ -94,7 +97,12 @@ impl Receipts {
                 (Stage::Polling, None) | (Stage::Ended, _) => continue,
             };
             *due = None;
-            calls.push((*id, call));
+            let priority = match call {
+                Call::Cancel { .. } => Priority::Other,
+                _ if newer < URGENT_POLLS_MAX => Priority::UrgentPoll,
+                _ => Priority::Poll,
+            };
+            calls.push((*id, call, priority));
         }
         calls
     }
@@ -106,7 +114,8 @@ impl Receipts {
         *due = Some(now + PUSHOVER_PAUSE);
         match (*stage, answer) {
             (_, Err(failure)) if !failure.is_refusal() => Vec::new(),
-            (Stage::Ended, _) | (Stage::Polling, Ok(CallAnswer::Done | CallAnswer::Receipt(_))) => Vec::new(),
+            (Stage::Ended, _)
+            | (Stage::Polling, Ok(CallAnswer::Done | CallAnswer::Receipt(_) | CallAnswer::Quota { .. })) => Vec::new(),
             (Stage::Polling, Ok(CallAnswer::AcknowledgedBy(user))) => {
                 // An earlier leader may have sent a copy with the same tag.
                 *stage = Stage::Cancelling;
