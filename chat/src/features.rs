@@ -142,6 +142,8 @@ features! {
     ArrivalOrder = 17,
     /// Replicas tell each other whether ntfy, Pushover and the watchdog work, and a page can fail for a certificate or to save quota.
     ServiceHealth = 17,
+    /// A page that has failed is retried between two steps.
+    PageRetries = 17,
 }
 
 #[cfg(test)]

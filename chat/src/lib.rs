@@ -73,6 +73,7 @@ pub use reads::people::{AccountProfile, NamedLink, PeopleAnswer, PeopleQuery, Un
 pub use reads::query::{Credential, Query};
 pub use reads::shown::ShownRanges;
 pub use reads::unpushed::{EarlierPush, PushProgress, Unpushed, UnpushedChat};
+pub use reads::unreached::{Unreached, UnreachedIncident};
 /// The compiled form of a [`Pattern`].
 pub use regex_lite::Regex;
 pub use requests::admin::ONLY_ADMINS;

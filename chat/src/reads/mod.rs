@@ -36,6 +36,7 @@ mod tests;
 mod threads;
 mod undelivered;
 pub(super) mod unpushed;
+pub(super) mod unreached;
 
 use crate::requests::names::NameCollector;
 use crate::rules::{OrRefused, catch_refusal, operator};

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::incidents::{self, beginning};
 use super::look_back::{self, LookBackAnswer};
 use super::paging_problems::{self, PagingProblem};
+use super::unreached::{self, Unreached};
 use crate::limits::{INCIDENT_IDS_MAX, PAGED_ALL_MAX};
 use crate::requests::integrations::access::{PAGING, room_for};
 use crate::requests::paging::events::named_member;
@@ -12,9 +13,9 @@ use crate::requests::paging::notices::is_program;
 use crate::requests::rooms::room_and_membership;
 use crate::rules::OrRefused;
 use crate::{
-    AccountId, Contact, DraftRotation, Duty, Fact, Feature, Incident, IncidentScope, JobHeartbeat, JobName, KeyPurpose,
-    LookBack, MessageId, Millis, Name, PageResult, PhoneKey, PushKey, RoomPaging, ServiceFailure, Step, Storage,
-    Subscribed, Subscription, Text, Timer,
+    AccountId, Contact, ContactMethod, DraftRotation, Duty, Fact, Feature, Incident, IncidentScope, JobHeartbeat,
+    JobName, KeyPurpose, LookBack, MessageId, Millis, Name, PageResult, PhoneKey, PushKey, RoomPaging, ServiceFailure,
+    Step, Storage, Subscribed, Subscription, Text, Timer,
 };
 
 /// A query about on-call paging. `account` is the account that asks.
@@ -40,6 +41,8 @@ pub enum PagingQuery {
     /// For the leader, immediately before it pages `account`: checks which of these steps are still pending, because an incident may have
     /// been acknowledged or resolved meanwhile. With `may_be_logged`, a step also counts if it has just ended through another channel.
     ConfirmPage { room: AccountId, account: AccountId, steps: Vec<Step>, may_be_logged: bool },
+    /// For the leader: finds the incidents of a room that it can retry through the service of `method`.
+    Unreached { room: AccountId, method: ContactMethod },
     /// For `status` and the watchdog: finds what is wrong with paging in `rooms` at the time `now`.
     Problems { rooms: Vec<Name>, now: Millis },
 }
@@ -52,7 +55,11 @@ impl PagingQuery {
             Self::Shifts { .. } => "shifts",
             Self::IncidentIds { .. } | Self::IncidentLines { .. } | Self::LookBack { .. } => "incidents",
             Self::JobHeartbeats { .. } => "heartbeat",
-            Self::Rooms { .. } | Self::DueWork { .. } | Self::ConfirmPage { .. } | Self::Problems { .. } => "paging",
+            Self::Rooms { .. }
+            | Self::DueWork { .. }
+            | Self::ConfirmPage { .. }
+            | Self::Unreached { .. }
+            | Self::Problems { .. } => "paging",
         }
     }
 }
@@ -78,6 +85,8 @@ pub enum PagingAnswer {
     DueWork(Option<Box<DueWork>>),
     /// The page to send, or `None` if none of its steps is left, or its account cannot be paged any more.
     ConfirmPage(Option<Box<ConfirmedPage>>),
+    /// The incidents to retry, or `None` if the room does not exist any more.
+    Unreached(Option<Box<Unreached>>),
     /// The problems and the descriptions of the holds, in the order of the rooms.
     Problems(Vec<PagingProblem>, Vec<String>),
 }
@@ -115,6 +124,8 @@ pub struct DueWork {
     pub incidents: Vec<Incident>,
     /// The incidents whose step follows a failed page, and must not wait long for bundling.
     pub urgent: BTreeSet<MessageId>,
+    /// Whether the last page of any incident has failed, due or not.
+    pub has_failures: bool,
     /// Whether the room has a notice to be posted.
     pub has_notice: bool,
     /// The text of [`Duty::notice`], if it has yet to be sent to the phone of the person on call.
@@ -194,6 +205,9 @@ pub(super) fn answer<S: Storage>(storage: &S, query: &PagingQuery) -> OrRefused<
                 names.iter().filter_map(|name| storage.account_id(name).transpose()).collect::<Result<_, _>>()?;
             PagingAnswer::Rooms(storage.paging_rooms(*after, *limit)?, named)
         }
+        PagingQuery::Unreached { room, method } => {
+            PagingAnswer::Unreached(unreached::find(storage, *room, *method)?.map(Box::new))
+        }
         PagingQuery::DueWork { room, now } => PagingAnswer::DueWork(due_work(storage, *room, *now)?.map(Box::new)),
         PagingQuery::ConfirmPage { room, account, steps, may_be_logged } => {
             PagingAnswer::ConfirmPage(confirm_page(storage, *room, *account, steps, *may_be_logged)?.map(Box::new))
@@ -242,7 +256,7 @@ fn schedule_with<S: Storage>(storage: &S, room: AccountId, paging: RoomPaging) -
     Ok(schedule)
 }
 
-fn is_available<S: Storage>(storage: &S, room: AccountId, account: AccountId) -> Result<bool, S::Error> {
+pub(super) fn is_available<S: Storage>(storage: &S, room: AccountId, account: AccountId) -> Result<bool, S::Error> {
     Ok(storage.member(room, account)?.is_some() && !storage.is_suspended(account)?)
 }
 
@@ -302,6 +316,7 @@ fn due_work<S: Storage>(storage: &S, room: AccountId, now: Millis) -> Result<Opt
         incidents,
         urgent,
         unforwarded: unforwarded.map(|message| message.text),
+        has_failures: !storage.failed_incidents(room.id, 1)?.is_empty(),
         has_notice: !condition.notice.lines.is_empty(),
         records_results: storage.has_feature(Feature::PageResults),
         missed: Vec::new(),

@@ -15,6 +15,10 @@ pub trait PagingRecordStorage: StorageBase {
     /// Returns the room's oldest incident with [`IncidentRecord::has_failed_round`].
     fn incident_with_failed_round(&self, room: AccountId) -> Result<Option<MessageId>, Self::Error>;
 
+    /// Returns the records of up to `limit` unresolved incidents whose last page has failed, oldest first. There are none before
+    /// [`crate::Feature::PageRetries`].
+    fn failed_incidents(&self, room: AccountId, limit: usize) -> Result<Vec<IncidentRecord>, Self::Error>;
+
     /// Stores a new record, or the changes of an existing one.
     fn set_incident_record(&mut self, record: &IncidentRecord) -> Result<(), Self::Error>;
 

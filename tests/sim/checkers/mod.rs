@@ -63,6 +63,7 @@ pub enum Invariant {
     MajorityHolds,
     Taps,
     Ringing,
+    Retries,
     Services,
     OwnTerm,
     NoFalseClaims,
@@ -142,6 +143,7 @@ impl fmt::Display for Invariant {
             Invariant::Taps => {
                 "a tap acknowledges the incidents of its page once, and nothing else does so in its name"
             }
+            Invariant::Retries => "a retry follows a failed page, and is logged only if it has succeeded",
             Invariant::Ringing => "Pushover stops ringing once a page is answered",
             Invariant::Services => "replicas keep the rules of ntfy and Pushover, and neither delays another channel",
             Invariant::PagedInTime => "after the faults, each step, expiry and missed heartbeat comes in time",

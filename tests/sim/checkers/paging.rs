@@ -20,6 +20,7 @@ mod attempts;
 mod duty;
 mod phones;
 mod results;
+mod retries;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -149,6 +150,7 @@ pub struct Paging {
     knows_rooms_since: BTreeMap<String, Time>,
     /// The pages that leaders have sent themselves.
     pub pages: Vec<SentPage>,
+    pub retries: Vec<SentPage>,
     pub attempts: Vec<Attempt>,
     attempt_runs: Vec<AttemptRun>,
     pub untried: Vec<Untried>,
@@ -243,6 +245,7 @@ impl Paging {
                     ensure!(Incidents, deadline <= clock, "{id} ends an acknowledgement at {clock}, before {deadline}");
                     self.count("expired_acknowledgements");
                 }
+                Transition::Retried { incident, target } => self.check_logged_retry(model, incident, target),
                 Transition::Hold { room, since } => self.check_hold(model, room, since),
                 Transition::Handoff { room, since } => self.check_handoff(model, room, since),
                 Transition::Tap { page, acknowledged } => self.check_tap(&page, &acknowledged),
@@ -364,7 +367,7 @@ impl Paging {
     }
 
     fn find_page(&mut self, pager: Pager, id: PageId) -> Option<&mut SentPage> {
-        self.pages.iter_mut().rfind(|page| (page.pager, page.id) == (pager, id))
+        self.pages.iter_mut().chain(&mut self.retries).rfind(|page| (page.pager, page.id) == (pager, id))
     }
 
     /// Checks the room and the text of a page, and returns its incident.
@@ -378,6 +381,25 @@ impl Paging {
             && messages.iter().any(|id| model.has_had_text(*id, &page.text));
         ensure!(Incidents, is_right, "{page:?} does not describe {incident:?}");
         incident
+    }
+
+    fn new_page(&self, now: Time, (pager, term): (Pager, Term), page: &Page, room: u64, account: u64) -> SentPage {
+        SentPage {
+            pager,
+            term,
+            id: page.id,
+            room,
+            account,
+            incident: page.incident.0,
+            count: page.count,
+            began: now,
+            committed: self.commits.last_key_value().map_or(0, |(id, _)| *id),
+            late_for: None,
+            missing: Vec::new(),
+            running: Vec::new(),
+            outcomes: Vec::new(),
+            logged: Vec::new(),
+        }
     }
 
     fn check_new_page(
@@ -396,22 +418,8 @@ impl Paging {
         }
         let is_due = |subscription: &&Subscription| subscription.account.0 == account && subscription.id.0 < step.since;
         missing.extend(subscriptions.iter().filter(is_due).map(|subscription| Channel::Push(subscription.id)));
-        let sent = SentPage {
-            pager,
-            term,
-            id: page.id,
-            room: incident.room,
-            account,
-            incident: incident.id,
-            count: page.count,
-            began: now,
-            committed: self.commits.last_key_value().map_or(0, |(id, _)| *id),
-            late_for: step.stopped_by().map(|_| step.since),
-            missing,
-            running: Vec::new(),
-            outcomes: Vec::new(),
-            logged: Vec::new(),
-        };
+        let late_for = step.stopped_by().map(|_| step.since);
+        let sent = SentPage { late_for, missing, ..self.new_page(now, (pager, term), page, incident.room, account) };
         self.check_bundling(model, &sent);
         self.check_release(model, incident, step, &sent);
         self.count("pages");

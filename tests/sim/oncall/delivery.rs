@@ -158,6 +158,9 @@ impl World {
         }
         let machine = &self.hosts[host];
         let term = machine.replica.as_ref().expect("it runs").node().status().term;
+        if page.is_retry {
+            return self.checkers.paging.check_retry(&self.checkers.model, self.now, (pager, term), page, channel);
+        }
         let limit = if self.scenario.pushes { usize::MAX } else { 0 };
         let Ok(subscriptions) = machine.stores.state.chat().subscriptions(Subscribed::After(SubscriptionId(0), limit));
         let checkers = &mut self.checkers;

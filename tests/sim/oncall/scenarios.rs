@@ -3,6 +3,7 @@
 mod attempts;
 mod duty;
 mod keys;
+mod outages;
 mod phones;
 mod visibility;
 

@@ -19,6 +19,12 @@
 //! |hold|7|80|hours|1799000     pages are held for this reason until this time; without those two, the hold has ended
 //! ```
 //!
+//! Format 17 adds:
+//!
+//! ```text
+//! |retried|7|12|accepted|52:61     while incident 52 waited for this step, a retry of its failed page has reached account 12
+//! ```
+//!
 //! Each names the version of what it ends. So an entry has no effect if it is logged twice, by a leader that was replaced, or after a
 //! member has acknowledged or a job has reported.
 
@@ -62,6 +68,8 @@ pub enum LeaderRecord {
     RestartTimers,
     /// The page for these steps has ended.
     PageResult(PageReport, Vec<Step>),
+    /// A retry has reached this account, or `@all`, while the incidents waited for these steps.
+    Retried(AccountId, PageResult, Vec<Step>),
     /// These steps are for a named person who is suspended or has left.
     Reroute(Vec<Step>),
     /// The room's pending notice is posted.
@@ -84,6 +92,7 @@ impl LeaderEntry {
     pub fn feature(&self) -> Feature {
         match self.record {
             LeaderRecord::PageResult(..) | LeaderRecord::Reroute(_) => Feature::PageResults,
+            LeaderRecord::Retried(..) => Feature::PageRetries,
             LeaderRecord::Notice | LeaderRecord::Forwarded(_) => Feature::PagerNotices,
             LeaderRecord::Handoff(_) | LeaderRecord::Hold(..) => Feature::Duties,
             LeaderRecord::Paged(..)
@@ -110,6 +119,12 @@ impl LeaderEntry {
             }
             "restart-timers" if room == args => LeaderRecord::RestartTimers,
             "page-result" => read_result(rest)?,
+            "retried" => {
+                let (account, rest) = split_field(rest)?;
+                let (result, steps) = split_field(rest)?;
+                let result = PageResult::parse(result).filter(|result| result.is_accepted())?;
+                LeaderRecord::Retried(read_account(account)?, result, read_steps(steps)?)
+            }
             Self::HANDOFF => LeaderRecord::Handoff(Handoff::read(rest)?),
             "forwarded" => LeaderRecord::Forwarded(MessageId(number::parse(rest)?)),
             "hold" => read_hold(rest)?,
@@ -134,6 +149,7 @@ impl LeaderEntry {
                 let order: Vec<String> = order.iter().map(ToString::to_string).collect();
                 (format!("page-result|{room}|{account}|{result}|{listed}|{online}|{}", order.join(",")), steps)
             }
+            LeaderRecord::Retried(account, result, steps) => (format!("retried|{room}|{account}|{result}"), steps),
             LeaderRecord::Reroute(steps) => (format!("reroute|{room}"), steps),
             LeaderRecord::Handoff(handoff) => return write!(out, "{}|{room}|{handoff}", Self::HANDOFF),
             LeaderRecord::Forwarded(notice) => return write!(out, "forwarded|{room}|{notice}"),
@@ -153,7 +169,9 @@ impl LeaderEntry {
             LeaderRecord::Paged(_, steps) | LeaderRecord::Skipped(steps) | LeaderRecord::AckExpired(steps) => {
                 steps.len()
             }
-            LeaderRecord::PageResult(_, steps) | LeaderRecord::Reroute(steps) => 2 * steps.len(),
+            LeaderRecord::PageResult(_, steps) | LeaderRecord::Retried(.., steps) | LeaderRecord::Reroute(steps) => {
+                2 * steps.len()
+            }
             LeaderRecord::Notice | LeaderRecord::Handoff(_) => MENTIONS_MAX,
             LeaderRecord::Missed(..) | LeaderRecord::Forwarded(_) | LeaderRecord::Hold(_, Some(_)) => 1,
             LeaderRecord::RestartTimers | LeaderRecord::Hold(_, None) => INCIDENTS_MAX,
@@ -166,6 +184,9 @@ impl LeaderEntry {
         match &self.record {
             _ if !storage.has_feature(self.feature()) => {}
             LeaderRecord::PageResult(report, steps) => steps::end(storage, entry, &room, paging, report, steps)?,
+            LeaderRecord::Retried(account, result, steps) => {
+                steps::record_retry(storage, entry, &room, &paging, (*account, *result), steps)?
+            }
             LeaderRecord::Reroute(steps) => steps::reroute(storage, entry, &room, steps)?,
             LeaderRecord::Notice => entry.post_notice(storage, room, Vec::new(), None)?,
             LeaderRecord::Handoff(handoff) => handoff.apply(storage, entry, room)?,

@@ -4,7 +4,10 @@ use super::arrival_order;
 use super::records::{self, advance_round};
 use crate::limits::{INCIDENT_STEPS_MAX, RECENT_PAGES_MAX};
 use crate::rules::ApplyContext;
-use crate::{AccountId, Incident, IncidentEvent, IncidentRecord, PageResult, Room, RoomPaging, Step, Storage, Timer};
+use crate::{
+    AccountId, Incident, IncidentEvent, IncidentRecord, PageResult, PagingCondition, Room, RoomPaging, Step, Storage,
+    Timer,
+};
 
 /// What the leader knows about a page that has ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -163,6 +166,59 @@ fn record_late_result<S: Storage>(
         storage.set_incident_record(&latest)?;
     }
     Ok(Some(record))
+}
+
+impl Incident {
+    /// Returns whether its last page has failed, and nobody has acknowledged or escalated it since.
+    pub(crate) fn can_be_retried(&self, record: &IncidentRecord) -> bool {
+        record.failures > 0 && self.steps > 0 && self.acknowledged_by.is_none() && self.timer.is_some()
+    }
+}
+
+/// Records that a retry has reached an account. The incidents continue as if that account's step had only now succeeded, so those whom
+/// they passed on to in vain keep their turns.
+pub(super) fn record_retry<S: Storage>(
+    storage: &mut S,
+    entry: &mut ApplyContext<'_>,
+    room: &Room,
+    paging: &RoomPaging,
+    (account, result): (AccountId, PageResult),
+    steps: &[Step],
+) -> Result<(), S::Error> {
+    let report = PageReport { account, result, is_listed: true, is_online: false, order: Vec::new() };
+    let mut has_counted = false;
+    for step in steps {
+        let Some(mut incident) = triggered_at(storage, room, *step)? else {
+            has_counted |= record_late_result(storage, entry, room, &report, *step)?.is_some();
+            continue;
+        };
+        let mut record = records::of(storage, &incident)?;
+        if !incident.can_be_retried(&record) {
+            continue;
+        }
+        has_counted = true;
+        entry.record_event_with_result(storage, room, incident.id, IncidentEvent::PageResult, account, Some(result))?;
+        record.failures = 0;
+        record.has_failed_round = false;
+        record.flapping.record_page(account, false, entry.time);
+        storage.set_incident_record(&record)?;
+        if let Some(position) = incident.round.iter().position(|paged| *paged == account) {
+            let passed_on = incident.round.drain(position..).count() as u64 - 1;
+            incident.steps = incident.steps.saturating_sub(passed_on).max(1);
+        }
+        advance_round(&mut incident.round, account);
+        incident.last_paged = Some(account);
+        incident.timer = Some(entry.timer(paging.escalate.millis()));
+        incident.version = entry.index;
+        storage.set_incident(&incident)?;
+        arrival_order::resolve_if_over(storage, entry, room, &record)?;
+    }
+    if has_counted {
+        let condition = storage.paging_condition(room.id)?;
+        storage.set_paging_condition(room.id, &PagingCondition { failure: None, ..condition })?;
+    }
+    entry.announce_timer(room.id, 0);
+    Ok(())
 }
 
 fn begin_next_step<S: Storage>(

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use super::{MapResult, MapStorage};
 use crate::{
-    AccountId, AlertArrivals, AlertId, Dedup, Duty, Incident, IncidentRecord, JobHeartbeat, JobName, MessageId, Millis,
-    PagingCondition, PagingRecordStorage, PagingStorage, RoomPaging, TimerSummary,
+    AccountId, AlertArrivals, AlertId, Dedup, Duty, Feature, Incident, IncidentRecord, JobHeartbeat, JobName,
+    MessageId, Millis, PagingCondition, PagingRecordStorage, PagingStorage, RoomPaging, StorageBase as _, TimerSummary,
 };
 
 /// Everything that all rooms store for paging.
@@ -141,6 +141,11 @@ impl PagingRecordStorage for MapStorage {
 
     fn incident_with_failed_round(&self, room: AccountId) -> MapResult<Option<MessageId>> {
         Ok(self.paging.records_of(room).find(|record| record.has_failed_round).map(|record| record.id))
+    }
+
+    fn failed_incidents(&self, room: AccountId, limit: usize) -> MapResult<Vec<IncidentRecord>> {
+        let failed = self.paging.records_of(room).filter(|record| record.failures > 0 && record.resolved.is_none());
+        Ok(failed.filter(|_| self.has_feature(Feature::PageRetries)).take(limit).cloned().collect())
     }
 
     fn set_incident_record(&mut self, record: &IncidentRecord) -> MapResult<()> {

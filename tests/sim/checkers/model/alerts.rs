@@ -2,8 +2,6 @@
 //!
 //! The rules that need an hour to pass are left out, because no world lasts that long.
 
-use std::collections::BTreeSet;
-
 use super::incidents::{Incident, Target, advance_round};
 use super::paging::Applying;
 use super::{Expected, Model, NEVER};
@@ -37,7 +35,7 @@ pub struct Flapping {
     pub incidents: u64,
     /// Whose turn it is, and since when.
     pub turn: Option<(Target, u64)>,
-    pub round: BTreeSet<Target>,
+    pub round: Vec<Target>,
 }
 
 impl Flapping {
@@ -83,7 +81,7 @@ impl Model {
         }
         incident.round = record.flapping.round.clone();
         if let Some((target, since)) = record.flapping.turn {
-            incident.round.remove(&target);
+            incident.round.retain(|other| *other != target);
             if entry.time.abs_diff(since) >= self.paging.roster(incident.room).escalate {
                 advance_round(&mut incident.round, target);
                 record.flapping.turn = None;

@@ -22,10 +22,11 @@ pub enum Target {
 }
 
 /// Adds a target to a round, or begins the next round with it if it has had its turn.
-pub fn advance_round(round: &mut BTreeSet<Target>, target: Target) {
-    if !round.insert(target) {
-        *round = BTreeSet::from([target]);
+pub fn advance_round(round: &mut Vec<Target>, target: Target) {
+    if round.contains(&target) {
+        round.clear();
     }
+    round.push(target);
 }
 
 /// A period in which a triggered incident waits for one step.
@@ -41,10 +42,12 @@ pub struct Step {
     pub stamp: u64,
     /// Whether the step is due only after `escalate`, and not at once.
     pub waits: bool,
+    /// Whether the page before it has failed.
+    pub follows_failure: bool,
     /// The only account that it may page.
     pub named: Option<u64>,
     /// What the round has paged before this step.
-    pub round: BTreeSet<Target>,
+    pub round: Vec<Target>,
 }
 
 impl Step {
@@ -89,7 +92,7 @@ pub struct Incident {
     pub last_acknowledged: u64,
     pub severity: Timeline<String>,
     pub steps: Vec<Step>,
-    pub round: BTreeSet<Target>,
+    pub round: Vec<Target>,
     pub steps_in_a_row: u64,
     /// Whether someone escalated while a step was due, so that the following one is due at once too.
     pub is_escalated: bool,
@@ -119,6 +122,7 @@ impl Incident {
             held: NEVER,
             stamp,
             waits,
+            follows_failure: self.steps_in_a_row > 0 && self.record.as_ref().is_some_and(|record| record.failures > 0),
             named: self.named,
             round: self.round.clone(),
         });
@@ -173,6 +177,11 @@ pub struct LoggedStep {
 #[derive(Debug)]
 pub enum Transition {
     Logged(LoggedStep),
+    /// A retry is said to have reached a target.
+    Retried {
+        incident: u64,
+        target: Target,
+    },
     HeartbeatMissed {
         deadline: u64,
     },

@@ -13,7 +13,8 @@ pub const OVERFLOW: &str = "Overflow (too many unresolved incidents): ";
 /// The timeout of a heartbeat whose first report names none, in milliseconds.
 const TIMEOUT_DEFAULT: u64 = 25 * 60 * 60 * 1_000;
 /// The first words of the entries that the leader's pager writes.
-pub const LEADER_ENTRIES: [&str; 11] = [
+pub const LEADER_ENTRIES: [&str; 12] = [
+    "retried",
     "handoff",
     "forwarded",
     "hold",
@@ -386,6 +387,11 @@ impl Model {
             "hold" => self.change_hold(entry, room, &fields[2..]),
             "forwarded" => self.count("forwarded_notices"),
             "reroute" => timers().for_each(|(id, since)| self.reroute(entry, id, since)),
+            "retried" => {
+                let target = if number(fields[2]) == room { Target::All } else { Target::Account(number(fields[2])) };
+                let report = Report::parse(&[fields[3], "listed", "", ""]);
+                timers().for_each(|step| self.log_retry(entry, step, target, &report));
+            }
             "missed" => self.miss_heartbeat(entry, (room, fields[2].to_owned()), number(fields[3])),
             "restart-timers" => self.restart_timers(entry, room),
             "ack-expired" => timers().for_each(|(id, since)| self.expire_acknowledgement(entry, id, since)),

@@ -118,6 +118,32 @@ impl Model {
         self.paging.transitions.push(Transition::Logged(logged));
     }
 
+    /// Applies a retry that has succeeded while incident `id` waited for the step since the entry `since`.
+    pub(super) fn log_retry(&mut self, entry: Applying, (id, since): (u64, u64), target: Target, report: &Report) {
+        self.paging.transitions.push(Transition::Retried { incident: id, target });
+        let incident = self.incident_mut(id);
+        let is_awaited = incident.awaited_step().is_some_and(|step| step.since == since);
+        let record = incident.record.as_mut().expect("a page has failed");
+        if is_awaited && incident.steps_in_a_row > 0 {
+            record.failures = 0;
+            record.has_failed_round = false;
+            record.flapping.take_turn(target, false, entry.time);
+            if !incident.round.contains(&target) {
+                incident.round.push(target);
+            }
+            while incident.round.pop_if(|last| *last != target).is_some() {
+                incident.steps_in_a_row = (incident.steps_in_a_row - 1).max(1);
+            }
+            incident.begin_step(entry.id, entry.time, true);
+        } else if !is_awaited && record.last_step < since {
+            record.last_step = since;
+            self.count_late_turn(entry, id, target);
+        } else {
+            return;
+        }
+        self.show_result(entry, id, target, report);
+    }
+
     fn paged_name(&self, target: Target) -> &str {
         if let Target::Account(account) = target { self.name_of(account) } else { "@all" }
     }
@@ -153,7 +179,7 @@ impl Model {
             "unreachable" => !report.is_online,
             word => word == "failed",
         };
-        let mut round = incident.round.clone();
+        let mut round = BTreeSet::from_iter(incident.round.iter().copied());
         let is_first_round = round.insert(target) && incident.steps_in_a_row < round.len() as u64;
         let has_next = report.order.iter().any(|account| !round.contains(&Target::Account(*account)));
         has_failed && is_first_round && has_next && incident.named.is_none()

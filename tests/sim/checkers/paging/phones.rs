@@ -88,8 +88,20 @@ impl Paging {
 
     /// Returns whether a page may be logged. One to a person with phones need not outwait its other channels once it is accepted.
     pub(super) fn has_ended(&self, model: &Model, page: &SentPage) -> bool {
-        let own = page.outcomes.iter().filter(|(channel, _)| !channel.is_push()).map(|(_, outcome)| outcome);
-        let attempts = self.attempts.iter().filter(|one| (one.leader, one.id.page) == (page.pager, page.id.0));
+        // Its retries have later ids.
+        let counts = |pager, room, account, id| {
+            (pager, room, account) == (page.pager, page.room, page.account) && id >= page.id.0
+        };
+        let retries = self.retries.iter().filter(|one| counts(one.pager, one.room, one.account, one.id.0));
+        let own = retries
+            .chain([page])
+            .flat_map(|one| &one.outcomes)
+            .filter(|(channel, _)| !channel.is_push())
+            .map(|(_, outcome)| outcome);
+        let attempts = self
+            .attempts
+            .iter()
+            .filter(|one| counts(one.leader, one.request.room.0, one.request.account.0, one.id.page));
         let mut outcomes = own.chain(attempts.flat_map(|one| &one.outcomes));
         page.running.is_empty()
             || model.contacts.owners.values().any(|owners| owners.contains(&page.account))

@@ -148,7 +148,7 @@ impl Paging {
                 && page.committed >= step.since
                 && (is_late || page.incident == incident.id || page.incident < incident.id && page.count > 1)
         };
-        let own = self.pages.iter().filter(can_include).flat_map(|page| &page.outcomes);
+        let own = self.pages.iter().chain(&self.retries).filter(can_include).flat_map(|page| &page.outcomes);
         // Only a stop of its replica kills a command here, and the page is then the next leader's.
         own.filter(|(channel, outcome)| channel.is_push() != report.is_listed && *outcome != PageResult::Killed)
             .map(|(_, outcome)| *outcome)
@@ -165,8 +165,13 @@ impl Paging {
 
     /// Records the hosts that might still have sent a page which is logged as failed.
     fn record_untried(&mut self, claim: &Claim, account: u64, channel: Channel) {
-        let attempts: Vec<Attempt> =
-            self.attempts_for(claim, account).filter(|one| channel_of(one.id) == channel).cloned().collect();
+        let is_retry =
+            |one: &Attempt| self.retries.iter().any(|page| (page.pager, page.id.0) == (one.leader, one.id.page));
+        let attempts: Vec<Attempt> = self
+            .attempts_for(claim, account)
+            .filter(|one| channel_of(one.id) == channel && !is_retry(one))
+            .cloned()
+            .collect();
         let leader = claim.pager.host;
         let since = self.commits[&claim.step.since].at;
         let untried = |hosts, attempts| Untried { incident: claim.incident.id, leader, hosts, attempts, since };

@@ -15,7 +15,7 @@ const TAP_MAX: Time = 15 * SECOND;
 const SILENCED_MAX: Time = 2 * SECOND;
 
 /// Starts the team with these phones for anna, and with five minutes between steps.
-fn start_with_phones(seed: u64, methods: &[ContactMethod], has_command: bool) -> World {
+pub(super) fn start_with_phones(seed: u64, methods: &[ContactMethod], has_command: bool) -> World {
     let on_call = scenario().on_call.map(|on_call| OnCall { has_command, has_phones: true, ..on_call });
     let mut world = start_team(seed, Scenario { on_call, encodes_lines: true, ..scenario() });
     world.request("set|#ops|escalate|5m");
@@ -32,18 +32,18 @@ fn start_with_phones(seed: u64, methods: &[ContactMethod], has_command: bool) ->
 
 impl World {
     /// Triggers an incident, and runs until its step and its receipt are logged.
-    fn page_phones(&mut self) -> u64 {
+    pub(super) fn page_phones(&mut self) -> u64 {
         let id = self.trigger();
         assert_eq!(self.await_results(1, TAP_MAX), ["anna accepted"]);
         self.run_for(100 * MS);
         id
     }
 
-    fn is_ringing(&self) -> bool {
+    pub(super) fn is_ringing(&self) -> bool {
         self.services.notifications.iter().any(|one| one.is_ringing(self.now))
     }
 
-    fn times_of_calls(&self, is_meant: impl Fn(&Call) -> bool) -> Vec<Time> {
+    pub(super) fn times_of_calls(&self, is_meant: impl Fn(&Call) -> bool) -> Vec<Time> {
         self.services.calls.iter().filter(|(_, call)| is_meant(call)).map(|(time, _)| *time).collect()
     }
 }

@@ -16,6 +16,7 @@ pub(crate) type Cx<'a> = TaskContext<'a, Tag>;
 pub(crate) enum Tag {
     Scan(Term, AccountId),
     DueWork(Term, AccountId),
+    Unreached(Term, (AccountId, ContactMethod)),
     Confirm(Term, PageId),
     ConfirmAttempt(PageId),
     ConfirmCommand(WaitingCommand),

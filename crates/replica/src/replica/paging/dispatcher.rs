@@ -37,6 +37,8 @@ pub(super) struct Dispatcher {
 pub(super) struct OpenPage {
     pub request: PageRequest,
     pub escalate: Duration,
+    /// The only service to use, if this is a retry. A retry takes no slot, and holds up no step.
+    pub retry: Option<ContactMethod>,
     /// What will be logged, with the result so far.
     pub report: PageReport,
     /// How the page will end when nothing is awaited any more.
@@ -48,7 +50,7 @@ pub(super) struct OpenPage {
     pub awaited_pushes: BTreeSet<SubscriptionId>,
     pub phones: AwaitedPhones,
     /// The steps that page only this account.
-    steps: Vec<Step>,
+    pub steps: Vec<Step>,
     /// Whether the page is also this account's share of the room's [`Broadcast`].
     is_in_broadcast: bool,
     /// Whether any step of that broadcast was left when the page was confirmed.
@@ -67,13 +69,36 @@ pub(super) struct AwaitedPhones {
 }
 
 impl OpenPage {
+    fn new(request: PageRequest, steps: Vec<Step>, escalate: Duration, is_listed: bool) -> Self {
+        Self {
+            report: PageReport {
+                account: request.account,
+                result: PageResult::NoDevice,
+                is_listed,
+                is_online: false,
+                order: Vec::new(),
+            },
+            request,
+            escalate,
+            retry: None,
+            end: PageEnd::Sent,
+            records_results: true,
+            awaits_command: false,
+            awaited_pushes: BTreeSet::new(),
+            phones: AwaitedPhones::default(),
+            steps,
+            is_in_broadcast: false,
+            has_broadcast_steps: false,
+        }
+    }
+
     pub fn is_listed(&self) -> bool {
         self.report.is_listed
     }
 
     /// Returns whether the page counts towards the limits. One that awaits only the command must not hold up the other channels.
     pub fn has_slot(&self) -> bool {
-        !self.awaits_command || self.awaits_services()
+        self.retry.is_none() && (!self.awaits_command || self.awaits_services())
     }
 
     pub fn awaits_services(&self) -> bool {
@@ -243,25 +268,14 @@ impl Dispatcher {
                 broadcast.open += 1;
                 request.steps.extend(&broadcast.steps);
             }
-            let page = OpenPage {
-                request: request.clone(),
-                escalate: Duration::from_millis(work.schedule.paging.escalate.millis()),
-                report: PageReport {
-                    account,
-                    result: PageResult::NoDevice,
-                    is_listed,
-                    is_online: false,
-                    order: plan.order.clone(),
-                },
-                end: PageEnd::Sent,
+            let escalate = Duration::from_millis(work.schedule.paging.escalate.millis());
+            let mut page = OpenPage {
                 records_results: work.records_results,
-                awaits_command: false,
-                awaited_pushes: BTreeSet::new(),
-                phones: AwaitedPhones::default(),
-                steps,
                 is_in_broadcast,
                 has_broadcast_steps: is_in_broadcast,
+                ..OpenPage::new(request.clone(), steps, escalate, is_listed)
             };
+            page.report.order.clone_from(&plan.order);
             let id = self.next_id();
             self.pages.insert(id, page);
             dispatch.pages.push((id, request));
@@ -269,12 +283,35 @@ impl Dispatcher {
         dispatch
     }
 
+    pub fn begin_retry(&mut self, request: PageRequest, method: ContactMethod, escalate: Duration) -> PageId {
+        let id = self.next_id();
+        let steps = request.steps.clone();
+        self.pages.insert(id, OpenPage { retry: Some(method), ..OpenPage::new(request, steps, escalate, true) });
+        id
+    }
+
+    /// Returns whether a room has steps whose results are not known yet.
+    pub fn is_paging(&self, room: AccountId) -> bool {
+        self.broadcasts.contains_key(&room) || self.pages_of(room).next().is_some()
+    }
+
+    /// Returns a room's pages that have failed at a service, and wait for another channel.
+    pub fn stalled_pages(&self, room: AccountId, method: ContactMethod) -> impl Iterator<Item = (PageId, &OpenPage)> {
+        self.pages.iter().map(|(id, page)| (*id, page)).filter(move |(_, page)| {
+            let has_ended_there =
+                page.phones.results.contains_key(&Channel::Phone(method)) && !page.phones.methods.contains(&method);
+            page.request.room == room && has_ended_there && !page.report.result.is_accepted()
+        })
+    }
+
     /// Frees the slot of a page. Returns the page, and the entries that log its steps.
     pub fn end_page(&mut self, id: PageId, end: PageEnd, now: Millis) -> Option<(OpenPage, Vec<LeaderEntry>)> {
         let mut page = self.pages.remove(&id)?;
         let PageRequest { room, account, .. } = page.request;
         let mut records = Vec::new();
-        if end == PageEnd::Sent {
+        if page.retry.is_some() {
+            self.counts.done += u64::from(page.report.result.is_accepted());
+        } else if end == PageEnd::Sent {
             if page.report.result.is_accepted() {
                 page.report.result =
                     page.phones.results.values().copied().fold(page.report.result, PageResult::despite);
@@ -325,7 +362,7 @@ impl Dispatcher {
     }
 
     fn pages_of(&self, room: AccountId) -> impl Iterator<Item = &OpenPage> {
-        self.pages.values().filter(move |page| page.request.room == room)
+        self.pages.values().filter(move |page| page.request.room == room && page.retry.is_none())
     }
 
     /// Returns when the room may page the account again, or `None` if it may now.

@@ -24,7 +24,7 @@ const ANSWER_MAX: Duration = Duration::from_secs(45);
 /// A service manager may signal the command just before the replica. This wait shows whether the replica is being stopped.
 const SIGNAL_GRACE: Duration = Duration::from_secs(1);
 
-/// Each channel of a page is retried on its own.
+/// Each channel of a page fails over on its own.
 type FailoverId = (PageId, Channel);
 
 /// The pages that have failed here, and have no final result yet.
@@ -95,7 +95,7 @@ impl Failovers {
                             ServiceFailure::NotSetUp | ServiceFailure::NoAnswer | ServiceFailure::Broken
                         )
                 );
-                if result.is_accepted() || is_vague {
+                if result.is_accepted() || is_final_refusal(result) && !failover.result.is_accepted() || is_vague {
                     failover.result = result;
                 }
             }

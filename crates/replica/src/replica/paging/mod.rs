@@ -1,10 +1,12 @@
 //! The pager: the leader's task that pages for incidents, ends acknowledgements, and notices job heartbeats that are missed.
 //!
 //! ```text
-//!  a room is due  ->  read its due timers  ->  plan  ->  a majority confirms  ->  command and pushes  ->  log the result
+//!  a room is due  ->  read its due timers  ->  plan  ->  a majority confirms  ->  the channels run    ->  log the result
 //!  (wakeups)          (a local read)             |       (dispatcher)             (sending, channels)     (journal)
 //!                                                +-->  log an expired acknowledgement, a missed heartbeat, a notice, a handoff or a hold
 //! ```
+//!
+//! A channel that fails here is tried on other replicas (`failover`), and a page that has reached nobody is tried again (`retries`).
 //!
 //! Every timer is in the replicated state, and stays due until an entry ends it. So whatever is lost here, by a crash or a change of leader,
 //! is found again: a page can be repeated, but not skipped. A new leader looks at every room once. After that, a room costs nothing until
@@ -21,6 +23,7 @@ mod last_poll;
 mod notice_budget;
 pub(super) mod page;
 mod plan;
+mod retries;
 mod sending;
 mod standby;
 #[cfg(test)]
@@ -40,7 +43,7 @@ use plainsong_consensus::Term;
 use crate::machine::format_of;
 use crate::replica::fair_use::user::User;
 use crate::replica::tasks::{Consistency, LeaderTask, TaskReply};
-use crate::wire::paging::PageRequest;
+use crate::wire::paging::{Channel, PageRequest};
 use channels::Channels;
 pub use channels::command::COMMANDS_MAX;
 pub(crate) use context::Cx;
@@ -54,6 +57,7 @@ use last_poll::AwaitedPoll;
 use notice_budget::NoticeBudget;
 pub use page::{Page, PageCounts, PageId, PagePush};
 use plan::{CLOCK_TOLERANCE_MILLIS, Plan, is_in_future};
+use retries::{Retries, RetryKey};
 use standby::Standby;
 
 /// The number of rooms that a new leader lists with one query.
@@ -105,6 +109,7 @@ struct Leading {
     tracks_handoffs: bool,
     /// The notices that each room in `oncall.rooms` may send to phones.
     notice_budgets: BTreeMap<AccountId, NoticeBudget>,
+    retries: BTreeMap<RetryKey, Retries>,
 }
 
 impl Leading {
@@ -163,6 +168,7 @@ impl Pager {
             has_rooms: false,
             tracks_handoffs: false,
             notice_budgets: BTreeMap::new(),
+            retries: BTreeMap::new(),
         });
         self.abandon_waiting_commands(cx);
     }
@@ -190,6 +196,7 @@ impl Pager {
         self.collect_results(cx);
         self.confirm_waiting_commands(cx);
         self.confirm_polled_pages(cx);
+        self.advance_retries(cx);
         for entry in self.journal.take() {
             cx.write(Tag::Write(entry.clone()), &Command::Paging(entry));
         }
@@ -283,6 +290,11 @@ impl Pager {
                 confirm(cx, Tag::Confirm(term, id), request, is_listed);
             }
         }
+        for channel in cx.paging_setups.channels(&work.room).into_iter().filter(|_| work.has_failures) {
+            if let Channel::Phone(method) = channel {
+                self.ensure_retries(cx, (room, method));
+            }
+        }
         for time in work.next_due.into_iter().chain(dispatch.paused_until) {
             self.wake_room(room, time);
         }
@@ -364,6 +376,7 @@ impl LeaderTask for Pager {
                 }
             }
             (Tag::Confirm(_, id), _) => self.end_page(cx, id, PageEnd::Abandoned),
+            (Tag::Unreached(term, key), answer) => self.on_unreached(cx, term, key, answer),
             (Tag::ConfirmAttempt(id), answer) => self.on_attempt_confirmed(cx, id, answer),
             (Tag::ConfirmCommand(page), answer) => self.on_command_confirmed(cx, &page, answer),
             (Tag::Phone(_), _) => unreachable!("it is handled above"),

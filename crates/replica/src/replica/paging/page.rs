@@ -30,6 +30,8 @@ pub struct Page {
     pub incidents: Vec<MessageId>,
     /// The room's time between two steps, after which the page is outdated.
     pub escalate: Duration,
+    /// Whether the leader repeats a page that has failed.
+    pub is_retry: bool,
 }
 
 /// A page for one browser.

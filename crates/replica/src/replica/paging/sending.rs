@@ -19,9 +19,20 @@ use crate::wire::paging::{AttemptEnd, AttemptId, Channel, PageRequest};
 /// after a quick failure, but a channel that hangs holds up neither the escalation nor the person's next page.
 const GRACE: Duration = Duration::from_secs(2);
 
-fn new_page(id: PageId, request: &PageRequest, confirmed: &ConfirmedPage, escalate: Duration) -> Arc<Page> {
+fn new_page(id: PageId, request: &PageRequest, confirmed: &ConfirmedPage, escalate: Duration) -> Page {
     let ConfirmedPage { account, incident, from, text, count, incidents, .. } = confirmed.clone();
-    Arc::new(Page { id, account, room: request.room_name.clone(), incident, from, text, count, incidents, escalate })
+    Page {
+        id,
+        account,
+        room: request.room_name.clone(),
+        incident,
+        from,
+        text,
+        count,
+        incidents,
+        escalate,
+        is_retry: false,
+    }
 }
 
 impl Pager {
@@ -31,10 +42,12 @@ impl Pager {
         open.keep_confirmed(&confirmed.steps);
         open.report.is_online = cx.is_online(&confirmed.account);
         let request = open.request.clone();
-        let page = new_page(id, &request, &confirmed, open.escalate);
+        let page =
+            Arc::new(Page { is_retry: open.retry.is_some(), ..new_page(id, &request, &confirmed, open.escalate) });
         let mut channels = Vec::new();
         if open.is_listed() {
-            let available = cx.paging_setups.channels(&page.room);
+            let available =
+                open.retry.map_or_else(|| cx.paging_setups.channels(&page.room), |method| vec![Channel::Phone(method)]);
             let methods = confirmed.phones.iter().map(|phone| phone.method);
             open.phones.methods = methods.filter(|method| available.contains(&Channel::Phone(*method))).collect();
             for &method in &open.phones.methods {
@@ -48,7 +61,9 @@ impl Pager {
             channels.extend(open.awaits_command.then_some(Channel::Command));
             channels.extend(open.phones.methods.iter().copied().map(Channel::Phone));
         }
-        open.awaited_pushes = web_push::send(cx, &page, &confirmed);
+        if !page.is_retry {
+            open.awaited_pushes = web_push::send(cx, &page, &confirmed);
+        }
         for channel in channels {
             let runs_here = channel == Channel::Command && cx.paging_setups.has_command_for(cx.id(), &page.room);
             if runs_here && !self.channels.command.try_reserve(id, request.room) {
@@ -118,7 +133,7 @@ impl Pager {
             if let Some(open) = self.dispatcher.page(id).filter(|open| !open.report.result.is_accepted()) {
                 open.keep_confirmed(&confirmed.steps);
             }
-            cx.act(Action::RunPageCommand(new_page(id, &page.request, &confirmed, page.escalate)));
+            cx.act(Action::RunPageCommand(Arc::new(new_page(id, &page.request, &confirmed, page.escalate))));
         } else {
             if answer.is_none() {
                 log::warn!(
@@ -214,7 +229,7 @@ impl Pager {
             Some(PagingAnswer::ConfirmPage(Some(confirmed))) => {
                 let (channel, request) = self.standby.request(id);
                 // Only Web Push needs `escalate`, and the leader has sent that.
-                let page = new_page(id, &request, &confirmed, Duration::ZERO);
+                let page = Arc::new(new_page(id, &request, &confirmed, Duration::ZERO));
                 self.start_channel(cx, channel, &request, &confirmed, page);
             }
             answer => {
@@ -231,9 +246,9 @@ impl Pager {
     }
 
     /// Records the final result of a page's channel. Without one, the page is left to the next leader.
-    fn end_channel(&mut self, cx: &Cx<'_>, id: PageId, channel: Channel, result: Option<PageResult>) {
+    pub(super) fn end_channel(&mut self, cx: &Cx<'_>, id: PageId, channel: Channel, result: Option<PageResult>) {
         let Some(page) = self.dispatcher.page(id) else { return };
-        let had_phones = !page.phones.methods.is_empty();
+        let had_phones = channel != Channel::Command || !page.phones.methods.is_empty();
         page.awaits_command &= channel != Channel::Command;
         page.phones.methods.retain(|method| channel != Channel::Phone(*method));
         page.phones.results.extend(result.map(|result| (channel, result)));
@@ -248,6 +263,10 @@ impl Pager {
             Some(result) if page.report.result.is_unreachable() => page.report.result = result,
             Some(_) => {}
             None => page.end = PageEnd::Abandoned,
+        }
+        if let Some(PageResult::Service(method, failure)) = result.filter(|_| page.retry.is_none()) {
+            let PageRequest { room, account, .. } = page.request;
+            self.on_service_failed(cx, (room, method), account, failure);
         }
         self.end_page_if_sent(cx, id);
     }
@@ -265,6 +284,9 @@ impl Pager {
 
     pub(super) fn end_page(&mut self, cx: &Cx<'_>, id: PageId, end: PageEnd) {
         let Some((page, entries)) = self.dispatcher.end_page(id, end, now(cx)) else { return };
+        if let Some(method) = page.retry {
+            return self.on_retry_ended(cx, id, method, &page);
+        }
         for entry in entries {
             self.journal.push(entry, page.is_listed());
         }

@@ -48,6 +48,7 @@ fn work(members: u64, rotation: &[u64], incidents: Vec<Incident>) -> DueWork {
         everyone: accounts(1..=members),
         incidents,
         urgent: BTreeSet::new(),
+        has_failures: false,
         has_notice: false,
         unforwarded: None,
         records_results: false,

@@ -194,7 +194,16 @@ impl Caller {
         match call {
             Call::Publish { content: Content::Page { page, .. }, .. }
             | Call::Send { content: Content::Page { page, .. }, .. } => {
-                if let Some(why) = why {
+                if page.is_retry {
+                    self.log_change(
+                        if call.method() == ContactMethod::Ntfy {
+                            "retrying pages at ntfy"
+                        } else {
+                            "retrying pages at Pushover"
+                        },
+                        why,
+                    );
+                } else if let Some(why) = why {
                     log::warn!("paging {} for incident {} in {} failed: {why}", page.account, page.incident, page.room);
                 }
             }

@@ -157,6 +157,7 @@ mod tests {
                 count: usize::MAX,
                 incidents: vec![MessageId(u64::MAX); chat::limits::INCIDENT_IDS_MAX],
                 escalate: Duration::from_secs(300),
+                is_retry: false,
             };
             let plain = page_payload(&page);
             assert!(plain.len() <= PLAIN_BYTES_MAX, "{letter:?} takes {} bytes", plain.len());

@@ -100,6 +100,15 @@ impl PagingRecordStorage for StateStore {
         Ok(self.find_incident_record(which, [Num::bound(room.0)])?.map(|record| record.id))
     }
 
+    fn failed_incidents(&self, room: AccountId, limit: usize) -> Result<Vec<IncidentRecord>, StorageError> {
+        if !self.has_feature(Feature::PageRetries) {
+            return Ok(Vec::new());
+        }
+        let which =
+            "INDEXED BY failed_incidents WHERE room = ?1 AND failures > 0 AND is_resolved = 0 ORDER BY id LIMIT ?2";
+        self.paging_rows(&INCIDENT_RECORDS, which, [room.0, limit as u64].map(Num::bound), incident_record)
+    }
+
     fn set_incident_record(&mut self, record: &IncidentRecord) -> Result<(), StorageError> {
         let IncidentRecord { flapping, seen, .. } = record;
         let numbers = [

@@ -202,4 +202,8 @@ const MIGRATIONS: &[(Feature, &str)] = &[
             ended TEXT NOT NULL, crc INTEGER NOT NULL, PRIMARY KEY (room, owner, hash)) STRICT, WITHOUT ROWID;
         CREATE INDEX recent_arrivals ON alert_arrivals (room, version);",
     ),
+    (
+        Feature::PageRetries,
+        "CREATE INDEX failed_incidents ON incident_records (room) WHERE failures > 0 AND is_resolved = 0;",
+    ),
 ];

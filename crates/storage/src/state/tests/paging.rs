@@ -85,7 +85,11 @@ fn random_leader_entry(rng: &mut Rng, model: &MapMachine) -> Option<LeaderEntry>
                 is_online: rng.bool(),
                 order,
             };
-            LeaderRecord::PageResult(report, steps?)
+            if report.result.is_accepted() && rng.bool() {
+                LeaderRecord::Retried(report.account, report.result, steps?)
+            } else {
+                LeaderRecord::PageResult(report, steps?)
+            }
         }
         14 => LeaderRecord::Hold(duty.hold_version, None),
         15 => LeaderRecord::Hold(duty.hold_version, Some(Hold { reason: HoldReason::Hours, until: now(model) })),
