@@ -144,6 +144,8 @@ features! {
     ServiceHealth = 17,
     /// A page that has failed is retried between two steps.
     PageRetries = 17,
+    /// The log records which ntfy server is in use, and a handoff says if its room cannot page.
+    Verdicts = 17,
 }
 
 #[cfg(test)]

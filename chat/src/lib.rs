@@ -71,6 +71,7 @@ pub use reads::paging_impact::{ImpactKind, ImpactSearch, PagingImpact, PagingImp
 pub use reads::paging_problems::PagingProblem;
 pub use reads::people::{AccountProfile, NamedLink, PeopleAnswer, PeopleQuery, UnmatchedMention};
 pub use reads::query::{Credential, Query};
+pub use reads::readiness::{PagedPerson, PagedPhone, RoomReadiness, Team};
 pub use reads::shown::ShownRanges;
 pub use reads::unpushed::{EarlierPush, PushProgress, Unpushed, UnpushedChat};
 pub use reads::unreached::{Unreached, UnreachedIncident};
@@ -158,6 +159,7 @@ pub use types::link::{Link, LinkId, LinkKind, LinkPurpose, LinkState, LinkToken}
 pub use types::mention::Mentions;
 pub use types::message::{AccountId, IdRange, Message, MessageId, MessageIds};
 pub use types::name::{BadName, Name};
+pub use types::ntfy_servers::{NtfyServer, NtfyServers};
 pub use types::page_result::{Degraded, PageResult, ServiceFailure};
 pub use types::paging::{
     Incident, IncidentEvent, JobHeartbeat, Override, RoomPaging, Shifts, Step, Timer, TriggerResult,

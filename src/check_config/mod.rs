@@ -28,7 +28,7 @@ pub struct CheckConfigArgs {
     #[arg(long)]
     pub print: bool,
     /// Also test the running cluster from this machine: DNS names, blocked ports, round trips, clocks, certificates, members,
-    /// firewall rules and push services
+    /// firewall rules, push services and paging
     #[arg(long, conflicts_with = "print")]
     pub online: bool,
     /// With --online, also look for the firewall rules on the other hosts, through a prefix such as 'ssh {host}'

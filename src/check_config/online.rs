@@ -93,9 +93,19 @@ async fn check_cluster(checker: &Checker<'_>) -> Vec<Finding> {
         reports.extend(report);
     }
     found.extend(findings::cluster(&reports, checker.access.is_some()));
+    found.extend(check_paging(config, &reports).await);
     let outdated = status::outdated_config(&reports, &config.digest(checker.file), checker.file);
     found.extend(outdated.map(|line| Finding(Level::Warning, line)));
     found
+}
+
+async fn check_paging(config: &Config, reports: &[status::Report]) -> Vec<Finding> {
+    let verdict = status::paging::findings(reports, Some(config)).await;
+    if verdict.is_empty() && !config.oncall.rooms.is_empty() && reports.iter().any(|report| report.leader.is_some()) {
+        return vec![Finding(Level::Good, "the running replicas find nothing wrong with paging".to_owned())];
+    }
+    let level = |is_problem| if is_problem { Level::Problem } else { Level::Warning };
+    verdict.iter().map(|finding| Finding(level(finding.is_problem()), finding.to_string())).collect()
 }
 
 /// A name for browsers that is not the `host` of a replica.

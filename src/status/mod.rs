@@ -6,7 +6,7 @@
 mod certificates;
 mod hosts;
 mod links;
-mod paging;
+pub(crate) mod paging;
 mod report;
 mod table;
 
@@ -18,6 +18,7 @@ use std::time::{Duration, SystemTime};
 use chat::{Millis, comma_separated};
 use clap::Args;
 use futures_util::future::join_all;
+use plainsong_replica::finding::Finding;
 use plainsong_replica::replica::cluster::foreign::FOREIGN_REPLICA_DETAIL;
 use plainsong_server::config::{Config, PACKAGED_FILE};
 use tokio::time::{Instant, interval};
@@ -61,7 +62,9 @@ pub fn run(args: &StatusArgs, file: &Path) -> Result<(), Failure> {
     let [silent, stopped] = if args.check { [Exit::CRITICAL; 2] } else { [Exit::Unavailable, Exit::Temporary] };
     let (report, all) =
         block_on(wait_for_report(&servers, file))?.map_err(|response| Failure::new(silent, response))?;
-    output::print(&(report.table(replication) + &host_lines(&servers, file, &all) + &warnings(&all)))?;
+    let config = (file.is_file() || servers.is_complete).then(|| Config::load(file).ok()).flatten();
+    let findings = block_on(paging::findings(&all, config.as_ref()))?;
+    output::print(&(report.table(replication) + &host_lines(&servers, file, &all) + &warnings(&all, &findings)))?;
     if report.health(replication).is_err() {
         let next = if report.broken_links.is_empty() {
             "start the replicas that are down, and free space on full disks; if they all look healthy, try again in a second"
@@ -92,9 +95,12 @@ pub fn run(args: &StatusArgs, file: &Path) -> Result<(), Failure> {
     }
     if args.check
         && !args.ignore_paging
-        && let Some(problem) = paging::problems(&all).first()
+        && let Some(problem) = findings.iter().find(|finding| finding.is_problem())
     {
-        return Err(Failure::new(Exit::WARNING, format!("pages may wake nobody: {problem}; {}", paging::ADVICE)));
+        return Err(Failure::new(
+            Exit::WARNING,
+            format!("pages may wake nobody: {}", output::column(&problem.to_string())),
+        ));
     }
     Ok(())
 }
@@ -104,8 +110,10 @@ pub(super) async fn for_report(file: &Path) -> Result<String, Failure> {
     let servers = Servers::find(&[], file)?;
     let (report, all) =
         wait_for_report(&servers, file).await.map_err(|response| Failure::new(Exit::Unavailable, response))?;
+    // A report is for strangers, so it names no people.
+    let findings = paging::findings(&all, None).await;
     let equal = report.release_line(1..2);
-    Ok(report.table(servers.replication) + &equal + &host_lines(&servers, file, &all) + &warnings(&all))
+    Ok(report.table(servers.replication) + &equal + &host_lines(&servers, file, &all) + &warnings(&all, &findings))
 }
 
 /// Returns the best report and those of all replicas, as soon as the best says that the cluster serves, or else after
@@ -143,18 +151,17 @@ pub(super) async fn reports(servers: &Servers, file: &Path) -> Result<Vec<(Strin
 
 /// Returns the warnings that need the reports of all replicas: about a `tls_port` that is not open yet, certificates, a second cluster, lost
 /// files and paging.
-fn warnings(reports: &[Report]) -> String {
+fn warnings(reports: &[Report], findings: &[Finding]) -> String {
     let closed = comma_separated(reports.iter().filter(|report| report.lacks_tls).map(|report| report.answered_by));
     let next = "clients with this config reach it only after its restart (`plainsong upgrade --help`)";
     let closed = (!closed.is_empty()).then(|| format!("`tls_port` is not open yet on replica {closed}: {next}\n"));
     let certificates = certificate_warnings(reports).into_iter().map(|warning| warning.text + "\n");
-    let paging = paging::problems(reports).into_iter().map(|problem| format!("paging: {problem}\n"));
     closed
         .into_iter()
         .chain(certificates)
         .chain(second_cluster(reports))
         .chain(lost_files(reports))
-        .chain(paging)
+        .chain(findings.iter().map(paging::line))
         .chain(paging::hold_lines(reports))
         .collect()
 }

@@ -1,21 +1,77 @@
 //! Collects what is wrong with paging, and where it is held, from the replicas' answers to `status`.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
-use plainsong_replica::replica::cluster::health::{HOLD_DETAIL, PAGING_DETAIL, PAGING_SETUP_DETAIL};
+use plainsong_replica::finding::{Finding, Level};
+use plainsong_replica::replica::cluster::health::{
+    HOLD_DETAIL, PAGING_DETAIL, PAGING_SETUP_DETAIL, PAGING_WARNINGS_DETAIL,
+};
+use plainsong_replica::wire::operator::OperatorRequest;
+use plainsong_replica::wire::operator_reply::OperatorReply;
+use plainsong_server::config::Config;
+use plainsong_server::{PeerAccess, operator};
+use tokio::time::timeout;
 
 use super::report::Report;
+use crate::terminal::output;
 
-pub(super) const ADVICE: &str =
-    "the replicas' logs have the command's errors, and a successful test page clears a failure";
+/// The remedy where the real one is not known.
+const ADVICE: &str = "the on-call view says more, and so does `plainsong status` on one of the hosts";
+/// A firewall may drop connections to the internal port.
+const ASK_MAX: Duration = Duration::from_secs(3);
+
+/// Returns the findings, with the problems first. They have their causes and remedies if `config` leads to the cluster's secret.
+pub(crate) async fn findings(reports: &[Report], config: Option<&Config>) -> Vec<Finding> {
+    let Some(best) = reports.iter().max_by_key(|report| report.rank()) else { return Vec::new() };
+    let public = |cause: &str| Finding::new(Level::Problem, cause, ADVICE);
+    let mut findings = Vec::from_iter(problems(reports).into_iter().map(public));
+    if let Some(count) = best.own_detail(PAGING_WARNINGS_DETAIL) {
+        let noun = if count == "1" { "fault that stops" } else { "faults that stop" };
+        findings.push(Finding::new(
+            Level::Warning,
+            format!("the pager has {count} {noun} no room from paging"),
+            ADVICE,
+        ));
+    }
+    if let Some(config) = config.filter(|_| !findings.is_empty())
+        && let Some(explained) = ask(config, best).await
+    {
+        // Another replica can know of a setup that this one does not.
+        let is_new = |cause: &&str| explained.iter().all(|finding| finding.cause != *cause);
+        findings = setup_problems(reports).into_iter().filter(is_new).map(public).collect();
+        findings.extend(explained);
+    }
+    findings
+}
+
+async fn ask(config: &Config, report: &Report) -> Option<Vec<Finding>> {
+    let address =
+        config.replicas.iter().find(|replica| u64::from(replica.id) == report.answered_by)?.internal_address();
+    let access = PeerAccess::of(config).ok()?;
+    let answer =
+        timeout(ASK_MAX, operator::ask(&address, &access, &OperatorRequest::PagingVerdict)).await.ok()?.ok()?;
+    // With `--server`, the report may be that of another cluster.
+    let is_same_cluster = answer.members.cluster?.to_string() == report.cluster;
+    match answer.reply? {
+        OperatorReply::PagingVerdict(findings) if is_same_cluster => Some(findings),
+        _ => None,
+    }
+}
+
+pub(super) fn line(finding: &Finding) -> String {
+    format!("{}: {}\n", if finding.is_problem() { "paging" } else { "warning" }, output::column(&finding.to_string()))
+}
+
+fn setup_problems(reports: &[Report]) -> BTreeSet<&str> {
+    reports.iter().flat_map(|report| report.details(PAGING_SETUP_DETAIL)).map(|(_, text)| text).collect()
+}
 
 /// Returns each problem once. Those of rooms come from the best-informed replica, because one that lags can know an outdated result.
-pub(super) fn problems(reports: &[Report]) -> Vec<&str> {
+fn problems(reports: &[Report]) -> Vec<&str> {
     let best = reports.iter().max_by_key(|report| report.rank());
     let of_rooms = best.into_iter().flat_map(|report| report.details(PAGING_DETAIL)).map(|(_, text)| text);
-    let of_setups: BTreeSet<&str> =
-        reports.iter().flat_map(|report| report.details(PAGING_SETUP_DETAIL)).map(|(_, text)| text).collect();
-    of_rooms.chain(of_setups).collect()
+    of_rooms.chain(setup_problems(reports)).collect()
 }
 
 /// Returns a line for each room's maintenance and paging hours. They never affect the exit code.

@@ -73,6 +73,14 @@ test('a phone and a monitor are connected in the browser, and one tap acknowledg
   await press(ann, 'Save');
   const untested = async () => `${await dialog(ann).locator('li:has-text("No tested method") .name').allTextContents()}`;
   await until('nobody is tested', async () => (await untested()) === 'ann,bob');
+  await sees(ann, '#ops cannot page: no phone is set up for ann, bob.');
+  await look(ann, 'cannot-page');
+  await press(ann, 'Close');
+  await button(ann, 'On call').click();
+  await ann.getByRole('status', { name: 'Faults of paging' }).getByText('#ops cannot page').waitFor();
+  await look(ann, 'cannot-page-view');
+  await open(ann, '#ops');
+  await openSchedule(ann);
 
   await press(ann, 'Set up your phone');
   await press(ann, 'Set up ntfy');
@@ -94,6 +102,7 @@ test('a phone and a monitor are connected in the browser, and one tap acknowledg
 
   await openSchedule(bob);
   await sees(bob, 'No tested method');
+  await sees(bob, '#ops: no phone is set up for bob.');
   await look(bob, 'schedule');
   await press(bob, 'Set up your phone');
   await press(bob, 'Set up Pushover');

@@ -94,7 +94,7 @@ fn assert_routes_accept(at: SocketAddr, team: &mut Team, key: &str, login: &str)
 }
 
 /// Runs the calling test again in network and mount namespaces of its own, where it calls `test`.
-fn enclose(test: impl FnOnce() -> Result<(), DrillError>) {
+pub fn enclose(test: impl FnOnce() -> Result<(), DrillError>) {
     let name = thread::current().name().expect("a test's thread has its name").to_owned();
     if std::env::var_os(ENCLOSED).is_some() {
         return test().expect("the cluster and its faults can be set up");

@@ -175,6 +175,7 @@ impl World {
             | SessionResponse::Who(_)
             | SessionResponse::PushTested(_)
             | SessionResponse::PhoneTested(_)
+            | SessionResponse::PagingVerdict(_)
             | SessionResponse::PagingServices(_) => {
                 panic!("{done:?} is no answer to {pending:?}")
             }

@@ -163,8 +163,8 @@ impl Scenario {
         };
         Self {
             on_call: Some(on_call),
-            // The older release pages, but records no results.
-            older_format: Format(15),
+            // Both releases page. The first has no retries or verdicts, and the second records no results either.
+            older_format: Format(if seed % 5 == 1 { 16 } else { 15 }),
             clients: 2,
             think_max: rng.u64(100 * MS..400 * MS),
             fault_pause_max: 2 * self.fault_pause_max,

@@ -26,15 +26,20 @@ const THIN_ACTORS: [&str; 5] = [
 /// The modules that each module of `plainsong-replica` may import. Cargo enforces the layers between crates.
 const MAY_IMPORT: &[(&str, &[&str], &str)] = &[
     ("machine", &[], "applying an entry depends only on the entry and the state"),
+    ("finding", &[], "a finding is only text"),
     ("time_zones", &[], "converting a time needs only the time zone database"),
     ("rotation", &["time_zones"], "the on-call order depends only on a schedule and the time"),
     ("quiet_hours", &["time_zones"], "a pause depends only on a profile and the time"),
     ("holds", &["time_zones"], "a hold depends only on a room's settings and the time"),
-    ("session", &["holds", "quiet_hours", "rotation", "time_zones"], "a session knows nothing of replication"),
-    ("wire", &["machine"], "the messages between replicas do not depend on what a replica does with them"),
+    (
+        "session",
+        &["finding", "holds", "quiet_hours", "rotation", "time_zones"],
+        "a session knows nothing of replication",
+    ),
+    ("wire", &["finding", "machine"], "the messages between replicas do not depend on what a replica does with them"),
     (
         "replica",
-        &["holds", "machine", "quiet_hours", "rotation", "session", "time_zones", "wire"],
+        &["finding", "holds", "machine", "quiet_hours", "rotation", "session", "time_zones", "wire"],
         "the replica connects the other modules",
     ),
 ];

@@ -61,6 +61,8 @@ pub enum DataLine<'a> {
     Contact { method: &'a str, state: &'a str, tested: Option<Millis>, address: &'a str },
     /// For `contact` with a room: the methods by which that room can page a person, and those that are tested.
     Reach { name: &'a str, methods: Vec<&'a str>, tested: Vec<&'a str> },
+    /// For a room's verdict: a `problem` or a `warning`, and what to do about it.
+    Finding { level: &'a str, cause: &'a str, remedy: &'a str },
     /// For `heartbeat`: a watched job.
     Heartbeat { job: &'a str, timeout: &'a str, reported: Millis, is_up: bool },
     /// For `profile`: the display name, which may be empty.
@@ -114,6 +116,7 @@ lines! { extensible DataLine {
     "service" Service { method, url },
     "contact" Contact { method, state, tested: OrEmpty, address },
     "reach" Reach { name, methods: Commas, tested: Commas },
+    "finding" Finding { level, cause, remedy },
     "heartbeat" Heartbeat { job, timeout, reported, is_up: Up },
     "profile|name" ProfileName { display_name: Rest },
     "profile|role" ProfileRole { is_admin: Admin },

@@ -98,6 +98,8 @@ pub enum OkLine<'a> {
     ContactTest { method: &'a str, page: PageFields<'a> },
     /// The test page that came by Web Push is acknowledged.
     ContactTested,
+    /// Ends a room's findings. The verdict is `ready`, `warning`, `problem` or `unlisted`.
+    Verdict { room: &'a str, verdict: &'a str },
     /// Ends the methods of a room's people. `services` serve the rooms in `oncall.rooms`.
     Reach { room: &'a str, is_listed: bool, services: Vec<&'a str> },
     /// Ends a page of people. Unless it is the last, the next one begins after the name.
@@ -192,6 +194,7 @@ lines! { extensible OkLine {
     "contact|confirm" ContactConfirm { method },
     "contact|test" ContactTest { method, page },
     "contact|tested" ContactTested {},
+    "contact|verdict" Verdict { room, verdict },
     "contact" Reach { room, is_listed: Listed, services: Commas },
     "people" People { count, next_after },
     "whois" Whois { count },

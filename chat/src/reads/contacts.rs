@@ -6,8 +6,8 @@ use crate::requests::paging::phone_entries::{awaits_test, recipient, waiting_inc
 use crate::requests::rooms::room_and_membership;
 use crate::rules::OrRefused;
 use crate::{
-    AccountId, Contact, ContactMethod, ContactState, HoldReason, Incident, Name, PhoneKey, PhonePage, RingingPage,
-    ServiceId, Storage, Subscribed,
+    AccountId, Contact, ContactMethod, ContactState, HoldReason, Incident, Name, NtfyServer, PhoneKey, PhonePage,
+    RingingPage, ServiceId, Storage, Subscribed,
 };
 
 /// A query about contacts.
@@ -30,8 +30,8 @@ pub enum ContactAnswer {
     Own(OwnContacts),
     /// Each scheduled account that can be paged, with its contacts.
     Reach(Vec<(Name, Vec<Contact>)>),
-    /// The key, and the ringing pages.
-    Ringing(Option<PhoneKey>, Vec<RingingStatus>),
+    /// The key, the ntfy server in use, and the ringing pages.
+    Ringing(Option<PhoneKey>, Option<NtfyServer>, Vec<RingingStatus>),
     /// The phones, in the order of their accounts.
     PushoverUsers(Vec<Contact>),
 }
@@ -79,7 +79,9 @@ pub(super) fn answer<S: Storage>(storage: &S, query: &ContactQuery) -> OrRefused
             ContactAnswer::Reach(people)
         }
         ContactQuery::PushoverUsers(rooms) => ContactAnswer::PushoverUsers(pushover_users(storage, rooms)?),
-        ContactQuery::Ringing(displaced) => ContactAnswer::Ringing(key, ringing(storage, displaced)?),
+        ContactQuery::Ringing(displaced) => {
+            ContactAnswer::Ringing(key, storage.ntfy_servers()?.current(), ringing(storage, displaced)?)
+        }
     })
 }
 
@@ -102,6 +104,10 @@ pub(super) fn current<S: Storage>(storage: &S, account: AccountId) -> Result<Vec
             tested: None,
             address: ServiceId::default(),
         });
+    }
+    let servers = storage.ntfy_servers()?;
+    for contact in contacts.list.iter_mut().filter(|contact| servers.has_left_behind(contact)) {
+        contact.tested = None;
     }
     Ok(contacts.list)
 }

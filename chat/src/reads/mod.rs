@@ -28,6 +28,7 @@ pub(super) mod paging_impact;
 pub(super) mod paging_problems;
 pub(super) mod people;
 pub(super) mod query;
+pub(super) mod readiness;
 mod rooms;
 mod search;
 pub(super) mod shown;

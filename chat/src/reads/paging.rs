@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::incidents::{self, beginning};
 use super::look_back::{self, LookBackAnswer};
-use super::paging_problems::{self, PagingProblem};
+use super::paging_problems;
+use super::readiness::{self, RoomReadiness};
 use super::unreached::{self, Unreached};
 use crate::limits::{INCIDENT_IDS_MAX, PAGED_ALL_MAX};
 use crate::requests::integrations::access::{PAGING, room_for};
@@ -43,8 +44,8 @@ pub enum PagingQuery {
     ConfirmPage { room: AccountId, account: AccountId, steps: Vec<Step>, may_be_logged: bool },
     /// For the leader: finds the incidents of a room that it can retry through the service of `method`.
     Unreached { room: AccountId, method: ContactMethod },
-    /// For `status` and the watchdog: finds what is wrong with paging in `rooms` at the time `now`.
-    Problems { rooms: Vec<Name>, now: Millis },
+    /// For the verdicts: reads whether `rooms` can page at the time `now`.
+    Readiness { rooms: Vec<Name>, now: Millis },
 }
 
 impl PagingQuery {
@@ -59,7 +60,7 @@ impl PagingQuery {
             | Self::DueWork { .. }
             | Self::ConfirmPage { .. }
             | Self::Unreached { .. }
-            | Self::Problems { .. } => "paging",
+            | Self::Readiness { .. } => "paging",
         }
     }
 }
@@ -87,8 +88,8 @@ pub enum PagingAnswer {
     ConfirmPage(Option<Box<ConfirmedPage>>),
     /// The incidents to retry, or `None` if the room does not exist any more.
     Unreached(Option<Box<Unreached>>),
-    /// The problems and the descriptions of the holds, in the order of the rooms.
-    Problems(Vec<PagingProblem>, Vec<String>),
+    /// The rooms of the query, and the descriptions of the holds.
+    Readiness(Vec<RoomReadiness>, Vec<String>),
 }
 
 /// Everything from which a room's on-call order follows at any time.
@@ -193,8 +194,8 @@ pub(super) fn answer<S: Storage>(storage: &S, query: &PagingQuery) -> OrRefused<
         PagingQuery::LookBack { account, wanted, limit, bytes_max } => {
             PagingAnswer::LookBack(look_back::answer(storage, *account, wanted, *limit, *bytes_max)?)
         }
-        PagingQuery::Problems { rooms, now } => PagingAnswer::Problems(
-            paging_problems::find(storage, rooms, *now)?,
+        PagingQuery::Readiness { rooms, now } => PagingAnswer::Readiness(
+            rooms.iter().map(|name| readiness::read(storage, name, *now)).collect::<Result<_, _>>()?,
             paging_problems::describe_holds(storage, rooms)?,
         ),
         PagingQuery::JobHeartbeats { account, room } => {

@@ -35,19 +35,21 @@ impl fmt::Display for PagingProblem {
     }
 }
 
-pub(super) fn find<S: Storage>(storage: &S, rooms: &[Name], now: Millis) -> Result<Vec<PagingProblem>, S::Error> {
+pub(super) fn find<S: Storage>(
+    storage: &S,
+    room: AccountId,
+    name: &Name,
+    now: Millis,
+) -> Result<Vec<PagingProblem>, S::Error> {
     let mut problems = Vec::new();
-    for name in rooms {
-        let Some(room) = storage.account_id(name)? else { continue };
-        if let Some((result, time)) = storage.paging_condition(room)?.failure {
-            problems.push(PagingProblem::LastPageFailed(name.clone(), result, time));
-        }
-        if let Some(incident) = storage.incident_with_failed_round(room)? {
-            problems.push(PagingProblem::RoundFailed(name.clone(), incident));
-        }
-        if has_overdue_timer(storage, room, now)? {
-            problems.push(PagingProblem::Overdue(name.clone()));
-        }
+    if let Some((result, time)) = storage.paging_condition(room)?.failure {
+        problems.push(PagingProblem::LastPageFailed(name.clone(), result, time));
+    }
+    if let Some(incident) = storage.incident_with_failed_round(room)? {
+        problems.push(PagingProblem::RoundFailed(name.clone(), incident));
+    }
+    if has_overdue_timer(storage, room, now)? {
+        problems.push(PagingProblem::Overdue(name.clone()));
     }
     Ok(problems)
 }

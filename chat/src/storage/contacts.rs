@@ -1,7 +1,7 @@
 //! The storage of contacts, and of the pages that are ringing.
 
 use super::base::StorageBase;
-use crate::{AccountId, Contacts, PhoneLedger, RingingPage};
+use crate::{AccountId, Contacts, NtfyServers, PhoneLedger, RingingPage};
 
 /// Stores what paging through phones needs. Before log format 16, it is empty, and nothing can be stored.
 pub trait ContactStorage: StorageBase {
@@ -16,6 +16,12 @@ pub trait ContactStorage: StorageBase {
 
     /// Replaces the ledger.
     fn set_phone_ledger(&mut self, ledger: &PhoneLedger) -> Result<(), Self::Error>;
+
+    /// Returns the ntfy servers that have been in use. There are none before [`crate::Feature::Verdicts`].
+    fn ntfy_servers(&self) -> Result<NtfyServers, Self::Error>;
+
+    /// Replaces them.
+    fn set_ntfy_servers(&mut self, servers: &NtfyServers) -> Result<(), Self::Error>;
 
     /// Returns the ringing pages with their ids, in ascending order. They outlast their accounts and rooms, to be cancelled.
     fn ringing_pages(&self) -> Result<Vec<(u64, RingingPage)>, Self::Error>;

@@ -44,6 +44,9 @@ pub trait PagingStorage: StorageBase {
     /// Returns the unresolved incidents of a room that are not acknowledged, oldest first.
     fn triggered_incidents(&self, room: AccountId) -> Result<Vec<Incident>, Self::Error>;
 
+    /// Returns the triggered incident that has taken the most steps, or the oldest of several. Those that name a person do not count.
+    fn most_paged_incident(&self, room: AccountId) -> Result<Option<Incident>, Self::Error>;
+
     /// Returns the number of unresolved incidents of a room.
     fn incidents_count(&self, room: AccountId) -> Result<u64, Self::Error>;
 

@@ -14,6 +14,7 @@ pub(super) mod link;
 pub(super) mod mention;
 pub(super) mod message;
 pub(super) mod name;
+pub(super) mod ntfy_servers;
 pub(super) mod page_result;
 pub(super) mod paging;
 pub(super) mod paging_fields;

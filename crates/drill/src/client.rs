@@ -55,6 +55,7 @@ const DATA_LINES: &[&str] = &[
     "service",
     "contact",
     "reach",
+    "finding",
     "thread",
     "group",
     "traits",

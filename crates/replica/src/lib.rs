@@ -7,8 +7,10 @@
 //! - [`replica`] connects sessions, consensus and storage on one replica.
 //! - [`machine`] applies committed log entries to the chat's state.
 //! - [`rotation`] works out who is on call, [`holds`] when pages are held, and [`quiet_hours`] whose notifications are paused.
+//! - [`finding`] describes a fault of paging to operators and members.
 //! - [`wire`] encodes and decodes the messages between replicas.
 
+pub mod finding;
 pub mod holds;
 pub mod machine;
 pub mod quiet_hours;

@@ -390,7 +390,10 @@ impl OpenReplica<'_> {
         let away_command = from_config::away(config).map(|_| AwayCommand::start(&config.away.command, events()));
         let web_url = config.paging_web_url(self.replica);
         let services = config.oncall.services();
-        let authorities = config.own_authorities().map_err(|error| ServerError::Config(error.to_string()))?;
+        let authorities = config
+            .own_authorities()
+            .inspect_err(|error| log::warn!("`tls.ca` is ignored: {error}"))
+            .unwrap_or_default();
         let phones = (!services.is_empty())
             .then(|| PhoneCaller::start(services, web_url.clone(), authorities.clone(), events()));
         let paging_command = config.oncall.program().map(|program| PagingCommand::start(program, web_url, events()));
@@ -430,7 +433,7 @@ impl OpenReplica<'_> {
             watchdog: config
                 .oncall
                 .watchdog()
-                .map(|(url, _)| Watchdog::start(url, authorities))
+                .map(|(url, _)| Watchdog::start(url, authorities, events()))
                 .transpose()
                 .map_err(no_thread)?,
             phones: phones.transpose().map_err(no_thread)?,

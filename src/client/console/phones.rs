@@ -1,4 +1,4 @@
-//! `/phone`, which lists, adds, tests and removes the account's phones, and the lines of `/oncall` about tested methods.
+//! `/phone`, which lists, adds, tests and removes the account's phones, and the lines of `/oncall` about tested methods and the verdict.
 
 use std::time::Instant;
 
@@ -77,8 +77,13 @@ impl Console {
         }
     }
 
-    /// A refusal is not shown, because a replica before release 0.6.0 does not know the request.
-    pub(super) fn on_reach_reply(&mut self, reply: &Reply) {
+    /// Shows how people can be reached, or the verdict that follows. A refusal is not shown, because earlier releases know neither.
+    pub(super) fn on_reach_reply(&mut self, reply: &Reply, now: Instant) {
+        for line in reply.data_lines() {
+            if let DataLine::Finding { level, cause, remedy } = line {
+                self.print_notice(&format!("{level}: {cause}; {remedy}"));
+            }
+        }
         let Some(OkLine::Reach { room, is_listed, .. }) = reply.final_line.ok_line() else { return };
         let untested = chat::comma_separated(reply.data_lines().filter_map(|line| match line {
             DataLine::Reach { name, tested, .. } if tested.is_empty() => Some(name),
@@ -91,6 +96,8 @@ impl Console {
             self.print_notice(&format!(
                 "{room} pages only by Web Push, because the operator has not added it to oncall.rooms"
             ));
+        } else if self.quit_deadline.is_none() {
+            self.submit_as(format!("contact|{room}|verdict"), PendingRequest::Reach, now);
         }
     }
 }

@@ -236,7 +236,7 @@ impl Console {
             (PendingRequest::LookBack(request), _) => self.on_look_back_reply(request, reply, now),
             (PendingRequest::Expiries(wanted), _) => self.print_expiries(&wanted, reply),
             (PendingRequest::Phone, _) => self.on_phone_reply(reply),
-            (PendingRequest::Reach, _) => self.on_reach_reply(reply),
+            (PendingRequest::Reach, _) => self.on_reach_reply(reply, now),
             (PendingRequest::Integration, _) => self.on_integration_reply(reply),
             (PendingRequest::People(request), _) => self.on_people_reply(request, reply, now),
             (PendingRequest::Profile(request), _) => self.on_profile_reply(&request, reply, now),

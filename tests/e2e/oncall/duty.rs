@@ -78,12 +78,12 @@ fn a_new_leader_ends_a_hold_and_an_override_once() {
 #[test]
 fn both_kinds_of_hold_show_in_status_and_end_with_one_page() {
     let _turn = together();
-    let cluster = start_cluster(3);
     let later = format!("set|#ops|hours|{}-{}[UTC]", in_hours(2, "%H"), in_hours(3, "%H"));
     for (start, end, reason, status) in [
         ("maintenance|#ops|2h", "maintenance|#ops|0", "maintenance", "is in maintenance"),
         (&later, "set|#ops|hours|", "hours", "is outside its paging hours"),
     ] {
+        let cluster = start_cluster(3);
         let mut team = Team::on(&cluster, &["rotation|bob,carol", "escalate|1h"]);
         team.by("anna").expect(start, "ok|*");
         team.await_pushed("event|#ops|*|oncall|anna|");

@@ -7,8 +7,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{OnceLock, RwLockReadGuard};
+use std::sync::{Mutex, OnceLock, RwLockReadGuard};
 
 use drill::{Cluster, ClusterOptions, DrillError, Host, LineClient, wait_until};
 
@@ -19,7 +18,7 @@ use crate::person::matches;
 pub const MEMBERS: [&str; 5] = ["anna", "bob", "carol", "dave", "alerts"];
 /// The other names that get the team's suffix. The command runs for `#ops`, but not for `#dev`.
 const OTHER_NAMES: [&str; 4] = ["erin", "extra", "#ops", "#dev"];
-/// The number of teams whose room is listed in the config.
+/// The number of teams on the shared cluster. Any other lists one room, because a missing one would fail `status --check`.
 const TEAMS_MAX: usize = 100;
 /// The number of requests that are sent before their replies are read.
 const BATCH: usize = 100;
@@ -45,13 +44,16 @@ pub fn start_cluster(replicas: u16) -> Cluster {
 
 /// Starts replicas with further settings in the section `oncall`.
 pub fn start_cluster_with(replicas: u16, oncall: &str) -> Cluster {
-    let options = cluster_options(replicas, oncall);
-    Cluster::start_on(binary(), &options, &Host::loopback(replicas), install_recorder)
+    start(&cluster_options(replicas, 1, oncall))
+}
+
+fn start(options: &ClusterOptions) -> Cluster {
+    Cluster::start_on(binary(), options, &Host::loopback(options.replicas), install_recorder)
         .expect("a new cluster elects a leader")
 }
 
-pub fn cluster_options(replicas: u16, oncall: &str) -> ClusterOptions {
-    let rooms: Vec<String> = (0..TEAMS_MAX).map(|team| format!("'#ops{}'", suffix(team))).collect();
+pub fn cluster_options(replicas: u16, teams: usize, oncall: &str) -> ClusterOptions {
+    let rooms: Vec<String> = (0..teams).map(|team| format!("'#ops{}'", suffix(team))).collect();
     let extra = format!(
         "{UNHURRIED}\nrequest_timeout_ms: 30000\npush: {{ hosts: ['localhost:1'] }}\n\
          oncall: {{ command: ./{RECORDER_FILE}, rooms: [{}], min_seconds: 1, {oncall} }}",
@@ -74,7 +76,7 @@ pub fn install_recorder(cluster: &Cluster) -> Result<(), DrillError> {
 /// Returns the cluster of the tests that stop no replica.
 pub fn shared_cluster() -> &'static Cluster {
     static CLUSTER: OnceLock<Cluster> = OnceLock::new();
-    CLUSTER.get_or_init(|| start_cluster(3))
+    CLUSTER.get_or_init(|| start(&cluster_options(3, TEAMS_MAX, "")))
 }
 
 fn suffix(team: usize) -> String {
@@ -209,8 +211,9 @@ impl Team {
 
     /// Creates a team on the given cluster. Its members connect to different replicas.
     pub fn on(cluster: &Cluster, settings: &[&str]) -> Self {
-        static TEAMS: AtomicUsize = AtomicUsize::new(0);
-        let number = TEAMS.fetch_add(1, Ordering::Relaxed);
+        static TEAMS: Mutex<BTreeMap<PathBuf, usize>> = Mutex::new(BTreeMap::new());
+        let number =
+            *TEAMS.lock().expect("nothing panics").entry(cluster.config()).and_modify(|last| *last += 1).or_default();
         assert!(number < TEAMS_MAX, "the config lists too few rooms");
         let suffix = suffix(number);
         let mut team = Self {

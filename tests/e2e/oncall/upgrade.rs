@@ -63,7 +63,7 @@ fn upgrade_from(earlier: &str) {
         let script = format!("[ ! -e \"$0\" ] || exec \"$@\"; shift; {earlier}");
         host.enter = vec!["sh".to_owned(), "-c".to_owned(), script, upgraded(id).display().to_string()];
     }
-    let mut options = cluster_options(3, "");
+    let mut options = cluster_options(3, 1, "");
     options.extra += "\nlog: { keep_entries: 1000 }";
     let mut cluster = Cluster::start_on(binary(), &options, &hosts, install_recorder).expect("a fresh cluster");
     let upgrade = |cluster: &mut Cluster, id| {
@@ -90,7 +90,7 @@ fn upgrade_from(earlier: &str) {
     assert_pages_as_before(&cluster, &mut team, 3, "carol");
 
     upgrade(&mut cluster, 3);
-    wait_until("format 16 is enabled", PATIENCE, || (format_of(&cluster, 3) == 16).then_some(()))
+    wait_until("format 16 is enabled", PATIENCE, || (format_of(&cluster, 3) >= 16).then_some(()))
         .expect("no request is needed");
     team.reconnect(&cluster, 3);
     team.set("rotation|dave");

@@ -9,10 +9,12 @@ use std::process::Command;
 use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
 
-use drill::{Cluster, wait_until};
+use drill::enclosure::{fill_disk, mount_small_disk};
+use drill::{Cluster, ClusterOptions, Host, wait_until};
 
 use super::team::{Team, assert_lines, field, recorder, start_cluster, start_cluster_with};
-use crate::harness::{PATIENCE, await_log, last_follower, run, said, says, together};
+use crate::harness::{PATIENCE, await_log, binary, last_follower, run, said, says, together};
+use crate::oncall_relay::enclose;
 use crate::web::{get, web};
 
 const ROTATION: [&str; 2] = ["rotation|bob,carol", "escalate|1h"];
@@ -103,6 +105,7 @@ fn a_failure_everywhere_passes_on_and_is_reported_until_a_test_page_succeeds() {
 fn a_missing_command_is_reported_before_any_page_needs_it() {
     let _turn = together();
     let cluster = start_cluster(3);
+    Team::on(&cluster, &ROTATION);
     let aside = cluster.dir().join("aside");
     fs::rename(recorder(&cluster), &aside).expect("it is ours");
     await_check(&cluster, 1, "paging: replica 3 cannot run `oncall.command`, which does not exist");
@@ -144,8 +147,8 @@ fn a_page_to_a_suspended_member_goes_to_the_rotation() {
     assert_eq!(team.messages()[1..], [format!("@pager|dave is suspended, so incident {id} pages whoever is on call.")]);
 }
 
-/// Starts a service that refuses every request, so that the leader has something to log. Returns its port and the request lines.
-fn start_watchdog() -> (u16, Receiver<String>) {
+/// Starts a service that always gives this answer. Returns its port and the request lines.
+fn start_watchdog(status: &'static str, body: &'static str) -> (u16, Receiver<String>) {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
     let port = listener.local_addr().expect("it is bound").port();
     let (sender, requests) = channel();
@@ -153,7 +156,7 @@ fn start_watchdog() -> (u16, Receiver<String>) {
         for mut stream in listener.incoming().flatten() {
             let head: Vec<String> =
                 BufReader::new(&stream).lines().map_while(Result::ok).take_while(|line| !line.is_empty()).collect();
-            let _ = stream.write_all(b"HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n");
+            let _ = write!(stream, "HTTP/1.1 {status}\r\nContent-Length: {}\r\n\r\n{body}", body.len());
             if sender.send(head.into_iter().next().unwrap_or_default()).is_err() {
                 return;
             }
@@ -167,7 +170,7 @@ fn start_watchdog() -> (u16, Receiver<String>) {
 fn the_watchdog_is_requested_only_while_paging_works_and_its_url_is_never_shown() {
     const SECRET: &str = "5f0c-secret-path";
     let _turn = together();
-    let (port, requests) = start_watchdog();
+    let (port, requests) = start_watchdog("404 Not Found", "");
     let await_request = || assert_eq!(requests.recv_timeout(PATIENCE), Ok(format!("GET /{SECRET}?a=1 HTTP/1.1")));
     let await_silence = || {
         wait_until("the requests stop", PATIENCE, || requests.recv_timeout(Duration::from_secs(4)).err())
@@ -179,6 +182,7 @@ fn the_watchdog_is_requested_only_while_paging_works_and_its_url_is_never_shown(
     let leader = cluster.await_leader().expect("a leader");
     await_request();
     await_log(&cluster, leader, "the service answers 404");
+    await_check(&cluster, 1, "the watchdog refuses its URL");
 
     team.trigger("||the command fails");
     await_log(&cluster, leader, "`oncall.watchdog_url` is not requested: incident");
@@ -196,4 +200,70 @@ fn the_watchdog_is_requested_only_while_paging_works_and_its_url_is_never_shown(
     await_silence();
     cluster.restart(followers[0]).expect("it starts");
     await_request();
+}
+
+#[test]
+fn a_watchdog_that_does_not_know_its_check_is_a_problem() {
+    let _turn = together();
+    let (port, _requests) = start_watchdog("200 OK", "OK (not found)");
+    let cluster = start_cluster_with(1, &format!("watchdog_url: 'http://127.0.0.1:{port}/a'"));
+    await_check(&cluster, 1, "the watchdog refuses its URL, or does not know it; copy the URL");
+}
+
+#[test]
+#[ignore = "needs root"]
+fn full_disks_withhold_the_watchdogs_request() {
+    enclose(|| {
+        assert!(Command::new("ip").args(["link", "set", "lo", "up"]).status().is_ok_and(|end| end.success()));
+        let (port, requests) = start_watchdog("200 OK", "OK");
+        let extra = format!("oncall: {{ watchdog_url: 'http://127.0.0.1:{port}/a', watchdog_seconds: 1 }}");
+        let mount = |cluster: &Cluster| (1..=3).try_for_each(|id| mount_small_disk(&cluster.data_dir(id), 128));
+        let cluster = Cluster::start_on(binary(), &ClusterOptions { replicas: 3, extra }, &Host::loopback(3), mount)?;
+        requests.recv_timeout(PATIENCE).expect("all is well");
+        let leader = cluster.await_leader()?;
+        let mut client = cluster.connect(leader, PATIENCE)?;
+        client.request_ok("create|anna")?;
+        let ballast = [leader % 3 + 1, (leader + 1) % 3 + 1].map(|id| cluster.data_dir(id).join("ballast"));
+        for file in &ballast {
+            fill_disk(file, 0)?;
+        }
+        let message = format!("send|anna|{}", "full ".repeat(1_000));
+        wait_until("writes are refused", PATIENCE, || {
+            client.request(&message).ok().filter(|reply| reply.last.contains("DISK_FULL"))
+        })?;
+        await_log(&cluster, leader, "`oncall.watchdog_url` is not requested: too many disks are full");
+        wait_until("the requests stop", PATIENCE, || requests.recv_timeout(Duration::from_secs(4)).err())?;
+        for file in &ballast {
+            fs::remove_file(file).expect("it is ours");
+        }
+        requests.recv_timeout(PATIENCE).expect("the disks have room again");
+        // A mount point would keep the cluster's directory from being removed.
+        let disks = (1..=3).map(|id| cluster.data_dir(id));
+        assert!(Command::new("umount").arg("--lazy").args(disks).status().is_ok_and(|end| end.success()));
+        Ok(())
+    });
+}
+
+#[test]
+#[ignore = "slow"]
+fn only_the_operator_learns_that_a_listed_room_is_missing() {
+    let _turn = together();
+    let cluster = start_cluster(3);
+    let finding = "#ops_t00 cannot page: this room does not exist; create it";
+    await_check(&cluster, 1, finding);
+    assert!(says(&cluster, 1, &["check-config", "--online"]).contains(&format!("problem: {finding}")));
+    says(&cluster, 0, &["status", "--check", "--ignore-paging"]);
+    let leader = cluster.await_leader().expect("a leader");
+    let (status, _, health) = get(web(&cluster, leader), "/health/paging", "");
+    assert_eq!((status, health.trim()), (503, "a room cannot page"));
+    let metrics = get(web(&cluster, leader), "/metrics", "").2;
+    let lines =
+        cluster.connect(leader, PATIENCE).and_then(|mut client| client.request("status")).expect("it answers").data;
+    assert!(metrics.contains("\nplainsong_paging_problems 1\n") && !(metrics + &lines.concat()).contains("#ops"));
+
+    let mut team = Team::on(&cluster, &ROTATION);
+    await_check(&cluster, 0, "");
+    team.add_account(&cluster, "erin").expect("contact|#ops|verdict", "err|NOT_A_MEMBER|*");
+    team.by("erin").expect("join|#dev", "ok|join|*");
+    team.by("erin").expect("contact|#dev|verdict", "ok|contact|verdict|#dev|unlisted");
 }

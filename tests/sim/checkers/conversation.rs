@@ -302,7 +302,7 @@ impl Conversation {
                     self.principal = Principal::Nobody;
                 }
             }
-            "help" | "replica" | "door" | "detail" | "heartbeat" => {}
+            "help" | "replica" | "door" | "detail" | "heartbeat" | "finding" => {}
             "event" => self.on_event(line, model),
             "past" | "chat" | "incident" | "user" | "room" | "member" | "person" | "profile" | "reset" | "link"
             | "unmatched" | "rotation" | "override" | "oncall" | "maintenance" | "hours" | "hold" | "turns"

@@ -123,7 +123,10 @@ impl World {
             ensure!(PagedInTime, self.now < deadline, "{timer:?} does not end");
             self.run_for(100 * MS);
         }
-        while (0..self.scenario.hosts).flat_map(|host| self.paging_status(host)).any(|line| line.contains("overdue")) {
+        while (0..self.scenario.hosts)
+            .flat_map(|host| self.paging_findings(host, None))
+            .any(|finding| finding.cause.contains("overdue"))
+        {
             ensure!(Status, self.now < deadline, "a page is said to be overdue, and there is no incident");
             self.run_for(100 * MS);
         }
@@ -131,6 +134,7 @@ impl World {
             ensure!(Watchdog, self.now < deadline, "all is well, and the watchdog is not requested");
             self.run_for(100 * MS);
         }
+        self.check_verdicts();
     }
 
     pub(super) fn lateness_max(&self) -> Time {

@@ -11,6 +11,7 @@ mod phones;
 #[cfg(test)]
 mod scenarios;
 mod services;
+mod verdicts;
 
 use std::ops::Range;
 

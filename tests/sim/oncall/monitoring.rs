@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use chat::Name;
+use plainsong_replica::finding::Finding;
 use plainsong_replica::machine::MachineStorage as _;
 
 use super::COMMAND_ROOMS;
@@ -67,14 +69,21 @@ impl World {
         !loses_packets && [(one, other), (other, one)].into_iter().all(is_calm)
     }
 
-    /// Returns the lines of a replica's `status` that make `--check` fail because of paging.
-    pub fn paging_status(&self, host: usize) -> Vec<String> {
+    pub fn paging_findings(&self, host: usize, room: Option<&str>) -> Vec<Finding> {
         let Some(process) = &self.hosts[host].replica else { return Vec::new() };
-        process.replica.health(self.instant()).paging_problems().map(str::to_owned).collect()
+        process.replica.paging_findings(room.map(Name::from_stored).as_ref())
+    }
+
+    /// Returns the causes of the problems that a replica finds for `#ops`, or for the whole cluster.
+    #[cfg(test)]
+    pub fn paging_status(&self, host: usize) -> Vec<String> {
+        let problems = self.paging_findings(host, Some(COMMAND_ROOMS[0])).into_iter().filter(Finding::is_problem);
+        problems.map(|finding| finding.cause).collect()
     }
 
     fn check_status(&mut self, host: usize) {
-        let shown: BTreeSet<Problem> = self.paging_status(host).iter().filter_map(|line| parse_problem(line)).collect();
+        let shown: BTreeSet<Problem> =
+            self.paging_findings(host, None).iter().filter_map(|finding| parse_problem(&finding.cause)).collect();
         let is_configured = self.is_configured(host);
         let model = &self.checkers.model;
         let machine = &mut self.hosts[host];
@@ -126,7 +135,7 @@ impl World {
 }
 
 fn parse_problem(line: &str) -> Option<Problem> {
-    let room = line.split(' ').find(|word| word.starts_with('#'))?.to_owned();
+    let room = line.split([' ', ':']).find(|word| word.starts_with('#'))?.to_owned();
     ensure!(Status, COMMAND_ROOMS.contains(&room.as_str()), "{room} is not listed: {line}");
     if line.contains("the last page") {
         Some(Problem::LastPageFailed(room))

@@ -5,6 +5,7 @@ mod duty;
 mod keys;
 mod outages;
 mod phones;
+mod verdicts;
 mod visibility;
 
 use chat::Quota;

@@ -40,6 +40,8 @@ pub enum ServiceState {
 #[derive(Default)]
 pub struct Services {
     states: BTreeMap<(usize, ContactMethod), ServiceState>,
+    /// Whether the states count although the random faults have ended.
+    pub is_outage_staged: bool,
     /// Each call that was made, with its time.
     pub calls: Vec<(Time, Call)>,
     /// What has reached the phones. A receipt is a position here.
@@ -125,7 +127,7 @@ impl World {
 
     /// Counts a request towards the rate limit if it `is_limited`, and returns how it is treated.
     fn admit(&mut self, host: usize, method: ContactMethod, is_limited: bool) -> ServiceState {
-        if self.faults_stopped {
+        if self.faults_stopped && !self.services.is_outage_staged {
             return ServiceState::Works;
         }
         if method == ContactMethod::Ntfy && is_limited {

@@ -156,7 +156,11 @@ impl World {
         };
         vec![
             format!("contact|{change}"),
-            if self.rng.bool() { "contact".to_owned() } else { format!("contact|{room}") },
+            if self.rng.bool() {
+                "contact".to_owned()
+            } else {
+                format!("contact|{room}{}", self.pick(&["", "|verdict"]))
+            },
         ]
     }
 

@@ -28,7 +28,7 @@ pub(in crate::requests) const CONTACT: Op = Op {
     needs_login: true,
     kind: |args| if args.is_empty() || args.starts_with('#') { OpKind::Read } else { OpKind::Unkeyed },
     help: "contact[|#room]: your phones, or who has one; contact|ntfy or contact|pushover|key: adds one; contact|action|method: test, \
-           confirm or remove",
+           confirm or remove; contact|#room|verdict: whether it can page",
     read: |args| parse(args).map(Request::Contact),
 };
 
@@ -38,6 +38,7 @@ fn parse(args: &str) -> Result<ContactRequest, BadArguments> {
     let method =
         |word| ContactMethod::from_token(word).ok_or_else(|| malformed("the method is not ntfy, pushover or push"));
     Ok(match super::fields(args)? {
+        [room, "verdict"] if room.starts_with('#') => ContactRequest::Verdict(Name::fold_room(room)?),
         ["", ""] => ContactRequest::List,
         [room, ""] if room.starts_with('#') => ContactRequest::Reach(Name::fold_room(room)?),
         ["ntfy", ""] => ContactRequest::AddNtfy,
@@ -60,6 +61,8 @@ pub enum ContactRequest {
     List,
     /// Lists the methods of the people in a room's schedule.
     Reach(Name),
+    /// Says whether a room can page now.
+    Verdict(Name),
     /// Creates a random topic.
     AddNtfy,
     /// Stores a user key.

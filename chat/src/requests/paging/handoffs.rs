@@ -10,7 +10,7 @@ use super::request::{OrEmpty, optional};
 use crate::grammar::code::tokens;
 use crate::grammar::number;
 use crate::rules::ApplyContext;
-use crate::{AccountId, ContactMethod, Duty, Feature, LocalStart, MessageId, Room, Storage, Subscribed};
+use crate::{AccountId, ContactMethod, Duty, Feature, LocalStart, MessageId, Room, Storage, Subscribed, Text};
 
 /// A handoff names this many open incidents, and counts the others.
 const LISTED_INCIDENTS_MAX: usize = 20;
@@ -26,6 +26,8 @@ pub struct Handoff {
     pub ways: Vec<PagingWay>,
     /// When the next person takes over, in the room's time zone.
     pub until: Option<LocalStart>,
+    /// Why the room cannot page, or cannot page that account. It needs [`Feature::Verdicts`].
+    pub warning: Option<Text>,
 }
 
 tokens! {
@@ -45,19 +47,22 @@ tokens! {
 impl fmt::Display for Handoff {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let ways: Vec<&str> = self.ways.iter().map(|way| way.as_str()).collect();
-        write!(f, "{}|{}|{}|{}", self.version, OrEmpty(&self.account), ways.join(","), OrEmpty(&self.until))
+        write!(f, "{}|{}|{}|{}", self.version, OrEmpty(&self.account), ways.join(","), OrEmpty(&self.until))?;
+        self.warning.iter().try_for_each(|warning| write!(f, "|{warning}"))
     }
 }
 
 impl Handoff {
     /// Parses the form that `Display` prints.
     pub(super) fn read(fields: &str) -> Option<Self> {
-        let [version, account, ways, until] = fields.split('|').collect::<Vec<_>>()[..] else { return None };
+        let fields: Vec<&str> = fields.splitn(5, '|').collect();
+        let [version, account, ways, until, ..] = fields[..] else { return None };
         Some(Self {
             version: number::parse(version)?,
             account: optional(account, super::leader_entries::read_account)?,
             ways: ways.split_terminator(',').map(PagingWay::from_token).collect::<Option<_>>()?,
             until: optional(until, LocalStart::parse)?,
+            warning: fields.get(4).map(|text| Text::new(text)).transpose().ok()?,
         })
     }
 
@@ -71,7 +76,8 @@ impl Handoff {
         if duty.handoff_version != self.version || duty.on_call == self.account && self.version != 0 {
             return Ok(());
         }
-        let lines = self.describe(storage, room.id, &duty)?;
+        let mut lines = self.describe(storage, room.id, &duty)?;
+        lines.extend(self.warning.as_ref().map(|warning| format!("Warning: {warning}.")));
         let changed = duty.time_at(entry.time);
         let duty = Duty { on_call: self.account, handoff_version: entry.index, notice: MessageId(0), changed, ..duty };
         storage.set_duty(room.id, &duty)?;

@@ -94,6 +94,7 @@ impl LeaderEntry {
             LeaderRecord::PageResult(..) | LeaderRecord::Reroute(_) => Feature::PageResults,
             LeaderRecord::Retried(..) => Feature::PageRetries,
             LeaderRecord::Notice | LeaderRecord::Forwarded(_) => Feature::PagerNotices,
+            LeaderRecord::Handoff(Handoff { warning: Some(_), .. }) => Feature::Verdicts,
             LeaderRecord::Handoff(_) | LeaderRecord::Hold(..) => Feature::Duties,
             LeaderRecord::Paged(..)
             | LeaderRecord::Skipped(_)

@@ -4,6 +4,7 @@
 //! |phone|ringing|<page>|2|<receipt>    replica 2 has sent a page to Pushover; the receipt is empty before the answer
 //! |phone|silenced|<page>|2|<receipt>   that page does not ring any more
 //! |phone|acknowledged|<page>           the person has tapped the button
+//! |phone|server|<hash>                 the leader's `oncall.ntfy.url` has this hash
 //! ```
 //!
 //! No list of used buttons is needed. A tap counts only for incidents that nobody has acknowledged since its page, and so never twice.
@@ -18,8 +19,8 @@ use crate::grammar::number;
 use crate::limits::{ARCHIVED_EVENTS_MAX, INCIDENT_EVENTS_MAX, INCIDENTS_MAX, MESSAGE_ID_MAX, RINGING_PAGES_MAX};
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
-    AccountId, Contact, ContactState, ErrCode, Fact, Incident, IncidentEvent, MessageId, Outcome, PhonePage, Principal,
-    RingingPage, ServiceId, Storage,
+    AccountId, Contact, ContactState, ErrCode, Fact, Feature, Incident, IncidentEvent, MessageId, NtfyServer, Outcome,
+    PhonePage, Principal, RingingPage, ServiceId, Storage,
 };
 
 /// What a replica records about a page to a phone.
@@ -31,6 +32,8 @@ pub enum PhoneEntry {
     Silenced(RingingPage),
     /// The person has acknowledged the page. The outcome counts the incidents, or is 1 for a test page.
     Acknowledged(PhonePage),
+    /// Pages go to this ntfy server from now on.
+    Server(NtfyServer),
 }
 
 impl PhoneEntry {
@@ -48,6 +51,7 @@ impl PhoneEntry {
             ["ringing", page, sender, receipt] => ringing(page, sender, receipt).map(Self::Ringing),
             ["silenced", page, sender, receipt] => ringing(page, sender, receipt).map(Self::Silenced),
             ["acknowledged", page] => PhonePage::parse(page).map(Self::Acknowledged),
+            ["server", hash] => number::parse(hash).map(|hash| Self::Server(NtfyServer(hash))),
             _ => None,
         }
     }
@@ -57,6 +61,7 @@ impl PhoneEntry {
             Self::Ringing(ringing) => ("ringing", ringing),
             Self::Silenced(ringing) => ("silenced", ringing),
             Self::Acknowledged(page) => return write!(out, "{}|acknowledged|{page}", Self::OP),
+            Self::Server(server) => return write!(out, "{}|server|{}", Self::OP, server.0),
         };
         write!(out, "{}|{word}|{page}|{sender}|{}", Self::OP, receipt.as_ref().map_or("", ServiceId::as_str))
     }
@@ -67,6 +72,7 @@ impl PhoneEntry {
             Self::Ringing(_) | Self::Silenced(_) => RINGING_PAGES_MAX,
             Self::Acknowledged(page) if page.incidents.iter().any(|ids| ids.from != ids.to) => INCIDENTS_MAX,
             Self::Acknowledged(page) => page.incidents.len() + 1,
+            Self::Server(_) => 1,
         }
     }
 
@@ -74,6 +80,14 @@ impl PhoneEntry {
         let ringing = match self {
             Self::Ringing(ringing) | Self::Silenced(ringing) => ringing,
             Self::Acknowledged(page) => return acknowledge(storage, entry, page),
+            Self::Server(server) => {
+                if storage.has_feature(Feature::Verdicts) {
+                    let mut servers = storage.ntfy_servers()?;
+                    servers.change_to(*server, entry.index);
+                    storage.set_ntfy_servers(&servers)?;
+                }
+                return Ok(Outcome::Noted);
+            }
         };
         let unanswered = RingingPage { receipt: None, ..ringing.clone() };
         let mut kept = Vec::new();

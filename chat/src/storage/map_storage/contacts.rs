@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 
 use super::{MapResult, MapStorage};
-use crate::{AccountId, ContactStorage, Contacts, PhoneLedger, RingingPage};
+use crate::{AccountId, ContactStorage, Contacts, NtfyServers, PhoneLedger, RingingPage};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Phones {
     pub(super) contacts: BTreeMap<AccountId, Contacts>,
     ledger: Option<PhoneLedger>,
+    ntfy_servers: NtfyServers,
     ringing: BTreeMap<u64, RingingPage>,
 }
 
@@ -28,6 +29,15 @@ impl ContactStorage for MapStorage {
 
     fn set_phone_ledger(&mut self, ledger: &PhoneLedger) -> MapResult<()> {
         self.phones.ledger = Some(*ledger);
+        Ok(())
+    }
+
+    fn ntfy_servers(&self) -> MapResult<NtfyServers> {
+        Ok(self.phones.ntfy_servers.clone())
+    }
+
+    fn set_ntfy_servers(&mut self, servers: &NtfyServers) -> MapResult<()> {
+        self.phones.ntfy_servers = servers.clone();
         Ok(())
     }
 

@@ -79,6 +79,11 @@ impl PagingStorage for MapStorage {
         Ok(self.paging.incidents_of(room).filter(|incident| incident.acknowledged_by.is_none()).cloned().collect())
     }
 
+    fn most_paged_incident(&self, room: AccountId) -> MapResult<Option<Incident>> {
+        let triggered = self.paging.incidents_of(room).filter(|incident| incident.can_be_held());
+        Ok(triggered.min_by_key(|incident| std::cmp::Reverse(incident.steps)).cloned())
+    }
+
     fn incidents_count(&self, room: AccountId) -> MapResult<u64> {
         Ok(self.paging.incidents_of(room).count() as u64)
     }

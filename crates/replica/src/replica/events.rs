@@ -89,6 +89,8 @@ pub enum Event {
     PageCommandEnded(PageId, chat::PageResult),
     /// `oncall.command` cannot be started for this reason or, with `None`, can be started again.
     PageCommandChecked(Option<&'static str>),
+    /// A request to the watchdog has ended, with this failure if any. A URL that is refused or unknown counts as an invalid token.
+    WatchdogAnswered(Option<chat::ServiceFailure>),
     /// A result from the thread that calls ntfy and Pushover.
     Phone(PhoneEvent),
     /// The request that pushes this page to this subscription has ended.

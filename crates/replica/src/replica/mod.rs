@@ -155,8 +155,7 @@ impl Replica {
             peers: &self.peers,
             forgetting: &self.forgetting,
             files: self.files.stats(),
-            paging_problems: &self.tasks.paging_watch.task().problems,
-            paging_holds: &self.tasks.paging_watch.task().holds,
+            paging: self.tasks.paging_watch.task(),
             now,
         }
     }

@@ -67,6 +67,8 @@ pub enum SessionOp {
     TestPhone(Box<PhoneTest>),
     /// Asks what the operator has set up for paging. It is answered at once.
     PagingServices,
+    /// Asks what is wrong with paging in a listed room. It is answered at once.
+    PagingVerdict(Name),
     /// Requests the time with which messages are stamped now. It is answered at once.
     Time,
     /// Requests the cluster's status. It is answered at once.
@@ -145,6 +147,8 @@ pub enum SessionResponse {
     PhoneTested(PageResult),
     /// The answer to [`SessionOp::PagingServices`].
     PagingServices(Box<PagingServices>),
+    /// The answer to [`SessionOp::PagingVerdict`], with the problems first.
+    PagingVerdict(Vec<crate::finding::Finding>),
     /// Confirms the logout that [`SessionOp::Leave`] requested.
     Left,
     /// The time that [`SessionOp::Time`] requested.

@@ -102,6 +102,7 @@ impl Replica {
             SessionOp::TestPush(_) => SessionResponse::PushTested(crate::session::messages::PushTestResult::Accepted),
             SessionOp::Who { after, limit } => SessionResponse::Who(self.online(after.as_ref(), limit)),
             SessionOp::TestPhone(_) => SessionResponse::PhoneTested(chat::PageResult::Accepted),
+            SessionOp::PagingVerdict(_) => SessionResponse::PagingVerdict(Vec::new()),
             SessionOp::PagingServices => SessionResponse::PagingServices(Box::default()),
             SessionOp::Time => SessionResponse::Time(chat::Millis(0)),
             SessionOp::Status => SessionResponse::Status(Arc::new(ClusterStatus {
@@ -248,6 +249,7 @@ pub fn word(what: &SessionOp) -> &'static str {
         SessionOp::Leave => "leave",
         SessionOp::Mark { .. } | SessionOp::MarkRead(_) => "mark",
         SessionOp::TestPhone(_) => "test phone",
+        SessionOp::PagingVerdict(_) => "paging verdict",
         SessionOp::PagingServices => "paging services",
         SessionOp::Time => "time",
         SessionOp::Status => "status",

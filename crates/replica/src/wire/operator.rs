@@ -25,6 +25,9 @@
 //! member:  impact|heartbeat|#ops|backup                   one line for each consequence
 //! member:  ok|<the room after which to continue>          0 at the end
 //!
+//! caller:  verdict|<proof>                                 can the rooms in `oncall.rooms` page?
+//! member:  finding|<level>|<cause>|<remedy>               one line for each finding, and `ok`
+//!
 //! caller:  leaders|<proof>
 //! member:  leader|<term>|<id>|<time>|<witness>|<why>      one line for each change of the leader, and `ok`
 //!
@@ -107,6 +110,8 @@ pub enum OperatorRequest {
     Erasable(ErasureSearch),
     /// Asks what a deletion or an erasure would do to paging. Releases before 0.6.0 close the connection instead of answering.
     PagingImpact(ImpactSearch),
+    /// Asks what is wrong with paging. Releases before 0.7.0 close the connection instead of answering.
+    PagingVerdict,
     /// Asks for the leader changes that the replica has seen.
     Leaders,
     /// Asks the leader to hand leadership to this replica.
@@ -216,6 +221,7 @@ variants!(OperatorRequest {
     "count" Count(name, after),
     "erasable" Erasable(search),
     "impact" PagingImpact(search),
+    "verdict" PagingVerdict {},
     "leaders" Leaders {},
     "lead" Lead(id),
     "forgetting" ForgetStatus {},
@@ -297,6 +303,7 @@ impl OperatorRequest {
             Self::Count(..)
             | Self::Erasable(_)
             | Self::PagingImpact(_)
+            | Self::PagingVerdict
             | Self::Leaders
             | Self::ForgetStatus
             | Self::ImportStatus(_)

@@ -10,6 +10,7 @@ use chat::{
 use super::fields;
 use super::forget::ForgetStatus;
 use super::operator::{LeaderChange, OperatorRequest};
+use crate::finding::Finding;
 
 /// The result of an operator's request, for the requests that have one besides their verdict.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -45,6 +46,8 @@ pub enum OperatorReply {
     Erasable(ErasurePage),
     /// What a deletion or an erasure would do to paging in some rooms.
     PagingImpact(PagingImpacts),
+    /// What is wrong with paging, with the problems first.
+    PagingVerdict(Vec<Finding>),
     /// The changes of leader that the replica has seen, oldest first.
     Leaders(Vec<LeaderChange>),
     /// The requested replica leads, or the leader has begun to hand over to it.
@@ -87,7 +90,7 @@ impl OperatorReply {
 
     /// Returns whether `line` is a row of a list, after which the reply has more lines.
     pub fn is_row(line: &str) -> bool {
-        ["room|", "account|", "leader|", "impact|"].iter().any(|start| line.starts_with(start))
+        ["room|", "account|", "leader|", "impact|", "finding|"].iter().any(|start| line.starts_with(start))
     }
 
     /// Parses the reply to `request` from its `rows` and its `last` line. Rows that this release cannot read are skipped.
@@ -101,6 +104,7 @@ impl OperatorReply {
             (OperatorRequest::Accounts(_) | OperatorRequest::Admins(_), "ok") => {
                 Some(Self::Accounts(parse_all(rows, AccountOverview::parse)))
             }
+            (OperatorRequest::PagingVerdict, "ok") => Some(Self::PagingVerdict(parse_all(rows, Finding::parse))),
             (OperatorRequest::Leaders, "ok") => Some(Self::Leaders(parse_all(rows, LeaderChange::parse))),
             (OperatorRequest::Count(..), "ok") => Self::parse_count(rest),
             (OperatorRequest::Erasable(_), "ok") => ErasurePage::parse(rest).map(Self::Erasable),
@@ -157,6 +161,10 @@ impl fmt::Display for OperatorReply {
             Self::Accounts(accounts) => {
                 write_rows(f, accounts)?;
                 write!(f, "ok|{}", accounts.len())
+            }
+            Self::PagingVerdict(findings) => {
+                write_rows(f, &Vec::from_iter(findings.iter().map(Finding::line)))?;
+                f.write_str("ok")
             }
             Self::Leaders(changes) => {
                 write_rows(f, changes)?;

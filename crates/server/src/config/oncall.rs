@@ -146,9 +146,14 @@ impl OnCallConfig {
         }
     }
 
-    /// Returns a warning for the operator if rooms are listed, but nothing is set to page for them.
+    /// Returns a warning for the operator if several rooms are written as one, or nothing is set to page for them.
     #[must_use]
     pub fn warning(&self) -> Option<String> {
+        if let Some(room) = self.rooms.iter().find(|room| room.contains(',')) {
+            return Some(format!(
+                "`oncall.rooms`: {room:?} counts as one room; give each its own quotes, as in [\"#ops\", \"#dev\"]"
+            ));
+        }
         (self.program().is_none() && self.services().is_empty() && !self.rooms.is_empty()).then(|| {
             "`oncall.rooms`: without `oncall.command`, `oncall.ntfy` or `oncall.pushover`, their pages go out only \
              through Web Push, and count as failed"
@@ -217,6 +222,8 @@ mod tests {
         let with_command = section("{ command: page.sh, rooms: ['#Ops', '#Größe'] }");
         assert_eq!(with_command.room_names(), ["#ops", "#größe"].map(Name::from_stored));
         assert_eq!(with_command.warning(), None);
+        let joined = section("{ command: page.sh, rooms: ['#ops,#dev'] }").warning();
+        assert!(joined.is_some_and(|warning| warning.contains("counts as one room")));
         let without_command = section("{ rooms: ['#ops'] }");
         assert!(!without_command.setup().has_command);
         assert!(without_command.warning().is_some_and(|warning| warning.contains("count as failed")));

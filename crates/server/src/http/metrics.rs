@@ -7,7 +7,7 @@ use bytes::Bytes;
 use hyper::Response;
 use hyper::header::{CONTENT_TYPE, HeaderValue};
 use plainsong_replica::replica::cluster::foreign::FOREIGN_REPLICA_DETAIL;
-use plainsong_replica::replica::cluster::health::{LinkHealth, ReplicaHealth};
+use plainsong_replica::replica::cluster::health::{LinkHealth, PAGING_WARNINGS_DETAIL, ReplicaHealth};
 use plainsong_replica::replica::requests::metrics::{DurationHistogram, PUSH_OUTCOMES, SECONDS};
 use plainsong_replica::session::messages::ReplicaStatus;
 use prometheus_client::encoding::text::encode;
@@ -97,6 +97,11 @@ fn text(condition: &ReplicaHealth, host: &HostStats) -> String {
             "paging_problems",
             "Reasons why pages may wake nobody; `plainsong status` names them",
             condition.paging_problems().count() as u64,
+        ),
+        (
+            "paging_warnings",
+            "Faults of paging that are short, or beside something that works",
+            details(PAGING_WARNINGS_DETAIL).find_map(|detail| detail.value.parse().ok()).unwrap_or(0),
         ),
         ("connections", "Client connections, at all ports", host.connections as u64),
         ("data_bytes", "What this replica's data takes on its disk", host.data),

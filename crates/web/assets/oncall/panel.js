@@ -13,6 +13,7 @@ import { NO_CONNECTION, UNSUPPORTED, fetchMembers } from './requests.js';
 import { editRotation } from './rotation-form.js';
 import { buttonRow, drawParts, heartbeatList, hint, part, person, removeButton, row, rowList, section } from './sections.js';
 import { hasShifts, remainingShifts } from './shifts.js';
+import { findingParts } from './verdicts.js';
 import { describeAge, describeHold, describeHours, describePeriod, formatDuration, formatShortTime, named, splitStart } from './wording.js';
 
 /** The panel shows this many shifts, until all are asked for. */
@@ -156,6 +157,7 @@ function openPanel(talk, acts, room) {
     const cautions = [isCurrent ? '' : `This is the schedule as of ${describeAge(talk.savedOnCall.currentAt, now)}.`, describeHold(schedule, now)];
     const settings = part('settings', [names, shift, start, escalate, ackTimeout, owner], () => makeSettings(schedule));
     return [
+      ...findingParts([schedule]),
       ...cautions.filter(Boolean).map((text) => part('caution', text, () => el('p', { className: 'caution' }, text))),
       ...(names.length ? [] : [settings]),
       ...(hasShifts(schedule) ? [part('shifts', [periods(shifts), displayNames, shiftLimit], () => makeShifts(shifts))] : []),

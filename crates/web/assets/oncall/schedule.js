@@ -112,7 +112,8 @@ export class Schedule {
     const wanted = [panelRoom, talk.open, ...inUse, ...(isViewOpen || isRested ? this.joined : [])];
     const due = wanted.find((room) => room.startsWith('#') && talk.chats.get(room) && isDue(room));
     if (due || !isRested) return due;
-    const shown = panelRoom ? [panelRoom] : isViewOpen ? inUse : [];
+    const listed = [...this.rooms].filter(([, { reach }]) => reach?.isListed).map(([room]) => room);
+    const shown = panelRoom ? [panelRoom] : isViewOpen ? [...inUse, ...listed] : [];
     return shown.sort((a, b) => ageOf(b) - ageOf(a)).find((room) => ageOf(room) >= SHOWN_FRESH);
   }
 

@@ -6,6 +6,8 @@ import { setUpLookBack } from '../look-back/view.js';
 import { $, all, button, el } from '../views/dom.js';
 import { makeIncidentList } from './incident-list.js';
 import { makeHeartbeatTab, makeScheduleTab } from './overview.js';
+import { drawParts } from './sections.js';
+import { findingParts } from './verdicts.js';
 
 /** A room can have had incidents without any schedule, so it covers all rooms. @param {Talk} talk @param {ReturnType<typeof setUpLookBack>} lookBack @returns {OnCallTab} */
 function makeLookBackTab(talk, lookBack) {
@@ -26,6 +28,7 @@ export function setUpOnCallView(talk, acts, discuss) {
   /** @type {OnCallTab | undefined} */
   let drawn;
   let wantsFocus = false;
+  const verdicts = el('div', { className: 'verdicts', role: 'status', tabIndex: 0, ariaLabel: 'Faults of paging' });
 
   /** The name of the tab that is shown, or an empty text. @returns {string} */
   const shownTab = () => (!talk.open && history.state?.onCall?.tab) || '';
@@ -67,12 +70,13 @@ export function setUpOnCallView(talk, acts, discuss) {
     if (drawn !== tabs[name]) {
       drawn = tabs[name];
       $('oncallpane').ariaLabel = name;
-      $('oncallpane').replaceChildren(el('h2', { className: 'unseen' }, name), drawn.element);
+      $('oncallpane').replaceChildren(el('h2', { className: 'unseen' }, name), verdicts, drawn.element);
       for (const tab of all('#oncalltabs button')) Object.assign(tab, { ariaSelected: `${tab.value === name}`, tabIndex: tab.value === name ? 0 : -1 });
       if (wantsFocus) all('#oncalltabs [aria-selected=true]')[0].focus();
       wantsFocus = false;
       drawn.open?.(history.state.onCall);
     }
+    drawParts(verdicts, findingParts(talk.schedule.rooms.values(), ({ isProblem }) => isProblem || name === 'Schedule'));
     drawn.draw();
   }
 

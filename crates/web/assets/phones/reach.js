@@ -6,7 +6,8 @@ import { METHOD_NAMES } from './contacts.js';
 
 /**
  * `services` names what serves the rooms in `oncall.rooms`: `command`, `ntfy` and `pushover`.
- * @typedef {{ isListed: boolean, services: string[], people: { name: string, tested: string[] }[] }} Reach
+ * @typedef {{ isListed: boolean, services: string[], people: { name: string, tested: string[] }[], findings?: Finding[] }} Reach
+ * @typedef {{ isProblem: boolean, cause: string, remedy: string }} Finding
  */
 
 const splitList = (field = '') => (field ? field.split(',') : []);
@@ -15,7 +16,14 @@ const splitList = (field = '') => (field ? field.split(',') : []);
 export async function fetchReach(talk, room) {
   const { fields, data } = await query(talk, ['contact', room]);
   const people = data.filter(([word]) => word === 'reach').map(([, name, , tested]) => ({ name, tested: splitList(tested) }));
-  return fields && { isListed: fields[3] === 'listed', services: splitList(fields[4]), people };
+  const isListed = fields?.[3] === 'listed';
+  return fields && { isListed, services: splitList(fields[4]), people, findings: isListed ? await fetchFindings(talk, room) : [] };
+}
+
+/** A replica before release 0.7.0 has none. @param {Talk} talk @param {string} room @returns {Promise<Finding[]>} */
+async function fetchFindings(talk, room) {
+  const { data } = await query(talk, ['contact', room, 'verdict']);
+  return data.filter(([word]) => word === 'finding').map(([, level, cause, remedy]) => ({ isProblem: level !== 'warning', cause, remedy }));
 }
 
 /** Names a person's tested methods. It is empty if there are none. @param {Reach} reach @param {string} name */

@@ -175,6 +175,10 @@ impl Model {
 
     pub(super) fn phone_entry(&mut self, entry: Applying, args: &str) -> OrRefused<Expected> {
         let fields: Vec<&str> = args.split('|').collect();
+        // All worlds keep their ntfy server.
+        if fields[0] == "server" {
+            return Ok(Expected::Noted);
+        }
         let page = PhonePage::parse(fields[1]);
         if fields[0] == "acknowledged" {
             return self.apply_tap(entry, &page);

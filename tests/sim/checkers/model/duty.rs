@@ -209,7 +209,7 @@ impl Model {
         }
     }
 
-    /// Applies a leader's `version|account|ways|until`.
+    /// Applies a leader's `version|account|ways|until[|warning]`.
     pub(super) fn hand_off(&mut self, entry: Applying, room: u64, fields: &[&str]) {
         let before = self.duty(room);
         let account = fields[1].parse().ok();
@@ -241,6 +241,7 @@ impl Model {
                 ));
             }
         }
+        lines.extend(fields.get(4).map(|warning| format!("Warning: {warning}.")));
         self.post_notice(entry, room, lines);
     }
 

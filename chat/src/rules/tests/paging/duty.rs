@@ -39,8 +39,8 @@ impl World {
 
     fn holds_in_status(&self, listed: &[&str]) -> Vec<String> {
         let rooms = listed.iter().map(|name| Name::from_stored(name)).collect();
-        let answer = self.read_paging(PagingQuery::Problems { rooms, now: time_of(self.index) });
-        let PagingAnswer::Problems(_, holds) = answer else { panic!("another answer") };
+        let answer = self.read_paging(PagingQuery::Readiness { rooms, now: time_of(self.index) });
+        let PagingAnswer::Readiness(_, holds) = answer else { panic!("another answer") };
         holds
     }
 

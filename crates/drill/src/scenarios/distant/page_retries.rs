@@ -35,6 +35,13 @@ const CASES: [Case; 5] = [
 pub fn page_from_other_sites(stage: &mut DrillRun) -> Result<(), DrillError> {
     Scenario::run(stage, |scenario| {
         create_accounts(&scenario.stage.cluster, 1, &[ON_CALL])?;
+        // A listed room that is missing would fail `status --check`.
+        let mut client = scenario.stage.cluster.connect(1, ACK_WAIT)?;
+        client.request_with_retries(&format!("login|{ON_CALL}"))?;
+        for case in &CASES {
+            client.request_with_retries(&format!("join|#{}", case.name))?;
+        }
+        drop(client);
         scenario.stage.route(&[1]);
         let incidents: Vec<String> = CASES.iter().map(|case| check_case(scenario, case)).collect::<Result<_, _>>()?;
         // This also finds a site that sends an old page when its link is back.
@@ -48,7 +55,6 @@ pub fn page_from_other_sites(stage: &mut DrillRun) -> Result<(), DrillError> {
 fn check_case(scenario: &mut Scenario, &Case { name, failing, cuts }: &Case) -> Result<String, DrillError> {
     let mut client = scenario.stage.cluster.connect(1, ACK_WAIT)?;
     client.request_with_retries(&format!("login|{ON_CALL}"))?;
-    client.request_with_retries(&format!("join|#{name}"))?;
     client.request_with_retries(&format!("set|#{name}|rotation|{ON_CALL}"))?;
     let term = scenario.term()?;
     let failures = count_failures(&scenario.stage.cluster)?;

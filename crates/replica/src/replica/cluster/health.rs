@@ -7,11 +7,14 @@ use plainsong_consensus::{Index, ReplicaId};
 
 use super::condition;
 use super::peers::Peers;
+use crate::finding::Finding;
 use crate::replica::context::Context;
 use crate::replica::disks::write_times::WriteTimes;
 use crate::replica::files::{FileStats, LOST_FILES_DETAIL};
 use crate::replica::forgetting::Forgetting;
 use crate::replica::network::monitor::LINKING_TIME;
+use crate::replica::paging::verdict::{Verdict, cluster_findings};
+use crate::replica::paging::watch::PagingWatch;
 use crate::replica::requests::metrics::{DurationHistogram, RequestMetrics};
 use crate::session::messages::{ClusterStatus, DetailStatus, ReplicaStatus};
 
@@ -27,8 +30,10 @@ const BLOCKED_MAX: Duration = Duration::from_secs(1);
 
 /// The name of the `detail` lines that say what is wrong with paging in a room.
 pub const PAGING_DETAIL: &str = "paging";
-/// The name of the `detail` lines that say what is wrong with the replicas' `oncall` settings or their commands.
+/// The name of the `detail` lines that say what is wrong with the replicas' `oncall` settings, their commands or the watchdog.
 pub const PAGING_SETUP_DETAIL: &str = "paging_setup";
+/// The name of the `detail` line that counts the warnings about paging, if there are any.
+pub const PAGING_WARNINGS_DETAIL: &str = "paging_warnings";
 /// The name of the `detail` lines that describe the maintenance or the paging hours of a room.
 pub const HOLD_DETAIL: &str = "hold";
 
@@ -91,8 +96,7 @@ pub(crate) struct HealthCheck<'a> {
     pub peers: &'a Peers,
     pub forgetting: &'a Forgetting,
     pub files: FileStats,
-    pub paging_problems: &'a [chat::PagingProblem],
-    pub paging_holds: &'a [String],
+    pub paging: &'a PagingWatch,
     pub now: Instant,
 }
 
@@ -177,12 +181,29 @@ impl HealthCheck<'_> {
         status
     }
 
+    /// Needs no login, so it only counts the rooms with private findings.
     fn paging_details(&self) -> impl Iterator<Item = DetailStatus> {
-        let detail = |what, text: String| DetailStatus { id: self.cx.id().0, what, value: text.into() };
-        let of_setups = self.cx.paging_setups.problems(|id| self.cx.cluster.links.contains(id), self.now);
-        let of_rooms = self.paging_problems.iter().map(move |problem| detail(PAGING_DETAIL, problem.to_string()));
-        let holds = self.paging_holds.iter().map(move |hold| detail(HOLD_DETAIL, hold.clone()));
-        of_rooms.chain(holds).chain(of_setups.into_iter().map(move |problem| detail(PAGING_SETUP_DETAIL, problem)))
+        let verdicts = &self.paging.verdicts;
+        let of_cluster = cluster_findings(self.cx, self.now);
+        let public = verdicts.iter().flat_map(|verdict| &verdict.public).map(|finding| (PAGING_DETAIL, finding));
+        let public = public.chain(of_cluster.iter().map(|finding| (PAGING_SETUP_DETAIL, finding)));
+        let mut details = Vec::from_iter(
+            public.filter(|(_, finding)| finding.is_problem()).map(|(what, finding)| (what, finding.cause.clone())),
+        );
+        match verdicts.iter().filter(|verdict| verdict.private.iter().any(Finding::is_problem)).count() {
+            0 => {}
+            1 => details.push((PAGING_DETAIL, "a room cannot page".to_owned())),
+            count => details.push((PAGING_DETAIL, format!("{count} rooms cannot page"))),
+        }
+        let warnings = verdicts
+            .iter()
+            .flat_map(Verdict::findings)
+            .chain(&of_cluster)
+            .filter(|finding| !finding.is_problem())
+            .count();
+        details.extend((warnings > 0).then(|| (PAGING_WARNINGS_DETAIL, warnings.to_string())));
+        details.extend(self.paging.holds.iter().map(|hold| (HOLD_DETAIL, hold.clone())));
+        details.into_iter().map(|(what, text)| DetailStatus { id: self.cx.id().0, what, value: text.into() })
     }
 
     /// Returns why clients should use another replica, or `None` if this one is healthy. An election does not count, because requests wait

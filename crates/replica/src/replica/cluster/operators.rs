@@ -48,7 +48,10 @@ pub(crate) fn on_request(
             answer(cx, number, verdict, None);
         }
         OperatorRequest::Change(change) => members.changes.open(number, change, cx.now.at),
-        OperatorRequest::ForgetStatus | OperatorRequest::KeepFile(..) | OperatorRequest::FileUsage => {
+        OperatorRequest::ForgetStatus
+        | OperatorRequest::KeepFile(..)
+        | OperatorRequest::PagingVerdict
+        | OperatorRequest::FileUsage => {
             unreachable!("it is routed to the part that owns its subject")
         }
         OperatorRequest::Import(batch) => import(cx, requests, number, batch),

@@ -47,6 +47,19 @@ impl PagingHealth {
         self.reports.get(&id)
     }
 
+    /// Returns whether Pushover has refused the key of the phone with this [`chat::Contact::proven_at`].
+    pub fn is_invalid_key(&self, phone: u64) -> bool {
+        self.reports.values().any(|report| report.invalid_keys.contains(&phone))
+    }
+
+    /// Returns since when every channel that is set up has had an outage.
+    pub fn total_outage(&self, setups: &PagingSetups) -> Option<Instant> {
+        let configured =
+            Channel::ALL.into_iter().filter(|channel| setups.ids().any(|id| setups.has_channel(id, *channel)));
+        let starts: Option<Vec<Instant>> = configured.map(|channel| Some(self.outages.get(&channel)?.since)).collect();
+        starts?.into_iter().max()
+    }
+
     /// Stores a replica's report. [`Self::update`] must follow.
     pub fn record(&mut self, id: ReplicaId, report: HealthReport, now: Instant) {
         for (method, since) in &mut self.working_since {

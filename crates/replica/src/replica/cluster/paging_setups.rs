@@ -6,10 +6,12 @@ use std::time::{Duration, Instant};
 use chat::{ContactMethod, Name, comma_separated};
 use plainsong_consensus::ReplicaId;
 
+use crate::finding::{Finding, Level};
 use crate::wire::paging::{Channel, PagingSetup};
 
 /// Settings may differ for this long, because a change reaches one replica after the other.
 const DIFFERENCE_MAX: Duration = Duration::from_secs(10 * 60);
+const COPY_FILES: &str = "`plainsong apply` copies the repaired file to all hosts";
 
 /// The setup of this replica, and the last known one of each peer.
 #[derive(Debug)]
@@ -97,15 +99,17 @@ impl PagingSetups {
     }
 
     /// Describes what is wrong with the setups of this replica and its linked peers.
-    pub fn problems(&self, is_linked: impl Fn(ReplicaId) -> bool, now: Instant) -> Vec<String> {
+    pub fn problems(&self, is_linked: impl Fn(ReplicaId) -> bool, now: Instant) -> Vec<Finding> {
         let present = || self.setups.iter().filter(|(id, _)| **id == self.me || is_linked(**id));
         let mut problems = Vec::new();
         for (id, setup) in present().filter(|(id, _)| self.has_problem(**id, Channel::Command)) {
-            problems.push(format!("replica {id} cannot run `oncall.command`, which {}", setup.command_problem));
+            let cause = format!("replica {id} cannot run `oncall.command`, which {}", setup.command_problem);
+            problems.push(Finding::new(Level::Problem, cause, COPY_FILES));
         }
         for (id, setup) in present() {
             for method in &setup.unreadable_tokens {
-                problems.push(format!("replica {id} cannot read a token from `oncall.{method}.token_file`"));
+                let cause = format!("replica {id} cannot read a token from `oncall.{method}.token_file`");
+                problems.push(Finding::new(Level::Problem, cause, COPY_FILES));
             }
         }
         if self.differing.iter().any(|(id, since)| is_linked(*id) && now.duration_since(*since) >= DIFFERENCE_MAX) {
@@ -116,9 +120,9 @@ impl PagingSetups {
             let mut groups: Vec<String> = groups.into_values().map(comma_separated).collect();
             groups.sort();
             let groups = groups.join(" and replica ");
-            problems.push(format!(
-                "the `oncall` settings differ between replica {groups}: give all the same, and restart them"
-            ));
+            let cause =
+                format!("the `oncall` settings differ between replica {groups}: give all the same, and restart them");
+            problems.push(Finding::new(Level::Problem, cause, "`plainsong apply` does both"));
         }
         problems
     }
@@ -141,7 +145,7 @@ mod tests {
         setups.record(ReplicaId(3), setup(5), start + Duration::from_secs(500));
         assert!(setups.problems(|_| true, start + Duration::from_secs(599)).is_empty());
         let late = start + Duration::from_secs(600);
-        assert!(setups.problems(|_| true, late)[0].contains("between replica 1, 2 and replica 3:"));
+        assert!(setups.problems(|_| true, late)[0].cause.contains("between replica 1, 2 and replica 3:"));
         assert!(setups.problems(|id| id != ReplicaId(3), late).is_empty(), "it may be corrected while it is down");
         setups.record(ReplicaId(3), setup(7), late);
         assert!(setups.problems(|_| true, late).is_empty());

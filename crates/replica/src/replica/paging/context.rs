@@ -17,6 +17,8 @@ pub(crate) enum Tag {
     Scan(Term, AccountId),
     DueWork(Term, AccountId),
     Unreached(Term, (AccountId, ContactMethod)),
+    /// Reads the verdict for the handoff in this room.
+    Handoff(AccountId),
     Confirm(Term, PageId),
     ConfirmAttempt(PageId),
     ConfirmCommand(WaitingCommand),

@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use chat::{AccountId, ContactMethod, DueWork, LeaderEntry, Millis, PageReport, PageResult, Step, SubscriptionId};
+use plainsong_consensus::Term;
 
 use super::page::{PageCounts, PageId};
 use super::plan::{Plan, is_in_future, step_records};
@@ -66,6 +67,16 @@ pub(super) struct AwaitedPhones {
     pub results: BTreeMap<Channel, PageResult>,
     /// When the page ends even though something is still awaited. It is set once the page is accepted.
     pub deadline: Option<Instant>,
+}
+
+/// A page that has begun, and is confirmed once ntfy has been polled for taps.
+#[derive(Debug)]
+pub(super) struct AwaitedPoll {
+    pub term: Term,
+    pub id: PageId,
+    pub request: PageRequest,
+    pub since: Instant,
+    pub has_asked_peers: bool,
 }
 
 impl OpenPage {

@@ -2,11 +2,15 @@
 
 use chat::{
     AccountId, ContactMethod, DueWork, Feature, Handoff, LeaderEntry, LeaderRecord, LocalStart, Millis, Name,
-    PagingWay, Schedule,
+    PagingAnswer, PagingQuery, PagingWay, Query, Schedule, Text,
 };
 
-use super::{Cx, Pager, now};
+use super::verdict::{Verdict, cluster_findings};
+use super::{Cx, Pager, Tag, now};
+use crate::finding::Finding;
 use crate::holds::{hold_at, next_change};
+use crate::replica::fair_use::user::User;
+use crate::replica::tasks::Consistency;
 use crate::rotation::Rotation;
 use crate::time_zones::{find_zone, signed, to_local};
 use crate::wire::paging::Channel;
@@ -43,12 +47,37 @@ impl Pager {
         } else {
             records.extend(self.forward_notice(cx, room, work));
         }
+        let is_listed = cx.paging_setups.is_listed(&work.room);
         for record in records {
-            self.journal.push(LeaderEntry { room, record }, cx.paging_setups.is_listed(&work.room));
+            match (record, &mut self.leading) {
+                (LeaderRecord::Handoff(handoff), Some(leading))
+                    if is_listed && cx.formats.allows(Feature::Verdicts) =>
+                {
+                    if leading.handoffs.insert(room, handoff).is_none() {
+                        let query =
+                            Query::Paging(PagingQuery::Readiness { rooms: vec![work.room.clone()], now: now(cx) });
+                        cx.read(Tag::Handoff(room), query, Consistency::Local, User::Replica);
+                    }
+                }
+                (record, _) => self.journal.push(LeaderEntry { room, record }, is_listed),
+            }
         }
         if let Some(next) = next {
             self.wake_room(room, next);
         }
+    }
+
+    /// Logs a listed room's handoff, with a warning if its verdict calls for one.
+    pub(super) fn log_handoff(&mut self, cx: &Cx<'_>, room: AccountId, answer: Option<PagingAnswer>) {
+        let Some(mut handoff) = self.leading.as_mut().and_then(|leading| leading.handoffs.remove(&room)) else {
+            return;
+        };
+        if let Some(PagingAnswer::Readiness(rooms, _)) = answer {
+            let of_room = Verdict::of(cx, &rooms[0]).for_handoff(handoff.account).cloned();
+            let finding = of_room.or_else(|| cluster_findings(cx, cx.now.at).into_iter().find(Finding::is_problem));
+            handoff.warning = finding.and_then(|finding| Text::new(&finding.to_string()).ok());
+        }
+        self.journal.push(LeaderEntry { room, record: LeaderRecord::Handoff(handoff) }, true);
     }
 
     /// Sends the newest notice for the person on call to their phones, and returns the entry that records it.
@@ -103,7 +132,13 @@ fn review(schedule: &Schedule, ways: impl FnOnce() -> Vec<PagingWay>, now: Milli
     if account != duty.on_call || lacks_first_entry {
         let successor = rotation.periods(at).take(PERIODS_MAX).find(|period| period.account != account);
         let until = successor.and_then(|period| local_time(schedule, period.from));
-        records.push(LeaderRecord::Handoff(Handoff { version: duty.handoff_version, account, ways: ways(), until }));
+        records.push(LeaderRecord::Handoff(Handoff {
+            version: duty.handoff_version,
+            account,
+            ways: ways(),
+            until,
+            warning: None,
+        }));
     }
     let hold_changes = hold.map(|hold| hold.until).or_else(|| next_change(duty.hours.as_ref()?, at));
     let next = rotation.next_change(at).into_iter().chain(hold_changes).min();
@@ -144,7 +179,7 @@ mod tests {
         let early = review(&schedule, Vec::new, Millis(due.0 - 1));
         assert_eq!(early, Review { records: Vec::new(), is_held: false, next: Some(due) });
         let until = LocalStart::parse("2027-11-01T09:00[Europe/Berlin]");
-        let handoff = Handoff { version: 7, account: Some(AccountId(2)), ways: Vec::new(), until };
+        let handoff = Handoff { version: 7, account: Some(AccountId(2)), ways: Vec::new(), until, warning: None };
         assert_eq!(review(&schedule, Vec::new, due).records, [LeaderRecord::Handoff(handoff)]);
     }
 

@@ -1,29 +1,18 @@
 //! Holds a later step of an incident back until ntfy has been polled, so that a missed tap wakes nobody else.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use chat::Feature;
-use plainsong_consensus::Term;
 
-use super::page::PageId;
+use super::dispatcher::AwaitedPoll;
 use super::{Cx, Pager, Tag, confirm};
 use crate::wire::PeerLine;
-use crate::wire::paging::{PageRequest, PagingLine};
+use crate::wire::paging::PagingLine;
 
 /// If the leader's poll has not succeeded by then, its peers poll too, and log the taps that they find.
 const ASK_PEERS_AFTER: Duration = Duration::from_millis(400);
 /// With the next tick, this stays below two seconds.
 const WAIT_MAX: Duration = Duration::from_millis(1_700);
-
-/// A page that has begun, and is confirmed after the poll.
-#[derive(Debug)]
-pub(super) struct AwaitedPoll {
-    pub term: Term,
-    pub id: PageId,
-    pub request: PageRequest,
-    pub since: Instant,
-    pub has_asked_peers: bool,
-}
 
 impl Pager {
     pub(super) fn confirm_polled_pages(&mut self, cx: &mut Cx<'_>) {

@@ -24,10 +24,12 @@ mod notice_budget;
 pub(super) mod page;
 mod plan;
 mod retries;
+mod retry_plan;
 mod sending;
 mod standby;
 #[cfg(test)]
 mod tests;
+pub(super) mod verdict;
 mod wakeups;
 pub(super) mod watch;
 
@@ -35,8 +37,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use chat::{
-    AccountId, Answer, Command, DueWork, Effect, Feature, Incident, LeaderEntry, Millis, PagingAnswer, PagingQuery,
-    Query, Step, Timer,
+    AccountId, Answer, Command, DueWork, Effect, Feature, Handoff, Incident, LeaderEntry, Millis, PagingAnswer,
+    PagingQuery, Query, Step, Timer,
 };
 use plainsong_consensus::Term;
 
@@ -49,15 +51,14 @@ pub use channels::command::COMMANDS_MAX;
 pub(crate) use context::Cx;
 use context::{Tag, now};
 pub use dispatcher::PAGES_MAX;
-use dispatcher::{Dispatcher, PageEnd};
+use dispatcher::{AwaitedPoll, Dispatcher, PageEnd};
 use failover::Failovers;
 use journal::Journal;
 use lane::Lane;
-use last_poll::AwaitedPoll;
 use notice_budget::NoticeBudget;
 pub use page::{Page, PageCounts, PageId, PagePush};
 use plan::{CLOCK_TOLERANCE_MILLIS, Plan, is_in_future};
-use retries::{Retries, RetryKey};
+use retry_plan::{Retries, RetryKey};
 use standby::Standby;
 
 /// The number of rooms that a new leader lists with one query.
@@ -109,6 +110,8 @@ struct Leading {
     tracks_handoffs: bool,
     /// The notices that each room in `oncall.rooms` may send to phones.
     notice_budgets: BTreeMap<AccountId, NoticeBudget>,
+    /// The handoffs that wait for the verdicts of their rooms.
+    handoffs: BTreeMap<AccountId, Handoff>,
     retries: BTreeMap<RetryKey, Retries>,
 }
 
@@ -168,6 +171,7 @@ impl Pager {
             has_rooms: false,
             tracks_handoffs: false,
             notice_budgets: BTreeMap::new(),
+            handoffs: BTreeMap::new(),
             retries: BTreeMap::new(),
         });
         self.abandon_waiting_commands(cx);
@@ -376,6 +380,7 @@ impl LeaderTask for Pager {
                 }
             }
             (Tag::Confirm(_, id), _) => self.end_page(cx, id, PageEnd::Abandoned),
+            (Tag::Handoff(room), answer) => self.log_handoff(cx, room, answer),
             (Tag::Unreached(term, key), answer) => self.on_unreached(cx, term, key, answer),
             (Tag::ConfirmAttempt(id), answer) => self.on_attempt_confirmed(cx, id, answer),
             (Tag::ConfirmCommand(page), answer) => self.on_command_confirmed(cx, &page, answer),

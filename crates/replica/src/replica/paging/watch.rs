@@ -1,11 +1,17 @@
-//! Makes the failures of paging visible outside the room: in `status`, and by withholding the request to `oncall.watchdog_url`.
+//! Keeps the verdicts of the listed rooms up to date, and decides when `oncall.watchdog_url` is requested.
 //!
-//! It looks only at the replicated state, and shares nothing with the pager. So it also notices a pager that is stuck.
+//! It reads the replicated state itself, and not through the pager. So it also notices a pager that is stuck.
 
 use std::time::{Duration, Instant};
 
-use chat::{Answer, Effect, EventKind, Feature, Millis, Name, PagingAnswer, PagingProblem, PagingQuery, Query};
+use chat::{
+    Answer, Effect, EventKind, Feature, Millis, Name, PagingAnswer, PagingProblem, PagingQuery, Query, RoomReadiness,
+    ServiceFailure,
+};
 
+use super::verdict::{Verdict, cluster_findings};
+use crate::finding::Finding;
+use crate::replica::context::Context;
 use crate::replica::events::Action;
 use crate::replica::fair_use::user::User;
 use crate::replica::tasks::{Consistency, LeaderTask, TaskContext, TaskReply};
@@ -14,12 +20,18 @@ use crate::replica::tasks::{Consistency, LeaderTask, TaskContext, TaskReply};
 const INTERVAL: Duration = Duration::from_secs(1);
 /// How often holds are looked for while no room is listed or held. A snapshot can bring one without any effect.
 const IDLE_INTERVAL: Duration = Duration::from_secs(60);
+/// The watchdog's request is withheld when every channel has failed for this long.
+const OUTAGE_MAX: Duration = Duration::from_secs(5 * 60);
+/// The longest pause after a request to the watchdog has failed.
+const FAILING_WATCHDOG_INTERVAL: Duration = Duration::from_secs(15);
 
 /// The task that watches the rooms in `oncall.rooms`, and the holds of all rooms. Every replica does so for its own `status`.
 #[derive(Debug)]
 pub(crate) struct PagingWatch {
     rooms: Vec<Name>,
-    pub problems: Vec<PagingProblem>,
+    pub verdicts: Vec<Verdict>,
+    /// Why the last request to the watchdog has failed, while this replica leads.
+    pub watchdog_failure: Option<ServiceFailure>,
     /// The descriptions of the rooms' holds and paging hours.
     pub holds: Vec<String>,
     /// Whether one of the rooms has had an event since the last read began.
@@ -44,7 +56,8 @@ impl PagingWatch {
     pub fn new(now: Instant) -> Self {
         Self {
             rooms: Vec::new(),
-            problems: Vec::new(),
+            verdicts: Vec::new(),
+            watchdog_failure: None,
             holds: Vec::new(),
             has_news: false,
             status_due: Some(now),
@@ -64,14 +77,48 @@ impl PagingWatch {
     }
 
     fn read(&self, cx: &mut TaskContext<'_, Purpose>, purpose: Purpose, consistency: Consistency) {
-        let query = PagingQuery::Problems { rooms: self.rooms.clone(), now: Millis(cx.agreed_time()) };
+        let query = PagingQuery::Readiness { rooms: self.rooms.clone(), now: Millis(cx.agreed_time()) };
         cx.read(purpose, Query::Paging(query), consistency, User::Replica);
     }
 
-    fn request_watchdog(&mut self, cx: &mut TaskContext<'_, Purpose>, began: Instant, problems: &[PagingProblem]) {
+    /// Returns the findings for one listed room or for all, with the problems first.
+    pub fn findings(&self, cx: &Context, room: Option<&Name>) -> Vec<Finding> {
+        let verdicts = self.verdicts.iter().filter(|verdict| room.is_none_or(|room| verdict.room == *room));
+        let mut findings =
+            Vec::from_iter(verdicts.flat_map(Verdict::findings).cloned().chain(cluster_findings(cx, cx.now.at)));
+        findings.sort_by_key(|finding| finding.level);
+        findings
+    }
+
+    pub fn on_watchdog_answered(&mut self, failure: Option<ServiceFailure>, now: Instant) {
+        self.watchdog_failure = failure;
+        if failure.is_some() {
+            self.watchdog_due = self.watchdog_due.map(|due| due.min(now + FAILING_WATCHDOG_INTERVAL));
+        }
+    }
+
+    fn judge(&mut self, cx: &Context, rooms: &[RoomReadiness]) {
+        // A replica that is being refilled would miss rooms and phones.
+        let is_informed = cx.cluster.was_in_contact && !cx.readiness().is_behind(cx.node.applied());
+        self.verdicts = rooms.iter().map(|room| Verdict::of(cx, room)).collect();
+        for verdict in self.verdicts.iter_mut().filter(|_| !is_informed) {
+            verdict.private.clear();
+        }
+    }
+
+    fn request_watchdog(&mut self, cx: &mut TaskContext<'_, Purpose>, began: Instant, rooms: &[RoomReadiness]) {
         // After one failed page, the next person can still be woken.
-        let problem = problems.iter().find(|problem| !matches!(problem, PagingProblem::LastPageFailed(..)));
-        let obstacle = problem.map(ToString::to_string).or_else(|| cx.cluster.disk_full_refusal().map(str::to_owned));
+        let problem = rooms
+            .iter()
+            .flat_map(|room| &room.problems)
+            .find(|problem| !matches!(problem, PagingProblem::LastPageFailed(..)));
+        let is_cut_off =
+            cx.paging_health.total_outage(&cx.paging_setups).is_some_and(|since| since + OUTAGE_MAX <= cx.now.at);
+        let other = cx
+            .cluster
+            .disk_full_refusal()
+            .or(is_cut_off.then_some("every way to page has been failing for five minutes"));
+        let obstacle = problem.map(ToString::to_string).or(other.map(str::to_owned));
         match &obstacle {
             Some(obstacle) if !self.is_withholding => log::warn!("`oncall.watchdog_url` is not requested: {obstacle}"),
             Some(_) => {}
@@ -100,8 +147,9 @@ impl LeaderTask for PagingWatch {
         let now = cx.now.at;
         self.rooms = cx.paging_setups.rooms();
         if self.rooms.is_empty() {
-            self.problems.clear();
+            self.verdicts.clear();
         }
+        self.watchdog_failure.take_if(|_| !cx.is_leader());
         let may_have_holds = !self.holds.is_empty() || cx.formats.allows(Feature::Duties) && self.idle_until <= now;
         if (may_have_holds || !self.rooms.is_empty()) && self.status_due.take_if(|due| *due <= now).is_some() {
             self.idle_until = now + IDLE_INTERVAL;
@@ -121,10 +169,13 @@ impl LeaderTask for PagingWatch {
             Purpose::Status => self.status_due = again,
             Purpose::Watchdog(_) => self.watchdog_due = again,
         }
-        let TaskReply::Answer(Answer::Paging(PagingAnswer::Problems(problems, holds)), _) = reply else { return };
+        let TaskReply::Answer(Answer::Paging(PagingAnswer::Readiness(rooms, holds)), _) = reply else { return };
         match purpose {
-            Purpose::Status => (self.problems, self.holds) = (problems, holds),
-            Purpose::Watchdog(began) if cx.is_active_leader() => self.request_watchdog(cx, began, &problems),
+            Purpose::Status => {
+                self.judge(cx, &rooms);
+                self.holds = holds;
+            }
+            Purpose::Watchdog(began) if cx.is_active_leader() => self.request_watchdog(cx, began, &rooms),
             Purpose::Watchdog(_) => {}
         }
         self.read_news(cx);

@@ -87,6 +87,7 @@ impl Replica {
                 });
             }
             Event::Phone(event) => self.on_phone_event(event),
+            Event::WatchdogAnswered(failure) => self.on_watchdog_answered(failure),
             Event::PageCommandChecked(problem) => self.on_page_command_checked(problem),
             Event::PagePushEnded(page, subscription, end) => {
                 self.clients.metrics.count_push(end);
@@ -107,6 +108,7 @@ impl Replica {
                 self.files.store_for_operator(cx, number, hash, bytes);
             }
             Event::OperatorRequest(number, OperatorRequest::FileUsage) => self.files.report_usage(cx, number),
+            Event::OperatorRequest(number, OperatorRequest::PagingVerdict) => self.report_paging_findings(number),
             Event::OperatorRequest(number, request) => {
                 let Self { requests, members, leadership, .. } = self;
                 operators::on_request(cx, requests, members, leadership, number, request);

@@ -2,17 +2,42 @@
 
 use std::time::Duration;
 
-use chat::Feature;
-use plainsong_consensus::ReplicaId;
+use chat::{Feature, Name, ServiceFailure};
+use plainsong_consensus::{ChangeVerdict, ReplicaId};
 
+use crate::finding::Finding;
 use crate::replica::Replica;
+use crate::replica::cluster::operators;
 use crate::replica::paging::Cx;
 use crate::replica::paging::channels::{Channels, Content, PhoneEvent, Requester};
 use crate::session::messages::{PagingServices, PhoneTest, SessionId, SessionResponse, Slot};
 use crate::wire::PeerLine;
+use crate::wire::operator_reply::OperatorReply;
 use crate::wire::paging::{HealthReport, PagingLine, PagingSetup};
 
+/// The maximum number of findings in an answer to an operator.
+const FINDINGS_MAX: usize = 200;
+
 impl Replica {
+    /// Returns what is wrong with paging in one listed room or in all, with the problems first. It is not for the public.
+    pub fn paging_findings(&self, room: Option<&Name>) -> Vec<Finding> {
+        self.tasks.paging_watch.task().findings(&self.cx, room)
+    }
+
+    pub(super) fn report_paging_findings(&mut self, number: u64) {
+        let mut findings = self.paging_findings(None);
+        findings.truncate(FINDINGS_MAX);
+        let done = ChangeVerdict::Done(self.cx.node.commit());
+        operators::answer(&mut self.cx, number, done, Some(OperatorReply::PagingVerdict(findings)));
+    }
+
+    pub(super) fn on_watchdog_answered(&mut self, failure: Option<ServiceFailure>) {
+        let Self { cx, requests, clients, tasks, .. } = self;
+        tasks
+            .paging_watch
+            .run(cx, requests, &clients.online, |watch, cx| watch.on_watchdog_answered(failure, cx.now.at));
+    }
+
     pub(super) fn resume_paging_with(&mut self, peer: ReplicaId) {
         self.share_paging_setup(peer);
         self.cx.paging_health.forget(peer);
@@ -51,7 +76,10 @@ impl Replica {
     pub(super) fn update_paging_health(&mut self) {
         let Self { cx, tasks, .. } = self;
         let me = cx.id();
-        let report = tasks.pager.task().channels.health();
+        let report = HealthReport {
+            watchdog: tasks.paging_watch.task().watchdog_failure,
+            ..tasks.pager.task().channels.health()
+        };
         let has_changed = *cx.paging_health.report_of(me).unwrap_or(&HealthReport::default()) != report;
         cx.paging_health.record(me, report, cx.now.at);
         let is_present = |id| id == me || cx.cluster.links.contains(id) && !cx.cluster.is_silent(id);

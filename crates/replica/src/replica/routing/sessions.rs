@@ -73,6 +73,10 @@ impl Replica {
                 let services = Box::new(self.paging_services());
                 self.clients.answer(session, slot, Ok(SessionResponse::PagingServices(services)));
             }
+            SessionOp::PagingVerdict(room) => {
+                let findings = self.paging_findings(Some(&room));
+                self.clients.answer(session, slot, Ok(SessionResponse::PagingVerdict(findings)));
+            }
             SessionOp::Leave => {
                 clients.log_out(cx, session);
                 clients.answer(session, slot, Ok(SessionResponse::Left));

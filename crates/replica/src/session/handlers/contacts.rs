@@ -28,6 +28,7 @@ pub async fn contact(
     let (method, action) = match request {
         ContactRequest::List => return list(ctx, &me, &services, password.is_some()).await,
         ContactRequest::Reach(room) => return reach(ctx, &me, &services, room).await,
+        ContactRequest::Verdict(room) => return verdict(ctx, &me, &services, room).await,
         ContactRequest::Test(method) => {
             let result = match method {
                 ContactMethod::Push => test_push(&ctx, &me, ticket).await?,
@@ -104,13 +105,39 @@ async fn list(ctx: HandlerContext, me: &Principal, services: &PagingServices, sh
     Ok(ctx.done(OkLine::Contacts { count: contacts.len() as u64 }))
 }
 
-async fn reach(ctx: HandlerContext, me: &Principal, services: &PagingServices, room: Name) -> HandlerResult {
+/// Reads the contacts of a room's schedule. It refuses an account that is not a member.
+async fn read_reach(
+    ctx: &HandlerContext,
+    me: &Principal,
+    room: &Name,
+) -> Result<Vec<(Name, Vec<Contact>)>, Reply<'static>> {
     ctx.needs_login();
     ctx.room().await?;
-    let people = match ctx.read(Query::Contacts(ContactQuery::Reach(me.id, room.clone()))).await? {
-        Answer::Contacts(ContactAnswer::Reach(people)) => people,
-        other => return Err(refused(&other)),
+    match ctx.read(Query::Contacts(ContactQuery::Reach(me.id, room.clone()))).await? {
+        Answer::Contacts(ContactAnswer::Reach(people)) => Ok(people),
+        other => Err(refused(&other)),
+    }
+}
+
+async fn verdict(ctx: HandlerContext, me: &Principal, services: &PagingServices, room: Name) -> HandlerResult {
+    read_reach(&ctx, me, &room).await?;
+    if !services.rooms.contains(&room) {
+        return Ok(ctx.done(OkLine::Verdict { room: room.as_str(), verdict: "unlisted" }));
+    }
+    let SessionResponse::PagingVerdict(findings) = ctx.ask(SessionOp::PagingVerdict(room.clone())).await? else {
+        return Err(unknown());
     };
+    let mut lines = BytesMut::new();
+    for finding in &findings {
+        finding.line().write(&mut lines);
+    }
+    ctx.print_in_pieces(lines.into()).await?;
+    let verdict = findings.first().map_or("ready", |worst| worst.level.as_str());
+    Ok(ctx.done(OkLine::Verdict { room: room.as_str(), verdict }))
+}
+
+async fn reach(ctx: HandlerContext, me: &Principal, services: &PagingServices, room: Name) -> HandlerResult {
+    let people = read_reach(&ctx, me, &room).await?;
     let is_listed = services.rooms.contains(&room);
     let mut lines = BytesMut::new();
     for (name, mut contacts) in people {

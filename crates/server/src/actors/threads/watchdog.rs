@@ -4,14 +4,17 @@ use std::cell::RefCell;
 use std::io;
 use std::time::Duration;
 
+use chat::ServiceFailure;
 use http_body_util::Full;
 use hyper::{Request, Uri};
+use plainsong_replica::replica::events::Event;
 use rustls::pki_types::CertificateDer;
 use tokio::sync::mpsc::UnboundedSender;
 use tokio::time::timeout;
 
 use super::worker::start_tasks;
-use crate::outbound::{AnyError, HttpClient, with_causes};
+use crate::actors::envelope::ActorSender;
+use crate::outbound::{HttpClient, failure_of, with_causes};
 
 /// The time limit for one request. With an interval of at least a second, it also bounds the number of requests in flight.
 const REQUEST_MAX: Duration = Duration::from_secs(15);
@@ -23,13 +26,22 @@ pub struct Watchdog(UnboundedSender<()>);
 struct Requester {
     url: Uri,
     client: HttpClient,
+    replicator: ActorSender<Event>,
     last_failure: RefCell<Option<String>>,
 }
 
 impl Watchdog {
-    pub fn start(url: Uri, authorities: Vec<CertificateDer<'static>>) -> io::Result<Self> {
-        let requester =
-            || Requester { url, client: HttpClient::from_env(authorities), last_failure: RefCell::default() };
+    pub fn start(
+        url: Uri,
+        authorities: Vec<CertificateDer<'static>>,
+        replicator: ActorSender<Event>,
+    ) -> io::Result<Self> {
+        let requester = || Requester {
+            url,
+            client: HttpClient::from_env(authorities),
+            replicator,
+            last_failure: RefCell::default(),
+        };
         start_tasks("watchdog", requester, async |requester, ()| requester.run().await).map(Self)
     }
 
@@ -39,12 +51,11 @@ impl Watchdog {
 }
 
 impl Requester {
-    /// Makes one request, and logs when its outcome changes. The service itself raises the alarm if it gets none.
+    /// Makes one request, and logs when its outcome changes.
     async fn run(&self) {
-        let failure = match timeout(REQUEST_MAX, self.get()).await {
-            Ok(result) => result.err().map(|error| with_causes(&*error)),
-            Err(_) => Some(format!("no answer within {REQUEST_MAX:?}")),
-        };
+        let silence = |_| Err((ServiceFailure::NoAnswer, format!("no answer within {REQUEST_MAX:?}")));
+        let (cause, failure) = timeout(REQUEST_MAX, self.get()).await.unwrap_or_else(silence).err().unzip();
+        self.replicator.do_send(Event::WatchdogAnswered(cause));
         if self.last_failure.replace(failure.clone()) != failure {
             match failure {
                 Some(why) => log::warn!("the request to `oncall.watchdog_url` failed: {why}"),
@@ -53,12 +64,20 @@ impl Requester {
         }
     }
 
-    async fn get(&self) -> Result<(), AnyError> {
-        let response = self.client.fetch(Request::get(&self.url).body(Full::default())?).await?;
-        if response.status().is_success() {
-            Ok(())
-        } else {
-            Err(format!("the service answers {}", response.status()).into())
-        }
+    /// A failure comes with details for the log.
+    async fn get(&self) -> Result<(), (ServiceFailure, String)> {
+        let request = Request::get(&self.url).body(Full::default()).expect("the URL is valid");
+        let response = self.client.fetch(request).await.map_err(|error| (failure_of(&error), with_causes(&*error)))?;
+        let status = response.status();
+        let failure = match status.as_u16() {
+            // Healthchecks answers so for an unknown check, which can never raise an alarm.
+            200 if response.body().starts_with(b"OK (not found)") => {
+                return Err((ServiceFailure::InvalidToken, "the service does not know this check".to_owned()));
+            }
+            200..300 => return Ok(()),
+            408 | 429 | 500.. => ServiceFailure::Broken,
+            _ => ServiceFailure::InvalidToken,
+        };
+        Err((failure, format!("the service answers {status}")))
     }
 }

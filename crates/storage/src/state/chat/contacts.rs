@@ -1,15 +1,16 @@
 //! Stores contacts and ringing pages in SQLite.
 
 use chat::{
-    AccountId, Contact, ContactMethod, ContactStorage, Contacts, Feature, Hex, Millis, PhoneKey, PhoneLedger,
-    PhonePage, RingingPage, ServiceId, StorageBase as _,
+    AccountId, Contact, ContactMethod, ContactStorage, Contacts, Feature, Hex, Millis, NtfyServer, NtfyServers,
+    PhoneKey, PhoneLedger, PhonePage, RingingPage, ServiceId, StorageBase as _,
 };
 
+use super::paging::{join, split};
 use crate::db;
 use crate::error::StorageError;
 use crate::number::Num;
 use crate::state::StateStore;
-use crate::state::tables::catalog::{CONTACTS, PHONE_LEDGER, RINGING_PAGES};
+use crate::state::tables::catalog::{CONTACTS, NTFY_SERVERS, PHONE_LEDGER, RINGING_PAGES};
 use crate::state::tables::rows::damaged;
 
 fn contacts(_: [u64; 1], [list, tests]: [&str; 2]) -> Option<Contacts> {
@@ -60,6 +61,20 @@ impl ContactStorage for StateStore {
     fn set_phone_ledger(&mut self, ledger: &PhoneLedger) -> Result<(), StorageError> {
         let PhoneLedger { key, day, member_tests, other_tests } = *ledger;
         PHONE_LEDGER.put(self.writer(), [0, day, member_tests, other_tests], [&Hex(&key.0).to_string()])
+    }
+
+    fn ntfy_servers(&self) -> Result<NtfyServers, StorageError> {
+        if !self.has_feature(Feature::Verdicts) {
+            return Ok(NtfyServers::default());
+        }
+        let mut rows = self.paging_rows(&NTFY_SERVERS, "", [], |_, [changes]| {
+            split(changes, |[since, hash]| (since, NtfyServer(hash)))
+        })?;
+        Ok(NtfyServers(rows.pop().unwrap_or_default()))
+    }
+
+    fn set_ntfy_servers(&mut self, servers: &NtfyServers) -> Result<(), StorageError> {
+        NTFY_SERVERS.put(self.writer(), [0], [&join(servers.0.iter().map(|(since, server)| [*since, server.0]))])
     }
 
     fn ringing_pages(&self) -> Result<Vec<(u64, RingingPage)>, StorageError> {

@@ -210,6 +210,14 @@ impl PagingStorage for StateStore {
         self.paging_rows(&INCIDENTS, &which, [Num::bound(room.0)], incident)
     }
 
+    fn most_paged_incident(&self, room: AccountId) -> Result<Option<Incident>, StorageError> {
+        let index = if self.has_feature(Feature::PageResults) { "triggered_incidents" } else { "room_incidents" };
+        let which = format!(
+            "INDEXED BY {index} WHERE room = ?1 AND acknowledged_by = 0 AND only_account = 0 ORDER BY steps DESC, id LIMIT 1"
+        );
+        Ok(self.paging_rows(&INCIDENTS, &which, [Num::bound(room.0)], incident)?.pop())
+    }
+
     fn incidents_count(&self, room: AccountId) -> Result<u64, StorageError> {
         let sql = "SELECT count(*) FROM incidents INDEXED BY room_incidents WHERE room = ?1";
         Ok(self.paging_number(sql, [Num::bound(room.0)])?.unwrap_or(0))

@@ -201,6 +201,9 @@ tables! {
     PHONE_LEDGER<4, 1> = table("phone_ledger", "n", &[ByRules])
         .since(Feature::Phones)
         .columns("n, day, member_tests, other_tests, key");
+    NTFY_SERVERS<1, 1> = table("ntfy_servers", "n", &[ByRules])
+        .since(Feature::Verdicts)
+        .columns("n, changes");
     RINGING_PAGES<2, 2> = table("ringing_pages", "id", &[ByRules])
         .since(Feature::Phones)
         .columns("id, sender, page, receipt");

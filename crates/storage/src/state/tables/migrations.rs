@@ -206,4 +206,8 @@ const MIGRATIONS: &[(Feature, &str)] = &[
         Feature::PageRetries,
         "CREATE INDEX failed_incidents ON incident_records (room) WHERE failures > 0 AND is_resolved = 0;",
     ),
+    (
+        Feature::Verdicts,
+        "CREATE TABLE ntfy_servers (n INTEGER PRIMARY KEY, changes TEXT NOT NULL, crc INTEGER NOT NULL) STRICT;",
+    ),
 ];

@@ -99,6 +99,7 @@ fn random_leader_entry(rng: &mut Rng, model: &MapMachine) -> Option<LeaderEntry>
             account: Some(AccountId(rng.u64(2..5))).filter(|_| rng.bool()),
             ways: PagingWay::ALL[..rng.usize(..3)].to_vec(),
             until: None,
+            warning: chat::Text::new("a|b").ok().filter(|_| rng.bool()),
         }),
         _ => LeaderRecord::Paged(AccountId(rng.u64(2..5)), steps?),
     };
@@ -139,9 +140,12 @@ fn compare_paging(model: &MapMachine, state: &StateStore) {
     let account = AccountId(2);
     let look_back = |wanted| same(Query::Paging(PagingQuery::LookBack { account, wanted, limit: 5, bytes_max: 9_999 }));
     same(Query::Paging(PagingQuery::Rooms { after: AccountId(0), limit: 9, names: ROOMS.map(name).into() }));
+    for room in ROOMS.iter().filter_map(|room| model.chat().account_id(&name(room)).ok()?) {
+        same(Query::Paging(PagingQuery::Unreached { room, method: chat::ContactMethod::Ntfy }));
+    }
     same(Query::Paging(PagingQuery::IncidentIds { account, scope: IncidentScope::All }));
-    same(Query::Paging(PagingQuery::Problems { rooms: Vec::new(), now: now(model) }));
-    same(Query::Paging(PagingQuery::Problems { rooms: ROOMS.map(name).into(), now: now(model) }));
+    same(Query::Paging(PagingQuery::Readiness { rooms: Vec::new(), now: now(model) }));
+    same(Query::Paging(PagingQuery::Readiness { rooms: ROOMS.map(name).into(), now: now(model) }));
     let ids = (0..=model.applied().0).chain([u64::MAX]).map(MessageId).collect();
     same(Query::Paging(PagingQuery::IncidentLines { account, ids, with_details: true, bytes_max: 400 }));
     for id in (0..=model.applied().0).map(MessageId) {

@@ -15,28 +15,29 @@ pub(super) mod command;
 mod ntfy;
 mod pushover;
 mod queue;
+mod service;
 mod signer;
 pub(super) mod web_push;
 
 use std::time::{Duration, Instant};
 
 use chat::{
-    AccountId, Answer, Command, Contact, ContactAnswer, ContactMethod, ContactQuery, Feature, Name, Outcome,
-    PageResult, PhoneEntry, PhoneKey, PhonePage, Query, ServiceFailure,
+    AccountId, Answer, Contact, ContactAnswer, ContactMethod, ContactQuery, Feature, Name, Outcome, PageResult,
+    PhoneEntry, PhoneKey, PhonePage,
 };
 
-use super::context::{Cx, PhoneTag, Tag};
+use super::context::{Cx, PhoneTag};
 use super::page::PageId;
-use crate::replica::events::Action;
-use crate::replica::fair_use::user::User;
-use crate::replica::tasks::{Consistency, TaskReply};
+use crate::replica::tasks::TaskReply;
 use crate::session::messages::{SessionId, Slot};
-use crate::wire::paging::{HealthReport, ServiceState};
+use crate::wire::paging::HealthReport;
 pub use calls::{Button, Call, CallAnswer, CallId, CallResult, Content, PhoneAction, PhoneEvent};
 use command::CommandChannel;
 use ntfy::Ntfy;
 pub(super) use pushover::PUSHOVER_PAUSE;
 use pushover::Pushover;
+pub(crate) use service::Requester;
+use service::{read, write};
 use signer::Signer;
 
 /// The connections to both services, with the subscription.
@@ -56,21 +57,13 @@ pub(crate) struct Channels {
     unwritten: Vec<PhoneEntry>,
     next_read: Option<Instant>,
     is_reading: bool,
+    /// Whether this replica led at the last tick, and whether the format let it log ntfy's server.
+    standing: (bool, bool),
     /// The results that the pager has yet to take.
     pub ended_pages: Vec<(PageId, ContactMethod, PageResult)>,
     /// The results that their sessions have yet to get.
     pub ended_tests: Vec<(SessionId, Slot, PageResult)>,
 }
-
-/// Who waits for the result of a page.
-#[derive(Debug)]
-pub(crate) enum Requester {
-    Pager(PageId),
-    Session(SessionId, Slot),
-}
-
-/// The pages that have ended at one service, each with its failure, if any.
-type EndedPages = Vec<(Requester, Option<ServiceFailure>)>;
 
 impl Channels {
     /// Sends a page or a test page through a service that this replica has.
@@ -123,6 +116,11 @@ impl Channels {
         if cx.paging_setups.own().services.is_empty() {
             return;
         }
+        // A new leader logs ntfy's server before any phone can be tested there.
+        let standing = (cx.is_active_leader(), cx.formats.allows(Feature::Verdicts));
+        if std::mem::replace(&mut self.standing, standing) != standing {
+            self.next_read = None;
+        }
         if !self.is_reading && self.next_read.is_none_or(|due| due <= at) {
             self.is_reading = true;
             self.next_read = Some(at + INTERVAL);
@@ -146,9 +144,12 @@ impl Channels {
             self.ntfy.on_tap_logged(page);
         }
         match (tag, reply) {
-            (_, TaskReply::Answer(Answer::Contacts(ContactAnswer::Ringing(Some(key), pages)), _)) => {
-                self.signer = Some(Signer { key, cluster: cx.node.cluster() });
-                self.pushover.follow(cx, pages);
+            (_, TaskReply::Answer(Answer::Contacts(ContactAnswer::Ringing(key, server, pages)), _)) => {
+                if let Some(key) = key {
+                    self.signer = Some(Signer { key, cluster: cx.node.cluster() });
+                    self.pushover.follow(cx, pages);
+                }
+                ntfy::record_server(cx, server);
             }
             (_, TaskReply::Answer(Answer::Contacts(ContactAnswer::PushoverUsers(phones)), _)) => {
                 self.pushover.probe(&phones, cx.now.at)
@@ -213,28 +214,6 @@ impl Channels {
             }
         }
     }
-}
-
-/// Returns how a service works for the leader, as far as this replica knows.
-fn state_at_leader(cx: &Cx<'_>, method: ContactMethod) -> ServiceState {
-    let Some(leader) = cx.cluster.reachable_leader() else { return ServiceState::Unknown };
-    match cx.paging_health.report_of(leader) {
-        Some(_) if !cx.paging_setups.has_service(leader, method) => ServiceState::Fails(ServiceFailure::NotSetUp),
-        Some(report) => report.state(method),
-        None => ServiceState::Unknown,
-    }
-}
-
-fn act(cx: &mut Cx<'_>, action: PhoneAction) {
-    cx.act(Action::Phone(Box::new(action)));
-}
-
-fn read(cx: &mut Cx<'_>, tag: PhoneTag, query: ContactQuery) {
-    cx.read(Tag::Phone(tag), Query::Contacts(query), Consistency::Local, User::Replica);
-}
-
-fn write(cx: &mut Cx<'_>, entry: PhoneEntry) {
-    cx.write(Tag::Phone(PhoneTag::Write(entry.clone())), &Command::Phone(Box::new(entry)));
 }
 
 fn find_recipient(cx: &mut Cx<'_>, account: AccountId, content: Content, only: Option<ContactMethod>) {

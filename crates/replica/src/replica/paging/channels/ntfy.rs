@@ -5,12 +5,15 @@ mod replies;
 
 use std::time::{Duration, Instant};
 
-use chat::{Contact, ContactMethod, ContactState, PhoneEntry, PhonePage, ServiceFailure, ServiceId};
+use chat::{
+    Command, Contact, ContactMethod, ContactState, Feature, NtfyServer, PhoneEntry, PhonePage, ServiceFailure,
+    ServiceId,
+};
 
 use super::calls::{Button, Call, CallId, CallResult, Content, PhoneAction};
 use super::queue::{CallQueue, Priority};
+use super::service::{EndedPages, Requester, act, state_at_leader, write};
 use super::signer::Signer;
-use super::{EndedPages, Requester, act, state_at_leader, write};
 use crate::replica::paging::context::{Cx, now};
 use crate::wire::paging::ServiceState;
 use quota::Quota;
@@ -224,6 +227,15 @@ impl Ntfy {
     fn call(&mut self, call: Call, priority: Priority, purpose: Purpose, now: Instant) {
         self.rested_at = Some((self.rested_at.unwrap_or(now).max(now) + INTERVAL).min(now + INTERVAL * BURST));
         self.queue.push(call, priority, purpose, now);
+    }
+}
+
+/// Has the leader log its server, unless that is the `logged` one.
+pub(super) fn record_server(cx: &mut Cx<'_>, logged: Option<NtfyServer>) {
+    let server = NtfyServer::at(&cx.paging_setups.own().ntfy_url);
+    let is_in_use = cx.is_active_leader() && cx.paging_setups.has_service(cx.id(), ContactMethod::Ntfy);
+    if is_in_use && logged != Some(server) && cx.require_feature(Feature::Verdicts) {
+        cx.write_unawaited(&Command::Phone(Box::new(PhoneEntry::Server(server))));
     }
 }
 

@@ -16,8 +16,8 @@ use plainsong_consensus::ReplicaId;
 
 use super::calls::{Call, CallAnswer, CallId, CallResult, Content, PhoneAction};
 use super::queue::{CallQueue, Priority};
+use super::service::{EndedPages, Requester, act, read, state_at_leader, write};
 use super::signer::Signer;
-use super::{EndedPages, Requester, act, read, state_at_leader, write};
 use crate::replica::paging::context::{Cx, PhoneTag, is_reachable, now};
 use crate::wire::paging::ServiceState;
 pub(crate) use receipts::PUSHOVER_PAUSE;

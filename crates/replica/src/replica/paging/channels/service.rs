@@ -1,0 +1,44 @@
+//! What the channels of ntfy and Pushover have in common.
+
+use chat::{Command, ContactMethod, ContactQuery, PhoneEntry, Query, ServiceFailure};
+
+use super::calls::PhoneAction;
+use crate::replica::events::Action;
+use crate::replica::fair_use::user::User;
+use crate::replica::paging::context::{Cx, PhoneTag, Tag};
+use crate::replica::paging::page::PageId;
+use crate::replica::tasks::Consistency;
+use crate::session::messages::{SessionId, Slot};
+use crate::wire::paging::ServiceState;
+
+/// Who waits for the result of a page.
+#[derive(Debug)]
+pub(crate) enum Requester {
+    Pager(PageId),
+    Session(SessionId, Slot),
+}
+
+/// The pages that have ended at one service, each with its failure, if any.
+pub(super) type EndedPages = Vec<(Requester, Option<ServiceFailure>)>;
+
+/// Returns how a service works for the leader, as far as this replica knows.
+pub(super) fn state_at_leader(cx: &Cx<'_>, method: ContactMethod) -> ServiceState {
+    let Some(leader) = cx.cluster.reachable_leader() else { return ServiceState::Unknown };
+    match cx.paging_health.report_of(leader) {
+        Some(_) if !cx.paging_setups.has_service(leader, method) => ServiceState::Fails(ServiceFailure::NotSetUp),
+        Some(report) => report.state(method),
+        None => ServiceState::Unknown,
+    }
+}
+
+pub(super) fn act(cx: &mut Cx<'_>, action: PhoneAction) {
+    cx.act(Action::Phone(Box::new(action)));
+}
+
+pub(super) fn read(cx: &mut Cx<'_>, tag: PhoneTag, query: ContactQuery) {
+    cx.read(Tag::Phone(tag), Query::Contacts(query), Consistency::Local, User::Replica);
+}
+
+pub(super) fn write(cx: &mut Cx<'_>, entry: PhoneEntry) {
+    cx.write(Tag::Phone(PhoneTag::Write(entry.clone())), &Command::Phone(Box::new(entry)));
+}
