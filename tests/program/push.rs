@@ -20,6 +20,12 @@ fn phones_are_paged_and_acknowledge_through_ntfy_and_pushover() {
 }
 
 #[test]
+#[ignore = "needs Node.js, ntfy, nginx and OpenSSL"]
+fn the_pager_outlasts_or_reports_the_faults_of_ntfy() {
+    run_tests(&mut Command::new("node"), "push", &["ntfy-faults.mjs"]);
+}
+
+#[test]
 #[ignore = "needs the previous release, Node.js and ntfy"]
 fn the_previous_release_is_upgraded_and_rolled_back_and_its_clients_keep_working() {
     run_tests(&mut Command::new("node"), "push", &["previous-release.mjs"]);

@@ -26,16 +26,25 @@ const INSTALLED = fileURLToPath(new URL('../../target/tmp/ntfy/bin/ntfy', import
 export async function runServer(command, config, readyUrl) {
   const cwd = mkdtempSync(join(tmpdir(), 'plainsong-server-'));
   writeFileSync(join(cwd, 'config.yml'), config);
-  const child = spawn('setpriv', ['--pdeathsig', 'KILL', ...command], { cwd, env: { PATH: process.env.PATH }, stdio: 'ignore' });
-  await until(`${command[0]} is ready`, () => {
+  const launch = () => spawn('setpriv', ['--pdeathsig', 'KILL', ...command], { cwd, env: { PATH: process.env.PATH }, stdio: 'ignore' });
+  let child = launch();
+  const awaitReady = () => until(`${command[0]} is ready`, () => {
     assert.equal(child.exitCode, null, `${command[0]} has ended, or is missing; run .ci/packages`);
     return fetch(readyUrl).then(({ ok }) => ok, () => false);
   });
-  async function stop() {
+  await awaitReady();
+  async function kill() {
     if (child.kill('SIGKILL')) await once(child, 'close');
+  }
+  async function startAgain() {
+    child = launch();
+    await awaitReady();
+  }
+  async function stop() {
+    await kill();
     rmSync(cwd, { recursive: true, force: true });
   }
-  return { child, stop };
+  return { freeze: () => child.kill('SIGSTOP'), kill, startAgain, stop };
 }
 
 /** Starts ntfy with its default limits. @param {object} [settings] are added to its config */

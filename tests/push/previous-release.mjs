@@ -17,6 +17,7 @@ import { PASSWORD, startCluster } from '../browser/cluster.mjs';
 import { Client } from './client.mjs';
 import { freePort } from './cluster.mjs';
 import { NtfyPhone, startNtfy } from './ntfy.mjs';
+import { awaitLine, passTest } from './phone-team.mjs';
 import { Pushover } from './pushover.mjs';
 import { RELEASED, RELEASED_FOLDER } from './released.mjs';
 import { WITHIN, until } from './wait.mjs';
@@ -58,11 +59,8 @@ async function startTeam(t, program) {
   /** Returns what a command prints, which must succeed. @param {string} program @param {string[]} args */
   const run = async (program, ...args) =>
     (await promisify(execFile)(program, ['--config', join(cluster.folder, 'config.yaml'), ...args], { timeout: WITHIN })).stdout;
-  return { cluster, pushover, phone, open, run };
+  return { cluster, ntfy, pushover, phone, open, run };
 }
-
-/** @param {Client} client @param {string} request @param {RegExp} pattern */
-const awaitLine = (client, request, pattern) => until(`${request} shows ${pattern}`, async () => (await client.lines(request)).some((line) => pattern.test(line)));
 
 /** Restarts a replica with a program, and lets it lead. @param {Team} team @param {Replica} replica @param {string} program */
 async function install({ cluster, run }, replica, program) {
@@ -147,6 +145,7 @@ function startReleased(t, { cluster }, ...command) {
 describe('the previous release', { concurrency: 2 }, () => {
   it('is upgraded while phones ring, and its pages are acknowledged afterwards', async (t) => {
     const team = await startTeam(t, RELEASED);
+    await passTest(await team.open('login|anna'), team.phone);
     const [first, second] = [await ring(team, '#ops'), await ring(team, '#db')];
     for (const replica of team.cluster.replicas) {
       await install(team, replica, TODAY);
@@ -154,19 +153,21 @@ describe('the previous release', { concurrency: 2 }, () => {
       if (replica.id === 1) for (const line of [`end|${room}`, 'delete']) await owner.ok(line);
       if (replica.id === 2) await checkStatesAgree(team);
     }
-    assert.deepEqual([first.message.isCancelled, second.message.isCancelled, team.phone.pages.length], [false, false, 2]);
+    assert.deepEqual([first.message.isCancelled, second.message.isCancelled, team.phone.pages.length], [false, false, 3]);
     await team.phone.tap(first.note);
     second.message.acknowledgedBy = second.message.fields.user;
     const anna = await team.open('login|anna');
     for (const { id } of [first, second]) await awaitLine(anna, `incidents|${id}|details`, /^incident\|.*acknowledged\|anna/);
     await until('the ringing stops', () => first.message.isCancelled);
+    await until("ntfy's server is logged", async () => /phone\|server/.test(await team.run(TODAY, 'log', '--id', '1')));
+    await awaitLine(anna, 'contact|#db', /^reach\|anna\|ntfy,pushover\|ntfy$/);
     assert.deepEqual(team.pushover.faults, []);
   });
 
   it('is installed again, and continues with what the new build has written', async (t) => {
     const team = await startTeam(t, RELEASED);
-    // Leave one replica out here as soon as these requests enable a new format.
-    const upgraded = team.cluster.replicas;
+    // With all replicas upgraded, a cluster that pages would enable a new format.
+    const upgraded = team.cluster.replicas.slice(1);
     for (const replica of upgraded) await install(team, replica, TODAY);
     const { incident } = await useReleasedFeatures(team, 'during', ['anna']);
     const page = await ring(team, '#ops');
@@ -224,6 +225,13 @@ describe('the previous release', { concurrency: 2 }, () => {
     await irc.ask('INCIDENTS #ops\r\n', /the site is down/);
     socket.write(`RESOLVE ${id}\r\n`);
     await terminal.shows(/bob resolved/);
+
+    // A retry has a result, but no step.
+    await watcher.ok('contact|remove|pushover');
+    await team.ntfy.kill();
+    await terminal.ask('/page the queue is full\r', /page to anna failed/);
+    await team.ntfy.startAgain();
+    await terminal.shows(/page sent to anna/);
     assert.doesNotMatch(terminal.everything(), /\w\|[#\w]+\|/, 'the terminal shows a line that it does not understand');
   });
 });

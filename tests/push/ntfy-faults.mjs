@@ -1,0 +1,147 @@
+// @ts-check
+// A real ntfy server that restarts, moves, stands behind nginx, or refuses the replicas.
+// Holds: After an outage of ntfy or Pushover of up to 30 seconds, a phone rings within 15 seconds.
+// Holds: A listed room that cannot page fails the checks within two minutes, before any alert needs it.
+
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, it } from 'node:test';
+
+import { PASSWORD } from '../browser/cluster.mjs';
+import { authority } from './certificates.mjs';
+import { Client } from './client.mjs';
+import { command, freePort } from './cluster.mjs';
+import { NtfyPhone, runServer, startNtfy } from './ntfy.mjs';
+import { awaitLine, closedNtfy, passTest, startTeam } from './phone-team.mjs';
+import { newKey } from './pushover.mjs';
+import { until } from './wait.mjs';
+
+/** @typedef {import('./cluster.mjs').Cluster} Cluster */
+
+/** @param {Cluster} cluster */
+const health = ({ replicas }) => fetch(`http://127.0.0.1:${replicas[0].web}/health/paging`);
+
+/** Waits until the checks fail, and only those with the secret give this cause. @param {Cluster} cluster @param {RegExp} cause */
+async function awaitProblem(cluster, cause) {
+  const config = join(cluster.folder, 'config.yaml');
+  await until(`status says ${cause}`, async () => cause.test((await command(config, ['status'])).text));
+  for (const args of [['status', '--check'], ['check-config', '--online']]) {
+    const { code, text } = await command(config, args);
+    assert.equal(code, 1, text);
+    assert.match(text, cause);
+  }
+  const response = await health(cluster);
+  assert.deepEqual([response.status, /#ops|anna|ntfy/.test(await response.text())], [503, false]);
+}
+
+/** @param {Cluster} cluster @param {Client} member */
+async function awaitReady(cluster, member) {
+  await until('the room is ready', async () => (await member.ok('contact|#ops|verdict'))[2] === 'ready');
+  assert.equal((await health(cluster)).status, 200);
+}
+
+/** Restarts the cluster with its changed settings, and returns a new connection of anna. @param {import('node:test').TestContext} t @param {Cluster} cluster */
+async function restart(t, cluster) {
+  await cluster.restart();
+  const anna = await Client.connect(cluster.replicas[0].port);
+  t.after(() => anna.close());
+  await anna.ok(`login|anna|${PASSWORD}`);
+  return anna;
+}
+
+describe('faults of ntfy', { concurrency: 3 }, () => {
+  it('a restart delays a page only briefly, and the person on call gets it', async (t) => {
+    const { anna, ntfy, add, addTopic, page, reaches } = await startTeam(t, { replicas: 3 });
+    const topics = [await addTopic(anna), await addTopic(await add('bob'))].map(({ topic }) => topic);
+    await anna.ok('set|#ops|rotation|anna,bob');
+    await ntfy.kill();
+    const id = await page('', 'disk');
+    await reaches(id, /bob\|failed/);
+    await ntfy.startAgain();
+    const back = Date.now();
+    const [first, backup] = topics.map((topic) => new NtfyPhone(ntfy.url, topic));
+    const note = await first.awaitNote('disk');
+    assert.ok(Date.now() - back < 15_000);
+    await reaches(id, /anna\|accepted/);
+    await first.tap(note);
+    await reaches(id, /acknowledged\|anna/);
+    assert.deepEqual([first.pages.length, backup.pages.length], [1, 0]);
+  });
+
+  it('a tap counts behind an nginx that buffers the subscription', async (t) => {
+    const address = `127.0.0.1:${await freePort()}`;
+    const { anna, ntfy, addTopic, page, reaches } = await startTeam(t, { ntfyUrl: `http://${address}` });
+    const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((kind) => `${kind}_temp_path ${kind};`).join(' ');
+    const site = `server { listen ${address}; location / { proxy_pass ${ntfy.url}; } }`;
+    const config = `daemon off; master_process off; pid pid; events {} http { access_log off; ${paths} ${site} }`;
+    t.after((await runServer(['nginx', '-p', '.', '-c', 'config.yml', '-e', 'errors'], config, `http://${address}/v1/health`)).stop);
+    const phone = await addTopic(anna);
+    const id = await page('', 'disk');
+    await phone.tap(await phone.awaitNote('disk'));
+    await reaches(id, /acknowledged\|anna/);
+  });
+
+  it('an untrusted certificate is named before any page, and `tls.ca` repairs it', async (t) => {
+    const folder = mkdtempSync(join(tmpdir(), 'plainsong-authority-'));
+    t.after(() => rmSync(folder, { recursive: true }));
+    const own = await authority(folder, 'own');
+    const address = `127.0.0.1:${await freePort()}`;
+    for (const [name, text] of Object.entries(await own.issue('IP:127.0.0.1'))) writeFileSync(join(folder, name), text);
+    const ntfySettings = { 'listen-https': address, 'key-file': join(folder, 'key'), 'cert-file': join(folder, 'cert') };
+    const { anna, cluster, oncall, addTopic } = await startTeam(t, { ntfySettings, ntfyUrl: `https://${address}` });
+    const phone = await addTopic(anna);
+    await awaitProblem(cluster, /#ops cannot page: the ntfy certificate is not trusted.*`tls.ca`/);
+    cluster.more = { oncall, tls: { ca: own.file } };
+    const again = await restart(t, cluster);
+    await again.ok('trigger|#ops|||disk');
+    await phone.awaitNote('disk');
+    await awaitReady(cluster, again);
+  });
+
+  it('a refused token is named before any page, and a new one delivers the page that has failed', async (t) => {
+    const options = closedNtfy();
+    const { anna, cluster, addTopic, page, reaches } = await startTeam(t, options);
+    const phone = await addTopic(anna);
+    await awaitReady(cluster, anna);
+    const file = join(cluster.folder, 'ntfy-token');
+    writeFileSync(file, `tk_${newKey().slice(1)}`);
+    await awaitProblem(cluster, /#ops cannot page: .*ntfy token.*`oncall.ntfy.token_file`/);
+    await reaches(await page('', 'disk'), /failed/);
+    writeFileSync(file, options.ntfyToken);
+    await phone.awaitNote('disk');
+    await awaitReady(cluster, anna);
+  });
+
+  it('a phone counts as tested only at the server where it was tested', async (t) => {
+    const { anna, cluster, ntfy, oncall, addTopic } = await startTeam(t);
+    const other = await startNtfy();
+    t.after(other.stop);
+    const phone = await addTopic(anna);
+    await passTest(anna, phone);
+    /** @param {string} url @param {string} tested */
+    const moveTo = async (url, tested) => {
+      oncall.ntfy.url = url;
+      const client = await restart(t, cluster);
+      await awaitLine(client, 'contact|#ops', new RegExp(`^reach\\|anna\\|ntfy\\|${tested}$`));
+      return client;
+    };
+    await moveTo(other.url, '');
+    await awaitProblem(cluster, /#ops cannot page: `oncall.ntfy.url` has changed since anna set up ntfy/);
+    await awaitReady(cluster, await moveTo(`${ntfy.url}/`, 'ntfy'));
+    const again = await moveTo(other.url, '');
+    await passTest(again, new NtfyPhone(other.url, phone.topic));
+    await awaitReady(cluster, again);
+  });
+
+  it('an unanswered incident leaves some of the quota to a new one', async (t) => {
+    const { anna, addTopic, page, reaches } = await startTeam(t, { ntfySettings: { 'visitor-message-daily-limit': 10 } });
+    const phone = await addTopic(anna);
+    await anna.ok('set|#ops|escalate|1s');
+    await reaches(await page('', 'old'), /quota is kept for new incidents/);
+    const id = await page('', 'new');
+    await phone.tap(await until('the new incident rings', () => phone.pages.find(({ title, message }) => /2 incidents|new/.test(title + message))));
+    await reaches(id, /acknowledged\|anna/);
+  });
+});
