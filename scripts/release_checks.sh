@@ -20,6 +20,7 @@ on-call-seeds  10,000 fresh seeds with on-call paging
 properties     the property tests, with fresh cases
 fuzz           five minutes for each parser; needs a nightly toolchain and cargo-fuzz
 drills         all fault drills
+pager-soak     two soaks of the pager, with a real Alertmanager and ntfy
 siege          all attacks by hostile clients'
 SEEDS=10000
 SEEDS_PER_BATCH=1000
@@ -36,6 +37,7 @@ run_part() {
     properties) PROPTEST_RNG_SEED=$(first_seed "$1") PROPTEST_CASES=1024 cargo test --locked --lib --no-fail-fast ;;
     fuzz) scripts/fuzz.sh 300 ;;
     drills) .ci/packages tests && run_drills ;;
+    pager-soak) .ci/packages tests && cargo build --locked --profile dist && soak_pager "$1" 0 && soak_pager "$1" 1 ;;
     siege) cargo build --locked --profile dist && cargo run --locked --profile dist -p lab --bin measure -- siege ;;
     *) fail "the part $1 has no command" ;;
   esac
@@ -59,6 +61,10 @@ simulate() {
 
 simulate_batch() {
   cargo run --locked --release -p lab --bin sim -- --from "$1" --seeds $SEEDS_PER_BATCH "${@:3}" && touch "$results/$2/$1.passed"
+}
+
+soak_pager() {
+  cargo run --locked --profile dist -p lab --bin measure -- pager-soak --seed $(($(first_seed "$1") + $2))
 }
 
 run_drills() {

@@ -24,6 +24,7 @@ mod load;
 mod look_back;
 mod oncall;
 mod page_delay;
+mod pager_soak;
 mod proc;
 mod resources;
 mod siege;
@@ -79,6 +80,8 @@ enum What {
     Oncall(oncall::Args),
     /// The time from an alert's POST to the start of its page: healthy, with the leader killed, and with a leader that cannot send.
     PageDelay(page_delay::Args),
+    /// Alerts through a real Alertmanager and ntfy, while replicas and ntfy are killed and frozen; fails if one is lost, late or undone.
+    PagerSoak(pager_soak::Args),
     /// Requests in a large room, and of an account in many rooms.
     Rooms(stores::Rooms),
     /// How fast log and state store messages, and the time of a `history`. The files are kept, for `plainsong verify`.
@@ -111,6 +114,7 @@ fn main() -> anyhow::Result<()> {
         What::LookBack(args) => look_back::run(&args),
         What::Oncall(args) => oncall::run(&args),
         What::PageDelay(args) => page_delay::run(&args),
+        What::PagerSoak(args) => pager_soak::run(&args),
         What::Rooms(args) => stores::rooms(&args),
         What::Storage(args) => stores::storage(&args),
         What::Tls(args) => tls::run(&args),

@@ -1,0 +1,114 @@
+//! Sends alerts through a real Alertmanager, three replicas and a real ntfy to a simulated phone, while replicas and ntfy are killed and
+//! frozen. [`tally`] defines what is counted.
+//!
+//! Each alert fires until its page has been acknowledged, and a while longer. Some fire again soon after their resolve. Half use the
+//! manual's recipe for webhooks, and half that for PagerDuty's templates.
+
+mod faults;
+mod monitor;
+mod phone;
+mod programs;
+mod tally;
+
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread;
+use std::time::{Duration, SystemTime};
+
+use anyhow::{Context as _, ensure};
+use chat::Millis;
+use drill::{Cluster, ClusterOptions, Host};
+use fastrand::Rng;
+
+use super::{ANSWER_WAIT, binary};
+use programs::Program;
+
+#[derive(clap::Args)]
+pub struct Args {
+    /// How many alerts fire.
+    #[arg(long, default_value_t = 320, value_parser = clap::value_parser!(u32).range(1..=1_000))]
+    alerts: u32,
+    /// How many faults are injected. Each takes about 25 seconds with its pause.
+    #[arg(long, default_value_t = 32, value_parser = clap::value_parser!(u32).range(1..=200))]
+    faults: u32,
+    /// Chooses the faults and their lengths; by default a random one.
+    #[arg(long)]
+    seed: Option<u64>,
+    /// The ntfy server. `.ci/packages` installs it at the default.
+    #[arg(long, default_value = "target/tmp/ntfy/bin/ntfy")]
+    ntfy: PathBuf,
+    /// Alertmanager.
+    #[arg(long, default_value = "prometheus-alertmanager")]
+    alertmanager: PathBuf,
+}
+
+const REPLICAS: u16 = 3;
+/// Every second room gets its alerts as PagerDuty events.
+const ROOMS: [&str; 4] = ["hook1", "event1", "hook2", "event2"];
+const ROTATION: [&str; 2] = ["anna", "bob"];
+const ESCALATE: Duration = Duration::from_secs(60);
+/// The time limit for a request to a program that may be frozen.
+const REQUEST_MAX: Duration = Duration::from_secs(1);
+
+pub fn run(args: &Args) -> anyhow::Result<()> {
+    let seed = args.seed.unwrap_or_else(|| fastrand::u64(..1_000_000));
+    let mut rng = Rng::with_seed(seed);
+    let plan = faults::plan(args.faults, &mut rng);
+    let length: Duration = plan.iter().map(|fault| fault.pause + fault.length).sum();
+    println!("seed {seed}: the faults take {} s", length.as_secs());
+
+    let mut ntfy = Program::ntfy(&args.ntfy)?;
+    let rooms = ROOMS.map(|room| format!("#{room}"));
+    let extra = format!("oncall: {{ rooms: {rooms:?}, ntfy: {{ url: 'http://{}' }} }}", ntfy.address);
+    let options = ClusterOptions { replicas: REPLICAS, extra };
+    let mut cluster =
+        Cluster::start_on(&binary()?, &options, &Host::loopback(REPLICAS), |cluster| cluster.add_ports("web_port"))?;
+    let (topics, keys) = create_team(&cluster)?;
+    let alertmanager = Program::alertmanager(&args.alertmanager, &cluster, &keys)?;
+
+    let monitor = monitor::Monitor::new(alertmanager.address, cluster.addresses(&cluster.ids()), rng.fork());
+    let phone = phone::Phone::new(ntfy.address, &topics, rng.fork());
+    let is_over = AtomicBool::new(false);
+    let (outages, alerts, pages) = thread::scope(|scope| {
+        let alerts = scope.spawn(|| monitor.run(args.alerts, length));
+        let pages = scope.spawn(|| phone.run(&is_over));
+        let outages = faults::inject(&plan, &mut cluster, &mut ntfy);
+        let alerts = alerts.join();
+        is_over.store(true, Ordering::Relaxed);
+        (outages, alerts.expect("the monitor does not panic"), pages.join().expect("the phone does not panic"))
+    });
+    let tally = tally::count(&alerts?, &tally::read_incidents(&cluster)?, &pages, &outages?);
+    println!("pager_soak|seed={seed}|alerts={}|faults={}|{tally}", args.alerts, args.faults);
+    ensure!(tally.is_clean(), "the pager has failed; the replicas' files are in {}", cluster.keep_files().display());
+    Ok(())
+}
+
+/// Returns the topic of each person, and the page key of each room.
+fn create_team(cluster: &Cluster) -> anyhow::Result<(Vec<String>, Vec<String>)> {
+    let mut client = cluster.connect(cluster.await_leader()?, ANSWER_WAIT)?;
+    let mut ask = |request: &str| {
+        let reply = client.request_ok(request)?;
+        reply.last.rsplit('|').next().map(str::to_owned).context("a reply has a field")
+    };
+    let mut topics = Vec::new();
+    for name in ROTATION {
+        ask(&format!("create|{name}"))?;
+        topics.push(ask("contact|ntfy")?);
+        for room in ROOMS {
+            ask(&format!("join|#{room}"))?;
+        }
+    }
+    ask(&format!("login|{}", ROTATION[0]))?;
+    let mut keys = Vec::new();
+    for room in ROOMS {
+        ask(&format!("set|#{room}|rotation|{}", ROTATION.join(",")))?;
+        ask(&format!("set|#{room}|escalate|{}s", ESCALATE.as_secs()))?;
+        keys.push(ask(&format!("integration|#{room}|create|page|alertmanager-{room}"))?);
+    }
+    Ok((topics, keys))
+}
+
+/// Returns the time in Unix milliseconds, which is also the replicas' time.
+fn now() -> u64 {
+    Millis::from_system_time(SystemTime::now()).0
+}

@@ -1,0 +1,108 @@
+//! Plays Prometheus: it fires alerts at Alertmanager, and ends them once they are acknowledged.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use chat::Millis;
+use drill::{LineClient, pass, wait_until};
+use fastrand::Rng;
+use serde_json::json;
+
+use super::programs::request;
+use super::{ANSWER_WAIT, REQUEST_MAX, ROOMS, ROTATION, now};
+
+const INTERVAL: Duration = Duration::from_millis(500);
+/// An alert that is not acknowledged ends after this many milliseconds.
+const FIRING_MILLIS_MAX: u64 = 180_000;
+/// The milliseconds after the last end in which Alertmanager delivers what is left.
+const SETTLE_MILLIS: u64 = 25_000;
+
+/// One time that a rule fires. Its number is its position among all, and is in its summary.
+pub struct Alert {
+    rule: usize,
+    pub fired: u64,
+    pub ended: Option<u64>,
+    end_due: Option<u64>,
+    is_resolved: bool,
+}
+
+pub struct Monitor {
+    alertmanager: SocketAddr,
+    /// The first has answered last.
+    replicas: Vec<SocketAddr>,
+    rng: Rng,
+    alerts: Vec<Alert>,
+    /// The rules whose incidents are resolved, with the latest last.
+    quiet_rules: Vec<usize>,
+}
+
+/// Returns the number of the alert in an incident's text.
+pub fn number_in(text: &str) -> Option<usize> {
+    text.split_once("soak-")?.1.split_once('-')?.0.parse().ok()
+}
+
+impl Monitor {
+    pub fn new(alertmanager: SocketAddr, replicas: Vec<SocketAddr>, rng: Rng) -> Self {
+        Self { alertmanager, replicas, rng, alerts: Vec::new(), quiet_rules: Vec::new() }
+    }
+
+    /// Fires `count` alerts evenly over `length`, and returns when all have ended.
+    pub fn run(mut self, count: u32, length: Duration) -> anyhow::Result<Vec<Alert>> {
+        let start = now();
+        let mut due = (0..count).map(|number| start + (length * number / count).as_millis() as u64).peekable();
+        while due.peek().is_some()
+            || self.alerts.iter().any(|alert| alert.ended.is_none_or(|end| now() < end + SETTLE_MILLIS))
+        {
+            while due.next_if(|time| *time <= now()).is_some() {
+                let number = self.alerts.len();
+                let rule = self.quiet_rules.pop_if(|_| self.rng.bool()).unwrap_or(number);
+                self.alerts.push(Alert { rule, fired: now(), ended: None, end_due: None, is_resolved: false });
+                self.post(number)?;
+            }
+            self.follow_incidents();
+            for number in 0..self.alerts.len() {
+                let alert = &mut self.alerts[number];
+                if alert.ended.is_none() && alert.end_due.unwrap_or(alert.fired + FIRING_MILLIS_MAX) <= now() {
+                    alert.ended = Some(now());
+                    self.post(number)?;
+                }
+            }
+            pass(INTERVAL);
+        }
+        Ok(self.alerts)
+    }
+
+    fn follow_incidents(&mut self) {
+        let listed = LineClient::visit(self.replicas[0], ROTATION[0], REQUEST_MAX)
+            .and_then(|mut client| client.request_ok("incidents"));
+        let Ok(listed) = listed else { return self.replicas.rotate_left(1) };
+        let states = listed.data.iter().filter_map(|line| Some((number_in(line)?, line.split('|').nth(3)?)));
+        let states = BTreeMap::from_iter(states);
+        for (number, alert) in self.alerts.iter_mut().enumerate() {
+            match states.get(&number) {
+                Some(&"acknowledged") if alert.end_due.is_none() => {
+                    alert.end_due = Some(now() + self.rng.u64(..20_000))
+                }
+                None if alert.ended.is_some() && !alert.is_resolved => {
+                    alert.is_resolved = true;
+                    self.quiet_rules.push(alert.rule);
+                }
+                _ => {}
+            }
+        }
+    }
+
+    fn post(&self, number: usize) -> anyhow::Result<()> {
+        let Alert { rule, fired, ended, .. } = self.alerts[number];
+        let body = json!([{
+            "labels": { "alertname": format!("Rule{rule}"), "room": ROOMS[rule % ROOMS.len()] },
+            "annotations": { "summary": format!("soak-{number}-down") },
+            "startsAt": Millis(fired).to_string(),
+            "endsAt": ended.map(|time| Millis(time).to_string()),
+        }]);
+        let post = || request(self.alertmanager, "POST /api/v2/alerts", &body.to_string()).ok();
+        wait_until("Alertmanager takes an alert", ANSWER_WAIT, post)?;
+        Ok(())
+    }
+}

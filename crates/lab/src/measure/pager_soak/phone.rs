@@ -1,0 +1,74 @@
+//! The phones of the rotation. Each page is tapped within a few seconds, and again until ntfy has taken the tap.
+
+use std::collections::BTreeSet;
+use std::net::SocketAddr;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use chat::{MessageId, PhonePage};
+use drill::pass;
+use fastrand::Rng;
+use serde_json::Value;
+
+use super::now;
+use super::programs::request;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+
+pub struct Phone {
+    ntfy: SocketAddr,
+    poll: String,
+    rng: Rng,
+}
+
+pub struct Page {
+    pub arrived: u64,
+    pub tapped: Option<u64>,
+    named: PhonePage,
+    tap_due: u64,
+    /// The request and the body of its button.
+    button: (String, String),
+}
+
+impl Page {
+    pub fn covers(&self, incident: MessageId) -> bool {
+        self.named.incidents.iter().any(|ids| (ids.from..=ids.to).contains(&incident))
+    }
+}
+
+impl Phone {
+    pub fn new(ntfy: SocketAddr, topics: &[String], rng: Rng) -> Self {
+        Self { ntfy, poll: format!("GET /{}/json?poll=1&since=1m", topics.join(",")), rng }
+    }
+
+    /// Returns the pages in the order of their arrival.
+    pub fn run(mut self, is_over: &AtomicBool) -> Vec<Page> {
+        let mut seen = BTreeSet::new();
+        let mut pages = Vec::new();
+        while !is_over.load(Ordering::Relaxed) {
+            pass(POLL_INTERVAL);
+            let Ok(lines) = request(self.ntfy, &self.poll, "") else { continue };
+            pages.extend(
+                lines.lines().filter(|line| seen.insert((*line).to_owned())).filter_map(|line| self.parse(line)),
+            );
+            for page in pages.iter_mut().filter(|page| page.tapped.is_none() && page.tap_due <= now()) {
+                page.tapped = request(self.ntfy, &page.button.0, &page.button.1).ok().map(|_| now());
+            }
+        }
+        pages
+    }
+
+    fn parse(&mut self, line: &str) -> Option<Page> {
+        let message: Value = serde_json::from_str(line).ok()?;
+        let action = &message["actions"][0];
+        let token = action["body"].as_str()?;
+        let (_, topic) = action["url"].as_str()?.rsplit_once('/')?;
+        Some(Page {
+            arrived: now(),
+            tapped: None,
+            named: PhonePage::parse(token.split_once('~')?.0)?,
+            tap_due: now() + self.rng.u64(..4_000),
+            button: (format!("POST /{topic}"), token.to_owned()),
+        })
+    }
+}

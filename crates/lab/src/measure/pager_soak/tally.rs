@@ -1,0 +1,119 @@
+//! Compares the alerts with their incidents and pages.
+//!
+//! | count | an alert |
+//! |---|---|
+//! | `lost` | that no page covered |
+//! | `late` | whose page did not come within 15 s plus the bundling pause, while a majority and ntfy were there |
+//! | `revived` | that has a second incident, or one that is unresolved at the end |
+//! | `false_resolves` | whose incident was resolved while it fired |
+//! | `lost_taps` | whose tap did not count within 15 s, while a majority and ntfy were there |
+
+use std::fmt;
+use std::ops::Range;
+use std::time::Duration;
+
+use anyhow::{Context as _, ensure};
+use chat::{MessageId, Millis};
+use drill::{Cluster, LineClient};
+
+use super::monitor::{Alert, number_in};
+use super::phone::Page;
+use super::{ANSWER_WAIT, ESCALATE, ROOMS, ROTATION};
+use crate::times::Times;
+
+const RECOVERY_MAX: Duration = Duration::from_secs(15);
+const NAMES: [&str; 5] = ["lost", "late", "revived", "false_resolves", "lost_taps"];
+
+#[derive(Debug)]
+pub struct Incident {
+    id: MessageId,
+    alert: usize,
+    acknowledged: Option<u64>,
+    resolved: Option<u64>,
+}
+
+pub struct Tally {
+    /// In the order of [`NAMES`].
+    counts: [usize; NAMES.len()],
+    /// How long each alert has waited for its page, as `late` measures it.
+    waits: Times,
+}
+
+impl Tally {
+    pub fn is_clean(&self) -> bool {
+        self.counts.iter().all(|count| *count == 0)
+    }
+}
+
+impl fmt::Display for Tally {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for (name, count) in NAMES.iter().zip(self.counts) {
+            write!(f, "{name}={count}|")?;
+        }
+        write!(f, "{}", self.waits)
+    }
+}
+
+/// Returns all incidents, oldest first.
+pub fn read_incidents(cluster: &Cluster) -> anyhow::Result<Vec<Incident>> {
+    let mut client = LineClient::visit(cluster.address(cluster.await_leader()?), ROTATION[0], ANSWER_WAIT)?;
+    let mut lines = Vec::new();
+    for room in ROOMS {
+        let reply = client.request_ok(&format!("incidents|#{room}|resolved|2000-01-01|2200-01-01"))?;
+        ensure!(reply.last.ends_with('|'), "#{room} has more incidents than one reply lists");
+        lines.extend(reply.data);
+    }
+    for line in client.request_ok("incidents")?.data {
+        let id = line.split('|').nth(1).context("an incident has an id")?;
+        lines.push(client.request_ok(&format!("incidents|{id}|timeline"))?.data.swap_remove(0));
+    }
+    let mut incidents = Vec::new();
+    for line in lines {
+        let fields = Vec::from_iter(line.split('|'));
+        let [acknowledged, resolved] = [6, 8].map(|at| Millis::parse(fields[at]).map(|time| time.0));
+        let alert = number_in(&line).with_context(|| format!("no alert has caused {line}"))?;
+        incidents.push(Incident { id: MessageId(fields[1].parse()?), alert, acknowledged, resolved });
+    }
+    incidents.sort_by_key(|incident| incident.id);
+    Ok(incidents)
+}
+
+/// Counts the failures, and prints each.
+pub fn count(alerts: &[Alert], incidents: &[Incident], pages: &[Page], outages: &[Range<u64>]) -> Tally {
+    let mut tally = Tally { counts: Default::default(), waits: Times(Vec::new()) };
+    for (number, alert) in alerts.iter().enumerate() {
+        let own = Vec::from_iter(incidents.iter().filter(|incident| incident.alert == number));
+        let pages = || pages.iter().filter(|page| own.iter().any(|incident| page.covers(incident.id)));
+        let wait = pages().next().map(|page| longest_without(outages, alert.fired..page.arrived));
+        let is_tap_lost =
+            |tapped| own[0].acknowledged.is_none_or(|time| longest_without(outages, tapped..time) > RECOVERY_MAX);
+        let failures = [
+            wait.is_none(),
+            wait.is_some_and(|wait| wait > RECOVERY_MAX + ESCALATE / 5),
+            own.len() > 1 || own.iter().any(|incident| incident.resolved.is_none()),
+            own.iter().any(|incident| incident.resolved.is_some() && incident.resolved < alert.ended),
+            pages().filter_map(|page| page.tapped).min().is_some_and(is_tap_lost),
+        ];
+        for kind in (0..NAMES.len()).filter(|kind| failures[*kind]) {
+            tally.counts[kind] += 1;
+            println!(
+                "{}: alert {number}, which fired at {} and waited {wait:?}: {own:?}",
+                NAMES[kind],
+                Millis(alert.fired)
+            );
+        }
+        tally.waits.0.extend(wait);
+    }
+    tally
+}
+
+/// Returns the longest part of `period` that lies between the outages.
+fn longest_without(outages: &[Range<u64>], period: Range<u64>) -> Duration {
+    let mut from = period.start;
+    let mut longest = 0;
+    for outage in outages.iter().filter(|outage| outage.start < period.end) {
+        longest = longest.max(outage.start.saturating_sub(from));
+        from = from.max(outage.end);
+    }
+    Duration::from_millis(longest.max(period.end.saturating_sub(from)))
+}
