@@ -209,14 +209,13 @@ groups:
           summary: '{{ printf "%.1f" $value }} messages a second are refused'
           description: clients get the reason with each refusal. Look at the output of your scripts, and at `limits` in the config.
 
-      # The last page in one of `oncall.rooms` has failed, a replica cannot run `oncall.command`, or the replicas' `oncall` settings
-      # differ. Send this alert to a receiver outside Plainsong.
+      # One of `oncall.rooms` cannot page now; docs/reference/pager.md lists the causes. Send this alert to a receiver outside Plainsong.
       - alert: PlainsongPagingBroken
         expr: max by (job) (plainsong_paging_problems) > 0
         labels: { severity: critical }
         annotations:
           summary: paging is broken in {{ $labels.job }}, so people on call may not be woken
-          description: "`plainsong status` names the problem. Repair it, then send a test page."
+          description: "`plainsong status` on one of the hosts names the cause and a remedy. Repair it, then send a test page."
 
       # This counts pages in any room, also those to a person who cannot be reached, for example because no device has notifications
       # turned on. It reports a failure even if the next person was then paged successfully.
