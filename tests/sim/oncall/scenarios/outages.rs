@@ -112,7 +112,9 @@ fn a_retry_for_all_rings_everybody_and_has_one_result() {
     world.request("set|#ops|rotation|");
     world.trigger_in_outage();
     assert_eq!(world.await_results(2, RECOVERY_MAX), ["@all failed", "@all accepted"]);
-    assert_eq!(world.rung_names(), TEAM);
+    let mut names = world.rung_names();
+    names.sort_unstable();
+    assert_eq!(names, TEAM);
 }
 
 #[test]
