@@ -226,12 +226,13 @@ describe('the previous release', { concurrency: 2 }, () => {
     socket.write(`RESOLVE ${id}\r\n`);
     await terminal.shows(/bob resolved/);
 
-    // A retry has a result, but no step.
+    // A retry has a result, but no step. In #ops, the page would first wait for the bundling pause.
+    await terminal.ask('/to #db\r', /anna to #db/);
     await watcher.ok('contact|remove|pushover');
     await team.ntfy.kill();
-    await terminal.ask('/page the queue is full\r', /page to anna failed/);
+    await terminal.ask('/page the queue is full\r', /the page to you failed/);
     await team.ntfy.startAgain();
-    await terminal.shows(/page sent to anna/);
+    await terminal.shows(/the page to you was accepted/);
     assert.doesNotMatch(terminal.everything(), /\w\|[#\w]+\|/, 'the terminal shows a line that it does not understand');
   });
 });
