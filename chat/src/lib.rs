@@ -90,8 +90,8 @@ pub use requests::integrations::changes::{IntegrationAction, IntegrationChange, 
 pub use requests::message_changes::{MessageChange, MessageRequest};
 pub use requests::names::NameCollector;
 pub use requests::paging::actions::{
-    Alert, DraftRotation, IncidentScope, IncidentSelector, JobAction, LookBack, PagingSetting, Period, ShiftsRequest,
-    Until,
+    AlertText, DraftRotation, IncidentScope, IncidentSelector, JobAction, LookBack, PagingSetting, Period,
+    ShiftsRequest, Until,
 };
 pub use requests::paging::contacts::{ContactAction, ContactChange, ContactRequest};
 pub use requests::paging::handoffs::{Handoff, PagingWay};

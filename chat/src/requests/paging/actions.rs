@@ -58,14 +58,14 @@ pub enum Until {
 
 /// The text of an incident's message.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Alert {
+pub struct AlertText {
     /// The description of the incident.
     pub text: Text,
     /// The names that the text mentions.
     pub mentions: Mentions,
 }
 
-impl Alert {
+impl AlertText {
     /// Finds the mentions of a text. This must happen before the text enters the log; see [`Mentions`].
     pub fn new(text: Text) -> Self {
         Self { mentions: Mentions::of(text.as_str()), text }
@@ -118,7 +118,7 @@ pub enum JobAction {
     /// The job has run. A duration, if given, becomes its new timeout.
     Report(Option<TimeSpan>),
     /// The job has failed, which triggers an incident with this text.
-    Fail(Alert),
+    Fail(AlertText),
     /// The job is not watched any more.
     Remove,
 }

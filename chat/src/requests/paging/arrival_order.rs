@@ -10,7 +10,7 @@
 //!
 //! A request that is not late always has its usual effect, so a wrong clock alone changes nothing.
 
-use super::actions::{Alert, IncidentSelector, JobAction};
+use super::actions::{AlertText, IncidentSelector, JobAction};
 use super::records::{alert_id, hash_text};
 use super::request::PagingRequest;
 use crate::limits::ORDERED_ALERTS_MAX;
@@ -42,7 +42,7 @@ enum Subject<'a> {
 
 #[derive(Clone, Copy)]
 enum Kind<'a> {
-    Trigger(&'a Alert),
+    Trigger(&'a AlertText),
     Resolve,
     Acknowledge,
 }
@@ -169,7 +169,7 @@ impl Statement<'_> {
         &mut self,
         storage: &mut S,
         entry: &mut ApplyContext<'_>,
-        alert: &Alert,
+        alert: &AlertText,
         perform: impl FnOnce(&mut S, &mut ApplyContext<'_>) -> OrRefused<Outcome, S>,
     ) -> OrRefused<Outcome, S> {
         let text_hash = hash_text(alert.text.as_str());

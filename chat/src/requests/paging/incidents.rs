@@ -1,6 +1,6 @@
 //! The rules of `trigger`, `acknowledge`, `escalate` and `resolve`.
 
-use super::actions::{Alert, IncidentSelector};
+use super::actions::{AlertText, IncidentSelector};
 use super::archives;
 use super::events::{named_member, register_room};
 use super::notices::register_monitor;
@@ -76,7 +76,7 @@ pub(super) fn trigger<S: Storage>(
     entry: &mut ApplyContext<'_>,
     me: &Principal,
     plan: TriggerPlan,
-    alert: &Alert,
+    alert: &AlertText,
 ) -> OrRefused<Outcome, S> {
     let (id, result) = match plan {
         TriggerPlan::Open(room, origin) => (open(storage, entry, me, room, origin, alert)?, TriggerResult::New),
@@ -92,11 +92,11 @@ pub(super) fn overflow<S: Storage>(
     entry: &mut ApplyContext<'_>,
     me: &Principal,
     room: Room,
-    alert: &Alert,
+    alert: &AlertText,
 ) -> OrRefused<(MessageId, TriggerResult), S> {
     let mut condition = storage.paging_condition(room.id)?;
     let text = Text::from_stored(&format!("Overflow (too many unresolved incidents): {}", alert.text));
-    let alert = Alert { text, mentions: alert.mentions.clone() };
+    let alert = AlertText { text, mentions: alert.mentions.clone() };
     let Some(mut incident) = condition.overflow.map_or(Ok(None), |id| storage.incident(id))? else {
         condition.overflow = Some(MessageId(entry.index));
         storage.set_paging_condition(room.id, &condition)?;
@@ -117,7 +117,7 @@ pub(super) fn open<S: Storage>(
     me: &Principal,
     room: Room,
     Origin { dedup, job, only }: Origin,
-    alert: &Alert,
+    alert: &AlertText,
 ) -> OrRefused<MessageId, S> {
     let id = MessageId(entry.index);
     let extras = MessageExtras { mentions: alert.mentions.clone(), ..MessageExtras::default() };
@@ -158,7 +158,7 @@ pub(super) fn repeat<S: Storage>(
     me: &Principal,
     room: Room,
     mut incident: Incident,
-    alert: &Alert,
+    alert: &AlertText,
 ) -> OrRefused<TriggerResult, S> {
     if storage.message_in_mailbox(room.id, incident.last_message)?.is_some_and(|last| last.text == alert.text) {
         return Ok(TriggerResult::Same);

@@ -1,6 +1,6 @@
 //! The rules of job heartbeats: reports, failures and misses.
 
-use super::actions::{Alert, JobAction};
+use super::actions::{AlertText, JobAction};
 use super::events::register_room;
 use super::incidents::{self, Origin};
 use super::notices::register_monitor;
@@ -135,7 +135,8 @@ pub(super) fn miss<S: Storage>(
             return Ok(storage.set_job_heartbeat(&heartbeat)?);
         }
     };
-    let alert = Alert { text: Text::from_stored(&format!("heartbeat {name} missed")), mentions: Mentions::default() };
+    let alert =
+        AlertText { text: Text::from_stored(&format!("heartbeat {name} missed")), mentions: Mentions::default() };
     open_incident(storage, entry, &sender, room, heartbeat, &alert)
 }
 
@@ -145,7 +146,7 @@ fn open_incident<S: Storage>(
     sender: &Principal,
     room: Room,
     mut heartbeat: JobHeartbeat,
-    alert: &Alert,
+    alert: &AlertText,
 ) -> OrRefused<(), S> {
     let origin = Origin { job: Some(heartbeat.name.clone()), ..Origin::default() };
     heartbeat.incident = Some(incidents::open(storage, entry, sender, room, origin, alert)?);

@@ -31,8 +31,8 @@ mod schedules;
 pub(crate) mod steps;
 
 use actions::{
-    Alert, DraftRotation, IncidentScope, IncidentSelector, JobAction, LookBack, PagingSetting, Period, ShiftsRequest,
-    Until,
+    AlertText, DraftRotation, IncidentScope, IncidentSelector, JobAction, LookBack, PagingSetting, Period,
+    ShiftsRequest, Until,
 };
 use holds::{HoldChange, HoldRequest};
 use request::PagingRequest;
@@ -127,7 +127,7 @@ pub(super) const TRIGGER: Op = Op {
         let dedup = given(dedup).map(Dedup::new).transpose()?;
         let room = parse_room(room)?;
         let only = given(name).map(Name::fold).transpose()?;
-        Ok(change(PagingRequest::Trigger { room, only, dedup, alert: Alert::new(Text::new(text)?) }))
+        Ok(change(PagingRequest::Trigger { room, only, dedup, alert: AlertText::new(Text::new(text)?) }))
     },
 };
 
@@ -218,8 +218,8 @@ pub(super) const HEARTBEAT: Op = Op {
         let (name, args) = split_field(args).unwrap_or((args, ""));
         let name = JobName::new(name)?;
         let action = match split_field(args).unwrap_or((args, "")) {
-            ("fail", "") => JobAction::Fail(Alert::new(Text::new(&format!("heartbeat {name} failed"))?)),
-            ("fail", text) => JobAction::Fail(Alert::new(Text::new(&format!("heartbeat {name} failed: {text}"))?)),
+            ("fail", "") => JobAction::Fail(AlertText::new(Text::new(&format!("heartbeat {name} failed"))?)),
+            ("fail", text) => JobAction::Fail(AlertText::new(Text::new(&format!("heartbeat {name} failed: {text}"))?)),
             ("0", "") => JobAction::Remove,
             (timeout, "") => JobAction::Report(given(timeout).map(TimeSpan::new).transpose()?),
             _ => return Err(BadArguments::TooMany),

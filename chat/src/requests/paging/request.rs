@@ -10,7 +10,7 @@
 
 use std::fmt::{self, Display, Write};
 
-use super::actions::{Alert, IncidentSelector, JobAction, PagingSetting, Period, Until};
+use super::actions::{AlertText, IncidentSelector, JobAction, PagingSetting, Period, Until};
 use super::arrival_order::{self, Timing};
 use super::{incidents, job_heartbeats, schedules};
 use crate::grammar::number;
@@ -39,7 +39,7 @@ pub enum PagingRequest {
     Override { room: Name, name: Name, period: Option<Period> },
     /// `trigger` (op 35): opens an incident, or updates the unresolved one with the same deduplication key `dedup`. If
     /// `only` is set, the incident pages that member instead of whoever is on call.
-    Trigger { room: Name, only: Option<Name>, dedup: Option<Dedup>, alert: Alert },
+    Trigger { room: Name, only: Option<Name>, dedup: Option<Dedup>, alert: AlertText },
     /// `acknowledge` (op 36): pauses the paging of incidents for `duration`, or else for the room's `ack_timeout`.
     Acknowledge { which: IncidentSelector, duration: Option<TimeSpan> },
     /// `escalate` (op 37): makes the incident with this id page the next account immediately.
@@ -195,7 +195,7 @@ impl Rule for Box<PagingRequest> {
                     Until::After(duration) => write!(out, "{duration}"),
                 }
             }
-            PagingRequest::Trigger { room, only, dedup, alert: Alert { text, mentions } } => {
+            PagingRequest::Trigger { room, only, dedup, alert: AlertText { text, mentions } } => {
                 write!(out, "{TRIGGER}|{room}|{}|{}|{mentions}|{text}", OrEmpty(only), OrEmpty(dedup))
             }
             PagingRequest::Acknowledge { which, duration } => {
@@ -209,7 +209,7 @@ impl Rule for Box<PagingRequest> {
                 match action {
                     JobAction::Report(None) => Ok(()),
                     JobAction::Report(Some(timeout)) => write!(out, "|{timeout}"),
-                    JobAction::Fail(Alert { text, mentions }) => write!(out, "|fail|{mentions}|{text}"),
+                    JobAction::Fail(AlertText { text, mentions }) => write!(out, "|fail|{mentions}|{text}"),
                     JobAction::Remove => out.write_str("|0"),
                 }
             }
@@ -379,9 +379,9 @@ fn read_selector(room: &str, dedup: &str) -> Option<IncidentSelector> {
     })
 }
 
-fn read_alert(alert: &str) -> Option<Alert> {
+fn read_alert(alert: &str) -> Option<AlertText> {
     let (mentions, text) = split_field(alert)?;
-    Some(Alert { mentions: optional(mentions, Mentions::parse)?.unwrap_or_default(), text: Text::new(text).ok()? })
+    Some(AlertText { mentions: optional(mentions, Mentions::parse)?.unwrap_or_default(), text: Text::new(text).ok()? })
 }
 
 fn read_ids(list: &str) -> Option<IncidentSelector> {
