@@ -146,6 +146,8 @@ features! {
     PageRetries = 17,
     /// The log records which ntfy server is in use, and a handoff says if its room cannot page.
     Verdicts = 17,
+    /// A monitor's alerts are stored beside their message, and one that is new to its incident ends an acknowledgement.
+    Alerts = 17,
 }
 
 #[cfg(test)]

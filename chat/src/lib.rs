@@ -35,10 +35,10 @@ pub mod limits;
 /// The traits that [`Storage`] combines. Import them to call storage methods on a concrete type.
 pub mod prelude {
     pub use crate::{
-        AccountStorage, ActivityStorage, ChoiceStorage, ContactStorage, FactStorage, ImportStorage, InboxStorage,
-        IncidentArchiveStorage, IntegrationStorage, KeyStorage, LinkStorage, MailboxStorage, MemberStorage,
-        MessageStorage, PagingRecordStorage, PagingStorage, ProfileStorage, RetentionStorage, RoomStorage, StorageBase,
-        SubscriptionStorage, TicketStorage,
+        AccountStorage, ActivityStorage, AlertStorage, ChoiceStorage, ContactStorage, FactStorage, ImportStorage,
+        InboxStorage, IncidentArchiveStorage, IntegrationStorage, KeyStorage, LinkStorage, MailboxStorage,
+        MemberStorage, MessageStorage, PagingRecordStorage, PagingStorage, ProfileStorage, RetentionStorage,
+        RoomStorage, StorageBase, SubscriptionStorage, TicketStorage,
     };
 }
 
@@ -122,6 +122,7 @@ pub use rules::{Effect, apply, predict_outcome};
 pub use storage::Storage;
 pub use storage::accounts::{Account, AccountStorage};
 pub use storage::activity::{ActivityRecord, ActivityStorage};
+pub use storage::alerts::AlertStorage;
 pub use storage::base::StorageBase;
 pub use storage::choices::ChoiceStorage;
 pub use storage::contacts::ContactStorage;
@@ -145,6 +146,8 @@ pub use storage::retention::{AgreedTime, Delivery, RetentionStorage};
 pub use storage::rooms::RoomStorage;
 pub use storage::subscriptions::{Subscribed, SubscriptionStorage};
 pub use storage::tickets::TicketStorage;
+pub use types::alert::{Alert, AlertIdentity, AlertLink, AlertList, shorten};
+pub use types::alert_tracking::{AlertTracking, Snooze};
 pub use types::arrival::{AlertArrivals, Arrival};
 pub use types::contact::{Contact, ContactMethod, ContactState, Contacts, PhoneKey, PhoneLedger, ServiceId};
 pub use types::duty::{Duty, Hold, HoldReason, Maintenance};

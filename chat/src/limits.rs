@@ -218,6 +218,39 @@ pub const RESOLVED_INCIDENTS_LISTED_MAX: u64 = 500;
 /// The maximum length of a severity.
 pub const SEVERITY_BYTES_MAX: usize = 24;
 
+/// The maximum length of an alert's title, and of a label's value.
+pub const ALERT_TITLE_BYTES_MAX: usize = 200;
+
+/// The maximum length of the name of an alert, a label or a link.
+pub const ALERT_NAME_BYTES_MAX: usize = 80;
+
+/// The maximum length of an alert's description.
+pub const ALERT_DESCRIPTION_BYTES_MAX: usize = 1_000;
+
+/// The maximum size of all labels of an alert.
+pub const ALERT_LABELS_BYTES_MAX: usize = 1_500;
+
+/// The maximum number of an alert's links.
+pub const ALERT_LINKS_MAX: usize = 4;
+
+/// A longer link is left out. That of Prometheus contains the whole query.
+pub const ALERT_LINK_BYTES_MAX: usize = 2_000;
+
+/// The number of alerts in one notification that are told apart. Further ones are counted.
+pub const GROUP_ALERTS_MAX: usize = 1_000;
+
+/// The maximum size of a notification's alerts in the log.
+pub const ALERT_LIST_BYTES_MAX: usize = 48 << 10;
+
+/// The number of alerts that are kept beside a message.
+pub const STORED_ALERTS_MAX: usize = 10;
+
+/// Once the kept alerts have this size, further ones lose their details.
+pub const STORED_ALERTS_BYTES_MAX: usize = 4 << 10;
+
+/// The number of alerts that an incident remembers having contained. A forgotten one counts as new.
+pub const KNOWN_ALERTS_MAX: usize = 2 * GROUP_ALERTS_MAX;
+
 /// The maximum number of accounts that one round of an incident remembers. Only a rotation that changes meanwhile can reach it.
 pub const ROUND_ACCOUNTS_MAX: usize = ROTATION_NAMES_MAX + OVERRIDES_MAX;
 

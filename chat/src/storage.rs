@@ -5,6 +5,7 @@
 
 pub(super) mod accounts;
 pub(super) mod activity;
+pub(super) mod alerts;
 pub(super) mod base;
 pub(super) mod choices;
 pub(super) mod contacts;
@@ -31,6 +32,7 @@ pub(super) mod tickets;
 
 use accounts::AccountStorage;
 use activity::ActivityStorage;
+use alerts::AlertStorage;
 use choices::ChoiceStorage;
 use contacts::ContactStorage;
 use facts::FactStorage;
@@ -62,6 +64,7 @@ use tickets::TicketStorage;
 pub trait Storage:
     AccountStorage
     + ActivityStorage
+    + AlertStorage
     + ChoiceStorage
     + ContactStorage
     + FactStorage

@@ -7,13 +7,11 @@ use crate::limits::{INCIDENT_EVENTS_MAX, QUERY_FACTS_MAX, QUERY_PAGE_MESSAGES};
 use crate::requests::paging::incidents::room_of_incident;
 use crate::requests::rooms::room_and_membership;
 use crate::rules::OrRefused;
+use crate::types::alert::recurring_name;
 use crate::{
     AccountId, DataLine, Fact, Facts, Feature, IncidentEvent, IncidentPosition, LookBack, MessageId, Millis, Name,
     PageFields, PageResult, Severity, Storage,
 };
-
-/// The maximum number of characters in the name of an alert.
-const ALERT_NAME_CHARS_MAX: usize = 80;
 
 /// The answer to a [`LookBack`].
 #[expect(missing_docs, reason = "the comment of each variant names its fields")]
@@ -121,46 +119,9 @@ fn write_summary<S: Storage>(
         acknowledged_by: name(acknowledged_by)?.as_ref().map_or("", Name::as_str),
         resolved,
         resolved_by: name(resolved_by)?.as_ref().map_or("", Name::as_str),
-        alert: &alert_name(text),
+        alert: &recurring_name(text),
         text,
     }
     .write(out);
     Ok(())
-}
-
-/// Returns what the incidents of a recurring alert have in common: the name of Alertmanager's rule, or else the first line without its
-/// measurements. A deduplication key would not do, because many senders make up a new one for each outage.
-fn alert_name(text: &str) -> String {
-    let first_line = text.split('\u{2028}').find(|line| !line.trim().is_empty()).unwrap_or_default();
-    let mut name = first_line.strip_prefix("FIRING ").unwrap_or(first_line);
-    if first_line.starts_with("FIRING ") || first_line.starts_with("heartbeat ") {
-        for details in [": ", " (", " [", " http://", " https://"] {
-            name = name.split_once(details).map_or(name, |(name, _)| name);
-        }
-    }
-    let words = name.split([' ', '|']).filter(|word| !word.is_empty()).map(|word| {
-        let rest = word.trim_start_matches(|char: char| char.is_ascii_digit() || char == '.');
-        // An IP address names a host.
-        let is_number = word.starts_with(|char: char| char.is_ascii_digit()) && word.matches('.').count() < 3;
-        if is_number { format!("…{rest}") } else { word.to_owned() }
-    });
-    Vec::from_iter(words).join(" ").chars().take(ALERT_NAME_CHARS_MAX).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::alert_name;
-
-    #[test]
-    fn an_alert_is_named_without_what_varies_between_its_incidents() {
-        for (text, name) in [
-            ("FIRING DiskFull: 94 % used (instance=db1)", "DiskFull"),
-            ("FIRING High load (instance=db1) http://a.example", "High load"),
-            ("heartbeat backup failed: exit status 1", "heartbeat backup failed"),
-            ("db1: disk at 94.5%\u{2028}source: a", "db1: disk at …%"),
-            ("10.0.0.1 | down for 30s", "10.0.0.1 down for …s"),
-        ] {
-            assert_eq!(alert_name(text), name);
-        }
-    }
 }

@@ -4,6 +4,7 @@
 
 mod accounts;
 mod activity;
+mod alerts;
 mod choices;
 mod contacts;
 mod facts;
@@ -39,6 +40,7 @@ pub struct MapStorage {
     format: u64,
     accounts: accounts::Accounts,
     activity: activity::Activity,
+    alerts: BTreeMap<MessageId, alerts::StoredAlerts>,
     archives: incident_archives::Archives,
     choices: choices::Choices,
     /// The mailbox of each existing account and room, with the account's keys and tickets.

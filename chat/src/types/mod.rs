@@ -1,5 +1,7 @@
 //! The validated values that lines contain, such as names, texts, keys and passwords. Each is checked where it enters the program.
 
+pub(super) mod alert;
+pub(super) mod alert_tracking;
 pub(super) mod arrival;
 pub(super) mod contact;
 pub(super) mod duty;

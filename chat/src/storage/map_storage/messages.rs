@@ -62,6 +62,7 @@ impl MapStorage {
                 self.parties.remove(&id);
                 self.facts.forget(id);
                 self.archives.remove(&id);
+                self.alerts.remove(&id);
             }
         }
     }

@@ -13,6 +13,7 @@
 
 mod accounts;
 mod activity;
+mod alerts;
 mod choices;
 mod contacts;
 mod duties;

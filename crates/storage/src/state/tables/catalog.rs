@@ -216,6 +216,15 @@ tables! {
     RESOLVED_INCIDENTS<0, 0> = table("resolved_incidents", "message", &[WithIncident])
         .since(Feature::IncidentArchives)
         .compared_as(Comparison::ResolvedIncidents);
+    ALERTS<1, 1> = table("alerts", "message", &[WithIncident])
+        .since(Feature::Alerts)
+        .columns("message, list");
+    ALERT_TRACKING<7, 2> = table("alert_tracking", "message", &[WithIncident])
+        .since(Feature::Alerts)
+        .columns("message, latest, grown, unlisted, pending, snoozed_by, snoozed_until, interrupted, news");
+    KNOWN_ALERTS<1, 1> = table("known_alerts", "message", &[WithIncident])
+        .since(Feature::Alerts)
+        .columns("message, identities");
     INCIDENT_RECORDS<12, 4> = table("incident_records", "id", &[Purged("room")])
         .since(Feature::IncidentRecords)
         .columns("id, room, owner, hash, is_resolved, resolved, named, last_step, failures, failed_round, unanswered, newest, turn, round,

@@ -210,4 +210,13 @@ const MIGRATIONS: &[(Feature, &str)] = &[
         Feature::Verdicts,
         "CREATE TABLE ntfy_servers (n INTEGER PRIMARY KEY, changes TEXT NOT NULL, crc INTEGER NOT NULL) STRICT;",
     ),
+    (
+        Feature::Alerts,
+        "CREATE TABLE alerts (message INTEGER PRIMARY KEY, list TEXT NOT NULL, crc INTEGER NOT NULL) STRICT;
+        CREATE TABLE alert_tracking (
+            message INTEGER PRIMARY KEY, latest INTEGER NOT NULL, grown INTEGER NOT NULL, unlisted INTEGER NOT NULL,
+            pending INTEGER NOT NULL, snoozed_by INTEGER NOT NULL, snoozed_until INTEGER NOT NULL, interrupted TEXT NOT NULL,
+            news TEXT NOT NULL, crc INTEGER NOT NULL) STRICT;
+        CREATE TABLE known_alerts (message INTEGER PRIMARY KEY, identities TEXT NOT NULL, crc INTEGER NOT NULL) STRICT;",
+    ),
 ];
