@@ -3,7 +3,10 @@
 use crate::requests::rooms::abandoned::account_exists;
 use crate::requests::visible::{VisibleMessage, visible_message, visible_or_sent_message};
 use crate::rules::{ApplyContext, OrRefused, Refused};
-use crate::{ErrCode, EventDetail, EventKind, Fact, IdRange, MessageEvent, MessageId, Principal, Quota, Storage, Text};
+use crate::{
+    AlertList, ErrCode, EventDetail, EventKind, Fact, Feature, IdRange, MessageEvent, MessageId, Principal, Quota,
+    Storage, Text,
+};
 
 /// Returns the message that `me` wants to edit. Refuses if another account sent it, or if the longer text would overfill the mailbox of a
 /// recipient that has not received it yet.
@@ -37,6 +40,10 @@ pub(super) fn edit<S: Storage>(
     let visible = check_edit(storage, entry.quota, me, id, text)?;
     if visible.message.text != *text {
         storage.set_text(id, text)?;
+        if storage.has_feature(Feature::Alerts) {
+            // They may have the very words that the edit removes.
+            storage.set_alerts(id, &AlertList::default())?;
+        }
         storage.set_fact(id, &Fact::Edited(entry.time), true)?;
         let event = MessageEvent { id, detail: EventDetail::Edited { text: Some(text.as_str()) } };
         entry.notify_readers(storage, &visible, &me.name, event.kind(), &event.to_string())?;

@@ -3,8 +3,7 @@
 use crate::limits::{ARCHIVED_EVENTS_MAX, ARCHIVED_EVENTS_OF_ANY_KIND};
 use crate::rules::ApplyContext;
 use crate::{
-    Effect, EventDetail, Fact, Feature, IncidentArchive, IncidentEvent, MessageEvent, MessageId, Name, Severity,
-    Storage,
+    EventDetail, Fact, Feature, IncidentArchive, IncidentEvent, MessageEvent, MessageId, Name, Severity, Storage,
 };
 
 pub(super) fn open<S: Storage>(storage: &mut S, id: MessageId) -> Result<(), S::Error> {
@@ -51,12 +50,7 @@ impl ApplyContext<'_> {
         archive.severity = Some(severity.clone());
         let event =
             MessageEvent { id, detail: EventDetail::Severity { word: severity.as_str(), rank: severity.rank() } };
-        let event = Effect::Event(self.event(room, event.kind(), sender, event.to_string()));
-        // A session drops an event that comes after the message of the same entry.
-        let is_own_message =
-            |effect: &Effect| matches!(effect, Effect::MessagePosted { message, .. } if message.id.0 == self.index);
-        let position = self.effects.iter().rposition(is_own_message).unwrap_or(self.effects.len());
-        self.effects.insert(position, event);
+        self.notify_before_message(self.event(room, event.kind(), sender, event.to_string()));
         storage.set_incident_archive(id, &archive)
     }
 }

@@ -4,8 +4,8 @@ use super::archives;
 use crate::limits::INCIDENT_EVENTS_MAX;
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
-    AccountId, Effect, ErrCode, EventDetail, EventKind, Fact, Incident, IncidentEvent, MessageEvent, MessageId, Name,
-    PageFields, PageResult, Room, RoomPaging, Storage, TimeSpan, Timer,
+    AccountId, ConversationEvent, Effect, ErrCode, EventDetail, EventKind, Fact, Incident, IncidentEvent, MessageEvent,
+    MessageId, Name, PageFields, PageResult, Room, RoomPaging, Storage, TimeSpan, Timer,
 };
 
 impl From<IncidentEvent> for EventKind {
@@ -61,6 +61,13 @@ impl ApplyContext<'_> {
         storage.set_incident(incident)
     }
 
+    /// Sends an event to its room, ahead of the entry's own message if that is stored already. A session would drop a later one.
+    pub(super) fn notify_before_message(&mut self, event: ConversationEvent) {
+        let last = self.effects.iter().rposition(|effect| !matches!(effect, Effect::PagingTimer { .. }));
+        let is_own_message = |at: &usize| matches!(&self.effects[*at], Effect::MessagePosted { message, .. } if message.id.0 == self.index);
+        self.effects.insert(last.filter(is_own_message).unwrap_or(self.effects.len()), Effect::Event(event));
+    }
+
     /// Stores an event with an incident's message, and notifies the room. The first event and the newest others stay with the message.
     pub(super) fn record_incident_event<S: Storage>(
         &mut self,
@@ -93,7 +100,13 @@ impl ApplyContext<'_> {
         storage.set_fact(id, &Fact::Incident { at: MessageId(self.index), what, by, time: self.time, result }, true)?;
         if let Some(name) = storage.paged_name(by)? {
             for (kind, value) in what.lines(id, result) {
-                self.effects.push(Effect::Event(self.event(&room.name, kind, &name, value)));
+                let event = self.event(&room.name, kind, &name, value);
+                // No event may precede the `triggered` of its incident.
+                if id.0 == self.index {
+                    self.effects.push(Effect::Event(event));
+                } else {
+                    self.notify_before_message(event);
+                }
             }
         }
         Ok(())

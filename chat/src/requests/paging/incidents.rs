@@ -1,10 +1,10 @@
 //! The rules of `trigger`, `acknowledge`, `escalate` and `resolve`.
 
 use super::actions::{AlertText, IncidentSelector};
-use super::archives;
 use super::events::{named_member, register_room};
 use super::notices::register_monitor;
 use super::records;
+use super::{alert_groups, archives};
 use crate::limits::{INCIDENTS_DURING_HOLD_MAX, INCIDENTS_MAX};
 use crate::requests::choices::has_blocked;
 use crate::requests::integrations::access::{PAGING, room_for};
@@ -12,7 +12,7 @@ use crate::requests::rooms::room_and_membership;
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
     AccountId, Dedup, Effect, ErrCode, EventKind, Fact, Feature, Incident, IncidentEvent, JobName, MessageExtras,
-    MessageId, Name, Outcome, Principal, Room, Storage, Text, TimeSpan, TriggerResult,
+    MessageId, Name, Outcome, Principal, Room, Storage, Text, TimeSpan, Timer, TriggerResult,
 };
 
 /// What a trigger is going to do.
@@ -107,6 +107,8 @@ pub(super) fn overflow<S: Storage>(
         entry.record_incident_event(storage, &room, incident.id, IncidentEvent::Escalated, me.id)?;
         entry.announce_timer(room.id, 0);
     }
+    alert_groups::end_pending(storage, incident.id, entry.time)?;
+    alert_groups::update(storage, incident.id, |tracking| tracking.grown = entry.index)?;
     Ok((incident.id, repeat(storage, entry, me, room, incident, &alert)?))
 }
 
@@ -233,27 +235,23 @@ fn select<S: Storage>(
     Ok(groups)
 }
 
-/// Stops the steps of the selected incidents for `duration`, or else for the room's `ack_timeout`.
+/// Stops the steps of the selected incidents for `duration`, or else for the room's `ack_timeout`. If the person answers a page, `seen` is
+/// its [`crate::PhonePage::as_of`].
 pub(super) fn acknowledge<S: Storage>(
     storage: &mut S,
     entry: &mut ApplyContext<'_>,
     me: &Principal,
     which: &IncidentSelector,
     duration: Option<&TimeSpan>,
+    seen: Option<u64>,
 ) -> OrRefused<Outcome, S> {
     let mut count = 0;
     for (room, incidents) in select(storage, me, which)?.into_iter().filter(|(_, incidents)| !incidents.is_empty()) {
         let paging = storage.room_paging(room.id)?.unwrap_or_default();
         let timer = duration.or(paging.ack_timeout.as_ref()).map(|duration| entry.timer(duration.millis()));
         count += incidents.len() as u64;
-        for mut incident in incidents {
-            incident.acknowledged_by = Some(me.id);
-            incident.is_escalation_pending = false;
-            incident.timer = timer;
-            incident.version = entry.index;
-            storage.set_incident(&incident)?;
-            records::answer(storage, &incident)?;
-            entry.record_incident_event(storage, &room, incident.id, IncidentEvent::Acknowledged, me.id)?;
+        for incident in incidents {
+            entry.acknowledge_incident(storage, &room, incident, me.id, timer, seen)?;
         }
         if let Some(timer) = timer {
             entry.announce_timer(room.id, timer.millis);
@@ -281,6 +279,7 @@ pub(super) fn escalate<S: Storage>(
     incident.timer = Some(entry.timer(0));
     incident.steps = 0;
     storage.set_incident(&incident)?;
+    alert_groups::end_pending(storage, id, entry.time)?;
     entry.record_incident_event(storage, &room, id, IncidentEvent::Escalated, me.id)?;
     entry.announce_timer(room.id, 0);
     Ok(Outcome::Counted(1))
@@ -316,6 +315,26 @@ pub(super) fn resolve<S: Storage>(
 }
 
 impl ApplyContext<'_> {
+    /// Acknowledges an incident in the name of the account `by`. The caller announces the timer.
+    pub(super) fn acknowledge_incident<S: Storage>(
+        &mut self,
+        storage: &mut S,
+        room: &Room,
+        mut incident: Incident,
+        by: AccountId,
+        timer: Option<Timer>,
+        seen: Option<u64>,
+    ) -> Result<(), S::Error> {
+        incident.acknowledged_by = Some(by);
+        incident.is_escalation_pending = false;
+        incident.timer = timer;
+        incident.version = self.index;
+        storage.set_incident(&incident)?;
+        records::answer(storage, &incident)?;
+        self.record_incident_event(storage, room, incident.id, IncidentEvent::Acknowledged, by)?;
+        alert_groups::limit_acknowledgement(storage, self, room, &mut incident, seen)
+    }
+
     /// Resolves an incident in the name of the account `by`.
     pub(super) fn resolve_incident<S: Storage>(
         &mut self,

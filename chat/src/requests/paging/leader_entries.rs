@@ -32,7 +32,7 @@ use std::fmt::{self, Write};
 
 use super::handoffs::{self, Handoff};
 use super::steps::{self, PageReport, incident_at};
-use super::{holds, job_heartbeats};
+use super::{alert_groups, holds, job_heartbeats};
 use crate::grammar::number;
 use crate::limits::{INCIDENTS_MAX, MENTIONS_MAX, MESSAGE_ID_MAX, STEPS_PER_ENTRY_MAX};
 use crate::rules::{ApplyContext, OrRefused};
@@ -255,6 +255,7 @@ fn expire_acknowledgements<S: Storage>(
         let Some(mut incident) = incident_at(storage, room, *step)? else { continue };
         let Some(account) = incident.acknowledged_by else { continue };
         entry.restart_paging(storage, &mut incident)?;
+        alert_groups::end_pending(storage, incident.id, entry.time)?;
         entry.record_incident_event(storage, room, incident.id, IncidentEvent::Expired, account)?;
     }
     entry.announce_timer(room.id, 0);

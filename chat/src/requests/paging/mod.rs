@@ -13,6 +13,7 @@
 //! on call, because that needs a time zone database, in which replicas may differ.
 
 pub(crate) mod actions;
+mod alert_groups;
 mod archives;
 mod arrival_order;
 pub(crate) mod contacts;

@@ -4,6 +4,7 @@
 //! monitor|7301|1798513200000||35|#ops||db1||FIRING HostDown     fingerprint, time, timeout, and the request
 //! monitor||||severity=critical|35|#ops||db1||down               a severity, if there is one, precedes the request
 //! monitor||||arrival=7.90.1500.1500.1.0|38|#ops|db1             and so does an `Arrival`
+//! monitor||||alerts=19:firing=→title=down→|35|#ops||db1||down   and an `AlertList`, after its length
 //! ```
 //!
 //! A monitor sends each notification to several replicas, and repeats it. The state recognises the copies, because only the state knows
@@ -14,15 +15,15 @@ use std::fmt::{self, Write};
 use super::actions::{IncidentSelector, JobAction};
 use super::arrival_order::{self, Timing};
 use super::request::{OrEmpty, PagingRequest, optional};
-use super::{notices, records};
+use super::{alert_groups, notices, records};
 use crate::grammar::number;
 use crate::limits::{MESSAGE_ID_MAX, SEEN_NOTIFICATIONS_MAX};
 use crate::requests::change::Rule;
 use crate::requests::integrations::access::{PAGING, room_for};
 use crate::rules::{ApplyContext, OrRefused};
 use crate::{
-    AccountId, Arrival, Dedup, ErrCode, Feature, IncidentRecord, Millis, Name, OkLine, Outcome, Principal, Quota,
-    Refusal, Severity, Storage, TimeSpan, split_field,
+    AccountId, AlertList, Arrival, Dedup, ErrCode, Feature, Incident, IncidentRecord, Millis, Name, OkLine, Outcome,
+    Principal, Quota, Refusal, Severity, Storage, TimeSpan, split_field,
 };
 
 /// The op of a [`MonitorRequest`].
@@ -49,6 +50,7 @@ pub(crate) struct MonitorDetails {
     timeout: Option<TimeSpan>,
     severity: Option<Severity>,
     arrival: Option<Arrival>,
+    alerts: Option<AlertList>,
 }
 
 impl MonitorDetails {
@@ -60,12 +62,21 @@ impl MonitorDetails {
         let (timeout, request) = split_field(args)?;
         let (severity, request) = request.strip_prefix("severity=").map_or(Some(("", request)), split_field)?;
         let (arrival, request) = request.strip_prefix("arrival=").map_or(Some(("", request)), split_field)?;
+        let (alerts, request) = match request.strip_prefix("alerts=") {
+            Some(rest) => {
+                let (bytes, rest) = rest.split_once(':')?;
+                let (list, rest) = rest.split_at_checked(usize::try_from(number::parse(bytes)?).ok()?)?;
+                (Some(AlertList::parse(list)?), rest.strip_prefix('|')?)
+            }
+            None => (None, request),
+        };
         let details = Self {
             fingerprint: optional(fingerprint, storable)?,
             time: optional(time, storable)?.map(Millis),
             timeout: optional(timeout, TimeSpan::parse)?,
             severity: optional(severity, Severity::parse)?,
             arrival: optional(arrival, Arrival::parse)?,
+            alerts,
         };
         Some((details, request))
     }
@@ -74,7 +85,13 @@ impl MonitorDetails {
 impl MonitorRequest {
     /// Returns the feature that the log needs for this request.
     pub fn feature(&self) -> Feature {
-        if self.details.arrival.is_some() { Feature::ArrivalOrder } else { Feature::IncidentRecords }
+        if self.details.alerts.is_some() {
+            Feature::Alerts
+        } else if self.details.arrival.is_some() {
+            Feature::ArrivalOrder
+        } else {
+            Feature::IncidentRecords
+        }
     }
 
     fn perform<S: Storage>(
@@ -91,7 +108,7 @@ impl MonitorRequest {
             (PagingRequest::Resolve(IncidentSelector::Dedup(_, dedup)), Some(fingerprint)) => {
                 self.resolve(storage, me, entry, (room, dedup), fingerprint)?
             }
-            _ => self.apply_with_severity(storage, me, entry, room)?,
+            _ => self.apply_with_details(storage, me, entry, room)?,
         };
         // A failure must page even if its timeout is too short, so that is not a reason to refuse it.
         if let PagingRequest::Heartbeat { name, action: JobAction::Fail(_), .. } = &*self.request
@@ -104,8 +121,8 @@ impl MonitorRequest {
         Ok(outcome)
     }
 
-    /// Applies the inner request, and gives the severity to the incident that it has opened or repeated.
-    fn apply_with_severity<S: Storage>(
+    /// Applies the inner request, and gives the severity and the alerts to the incident that it has opened or repeated.
+    fn apply_with_details<S: Storage>(
         &self,
         storage: &mut S,
         me: &Principal,
@@ -113,9 +130,10 @@ impl MonitorRequest {
         room: AccountId,
     ) -> OrRefused<Outcome, S> {
         let outcome = self.request.perform(storage, me, entry)?;
-        let Some((severity, room_name)) = self.details.severity.as_ref().zip(self.request.room()) else {
+        let MonitorDetails { severity, alerts, time, .. } = &self.details;
+        if severity.is_none() && alerts.is_none() {
             return Ok(outcome);
-        };
+        }
         let incident = match (&outcome, &*self.request) {
             (Outcome::Triggered { id, .. }, _) => Some(*id),
             (_, PagingRequest::Heartbeat { name, .. }) => {
@@ -123,10 +141,32 @@ impl MonitorRequest {
             }
             _ => None,
         };
-        if let Some(id) = incident {
-            entry.set_severity(storage, room_name, &me.name, id, severity)?;
+        let incident = incident.map_or(Ok(None), |id| storage.incident(id))?;
+        let Some((incident, room)) = incident.zip(storage.room(room)?) else { return Ok(outcome) };
+        if self.is_outranked(storage, entry, &incident)? {
+            return Ok(outcome);
+        }
+        if let Some(severity) = severity {
+            entry.set_severity(storage, &room.name, &me.name, incident.id, severity)?;
+        }
+        if let Some(alerts) = alerts.as_ref().filter(|_| storage.has_feature(Feature::Alerts)) {
+            alert_groups::receive(storage, entry, &room, incident, alerts, *time)?;
         }
         Ok(outcome)
+    }
+
+    /// Returns whether this alert has joined an overflow incident that is still paging for a more severe one.
+    fn is_outranked<S: Storage>(
+        &self,
+        storage: &S,
+        entry: &ApplyContext<'_>,
+        incident: &Incident,
+    ) -> Result<bool, S::Error> {
+        let rank = |severity: &Option<Severity>| severity.as_ref().map(Severity::rank);
+        Ok(storage.has_feature(Feature::Alerts)
+            && incident.version != entry.index
+            && storage.paging_condition(incident.room)?.overflow == Some(incident.id)
+            && rank(&self.details.severity) < rank(&storage.incident_archive(incident.id)?.severity))
     }
 
     /// Applies a firing notification, unless it is a copy. That gets the reply of the original.
@@ -146,7 +186,7 @@ impl MonitorRequest {
         {
             return Ok(Outcome::Triggered { id: record.id, result, time });
         }
-        let outcome = self.apply_with_severity(storage, me, entry, room)?;
+        let outcome = self.apply_with_details(storage, me, entry, room)?;
         if let Outcome::Triggered { result, time, .. } = outcome
             && let Some(incident) = storage.incident_with_dedup(room, me.id, dedup)?
         {
@@ -213,13 +253,16 @@ impl Rule for Box<MonitorRequest> {
     }
 
     fn write(&self, out: &mut impl Write) -> fmt::Result {
-        let MonitorDetails { fingerprint, time, timeout, severity, arrival } = &self.details;
+        let MonitorDetails { fingerprint, time, timeout, severity, arrival, alerts } = &self.details;
         write!(out, "{MONITOR}|{}|{}|{}|", OrEmpty(fingerprint), OrEmpty(&time.map(|time| time.0)), OrEmpty(timeout))?;
         if let Some(severity) = severity {
             write!(out, "severity={severity}|")?;
         }
         if let Some(arrival) = arrival {
             write!(out, "arrival={arrival}|")?;
+        }
+        if let Some(list) = alerts.as_ref().map(ToString::to_string) {
+            write!(out, "alerts={}:{list}|", list.len())?;
         }
         self.request.write(out)
     }
@@ -260,6 +303,6 @@ impl Rule for Box<MonitorRequest> {
     }
 
     fn rows(&self) -> u32 {
-        self.request.rows()
+        self.request.rows() + self.details.alerts.as_ref().map_or(0, |list| list.alerts.len() as u32 / 8)
     }
 }

@@ -120,7 +120,7 @@ fn acknowledge<S: Storage>(storage: &mut S, entry: &mut ApplyContext<'_>, page: 
     let me = Principal { name: storage.name_of(page.account)?.ok_or(Refused(ErrCode::Forbidden))?, id: page.account };
     let ids = waiting_incidents(storage, page, &mut BTreeMap::new(), |_| true, INCIDENTS_MAX + 1)?;
     for id in &ids {
-        incidents::acknowledge(storage, entry, &me, &IncidentSelector::Id(*id), None)?;
+        incidents::acknowledge(storage, entry, &me, &IncidentSelector::Id(*id), None, Some(page.as_of))?;
     }
     Ok(Outcome::Counted(ids.len() as u64))
 }

@@ -131,7 +131,7 @@ impl PagingRequest {
                 incidents::trigger(storage, entry, me, plan, alert)
             }
             Self::Acknowledge { which, duration } => {
-                incidents::acknowledge(storage, entry, me, which, duration.as_ref())
+                incidents::acknowledge(storage, entry, me, which, duration.as_ref(), None)
             }
             Self::Escalate(id) => incidents::escalate(storage, entry, me, *id),
             Self::Resolve(which) => incidents::resolve(storage, entry, me, which),
