@@ -68,6 +68,12 @@ fn split_off(text: &str, separator: char) -> (&str, Option<&str>) {
     text.split_once(separator).map_or((text, None), |(before, after)| (before, Some(after)))
 }
 
+fn without_alerts(trigger: &str) -> String {
+    let (before, rest) = trigger.split_once("|alerts=").expect("it has alerts");
+    let (bytes, rest) = rest.split_once(':').expect("they have a length");
+    format!("{before}{}", &rest[bytes.parse().expect("a number")..])
+}
+
 impl Post<'_> {
     /// Checks that the requests carry the whole text to its recipient, each with a key of its own.
     fn check_text(&self, kind: PostKind, to: &Name) -> Result<(), Refusal> {
@@ -82,7 +88,7 @@ impl Post<'_> {
             content,
             query.dedup.as_deref(),
             self.line_bytes,
-            format_of(Feature::IncidentRecords),
+            format_of(Feature::Alerts),
         );
         let stored = Stored { id: MessageId(7), time: Millis(1), is_changed: false };
         let mut lines = vec![submission.first_request(&self.key)];
@@ -93,7 +99,8 @@ impl Post<'_> {
             assert!(keys.insert(requests::key(line).expect("it has a key").to_string()), "{lines:?}");
             let is_trigger = must_page && at == 0;
             let has_severity = line.split('|').nth(5).is_some_and(|field| field.starts_with("severity="));
-            let fields = line.splitn(10 + usize::from(has_severity), '|').skip(usize::from(has_severity));
+            let plain = if is_trigger { without_alerts(line) } else { line.clone() };
+            let fields = plain.splitn(10 + usize::from(has_severity), '|').skip(usize::from(has_severity));
             match (self.parse_request(line), &fields.collect::<Vec<_>>()[..]) {
                 (Request::Send { to: recipient, text, .. }, _) if recipient == *to && !is_trigger => {
                     sent += text.as_str()
@@ -132,7 +139,12 @@ impl Post<'_> {
         let routing = pagerduty::routing_key(self.body)?;
         check_login(&routing.sender);
         let event = Event::parse(self.body, text_bytes_max(self.line_bytes), &self.key)?;
-        let request = self.parse_request(&event.request(&self.key, &routing.room.unwrap_or_else(room_of_keys), None));
+        let request = self.parse_request(&event.request(
+            &self.key,
+            &routing.room.unwrap_or_else(room_of_keys),
+            None,
+            format_of(Feature::Alerts),
+        ));
         assert!(matches!(request, Request::Change(Change::Paging(_) | Change::Monitor(_))), "{request:?}");
         let response: Value = serde_json::from_slice(event.success().body()).expect("the response is JSON");
         assert!(response["dedup_key"].is_string() || response["dedup_key"].is_number(), "{response}");

@@ -67,7 +67,8 @@ async fn process_event(
     let (mut posting, mut session, room, event) = reading.await?;
     let room = posting.routed_room(room);
     let arrival = posting.arrival(&session, origin).await;
-    require_ok(posting.submit(&mut session, &event.request(&random_key(), &room, arrival), true).await)?;
+    let request = event.request(&random_key(), &room, arrival, posting.progress(&session).format);
+    require_ok(posting.submit(&mut session, &request, true).await)?;
     Ok(event)
 }
 

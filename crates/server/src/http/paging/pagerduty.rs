@@ -14,9 +14,14 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use chat::{Arrival, Dedup, ErrCode, Key, Name, Refusal, Reply, RetryCode, Severity};
+use chat::limits::ALERT_TITLE_BYTES_MAX;
+use chat::{
+    Alert, AlertLink, AlertList, Arrival, Dedup, ErrCode, Feature, Key, Name, Refusal, Reply, RetryCode, Severity,
+};
 use hyper::header::{CONTENT_TYPE, HeaderValue};
 use hyper::{Response, StatusCode};
+use plainsong_consensus::Format;
+use plainsong_replica::machine::format_of;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -45,7 +50,7 @@ pub struct Event {
 
 #[derive(Debug)]
 enum Action {
-    Trigger { text: String, severity: Option<Severity> },
+    Trigger { text: String, severity: Option<Severity>, alerts: AlertList },
     Acknowledge,
     Resolve,
 }
@@ -75,6 +80,7 @@ impl Event {
             Some("trigger") => Action::Trigger {
                 text: trigger_text(&event, text_bytes)?,
                 severity: event["payload"]["severity"].as_str().and_then(Severity::new),
+                alerts: AlertList::new([read_alert(&event)], 0),
             },
             Some("acknowledge") => Action::Acknowledge,
             Some("resolve") => Action::Resolve,
@@ -96,13 +102,20 @@ impl Event {
         Ok(Self { action, dedup, dedup_key })
     }
 
-    /// Returns the request that carries out the event in `room`.
-    pub fn request(&self, key: &Key, room: &Name, arrival: Option<Arrival>) -> String {
+    /// Returns the request that carries out the event in `room`. `format` is the newest one that the log has enabled.
+    pub fn request(&self, key: &Key, room: &Name, arrival: Option<Arrival>, format: Format) -> String {
         let dedup = &self.dedup;
         let prefix = MonitorPrefix { arrival, ..MonitorPrefix::default() };
         match &self.action {
-            Action::Trigger { text, severity } => {
-                trigger_line(key, &MonitorPrefix { severity: severity.clone(), ..prefix }, room, Some(dedup), text)
+            Action::Trigger { text, severity, alerts } => {
+                let alerts = (format >= format_of(Feature::Alerts)).then(|| alerts.clone());
+                trigger_line(
+                    key,
+                    &MonitorPrefix { severity: severity.clone(), alerts, ..prefix },
+                    room,
+                    Some(dedup),
+                    text,
+                )
             }
             Action::Acknowledge if arrival.is_some() => format!("@{key}|{prefix}|acknowledge|{room}|{dedup}"),
             Action::Acknowledge => format!("@{key}|acknowledge|{room}|{dedup}"),
@@ -166,6 +179,31 @@ fn trigger_text(event: &Value, bytes_max: usize) -> Result<String, Refusal> {
     Ok(fit_parts(vec![summary, source, details, links, shown(&event["client_url"])], bytes_max))
 }
 
+/// Reads the alert of a trigger. Short details become labels, and long ones the description.
+fn read_alert(event: &Value) -> Alert {
+    let payload = &event["payload"];
+    let mut alert = Alert::from_text(&shown(&payload["summary"]));
+    alert.severity = payload["severity"].as_str().and_then(Severity::new);
+    let links = event["links"].as_array().into_iter().flatten();
+    alert.links.extend(links.filter_map(|link| AlertLink::new(&shown(&link["text"]), &shown(&link["href"]))));
+    let mut fields = Vec::from(["source", "component", "group", "class"].map(|name| (name, &payload[name])));
+    match &payload["custom_details"] {
+        Value::Object(details) => fields.extend(details.iter().map(|(name, value)| (name.as_str(), value))),
+        other => fields.push(("details", other)),
+    }
+    for (name, value) in fields {
+        let line = labelled(name, value);
+        alert.links.extend(AlertLink::find_all(&line));
+        if line.len() > ALERT_TITLE_BYTES_MAX || line.contains(LINE_SEPARATOR) {
+            alert.description += &format!("\n{line}");
+        } else if !line.is_empty() {
+            alert.labels.push((name.to_owned(), shown(value)));
+        }
+    }
+    alert.links.splice(..0, AlertLink::new(AlertLink::SOURCE, &shown(&event["client_url"])));
+    alert
+}
+
 /// Returns a value as text for a message: a string as it is, and anything else as JSON.
 fn shown(value: &Value) -> String {
     match value {
@@ -223,7 +261,7 @@ mod tests {
     fn request(event: &Value) -> String {
         let event = parse(&event.to_string(), 1_000).expect("it is valid");
         let room = Name::fold_room("#ops").expect("a name");
-        event.request(&Key::new("k").expect("a key"), &room, None).replace(LINE_SEPARATOR, "\n")
+        event.request(&Key::new("k").expect("a key"), &room, None, Format(0)).replace(LINE_SEPARATOR, "\n")
     }
 
     #[test]

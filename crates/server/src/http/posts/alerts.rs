@@ -13,10 +13,12 @@
 //!
 //! Grafana sends the same form, with the measured values, links to a panel and a screenshot, a title and a message.
 
+mod parts;
+
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use chat::{ErrCode, Millis, Refusal, Severity};
+use chat::{AlertList, ErrCode, Millis, Refusal, Severity};
 use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 
@@ -43,7 +45,7 @@ const BREAK_BYTES: usize = 3;
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Notification {
-    alerts: Vec<Alert>,
+    alerts: Vec<SentAlert>,
     /// The number of alerts that Alertmanager itself left out.
     #[serde(default)]
     truncated_alerts: usize,
@@ -79,10 +81,12 @@ pub struct AlertGroup {
     pub time: Option<Millis>,
     /// The highest label `severity` among the firing alerts.
     pub severity: Option<Severity>,
+    /// The alerts, for the card of an incident.
+    pub alerts: AlertList,
 }
 
 #[derive(Deserialize)]
-struct Alert {
+struct SentAlert {
     status: String,
     #[serde(default, deserialize_with = "or_null")]
     labels: BTreeMap<String, String>,
@@ -113,7 +117,7 @@ struct NotificationShape {
     #[serde(rename = "receiver")]
     _receiver: String,
     #[serde(rename = "alerts")]
-    _alerts: Vec<Alert>,
+    _alerts: Vec<SentAlert>,
 }
 
 fn or_null<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>(value: D) -> Result<T, D::Error> {
@@ -171,13 +175,13 @@ fn hash_fields<'a>(fields: impl IntoIterator<Item = (&'a String, impl ToString)>
 }
 
 impl Notification {
-    fn firing_alerts(&self) -> impl Iterator<Item = &Alert> {
+    fn firing_alerts(&self) -> impl Iterator<Item = &SentAlert> {
         self.alerts.iter().filter(|alert| alert.status == FIRING)
     }
 
     fn group(&self) -> AlertGroup {
         let is_firing = self.status == FIRING || self.truncated_alerts > 0 || self.firing_alerts().next().is_some();
-        let alerts = Fingerprint::of_set(self.alerts.iter().map(Alert::content));
+        let alerts = Fingerprint::of_set(self.alerts.iter().map(SentAlert::content));
         let content = Fingerprint::of([self.heading(), self.truncated_alerts.to_string(), alerts.to_string()]);
         let outages = self.alerts.iter().map(|alert| {
             // The end of a firing alert moves with each evaluation of its rule.
@@ -185,7 +189,7 @@ impl Notification {
             Fingerprint::of([hash_fields(&alert.labels), canonical_time(&alert.starts_at), end])
         });
         let fingerprint = Fingerprint::of_set(outages.chain(is_firing.then_some(content)));
-        let start = |alert: &Alert| parse_time(&alert.starts_at);
+        let start = |alert: &SentAlert| parse_time(&alert.starts_at);
         let time = if is_firing {
             self.firing_alerts().filter_map(start).max()
         } else {
@@ -193,10 +197,8 @@ impl Notification {
             end.map(|end| self.alerts.iter().filter_map(start).fold(end, Millis::max))
         };
         let key = self.group_key.as_str().unwrap_or_default().to_owned();
-        let labels =
-            self.firing_alerts().flat_map(Alert::labels).filter(|(name, _)| name.eq_ignore_ascii_case("severity"));
-        let severity = labels.filter_map(|(_, value)| Severity::new(value)).max_by_key(Severity::rank);
-        AlertGroup { key, is_firing, content, fingerprint, time, severity }
+        let severity = self.firing_alerts().filter_map(SentAlert::severity).max_by_key(Severity::rank);
+        AlertGroup { key, is_firing, content, fingerprint, time, severity, alerts: self.alert_list() }
     }
 
     fn text(&self, detail: DetailLevel, message_bytes: usize) -> String {
@@ -283,7 +285,7 @@ impl Notification {
     }
 }
 
-impl Alert {
+impl SentAlert {
     fn content(&self) -> Fingerprint {
         let annotations = hash_fields(self.annotations.iter().filter(|(name, _)| !name.starts_with("__")));
         Fingerprint::of([self.status.clone(), hash_fields(&self.labels), annotations, hash_fields(&self.values)])

@@ -20,7 +20,8 @@ pub mod submission;
 use std::borrow::Cow;
 
 use bytes::Bytes;
-use chat::{Code, ErrCode, Refusal, Reply, RetryCode, Severity, Text};
+use chat::limits::LINE_BYTES_DEFAULT;
+use chat::{Alert, AlertList, Code, ErrCode, Refusal, Reply, RetryCode, Severity, Text, shorten};
 use hyper::header::{ACCESS_CONTROL_EXPOSE_HEADERS, HeaderMap, HeaderName, HeaderValue, USER_AGENT};
 use hyper::{Response, StatusCode};
 
@@ -41,6 +42,20 @@ pub struct PostContent {
     pub alert_group: Option<AlertGroup>,
     /// The sender's severity, which only an incident keeps.
     pub severity: Option<Severity>,
+    /// The format that the request has declared.
+    form: BodyFormat,
+}
+
+impl PostContent {
+    /// Returns the alerts for an incident.
+    fn alerts(&self) -> AlertList {
+        if let Some(group) = &self.alert_group {
+            return group.alerts.clone();
+        }
+        let text = text::without_markup("", &shorten(self.text.as_str(), LINE_BYTES_DEFAULT));
+        let alert = if self.form == BodyFormat::Slack { slack::read_alert(&text) } else { Alert::from_text(&text) };
+        AlertList::new([Alert { severity: self.severity.clone(), ..alert }], 0)
+    }
 }
 
 /// Parses a `POST` body in the given format. An Alertmanager notification is laid out for messages of at most `text_bytes`.
@@ -59,7 +74,7 @@ pub fn post_content(body: &[u8], form: BodyFormat, text_bytes: usize) -> Result<
         }
         BodyFormat::Text | BodyFormat::Alertmanager => (text::read(body)?, None, None),
     };
-    Ok(PostContent { text: Text::new(&text::shortened(&text))?, alert_group, severity })
+    Ok(PostContent { text: Text::new(&text::shortened(&text))?, alert_group, severity, form })
 }
 
 /// Prepares a body for a JSON parser. Programs on Windows write JSON with a byte order mark, in UTF-8 or UTF-16.

@@ -1,9 +1,9 @@
-//! The prefix `monitor|FINGERPRINT|TIME|TIMEOUT|[severity=WORD|][arrival=WORD|]`, which marks a request as a monitor's, and adds what the
-//! line protocol cannot say.
+//! The prefix `monitor|FINGERPRINT|TIME|TIMEOUT|[severity=WORD|][arrival=WORD|][alerts=BYTES:LIST|]`, which marks a request as a
+//! monitor's, and adds what the line protocol cannot say.
 
 use std::fmt;
 
-use chat::{Arrival, Millis, Severity, TimeSpan};
+use chat::{AlertIdentity, AlertList, Arrival, Millis, Severity, TimeSpan};
 use sha2::{Digest as _, Sha256};
 
 /// A hash below 2^63 by which copies of a notification are recognized. It is stored, so every release must compute the same one.
@@ -29,6 +29,12 @@ impl Fingerprint {
     }
 }
 
+impl From<Fingerprint> for AlertIdentity {
+    fn from(labels: Fingerprint) -> Self {
+        Self(labels.0)
+    }
+}
+
 impl fmt::Display for Fingerprint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.fmt(f)
@@ -48,12 +54,17 @@ pub struct MonitorPrefix {
     pub severity: Option<Severity>,
     /// When the request arrived, if the log can record that.
     pub arrival: Option<Arrival>,
+    /// The alerts of a trigger, if the log can record them.
+    pub alerts: Option<AlertList>,
 }
 
 impl MonitorPrefix {
     /// The maximum length of a trigger's prefix, whose two numbers have up to 19 digits.
-    pub const BYTES_MAX: usize =
-        "monitor||||severity=|arrival=|".len() + Arrival::BYTES_MAX + 2 * 19 + chat::limits::SEVERITY_BYTES_MAX;
+    pub const BYTES_MAX: usize = "monitor||||severity=|arrival=|alerts=99999:|".len()
+        + chat::limits::ALERT_LIST_BYTES_MAX
+        + Arrival::BYTES_MAX
+        + 2 * 19
+        + chat::limits::SEVERITY_BYTES_MAX;
 }
 
 impl fmt::Display for MonitorPrefix {
@@ -61,7 +72,8 @@ impl fmt::Display for MonitorPrefix {
         let time = self.time.map(|time| time.0);
         write!(f, "monitor|{}|{}|{}", or_empty(self.fingerprint), or_empty(time), or_empty(self.timeout.as_ref()))?;
         self.severity.iter().try_for_each(|severity| write!(f, "|severity={severity}"))?;
-        self.arrival.iter().try_for_each(|arrival| write!(f, "|arrival={arrival}"))
+        self.arrival.iter().try_for_each(|arrival| write!(f, "|arrival={arrival}"))?;
+        self.alerts.iter().map(ToString::to_string).try_for_each(|list| write!(f, "|alerts={}:{list}", list.len()))
     }
 }
 

@@ -3,7 +3,7 @@
 //! Many programs know only that form: JSON, or a form with it in the field `payload`. This reads all words and addresses in `text`,
 //! `blocks` and `attachments`, each at its place. Colours and icons are left out.
 
-use chat::{ErrCode, Refusal, Severity};
+use chat::{Alert, AlertLink, ErrCode, Refusal, Severity};
 use serde_json::{Map, Value};
 
 use super::mrkdwn::{self, Paragraph, format_link};
@@ -43,6 +43,16 @@ pub fn read(body: &[u8]) -> Result<(String, Option<Severity>), Refusal> {
     message_text(&payload).map(|text| (text, severity)).ok_or_else(|| {
         Refusal::new(ErrCode::BadText, "the message has no `text`, `blocks` or `attachments` with words")
     })
+}
+
+/// Reads an alert from a converted message. A link that ends its first line was that of the title, and leads to the source.
+pub(super) fn read_alert(text: &str) -> Alert {
+    let (first, rest) = text.split_once('\n').unwrap_or((text, ""));
+    let linked = first.rsplit_once(' ').and_then(|(title, url)| Some((title, AlertLink::new(AlertLink::SOURCE, url)?)));
+    let Some((title, source)) = linked else { return Alert::from_text(text) };
+    let mut alert = Alert::from_text(&format!("{title}\n{rest}"));
+    alert.links.push(source);
+    alert
 }
 
 /// Converts the `text`, `blocks` and `attachments` of a message in Slack's format. Returns `None` if they have no words.

@@ -8,7 +8,9 @@
 
 use chat::limits::{DEDUP_BYTES_MAX, KEY_BYTES_MAX, NAME_BYTES_MAX};
 use chat::requests::numbers::SEND;
-use chat::{Arrival, Code, Dedup, Done, ErrCode, Feature, Key, MessageId, Millis, Name, OkLine, Reply, TriggerResult};
+use chat::{
+    AlertList, Arrival, Code, Dedup, Done, ErrCode, Feature, Key, MessageId, Millis, Name, OkLine, Reply, TriggerResult,
+};
 use plainsong_consensus::Format;
 use plainsong_replica::machine::format_of;
 
@@ -52,6 +54,8 @@ pub struct Submission {
     action: Action,
     line_bytes: usize,
     format: Format,
+    /// The alerts of a trigger, if the log can record them.
+    alerts: Option<AlertList>,
     /// When the `POST` arrived, if the log can record that.
     pub arrival: Option<Arrival>,
 }
@@ -87,7 +91,9 @@ impl Submission {
             }
             PostKind::Incident => dedup().map_or(Action::Send, Action::SendAndResolve),
         };
-        Self { to, content, action, line_bytes, format, arrival: None }
+        let has_alerts = matches!(action, Action::Trigger(_)) && format >= format_of(Feature::Alerts);
+        let alerts = has_alerts.then(|| content.alerts());
+        Self { to, content, action, line_bytes, format, alerts, arrival: None }
     }
 
     /// Returns the notification's group, if the state recognizes its copies.
@@ -106,6 +112,7 @@ impl Submission {
             time: group.and_then(|group| group.time),
             timeout: None,
             arrival: self.arrival,
+            alerts: self.alerts.clone(),
             severity: self.content.severity.clone().filter(|_| matches!(self.action, Action::Trigger(_))),
         }
     }
