@@ -39,6 +39,27 @@ pub enum DataLine<'a> {
     IncidentDetails { id: MessageId, acknowledged: Acknowledgement, paged: &'a str, page: PageFields<'a> },
     /// For `incidents`: follows the details of an incident that has a severity.
     IncidentSeverity { id: MessageId, word: &'a str, rank: u64 },
+    /// For `cards`: an incident. The lines up to the next card belong to it.
+    Card {
+        id: MessageId,
+        room: &'a str,
+        from: &'a str,
+        triggered: Millis,
+        severity: &'a str,
+        rank: u64,
+        firing: u64,
+        traits: Vec<&'a str>,
+    },
+    /// For `cards`: the alert's last snooze across flaps, which may have run out.
+    CardSnooze { by: &'a str, until: Millis },
+    /// For `cards`: an alert. The lines up to the next alert belong to it.
+    Alert { state: &'a str, severity: &'a str, name: &'a str, title: &'a str },
+    /// For `cards`: the description of an alert.
+    AlertDescription { text: &'a str },
+    /// For `cards`: a label of an alert.
+    AlertLabel { name: &'a str, value: &'a str },
+    /// For `cards`: a link of an alert.
+    AlertLink { name: &'a str, url: &'a str },
     /// For a look back: an incident with its first acknowledgement and its end. `alert` is equal for the incidents of a recurring alert.
     IncidentSummary {
         id: MessageId,
@@ -109,6 +130,12 @@ lines! { extensible DataLine {
     "incident" Incident { id, room, is_acknowledged: Acknowledged, account, text: Rest },
     "incident_details" IncidentDetails { id, acknowledged, paged, page },
     "incident_severity" IncidentSeverity { id, word, rank },
+    "card" Card { id, room, from, triggered, severity, rank, firing, traits: Spaces },
+    "card_snooze" CardSnooze { by, until },
+    "alert" Alert { state, severity, name, title: Rest },
+    "alert_description" AlertDescription { text: Rest },
+    "alert_label" AlertLabel { name, value: Rest },
+    "alert_link" AlertLink { name, url: Rest },
     "incident_summary" IncidentSummary {
         id, room, severity, rank, triggered, acknowledged: OrEmpty, acknowledged_by, resolved: OrEmpty, resolved_by, alert, text: Rest
     },

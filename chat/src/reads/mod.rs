@@ -10,6 +10,7 @@ pub(super) mod answers;
 pub(super) mod away;
 mod batch;
 mod by_time;
+mod cards;
 mod chats;
 mod choices;
 pub(super) mod contacts;

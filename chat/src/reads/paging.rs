@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::cards;
 use super::incidents::{self, beginning};
 use super::look_back::{self, LookBackAnswer};
 use super::paging_problems;
@@ -31,6 +32,8 @@ pub enum PagingQuery {
     IncidentIds { account: AccountId, scope: IncidentScope },
     /// For `incidents`: prints these incidents in order, until the lines reach `bytes_max`.
     IncidentLines { account: AccountId, ids: Vec<MessageId>, with_details: bool, bytes_max: usize },
+    /// For `incidents`: prints the cards of these incidents in the same way. It is answered with [`PagingAnswer::IncidentLines`].
+    Cards { account: AccountId, ids: Vec<MessageId>, bytes_max: usize },
     /// For `incidents`: prints a timeline, or up to `limit` resolved incidents until the lines reach `bytes_max`.
     LookBack { account: AccountId, wanted: LookBack, limit: usize, bytes_max: usize },
     /// For `heartbeat` with only a room: lists its job heartbeats.
@@ -54,7 +57,9 @@ impl PagingQuery {
         match self {
             Self::Schedule { .. } => "oncall",
             Self::Shifts { .. } => "shifts",
-            Self::IncidentIds { .. } | Self::IncidentLines { .. } | Self::LookBack { .. } => "incidents",
+            Self::IncidentIds { .. } | Self::IncidentLines { .. } | Self::Cards { .. } | Self::LookBack { .. } => {
+                "incidents"
+            }
             Self::JobHeartbeats { .. } => "heartbeat",
             Self::Rooms { .. }
             | Self::DueWork { .. }
@@ -189,6 +194,10 @@ pub(super) fn answer<S: Storage>(storage: &S, query: &PagingQuery) -> OrRefused<
         }
         PagingQuery::IncidentLines { account, ids, with_details, bytes_max } => {
             let (lines, count, rest) = incidents::lines(storage, *account, ids, *with_details, *bytes_max)?;
+            PagingAnswer::IncidentLines(lines.freeze(), count, rest)
+        }
+        PagingQuery::Cards { account, ids, bytes_max } => {
+            let (lines, count, rest) = cards::lines(storage, *account, ids, *bytes_max)?;
             PagingAnswer::IncidentLines(lines.freeze(), count, rest)
         }
         PagingQuery::LookBack { account, wanted, limit, bytes_max } => {

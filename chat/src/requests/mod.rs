@@ -168,6 +168,8 @@ pub enum Request {
     Incidents { scope: IncidentScope, with_details: bool },
     /// `incidents` (op 39) with `resolved` or `timeline`. It becomes [`crate::PagingQuery::LookBack`].
     LookBack(LookBack),
+    /// `incidents` (op 39) with `cards`: shows the alerts of these incidents, resolved or not.
+    Cards(MessageIds),
     /// `heartbeat` (op 40) with only a room: lists the scheduled jobs that the room monitors. It becomes
     /// [`crate::PagingQuery::JobHeartbeats`].
     JobHeartbeats(Name),

@@ -184,9 +184,10 @@ pub(super) const INCIDENTS: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Read,
     help: "incidents[|#room]: the unresolved incidents; incidents|[#room or id]|details: with their last page; \
-           incidents|#room|resolved|from|until: past ones; incidents|id|timeline: its events",
+           incidents|#room|resolved|from|until: past ones; incidents|id|timeline: its events; incidents|id[,id...]|cards: their alerts",
     read: |args| {
         match args.split('|').nth(1) {
+            Some("cards") => return Ok(Request::Cards(parse_id_list(fields::<2>(args)?[0])?)),
             Some("resolved") => return parse_resolved(args),
             Some("timeline") => return Ok(Request::LookBack(LookBack::Timeline(id(fields::<2>(args)?[0])?))),
             _ => {}
@@ -245,16 +246,20 @@ pub(super) fn parse_setting(room: &str, what: &str, value: &str) -> Result<Reque
 }
 
 /// Parses one id, or several with commas between them.
-fn parse_ids(typed: &str) -> Result<IncidentSelector, BadArguments> {
+fn parse_id_list(typed: &str) -> Result<MessageIds, BadArguments> {
     let ids = typed.split(',').map(id).collect::<Result<_, _>>()?;
     let ids = MessageIds::new(ids).expect("a split has at least one part");
-    match ids.as_slice() {
-        [id] => Ok(IncidentSelector::Id(*id)),
-        all if all.len() <= INCIDENT_IDS_MAX => Ok(IncidentSelector::Ids(ids)),
-        _ => {
-            Err(Refusal::new(ErrCode::TooMany, format!("a request names at most {INCIDENT_IDS_MAX} incidents")).into())
-        }
+    if ids.as_slice().len() > INCIDENT_IDS_MAX {
+        return Err(
+            Refusal::new(ErrCode::TooMany, format!("a request names at most {INCIDENT_IDS_MAX} incidents")).into()
+        );
     }
+    Ok(ids)
+}
+
+fn parse_ids(typed: &str) -> Result<IncidentSelector, BadArguments> {
+    let ids = parse_id_list(typed)?;
+    Ok(if let [id] = ids.as_slice() { IncidentSelector::Id(*id) } else { IncidentSelector::Ids(ids) })
 }
 
 /// Parses `#room|resolved|from|until[,id]`.

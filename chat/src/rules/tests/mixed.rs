@@ -150,6 +150,10 @@ impl Run {
             Request::Incidents { scope, .. } => {
                 return self.read_all(me, Query::Paging(PagingQuery::IncidentIds { account, scope }));
             }
+            Request::Cards(ids) => {
+                let query = PagingQuery::Cards { account, ids: ids.as_slice().to_vec(), bytes_max: BYTES };
+                return self.read_all(me, Query::Paging(query));
+            }
             Request::LookBack(wanted) => {
                 let query = PagingQuery::LookBack { account, wanted, limit: LIMIT, bytes_max: BYTES };
                 return self.read_all(me, Query::Paging(query));

@@ -7,10 +7,11 @@ use super::barrier::{Deliver, Step};
 use super::core::SessionCore;
 use super::handlers::tickets::hash;
 use super::handlers::{
-    accept, accept_key, blocked, calendar, chats, contact, create, create_integration, create_link, describe_link,
-    file, find, groups, handle_change, history, incidents, job_heartbeats, levels, list, list_integrations, list_links,
-    login, logout, look_back, members, mentions, newcomers, oncall, passwd, people, pins, profile, push, read, redeem,
-    reply, revoke, room_levels, rooms, shifts, status, thread, threads, ticket, traits, who, whois,
+    accept, accept_key, blocked, calendar, cards, chats, contact, create, create_integration, create_link,
+    describe_link, file, find, groups, handle_change, history, incidents, job_heartbeats, levels, list,
+    list_integrations, list_links, login, logout, look_back, members, mentions, newcomers, oncall, passwd, people,
+    pins, profile, push, read, redeem, reply, revoke, room_levels, rooms, shifts, status, thread, threads, ticket,
+    traits, who, whois,
 };
 use super::jobs::JobResult;
 use super::messages::{FileRequest, RetryLater, SessionResponse, unknown};
@@ -92,6 +93,9 @@ impl SessionCore {
             }
             (Request::Incidents { scope, with_details }, Some(Principal { id, .. })) => {
                 self.start_handler(|ctx| incidents(ctx, id, scope, with_details))
+            }
+            (Request::Cards(ids), Some(Principal { id, .. })) => {
+                self.start_handler(|ctx| cards(ctx, id, ids.as_slice().to_vec()))
             }
             (Request::LookBack(wanted), Some(Principal { id, .. })) => {
                 self.start_handler(|ctx| look_back(ctx, id, wanted))
@@ -257,6 +261,7 @@ pub(super) fn expects_page(request: &Request) -> bool {
             | Request::Shifts(_)
             | Request::Incidents { .. }
             | Request::LookBack(_)
+            | Request::Cards(_)
             | Request::JobHeartbeats(_)
             | Request::People { .. }
             | Request::Whois(_)

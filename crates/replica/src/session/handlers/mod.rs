@@ -40,7 +40,7 @@ pub(super) use links::{accept, create_link, describe_link, list_links, redeem};
 pub(super) use login::{login, logout};
 pub(super) use look_back::look_back;
 pub(super) use names::{list, who};
-pub(super) use paging::{calendar, incidents, job_heartbeats, oncall};
+pub(super) use paging::{calendar, cards, incidents, job_heartbeats, oncall};
 pub(super) use people::{groups, mentions, newcomers, people, profile, traits, whois};
 pub(super) use rooms::{chats, members, read, rooms};
 pub(super) use shifts::shifts;

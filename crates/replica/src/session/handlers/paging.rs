@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use bytes::BytesMut;
 use chat::limits::SHIFTS_MAX;
 use chat::{
-    AccountId, Answer, DataLine, IncidentScope, Millis, Name, OkLine, PagingAnswer, PagingQuery, Query, Reply, Schedule,
+    AccountId, Answer, DataLine, IncidentScope, MessageId, Millis, Name, OkLine, PagingAnswer, PagingQuery, Query,
+    Reply, Schedule,
 };
 
 use super::context::{HandlerContext, HandlerResult};
@@ -128,6 +129,26 @@ pub async fn incidents(
             }
             other => return Err(refused(&other)),
         }
+    }
+    Ok(ctx.done(OkLine::Incidents { count }))
+}
+
+/// Handles `incidents|ids|cards`. Only the first read needs to be linearizable.
+pub async fn cards(ctx: HandlerContext, account: AccountId, mut ids: Vec<MessageId>) -> HandlerResult {
+    ctx.needs_login();
+    let mut count = 0;
+    let mut read: fn(Query) -> SessionOp = SessionOp::Read;
+    while !ids.is_empty() {
+        let bytes_max = ctx.room().await?;
+        match ctx.answer(read(Query::Paging(PagingQuery::Cards { account, ids, bytes_max }))).await? {
+            Answer::Paging(PagingAnswer::IncidentLines(lines, listed, rest)) => {
+                count += listed;
+                ids = rest;
+                ctx.print_in_pieces(lines).await?;
+            }
+            other => return Err(refused(&other)),
+        }
+        read = SessionOp::ReadLocal;
     }
     Ok(ctx.done(OkLine::Incidents { count }))
 }
