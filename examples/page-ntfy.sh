@@ -27,6 +27,8 @@ title="Incident $id in $room"
 [ "$count" -eq 1 ] || title="$count incidents in $room"
 # The text is on standard input, with U+2028 for each line break.
 text=$(sed "s/$(printf '\342\200\250')/\\n/g")
+# From release 0.7.0 on, these name the most urgent incident first, and list the others.
+title=${PLAINSONG_TITLE:-$title} text=${PLAINSONG_BODY:-$text}
 
 # Every user of this host can see a command line, so curl reads the secrets and the text from pipes. The title is encoded as in RFC 2047,
 # because the name of a room need not be ASCII. The link is a button, because `Click` would remove the notification while Android

@@ -26,6 +26,8 @@ title="Incident $id in $room"
 [ "$count" -eq 1 ] || title="$count incidents in $room"
 # The text is on standard input, with U+2028 for each line break. Pushover refuses a blank one.
 text=$(sed "s/$(printf '\342\200\250')/\\n/g")
+# From release 0.7.0 on, these name the most urgent incident first, and list the others.
+title=${PLAINSONG_TITLE:-$title} text=${PLAINSONG_BODY:-$text}
 case $text in *[![:space:]]*) ;; *) text=$title ;; esac
 
 # Every user of this host can see a command line, so curl reads the secrets and the text from pipes.

@@ -23,7 +23,7 @@ phone=$(NAME=$account awk "$strip_bom_and_cr"' $1 "" == ENVIRON["NAME"] "" { ent
 case $phone in [!+]* | +*[!0-9]*) fail "the phone number of $account in $phones must be a + and digits, as in +15555550100" ;; esac
 
 opening="Incident in $room."
-[ "$count" -eq 1 ] || opening="$count incidents in $room."
+[ "$count" -eq 1 ] || opening="$count incidents in $room.${PLAINSONG_TITLE:+ The most urgent: $PLAINSONG_TITLE. The oldest:}"
 # The text on standard input has U+2028 for line breaks. Escaping keeps an alert from adding <Dial>. XML forbids U+FFFE and U+FFFF.
 speech=$({ printf '%s ' "$opening" && cat; } | sed -e 's/&/\&amp;/g; s/</\&lt;/g; s/>/\&gt;/g' \
     -e "s/$(printf '\342\200\250')/. /g; s/$(printf '\357\277[\276\277]')//g")

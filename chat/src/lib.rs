@@ -66,6 +66,7 @@ pub use reads::import_survey::{Fingerprint, HolderState, ImportSurvey, NameHolde
 pub use reads::imports::{ImportInquiry, ImportStatus};
 pub use reads::integrations::{IntegrationQuery, NamedIntegration};
 pub use reads::look_back::LookBackAnswer;
+pub use reads::page_summary::{PageLine, PageSummary};
 pub use reads::paging::{ConfirmedPage, DueWork, PagingAnswer, PagingQuery, Schedule};
 pub use reads::paging_impact::{ImpactKind, ImpactSearch, PagingImpact, PagingImpacts, PlannedRemoval};
 pub use reads::paging_problems::PagingProblem;

@@ -24,6 +24,7 @@ pub(super) mod integrations;
 mod login;
 pub(super) mod look_back;
 mod metadata;
+pub(super) mod page_summary;
 pub(super) mod paging;
 pub(super) mod paging_impact;
 pub(super) mod paging_problems;

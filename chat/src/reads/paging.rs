@@ -5,10 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::cards;
 use super::incidents::{self, beginning};
 use super::look_back::{self, LookBackAnswer};
+use super::page_summary::{self, PageSummary};
 use super::paging_problems;
 use super::readiness::{self, RoomReadiness};
 use super::unreached::{self, Unreached};
-use crate::limits::{INCIDENT_IDS_MAX, PAGED_ALL_MAX};
+use crate::limits::PAGED_ALL_MAX;
 use crate::requests::integrations::access::{PAGING, room_for};
 use crate::requests::paging::events::named_member;
 use crate::requests::paging::notices::is_program;
@@ -159,8 +160,10 @@ pub struct ConfirmedPage {
     pub text: String,
     /// The number of incidents whose steps are still to be taken.
     pub count: usize,
-    /// The oldest of those incidents, as many as one request can acknowledge.
+    /// Those incidents, oldest first.
     pub incidents: Vec<MessageId>,
+    /// What the page says about them.
+    pub summary: PageSummary,
     /// The account's Web Push subscriptions.
     pub subscriptions: Vec<Subscription>,
     /// The cluster's key for Web Push, if it has one.
@@ -378,13 +381,14 @@ fn confirm_page<S: Storage>(
 ) -> Result<Option<ConfirmedPage>, S::Error> {
     let is_held = storage.duty(room)?.hold.is_some();
     let mut open = Vec::new();
-    let mut least_paged = None;
+    let mut incidents = Vec::new();
+
     for step in steps {
         let Some(incident) = storage.incident(step.incident)? else { continue };
         let is_needed = incident.step() == *step || may_be_logged && is_unanswered_since(storage, &incident, *step)?;
         if is_needed && !(is_held && incident.can_be_held()) {
             open.push(*step);
-            least_paged = least_paged.into_iter().chain([(incident.steps, incident.id)]).min();
+            incidents.push(incident);
         }
     }
     open.sort_unstable_by_key(|step| step.incident);
@@ -405,7 +409,7 @@ fn confirm_page<S: Storage>(
         [account, room].contains(paged)
             && (result.is_accepted() || matches!(result, PageResult::Service(_, ServiceFailure::Reserved)))
     };
-    let is_repeat = match least_paged {
+    let is_repeat = match incidents.iter().map(|incident| (incident.steps, incident.id)).min() {
         Some((steps @ 1.., id)) => latest_pages(storage, id)?.iter().take(steps as usize).any(has_rung),
         _ => false,
     };
@@ -416,7 +420,8 @@ fn confirm_page<S: Storage>(
         text: beginning(&message.text).to_owned(),
         from: message.from,
         count: open.len(),
-        incidents: open.iter().map(|step| step.incident).take(INCIDENT_IDS_MAX).collect(),
+        summary: page_summary::read(storage, room, &incidents)?,
+        incidents: open.iter().map(|step| step.incident).collect(),
         subscriptions: storage.subscriptions(Subscribed::Account(account))?,
         key: storage.push_key()?,
         steps: open,

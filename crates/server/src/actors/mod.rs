@@ -69,6 +69,7 @@ pub mod envelope;
 pub mod heartbeat;
 pub mod links;
 pub mod messages;
+mod page_text;
 pub mod phones;
 pub mod push;
 pub mod replicator;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use chat::{MessageId, Name, PushKey, Subscription};
+use chat::{MessageId, Name, PageSummary, PushKey, Subscription};
 
 /// Identifies a page among those that this process has begun.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -26,8 +26,10 @@ pub struct Page {
     pub text: String,
     /// The number of incidents in the page.
     pub count: usize,
-    /// The oldest of those incidents, which a button on the page acknowledges.
+    /// Those incidents, oldest first.
     pub incidents: Vec<MessageId>,
+    /// What the page says about them.
+    pub summary: PageSummary,
     /// The room's time between two steps, after which the page is outdated.
     pub escalate: Duration,
     /// Whether the leader repeats a page that has failed.

@@ -20,7 +20,7 @@ use crate::wire::paging::{AttemptEnd, AttemptId, Channel, PageRequest};
 const GRACE: Duration = Duration::from_secs(2);
 
 fn new_page(id: PageId, request: &PageRequest, confirmed: &ConfirmedPage, escalate: Duration) -> Page {
-    let ConfirmedPage { account, incident, from, text, count, incidents, .. } = confirmed.clone();
+    let ConfirmedPage { account, incident, from, text, count, incidents, summary, .. } = confirmed.clone();
     Page {
         id,
         account,
@@ -30,6 +30,7 @@ fn new_page(id: PageId, request: &PageRequest, confirmed: &ConfirmedPage, escala
         text,
         count,
         incidents,
+        summary,
         escalate,
         is_retry: false,
     }
@@ -97,7 +98,10 @@ impl Pager {
                 else {
                     return self.on_tried_here(cx, id, channel, PageResult::NoPhone);
                 };
-                let named = PhonePage::new(request.account, phone, request.room, &confirmed.steps, now(cx));
+                let named = PhonePage {
+                    as_of: confirmed.summary.as_of,
+                    ..PhonePage::new(request.account, phone, request.room, &confirmed.steps, now(cx))
+                };
                 let content = Content::Page {
                     page,
                     can_acknowledge: phone.state == ContactState::Active,

@@ -54,7 +54,7 @@ impl Api<'_> {
     }
 
     fn publish(&self, topic: &ServiceId, content: &Content, button: Option<&Button>) -> Built {
-        let Wording { title, text, link } = Wording::new(content, self.web_url);
+        let Wording { title, text, link, runbook } = Wording::new(content, self.web_url);
         let priority = match content {
             Content::Page { .. } | Content::Test => 5,
             Content::Notice { .. } => 3,
@@ -69,6 +69,7 @@ impl Api<'_> {
                 .push(json!({ "action": "http", "label": "Acknowledge", "method": "POST", "url": url, "body": token }));
         }
         actions.extend(link.map(|link| json!({ "action": "view", "label": "Open", "url": link })));
+        actions.extend(runbook.map(|link| json!({ "action": "view", "label": "Runbook", "url": link })));
         if !actions.is_empty() {
             body["actions"] = actions.into();
         }
@@ -85,7 +86,7 @@ impl Api<'_> {
     }
 
     fn send(&self, user: &ServiceId, content: &Content, tag: Option<&ServiceId>) -> Built {
-        let Wording { title, text, link } = Wording::new(content, self.web_url);
+        let Wording { title, text, link, .. } = Wording::new(content, self.web_url);
         let mut fields = vec![("user", user.as_str()), ("title", &title), ("message", &text)];
         fields.extend(link.as_deref().map(|link| ("url", link)));
         if let Some(tag) = tag {

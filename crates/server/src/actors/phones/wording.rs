@@ -1,12 +1,13 @@
 //! The title, text and link of a notification, which are the same for both services. Pure.
 
+use chat::shorten;
 use plainsong_replica::replica::paging::channels::Content;
 
+use crate::actors::page_text::PageText;
 use crate::actors::threads::paging_command::link;
-use crate::text::without_markup;
 
 /// Pushover takes 1,024 characters, and ntfy 4,096 bytes.
-const TEXT_CHARS_MAX: usize = 600;
+const TEXT_BYTES_MAX: usize = 1_000;
 /// Pushover refuses a message with a longer link.
 const LINK_BYTES_MAX: usize = 512;
 const UNCONFIRMED: &str = "This phone cannot acknowledge, because your password has changed. Acknowledge in Plainsong, and confirm the phone there.";
@@ -15,6 +16,7 @@ pub(super) struct Wording {
     pub title: String,
     pub text: String,
     pub link: Option<String>,
+    pub runbook: Option<String>,
 }
 
 impl Wording {
@@ -22,25 +24,24 @@ impl Wording {
         let plain = |title: &str, text: &str| Self {
             title: title.to_owned(),
             // Pushover refuses a blank text.
-            text: if text.trim().is_empty() { title } else { text.trim() }
-                .replace('\u{2028}', "\n")
-                .chars()
-                .take(TEXT_CHARS_MAX)
-                .collect(),
+            text: shorten(
+                &if text.trim().is_empty() { title } else { text.trim() }.replace('\u{2028}', "\n"),
+                TEXT_BYTES_MAX,
+            ),
             link: None,
+            runbook: None,
         };
         match content {
             Content::Page { page, can_acknowledge, .. } => {
-                let title = match page.count {
-                    1 => format!("Incident {} in {}", page.incident, page.room),
-                    count => format!("{count} incidents in {}", page.room),
-                };
-                let mut wording = plain(&title, &without_markup(page.from.as_str(), &page.text));
+                let PageText { title, body, runbook } = PageText::new(page);
+                let mut wording =
+                    Self { runbook: runbook.filter(|link| link.len() <= LINK_BYTES_MAX), ..plain(&title, &body) };
                 if !can_acknowledge {
                     wording.text += &format!("\n\n{UNCONFIRMED}");
                 }
-                wording.link =
-                    web_url.map(|url| link(url, &page.room, page.incident)).filter(|link| link.len() <= LINK_BYTES_MAX);
+                wording.link = web_url
+                    .map(|url| link(url, &page.room, page.summary.lead))
+                    .filter(|link| link.len() <= LINK_BYTES_MAX);
                 wording
             }
             Content::Test => plain("Test page from Plainsong", "Tap Acknowledge to finish the test."),

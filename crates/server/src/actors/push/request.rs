@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use chat::limits::INCIDENT_IDS_MAX;
 use chat::{Device, Endpoint, Name, PushKey};
 use http_body_util::Full;
 use hyper::header::{AUTHORIZATION, CONNECTION, CONTENT_ENCODING, HOST};
@@ -13,6 +14,7 @@ use plainsong_replica::replica::paging::{Page, PagePush};
 use serde_json::json;
 
 use super::keys::{self, PLAIN_BYTES_MAX};
+use crate::actors::page_text::PageText;
 use crate::text::without_markup;
 
 /// The maximum number of characters of a message in a push. More would not fit in a notification.
@@ -98,15 +100,33 @@ fn payload(chat: &Name, content: &PushContent) -> Vec<u8> {
 }
 
 /// Builds the JSON of a page for the service worker. A worker of an earlier release shows it like a message.
-fn page_payload(Page { room, incident, from, text, count, incidents, .. }: &Page) -> Vec<u8> {
+fn page_payload(page: &Page) -> Vec<u8> {
+    let Page { room, incident, from, text, count, incidents, summary, .. } = page;
     let from = from.as_str();
     let text = notification_text(from, text);
     let mut fields =
         json!({ "chat": room.as_str(), "id": incident.0, "from": from, "text": text, "count": count, "page": true });
+    let mut named = 1;
     if *count > 1 {
         let free_bytes = PLAIN_BYTES_MAX.saturating_sub(fields.to_string().len() + r#","ids":[]"#.len());
         let id_bytes = incidents.last().unwrap_or(incident).to_string().len() + 1;
-        fields["ids"] = incidents.iter().take(free_bytes / id_bytes).map(|id| id.0).collect();
+        named = (free_bytes / id_bytes).min(INCIDENT_IDS_MAX);
+        fields["ids"] = incidents.iter().take(named).map(|id| id.0).collect();
+    }
+    let PageText { title, body, .. } = PageText::new(page);
+    let mut additions = vec![
+        ("seen", json!(summary.as_of)),
+        ("lead", json!(summary.lead.0)),
+        ("title", json!(title)),
+        ("body", json!(body)),
+    ];
+    if incidents.len() > named {
+        additions.push(("gaps", incidents.windows(2).skip(named - 1).map(|pair| pair[1].0 - pair[0].0).collect()));
+    }
+    for (name, value) in additions {
+        if fields.to_string().len() + json!({ name: value }).to_string().len() <= PLAIN_BYTES_MAX {
+            fields[name] = value;
+        }
     }
     fields.to_string().into_bytes()
 }
@@ -155,9 +175,10 @@ mod tests {
                 from: name.clone(),
                 text: letter.repeat(TEXT_CHARS_MAX),
                 count: usize::MAX,
-                incidents: vec![MessageId(u64::MAX); chat::limits::INCIDENT_IDS_MAX],
+                incidents: vec![MessageId(u64::MAX); INCIDENT_IDS_MAX],
                 escalate: Duration::from_secs(300),
                 is_retry: false,
+                summary: chat::PageSummary::default(),
             };
             let plain = page_payload(&page);
             assert!(plain.len() <= PLAIN_BYTES_MAX, "{letter:?} takes {} bytes", plain.len());

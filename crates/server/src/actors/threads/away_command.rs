@@ -79,7 +79,7 @@ impl LastFailure {
 async fn run(program: &Path, UnreadSummary { name, messages, from, .. }: &UnreadSummary) -> Result<(), ProgramError> {
     let messages = messages.to_string();
     let arguments: Vec<&str> = [name.as_str(), &messages].into_iter().chain(from.iter().map(Name::as_str)).collect();
-    programs::run(program, &arguments, None, PROGRAM_MAX).await
+    programs::run(program, &arguments, &[], None, PROGRAM_MAX).await
 }
 
 #[cfg(test)]

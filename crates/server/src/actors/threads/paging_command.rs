@@ -1,7 +1,7 @@
 //! Runs the program of `oncall.command` for pages. The replica bounds how many run at once.
 //!
 //! The program gets the account, the room, the id of the oldest incident, the number of incidents and a link as its arguments, and the
-//! incident's text on standard input.
+//! incident's text on standard input. Its environment has the title and the body that a phone would show.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -17,6 +17,7 @@ use tokio::sync::mpsc::UnboundedSender;
 use super::programs::{self, PROGRAM_MAX, ProgramError};
 use super::worker::start_tasks;
 use crate::actors::envelope::ActorSender;
+use crate::actors::page_text::PageText;
 use crate::config::program_problem;
 
 /// The exit status with which the command says that it has no contact for the account. It is `EX_NOUSER` of `sysexits.h`.
@@ -64,7 +65,9 @@ impl CommandRunner {
         let count = page.count.to_string();
         let link = self.web_url.as_ref().map(|web_url| link(web_url, room, page.incident)).unwrap_or_default();
         let arguments = [account.as_str(), room.as_str(), &incident, &count, &link];
-        let result = match programs::run(&self.program, &arguments, Some(&page.text), PROGRAM_MAX).await {
+        let PageText { title, body, .. } = PageText::new(page);
+        let variables = [("PLAINSONG_TITLE", &*title), ("PLAINSONG_BODY", &*body)];
+        let result = match programs::run(&self.program, &arguments, &variables, Some(&page.text), PROGRAM_MAX).await {
             Ok(()) => PageResult::Accepted,
             Err(why) => {
                 // Each failure is logged, even a repeated one, because each is a person who was not woken.

@@ -42,11 +42,16 @@ pub(super) enum ProgramError {
 pub(super) async fn run(
     program: &Path,
     arguments: &[&str],
+    variables: &[(&str, &str)],
     input: Option<&str>,
     within: Duration,
 ) -> Result<(), ProgramError> {
     let mut command = Command::new(program);
-    command.args(arguments).stdin(if input.is_some() { Stdio::piped() } else { Stdio::null() });
+    command.args(arguments).envs(variables.iter().copied()).stdin(if input.is_some() {
+        Stdio::piped()
+    } else {
+        Stdio::null()
+    });
     // Give the program its own process group, so that its children can be killed too.
     command.stdout(Stdio::null()).stderr(Stdio::piped()).process_group(0).kill_on_drop(true);
     let mut child = command.spawn().map_err(|why| {
@@ -74,7 +79,8 @@ pub(super) async fn run(
         Ok(Ok(status)) if status.success() => Ok(()),
         Ok(Ok(status)) => {
             let _ = timeout(STDERR_TIMEOUT, async { while stderr_tail.changed().await.is_ok() {} }).await;
-            let stderr_tail = hide_input(&String::from_utf8_lossy(&stderr_tail.borrow()), input.unwrap_or_default());
+            let texts = Vec::from_iter(input.into_iter().chain(variables.iter().map(|(_, text)| *text))).join(" ");
+            let stderr_tail = hide_input(&String::from_utf8_lossy(&stderr_tail.borrow()), &texts);
             Err(ProgramError::Failed { status, stderr_tail })
         }
     }
@@ -136,7 +142,7 @@ async fn read_stderr_tail(mut errors: ChildStderr, tail_sender: watch::Sender<Ve
 #[cfg(test)]
 pub(super) async fn write_program(path: &Path, text: &str) {
     let arguments = ["-c", r#"cat >"$0" && chmod 700 "$0""#, path.to_str().expect("the path is UTF-8")];
-    run(Path::new("/bin/sh"), &arguments, Some(text), PROGRAM_MAX).await.expect("the file is written");
+    run(Path::new("/bin/sh"), &arguments, &[], Some(text), PROGRAM_MAX).await.expect("the file is written");
 }
 
 #[cfg(test)]
@@ -149,7 +155,7 @@ mod tests {
 
     /// Runs a shell script, and returns the text of its failure.
     async fn run_script(script: &str, input: Option<&str>, within: Duration) -> Result<(), String> {
-        run(Path::new("/bin/sh"), &["-c", script], input, within).await.map_err(|why| why.to_string())
+        run(Path::new("/bin/sh"), &["-c", script], &[], input, within).await.map_err(|why| why.to_string())
     }
 
     fn read_pid(file: &Path) -> Option<Pid> {
@@ -204,7 +210,8 @@ mod tests {
     async fn a_program_that_cannot_start_fails_with_the_cause() {
         let folder = tempfile::tempdir().expect("a folder");
         let program = folder.path().join("program");
-        let failure = async || run(&program, &[], None, PROGRAM_MAX).await.expect_err("it cannot start").to_string();
+        let failure =
+            async || run(&program, &[], &[], None, PROGRAM_MAX).await.expect_err("it cannot start").to_string();
         assert!(failure().await.starts_with("cannot be started: No such file"));
         write_program(&program, "#!/bin/sh\r\n").await;
         let why = failure().await;

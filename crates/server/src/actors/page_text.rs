@@ -1,0 +1,89 @@
+//! Puts a page into words, for all channels. Pure.
+//!
+//! ```text
+//! DatabaseDown: db1 does not answer (+40 more)
+//!
+//! [critical] DatabaseDown: db1 does not answer
+//! [warning] 38 × DiskFilling
+//! and 2 more: 1 warning, 1 info
+//! 41 incidents in #ops
+//! ```
+
+use chat::{PageLine, Severity, shorten};
+use plainsong_replica::replica::paging::Page;
+
+use crate::text::{LINE_SEPARATOR, without_markup};
+
+/// The maximum length of the body, which leaves room for a remark within Pushover's 1,024 characters.
+const BODY_BYTES_MAX: usize = 900;
+const DESCRIPTION_BYTES_MAX: usize = 300;
+/// The number of a group's other alerts that are named, and the length of each.
+const OTHER_ALERTS_MAX: usize = 3;
+const OTHER_TITLE_BYTES_MAX: usize = 70;
+
+#[derive(Debug, Default)]
+pub(super) struct PageText {
+    pub title: String,
+    /// It repeats the title, of which a phone shows only the beginning.
+    pub body: String,
+    /// The runbook of the first incident.
+    pub runbook: Option<String>,
+}
+
+impl PageText {
+    pub fn new(Page { summary, count, room, .. }: &Page) -> Self {
+        let (Some(first), [alert, others @ ..]) = (summary.lines.first(), &summary.alerts.alerts[..]) else {
+            return Self::default();
+        };
+        let mut title = if first.count > 1 { describe(first) } else { plain(first, &alert.title) };
+        let mut lines = Vec::new();
+        if *count == 1 {
+            lines.push(with_severity(first, &title));
+            let description = plain(first, &alert.description).replace(LINE_SEPARATOR, "\n");
+            lines.extend(Some(shorten(description.trim(), DESCRIPTION_BYTES_MAX)).filter(|text| !text.is_empty()));
+            let named = Vec::from_iter(others.iter().filter(|other| !other.is_resolved).take(OTHER_ALERTS_MAX));
+            lines.extend(named.iter().map(|other| format!("Also: {}", shorten(&other.title, OTHER_TITLE_BYTES_MAX))));
+            let alerts = if first.firing > 1 { format!(", with {} alerts", first.firing) } else { String::new() };
+            lines.push(format!("Incident {} in {room}{alerts}", summary.lead));
+        } else {
+            lines.extend(summary.lines.iter().map(|line| with_severity(line, &describe(line))));
+            lines.extend(describe_counted(&summary.counted));
+            lines.push(format!("{count} incidents in {room}"));
+        }
+        if *count > first.count {
+            title += &format!(" (+{} more)", count - first.count);
+        }
+        let mut body = lines.join("\n");
+        let runbook = alert.runbook().filter(|url| !body.contains(url)).map(|url| format!("\nRunbook: {url}"));
+        body.extend(runbook.filter(|line| body.len() + line.len() <= BODY_BYTES_MAX));
+        Self { title, body: shorten(&body, BODY_BYTES_MAX), runbook: alert.runbook().map(str::to_owned) }
+    }
+}
+
+fn plain(line: &PageLine, text: &str) -> String {
+    if line.has_markup { without_markup("", text).trim().to_owned() } else { text.to_owned() }
+}
+
+fn describe(line: &PageLine) -> String {
+    match (line.count, line.firing) {
+        (1, ..=1) => plain(line, &line.title),
+        (1, firing) => format!("{} (1 of {firing} alerts)", plain(line, &line.title)),
+        (count, _) => format!("{count} × {}", plain(line, &line.name)),
+    }
+}
+
+fn with_severity(line: &PageLine, words: &str) -> String {
+    line.severity.as_ref().map_or_else(|| words.to_owned(), |severity| format!("[{severity}] {words}"))
+}
+
+fn describe_counted(counted: &[(Option<Severity>, usize)]) -> Option<String> {
+    let sum: usize = counted.iter().map(|(_, count)| count).sum();
+    let parts = counted
+        .iter()
+        .map(|(severity, count)| format!("{count} {}", severity.as_ref().map_or("other", Severity::as_str)));
+    match counted {
+        [] => None,
+        [(None, _)] => Some(format!("and {sum} more")),
+        _ => Some(format!("and {sum} more: {}", Vec::from_iter(parts).join(", "))),
+    }
+}
