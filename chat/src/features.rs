@@ -148,6 +148,8 @@ features! {
     Verdicts = 17,
     /// A monitor's alerts are stored beside their message, and one that is new to its incident ends an acknowledgement.
     Alerts = 17,
+    /// The state records the incidents of large pages, and the taps that are used.
+    PageRecords = 17,
 }
 
 #[cfg(test)]

@@ -173,7 +173,7 @@ pub use types::paging_hours::PagingHours;
 pub use types::paging_records::{AlertId, Flapping, IncidentRecord, PagingCondition, PendingNotice, SeenNotifications};
 pub use types::password::{Password, PasswordFingerprint, PasswordHash, TicketText};
 pub use types::pattern::Pattern;
-pub use types::phone_page::{PhonePage, RingingPage};
+pub use types::phone_page::{PageRecord, PhonePage, RingingPage};
 pub use types::profile::{DisplayName, PasswordReset, Pause, Person, Profile, QuietHours, role_word};
 pub use types::push_hosts::PushHosts;
 pub use types::room::{

@@ -278,6 +278,9 @@ pub const OTHER_TEST_PAGES_MAX: u64 = 20;
 /// The maximum number of ringing Pushover pages in the state. A further one replaces the oldest.
 pub const RINGING_PAGES_MAX: usize = 256;
 
+/// The number of large pages and used taps that a room remembers, each until its page expires.
+pub const PAGE_RECORDS_MAX: usize = 2_000;
+
 /// The number of resolved incidents whose records a room keeps.
 pub const RESOLVED_RECORDS_MAX: usize = 1_000;
 

@@ -57,7 +57,9 @@ fn ends_with_secret(command: &Command) -> bool {
             matches!(change.action, IntegrationAction::Create(_))
         }
         Command::Change { change: Change::Contact(change), .. } => matches!(change.action, ContactAction::Add(..)),
-        Command::Phone(entry) => !matches!(**entry, PhoneEntry::Acknowledged(_) | PhoneEntry::Server(_)),
+        Command::Phone(entry) => {
+            !matches!(**entry, PhoneEntry::Acknowledged(_) | PhoneEntry::Covers(_) | PhoneEntry::Server(_))
+        }
         Command::Import(record) => matches!(record.step, ImportStep::Account { .. }),
         Command::Delete { .. }
         | Command::Send { .. }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::requests::paging::phone_entries::{awaits_test, recipient, waiting_incidents};
+use crate::requests::paging::taps::{awaits_test, covered_incidents, recipient, waiting_incidents};
 use crate::requests::rooms::room_and_membership;
 use crate::rules::OrRefused;
 use crate::{
@@ -137,7 +137,11 @@ fn needs_answer<S: Storage>(
 ) -> Result<bool, S::Error> {
     let Some(room) = page.room else { return Ok(false) };
     let is_in_maintenance = storage.duty(room)?.hold.is_some_and(|hold| hold.reason == HoldReason::Maintenance);
-    let rings = |incident: &Incident| !(is_in_maintenance && incident.can_be_held());
+    let covered = covered_incidents(storage, page)?;
+    let rings = |incident: &Incident| {
+        !(is_in_maintenance && incident.can_be_held())
+            && covered.as_ref().is_none_or(|ids| ids.binary_search(&incident.id).is_ok())
+    };
     Ok(!waiting_incidents(storage, page, rooms, rings, 1)?.is_empty())
 }
 

@@ -1,7 +1,7 @@
 //! The storage of the records of incidents, and of the condition of each room's paging.
 
 use super::base::StorageBase;
-use crate::{AccountId, AlertArrivals, AlertId, Duty, IncidentRecord, MessageId, PagingCondition};
+use crate::{AccountId, AlertArrivals, AlertId, Duty, IncidentRecord, MessageId, Millis, PageRecord, PagingCondition};
 
 /// Stores what log format 16 adds to paging. Before that format, reads find nothing, and nothing may be written. All of it is deleted with
 /// its room, and a room id that is passed must be that of an existing room.
@@ -33,6 +33,15 @@ pub trait PagingRecordStorage: StorageBase {
 
     /// Removes the arrivals of the room's alerts, except for the `keep` with the highest versions. No two have the same version.
     fn trim_alert_arrivals(&mut self, room: AccountId, keep: usize) -> Result<(), Self::Error>;
+
+    /// Returns the record of a page or a tap. There is none before [`crate::Feature::PageRecords`].
+    fn page_record(&self, room: AccountId, digest: u64) -> Result<Option<PageRecord>, Self::Error>;
+
+    /// Stores the record of a page or a tap.
+    fn set_page_record(&mut self, record: &PageRecord) -> Result<(), Self::Error>;
+
+    /// Removes the room's records that have expired by `now`, and all but the last `keep` by expiry, and then by digest.
+    fn trim_page_records(&mut self, room: AccountId, now: Millis, keep: usize) -> Result<(), Self::Error>;
 
     /// Returns the duty of a room, or the default if none is stored.
     fn duty(&self, room: AccountId) -> Result<Duty, Self::Error>;

@@ -30,6 +30,7 @@ pub(crate) mod records;
 pub(crate) mod request;
 mod schedules;
 pub(crate) mod steps;
+pub(crate) mod taps;
 
 use actions::{
     AlertText, DraftRotation, IncidentScope, IncidentSelector, JobAction, LookBack, PagingSetting, Period,

@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use super::{MapResult, MapStorage};
 use crate::{
     AccountId, AlertArrivals, AlertId, Dedup, Duty, Feature, Incident, IncidentRecord, JobHeartbeat, JobName,
-    MessageId, Millis, PagingCondition, PagingRecordStorage, PagingStorage, RoomPaging, StorageBase as _, TimerSummary,
+    MessageId, Millis, PageRecord, PagingCondition, PagingRecordStorage, PagingStorage, RoomPaging, StorageBase as _,
+    TimerSummary,
 };
 
 /// Everything that all rooms store for paging.
@@ -16,6 +17,7 @@ pub(super) struct Paging {
     heartbeats: BTreeMap<(AccountId, JobName), JobHeartbeat>,
     records: BTreeMap<MessageId, IncidentRecord>,
     arrivals: BTreeMap<(AccountId, AlertId), AlertArrivals>,
+    pages: BTreeMap<(AccountId, u64), PageRecord>,
     duties: BTreeMap<AccountId, Duty>,
     conditions: BTreeMap<AccountId, PagingCondition>,
 }
@@ -26,6 +28,7 @@ impl Paging {
         self.duties.remove(&room);
         self.conditions.remove(&room);
         self.arrivals.retain(|_, arrivals| arrivals.room != room);
+        self.pages.retain(|_, record| record.room != room);
         self.records.retain(|_, record| record.room != room);
         self.incidents.retain(|_, incident| incident.room != room);
         self.heartbeats.retain(|_, heartbeat| heartbeat.room != room);
@@ -182,6 +185,28 @@ impl PagingRecordStorage for MapStorage {
         let by_version: BTreeMap<u64, AlertId> = of_room.map(|one| (one.version, one.alert)).collect();
         for alert in by_version.into_values().rev().skip(keep) {
             self.paging.arrivals.remove(&(room, alert));
+        }
+        Ok(())
+    }
+
+    fn page_record(&self, room: AccountId, digest: u64) -> MapResult<Option<PageRecord>> {
+        Ok(self.paging.pages.get(&(room, digest)).cloned())
+    }
+
+    fn set_page_record(&mut self, record: &PageRecord) -> MapResult<()> {
+        self.paging.pages.insert((record.room, record.digest), record.clone());
+        Ok(())
+    }
+
+    fn trim_page_records(&mut self, room: AccountId, now: Millis, keep: usize) -> MapResult<()> {
+        let mut of_room = Vec::from_iter(
+            self.paging.pages.values().filter(|one| one.room == room).map(|one| (one.expires, one.digest)),
+        );
+        of_room.sort_unstable();
+        for (newer, (expires, digest)) in of_room.into_iter().rev().enumerate() {
+            if newer >= keep || expires <= now {
+                self.paging.pages.remove(&(room, digest));
+            }
         }
         Ok(())
     }

@@ -23,7 +23,7 @@ use std::sync::OnceLock;
 
 use chat::{
     AccountChange, Change, ChoiceRequest, Command, Feature, ImportStep, LinkRequest, MessageChange, MessageExtras,
-    NEWEST_FORMAT, PhoneEntry, RoomChange, RoomRequest, may_be_group,
+    NEWEST_FORMAT, RoomChange, RoomRequest, may_be_group,
 };
 use plainsong_consensus::{Format, Founding};
 
@@ -63,8 +63,7 @@ fn required_feature(command: &Command) -> Option<Feature> {
         Command::Import(_) => Feature::Import,
         Command::Redeem(_) => Feature::Links,
         Command::Paging(entry) => entry.feature(),
-        Command::Phone(entry) if matches!(**entry, PhoneEntry::Server(_)) => Feature::Verdicts,
-        Command::Phone(_) => Feature::Phones,
+        Command::Phone(entry) => entry.feature(),
         Command::Operator { change: AccountChange::Admin(_), .. } => Feature::Profiles,
         Command::Operator { change: AccountChange::CloseById(_) | AccountChange::Owner(_), .. }
         | Command::OperatorErase(_) => Feature::Moderation,

@@ -1,8 +1,9 @@
 //! Stores in SQLite the records of incidents, and the condition of each room's paging.
 
 use chat::{
-    AccountId, AlertArrivals, AlertId, Arrival, Duty, Feature, Flapping, IncidentRecord, MessageId, Millis, PageResult,
-    PagingCondition, PagingRecordStorage, PendingNotice, SeenNotifications, StorageBase as _, TriggerResult,
+    AccountId, AlertArrivals, AlertId, Arrival, Duty, Feature, Flapping, IncidentRecord, MessageId, Millis, PageRecord,
+    PageResult, PagingCondition, PagingRecordStorage, PendingNotice, SeenNotifications, StorageBase as _,
+    TriggerResult,
 };
 use rusqlite::Params;
 
@@ -12,7 +13,7 @@ use crate::db;
 use crate::error::StorageError;
 use crate::number::Num;
 use crate::state::StateStore;
-use crate::state::tables::catalog::{ALERT_ARRIVALS, DUTIES, INCIDENT_RECORDS, PAGING_CONDITIONS};
+use crate::state::tables::catalog::{ALERT_ARRIVALS, DUTIES, INCIDENT_RECORDS, PAGE_RECORDS, PAGING_CONDITIONS};
 
 /// A result is stored as its position in this list.
 const TRIGGER_RESULTS: [TriggerResult; 3] = [TriggerResult::New, TriggerResult::Changed, TriggerResult::Same];
@@ -57,6 +58,15 @@ fn alert_arrivals(numbers: [u64; 7], [trigger, resolve, ended]: [&str; 3]) -> Op
         ended: split(ended, |[time]| Millis(time))?.pop(),
         is_firing: firing == 1,
         ends_after_page: (ends_after_page != 0).then_some(MessageId(ends_after_page)),
+    })
+}
+
+fn page_record([room, digest, expires]: [u64; 3], [incidents]: [&str; 1]) -> Option<PageRecord> {
+    Some(PageRecord {
+        room: AccountId(room),
+        digest,
+        expires: Millis(expires),
+        incidents: split(incidents, |[id]| MessageId(id))?,
     })
 }
 
@@ -173,6 +183,33 @@ impl PagingRecordStorage for StateStore {
         let sql = "DELETE FROM alert_arrivals INDEXED BY recent_arrivals WHERE room = ?1 AND version <=
                    (SELECT version FROM alert_arrivals WHERE room = ?1 ORDER BY version DESC LIMIT 1 OFFSET ?2)";
         db::execute(self.writer(), sql, [room.0, keep as u64].map(Num::bound))
+    }
+
+    fn page_record(&self, room: AccountId, digest: u64) -> Result<Option<PageRecord>, StorageError> {
+        if !self.has_feature(Feature::PageRecords) {
+            return Ok(None);
+        }
+        Ok(self
+            .paging_rows(
+                &PAGE_RECORDS,
+                "WHERE room = ?1 AND digest = ?2",
+                [room.0, digest].map(Num::bound),
+                page_record,
+            )?
+            .pop())
+    }
+
+    fn set_page_record(&mut self, record: &PageRecord) -> Result<(), StorageError> {
+        let incidents = join(record.incidents.iter().map(|id| [id.0]));
+        PAGE_RECORDS.put(self.writer(), [record.room.0, record.digest, record.expires.0], [&incidents])
+    }
+
+    fn trim_page_records(&mut self, room: AccountId, now: Millis, keep: usize) -> Result<(), StorageError> {
+        let expired = "DELETE FROM page_records INDEXED BY expiring_pages WHERE room = ?1 AND expires <= ?2";
+        db::execute(self.writer(), expired, [room.0, now.0].map(Num::bound))?;
+        let excess = "DELETE FROM page_records WHERE room = ?1 AND digest IN
+            (SELECT digest FROM page_records WHERE room = ?1 ORDER BY expires DESC, digest DESC LIMIT -1 OFFSET ?2)";
+        db::execute(self.writer(), excess, [room.0, keep as u64].map(Num::bound))
     }
 
     fn duty(&self, room: AccountId) -> Result<Duty, StorageError> {

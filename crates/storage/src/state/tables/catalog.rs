@@ -232,6 +232,9 @@ tables! {
     ALERT_ARRIVALS<7, 3> = table("alert_arrivals", "room, owner, hash", &[Purged("room")])
         .since(Feature::ArrivalOrder)
         .columns("room, owner, hash, version, text_hash, firing, ends_after_page, last_trigger, last_resolve, ended");
+    PAGE_RECORDS<3, 1> = table("page_records", "room, digest", &[Purged("room")])
+        .since(Feature::PageRecords)
+        .columns("room, digest, expires, incidents");
     DUTIES<10, 3> = table("duties", "room", &[Purged("room")])
         .since(Feature::Duties)
         .columns("room, on_call, handoff_version, notice, forwarded, held_until, hold_version, spent, spent_until, changed, hold,

@@ -219,4 +219,11 @@ const MIGRATIONS: &[(Feature, &str)] = &[
             news TEXT NOT NULL, crc INTEGER NOT NULL) STRICT;
         CREATE TABLE known_alerts (message INTEGER PRIMARY KEY, identities TEXT NOT NULL, crc INTEGER NOT NULL) STRICT;",
     ),
+    (
+        Feature::PageRecords,
+        "CREATE TABLE page_records (
+            room INTEGER NOT NULL, digest INTEGER NOT NULL, expires INTEGER NOT NULL, incidents TEXT NOT NULL, crc INTEGER NOT NULL,
+            PRIMARY KEY (room, digest)) STRICT, WITHOUT ROWID;
+        CREATE INDEX expiring_pages ON page_records (room, expires);",
+    ),
 ];

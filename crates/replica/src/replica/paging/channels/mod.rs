@@ -22,8 +22,8 @@ pub(super) mod web_push;
 use std::time::{Duration, Instant};
 
 use chat::{
-    AccountId, Answer, Contact, ContactAnswer, ContactMethod, ContactQuery, Feature, Name, Outcome, PageResult,
-    PhoneEntry, PhoneKey, PhonePage,
+    AccountId, Answer, Contact, ContactAnswer, ContactMethod, ContactQuery, Feature, Name, Outcome, PageRecord,
+    PageResult, PhoneEntry, PhoneKey, PhonePage,
 };
 
 use super::context::{Cx, PhoneTag};
@@ -73,9 +73,18 @@ impl Channels {
         requester: Requester,
         key: PhoneKey,
         to: &Contact,
-        page: PhonePage,
+        mut page: PhonePage,
         content: Content,
     ) {
+        // The page does not wait for the entry. If that is lost with the leader, so is the result of the step, which is then repeated.
+        if let (Content::Page { page: sent, .. }, Some(room)) = (&content, page.room)
+            && page.is_large()
+            && cx.formats.allows(Feature::PageRecords)
+        {
+            let record = PageRecord::of_incidents(room, sent.incidents.clone(), page.expires);
+            page.record = Some(record.digest);
+            write(cx, PhoneEntry::Covers(record));
+        }
         let signer = self.signer.insert(Signer { key, cluster: cx.node.cluster() });
         if to.method == ContactMethod::Ntfy {
             self.ntfy.ring(cx, requester, signer, to, &page, content);
