@@ -150,6 +150,8 @@ features! {
     Alerts = 17,
     /// The state records the incidents of large pages, and the taps that are used.
     PageRecords = 17,
+    /// Further answers to an incident: one that comes after its end, a snooze across flaps, and handing it to a person.
+    Answers = 17,
 }
 
 #[cfg(test)]

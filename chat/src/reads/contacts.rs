@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::requests::paging::records::unanswered_flap;
 use crate::requests::paging::taps::{awaits_test, covered_incidents, recipient, waiting_incidents};
 use crate::requests::rooms::room_and_membership;
 use crate::rules::OrRefused;
@@ -56,6 +57,8 @@ pub struct RingingStatus {
     pub ringing: RingingPage,
     /// The user key whose acknowledgement is awaited, or `None` if the ringing should stop.
     pub awaited: Option<ServiceId>,
+    /// The user key whose tap would still count, because an incident has resolved itself and may flap.
+    pub late: Option<ServiceId>,
 }
 
 pub(super) fn answer<S: Storage>(storage: &S, query: &ContactQuery) -> OrRefused<ContactAnswer, S> {
@@ -145,18 +148,29 @@ fn needs_answer<S: Storage>(
     Ok(!waiting_incidents(storage, page, rooms, rings, 1)?.is_empty())
 }
 
+/// Of a large page, this looks only at the first incident.
+fn has_unanswered_flap<S: Storage>(storage: &S, page: &PhonePage) -> Result<bool, S::Error> {
+    for ids in &page.incidents {
+        if unanswered_flap(storage, ids.from)?.is_some() {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
 fn ringing<S: Storage>(storage: &S, displaced: &[(u64, RingingPage)]) -> Result<Vec<RingingStatus>, S::Error> {
     let mut rooms = BTreeMap::new();
     let mut pages = Vec::new();
     for (id, ringing) in displaced.iter().cloned().chain(storage.ringing_pages()?) {
         let page = &ringing.page;
-        let mut awaited = None;
-        if let Some(contact) = recipient(storage, page)?
-            && (awaits_test(&contact, page) || needs_answer(storage, page, &mut rooms)?)
-        {
-            awaited = Some(contact.address);
-        }
-        pages.push(RingingStatus { id, ringing, awaited });
+        let (awaited, late) = match recipient(storage, page)? {
+            Some(contact) if awaits_test(&contact, page) || needs_answer(storage, page, &mut rooms)? => {
+                (Some(contact.address), None)
+            }
+            Some(contact) if has_unanswered_flap(storage, page)? => (None, Some(contact.address)),
+            _ => (None, None),
+        };
+        pages.push(RingingStatus { id, ringing, awaited, late });
     }
     Ok(pages)
 }

@@ -85,6 +85,17 @@ pub enum IncidentSelector {
     Triggered(Name),
 }
 
+impl IncidentSelector {
+    /// Returns the ids that it names.
+    pub(super) fn ids(&self) -> &[MessageId] {
+        match self {
+            Self::Id(id) => std::slice::from_ref(id),
+            Self::Ids(ids) => ids.as_slice(),
+            Self::Dedup(..) | Self::Triggered(_) => &[],
+        }
+    }
+}
+
 /// Which of the unresolved incidents `incidents` lists.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum IncidentScope {

@@ -257,6 +257,9 @@ pub(super) fn acknowledge<S: Storage>(
             entry.announce_timer(room.id, timer.millis);
         }
     }
+    for id in which.ids() {
+        records::answer_late(storage, entry, me.id, *id)?;
+    }
     Ok(Outcome::Counted(count))
 }
 

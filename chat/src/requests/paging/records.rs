@@ -4,7 +4,8 @@ use std::fmt::Write as _;
 
 use crate::fnv::Fnv1a;
 use crate::limits::{RESOLVED_RECORDS_MAX, ROUND_ACCOUNTS_MAX};
-use crate::{AccountId, AlertId, Feature, Flapping, Incident, IncidentRecord, Millis, Storage};
+use crate::rules::ApplyContext;
+use crate::{AccountId, AlertId, Feature, Flapping, Incident, IncidentRecord, MessageId, Millis, Storage};
 
 /// An alert escalates across its incidents from this many unanswered ones in a row.
 const FLAPPING_INCIDENTS: u64 = 3;
@@ -85,6 +86,60 @@ pub(super) fn answer<S: Storage>(storage: &mut S, incident: &Incident) -> Result
         record.failures = 0;
         record.has_failed_round = false;
     })
+}
+
+/// Returns the record of an incident that has resolved itself unanswered, and so counts towards the flapping of its alert.
+pub(crate) fn unanswered_flap<S: Storage>(storage: &S, id: MessageId) -> Result<Option<IncidentRecord>, S::Error> {
+    let counts =
+        |record: &IncidentRecord| record.resolved.is_some() && record.alert.is_some() && record.flapping.unanswered > 0;
+    Ok(storage.incident_record(id)?.filter(|record| counts(record) && storage.has_feature(Feature::Answers)))
+}
+
+/// Takes a member's answer to an incident that has just resolved itself. Its alert starts afresh, but no later incident is acknowledged.
+pub(super) fn answer_late<S: Storage>(
+    storage: &mut S,
+    entry: &mut ApplyContext<'_>,
+    by: AccountId,
+    id: MessageId,
+) -> Result<(), S::Error> {
+    let Some(record @ IncidentRecord { room, alert: Some(alert), resolved: Some(resolved), .. }) =
+        unanswered_flap(storage, id)?
+    else {
+        return Ok(());
+    };
+    if entry.time.0.abs_diff(resolved.0) >= QUIET_MILLIS || storage.member(room, by)?.is_none() {
+        return Ok(());
+    }
+    storage.set_incident_record(&IncidentRecord { flapping: Flapping::default(), ..record })?;
+    let Some(mut latest) = storage.latest_incident_record(room, alert)? else { return Ok(()) };
+    let inherited = std::mem::take(&mut latest.flapping);
+    if let Some(incident) = storage.incident(latest.id)? {
+        latest.flapping.unanswered = inherited.unanswered.min(1);
+        if inherited.escalates() {
+            drop_inherited_round(storage, entry, incident)?;
+        }
+    }
+    storage.set_incident_record(&latest)
+}
+
+/// Lets an incident page as the first of its alert would, unless it has gone on to a second person by itself, or was escalated.
+fn drop_inherited_round<S: Storage>(
+    storage: &mut S,
+    entry: &mut ApplyContext<'_>,
+    mut incident: Incident,
+) -> Result<(), S::Error> {
+    match (incident.steps, incident.last_paged, incident.timer) {
+        _ if incident.is_escalation_pending => return Ok(()),
+        (0, None, _) if !incident.round.is_empty() => incident.round.clear(),
+        (1, Some(paged), Some(timer)) if timer.millis > 0 => {
+            incident.round = vec![paged];
+            incident.timer = Some(entry.timer(timer.millis));
+        }
+        _ => return Ok(()),
+    }
+    incident.version = entry.index;
+    entry.announce_timer(incident.room, 0);
+    storage.set_incident(&incident)
 }
 
 /// Records that an incident is resolved, and drops the room's oldest records.

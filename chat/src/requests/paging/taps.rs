@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
 use super::actions::IncidentSelector;
-use super::incidents;
+use super::{incidents, records};
 use crate::limits::{ARCHIVED_EVENTS_MAX, INCIDENT_EVENTS_MAX, INCIDENTS_MAX, PAGE_RECORDS_MAX};
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
@@ -70,10 +70,9 @@ fn use_tap<S: Storage>(
     remember(storage, tap, entry.time)?;
     let mut waiting = Vec::new();
     for id in covered {
-        if let Some(incident) = storage.incident(id)?
-            && awaits(storage, &incident, page)?
-        {
-            waiting.push(id);
+        match storage.incident(id)? {
+            Some(incident) => waiting.extend(awaits(storage, &incident, page)?.then_some(id)),
+            None => records::answer_late(storage, entry, page.account, id)?,
         }
     }
     Ok(waiting)

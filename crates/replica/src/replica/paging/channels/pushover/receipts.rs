@@ -37,6 +37,8 @@ struct Followed {
 enum Stage {
     Polling,
     Cancelling,
+    /// It is cancelled, but a tap from its last seconds would still count.
+    LastPoll,
     /// Its end is being logged.
     Ended,
 }
@@ -92,9 +94,9 @@ impl Receipts {
             }
             let call = match (*stage, &status.ringing.receipt) {
                 _ if due.is_none_or(|due| now < due) => continue,
-                (Stage::Polling, Some(receipt)) => Call::Poll { receipt: receipt.clone() },
+                (Stage::Polling | Stage::LastPoll, Some(receipt)) => Call::Poll { receipt: receipt.clone() },
                 (Stage::Cancelling, _) => Call::Cancel { tag: signer.tag(&status.ringing.page) },
-                (Stage::Polling, None) | (Stage::Ended, _) => continue,
+                (Stage::Polling | Stage::LastPoll, None) | (Stage::Ended, _) => continue,
             };
             *due = None;
             let priority = match call {
@@ -121,7 +123,11 @@ impl Receipts {
                 *stage = Stage::Cancelling;
                 *due = Some(now);
                 // With the key of a group, somebody else may have tapped.
-                Vec::from_iter((status.awaited == Some(user)).then(|| PhoneEntry::Acknowledged(ringing.page.clone())))
+                Vec::from_iter(
+                    [&status.awaited, &status.late]
+                        .contains(&&Some(user))
+                        .then(|| PhoneEntry::Acknowledged(ringing.page.clone())),
+                )
             }
             // No replica may repeat the poll, but the page must still be cancelled.
             (Stage::Polling, Err(_)) => {
@@ -130,6 +136,17 @@ impl Receipts {
                     PhoneEntry::Silenced(ringing.clone()),
                     PhoneEntry::Ringing(RingingPage { receipt: None, ..ringing.clone() }),
                 ]
+            }
+            (Stage::Cancelling, Ok(_)) if status.late.is_some() && ringing.receipt.is_some() => {
+                *stage = Stage::LastPoll;
+                Vec::new()
+            }
+            (Stage::LastPoll, answer) => {
+                *stage = Stage::Ended;
+                let is_tapped =
+                    matches!(answer, Ok(CallAnswer::AcknowledgedBy(user)) if status.late.as_ref() == Some(&user));
+                let tap = is_tapped.then(|| PhoneEntry::Acknowledged(ringing.page.clone()));
+                tap.into_iter().chain([PhoneEntry::Silenced(ringing.clone())]).collect()
             }
             (Stage::Polling, Ok(CallAnswer::Expired)) | (Stage::Cancelling, _) => {
                 *stage = Stage::Ended;
