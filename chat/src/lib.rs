@@ -94,6 +94,7 @@ pub use requests::paging::actions::{
     AlertText, DraftRotation, IncidentScope, IncidentSelector, JobAction, LookBack, PagingSetting, Period,
     ShiftsRequest, Until,
 };
+pub use requests::paging::answers::IncidentAnswer;
 pub use requests::paging::contacts::{ContactAction, ContactChange, ContactRequest};
 pub use requests::paging::handoffs::{Handoff, PagingWay};
 pub use requests::paging::holds::{HoldChange, HoldRequest};

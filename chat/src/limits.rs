@@ -251,6 +251,9 @@ pub const STORED_ALERTS_BYTES_MAX: usize = 4 << 10;
 /// The number of alerts that an incident remembers having contained. A forgotten one counts as new.
 pub const KNOWN_ALERTS_MAX: usize = 2 * GROUP_ALERTS_MAX;
 
+/// The longest snooze across the flaps of an alert: 24 hours.
+pub const SNOOZE_MILLIS_MAX: u64 = 24 * 60 * 60 * 1_000;
+
 /// The maximum number of accounts that one round of an incident remembers. Only a rotation that changes meanwhile can reach it.
 pub const ROUND_ACCOUNTS_MAX: usize = ROTATION_NAMES_MAX + OVERRIDES_MAX;
 

@@ -150,7 +150,10 @@ fn kind(body: &Body, command: Option<&Command>) -> EntryKind {
             Command::Change { change: Change::Admin(_) | Change::NewLink(_) | Change::Acceptance(_), .. }
             | Command::Redeem(_) => EntryKind::Admin,
             Command::Change { change: Change::Push(_), .. } | Command::Pushed(_) => EntryKind::Push,
-            Command::Change { change: Change::Paging(_) | Change::Monitor(_) | Change::Hold(_), .. }
+            Command::Change {
+                change: Change::Paging(_) | Change::Monitor(_) | Change::Answer(_) | Change::Hold(_),
+                ..
+            }
             | Command::Paging(_) => EntryKind::Oncall,
             Command::Change { change: Change::Contact(_), .. } | Command::Phone(_) => EntryKind::Oncall,
             Command::Mark { .. } => EntryKind::Mark,

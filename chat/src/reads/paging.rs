@@ -131,6 +131,8 @@ pub struct DueWork {
     pub incidents: Vec<Incident>,
     /// The incidents whose step follows a failed page, and must not wait long for bundling.
     pub urgent: BTreeSet<MessageId>,
+    /// The incidents that have inherited a snooze.
+    pub snoozed: BTreeSet<MessageId>,
     /// Whether the last page of any incident has failed, due or not.
     pub has_failures: bool,
     /// Whether the room has a notice to be posted.
@@ -319,6 +321,13 @@ fn due_work<S: Storage>(storage: &S, room: AccountId, now: Millis) -> Result<Opt
             urgent.insert(incident.id);
         }
     }
+    let mut snoozed = BTreeSet::new();
+    for incident in incidents
+        .iter()
+        .filter(|incident| incident.last_paged.is_none() && (incident.dedup.is_some() || incident.job.is_some()))
+    {
+        snoozed.extend(storage.alert_tracking(incident.id)?.snooze.map(|_| incident.id));
+    }
     let pending = storage.pending_incident_timers(room.id, now)?;
     let Duty { notice, forwarded, .. } = schedule.duty;
     let unforwarded = if notice > forwarded { storage.message_in_mailbox(room.id, notice)? } else { None };
@@ -328,6 +337,7 @@ fn due_work<S: Storage>(storage: &S, room: AccountId, now: Millis) -> Result<Opt
         everyone,
         incidents,
         urgent,
+        snoozed,
         unforwarded: unforwarded.map(|message| message.text),
         has_failures: !storage.failed_incidents(room.id, 1)?.is_empty(),
         has_notice: !condition.notice.lines.is_empty(),

@@ -9,6 +9,7 @@ use super::admin::links::NewLink;
 use super::choices::ChoiceRequest;
 use super::integrations::changes::IntegrationChange;
 use super::message_changes::MessageRequest;
+use super::paging::answers::IncidentAnswer;
 use super::paging::contacts::ContactChange;
 use super::paging::holds::HoldRequest;
 use super::paging::monitors::MonitorRequest;
@@ -115,6 +116,8 @@ changes! {
     Push(PushChange),
     /// A change to a room's on-call settings, incidents or job heartbeats.
     Paging(Box<PagingRequest>),
+    /// A snooze across flaps, the answer to a page, or the handing of an incident to a member.
+    Answer(Box<IncidentAnswer>),
     /// A change to a room's maintenance or paging hours.
     Hold(Box<HoldRequest>),
     /// An alert, a resolve or a report that a monitor has sent to the web port.

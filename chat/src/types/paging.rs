@@ -105,7 +105,8 @@ pub struct Incident {
     pub dedup: Option<Dedup>,
     /// The job heartbeat that is down while this incident is unresolved, if any.
     pub job: Option<JobName>,
-    /// The only account that the incident pages, if the trigger named one.
+    /// The only account that the incident pages, if the trigger named one. Otherwise it is the one to whom the incident was handed, until
+    /// that step has ended.
     pub only: Option<AccountId>,
     /// The message with the newest text: the incident's own, or the reply that a repeated trigger stored.
     pub last_message: MessageId,

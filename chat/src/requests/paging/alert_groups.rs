@@ -51,9 +51,9 @@ pub(super) fn receive<S: Storage>(
     let mut tracking = storage.alert_tracking(id)?;
     // The overflow incident has no key, and pages for each alert anyway.
     let unknown = if incident.dedup.is_some() { learn_identities(storage, id, list)? } else { Vec::new() };
-    let (news, has_grown) = if id.0 == entry.index {
+    let (news, has_grown) = if id.0 == entry.index && tracking.snooze.is_none() {
         (Vec::new(), false)
-    } else if tracking.latest.is_some() {
+    } else if id.0 == entry.index || tracking.latest.is_some() {
         let has_grown = !unknown.is_empty() || list.unlisted > tracking.unlisted;
         (unknown, has_grown)
     } else {
@@ -146,6 +146,17 @@ fn interrupt<S: Storage>(
     incident: &mut Incident,
     tracking: &mut AlertTracking,
 ) -> Result<(), S::Error> {
+    if tracking.snooze.take().is_some_and(|snooze| entry.time < snooze.until) {
+        entry.tell_room(
+            storage,
+            room.id,
+            format!("Incident {} has a new alert, so its snooze across flaps has ended.", incident.id),
+            [],
+        )?;
+        if incident.acknowledged_by.is_none() {
+            tracking.interrupted = Some(entry.time);
+        }
+    }
     if incident.acknowledged_by.is_none() && incident.timer.is_some() {
         return Ok(());
     }
@@ -181,9 +192,10 @@ pub(super) fn limit_acknowledgement<S: Storage>(
     storage.set_alert_tracking(incident.id, &tracking)
 }
 
-/// Records that an incident pages again, so that no alert is pending any more.
-pub(super) fn end_pending<S: Storage>(storage: &mut S, id: MessageId, now: Millis) -> Result<(), S::Error> {
+/// Records that an incident pages again, so that it is not snoozed, and no alert is pending.
+pub(super) fn end_silence<S: Storage>(storage: &mut S, id: MessageId, now: Millis) -> Result<(), S::Error> {
     update(storage, id, |tracking| {
+        tracking.snooze = None;
         if std::mem::take(&mut tracking.is_pending) {
             tracking.interrupted = Some(now);
         }

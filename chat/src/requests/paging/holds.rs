@@ -7,7 +7,7 @@ use std::fmt::{self, Write};
 use super::events::register_room;
 use super::notices::utc;
 use super::records;
-use super::request::{OrEmpty, optional, read_room};
+use super::request::{OrEmpty, TOO_SHORT, optional, read_room};
 use crate::limits::{MEMBER_MAINTENANCE_HOURS_MAX, MENTIONS_MAX};
 use crate::requests::change::Rule;
 use crate::requests::numbers::{MAINTENANCE, SET};
@@ -127,10 +127,7 @@ impl Rule for Box<HoldRequest> {
                  includes recent maintenance; choose a shorter duration, or ask the owner"
             ),
             (ErrCode::Forbidden, HoldChange::Hours(_)) => "only the owner of the room may do that".to_owned(),
-            (ErrCode::BadRequest, _) => {
-                "the duration is shorter than oncall.min_seconds in the server's config, which is 60 by default"
-                    .to_owned()
-            }
+            (ErrCode::BadRequest, _) => TOO_SHORT.to_owned(),
             _ => return Refusal::about(code, self.room.as_str()),
         };
         Refusal::new(code, text)

@@ -107,7 +107,7 @@ pub(super) fn overflow<S: Storage>(
         entry.record_incident_event(storage, &room, incident.id, IncidentEvent::Escalated, me.id)?;
         entry.announce_timer(room.id, 0);
     }
-    alert_groups::end_pending(storage, incident.id, entry.time)?;
+    alert_groups::end_silence(storage, incident.id, entry.time)?;
     alert_groups::update(storage, incident.id, |tracking| tracking.grown = entry.index)?;
     Ok((incident.id, repeat(storage, entry, me, room, incident, &alert)?))
 }
@@ -282,7 +282,7 @@ pub(super) fn escalate<S: Storage>(
     incident.timer = Some(entry.timer(0));
     incident.steps = 0;
     storage.set_incident(&incident)?;
-    alert_groups::end_pending(storage, id, entry.time)?;
+    alert_groups::end_silence(storage, id, entry.time)?;
     entry.record_incident_event(storage, &room, id, IncidentEvent::Escalated, me.id)?;
     entry.announce_timer(room.id, 0);
     Ok(Outcome::Counted(1))

@@ -23,6 +23,7 @@
 //!
 //! ```text
 //! |retried|7|12|accepted|52:61     while incident 52 waited for this step, a retry of its failed page has reached account 12
+//! |snoozed|7|52:52                 this step belongs to a snoozed alert, and pages nobody
 //! ```
 //!
 //! Each names the version of what it ends. So an entry has no effect if it is logged twice, by a leader that was replaced, or after a
@@ -32,7 +33,7 @@ use std::fmt::{self, Write};
 
 use super::handoffs::{self, Handoff};
 use super::steps::{self, PageReport, incident_at};
-use super::{alert_groups, holds, job_heartbeats};
+use super::{alert_groups, holds, job_heartbeats, snoozes};
 use crate::grammar::number;
 use crate::limits::{INCIDENTS_MAX, MENTIONS_MAX, MESSAGE_ID_MAX, STEPS_PER_ENTRY_MAX};
 use crate::rules::{ApplyContext, OrRefused};
@@ -72,6 +73,8 @@ pub enum LeaderRecord {
     Retried(AccountId, PageResult, Vec<Step>),
     /// These steps are for a named person who is suspended or has left.
     Reroute(Vec<Step>),
+    /// These steps belong to alerts that are snoozed across their flaps.
+    Snoozed(Vec<Step>),
     /// The room's pending notice is posted.
     Notice,
     /// Another account is on call.
@@ -93,6 +96,7 @@ impl LeaderEntry {
         match self.record {
             LeaderRecord::PageResult(..) | LeaderRecord::Reroute(_) => Feature::PageResults,
             LeaderRecord::Retried(..) => Feature::PageRetries,
+            LeaderRecord::Snoozed(_) => Feature::Answers,
             LeaderRecord::Notice | LeaderRecord::Forwarded(_) => Feature::PagerNotices,
             LeaderRecord::Handoff(Handoff { warning: Some(_), .. }) => Feature::Verdicts,
             LeaderRecord::Handoff(_) | LeaderRecord::Hold(..) => Feature::Duties,
@@ -129,6 +133,7 @@ impl LeaderEntry {
             Self::HANDOFF => LeaderRecord::Handoff(Handoff::read(rest)?),
             "forwarded" => LeaderRecord::Forwarded(MessageId(number::parse(rest)?)),
             "hold" => read_hold(rest)?,
+            "snoozed" => LeaderRecord::Snoozed(read_steps(rest)?),
             "reroute" => LeaderRecord::Reroute(read_steps(rest)?),
             Self::NOTICE if room == args => LeaderRecord::Notice,
             _ => return None,
@@ -151,6 +156,7 @@ impl LeaderEntry {
                 (format!("page-result|{room}|{account}|{result}|{listed}|{online}|{}", order.join(",")), steps)
             }
             LeaderRecord::Retried(account, result, steps) => (format!("retried|{room}|{account}|{result}"), steps),
+            LeaderRecord::Snoozed(steps) => (format!("snoozed|{room}"), steps),
             LeaderRecord::Reroute(steps) => (format!("reroute|{room}"), steps),
             LeaderRecord::Handoff(handoff) => return write!(out, "{}|{room}|{handoff}", Self::HANDOFF),
             LeaderRecord::Forwarded(notice) => return write!(out, "forwarded|{room}|{notice}"),
@@ -167,9 +173,10 @@ impl LeaderEntry {
     /// Returns an upper bound on the incidents and heartbeats that the entry changes.
     pub fn rows(&self) -> usize {
         match &self.record {
-            LeaderRecord::Paged(_, steps) | LeaderRecord::Skipped(steps) | LeaderRecord::AckExpired(steps) => {
-                steps.len()
-            }
+            LeaderRecord::Paged(_, steps)
+            | LeaderRecord::Skipped(steps)
+            | LeaderRecord::Snoozed(steps)
+            | LeaderRecord::AckExpired(steps) => steps.len(),
             LeaderRecord::PageResult(_, steps) | LeaderRecord::Retried(.., steps) | LeaderRecord::Reroute(steps) => {
                 2 * steps.len()
             }
@@ -189,6 +196,7 @@ impl LeaderEntry {
                 steps::record_retry(storage, entry, &room, &paging, (*account, *result), steps)?
             }
             LeaderRecord::Reroute(steps) => steps::reroute(storage, entry, &room, steps)?,
+            LeaderRecord::Snoozed(steps) => snoozes::acknowledge_flaps(storage, entry, &room, steps)?,
             LeaderRecord::Notice => entry.post_notice(storage, room, Vec::new(), None)?,
             LeaderRecord::Handoff(handoff) => handoff.apply(storage, entry, room)?,
             LeaderRecord::Forwarded(notice) => handoffs::record_forwarded(storage, room.id, *notice)?,
@@ -255,7 +263,7 @@ fn expire_acknowledgements<S: Storage>(
         let Some(mut incident) = incident_at(storage, room, *step)? else { continue };
         let Some(account) = incident.acknowledged_by else { continue };
         entry.restart_paging(storage, &mut incident)?;
-        alert_groups::end_pending(storage, incident.id, entry.time)?;
+        alert_groups::end_silence(storage, incident.id, entry.time)?;
         entry.record_incident_event(storage, room, incident.id, IncidentEvent::Expired, account)?;
     }
     entry.announce_timer(room.id, 0);

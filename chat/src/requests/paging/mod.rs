@@ -14,6 +14,7 @@
 
 pub(crate) mod actions;
 mod alert_groups;
+pub(crate) mod answers;
 mod archives;
 mod arrival_order;
 pub(crate) mod contacts;
@@ -29,6 +30,7 @@ pub(crate) mod phone_entries;
 pub(crate) mod records;
 pub(crate) mod request;
 mod schedules;
+mod snoozes;
 pub(crate) mod steps;
 pub(crate) mod taps;
 
@@ -36,6 +38,7 @@ use actions::{
     AlertText, DraftRotation, IncidentScope, IncidentSelector, JobAction, LookBack, PagingSetting, Period,
     ShiftsRequest, Until,
 };
+use answers::IncidentAnswer;
 use holds::{HoldChange, HoldRequest};
 use request::PagingRequest;
 
@@ -43,7 +46,7 @@ use super::arguments::{BadArguments, given, id, required};
 use super::change::Change;
 use super::{Op, OpKind, Request};
 use crate::grammar::control::Quoted;
-use crate::limits::{INCIDENT_IDS_MAX, ROTATION_NAMES_MAX, SHIFTS_DEFAULT, SHIFTS_MAX};
+use crate::limits::{INCIDENT_IDS_MAX, ROTATION_NAMES_MAX, SHIFTS_DEFAULT, SHIFTS_MAX, SNOOZE_MILLIS_MAX};
 use crate::{
     Dedup, ErrCode, IncidentPosition, JobName, LocalStart, MessageId, MessageIds, Millis, Name, PagingHours, Refusal,
     RoomPaging, Shifts, Text, TimeSpan, split_field,
@@ -137,8 +140,16 @@ pub(super) const ACKNOWLEDGE: Op = Op {
     name: "acknowledge",
     needs_login: true,
     kind: |_| OpKind::Keyed,
-    help: "acknowledge|id[,id...][|duration] or acknowledge|#room[|dedup]: stops the paging for a while",
+    help: "acknowledge|id[,id...][|duration] or acknowledge|#room[|dedup]: stops the paging for a while; \
+           with |flaps after the duration, also if the alert resolves and fires again",
     read: |args| {
+        match fields(args) {
+            Ok([ids, duration, "flaps"]) => {
+                return Ok(answer(IncidentAnswer::Snooze(parse_id_list(ids)?, parse_snooze(duration)?)));
+            }
+            Ok([ids, index, "seen"]) => return Ok(answer(IncidentAnswer::Seen(parse_id_list(ids)?, id(index)?.0))),
+            _ => {}
+        }
         let [first, second] = fields(args)?;
         if first.split(',').next().is_some_and(|first| id(first).is_ok()) {
             let duration = given(second).map(TimeSpan::new).transpose()?;
@@ -158,8 +169,11 @@ pub(super) const ESCALATE: Op = Op {
     name: "escalate",
     needs_login: true,
     kind: |_| OpKind::Keyed,
-    help: "escalate|id: pages the next account now",
-    read: |args| Ok(change(PagingRequest::Escalate(id(args)?))),
+    help: "escalate|id[|name]: pages the next account now, or else that member",
+    read: |args| match split_field(args) {
+        Some((first, name)) => Ok(answer(IncidentAnswer::HandOver(id(first)?, Name::fold(required(name, "name")?)?))),
+        None => Ok(change(PagingRequest::Escalate(id(args)?))),
+    },
 };
 
 pub(super) const RESOLVE: Op = Op {
@@ -263,6 +277,20 @@ fn parse_ids(typed: &str) -> Result<IncidentSelector, BadArguments> {
     Ok(if let [id] = ids.as_slice() { IncidentSelector::Id(*id) } else { IncidentSelector::Ids(ids) })
 }
 
+fn parse_snooze(typed: &str) -> Result<Option<TimeSpan>, BadArguments> {
+    if required(typed, "duration")? == "0" {
+        return Ok(None);
+    }
+    let duration = TimeSpan::new(typed)?;
+    if duration.millis() > SNOOZE_MILLIS_MAX {
+        return Err(Refusal::bad_request(
+            "a snooze across flaps lasts at most 24h; for longer, silence the alert in its monitor",
+        )
+        .into());
+    }
+    Ok(Some(duration))
+}
+
 /// Parses `#room|resolved|from|until[,id]`.
 fn parse_resolved(args: &str) -> Result<Request, BadArguments> {
     let [room, _, from, until] = fields(args)?;
@@ -352,6 +380,10 @@ fn fields<const N: usize>(args: &str) -> Result<[&str; N], BadArguments> {
 
 fn change(request: PagingRequest) -> Request {
     Request::Change(Change::Paging(Box::new(request)))
+}
+
+fn answer(answer: IncidentAnswer) -> Request {
+    Request::Change(Change::Answer(Box::new(answer)))
 }
 
 fn hold(room: &str, change: HoldChange) -> Result<Request, BadArguments> {

@@ -28,6 +28,10 @@ use crate::{
     Refusal, RoomPaging, Shifts, Storage, Text, TimeSpan, split_field,
 };
 
+pub(super) const TOO_SHORT: &str =
+    "the duration is shorter than oncall.min_seconds in the server's config, which is 60 by default";
+pub(super) const NO_INCIDENT: &str = "no incident has this id; 'incidents' lists the unresolved ones";
+
 /// A request that changes the on-call state of a room.
 #[expect(missing_docs, reason = "the fields are those of the request")]
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -249,19 +253,17 @@ impl Rule for Box<PagingRequest> {
     }
 
     fn refusal(&self, code: ErrCode) -> Refusal {
-        let too_short =
-            "the duration is shorter than oncall.min_seconds in the server's config, which is 60 by default";
         let text = match (code, &**self) {
             (ErrCode::BadRequest, PagingRequest::Override { .. }) if self.duration().is_some() => {
-                format!("the override would end in the past, or {too_short}")
+                format!("the override would end in the past, or {TOO_SHORT}")
             }
             (ErrCode::BadRequest, PagingRequest::Override { .. }) => "the override would end in the past".to_owned(),
-            (ErrCode::BadRequest, _) => too_short.to_owned(),
+            (ErrCode::BadRequest, _) => TOO_SHORT.to_owned(),
             (ErrCode::Forbidden, PagingRequest::Override { name, .. }) => {
                 format!("{name} is suspended, and cannot be paged; put another member on call")
             }
             (ErrCode::Forbidden, _) => "only the owner of the room may do that".to_owned(),
-            (ErrCode::NoSuchMessage, _) => "no incident has this id; 'incidents' lists the unresolved ones".to_owned(),
+            (ErrCode::NoSuchMessage, _) => NO_INCIDENT.to_owned(),
             (ErrCode::NotAMember, _) if !self.names().is_empty() => {
                 "you, or an account that you named, are not a member of this room; join|#room|name adds one".to_owned()
             }

@@ -106,17 +106,19 @@ fn end_step<S: Storage>(
     room: &Room,
     paging: &RoomPaging,
     report: &PageReport,
-    incident: Incident,
+    mut incident: Incident,
 ) -> Result<IncidentRecord, S::Error> {
     let PageReport { account, result, .. } = *report;
     let what = if report.paged().is_some() { IncidentEvent::Paged } else { IncidentEvent::PageResult };
     entry.record_event_with_result(storage, room, incident.id, what, account, Some(result))?;
 
     let mut record = records::of(storage, &incident)?;
+    // An incident that was handed to a person returns to the on-call order.
+    let was_handed_over = !record.is_named && incident.only.take().is_some();
     record.last_step = incident.version;
     record.failures = if result.is_accepted() { 0 } else { record.failures + 1 };
     record.has_failed_round =
-        report.is_listed && !record.is_named && record.failures >= report.order.len().max(1) as u64;
+        report.is_listed && !record.is_named && !was_handed_over && record.failures >= report.order.len().max(1) as u64;
     let since = record.flapping.record_page(account, incident.last_paged.is_none(), entry.time);
     storage.set_incident_record(&record)?;
 

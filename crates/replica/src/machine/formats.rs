@@ -97,6 +97,7 @@ fn feature_of_change(change: &Change) -> Option<Feature> {
         Change::Paging(request) if request.several_ids().is_some() => Feature::IncidentBatches,
         Change::Paging(_) => Feature::Paging,
         Change::Monitor(request) => request.feature(),
+        Change::Answer(_) => Feature::Answers,
         Change::Hold(_) => Feature::Duties,
         Change::Contact(_) => Feature::Phones,
         Change::NewLink(link) if matches!(link.request, LinkRequest::Welcome(_)) => Feature::Welcomes,

@@ -30,9 +30,11 @@ impl Plan {
         let mut expired = Vec::new();
         let mut rerouted = Vec::new();
         let mut skipped = Vec::new();
+        let mut snoozed = Vec::new();
         for incident in work.incidents.iter().filter(|incident| !begun.contains(&incident.step())) {
             let steps = match next_account(incident, &order) {
                 _ if incident.acknowledged_by.is_some() => &mut expired,
+                _ if work.snoozed.contains(&incident.id) => &mut snoozed,
                 Some(account) if work.schedule.available.contains(&account) => plan.steps.entry(account).or_default(),
                 Some(_) if work.records_results => &mut rerouted,
                 None if !work.everyone.is_empty() => &mut plan.steps_for_all,
@@ -44,6 +46,7 @@ impl Plan {
             plan.records.push(LeaderRecord::RestartTimers);
         }
         plan.records.extend(in_entries(&expired).map(LeaderRecord::AckExpired));
+        plan.records.extend(in_entries(&snoozed).map(LeaderRecord::Snoozed));
         plan.records.extend(in_entries(&rerouted).map(LeaderRecord::Reroute));
         let nobody =
             PageReport { account: room, result: PageResult::Nobody, is_listed, is_online: false, order: Vec::new() };

@@ -47,6 +47,7 @@ fn work(members: u64, rotation: &[u64], incidents: Vec<Incident>) -> DueWork {
         schedule: Schedule { paging, available: BTreeSet::from_iter(accounts(1..=members)), ..Schedule::default() },
         everyone: accounts(1..=members),
         incidents,
+        snoozed: BTreeSet::new(),
         urgent: BTreeSet::new(),
         has_failures: false,
         has_notice: false,
