@@ -35,7 +35,7 @@ type Known = { reactions: Reaction[]; file?: Attached; original?: number; isCall
 type Item = Line & Partial<Known> & {
   key?: string; note?: string; day?: string; isNew?: boolean; begun?: number; state?: string; error?: string; isNext?: boolean;
   isMine?: boolean; quoted?: Line | null; replies?: number; isRoot?: boolean; by?: string; names?: string[]; mentioned?: string[];
-  incident?: { state: string; label: string; pages: StepLabel[] }; displayName?: string; isBot?: boolean; isPinned?: boolean; everyone?: string[];
+  isIncident?: boolean; gist?: string; displayName?: string; isBot?: boolean; isPinned?: boolean; everyone?: string[];
 };
 
 /** An event of an incident. One's own has no time from the server: it has that of the step before it, and `doneAt` by this device's clock. */
@@ -43,6 +43,11 @@ type Step = { time: number; what: string; name: string; doneAt?: number; result?
 /** How a page to `name` ended. Every `outcome` but `accepted` is a failure. */
 type PageResult = { name: string; outcome: string; reason: string };
 type StepLabel = { label: string; isFailure: boolean };
+/** The result of a page on a card. It `offersGuide` if the reader needs to set up a phone. */
+type PageLabel = StepLabel & { result: PageResult; remedy: string; offersGuide: boolean };
+/** What `incidents|ids|cards` says about an incident. It has at least one alert, and the first gives it its title. */
+type Card = { from: string; triggeredAt: number; firing: number; traits: string[]; alerts: CardAlert[]; snooze?: { by: string; until: number } };
+type CardAlert = { state: string; name: string; title: string; description: string; labels: [string, string][]; links: [string, string][] };
 /** `name` is the account that is being paged, or that has acknowledged or resolved it. `pending` is one's own request without a reply. */
 type Incident = {
   id: number; room: string; state: string; name: string; text: string; steps: Step[]; hasAllSteps: boolean; pending: string;
@@ -54,6 +59,7 @@ type Incident = {
   severity?: { word: string; rank: number };
   /** Whether this page has shown it, so that a command without ids may act on it. */
   isSeen?: boolean;
+  card?: Card;
 };
 /** A request about incidents that has no reply yet. `time` is when the person asked for it. */
 type WaitingAction = { fields: Fields; key: string; time?: number };

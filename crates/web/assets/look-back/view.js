@@ -1,6 +1,7 @@
 // @ts-check
 // The look back: the resolved incidents of a period, with their figures.
 
+import { titleOfText } from '../oncall/titles.js';
 import { summarise } from '../oncall/wording.js';
 import { clock } from '../store/log.js';
 import { button, counting, el, said } from '../views/dom.js';
@@ -44,7 +45,7 @@ function charts(incidents, days) {
 function incidentRow(incident, open) {
   const { id, room, time, text } = incident;
   const details = [`${formatDay(time, { weekday: 'short' })} ${clock(time)}`, ...describeAnswers(incident)].join(' · ');
-  const row = button(el('span', {}, severityLabel(incident), el('bdi', {}, summarise(text))), { onclick: () => open(id) });
+  const row = button(el('span', {}, severityLabel(incident), el('bdi', {}, titleOfText(text))), { onclick: () => open(id) });
   row.append(el('small', {}, el('bdi', {}, room), ` · ${details}`));
   return el('li', {}, row);
 }

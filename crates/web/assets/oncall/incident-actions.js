@@ -3,43 +3,83 @@
 
 import { confirmLoss, showForm } from '../views/dialogs.js';
 import { button, counting, el } from '../views/dom.js';
-import { durationField } from './fields.js';
+import { labelControl } from '../views/forms.js';
+import { choice, durationField } from './fields.js';
+import { change, fetchMembers } from './requests.js';
+import { secondsIn } from './typed.js';
+
+/** The longest snooze across flaps. */
+const FLAPS_SECONDS_MAX = 86_400;
 
 /** @type {Texts} */
-const LABELS = { acknowledge: 'Acknowledge', snooze: 'Snooze', escalate: 'Escalate', resolve: 'Resolve' };
+const LABELS = { acknowledge: 'Acknowledge', snooze: 'Snooze', unsnooze: 'End snooze', escalate: 'Escalate', handover: 'Hand over', resolve: 'Resolve' };
 
 /** @param {(action: string) => unknown} run @param {string[]} actions */
-export function makeActionButtons(run, actions = Object.keys(LABELS)) {
+export function makeActionButtons(run, actions) {
   return actions.map((name) => {
     const one = button(LABELS[name], { name, onclick: () => one.ariaDisabled || run(name) });
     return one;
   });
 }
 
-/** Resolves with a duration, or with an empty text after *Cancel*. @param {string} subject @returns {Promise<string>} */
-const askForSnooze = (subject) => new Promise((resolve) => {
-  const duration = durationField('Snooze for', ['15m', '30m', '1h', '4h', '8h', '1d'], '4h');
-  const note = el('p', { className: 'hint' }, 'Paging stops, and starts again after this time for whatever is still unresolved.');
-  const { dialog, form } = showForm(`Snooze ${subject}`, 'Snooze', [note, duration.element]);
+/** Shows a form, and resolves with what `read` returns, or with nothing after *Cancel*. @template T @param {string} title @param {string} action @param {Node[]} parts @param {() => T} read @returns {Promise<T | undefined>} */
+export const ask = (title, action, parts, read) => new Promise((resolve) => {
+  const { dialog, form } = showForm(title, action, parts);
   form.onsubmit = (event) => {
     event.preventDefault();
-    resolve(duration.read());
+    resolve(read());
     dialog.close();
   };
-  dialog.addEventListener('close', () => resolve(''));
+  dialog.addEventListener('close', () => resolve(undefined));
 });
+
+/** Resolves with the fields that follow the ids. @param {Incident[]} incidents */
+function askForSnooze(incidents) {
+  const duration = durationField('Snooze for', ['15m', '30m', '1h', '4h', '8h', '1d'], '4h');
+  const note = el('p', { className: 'hint' }, 'Paging stops, and starts again after this time for whatever is still unresolved. A new alert in the same group pages earlier.');
+  const isResolved = incidents.every(({ state }) => state === 'resolved');
+  const flaps = el('input', { type: 'checkbox', checked: isResolved, required: isResolved });
+  const hidden = !incidents.some(({ card }) => card?.traits.includes('recurs'));
+  const option = el('label', { className: 'flaps', hidden }, flaps, 'Also if it resolves and fires again. The room is told.');
+  flaps.onchange = duration.element.oninput = () => {
+    flaps.setCustomValidity(flaps.checked && secondsIn(duration.read()) > FLAPS_SECONDS_MAX ? 'This works for at most 24 hours.' : '');
+  };
+  return ask(`Snooze ${counting(incidents.length, 'incident')}`, 'Snooze', [note, duration.element, option], () => [duration.read(), flaps.checked ? 'flaps' : '']);
+}
+
+/** @param {Talk} talk @param {Acts} acts @param {Incident} incident */
+async function askForPerson(talk, acts, { room }) {
+  const { members, problem } = await fetchMembers(talk, room);
+  const names = members.filter((name) => name !== talk.me && !talk.traits.isBot(name));
+  if (problem || !names.length) return acts.fail(problem || 'Nobody else is in this room.');
+  const person = choice(names, names[0], (name) => (talk.people.get(name).displayName ? `${talk.people.get(name).displayName} (${name})` : name));
+  const note = el('p', { className: 'hint' }, 'This person is paged now. An alert that they do not answer goes back to whoever is on call.');
+  return ask('Hand over this incident', 'Hand over', [note, labelControl('Hand to', person)], () => [person.value]);
+}
+
+/** Resolves with the op of an action and the fields after its ids, or with nothing. @param {Talk} talk @param {Acts} acts @param {string} action @param {Incident[]} incidents */
+async function prepare(talk, acts, action, incidents) {
+  if (action === 'snooze') return askForSnooze(incidents).then((more) => more && ['acknowledge', ...more]);
+  if (action === 'handover') return askForPerson(talk, acts, incidents[0]).then((more) => more && ['escalate', ...more]);
+  if (action !== 'resolve' || incidents.length < 2) return [action];
+  const note = 'This cannot be undone. Incidents that you have not selected stay open.';
+  return (await confirmLoss(`Resolve ${counting(incidents.length, 'incident')}?`, 'Resolve', note)) && [action];
+}
+
+/** Ends a snooze across flaps. Resolves with the problem, if any. @param {Talk} talk @param {number[]} ids */
+export async function endSnooze(talk, ids) {
+  return (await change(talk, ['acknowledge', ids.join(), 0, 'flaps'])).problem;
+}
 
 /**
  * Acts on exactly these incidents, whatever arrives while a question is open. Resolves with whether it was done.
  * @param {Talk} talk @param {Acts} acts @param {string} action @param {number[]} ids
  */
 export async function actOnIncidents(talk, acts, action, ids) {
-  const subject = counting(ids.length, 'incident');
-  const duration = action === 'snooze' ? await askForSnooze(subject) : undefined;
-  if (duration === '') return false;
-  const note = 'This cannot be undone. Incidents that you have not selected stay open.';
-  if (action === 'resolve' && ids.length > 1 && !(await confirmLoss(`Resolve ${subject}?`, 'Resolve', note))) return false;
-  const { problem } = await talk.incidents.act(duration ? 'acknowledge' : action, ids, Date.now(), duration);
+  const [op, ...more] = (await prepare(talk, acts, action, ids.flatMap((id) => talk.incidents.get(id) ?? []))) || [];
+  if (!op) return false;
+  const { problem, count } = op === 'unsnooze' ? { problem: await endSnooze(talk, ids), count: 0 } : await talk.incidents.act(op, ids, Date.now(), ...more);
   if (problem) acts.fail(problem);
+  else if (more[1] && !count) acts.fail('Nothing was snoozed. Use the newest incident of this alert.');
   return !problem;
 }

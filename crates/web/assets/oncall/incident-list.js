@@ -4,23 +4,27 @@
 import { inside } from '../connection/wire.js';
 import { button, el, put, said, sync } from '../views/dom.js';
 import { icon } from '../views/icons.js';
+import { makeCard } from './card.js';
 import { choice } from './fields.js';
 import { actOnIncidents, makeActionButtons } from './incident-actions.js';
-import { drawActionButtons, makeBadges, makeSteps } from './incident-parts.js';
+import { makeBadges } from './incident-parts.js';
 import { UNSUPPORTED } from './requests.js';
 import { IncidentSelection } from './selection.js';
-import { summarise } from './wording.js';
+import { titleOf } from './titles.js';
+import { formatAge } from './wording.js';
 
 /** @type {Texts} */
-const ORDERS = { state: 'By state', severity: 'By severity', newest: 'Newest first', oldest: 'Oldest first' };
+const ORDERS = { state: 'Most urgent first', severity: 'By severity', newest: 'Newest first', oldest: 'Oldest first' };
 
 /** `links` are further buttons of an unfolded row. @param {Talk} talk @param {Acts} acts @param {Record<string, (incident: Incident) => void>} links @returns {OnCallTab} */
 export function makeIncidentList(talk, acts, links) {
   const { incidents } = talk;
   const selection = new IncidentSelection(incidents);
   selection.order = talk.keep.get('incidentOrder', selection.order);
-  /** The one row that shows its steps and buttons. */
+  /** The one row that shows its card. */
   let unfoldedId = 0;
+  /** @type {ReturnType<typeof makeCard> | undefined} */
+  let unfoldedCard;
   /** What the last drawing depended on. */
   let drawn = '';
   /** Whether the rows come from the cluster, and not from the saved copy. */
@@ -52,7 +56,7 @@ export function makeIncidentList(talk, acts, links) {
   function refresh() {
     Object.assign(selection, { filter: filter.value, order: order.value });
     selection.refresh();
-    isListed = incidents.isListed;
+    isListed = incidents.cards.isLoaded;
     frame.scrollTop = 0;
     redraw();
   }
@@ -68,11 +72,10 @@ export function makeIncidentList(talk, acts, links) {
 
   /** @param {Incident} incident */
   function makeDetails(incident) {
-    const steps = makeSteps(incident);
-    const actions = makeActionButtons((action) => act(action, [incident.id]));
+    const card = makeCard(talk, acts, incident, { isUnfolded: true, act: (action) => act(action, [incident.id]) });
     const others = Object.entries(links).map(([label, follow]) => button(label, { className: 'quiet', onclick: () => follow(incident) }));
-    const element = el('div', { className: 'row-details' }, el('div', { className: 'buttons' }, ...actions), el('div', { className: 'links' }, ...others), steps.element);
-    return { element, steps, actions };
+    const element = el('div', { className: 'row-details' }, card.element, el('div', { className: 'links' }, ...others));
+    return { element, card };
   }
 
   /** @param {{ incident: Incident }} item */
@@ -81,13 +84,15 @@ export function makeIncidentList(talk, acts, links) {
     const box = el('input', { type: 'checkbox', ariaLabel: `Select incident ${id}` });
     const badges = makeBadges(talk, incident);
     const title = said('span', 'row-title', '');
+    const place = el('small');
     const fresh = el('b', { className: 'fresh' }, 'New');
     const head = button(el('span', { className: 'row-subject' }, fresh, ' ', badges.severity, ' ', title), { className: 'row-head' });
-    head.append(' ', el('span', { className: 'row-facts' }, badges.state, ' ', el('small', {}, `${inside(room)} · ${id}`)), icon('down'));
+    head.append(' ', el('span', { className: 'row-facts' }, badges.state, ' ', place), icon('down'));
     const row = el('li', { className: 'incident-row' }, el('label', { className: 'tick' }, box), head);
     /** @type {ReturnType<typeof makeDetails> | undefined} */
     let details;
-    let text = '';
+    /** What the title was made of. @type {unknown} */
+    let source;
     box.onchange = () => {
       selection.selected[box.checked ? 'add' : 'delete'](id);
       redraw();
@@ -97,10 +102,12 @@ export function makeIncidentList(talk, acts, links) {
       redraw();
     };
     rowDrawers.set(row, () => {
-      if (text !== incident.text) put(title, summarise(incident.text) || 'Deleted');
-      text = incident.text;
+      const { card, text } = incident;
+      if (source !== (card ?? text)) put(title, titleOf(incident) || 'Deleted');
+      source = card ?? text;
+      put(place, [card && formatAge(card.triggeredAt, Date.now()), inside(room), id].filter(Boolean).join(' · '));
       row.dataset.state = incident.state;
-      badges.draw();
+      badges.draw(id !== unfoldedId);
       fresh.hidden = !selection.arrived.has(id);
       box.checked = selection.selected.has(id);
       box.disabled = incident.state === 'resolved';
@@ -108,8 +115,7 @@ export function makeIncidentList(talk, acts, links) {
       if (id !== unfoldedId) return details?.element.remove();
       details ??= makeDetails(incident);
       if (!details.element.parentNode) row.append(details.element);
-      details.steps.draw();
-      drawActionButtons(details.actions, incident);
+      unfoldedCard = details.card;
     });
     return row;
   }
@@ -140,12 +146,11 @@ export function makeIncidentList(talk, acts, links) {
   }
 
   function draw() {
-    if (isListed !== incidents.isListed) return refresh();
+    if (isListed !== incidents.cards.isLoaded) return refresh();
     const sign = [incidents.version, talk.schedule.version, incidents.isCurrent, incidents.isSupported, talk.hasQuorum, new Date().getMinutes()].join();
     if (sign !== drawn) drawRows();
     drawn = sign;
-    const unfolded = incidents.get(unfoldedId);
-    if (unfolded) incidents.fetchSteps([unfolded]);
+    if (unfoldedCard?.element.isConnected) unfoldedCard.draw();
   }
 
   order.onchange = () => {

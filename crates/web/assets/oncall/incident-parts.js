@@ -2,7 +2,7 @@
 // The parts of an incident that its card and its row have in common.
 
 import { button, el, put, stepRow, sync } from '../views/dom.js';
-import { isFailure, mergeResults } from './page-results.js';
+import { isFailure, isPagingFailed, mergeResults } from './page-results.js';
 import { describeIncident, describeStep, formatShortTime } from './wording.js';
 
 /** An incident shows its first step and this many of its newest, until all are asked for. */
@@ -23,13 +23,17 @@ function listSteps(steps, wantsAll) {
 export function makeSteps(incident) {
   const element = el('ol', { className: 'steps', ariaLabel: 'Steps', tabIndex: -1 });
   let wantsAll = false;
+  /** The results that the card shows elsewhere. @type {(PageResult | undefined)[]} */
+  let omitted = [];
   function showAll() {
     wantsAll = true;
     element.focus({ preventScroll: true });
     draw();
   }
-  function draw() {
-    sync(element, listSteps(mergeResults(incident.steps), wantsAll), (row) => (row.isGap ? el('li', {}, button(row.label, { onclick: showAll })) : stepRow(row)));
+  function draw(results = omitted) {
+    omitted = results;
+    const steps = incident.steps.filter(({ result }) => !omitted.includes(result));
+    sync(element, listSteps(mergeResults(steps), wantsAll), (row) => (row.isGap ? el('li', {}, button(row.label, { onclick: showAll })) : stepRow(row)));
   }
   return { element, draw };
 }
@@ -38,8 +42,10 @@ export function makeSteps(incident) {
 export function makeBadges(talk, incident) {
   const state = el('span', { className: 'incident-state' });
   const severity = el('bdi', { className: 'severity', title: 'Severity' });
-  function draw() {
-    const described = describeIncident(talk, incident, Date.now());
+  /** A card has a line of its own for a failed page. */
+  function draw(namesFailure = true) {
+    const shown = namesFailure || !isPagingFailed(incident) ? incident : { ...incident, name: '', result: undefined };
+    const described = describeIncident(talk, shown, Date.now());
     state.dataset.state = described.state;
     put(state, described.label);
     severity.hidden = !incident.severity;
@@ -52,7 +58,7 @@ export function makeBadges(talk, incident) {
 /** @param {HTMLButtonElement[]} buttons @param {Incident} incident */
 export function drawActionButtons(buttons, { state, pending }, isLocked = false) {
   for (const one of buttons) {
-    one.ariaDisabled = isLocked || state === 'resolved' || one.name === pending ? 'true' : null;
+    one.ariaDisabled = isLocked || one.name === pending ? 'true' : null;
     one.classList.toggle('main', one.name === 'acknowledge' && state === 'triggered');
   }
 }

@@ -5,6 +5,7 @@
 // which cause no event here. When their order is in doubt, the incidents are listed again.
 
 import { asText, message, pieces, sentence } from '../connection/wire.js';
+import { Cards } from './cards.js';
 import { change, changeIncidents, sumUp } from './requests.js';
 
 const EVENTS = ['triggered', 'paged', 'page_result', 'acknowledged', 'escalated', 'resolved', 'expired'];
@@ -53,6 +54,7 @@ export class Incidents {
   /** @param {Talk} talk */
   constructor(talk) {
     this.talk = talk;
+    this.cards = new Cards(this);
   }
 
   get = (/** @type {number} */ id) => this.unresolved.get(id) ?? this.resolved.get(id);
@@ -60,6 +62,11 @@ export class Incidents {
   /** The unresolved incidents whose message is known. */
   get open() {
     return [...this.unresolved.values()].filter(({ text }) => text);
+  }
+
+  /** The known incidents of a room, resolved or not. @param {string} name */
+  inRoom(name) {
+    return [...this.unresolved.values(), ...this.resolved.values()].filter(({ room }) => room === name);
   }
 
   /** Whether the incidents are known to be those of the cluster. */
@@ -83,6 +90,7 @@ export class Incidents {
   /** Events may have been missed, so all incidents are listed again. */
   refresh() {
     for (const incident of this.unresolved.values()) incident.hasAllSteps = false;
+    this.cards.invalidateAll();
     this.list();
   }
 
@@ -114,6 +122,7 @@ export class Incidents {
   /** The connection is gone, and no reply will come. */
   down() {
     Object.assign(this, { overtaken: null, held: [], isFetchingSteps: false, isFetchingExpiries: false, hasDetails: true, isFresh: false });
+    this.cards.onDisconnected();
   }
 
   /** @param {string} scope @param {string[][]} data @param {Set<number>} overtaken */
@@ -242,9 +251,10 @@ export class Incidents {
   /** Adds the steps that are not known yet. Returns whether one of them is the newest, and so decides the state. @param {Incident} incident @param {Step[]} steps */
   addSteps(incident, steps) {
     const before = incident.steps;
-    const isKnown = (/** @type {Step} */ step) =>
-      !step.doneAt && before.some(({ time, what, name }) => time === step.time && what === step.what && name === step.name);
-    const [first, ...later] = [...before, ...steps.filter((step) => !isKnown(step))].sort((a, b) => a.time - b.time);
+    // An event that happens while its history is asked for comes twice.
+    const isKnown = (/** @type {Step} */ step, /** @type {number} */ at) =>
+      !step.doneAt && [...before, ...steps.slice(0, at)].some(({ time, what, name }) => time === step.time && what === step.what && name === step.name);
+    const [first, ...later] = [...before, ...steps.filter((step, at) => !isKnown(step, at))].sort((a, b) => a.time - b.time);
     incident.steps = [first, ...later.slice(-STEPS_MAX)];
     this.version++;
     const lastPage = incident.steps.findLast(({ what, result }) => result || what === 'paged');
@@ -293,7 +303,8 @@ export class Incidents {
     for (const id of ids) {
       const incident = this.get(id);
       if (!incident) continue;
-      incident.text = text;
+      Object.assign(incident, { text, card: undefined });
+      this.cards.invalidate(incident);
       this.version++;
       if (text) continue;
       this.overtaken?.add(id);
@@ -361,14 +372,14 @@ export class Incidents {
   }
 
   /**
-   * Acknowledges, escalates or resolves incidents. An acknowledgement may have a `duration`.
-   * @param {string} op @param {number | number[]} target @param {number} now the wall clock, which the new step shows @param {string} [duration]
+   * Acknowledges, escalates or resolves incidents. `more` has the fields after the ids, such as a duration.
+   * @param {string} op @param {number | number[]} target @param {number} now the wall clock, which the new step shows @param {(string | undefined)[]} more
    */
-  async act(op, target, now, duration) {
+  async act(op, target, now, ...more) {
     const ids = [...new Set([target].flat())];
     const results = [];
     while (ids.length) {
-      const fields = [op, ids.splice(0, IDS_MAX).join(), ...(duration ? [duration] : [])];
+      const fields = [op, ids.splice(0, IDS_MAX).join(), ...more.flatMap((field) => field || [])];
       results.push(this.sendAction({ fields, key: this.talk.shell.key(), time: now }));
     }
     return sumUp(await Promise.all(results));
@@ -389,6 +400,7 @@ export class Incidents {
     const isInDoubt = describe() !== before || count !== matched.length || Boolean(problem);
     for (const incident of matched) {
       incident.pending = '';
+      if (op === 'escalate') this.cards.invalidate(incident);
       if (problem || !count || !this.get(incident.id)) continue;
       this.overtaken?.add(incident.id);
       this.addSteps(incident, [{ time: incident.steps.at(-1)?.time ?? 0, doneAt: action.time, what: STEP_OF[op], name: talk.me }]);

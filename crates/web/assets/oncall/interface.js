@@ -7,6 +7,9 @@ import { setUpPanel } from './panel.js';
 import { drawSummary } from './summary.js';
 import { setUpOnCallView } from './view.js';
 
+/** The ages on cards are drawn at least this often. */
+const AGES_EVERY = 30_000;
+
 function listMessagesInView() {
   const frame = $('log').getBoundingClientRect();
   return all('#log .line').flatMap((row) => {
@@ -27,12 +30,13 @@ export function setUpOnCall(talk, connection, acts, notify) {
 
   function draw() {
     card.draw(view.shownTab() === 'Incidents');
+    talk.incidents.cards.fetch();
     view.draw();
     panel.draw();
     talk.schedule.update(Date.now());
     talk.incidents.fetchExpiries();
     talk.savedOnCall.update(Date.now());
-    drawSummary(talk, connection.isOffline);
+    drawSummary(talk, connection.isOffline, card.shownId());
   }
 
   function forget() {
@@ -50,6 +54,7 @@ export function setUpOnCall(talk, connection, acts, notify) {
   $('message').addEventListener('beforeinput', () => {
     if (!$('message').selectionStart) talk.incidents.markSeen([card.shownId(), ...listMessagesInView()]);
   });
+  setInterval(() => talk.incidents.version && acts.changed(), AGES_EVERY);
   addEventListener('pagehide', () => talk.savedOnCall.save(Date.now()));
   return { draw, forget, card, panel, view };
 }

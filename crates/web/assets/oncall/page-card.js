@@ -1,45 +1,14 @@
 // @ts-check
-// The card above the chats for an incident that pages this account or that the address names, and the sound of a page.
+// The banner above the chats for an incident that pages this account or that the address names, and the sound of a page.
 
-import { addressOf, inside } from '../connection/wire.js';
-import { $, counting, el, put, said } from '../views/dom.js';
+import { inside } from '../connection/wire.js';
+import { $, counting, put } from '../views/dom.js';
 import { Alarm } from './alarm.js';
-import { actOnIncidents, makeActionButtons } from './incident-actions.js';
-import { drawActionButtons, makeBadges, makeSteps } from './incident-parts.js';
-import { summarise } from './wording.js';
+import { makeCard } from './card.js';
+import { compareUrgency, listGroups, sortByUrgency } from './titles.js';
 
 /** A connection that catches up gets old pages, too. The sound waits this long for the events that follow them. */
 const SOUND_DELAY = 200;
-/** A card that has just appeared ignores its buttons this long, because a tap was meant for whatever was there before. */
-const LOCKED_FOR = 1000;
-
-/** @param {Talk} talk @param {Acts} acts @param {Incident} incident @param {boolean} isLocked */
-function makeCard(talk, acts, incident, isLocked) {
-  const { id, room } = incident;
-  const badges = makeBadges(talk, incident);
-  const steps = makeSteps(incident);
-  const link = el('a', { href: addressOf(room, id), id: `incident-${id}` }, `Incident ${id} in ${inside(room)}`);
-  const cause = said('p', 'cause', '');
-  cause.onclick = () => getSelection()?.isCollapsed && acts.go(room, id);
-  const buttons = makeActionButtons((action) => actOnIncidents(talk, acts, action, [id]));
-  for (const one of buttons) one.setAttribute('aria-describedby', link.id);
-  const head = el('p', { className: 'summary' }, badges.state, ' ', badges.severity, ' ', link);
-  const element = el('div', { className: 'incident' }, head, cause, steps.element, el('div', { className: 'buttons' }, ...buttons));
-  setTimeout(() => {
-    isLocked = false;
-    acts.changed();
-  }, LOCKED_FOR);
-
-  function draw() {
-    element.dataset.state = incident.state;
-    put(cause, summarise(incident.text));
-    badges.draw();
-    steps.draw();
-    drawActionButtons(buttons, incident, isLocked);
-    talk.incidents.fetchSteps([incident]);
-  }
-  return { incident, element, draw };
-}
 
 /** `notify` shows a system notification for a page. @param {Talk} talk @param {Acts} acts @param {(pages: Incident[]) => void} notify */
 export function setUpPageCard(talk, acts, notify) {
@@ -52,12 +21,12 @@ export function setUpPageCard(talk, acts, notify) {
   let isSeeking = false;
   let isPagingMe = false;
 
-  /** A card stays for as long as it pages. @param {Incident[]} pages */
+  /** A card stays for as long as it pages, and no more urgent incident does. @param {Incident[]} pages */
   function choose(pages) {
     const linked = talk.incidents.open.find(({ id }) => id === linkedId);
     const isShown = linked === card?.incident;
     if (linked?.state === 'triggered' && (isSeeking || isShown)) return linked;
-    return pages.find((page) => page === card?.incident) ?? pages[0] ?? linked;
+    return pages.find((page) => page === card?.incident && compareUrgency(page, pages[0]) <= 0) ?? pages[0] ?? linked;
   }
 
   /** @param {boolean} isListShown whether the list of all incidents is shown, which a card would push down */
@@ -68,7 +37,7 @@ export function setUpPageCard(talk, acts, notify) {
       incidents.pages.clear();
       setTimeout(() => ring(ids), SOUND_DELAY);
     }
-    const pages = incidents.open.filter((incident) => incidents.isPagingMe(incident));
+    const pages = sortByUrgency(incidents.open.filter((incident) => incidents.isPagingMe(incident)));
     isPagingMe = pages.length > 0;
     if (!isPagingMe) {
       alarm.stop();
@@ -78,14 +47,18 @@ export function setUpPageCard(talk, acts, notify) {
     const hadFocus = $('incidents').contains(document.activeElement);
     $('incidents').hidden = !incident;
     if (incident !== card?.incident) {
-      card = incident && makeCard(talk, acts, incident, !isSeeking || incident.id !== linkedId);
+      card = incident && makeCard(talk, acts, incident, { isLocked: !isSeeking || incident.id !== linkedId });
+      card?.element.classList.add('incident');
       $('incidentframe').replaceChildren(card?.element ?? '');
       // The focus does not go to the next incident's button, where a repeated key would act on it.
       if (hadFocus && !isListShown) $(card ? 'allincidents' : talk.open ? 'log' : 'me').focus({ preventScroll: true });
     }
-    if (!card) return;
+    if (!card) return put($('otherincidents'), '');
     if (card.incident.id === linkedId) isSeeking = false;
     card.draw();
+    incidents.fetchSteps([card.incident]);
+    const others = listGroups(pages.filter((page) => page !== incident));
+    put($('otherincidents'), others.length ? `Also: ${others.map(inside).join(' · ')}` : '');
     $('incidents').classList.toggle('urgent', isPagingMe);
     put($('incidentcount').lastChild, isPagingMe ? `${counting(pages.length, 'incident needs', 'incidents need')} you` : 'Incident');
     $('closeincident').hidden = pages.includes(card.incident);
@@ -96,10 +69,11 @@ export function setUpPageCard(talk, acts, notify) {
     const pages = ids.flatMap((id) => talk.incidents.get(id) ?? []).filter((incident) => talk.incidents.isPagingMe(incident));
     if (!pages.length) return;
     alarm.play();
-    notify(pages);
+    notify(sortByUrgency(pages));
     put($('paged'), `You are being paged in ${pages[0].room}.`);
-    // Somebody else's incident makes way for the page.
-    if (!talk.incidents.isPagingMe(talk.incidents.get(linkedId))) seek();
+    // Somebody else's incident makes way for the page, and so does a less urgent one.
+    const linked = talk.incidents.get(linkedId);
+    if (!linked || !talk.incidents.isPagingMe(linked) || pages.some((page) => compareUrgency(page, linked) < 0)) seek();
   }
 
   /** The address has changed, and may name an incident. */

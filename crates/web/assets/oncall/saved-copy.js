@@ -13,6 +13,13 @@ const ROOMS_MAX = 50;
 /** JSON has `null` in place of `Infinity`, and the copy has no other `null`. @param {string} _ @param {unknown} value */
 const reviveInfinity = (_, value) => value ?? Infinity;
 
+/** Keeps what is needed during an outage: the title and the runbook. @param {Card} card @returns {Card} */
+function abridge(card) {
+  const [first] = card.alerts;
+  const links = first.links.filter(([name, url]) => name === 'Runbook' && url.length <= LETTERS_MAX);
+  return { ...card, alerts: [{ ...first, description: '', labels: [], links }] };
+}
+
 export class SavedOnCall {
   /** The last time at which the incidents were known to be those of the cluster, or 0. */
   currentAt = 0;
@@ -50,8 +57,8 @@ export class SavedOnCall {
     this.savedVersion = incidents.version + schedule.version;
     // Another tab may still have a connection.
     if (!incidents.isCurrent && keep.get(SAVED_ON_CALL)?.currentAt > this.currentAt) return;
-    const open = incidents.open.slice(-INCIDENTS_MAX).map(({ id, room, state, name, text, severity, result, expiresAt }) => (
-      { id, room, state, name, text: text.slice(0, LETTERS_MAX), severity, result, expiresAt }
+    const open = incidents.open.slice(-INCIDENTS_MAX).map(({ id, room, state, name, text, severity, result, expiresAt, card }) => (
+      { id, room, state, name, text: text.slice(0, LETTERS_MAX), severity, result, expiresAt, card: card && abridge(card) }
     ));
     const rooms = schedule.inUse.slice(0, ROOMS_MAX);
     // If the new copy does not fit, the old one must not stay: it may have an erased text.

@@ -4,6 +4,8 @@
 // Rows move only when the person asks for it. An incident that arrives is added at the end as *new*, and *Select all* leaves it out
 // until the list is refreshed. One that somebody else resolves keeps its row.
 
+import { compareUrgency } from './titles.js';
+
 /** At first this many rows are drawn, and each *Show more* adds that many. */
 const SHOWN_FIRST = 100;
 const SHOWN_MORE = 1000;
@@ -32,8 +34,8 @@ export class IncidentSelection {
 
   get matching() {
     const words = this.filter.toLowerCase().split(/\s+/).filter(Boolean);
-    return this.incidents.open.filter(({ id, room, state, severity, text }) => (
-      words.every((word) => `${id} ${room} ${state} ${severity?.word ?? ''} ${text}`.toLowerCase().includes(word))
+    return this.incidents.open.filter(({ id, room, state, severity, text, card }) => (
+      words.every((word) => `${id} ${room} ${state} ${severity?.word ?? ''} ${text} ${card?.alerts[0].title ?? ''}`.toLowerCase().includes(word))
     ));
   }
 
@@ -47,16 +49,17 @@ export class IncidentSelection {
     return this.rows.filter(isOpen).map(({ id }) => id).filter((id) => !this.arrived.has(id));
   }
 
-  /** Lower ranks come first. @param {Incident} incident */
-  rank(incident) {
-    if (this.order === 'severity') return -(incident.severity?.rank ?? 0);
-    if (this.order === 'state') return this.incidents.isPagingMe(incident) ? 0 : incident.state === 'triggered' ? 1 : 2;
-    return this.order === 'oldest' ? incident.id : 0;
+  /** @param {Incident} a @param {Incident} b */
+  compare(a, b) {
+    const first = (/** @type {(incident: Incident) => number | boolean} */ score) => Number(score(b)) - Number(score(a));
+    if (this.order === 'severity') return first(({ severity }) => severity?.rank ?? 0) || b.id - a.id;
+    if (this.order !== 'state') return this.order === 'oldest' ? a.id - b.id : b.id - a.id;
+    return first(({ state }) => state === 'triggered') || compareUrgency(a, b) || first((one) => this.incidents.isPagingMe(one)) || a.id - b.id;
   }
 
   /** Sorts all matching incidents into the list. Whatever is no longer drawn is no longer selected. */
   refresh() {
-    this.listed = new Set(this.matching.sort((a, b) => this.rank(a) - this.rank(b) || b.id - a.id).map(({ id }) => id));
+    this.listed = new Set(this.matching.sort((a, b) => this.compare(a, b)).map(({ id }) => id));
     this.arrived.clear();
     this.selected = new Set(this.selectable.filter((id) => this.selected.has(id)));
   }

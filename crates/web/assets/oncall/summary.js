@@ -7,8 +7,8 @@ import { isPagingFailed } from './page-results.js';
 import { currentDuty, currentHold } from './shifts.js';
 import { describeAge, describeOnCall, formatShortTime, summarise } from './wording.js';
 
-/** @param {Talk} talk @param {number} now */
-function drawLine({ schedule, incidents, open: chat }, now) {
+/** @param {Talk} talk @param {number} now @param {number} bannerId */
+function drawLine({ schedule, incidents, open: chat }, now, bannerId) {
   const { open } = incidents;
   const hold = currentHold(schedule.current, now);
   const held = hold && `Pages held${hold.until === Infinity ? '' : ` until ${formatShortTime(hold.until, now)}`}`;
@@ -18,7 +18,8 @@ function drawLine({ schedule, incidents, open: chat }, now) {
   $('oncall').hidden = !line;
   put($('oncall').lastChild, line);
 
-  const failed = open.filter(isPagingFailed).length;
+  // The other failures are on their cards.
+  const failed = open.filter((incident) => isPagingFailed(incident) && incident.room !== chat && incident.id !== bannerId).length;
   $('openincidents').hidden = !open.length;
   put($('openincidents').firstChild, open.length ? `${counting(open.length, 'incident')}${failed ? `, ${counting(failed, 'failed page')}` : ''}` : '');
   put($('oncallentry').lastChild, `${open.length || ''}`);
@@ -46,10 +47,10 @@ function listWarnings({ hasQuorum, incidents, schedule, savedOnCall }, now) {
   ];
 }
 
-/** @param {Talk} talk @param {boolean} isOffline whether no replica has answered for a while */
-export function drawSummary(talk, isOffline) {
+/** @param {Talk} talk @param {boolean} isOffline whether no replica has answered for a while @param {number} bannerId */
+export function drawSummary(talk, isOffline, bannerId) {
   const now = Date.now();
-  drawLine(talk, now);
+  drawLine(talk, now, bannerId);
   put($('ownduty'), describeOwnDuty(talk, now));
   const warnings = isOffline || !talk.hasQuorum ? listWarnings(talk, now) : [];
   $('pagingstate').hidden = !warnings.length;

@@ -116,13 +116,16 @@ export function describeHandover(before, after, now) {
   return { isHandover: false, verdict: `${who} ${before.name ? 'stays' : 'will be'} on call${end}${moved}.` };
 }
 
-/** Formats a past time as `14:02 (5 minutes ago)`. @param {number} time @param {number} now */
-export function describeAge(time, now) {
+/** Formats a past time as `5 minutes ago`. @param {number} time @param {number} now */
+export function formatAge(time, now) {
   const minutes = Math.floor((now - time) / 60_000);
   const hours = Math.floor(minutes / 60);
   const age = hours >= 48 ? `${Math.floor(hours / 24)}d` : hours >= 2 ? `${hours}h` : `${minutes}m`;
-  return `${formatShortTime(time, now)} (${minutes < 1 ? 'just now' : `${formatDuration(age)} ago`})`;
+  return minutes < 1 ? 'just now' : `${formatDuration(age)} ago`;
 }
+
+/** Formats a past time as `14:02 (5 minutes ago)`. @param {number} time @param {number} now */
+export const describeAge = (time, now) => `${formatShortTime(time, now)} (${formatAge(time, now)})`;
 
 /** The start of an incident's text, without markup. @param {string} text */
 export const summarise = (text) => [...toPlainText(/** @type {Line} */ ({ from: '', text }))].slice(0, LETTERS_MAX).join('');
@@ -142,10 +145,21 @@ function describeResult({ name, outcome, reason }) {
   return `page to ${named(name)} failed${detail}`;
 }
 
-/** The lines below an incident's message. @param {Incident} incident @param {number} now @returns {StepLabel[]} */
-export function describePages({ steps }, now) {
-  return groupResults(steps).map(({ last, count }) => ({
-    label: `${formatShortTime(last.time, now, steps[0].time)} ${describeStep(last)}${count > 1 ? ' (repeatedly)' : ''}`,
-    isFailure: isFailure(last.result),
-  }));
+/** Says what to do about a failed page. @param {PageResult} result @param {string} me */
+function suggestRemedy({ name, outcome, reason }, me) {
+  const isForDevice = outcome === 'unreachable' || /push service|user key/.test(reason);
+  if (!isForDevice) return { remedy: 'Tell the operator, who finds the cause with “plainsong status” or in the log.', offersGuide: false };
+  if (name === me || name === '@all') return { remedy: 'Only an open tab rings for now.', offersGuide: true };
+  return { remedy: `Reach ${named(name)} in another way, and ask them to set up their phone.`, offersGuide: false };
+}
+
+/** The last page to each person. Once the incident is answered, only those that went wrong. @param {Incident} incident @param {string} me @param {number} now @returns {PageLabel[]} */
+export function describePages({ steps, state, result: listed }, me, now) {
+  const latest = new Map(groupResults(steps).map(({ last, count }) => [last.name, { ...last, count }]));
+  if (listed && !latest.size) latest.set(listed.name, { time: 0, what: '', name: listed.name, result: listed, count: 1 });
+  return [...latest.values()].sort((a, b) => a.time - b.time).flatMap(({ time, result, count }) => {
+    if (!result || (state !== 'triggered' && !isFailure(result) && !result.reason)) return [];
+    const label = `${time ? `${formatShortTime(time, now, steps[0].time)} ` : ''}${describeResult(result)}${count > 1 ? ' (repeatedly)' : ''}`;
+    return { label, result, isFailure: isFailure(result), ...(isFailure(result) ? suggestRemedy(result, me) : { remedy: '', offersGuide: false }) };
+  });
 }

@@ -220,6 +220,7 @@ export class Talk {
     this.logs.add(chatOf(line, this.me), line);
     this.chats.count(line);
     this.incidents.onMessage(line);
+    this.incidents.cards.onMessage(line);
     this.schedule.onMessage(line);
     if (line.to === this.me) this.toAck = Math.max(this.toAck, line.id);
     this.alerts.call(line);
@@ -228,6 +229,7 @@ export class Talk {
   /** @param {string[]} event */
   happened(event) {
     const [, name, time, what, by, value] = event;
+    this.incidents.cards.onEvent(event);
     if (this.about.learned(event) || this.incidents.onEvent(event) || this.pins.onEvent(event)) return;
     if (what === 'profile') return this.profile.fetch();
     this.schedule.onEvent(event);

@@ -11,6 +11,7 @@ import { setUpAway } from '../login/sign-out-elsewhere.js';
 import { canNotify } from '../notifications/browser-push.js';
 import { Notes } from '../notifications/notes.js';
 import { setUpOnCall } from '../oncall/interface.js';
+import { setUpRoomCards } from '../oncall/room-cards.js';
 import { setUpPins } from '../pins/panel.js';
 import { setUpThreadPanel } from '../threads/panel.js';
 import { drawAvatars } from './avatar.js';
@@ -62,8 +63,8 @@ export function setUpApp(talk, connection, changed) {
   const [chatPane, threadPane] = [new Pane(talk, false), new Pane(talk, true)];
   const files = setUpFiles(talk, [chatPane, threadPane], tab, link, acts);
   const message = setUpMessage(talk, chatPane, tab, acts, files, erase);
-  const rows = setUpRows(talk, chatPane, changed, (item) => files.show(chatPane, item));
-  const threadRows = setUpRows(talk, threadPane, changed, (item) => files.show(threadPane, item));
+  const rows = setUpRows(talk, chatPane, changed, (item) => files.show(chatPane, item), setUpRoomCards(talk, acts, chatPane, onCall.card.shownId));
+  const threadRows = setUpRows(talk, threadPane, changed, (item) => files.show(threadPane, item), setUpRoomCards(talk, acts, threadPane, onCall.card.shownId));
   const threadMessage = setUpMessage(talk, threadPane, tab, { ...acts, sent: threadRows.pin }, files, erase);
   const drawThread = setUpThreadPanel(talk, () => router.goToThread());
   const away = setUpAway(talk, link, changed);

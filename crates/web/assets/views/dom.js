@@ -186,32 +186,38 @@ export function incidentState({ state, label }) {
   return element;
 }
 
+/** A line that unfolds. What is below it is made only then. @param {string} summary @param {() => (Node | string)[]} makeParts */
+export function folded(summary, makeParts) {
+  const details = el('details', { className: 'folded' }, el('summary', { dir: 'auto' }, summary));
+  details.addEventListener('toggle', () => details.append(...makeParts()), { once: true });
+  return details;
+}
+
 /** A step of an incident as an item of a list. @param {StepLabel} step */
 export const stepRow = ({ label, isFailure }) => (isFailure ? el('li', { className: 'failure' }, icon('warning'), label) : el('li', {}, label));
 
 /**
  * What can change of a line: its state, its time, and whether it goes on from the one before.
- * @param {Row} node @param {Item} item @param {string} me @param {(item: Item) => Node} showFile
+ * @param {Row} node @param {Item} item @param {string} me @param {(item: Item) => Node} showFile @param {HTMLElement} [card] stands for the text of an incident
  */
-export function updateItem(node, item, me, showFile) {
+export function updateItem(node, item, me, showFile, card) {
   if (!item.text) return;
-  const { id, state, isNext, isMine, isCall, text, time, error, isEdited, original, quoted, file, reactions = [], replies, incident } = item;
-  const sign = JSON.stringify([id, state, isNext, isCall, time, error, text, isEdited, quoted, file, reactions, replies, item.isRoot, item.mentioned, incident, item.everyone, item.displayName, item.isBot, item.isPinned]);
-  if (node.sign === sign) return;
+  const { id, state, isNext, isMine, isCall, text, time, error, isEdited, original, quoted, file, reactions = [], replies, gist } = item;
+  const sign = JSON.stringify([id, state, isNext, isCall, time, error, text, isEdited, quoted, file, reactions, replies, item.isRoot, item.mentioned, item.isIncident, gist, item.everyone, item.displayName, item.isBot, item.isPinned]);
+  if (node.sign === sign && (!card || card.parentNode)) return;
   const look = ['line', state, isNext && 'next', isMine && 'mine', isCall && 'call', isAction(text) && 'action', isNotice(text) && 'notice', isEdited && 'edited'];
   if (item.isRoot) look.push('root');
   if (item.from === PAGER) look.push('system');
   const [content] = node.getElementsByClassName('body');
   // What was unfolded or selected stays so, unless the text changed.
-  const isSame = node.item?.text === text && !node.item.file === !file && `${node.item.mentioned}` === `${item.mentioned}` && `${node.item.everyone}` === `${item.everyone}`;
-  const same = isSame ? [...content.children].filter(({ className }) => !/quote|kinds|file|replies|incident|pinmark/.test(className)) : file?.name === text ? [] : body(item, me);
+  const isSame = node.item?.text === text && !node.item.isIncident && node.item.gist === gist && !node.item.file === !file && `${node.item.mentioned}` === `${item.mentioned}` && `${node.item.everyone}` === `${item.everyone}`;
+  const makeText = () => (gist ? [folded(gist, () => body(item, me))] : body(item, me));
+  const same = card ? [card] : isSame ? [...content.children].filter(({ className }) => !/quote|kinds|file|replies|pinmark/.test(className)) : file?.name === text ? [] : makeText();
   const [focused] = /** @type {HTMLButtonElement[] & Row[]} */ (all('button:focus', content));
   content.replaceChildren(
     original ? quote(quoted) : '',
     ...same,
     file ? content.querySelector('.file') ?? showFile(item) : '',
-    incident ? incidentState(incident) : '',
-    incident?.pages.length ? el('ol', { className: 'incident-pages', ariaLabel: 'Pages' }, ...incident.pages.map(stepRow)) : '',
     item.isPinned ? el('div', { className: 'pinmark' }, icon('pin'), 'Pinned') : '',
     reactions.length ? kinds(reactions, me) : '',
     replies === undefined ? '' : threadButton(replies),

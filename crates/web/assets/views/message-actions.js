@@ -45,7 +45,7 @@ export function setUpTools(pane, deeds) {
     if (button) return deeds[button.name]?.(row.item, button.value);
     if (around(event, '.who, .avatar') && !row.matches('.mine, .system')) return deeds.who(row.item, '');
     // On a touch screen there is no pointer that rests on a line.
-    if (!isTouch() || around(event, 'a')) return;
+    if (!isTouch() || around(event, 'a, summary')) return;
     const wasAtEnd = pane.part('down').hidden;
     row.append(tools);
     labelPin();

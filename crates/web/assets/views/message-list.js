@@ -5,7 +5,6 @@ import { describeAccess, makeChatIntro } from './chat-header.js';
 import { around, makeItem, sync, updateItem } from './dom.js';
 import { sentence } from '../connection/wire.js';
 import { Log, view } from '../store/log.js';
-import { describeIncident, describePages } from '../oncall/wording.js';
 import { findMentions, mayMention } from '../text/mentions.js';
 
 /** Nearer than this to its end, a log shows its newest line. */
@@ -15,8 +14,8 @@ const AHEAD = 600;
 /** So many rows are in the page at the end of a chat. Elsewhere, so many on each side of the first one in view. */
 const ROWS = 150;
 
-/** @param {Talk} talk @param {Pane} pane @param {() => void} changed @param {(item: Item) => Node} showFile */
-export function setUpRows(talk, pane, changed, showFile) {
+/** @param {Talk} talk @param {Pane} pane @param {() => void} changed @param {(item: Item) => Node} showFile @param {ReturnType<typeof import('../oncall/room-cards.js').setUpRoomCards>} cards */
+export function setUpRows(talk, pane, changed, showFile, cards) {
   const box = pane.part('log');
   let paneKey = '';
   /** The end of the chat is in view, and stays so. */
@@ -52,7 +51,7 @@ export function setUpRows(talk, pane, changed, showFile) {
     box.ariaBusy = String(log.asked > 0 || log.from === undefined || wanted !== goal);
     // The newest lines would only flash, and delay those that are sought.
     if (wanted && !box.firstChild && talk.logs.sought?.asked) return;
-    const items = view(log, pane.unsent, me, pane.isThread ? undefined : talk.marks.mark, Date.now());
+    const items = cards.withoutRepeats(view(log, pane.unsent, me, pane.isThread ? undefined : talk.marks.mark, Date.now()), goalId);
     const intro = `top ${talk.groups.title(open)} ${describeAccess(talk, open)}`;
     if (log.isWhole && !pane.isThread) items.unshift(/** @type {Item} */ ({ key: intro }));
     hasNew = items.some(({ isNew }) => isNew) || !talk.logs.isReached(log);
@@ -79,13 +78,10 @@ export function setUpRows(talk, pane, changed, showFile) {
       if (item.from) Object.assign(item, { displayName: talk.people.get(item.from).displayName, isBot: talk.traits.isBot(item.from) });
       item.everyone = item.mentioned?.filter((name) => everyone.includes(name));
       item.isPinned = talk.pins.has(open, item.id);
-      const incident = talk.incidents.get(item.id);
-      if (!incident) continue;
-      if (!pane.isThread) item.replies ??= 0;
-      const { state, label } = describeIncident(talk, incident, Date.now());
-      item.incident = { state, label: `Incident ${item.id} · ${label}`, pages: describePages(incident, Date.now()) };
     }
-    sync(box, shown, (item) => (item.key === intro ? makeChatIntro(talk) : makeItem(item, open)), (node, item) => updateItem(node, item, me, showFile));
+    cards.annotate(shown);
+    sync(box, shown, (item) => (item.key === intro ? makeChatIntro(talk) : makeItem(item, open)), (node, item) => updateItem(node, item, me, showFile, cards.draw(node, item)));
+    talk.incidents.cards.fetch();
     const row = goalAt < 0 ? null : box.children[goalAt - from];
     if (goal) wanted = undefined;
     if (row) {

@@ -1,0 +1,119 @@
+// @ts-check
+// The card of an incident, which the banner, the room, the thread and the on-call view share.
+
+import { BREAK, addressOf, inside } from '../connection/wire.js';
+import { openPhoneGuide } from '../phones/guide.js';
+import { button, counting, el, put, said, stepRow, sync } from '../views/dom.js';
+import { icon } from '../views/icons.js';
+import { drawAlerts, drawLinks } from './card-details.js';
+import { actOnIncidents, makeActionButtons } from './incident-actions.js';
+import { drawActionButtons, makeBadges, makeSteps } from './incident-parts.js';
+import { titleOf } from './titles.js';
+import { describePages, formatAge, formatShortTime, named, summarise } from './wording.js';
+
+/** A card that has just appeared ignores its buttons this long, because a tap was meant for whatever was there before. */
+const LOCKED_FOR = 1000;
+
+/** Counts the cards, for the ids of their titles. */
+let cardCount = 0;
+
+/** @param {Talk} talk @param {PageLabel} page */
+function makePageRow(talk, page) {
+  const row = stepRow(page);
+  if (page.remedy) row.append('. ', el('span', { className: 'remedy' }, page.remedy));
+  if (page.offersGuide) row.append(' ', button('Set up your phone', { onclick: () => openPhoneGuide(talk) }));
+  return row;
+}
+
+/** @param {Incident} incident */
+function describeFirstAlert({ card, text }) {
+  const description = card?.alerts[0].description ?? text.split(BREAK).slice(1).join(BREAK);
+  return card && !card.traits.includes('text') ? description.replaceAll(BREAK, '\n') : summarise(description);
+}
+
+/**
+ * `act` carries out the action of a button.
+ * @param {Talk} talk @param {Acts} acts @param {Incident} incident
+ * @param {{ isLocked?: boolean, isUnfolded?: boolean, act?: (action: string) => unknown }} options
+ */
+export function makeCard(talk, acts, incident, { isLocked = false, isUnfolded = false, act = (action) => actOnIncidents(talk, acts, action, [incident.id]) } = {}) {
+  const { id, room } = incident;
+  const badges = makeBadges(talk, incident);
+  const title = Object.assign(said('b', 'cause', ''), { id: `card-${++cardCount}` });
+  const description = said('p', 'card-description', '');
+  const age = el('span');
+  const address = el('a', { href: addressOf(room, id) }, `Incident ${id} in ${inside(room)}`);
+  const pages = el('ol', { className: 'incident-pages', ariaLabel: 'Pages' });
+  const snooze = el('p', { className: 'card-snooze' });
+  const answers = makeActionButtons(act, ['acknowledge', 'resolve']);
+  const others = makeActionButtons(act, ['snooze', 'unsnooze', 'escalate', 'handover']);
+  for (const one of [...answers, ...others]) one.setAttribute('aria-describedby', title.id);
+  const links = el('span', { className: 'card-links' });
+  const fold = el('button', { type: 'button', className: 'card-fold' }, 'Details', icon('down'));
+  const alerts = el('div');
+  const steps = makeSteps(incident);
+  const details = el('div', { className: 'card-details' }, alerts, steps.element);
+  const element = el('div', { className: 'incident-card', tabIndex: -1 },
+    el('p', { className: 'card-title' }, badges.severity, ' ', title),
+    description,
+    el('p', { className: 'card-facts' }, badges.state, ' ', age, ' ', address),
+    snooze,
+    pages,
+    el('div', { className: 'card-actions' }, el('div', { className: 'buttons' }, ...answers, links), el('div', { className: 'card-more' }, ...others, fold)));
+  /** What the last drawing depended on. */
+  let drawn = '';
+
+  fold.onclick = () => {
+    isUnfolded = !isUnfolded;
+    acts.changed();
+  };
+  if (isLocked) {
+    setTimeout(() => {
+      isLocked = false;
+      acts.changed();
+    }, LOCKED_FOR);
+  }
+
+  /** @param {number} now */
+  function drawButtons(now) {
+    const { card, state } = incident;
+    const snoozed = Number(card?.snooze?.until) > now ? card?.snooze : undefined;
+    put(snooze, snoozed ? `${named(snoozed.by)} has snoozed this alert until ${formatShortTime(snoozed.until, now)}, even if it fires again.` : '');
+    const focused = [...answers, ...others].find((one) => one === document.activeElement);
+    for (const one of [...answers, ...others]) {
+      if (one.name === 'unsnooze') one.hidden = !snoozed;
+      else if (one.name === 'snooze') one.hidden = Boolean(snoozed) || (state === 'resolved' && !card?.traits.includes('recurs'));
+      else one.hidden = state === 'resolved';
+    }
+    if (focused?.hidden) element.focus({ preventScroll: true });
+    drawActionButtons([...answers, ...others], incident, isLocked);
+    drawLinks(links, card?.alerts[0].links ?? []);
+  }
+
+  /** Only one card on the screen `showsPages`, so that a failure is said once. `text` is the whole message, if that is at hand. */
+  function draw(showsPages = true, text = '') {
+    const { incidents, schedule, hasQuorum, me } = talk;
+    const { card, state, severity } = incident;
+    const now = Date.now();
+    incidents.cards.want(incident);
+    if (isUnfolded) incidents.fetchSteps([incident]);
+    const sign = [incidents.version, schedule.version, incidents.isCurrent, hasQuorum, Math.floor(now / 60_000), isLocked, isUnfolded, showsPages].join();
+    if (sign === drawn) return;
+    drawn = sign;
+    Object.assign(element.dataset, { state, rank: severity?.rank ?? 0 });
+    put(title, titleOf(incident));
+    put(description, isUnfolded || state === 'resolved' ? '' : describeFirstAlert(incident));
+    badges.draw(false);
+    const triggeredAt = card?.triggeredAt ?? incident.steps[0]?.time;
+    put(age, [triggeredAt && formatAge(triggeredAt, now), card && card.firing > 1 && counting(card.firing, 'alert')].filter(Boolean).join(' · '));
+    const labels = showsPages && state !== 'resolved' ? describePages(incident, me, now).filter(({ isFailure }) => isFailure || !isUnfolded) : [];
+    sync(pages, labels.map((page) => ({ ...page, key: `${page.label} ${page.remedy}` })), (page) => makePageRow(talk, page));
+    drawButtons(now);
+    fold.ariaExpanded = `${isUnfolded}`;
+    if (!isUnfolded) return details.remove();
+    if (!details.parentNode) element.append(details);
+    drawAlerts(alerts, incident, text);
+    steps.draw(labels.map(({ result }) => result));
+  }
+  return { incident, element, draw };
+}

@@ -1,0 +1,58 @@
+// @ts-check
+// The titles of incidents, and the order that pages, the banner and the list share. Pure.
+
+import { BREAK } from '../connection/wire.js';
+import { summarise } from './wording.js';
+
+/** A line in which the server has printed an alert of Alertmanager. */
+const NOTIFICATION = /^(FIRING|RESOLVED) /;
+/** The banner names this many kinds of other incidents. */
+const GROUPS_SHOWN = 3;
+
+/** Makes a title of a text's first line, where no card is known. @param {string} text */
+export function titleOfText(text) {
+  const [first] = text.trim().split(BREAK);
+  if (!NOTIFICATION.test(first)) return summarise(text).split('\n')[0];
+  return first.replace(NOTIFICATION, '').split(/; | \(\w+=| runbook: | https?:\/\/\S*(?:$| runbook: | http)/)[0];
+}
+
+/** @param {Pick<Incident, 'text' | 'card'>} incident */
+export function titleOf({ text, card }) {
+  if (!card) return titleOfText(text);
+  const [{ title }] = card.alerts;
+  return card.traits.includes('text') ? summarise(title) : title;
+}
+
+/** @param {Incident} incident */
+const isFromPerson = ({ card }) => Boolean(card?.traits.includes('person'));
+
+/** Pages by people come first, and then the most severe. @param {Incident} a @param {Incident} b */
+export const compareUrgency = (a, b) => Number(isFromPerson(b)) - Number(isFromPerson(a)) || (b.severity?.rank ?? 0) - (a.severity?.rank ?? 0);
+
+/** @param {Incident[]} incidents */
+export const sortByUrgency = (incidents) => incidents.toSorted((a, b) => compareUrgency(a, b) || a.id - b.id);
+
+/** Lists sorted incidents as a page does, such as `38 × DiskFilling`. @param {Incident[]} incidents */
+export function listGroups(incidents) {
+  /** @type {Map<string, { first: Incident, name: string, count: number }>} */
+  const groups = new Map();
+  for (const incident of incidents) {
+    const name = (!isFromPerson(incident) && incident.card?.alerts[0].name) || incident.text;
+    const key = `${incident.severity?.word} ${name}`;
+    const group = groups.get(key) ?? { first: incident, name, count: 0 };
+    group.count++;
+    if (groups.size < GROUPS_SHOWN) groups.set(key, group);
+  }
+  const lines = [...groups.values()].map(({ first, name, count }) => (count > 1 ? `${count} × ${titleOfText(name)}` : titleOf(first)));
+  const rest = [...groups.values()].reduce((left, { count }) => left - count, incidents.length);
+  return rest ? [...lines, `and ${rest} more`] : lines;
+}
+
+/** Sums up a monitor's later notification in one line. Any other text gives an empty one. @param {string} text */
+export function summariseNotification(text) {
+  if (!NOTIFICATION.test(text)) return '';
+  const [firing, resolved] = ['FIRING ', 'RESOLVED '].map((state) => text.split(BREAK).filter((line) => line.startsWith(state)).length);
+  const title = titleOfText(text);
+  if (firing + resolved === 1) return `${firing ? 'Update' : 'Recovered'}: ${title}`;
+  return `${title.split(': ')[0]}: ${[firing && `${firing} active`, resolved && `${resolved} recovered`].filter(Boolean).join(', ')}`;
+}
