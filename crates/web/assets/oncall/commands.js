@@ -4,6 +4,8 @@
 
 import { asName, asText, inside } from '../connection/wire.js';
 import { foldName } from '../text/mentions.js';
+import { endSnooze } from './incident-actions.js';
+import { chooseRoomToPage, knownOnCall } from './page-target.js';
 import { UNSUPPORTED } from './requests.js';
 import { coverRequest, fetchShifts } from './shifts.js';
 import { parseDuration, parseTime, printHours, splitHours } from './typed.js';
@@ -29,10 +31,12 @@ export async function page(talk, acts, typed) {
   const name = asAccount(mention);
   if (mention && !name) return `No account is called ${inside(mention)}.`;
   if (!asText(text)) return 'Say what is wrong: /page text, or /page @name text.';
+  const target = name || knownOnCall(talk, room) ? room : await chooseRoomToPage(talk, room);
+  if (!target) return 'Nobody was paged.';
   warnIfOffline(talk, acts);
   acts.sent();
-  const result = await talk.incidents.trigger(room, name, text);
-  if (!result.problem && room !== talk.open) acts.fail(`You triggered an incident in ${inside(room)}.`);
+  const result = await talk.incidents.trigger(target, name, text);
+  if (!result.problem && target !== talk.open) acts.fail(`You triggered an incident in ${inside(target)}.`);
   return result.problem;
 }
 
@@ -41,14 +45,14 @@ const splitWords = (typed) => typed.split(/[\s,]+/).filter(Boolean);
 /** @param {number} count */
 const countIncidents = (count) => `${count} incident${count === 1 ? '' : 's'}`;
 
-/** @param {Talk} talk @param {Acts} acts @param {string} op @param {string[]} words @param {string} [duration] */
-async function actOnIds(talk, acts, op, words, duration) {
+/** @param {Talk} talk @param {Acts} acts @param {string} op @param {string[]} words @param {(string | undefined)[]} more the fields after the ids */
+async function actOnIds(talk, acts, op, words, ...more) {
   const command = op === 'acknowledge' ? '/ack' : `/${op}`;
   const isValid = words.length > 0 && words.every((word) => ID.test(word)) && (op !== 'escalate' || words.length === 1);
   if (!isValid) return `Type the id of an incident after ${command}, such as ${command} 52.`;
   const ids = words.map((word) => Number(word.replace('#', '')));
   warnIfOffline(talk, acts);
-  const { problem, count } = await talk.incidents.act(op, ids, Date.now(), duration);
+  const { problem, count } = await talk.incidents.act(op, ids, Date.now(), ...more);
   if (problem) return problem;
   if (ids.length > 1) acts.fail(`You ${op}d ${count} of ${countIncidents(ids.length)}.`);
   else acts.fail(count ? `You ${op}d incident ${ids[0]}.` : `Incident ${ids[0]} is already resolved.`);
@@ -76,16 +80,28 @@ async function actOnNamed(talk, acts, op, words, duration) {
   return meansAll ? problem || actOnSeen(talk, acts, op, room || talk.open, duration) : actOnIds(talk, acts, op, words, duration);
 }
 
+/** `/ack id… duration flaps` or `/ack id… off flaps` @param {Talk} talk @param {Acts} acts @param {string[]} ids @param {string} typed */
+async function snoozeFlaps(talk, acts, ids, typed) {
+  if (parseDuration(typed)) return actOnIds(talk, acts, 'acknowledge', ids, parseDuration(typed), 'flaps');
+  if (/^off$/i.test(typed) && ids.length && ids.every((id) => ID.test(id))) return endSnooze(talk, ids.map((id) => Number(id.replace('#', ''))));
+  return 'Type an id and a duration, such as /ack 52 4h flaps, or /ack 52 off flaps.';
+}
+
 /** `/ack id… [duration]` or `/ack [#room] [all] [duration]` @type {Command} */
 export function acknowledge(talk, acts, typed) {
   const words = splitWords(typed);
+  if (/^flaps$/i.test(words.at(-1) ?? '')) return snoozeFlaps(talk, acts, words.slice(0, -2), words.at(-2) ?? '');
   const duration = parseDuration(words.at(-1) ?? '');
   if (duration) words.pop();
   return actOnNamed(talk, acts, 'acknowledge', words, duration);
 }
 
-/** @type {Command} */
-export const escalate = (talk, acts, typed) => actOnIds(talk, acts, 'escalate', splitWords(typed));
+/** `/escalate id [name]` @type {Command} */
+export function escalate(talk, acts, typed) {
+  const words = splitWords(typed);
+  const name = words.length === 2 && !ID.test(words[1]) ? asAccount(words[1]) : '';
+  return actOnIds(talk, acts, 'escalate', name ? [words[0]] : words, name);
+}
 
 /** `/resolve id…` or `/resolve [#room] all` @type {Command} */
 export const resolve = (talk, acts, typed) => actOnNamed(talk, acts, 'resolve', splitWords(typed));

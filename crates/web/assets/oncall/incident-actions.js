@@ -23,7 +23,7 @@ export function makeActionButtons(run, actions) {
 }
 
 /** Shows a form, and resolves with what `read` returns, or with nothing after *Cancel*. @template T @param {string} title @param {string} action @param {Node[]} parts @param {() => T} read @returns {Promise<T | undefined>} */
-export const ask = (title, action, parts, read) => new Promise((resolve) => {
+const ask = (title, action, parts, read) => new Promise((resolve) => {
   const { dialog, form } = showForm(title, action, parts);
   form.onsubmit = (event) => {
     event.preventDefault();
