@@ -6,10 +6,10 @@
 /**
  * What a push carries: the newest message that alerts in a chat, and their `count`. `badge` counts those of all `chats`.
  * `unsent` says that the message was taken back, and `test` that the person has asked for a test. An on-call `page` carries its
- * oldest incident, and the `count` of its incidents. If there are several, `ids` names the oldest 100.
+ * oldest incident, and the `count` of its incidents. If there are several, `ids` names the oldest 100. The protocol page has its other fields.
  * @typedef {{
  *   chat: string, id: number, from: string, text: string, count: number, badge?: number, chats?: string[], unsent?: boolean, test?: boolean,
- *   page?: boolean, ids?: number[], testPage?: boolean,
+ *   page?: boolean, ids?: number[], testPage?: boolean, title?: string, body?: string, lead?: number, seen?: number, gaps?: number[],
  * }} News
  */
 /**
@@ -47,9 +47,9 @@ class Ring {
   }
 
   /** The address of a message in the web client. @param {News} news */
-  static addressOf({ chat, id }) {
+  static addressOf({ chat, id, lead = id }) {
     const isRoom = chat.startsWith('#');
-    return `#${isRoom ? '' : '@'}${encodeURIComponent(chat.slice(Number(isRoom)))}/${id}`;
+    return `#${isRoom ? '' : '@'}${encodeURIComponent(chat.slice(Number(isRoom)))}/${lead}`;
   }
 
   /** Returns the on-call page that a notification shows, if it shows one. Others have only an address as their data. @param {Shown} note @returns {News | undefined} */
@@ -57,22 +57,24 @@ class Ring {
     return data?.chat ? data : undefined;
   }
 
-  /** The incidents that a page's button acknowledges. A bundle from release 0.5.0 names only its oldest. @param {Pick<News, 'id' | 'ids'>} page */
-  static incidentsOf({ id, ids = [id] }) {
-    return ids.slice(0, 100);
+  /** The incidents that a page's button acknowledges. A bundle from release 0.5.0 names only its oldest. @param {Pick<News, 'id' | 'ids' | 'gaps'>} page */
+  static incidentsOf({ id, ids = [id], gaps = [] }) {
+    const all = [...ids];
+    for (const gap of gaps) all.push(all[all.length - 1] + gap);
+    return all;
   }
 
   /**
    * The notification for an on-call page. It always rings, and each incident has its own. `problem` says why it was not acknowledged. Pure.
    * @param {News} page
    */
-  static noteOfPage({ chat, id, from, text, count, ids }, problem = '') {
-    const named = Ring.incidentsOf({ id, ids }).length;
-    const subject = count > 1 ? `${count} incidents in ${chat}` : `Incident in ${chat}`;
+  static noteOfPage({ chat, id, from, text, count, ids, title, body = text, lead, seen, gaps }, problem = '') {
+    const named = Ring.incidentsOf({ id, ids, gaps }).length;
+    const subject = title || (count > 1 ? `${count} incidents in ${chat}` : `Incident in ${chat}`);
     return {
-      title: problem ? `Not acknowledged: ${subject}` : `🚨 ${subject}${count > 1 || !from ? '' : ` from ${from}`}`,
-      body: problem ? `${problem} Try again, or tap to open it.\n${text}` : text,
-      data: { chat, id, from, text, count, ids },
+      title: problem ? `Not acknowledged: ${subject}` : `🚨 ${subject}${title || count > 1 || !from ? '' : ` from ${from}`}`,
+      body: problem ? `${problem} Try again, or tap to open it.\n${body}` : body,
+      data: { chat, id, from, text, count, ids, title, body, lead, seen, gaps },
       tag: `${Ring.PAGE_TAG}${chat}/${id}`,
       actions: [{ action: Ring.ACKNOWLEDGE, title: count > 1 ? `Acknowledge ${named < count ? named : 'all'}` : 'Acknowledge' }],
       vibrate: [400, 150, 400, 150, 800],

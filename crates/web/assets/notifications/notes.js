@@ -4,6 +4,7 @@
 /* global Ring */
 import { clearWorker, findWorker, setBadge } from './browser-push.js';
 import './chat-notification.js';
+import { listGroups, titleOf } from '../oncall/titles.js';
 import { summarise } from '../oncall/wording.js';
 import { toPlainText } from '../text/text.js';
 import { chatOf } from '../connection/wire.js';
@@ -84,10 +85,12 @@ export class Notes {
     const { push } = this.talk;
     if (push.isSubscribed || document.hasFocus()) return;
     const [{ room, id, text }] = incidents;
-    const ids = incidents.filter((incident) => incident.room === room).map((incident) => incident.id);
+    const paged = incidents.filter((incident) => incident.room === room);
+    const ids = paged.map((incident) => incident.id);
+    const summary = { title: titleOf(paged[0]), body: [...listGroups(paged), `in ${room}`].join('\n') };
     push.shareLogin();
     const worker = await findWorker();
-    if (worker) await this.ring.showPage(worker, { chat: room, id, from: '', text: summarise(text), count: ids.length, ids }).catch(() => {});
+    if (worker) await this.ring.showPage(worker, { chat: room, id, from: '', text: summarise(text), count: ids.length, ids, ...summary }).catch(() => {});
   }
 
   /** Closes the on-call pages whose incidents are known to be acknowledged or resolved. */

@@ -10,6 +10,8 @@ const ACKNOWLEDGE_DEADLINE = 20_000;
 /** All addresses are tried this often, with a pause in between that outlasts an election. */
 const ACKNOWLEDGE_ROUNDS = 3;
 const ACKNOWLEDGE_PAUSE = 1000;
+/** One request names at most this many incidents. */
+const ACKNOWLEDGE_IDS_MAX = 100;
 
 /**
  * Acknowledges the incidents that a page names, and none that has arrived since.
@@ -18,13 +20,14 @@ const ACKNOWLEDGE_PAUSE = 1000;
  */
 async function acknowledge(page) {
   const ids = Ring.incidentsOf(page);
-  const problem = await sendAcknowledgement(ids).catch(() => 'The browser could not send it.');
+  const problem = await sendInParts(ids, page.seen).catch(() => 'The browser could not send it.');
   if (problem) return ring.showPage(worker.registration, page, problem);
   if (page.count > ids.length) await ring.showRestOfPage(worker.registration, page);
   return ring.closePages(worker.registration, (other) => {
     const named = Ring.incidentsOf(other);
     const hasMore = other.count > named.length;
-    return !hasMore && named.every((id) => ids.includes(id));
+    // A newer page can be for a new alert in the same incident.
+    return !hasMore && !(Number(other.seen) > Number(page.seen)) && named.every((id) => ids.includes(id));
   });
 }
 
@@ -33,6 +36,16 @@ async function acknowledgeTest(notification) {
   const problem = await sendAcknowledgement([], 'contact|tested').catch(() => 'The browser could not send it.');
   if (problem) await ring.showTestPage(worker.registration, `Not acknowledged. ${problem}`);
   else notification.close();
+}
+
+/** With `seen`, an alert that has joined an incident since the page is not acknowledged. @param {number[]} ids @param {number} [seen] */
+async function sendInParts(ids, seen) {
+  for (let from = 0; from < ids.length; from += ACKNOWLEDGE_IDS_MAX) {
+    const part = ids.slice(from, from + ACKNOWLEDGE_IDS_MAX);
+    const problem = await sendAcknowledgement(part, seen ? `acknowledge|${part.join(',')}|${seen}|seen` : undefined);
+    if (problem) return problem;
+  }
+  return '';
 }
 
 /** Before release 0.6.0, a request has only one id. @param {number[]} ids */
@@ -58,7 +71,9 @@ async function sendAcknowledgement(ids, line = `acknowledge|${ids.join(',')}`) {
       const [word, code] = (await sendRequest(address, login, request, ACKNOWLEDGE_WAIT).catch(() => '')).split('|');
       // Removing an incident's message has resolved it.
       if (word === 'ok' || code === 'NO_SUCH_MESSAGE') return '';
-      if (ids.length > 1 && ['BAD_REQUEST', 'UPGRADING', 'TOO_LONG'].includes(code)) return sendOneByOne(ids);
+      const needsSimplerForm = ['BAD_REQUEST', 'UPGRADING', 'TOO_LONG'].includes(code);
+      if (needsSimplerForm && line.endsWith('|seen')) return sendAcknowledgement(ids);
+      if (needsSimplerForm && ids.length > 1) return sendOneByOne(ids);
       if (code === 'NOT_LOGGED_IN') return 'You are not signed in.';
       if (code === 'NOT_A_MEMBER') return 'You are not in this room.';
       if (word) problem = code === 'NO_QUORUM' ? 'Too many servers are down.' : 'The server did not accept it.';
