@@ -59,7 +59,7 @@ pub(super) const SLASH_COMMANDS: &[(&str, &str, &str)] = &[
     ("/resolve", "ID…|all", "end incidents, or those of the room that you have seen"),
     ("/phone", "", "list, add or test the phones that get your pages"),
     ("/oncall", "[#ROOM]", "show who is on call, the rotation and the overrides"),
-    ("/incidents", "[#ROOM]", "list open incidents; /incidents severity sorts them"),
+    ("/incidents", "[#ROOM]", "list open incidents; add severity to sort, or an ID"),
     ("/review", "[#ROOM] [7d]", "look back at resolved incidents, with figures"),
     ("/timeline", "ID", "show the pages, answers and replies of an incident"),
     ("/shifts", "[#ROOM]", "list the coming shifts"),

@@ -9,6 +9,7 @@
 
 mod acknowledgements;
 mod files;
+mod incident_lines;
 mod integrations;
 mod look_back;
 mod message_actions;
@@ -45,15 +46,16 @@ use super::search::Search;
 use chat::requests::{self, numbers::SEND};
 use chat::{Request, find_password_command};
 use jiff::Timestamp;
-use plainsong_client::Message;
+use plainsong_client::{Message, Reply};
 use plainsong_server::text::{LINE_SEPARATOR, one_line, split_message};
 
 use acknowledgements::WantedExpiries;
 pub(super) use files::FileTransfer;
 use files::PendingTransfer;
+use incident_lines::KnownIncidents;
 use look_back::LookBackRequest;
 use message_actions::ShownMessages;
-use oncall::{IncidentTexts, OnCallRequest};
+use oncall::OnCallRequest;
 use people::PeopleRequest;
 use pins::PinRequest;
 use profile::{OwnProfile, ProfileRequest};
@@ -85,6 +87,8 @@ enum PendingRequest {
     Change { room: String, what: &'static str, value: String },
     /// The newest messages of a chat that is being opened.
     HistoryPage(String),
+    /// The titles of the incidents in this history of a chat that is being opened.
+    Titles(String, Box<Reply>),
     /// The members of a room that is being opened.
     Members(String),
     /// A check that the other account exists, when a conversation is being opened.
@@ -162,7 +166,7 @@ pub(super) struct Console {
     opening: Option<OpeningChat>,
     chats: ChatStates,
     recent: ShownMessages,
-    incident_texts: IncidentTexts,
+    known_incidents: KnownIncidents,
     shown_incidents: ShownIncidents,
     wanted_expiries: WantedExpiries,
     /// Whether the user has been told that the oldest pending request waits for an upgrade of the cluster.

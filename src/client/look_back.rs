@@ -6,7 +6,8 @@ use std::collections::BTreeMap;
 use chat::{DataLine, Millis, OkLine};
 use plainsong_client::{Message, Reply};
 
-use super::oncall::{on_one_line, severity_label};
+use super::cards::severity_label;
+use super::oncall::on_one_line;
 use super::render::{INDENT, MessageFormatter, counted};
 
 const LISTED_MAX: usize = 100;

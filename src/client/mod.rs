@@ -18,6 +18,7 @@
 //! - However it ends, short of being killed outright or having no replica, it revokes the tickets that it created for itself.
 //! - Text from other users cannot control the terminal.
 
+mod cards;
 mod chats;
 mod commands;
 mod console;

@@ -4,7 +4,8 @@ use chat::{Code, DataLine, EventDetail, MessageEvent, Millis, OkLine, TriggerRes
 use plainsong_client::{AckExpiry, ChatEvent, Incident, IncidentDetails, Reply};
 use plainsong_server::text::LINE_SEPARATOR;
 
-use super::render::{INDENT, MessageFormatter, counted};
+use super::cards::{describe_cards, severity_label, title_of_text};
+use super::render::{MessageFormatter, counted};
 
 /// The name under which a page for all members of a room is logged.
 const EVERYONE: &str = "@all";
@@ -53,17 +54,27 @@ pub(super) fn describe_reply(reply: &Reply, formatter: &MessageFormatter) -> Opt
         OkLine::OnCall { room, next_change } => return Some(describe_schedule(room, next_change, reply, local)),
         OkLine::Shifts { .. } => return Some(describe_shifts(reply, formatter)),
         OkLine::Maintenance { room } => format!("updated the maintenance of {room}"),
+        OkLine::Incidents { .. } if matches!(reply.data_lines().next(), Some(DataLine::Card { .. })) => {
+            return Some(describe_cards(reply, formatter));
+        }
         OkLine::Incidents { count: 0 } => "no unresolved incidents".to_owned(),
         OkLine::Incidents { count } => {
             for (incident, IncidentDetails { ack_expiry, last_page, severity, .. }) in reply.incidents_with_details() {
-                lines.push(describe_incident(&incident, &severity));
-                lines.extend(last_page.map(|result| format!("{INDENT}{}", result.describe(""))));
-                lines.extend(
-                    ack_expiry
-                        .map(|expiry| format!("{INDENT}stays acknowledged {}", describe_expiry(expiry, formatter))),
+                let mut parts = vec![describe_incident(&incident, &severity)];
+                parts.extend(
+                    last_page
+                        .filter(|result| result.is_failure() || !result.reason.is_empty())
+                        .map(|result| result.describe("")),
                 );
+                parts.extend(
+                    ack_expiry.map(|expiry| format!("stays acknowledged {}", describe_expiry(expiry, formatter))),
+                );
+                lines.push(parts.join("; "));
             }
-            format!("{}; /ack ID stops the pages, /resolve ID ends one", counted(count, "unresolved incident"))
+            format!(
+                "{}; /ack ID stops the pages, /resolve ID ends one, /incidents ID shows one",
+                counted(count, "unresolved incident")
+            )
         }
         OkLine::Heartbeat { room, jobs } => {
             for line in reply.data_lines() {
@@ -89,11 +100,6 @@ pub(super) fn describe_reply(reply: &Reply, formatter: &MessageFormatter) -> Opt
     Some(lines)
 }
 
-/// Returns what precedes the text of an incident with this severity, which may be empty.
-pub(super) fn severity_label(severity: &str) -> String {
-    if severity.is_empty() { String::new() } else { format!("[{severity}] ") }
-}
-
 /// Puts the most serious incidents of a list first.
 pub(super) fn sort_by_severity(list: &Reply) -> Reply {
     let ranks = list.incidents_with_details().map(|(_, details)| std::cmp::Reverse(details.severity_rank));
@@ -111,7 +117,7 @@ pub(super) fn describe_incident(
         (false, "") => "triggered".to_owned(),
         (false, _) => format!("triggered, paged {account}"),
     };
-    format!("  {id}  {room}  {state}: {}{}", severity_label(severity), on_one_line(text))
+    format!("  {id}  {room}  {state}: {}{}", severity_label(severity), title_of_text(text))
 }
 
 /// Formats the reply to `shifts`.
@@ -225,8 +231,8 @@ mod tests {
 
     #[test]
     fn the_text_of_an_incident_stays_on_its_line_and_cannot_control_the_terminal() {
-        let data = ["incident|52|#ops|triggered||a|b\u{2028}c\u{202e}", "incident|53|#ops|acknowledged|bob|full"];
-        let expected = [r"  52  #ops  triggered: a|b / c\u{202e}", "  53  #ops  acknowledged by bob: full"];
+        let data = ["incident|52|#ops|triggered||a|b\u{202e}\u{2028}c", "incident|53|#ops|acknowledged|bob|full"];
+        let expected = [r"  52  #ops  triggered: a|b\u{202e}", "  53  #ops  acknowledged by bob: full"];
         assert_eq!(shown(&data, "incidents|2")[..2], expected);
     }
 

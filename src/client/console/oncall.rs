@@ -1,27 +1,22 @@
-//! On-call paging: `/page`, `/ack` and the related commands, the events of incidents, and the bell for a page.
+//! On-call paging: `/page`, `/ack` and the related commands.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Instant;
 
 use chat::{ErrCode, MessageId, Name, RetryCode};
-use plainsong_client::{ChatEvent, FinalLine, Message, Reply, Verdict};
+use plainsong_client::{FinalLine, Message, Reply, Verdict};
 use plainsong_server::text::one_line;
 
 use super::slash_commands::without_at_sign;
 use super::storms::{Action, Batch};
 use super::{Console, PendingRequest};
+use crate::client::cards::title_of_text;
 use crate::client::editor::TypedLine;
-use crate::client::oncall::{describe_event, is_page_for, on_one_line, sort_by_severity};
+use crate::client::oncall::{is_page_for, sort_by_severity};
 use crate::client::passwords::login_at;
 use crate::client::quiet_hours::parse_duration;
-use crate::client::render::{INDENT, refusal, server_error_text};
+use crate::client::render::{refusal, server_error_text};
 use crate::client::rooms::is_room;
-
-/// The maximum number of incidents whose text is remembered. The oldest are forgotten first.
-const TEXTS_MAX: usize = 1000;
-
-/// How many characters of an incident's text are repeated when it pages the user.
-const TEXT_CHARS_MAX: usize = 100;
 
 /// An on-call request, such as for `/page` or `/ack`, that is waiting for its reply.
 #[derive(Debug, PartialEq, Eq)]
@@ -36,40 +31,13 @@ pub(super) enum OnCallRequest {
     ListForAction { room: String, action: Action, seen: BTreeSet<MessageId> },
     /// `/incidents`. A replica before release 0.6.0 refuses to add details, and is then sent the request `plain`.
     DetailedList { plain: String, by_severity: bool },
+    /// `/incidents` with an id.
+    Card,
     /// `/oncall`, or `/incidents` without details. The reply is printed.
     List,
     /// A request for the list of incidents, sent after events may have been lost. Only the incidents that have paged
     /// the user are reported.
     MissedPages,
-}
-
-/// The start of each unresolved incident's text, by incident id, so that a page can say what it is about.
-#[derive(Debug, Default)]
-pub(super) struct IncidentTexts(BTreeMap<MessageId, String>);
-
-impl IncidentTexts {
-    /// Records that the message `id`, which is about to arrive, is an incident.
-    fn on_triggered(&mut self, id: MessageId) {
-        self.0.entry(id).or_default();
-        if self.0.len() > TEXTS_MAX {
-            self.0.pop_first();
-        }
-    }
-
-    /// Remembers the text of a message if it is an incident.
-    pub(super) fn on_message(&mut self, message: &Message) {
-        if let Some(text) = self.0.get_mut(&message.id) {
-            *text = on_one_line(&message.text.chars().take(TEXT_CHARS_MAX).collect::<String>());
-            if message.text.chars().count() > TEXT_CHARS_MAX {
-                text.push('…');
-            }
-        }
-    }
-
-    fn add(&mut self, message: &Message) {
-        self.on_triggered(message.id);
-        self.on_message(message);
-    }
 }
 
 /// A request line with its purpose, or the notice that explains why there is none.
@@ -118,7 +86,9 @@ fn usage(command: &str) -> String {
             "/resolve ID…, or /resolve all for the room's incidents that you have seen; /incidents lists the ids"
         }
         "/oncall" => "/oncall, or /oncall #ROOM",
-        _ => "/incidents, or /incidents #ROOM; /incidents severity puts the most serious first",
+        _ => {
+            "/incidents, or /incidents #ROOM; /incidents severity puts the most serious first, and /incidents ID shows one"
+        }
     };
     format!("usage: {forms}")
 }
@@ -132,6 +102,7 @@ fn translate(command: &str, rest: &str, open: Option<&str>) -> Translation {
             let id = parse_id(rest.trim_end()).ok_or_else(|| usage(command))?;
             Ok((format!("escalate|{id}"), OnCallRequest::Change { what: "escalated", id }))
         }
+        ("/incidents", id) if id.parse::<u64>().is_ok() => Ok((format!("incidents|{id}|cards"), OnCallRequest::Card)),
         ("/incidents", "" | "severity") => Ok((
             "incidents||details".to_owned(),
             OnCallRequest::DetailedList { plain: "incidents".to_owned(), by_severity: !rest.is_empty() },
@@ -263,7 +234,10 @@ impl Console {
             }
             _ if last.verdict() != Verdict::Ok => format!("error: {}", explain_refusal(&request, last)),
             OnCallRequest::DetailedList { by_severity: true, .. } => return self.print_reply(&sort_by_severity(reply)),
-            OnCallRequest::List | OnCallRequest::DetailedList { .. } => {
+            OnCallRequest::Card if reply.data.is_empty() => {
+                "there is no such incident; /incidents lists the unresolved ones".to_owned()
+            }
+            OnCallRequest::Card | OnCallRequest::List | OnCallRequest::DetailedList { .. } => {
                 self.print_reply(reply);
                 return self.request_reach(reply, now);
             }
@@ -271,7 +245,7 @@ impl Console {
                 let Some(triggered) = last.triggered() else { return self.print_reply(reply) };
                 let from = self.account.clone().unwrap_or_default();
                 let message = Message { id: triggered.id, from, to: room, time: triggered.time, text };
-                self.incident_texts.add(&message);
+                self.known_incidents.add(&message);
                 self.shown_incidents.add(message.id);
                 self.remember_message(&message);
                 format!("you triggered incident {} in {}", message.id, message.to)
@@ -295,7 +269,7 @@ impl Console {
         let mut waiting =
             reply.incidents().filter(|incident| !incident.is_acknowledged && is_page_for(&incident.account, &me));
         let Some(oldest) = waiting.next() else { return };
-        let (room, id, text) = (&oldest.room, oldest.id, on_one_line(&oldest.text));
+        let (room, id, text) = (&oldest.room, oldest.id, title_of_text(&oldest.text));
         self.shown_incidents.add(id);
         self.screen.ring();
         self.print_alert(&format!("{room}: incident {id} is waiting for you: {text}; /ack {id} acknowledges it"));
@@ -303,62 +277,6 @@ impl Console {
         if more > 0 {
             self.print_notice(&format!("and {more} more; /incidents lists them"));
         }
-    }
-
-    /// Shows a live event of an incident, or a change of a schedule, whichever chat is open. A page for this account rings the bell.
-    pub(super) fn on_paging_event(&mut self, event: &ChatEvent) {
-        let me = self.account.clone().unwrap_or_default();
-        let time = self.formatter.local(event.time).strftime("%H:%M").to_string();
-        let room = if self.to.as_ref() == Some(&event.chat) { String::new() } else { format!("{}: ", event.chat) };
-        let line = format!("{time} {room}{}", describe_event(event, &me));
-        match (event.what.as_str(), event.incident()) {
-            ("paged", Some(id)) if is_page_for(&event.by, &me) => {
-                self.shown_incidents.add(id);
-                let text = self.incident_texts.0.get(&id).filter(|text| !text.is_empty());
-                let text = text.map(|text| format!(": {text}")).unwrap_or_default();
-                self.screen.ring();
-                self.print_alert(&format!("{line}{text}; /ack {id} acknowledges it"));
-                return;
-            }
-            _ if event.page_result().is_some_and(|result| result.is_failure()) => {
-                self.print_alert(&line);
-                return;
-            }
-            ("acknowledged", Some(id)) => self.wanted_expiries.add_incident(id),
-            ("triggered", Some(id)) => {
-                self.incident_texts.on_triggered(id);
-                // Its text is shown only in the open room.
-                if room.is_empty() {
-                    self.shown_incidents.add(id);
-                }
-            }
-            ("resolved", Some(id)) => drop(self.incident_texts.0.remove(&id)),
-            _ => {}
-        }
-        self.print_notice(&line);
-    }
-
-    /// Returns the lines that describe those of `events` that belong to the incident `message`, to show below it in a
-    /// chat's history. They never ring the bell.
-    pub(super) fn old_incident_events(&mut self, events: &[ChatEvent], message: &Message) -> Vec<String> {
-        let me = self.account.as_deref().unwrap_or_default();
-        let day = self.formatter.local(message.time).date();
-        let describe = |event: &ChatEvent| {
-            let time = self.formatter.local(event.time);
-            let format = if time.date() == day { "%H:%M" } else { "%Y-%m-%d %H:%M" };
-            format!("{INDENT}{} {}", time.strftime(format), describe_event(event, me))
-        };
-        let lines: Vec<_> =
-            events.iter().filter(|event| event.related_incident() == Some(message.id)).map(describe).collect();
-        if !lines.is_empty() {
-            self.incident_texts.add(message);
-            self.shown_incidents.add(message.id);
-        }
-        let last_step = events.iter().rfind(|event| event.incident() == Some(message.id));
-        if last_step.is_some_and(|event| event.what == "acknowledged") {
-            self.wanted_expiries.add_incident(message.id);
-        }
-        lines
     }
 }
 

@@ -5,10 +5,11 @@ use std::time::Instant;
 use chat::{Done, ErrCode, NoteCode, OkLine, RetryCode};
 use plainsong_client::{ChatEvent, Event, Message, Reply, Verdict};
 
+use super::incident_lines::KnownIncidents;
 use super::message_actions::ShownMessages;
-use super::oncall::IncidentTexts;
 use super::profile::{OwnProfile, explain_refusal};
 use super::{Console, PendingRequest, QUIT_WAIT_MAX, TEXT_BYTES_MIN};
+use crate::client::cards::titles;
 use crate::client::chats::ChatStates;
 use crate::client::editor::TypedLine;
 use crate::client::escape::{escape_for_terminal, raw_lines, status_line};
@@ -23,7 +24,7 @@ impl Console {
         match event {
             Event::Message(_) | Event::Happened(_) | Event::Chats(_) if self.is_raw => self.print_raw(event),
             Event::Message(message) => {
-                self.incident_texts.on_message(message);
+                self.known_incidents.on_message(message);
                 self.message(message, now);
             }
             Event::Happened(event) if event.what == "oncall" || event.related_incident().is_some() => {
@@ -115,7 +116,7 @@ impl Console {
             self.opening = None;
             self.chats = ChatStates::default();
             self.recent = ShownMessages::default();
-            self.incident_texts = IncidentTexts::default();
+            self.known_incidents = KnownIncidents::default();
             self.next_results = None;
         }
         if self.account.as_deref() != name {
@@ -225,7 +226,8 @@ impl Console {
                     "there is no account {name}; /list shows all accounts, and /join #{name} joins a room"
                 ));
             }
-            (PendingRequest::HistoryPage(chat), _) => self.on_history_page(&chat, reply, now),
+            (PendingRequest::HistoryPage(chat), _) => self.request_titles(chat, reply, now),
+            (PendingRequest::Titles(chat, history), _) => self.on_history_page(&chat, &history, &titles(reply), now),
             (PendingRequest::Members(room), Some(Done::Members { all, .. })) if self.to.as_ref() == Some(&room) => {
                 self.print_notice(&member_summary(&reply.data, all));
             }

@@ -1,5 +1,6 @@
 //! Opens rooms and conversations, and shows messages and events.
 
+use std::collections::BTreeMap;
 use std::time::Instant;
 
 use chat::limits::CHATS_MAX;
@@ -87,7 +88,13 @@ impl Console {
     }
 
     /// Shows the newest messages of a chat, unless another one was opened meanwhile.
-    pub(super) fn on_history_page(&mut self, chat: &str, reply: &Reply, now: Instant) {
+    pub(super) fn on_history_page(
+        &mut self,
+        chat: &str,
+        reply: &Reply,
+        titles: &BTreeMap<MessageId, String>,
+        now: Instant,
+    ) {
         let Some(OpeningChat { waiting, .. }) = self.opening.take_if(|opening| opening.chat == chat) else { return };
         let last = &reply.final_line;
         if last.verdict() != Verdict::Ok {
@@ -122,10 +129,8 @@ impl Console {
             if first_new == Some(at) {
                 self.print_notice("-- new --");
             }
+            self.learn_old_incident(&events, message, titles.get(&message.id));
             self.show(message, now);
-            for line in self.old_incident_events(&events, message) {
-                self.print_notice(&line);
-            }
         }
         let newest = messages.last().map_or(MessageId(0), |message| message.id);
         for message in waiting.iter().filter(|message| message.id > newest) {
@@ -170,7 +175,8 @@ impl Console {
         self.directory.want(&message.from, now);
         let speaker = speaker(message, &self.directory.label(&message.from), &me, self.to.as_deref());
         self.show_with(message.id, |console| {
-            for line in console.formatter.message(message, &speaker) {
+            let Some(abridged) = console.known_incidents.abridge(message) else { return };
+            for line in console.formatter.message(&abridged, &speaker) {
                 console.screen.print(&line);
             }
         });

@@ -66,11 +66,11 @@ fn only_a_page_for_this_account_rings_even_in_a_muted_room_that_is_not_open() {
     alice.receives_in_room("#ops", 52, "disk 3\u{2028}is full");
     for (event, shown, rings) in [
         ("paged|bob|52", "incident 52 paged bob\n", false),
-        ("paged|alice|52", "incident 52 paged you: disk 3 / is full; /ack 52 acknowledges it\n", true),
+        ("paged|alice|52", "incident 52 paged you: disk 3; /ack 52 acknowledges it\n", true),
         ("paged|@all|53", "incident 53 paged @all; /ack 53 acknowledges it\n", true),
         (
             "page_result|alice|52|failed|it timed out",
-            "#ops: incident 52: the page to you failed: it timed out\n",
+            "#ops: incident 52: the page to you failed: it timed out; tell the operator",
             false,
         ),
         ("acknowledged|alice|52", "you acknowledged incident 52\n", false),
@@ -94,12 +94,44 @@ fn a_history_shows_old_events_below_their_message_without_the_bell() {
     ];
     let events = "      12:00 bob triggered incident 52\n      2026-12-18 01:00 incident 52 paged you\n      \
                   2026-12-18 01:00 incident 52: there is no way to reach you: no device\n";
-    for (line, message) in [("/to #ops\r", "bob: full\n"), ("/history #ops\r", "bob to #ops: full (52)\n")] {
+    let mut alice = TestUser::logged_in();
+    alice.types("/history #ops\r");
+    let text = alice.receives_reply(&history, Done::History { count: 1 });
+    assert!(text.contains(&format!("bob to #ops: full (52)\n{events}")) && !text.contains(BELL), "{text:?}");
+}
+
+#[test]
+fn a_room_opens_with_one_line_for_each_incident() {
+    let history = [
+        "event|#ops|2026-12-17T12:00:00.000Z|triggered|bob|52",
+        "event|#ops|2026-12-17T12:00:01.000Z|paged|alice|52",
+        "event|#ops|2026-12-17T12:09:00.000Z|resolved|bob|52",
+        "past|52|bob|#ops|2026-12-17T12:00:00.000Z|FIRING Disk: full; 94 % (a=b) http://p.example\u{2028}all: c=d",
+        "past|60|bob|#ops|2026-12-17T12:09:00.000Z|RESOLVED Disk: full; 94 % (a=b) http://p.example\u{2028}all: c=d",
+    ];
+    let card =
+        ["card|52|#ops|bob|2026-12-17T12:00:00.000Z|critical|4|1|", "alert|firing|critical|Disk|Disk: full (db1)"];
+    for (cards, title) in [(&card[..], "[critical] Disk: full (db1)"), (&[], "Disk: full")] {
         let mut alice = TestUser::logged_in();
-        alice.types(line);
-        let text = alice.receives_reply(&history, Done::History { count: 1 });
-        assert!(text.contains(&format!("{message}{events}")) && !text.contains(BELL), "{text:?}");
+        let opening = alice.types("/to #ops\r");
+        alice.receives_reply(&history, Done::History { count: 2 });
+        assert_eq!(alice.types(""), ["incidents|52|cards"]);
+        for _ in &opening[1..] {
+            alice.is_answered(Done::Later("other"));
+        }
+        let text = alice.receives_reply(cards, Done::Later("incidents|1"));
+        let lines =
+            format!("12:00 * bob triggered incident 52: {title}; resolved by bob\n12:09 bob: recovered: Disk: full\n");
+        assert!(text.contains(&lines) && !text.contains(BELL), "{text:?}");
     }
+}
+
+#[test]
+fn the_failure_of_a_combined_page_is_said_once() {
+    let mut alice = TestUser::logged_in();
+    let text =
+        [52, 53].map(|id| alice.sees_event("#ops", &format!("page_result|alice|{id}|unreachable|no phone"))).concat();
+    assert_eq!(text.matches("no phone; /phone sets up your phone").count(), 1, "{text:?}");
 }
 
 #[test]
@@ -180,8 +212,7 @@ fn the_list_has_details_if_the_replica_does() {
     let mut alice = TestUser::logged_in();
     alice.types("/incidents\r");
     let text = alice.receives_reply(&ACKNOWLEDGED, Done::Later("incidents|3"));
-    let details =
-        "full\n      the page to bob failed: it timed out\n      stays acknowledged until Thu 2026-12-17 13:00\n";
+    let details = "full; the page to bob failed: it timed out; stays acknowledged until Thu 2026-12-17 13:00\n";
     assert!(text.contains(details), "{text:?}");
 
     alice.types("/incidents #ops\r");
