@@ -194,6 +194,10 @@ impl ChatStates {
         self.chats.remove(room);
     }
 
+    pub(super) fn rooms(&self) -> impl Iterator<Item = &str> {
+        self.chats.keys().map(String::as_str).filter(|name| name.starts_with('#'))
+    }
+
     pub(super) fn set_topic(&mut self, room: &str, topic: &str) {
         self.chat(room).topic = Some(topic.to_owned());
     }

@@ -55,7 +55,7 @@ pub(super) const SLASH_COMMANDS: &[(&str, &str, &str)] = &[
     ("/topicby", "members", "let all members set the topic, or: /topicby owner"),
     ("/page", "[@NAME] TEXT", "page whoever is on call in the room, or one member"),
     ("/ack", "[ID…] [2h]", "acknowledge incidents, or all that you have seen here"),
-    ("/escalate", "ID", "page the next person now"),
+    ("/escalate", "ID [NAME]", "page the next person now, or NAME"),
     ("/resolve", "ID…|all", "end incidents, or those of the room that you have seen"),
     ("/phone", "", "list, add or test the phones that get your pages"),
     ("/oncall", "[#ROOM]", "show who is on call, the rotation and the overrides"),

@@ -14,6 +14,7 @@ mod integrations;
 mod look_back;
 mod message_actions;
 mod oncall;
+mod page_target;
 mod password_check;
 mod people;
 mod phones;
@@ -56,6 +57,7 @@ use incident_lines::KnownIncidents;
 use look_back::LookBackRequest;
 use message_actions::ShownMessages;
 use oncall::OnCallRequest;
+use page_target::UnsentPage;
 use people::PeopleRequest;
 use pins::PinRequest;
 use profile::{OwnProfile, ProfileRequest};
@@ -107,6 +109,8 @@ enum PendingRequest {
     Topic(String),
     /// A request of on-call paging.
     OnCall(OnCallRequest),
+    /// A lookup of who is on call, before this page is sent.
+    PageTarget(UnsentPage),
     /// A request about a room's schedule or holds.
     Schedule(schedule::ScheduleRequest),
     /// A request for `/review` or `/timeline`.
@@ -148,6 +152,8 @@ enum OpenPrompt {
     Again { request: String, password: String },
     /// Asks whether to send `request`.
     Confirm { request: String, question: String },
+    /// Asks to which room a page should go.
+    PageTarget(UnsentPage),
 }
 
 #[derive(Debug, Default)]
@@ -348,6 +354,7 @@ impl Console {
     /// Begins to quit: after Ctrl-D or `/quit`, or when the terminal is closed.
     pub(super) fn leave(&mut self, now: Instant) {
         self.screen.erase();
+        self.send_unsent_pages(now);
         self.close(now);
         self.quit_deadline = Some(now + QUIT_WAIT_MAX);
     }
@@ -515,6 +522,7 @@ impl Console {
             OpenPrompt::Confirm { request, .. } if ["y", "yes"].contains(&answer.trim().to_lowercase().as_str()) => {
                 self.submit(request, now);
             }
+            OpenPrompt::PageTarget(page) => self.answer_page_target(page, answer, now),
             OpenPrompt::Confirm { .. } => self.print_notice("nothing was deleted"),
         }
     }
@@ -618,6 +626,7 @@ impl Console {
             Some(OpenPrompt::NewPassword { is_optional: true, .. }) => "New password (empty for none): ".to_owned(),
             Some(OpenPrompt::NewPassword { .. }) => "New password: ".to_owned(),
             Some(OpenPrompt::Again { .. }) => "Repeat the password: ".to_owned(),
+            Some(OpenPrompt::PageTarget(page)) => page.prompt(),
             Some(OpenPrompt::Confirm { question, .. }) => format!("{question} [y/N] "),
             None => {
                 let replica = self.outages.replica().map_or("-".to_owned(), |id| id.to_string());

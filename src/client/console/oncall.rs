@@ -15,7 +15,7 @@ use crate::client::editor::TypedLine;
 use crate::client::oncall::{is_page_for, sort_by_severity};
 use crate::client::passwords::login_at;
 use crate::client::quiet_hours::parse_duration;
-use crate::client::render::{refusal, server_error_text};
+use crate::client::render::{counted, refusal, server_error_text};
 use crate::client::rooms::is_room;
 
 /// An on-call request, such as for `/page` or `/ack`, that is waiting for its reply.
@@ -31,6 +31,8 @@ pub(super) enum OnCallRequest {
     ListForAction { room: String, action: Action, seen: BTreeSet<MessageId> },
     /// `/incidents`. A replica before release 0.6.0 refuses to add details, and is then sent the request `plain`.
     DetailedList { plain: String, by_severity: bool },
+    /// `/ack` with `flaps`.
+    Snooze { is_end: bool },
     /// `/incidents` with an id.
     Card,
     /// `/oncall`, or `/incidents` without details. The reply is printed.
@@ -49,7 +51,7 @@ fn split_word(text: &str) -> (&str, &str) {
 
 /// Puts the keywords among a command's arguments into lower case. Times and time zones keep their case.
 pub(super) fn fold_keywords(rest: &str) -> String {
-    const KEYWORDS: [&str; 5] = ["all", "now", "off", "severity", "shift"];
+    const KEYWORDS: [&str; 6] = ["all", "flaps", "now", "off", "severity", "shift"];
     let words = rest
         .split(' ')
         .map(|word| KEYWORDS.into_iter().find(|keyword| keyword.eq_ignore_ascii_case(word)).unwrap_or(word));
@@ -79,9 +81,10 @@ fn usage(command: &str) -> String {
     let forms = match command {
         "/page" => "/page TEXT pages whoever is on call, and /page @NAME TEXT pages one member",
         "/ack" => {
-            "/ack acknowledges the room's incidents that you have seen, /ack ID… those incidents, and /ack ID… 2h for that long"
+            "/ack acknowledges the room's incidents that you have seen, /ack ID… those incidents, and /ack ID… 2h for that long; \
+             /ack ID 2h flaps also snoozes later incidents of its alert, and /ack ID off flaps ends that"
         }
-        "/escalate" => "/escalate ID; /incidents lists the ids",
+        "/escalate" => "/escalate ID pages the next person, and /escalate ID NAME that one; /incidents lists the ids",
         "/resolve" => {
             "/resolve ID…, or /resolve all for the room's incidents that you have seen; /incidents lists the ids"
         }
@@ -99,8 +102,10 @@ fn translate(command: &str, rest: &str, open: Option<&str>) -> Translation {
     match (command, rest.as_str()) {
         ("/ack" | "/resolve", _) => translate_answer(command, rest, open),
         ("/escalate", _) => {
-            let id = parse_id(rest.trim_end()).ok_or_else(|| usage(command))?;
-            Ok((format!("escalate|{id}"), OnCallRequest::Change { what: "escalated", id }))
+            let (id, name) = split_word(rest.trim_end());
+            let id = parse_id(id).filter(|_| parse_id(name).is_none()).ok_or_else(|| usage(command))?;
+            let name = if name.is_empty() { String::new() } else { format!("|{}", account_name(name)?) };
+            Ok((format!("escalate|{id}{name}"), OnCallRequest::Change { what: "escalated", id }))
         }
         ("/incidents", id) if id.parse::<u64>().is_ok() => Ok((format!("incidents|{id}|cards"), OnCallRequest::Card)),
         ("/incidents", "" | "severity") => Ok((
@@ -121,6 +126,15 @@ fn translate_answer(command: &str, rest: &str, open: Option<&str>) -> Translatio
     let names_room =
         words.first().is_some_and(|first| Some(*first) == open || is_room(first) && words.contains(&"all"));
     let ids = Vec::from_iter(words.iter().map_while(|word| parse_id(word).filter(|_| !names_room)));
+    if let ("/ack", [_, ..], [typed, "flaps"]) = (command, &ids[..], &words[ids.len()..]) {
+        let duration = if *typed == "off" {
+            "0".to_owned()
+        } else {
+            parse_duration(typed).ok_or_else(|| usage(command))?.to_string()
+        };
+        let ids = Vec::from_iter(ids.iter().map(ToString::to_string)).join(",");
+        return Ok((format!("acknowledge|{ids}|{duration}|flaps"), OnCallRequest::Snooze { is_end: *typed == "off" }));
+    }
     let parse_action = |words: &[&str]| match (command, words) {
         ("/resolve", []) => Ok(Action::Resolve),
         ("/ack", []) => Ok(Action::Acknowledge(None)),
@@ -181,6 +195,9 @@ fn explain_refusal(request: &OnCallRequest, last: &FinalLine) -> String {
         (Verdict::Err(Some(ErrCode::NoSuchMessage)), OnCallRequest::Change { id, .. }) => {
             format!("there is no incident {id}; /incidents lists the unresolved ones")
         }
+        (Verdict::Err(Some(ErrCode::NotAMember)), OnCallRequest::Change { what: "escalated", .. }) => {
+            server_error_text(last)
+        }
         (Verdict::Err(Some(ErrCode::NotAMember)), OnCallRequest::Change { id, .. }) => {
             format!("you are not a member of the room of incident {id}")
         }
@@ -198,6 +215,7 @@ impl Console {
             Ok((_, OnCallRequest::Page { text, .. })) if login_at(&text).is_some() => {
                 self.refuse(TypedLine { text, is_pasted: true });
             }
+            Ok((_, OnCallRequest::Page { room, account: None, text })) => self.page_room(room, text, now),
             Ok((line, mut request)) => {
                 if let OnCallRequest::ListForAction { seen, .. } = &mut request {
                     *seen = self.shown_incidents.seen();
@@ -249,6 +267,10 @@ impl Console {
                 self.shown_incidents.add(message.id);
                 self.remember_message(&message);
                 format!("you triggered incident {} in {}", message.id, message.to)
+            }
+            OnCallRequest::Snooze { is_end } => {
+                let alerts = counted(last.incidents_matched().unwrap_or(0), "alert");
+                format!("you {} {alerts}", if is_end { "ended the snooze of" } else { "snoozed" })
             }
             OnCallRequest::Change { id, .. } if is_unmatched => format!("incident {id} is already resolved"),
             OnCallRequest::Change { what, id } => {

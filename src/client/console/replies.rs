@@ -235,6 +235,7 @@ impl Console {
             (PendingRequest::Topic(room), Some(_)) => self.print_topic(&room),
             (PendingRequest::Schedule(request), _) => self.on_schedule_reply(request, reply, now),
             (PendingRequest::OnCall(request), _) => self.on_oncall_reply(request, reply, now),
+            (PendingRequest::PageTarget(page), _) => self.on_page_target(page, reply, now),
             (PendingRequest::LookBack(request), _) => self.on_look_back_reply(request, reply, now),
             (PendingRequest::Expiries(wanted), _) => self.print_expiries(&wanted, reply),
             (PendingRequest::Phone, _) => self.on_phone_reply(reply),

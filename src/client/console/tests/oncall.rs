@@ -12,9 +12,7 @@ fn commands_become_requests_and_are_confirmed_in_words() {
     alice.opens_ops();
     let triggered = "trigger|52|new|2026-12-17T12:00:00.000Z";
     for (line, request, result, shown) in [
-        ("/page disk | full", "trigger|#ops|||disk | full", triggered, "you triggered incident 52 in #ops"),
         ("/page @Bob: wake up", "trigger|#ops|bob||wake up", triggered, "you triggered incident 52 in #ops"),
-        ("/page #lunch is down", "trigger|#ops|||#lunch is down", triggered, "you triggered incident 52 in #ops"),
         ("/ack 52 53", "acknowledge|52,53", "acknowledge|2", "you acknowledged 2 incidents"),
         ("/ack #lunch", "incidents|#lunch", "incidents|0", "no incident in #lunch is triggered"),
         ("/ack 52", "acknowledge|52", "acknowledge|1", "you acknowledged incident 52"),
@@ -45,7 +43,7 @@ fn an_incomplete_command_sends_nothing_and_says_what_is_missing() {
         assert_eq!(alice.types(&format!("{line}\r")), [""; 0]);
         assert!(alice.console.text().contains("open a room first"), "{line}");
     }
-    assert_eq!(alice.types("/page #Ops help\r"), ["trigger|#ops|||help"]);
+    assert_eq!(alice.types("/page #Ops @bob help\r"), ["trigger|#ops|bob||help"]);
     alice.opens_ops();
     for line in
         ["/page", "/page @bob", "/ack 5x", "/ack 52 2h|x", "/resolve", "/resolve #ops", "/escalate", "/override bob"]
@@ -156,7 +154,7 @@ fn a_page_that_was_missed_during_a_failover_rings_afterwards() {
 #[test]
 fn during_an_upgrade_the_user_learns_once_why_nothing_happens() {
     let mut alice = TestUser::logged_in();
-    alice.types("/page #ops help\r");
+    alice.types("/page #ops @bob help\r");
     let note = Event::Note(Remark { code: "UPGRADING".to_owned(), text: "missing: 3".to_owned() });
     let mut shown = String::new();
     for _ in 0..4 {
@@ -175,7 +173,7 @@ fn the_commands_have_help_and_completion() {
     alice.types("/help\r");
     assert!(alice.console.text().contains("/help oncall explains /page /ack /escalate"));
     alice.types("/help oncall\r");
-    assert!(alice.console.text().contains("  /escalate ID          page the next person now\n"));
+    assert!(alice.console.text().contains("  /escalate ID [NAME]   page the next person now, or NAME\n"));
     alice.types("/inc");
     alice.types("\t");
     assert_eq!(alice.types("\r"), ["incidents||details"]);
@@ -237,5 +235,33 @@ fn a_phone_is_added_and_tested_and_its_key_stays_out_of_the_history() {
         let text = alice.is_answered(Done::Later(result));
         assert!(text.contains(shown), "{line}: {text:?}");
         assert_eq!([line, request].map(crate::client::passwords::holds_no_password), [false; 2]);
+    }
+}
+
+#[test]
+fn a_page_goes_out_unasked_if_somebody_is_on_call_or_the_user_quits() {
+    let mut alice = TestUser::logged_in();
+    alice.opens_ops();
+    assert_eq!(alice.types("/page #db is OFF | full\r"), ["oncall|#ops"]);
+    alice.receives_reply(&["oncall|bob|0"], Done::Later("oncall|#ops|-"));
+    assert_eq!(alice.types(""), ["trigger|#ops|||#db is OFF | full"]);
+    alice.types("/page help\r");
+    assert!(alice.types("/quit\r").contains(&"trigger|#ops|||help".to_owned()));
+}
+
+#[test]
+fn a_page_to_a_room_without_a_rotation_offers_those_with_one() {
+    for (answer, sent) in
+        [("1", &["trigger|#ops|||help"][..]), ("y", &["trigger|#lunch|||help"]), ("", &[]), ("2", &[])]
+    {
+        let mut alice = TestUser::logged_in();
+        alice.receives_in_room("#ops", 7, "hello");
+        assert_eq!(alice.types("/page #lunch help\r"), ["oncall|#lunch"]);
+        alice.is_answered(Done::Later("oncall|#lunch|-"));
+        assert_eq!(alice.types(""), ["oncall|#ops"]);
+        assert!(
+            alice.receives_reply(&["oncall|bob|0"], Done::Later("oncall|#ops|-")).contains("1  #ops: bob is on call")
+        );
+        assert_eq!(alice.types(&format!("{answer}\r")), sent);
     }
 }

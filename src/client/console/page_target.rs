@@ -1,0 +1,104 @@
+//! Asks before `/page` addresses all members of a room, because the person on call is usually in another one.
+
+use std::time::Instant;
+
+use chat::DataLine;
+use plainsong_client::{Reply, Verdict};
+
+use super::oncall::OnCallRequest;
+use super::{Console, OpenPrompt, PendingRequest};
+
+/// The number of other rooms that are asked who is on call.
+const OTHER_ROOMS_MAX: usize = 100;
+
+/// A page that waits to learn where somebody is on call.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(super) struct UnsentPage {
+    room: String,
+    text: String,
+    /// The room whose schedule is awaited, and those to ask next.
+    asked: String,
+    unasked: Vec<String>,
+    /// The other rooms in which somebody is on call, with that person.
+    offers: Vec<(String, String)>,
+}
+
+impl UnsentPage {
+    pub(super) fn prompt(&self) -> String {
+        let offers = if self.offers.is_empty() { "" } else { "a number, " };
+        format!("Page? [{offers}y for everyone in {}, Enter to cancel] ", self.room)
+    }
+}
+
+impl Console {
+    /// Pages whoever is on call in a room. During an outage it does not ask, because the user may be gone when the answer comes.
+    pub(super) fn page_room(&mut self, room: String, text: String, now: Instant) {
+        if !self.outages.has_no_reported_outage() {
+            self.send_page(room, text, now);
+            return self.print_notice("not sent yet: waiting for a connection");
+        }
+        let unasked =
+            self.chats.rooms().filter(|other| *other != room).take(OTHER_ROOMS_MAX).map(str::to_owned).collect();
+        self.ask_who_is_on_call(UnsentPage { asked: room.clone(), room, text, unasked, offers: Vec::new() }, now);
+    }
+
+    fn ask_who_is_on_call(&mut self, page: UnsentPage, now: Instant) {
+        self.submit_as(format!("oncall|{}", page.asked), PendingRequest::PageTarget(page), now);
+    }
+
+    fn send_page(&mut self, room: String, text: String, now: Instant) {
+        let request = format!("trigger|{room}|||{text}");
+        self.submit_as(request, PendingRequest::OnCall(OnCallRequest::Page { room, account: None, text }), now);
+    }
+
+    /// Sends the pages that are still waiting, because the user quits.
+    pub(super) fn send_unsent_pages(&mut self, now: Instant) {
+        let mut pages = Vec::new();
+        for (request, _) in &mut self.pending_requests {
+            if let PendingRequest::PageTarget(page) = request {
+                pages.push(std::mem::take(page));
+                *request = PendingRequest::Mark;
+            }
+        }
+        for UnsentPage { room, text, .. } in pages {
+            self.send_page(room, text, now);
+        }
+    }
+
+    pub(super) fn on_page_target(&mut self, mut page: UnsentPage, reply: &Reply, now: Instant) {
+        let on_call = reply
+            .data_lines()
+            .find_map(|line| if let DataLine::OnCall { name, .. } = line { Some(name) } else { None });
+        if page.asked == page.room && (on_call.is_some() || reply.final_line.verdict() != Verdict::Ok) {
+            return self.send_page(page.room, page.text, now);
+        }
+        page.offers.splice(..0, on_call.map(|name| (page.asked.clone(), name.to_owned())));
+        if let Some(asked) = page.unasked.pop() {
+            return self.ask_who_is_on_call(UnsentPage { asked, ..page }, now);
+        }
+        self.print_alert(&format!(
+            "nobody is on call in {}, so a page there goes to all members, and may ring no phone",
+            page.room
+        ));
+        if self.question.is_some() {
+            return self.print_alert(&format!("not sent, because another question is open: /page {}", page.text));
+        }
+        for (number, (room, name)) in (1..).zip(&page.offers) {
+            self.print_alert(&format!("  {number}  {room}: {name} is on call"));
+        }
+        self.interrupted_line = self.editor.take();
+        self.question = Some(OpenPrompt::PageTarget(page));
+    }
+
+    pub(super) fn answer_page_target(&mut self, page: UnsentPage, answer: &str, now: Instant) {
+        let answer = answer.trim().to_lowercase();
+        let offer =
+            (1..).zip(&page.offers).find(|(number, (room, _))| answer.parse() == Ok(*number) || answer == *room);
+        match (answer.as_str(), offer) {
+            (_, Some((_, (room, _)))) => self.send_page(room.clone(), page.text, now),
+            ("y" | "yes", _) => self.send_page(page.room, page.text, now),
+            ("" | "n" | "no", _) => self.print_alert("nobody was paged"),
+            _ => self.question = Some(OpenPrompt::PageTarget(page)),
+        }
+    }
+}
