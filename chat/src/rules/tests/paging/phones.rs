@@ -8,7 +8,7 @@ const CY: AccountId = AccountId(5);
 
 impl World {
     /// Applies `add`, `confirm` or `remove` to cy's phone, with the present password.
-    fn change_phone(&mut self, action: &str) -> String {
+    pub(super) fn change_phone(&mut self, action: &str) -> String {
         let Ok(account) = self.state.account(&Name::from_stored("cy"));
         let password = PasswordFingerprint::of(account.expect("it exists").password.as_ref());
         let secrets = if action == "add" { format!("|{:032}:topic{}", 1, self.index) } else { String::new() };
@@ -20,12 +20,12 @@ impl World {
         contacts.list[0].clone()
     }
 
-    fn phone_page(&self, ids: &[u64]) -> PhonePage {
+    pub(super) fn phone_page(&self, ids: &[u64]) -> PhonePage {
         let steps = Vec::from_iter(ids.iter().map(|id| self.incident(*id).step()));
         PhonePage::new(CY, &self.phone(), ROOM, &steps, time_of(self.index))
     }
 
-    fn tap(&mut self, page: &PhonePage) -> String {
+    pub(super) fn tap(&mut self, page: &PhonePage) -> String {
         self.say(&format!("|phone|acknowledged|{page}"))
     }
 }

@@ -71,3 +71,28 @@ fn a_group_fires_unless_all_its_alerts_are_known_to_be_resolved() {
         assert_eq!(group.is_firing, start != "RESOLVED", "{body}");
     }
 }
+
+#[test]
+fn a_title_has_the_name_the_summary_and_what_tells_the_alert_apart() {
+    let host = |name: &str, summary: &str| {
+        let labels = json!({ "alertname": "HostDown", "instance": name, "job": "node" });
+        json!({ "status": "firing", "labels": labels, "annotations": { "summary": summary } })
+    };
+    for (alerts, title) in [
+        (vec![host("db1:9100", "")], "HostDown (db1:9100)"),
+        (vec![host("db1:9100", "db1 is down.")], "HostDown: db1 is down"),
+        (vec![host("db1", "No answer"), host("db2", "No answer")], "HostDown: No answer (db1)"),
+        (vec![host("db1", "HostDown on db1\nsince noon")], "HostDown on db1"),
+    ] {
+        assert_eq!(group(&alerts).alerts.alerts[0].title, title);
+    }
+}
+
+#[test]
+fn only_the_labels_make_an_identity() {
+    let identity = |alert: Value| group(&[alert]).alerts.alerts[0].identity;
+    let changed =
+        with(with(alert("firing"), "annotations", json!({ "summary": "95 %" })), "startsAt", "2026-12-30T03:00:00Z");
+    assert_eq!(identity(changed), identity(alert("firing")));
+    assert_ne!(identity(with(alert("firing"), "labels", json!({ "instance": "db2" }))), identity(alert("firing")));
+}

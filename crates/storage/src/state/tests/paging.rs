@@ -30,7 +30,10 @@ fn random_request(rng: &mut Rng, model: &MapMachine) -> String {
     let duration = ["1s", "2s", "07s", "1h"][rng.usize(..4)];
     let job = ["a", "b"][rng.usize(..2)];
     let dedup = ["", "x", "é"][rng.usize(..3)];
-    match rng.u8(..42) {
+    match rng.u8(..46) {
+        42 => format!("escalate|{id}|{account}"),
+        43 => format!("acknowledge|{id}|{id}|seen"),
+        44 | 45 => format!("acknowledge|{id},{},{}|{duration}|flaps", id + 1, id + 2),
         0..5 => format!("join|{room}"),
         5 => format!("leave|{room}"),
         6 if rng.u8(..4) == 0 => format!("end|{room}"),
@@ -91,6 +94,7 @@ fn random_leader_entry(rng: &mut Rng, model: &MapMachine) -> Option<LeaderEntry>
                 LeaderRecord::PageResult(report, steps?)
             }
         }
+        14 if rng.bool() => LeaderRecord::Snoozed(steps?),
         14 => LeaderRecord::Hold(duty.hold_version, None),
         15 => LeaderRecord::Hold(duty.hold_version, Some(Hold { reason: HoldReason::Hours, until: now(model) })),
         16 => LeaderRecord::Forwarded(duty.notice),
@@ -106,6 +110,10 @@ fn random_leader_entry(rng: &mut Rng, model: &MapMachine) -> Option<LeaderEntry>
     Some(LeaderEntry { room, record })
 }
 
+fn page_record(room: AccountId, first: u64, expires: Millis) -> chat::PageRecord {
+    chat::PageRecord::of_incidents(room, vec![MessageId(first), MessageId(9)], expires)
+}
+
 fn random_command(rng: &mut Rng, model: &MapMachine) -> Command {
     let applied = model.applied().0;
     if let Some(account) = ACCOUNTS.get(applied as usize - 1) {
@@ -117,11 +125,21 @@ fn random_command(rng: &mut Rng, model: &MapMachine) -> Command {
     if let Some(entry) = random_leader_entry(rng, model).filter(|_| rng.u8(..3) == 0) {
         return Command::Paging(entry);
     }
+    if let Some(room) = room_id(model, ROOMS[0]).filter(|_| rng.u8(..25) == 0) {
+        let record = page_record(room, rng.u64(..3), Millis(now(model).0 + rng.u64(..60_000)));
+        return Command::Phone(Box::new(chat::PhoneEntry::Covers(record)));
+    }
     let line = random_request(rng, model);
+    let list = format!("firing={}\ttitle=é|{applied}\tunlisted={}\t", rng.u8(..4), rng.u8(1..3));
     let time = rng.u64(..=now(model).0);
     let arrival = format!("{}.{time}.{time}.{time}.{}.{}", rng.u8(..3), rng.u8(..2), rng.u8(..2));
-    let from_monitor =
-        format!("monitor|{}|{}|1h|severity=p{}|arrival={arrival}|{line}", rng.u8(..3), rng.u8(..3), applied % 3);
+    let from_monitor = format!(
+        "monitor|{}|{}|1h|severity=p{}|arrival={arrival}|alerts={}:{list}|{line}",
+        rng.u8(..3),
+        rng.u8(..3),
+        applied % 3,
+        list.len()
+    );
     let parsed = requests::parse_from_monitor(&from_monitor, true).filter(|_| rng.bool());
     let Ok(Request::Change(change)) = parsed.unwrap_or_else(|| requests::parse(&line, true)).request else {
         panic!("{line} is a change")
@@ -150,6 +168,7 @@ fn compare_paging(model: &MapMachine, state: &StateStore) {
     same(Query::Paging(PagingQuery::IncidentLines { account, ids, with_details: true, bytes_max: 400 }));
     for id in (0..=model.applied().0).map(MessageId) {
         look_back(chat::LookBack::Timeline(id));
+        same(Query::Paging(PagingQuery::Cards { account, ids: vec![id], bytes_max: 400 }));
         assert_eq!(state.incident_record(id).ok(), model.chat().incident_record(id).ok());
     }
     for room in &ROOMS[..2] {
@@ -162,6 +181,9 @@ fn compare_paging(model: &MapMachine, state: &StateStore) {
         let Some(room) = room_id(model, room) else { continue };
         assert_eq!(state.incidents(room).ok(), model.chat().incidents(room).ok());
         assert_eq!(state.paging_condition(room).ok(), model.chat().paging_condition(room).ok());
+        for digest in (0..3).map(|first| page_record(room, first, Millis(0)).digest) {
+            assert_eq!(state.page_record(room, digest).ok(), model.chat().page_record(room, digest).ok());
+        }
         for now in [Millis(0), now(model), Millis(u64::MAX)] {
             same(Query::Paging(PagingQuery::DueWork { room, now }));
         }
