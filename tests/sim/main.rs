@@ -154,7 +154,7 @@ fn invariants_hold_with_admins_links_imports_and_erasures() {
 /// The request with which the web port presents a key, and the forms that are counted on their own.
 const FORMS: &str = "key  contact_ntfy contact_pushover contact_remove contact_confirm contact_test contact_tested \
     integration_create integration_revoke set_hours shifts_several acknowledge_several resolve_several incidents_resolved \
-    incidents_timeline admin_newcomers admin_welcome link_accept";
+    incidents_timeline incidents_cards acknowledge_flaps acknowledge_seen admin_newcomers admin_welcome link_accept";
 
 /// A request that is always refused would test nothing, so each must be answered with `ok`.
 #[test]
@@ -176,7 +176,7 @@ fn terminals_send_every_request_of_the_table() {
 }
 
 /// The minimum average of each on-call case per world.
-const MINIMUM_ON_CALL_ACTIVITY: [(&str, f64); 46] = [
+const MINIMUM_ON_CALL_ACTIVITY: [(&str, f64); 49] = [
     ("pages", 15.0),
     ("pushes", 1.0),
     ("bundles", 1.0),
@@ -210,6 +210,9 @@ const MINIMUM_ON_CALL_ACTIVITY: [(&str, f64); 46] = [
     ("losses_of_people", 1.0),
     ("losses_of_monitors", 1.0),
     ("flapping_incidents", 0.5),
+    ("late_answers", 0.05),
+    ("handed_incidents", 0.05),
+    ("interrupted_acknowledgements", 0.02),
     ("copies", 1.0),
     ("outdated_resolves", 0.5),
     ("steps_before_format_16", 0.25),

@@ -21,7 +21,7 @@ use super::{Invariant, Model, Paging, ensure, fail};
 use crate::sim::world::Time;
 
 /// The arguments that select a form of a request, which is counted on its own.
-const FORMS: [&str; 14] = [
+const FORMS: [&str; 17] = [
     "ntfy",
     "pushover",
     "remove",
@@ -33,6 +33,9 @@ const FORMS: [&str; 14] = [
     "hours",
     "resolved",
     "timeline",
+    "cards",
+    "flaps",
+    "seen",
     "newcomers",
     "welcome",
     "accept",
@@ -66,6 +69,7 @@ impl TypedRequest {
             self.line.strip_prefix('@').and_then(|keyed| keyed.split_once('|')).map_or(&self.line[..], |it| it.1);
         let line = line.strip_prefix("monitor|").and_then(|rest| rest.splitn(4, '|').last()).unwrap_or(line);
         let line = line.strip_prefix("severity=").and_then(|rest| rest.split_once('|')).map_or(line, |(_, rest)| rest);
+        let line = line.strip_prefix("alerts=").and_then(|rest| rest.split_once('|')).map_or(line, |(_, rest)| rest);
         line.splitn(3, '|').collect()
     }
 }
@@ -306,8 +310,8 @@ impl Conversation {
             "event" => self.on_event(line, model),
             "past" | "chat" | "incident" | "user" | "room" | "member" | "person" | "profile" | "reset" | "link"
             | "unmatched" | "rotation" | "override" | "oncall" | "maintenance" | "hours" | "hold" | "turns"
-            | "shift" | "service" | "contact" | "reach" | "integration" | "incident_summary" | "incident_event"
-            | "thread" | "group" | "traits" => self.data.push(line.to_owned()),
+            | "shift" | "service" | "contact" | "reach" | "integration" | "card" | "card_snooze" | "alert"
+            | "incident_summary" | "incident_event" | "thread" | "group" | "traits" => self.data.push(line.to_owned()),
             "bye" => self.is_closed = true,
             _ => return self.on_final_line(line, (model, paging), committed, deliveries),
         }

@@ -44,7 +44,7 @@ use plainsong_replica::machine::Applied;
 pub use conversation::{Conversation, DeliveryTracker, Principal, TypedRequest};
 pub use history::{History, Token};
 pub use ledger::Ledger;
-pub use model::{EntryResult, Expected, HistoryMessage, Model, PhonePage, Problem, Timer, calendar};
+pub use model::{EntryResult, Expected, HistoryMessage, Model, Problem, Timer, calendar};
 pub use notifications::check_notifications;
 pub use paging::{Channel, Pager, Paging, Untried, check_incident_events};
 pub use requests::Requests;

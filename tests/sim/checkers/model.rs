@@ -6,6 +6,7 @@
 
 mod admins;
 mod alerts;
+mod answers;
 pub mod calendar;
 mod chats;
 mod contacts;
@@ -309,6 +310,7 @@ impl Model {
             let id = self.id_at(entry.index);
             self.rooms.exact_retention_since.get_or_insert(id);
         }
+        self.paging.has_answers |= entry.body.allows().is_some_and(|format| format >= Format(17));
         self.paging.has_results |= entry.body.allows().is_some_and(|format| format >= Format(16));
         self.rooms.has_safeguards = self.paging.has_results;
         self.paging.results_since =

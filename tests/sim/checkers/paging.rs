@@ -380,6 +380,17 @@ impl Paging {
         let is_right = model.rooms.name(incident.room) == page.room.as_str()
             && messages.iter().any(|id| model.has_had_text(*id, &page.text));
         ensure!(Incidents, is_right, "{page:?} does not describe {incident:?}");
+        let shown = page
+            .summary
+            .lines
+            .iter()
+            .map(|line| line.count)
+            .chain(page.summary.counted.iter().map(|(_, count)| *count));
+        ensure!(
+            Taps,
+            shown.sum::<usize>() == page.incidents.len(),
+            "{page:?} does not list or count each of its incidents"
+        );
         incident
     }
 

@@ -6,7 +6,7 @@ use chat::ServiceId;
 use plainsong_replica::replica::paging::channels::{Button, Content};
 
 use super::services::CALL_TIMEOUT;
-use crate::sim::checkers::{PhonePage, ensure};
+use crate::sim::checkers::ensure;
 use crate::sim::world::{Event, MS, SECOND, Time, World};
 
 /// How long Pushover repeats a page: fifty times, every thirty seconds.
@@ -127,7 +127,7 @@ impl World {
         let page = match &one.button {
             _ if !one.is_tapped || one.is_cancelled || one.was_refused => None,
             Some(_) if self.leader().is_some_and(|leader| !self.is_configured(leader)) => None,
-            Some(button) => button.token.split('~').next().map(PhonePage::parse),
+            Some(button) => button.token.split('~').next().map(|word| model.contacts.parse_page(word)),
             None => model
                 .contacts
                 .ringing

@@ -52,11 +52,14 @@ impl World {
             25..42 if incidents.len() < INCIDENTS_MAX => self.draw_trigger(room, id, &dedup),
             25..45 => format!("resolve|{target}"),
             45 | 46 => format!("resolve|{room}|{dedup}"),
-            47..52 => format!("acknowledge|{target}"),
-            52..56 => format!("acknowledge|{target}|{}", self.draw_duration(3)),
+            47 => format!("acknowledge|{target}|{target}|seen"),
+            48..52 => format!("acknowledge|{target}"),
+            52 | 53 => format!("acknowledge|{target}|{}|flaps", self.pick(&["0", "2s", "3s", "4s"])),
+            54 | 55 => format!("acknowledge|{target}|{}", self.draw_duration(3)),
             56 => format!("acknowledge|{room}"),
             57 | 58 => format!("acknowledge|{room}|{dedup}"),
-            59..65 => format!("escalate|{target}"),
+            59 | 60 => format!("escalate|{target}|{}", self.draw_names(id)[0]),
+            61..65 => format!("escalate|{target}"),
             65 => format!("erase|{target}"),
             66 => format!("unsend|{target}"),
             67..80 => self.draw_heartbeat(room),
@@ -89,6 +92,8 @@ impl World {
         self.sessions += 1;
         let model = &self.checkers.model;
         let time = (self.now / SECOND).saturating_sub(self.rng.u64(..2));
+        let list = format!("firing={}\ttitle=down\t", time % 4);
+        let alerts = if model.paging.has_answers { format!("alerts={}:{list}|", list.len()) } else { String::new() };
         vec![match (account, self.rng.u8(..30)) {
             (_, 0) => "quit".to_owned(),
             (None, _) if model.living().any(|(living, _)| living == name) => format!("login|{name}|{PASSWORD}"),
@@ -98,7 +103,7 @@ impl World {
             (_, 12) if program.is_some() => format!("calendar|{room}"),
             (Some(account), _) if program.is_none() && !model.rooms.is_member(account, room) => format!("join|{room}"),
             (_, 1..8) => format!("monitor|{time}|{time}||resolve|{room}|d0"),
-            _ => format!("monitor|{time}|{time}||{severity}trigger|{room}||d0|down since {time}"),
+            _ => format!("monitor|{time}|{time}||{severity}{alerts}trigger|{room}||d0|down since {time}"),
         }]
     }
 
@@ -124,7 +129,11 @@ impl World {
         let last = self.draw_incident(&[]);
         let time = format_time(self.checkers.model.time_of(last));
         let period = if self.rng.bool() { format!("1970-01-01|{time},{last}") } else { format!("{time}|2099-01-01") };
-        vec![format!("incidents|{room}|resolved|{period}"), format!("incidents|{incident}|timeline")]
+        vec![
+            format!("incidents|{room}|resolved|{period}"),
+            format!("incidents|{incident}|timeline"),
+            format!("incidents|{incident}|cards"),
+        ]
     }
 
     fn draw_schedule_read(&mut self, room: &str, id: u64) -> String {

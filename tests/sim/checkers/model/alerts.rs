@@ -6,7 +6,7 @@ use super::incidents::{Incident, Target, advance_round};
 use super::paging::Applying;
 use super::{Expected, Model, NEVER};
 
-const FLAPPING_FROM: u64 = 3;
+pub const FLAPPING_FROM: u64 = 3;
 const FINGERPRINTS_MAX: usize = 8;
 /// For how long copies are ignored after a person's resolve, in milliseconds.
 const COPIES_AFTER_RESOLVE: u64 = 120_000;
@@ -68,7 +68,11 @@ impl Model {
     pub(super) fn inherit(&mut self, entry: Applying, incident: &mut Incident) {
         let record = incident.record.insert(Record::default());
         let previous = incident.alert.as_ref().and_then(|alert| self.latest_incident(incident.room, alert));
-        if let Some(Incident { record: Some(previous), named, .. }) = previous {
+        if let Some(Incident { id, record: Some(previous), named, group, is_handed_over, .. }) = previous {
+            if incident.named.is_none() && self.rooms.has_message(*id) {
+                incident.group = group.inherited(entry.time);
+            }
+            let named = named.filter(|_| !is_handed_over);
             record.resolves.clone_from(&previous.resolves);
             record.newest = previous.newest;
             if previous.flapping.incidents > 0 && named.or(incident.named).is_none() {
@@ -110,13 +114,15 @@ impl Model {
         }
     }
 
-    /// Applies `fingerprint|time||[severity=word|]request`, where the request is a `trigger` or a `resolve` with a deduplication key.
+    /// Applies `fingerprint|time||[severity=word|][alerts=list|]request`, where the request is a `trigger` or a `resolve` with a key.
     pub(super) fn monitor_request(&mut self, entry: Applying, me: u64, args: &str) -> Expected {
         let [fingerprint, time, "", op, args] = args.splitn(5, '|').collect::<Vec<_>>()[..] else {
             panic!("monitors do not send {args}");
         };
         let severity = op.strip_prefix("severity=");
         let (op, args) = severity.and(args.split_once('|')).unwrap_or((op, args));
+        let alerts = op.strip_prefix("alerts=").and_then(|field| field.split_once(':'));
+        let (op, args) = alerts.and(args.split_once('|')).unwrap_or((op, args));
         let [fingerprint, time] = [fingerprint, time].map(|number| number.parse::<u64>().expect("a number"));
         let fields: Vec<&str> = args.split('|').collect();
         let room = match self.room_of_monitor(me, fields[0]) {
@@ -140,6 +146,9 @@ impl Model {
         let reply = self.paging_request(entry, me, op, args);
         if let (Expected::Triggered(id, _), Some(severity)) = (&reply, severity) {
             severity.clone_into(self.incident_mut(*id).severity.change(entry.id));
+        }
+        if let (Expected::Triggered(id, _), Some((_, list))) = (&reply, alerts) {
+            self.receive_alerts(entry, *id, list);
         }
         if let Some(record) = self.latest_record(room, me, dedup).filter(|record| record.resolved_at.is_none()) {
             record.triggers.push((fingerprint, reply.clone()));

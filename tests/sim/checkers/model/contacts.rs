@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use chat::{AccountId, MessageId, Millis, PageRecord};
+
 use super::calendar::{DAY, HOUR, format_time};
 use super::replies::Asker;
 use super::{Applying, Expected, Loss, Model, NEVER, OrRefused, Timeline, Transition, number};
@@ -38,9 +40,13 @@ pub struct Contacts {
     pub expired: Vec<(PhonePage, String)>,
     /// The page of each `acknowledged` entry.
     pub taps: Vec<PhonePage>,
+    /// Those that have been used up.
+    used_taps: Vec<PhonePage>,
+    /// The incidents of the large pages that the log has recorded, by their digests.
+    large_pages: BTreeMap<u64, Vec<u64>>,
 }
 
-/// A page as tokens and the log name it. Worlds with phones have no bundles so large that they are named by a range.
+/// A page as tokens and the log name it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PhonePage {
     pub account: u64,
@@ -53,12 +59,16 @@ pub struct PhonePage {
     pub incidents: Vec<u64>,
 }
 
-impl PhonePage {
-    pub fn parse(word: &str) -> Self {
+impl Contacts {
+    pub fn parse_page(&self, word: &str) -> PhonePage {
+        let (word, digest) = word.split_once('=').unwrap_or((word, ""));
         let fields: Vec<&str> = word.split('.').collect();
         let [account, contact, room, as_of, expires] = [0, 2, 3, 4, 5].map(|at| number(fields[at]));
-        let incidents = fields[6..].iter().map(|id| number(id)).collect();
-        Self { account, method: fields[1].to_owned(), contact, room, as_of, expires, incidents }
+        let incidents = match digest {
+            "" => fields[6..].iter().map(|id| number(id)).collect(),
+            _ => self.large_pages.get(&number(digest)).cloned().unwrap_or_default(),
+        };
+        PhonePage { account, method: fields[1].to_owned(), contact, room, as_of, expires, incidents }
     }
 }
 
@@ -179,7 +189,17 @@ impl Model {
         if fields[0] == "server" {
             return Ok(Expected::Noted);
         }
-        let page = PhonePage::parse(fields[1]);
+        if let ["covers", room, _, ids] = fields[..] {
+            let ids = Vec::from_iter(ids.split(',').map(number));
+            let record = PageRecord::of_incidents(
+                AccountId(number(room)),
+                ids.iter().copied().map(MessageId).collect(),
+                Millis(0),
+            );
+            self.contacts.large_pages.insert(record.digest, ids);
+            return Ok(Expected::Noted);
+        }
+        let page = self.contacts.parse_page(fields[1]);
         if fields[0] == "acknowledged" {
             return self.apply_tap(entry, &page);
         }
@@ -201,8 +221,12 @@ impl Model {
             self.count("tested_phones");
             return Ok(Expected::Counted(1));
         }
+        if self.paging.has_answers && !self.contacts.used_taps.contains(page) {
+            self.contacts.used_taps.push(page.clone());
+            page.incidents.iter().for_each(|id| self.answer_late(entry, page.account, *id));
+        }
         for id in &incidents {
-            self.acknowledge(entry, page.account, *id, &[]);
+            self.acknowledge(entry, page.account, *id, None, page.as_of);
         }
         Ok(Expected::Counted(incidents.len() as u64))
     }
@@ -212,7 +236,11 @@ impl Model {
         self.phone(page.account, &page.method)
             .filter(|phone| phone.state == "active" && phone.version == page.contact)?;
         let is_member = page.room == 0 || self.rooms.member_ids(page.room).any(|member| member == page.account);
-        let awaits = |id: &u64| !self.was_answered_since(*id, page.as_of);
+        let awaits = |id: &u64| {
+            !self.was_answered_since(*id, page.as_of)
+                && !self.contacts.used_taps.contains(page)
+                && self.paging.incidents[id].named.is_none_or(|named| named == page.account)
+        };
         (is_member && !self.is_deleted(page.account) && !self.rooms.is_suspended(page.account))
             .then(|| page.incidents.iter().copied().filter(awaits).collect())
     }

@@ -202,7 +202,7 @@ impl Model {
             let incident = self.incident_mut(id);
             incident.is_escalated = false;
             incident.restart(entry.id, entry.time);
-            if let Some(record) = incident.record.as_mut().filter(|_| !incident.has_paged) {
+            if let Some(record) = incident.record.as_mut().filter(|_| incident.last_paged.is_none()) {
                 record.flapping.turn = None;
             }
             self.count("released_incidents");

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use super::alerts::Record;
+use super::answers::Group;
 use super::duty::Duty;
 use super::notices::Notice;
 use super::roster::{DEFAULT_ROSTER, Roster};
@@ -86,7 +87,12 @@ pub struct Incident {
     pub named: Option<u64>,
     /// The ids of the messages that triggers have stored for it.
     pub messages: Vec<u64>,
-    pub has_paged: bool,
+    pub last_paged: Option<Target>,
+    /// Whether `named` holds only until that account has been paged.
+    pub is_handed_over: bool,
+    /// Whether a monitor has named its alerts.
+    pub has_alerts: bool,
+    pub group: Group,
     pub acknowledgement: Option<Acknowledgement>,
     /// The id of the entry that last acknowledged it, or 0.
     pub last_acknowledged: u64,
@@ -219,6 +225,8 @@ pub struct Incidents {
     pub(super) transitions: Vec<Transition>,
     /// Whether the log has allowed format 16.
     pub has_results: bool,
+    /// Whether it has allowed format 17.
+    pub has_answers: bool,
     pub(super) results_since: Option<u64>,
     /// The ids of the overflow incidents.
     pub overflows: BTreeSet<u64>,

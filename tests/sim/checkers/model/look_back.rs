@@ -75,6 +75,20 @@ impl Model {
         Ok(lines.chain([format!("ok|incidents|resolved|{}|{}", found.len(), next.unwrap_or_default())]).collect())
     }
 
+    /// Returns `None` for an alert that may be snoozed, whose card has a further line.
+    pub(super) fn list_card(&self, me: u64, id: u64, now: u64) -> Option<Vec<String>> {
+        let is_visible = |one: &&Incident| {
+            self.rooms.had_message(id, now) && self.room_of_member_at(me, self.rooms.name(one.room), now).is_ok()
+        };
+        let Some(incident) = self.paging.incident(id).filter(is_visible) else {
+            return Some(vec!["ok|incidents|0".to_owned()]);
+        };
+        let (room, from, time) =
+            (self.rooms.name(incident.room), self.name_of(incident.sender), format_time(self.time_of(id)));
+        let lines = [&format!("card|{id}|{room}|{from}|{time}|*|*|1|*"), "alert|firing||*|+", "ok|incidents|1"];
+        incident.alert.is_none().then(|| lines.map(str::to_owned).into())
+    }
+
     /// Returns `None` for a partial timeline.
     pub(super) fn list_timeline(&self, me: u64, id: u64, now: u64) -> OrRefused<Option<Vec<String>>> {
         let incident = self.paging.incident(id).filter(|_| self.rooms.had_message(id, now)).ok_or("NO_SUCH_MESSAGE")?;

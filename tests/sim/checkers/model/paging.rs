@@ -13,7 +13,8 @@ pub const OVERFLOW: &str = "Overflow (too many unresolved incidents): ";
 /// The timeout of a heartbeat whose first report names none, in milliseconds.
 const TIMEOUT_DEFAULT: u64 = 25 * 60 * 60 * 1_000;
 /// The first words of the entries that the leader's pager writes.
-pub const LEADER_ENTRIES: [&str; 12] = [
+pub const LEADER_ENTRIES: [&str; 13] = [
+    "snoozed",
     "retried",
     "handoff",
     "forwarded",
@@ -50,10 +51,18 @@ impl Model {
             "35" => self.trigger(entry, me, &fields),
             "57" => self.set_maintenance(entry, me, &fields),
             "40" => self.heartbeat(entry, me, &fields),
+            "36" if fields.get(2) == Some(&"flaps") => self.snooze(entry, me, [fields[0], fields[1]]),
+            "37" if fields.len() > 1 => self.hand_over(entry, me, [fields[0], fields[1]]),
             _ => self.select_incidents(me, &fields).map(|ids| {
                 for id in &ids {
                     match op {
-                        "36" => self.acknowledge(entry, me, *id, &fields),
+                        "36" => match fields[..] {
+                            [_, seen, "seen"] => self.acknowledge(entry, me, *id, None, number(seen)),
+                            [first, duration] if !first.starts_with('#') => {
+                                self.acknowledge(entry, me, *id, Some(parse_duration(duration)), NEVER)
+                            }
+                            _ => self.acknowledge(entry, me, *id, None, NEVER),
+                        },
                         "37" => self.escalate(entry, me, *id),
                         _ if fields.len() > 1 => self.resolve(entry, me, *id),
                         _ => {
@@ -61,6 +70,9 @@ impl Model {
                             self.resolve(entry, me, *id);
                         }
                     }
+                }
+                for id in fields[0].split(',').filter_map(|id| id.parse().ok()).filter(|_| op == "36") {
+                    self.answer_late(entry, me, id);
                 }
                 if let ("38", Some(room)) = (op, self.rooms.living(fields[0])) {
                     self.forget_triggers(room, me, fields[1]);
@@ -76,7 +88,7 @@ impl Model {
         if self.rooms.is_member(me, name) { Ok(room) } else { Err("NOT_A_MEMBER") }
     }
 
-    fn named_member(&self, room: &str, name: &str) -> OrRefused<u64> {
+    pub(super) fn named_member(&self, room: &str, name: &str) -> OrRefused<u64> {
         let account = *self.living.get(name).ok_or("NO_SUCH_USER")?;
         self.room_of_member(account, room).map(|_| account)
     }
@@ -86,7 +98,7 @@ impl Model {
         Expected::RoomSet
     }
 
-    fn record_event(&mut self, entry: Applying, what: &str, by: u64, incident: u64) {
+    pub(super) fn record_event(&mut self, entry: Applying, what: &str, by: u64, incident: u64) {
         let name = self.name_of(by);
         self.paging.events.push((entry.id, format!("{what}|{name}|{incident}")));
     }
@@ -198,6 +210,8 @@ impl Model {
             return Ok(Expected::Triggered(entry.id, "new"));
         };
         let incident = self.incident_mut(id);
+        incident.group.end_silence(entry.time);
+        incident.group.grown = entry.id;
         if incident.awaited_step().is_none() {
             incident.restart(entry.id, entry.time);
             self.record_event(entry, "escalated", me, id);
@@ -243,7 +257,7 @@ impl Model {
     }
 
     /// Returns the unresolved incidents that an `acknowledge`, `escalate` or `resolve` matches.
-    fn select_incidents(&self, me: u64, fields: &[&str]) -> OrRefused<Vec<u64>> {
+    pub(super) fn select_incidents(&self, me: u64, fields: &[&str]) -> OrRefused<Vec<u64>> {
         if fields[0].contains(',') {
             let named = fields[0].split(',').filter_map(|id| self.paging.incident(number(id)));
             let open = named.filter(|one| one.resolved == NEVER && self.rooms.is_member(me, self.rooms.name(one.room)));
@@ -263,11 +277,8 @@ impl Model {
         })
     }
 
-    pub(super) fn acknowledge(&mut self, entry: Applying, me: u64, id: u64, fields: &[&str]) {
-        let duration = match fields {
-            [first, duration] if !first.starts_with('#') => parse_duration(duration),
-            _ => self.paging.roster(self.paging.incidents[&id].room).ack_timeout,
-        };
+    pub(super) fn acknowledge(&mut self, entry: Applying, me: u64, id: u64, duration: Option<u64>, seen: u64) {
+        let duration = duration.unwrap_or(self.paging.roster(self.paging.incidents[&id].room).ack_timeout);
         let incident = self.incident_mut(id);
         incident.end_step(entry.id);
         incident.is_escalated = false;
@@ -276,6 +287,7 @@ impl Model {
         self.record_event(entry, "acknowledged", me, id);
         self.record_answer(id);
         self.count("acknowledgements");
+        self.limit_acknowledgement(entry, id, seen);
     }
 
     fn escalate(&mut self, entry: Applying, me: u64, id: u64) {
@@ -283,6 +295,7 @@ impl Model {
         let incident = self.incident_mut(id);
         incident.acknowledgement = None;
         incident.steps_in_a_row = 0;
+        incident.group.end_silence(entry.time);
         // A step that is already due still pages its account, and the escalation applies to the following one.
         match incident.awaited_step().filter(|step| !step.waits || step.stamp + escalate <= entry.time) {
             Some(step) => {
@@ -386,6 +399,7 @@ impl Model {
             "handoff" => self.hand_off(entry, room, &fields[2..]),
             "hold" => self.change_hold(entry, room, &fields[2..]),
             "forwarded" => self.count("forwarded_notices"),
+            "snoozed" => timers().for_each(|(id, since)| self.acknowledge_flap(entry, id, since)),
             "reroute" => timers().for_each(|(id, since)| self.reroute(entry, id, since)),
             "retried" => {
                 let target = if number(fields[2]) == room { Target::All } else { Target::Account(number(fields[2])) };
@@ -414,6 +428,7 @@ impl Model {
         let is_unresolved = incident.resolved == NEVER;
         let Some(ended) = incident.acknowledgement.take_if(|one| is_unresolved && one.since == since) else { return };
         incident.restart(entry.id, entry.time);
+        incident.group.end_silence(entry.time);
         self.record_event(entry, "expired", ended.by, id);
         let deadline = if ended.duration == 0 { NEVER } else { ended.stamp + ended.duration };
         self.paging.transitions.push(Transition::AcknowledgementExpired { deadline });

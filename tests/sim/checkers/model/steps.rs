@@ -128,6 +128,7 @@ impl Model {
             record.failures = 0;
             record.has_failed_round = false;
             record.flapping.take_turn(target, false, entry.time);
+            incident.last_paged = Some(target);
             if !incident.round.contains(&target) {
                 incident.round.push(target);
             }
@@ -150,6 +151,10 @@ impl Model {
 
     fn end_step(&mut self, entry: Applying, id: u64, target: Target, report: Option<&Report>) {
         let stamp = report.map_or(entry.time, |report| self.count_result(entry, id, target, report));
+        let incident = self.incident_mut(id);
+        if report.is_some() && std::mem::take(&mut incident.is_handed_over) {
+            incident.named = None;
+        }
         let passes_on = report.is_some_and(|report| self.passes_on(id, target, report));
         if passes_on {
             self.count("steps_after_a_failure");
@@ -157,7 +162,7 @@ impl Model {
         if target != Target::Nobody {
             self.paging.events.push((entry.id, format!("paged|{}|{id}", self.paged_name(target))));
             advance_round(&mut self.incident_mut(id).round, target);
-            self.incident_mut(id).has_paged = true;
+            self.incident_mut(id).last_paged = Some(target);
         }
         let incident = self.incident_mut(id);
         let waits = !std::mem::take(&mut incident.is_escalated) && !passes_on;
@@ -187,14 +192,14 @@ impl Model {
 
     /// Counts a result towards the incident's failures and its alert's escalation. Returns when the wait for the next step begins.
     fn count_result(&mut self, entry: Applying, id: u64, target: Target, report: &Report) -> u64 {
-        let super::Incident { room, named, has_paged, .. } = self.paging.incidents[&id];
+        let super::Incident { room, named, last_paged, is_handed_over, .. } = self.paging.incidents[&id];
         let record = self.record_of(id).expect("results need format 16");
         record.failures = if report.is_accepted() { 0 } else { record.failures + 1 };
         record.has_failed_round = report.is_listed && named.is_none() && record.failures >= report.order.len().max(1);
-        let stamp = record.flapping.take_turn(turn_of(target), !has_paged, entry.time);
+        let stamp = record.flapping.take_turn(turn_of(target), last_paged.is_none(), entry.time);
         if record.has_failed_round {
             self.count("failed_rounds");
-        } else if named.is_some() && record.failures == 1 {
+        } else if named.is_some() && !is_handed_over && record.failures == 1 {
             let (_, reason) = report.describe();
             let line = format!("The page to {} for incident {id} failed: {reason}.", self.paged_name(target));
             self.tell_room(entry, room, line);
@@ -223,7 +228,7 @@ impl Model {
         let incident = &self.paging.incidents[&id];
         if report.is_listed && report.is_accepted() {
             self.paging.failed_rooms.remove(&incident.room);
-        } else if report.is_listed && incident.named.is_none() {
+        } else if report.is_listed && (incident.named.is_none() || incident.is_handed_over) {
             self.paging.failed_rooms.insert(incident.room);
         }
     }
@@ -241,6 +246,7 @@ impl Model {
             return;
         }
         let incident = self.incident_mut(id);
+        incident.is_handed_over = false;
         incident.named = None;
         incident.restart(entry.id, entry.time);
         self.record_of(id).expect("rerouting needs format 16").failures = 0;

@@ -1,6 +1,6 @@
 //! Compares the acknowledgements from phones with the taps that really happened, and counts the connections to the services.
 //!
-//! Holds: A tap on a phone acknowledges the incidents of its page at most once, even if the leader has changed.
+//! Holds: A tap on a phone acknowledges only what its page listed or counted, and at most once, even if the leader has changed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -117,6 +117,11 @@ impl Paging {
         let mut taps = Vec::from_iter(self.phones.taps.iter_mut().filter(is_meant));
         ensure!(Taps, !taps.is_empty(), "nobody has tapped {page:?}");
         for id in acknowledged {
+            ensure!(
+                Taps,
+                taps[0].incidents.contains(id),
+                "a tap on {page:?} acknowledges {id}, which the phone did not show"
+            );
             let unused = taps.iter_mut().find_map(|tap| tap.unused.extract_if(.., |unused| unused == id).next());
             ensure!(Taps, unused.is_some(), "one tap on {page:?} acknowledges {id} twice");
         }

@@ -305,3 +305,48 @@ fn eight_hanging_commands_delay_no_phone_and_the_waiting_command_runs_unless_it_
         assert_eq!(page.outcome(crate::sim::checkers::Channel::Command).is_none(), is_acknowledged);
     }
 }
+
+#[test]
+#[ignore = "slow"]
+fn a_tap_on_a_large_page_never_reaches_an_incident_in_between() {
+    for (method, loses_leader_first) in SERVICES.into_iter().flat_map(|method| [(method, false), (method, true)]) {
+        let mut world = start_with_phones(1, &[method], false);
+        world.request("maintenance|#ops|1h");
+        let ids = Vec::from_iter((0..41).map(|_| world.trigger()));
+        world.request(&format!("acknowledge|{}", ids[20]));
+        world.request("maintenance|#ops|0");
+        world.await_results(40, TAP_MAX);
+        world.request(&format!("escalate|{}", ids[20]));
+        if loses_leader_first {
+            world.replace_leader();
+        }
+        let page = world.services.notifications.iter().position(|one| one.incidents().len() == 40);
+        world.tap(page.expect("one page has them all"));
+        world.await_events("acknowledged", 41, TAP_MAX);
+        if !loses_leader_first {
+            world.replace_leader();
+        }
+        world.run_for(TAP_MAX);
+        assert_eq!(world.request("acknowledge|#ops"), "ok|acknowledge|1", "{method}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_tap_just_after_a_flap_has_ended_keeps_the_others_asleep() {
+    for (method, is_tapped) in SERVICES.into_iter().flat_map(|method| [(method, false), (method, true)]) {
+        let mut world = start_with_phones(1, &[method], false);
+        world.request("set|#ops|escalate|20s");
+        for flap in 1..=3 {
+            world.request("trigger|#ops||db1|down");
+            world.await_results(flap, TAP_MAX);
+            world.request("resolve|#ops|db1");
+            if is_tapped {
+                world.tap(world.services.notifications.len() - 1);
+            }
+            world.run_for(TAP_MAX);
+        }
+        assert_eq!(world.names_in_events("paged")[2] == "anna", is_tapped, "{method}");
+        assert_eq!(world.names_in_events("acknowledged"), [""; 0]);
+    }
+}
