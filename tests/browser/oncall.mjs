@@ -60,7 +60,6 @@ for (const [hand, colorScheme, where] of /** @type {const} */ ([[new Hand(false)
     for (const name of ['bob', 'carol', 'dave', 'bob', 'carol', 'anna']) pageAccount(id, name);
     for (let count = 0; count < 70; count++) alerts(`send|#ops|chatter ${count}`);
     const page = await enter(hand, 'anna', `#ops/${id}`, colorScheme);
-    await card(page, id).getByText('paged anna').waitFor();
     await page.getByRole('log').getByText('Triggered, paging you').waitFor();
     await seen(card(page, id).getByText(ALERT));
     await seen(button(card(page, id), 'Acknowledge'));
@@ -68,6 +67,7 @@ for (const [hand, colorScheme, where] of /** @type {const} */ ([[new Hand(false)
     await hand.press(button(card(page, id), 'Acknowledge'));
     await page.getByRole('log').getByText('Acknowledged by you').waitFor();
     assert.deepEqual([id, other].map((one) => fake.oncall.incidents.get(one)?.state), ['acknowledged', 'triggered']);
+    await hand.press(button(card(page, id), 'Details'));
     await hand.press(button(card(page, id), '4 more steps'));
     await card(page, id).getByText('paged dave').waitFor();
     await look(page, 'acknowledged');
@@ -129,7 +129,7 @@ for (const [hand, colorScheme, where] of /** @type {const} */ ([[new Hand(false)
     await hand.press(button(dialog(page), 'Remove'));
     await button(page, 'Remove the heartbeat backup').waitFor({ state: 'detached' });
     await hand.press(button(page, 'Test page'));
-    await seen(button(page, 'Acknowledge'));
+    await seen(button(page.locator('.incident'), 'Acknowledge'));
     assert.ok([...(fake.accounts.get('anna')?.keys.values() ?? [])].some(({ line }) => line.startsWith('trigger|#ops|anna||Test page')));
   });
 }

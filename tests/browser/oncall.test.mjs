@@ -137,8 +137,7 @@ test('the result of a page changes the label but not the state, and an unknown o
     ann.talk.heard(`event|#ops|${new Date(++time).toISOString()}|${event}`, ann.now);
     assert.equal(describeState(incident, 'ann', time).label, label, event);
   }
-  assert.deepEqual(describePages(incident, time).map(({ label, isFailure }) => [label.replace(/^.*?\d\d:\d\d /, ''), isFailure]), [
-    ['no way to reach anyone: nobody is left', true],
+  assert.deepEqual(describePages(incident, 'ann', time).map(({ label, isFailure }) => [label.replace(/^.*?\d\d:\d\d /, ''), isFailure]), [
     ['page to bob failed: a | b', true],
     ['page sent to everyone: 1 of 2 members', false],
     ['page to ann failed: no route (repeatedly)', true],
@@ -261,7 +260,7 @@ test('rows keep their places, and only what was shown can stay selected', () => 
   by(`resolve|${cache}`, `acknowledge|${pod}`);
   ann.settle();
   selection.update();
-  assert.deepEqual([selection.rows.map(({ id }) => id), selection.selectable, [...selection.selected]], [[cache, pod, disk, late], [pod, disk], [pod, disk]]);
+  assert.deepEqual([selection.rows.map(({ id }) => id), selection.selectable, [...selection.selected]], [[disk, pod, cache, late], [disk, pod], [disk, pod]]);
   selection.filter = 'POD #ops';
   selection.refresh();
   assert.deepEqual([selection.selectable, [...selection.selected]], [[late, pod], [pod]]);

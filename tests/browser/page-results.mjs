@@ -29,6 +29,12 @@ async function expectInBoth(page, text, selector = '*') {
   for (const place of ['#incidentframe', '#log']) await page.locator(`${place} ${selector}`).filter({ hasText: text }).first().waitFor();
 }
 
+/** Waits until the result of a page is on the screen, and checks that it is there only once. @param {Page} page @param {string | RegExp} text @param {string} selector */
+async function expectOnce(page, text, selector) {
+  await page.locator(`#incidentframe ${selector}`).filter({ hasText: text }).waitFor();
+  assert.equal(await page.getByText(text).count(), 1);
+}
+
 /** Checks that the present state is accessible and fits its screen. @param {Page} page @param {string} state */
 async function look(page, state) {
   if (process.env.PLAINSONG_SHOTS) await page.screenshot({ path: `${process.env.PLAINSONG_SHOTS}/results-${page.viewportSize()?.width}-${state}.png` });
@@ -56,17 +62,17 @@ for (const [device, options] of Object.entries(DEVICES)) {
 
     await send(carol, `trigger|${room}|||disk 3 is full`);
     // The incident ends up paging somebody else, so only a link to it shows its card.
-    const label = await page.locator('#log .incident-state').textContent();
+    const label = await page.locator('#log .card-facts a').textContent();
     await page.evaluate((hash) => (location.hash = hash), `${room}/${label?.match(/\d+/)}`);
     await checkAcrossReload(async () => {
-      await expectInBoth(page, new RegExp(`page to ${anna} failed: .*status 1`), '.failure');
-      await expectInBoth(page, `no way to reach ${bob}: `, '.failure');
-      await expectInBoth(page, `page sent to ${carol}`, 'ol > li:not(.failure)');
+      await expectOnce(page, new RegExp(`page to ${anna} failed: .*status 1`), '.failure');
+      await expectOnce(page, `no way to reach ${bob}: `, '.failure');
+      await expectOnce(page, `page sent to ${carol}`, 'ol > li:not(.failure)');
       await expectInBoth(page, `Triggered, paging ${carol}`);
     });
     await look(page, 'rotation');
 
-    await button(page, 'Acknowledge').click();
+    await button(page.locator('.incident'), 'Acknowledge').click();
     await expectInBoth(page, 'Acknowledged by you until');
     const details = await lines(1, `login|${carol}|${PASSWORD}`, `incidents|${room}|details`);
     const [, id, clock] = details.join('\n').match(/incident_details\|(\d+)\|[\d-]+T(\d\d:\d\d)/) ?? assert.fail(`${details}`);
@@ -74,7 +80,7 @@ for (const [device, options] of Object.entries(DEVICES)) {
     await look(page, 'acknowledged');
     await send(carol, `set|${room}|ack_timeout|0`, `acknowledge|${id}`);
     await expectInBoth(page, `Acknowledged by ${carol} until resolved`);
-    await button(page, 'Resolve').click();
+    await button(page.locator('.incident'), 'Resolve').click();
 
     // In a room of its own, the test page does not have to wait for the pause after the last page.
     await send(anna, `join|${room}-test`, `set|${room}-test|rotation|${anna}`);
@@ -83,9 +89,8 @@ for (const [device, options] of Object.entries(DEVICES)) {
     await page.locator('#oncall').click();
     await button(page, 'Test page').click();
     await checkAcrossReload(async () => {
-      await expectInBoth(page, 'Triggered, could not page you', '[data-state=failed]');
-      await expectInBoth(page, `page to ${anna} failed`, '.failure');
-      await button(page, '1 incident, 1 failed page').waitFor();
+      await expectOnce(page, `page to ${anna} failed`, '.failure');
+      await button(page, '1 incident').waitFor();
     });
     const notice = page.locator('#log .system').first();
     await notice.getByText('SYSTEM', { exact: true }).waitFor();

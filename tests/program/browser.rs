@@ -183,6 +183,12 @@ fn a_phone_that_is_added_in_the_browser_acknowledges_after_the_leader_has_died()
 }
 
 #[test]
+#[ignore = "needs Chromium, ntfy, Prometheus and Alertmanager"]
+fn a_critical_alert_in_a_storm_leads_the_page_and_the_banner() {
+    browse("cards.mjs");
+}
+
+#[test]
 #[ignore = "needs the previous release, Chromium and nginx"]
 fn web_clients_keep_working_behind_nginx_while_the_cluster_is_upgraded() {
     browse("upgrade.mjs");

@@ -39,7 +39,9 @@ describe('a page', { concurrency: true }, () => {
     const id = await trigger('**disk 3** is "full"\u2028on db1');
     for (const device of [phone, laptop]) {
       const { note, ttl, urgency } = await page(device);
-      assert.deepEqual(note, { chat: room, id, from: alice.name, text: 'disk 3 is "full"\non db1', count: 1, page: true });
+      const text = 'disk 3 is "full"\non db1';
+      const summary = { title: 'disk 3 is "full"', body: `${text}\nIncident ${id} in ${room}`, lead: id, seen: 0 };
+      assert.deepEqual({ ...note, seen: 0 }, { chat: room, id, from: alice.name, text, count: 1, page: true, ...summary });
       assert.deepEqual([ttl, urgency], ['420', 'high']);
     }
     assert.deepEqual(pagesOf(sender), []);

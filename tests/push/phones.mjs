@@ -1,6 +1,6 @@
 // @ts-check
 // Pages to phones: real replicas, a real ntfy server, and a mock of Pushover. Each test has its own.
-// Holds: A tap on a phone acknowledges the incidents of its page at most once, even if the leader has changed.
+// Holds: A tap on a phone acknowledges only what its page listed or counted, and at most once, even if the leader has changed.
 
 import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
@@ -20,7 +20,7 @@ describe('pages to phones', { concurrency: 3 }, () => {
     const phone = await addTopic(anna);
     const id = await page('', 'disk "3" is full\u2028größe');
     const note = await phone.awaitNote('disk "3" is full\ngröße');
-    assert.deepEqual([note.title, note.priority, note.click], [`Incident ${id} in #ops`, 5, undefined]);
+    assert.deepEqual([note.title, note.priority, note.click], ['disk "3" is full', 5, undefined]);
     const [, link] = note.actions ?? [];
     assert.deepEqual([link.action, link.clear, link.url.endsWith(`/#ops/${id}`)], ['view', false, true]);
     const later = await page('', 'not in that page');

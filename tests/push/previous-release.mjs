@@ -150,6 +150,7 @@ describe('the previous release', { concurrency: 2 }, () => {
     for (const replica of team.cluster.replicas) {
       await install(team, replica, TODAY);
       const { owner, room } = await useReleasedFeatures(team, `team${replica.id}`, ['bob']);
+      assert.equal((await owner.ok('activity'))[2], replica.id < 3 ? 'upgrading' : 'ready');
       if (replica.id === 1) for (const line of [`end|${room}`, 'delete']) await owner.ok(line);
       if (replica.id === 2) await checkStatesAgree(team);
     }
@@ -233,6 +234,23 @@ describe('the previous release', { concurrency: 2 }, () => {
     await terminal.ask('/page the queue is full\r', /the page to you failed/);
     await team.ntfy.startAgain();
     await terminal.shows(/the page to you was accepted/);
+
+    const [flap] = await watcher.ok('trigger|#db||link|the link flaps');
+    await watcher.ok(`acknowledge|${flap}|1h|flaps`);
+    await watcher.ok('resolve|#db|link');
+    const [next] = await watcher.ok('trigger|#db||link|the link flaps');
+    await terminal.shows(new RegExp(`you acknowledged incident ${next}`));
+    await watcher.ok(`escalate|${next}|anna`);
+    await terminal.shows(new RegExp(`you escalated incident ${next}`));
+
+    // The bot follows the thread in which it was named, but must answer no further reply.
+    await terminal.ask(`/to ${room}\r`, /anna to #zoe/);
+    const { id: question } = await owner.send(room, '@echo @anna @bob who is there?');
+    const { id: reply } = await owner.post(`broadcast|${question}|nobody`);
+    for (const line of [`skim|${room}|${reply}`, `seen|${reply}`, `read|${room}|${reply}`]) await watcher.ok(line);
+    await owner.send(room, '@echo goodbye');
+    for (const client of [terminal, irc]) await client.shows(/nobody.*you said: @echo goodbye/s);
+    assert.doesNotMatch(irc.everything(), /you said: nobody/);
     assert.doesNotMatch(terminal.everything(), /\w\|[#\w]+\|/, 'the terminal shows a line that it does not understand');
   });
 });

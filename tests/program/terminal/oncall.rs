@@ -55,12 +55,14 @@ fn an_incident_rings_at_one_terminal_after_the_other_and_not_in_the_history() {
     alice.expect(&format!("bob resolved incident {id}"));
 
     let mut later = client_at(&cluster, 1, "alice");
-    for command in ["/to #ops\r", "/history\r"] {
-        later.type_in(command);
-        later.expect(&format!("you triggered incident {id}"));
-        later.expect(&format!("incident {id}: there is no way to reach "));
-        later.expect(&format!("bob resolved incident {id}"));
-    }
+    later.type_in("/to #ops\r");
+    later.expect(&format!("triggered incident {id}: disk 3 is full; resolved by bob"));
+    later.type_in(&format!("/incidents {id}\r"));
+    later.expect(&format!("incident {id} in #ops, from alice"));
+    later.type_in("/history\r");
+    later.expect(&format!("you triggered incident {id}"));
+    later.expect(&format!("incident {id}: there is no way to reach "));
+    later.expect(&format!("bob resolved incident {id}"));
     let shown = later.everything();
     assert!(shown.contains("paged you") && !shown.contains(BELL), "{shown:?}");
 
