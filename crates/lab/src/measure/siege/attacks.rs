@@ -154,11 +154,13 @@ pub const ATTACKS: &[Attack] = &[
     beside_pages("large-events", oncall_web::large_events),
     beside_pages("slow-events", oncall_web::slow_events),
     beside_pages("valid-events", oncall_web::valid_events),
+    beside_pages("alert-groups", oncall_web::alert_groups),
     beside_pages("job-pings", oncall_web::job_pings),
     beside_pages("calendars", oncall_web::calendars),
     beside_pages("shifts", oncall_week::shifts),
     beside_pages("handoffs", oncall_week::handoffs),
     beside_pages("holds", oncall_week::holds),
+    beside_pages("answers", oncall_week::answers),
     beside_pages("look-back", oncall_week::look_back),
     Attack {
         bounds: &[

@@ -39,6 +39,18 @@ pub fn valid_events(context: &mut AttackContext) -> anyhow::Result<()> {
     flood(context, &requests)
 }
 
+/// Posts groups with the most alerts that are told apart. Each is new to its incident, which can remember only some of them.
+pub fn alert_groups(context: &mut AttackContext) -> anyhow::Result<()> {
+    create_rooms(context, 1)?;
+    let notification = |n: usize| {
+        let alert = |host| format!(r#"{{"status":"firing","labels":{{"alertname":"A","instance":"{n}-{host}"}}}}"#);
+        let alerts = Vec::from_iter((0..chat::limits::GROUP_ALERTS_MAX).map(alert)).join(",");
+        let body = format!(r#"{{"groupKey":"{}","alerts":[{alerts}]}}"#, n % 4);
+        http::request("POST /rooms/r0/incidents?alertmanager", "eve", body.as_bytes()).into()
+    };
+    flood(context, &Vec::from_iter((0..64).map(notification)))
+}
+
 /// Starts many events without a login, sends most of each body at once, and then sends one byte a second.
 pub fn slow_events(context: &mut AttackContext) -> anyhow::Result<()> {
     let mut start = (http::anonymous_head(ENQUEUE, BODY_BYTES) + "\r\n").into_bytes();

@@ -46,6 +46,19 @@ pub fn look_back(context: &mut AttackContext) -> anyhow::Result<()> {
     flood_logged_in(context, 60, "login|eve", &chunks)
 }
 
+/// Reads the cards of the most incidents allowed with each request, snoozes and acknowledges them, and hands them over.
+pub fn answers(context: &mut AttackContext) -> anyhow::Result<()> {
+    let ids = fill_and_resolve_one_room(context)?;
+    let list = ids[..IDS_MAX].join(",");
+    let chunks = [
+        pipelined(&format!("incidents|{list}|cards")),
+        pipelined(&format!("acknowledge|{list}|1d|flaps")),
+        pipelined(&format!("acknowledge|{list}|1|seen")),
+        for_each(IDS_MAX, |n| format!("escalate|{}|eve", ids[n])),
+    ];
+    flood_logged_in(context, 60, "login|eve", &chunks)
+}
+
 /// Asks for the longest lists of resolved incidents and of shifts, and never reads.
 pub fn deaf_look_back(context: &mut AttackContext) -> anyhow::Result<()> {
     fill_and_resolve_one_room(context)?;
