@@ -50,7 +50,7 @@ pub(crate) mod pruning;
 pub(crate) mod rooms;
 mod settings;
 pub(crate) mod successors;
-mod threads;
+pub(crate) mod threads;
 pub(crate) mod tickets;
 pub(crate) mod visible;
 

@@ -1,5 +1,7 @@
 //! The `thread` and `threads` requests, which read and count the replies to messages.
 
+pub(crate) mod links;
+
 use std::num::NonZeroU32;
 
 use super::arguments::{BadArguments, count, id};
