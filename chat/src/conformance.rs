@@ -22,6 +22,7 @@ use crate::{
 
 mod deliveries;
 mod facts;
+mod followers;
 mod imports;
 mod pages;
 mod rooms;
@@ -71,6 +72,7 @@ pub fn checks<S: Storage>() -> Vec<(&'static str, Check<S>)> {
     checks.extend(rooms::checks());
     checks.extend(tickets::checks());
     checks.extend(facts::checks());
+    checks.extend(followers::checks());
     checks.extend(imports::checks());
     checks
 }

@@ -152,6 +152,8 @@ features! {
     PageRecords = 17,
     /// Further answers to an incident: one that comes after its end, a snooze across flaps, and handing it to a person.
     Answers = 17,
+    /// Threads have followers, a reply can be broadcast, and a mention or a reply can be seen apart from its room's read mark.
+    Followers = 17,
 }
 
 #[cfg(test)]

@@ -35,10 +35,10 @@ pub mod limits;
 /// The traits that [`Storage`] combines. Import them to call storage methods on a concrete type.
 pub mod prelude {
     pub use crate::{
-        AccountStorage, ActivityStorage, AlertStorage, ChoiceStorage, ContactStorage, FactStorage, ImportStorage,
-        InboxStorage, IncidentArchiveStorage, IntegrationStorage, KeyStorage, LinkStorage, MailboxStorage,
-        MemberStorage, MessageStorage, PagingRecordStorage, PagingStorage, ProfileStorage, RetentionStorage,
-        RoomStorage, StorageBase, SubscriptionStorage, TicketStorage,
+        AccountStorage, ActivityItemStorage, ActivityStorage, AlertStorage, ChoiceStorage, ContactStorage, FactStorage,
+        ImportStorage, InboxStorage, IncidentArchiveStorage, IntegrationStorage, KeyStorage, LinkStorage,
+        MailboxStorage, MemberStorage, MessageStorage, PagingRecordStorage, PagingStorage, ProfileStorage,
+        RetentionStorage, RoomStorage, StorageBase, SubscriptionStorage, ThreadStorage, TicketStorage,
     };
 }
 
@@ -56,6 +56,7 @@ pub use grammar::refusal::Refusal;
 pub use grammar::reply::{Done, Reply, Role};
 pub use grammar::server_line::{ReplicaLine, ServerLine};
 pub use grammar::time::Millis;
+pub use reads::activity::{ActivityItem, ActivityPage, ActivityQuery};
 pub use reads::answer;
 pub use reads::answers::{Answer, LoggedIn, RenderedMessage};
 pub use reads::away::{RecentMessage, UnreadSummary};
@@ -74,10 +75,12 @@ pub use reads::people::{AccountProfile, NamedLink, PeopleAnswer, PeopleQuery, Un
 pub use reads::query::{Credential, Query};
 pub use reads::readiness::{PagedPerson, PagedPhone, RoomReadiness, Team};
 pub use reads::shown::ShownRanges;
+pub use reads::threads::{ThreadDetails, ThreadSummary};
 pub use reads::unpushed::{EarlierPush, PushProgress, Unpushed, UnpushedChat};
 pub use reads::unreached::{Unreached, UnreachedIncident};
 /// The compiled form of a [`Pattern`].
 pub use regex_lite::Regex;
+pub use requests::activity::{ActivityRequest, SeenChange};
 pub use requests::admin::ONLY_ADMINS;
 pub use requests::admin::acceptance::Acceptance;
 pub use requests::admin::actions::AdminAction;
@@ -109,6 +112,7 @@ pub use requests::pruning::PruneBlocks;
 pub use requests::rooms::MemberSummary;
 pub use requests::rooms::changes::RoomRequest;
 pub use requests::rooms::groups::may_be_group;
+pub use requests::threads::followers::FollowRequest;
 pub use requests::tickets::push::{PushChange, PushRequest, Pushed};
 pub use requests::{Parsed, Request};
 pub use rules::command::{Command, Principal, recipient};
@@ -124,6 +128,7 @@ pub use rules::{Effect, apply, predict_outcome};
 pub use storage::Storage;
 pub use storage::accounts::{Account, AccountStorage};
 pub use storage::activity::{ActivityRecord, ActivityStorage};
+pub use storage::activity_items::{ActivityItemStorage, ItemCause, ItemRecord};
 pub use storage::alerts::AlertStorage;
 pub use storage::base::StorageBase;
 pub use storage::choices::ChoiceStorage;
@@ -147,6 +152,7 @@ pub use storage::profiles::ProfileStorage;
 pub use storage::retention::{AgreedTime, Delivery, RetentionStorage};
 pub use storage::rooms::RoomStorage;
 pub use storage::subscriptions::{Subscribed, SubscriptionStorage};
+pub use storage::threads::{ThreadRecord, ThreadStorage};
 pub use storage::tickets::TicketStorage;
 pub use types::alert::{Alert, AlertIdentity, AlertLink, AlertList, shorten};
 pub use types::alert_tracking::{AlertTracking, Snooze};

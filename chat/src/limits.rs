@@ -86,6 +86,18 @@ pub const THREAD_IDS_MAX: usize = 100;
 /// How many replies of a thread are counted, and searched for replies of their own.
 pub const THREAD_WALK_MAX: usize = 1000;
 
+/// The most followers of one thread. Each reply writes a row for each of them.
+pub const FOLLOWERS_MAX: usize = 500;
+
+/// The number of [`ItemRecord`](crate::ItemRecord)s that an account keeps at least.
+pub const ITEM_RECORDS_KEPT: usize = 5_000;
+
+/// The most items in an answer to `activity`, and the most that one such request examines.
+pub const ACTIVITY_ITEMS_MAX: u32 = 1_000;
+
+/// The most ids in one `seen`.
+pub const SEEN_IDS_MAX: usize = 100;
+
 /// The maximum number of ids in one `erase`: as many as one `history` shows. Every replica erases them all at once.
 pub const ERASE_IDS_MAX: usize = HISTORY_MESSAGES_MAX as usize;
 

@@ -127,6 +127,8 @@ pub enum Effect {
     Event(ConversationEvent),
     /// Send `event` to the connections of this account.
     NotifyAccount { account: AccountId, event: ConversationEvent },
+    /// The next message is a reply that concerns these followers without mentioning them: send them `event` before it.
+    Followed { room: AccountId, accounts: Box<[AccountId]>, event: ConversationEvent },
     /// Notify the members of the room, except those in `except`.
     NotifyRoom { event: ConversationEvent, except: Vec<AccountId> },
     /// The account has read more of a chat: notify its other connections.
@@ -153,6 +155,7 @@ impl Effect {
             | Effect::Event(event)
             | Effect::NotifyAccount { event, .. }
             | Effect::NotifyRoom { event, .. }
+            | Effect::Followed { event, .. }
             | Effect::NameReused { event, .. }
             | Effect::Read { event, .. } => event.at,
         }

@@ -5,6 +5,7 @@
 
 pub(super) mod accounts;
 pub(super) mod activity;
+pub(super) mod activity_items;
 pub(super) mod alerts;
 pub(super) mod base;
 pub(super) mod choices;
@@ -28,10 +29,12 @@ pub(super) mod profiles;
 pub(super) mod retention;
 pub(super) mod rooms;
 pub(super) mod subscriptions;
+pub(super) mod threads;
 pub(super) mod tickets;
 
 use accounts::AccountStorage;
 use activity::ActivityStorage;
+use activity_items::ActivityItemStorage;
 use alerts::AlertStorage;
 use choices::ChoiceStorage;
 use contacts::ContactStorage;
@@ -51,6 +54,7 @@ use profiles::ProfileStorage;
 use retention::RetentionStorage;
 use rooms::RoomStorage;
 use subscriptions::SubscriptionStorage;
+use threads::ThreadStorage;
 use tickets::TicketStorage;
 
 /// The storage of accounts, rooms and messages that applying a command needs. It combines the traits for each subject. To call their
@@ -63,6 +67,7 @@ use tickets::TicketStorage;
 /// an `i64`. The digest in an [`IdempotencyRecord`](crate::IdempotencyRecord) takes all 64 bits.
 pub trait Storage:
     AccountStorage
+    + ActivityItemStorage
     + ActivityStorage
     + AlertStorage
     + ChoiceStorage
@@ -83,6 +88,7 @@ pub trait Storage:
     + RetentionStorage
     + RoomStorage
     + SubscriptionStorage
+    + ThreadStorage
     + TicketStorage
 {
 }

@@ -143,7 +143,10 @@ fn kind(body: &Body, command: Option<&Command>) -> EntryKind {
             | Command::Import(_) => EntryKind::Operator,
             Command::Ack { .. } => EntryKind::Ack,
             Command::Change { change: Change::Room(_) | Change::Integration(_), .. } => EntryKind::Room,
-            Command::Change { change: Change::Message(_) | Change::Pin(_), .. } => EntryKind::Message,
+            Command::Change {
+                change: Change::Message(_) | Change::Pin(_) | Change::Follow(_) | Change::Seen(_),
+                ..
+            } => EntryKind::Message,
             Command::Change { change: Change::Choice(_) | Change::PruneBlocks(_) | Change::Profile(_), .. } => {
                 EntryKind::Choice
             }

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use super::{Check, XorShift, enter, name, ok};
 use crate::prelude::*;
 use crate::{
-    AccountId, ActivityRecord, Choice, Fact, File, FileHash, FileKind, FileName, HistoryPage, Level, MapStorage,
-    MessageId, Millis, PasswordHash, Reaction, Room, Storage, Text,
+    AccountId, ActivityRecord, Choice, Fact, File, FileHash, FileKind, FileName, HistoryPage, IdRange, Level,
+    MapStorage, MessageId, Millis, PasswordHash, Reaction, Room, Storage, Text,
 };
 
 pub(super) fn checks<S: Storage>() -> Vec<(&'static str, Check<S>)> {
@@ -27,11 +27,11 @@ fn reacted(at: u64, by: AccountId, reaction: &str) -> Fact {
     Fact::Reacted { at: MessageId(at), by, reaction: Reaction::from_stored(reaction) }
 }
 
-fn send<S: Storage>(storage: &mut S, id: u64, from: AccountId, to: AccountId, text: &str) {
+pub(super) fn send<S: Storage>(storage: &mut S, id: u64, from: AccountId, to: AccountId, text: &str) {
     ok(storage.insert_message(MessageId(id), from, to, Millis(id), &Text::from_stored(text)));
 }
 
-fn found_room<S: Storage>(storage: &mut S, id: u64, word: &str) -> Room {
+pub(super) fn found_room<S: Storage>(storage: &mut S, id: u64, word: &str) -> Room {
     let nothing = MessageId(0);
     let topic = None;
     let owner = None;
@@ -73,13 +73,19 @@ fn facts_go_with_their_message<S: Storage>(storage: &mut S) {
     assert_eq!(*ok(storage.facts(MessageId(5))), left, "one edit; and a reaction is found by its account");
     assert_eq!(ok(storage.facts(MessageId(6))).count(), 0);
     assert_eq!(
-        (ok(storage.mentions(bob.id, MessageId(4), 9)), ok(storage.mentions(bob.id, MessageId(5), 9))),
+        (
+            ok(storage.mentions(bob.id, IdRange::after(MessageId(4)), 9)),
+            ok(storage.mentions(bob.id, IdRange::after(MessageId(5)), 9))
+        ),
         (vec![MessageId(5)], vec![])
     );
     ok(storage.erase(ann.id, MessageId(5)));
     assert_eq!(*ok(storage.facts(MessageId(5))), left, "the other mailbox has it");
     ok(storage.erase(bob.id, MessageId(5)));
-    assert!(ok(storage.facts(MessageId(5))).count() == 0 && ok(storage.mentions(bob.id, MessageId(0), 9)).is_empty());
+    assert!(
+        ok(storage.facts(MessageId(5))).count() == 0
+            && ok(storage.mentions(bob.id, IdRange::after(MessageId(0)), 9)).is_empty()
+    );
 }
 
 fn replies_are_paged<S: Storage>(storage: &mut S) {
@@ -142,7 +148,7 @@ fn a_text_is_replaced<S: Storage>(storage: &mut S) {
             Some(Text::from_stored("hi"))
         );
     }
-    ok(storage.mark_delivered(bob.id, crate::IdRange::new(MessageId(5), MessageId(5))));
+    ok(storage.mark_delivered(bob.id, IdRange::new(MessageId(5), MessageId(5))));
     ok(storage.set_text(MessageId(5), &Text::from_stored("hello again")));
     assert_eq!(ok(storage.undelivered_bytes(bob.id)), 1, "it does not wait any more");
 }
@@ -244,7 +250,7 @@ fn a_walk_with_facts_agrees_with_the_map<S: Storage>(storage: &mut S) {
                 ok(storage.erase(owner, id));
             }
             (5, Some(owner)) => {
-                let range = crate::IdRange::new(MessageId(id.0.saturating_sub(4)), id);
+                let range = IdRange::new(MessageId(id.0.saturating_sub(4)), id);
                 assert_eq!(ok(storage.mark_delivered(owner, range)), ok(map.mark_delivered(owner, range)));
             }
             (kind, Some(_)) => {
@@ -263,7 +269,11 @@ fn a_walk_with_facts_agrees_with_the_map<S: Storage>(storage: &mut S) {
                 "at step {index}"
             );
             let after = MessageId(index.saturating_sub(30));
-            assert_eq!(ok(storage.mentions(account, after, 5)), ok(map.mentions(account, after, 5)), "at step {index}");
+            assert_eq!(
+                ok(storage.mentions(account, IdRange::after(after), 5)),
+                ok(map.mentions(account, IdRange::after(after), 5)),
+                "at step {index}"
+            );
         }
         assert_eq!(ok(storage.facts(id)), ok(map.facts(id)), "message {id} at step {index}");
     }

@@ -98,6 +98,20 @@ pub enum DataLine<'a> {
     PasswordReset { by: &'a str, time: Millis },
     /// For `threads`: the first message of a thread, and the number of its replies.
     Thread { root: MessageId, replies: u64 },
+    /// For `threads` with `details`: the id and time of a thread's newest reply, and who has replied last.
+    ThreadDetails {
+        root: MessageId,
+        is_following: bool,
+        newest: Option<MessageId>,
+        time: Option<Millis>,
+        names: Vec<&'a str>,
+    },
+    /// For `activity`: a message that concerns the account.
+    Activity { id: MessageId, chat: &'a str, is_mention: bool, is_new: bool },
+    /// For `activity`: follows an item's line. `root` is set if the message is a reply, and `text` is shortened.
+    ActivityMessage { id: MessageId, root: Option<MessageId>, from: &'a str, time: Millis, text: &'a str },
+    /// For `activity`: follows the message of a reply, with the beginning of its thread's root, unless that is gone.
+    ActivityRoot { id: MessageId, from: &'a str, text: &'a str },
     /// For `groups`: a group chat, with the first of its other members.
     Group { room: &'a str, members: u64, others: Vec<&'a str> },
     /// For `traits`: what is special about an account.
@@ -151,6 +165,10 @@ lines! { extensible DataLine {
     "profile|quiet" ProfileQuiet { hours: Rest },
     "reset" PasswordReset { by, time },
     "thread" Thread { root, replies },
+    "thread_details" ThreadDetails { root, is_following: Following, newest: OrEmpty, time: OrEmpty, names: Spaces },
+    "activity" Activity { id, chat, is_mention: Mention, is_new: New },
+    "activity_message" ActivityMessage { id, root: OrEmpty, from, time, text: Rest },
+    "activity_root" ActivityRoot { id, from, text: Rest },
     "group" Group { room, members, others: Spaces },
     "traits" Traits { name, words: Spaces },
     "unmatched" Unmatched { name, has_account: Outside },

@@ -148,6 +148,14 @@ words! {
     Admin: "admin", "member" else Some(false);
     /// Encodes whether an incident is acknowledged.
     Acknowledged: "acknowledged", "triggered" else Some(false);
+    /// Encodes whether an item of `activity` is a mention.
+    Mention: "mention", "reply" else Some(false);
+    /// Encodes whether an item of `activity` is new.
+    New: "new", "seen" else Some(false);
+    /// Encodes whether a feature waits for the upgrade of a replica.
+    Upgrading: "upgrading", "ready" else Some(false);
+    /// Encodes whether an account follows a thread.
+    Following: "following", "-" else Some(false);
     /// Encodes whether a timeline accounts for all events.
     Complete: "complete", "partial" else Some(false);
     /// Encodes whether a room is in `oncall.rooms`.

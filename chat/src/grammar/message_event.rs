@@ -23,6 +23,10 @@ pub enum EventDetail<'a> {
     Replied { to: MessageId },
     /// The message mentions the reader.
     Mentioned,
+    /// The message is a reply that is also meant for the whole room.
+    Broadcast,
+    /// The message is a new reply in a thread that the reader follows.
+    Followed,
     /// The message has a file.
     File { bytes: u64, media_type: &'a str, name: &'a str },
     /// The message was edited. Only an edit that has just happened has the new text.
@@ -66,6 +70,8 @@ impl<'a> MessageEvent<'a> {
         let detail = match EventKind::from_token(what)? {
             EventKind::Replied => EventDetail::Replied { to: Plain::read(from)? },
             EventKind::Mentioned => EventDetail::Mentioned,
+            EventKind::Broadcast => EventDetail::Broadcast,
+            EventKind::Followed => EventDetail::Followed,
             EventKind::File => EventDetail::File { bytes: Plain::read(from)?, media_type: from.word()?, name: from.0? },
             EventKind::Edited => EventDetail::Edited { text: from.0 },
             EventKind::Reacted => EventDetail::Reacted { reaction: from.word()?, count: Plain::read(from)? },
@@ -83,6 +89,8 @@ impl<'a> MessageEvent<'a> {
         match self.detail {
             EventDetail::Replied { .. } => EventKind::Replied,
             EventDetail::Mentioned => EventKind::Mentioned,
+            EventDetail::Broadcast => EventKind::Broadcast,
+            EventDetail::Followed => EventKind::Followed,
             EventDetail::File { .. } => EventKind::File,
             EventDetail::Edited { .. } => EventKind::Edited,
             EventDetail::Reacted { .. } => EventKind::Reacted,
@@ -98,7 +106,11 @@ impl fmt::Display for MessageEvent<'_> {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         self.id.fmt(f)?;
         match self.detail {
-            EventDetail::Mentioned | EventDetail::Pinned | EventDetail::Edited { text: None } => Ok(()),
+            EventDetail::Mentioned
+            | EventDetail::Pinned
+            | EventDetail::Broadcast
+            | EventDetail::Followed
+            | EventDetail::Edited { text: None } => Ok(()),
             EventDetail::Replied { to } => write!(f, "|{to}"),
             EventDetail::File { bytes, media_type, name } => write!(f, "|{bytes}|{media_type}|{name}"),
             EventDetail::Edited { text: Some(text) } => write!(f, "|{text}"),

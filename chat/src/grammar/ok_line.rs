@@ -38,6 +38,18 @@ pub enum OkLine<'a> {
     Thread { root: MessageId, count: u64, next: Option<MessageId> },
     /// Ends a list of threads.
     Threads { count: u64 },
+    /// The account follows the thread of this message.
+    Follow { id: MessageId },
+    /// The account does not follow the thread of this message.
+    Unfollow { id: MessageId },
+    /// A page of `count` items was printed. `next` is the position of the next older page, if there may be one.
+    Activity { count: u64, next: Option<MessageId>, is_upgrading: bool },
+    /// The messages count as seen.
+    Seen,
+    /// The room's read mark is at `up_to`, and its items are as new as before.
+    Skim { room: &'a str, up_to: MessageId },
+    /// A page of `count` top-level messages was printed. `next` is the position of the next page, if there may be one.
+    TopLevel { count: u64, next: Option<MessageId> },
     /// Ends the results of a search.
     Find { count: u64 },
     /// Ends the unmatched mentions of a message.
@@ -164,6 +176,12 @@ lines! { extensible OkLine {
     "pins" Pins { room, count, members_set_topic: TopicBy },
     "thread" Thread { root, count, next: OrEmpty },
     "threads" Threads { count },
+    "follow" Follow { id },
+    "unfollow" Unfollow { id },
+    "activity" Activity { count, next: OrEmpty, is_upgrading: Upgrading },
+    "seen" Seen {},
+    "skim" Skim { room, up_to },
+    "toplevel" TopLevel { count, next: OrEmpty },
     "find" Find { count },
     "mentions" Mentions { count },
     "notify" RoomLevels { room, own, default },

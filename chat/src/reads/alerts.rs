@@ -8,11 +8,13 @@ use super::imports::QuietMessages;
 use crate::limits::{CHATS_PEOPLE_MAX, UNREAD_MAX};
 use crate::requests::choices::level_in;
 use crate::requests::rooms::groups::is_group;
-use crate::{AccountId, Choice, Level, MailboxItem, MessageId, Name, Storage};
+use crate::{AccountId, Choice, IdRange, ItemCause, Level, MailboxItem, MessageId, Name, RoomMember, Storage};
 
 /// The budget of mailbox entries that one query reads across all chats. Once it is spent, only a few are read from each further chat.
 const ENTRIES_MAX: usize = 4_000;
 const ENTRIES_MIN: usize = 4;
+/// The most records of followed and seen messages that one query reads.
+const RECORDS_MAX: usize = 1_000;
 
 /// The unread messages in one chat that alert an account.
 pub(crate) struct Alerts {
@@ -27,7 +29,7 @@ pub(crate) struct Alerts {
     pub ids: Vec<MessageId>,
     /// The messages in `ids` that are addressed to this account: direct messages, those in group chats, and mentions.
     pub personal: Vec<MessageId>,
-    /// The messages in `ids` that mention this account, in a room or in a direct chat.
+    /// The messages in `ids` that mention this account, or are replies in threads that it follows.
     pub mentions: Vec<MessageId>,
 }
 
@@ -46,7 +48,15 @@ pub(crate) fn alerts<S: Storage>(
     sure_after: MessageId,
 ) -> Result<Vec<Alerts>, S::Error> {
     let mine = storage.first_account_named(name)?;
-    let own = own_mentions(storage, account, after)?;
+    let mut own = own_mentions(storage, account, after)?;
+    let mut settled = BTreeSet::new();
+    for record in storage.item_records(account, IdRange::after(after), RECORDS_MAX)? {
+        if record.is_seen || record.cause == ItemCause::Unfollowed {
+            settled.insert(record.id);
+        } else {
+            own.entry(record.to).or_default().push(record.id);
+        }
+    }
     let mut found = Vec::new();
     let mut left = ENTRIES_MAX;
     let blocked = blocked_by(storage, account)?;
@@ -57,6 +67,7 @@ pub(crate) fn alerts<S: Storage>(
         let is_mention =
             |id: &MessageId| own.get(&account).is_some_and(|own| own.binary_search_by(|one| id.cmp(one)).is_ok());
         ids.retain(|id| *id > read && (level == Level::All || level == Level::Mentioned && is_mention(id)));
+        ids.retain(|id| !settled.contains(id));
         let mut ids = without_senders(storage, ids, &blocked)?;
         ids.reverse();
         let mentions = ids.iter().copied().filter(is_mention).collect();
@@ -65,20 +76,26 @@ pub(crate) fn alerts<S: Storage>(
     let mut mentions_left = MENTIONS_OF_ROOMS_MAX;
     for (chat, member) in storage.rooms_of(account, usize::MAX)? {
         let unread_after = after.max(member.read).max(MessageId(member.joined));
-        let Some(room) = storage.room(chat)?.filter(|room| room.newest > unread_after) else { continue };
+        let Some(room) = storage.room(chat)?.filter(|room| room.newest > after) else { continue };
+        let seen = storage.seen_mark(chat, account)?.unwrap_or(member.read);
+        if room.newest <= seen {
+            continue;
+        }
         let level = level_in(storage, account, &room.name, chat)?;
-        let mentions = if level == Level::Nothing {
+        let mut mentions = if level == Level::Nothing {
             let muted = own.get(&chat).map_or(&[][..], Vec::as_slice);
-            Vec::from_iter(notice_among(storage, account, chat, muted)?.filter(|id| *id > unread_after))
+            Vec::from_iter(notice_among(storage, account, chat, muted)?.filter(|id| *id > seen))
         } else {
-            mentioned_in(storage, account, &own, chat, &member, after, &mut mentions_left)?
+            let as_seen = RoomMember { read: seen, ..member.clone() };
+            mentioned_in(storage, account, &own, chat, &as_seen, after, &mut mentions_left)?
         };
+        mentions.retain(|id| !settled.contains(id));
         let mut ids = mentions.clone();
         if level == Level::All {
             let others = newest(storage, (chat, None), unread_after, &mut left)?;
             let others = others.iter().filter(|entry| Some(entry.other) != mine).map(|entry| entry.id);
             let quiet = QuietMessages::of(storage, chat)?;
-            let others = others.filter(|id| !quiet.contains(chat, *id));
+            let others = others.filter(|id| !quiet.contains(chat, *id) && !settled.contains(id));
             ids.extend(without_senders(storage, others.collect(), &blocked)?);
             ids.sort_unstable();
             ids.dedup();

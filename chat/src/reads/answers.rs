@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 
+use super::activity::ActivityPage;
 use super::away::{RecentMessage, UnreadSummary};
 use super::contacts::ContactAnswer;
 use super::erasable::ErasurePage;
@@ -10,6 +11,7 @@ use super::imports::ImportStatus;
 use super::paging::PagingAnswer;
 use super::paging_impact::PagingImpacts;
 use super::people::PeopleAnswer;
+use super::threads::ThreadSummary;
 use super::unpushed::Unpushed;
 use crate::{
     Account, AccountId, AccountOverview, ChatSummary, ErrCode, File, FileHash, IdRange, Level, LevelSummary,
@@ -76,7 +78,11 @@ pub enum Answer {
     /// A page of a thread, whose messages are in `mailbox`. `next` is the position of the next page, if there is one.
     Thread { root: MessageId, mailbox: AccountId, ids: Vec<MessageId>, next: Option<MessageId> },
     /// The roots of threads, each with its number of replies. The ids in `rest` were not looked at.
-    ReplyCounts { counts: Vec<(MessageId, u64)>, rest: Vec<MessageId> },
+    ReplyCounts { counts: Vec<ThreadSummary>, rest: Vec<MessageId> },
+    /// Top-level messages of `room`, beginning next to the position of the query. `next` is where to continue, if there may be more.
+    TopLevel { room: AccountId, ids: Vec<MessageId>, next: Option<MessageId> },
+    /// The answer to a [`Query::Activity`].
+    Activity(ActivityPage),
     /// The answer to a [`Query::Paging`].
     Paging(PagingAnswer),
     /// The answer to a [`Query::Contacts`].
@@ -124,7 +130,8 @@ pub enum Answer {
     Chats(Vec<ChatSummary>),
     /// The answer to [`Query::Read`]: how far the account has read the chat, and the greater of that id and the requested one. The
     /// requested id can be beyond the newest log entry, which only the caller can check.
-    Read { current_mark: ReadMark, up_to: MessageId },
+    /// `sees_up_to` is the requested id if that would move only the seen mark.
+    Read { current_mark: ReadMark, up_to: MessageId, sees_up_to: Option<MessageId> },
     /// A [`Query::HistoryRest`] failed because its result would be inconsistent with the first page: a message was
     /// erased meanwhile, or the account has left the room.
     HistoryChanged,

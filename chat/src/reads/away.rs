@@ -9,6 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::alerts::{Alerts, alerts, name_of_active, newest};
 use super::groups;
+use crate::limits::THREAD_WALK_MAX;
+use crate::requests::threads::links::find_root;
 use crate::{AccountId, ActivityRecord, Fact, MailboxItem, Message, MessageId, Millis, Name, Pause, Storage};
 
 /// A summary of the unread direct messages and mentions of an account that is away.
@@ -37,7 +39,7 @@ pub struct RecentMessage {
     pub id: MessageId,
     /// The account that sent the message.
     pub from: AccountId,
-    /// The recipient of a direct message, the members of a group chat, or the accounts that a room message mentions.
+    /// The recipient of a direct message, the members of a group chat, or the accounts that a room message mentions or that follow it.
     pub to: Vec<AccountId>,
     /// When the message was sent.
     pub time: Millis,
@@ -88,6 +90,7 @@ pub(super) fn recent<S: Storage>(storage: &S, ids: &[MessageId]) -> Result<Vec<R
     let mut found = Vec::new();
     let mut members = BTreeMap::<_, Vec<AccountId>>::new();
     let mut group_members = BTreeMap::new();
+    let mut work = 0;
     for id in ids.iter().copied() {
         let Some((from, to)) = storage.sender_and_recipient(id)? else { continue };
         let is_room = storage.name_of(to)?.is_some_and(|name| name.is_room());
@@ -109,6 +112,10 @@ pub(super) fn recent<S: Storage>(storage: &S, ids: &[MessageId]) -> Result<Vec<R
                         mentioned.extend(&members[&to]);
                     }
                     Fact::Mentioned(one) => mentioned.push(one),
+                    Fact::Replied(original) if work < 2 * THREAD_WALK_MAX => {
+                        let record = storage.thread_record(to, find_root(storage, original, &mut work)?)?;
+                        mentioned.extend(record.into_iter().flat_map(|record| record.followers));
+                    }
                     _ => {}
                 }
             }

@@ -178,5 +178,11 @@ pub(super) fn read<S: Storage>(
         HistoryPosition::Id(id) => id,
         HistoryPosition::Time(time) => Timeline { storage, mailbox, with }.last_until(time)?,
     };
-    Ok(Answer::Read { current_mark: ReadMark { account, chat, up_to: current_mark }, up_to: up_to.max(current_mark) })
+    let sees_up_to =
+        storage.seen_mark(chat, account)?.filter(|seen| *seen < up_to && up_to <= current_mark).and(Some(up_to));
+    Ok(Answer::Read {
+        current_mark: ReadMark { account, chat, up_to: current_mark },
+        up_to: up_to.max(current_mark),
+        sees_up_to,
+    })
 }

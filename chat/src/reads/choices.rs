@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::requests::choices::{default_of, has_blocked, level_in};
 use crate::requests::rooms::room_and_membership;
 use crate::rules::OrRefused;
-use crate::{AccountId, Answer, Choice, Level, LevelSummary, MessageId, Name, Principal, RoomMember, Storage};
+use crate::{AccountId, Answer, Choice, IdRange, Level, LevelSummary, MessageId, Name, Principal, RoomMember, Storage};
 
 /// The maximum number of mentions that are counted for an account, and for each of its rooms.
 const MENTIONS_COUNTED_MAX: usize = 1_000;
@@ -73,7 +73,7 @@ pub(super) fn own_mentions<S: Storage>(
     after: MessageId,
 ) -> Result<BTreeMap<AccountId, Vec<MessageId>>, S::Error> {
     let mut own = BTreeMap::<_, Vec<_>>::new();
-    for id in storage.mentions(me, after, MENTIONS_COUNTED_MAX)? {
+    for id in storage.mentions(me, IdRange::after(after), MENTIONS_COUNTED_MAX)? {
         if let Some((_, to)) = storage.sender_and_recipient(id)? {
             own.entry(to).or_default().push(id);
         }
@@ -94,7 +94,7 @@ pub(super) fn mentioned_in<S: Storage>(
 ) -> Result<Vec<MessageId>, S::Error> {
     let read = member.read.max(after);
     let limit = (*left).clamp(MENTIONS_COUNTED_MIN, MENTIONS_COUNTED_MAX);
-    let mut ids = storage.mentions(room, read.max(MessageId(member.joined)), limit)?;
+    let mut ids = storage.mentions(room, IdRange::after(read.max(MessageId(member.joined))), limit)?;
     *left = left.saturating_sub(ids.len());
     ids.extend(own.get(&room).into_iter().flatten().filter(|message| **message > read));
     ids.sort_unstable();

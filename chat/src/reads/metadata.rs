@@ -133,6 +133,7 @@ fn write_fact(message: &Message, chat: &Name, fact: &Fact, by: &Name, out: &mut 
     };
     let (time, detail) = match fact {
         Fact::Replied(to) => (message.time, EventDetail::Replied { to: *to }),
+        Fact::Broadcast => (message.time, EventDetail::Broadcast),
         Fact::Mentioned(_) => (message.time, EventDetail::Mentioned),
         Fact::File(file) => {
             let media_type = file.kind.media_type();

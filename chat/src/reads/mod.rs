@@ -5,6 +5,7 @@
 //!
 //! This module builds on `requests` and `rules`, and neither of them imports it.
 
+pub(super) mod activity;
 pub(crate) mod alerts;
 pub(super) mod answers;
 pub(super) mod away;
@@ -36,7 +37,8 @@ mod search;
 pub(super) mod shown;
 #[cfg(test)]
 mod tests;
-mod threads;
+pub(super) mod threads;
+mod top_level;
 mod undelivered;
 pub(super) mod unpushed;
 pub(super) mod unreached;
@@ -94,7 +96,13 @@ fn answer_or_refuse<S: Storage>(storage: &S, query: &Query) -> OrRefused<Answer,
             history::render(storage, *account, *mailbox, ids, *noted, Vec::new(), *bytes_max)?
         }
         Query::Thread { account, id, page, limit } => threads::thread(storage, *account, *id, *page, *limit)?,
-        Query::ReplyCounts { account, ids } => threads::reply_counts(storage, *account, ids)?,
+        Query::ReplyCounts { account, ids, with_details } => {
+            threads::reply_counts(storage, *account, ids, *with_details)?
+        }
+        Query::TopLevel { account, room, page, limit, only_unread } => {
+            top_level::top_level(storage, *account, room, *page, *limit, *only_unread)?
+        }
+        Query::Activity(query) => Answer::Activity(activity::activity(storage, query)?),
         Query::Partner { account, id, key } => {
             Answer::Partner(metadata::partner(storage, *account, *id, key.as_ref())?)
         }

@@ -2,6 +2,7 @@
 
 use regex_lite::Regex;
 
+use super::activity::ActivityQuery;
 use super::contacts::ContactQuery;
 use super::erasable::ErasureSearch;
 use super::import_survey::ImportSurvey;
@@ -136,7 +137,11 @@ pub enum Query {
     /// Selects a page of the thread that contains the message `id`.
     Thread { account: AccountId, id: MessageId, page: HistoryPage<MessageId>, limit: usize },
     /// The number of replies in the threads of these messages.
-    ReplyCounts { account: AccountId, ids: Vec<MessageId> },
+    ReplyCounts { account: AccountId, ids: Vec<MessageId>, with_details: bool },
+    /// Selects a part of a page of a room's top-level messages, or of the unread ones among them.
+    TopLevel { account: AccountId, room: Name, page: HistoryPage<MessageId>, limit: usize, only_unread: bool },
+    /// Finds the mentions and replies that concern an account.
+    Activity(ActivityQuery),
     /// The first half of `read`: finds how far the account has read the chat.
     Read { account: AccountId, chat: Name, up_to: HistoryPosition },
     /// For an `ack` of many messages, which is applied in batches: finds where the next batch towards the id `to` ends. One batch covers at
@@ -166,6 +171,8 @@ impl Query {
             }
             Query::Thread { .. } => "thread",
             Query::ReplyCounts { .. } => "threads",
+            Query::TopLevel { .. } => "toplevel",
+            Query::Activity(_) => "activity",
             Query::Members { .. } => "members",
             Query::Chats { .. } => "chats",
             Query::Partner { .. } => "reply",

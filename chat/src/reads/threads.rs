@@ -2,10 +2,58 @@
 
 use std::collections::BTreeSet;
 
+use bytes::BytesMut;
+
 use crate::limits::THREAD_WALK_MAX;
+use crate::requests::threads::followers::record_of;
 use crate::requests::threads::links::{find_mailbox, find_root, reply_page, select, walk};
 use crate::rules::{OrRefused, Refused};
-use crate::{AccountId, Answer, ErrCode, HistoryPage, MessageId, Storage};
+use crate::{AccountId, Answer, DataLine, ErrCode, HistoryPage, MessageId, Millis, Name, Storage};
+
+/// The details name up to so many senders, from so many of the newest replies.
+const NAMES_MAX: usize = 5;
+const NAMED_REPLIES_MAX: usize = 50;
+
+/// A thread, as `threads` lists it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ThreadSummary {
+    /// The first message, which may be gone.
+    pub root: MessageId,
+    /// The number of replies.
+    pub replies: u64,
+    /// The details, if they were requested.
+    pub details: Option<ThreadDetails>,
+}
+
+/// Who takes part in a thread.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ThreadDetails {
+    /// Whether the account that asks follows the thread.
+    pub is_following: bool,
+    /// The id and the time of the newest reply.
+    pub newest: Option<(MessageId, Millis)>,
+    /// The senders of the newest replies, the latest first.
+    pub names: Vec<Name>,
+}
+
+impl ThreadSummary {
+    /// Appends the thread's lines to `out`.
+    pub fn write(&self, out: &mut BytesMut) {
+        let Self { root, replies, .. } = *self;
+        DataLine::Thread { root, replies }.write(out);
+        if let Some(ThreadDetails { is_following, newest, ref names }) = self.details {
+            let (newest, time) = newest.unzip();
+            DataLine::ThreadDetails {
+                root,
+                is_following,
+                newest,
+                time,
+                names: names.iter().map(Name::as_str).collect(),
+            }
+            .write(out);
+        }
+    }
+}
 
 /// Selects a page of the thread that contains `id`.
 pub(super) fn thread<S: Storage>(
@@ -31,7 +79,12 @@ pub(super) fn thread<S: Storage>(
 }
 
 /// Counts the replies in the threads of the first of `ids`, until it has done about as much work as one long thread takes.
-pub(super) fn reply_counts<S: Storage>(storage: &S, account: AccountId, ids: &[MessageId]) -> Result<Answer, S::Error> {
+pub(super) fn reply_counts<S: Storage>(
+    storage: &S,
+    account: AccountId,
+    ids: &[MessageId],
+    with_details: bool,
+) -> Result<Answer, S::Error> {
     let mut counts = Vec::new();
     let mut rest = BTreeSet::from_iter(ids.iter().copied());
     let mut work = 0;
@@ -47,11 +100,39 @@ pub(super) fn reply_counts<S: Storage>(storage: &S, account: AccountId, ids: &[M
         if mailbox == account {
             replies = keep_visible(storage, mailbox, replies)?;
         }
-        if !replies.is_empty() {
-            counts.push((root, replies.len() as u64));
+        let details =
+            with_details.then(|| details(storage, account, mailbox, root, &replies, &mut work)).transpose()?;
+        if with_details || !replies.is_empty() {
+            counts.push(ThreadSummary { root, replies: replies.len() as u64, details });
         }
     }
     Ok(Answer::ReplyCounts { counts, rest: rest.into_iter().collect() })
+}
+
+/// `replies` are those that the walk has found. Adds the number of rows that it reads to `work`.
+fn details<S: Storage>(
+    storage: &S,
+    account: AccountId,
+    mailbox: AccountId,
+    root: MessageId,
+    replies: &[MessageId],
+    work: &mut usize,
+) -> Result<ThreadDetails, S::Error> {
+    let is_following = mailbox != account && record_of(storage, mailbox, root, work)?.followers.contains(&account);
+    let mut details = ThreadDetails { is_following, ..ThreadDetails::default() };
+    let mut newest = BTreeSet::from_iter(replies.iter().rev().take(NAMED_REPLIES_MAX).copied());
+    if replies.len() == THREAD_WALK_MAX {
+        newest.extend(storage.replies(root, HistoryPage::Before(MessageId::MAX), NAMED_REPLIES_MAX)?);
+    }
+    for id in newest.into_iter().rev().take(NAMED_REPLIES_MAX) {
+        *work += 1;
+        let Some(reply) = storage.message_in_mailbox(mailbox, id)? else { continue };
+        details.newest.get_or_insert((id, reply.time));
+        if details.names.len() < NAMES_MAX && !details.names.contains(&reply.from) {
+            details.names.push(reply.from);
+        }
+    }
+    Ok(details)
 }
 
 fn keep_visible<S: Storage>(storage: &S, mailbox: AccountId, ids: Vec<MessageId>) -> Result<Vec<MessageId>, S::Error> {

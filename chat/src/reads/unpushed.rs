@@ -137,10 +137,14 @@ pub(super) fn unpushed<S: Storage>(
     Ok(Some(found))
 }
 
-/// Whether the account's read mark in the chat is before this message, which may be gone.
+/// Whether the account may not have seen this message, which may be gone.
 fn is_unread<S: Storage>(storage: &S, account: AccountId, chat: AccountId, id: MessageId) -> Result<bool, S::Error> {
+    if storage.item_record(account, id)?.is_some_and(|record| record.is_seen) {
+        return Ok(false);
+    }
     if storage.name_of(chat)?.is_some_and(|name| name.is_room()) {
-        return Ok(storage.member(chat, account)?.is_some_and(|member| member.read < id));
+        let seen = storage.seen_mark(chat, account)?;
+        return Ok(storage.member(chat, account)?.is_some_and(|member| seen.unwrap_or(member.read) < id));
     }
     Ok(storage.read_up_to(account, chat)? < id)
 }

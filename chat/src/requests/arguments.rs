@@ -5,8 +5,11 @@ use std::num::NonZeroU32;
 use super::{Op, Request};
 use crate::grammar::control::Quoted;
 use crate::grammar::number;
-use crate::limits::MESSAGE_ID_MAX;
-use crate::{BadName, HistoryPosition, MessageId, Millis, Name, Pattern, Refusal, Text, comma_separated, split_field};
+use crate::limits::{HISTORY_MESSAGES_DEFAULT, MESSAGE_ID_MAX};
+use crate::{
+    BadName, HistoryPage, HistoryPosition, MessageId, Millis, Name, Pattern, Refusal, Text, comma_separated,
+    split_field,
+};
 
 /// Why the arguments of a request are refused.
 #[derive(Debug)]
@@ -108,6 +111,31 @@ pub(super) fn count(field: &str, max: u32) -> Result<Option<NonZeroU32>, BadArgu
 pub(super) fn id(digits: &str) -> Result<MessageId, BadArguments> {
     let id = number::parse(required(digits, "id")?).filter(|id| *id <= MESSAGE_ID_MAX);
     id.map(MessageId).ok_or_else(|| BadArguments::invalid(digits, "an id"))
+}
+
+/// Parses a list of at most `max` ids with commas between them.
+pub(super) fn id_list(field: &str, max: usize) -> Result<Vec<MessageId>, BadArguments> {
+    if field.split(',').count() > max {
+        return Err(BadArguments::Malformed(format!("more than {max} ids")));
+    }
+    field.split(',').map(id).collect()
+}
+
+/// Parses `[before|>after][|n]`, where the positions are ids, and `n` is at most `max`.
+pub(super) fn page_by_id(args: &str, max: u32) -> Result<(HistoryPage<MessageId>, u32), BadArguments> {
+    let (position, limit) = split_field(args).unwrap_or((args, ""));
+    let page = match position.strip_prefix('>') {
+        Some(after) => HistoryPage::After(id(after)?),
+        None if position.is_empty() => HistoryPage::Before(MessageId::MAX),
+        None => HistoryPage::Before(id(position)?),
+    };
+    Ok((page, count(limit, max)?.map_or(HISTORY_MESSAGES_DEFAULT, NonZeroU32::get)))
+}
+
+/// Removes the last field if it is `word`, and returns whether it was.
+pub(super) fn strip_option<'a>(args: &'a str, word: &str) -> (&'a str, bool) {
+    let (rest, last) = args.rsplit_once('|').unwrap_or(("", args));
+    if last.eq_ignore_ascii_case(word) { (rest, true) } else { (args, false) }
 }
 
 /// Parses a position in a history: a message id or a time.

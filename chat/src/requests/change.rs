@@ -3,6 +3,7 @@
 
 use std::fmt::{self, Write};
 
+use super::activity::SeenChange;
 use super::admin::acceptance::Acceptance;
 use super::admin::actions::AdminAction;
 use super::admin::links::NewLink;
@@ -18,6 +19,7 @@ use super::pins::PinRequest;
 use super::profiles::ProfileChange;
 use super::pruning::PruneBlocks;
 use super::rooms::changes::RoomRequest;
+use super::threads::followers::FollowRequest;
 use super::tickets::push::PushChange;
 use crate::rules::{ApplyContext, OrRefused};
 use crate::{ErrCode, Name, OkLine, Outcome, Principal, Quota, Refusal, RoomChange, Storage};
@@ -126,6 +128,10 @@ changes! {
     Profile(ProfileChange),
     /// The pinning of a message, or the removal of its pin.
     Pin(PinRequest),
+    /// A change to whether the account follows a thread.
+    Follow(FollowRequest),
+    /// A change to what the account has seen.
+    Seen(SeenChange),
     /// A change to a room's integration keys.
     Integration(Box<IntegrationChange>),
     /// An action that only an admin may take.

@@ -2,7 +2,7 @@
 
 use std::num::NonZeroU32;
 
-use super::arguments::{after_name, count, pair, point};
+use super::arguments::{after_name, count, pair, point, strip_option};
 use super::{Op, OpKind, Request};
 use crate::limits::{CHATS_DEFAULT, CHATS_MAX};
 use crate::rules::ApplyContext;
@@ -13,10 +13,12 @@ pub(super) const CHATS: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Read,
     help: "chats or chats|n or chats|>after|n: your rooms, and the accounts with which you exchanged messages, the newest first, at \
-           most n, which is at most 1000",
+           most n, which is at most 1000; chats|n|toplevel: replies that stay in their threads do not count as unread",
     read: |args| {
+        let (args, counts_top_level) = strip_option(args, "toplevel");
         let (after, limit) = after_name(args, Name::fold_either)?;
-        Ok(Request::Chats { after, limit: count(limit, CHATS_MAX)?.map_or(CHATS_DEFAULT, NonZeroU32::get) })
+        let limit = count(limit, CHATS_MAX)?.map_or(CHATS_DEFAULT, NonZeroU32::get);
+        Ok(Request::Chats { after, limit, counts_top_level })
     },
 };
 
@@ -54,7 +56,7 @@ impl ChatSummary {
 
 impl ApplyContext<'_> {
     /// Stores `mark`, the message up to which an account has read a room or a direct chat, and queues a `read` event
-    /// about it. Does nothing if the account has already read that far.
+    /// about it. If the account has already read that far, only its seen mark can move.
     pub fn read<S: Storage>(&mut self, storage: &mut S, mark: &ReadMark) -> Result<(), S::Error> {
         let ReadMark { account, chat, up_to } = *mark;
         let up_to = up_to.min(MessageId(self.index.saturating_sub(1)));
@@ -63,9 +65,16 @@ impl ApplyContext<'_> {
             return Ok(());
         }
         if name.is_room() {
-            let Some(member) = storage.member(chat, account)?.filter(|member| member.read < up_to) else {
+            let Some(member) = storage.member(chat, account)? else { return Ok(()) };
+            let sees_more = storage.seen_mark(chat, account)?.is_some_and(|seen| seen < up_to);
+            if sees_more {
+                storage.set_seen_mark(chat, account, (up_to < member.read).then_some(up_to))?;
+            }
+            if up_to <= member.read {
+                let event = self.event(&name, EventKind::Seen, &by, "");
+                self.effects.extend(sees_more.then_some(Effect::NotifyAccount { account, event }));
                 return Ok(());
-            };
+            }
             storage.set_member(chat, &RoomMember { read: up_to, ..member })?;
         } else {
             // Only the first account of a name identifies a chat.

@@ -28,7 +28,7 @@ pub(super) const REPLY: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Keyed,
     help: "reply|id|text: sends a message to the chat of this one, as a reply to it",
-    read: |args| id_and_text(args).map(|(id, text)| Request::Reply { id, text }),
+    read: |args| id_and_text(args).map(|(id, text)| Request::Reply { id, text, is_broadcast: false }),
 };
 
 pub(super) const MENTIONS: Op = Op {

@@ -23,6 +23,7 @@ use crate::{
     ErrCode, HistoryPage, HistoryPosition, IncidentScope, Key, KeyPurpose, LinkToken, LookBack, MessageId, MessageIds,
     Millis, MonitorRequest, Name, Password, Pattern, Refusal, ShiftsRequest, Text, TicketHash, split_field,
 };
+use activity::ActivityRequest;
 use admin::links::LinkRequest;
 use arguments::BadArguments;
 use change::Change;
@@ -31,6 +32,7 @@ use paging::contacts::{self, ContactRequest};
 use tickets::push::{self, PushRequest};
 
 pub(crate) mod accounts;
+pub(crate) mod activity;
 pub(crate) mod admin;
 mod arguments;
 pub(crate) mod change;
@@ -67,9 +69,9 @@ pub struct Parsed {
 
 /// A set of ops (request types). It prints their names for an operator, and never contains text from a client.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Ops(u64);
+pub struct Ops(u128);
 
-const _: () = assert!(OPS.len() <= u64::BITS as usize);
+const _: () = assert!(OPS.len() <= u128::BITS as usize);
 
 impl Ops {
     /// Adds the ops in `others` to this set.
@@ -126,11 +128,11 @@ pub enum Request {
     /// `passwd` (op 13): sets a new password for the account that is logged in.
     Passwd { new: Password },
     /// A change to a room, a message, an incident or the account's settings, or an admin's action (ops 14, 15, 20, 21, 23 to 25, 28 to
-    /// 30, 32, 34 to 38, 40, 43 to 45, 48), which becomes [`crate::Command::Change`].
+    /// 30, 32, 34 to 38, 40, 43 to 45, 48, 59, 60, 62), which becomes [`crate::Command::Change`].
     Change(Change),
-    /// `reply` (op 26): sends a reply to the message `id`, in the same chat. It becomes [`crate::Query::Partner`], and
-    /// then [`crate::Command::Send`].
-    Reply { id: MessageId, text: Text },
+    /// `reply` (op 26) or `broadcast` (op 65): sends a reply to the message `id`, in the same chat. It becomes [`crate::Query::Partner`],
+    /// and then [`crate::Command::Send`].
+    Reply { id: MessageId, text: Text, is_broadcast: bool },
     /// `find` (op 27): a full-text search of messages. It becomes [`crate::Query::SearchScope`], and further queries.
     Find(SearchQuery),
     /// `notify` (op 28) without arguments: lists the account's notification levels and unread mentions. It becomes
@@ -146,7 +148,7 @@ pub enum Request {
     /// `members` (op 17): lists the members of a room. It becomes [`crate::Query::Members`].
     Members { room: Name, after: Option<Name> },
     /// `chats` (op 18): lists the account's rooms and direct conversations. It becomes [`crate::Query::Chats`].
-    Chats { after: Option<Name>, limit: u32 },
+    Chats { after: Option<Name>, limit: u32, counts_top_level: bool },
     /// `read` (op 19): marks a direct chat or a room as read up to a position. It becomes [`crate::Query::Read`], and
     /// then [`crate::Command::Mark`].
     Read { chat: Name, up_to: HistoryPosition },
@@ -198,7 +200,13 @@ pub enum Request {
     /// `thread` (op 51): prints a page of the thread that contains the message `id`. It becomes [`crate::Query::Thread`].
     Thread { id: MessageId, page: HistoryPage<MessageId>, limit: u32 },
     /// `threads` (op 52): counts the replies in the threads of these messages. It becomes [`crate::Query::ReplyCounts`].
-    Threads(Vec<MessageId>),
+    Threads { ids: Vec<MessageId>, with_details: bool },
+    /// `toplevel` (op 64): prints a page of a room without the replies that stay in their threads. It becomes [`crate::Query::TopLevel`].
+    TopLevel { room: Name, page: HistoryPage<MessageId>, limit: u32 },
+    /// `activity` (op 61): lists the mentions and replies that concern the account. It becomes [`crate::Query::Activity`].
+    Activity(ActivityRequest),
+    /// `skim` (op 63): moves a room's read mark, but leaves its items new. It becomes a `read`, or else [`Change::Seen`].
+    Skim { room: Name, up_to: MessageId },
     /// `integration` (op 53) with only a room: lists its keys. It becomes [`crate::Query::Integrations`].
     Integrations(Name),
     /// `integration|#room|create` (op 53), which becomes [`Change::Integration`] once a key has been drawn.
@@ -340,6 +348,13 @@ ops! {
     "56" TRAITS: profiles,
     "57" MAINTENANCE: paging,
     "58" SHIFTS: paging,
+    "59" FOLLOW: threads,
+    "60" UNFOLLOW: threads,
+    "61" ACTIVITY: activity,
+    "62" SEEN: activity,
+    "63" SKIM: activity,
+    "64" TOPLEVEL: threads,
+    "65" BROADCAST: threads,
     "help" HELP: connection,
     "quit" QUIT: connection,
 }

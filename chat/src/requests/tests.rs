@@ -64,10 +64,10 @@ fn every_form_of_every_request_is_read() {
         ("rooms", "Rooms { pattern: None, after: None }"),
         ("17|#ops|", r##"Members { room: "#ops", after: None }"##),
         ("members|#ops|>Bob", r##"Members { room: "#ops", after: Some("bob") }"##),
-        ("18", "Chats { after: None, limit: 100 }"),
-        ("chats|1000", "Chats { after: None, limit: 1000 }"),
-        ("18|>#Ops|7", r##"Chats { after: Some("#ops"), limit: 7 }"##),
-        ("chats|>Bob", r#"Chats { after: Some("bob"), limit: 100 }"#),
+        ("18", "Chats { after: None, limit: 100, counts_top_level: false }"),
+        ("chats|1000", "Chats { after: None, limit: 1000, counts_top_level: false }"),
+        ("18|>#Ops|7", r##"Chats { after: Some("#ops"), limit: 7, counts_top_level: false }"##),
+        ("chats|>Bob", r#"Chats { after: Some("bob"), limit: 100, counts_top_level: false }"#),
         ("19|#Ops|007", r##"Read { chat: "#ops", up_to: Id(MessageId(7)) }"##),
         ("read|bob|2026-01-02T03:04:05.678Z", r#"Read { chat: "bob", up_to: Time(Millis(1767323045678)) }"#),
         ("SET|#ops|Topic|a|b", r##"Change(Room(RoomRequest { room: "#ops", change: Topic(Some("a|b")) }))"##),
@@ -83,7 +83,7 @@ fn every_form_of_every_request_is_read() {
         ("25|61|👀", r#"Change(Message(MessageRequest { id: MessageId(61), change: Unreact(Reaction("👀")) }))"#),
         ("unsend|61", "Change(Message(MessageRequest { id: MessageId(61), change: Unsend }))"),
         ("20|#ops|owner|*", r##"Change(Room(RoomRequest { room: "#ops", change: Offer }))"##),
-        ("reply|61|yes", r#"Reply { id: MessageId(61), text: "yes" }"#),
+        ("reply|61|yes", r#"Reply { id: MessageId(61), text: "yes", is_broadcast: false }"#),
         ("28|", "Levels"),
         ("notify|#Ops", r##"RoomLevels("#ops")"##),
         ("notify|#Ops|Default", r##"Change(Choice(ChoiceRequest { about: "#ops", action: Level(None) }))"##),
@@ -154,12 +154,13 @@ fn every_op_has_the_kind_that_the_protocol_promises() {
     let reads = format!(
         "list history who status ping rooms members|#a chats find|x notify notify|#a block oncall|#a shifts|#a incidents heartbeat|#a \
          heartbeat|#a| people whois|a profile pins|#a mentions|1 thread|1|>0|5 threads|1,2 admin|Links link|{token} help \
-         groups traits|a admin|newcomers|>a"
+         groups traits|a admin|newcomers|>a activity activity|9|5|new toplevel|#a|>1 threads|1|details chats|5|toplevel"
     );
     let keyed = "send|a|x erase|1 ack|1 join|#a leave|#a set|#a|topic|x set|#a|escalate|5m end|#a edit|1|x react|1|x unreact|1|x \
                  reply|1|x notify|#a|all block|a unblock|a unsend|1 override|#a|a maintenance|#a|0 trigger|#a|||x acknowledge|1 escalate|1 \
                  resolve|1 heartbeat|#a|job profile|name| pin|1 unpin|1 admin|revoke|1 admin|suspend|a admin|resume|a \
-                 admin|erase|1 admin|owner|#a|a integration|#a|create|page|a integration|#a|revoke|1";
+                 admin|erase|1 admin|owner|#a|a integration|#a|create|page|a integration|#a|revoke|1 follow|1 unfollow|1 \
+                 seen|1,2 broadcast|1|x";
     let unkeyed = format!(
         "create|a login|a logout delete deliver ack|0 ack|00 passwd|x push push|end admin|invite|1d|1 admin|Reset|a \
          admin|welcome|a link|{token}|accept redeem|{token}|a|x contact|ntfy contact|test|push quit"
@@ -168,7 +169,7 @@ fn every_op_has_the_kind_that_the_protocol_promises() {
     for (kind, lines) in [
         (OpKind::Read, reads.as_str()),
         (OpKind::Keyed, keyed),
-        (OpKind::Repeatable, "read|a|1 ticket ticket|end"),
+        (OpKind::Repeatable, "read|a|1 skim|#a|1 ticket ticket|end"),
         (OpKind::Unkeyed, unkeyed.as_str()),
     ] {
         for line in lines.split(' ') {
@@ -179,7 +180,7 @@ fn every_op_has_the_kind_that_the_protocol_promises() {
             covered.add(op);
         }
     }
-    assert_eq!(covered.to_string(), Ops(u64::MAX).to_string(), "each op needs an example");
+    assert_eq!(covered.to_string(), Ops(u128::MAX).to_string(), "each op needs an example");
 }
 
 #[test]
@@ -222,7 +223,7 @@ fn without_a_login_most_requests_are_refused_after_their_syntax_and_before_their
 fn help_lists_exactly_what_is_served() {
     let lines: Vec<String> = help_lines().collect();
     let numbers: Vec<&str> = lines.iter().map(|line| line.split('|').next().expect("a word")).collect();
-    let served: Vec<String> = (0..=58).map(|number| number.to_string()).chain(["help".into(), "quit".into()]).collect();
+    let served: Vec<String> = (0..=65).map(|number| number.to_string()).chain(["help".into(), "quit".into()]).collect();
     assert_eq!(numbers, served);
     for line in lines {
         let mut words = line.splitn(3, '|');
@@ -267,7 +268,11 @@ fn a_usage_error_names_the_mistake_and_then_the_remedy() {
         ("notify|bob", "missing level", "usage: notify|name|level or notify|#room|level or notify|#room or notify"),
         ("resolve|#ops", "missing deduplication key", "usage: resolve|id[,id...] or resolve|#room|dedup"),
         ("pin|last", "'last' is not an id", "usage: pin|id"),
-        ("chats|0", "'0' is not a number from 1 to 1000", "usage: chats or chats|n or chats|>after|n"),
+        (
+            "chats|0",
+            "'0' is not a number from 1 to 1000",
+            "usage: chats or chats|n or chats|>after|n or chats|n|toplevel",
+        ),
         ("quit|now", "too many arguments", "usage: quit"),
     ] {
         assert_eq!(read(line), Err(Refusal::bad_request(format!("{mistake}; {remedy}"))), "{line}");

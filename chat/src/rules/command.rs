@@ -36,7 +36,7 @@ use std::fmt::{self, Write};
 
 use crate::fnv::Fnv1a;
 use crate::grammar::number;
-use crate::requests::numbers::{ACK, CREATE, DELETE, ERASE, PASSWD, REDEEM, REPLY, SEND, TICKET};
+use crate::requests::numbers::{ACK, BROADCAST, CREATE, DELETE, ERASE, PASSWD, REDEEM, REPLY, SEND, TICKET};
 use crate::rules::notices::ActivityKind;
 use crate::types::import::IMPORT;
 use crate::{
@@ -83,7 +83,7 @@ pub enum Command {
     /// A command with a `password_fingerprint` takes effect only while the account still has that password, so a connection that a password
     /// change is about to log out cannot make a lasting change. The fingerprint is `None` before log format 1.
     Delete { principal: Principal, password_fingerprint: Option<PasswordFingerprint> },
-    /// `send` (op 5) or `reply` (op 26): sends a message to an account or a room.
+    /// `send` (op 5), `reply` (op 26) or `broadcast` (op 65): sends a message to an account or a room.
     Send { principal: Principal, key: Option<Key>, to: Name, text: Text, context: MessageExtras },
     /// `erase` (op 8): removes messages from the requesting account's own history, or from rooms.
     Erase { principal: Principal, key: Option<Key>, ids: MessageIds },
@@ -165,14 +165,16 @@ impl fmt::Display for Command {
                 f.write_char('|')?;
             }
         }
-        if let Command::Send { to, text, context: MessageExtras { mentions, replies_to, file }, .. } = self {
+        if let Command::Send { to, text, context: MessageExtras { mentions, replies_to, is_broadcast, file }, .. } =
+            self
+        {
             if !mentions.is_empty() {
                 write!(f, "{MENTIONS}{mentions}|")?;
             }
             // The leader looks for the recipient, as in a `send`.
             if let Some(id) = replies_to {
                 write_file(file.as_deref(), f)?;
-                return write!(f, "{REPLY}|{to}|{id}|{text}");
+                return write!(f, "{}|{to}|{id}|{text}", reply_op(*is_broadcast));
             }
         }
         self.write_request(f)?;
@@ -215,17 +217,22 @@ impl Command {
                 Command::Ticket { principal, password_fingerprint, ticket: TicketHash::parse(hash)?, ends }
             }
             _ if password_fingerprint.is_some() => return None,
-            (SEND | REPLY, key) => {
+            (SEND | REPLY | BROADCAST, key) => {
                 let (to, text) = split_field(args)?;
                 let (replies_to, text) = match op {
-                    REPLY => {
+                    REPLY | BROADCAST => {
                         split_field(text).and_then(|(id, text)| Some((Some(MessageId(number::parse(id)?)), text)))?
                     }
                     _ => (None, text),
                 };
                 let to = Name::either_from_log(to).ok()?;
                 let text = Text::new(text).ok()?;
-                let context = MessageExtras { mentions: mentions.unwrap_or_default(), replies_to, file };
+                let context = MessageExtras {
+                    mentions: mentions.unwrap_or_default(),
+                    replies_to,
+                    is_broadcast: op == BROADCAST,
+                    file,
+                };
                 Command::Send { principal, key, to, text, context }
             }
             _ if mentions.is_some() || file.is_some() => return None,
@@ -407,9 +414,9 @@ impl Command {
             Command::Create { name, password: Some(hash) } => write!(out, "{CREATE}|{name}|{}", hash.as_str()),
             Command::Redeem(redemption) => redemption.write(out),
             Command::Delete { .. } => out.write_str(DELETE),
-            Command::Send { text, context: MessageExtras { replies_to: Some(id), file, .. }, .. } => {
+            Command::Send { text, context: MessageExtras { replies_to: Some(id), is_broadcast, file, .. }, .. } => {
                 write_file(file.as_deref(), out)?;
-                write!(out, "{REPLY}|{id}|{text}")
+                write!(out, "{}|{id}|{text}", reply_op(*is_broadcast))
             }
             Command::Send { to, text, context, .. } => {
                 write_file(context.file.as_deref(), out)?;
@@ -455,6 +462,10 @@ fn marked<T>(request: &str, mark: char, read: impl FnOnce(&str) -> Option<T>) ->
     Some((Some(read(field)?), rest))
 }
 
+fn reply_op(is_broadcast: bool) -> &'static str {
+    if is_broadcast { BROADCAST } else { REPLY }
+}
+
 fn write_file(file: Option<&File>, out: &mut impl Write) -> fmt::Result {
     file.map_or(Ok(()), |file| write!(out, "{FILE}{file}|"))
 }
@@ -475,7 +486,9 @@ pub(crate) fn op_of(command_line: &str) -> Option<(bool, &str, &str)> {
 #[inline]
 pub fn recipient(command_line: &str) -> Option<&str> {
     match op_of(command_line)? {
-        (true, SEND | REPLY, args) => split_field(args).map(|(to, _text)| to).filter(|to| !to.starts_with('#')),
+        (true, SEND | REPLY | BROADCAST, args) => {
+            split_field(args).map(|(to, _text)| to).filter(|to| !to.starts_with('#'))
+        }
         _ => None,
     }
 }

@@ -10,6 +10,7 @@
 //! A record whose account or room is gone counts as applied, and changes nothing else.
 
 use crate::limits::{IMPORT_CLEAN_IDS_MAX, QUIET_RANGES_MAX, UNREAD_MAX};
+use crate::requests::threads::followers::add_quiet_reply;
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::types::room::access_word;
 use crate::{
@@ -208,6 +209,7 @@ fn store_message<S: Storage>(
         && let Some(original) = storage.imported_id(import, &thread_key(thread))?
     {
         storage.set_fact(id, &Fact::Replied(MessageId(original)), true)?;
+        add_quiet_reply(storage, to, MessageId(original), from, &[])?;
     }
     if let Some(thread) = message.thread {
         storage.set_imported_id(import, &thread_key(thread), id.0)?;

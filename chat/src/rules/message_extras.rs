@@ -13,14 +13,21 @@ pub struct MessageExtras {
     pub mentions: Mentions,
     /// The message to which this one replies, if any.
     pub replies_to: Option<MessageId>,
+    /// Whether this reply is also shown among the top-level messages of its room.
+    pub is_broadcast: bool,
     /// The attached file, if any.
     pub file: Option<Box<File>>,
 }
 
 impl MessageExtras {
+    /// Returns the accounts that the text names, and the `room` for `@all`.
+    pub(crate) fn named<S: Storage>(&self, storage: &S, room: Option<AccountId>) -> Result<Vec<AccountId>, S::Error> {
+        self.mentions.iter().filter_map(|names| resolve_mention(storage, names, room).transpose()).collect()
+    }
+
     /// Returns the facts to store with a message from `me` to the account or room `to`. Refuses a reply whose original is not in that chat.
     pub(crate) fn facts<S: Storage>(&self, storage: &S, me: &Principal, to: AccountId) -> OrRefused<Vec<Fact>, S> {
-        let Self { mentions, replies_to, file } = self;
+        let Self { mentions, replies_to, file, .. } = self;
         if !storage.has_feature(Feature::MessageFacts) || mentions.is_empty() && replies_to.is_none() && file.is_none()
         {
             return Ok(Vec::new());
@@ -35,9 +42,7 @@ impl MessageExtras {
             }
             mentioned.push(seen.from);
         }
-        for names in mentions.iter() {
-            mentioned.extend(resolve_mention(storage, names, is_room.then_some(to))?);
-        }
+        mentioned.extend(self.named(storage, is_room.then_some(to))?);
         let mut facts: Vec<Fact> = replies_to.iter().map(|id| Fact::Replied(*id)).collect();
         facts.extend(file.as_deref().cloned().map(Fact::File));
         for id in mentioned {

@@ -9,6 +9,7 @@ mod accounts;
 mod away;
 mod erasure;
 mod find;
+mod followers;
 mod groups;
 mod import;
 mod message_changes;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::base::StorageBase;
-use crate::{AccountId, Fact, Facts, FileHash, HistoryPage, MessageId};
+use crate::{AccountId, Fact, Facts, FileHash, HistoryPage, IdRange, MessageId};
 
 /// Stores the metadata ("facts") of messages: replies, mentions, files, edits and reactions.
 pub trait FactStorage: StorageBase {
@@ -15,11 +15,14 @@ pub trait FactStorage: StorageBase {
     /// format 2.
     fn set_fact(&mut self, id: MessageId, fact: &Fact, exists: bool) -> Result<(), Self::Error>;
 
-    /// Returns up to `limit` messages after `after` that mention this account or room, newest first. Requires log format 2.
-    fn mentions(&self, account: AccountId, after: MessageId, limit: usize) -> Result<Vec<MessageId>, Self::Error>;
+    /// Returns up to `limit` messages in `range` that mention this account or room, newest first. Requires log format 2.
+    fn mentions(&self, account: AccountId, range: IdRange, limit: usize) -> Result<Vec<MessageId>, Self::Error>;
 
     /// Returns the message to which `reply` replies, without reading its other facts.
     fn original(&self, reply: MessageId) -> Result<Option<MessageId>, Self::Error>;
+
+    /// Like [`FactStorage::original`], but returns `None` for a reply that was broadcast.
+    fn original_unless_broadcast(&self, reply: MessageId) -> Result<Option<MessageId>, Self::Error>;
 
     /// Returns a page of up to `limit` direct replies to the message `to`, which may be gone, in ascending order.
     fn replies(&self, to: MessageId, page: HistoryPage<MessageId>, limit: usize)

@@ -4,6 +4,7 @@
 
 mod accounts;
 mod activity;
+mod activity_items;
 mod alerts;
 mod choices;
 mod contacts;
@@ -22,6 +23,7 @@ mod profiles;
 mod retention;
 mod rooms;
 mod subscriptions;
+mod threads;
 mod tickets;
 
 use std::collections::BTreeMap;
@@ -29,6 +31,7 @@ use std::convert::Infallible;
 
 use crate::{
     AccountId, Integration, IntegrationId, Link, LinkId, MessageId, Name, Profile, Room, Storage, StorageBase,
+    ThreadRecord,
 };
 
 /// The result of an operation on maps, which cannot fail.
@@ -52,6 +55,7 @@ pub struct MapStorage {
     clock: messages::MessageClock,
     facts: facts::AllFacts,
     imports: imports::Imports,
+    items: activity_items::Items,
     rooms: BTreeMap<Name, Room>,
     members: members::Members,
     operator_keys: keys::Keys,
@@ -62,6 +66,8 @@ pub struct MapStorage {
     links: BTreeMap<LinkId, Link>,
     retention: retention::Retention,
     subscriptions: subscriptions::Subscriptions,
+    /// By room and root.
+    threads: BTreeMap<(AccountId, MessageId), ThreadRecord>,
 }
 
 impl MapStorage {

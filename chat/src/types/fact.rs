@@ -13,6 +13,8 @@ use crate::{AccountId, ErrCode, File, IncidentEvent, MessageId, Millis, PageResu
 pub enum Fact {
     /// The message replies to the message with this id, which may be gone.
     Replied(MessageId),
+    /// The message is a reply that is also shown among the top-level messages of its room.
+    Broadcast,
     /// The message mentions this account, or all members of this room.
     Mentioned(AccountId),
     /// The message has this file attached.

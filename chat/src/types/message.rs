@@ -46,6 +46,11 @@ impl IdRange {
         Self { from, to }
     }
 
+    /// Creates the range of all ids that are greater than `id`.
+    pub fn after(id: MessageId) -> Self {
+        Self::new(id.next(), MessageId::MAX)
+    }
+
     /// Returns whether the range contains no id.
     #[inline]
     pub fn is_empty(&self) -> bool {

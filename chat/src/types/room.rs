@@ -153,6 +153,12 @@ tokens! {
         Replied = "replied",
         /// The message `value` mentions the reader.
         Mentioned = "mentioned",
+        /// The reply `value` is also meant for the whole room.
+        Broadcast = "broadcast",
+        /// The message `value` is a new reply in a thread that the reader follows.
+        Followed = "followed",
+        /// The account has seen some items of its activity. `value` lists their ids, or is empty after a `read`.
+        Seen = "seen",
         /// The message has a file. `value` is its id, and the length, the type and the name of the file.
         File = "file",
         /// The text of a message was replaced. `value` is its id, followed by the new text if the edit has just happened.

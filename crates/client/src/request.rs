@@ -116,6 +116,9 @@ impl RequestKind {
             | numbers::REACT
             | numbers::UNREACT
             | numbers::REPLY
+            | numbers::BROADCAST
+            | numbers::FOLLOW
+            | numbers::UNFOLLOW
             | numbers::PIN
             | numbers::UNPIN => RequestKind::MessageChange,
             numbers::TRIGGER => {

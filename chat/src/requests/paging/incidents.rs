@@ -9,6 +9,7 @@ use crate::limits::{INCIDENTS_DURING_HOLD_MAX, INCIDENTS_MAX};
 use crate::requests::choices::has_blocked;
 use crate::requests::integrations::access::{PAGING, room_for};
 use crate::requests::rooms::room_and_membership;
+use crate::requests::threads::followers;
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
     AccountId, Dedup, Effect, ErrCode, EventKind, Fact, Feature, Incident, IncidentEvent, JobName, MessageExtras,
@@ -165,7 +166,8 @@ pub(super) fn repeat<S: Storage>(
     if storage.message_in_mailbox(room.id, incident.last_message)?.is_some_and(|last| last.text == alert.text) {
         return Ok(TriggerResult::Same);
     }
-    let extras = MessageExtras { mentions: alert.mentions.clone(), replies_to: Some(incident.id), file: None };
+    let extras =
+        MessageExtras { mentions: alert.mentions.clone(), replies_to: Some(incident.id), ..MessageExtras::default() };
     let mut facts = extras.facts(storage, me, room.id)?;
     if let Some(account) = incident.acknowledged_by.filter(|account| *account != me.id)
         && !facts.contains(&Fact::Mentioned(account))
@@ -174,6 +176,7 @@ pub(super) fn repeat<S: Storage>(
     {
         facts.push(Fact::Mentioned(account));
     }
+    followers::add_quiet_reply(storage, room.id, incident.id, me.id, &facts)?;
     incident.last_message = MessageId(entry.index);
     storage.set_incident(&incident)?;
     entry.store_room_message(storage, me, room, &alert.text, facts)?;
@@ -334,6 +337,7 @@ impl ApplyContext<'_> {
         incident.version = self.index;
         storage.set_incident(&incident)?;
         records::answer(storage, &incident)?;
+        followers::add_responder(storage, room.id, incident.id, by)?;
         self.record_incident_event(storage, room, incident.id, IncidentEvent::Acknowledged, by)?;
         alert_groups::limit_acknowledgement(storage, self, room, &mut incident, seen)
     }

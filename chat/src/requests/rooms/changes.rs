@@ -310,6 +310,9 @@ impl ApplyContext<'_> {
         self.review_duty_of(storage, room.id, member.account)?;
         storage.remove_member(room.id, member)?;
         choices::forget_level(storage, member.account, room.id)?;
+        if storage.has_feature(Feature::Followers) {
+            storage.set_seen_mark(room.id, member.account, None)?;
+        }
         ownership::set_declines(storage, room.id, member.account, false)?;
         if storage.has_feature(Feature::RoomOrigins) && (!leaves || member.added_by.is_some()) {
             let added_by = member.added_by.filter(|_| leaves);

@@ -2,6 +2,7 @@
 
 use crate::limits::EVENT_IDS_MAX;
 use crate::requests::integrations::access::{POSTING, room_for};
+use crate::requests::threads::followers::erase_with_records;
 use crate::rules::{ApplyContext, OrRefused};
 use crate::{
     AccountId, Effect, EventKind, Fact, Feature, HistoryPage, IdRange, Message, MessageExtras, MessageId, Name,
@@ -19,7 +20,8 @@ impl ApplyContext<'_> {
         context: &MessageExtras,
     ) -> OrRefused<Outcome, S> {
         let room = room_for(storage, me.id, to, POSTING)?;
-        let facts = context.facts(storage, me, room.id)?;
+        let mut facts = context.facts(storage, me, room.id)?;
+        self.add_reply(storage, me, &room, context, &mut facts)?;
         self.store_room_message(storage, me, room, text, facts)?;
         Ok(Outcome::Sent { id: MessageId(self.index), online: true, time: self.time })
     }
@@ -82,7 +84,7 @@ pub(crate) fn id_lists(ids: &[MessageId]) -> impl Iterator<Item = String> {
 
 /// Removes the messages `ids`, which must ascend, from a room, and updates `room`. The caller stores the room.
 pub(crate) fn remove_messages<S: Storage>(storage: &mut S, room: &mut Room, ids: &[MessageId]) -> Result<(), S::Error> {
-    storage.erase_room_messages(room.id, ids)?;
+    erase_with_records(storage, room.id, ids)?;
     if ids.last() == Some(&room.newest) {
         let before = storage.history(room.id, None, HistoryPage::Before(room.newest), 1)?.pop();
         room.newest = before.unwrap_or_default();

@@ -1,13 +1,14 @@
-//! The `thread` and `threads` requests, which read and count the replies to messages.
+//! The requests that read threads, follow them, and keep their replies apart from the rest of a room.
 
+pub(crate) mod followers;
 pub(crate) mod links;
 
-use std::num::NonZeroU32;
-
-use super::arguments::{BadArguments, count, id};
+use super::arguments::{id, id_and_text, id_list, page_by_id, required, strip_option};
+use super::change::Change;
 use super::{Op, OpKind, Request};
-use crate::limits::{HISTORY_MESSAGES_DEFAULT, THREAD_IDS_MAX, THREAD_PAGE_MAX};
-use crate::{HistoryPage, MessageId};
+use crate::limits::{HISTORY_MESSAGES_MAX, THREAD_IDS_MAX, THREAD_PAGE_MAX};
+use crate::{Name, split_field};
+use followers::FollowRequest;
 
 pub(super) const THREAD: Op = Op {
     name: "thread",
@@ -15,34 +16,59 @@ pub(super) const THREAD: Op = Op {
     kind: |_| OpKind::Read,
     help: "thread|id or thread|id|before|n or thread|id|>after|n: the thread that contains this message, in pages like \
            history; n is at most 200",
-    read: parse_thread,
+    read: |args| {
+        let (message, rest) = split_field(args).unwrap_or((args, ""));
+        let id = id(message)?;
+        let (page, limit) = page_by_id(rest, THREAD_PAGE_MAX)?;
+        Ok(Request::Thread { id, page, limit })
+    },
 };
 
 pub(super) const THREADS: Op = Op {
     name: "threads",
     needs_login: true,
     kind: |_| OpKind::Read,
-    help: "threads|id,id: the number of replies in the threads of up to 100 messages",
-    read: parse_threads,
+    help: "threads|id,id: the number of replies in the threads of up to 100 messages; threads|id,id|details: also who has \
+           replied, and whether you follow them",
+    read: |args| {
+        let (ids, with_details) = strip_option(args, "details");
+        Ok(Request::Threads { ids: id_list(ids, THREAD_IDS_MAX)?, with_details })
+    },
 };
 
-fn parse_thread(args: &str) -> Result<Request, BadArguments> {
-    let mut fields = args.splitn(3, '|');
-    let mut field = || fields.next().unwrap_or_default();
-    let message = id(field())?;
-    let position = field();
-    let page = match position.strip_prefix('>') {
-        Some(after) => HistoryPage::After(id(after)?),
-        None if position.is_empty() => HistoryPage::Before(MessageId::MAX),
-        None => HistoryPage::Before(id(position)?),
-    };
-    let limit = count(field(), THREAD_PAGE_MAX)?.map_or(HISTORY_MESSAGES_DEFAULT, NonZeroU32::get);
-    Ok(Request::Thread { id: message, page, limit })
-}
+pub(super) const FOLLOW: Op = Op {
+    name: "follow",
+    needs_login: true,
+    kind: |_| OpKind::Keyed,
+    help: "follow|id: notifies you of the replies in the thread of this message",
+    read: |args| Ok(Request::Change(Change::Follow(FollowRequest { id: id(args)?, follows: true }))),
+};
 
-fn parse_threads(args: &str) -> Result<Request, BadArguments> {
-    if args.split(',').count() > THREAD_IDS_MAX {
-        return Err(BadArguments::Malformed(format!("more than {THREAD_IDS_MAX} ids")));
-    }
-    args.split(',').map(id).collect::<Result<_, _>>().map(Request::Threads)
-}
+pub(super) const UNFOLLOW: Op = Op {
+    name: "unfollow",
+    needs_login: true,
+    kind: |_| OpKind::Keyed,
+    help: "unfollow|id: stops following the thread of this message, until you reply in it or are named in it",
+    read: |args| Ok(Request::Change(Change::Follow(FollowRequest { id: id(args)?, follows: false }))),
+};
+
+pub(super) const TOPLEVEL: Op = Op {
+    name: "toplevel",
+    needs_login: true,
+    kind: |_| OpKind::Read,
+    help: "toplevel|#room or toplevel|#room|before|n or toplevel|#room|>after|n: the history of the room without the replies that \
+           stay in their threads",
+    read: |args| {
+        let (room, rest) = split_field(args).unwrap_or((args, ""));
+        let (page, limit) = page_by_id(rest, HISTORY_MESSAGES_MAX)?;
+        Ok(Request::TopLevel { room: Name::fold_room(required(room, "room")?)?, page, limit })
+    },
+};
+
+pub(super) const BROADCAST: Op = Op {
+    name: "broadcast",
+    needs_login: true,
+    kind: |_| OpKind::Keyed,
+    help: "broadcast|id|text: a reply that is shown both in its thread and in the room",
+    read: |args| id_and_text(args).map(|(id, text)| Request::Reply { id, text, is_broadcast: true }),
+};

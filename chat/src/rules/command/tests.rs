@@ -223,8 +223,13 @@ fn any_command() -> impl Strategy<Value = Command> {
         )
             .prop_map(|(principal, key, to, text, mentioning, replies_to, file)| {
                 let file = file.filter(|name| name != "." && name != "..").map(|name| file_called(&name));
-                let context =
-                    MessageExtras { mentions: Mentions::of(&mentioning), replies_to, file: file.map(Box::new) };
+                let is_broadcast = replies_to.is_some_and(|id| id.0.is_multiple_of(2));
+                let context = MessageExtras {
+                    mentions: Mentions::of(&mentioning),
+                    replies_to,
+                    is_broadcast,
+                    file: file.map(Box::new),
+                };
                 Command::Send { principal, key, to, text, context }
             }),
         (any_speaker(), any_key(), any::<u64>().prop_map(MessageId), text).prop_map(|(principal, key, id, text)| {

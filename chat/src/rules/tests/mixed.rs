@@ -36,7 +36,7 @@ struct Run {
 impl Run {
     fn new(seed: u64) -> Self {
         let mut world = World::default();
-        world.state.set_format(Feature::Safeguards.format());
+        world.state.set_format(crate::NEWEST_FORMAT);
         let quota = Quota { retention: seed.is_multiple_of(4).then_some(60), ..Quota::NONE };
         Self {
             world,
@@ -89,14 +89,14 @@ impl Run {
                 let context = MessageExtras { mentions: Mentions::of(text.as_str()), ..MessageExtras::default() };
                 Command::Send { principal, key, to, text, context }
             }
-            Request::Reply { id, text } => {
+            Request::Reply { id, text, is_broadcast } => {
                 let Answer::Partner(to) = self.read(me, &Query::Partner { account, id, key: None }) else { return };
                 Command::Send {
                     principal,
                     key,
                     to,
                     text,
-                    context: MessageExtras { replies_to: Some(id), ..MessageExtras::default() },
+                    context: MessageExtras { replies_to: Some(id), is_broadcast, ..MessageExtras::default() },
                 }
             }
             Request::Erase { ids } => Command::Erase { principal, key, ids },
@@ -123,7 +123,8 @@ impl Run {
                 Command::Redeem(crate::Redemption { link: link.id, name, password })
             }
             Request::Read { chat, up_to } => {
-                let Answer::Read { current_mark, up_to } = self.read(me, &Query::Read { account, chat, up_to }) else {
+                let Answer::Read { current_mark, up_to, .. } = self.read(me, &Query::Read { account, chat, up_to })
+                else {
                     return;
                 };
                 Command::Mark { marks: Vec::new(), reads: vec![ReadMark { up_to, ..current_mark }] }
@@ -145,6 +146,15 @@ impl Run {
             Request::Chats { after, .. } => return self.read_all(me, Query::Chats { principal, after, limit: LIMIT }),
             Request::Thread { id, page, .. } => {
                 return self.read_all(me, Query::Thread { account, id, page, limit: LIMIT });
+            }
+            Request::TopLevel { room, page, .. } => {
+                return self.read_all(me, Query::TopLevel { account, room, page, limit: LIMIT, only_unread: false });
+            }
+            Request::Activity(wanted) => {
+                return self.read_all(me, Query::Activity(crate::ActivityQuery { account, room: None, wanted }));
+            }
+            Request::Skim { room, up_to } => {
+                Command::Change { principal, key, change: Change::Seen(crate::SeenChange::Skim(room, up_to)) }
             }
             Request::Pins(room) => return self.read_all(me, Query::People(PeopleQuery::Pins { account, room })),
             Request::Incidents { scope, .. } => {
@@ -180,7 +190,7 @@ impl Run {
             | Request::Whois(_)
             | Request::Profile
             | Request::Mentions(_)
-            | Request::Threads(_)
+            | Request::Threads { .. }
             | Request::Integrations(_)
             | Request::Groups
             | Request::Traits(_)
@@ -199,7 +209,9 @@ impl Run {
         let rest = |mailbox, ids| Query::HistoryRest { account, mailbox, ids, noted: 0, bytes_max: BYTES };
         let next = match self.read(me, &query) {
             Answer::SearchResult { found, .. } => rest(None, found),
-            Answer::Thread { mailbox, ids, .. } => rest(Some(mailbox), ids),
+            Answer::Thread { mailbox, ids, .. } | Answer::TopLevel { room: mailbox, ids, .. } => {
+                rest(Some(mailbox), ids)
+            }
             Answer::People(PeopleAnswer::Pins { room, ids, .. }) => rest(Some(room), ids),
             Answer::Paging(PagingAnswer::IncidentIds(ids)) => {
                 Query::Paging(PagingQuery::IncidentLines { account, ids, with_details: true, bytes_max: BYTES })

@@ -310,7 +310,7 @@ fn the_read_mark_starts_at_the_newest_message_on_joining_and_never_moves_back() 
         let account = AccountId(3);
         let chat = Name::from_stored("#ops");
         match ask(&world, &Query::Read { account, chat, up_to }) {
-            Answer::Read { current_mark, up_to } => (up_to.0, up_to > current_mark.up_to),
+            Answer::Read { current_mark, up_to, .. } => (up_to.0, up_to > current_mark.up_to),
             other => panic!("{other:?}"),
         }
     };

@@ -39,9 +39,13 @@ fn read(world: &World, account: u64, id: u64, page: HistoryPage<MessageId>, limi
 }
 
 fn count(world: &World, account: u64, ids: &[u64]) -> Vec<(u64, u64)> {
-    let query = Query::ReplyCounts { account: AccountId(account), ids: ids.iter().copied().map(MessageId).collect() };
+    let query = Query::ReplyCounts {
+        account: AccountId(account),
+        ids: ids.iter().copied().map(MessageId).collect(),
+        with_details: false,
+    };
     let Ok(Answer::ReplyCounts { counts, .. }) = crate::answer(&world.state, &query) else { panic!("no counts") };
-    counts.into_iter().map(|(root, replies)| (root.0, replies)).collect()
+    counts.into_iter().map(|thread| (thread.root.0, thread.replies)).collect()
 }
 
 #[test]

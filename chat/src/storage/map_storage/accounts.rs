@@ -72,6 +72,7 @@ impl AccountStorage for MapStorage {
         self.activity.forget(account.id);
         self.phones.contacts.remove(&account.id);
         self.profiles.remove(&account.id);
+        self.items.records.remove(&account.id);
         self.subscriptions.forget(account.id);
         Ok(())
     }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::{MapResult, MapStorage};
-use crate::{AccountId, Fact, FactStorage, Facts, FileHash, HistoryPage, MessageId};
+use crate::{AccountId, Fact, FactStorage, Facts, FileHash, HistoryPage, IdRange, MessageId};
 
 /// The facts about all messages, ordered by message.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -35,9 +35,10 @@ impl AllFacts {
         self.0.retain(|(of, _)| *of != id);
     }
 
-    /// Returns the messages after `after` that mention the account, newest first.
-    fn mentions(&self, account: AccountId, after: MessageId) -> impl Iterator<Item = MessageId> {
-        let newer = self.0.iter().rev().filter(move |(id, fact)| *id > after && *fact == Fact::Mentioned(account));
+    /// Returns the messages in `range` that mention the account, newest first.
+    fn mentions(&self, account: AccountId, range: IdRange) -> impl Iterator<Item = MessageId> {
+        let newer =
+            self.0.iter().rev().filter(move |(id, fact)| range.contains(*id) && *fact == Fact::Mentioned(account));
         newer.map(|(id, _)| *id)
     }
 
@@ -62,13 +63,17 @@ impl FactStorage for MapStorage {
         Ok(())
     }
 
-    fn mentions(&self, account: AccountId, after: MessageId, limit: usize) -> MapResult<Vec<MessageId>> {
-        Ok(self.facts.mentions(account, after).take(limit).collect())
+    fn mentions(&self, account: AccountId, range: IdRange, limit: usize) -> MapResult<Vec<MessageId>> {
+        Ok(self.facts.mentions(account, range).take(limit).collect())
     }
 
     fn original(&self, reply: MessageId) -> MapResult<Option<MessageId>> {
         let original = |fact: &Fact| if let Fact::Replied(to) = fact { Some(*to) } else { None };
         Ok(self.facts.of(reply).non_reactions().iter().find_map(original))
+    }
+
+    fn original_unless_broadcast(&self, reply: MessageId) -> MapResult<Option<MessageId>> {
+        if self.facts.0.contains(&(reply, Fact::Broadcast)) { Ok(None) } else { self.original(reply) }
     }
 
     fn replies(&self, to: MessageId, page: HistoryPage<MessageId>, limit: usize) -> MapResult<Vec<MessageId>> {

@@ -220,7 +220,7 @@ where
                     let who = self.survey.state.paged_name(*by)?.filter(|_| self.survey.includes(*by));
                     events.extend(who.map(|who| describe_event(*what, who.as_str(), *time, *result)));
                 }
-                Fact::Replied(_) | Fact::Mentioned(_) | Fact::Reacted { .. } => {}
+                Fact::Replied(_) | Fact::Broadcast | Fact::Mentioned(_) | Fact::Reacted { .. } => {}
             }
         }
         let mut exact = exact.map(str::to_owned);

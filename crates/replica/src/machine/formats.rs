@@ -50,6 +50,7 @@ const _: () = assert!(Founding::WITH_FORMAT.0 == Feature::FoundingFormat.format(
 /// Returns the newest feature without which `command` cannot enter the log.
 fn required_feature(command: &Command) -> Option<Feature> {
     Some(match command {
+        Command::Send { context, .. } if context.is_broadcast => Feature::Followers,
         Command::Send { context, .. } if context.file.is_some() => Feature::Files,
         Command::Send { context, .. } if *context != MessageExtras::default() => Feature::MessageFacts,
         Command::Change { change, .. } => feature_of_change(change)?,
@@ -105,6 +106,7 @@ fn feature_of_change(change: &Change) -> Option<Feature> {
         Change::Acceptance(_) => Feature::Welcomes,
         Change::Profile(_) | Change::Admin(_) => Feature::Profiles,
         Change::Pin(_) => Feature::Pins,
+        Change::Follow(_) | Change::Seen(_) => Feature::Followers,
     })
 }
 
@@ -122,6 +124,7 @@ fn wanted_feature(command: &Command) -> Option<Feature> {
             _ => return None,
         },
         Command::Change { change: Change::Paging(_), .. } => Feature::PageResults,
+        Command::Send { to, context, .. } if context.replies_to.is_some() && to.is_room() => Feature::Followers,
         Command::Send { context, .. } if context.mentions.has_alias_of_all() => Feature::AliasesOfAll,
         Command::Create { name, .. } | Command::Operator { name, change: AccountChange::Create(_), .. }
             if name.is_alias_of_all() =>

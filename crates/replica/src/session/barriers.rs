@@ -7,11 +7,11 @@ use super::barrier::{Deliver, Step};
 use super::core::SessionCore;
 use super::handlers::tickets::hash;
 use super::handlers::{
-    accept, accept_key, blocked, calendar, cards, chats, contact, create, create_integration, create_link,
+    accept, accept_key, activity, blocked, calendar, cards, chats, contact, create, create_integration, create_link,
     describe_link, file, find, groups, handle_change, history, incidents, job_heartbeats, levels, list,
     list_integrations, list_links, login, logout, look_back, members, mentions, newcomers, oncall, passwd, people,
-    pins, profile, push, read, redeem, reply, revoke, room_levels, rooms, shifts, status, thread, threads, ticket,
-    traits, who, whois,
+    pins, profile, push, read, redeem, reply, revoke, room_levels, rooms, shifts, skim, status, thread, threads,
+    ticket, top_level, traits, who, whois,
 };
 use super::jobs::JobResult;
 use super::messages::{FileRequest, RetryLater, SessionResponse, unknown};
@@ -63,9 +63,10 @@ impl SessionCore {
             (Request::Members { room, after }, Some(Principal { id, .. })) => {
                 self.start_handler(|ctx| members(ctx, id, room, after));
             }
-            (Request::Chats { after, limit }, Some(principal)) => {
+            (Request::Chats { after, limit, counts_top_level }, Some(principal)) => {
+                let account = principal.id;
                 let query = Query::Chats { principal, after, limit: limit as usize };
-                self.start_handler(|ctx| chats(ctx, query));
+                self.start_handler(|ctx| chats(ctx, account, query, counts_top_level));
             }
             (Request::Read { chat, up_to }, Some(Principal { id, .. })) => {
                 self.start_handler(|ctx| read(ctx, id, chat, up_to));
@@ -78,9 +79,20 @@ impl SessionCore {
                 let query = Query::Thread { account, id, page, limit: limit as usize };
                 self.start_handler(|ctx| thread(ctx, account, query));
             }
-            (Request::Threads(ids), Some(Principal { id, .. })) => self.start_handler(|ctx| threads(ctx, id, ids)),
-            (Request::Reply { id, text }, Some(principal)) => {
-                self.start_handler(|ctx| reply(ctx, principal, key, id, text))
+            (Request::Threads { ids, with_details }, Some(Principal { id, .. })) => {
+                self.start_handler(|ctx| threads(ctx, id, ids, with_details))
+            }
+            (Request::TopLevel { room, page, limit }, Some(Principal { id, .. })) => {
+                self.start_handler(|ctx| top_level(ctx, id, room, page, limit as usize))
+            }
+            (Request::Activity(wanted), Some(Principal { id, .. })) => {
+                self.start_handler(|ctx| activity(ctx, id, wanted))
+            }
+            (Request::Skim { room, up_to }, Some(principal)) => {
+                self.start_handler(|ctx| skim(ctx, principal, room, up_to))
+            }
+            (Request::Reply { id, text, is_broadcast }, Some(principal)) => {
+                self.start_handler(|ctx| reply(ctx, principal, key, id, text, is_broadcast))
             }
             (Request::Find(wanted), Some(principal)) => self.start_handler(|ctx| find(ctx, principal, wanted)),
             (Request::Levels, Some(principal)) => self.start_handler(|ctx| levels(ctx, principal)),
@@ -253,7 +265,8 @@ pub(super) fn expects_page(request: &Request) -> bool {
             | Request::Members { .. }
             | Request::Chats { .. }
             | Request::History { .. }
-            | Request::Threads(_)
+            | Request::Threads { .. }
+            | Request::Activity(_)
             | Request::Levels
             | Request::RoomLevels(_)
             | Request::Blocked

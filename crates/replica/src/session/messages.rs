@@ -301,7 +301,7 @@ pub enum FileRequest {
     /// key.
     May { to: Name, text: Text },
     /// Sends a message with this file, which is already on this replica's disk. It may reply to a message of its chat.
-    Send { file: File, replies_to: Option<MessageId>, to: Name, text: Text },
+    Send { file: File, replies_to: Option<MessageId>, is_broadcast: bool, to: Name, text: Text },
     /// Asks for the file of a message. It is answered once this replica has the file.
     Of(MessageId),
 }
@@ -319,12 +319,12 @@ impl FileRequest {
                 let (to, text) = addressed(args)?;
                 Self::May { to, text }
             }
-            "send" => {
+            "send" | "broadcast" => {
                 let (file, args) = split_field(args)?;
                 let (original, args) = split_field(args)?;
                 let replies_to = if original.is_empty() { None } else { Some(MessageId(original.parse().ok()?)) };
                 let (to, text) = addressed(args)?;
-                Self::Send { file: File::parse(file)?, replies_to, to, text }
+                Self::Send { file: File::parse(file)?, replies_to, is_broadcast: what == "broadcast", to, text }
             }
             "of" => Self::Of(MessageId(args.parse().ok()?)),
             _ => return None,
@@ -347,8 +347,10 @@ impl fmt::Display for FileRequest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::May { to, text } => write!(f, "file|may|{to}|{text}"),
-            Self::Send { file, replies_to: None, to, text } => write!(f, "file|send|{file}||{to}|{text}"),
-            Self::Send { file, replies_to: Some(id), to, text } => write!(f, "file|send|{file}|{id}|{to}|{text}"),
+            Self::Send { file, replies_to: None, to, text, .. } => write!(f, "file|send|{file}||{to}|{text}"),
+            Self::Send { file, replies_to: Some(id), is_broadcast, to, text } => {
+                write!(f, "file|{}|{file}|{id}|{to}|{text}", if *is_broadcast { "broadcast" } else { "send" })
+            }
             Self::Of(id) => write!(f, "file|of|{id}"),
         }
     }

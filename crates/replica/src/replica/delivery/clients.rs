@@ -10,6 +10,7 @@ use super::outage::OutageNotes;
 use super::presence::Online;
 use super::receipts::Receipts;
 use super::registry::Registry;
+use crate::machine::format_of;
 use crate::replica::context::Context;
 use crate::replica::events::Action;
 use crate::replica::fair_use::user::User;
@@ -165,8 +166,11 @@ impl Clients {
                     member.online = self.online.is_online(member.name.as_str(), |id| cx.cluster.is_silent(id));
                 }
             }
+            Answer::Activity(page) if !cx.formats.allows(Feature::Followers) => {
+                page.is_upgrading = !cx.voters_without(format_of(Feature::Followers)).is_empty();
+            }
             // A read mark cannot be newer than the newest entry.
-            Answer::Read { current_mark, up_to } => {
+            Answer::Read { current_mark, up_to, .. } => {
                 *up_to = cx.message_id_at(applied).min(*up_to).max(current_mark.up_to)
             }
             _ => {}

@@ -302,6 +302,7 @@ impl Registry {
                 }
             }
             Effect::NotifyAccount { account, event } => self.push_event(&[account], &event, self.requester(event.at)),
+            Effect::Followed { accounts, event, .. } => self.push_event(&accounts, &event, None),
             Effect::NotifyRoom { event, except } => {
                 let mut members = self.roster.members(&event.chat);
                 let except = BTreeSet::from_iter(except);
@@ -330,7 +331,7 @@ impl Registry {
                     |session: &&SessionId| self.sessions.get(*session).is_some_and(|it| it.read == Some(mark));
                 let requester =
                     self.by_account.get(&mark.account).and_then(|of| of.iter().find(has_requested)).copied();
-                self.push_event(&[mark.account], &event, requester);
+                self.push_event(&[mark.account], &event, requester.or(self.requester(event.at)));
             }
             Effect::NameReused { reader, event } => self.push_event(&[reader], &event, None),
             Effect::AccountActivity { .. }

@@ -28,7 +28,8 @@ pub fn estimate(command: &Command, bytes: usize, readers: u32) -> u32 {
     let more = match command {
         Command::Send { context, .. } => {
             let mentions = if context.mentions.is_empty() { 0 } else { MENTIONS + FEW_ROWS * context.mentions.names() };
-            message_pushes(readers.saturating_sub(1) as usize) + mentions
+            let followers = if context.replies_to.is_some() { MANY_ROWS } else { 0 };
+            message_pushes(readers.saturating_sub(1) as usize) + mentions + followers
         }
         Command::Change { change: change @ Change::Paging(_), .. } => MANY_ROWS.max(FEW_ROWS * change.rows() as usize),
         Command::Change { .. } | Command::Delete { .. } | Command::Ticket { .. } | Command::Redeem(_) => MANY_ROWS,

@@ -5,7 +5,7 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-use chat::{AccountId, Effect, MessageId};
+use chat::{AccountId, Effect, EventKind, MessageId};
 use foldhash::HashMap;
 
 /// Everything that an account does within this time is merged into one period of activity.
@@ -38,6 +38,7 @@ pub fn actor(effect: &Effect) -> Option<AccountId> {
     match effect {
         Effect::Push { from, .. } | Effect::MessagePosted { from, .. } => Some(*from),
         Effect::Read { mark, .. } => Some(mark.account),
+        Effect::NotifyAccount { account, event } if event.what == EventKind::Seen => Some(*account),
         _ => None,
     }
 }

@@ -67,6 +67,11 @@ impl Scheduler {
             Effect::NotifyAccount { account, event } if event.what == EventKind::Profile => {
                 self.alert_account(*account, *account, now)
             }
+            Effect::Followed { room, accounts, .. } => {
+                for account in accounts {
+                    self.alert_account(*account, *room, now);
+                }
+            }
             Effect::MessagePosted { room, message, facts, .. } => {
                 self.alert_room(*room, message.id, facts.contains(&Fact::Mentioned(*room)), now);
                 if let Some(away) = self.away.as_ref().filter(|_| may_be_group(&message.to)) {

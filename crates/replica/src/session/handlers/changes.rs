@@ -74,19 +74,21 @@ async fn refuse_misnamed(ctx: &HandlerContext, command: &Command) -> Result<(), 
     }
 }
 
-/// Handles `reply`: sends a message to the chat of the message `id`.
+/// Handles `reply` and `broadcast`: sends a message to the chat of the message `id`.
 pub async fn reply(
     ctx: HandlerContext,
     principal: Principal,
     key: Option<Key>,
     id: MessageId,
     text: Text,
+    is_broadcast: bool,
 ) -> HandlerResult {
     let to = match ctx.read(Query::Partner { account: principal.id, id, key: key.clone() }).await? {
         Answer::Partner(to) => to,
         other => return Err(refused(&other)),
     };
-    let context = MessageExtras { mentions: Mentions::of(text.as_str()), replies_to: Some(id), file: None };
+    let context =
+        MessageExtras { mentions: Mentions::of(text.as_str()), replies_to: Some(id), is_broadcast, file: None };
     let command = Command::Send { principal, key, to, text, context };
     let outcome = ctx.write(command.clone()).await?;
     outcome.reply(&command).map(|reply| ctx.reply(&reply)).ok_or_else(|| unexpected_answer(&outcome))

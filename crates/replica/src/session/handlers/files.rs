@@ -4,8 +4,8 @@
 //! [`SessionConfig::send_only`]: crate::session::SessionConfig::send_only
 
 use chat::{
-    Answer, Command, ErrCode, File, Key, Mentions, MessageExtras, MessageId, Name, OkLine, Outcome, Principal, Query,
-    Refusal, Text,
+    Answer, Command, ErrCode, File, Key, Mentions, MessageExtras, Name, OkLine, Outcome, Principal, Query, Refusal,
+    Text,
 };
 
 use super::context::{HandlerContext, HandlerResult};
@@ -27,7 +27,7 @@ pub async fn file(ctx: HandlerContext, principal: Principal, asked: FileRequest)
             Ok(ctx.done(OkLine::File { file }))
         }
         FileRequest::May { to, text } => {
-            let command = message(principal, ctx.key.clone(), (to, text), None, None);
+            let command = message(principal, ctx.key.clone(), (to, text), MessageExtras::default());
             match ctx.predict_outcome(command.clone()).await? {
                 None => Ok(ctx.done(OkLine::FileAllowed)),
                 // There was a request with this key. `Send` compares the two, because the file is not known yet.
@@ -39,9 +39,15 @@ pub async fn file(ctx: HandlerContext, principal: Principal, asked: FileRequest)
                 }
             }
         }
-        FileRequest::Send { file, replies_to, to, text } => {
+        FileRequest::Send { file, replies_to, is_broadcast, to, text } => {
             ctx.keep(&file, FileDurability::Quorum).await?;
-            let command = message(principal, ctx.key.clone(), (to, text), replies_to, Some(Box::new(file.clone())));
+            let extras = MessageExtras {
+                replies_to,
+                is_broadcast,
+                file: Some(Box::new(file.clone())),
+                ..MessageExtras::default()
+            };
+            let command = message(principal, ctx.key.clone(), (to, text), extras);
             let outcome = ctx.write(command.clone()).await?;
             if matches!(outcome, Outcome::Sent { .. }) {
                 // Replicas that had it before may have forgotten it, and others may count now.
@@ -52,14 +58,8 @@ pub async fn file(ctx: HandlerContext, principal: Principal, asked: FileRequest)
     }
 }
 
-fn message(
-    principal: Principal,
-    key: Option<Key>,
-    (to, text): (Name, Text),
-    replies_to: Option<MessageId>,
-    file: Option<Box<File>>,
-) -> Command {
-    let context = MessageExtras { mentions: Mentions::of(text.as_str()), replies_to, file };
+fn message(principal: Principal, key: Option<Key>, (to, text): (Name, Text), extras: MessageExtras) -> Command {
+    let context = MessageExtras { mentions: Mentions::of(text.as_str()), ..extras };
     Command::Send { principal, key, to, text, context }
 }
 

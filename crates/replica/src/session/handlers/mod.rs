@@ -7,6 +7,7 @@
 //! Requests that are pipelined, or whose next step depends on other events, have explicit steps instead: `send`, `deliver`,
 //! `delete`, and an `ack` of many messages.
 
+mod activity;
 mod changes;
 mod contacts;
 pub(super) mod context;
@@ -29,7 +30,9 @@ mod shifts;
 mod status;
 mod threads;
 pub(super) mod tickets;
+mod top_level;
 
+pub(super) use activity::{activity, skim};
 pub(super) use changes::{blocked, handle_change, levels, reply, room_levels};
 pub(super) use contacts::contact;
 pub(super) use create::{create, passwd};
@@ -47,3 +50,4 @@ pub(super) use shifts::shifts;
 pub(super) use status::status;
 pub(super) use threads::{thread, threads};
 pub(super) use tickets::{push::push, revoke, ticket};
+pub(super) use top_level::top_level;

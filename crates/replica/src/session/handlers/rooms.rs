@@ -1,12 +1,14 @@
 //! Handlers for `rooms` and `members`, which list rooms and their members, and for `chats` and `read`, which track what is unread.
 
 use chat::{
-    AccountId, Answer, ChatSummary, Done, HistoryPosition, MemberSummary, Name, Outcome, Pattern, Query, ReadMark, Room,
+    AccountId, Answer, ChatSummary, Done, HistoryPosition, MemberSummary, Name, Outcome, Pattern, Query, ReadMark,
+    Reply, Room,
 };
 
 use super::context::{HandlerContext, HandlerOutcome, HandlerResult};
 use super::lines::ListingKind;
 use super::operations::{refused, unexpected_answer, written};
+use super::top_level::recount_unread;
 use crate::session::limits::ROOMS_PER_PAGE;
 use crate::session::messages::{SessionOp, SessionResponse};
 use crate::session::search::{Search, SearchResult};
@@ -53,9 +55,12 @@ pub async fn rooms(
     }
 }
 
-pub async fn chats(ctx: HandlerContext, query: Query) -> HandlerResult {
+pub async fn chats(ctx: HandlerContext, account: AccountId, query: Query, counts_top_level: bool) -> HandlerResult {
     match ctx.read(query).await? {
-        Answer::Chats(chats) => {
+        Answer::Chats(mut chats) => {
+            if counts_top_level {
+                recount_unread(&ctx, account, &mut chats).await?;
+            }
             Ok(HandlerOutcome::Lines(written(chats.iter().map(ChatSummary::line)), ListingKind::Chats))
         }
         other => Err(refused(&other)),
@@ -65,15 +70,19 @@ pub async fn chats(ctx: HandlerContext, query: Query) -> HandlerResult {
 /// Handles `read`: moves the account's read mark in a chat. A mark never moves back, and one that does not move costs no log entry.
 pub async fn read(ctx: HandlerContext, account: AccountId, chat: Name, up_to: HistoryPosition) -> HandlerResult {
     ctx.needs_login();
-    let (current_mark, up_to) = match ctx.read(Query::Read { account, chat: chat.clone(), up_to }).await? {
-        Answer::Read { current_mark, up_to } => (current_mark, up_to),
+    let (current_mark, up_to, sees_up_to) = match ctx.read(Query::Read { account, chat: chat.clone(), up_to }).await? {
+        Answer::Read { current_mark, up_to, sees_up_to } => (current_mark, up_to, sees_up_to),
         other => return Err(refused(&other)),
     };
-    if up_to > current_mark.up_to {
-        match ctx.ask(SessionOp::MarkRead(ReadMark { up_to, ..current_mark })).await? {
-            SessionResponse::Outcome(Outcome::Marked) => {}
-            other => return Err(unexpected_answer(&other)),
-        }
+    if let Some(up_to) = (up_to > current_mark.up_to).then_some(up_to).or(sees_up_to) {
+        store_read_mark(&ctx, ReadMark { up_to, ..current_mark }).await?;
     }
     Ok(ctx.done(Done::Read { chat: chat.as_str(), up_to }))
+}
+
+pub(super) async fn store_read_mark(ctx: &HandlerContext, mark: ReadMark) -> Result<(), Reply<'static>> {
+    match ctx.ask(SessionOp::MarkRead(mark)).await? {
+        SessionResponse::Outcome(Outcome::Marked) => Ok(()),
+        other => Err(unexpected_answer(&other)),
+    }
 }

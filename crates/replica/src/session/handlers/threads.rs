@@ -1,6 +1,7 @@
 //! Handlers for `thread` and `threads`.
 
-use chat::{AccountId, Answer, DataLine, MessageId, OkLine, Query};
+use bytes::BytesMut;
+use chat::{AccountId, Answer, MessageId, OkLine, Query};
 
 use super::context::{HandlerContext, HandlerResult};
 use super::history::print;
@@ -24,26 +25,33 @@ pub async fn thread(ctx: HandlerContext, account: AccountId, query: Query) -> Ha
 }
 
 /// Handles `threads`: prints the number of replies in each thread of the messages `ids`. Each query finishes at least one of them.
-pub async fn threads(ctx: HandlerContext, account: AccountId, ids: Vec<MessageId>) -> HandlerResult {
+pub async fn threads(
+    ctx: HandlerContext,
+    account: AccountId,
+    ids: Vec<MessageId>,
+    with_details: bool,
+) -> HandlerResult {
     ctx.needs_login();
     ctx.holds(size_of_val(&*ids));
     let mut printed = Vec::new();
-    let mut next = SessionOp::Read(Query::ReplyCounts { account, ids });
+    let mut next = SessionOp::Read(Query::ReplyCounts { account, ids, with_details });
     loop {
         let (counts, ids) = match ctx.answer(next).await? {
             Answer::ReplyCounts { counts, rest } => (counts, rest),
             other => return Err(refused(&other)),
         };
-        for (root, replies) in counts {
-            if !printed.contains(&root) {
-                printed.push(root);
-                ctx.print_data(&DataLine::Thread { root, replies });
+        let mut lines = BytesMut::new();
+        for thread in counts {
+            if !printed.contains(&thread.root) {
+                printed.push(thread.root);
+                thread.write(&mut lines);
             }
         }
+        ctx.print_in_pieces(lines.freeze()).await?;
         if ids.is_empty() {
             return Ok(ctx.done(OkLine::Threads { count: printed.len() as u64 }));
         }
         ctx.room().await?;
-        next = SessionOp::ReadLocal(Query::ReplyCounts { account, ids });
+        next = SessionOp::ReadLocal(Query::ReplyCounts { account, ids, with_details });
     }
 }

@@ -28,7 +28,7 @@ fn world() -> World {
 
 fn sending() -> String {
     let text = Text::new("a text | with a pipe").expect("a good text");
-    FileRequest::Send { file: file(), replies_to: None, to: name("bob"), text }.to_string()
+    FileRequest::Send { is_broadcast: false, file: file(), replies_to: None, to: name("bob"), text }.to_string()
 }
 
 #[test]
@@ -49,6 +49,7 @@ fn a_repeated_upload_with_a_known_key_is_accepted() {
     let may = format!("@k|{}", FileRequest::May { to: name("eve"), text: Text::new("x").expect("a good text") });
     assert_eq!(world.say(1, &may), "@k|ok|file\n");
     let file = FileRequest::Send {
+        is_broadcast: false,
         file: file(),
         replies_to: None,
         to: name("eve"),

@@ -104,7 +104,8 @@ async fn take(
         listener.files.finish(part).await.map_err(refused_by_disk)?
     };
     let key = own_key.clone().unwrap_or_else(random_key);
-    let send = format!("@{key}|{}", FileRequest::Send { file: File { hash, bytes, kind, name }, replies_to, to, text });
+    let file = File { hash, bytes, kind, name };
+    let send = format!("@{key}|{}", FileRequest::Send { file, replies_to, is_broadcast: query.is_broadcast, to, text });
     for tries in 1.. {
         let sending = posting.store(&mut session, &send, own_key.is_none());
         let Ok(last) = timeout(KEPT_WITHIN, sending).await else { return Err(posting.late().into()) };

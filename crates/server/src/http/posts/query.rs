@@ -31,6 +31,8 @@ pub struct PostParameters<'q> {
     /// The deduplication key of an incident.
     pub dedup: Option<Cow<'q, str>>,
     reply: Option<Cow<'q, str>>,
+    /// Whether the reply is also shown in the room, as with `broadcast`.
+    pub is_broadcast: bool,
     /// The severity of an incident whose body has none.
     pub severity: Option<Severity>,
     name: Option<Cow<'q, str>>,
@@ -49,6 +51,7 @@ impl<'q> PostParameters<'q> {
                 "file" => found.file = Some(value),
                 "text" => found.text = Some(value),
                 "reply" => found.reply = Some(value),
+                "broadcast" => found.is_broadcast = true,
                 "dedup" => found.dedup = Some(value),
                 "severity" => found.severity = Severity::new(&value),
                 "as" => found.name = Some(value),

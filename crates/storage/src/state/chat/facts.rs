@@ -4,8 +4,8 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use chat::{
-    AccountId, Fact, FactStorage, Facts, Feature, File, FileHash, FileName, HistoryPage, IncidentEvent, Message,
-    MessageId, Millis, PageResult, Reaction, StorageBase as _,
+    AccountId, Fact, FactStorage, Facts, Feature, File, FileHash, FileName, HistoryPage, IdRange, IncidentEvent,
+    Message, MessageId, Millis, PageResult, Reaction, StorageBase as _,
 };
 use rusqlite::params;
 
@@ -33,11 +33,14 @@ const INCIDENT: u64 = 6;
 
 /// The `notes.kind` of a pin, whose `account` is the room. The index `pins` hard-codes this value.
 const PINNED: u64 = 7;
+/// The `notes.kind` of a reply that was broadcast.
+const BROADCAST: u64 = 8;
 
 /// Returns the columns `kind`, `account`, `number` and `word` of a fact's row.
 pub(super) fn row(fact: &Fact) -> ([u64; 3], Cow<'_, str>) {
     match fact {
         Fact::Replied(to) => ([REPLIED, 0, to.0], "".into()),
+        Fact::Broadcast => ([BROADCAST, 0, 0], "".into()),
         Fact::Mentioned(account) => ([MENTIONED, account.0, 0], "".into()),
         // The word begins with the file's hash.
         Fact::File(file) => ([FILE, 0, file.bytes], file.to_string().into()),
@@ -56,6 +59,7 @@ pub(super) fn row(fact: &Fact) -> ([u64; 3], Cow<'_, str>) {
 pub(super) fn fact([_, kind, account, number]: [u64; 4], [word]: [&str; 1]) -> Option<Fact> {
     match kind {
         REPLIED => Some(Fact::Replied(MessageId(number))),
+        BROADCAST => Some(Fact::Broadcast),
         MENTIONED => Some(Fact::Mentioned(AccountId(account))),
         FILE => File::parse(word).map(Fact::File),
         EDITED => Some(Fact::Edited(Millis(number))),
@@ -116,13 +120,12 @@ impl FactStorage for StateStore {
         db::execute(&self.conn, sql, params![Num(id.0), Num(kind), Num(account), word])
     }
 
-    fn mentions(&self, account: AccountId, after: MessageId, limit: usize) -> Result<Vec<MessageId>, StorageError> {
+    fn mentions(&self, account: AccountId, range: IdRange, limit: usize) -> Result<Vec<MessageId>, StorageError> {
         if !self.has_feature(Feature::MessageFacts) {
             return Ok(Vec::new());
         }
-        let which =
-            "INDEXED BY mentions WHERE kind = 2 AND account = ?1 AND message > ?2 ORDER BY message DESC LIMIT ?3";
-        let within = [account.0, after.0, limit as u64].map(Num::bound);
+        let which = "INDEXED BY mentions WHERE kind = 2 AND account = ?1 AND message BETWEEN ?2 AND ?3 ORDER BY message DESC LIMIT ?4";
+        let within = [account.0, range.from.0, range.to.0, limit as u64].map(Num::bound);
         NOTES.all(&self.conn, which, within, |[message, ..], _| MessageId(message))
     }
 
@@ -132,6 +135,17 @@ impl FactStorage for StateStore {
         }
         let which = "WHERE message = ?1 AND kind = 1";
         Ok(NOTES.all(&self.conn, which, [Num::bound(reply.0)], |[.., original], _| MessageId(original))?.pop())
+    }
+
+    fn original_unless_broadcast(&self, reply: MessageId) -> Result<Option<MessageId>, StorageError> {
+        if !self.has_feature(Feature::MessageFacts) {
+            return Ok(None);
+        }
+        let which = "WHERE message = ?1 AND kind IN (1, 8)";
+        Ok(match NOTES.all(&self.conn, which, [Num::bound(reply.0)], fact)?[..] {
+            [Some(Fact::Replied(original))] => Some(original),
+            _ => None,
+        })
     }
 
     fn replies(

@@ -13,6 +13,7 @@
 
 mod accounts;
 mod activity;
+mod activity_items;
 mod alerts;
 mod choices;
 mod contacts;
@@ -33,6 +34,7 @@ mod profiles;
 mod retention;
 mod rooms;
 mod subscriptions;
+mod threads;
 mod tickets;
 
 use chat::{Storage, StorageBase};

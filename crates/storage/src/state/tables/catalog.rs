@@ -242,6 +242,16 @@ tables! {
     PAGING_CONDITIONS<4, 4> = table("paging_conditions", "room", &[Purged("room")])
         .since(Feature::PagerNotices)
         .columns("room, failed_at, overflow, omitted, failure, monitors, lines, mentions");
+    THREADS<3, 2> = table("threads", "room, root", &[Purged("room")])
+        .since(Feature::Followers)
+        .columns("room, root, replies, followers, unfollowers");
+    /// These rows outlast their messages, because one `erase` could otherwise have to delete half a million.
+    ACTIVITY_ITEMS<5, 0> = table("activity_items", "account, message", &[Purged("account")])
+        .since(Feature::Followers)
+        .columns("account, message, recipient, cause, seen");
+    SEEN_MARKS<3, 0> = table("seen_marks", "room, account", &[Purged("room")])
+        .since(Feature::Followers)
+        .columns("room, account, up_to");
     CONVERSATIONS<0, 0> = table("conversations", "account, name_id, first", &[Purged("account")])
         .compared_as(Comparison::Conversations);
     META<0, 0> = table("meta", "one", &[ByRules])

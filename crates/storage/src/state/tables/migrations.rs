@@ -226,4 +226,16 @@ const MIGRATIONS: &[(Feature, &str)] = &[
             PRIMARY KEY (room, digest)) STRICT, WITHOUT ROWID;
         CREATE INDEX expiring_pages ON page_records (room, expires);",
     ),
+    (
+        Feature::Followers,
+        "CREATE TABLE threads (
+            room INTEGER NOT NULL, root INTEGER NOT NULL, replies INTEGER NOT NULL, followers TEXT NOT NULL, unfollowers TEXT NOT NULL,
+            crc INTEGER NOT NULL, PRIMARY KEY (room, root)) STRICT, WITHOUT ROWID;
+        CREATE TABLE activity_items (
+            account INTEGER NOT NULL, message INTEGER NOT NULL, recipient INTEGER NOT NULL, cause INTEGER NOT NULL, seen INTEGER NOT NULL,
+            crc INTEGER NOT NULL, PRIMARY KEY (account, message)) STRICT, WITHOUT ROWID;
+        CREATE TABLE seen_marks (
+            room INTEGER NOT NULL, account INTEGER NOT NULL, up_to INTEGER NOT NULL, crc INTEGER NOT NULL,
+            PRIMARY KEY (room, account)) STRICT, WITHOUT ROWID;",
+    ),
 ];

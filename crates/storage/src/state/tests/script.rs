@@ -114,7 +114,8 @@ impl Script {
                 let replies_to = (self.rng.u8(..9) == 0).then_some(newest);
                 let mentioning = if self.rng.u8(..5) == 0 { "@user1 @all" } else { "" };
                 let file = newest.0.is_multiple_of(5).then(|| Box::new(file(newest.0)));
-                let context = MessageExtras { mentions: Mentions::of(mentioning), replies_to, file };
+                let is_broadcast = replies_to.is_some() && newest.0.is_multiple_of(3);
+                let context = MessageExtras { is_broadcast, mentions: Mentions::of(mentioning), replies_to, file };
                 Command::Send { principal, key, to, text, context }
             }
             72..80 => Command::Change { principal, key, change: self.change(model, newest) },

@@ -1,0 +1,94 @@
+//! Handlers for `activity` and `skim`.
+
+use bytes::BytesMut;
+use chat::limits::ACTIVITY_ITEMS_MAX;
+use chat::{
+    AccountId, ActivityPage, ActivityQuery, ActivityRequest, Answer, Change, HistoryPosition, IdRange, MessageId, Name,
+    OkLine, Principal, Query, ReadMark, Reply, SeenChange,
+};
+
+use super::changes::handle_change;
+use super::context::{HandlerContext, HandlerResult};
+use super::operations::refused;
+use super::rooms::store_read_mark;
+use crate::session::messages::SessionOp;
+
+/// A search for items that can take several queries.
+struct ItemSearch {
+    query: ActivityQuery,
+    examined: usize,
+    /// The id before which there may be further items.
+    next: Option<MessageId>,
+    is_upgrading: bool,
+}
+
+impl ItemSearch {
+    fn new(account: AccountId, room: Option<AccountId>, wanted: ActivityRequest) -> Self {
+        Self { query: ActivityQuery { account, room, wanted }, examined: 0, next: None, is_upgrading: false }
+    }
+
+    /// Runs the next query with `read`, and returns the lines of its items.
+    async fn step(&mut self, ctx: &HandlerContext, read: fn(Query) -> SessionOp) -> Result<BytesMut, Reply<'static>> {
+        let ActivityPage { items, examined, next, is_upgrading } =
+            match ctx.answer(read(Query::Activity(self.query))).await? {
+                Answer::Activity(page) => page,
+                other => return Err(refused(&other)),
+            };
+        self.examined += examined;
+        self.next = next;
+        self.is_upgrading = is_upgrading;
+        self.query.wanted.limit -= items.len();
+        self.query.wanted.range.to = MessageId(next.map_or(0, |next| next.0 - 1));
+        let mut lines = BytesMut::new();
+        for item in items {
+            item.write(&mut lines);
+        }
+        Ok(lines)
+    }
+
+    fn is_over(&self) -> bool {
+        self.next.is_none() || self.query.wanted.limit == 0 || self.examined >= ACTIVITY_ITEMS_MAX as usize
+    }
+}
+
+/// Handles `activity`.
+pub async fn activity(ctx: HandlerContext, account: AccountId, wanted: ActivityRequest) -> HandlerResult {
+    ctx.needs_login();
+    let mut search = ItemSearch::new(account, None, wanted);
+    ctx.print_in_pieces(search.step(&ctx, SessionOp::Read).await?.freeze()).await?;
+    while !search.is_over() {
+        ctx.room().await?;
+        ctx.print_in_pieces(search.step(&ctx, SessionOp::ReadLocal).await?.freeze()).await?;
+    }
+    let ItemSearch { query, next, is_upgrading, .. } = search;
+    Ok(ctx.done(OkLine::Activity { count: (wanted.limit - query.wanted.limit) as u64, next, is_upgrading }))
+}
+
+/// Handles `skim`. Unless it passes a new item, it is a `read`, which shares its log entry with others, and needs no new format.
+pub async fn skim(ctx: HandlerContext, principal: Principal, room: Name, up_to: MessageId) -> HandlerResult {
+    ctx.needs_login();
+    let query = Query::Read { account: principal.id, chat: room.clone(), up_to: HistoryPosition::Id(up_to) };
+    let (current_mark, up_to) = match ctx.read(query).await? {
+        Answer::Read { current_mark, up_to, .. } => (current_mark, up_to),
+        other => return Err(refused(&other)),
+    };
+    if up_to > current_mark.up_to {
+        let mark = ReadMark { up_to, ..current_mark };
+        if may_pass_new_item(&ctx, mark).await? {
+            return handle_change(ctx, principal, None, Change::Seen(SeenChange::Skim(room, up_to))).await;
+        }
+        store_read_mark(&ctx, mark).await?;
+    }
+    Ok(ctx.done(OkLine::Skim { room: room.as_str(), up_to }))
+}
+
+async fn may_pass_new_item(ctx: &HandlerContext, mark: ReadMark) -> Result<bool, Reply<'static>> {
+    let wanted = ActivityRequest { range: IdRange::new(MessageId(0), mark.up_to), limit: 1, only_new: true };
+    let mut search = ItemSearch::new(mark.account, Some(mark.chat), wanted);
+    while search.step(ctx, SessionOp::ReadLocal).await?.is_empty() {
+        if search.is_over() {
+            return Ok(search.next.is_some());
+        }
+    }
+    Ok(true)
+}

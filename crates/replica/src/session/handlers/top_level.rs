@@ -1,0 +1,89 @@
+//! Handlers for `toplevel`, and for the form of `chats` that counts only top-level messages as unread.
+
+use chat::limits::UNREAD_MAX;
+use chat::{AccountId, Answer, ChatSummary, HistoryPage, MessageId, Name, OkLine, Query, Reply};
+
+use super::context::{HandlerContext, HandlerResult};
+use super::history::print;
+use super::operations::refused;
+use crate::session::messages::SessionOp;
+
+/// The most queries of one `toplevel`, each of which examines 500 messages.
+const QUERIES_MAX: usize = 50;
+/// The most queries of one `chats` for all of its rooms.
+const COUNTING_QUERIES_MAX: usize = 200;
+
+/// Handles `toplevel`: prints a page of a room like one of `history`.
+pub async fn top_level(
+    ctx: HandlerContext,
+    account: AccountId,
+    room: Name,
+    mut page: HistoryPage,
+    limit: usize,
+) -> HandlerResult {
+    ctx.needs_login();
+    let mut found = Vec::new();
+    let mut queries = 0;
+    let (mailbox, next) = loop {
+        let read = if queries == 0 { SessionOp::Read } else { SessionOp::ReadLocal };
+        let query =
+            Query::TopLevel { account, room: room.clone(), page, limit: limit - found.len(), only_unread: false };
+        let (mailbox, ids, next) = match ctx.answer(read(query)).await? {
+            Answer::TopLevel { room, ids, next } => (room, ids, next),
+            other => return Err(refused(&other)),
+        };
+        found.extend(ids);
+        ctx.holds(size_of_val(&*found));
+        queries += 1;
+        page = match (page, next.filter(|_| found.len() < limit && queries < QUERIES_MAX)) {
+            (_, None) => break (Some(mailbox), next),
+            (HistoryPage::Before(_), Some(next)) => HistoryPage::Before(next),
+            (HistoryPage::After(_), Some(next)) => HistoryPage::After(next),
+        };
+    };
+    let mut count = 0;
+    if !found.is_empty() {
+        found.sort_unstable();
+        let rest = Query::HistoryRest { account, mailbox, ids: found, noted: 0, bytes_max: ctx.room().await? };
+        count = print(&ctx, account, SessionOp::ReadLocal(rest)).await?;
+    }
+    Ok(ctx.done(OkLine::TopLevel { count, next }))
+}
+
+/// Counts the unread messages of the rooms again, without the replies that stay in their threads. A room for which the queries do not
+/// suffice keeps its count, so that it never looks read when it is not.
+pub(super) async fn recount_unread(
+    ctx: &HandlerContext,
+    account: AccountId,
+    chats: &mut [ChatSummary],
+) -> Result<(), Reply<'static>> {
+    ctx.needs_login();
+    ctx.holds(
+        chats.iter().map(|chat| size_of_val(chat) + chat.topic.as_ref().map_or(0, |topic| topic.as_str().len())).sum(),
+    );
+    let mut queries_left = COUNTING_QUERIES_MAX;
+    for chat in chats.iter_mut().filter(|chat| chat.name.is_room() && chat.unread > 0) {
+        let mut before = MessageId(chat.newest.map_or(0, |(id, _)| id.0 + 1));
+        let mut unread = 0;
+        for _ in 0..queries_left.min(QUERIES_MAX) {
+            queries_left -= 1;
+            let limit = (UNREAD_MAX - unread) as usize;
+            let query = Query::TopLevel {
+                account,
+                room: chat.name.clone(),
+                page: HistoryPage::Before(before),
+                limit,
+                only_unread: true,
+            };
+            // The account may have left the room meanwhile.
+            let Answer::TopLevel { ids, next, .. } = ctx.answer(SessionOp::ReadLocal(query)).await? else { break };
+            unread += ids.len() as u64;
+            let Some(next) = next.filter(|_| unread < UNREAD_MAX) else {
+                chat.unread = unread;
+                break;
+            };
+            before = next;
+        }
+    }
+    Ok(())
+}
