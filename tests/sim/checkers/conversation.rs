@@ -249,7 +249,7 @@ impl Conversation {
     /// Records a line that the terminal has typed.
     pub fn on_request(&mut self, asked: TypedRequest, deliveries: &mut DeliveryTracker) {
         match asked.words()[..] {
-            ["send" | "reply", _, text] => deliveries.record_send(text),
+            ["send" | "reply" | "broadcast", _, text] => deliveries.record_send(text),
             ["trigger", _, rest] => self.alerts.extend(rest.rsplit('|').next().map(str::to_owned)),
             ["heartbeat", _, rest] => {
                 let failure = rest.split_once("|fail|");
@@ -307,6 +307,8 @@ impl Conversation {
                 }
             }
             "help" | "replica" | "door" | "detail" | "heartbeat" | "finding" => {}
+            "activity" => self.data.push(line.to_owned()),
+            "activity_message" | "activity_root" | "thread_details" => {}
             "event" => self.on_event(line, model),
             "past" | "chat" | "incident" | "user" | "room" | "member" | "person" | "profile" | "reset" | "link"
             | "unmatched" | "rotation" | "override" | "oncall" | "maintenance" | "hours" | "hold" | "turns"
@@ -470,10 +472,10 @@ impl Conversation {
             ("ok", "sent" | "queued", ["send", to, text]) => {
                 return Some(self.on_sent(to, text, &rest, model, deliveries));
             }
-            ("ok", "sent" | "queued", ["reply", _, text]) => {
+            ("ok", "sent" | "queued", ["reply" | "broadcast", _, text]) => {
                 return Some(self.on_sent(rest[0], text, &rest, model, deliveries));
             }
-            ("err" | "retry", code, ["send" | "reply", _, text]) => {
+            ("err" | "retry", code, ["send" | "reply" | "broadcast", _, text]) => {
                 let sent = deliveries.sent.get_mut(*text).expect("it was typed");
                 // With a key, the outcome of an earlier attempt may stay unknown forever.
                 sent.open = code == "UNKNOWN" || asked.key().is_some();

@@ -1,4 +1,6 @@
 //! Checks that a list was true at some moment between its request and its reply.
+//!
+//! Holds: A mention or a reply in a followed thread stays new until the person has seen it or marked it as read.
 
 use std::ops::RangeInclusive;
 
@@ -21,6 +23,10 @@ pub fn check_listing(
 ) {
     let fields: Vec<&str> = request.split('|').collect();
     let me = asker.account;
+    if let ("activity||1000", Ok(lines)) = (request, actual) {
+        let fault = model.find_activity_fault(me, lines, during.clone());
+        ensure!(Listings, fault.is_none(), "the activity of {me} is {lines:?}, but {fault:?}");
+    }
     let mut versions = Vec::new();
     let mut final_lines = Vec::new();
     for index in during.rev() {

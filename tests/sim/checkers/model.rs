@@ -4,6 +4,7 @@
 //! must return. Each request of a client carries its number (`m17` as a text, `a17` as an ack's key, `e17` as an erase's key,
 //! `$sim$17` as a password's hash), which links each effect to its request.
 
+mod activity;
 mod admins;
 mod alerts;
 mod answers;
@@ -221,6 +222,7 @@ pub struct Model {
     /// The message to which each reply refers.
     pub originals: BTreeMap<u64, u64>,
     edits: Edits,
+    following: activity::Following,
     /// How far an account has read its conversation with a name, since which id. Keyed by the first account with that name.
     reads: BTreeMap<(u64, u64), Vec<(u64, u64)>>,
     /// The number of messages that the retention has deleted.
@@ -460,6 +462,13 @@ impl Model {
             Some(("5", send)) => self.send((index, id), stamp, send, effect),
             Some(("26", reply)) => self.reply((index, id), stamp, reply, effect),
             Some((op @ ("23" | "24" | "25"), args)) => self.edit_or_react(id, op, args),
+            Some(("65", reply)) => {
+                self.following.broadcasts.insert(index);
+                self.reply((index, id), stamp, reply, effect)
+            }
+            Some((op @ ("59" | "60"), message)) => self.set_following(index, id, message, op == "59")?,
+            Some(("62", ids)) => self.mark_seen(index, id, ids),
+            Some(("63", args)) => self.skim(index, id, args)?,
             Some(("32", message)) => self.unsend(index, id, message),
             Some(("21", room)) => self.rooms.end(index, self.owned_room(id, room)?),
             Some(("28", args)) => self.set_level(id, args)?,

@@ -17,6 +17,7 @@ impl Model {
     /// Advances an account's read mark in a chat. The mark never moves back.
     pub(super) fn record_read(&mut self, index: u64, account: u64, chat: u64, up_to: u64) {
         if self.rooms.is_room(chat) {
+            self.following.reads.push([index, account, chat, up_to]);
             self.rooms.record_read(index, account, chat, up_to);
             return;
         }

@@ -108,6 +108,7 @@ impl Model {
         let outcome = self.send(at, stamp, &format!("{to}|{text}"), effect);
         if let Expected::Sent { .. } = outcome {
             self.originals.insert(at.0, id);
+            self.notify_followers(at.0, at.1);
         }
         outcome
     }

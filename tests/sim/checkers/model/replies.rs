@@ -36,6 +36,7 @@ impl Model {
             ["thread", id] => self.list_thread(me, [id, "", "20"], at),
             ["thread", id, position, limit] => self.list_thread(me, [id, position, limit], at),
             ["threads", ids] => Ok(self.count_replies(me, ids, at)),
+            ["toplevel", room] => self.list_top_level(me, room, at),
             ["groups"] => Ok(self.list_groups(me, now)),
             ["traits", ref names @ ..] => Ok(self.list_traits(me, names, at)),
             ["admin", "newcomers"] => self.list_newcomers(me, "", at),

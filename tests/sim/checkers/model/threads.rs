@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::{Index, Model, OrRefused, number};
 
 impl Model {
-    fn sees(&self, me: u64, id: u64, at: Index) -> bool {
+    pub(super) fn sees(&self, me: u64, id: u64, at: Index) -> bool {
         let now = self.id_at(at);
         match self.rooms.message(id) {
             Some(message) => {
@@ -23,12 +23,16 @@ impl Model {
         })
     }
 
+    pub(super) fn root_of(&self, id: u64, at: Index) -> u64 {
+        std::iter::successors(Some(id), |id| self.original(*id, at)).last().unwrap_or(id)
+    }
+
     /// Returns the root and the replies of the thread that contains a message.
-    fn thread(&self, me: u64, id: u64, at: Index) -> OrRefused<Vec<u64>> {
+    pub(super) fn thread(&self, me: u64, id: u64, at: Index) -> OrRefused<Vec<u64>> {
         if !self.sees(me, id, at) && !self.originals.iter().any(|(reply, to)| *to == id && self.sees(me, *reply, at)) {
             return Err("NO_SUCH_MESSAGE");
         }
-        let mut thread = Vec::from_iter(std::iter::successors(Some(id), |id| self.original(*id, at)).last());
+        let mut thread = vec![self.root_of(id, at)];
         for (reply, original) in &self.originals {
             if thread.contains(original) && self.original(*reply, at).is_some() {
                 thread.push(*reply);
