@@ -7,6 +7,7 @@ use super::oncall::{DEAF, create_rooms};
 const THREADS: usize = 20;
 /// The most replies that a read walks.
 const REPLIES: usize = 1_000;
+const FOLLOWERS: usize = 100;
 const GROUPS: usize = 900;
 
 /// Reads and counts the longest threads.
@@ -21,6 +22,40 @@ pub fn deaf_threads(context: &mut AttackContext) -> anyhow::Result<()> {
     let page = pipelined(&page);
     Swarm { at: context.at.clients.clone(), connections: DEAF, reads: false }
         .attack(context, |_, round| Next::Send(if round == 0 { once("login|reader") } else { page.clone() }))
+}
+
+/// Replies in a thread with many followers.
+pub fn followers(context: &mut AttackContext) -> anyhow::Result<()> {
+    create_rooms(context, 1)?;
+    let root = Vec::from_iter(context.prepare(["login|eve", "send|#r0|root"])?[1..].iter().filter_map(id_of)).concat();
+    context.prepare(
+        (0..FOLLOWERS).flat_map(|n| [format!("create|follower{n}"), "join|#r0".to_owned(), format!("follow|{root}")]),
+    )?;
+    let requests = [format!("reply|{root}|x"), format!("broadcast|{root}|x\nunfollow|{root}\nfollow|{root}")];
+    flood_logged_in(context, 60, "login|eve", &requests.map(|request| pipelined(&request)))
+}
+
+/// Lists, skims and dismisses the items of an account that has more than one request examines.
+pub fn activity(context: &mut AttackContext) -> anyhow::Result<()> {
+    create_rooms(context, 1)?;
+    context.prepare(["create|reader", "join|#r0"])?;
+    let mention = format!("send|#r0|@reader @all {}", "x".repeat(500));
+    let sent = context.prepare(["login|eve"].into_iter().chain([mention.as_str(); 2 * REPLIES]))?;
+    let ids = Vec::from_iter(sent.iter().rev().take(100).filter_map(id_of)).join(",");
+    let requests = ["activity||1000", "activity||1000|new", &format!("seen|{ids}\nskim|#r0|{}", i64::MAX)];
+    flood_logged_in(context, 60, "login|reader", &requests.map(pipelined))
+}
+
+/// Opens and counts a room that ends with 20,000 unread replies.
+pub fn top_level(context: &mut AttackContext) -> anyhow::Result<()> {
+    let [_, counts] = create_threads(context)?;
+    context.prepare(["login|reader", "send|#r0|unread"])?;
+    flood_logged_in(
+        context,
+        60,
+        "login|eve",
+        &["toplevel|#r0||1000", "chats|toplevel", &format!("{counts}|details")].map(pipelined),
+    )
 }
 
 /// Lists the chats of an account with many private rooms, whose names can be split into account names in the most ways.
