@@ -8,12 +8,14 @@
 //! - No login becomes a message, and nothing that was typed while a password is being checked: see [`password_check`].
 
 mod acknowledgements;
+mod activity;
 mod files;
 mod incident_lines;
 mod integrations;
 mod look_back;
 mod message_actions;
 mod oncall;
+mod originals;
 mod page_target;
 mod password_check;
 mod people;
@@ -129,6 +131,10 @@ enum PendingRequest {
     Profile(ProfileRequest),
     /// A request that lists or changes pins.
     Pin(PinRequest),
+    /// A list of mentions and replies.
+    Activity(activity::ActivityPurpose),
+    /// The message with this id, to which a reply refers.
+    Original(chat::MessageId, originals::AfterOriginal),
     /// Any other request. The reply is printed.
     Other,
 }
@@ -533,7 +539,9 @@ impl Console {
             let what = match requests::parse(&request, true).request {
                 _ if find_password_command(&request).is_some() => PendingRequest::Password,
                 _ if request_name(&request) == Some("pins") => PendingRequest::Pin(PinRequest::List),
-                Ok(Request::History { .. } | Request::Thread { .. }) => PendingRequest::Messages,
+                Ok(Request::History { .. } | Request::Thread { .. } | Request::TopLevel { .. }) => {
+                    PendingRequest::Messages
+                }
                 Ok(Request::Find(_)) => {
                     let fields_before = if request.starts_with('@') { 2 } else { 1 };
                     let query = request.splitn(fields_before + 1, '|').last().unwrap_or_default();

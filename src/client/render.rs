@@ -276,6 +276,8 @@ fn outcome(last: &FinalLine) -> String {
             OkLine::Pins { room, count, .. } => {
                 format!("{} in {room}; /unpin ID removes a pin", counted(count, "pinned message"))
             }
+            OkLine::Follow { id } => format!("you follow the thread of message {id}"),
+            OkLine::Unfollow { id } => format!("you do not follow the thread of message {id}"),
             OkLine::Blocked { count } => format!("blocked: {count}"),
             OkLine::Block { name } => format!("blocked: {name}"),
             OkLine::Unblock { name } => format!("unblocked: {name}"),

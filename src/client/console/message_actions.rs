@@ -23,6 +23,8 @@ pub(super) struct ShownMessages {
     messages: VecDeque<(String, Message)>,
     /// Details about messages, such as what they reply to, that arrived before the messages themselves, by message id.
     pub ahead: BTreeMap<MessageId, EarlyFacts>,
+    /// The quotes of older messages to which replies refer.
+    quotes: VecDeque<(MessageId, String)>,
 }
 
 #[derive(Debug, Default)]
@@ -33,6 +35,8 @@ pub(super) struct EarlyFacts {
     file: Option<String>,
     /// Whether the message mentions this account.
     is_mention: bool,
+    /// Whether the message is a reply in a thread that this account follows.
+    is_followed: bool,
     /// The reactions, each with the text that shows it and who reacted.
     reactions: BTreeMap<String, String>,
     /// Who has pinned the message, if it is pinned.
@@ -46,6 +50,28 @@ impl ShownMessages {
 
     pub(super) fn is_mention(&self, id: MessageId) -> bool {
         self.ahead.get(&id).is_some_and(|ahead| ahead.is_mention)
+    }
+
+    pub(super) fn is_followed(&self, id: MessageId) -> bool {
+        self.ahead.get(&id).is_some_and(|ahead| ahead.is_followed)
+    }
+
+    fn quote_of(&self, id: MessageId) -> Option<String> {
+        self.find(id)
+            .map(quote)
+            .or_else(|| self.quotes.iter().rfind(|(of, _)| *of == id).map(|(_, quote)| quote.clone()))
+    }
+
+    /// Returns the message to which `reply` refers, if that cannot be quoted yet.
+    pub(super) fn unknown_original(&self, reply: MessageId) -> Option<MessageId> {
+        self.ahead.get(&reply)?.replies_to.filter(|original| self.quote_of(*original).is_none())
+    }
+
+    pub(super) fn remember_quote(&mut self, id: MessageId, quote: String) {
+        self.quotes.push_back((id, quote));
+        if self.quotes.len() > RECENT_MAX {
+            self.quotes.pop_front();
+        }
     }
 
     /// Records who has pinned a message that is about to arrive, or that it is not pinned.
@@ -117,6 +143,7 @@ impl Console {
     pub(super) fn forget_messages(&mut self, ids: &str) {
         let ids: Vec<MessageId> = ids.split(',').filter_map(|id| id.parse().ok().map(MessageId)).collect();
         self.recent.messages.retain(|(_, message)| !ids.contains(&message.id));
+        self.recent.quotes.retain(|(id, _)| !ids.contains(id));
     }
 
     /// Carries out `/edit`, `/unsend`, `/react`, `/unreact` or `/reply`. Unless a `^N` argument picks a message, it
@@ -181,7 +208,13 @@ impl Console {
         is_opening
             || matches!(
                 self.pending_requests.front(),
-                Some((PendingRequest::Messages | PendingRequest::Search(_) | PendingRequest::Pin(PinRequest::List), _))
+                Some((
+                    PendingRequest::Messages
+                        | PendingRequest::Original(..)
+                        | PendingRequest::Search(_)
+                        | PendingRequest::Pin(PinRequest::List),
+                    _
+                ))
             )
     }
 
@@ -196,6 +229,8 @@ impl Console {
                 EventDetail::Replied { to } => ahead.replies_to = Some(to),
                 EventDetail::File { bytes, name, .. } => ahead.file = Some(format!("{name}, {}", size(bytes))),
                 EventDetail::Mentioned => ahead.is_mention = true,
+                EventDetail::Followed => ahead.is_followed = true,
+                EventDetail::Edited { text: Some(_) } => self.recent.quotes.retain(|(of, _)| *of != id),
                 EventDetail::Unreacted { reaction, count: 0 } => drop(ahead.reactions.remove(reaction)),
                 EventDetail::Reacted { reaction, count } | EventDetail::Unreacted { reaction, count } => {
                     let is_back = matches!(detail, EventDetail::Unreacted { .. });
@@ -229,7 +264,7 @@ impl Console {
     pub(super) fn show_with(&mut self, message: MessageId, show: impl FnOnce(&mut Self)) {
         let EarlyFacts { replies_to, file, reactions, pinned_by, .. } =
             self.recent.ahead.remove(&message).unwrap_or_default();
-        if let Some(original) = replies_to.and_then(|to| self.recent.find(to)).map(quote) {
+        if let Some(original) = replies_to.and_then(|to| self.recent.quote_of(to)) {
             self.print_notice(&format!("in reply to {original}"));
         }
         show(self);

@@ -226,7 +226,9 @@ impl Console {
                     "there is no account {name}; /list shows all accounts, and /join #{name} joins a room"
                 ));
             }
-            (PendingRequest::HistoryPage(chat), _) => self.request_titles(chat, reply, now),
+            (PendingRequest::HistoryPage(chat), _) => self.request_originals(chat, reply, now),
+            (PendingRequest::Original(id, then), _) => self.on_original(id, then, reply, now),
+            (PendingRequest::Activity(purpose), _) => self.on_activity_reply(&purpose, reply, now),
             (PendingRequest::Titles(chat, history), _) => self.on_history_page(&chat, &history, &titles(reply), now),
             (PendingRequest::Members(room), Some(Done::Members { all, .. })) if self.to.as_ref() == Some(&room) => {
                 self.print_notice(&member_summary(&reply.data, all));

@@ -124,6 +124,9 @@ impl Console {
         {
             let more = unread - shown;
             self.print_notice(&format!("{more} more unread: /history {chat} {} {}", oldest.id, more.min(MISSED_MAX)));
+            if is_room(chat) && messages.len() as u64 == OPENED_MAX {
+                self.list_skipped_items(chat, oldest.id, now);
+            }
         }
         for (at, message) in messages.iter().enumerate() {
             if first_new == Some(at) {
@@ -144,7 +147,8 @@ impl Console {
     pub(super) fn message(&mut self, message: &Message, now: Instant) {
         let me = self.account.clone().unwrap_or_default();
         let chat = chat_of(message, &me);
-        let is_mention = self.recent.is_mention(message.id);
+        let is_followed = self.recent.is_followed(message.id);
+        let is_mention = is_followed || self.recent.is_mention(message.id);
         if message.from != me && self.chats.alerts(chat, is_mention) {
             self.ring_unless_paused();
         }
@@ -161,6 +165,9 @@ impl Console {
         }
         match self.chats.on_background_message(chat, message.id, is_mention) {
             Some(ChatAlert::NewMessage) => self.print_notice(&format!("new messages in {chat}; /to {chat} opens it")),
+            Some(ChatAlert::Mention) if is_followed => {
+                self.print_notice(&format!("{} replied in a thread in {chat}; /activity shows it", message.from))
+            }
             Some(ChatAlert::Mention) => {
                 self.print_notice(&format!("{} mentioned you in {chat}; /to {chat} opens it", message.from))
             }
@@ -174,6 +181,7 @@ impl Console {
         self.remember_message(message);
         self.directory.want(&message.from, now);
         let speaker = speaker(message, &self.directory.label(&message.from), &me, self.to.as_deref());
+        self.explain_reply(chat_of(message, &me), message, now);
         self.show_with(message.id, |console| {
             let Some(abridged) = console.known_incidents.abridge(message) else { return };
             for line in console.formatter.message(&abridged, &speaker) {
@@ -233,7 +241,7 @@ impl Console {
                 self.chats.set_level(chat, Level::from_token(value));
                 return;
             }
-            "replied" | "mentioned" | "file" | "edited" | "reacted" | "unreacted" => {
+            "replied" | "mentioned" | "followed" | "file" | "edited" | "reacted" | "unreacted" => {
                 if let Some(event) = MessageEvent::parse(what, value) {
                     self.on_message_event(chat, by, event);
                 }

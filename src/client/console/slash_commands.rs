@@ -74,6 +74,8 @@ impl Console {
             }
             "/find" => self.find(rest, now),
             "/thread" => self.show_thread(rest, now),
+            "/follow" | "/unfollow" => self.change_following(word, rest, now),
+            "/activity" => self.list_activity(rest, now),
             "/more" => self.find_more(now),
             "/erase" if rest.is_empty() => {
                 self.print_notice("usage: /erase ID…; /history shows the id after each message");

@@ -204,3 +204,66 @@ fn a_thread_is_printed_in_pages() {
         assert!(alice.console.text().contains("usage: /thread"), "{line}");
     }
 }
+
+const OLD_MESSAGE: &str = "past|7|carol|#ops|2026-12-01T12:00:00.000Z|who has the key?";
+
+#[test]
+fn a_reply_to_an_older_message_gets_its_context() {
+    let mut alice = in_ops();
+    alice.receives(&event("replied", "bob", "61|7"));
+    assert!(alice.receives_in_room("#ops", 61, "I do").contains("I do"));
+    assert_eq!(alice.types(""), ["history|#ops|8|1"]);
+    let shown = alice.receives_reply(&[OLD_MESSAGE], Done::History { count: 1 });
+    assert!(shown.contains("bob wrote that in reply to carol: who has the key?"), "{shown:?}");
+    alice.receives(&event("erased", "carol", "7"));
+    alice.receives(&event("replied", "bob", "62|7"));
+    assert!(!alice.receives_in_room("#ops", 62, "here").contains("key"));
+    assert!(alice.receives_reply(&[], Done::History { count: 0 }).contains("in reply to a deleted message"));
+}
+
+#[test]
+fn an_opened_chat_quotes_an_older_original_above_its_reply() {
+    let mut alice = TestUser::logged_in();
+    alice.types("/to #ops\r");
+    alice.receives(&event("replied", "bob", "50|7"));
+    alice.sees_ops();
+    let shown = alice.receives_reply(&[OLD_MESSAGE], Done::History { count: 1 });
+    let (_, below) = shown.split_once("in reply to carol: who has the key?").expect("the quote");
+    assert!(below.contains("bob: on it"), "{shown:?}");
+}
+
+#[test]
+fn activity_lists_a_followed_reply_and_marks_only_whole_texts_as_seen() {
+    let mut alice = TestUser::logged_in();
+    alice.receives(&event("followed", "bob", "61"));
+    assert!(alice.receives_in_room("#ops", 61, "done").contains("bob replied in a thread in #ops"));
+    assert_eq!(alice.types("/activity\r"), ["activity||20"]);
+    let lines = [
+        "activity|61|#ops|reply|new",
+        "activity_message|61|40|bob|2026-12-17T12:00:00.000Z|done",
+        "activity_root|61|alice|disk 3",
+        "activity|55|#ops|mention|new",
+        "activity_message|55||bob|2026-12-17T12:00:00.000Z|@alice a long …",
+    ];
+    let shown = alice.receives_reply(&lines, Done::Later("activity|2||ready"));
+    assert!(
+        shown.contains("bob replied in #ops, under \"disk 3\" (61)")
+            && shown.contains("bob mentioned you in #ops (55)"),
+        "{shown:?}"
+    );
+    assert_eq!(alice.types("/unfollow 61\r"), ["seen|61", "unfollow|61"]);
+}
+
+#[test]
+fn opening_a_busy_room_shows_the_mentions_that_it_skips() {
+    let mut alice = TestUser::logged_in();
+    for id in 100..300 {
+        alice.receives_in_room("#ops", id, "x");
+    }
+    alice.types("/to #ops\r");
+    let past = Vec::from_iter((200..300).map(|id| format!("past|{id}|bob|#ops|2026-12-17T12:00:00.000Z|x")));
+    alice.receives_reply(&Vec::from_iter(past.iter().map(String::as_str)), Done::History { count: 100 });
+    alice.is_answered(Done::Help);
+    let item = ["activity|155|#ops|mention|new", "activity_message|155||bob|2026-12-17T12:00:00.000Z|@alice look"];
+    assert!(alice.answers("activity|200|1000|new", &item, "activity|1||ready").contains("@alice look"));
+}
