@@ -7,13 +7,17 @@ type Log = import('./assets/store/log.js').Log;
 type Pane = import('./assets/views/panes.js').Pane;
 type Talk = import('./assets/store/talk.js').Talk;
 
-/** A message. */
-type Line = { id: number; from: string; to: string; text: string; time: number };
+/** A message. A reply that has arrived `isFolded` if only its thread shows it. */
+type Line = { id: number; from: string; to: string; text: string; time: number; isFolded?: boolean };
+/** A mention or a followed reply, with a shortened text. `subject` is the text of its `root`, and `wasNew` its state when it was fetched. */
+type ActivityItem = Line & { chat: string; isMention: boolean; wasNew: boolean; root: number; subject?: string };
+/** `newest` and `time` are those of the last reply, and `names` begins with its sender. */
+type ThreadSummary = { replies: number; newest: number; time: number; names: string[]; isFollowing?: boolean };
 /** `calls` is the newest message in it that mentions this person. */
 type Chat = { name: string; newest: number; read: number; unread: number; topic: string; calls?: number };
 
 /** One's own line without an answer. Its id will be greater than `after`. It may reply to an `original`, in the panel of a `thread`. */
-type Unsent = { key: string; chat: string; text: string; after: number; time: number; error?: string; original?: number; thread?: number; isBegun?: boolean };
+type Unsent = { key: string; chat: string; text: string; after: number; time: number; error?: string; original?: number; thread?: number; isBegun?: boolean; isBroadcast?: boolean };
 /**
  * A file that is to be sent to a chat, with a `text`. `body`: its bytes, once they were checked. `done`: the part that is sent, from
  * 0 to 1. `error`: why it is not sent. It was refused, or no replica has answered. `forms`: a photo as it was drawn again, and its original.
@@ -23,19 +27,21 @@ type Unsent = { key: string; chat: string; text: string; after: number; time: nu
 type Upload = {
   key: string; chat: string; file: File; name: string; text: string; done: number; body?: Blob; isSent?: boolean; isRefused?: boolean;
   error?: string; stop?: () => void; forms?: { body: Blob; name: string }[];
-  earlierLines?: string[]; isSlow?: boolean; isInterrupted?: boolean; pane?: string; original?: number;
+  earlierLines?: string[]; isSlow?: boolean; isInterrupted?: boolean; pane?: string; original?: number; isBroadcast?: boolean;
 };
 /** Some accounts that have reacted, and the number of `others`. */
 type Reaction = { kind: string; names: string[]; others: number };
 /** The file of a message. */
 type Attached = { bytes: number; type: string; name: string };
 /** What is known about a line. `fresh` is its next text, until a replica has answered. */
-type Known = { reactions: Reaction[]; file?: Attached; original?: number; isCall?: boolean; isEdited?: boolean; fresh?: string };
+type Known = { reactions: Reaction[]; file?: Attached; original?: number; isBroadcast?: boolean; isCall?: boolean; isEdited?: boolean; fresh?: string };
 /** A line. Or a note, a day or a separator: each has only some of these. */
 type Item = Line & Partial<Known> & {
   key?: string; note?: string; day?: string; isNew?: boolean; begun?: number; state?: string; error?: string; isNext?: boolean;
   isMine?: boolean; quoted?: Line | null; replies?: number; isRoot?: boolean; by?: string; names?: string[]; mentioned?: string[];
   isIncident?: boolean; gist?: string; displayName?: string; isBot?: boolean; isPinned?: boolean; everyone?: string[];
+  /** `unseen` counts the new items in it. It `isUnread` if it has any reply that the person has not looked at. */
+  summary?: { root: number; names: string[]; time: number; unseen: number; isUnread: boolean };
 };
 
 /** An event of an incident. One's own has no time from the server: it has that of the step before it, and `doneAt` by this device's clock. */
@@ -126,7 +132,7 @@ type Pusher = { isWanted(): boolean; subscribe(key: string): Promise<string[]>; 
 type Acts = {
   changed(): void; fail(problem: string): void; go(name: string, id?: number): void; sent(): void; signOut(): void;
   showOnCall(room: string, names?: string[]): unknown; showOnCallView(tab: string, options?: OnCallOptions): void;
-  showThread(chat: string, id: number): void;
+  showThread(chat: string, id: number, reply?: number): void;
 };
 /** A slash command, which gets the text after its name. It resolves with the reason if it has failed. */
 type Command = (talk: Talk, acts: Acts, typed: string) => Promise<string>;
@@ -148,7 +154,7 @@ type Choice = [text: string, name?: string];
 /** The elements of the page by their ids. */
 type Page = { [id: string]: Row; problem: Row & { timer?: number } }
   & { message: HTMLTextAreaElement; level: HTMLSelectElement; usual: HTMLSelectElement; manual: HTMLTemplateElement; more: HTMLDetailsElement }
-  & Record<'name' | 'password' | 'open' | 'query' | 'file', HTMLInputElement> & Record<'open' | 'message', { oninput(): void }>
+  & Record<'name' | 'password' | 'open' | 'query' | 'file' | 'broadcast', HTMLInputElement> & Record<'open' | 'message', { oninput(): void }>
   & Record<'in' | 'up' | 'notify' | 'testpush' | 'asfile', HTMLButtonElement> & Record<'room' | 'account' | 'picture', HTMLDialogElement>
   & Record<'sign' | 'say' | 'find' | 'seek', HTMLFormElement>;
 

@@ -629,6 +629,7 @@ export class Fake {
   /** @type {Act} */
   do_chats(connection, args, { name: me, read }) {
     const after = args[0]?.startsWith('>') ? args.shift()?.slice(1) : '';
+    if (args.length > 1) return 'err|BAD_REQUEST|not a number';
     const n = Number(args[0] ?? 100);
     const rooms = [...this.rooms.values()].filter(({ members }) => members.includes(me)).map(({ name }) => name);
     const people = this.seen(me).map(({ from, to }) => (from === me ? to : from));

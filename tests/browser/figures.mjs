@@ -33,7 +33,7 @@ function compare() {
 async function figures() {
   const { test } = await import('node:test');
   const stage = await import('./stage.mjs');
-  const { PASSWORD, box, button, device, flush, line, open, sign, visit } = stage;
+  const { PASSWORD, box, device, flush, line, open, sign, visit } = stage;
   test('figures', async () => {
     const page = await visit(await device());
     await sign(page, 'Sign up', 'ann');
@@ -68,7 +68,7 @@ async function figures() {
     await open(page, '#quiet');
     await write(8100, 6000);
     await open(page, '#ops');
-    await button(page, '↑ First unread').click();
+    
     await page.locator('.new').waitFor();
     const keys = 'the disk is full'.repeat(3);
     found['a key, after First unread over 6,000 lines'] = Math.round((await clock(() => box(page, 'Message').pressSequentially(keys))) / keys.length);

@@ -256,7 +256,7 @@ testEach('help opens by /help, by ? and by its button', async (hand) => {
   const help = page.getByRole('dialog', { name: 'Help' });
   const read = async () => {
     await help.getByText('from:me').waitFor();
-    assert.equal(await help.getByRole('table', { name: 'Keys' }).getByRole('row').count(), 8);
+    assert.equal(await help.getByRole('table', { name: 'Keys' }).getByRole('row').count(), 10);
     await hand.press(button(help, 'Close'));
     await help.waitFor({ state: 'detached' });
   };

@@ -23,10 +23,12 @@ const PHONE = { viewport: { width: 360, height: 740 }, isMobile: true, hasTouch:
 // The connections of these tests do not move to another replica when theirs is slow.
 const cluster = await startReplicas({ election_timeout_min_ms: 1500, election_timeout_max_ms: 4000, request_timeout_ms: 10_000 });
 // Message 100 has three replies that are far apart, and message 300 has 150.
-await importHistory(cluster, 'archive', SIZE, (number) => {
+/** @param {number} number */
+function rootOf(number) {
   if ([101, 1501, 2901].includes(number)) return 100;
   return number >= 2000 && number < 2150 ? 300 : undefined;
-});
+}
+await importHistory(cluster, 'archive', SIZE, rootOf);
 
 /** Returns a connection of a new account that is in a room. @param {Context} context @param {string} name */
 async function addMember(context, name, room = '#archive') {
@@ -49,7 +51,7 @@ async function enter(name, address, options) {
 }
 
 /** @param {Locator} list @param {string} text */
-const row = (list, text) => list.locator('.line').filter({ has: list.page().locator('.text', { hasText: text }) });
+const row = (list, text) => list.locator('.line').filter({ has: list.page().locator('.text, .card-title', { hasText: text }) });
 
 /** Waits until a message is in view. @param {Locator} list @param {string} text */
 const see = (list, text) => until(`${text} is in view`, () => row(list, text).evaluateAll(([one]) => {
@@ -83,7 +85,8 @@ async function scrollTo(list, edge, goal) {
     const shown = await numbers(list);
     assert.ok(shown.length <= ROWS_MAX, `${shown.length} rows`);
     // The first one may be the root of a thread.
-    assert.deepEqual(shown.slice(1), shown.slice(1).map((_, at) => shown[1] + at));
+    const range = Array.from({ length: Number(shown.at(-1)) - shown[1] + 1 }, (_, at) => shown[1] + at);
+    assert.deepEqual(shown.slice(1), range.filter((number) => rootOf(number) === rootOf(shown[1])));
   }
 }
 
@@ -115,12 +118,12 @@ async function look(page, state) {
   assert.deepEqual(await faults(page), [], state);
 }
 
-test('a search result, a pin, a quote and a link each fetch only the messages around their goal', async (context) => {
+test('a search result, a pinned reply and a link each fetch only the messages around their goal', async (context) => {
   const ann = await addMember(context, 'ann');
   await ann.ok(`pin|${await findId(ann, '#archive', 1501)}`);
   const { id } = await ann.send('#archive', 'soon gone');
   await ann.ok(`erase|${id}`);
-  const { page, log, fetched } = await enter('ann', '');
+  const { page, log, thread, fetched } = await enter('ann', '');
   /** @param {number} number */
   async function expectJump(number) {
     await see(log, tagOf(number));
@@ -133,8 +136,7 @@ test('a search result, a pin, a quote and a link each fetch only the messages ar
   await expectJump(700);
   await page.locator('#pins').click();
   await page.locator('.pins .buttons button').first().click();
-  await expectJump(1501);
-  await row(log, tagOf(1501)).getByRole('button', { name: tagOf(100) }).click();
+  await see(thread, tagOf(1501));
   await expectJump(100);
   await page.reload();
   await expectJump(100);
@@ -148,7 +150,7 @@ test('scrolling loads both directions without a jump, and finds the live end aga
   const { log } = await enter('bea', '#archive');
   await see(log, tagOf(SIZE - 1));
   // This is more than a log holds.
-  await scrollTo(log, 0, SIZE - 1200);
+  await scrollTo(log, 0, SIZE - 1350);
   await bea.send('#archive', 'said meanwhile');
   await scrollTo(log, -1, SIZE - 1);
   await bea.send('#archive', 'said afterwards');
@@ -181,7 +183,7 @@ test('far back, changes arrive, new messages stay unread, and a lost connection 
   await button(log, '👀 1 reaction: dan').waitFor();
   await see(log, 'corrected');
   assert.equal(await row(log, 'a late answer').count(), 0);
-  assert.match(await page.title(), /^\(402\)/);
+  assert.match(await page.title(), /^\(400\)/);
   assert.equal(await countUnread(cyd, '#busy'), 402);
 
   fetched.clear();
@@ -257,13 +259,13 @@ test('a long thread is paged, and opens at any of its replies', async (context) 
   const { page, log, thread } = await enter('gus', `#archive/${await findId(gus, '#archive', 300)}`);
   await button(log, '150 replies').click();
   await see(thread, tagOf(300));
-  assert.equal((await numbers(thread)).length, 61);
+    await until('the first page is shown', async () => (await numbers(thread)).length > 1);
+assert.equal((await numbers(thread)).length, 61);
   await scrollTo(thread, -1, 2100);
   await write(page.locator('#thread-message'), 'the last word');
   await see(thread, 'the last word');
   await see(thread, tagOf(2149));
   await page.goto(`${url(1)}#archive/${await findId(gus, '#archive', 2080)}`);
-  await use(log, tagOf(2080), 'Thread');
   await see(thread, tagOf(2080));
   await scrollTo(thread, 0, 300);
 });
@@ -322,7 +324,7 @@ for (const [device, options] of Object.entries({ desk: {}, phone: PHONE })) {
     await thread.waitFor({ state: 'hidden' });
     await button(log, '2 replies').waitFor();
     await until('the room is read again', async () => (await countUnread(kim, room)) === 0);
-    await log.locator('.mine .text').click();
+    await log.getByText('something else').click();
     await look(page, `${device}-closed`);
     await write(page.locator('#message'), '/incidents');
     await page.getByRole('button', { name: 'db3: /var is full', expanded: false }).click();

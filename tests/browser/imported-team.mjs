@@ -279,7 +279,7 @@ test('people are found without their special letters, and @here is offered besid
 test('on a phone, a notice stays below the header that an incident has pushed down', async () => {
   await send('root', 'join|#ops', 'trigger|#ops|||disk full');
   const page = await signIn('root', PHONE);
-  await row(page, 'rooms', '#ops').click();
+    await open(page, '#ops');
   await page.locator('#incidents').waitFor();
   await box(page, 'Message').fill('hello @nobody-of-this-name');
   await button(page, 'Send').click();

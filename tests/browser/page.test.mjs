@@ -115,7 +115,7 @@ test('rooms and people are sorted by name, whatever is unread', () => {
   const chats = [chat('#a', 0), chat('bob', 0), chat('#b', 7), chat('#muted', 9), chat('#c', 1, 5), chat('eve', 2)];
   const { rooms, people } = arrange([chat('#c10', 0), chat('#c9', 0), ...chats.reverse()]);
   assert.deepEqual([rooms, people].map((list) => list.map(({ name }) => name)), [['#a', '#b', '#c', '#c9', '#c10', '#muted'], ['bob', 'eve']]);
-  assert.deepEqual([chat('x', 0), chat('x', 999), chat('x', 1000), chat('x', 2, 5)].map(counted), ['', '999', '999+', '@ 2']);
+  assert.deepEqual([0, 999, 1000].map(counted), ['', '999', '999+']);
 });
 
 test('a pasted text has no colours of a terminal', () => {

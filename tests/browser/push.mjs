@@ -360,7 +360,7 @@ test('an on-call page rings until it is acknowledged, by a tap and a click or by
   await lee.shows(`${tag}: disk 3 is full!`);
   assert.deepEqual(await lee.tap(tag), []);
   await page.waitForURL(`${url(1)}#lees/${first.id}`);
-  await button(page, 'Acknowledge').click();
+  await button(page.locator('#incidents'), 'Acknowledge').click();
   await page.getByRole('log').getByText('Acknowledged by you').waitFor();
 
   await page.goto('about:blank');
@@ -389,7 +389,7 @@ test('without a subscription, a tab in the background shows an on-call page unti
   await max.page.locator('#rooms button').waitFor();
   await max.page.evaluate('document.hasFocus = () => false; 0');
   const { id } = await max.trigger('*disk* 3 is full');
-  await max.shows(`page #maxs/${id}: disk 3 is full!`);
+  await max.shows(`page #maxs/${id}: disk 3 is full\nin #maxs!`);
   await lines(2, `login|max-bot|${PASSWORD}`, `acknowledge|${id}`);
   await max.shows();
 });

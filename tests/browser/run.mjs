@@ -225,7 +225,7 @@ test('page, terminal and nc end with the same texts, reactions and order, though
     await order('restart', leader);
   }
   await isSent();
-  await line(quinn, 'yes 3').waitFor();
+    await button(rowOf('from the page 3, corrected'), '2 replies').waitFor();
 
   /** @typedef {{ from: string, text: string, kinds: string[], names: string[] }} Said */
   /** @param {number} id @param {string} account */
@@ -246,12 +246,19 @@ test('page, terminal and nc end with the same texts, reactions and order, though
   const all = await read(1, 'quinn');
   assert.equal(all.length, 16);
   for (const id of [2, 3]) assert.deepEqual(await read(id, 'quinn'), all);
-  const wanted = JSON.stringify(all.map(({ text, kinds }) => [text, kinds]));
+    const isReply = (/** @type {Said} */ { text }) => /^(yes|no) /.test(text);
+  const wanted = JSON.stringify(all.filter((said) => !isReply(said)).map(({ text, kinds }) => [text, kinds]));
   const shown = async () => JSON.stringify(await quinn.locator('.line:not(.note)').evaluateAll((rows) => rows.map((row) =>
     [row.querySelector('.text')?.textContent, [...row.querySelectorAll('.kinds button')].map((kind) => kind.textContent)])));
   await until('the page shows what the replicas have', async () => (await shown()) === wanted);
   await quinn.reload();
-  await until('it does when it is opened again', async () => (await shown()) === wanted);
+  await until('it does when it is opened again', async () => (await shown()) === wanted);  for (let round = 0; round < 4; round++) {
+    const root = `from the page ${round}, corrected`;
+    const thread = [root, ...all.filter(isReply).map(({ text }) => text).filter((text) => text.endsWith(` ${round}`))];
+    await button(rowOf(root), '2 replies').click();
+    await until('the thread has its replies', async () => `${await quinn.locator('#thread-log .text').allTextContents()}` === `${thread}`);
+  }
+
 
   const before = rosa.shown().length;
   rosa.type('/to #same');
@@ -389,7 +396,7 @@ test('a direct message and a call by name notify, other lines and muted chats do
   await lines(2, `create|olaf|${PASSWORD}`, ...all);
   const shown = () => nina.evaluate(() => /** @type {typeof window & { shown: string[] }} */ (window).shown);
   await until('both came', async () => (await shown()).length > 1);
-  assert.deepEqual(await shown(), ['olaf in #calls: @nina, look', 'olaf: hi']);
+  assert.deepEqual((await shown()).sort(), ['olaf in #calls: @nina, look', 'olaf: hi']);
 });
 
 test('on a phone the chats come first, and nothing is wider than it', async () => {

@@ -187,10 +187,8 @@ test('going back to a busy room froze the page, and the first unread line was no
   write(Array.from({ length: 3000 }, (_, at) => `line ${at}`));
   await page.getByRole('navigation').getByText('999+').waitFor();
   await open(page, '#ops');
-  await line(page, 'line 2999').waitFor();
-  assert.ok((await rows(page)) <= 160, `${await rows(page)} rows`);
-  await button(page, '↑ First unread').click();
   await line(page, 'line 0').waitFor();
+  assert.ok((await rows(page)) <= 160, `${await rows(page)} rows`);
   await until('it is in view', () => line(page, 'line 0').evaluate((row) => row.getBoundingClientRect().top > 0));
   await button(page, '↓ Newest').click();
   await until('the end is in view', () => line(page, 'line 2999').evaluate((row) => row.getBoundingClientRect().bottom < innerHeight));
@@ -239,7 +237,7 @@ test('a muted room hid a mention, and the phone did not know that it was muted',
   await sign(phone, 'Sign in', 'ann');
   await open(page, '#quiet');
   writer('bob', '#ops')(['one', 'two, @all']);
-  for (const one of [page, phone]) await one.getByRole('navigation').getByRole('button', { name: '#ops @ 2' }).waitFor();
+  for (const one of [page, phone]) await one.getByRole('navigation').getByRole('button', { name: '#ops @ 1' }).waitFor();
   assert.match((await phone.getByRole('navigation').getByRole('button', { name: '#ops' }).getAttribute('class')) ?? '', /muted/);
   assert.deepEqual(await notes(page), []);
 });

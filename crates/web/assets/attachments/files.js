@@ -197,7 +197,7 @@ export function setUpFiles(talk, panes, tab, link, { fail }) {
     const waiting = talk.uploads.filter((upload) => upload.pane === pane.key && !upload.isSent);
     // The text is a reply of its own, because an earlier release stores no file as one.
     if (!waiting.length || (original && typed.trim())) {
-      if (!talk.outbox.say(typed, Date.now(), original, pane.log?.root || undefined)) return false;
+      if (!talk.outbox.say(typed, Date.now(), original, pane.log?.root || undefined, pane.isBroadcast)) return false;
       typed = '';
     }
     const text = talk.outbox.checked(typed);
@@ -207,6 +207,7 @@ export function setUpFiles(talk, panes, tab, link, { fail }) {
     for (const upload of waiting) {
       upload.isSent = true;
       upload.original = original;
+      upload.isBroadcast = pane.isBroadcast;
       upload.isInterrupted = !isServed();
       upload.earlierLines = talk.outbox.lines.filter(({ chat }) => chat === upload.chat).map(({ key }) => key);
       setTimeout(() => {
@@ -231,7 +232,7 @@ export function setUpFiles(talk, panes, tab, link, { fail }) {
     const { chat, name, text } = upload;
     const to = chat.startsWith('#') ? `rooms/${encodeURIComponent(chat.slice(1))}` : `users/${encodeURIComponent(chat)}`;
     const more = text && !isLong(text) ? `&text=${encodeURIComponent(text)}` : '';
-    const reply = upload.original ? `&reply=${upload.original}` : '';
+    const reply = upload.original ? `&reply=${upload.original}${upload.isBroadcast ? '&broadcast' : ''}` : '';
     const http = await ask(`/${to}?file=${encodeURIComponent(name)}${more}${reply}`, (part) => {
       upload.done = part;
       draw();

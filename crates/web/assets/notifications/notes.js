@@ -121,10 +121,11 @@ export class Notes {
 
   /** Closes what is read and sets the badge, if either has changed. */
   tidy() {
-    const { chats, alerts, isIn } = this.talk;
-    if (!isIn || !chats.isListed) return;
+    const { activity, chats, alerts, isIn } = this.talk;
+    if (!isIn || !chats.isListed || !activity.isKnown) return;
     this.replaceErased();
     this.closeHandledPages();
+    if (activity.isFetching) return;
     const { badge } = alerts;
     const marks = [...chats.all.values()].map(({ read, unread }) => (unread ? read : `${read}.`));
     const [before, now] = [this.tidied, `${marks} ${badge}`];

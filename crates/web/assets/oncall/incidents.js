@@ -10,7 +10,7 @@ import { change, changeIncidents, sumUp } from './requests.js';
 
 const EVENTS = ['triggered', 'paged', 'page_result', 'acknowledged', 'escalated', 'resolved', 'expired'];
 /** The replies to these requests contain past events, in the same form as live ones. */
-const REPLAYING = ['history', 'find', 'thread'];
+const REPLAYING = ['history', 'find', 'thread', 'toplevel'];
 /** The reply to `incidents` has at most this many, and the overflow incidents of full rooms. */
 const LISTED_MAX = 1000;
 /** The client keeps the first step of an incident and this many of its newest. A page and its result are two. */

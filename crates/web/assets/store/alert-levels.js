@@ -67,7 +67,7 @@ export class Alerts {
       this.covered = listed;
       waiting.forEach((line) => this.call(line));
       talk.keep.get('muted', []).forEach((/** @type {string} */ name) => this.setLevel(name, 'nothing'));
-      for (const [, name, , , id] of data.filter((line) => Number(line[3]))) {
+      for (const [, name, , , id] of data.filter((line) => Number(line[3]) && !talk.threads.folds(line[1]))) {
         // It may have come while no page was connected.
         talk.chats.meet(name).calls = Number(id);
         talk.ask(['history', name, `>${Number(id) - 1}`, 1], (reply) => reply.data.map(message).forEach((line) => this.call(line)));
@@ -96,15 +96,33 @@ export class Alerts {
     return all;
   }
 
+  /** The number of mentions and followed replies in each chat that the person has not seen. */
+  itemCounts() {
+    const { activity, threads } = this.talk;
+    return new Map([...[...this.unreadMentions()].filter(([name]) => !threads.folds(name)), ...activity.counts()]);
+  }
+
+  /** The number of messages in each chat that are meant for this person: its items, or all of a direct or a group chat. */
+  personalCounts() {
+    const counts = this.itemCounts();
+    for (const { name, unread, calls } of this.talk.chats.all.values()) {
+      const isPersonal = name.startsWith('#') ? this.talk.groups.has(name) && this.level(name) === 'all' : this.level(name) !== 'nothing';
+      // Replicas of early releases do not count mentions.
+      const least = isPersonal ? unread : Math.min(unread, calls ? 1 : 0);
+      if (least) counts.set(name, Math.max(least, counts.get(name) ?? 0));
+    }
+    return counts;
+  }
+
   get isMentioned() {
     return this.unreadMentions().size > 0;
   }
 
   /** How many unread messages of each chat alert. A push counts the same way. */
   counts() {
-    const mentions = this.unreadMentions();
-    const chats = [...this.talk.chats.all.values()].filter(({ name, unread }) => unread && this.level(name) !== 'nothing');
-    return new Map(chats.map(({ name, unread }) => [name, this.level(name) === 'all' ? unread : mentions.get(name) ?? 0]));
+    const items = this.itemCounts();
+    const chats = [...this.talk.chats.all.values()].filter(({ name, unread }) => (unread || items.has(name)) && this.level(name) !== 'nothing');
+    return new Map(chats.map(({ name, unread }) => [name, Math.max(this.level(name) === 'all' ? unread : 0, items.get(name) ?? 0)]));
   }
 
   /** The number for the icon of the page. */
@@ -116,6 +134,7 @@ export class Alerts {
   call(line) {
     const { talk } = this;
     const name = chatOf(line, talk.me);
+    if (this.mentions.has(line.id) && talk.threads.folds(name)) return talk.activity.refresh(line.id - 1);
     if (line.from === talk.me || talk.chats.isRead(line)) return;
     // Only the server knows which names have accounts, but replicas of earlier releases do not say whom a message mentions.
     const isCall = this.mentions.has(line.id) || (!talk.canReact && mayMention(line.text, talk.me));
@@ -135,9 +154,15 @@ export class Alerts {
     // This tab may have shown the message while the blocked accounts were fetched. `tell` then lets the other tabs know.
     if (isCall && line.id > chat.read) chat.calls = Math.max(chat.calls ?? 0, line.id);
     if (this.mentions.has(line.id)) this.since.set(line.id, name);
-    const level = this.level(name);
+    if (isCall || this.level(name) === 'all') this.announce(line);
+  }
+
+  /** Shows a notification, unless the chat is muted. @param {Line} line */
+  announce(line) {
+    const { talk } = this;
+    const name = chatOf(line, talk.me);
     // What was there before the page was opened is counted, and not told. After a login, messages can come twice.
-    if (level === 'nothing' || (level !== 'all' && !isCall) || line.id <= this.floor || this.told.has(line.id)) return;
+    if (this.level(name) === 'nothing' || line.id <= this.floor || this.told.has(line.id)) return;
     this.told.add(line.id);
     if (talk.profile.isPaused()) this.held.set(name, line);
     else talk.shell.tell(line);

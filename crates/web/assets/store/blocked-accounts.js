@@ -20,6 +20,7 @@ export class Blocks {
   learn(data) {
     this.names = new Set(data.map(([, name]) => name));
     this.fetchedAt = this.talk.now;
+    if (this.names.size) this.talk.activity.drop(({ from }) => this.names.has(from));
   }
 
   /**

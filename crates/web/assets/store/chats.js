@@ -30,7 +30,10 @@ export class Chats {
   get = (/** @type {string} */ name) => this.all.get(name);
 
   /** Whether this or another page has shown it. */
-  isRead = (/** @type {Line} */ line) => line.id <= (this.all.get(chatOf(line, this.talk.me))?.read ?? 0);
+  isRead = (/** @type {Line} */ line) => {
+    const { activity, me } = this.talk;
+    return activity.seen.has(line.id) || (!activity.unseen.has(line.id) && line.id <= (this.all.get(chatOf(line, me))?.read ?? 0));
+  };
 
   /**
    * Whether a message needs no notification any more: it is read or erased, or its room was left. A push can be ahead of the list of
@@ -38,8 +41,12 @@ export class Chats {
    * @param {string} name @param {number} id
    */
   isSettled(name, id, isFresh = false) {
-    const { read = 0, unread = 0 } = this.all.get(name) ?? {};
-    return id <= read || (!unread && (isFresh || id <= this.newest));
+    const { activity, alerts, threads } = this.talk;
+    const { read = 0, unread = 0, newest = 0 } = this.all.get(name) ?? {};
+    if (activity.unseen.has(id)) return false;
+    // At this level a reply notifies, although it does not count as unread.
+    const mayBeFolded = threads.folds(name) && alerts.level(name) === 'all' && id <= newest;
+    return id <= read || activity.seen.has(id) || (!unread && !mayBeFolded && (isFresh || id <= this.newest));
   }
 
   /** A line that the list of chats does not know yet. @param {Line} line */
@@ -48,7 +55,7 @@ export class Chats {
     const chat = this.meet(chatOf(line, this.talk.me));
     if (line.id <= chat.newest) return;
     chat.newest = line.id;
-    if (line.from !== this.talk.me) chat.unread++;
+    if (line.from !== this.talk.me && !line.isFolded) chat.unread++;
   }
 
   /** The chat of this name, which may be new. @param {string} name */
@@ -75,6 +82,7 @@ export class Chats {
     talk.logs.drop(name);
     talk.incidents.drop(name);
     talk.pins.drop(name);
+    talk.activity.drop(({ chat }) => chat === name);
     talk.problem ||= why;
     if (talk.open === name) talk.show('');
   }
@@ -107,7 +115,12 @@ export class Chats {
   listFrom(before, waiting) {
     const { talk } = this;
     const after = before.length ? [`>${before.at(-1)?.[1]}`] : [];
-    talk.ask(['chats', ...after, CHATS], ({ data: page, code }) => {
+    const form = talk.threads.isSupported ? ['toplevel'] : [];
+    talk.ask(['chats', ...after, CHATS, ...form], ({ data: page, code }) => {
+      if (code === 'BAD_REQUEST' && form.length) {
+        talk.threads.isSupported = false;
+        return this.listFrom(before, waiting);
+      }
       // The release before gives one page.
       const data = [...before, ...page];
       if (page.length === CHATS) return this.listFrom(data, waiting);
@@ -141,6 +154,7 @@ export class Chats {
         else this.meet(talk.open);
       }
       talk.marks.mark ??= talk.marks.unseen();
+      talk.marks.readBefore ??= this.get(talk.open)?.read;
       talk.presence.lookAgain();
       const answered = this.awaited.splice(0, waiting);
       if (this.isStale) this.list();
@@ -152,6 +166,7 @@ export class Chats {
   unread(others = false) {
     const { muted } = this.talk.alerts;
     const counted = [...this.all.values()].filter(({ name }) => !muted.includes(name) && !(others && name === this.talk.open));
-    return counted.reduce((sum, chat) => sum + chat.unread, 0);
+    const items = this.talk.activity.counts();
+    return counted.reduce((sum, chat) => sum + Math.max(chat.unread, items.get(chat.name) ?? 0), 0);
   }
 }

@@ -5,7 +5,7 @@ import { plain } from './log.js';
 import { BLOCKED, asText, mayHoldPassword, pieces, sentence } from '../connection/wire.js';
 
 /** Events about one message. */
-const ABOUT = ['file', 'replied', 'mentioned', 'edited', 'reacted', 'unreacted'];
+const ABOUT = ['file', 'replied', 'broadcast', 'mentioned', 'edited', 'reacted', 'unreacted'];
 /** A replica of an earlier release does not know `unsend`, or waits for the upgrade of another one. */
 const STAYS = 'Not deleted: the server cannot delete a message for both of you until it is upgraded. Both of you can still read it.';
 
@@ -84,7 +84,9 @@ export class About {
   /** `unsend` also removes a direct message from the other mailbox. @param {number} id @param {'erase' | 'unsend'} op */
   erase(id, op = 'erase') {
     const { talk } = this;
+    const { open } = talk;
     talk.act([op, id], ({ code }) => {
+      if (!code) talk.threads.onErased(open, [id]);
       if (code && code !== 'NO_SUCH_MESSAGE') talk.fail(sentence(code, { BAD_REQUEST: STAYS, UPGRADING: STAYS }));
       else talk.logs.amend([id]);
     });

@@ -90,14 +90,20 @@ export class Logs {
     const { talk } = this;
     const original = this.get(name)?.about.get(line.id)?.original;
     if (original && name === talk.open) talk.threads.onReply(original);
+    // A new message has no replies yet.
+    else if (name === talk.open && this.get(name)?.from && !this.get(name)?.asked) talk.threads.counted.add(line.id);
     for (const log of this.list(name)) {
+      if (!log.asked && log.about.size > log.lines.length + 2 * SHOWN_MAX) log.prune(line.id - 1);
+      if (line.isFolded && !log.root) {
+        log.fold([line]);
+        continue;
+      }
       log.offer(line);
       if (log.asked && log.overtaking.push(line) > SHOWN_MAX) {
         log.overtaking = [];
         this.checkNext(name);
       }
       if (log === this.get(name) && log !== talk.log) log.trim(KEPT);
-      if (!log.asked && log.about.size > log.lines.length + 2 * SHOWN_MAX) log.prune(line.id);
       if (original && log.find(line.id)) this.fetchOriginals(log, [line]);
     }
   }
@@ -110,13 +116,17 @@ export class Logs {
     amend(this.talk.keep, ids, text);
     this.talk.incidents.amend(ids, text);
     this.talk.pins.amend(ids, text);
+    this.talk.activity.amend(ids, text);
   }
 
   /** Events may have been missed. The open chat is fetched again at once, and the others one by one. */
   check() {
     const { keep, open, now } = this.talk;
     for (const name of [...this.all.keys(), ...Object.keys(saved(keep))]) this.unchecked.add(name);
-    this.list().forEach((log) => log.originals.clear());
+    for (const log of this.list()) {
+      log.originals.clear();
+      log.folded = [];
+    }
     this.talk.threads.recount();
     this.checkedAt ||= now;
     this.refresh(open);
@@ -260,6 +270,13 @@ export class Logs {
     return true;
   }
 
+  /** Like `reach`, for the first unread line. The newest lines come first, because they usually include it. */
+  reachUnread() {
+    const { chats, marks, open } = this.talk;
+    const isFar = Number(chats.get(open)?.unread) > KEPT;
+    return (isFar || !this.get(open)?.asked) && this.reach(marks.mark);
+  }
+
   /** Whether the first unread line is not older than a log, if there is one. */
   isReached = (/** @type {Log} */ log) => log.isWhole || !(Number(log.from) > Number(this.talk.marks.mark));
 
@@ -271,9 +288,14 @@ export class Logs {
     const { talk } = this;
     const name = log.chat;
     log.asked++;
-    talk.ask([...(log.root ? ['thread', log.root] : ['history', name]), position, count], ({ data, code, fields = [] }) => {
+    const op = log.root ? 'thread' : talk.threads.folds(name) ? 'toplevel' : 'history';
+    talk.ask([op, log.root || name, position, count], ({ data, code, fields = [] }) => {
       log.asked = Math.max(0, log.asked - 1);
       if (!this.list(name).includes(log)) return;
+      if (code === 'BAD_REQUEST' && op === 'toplevel') {
+        talk.threads.isSupported = false;
+        return this.fetchPage(log, position, count, done);
+      }
       if (code === 'NOT_A_MEMBER') talk.chats.stayOutside(name);
       if (code === 'NO_SUCH_ROOM') talk.chats.gone(name, name === talk.open ? sentence(code) : '');
       if (code) return log.root && talk.threads.onRefused(log, code);
@@ -283,6 +305,8 @@ export class Logs {
         log.root = Number(fields[2]);
         talk.threads.problem = '';
         done(lines, Number(fields[4]));
+      } else if (op === 'toplevel') {
+        done(lines, Number(fields[3]));
       } else {
         done(lines, lines.length < count ? 0 : lines[`${position}`.startsWith('>') ? count - 1 : 0].id);
       }
@@ -318,7 +342,7 @@ export class Logs {
     if (!talk.isIn || (log !== talk.log && log !== talk.threads.log)) return;
     for (const { id } of lines) {
       const original = log.about.get(id)?.original;
-      if (!original || !log.from || original >= log.from || log.originals.has(original)) continue;
+      if (!original || !log.from || log.originals.has(original) || !log.mayLack(id)) continue;
       log.originals.set(original, undefined);
       talk.ask(['history', log.chat, original + 1, 1], ({ data }) => {
         const line = data.map(message).find((found) => found.id === original && !this.erased.includes(original));
@@ -341,9 +365,11 @@ export class Logs {
       this.stored = stored;
       return;
     }
-    const lines = !log.from && !log.lines.length && saved(talk.keep)[talk.open];
+    const lines = !log.from && !log.unfolded.length && saved(talk.keep)[talk.open];
     if (!Array.isArray(lines) || !lines.length) return;
-    log.lines = lines;
+    log.lines = lines.filter(({ original }) => !original);
+    log.folded = lines.filter(({ original }) => original);
+    for (const { id, original } of log.folded) log.know(id).original = original;
     log.restored = log.newest;
     talk.chats.newest = Math.max(talk.chats.newest, log.newest);
     talk.shell.changed();

@@ -5,6 +5,7 @@ import { inside, unturned } from '../connection/wire.js';
 
 /** Lines that one person wrote within this time stand together, under one name. */
 const TOGETHER = 5 * 60_000;
+const FOLDED_MAX = 200;
 
 export class Log {
   /** @type {Item[]} */
@@ -32,8 +33,8 @@ export class Log {
   about = new Map();
   /** Lines before `from` that were replied to. `null`: it is gone. @type {Map<number, Line | null | undefined>} */
   originals = new Map();
-  /** The server's numbers of replies, by the ids of lines. @type {Map<number, number>} */
-  replyCounts = new Map();
+  /** Recent replies that stay in their threads. They are kept for reading those during an outage. @type {Item[]} */
+  folded = [];
   /** Whether a line was shown under the name of the one before it. Older lines must not regroup those in view. @type {WeakMap<Item, boolean>} */
   grouped = new WeakMap();
 
@@ -62,6 +63,12 @@ export class Log {
     return this.lines.findLast((line) => line.id === id);
   }
 
+  /** Whether the original of a reply may exist without being here: it is older, or it may be folded. @param {number} reply */
+  mayLack(reply) {
+    const { original = 0, isBroadcast } = this.about.get(reply) ?? {};
+    return !(original >= Number(this.from)) || Boolean(isBroadcast && !this.root && !this.find(original));
+  }
+
   /** Follows the known replies back from a line. Each step leads to a smaller id. @param {number} id */
   findRoot(id) {
     for (let original; (original = this.about.get(id)?.original); ) id = original;
@@ -79,6 +86,17 @@ export class Log {
     const original = Number(this.about.get(line.id)?.original);
     const belongs = !this.root || line.id === this.root || original === this.root || this.find(original);
     if (belongs && (!this.from || this.covers(line.id))) this.add(line);
+  }
+
+  /** Keeps replies that stay in their threads. @param {Item[]} replies */
+  fold(replies) {
+    const byId = new Map([...this.folded, ...replies].map((line) => [line.id, line]));
+    this.folded = [...byId.values()].slice(-FOLDED_MAX);
+  }
+
+  /** The lines and the folded replies, in order. */
+  get unfolded() {
+    return this.folded.length ? [...this.lines, ...this.folded.filter(({ id }) => !this.find(id))].sort((a, b) => a.id - b.id) : this.lines;
   }
 
   get newest() {
@@ -132,6 +150,7 @@ export class Log {
     const [id, ...rest] = value.split('|');
     const about = this.know(Number(id));
     if (what === 'replied') about.original = Number(rest[0]);
+    else if (what === 'broadcast') about.isBroadcast = true;
     else if (what === 'mentioned') about.isCall = true;
     else if (what === 'file') about.file = { bytes: Number(rest[0]), type: rest[1], name: unturned(rest.slice(2).join('|')) };
     else if (what === 'edited') about.isEdited = true;
@@ -174,12 +193,13 @@ export class Log {
   /** These lines have a new text, or are erased. So are their quotes. @param {number[]} ids @param {string} [text] */
   amend(ids, text) {
     const all = new Set(ids);
-    for (const line of [...this.lines, ...this.overtaking, ...this.originals.values()]) {
+    for (const line of [...this.lines, ...this.overtaking, ...this.folded, ...this.originals.values()]) {
       if (!line || !all.has(line.id)) continue;
       if (text) line.text = text;
       else if (this.originals.has(line.id)) this.originals.set(line.id, null);
     }
     if (!text) this.lines = this.lines.filter((line) => !all.has(line.id));
+    if (!text) this.folded = this.folded.filter((line) => !all.has(line.id));
   }
 
   /**
@@ -207,8 +227,8 @@ export class Log {
 
   /** Forgets what is known about lines that are not here. The events of a line newer than `newest` come before it. @param {number} newest */
   prune(newest) {
-    const needed = new Set(this.lines.flatMap(({ id }) => [id, this.about.get(id)?.original]));
-    for (const known of [this.about, this.originals, this.replyCounts]) {
+    const needed = new Set([...this.lines, ...this.folded].flatMap(({ id }) => [id, this.about.get(id)?.original]));
+    for (const known of [this.about, this.originals]) {
       for (const id of known.keys()) if (id <= newest && !needed.has(id)) known.delete(id);
     }
   }
@@ -220,18 +240,18 @@ export class Log {
     return Object.assign(new Log(this.chat), { from, to, isWhole, accounts, grouped, originals, lines: [...this.lines], about: structuredClone(this.about) });
   }
 
-  /** Returns the numbers of replies, by the roots of their threads. */
+  /** Returns the numbers of the replies that are here, by the roots of their threads. */
   countReplies() {
     /** @type {Map<number, number>[]} */
     const [roots, counts] = [new Map(), new Map()];
-    for (const { id } of this.lines) {
+    for (const { id } of this.unfolded) {
       const original = this.about.get(id)?.original;
       if (!original) continue;
       const root = roots.get(original) ?? original;
       roots.set(id, root);
       counts.set(root, (counts.get(root) ?? 0) + 1);
     }
-    return this.isLive ? counts : new Map([...counts, ...this.replyCounts]);
+    return counts;
   }
 }
 
@@ -262,6 +282,12 @@ export function dayName(time, now) {
   const isNear = now - time < 6 * 86_400_000;
   const long = /** @type {const} */ ({ weekday: 'long', day: 'numeric', month: 'long', year: 'numeric' });
   return new Date(time).toLocaleDateString('en-GB', isNear ? { weekday: 'long' } : long);
+}
+
+/** Names a day of this week, and gives a short date for an older one. @param {number} time */
+export function shortDay(time) {
+  const name = dayName(time, Date.now());
+  return /\d/.test(name) ? new Date(time).toLocaleDateString('en-GB', { day: 'numeric', month: 'short', year: 'numeric' }) : name;
 }
 
 /** @param {number} time */
@@ -320,7 +346,7 @@ export function view(log, waiting, me, mark, now) {
     if (item.original === log.root) delete item.original;
     const { original } = item;
     // One that should be among the lines was erased.
-    if (original) item.quoted = byId.get(original) ?? (original >= Number(log.from) ? null : log.originals.get(original));
+    if (original) item.quoted = byId.get(original) ?? (line.id && !log.mayLack(line.id) ? null : log.originals.get(original));
     items.push(item);
     if (!isNext) last = line;
   };

@@ -2,7 +2,7 @@
 // In which order chats are listed, and their counts. Pure.
 
 /** The server counts no more unread lines of a chat. */
-const COUNTED_MAX = 999;
+export const COUNTED_MAX = 999;
 
 const ALPHABET = new Intl.Collator('en', { numeric: true });
 
@@ -18,8 +18,5 @@ export function arrange(chats, groups) {
   return { rooms: sorted.filter(isRoom), people: sorted.filter((chat) => !isRoom(chat)) };
 }
 
-/** A count as it is shown, with `@` if a line calls the reader. @param {Counted} chat */
-export function counted({ unread, calls }) {
-  const count = unread > COUNTED_MAX ? `${COUNTED_MAX}+` : `${unread || ''}`;
-  return calls && unread ? `@ ${count}` : count;
-}
+/** A count as it is shown. @param {number} count */
+export const counted = (count) => (count > COUNTED_MAX ? `${COUNTED_MAX}+` : `${count || ''}`);

@@ -9,6 +9,8 @@
 import { BLOCKED, asText, commandIn, isTooLong, mayHoldPassword, pieces, sentence } from '../connection/wire.js';
 import { warnAboutMentions } from './unmatched-mentions.js';
 
+const NO_BROADCAST = 'Until all servers are upgraded, a reply can only go to its thread.';
+
 export class Outbox {
   /** @type {Unsent[]} */
   lines = [];
@@ -26,11 +28,11 @@ export class Outbox {
    * Whether it is on its way. Otherwise it stays in the box. It may reply to the message `original`, in the panel of a `thread`.
    * @param {string} typed @param {number} time @param {number} [original] @param {number} [thread]
    */
-  say(typed, time, original, thread) {
+  say(typed, time, original, thread, isBroadcast = false) {
     const text = this.checked(typed);
     // An answer shows that the chat was read.
     if (text && !thread) this.talk.marks.mark = Infinity;
-    if (text) this.queue(text, this.talk.open, time, original, thread);
+    if (text) this.queue(text, this.talk.open, time, original, thread, isBroadcast);
     return Boolean(text);
   }
 
@@ -55,9 +57,9 @@ export class Outbox {
   }
 
   /** Sends a text to a chat, in parts if it is long. @param {string} text @param {string} chat @param {number} time @param {number} [original] @param {number} [thread] */
-  queue(text, chat, time, original, thread) {
+  queue(text, chat, time, original, thread, isBroadcast = false) {
     for (const piece of pieces(text)) {
-      this.lines.push({ key: this.talk.shell.key(), chat, text: piece, after: this.talk.chats.newest, time, original, thread });
+      this.lines.push({ key: this.talk.shell.key(), chat, text: piece, after: this.talk.chats.newest, time, original, thread, ...(isBroadcast && { isBroadcast }) });
       if (!thread) original = undefined;
     }
     this.store();
@@ -107,8 +109,8 @@ export class Outbox {
     if (!this.talk.isIn || this.sending || !line) return;
     this.sending = line;
     line.isBegun = true;
-    const to = line.original ? ['reply', line.original] : ['send', line.chat];
-    this.talk.ask([...to, line.text], (reply) => this.said(line, reply), { key: line.key });
+    const to = line.original ? [line.isBroadcast ? 'broadcast' : 'reply', line.original] : ['send', line.chat];
+    this.talk.ask([...to, line.text], (reply) => this.said(line, reply), { key: line.key, failsDuringUpgrade: line.isBroadcast });
   }
 
   /** @param {Unsent} line @param {Reply} reply */
@@ -117,16 +119,20 @@ export class Outbox {
     this.sending = null;
     if (code) {
       line.error = sentence(code, BLOCKED);
-      if (code === 'NO_SUCH_MESSAGE' || code === 'BAD_REQUEST') line.original = undefined;
+      if (line.isBroadcast && (code === 'UPGRADING' || code === 'BAD_REQUEST')) Object.assign(line, { isBroadcast: false, error: NO_BROADCAST });
+      else if (code === 'NO_SUCH_MESSAGE' || code === 'BAD_REQUEST') line.original = undefined;
       // Refused for good, so nothing was stored: the next try is a line of its own.
       line.key = talk.shell.key();
     } else {
       const [, , to, id, time] = fields ?? [];
+      /** @type {Item} */
       const said = { id: Number(id), from: talk.me, to, time: Date.parse(time), text: line.text, key: line.key };
       this.lines = this.lines.filter((own) => own !== line);
       // Those behind it are sent only now: an older line of the same text is none of them.
       this.lines.forEach((own) => (own.after = Math.max(own.after, said.id)));
       if (line.original) for (const log of talk.logs.list(to)) log.learn('replied', talk.me, `${id}|${line.original}`);
+      if (line.original && line.isBroadcast) for (const log of talk.logs.list(to)) log.learn('broadcast', talk.me, id);
+      else if (line.original && talk.threads.folds(to)) said.isFolded = true;
       talk.logs.add(to, said);
       talk.chats.count(said);
       warnAboutMentions(talk, said);

@@ -1,12 +1,16 @@
 // @ts-check
 // How far the open chat was read, and where its *New* line stands. Nothing counts as read that was not in view. Pure.
 
+import { COUNTED_MAX } from './order.js';
+
 /** `read` is sent at most so often. */
 const READ_EVERY = 1000;
 
 export class Marks {
   /** The *New* line stands behind this id. `Infinity`: there is none. Unknown until the chats are listed. @type {number | undefined} */
   mark;
+  /** The read mark of the open chat when it was opened. A later reply makes its thread look new. @type {number | undefined} */
+  readBefore;
   /** The chat whose read mark is to be sent. @type {Chat | null} */
   toRead = null;
   readAt = 0;
@@ -26,6 +30,7 @@ export class Marks {
     const { [open]: marked, ...others } = this.marked;
     this.mark = chats.isListed ? this.unseen() : undefined;
     this.seen = 0;
+    this.readBefore = chats.isListed ? chats.get(open)?.read : undefined;
     if (marked) this.mark = marked - 1;
     keep.set('marked', others);
   }
@@ -39,10 +44,44 @@ export class Marks {
     const { talk } = this;
     const chat = talk.chats.get(talk.open);
     const log = talk.log;
-    if (!talk.isIn || !chat || !log?.isLive || log.asked || this.isBehind || this.mark === undefined || !chat.unread) return;
-    Object.assign(chat, { read: chat.newest, unread: 0, calls: 0 });
+    if (!talk.isIn || !chat || !log?.isLive || log.asked || this.isBehind || this.mark === undefined) return;
+    const endsFolded = talk.threads.folds(chat.name) && chat.newest > Math.max(chat.read, log.newest);
+    if (chat.unread || endsFolded) this.advance(chat, chat.newest, 0);
+  }
+
+  /** The person has read from the *New* line down to this message. @param {number} id */
+  seeUpTo(id) {
+    const { chats, isIn, log, me, open } = this.talk;
+    const chat = chats.get(open);
+    if (!isIn || !chat?.unread || this.isBehind || !log?.covers(chat.read + 1)) return;
+    const passed = log.lines.filter((line) => line.from && line.from !== me && line.id > chat.read && line.id <= id).length;
+    // A count at the limit stands for any number. Only the end of the chat shows that nothing is left.
+    if (passed) this.advance(chat, id, chat.unread > COUNTED_MAX ? chat.unread : Math.max(1, chat.unread - passed));
+  }
+
+  /** @param {Chat} chat @param {number} read @param {number} unread */
+  advance(chat, read, unread) {
+    Object.assign(chat, { read, unread, calls: Number(chat.calls) > read ? chat.calls : 0 });
     this.toRead = chat;
-    this.seen = chat.read;
+    this.seen = read;
+    this.talk.shell.changed();
+  }
+
+  /** Marks all chats and all items of the activity as read. */
+  markAllRead() {
+    const { talk } = this;
+    const items = [...talk.activity.unseen.values()];
+    for (const chat of talk.chats.all.values()) {
+      const own = items.filter((item) => item.chat === chat.name).map(({ id }) => id);
+      if (!chat.unread && !own.length) continue;
+      const newest = Math.max(chat.newest, ...own);
+      talk.act(['read', chat.name, newest], () => {
+        const listed = talk.chats.get(chat.name);
+        if (listed) talk.chats.wasRead(listed, newest);
+        talk.activity.forget(own);
+      });
+    }
+    talk.keep.set('marked');
     talk.shell.changed();
   }
 
@@ -80,11 +119,18 @@ export class Marks {
     const { name, read } = /** @type {Chat} */ (this.toRead);
     Object.assign(this, { toRead: null, readAt: talk.now });
     if (!talk.isIn) return;
-    talk.ask(['read', name, read], () => {
+    this.send(talk.threads.folds(name) ? 'skim' : 'read', name, read);
+  }
+
+  /** Unlike `read`, `skim` leaves the items of the activity new. @param {'read' | 'skim'} op @param {string} name @param {number} read */
+  send(op, name, read) {
+    const { talk } = this;
+    talk.ask([op, name, read], ({ code }) => {
+      if (op === 'skim' && (code === 'BAD_REQUEST' || code === 'UPGRADING')) return this.send('read', name, read);
       // A list of chats that was asked for before has brought the old mark back.
       const chat = talk.chats.get(name);
       if (chat && chat.read < read) talk.chats.wasRead(chat, read);
-    });
+    }, { failsDuringUpgrade: true });
   }
 
   /** Chats that were marked as unread, and from which message on. @returns {Record<string, number>} */

@@ -5,12 +5,15 @@ const CHATS = 20;
 const LINES = 30;
 const LETTERS = 1000;
 
-/** By the names of their chats. @param {Keep} keep @returns {Record<string, Line[]>} */
+/** By the names of their chats. @param {Keep} keep @returns {Record<string, Item[]>} */
 export const saved = (keep) => keep.get('last', {});
 
-/** What is stored of a chat. @param {Log} log @returns {Line[]} */
-export const copyOf = (log) =>
-  log.lines.filter((line) => line.from).slice(-LINES).map(({ id, from, to, time, text }) => ({ id, from, to, time, text: text.slice(0, LETTERS) }));
+/** What is stored of a chat. Only its folded replies have their `original`. @param {Log} log @returns {Item[]} */
+export function copyOf(log) {
+  const copy = (/** @type {Item[]} */ lines) => lines.slice(-LINES).map(({ id, from, to, time, text }) => ({ id, from, to, time, text: text.slice(0, LETTERS) }));
+  const replies = copy(log.folded).map((reply) => ({ ...reply, original: log.about.get(reply.id)?.original }));
+  return [...copy(log.lines.filter((line) => line.from)), ...replies.filter(({ original }) => original)];
+}
 
 /**
  * The open chat comes last, and may take the place of the first. Another one is only renewed. Without lines, it is removed.

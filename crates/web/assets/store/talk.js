@@ -3,6 +3,7 @@
 // its parts: they know neither the page nor sockets, and are told the time.
 
 import { About } from './edits-and-reactions.js';
+import { Activity } from '../activity/activity.js';
 import { Alerts } from './alert-levels.js';
 import { Blocks } from './blocked-accounts.js';
 import { Chats } from './chats.js';
@@ -40,6 +41,7 @@ export class Talk {
   chats = new Chats(this);
   logs = new Logs(this);
   threads = new Threads(this);
+  activity = new Activity(this);
   marks = new Marks(this);
   presence = new Presence(this);
   alerts = new Alerts(this);
@@ -117,6 +119,7 @@ export class Talk {
     if (account && this.requests.flights.some((flight) => flight.fields[0] === 'create')) Object.assign(account, { op: 'login', isUnsure: true });
     this.requests.down();
     this.logs.down();
+    this.activity.down();
     this.incidents.down();
     this.schedule.refresh();
     this.outbox.sending = null;
@@ -134,6 +137,8 @@ export class Talk {
     this.login.fetchTicket();
     this.outbox.pump();
     this.marks.resume();
+    this.activity.sendSeen();
+    this.activity.check();
     this.incidents.refresh();
     this.alerts.fetchLevels();
     this.logs.check();
@@ -164,6 +169,7 @@ export class Talk {
     if (code === 'LOGGED_OUT' && !this.login.renew()) this.login.out('You were signed out: the account has a new password, or was suspended or deleted.');
     if (code === 'EVENTS_MISSED') {
       this.chats.list();
+      this.activity.check();
       this.incidents.refresh();
       this.schedule.refresh();
       this.alerts.fetchLevels();
@@ -216,6 +222,7 @@ export class Talk {
 
   /** @param {Line} line */
   came(line) {
+    if (line.id === this.threads.lastReply && this.threads.folds(line.to)) line.isFolded = true;
     if (this.chats.isListing) this.chats.since.push(line);
     this.logs.add(chatOf(line, this.me), line);
     this.chats.count(line);
@@ -230,6 +237,8 @@ export class Talk {
   happened(event) {
     const [, name, time, what, by, value] = event;
     this.incidents.cards.onEvent(event);
+    this.threads.onEvent(event);
+    if (this.activity.onEvent(event)) return;
     if (this.about.learned(event) || this.incidents.onEvent(event) || this.pins.onEvent(event)) return;
     if (what === 'profile') return this.profile.fetch();
     this.schedule.onEvent(event);
@@ -238,7 +247,9 @@ export class Talk {
     // The event may overtake a list of chats that does not know it.
     if (['erased', 'read', 'topic'].includes(what)) this.chats.doubt();
     if (what === 'erased') {
-      this.logs.amend(value.split(',').map(Number));
+      const ids = value.split(',').map(Number);
+      this.threads.onErased(name, ids);
+      this.logs.amend(ids);
       // It may have counted as unread.
       return chat?.unread && this.chats.list();
     }
@@ -286,6 +297,7 @@ export class Talk {
     this.open = name;
     this.presence.here = null;
     this.marks.open();
+    this.threads.onChatOpened();
     if (name) {
       if (!name.startsWith('#')) this.chats.meet(name);
       this.logs.open(name);

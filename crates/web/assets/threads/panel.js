@@ -9,6 +9,8 @@ export function setUpThreadPanel(talk, close) {
   let root = 0;
 
   $('thread-close').onclick = close;
+  const isFollowing = () => Boolean(talk.threads.summaries.get(root)?.isFollowing);
+  $('thread-follow').onclick = () => talk.threads.setFollowing(root, !isFollowing());
   panel.onkeydown = (event) => {
     // The field uses this key first, to end an edit or a reply.
     if (event.key === 'Escape' && !event.defaultPrevented && !isComposing(event)) close();
@@ -33,6 +35,12 @@ export function setUpThreadPanel(talk, close) {
     const target = isTouch() ? 'log' : 'message';
     if (log && log.root !== root) $(`thread-${target}`).focus();
     else if (!log && hadFocus) $(target).focus();
+    if (log?.root !== root) $('broadcast').checked = false;
     root = log?.root ?? 0;
+    const folds = talk.threads.folds(talk.open);
+    $('app').classList.toggle('folding', folds);
+    $('thread-follow').hidden = !folds || !talk.threads.summaries.has(root);
+    $('thread-follow').title = isFollowing() ? 'You are notified of new replies' : 'Get notified of new replies';
+    put($('thread-follow').lastChild, isFollowing() ? 'Unfollow' : 'Follow');
   };
 }

@@ -1,17 +1,29 @@
 // @ts-check
-// The open thread, and the numbers of replies to old messages. A thread is a message, its *root*, with all replies below it. Pure.
+// The open thread, and a summary of each other one. A thread is a message, its *root*, with all replies below it. In a room, a reply is
+// *folded*: it is shown only in its thread, unless it was broadcast. Pure.
 
+import { sentence } from '../connection/wire.js';
 import { Log } from '../store/log.js';
 
 /** The most ids that the request `threads` takes. */
 const IDS_MAX = 100;
+/** With more summaries, all are forgotten when a chat is opened. */
+const SUMMARIES_MAX = 5000;
 
 export class Threads {
   /** The messages of the open thread, which belongs to the open chat. @type {Log | undefined} */
   log;
   /** Why the open thread cannot be fetched. */
   problem = '';
-  /** The messages whose count in `Log.replyCounts` is up to date, or is being fetched. @type {Set<number>} */
+  /** Whether all replicas are newer than 0.6.0. Until then, followers are not notified, so no reply may be folded. */
+  isSupported = true;
+  /** By the roots of their threads. @type {Map<number, ThreadSummary>} */
+  summaries = new Map();
+  /** The newest reply that this tab has shown of each thread. @type {Map<number, number>} */
+  shown = new Map();
+  /** The last message of which an event has said that it is a reply, and none that it is a broadcast. */
+  lastReply = 0;
+  /** The messages whose summary is up to date, or is being fetched. @type {Set<number>} */
   counted = new Set();
   /** Messages that have new replies, and may themselves be replies. @type {Set<number>} */
   answered = new Set();
@@ -22,9 +34,28 @@ export class Threads {
     this.talk = talk;
   }
 
+  /** Whether the replies in a chat stay in their threads. @param {string} chat */
+  folds = (chat) => this.isSupported && chat.startsWith('#');
+
+  /** Fetches the chats again if they are to be shown in the other way. @param {boolean} isSupported */
+  setSupported(isSupported) {
+    if (isSupported === this.isSupported) return;
+    this.isSupported = isSupported;
+    this.talk.chats.list();
+    this.talk.logs.check();
+  }
+
+  /** The events about a message come directly before it. @param {string[]} event */
+  onEvent([, , , what, , value]) {
+    if (what === 'replied') this.lastReply = parseInt(value);
+    if (what === 'broadcast') this.lastReply = 0;
+  }
+
   /** Opens the thread that contains a message of the open chat, at that message or else at its end. @param {number} id */
   open(id, isAtEnd = false) {
     const { talk } = this;
+    this.close();
+    this.counted.delete(id);
     this.log = new Log(talk.open, isAtEnd ? undefined : id, talk.log?.findRoot(id) ?? id);
     this.problem = '';
     if (!talk.isIn || !talk.hasQuorum) this.copyFromChat(this.log);
@@ -32,7 +63,32 @@ export class Threads {
   }
 
   close() {
+    const { log } = this;
+    const chat = log && this.folds(log.chat) && this.talk.logs.get(log.chat);
+    if (chat) chat.fold(log.lines.filter(({ id }) => id !== log.root));
     this.log = undefined;
+  }
+
+  /** Another chat is open. */
+  onChatOpened() {
+    this.recount();
+    if (this.summaries.size > SUMMARIES_MAX) this.summaries.clear();
+  }
+
+  /** Finds the root of a message that the open chat does not show, or 0 if it is in no thread. @param {number} id @param {(root: number) => void} done */
+  findRoot(id, done) {
+    const { talk } = this;
+    const { open } = talk;
+    if (!this.folds(open) || !talk.isIn) return done(0);
+    talk.ask(['threads', id], ({ data }) => open === talk.open && done(Number(data[0]?.[1] ?? 0)));
+  }
+
+  /** @param {number} root @param {boolean} follows */
+  setFollowing(root, follows) {
+    this.talk.act([follows ? 'follow' : 'unfollow', root], ({ code }) => {
+      if (code) this.talk.fail(sentence(code, { UPGRADING: 'Threads can be followed once all servers are upgraded.', TOO_MANY: 'This thread cannot have more followers.' }));
+      this.counted.delete(root);
+    }, { failsDuringUpgrade: true });
   }
 
   /** Fills a thread with what the chat has of it, while no replica can send it. @param {Log} log */
@@ -40,7 +96,7 @@ export class Threads {
     const chat = this.talk.log ?? new Log();
     const root = chat.originals.get(log.root);
     log.about = structuredClone(chat.about);
-    for (const line of [...(root ? [root] : []), ...chat.lines]) log.offer(line);
+    for (const line of [...(root ? [root] : []), ...chat.unfolded]) log.offer(line);
   }
 
   /** The request `thread` was refused. @param {Log} log @param {string} code */
@@ -66,10 +122,16 @@ export class Threads {
   /** A message of the open chat has a new reply. @param {number} original */
   onReply(original) {
     const { talk, log } = this;
-    if (talk.log?.isLive || this.answered.size >= IDS_MAX) this.recount();
-    else if (original >= Number(talk.log?.from)) this.answered.add(original);
+    if (this.answered.size >= IDS_MAX) this.recount();
+    else this.answered.add(original);
     // Only the server knows whether the original is in the part of the thread that is not loaded.
     if (log?.isLive && original > log.root && original < Number(log.from)) talk.logs.checkNext(log.chat);
+  }
+
+  /** If an erased message had replies, one of those takes its place in the room. @param {string} chat @param {number[]} ids */
+  onErased(chat, ids) {
+    const hadNone = (/** @type {number} */ id) => this.counted.has(id) && !this.isCounting && !this.answered.size && !this.summaries.get(id)?.replies;
+    if (this.folds(chat) && this.talk.logs.get(chat) && !ids.every(hadNone)) this.talk.logs.checkNext(chat);
   }
 
   /** Any count may have changed. */
@@ -78,22 +140,49 @@ export class Threads {
     this.answered.clear();
   }
 
-  /** Fetches the counts that these rows lack. A live log needs none, because it has all replies to its lines. @param {Log} log @param {Item[]} rows */
-  fetchCounts(log, rows) {
-    if (log.isLive || !this.talk.isIn || this.isCounting) return;
-    const roots = rows.filter(({ text, original }) => text && !original).map(({ id }) => id);
+  /** Adds to the rows of the open chat what is known about their threads. @param {Log} log @param {Item[]} rows */
+  annotate(log, rows) {
+    const { activity, marks, me } = this.talk;
+    const folds = this.folds(log.chat);
+    // Such a log has all replies to its lines.
+    if (log.isLive && !folds) return;
+    const roots = this.log ? [this.log.root] : [];
+    for (const row of rows) {
+      // A reply whose original is gone stands for its thread.
+      const root = row.original ? folds && row.quoted === null && row.original : row.text && row.id;
+      if (!root) continue;
+      roots.push(root);
+      const summary = this.summaries.get(root);
+      if (!summary) continue;
+      row.replies = summary.replies || undefined;
+      if (!folds || !row.replies) continue;
+      const isUnread = summary.names[0] !== me && summary.newest > Math.max(marks.readBefore ?? Infinity, this.shown.get(root) ?? 0) && !activity.seen.has(summary.newest);
+      row.summary = { root, names: summary.names, time: summary.time, unseen: activity.inThread(root).length, isUnread };
+    }
+    this.fetchSummaries(roots, folds);
+  }
+
+  /** Fetches those summaries that are missing or out of date. @param {number[]} roots @param {boolean} withDetails */
+  fetchSummaries(roots, withDetails) {
+    if (!this.talk.isIn || this.isCounting) return;
     this.counted = new Set(roots.filter((id) => this.counted.has(id)));
-    const ids = [...this.answered, ...roots.filter((id) => !this.counted.has(id))].slice(0, IDS_MAX);
+    const ids = [...this.answered, ...roots.filter((id) => !this.counted.has(id)).reverse()].slice(0, IDS_MAX);
     if (!ids.length) return;
     this.answered.clear();
     for (const id of ids) this.counted.add(id);
     this.isCounting = true;
-    this.talk.ask(['threads', ids.join(',')], ({ code, data }) => {
+    this.talk.ask(['threads', ids.join(','), ...(withDetails ? ['details'] : [])], ({ code, data }) => {
       this.isCounting = false;
       // With a replica of an earlier release, the replies that are loaded are counted.
-      if (code) return;
-      const counts = new Map(data.map(([, root, replies]) => [Number(root), Number(replies)]));
-      for (const id of [...ids, ...counts.keys()]) if (log.covers(id)) log.replyCounts.set(id, counts.get(id) ?? 0);
+      if (code) return withDetails && !this.isSupported && this.recount();
+      for (const id of ids) this.summaries.delete(id);
+      for (const [word, root, ...fields] of data) {
+        if (word === 'thread') this.summaries.set(Number(root), { replies: Number(fields[0]), newest: 0, time: 0, names: [] });
+        if (word !== 'thread_details') continue;
+        const [state, newest, time, names] = fields;
+        const details = { isFollowing: state === 'following', newest: Number(newest), time: Date.parse(time), names: names.split(' ').filter(Boolean) };
+        Object.assign(this.summaries.get(Number(root)) ?? {}, details);
+      }
     }, { lost: () => (this.isCounting = false) });
   }
 }

@@ -1,6 +1,8 @@
 // @ts-check
 // The whole interface: sets up the other views, draws them, and handles the keys and buttons that belong to none of them.
 
+import { setUpCatchUpKeys } from '../activity/keys.js';
+import { setUpActivity } from '../activity/view.js';
 import { eraseAsAdmin } from '../admin/moderation.js';
 import { setUpAdmin } from '../admin/panel.js';
 import { setUpReplicaHealth } from '../admin/replica-health.js';
@@ -44,7 +46,7 @@ export function setUpApp(talk, connection, changed) {
   const router = setUpRouter(talk, {
     seek(id) {
       rows.seek(id);
-      onCall.card.seek(id);
+      onCall.card.seek(id === 'new' ? undefined : id);
     },
     seekInThread: (id) => threadRows.seek(id),
     opened: (name) => (wantsFocus = Boolean(name) && !isTouch()),
@@ -55,6 +57,8 @@ export function setUpApp(talk, connection, changed) {
   const acts = { changed, fail, go, sent, signOut, showThread, showOnCall: (...all) => onCall.panel.show(...all), showOnCallView: (...all) => onCall.view.show(...all) };
   const onCall = setUpOnCall(talk, connection, acts, (pages) => canNotify(keep) && notes.showPage(pages));
   const drawReplicaHealth = setUpReplicaHealth(talk);
+  const activity = setUpActivity(talk, acts);
+  setUpCatchUpKeys(talk, acts, activity.show);
   const search = setUpSearch(talk, acts);
   const { draw: drawSide, find, forget } = setUpSide(talk, acts, search.start);
   const drawPanels = setUpPanels(talk, acts);
@@ -63,9 +67,9 @@ export function setUpApp(talk, connection, changed) {
   const [chatPane, threadPane] = [new Pane(talk, false), new Pane(talk, true)];
   const files = setUpFiles(talk, [chatPane, threadPane], tab, link, acts);
   const message = setUpMessage(talk, chatPane, tab, acts, files, erase);
-  const rows = setUpRows(talk, chatPane, changed, (item) => files.show(chatPane, item), setUpRoomCards(talk, acts, chatPane, onCall.card.shownId));
+  const rows = setUpRows(talk, chatPane, changed, (item) => files.show(chatPane, item), setUpRoomCards(talk, acts, chatPane, onCall.card.shownId), router.seekElsewhere);
   const threadRows = setUpRows(talk, threadPane, changed, (item) => files.show(threadPane, item), setUpRoomCards(talk, acts, threadPane, onCall.card.shownId));
-  const threadMessage = setUpMessage(talk, threadPane, tab, { ...acts, sent: threadRows.pin }, files, erase);
+  const threadMessage = setUpMessage(talk, threadPane, tab, { ...acts, sent: sentInThread }, files, erase);
   const drawThread = setUpThreadPanel(talk, () => router.goToThread());
   const away = setUpAway(talk, link, changed);
   const drawGate = setUpSignIn(talk, connection, acts);
@@ -125,7 +129,7 @@ export function setUpApp(talk, connection, changed) {
     document.body.classList.toggle('talking', Boolean(open));
     document.body.classList.toggle('searching', search.isShown());
     $('talk').hidden = !open;
-    $('nothing').hidden = Boolean(open || onCall.view.shownTab()) || search.isShown();
+    $('nothing').hidden = Boolean(open || onCall.view.shownTab()) || search.isShown() || activity.isShown();
     const id = messageIn(location.hash);
     router.updateAddress();
     if (talk.problem) fail(talk.problem);
@@ -135,6 +139,7 @@ export function setUpApp(talk, connection, changed) {
     onCall.draw();
     drawSide();
     search.draw();
+    activity.draw();
     if (open) drawChatHeader(talk);
     drawThread();
     message.draw();
@@ -165,7 +170,7 @@ export function setUpApp(talk, connection, changed) {
 
   /** @param {Line} line */
   function tell(line) {
-    const isShown = rows.showsNewest() || (threadRows.showsNewest() && threadPane.log?.find(line.id));
+    const isShown = (rows.showsNewest() && chatPane.log?.find(line.id)) || (threadRows.showsNewest() && threadPane.log?.find(line.id));
     const isSeen = document.hasFocus() && !$('app').hidden && isShown && chatOf(line, talk.me) === talk.open;
     if (isSeen) notes.seen(line);
     else if (canNotify(keep)) notes.tell(line);
@@ -177,6 +182,10 @@ export function setUpApp(talk, connection, changed) {
     // A reload must not lead back to a message that was left.
     if (messageIn(location.hash)) history.replaceState(history.state, '', addressOf(talk.open));
     rows.pin();
+  }
+  function sentInThread() {
+    $('broadcast').checked = false;
+    threadRows.pin();
   }
   $('down').onclick = () => {
     sent();
@@ -190,8 +199,9 @@ export function setUpApp(talk, connection, changed) {
 
   const isInThread = () => $('thread').contains(document.activeElement);
 
-  /** Opens a chat at a message, together with its thread. @param {string} chat @param {number} id */
-  function showThread(chat, id) {
+  /** Opens a chat at a message, together with its thread. @type {Acts['showThread']} */
+  function showThread(chat, id, reply) {
+    if (reply) return router.goToReply(chat, id, reply);
     go(chat, id);
     router.goToThread(id);
   }
@@ -219,7 +229,7 @@ export function setUpApp(talk, connection, changed) {
     again: (item, key) => talk.outbox.again(key),
     react: ({ id }, kind) => talk.about.react(id, kind),
     more: ({ id }) => pickEmoji('Add a reaction', (kind) => talk.about.react(id, kind)),
-    replies: ({ id }) => router.goToThread(id),
+    replies: ({ id, summary }) => router.goToThread(talk.activity.inThread(summary?.root ?? id)[0] ?? id),
     thread: ({ id }) => router.goToThread(id),
     reply: message.answer,
     edit: message.correct,
@@ -230,7 +240,7 @@ export function setUpApp(talk, connection, changed) {
       const isCopied = await navigator.clipboard?.writeText(location.href).then(() => true, () => false);
       fail(isCopied ? 'Link copied.' : 'Copy the link to this message from the address bar.');
     },
-    quote: (item, id) => go(talk.open, Number(id)),
+    quote: (item, id) => (talk.threads.folds(talk.open) ? router.goToThread(item.id ?? Number(id)) : go(talk.open, Number(id))),
     who: ({ from }) => find(from),
   };
   const moveTools = setUpTools(chatPane, deeds);

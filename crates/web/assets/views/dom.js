@@ -7,7 +7,7 @@ import { drawName } from '../people/person-name.js';
 import { isFromBot } from '../text/bots.js';
 import { highlightMentions } from '../text/mention-highlights.js';
 import { withEmoji } from '../text/emoji.js';
-import { clock } from '../store/log.js';
+import { clock, shortDay } from '../store/log.js';
 import { flat, isAction, isNotice, shape } from '../text/text.js';
 import { PAGER, inside } from '../connection/wire.js';
 
@@ -173,10 +173,15 @@ function kinds(reactions, me) {
 /** The server counts no more replies of a thread. */
 const REPLIES_MAX = 1000;
 
-/** Opens the thread of a message. An incident has this button even without replies. @param {number} replies */
-function threadButton(replies) {
+/** Opens the thread of a message. An incident has this button even without replies. @param {number} replies @param {Item['summary']} summary */
+function threadButton(replies, summary) {
   const count = replies < REPLIES_MAX ? counting(replies, 'reply', 'replies') : `${REPLIES_MAX - 1}+ replies`;
-  return el('div', { className: 'replies' }, el('button', { type: 'button', name: 'replies' }, icon('thread'), replies ? count : 'Start a thread'));
+  const { names = [], unseen, isUnread, time } = summary ?? {};
+  const faces = names.length ? names.map(avatar) : [icon('thread')];
+  return el('div', { className: 'replies' },
+    el('button', { type: 'button', name: 'replies', title: names.join(', ') }, ...faces, replies ? count : 'Start a thread'),
+    unseen ? el('span', { className: 'count urgent' }, `${unseen} new`) : isUnread ? el('span', { className: 'count' }, 'new') : '',
+    time ? el('small', {}, `Last: ${shortDay(time)}, ${clock(time)}`) : '');
 }
 
 /** A coloured label for the state of an incident. @param {{ state: string, label: string }} incident */
@@ -203,7 +208,7 @@ export const stepRow = ({ label, isFailure }) => (isFailure ? el('li', { classNa
 export function updateItem(node, item, me, showFile, card) {
   if (!item.text) return;
   const { id, state, isNext, isMine, isCall, text, time, error, isEdited, original, quoted, file, reactions = [], replies, gist } = item;
-  const sign = JSON.stringify([id, state, isNext, isCall, time, error, text, isEdited, quoted, file, reactions, replies, item.isRoot, item.mentioned, item.isIncident, gist, item.everyone, item.displayName, item.isBot, item.isPinned]);
+  const sign = JSON.stringify([id, state, isNext, isCall, time, error, text, isEdited, quoted, file, reactions, replies, item.summary, item.isRoot, item.mentioned, item.isIncident, gist, item.everyone, item.displayName, item.isBot, item.isPinned]);
   if (node.sign === sign && (!card || card.parentNode)) return;
   const look = ['line', state, isNext && 'next', isMine && 'mine', isCall && 'call', isAction(text) && 'action', isNotice(text) && 'notice', isEdited && 'edited'];
   if (item.isRoot) look.push('root');
@@ -220,7 +225,7 @@ export function updateItem(node, item, me, showFile, card) {
     file ? content.querySelector('.file') ?? showFile(item) : '',
     item.isPinned ? el('div', { className: 'pinmark' }, icon('pin'), 'Pinned') : '',
     reactions.length ? kinds(reactions, me) : '',
-    replies === undefined ? '' : threadButton(replies),
+    replies === undefined ? '' : threadButton(replies, item.summary),
   );
   // A button that was made again keeps the focus.
   const isTwin = (/** @type {HTMLButtonElement} */ { name, value }) => name === focused.name && value === focused.value;

@@ -3,7 +3,7 @@
 
 import { describeAccess, makeChatIntro } from './chat-header.js';
 import { around, makeItem, sync, updateItem } from './dom.js';
-import { sentence } from '../connection/wire.js';
+import { listInView, watchItems } from '../activity/in-view.js';
 import { Log, view } from '../store/log.js';
 import { findMentions, mayMention } from '../text/mentions.js';
 
@@ -14,9 +14,14 @@ const AHEAD = 600;
 /** So many rows are in the page at the end of a chat. Elsewhere, so many on each side of the first one in view. */
 const ROWS = 150;
 
-/** @param {Talk} talk @param {Pane} pane @param {() => void} changed @param {(item: Item) => Node} showFile @param {ReturnType<typeof import('../oncall/room-cards.js').setUpRoomCards>} cards */
-export function setUpRows(talk, pane, changed, showFile, cards) {
+/**
+ * `onMissing` is told of a message that was sought in vain.
+ * @param {Talk} talk @param {Pane} pane @param {() => void} changed @param {(item: Item) => Node} showFile @param {ReturnType<typeof import('../oncall/room-cards.js').setUpRoomCards>} cards
+ * @param {(id: number) => void} [onMissing]
+ */
+export function setUpRows(talk, pane, changed, showFile, cards, onMissing) {
   const box = pane.part('log');
+  const lookAtItems = watchItems(talk, pane, changed);
   let paneKey = '';
   /** The end of the chat is in view, and stays so. */
   let isPinned = true;
@@ -25,10 +30,14 @@ export function setUpRows(talk, pane, changed, showFile, cards) {
   /** Whether the log was live when it was drawn. A scroll event can come between an answer and its rows. */
   let wasLive = true;
   /** The message that is to come into view, or the unread line. @type {number | 'new' | undefined} */
-  let wanted;
+  let wanted;  /** Whether the unread line is wanted only because the chat was opened. */
+  let isOpening = false;
+
   /** Whether the chat has an unread line, and which one has been in view. */
   let hasNew = false;
   let seenNew = '';
+  /** The unread line from which the person is reading downwards. A jump ends that. */
+  let readingFrom = '';
   /** The row that was last sought or clicked. @type {Row | null} */
   let chosen = null;
   /** Where the reader was when the list had this width. @type {{ row?: Row, offset: number, width: number }} */
@@ -40,12 +49,19 @@ export function setUpRows(talk, pane, changed, showFile, cards) {
       paneKey = pane.key;
       box.replaceChildren();
       isPinned = true;
+            isOpening = !pane.isThread && Boolean(paneKey) && !wanted;
+      if (isOpening) wanted = 'new';
+
     }
     if (!paneKey) return;
     if (!pane.isThread) box.ariaLabel = open;
     followWidth();
-    const goalId = wanted === 'new' ? talk.marks.mark : wanted;
-    const goal = wanted && (pane.isThread ? pane.log?.from : talk.logs.reach(goalId)) ? wanted : undefined;
+    if (wanted === 'new' && (talk.marks.mark === Infinity || !talk.hasQuorum)) wanted = undefined;
+        isOpening &&= wanted === 'new';
+    // The warning that the name belongs to a new account matters more than the old account's unread messages.
+    if (isOpening && pane.log?.isUnmet(me)) [wanted, isOpening] = [undefined, false];
+const goalId = wanted === 'new' ? talk.marks.mark : wanted;
+    const goal = wanted && (pane.isThread ? pane.log?.from : wanted === 'new' ? talk.logs.reachUnread() : talk.logs.reach(goalId)) ? wanted : undefined;
     if (!wanted) adjustLog();
     const { log = new Log() } = pane;
     box.ariaBusy = String(log.asked > 0 || log.from === undefined || wanted !== goal);
@@ -59,7 +75,7 @@ export function setUpRows(talk, pane, changed, showFile, cards) {
     // A message that is gone leads to the place where it was.
     const goalAt = goal && foundAt < 0 ? items.findIndex(({ id }) => id > Number(goalId)) : foundAt;
     if (goal && goalAt < 0) isPinned = true;
-    if (typeof goal === 'number' && foundAt < 0 && !pane.isThread) talk.fail(sentence('NO_SUCH_MESSAGE'));
+    if (typeof goal === 'number' && foundAt < 0) onMissing?.(goal);
     const places = new Map(items.map(({ key }, at) => [key, at]));
     const rows = [...box.children].filter(({ key }) => places.has(key));
     const anchor = findAnchor(rows);
@@ -68,7 +84,7 @@ export function setUpRows(talk, pane, changed, showFile, cards) {
     const shown = items.slice(from, from + 2 * ROWS);
     [hasAbove, hasBelow] = [from > 0, from + shown.length < items.length];
     wasLive = log.isLive;
-    if (!pane.isThread) talk.threads.fetchCounts(log, shown);
+    if (!pane.isThread) talk.threads.annotate(log, shown);
     // Until a replica says which messages mention this person, the text decides.
     if (!talk.canReact) for (const item of shown) item.isCall ||= !item.isMine && mayMention(item.text ?? '', me);
     const { everyone } = talk.directory;
@@ -83,7 +99,7 @@ export function setUpRows(talk, pane, changed, showFile, cards) {
     sync(box, shown, (item) => (item.key === intro ? makeChatIntro(talk) : makeItem(item, open)), (node, item) => updateItem(node, item, me, showFile, cards.draw(node, item)));
     talk.incidents.cards.fetch();
     const row = goalAt < 0 ? null : box.children[goalAt - from];
-    if (goal) wanted = undefined;
+    if (goal) [wanted, readingFrom] = [undefined, ''];
     if (row) {
       isPinned = false;
       chosen = row;
@@ -140,21 +156,29 @@ export function setUpRows(talk, pane, changed, showFile, cards) {
   const below = () => box.scrollHeight - box.scrollTop - box.clientHeight;
   const isAtEnd = () => !hasBelow && wasLive && below() < NEAR;
 
+  const isWatched = () => !wanted && Boolean(pane.log?.from) && pane.isVisible && document.hasFocus();
   const showsNewest = () => isPinned && !wanted && pane.isVisible;
 
   function followReadMark() {
     const [mark] = box.getElementsByClassName('new');
     const sign = `${talk.open} ${talk.marks.mark}`;
-    if (mark?.offsetTop >= box.scrollTop && pane.isVisible) seenNew = sign;
+    if (mark?.offsetTop >= box.scrollTop - 1 && pane.isVisible) seenNew = sign;
     pane.part('unread').hidden = !hasNew || seenNew === sign;
     if (showsNewest() && document.hasFocus()) talk.marks.see();
     else talk.marks.miss();
+    if (mark?.offsetTop >= box.scrollTop - 1 && mark.offsetTop < box.scrollTop + box.clientHeight && isWatched()) readingFrom = sign;
+    if (readingFrom === sign && !isPinned && isWatched()) talk.marks.seeUpTo(listInView(box).at(-1) ?? 0);
   }
 
   function scrolled() {
     pane.part('down').hidden = isPinned;
     notePlace();
+    lookAtItems(isWatched(), isPinned);
     if (!pane.isThread) followReadMark();
+    else if (pane.log && isPinned && isWatched() && talk.threads.shown.get(pane.log.root) !== pane.log.newest) {
+      talk.threads.shown.set(pane.log.root, pane.log.newest);
+      changed();
+    }
     if (!box.clientHeight || wanted || !pane.log) return;
     if (box.scrollTop < AHEAD && !hasAbove) talk.logs.older(pane.log);
     if (below() < AHEAD && !hasBelow) talk.logs.newer(pane.log);
@@ -175,9 +199,13 @@ export function setUpRows(talk, pane, changed, showFile, cards) {
   return {
     draw,
     showsNewest,
+    /** Makes all rows anew, as if the chat had just been opened. */
+    reset() {
+      paneKey = '';
+    },
     /** Brings a message or the unread line into view, once it is fetched. @param {number | 'new'} [goal] */
     seek(goal) {
-      wanted = goal;
+      if (goal || wanted !== 'new') wanted = goal;
       changed();
     },
     /** Shows the newest line. */

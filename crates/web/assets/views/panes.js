@@ -27,8 +27,16 @@ export class Pane {
 
   /** Its messages that have no answer yet. */
   get unsent() {
-    const { outbox, open } = this.talk;
-    return outbox.lines.filter(({ chat, thread }) => chat === open && (!this.isThread || thread === this.log?.root));
+    const { outbox, open, threads } = this.talk;
+    const own = outbox.lines.filter(({ chat }) => chat === open);
+    if (this.isThread) return own.filter(({ thread }) => thread === this.log?.root);
+    // A reply that is not sent must stay in sight after its thread is closed.
+    return own.filter(({ thread, isBroadcast }) => !thread || isBroadcast || thread !== threads.log?.root || !threads.folds(open));
+  }
+
+  /** Whether its next message is also sent to the room. */
+  get isBroadcast() {
+    return this.isThread && $('broadcast').checked;
   }
 
   /** In a narrow window, the thread covers the chat. */

@@ -2,7 +2,7 @@
 // Keeps the open chat and the page's address in step, so that links, *Back* and a reload work. The open thread is part of
 // the browser's history entry, and not of the address.
 
-import { addressOf, messageIn, nameIn } from '../connection/wire.js';
+import { addressOf, messageIn, nameIn, sentence } from '../connection/wire.js';
 
 /**
  * `seek` and `seekInThread` scroll to a message, and `opened` is told of each chat that is opened.
@@ -34,6 +34,23 @@ export function setUpRouter(talk, view) {
     if (id && talk.open) talk.threads.open(id);
     else talk.threads.close();
     view.seekInThread(id);
+  }
+
+  /** Opens a chat at the root of a thread, and the thread at a reply. *Back* leaves both. @param {string} name @param {number} root @param {number} id */
+  function goToReply(name, root, id) {
+    history.pushState({ of: talk.me, thread: id }, '', addressOf(name, root));
+    route();
+  }
+
+  /** The chat does not show a message that was sought, so it is gone, or is a reply in a thread. @param {number} id */
+  function seekElsewhere(id) {
+    if (talk.threads.log) return;
+    talk.threads.findRoot(id, (root) => {
+      if (!root) return talk.fail(sentence('NO_SUCH_MESSAGE'));
+      history.replaceState({ of: talk.me, thread: id }, '', addressOf(talk.open, root));
+      showThread(id);
+      view.seek(root);
+    });
   }
 
   /** *Back* or *Forward* was used. If that only closes or opens a thread, the chat must not scroll. */
@@ -83,5 +100,5 @@ export function setUpRouter(talk, view) {
   addEventListener('popstate', travel);
   addEventListener('hashchange', route);
   navigator.serviceWorker?.addEventListener('message', ({ data }) => follow(data));
-  return { go, goToThread, follow, route, resume, updateAddress };
+  return { go, goToThread, goToReply, seekElsewhere, follow, route, resume, updateAddress };
 }

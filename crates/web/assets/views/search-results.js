@@ -3,7 +3,7 @@
 
 import { addressOf, chatOf, inside } from '../connection/wire.js';
 import { drawName } from '../people/person-name.js';
-import { clock, dayName } from '../store/log.js';
+import { clock, shortDay } from '../store/log.js';
 import { MessageSearch } from '../store/message-search.js';
 import { flat } from '../text/text.js';
 import { avatar } from './avatar.js';
@@ -20,12 +20,6 @@ function excerpt(text, words) {
   const parts = words.length ? line.split(new RegExp(`(${patterns.join('|')})`, 'iu')) : [line];
   if (parts[1] && parts[0].length > 2 * BEFORE) parts[0] = `…${[...parts[0]].slice(-BEFORE).join('')}`;
   return el('span', { className: 'excerpt', dir: 'auto' }, ...parts.map((part, at) => (at % 2 ? el('mark', {}, part) : part)));
-}
-
-/** Names a day of this week, and gives a short date for an older one. @param {number} time */
-function shortDay(time) {
-  const name = dayName(time, Date.now());
-  return /\d/.test(name) ? new Date(time).toLocaleDateString('en-GB', { day: 'numeric', month: 'short', year: 'numeric' }) : name;
 }
 
 /** @param {MessageSearch} search */

@@ -30,6 +30,8 @@ export function setUpSide(talk, acts, search) {
   const drawUnreadHints = setUpUnreadHints();
   /** The accounts whose names begin with what is typed. @type {string[]} */
   let people = [];
+  /** The number of messages for this person in each chat. @type {Map<string, number>} */
+  let personal = new Map();
   let roomsFetchedAt = 0;
   let peopleFetchedAt = 0;
   /** How many chats were looked for. */
@@ -157,11 +159,12 @@ export function setUpSide(talk, acts, search) {
   /** @param {Row} row @param {Counted} chat @param {Record<string, number>} marked the chats that were marked as unread */
   function updateRow({ firstChild: button }, chat, marked) {
     const { name } = chat;
-    const unread = counted(chat) || (marked[name] ? '•' : '');
+    const forMe = personal.get(name) ?? 0;
+    const sign = forMe && name.startsWith('#') && !talk.groups.has(name) ? '@ ' : '';
+    const unread = sign + counted(forMe || chat.unread) || (marked[name] ? '•' : '');
     const isMuted = talk.alerts.level(name) === 'nothing';
-    const isUrgent = chat.unread && (chat.calls || (!isMuted && !name.startsWith('#')) || (talk.groups.has(name) && talk.alerts.level(name) === 'all'));
     const isOnline = talk.presence.online.has(name);
-    for (const [look, isOn] of Object.entries({ unread, urgent: isUrgent, online: isOnline, muted: isMuted })) button.classList.toggle(look, Boolean(isOn));
+    for (const [look, isOn] of Object.entries({ unread, urgent: forMe, online: isOnline, muted: isMuted })) button.classList.toggle(look, Boolean(isOn));
     button.title = isOnline ? 'online' : talk.directory.rooms.get(name)?.topic ?? '';
     button.ariaCurrent = name === talk.open ? 'true' : null;
     drawChatLabel(button.firstChild, talk, name);
@@ -189,7 +192,7 @@ export function setUpSide(talk, acts, search) {
       people: [],
       everyone: [],
       // Unread chats are always shown, but after all that was looked for.
-      rest: [...like.slice(BEST), ...chats.filter((chat) => !isLike(chat) && chat.unread)],
+      rest: [...like.slice(BEST), ...chats.filter((chat) => !isLike(chat) && (chat.unread || personal.has(chat.name)))],
     };
   }
 
@@ -201,6 +204,7 @@ export function setUpSide(talk, acts, search) {
 
   function draw() {
     const typed = typedIn();
+    personal = talk.alerts.personalCounts();
     const lists = typed ? listMatches(typed) : listAll();
     $('side').classList.toggle('filtering', Boolean(typed));
     for (const [id, chats] of Object.entries(lists)) drawList(id, chats);
@@ -217,7 +221,9 @@ export function setUpSide(talk, acts, search) {
     mark();
     const hasRooms = [...talk.chats.all.keys()].some((name) => name.startsWith('#'));
     $('general').hidden = talk.chats.all.has(GENERAL) || (hasRooms && !talk.directory.rooms.has(GENERAL));
-    put($('waiting'), `${talk.chats.unread(true) || ''}`);
+    const elsewhere = [...personal].reduce((sum, [name, count]) => sum + (name === talk.open ? 0 : count), 0);
+    $('waiting').classList.toggle('urgent', elsewhere > 0);
+    put($('waiting'), counted(elsewhere || talk.chats.unread(true)));
     if (talk.me) drawChatLabel($('me').firstChild, talk, talk.me);
     drawUnreadHints();
     refresh();
