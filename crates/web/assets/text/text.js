@@ -18,7 +18,7 @@ const QUOTED = 200;
 // No character behind its host changes the direction of writing, and the punctuation of Chinese and Japanese is not part of it.
 const ADDRESS = /(?<=^|\n)(?:FIRING|RESOLVED)(?= )|(?:https?:\/\/|(?<=^|[\s,([{"'])www\.)[^\s<>"/?#]+(?:[/?#](?:\{[^\s{}<>]*\}|[^\s<>"\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069\u3001-\u3011\uff01\uff08-\uff0c\uff1a-\uff1f])*)?/giu;
 // Bold, italic, struck or a room, behind a space or a bracket. Bold text ends at the next `*`, so that nothing is searched twice.
-const WORDS = /(?<=^|[\s,([{"'])(?:(?=[*_~]+[\p{L}\p{N}\p{So}"'(@#`:])(?:(?<star>\*\*?)(?<bold>(?:[^*`\n]|`[^`\n]+`)+)(?<!\s)\k<star>|_(?<italic>(?:[^_`\n]|`[^`\n]+`)+)(?<!\s)_|~~(?<struck>[^~\n]+)(?<!\s)~~)(?=$|[\s.,:;!?)\]}"'])|#[\p{L}\p{N}][\p{L}\p{M}\p{N}._-]*)/u;
+const WORDS = /(?<=^|[\s,([{"'])(?:(?=[*_~]+[\p{L}\p{N}\p{So}"'(@#`:])(?:(?<star>\*\*?)(?<bold>(?:[^*`\n]|`[^`\n]+`)+)(?<!\s)\k<star>|_(?<italic>(?:[^_`\n]|`[^`\n]+`)+)(?<!\s)_|(?<tilde>~~?)(?<struck>[^~\n]+)(?<!\s)\k<tilde>)(?=$|[\s.,:;!?)\]}"'])|#[\p{L}\p{N}][\p{L}\p{M}\p{N}._-]*)/u;
 const PART = new RegExp(`\`(?<code>[^\`\\n]+)\`|${LABELLED_LINK.source}|${WORDS.source}|${ADDRESS.source}`, 'giu');
 /** The number of an issue, or a colour. */
 const NUMBER = /^#(?:\d+|(?=.*\d)[\da-f]{6})$/i;
@@ -61,7 +61,7 @@ export function parts(text, pattern = PART) {
   const found = [];
   let at = 0;
   for (const { 0: all, index, groups = {} } of text.matchAll(pattern)) {
-    const { code, label, url, struck, star = struck ? '~~' : '_', bold, italic = bold ?? struck } = groups;
+    const { code, label, url, struck, tilde, star = tilde ?? '_', bold, italic = bold ?? struck } = groups;
     let shown = all;
     /** @type {Part} */
     let part;
