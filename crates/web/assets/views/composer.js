@@ -16,13 +16,23 @@ const TABLET = 600;
 const BARS = 280;
 /** The beginning of an `:emoji:`. A time of day is none. */
 const EMOJI_BEGUN = /(?<![^\s(]):[\w+-]{2,}$/u;
+/** The beginning of a `#room`. A number, such as that of an issue, is none. */
+const ROOM_BEGUN = /(?<![^\s(])#(?!\d+$)[\p{L}\p{M}\p{N}._-]+$/u;
+
 /** The beginning of a command, if the field holds nothing else. */
 const COMMAND_BEGUN = /^\/[a-z]*$/i;
 
-/** Returns the `/command`, `:emoji:` or `@name` that is being typed. @param {string} text @param {number} cursor */
+/** Returns the `/command`, `:emoji:`, `#room` or `@name` that is being typed. @param {string} text @param {number} cursor */
 function findWord(text, cursor) {
   if (cursor === text.length && COMMAND_BEGUN.test(text)) return text;
-  return text.slice(0, cursor).match(EMOJI_BEGUN)?.[0] ?? findTypedMention(text, cursor);
+  const before = text.slice(0, cursor);
+  return (before.match(EMOJI_BEGUN) ?? before.match(ROOM_BEGUN))?.[0] ?? findTypedMention(text, cursor);
+}
+
+/** The rooms whose names begin so, the person's own first. @param {Talk} talk @param {string} begun @returns {Choice[]} */
+function findRooms({ chats, directory, groups }, begun) {
+  const names = [...new Set([...chats.all.keys(), ...directory.rooms.keys()])];
+  return names.filter((name) => name.startsWith(begun) && !groups.has(name)).map((name) => [name, (chats.get(name) ?? directory.rooms.get(name))?.topic]);
 }
 
 /** Whether Enter sends. A keyboard on the screen has no other key for a new line. */
@@ -165,6 +175,7 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
     const begun = word.slice(1);
     if (word[0] === '/') return show(edit ? [] : findCommands(word), Infinity);
     if (word[0] === ':') return show(findEmoji(begun));
+    if (word[0] === '#') return show(findRooms(talk, word));
     const everybody = talk.directory.everyone.filter((name) => name.startsWith(begun));
     /** @type {(name: string) => Choice} */
     const toChoice = (name) => [`@${name}`, everybody.includes(name) ? 'Notifies all members' : talk.people.get(name).displayName];
