@@ -160,14 +160,14 @@ type Page = { [id: string]: Row; problem: Row & { timer?: number } }
 
 /**
  * A text, or what an element is made of. A `mark`, such as a backtick, is not seen, but copied: no letter is left out. A `width` is
- * in letters, a `value` the number of an item.
+ * in letters, a `value` the number of an item, and `code` what the button of a block copies.
  */
 type Part = string | {
   tag: 'a' | 'blockquote' | 'code' | 'em' | 'li' | 'ol' | 's' | 'span' | 'strong' | 'ul'; look?: string; link?: string; width?: number;
-  value?: number; title?: string; dir?: string; inside: Part[];
+  value?: number; title?: string; code?: string; dir?: string; inside: Part[];
 };
-/** Lines, and what makes parts of them. */
-type Show = (text: string) => Part[];
+/** Lines, and what makes parts of them. Of a long block, `text` is only a part of the `whole`. */
+type Show = (text: string, whole?: string) => Part[];
 type Block = [text: string, show: Show];
 
 /** A ticket to be revoked. */

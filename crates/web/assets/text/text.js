@@ -2,6 +2,7 @@
 // How a text is shown: actions, code, tables, quotes, lists, alerts, notices, links, emoji, long texts. Pure: it makes no elements.
 
 import { withEmoji } from './emoji.js';
+import { readBlock } from './fences.js';
 import { LABELLED_LINK, showLabelledLink } from './labelled-links.js';
 import { BREAK, addressOf } from '../connection/wire.js';
 
@@ -109,8 +110,11 @@ const listed = (text) => [{
   }),
 }];
 
+/** @type {Show} */
+const inline = (text) => parts(text);
+
 /** Lists, and the sentences between them. With lines behind `+`, those behind `-` are a diff. @param {string} text @returns {Block[]} */
-const prose = (text) => (/^\+ /m.test(text) ? [[text, parts]] : split(text, LIST, listed, (other) => [[other, parts]]));
+const prose = (text) => (/^\+ /m.test(text) ? [[text, inline]] : split(text, LIST, listed, (other) => [[other, inline]]));
 
 /** @param {string} text @returns {Block[]} */
 function tables(text) {
@@ -119,7 +123,7 @@ function tables(text) {
   const [first, end] = [isInside.indexOf(true), isInside.lastIndexOf(true) + 1];
   const table = lines.slice(first, end);
   if (table.filter((line) => COLUMNS.test(line)).length < 2 || table.every((line) => ITEM.test(line))) return prose(text);
-  return [[lines.slice(0, first).join(''), parts], [table.join(''), tabled], [lines.slice(end).join(''), parts]];
+  return [[lines.slice(0, first).join(''), inline], [table.join(''), tabled], [lines.slice(end).join(''), inline]];
 }
 
 /**
@@ -144,14 +148,16 @@ const tabled = (text) => [{ tag: 'code', look: 'block', inside: cells(text, (cel
 const cited = (text) => [{ tag: 'blockquote', inside: linesOf(text).flatMap((line) => [span('> '), ...parts(line.slice(2))]) }];
 
 /** Code between fences. One that has a line to itself takes no room. @type {Show} */
-const fenced = (text) => {
-  const inside = text.split(/(```\n?)/).filter(Boolean).flatMap((part, at, all) => {
-    if (!part.startsWith('```')) return cells(part, (code) => [span(code, '')]);
+const fenced = (text, whole = text) => {
+  const { language, code } = readBlock(whole);
+  const inside = text.split(language ? /(^```.*\n|```\n?)/ : /(```\n?)/).filter(Boolean).flatMap((part, at, all) => {
+    if (!part.startsWith('```')) return cells(part, (cell) => [span(cell, '')]);
     return span(part, (at ? all[at - 1] : part).endsWith('\n') ? 'mark row' : 'mark');
   });
   // A long text was cut at the fence.
-  if (/^```\n?$/.test(text)) return inside;
-  return [{ tag: 'code', look: text.includes('\n') ? 'block' : '', inside }];
+  if (/^```\n?$/.test(text) || text === `\`\`\`${language}\n`) return inside;
+  if (!text.includes('\n')) return [{ tag: 'code', look: '', inside }];
+  return [{ tag: 'code', look: 'block', code, ...(language && whole.startsWith(text) && { title: language }), inside }];
 };
 
 /**
@@ -178,7 +184,7 @@ export function shape(text) {
     return all.flatMap(([block, make]) => {
       const shown = linesOf(block).slice(Math.max(0, from - at), Math.max(0, to - at)).join('');
       at += block.split('\n').length - 1;
-      return shown ? make(shown) : [];
+      return shown ? make(shown, block) : [];
     });
   };
   const isLong = count > LINES_MAX;

@@ -6,6 +6,7 @@ import { pickEmoji } from './dialogs.js';
 import { setUpLongText } from './long-text.js';
 import { isComposing, isTouch, put } from './dom.js';
 import { findEmoji } from '../text/emoji.js';
+import { endsInCode } from '../text/fences.js';
 import { findTypedMention } from '../text/mentions.js';
 import { suggest } from './suggestions.js';
 import { flat } from '../text/text.js';
@@ -26,6 +27,7 @@ const COMMAND_BEGUN = /^\/[a-z]*$/i;
 function findWord(text, cursor) {
   if (cursor === text.length && COMMAND_BEGUN.test(text)) return text;
   const before = text.slice(0, cursor);
+  if (endsInCode(before)) return undefined;
   return (before.match(EMOJI_BEGUN) ?? before.match(ROOM_BEGUN))?.[0] ?? findTypedMention(text, cursor);
 }
 
@@ -58,6 +60,8 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
   let reply;
   /** The message that is corrected, and its next text. Reply and draft wait meanwhile. @type {{ id: number, text: string } | undefined} */
   let edit;
+
+  const isInCode = () => endsInCode(message.value.slice(0, message.selectionStart));
 
   /** Puts a text into the field: by default what was typed for this chat. */
   function fill(text = edit ? edit.text : tab.get(`draft ${chat}`, '')) {
@@ -145,6 +149,7 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
     else tab.set(`draft ${chat}`, text);
     tab.set(`edit ${chat}`, edit);
     drawLongText(Boolean(edit));
+    pane.part('say').classList.toggle('in-code', isInCode());
     // While the field is measured, the chat above it must not grow: it would scroll away from its end.
     pane.part('say').style.minHeight = `${pane.part('say').offsetHeight}px`;
     message.style.height = 'auto';
@@ -153,7 +158,7 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
   };
   message.onkeydown = (event) => {
     if (isComposing(event)) return;
-    if (event.key === 'Enter' && !event.shiftKey && (event.ctrlKey || event.metaKey || hasKeys())) {
+    if (event.key === 'Enter' && !event.shiftKey && (event.ctrlKey || event.metaKey || (hasKeys() && !isInCode()))) {
       event.preventDefault();
       pane.part('say').requestSubmit();
     } else if (event.key === 'Escape') {

@@ -2,6 +2,7 @@
 // Elements, by `textContent` alone: what people write never becomes markup.
 
 import { avatar } from './avatar.js';
+import { copyButton } from './copy-button.js';
 import { icon } from './icons.js';
 import { drawName } from '../people/person-name.js';
 import { isFromBot } from '../text/bots.js';
@@ -96,7 +97,7 @@ export function remember(root) {
 /** @param {Part} part @returns {Node | string} */
 export function made(part) {
   if (typeof part === 'string') return part;
-  const { tag, look = '', link, width, inside, ...more } = part;
+  const { tag, look = '', link, width, code, inside, ...more } = part;
   const element = el(tag, { className: look, ...more }, ...inside.map(made));
   // Keys can scroll it.
   if (look === 'block') element.tabIndex = 0;
@@ -104,7 +105,7 @@ export function made(part) {
   // A room opens in the page.
   const away = link?.[0] !== '#' && { target: '_blank', rel: 'noopener noreferrer' };
   if (link) Object.assign(element, { href: link, dir: 'ltr' }, away);
-  return element;
+  return code ? el('span', { className: 'snippet' }, element, copyButton(code, 'Copy the code')) : element;
 }
 
 /** The text of a line, of which at first only so much is shown. @param {Item} item @param {string} me */
