@@ -91,7 +91,7 @@ export const isPassword = (typed) => !CONTROL.test(typed);
 /** What was typed or pasted, as the text of a message. Nothing if there is nothing to say. @param {string} typed */
 export function asText(typed) {
   const broken = typed.replace(ESCAPES, '').replace(/\r\n?|[\n\v\f\x85\u2029]/g, BREAK);
-  return broken.replace(new RegExp(CONTROL, 'g'), '').replace(/^\u2028+|\s+$/g, '');
+  return broken.replace(new RegExp(CONTROL, 'g'), '').replace(/^\u2028+/, '').trimEnd();
 }
 
 /** @param {string} text */
