@@ -46,7 +46,7 @@ export function setUpApp(talk, connection, changed) {
   const router = setUpRouter(talk, {
     seek(id) {
       rows.seek(id);
-      onCall.card.seek(id === 'new' ? undefined : id);
+      onCall.card.seek(id);
     },
     seekInThread: (id) => threadRows.seek(id),
     opened: (name) => (wantsFocus = Boolean(name) && !isTouch()),
@@ -228,7 +228,7 @@ export function setUpApp(talk, connection, changed) {
     drop: (item, key) => talk.outbox.drop(key),
     again: (item, key) => talk.outbox.again(key),
     react: ({ id }, kind) => talk.about.react(id, kind),
-    more: ({ id }) => pickEmoji('Add a reaction', (kind) => talk.about.react(id, kind)),
+    more: ({ id }) => pickEmoji('Add a reaction', all('#tools [name=more]')[0], (kind) => talk.about.react(id, kind)),
     replies: ({ id, summary }) => router.goToThread(talk.activity.inThread(summary?.root ?? id)[0] ?? id),
     thread: ({ id }) => router.goToThread(id),
     reply: message.answer,
@@ -313,7 +313,7 @@ export function setUpApp(talk, connection, changed) {
 
   function emojiLoaded() {
     // Rows may have been drawn without the table.
-    $('log').replaceChildren();
+    rows.reset();
     $('thread-log').replaceChildren();
     if (talk.me) router.route();
   }

@@ -135,7 +135,7 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
     if (!edit) acts.sent();
     end();
   };
-  pane.part('emoji').onclick = () => pickEmoji('Insert an emoji', (emoji) => {
+  pane.part('emoji').onclick = () => pickEmoji('Insert an emoji', pane.part('emoji'), (emoji) => {
     message.setRangeText(emoji, message.selectionStart, message.selectionEnd, 'end');
     message.focus();
     message.dispatchEvent(new Event('input'));

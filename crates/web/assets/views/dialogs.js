@@ -8,6 +8,8 @@ import { listChoices } from './suggestions.js';
 
 /** Emoji in a row, as in `style.css`. */
 const COLUMNS = 7;
+/** The distance of a popover from its button, and from the edges of the window. */
+const GAP = 8;
 
 /** Shows a dialog until it is closed. @param {string} className @param {string} title @param {Node[]} parts */
 export function showDialog(className, title, ...parts) {
@@ -65,14 +67,28 @@ export const confirmLoss = (title, action, note) => question(title, action, [], 
 
 export const help = () => showDialog('help', 'Help', $('manual').content.cloneNode(true));
 
-/** @param {string} title @param {(emoji: string) => void} take */
-export function pickEmoji(title, take) {
+/** Moves a dialog above a button, or below it if there is no room. @param {HTMLElement} dialog @param {DOMRect} button */
+function placeAt({ style, offsetWidth, offsetHeight }, button) {
+  const within = (/** @type {number} */ wanted, /** @type {number} */ most) => `${Math.max(GAP, Math.min(wanted, most - GAP))}px`;
+  const above = button.top - GAP - offsetHeight;
+  style.top = within(above < GAP ? button.bottom + GAP : above, innerHeight - offsetHeight);
+  style.left = within(button.left, innerWidth - offsetWidth);
+}
+
+/** Offers emoji in a popover at the button `opener`. @param {string} title @param {Element} opener @param {(emoji: string) => void} take */
+export function pickEmoji(title, opener, take) {
+  const place = opener.getBoundingClientRect();
   const field = el('input', { ariaLabel: 'Find an emoji', placeholder: 'Find an emoji', autocomplete: 'off', autocapitalize: 'none' });
   const dialog = showDialog('emoji', title, field);
   const fill = listChoices(field, (emoji) => (dialog.close(), take(emoji)), COLUMNS);
   const find = () => fill(findEmoji(field.value.toLowerCase().trim().replaceAll(':', '').replaceAll(' ', '_')));
   field.oninput = find;
   find();
+  placeAt(dialog, place);
+  // The keyboard of a phone makes the window lower.
+  const follow = () => placeAt(dialog, place);
+  addEventListener('resize', follow);
+  dialog.addEventListener('close', () => removeEventListener('resize', follow));
   // The keyboard of a phone would cover the list.
   if (!isTouch()) field.focus();
 }
