@@ -228,7 +228,8 @@ export class Incidents {
       incident.hasAllSteps = true;
       // The history has this connection's own steps, with their true times.
       incident.steps = incident.steps.filter(({ doneAt }) => !doneAt);
-      this.addSteps(incident, steps);
+      // The newest step may be a live one, which has overtaken the list that is on its way.
+      if (this.addSteps(incident, steps) && this.overtaken) this.stale.add(incident.room);
     }
   }
 
