@@ -189,6 +189,12 @@ fn a_critical_alert_in_a_storm_leads_the_page_and_the_banner() {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
+fn no_answer_or_mention_is_missed_among_threads_and_unread_messages() {
+    browse("catch-up.mjs");
+}
+
+#[test]
 #[ignore = "needs the previous release, Chromium and nginx"]
 fn web_clients_keep_working_behind_nginx_while_the_cluster_is_upgraded() {
     browse("upgrade.mjs");

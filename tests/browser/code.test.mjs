@@ -1,0 +1,32 @@
+// @ts-check
+// Blocks of code, and text attachments as people save them.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { SHOWN_BYTES, decodeText, mayBeText } from '../../crates/web/assets/attachments/text-files.js';
+import { readBlock } from '../../crates/web/assets/text/fences.js';
+import { flat } from '../../crates/web/assets/text/text.js';
+
+test('a language after a fence is not code, but a first line of code is', () => {
+  for (const [block, language, code] of [
+    ['```promql\nup == 0\n```\n', 'promql', 'up == 0'],
+    ['```js\n  f()```', 'js', '  f()'],
+    ['```\nls\n```', '', 'ls'],
+    ['```ls\npwd```', '', 'ls\npwd'],
+    ['```uptime\n```', '', 'uptime'],
+    ['```df -h\npwd\n```', '', 'df -h\npwd'],
+  ]) {
+    assert.deepEqual(readBlock(block), { language, code }, block);
+  }
+  assert.equal(flat('```sh\u2028ls\u2028```').trim(), 'ls');
+});
+
+test('a text file is read in its encoding, and other files are not shown', () => {
+  const text = 'größe\r\n\x1b[31mcafé';
+  const wide = () => Buffer.from(`\ufeff${text}`, 'utf16le');
+  for (const bytes of [Buffer.from(text), Buffer.from(`\ufeff${text}`), Buffer.from(text, 'latin1'), wide(), wide().swap16()]) assert.equal(decodeText(bytes), 'größe\ncafé');
+  assert.equal(decodeText(Buffer.from(`${' '.repeat(SHOWN_BYTES - 2)}aé`).subarray(0, SHOWN_BYTES))?.trim(), 'a');
+  assert.equal(decodeText(Buffer.from('\x7fELF\0\0')), undefined);
+  assert.deepEqual(['Dockerfile', 'syslog.1', 'dump.tar.gz', 'Plan.PDF'].map(mayBeText), [true, true, false, false]);
+});
