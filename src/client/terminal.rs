@@ -159,7 +159,8 @@ async fn run_session(
                     console.print_notice(&notice);
                 }
             }
-            () = client.close(), if console.is_quitting() && !is_closing => is_closing = true,
+                        // Closing revokes the ticket that a transfer uses.
+            () = client.close(), if console.is_quitting() && transfers.is_empty() && !is_closing => is_closing = true,
             () = sleep_until(deadline.into()) => console.tick(Instant::now()),
             _ = resized.recv() => {
                 let (columns, rows) = size();
