@@ -199,7 +199,7 @@ const goalId = wanted === 'new' ? talk.marks.mark : wanted;
   return {
     draw,
     showsNewest,
-    /** Makes all rows anew, as if the chat had just been opened. */
+    /** Rebuilds all rows, as if the chat had just been opened. */
     reset() {
       paneKey = '';
     },
