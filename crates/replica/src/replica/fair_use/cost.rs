@@ -31,8 +31,8 @@ pub fn estimate(command: &Command, bytes: usize, readers: u32) -> u32 {
             let followers = if context.replies_to.is_some() { MANY_ROWS } else { 0 };
             message_pushes(readers.saturating_sub(1) as usize) + mentions + followers
         }
-        Command::Change { change: change @ Change::Paging(_), .. } => MANY_ROWS.max(FEW_ROWS * change.rows() as usize),
-        Command::Change { .. } | Command::Delete { .. } | Command::Ticket { .. } | Command::Redeem(_) => MANY_ROWS,
+        Command::Change { change, .. } => estimate_change(change),
+        Command::Delete { .. } | Command::Ticket { .. } | Command::Redeem(_) => MANY_ROWS,
         Command::Operator { change: AccountChange::Close | AccountChange::CloseById(_), .. } => MANY_ROWS,
         Command::Erase { ids, .. } => ids.as_slice().len(),
         Command::OperatorErase(erasure) => FEW_ROWS * erasure.ids().len(),
@@ -42,6 +42,30 @@ pub fn estimate(command: &Command, bytes: usize, readers: u32) -> u32 {
         _ => 0,
     };
     u32::try_from(FEW_ROWS + bytes / BYTES + command.key().map_or(0, |_| KEY) + more).unwrap_or(u32::MAX)
+}
+
+/// The match is exhaustive, so that a new kind of change cannot get too low an estimate by default.
+fn estimate_change(change: &Change) -> usize {
+    match change {
+        // The client decides how many rows these touch, and can reach the bound with every request.
+        Change::Paging(_) | Change::Answer(_) | Change::Monitor(_) | Change::Seen(_) => {
+            MANY_ROWS.max(FEW_ROWS * change.rows() as usize)
+        }
+        Change::Room(_)
+        | Change::Message(_)
+        | Change::Choice(_)
+        | Change::PruneBlocks(_)
+        | Change::Push(_)
+        | Change::Hold(_)
+        | Change::Profile(_)
+        | Change::Pin(_)
+        | Change::Follow(_)
+        | Change::Integration(_)
+        | Change::Admin(_)
+        | Change::NewLink(_)
+        | Change::Acceptance(_)
+        | Change::Contact(_) => MANY_ROWS,
+    }
 }
 
 /// Estimates the work of pushing a message to this many connections, in microseconds. More connections never cost less.
@@ -77,6 +101,9 @@ mod tests {
     fn an_action_on_several_incidents_costs_as_much_as_one_on_each() {
         let cost = |line| estimate(&Command::parse(line).expect(line), 0, 0) as usize;
         assert_eq!(["ann#2|38|72", "ann#2|38|72,75,80"].map(cost), [FEW_ROWS + MANY_ROWS, FEW_ROWS + 3 * MANY_ROWS]);
+        for answer in ["ann#2|36|72,75,80|4h|flaps", "ann#2|36|72,75,80|90|seen"] {
+            assert_eq!(cost(answer), FEW_ROWS + 3 * MANY_ROWS, "{answer}");
+        }
     }
 
     #[test]
