@@ -8,7 +8,7 @@ use super::core::SessionCore;
 use super::handlers::tickets::hash;
 use super::handlers::{
     accept, accept_key, activity, blocked, calendar, cards, chats, contact, create, create_integration, create_link,
-    describe_link, file, find, groups, handle_change, history, incidents, job_heartbeats, levels, list,
+    describe_link, file, find, groups, handle_change, help, history, incidents, job_heartbeats, levels, list,
     list_integrations, list_links, login, logout, look_back, members, mentions, newcomers, oncall, passwd, people,
     pins, profile, push, read, redeem, reply, revoke, room_levels, rooms, shifts, skim, status, thread, threads,
     ticket, top_level, traits, who, whois,
@@ -35,6 +35,7 @@ impl SessionCore {
             (Request::Revoke { name, ticket }, _) => self.start_handler(|ctx| revoke(ctx, name, ticket)),
             (Request::List { pattern, after }, _) => self.start_handler(|ctx| list(ctx, pattern, after)),
             (Request::Who { pattern }, _) => self.start_handler(|ctx| who(ctx, pattern)),
+            (Request::Help, _) => self.start_handler(|ctx| help(ctx, bytes_max)),
             (Request::Status, _) => self.start_handler(status),
             (Request::Logout, Some(principal)) => self.start_handler(|ctx| logout(ctx, principal.name)),
             (Request::Passwd { new }, Some(principal)) => {
@@ -151,7 +152,6 @@ impl SessionCore {
                 | Request::Ack { .. }
                 | Request::Manual
                 | Request::Ping { .. }
-                | Request::Help
                 | Request::Quit,
                 _,
             ) => unreachable!("the request is pipelined"),
@@ -250,7 +250,6 @@ pub(super) fn is_pipelined(request: &Request) -> bool {
             | Request::Manual
             | Request::Ack { .. }
             | Request::Ping { .. }
-            | Request::Help
             | Request::Quit
     )
 }
@@ -286,5 +285,6 @@ pub(super) fn expects_page(request: &Request) -> bool {
             | Request::Newcomers { .. }
             | Request::Links
             | Request::Link(_)
+            | Request::Help
     )
 }

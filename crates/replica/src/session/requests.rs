@@ -1,6 +1,6 @@
 //! Decides when each request of a connection starts.
 //!
-//! There are two kinds of requests. *Writes* (`send`, `erase`, `ack`), and requests without effect (`ping`, `help`), start as they arrive,
+//! There are two kinds of requests. *Writes* (`send`, `erase`, `ack`), and `ping`, start as they arrive,
 //! many at once. Their replies wait in [`Replies`] for earlier ones. All other requests read or change the connection's state. Each of them
 //! is a *barrier*: it starts when all earlier requests are answered, and later ones wait for it. So requests take effect in line order,
 //! even if the Replicator answers reads and writes in another order.
@@ -11,13 +11,12 @@
 //! [`Replies`]: crate::session::replies::Replies
 
 use core::net::IpAddr;
-use std::sync::LazyLock;
 
-use bytes::{Bytes, BytesMut};
+use bytes::BytesMut;
 use chat::requests;
 use chat::{
     ByeCode, Command, Done, ErrCode, Key, KeyLogin, LineItem, Mentions, MessageExtras, MessageId, Name, Outcome,
-    Parsed, Reply, Request, RetryCode, ServerLine,
+    Parsed, Reply, Request, RetryCode,
 };
 
 use super::barriers::{expects_page, is_pipelined};
@@ -30,15 +29,6 @@ use crate::session::limits::window::IN_FLIGHT_BYTES_MAX;
 
 /// The most bytes that the key and the recipient's name of a write in flight take.
 const WRITE_FIELDS_BYTES: usize = chat::limits::KEY_BYTES_MAX + chat::limits::NAME_BYTES_MAX;
-
-/// The data lines of `help`.
-static HELP: LazyLock<Bytes> = LazyLock::new(|| {
-    let mut lines = BytesMut::new();
-    for text in requests::help_lines() {
-        ServerLine::Help(&text).write(&mut lines);
-    }
-    lines.freeze()
-});
 
 /// Returns the client address from a proxy's first line, as HAProxy writes it: `PROXY TCP4 192.0.2.7 10.0.0.1 4000 6667`. That line gets no
 /// answer. Returns `proxy` itself for `PROXY UNKNOWN`, and `None` for any other line.
@@ -203,15 +193,14 @@ impl SessionCore {
             (Request::Ack { id }, Some(principal)) => return self.begin_ack(key, cost, principal, id),
             (Request::Manual, _) => {
                 self.mailbox.switch_to_manual_ack();
-                return self.answer_now(key.as_ref(), &Reply::Ok(Done::Ack { id: MessageId(0) }), &[]);
+                return self.answer_now(key.as_ref(), &Reply::Ok(Done::Ack { id: MessageId(0) }));
             }
             (Request::Ping { text }, _) => {
                 let text = text.as_ref().map_or("", |text| text.as_str());
-                return self.answer_now(key.as_ref(), &Reply::Ok(Done::Ping { text }), &[]);
+                return self.answer_now(key.as_ref(), &Reply::Ok(Done::Ping { text }));
             }
-            (Request::Help, _) => return self.answer_now(key.as_ref(), &Reply::Ok(Done::Help), &HELP),
             (Request::Quit, _) => {
-                let is_answered = self.answer_now(key.as_ref(), &Reply::Ok(Done::Quit), &[]);
+                let is_answered = self.answer_now(key.as_ref(), &Reply::Ok(Done::Quit));
                 if is_answered {
                     self.quit();
                 }
@@ -231,13 +220,12 @@ impl SessionCore {
     }
 
     /// Answers a request at once. Returns `false` if its reply would have to wait for earlier ones, and there is no room to queue it.
-    fn answer_now(&mut self, key: Option<&Key>, reply: &Reply<'_>, data: &[u8]) -> bool {
+    fn answer_now(&mut self, key: Option<&Key>, reply: &Reply<'_>) -> bool {
         if self.replies.is_empty() {
-            self.output.bytes.extend_from_slice(data);
             self.output.reply(key, reply);
             return true;
         }
-        let mut group = BytesMut::from(data);
+        let mut group = BytesMut::new();
         reply.write(key, &mut group);
         self.next_line_is_blocked = group.len() > self.memory.message_reserve()
             || !self.memory.may_wait(&self.held(), self.replies.grows_by(group.len()));
@@ -255,7 +243,7 @@ impl SessionCore {
             self.refuse_login(key.as_ref(), reply);
             return true;
         }
-        self.answer_now(key.as_ref(), reply, &[])
+        self.answer_now(key.as_ref(), reply)
     }
 
     /// Passes an answer to the pipelined request in `slot`. Returns whether [`Replies`](crate::session::replies::Replies) had such a
@@ -295,7 +283,7 @@ impl SessionCore {
                 self.leave();
             }
             let reply = Reply::retry(RetryCode::Draining, "this replica is shutting down; try another one");
-            self.answer_now(key.as_ref(), &reply, &[]);
+            self.answer_now(key.as_ref(), &reply);
         }
         self.is_stopped = true;
         false

@@ -31,7 +31,7 @@ pub const PAGE_BYTES_MAX: usize = 12 * 1024;
 pub const NAMES_BYTES_MAX: usize = 16 * 1024;
 /// The maximum size of a final line with its idempotency key, of a `note` line, or of a connection's last line.
 pub const REPLY_BYTES_MAX: usize = 512;
-/// The maximum size of the data lines of `help` or `status`, in bytes.
+/// The maximum size of the data lines of `status`, in bytes.
 const DATA_BYTES_MAX: usize = 8 * 1024;
 
 /// The bytes that are always reserved: for delivery receipts, and for the unused parts of the input and output buffers.
@@ -43,8 +43,8 @@ const _: () = {
     assert!(printing < BASE_BYTES, "else a page is never asked for");
     let names = RESERVED_BYTES + INPUT_BYTES_MAX + OUTPUT_BYTES_LOW + REPLY_BYTES_MAX + NAMES_BYTES_MAX;
     assert!(names <= HELD_BYTES_MAX, "else a list is shorter for a slow reader");
-    let help = RESERVED_BYTES + INPUT_BYTES_MAX + REPLY_BYTES_MAX + DATA_BYTES_MAX;
-    assert!(help <= BASE_BYTES, "else no request begins while the input is full");
+    let status = RESERVED_BYTES + INPUT_BYTES_MAX + REPLY_BYTES_MAX + DATA_BYTES_MAX;
+    assert!(status <= BASE_BYTES, "else no request begins while the input is full");
 };
 
 /// The memory that a connection holds, in bytes.
@@ -155,12 +155,6 @@ mod tests {
 
     /// From the least to the greatest that a configuration allows.
     const LINE_BYTES: [usize; 4] = [256, 8192, 20_000, 1 << 20];
-
-    #[test]
-    fn the_help_lines_fit_the_initial_budget_of_a_request() {
-        let bytes: usize = chat::requests::help_lines().map(|line| "help|\n".len() + line.len()).sum();
-        assert!(bytes <= DATA_BYTES_MAX, "{bytes}");
-    }
 
     #[test]
     fn a_connection_holds_32_kib_or_little_more_than_a_line() {

@@ -93,7 +93,7 @@ fn replies_come_in_request_order_whatever_is_answered_first() {
     world.run();
     // After a refusal writes go one by one, until some were accepted.
     world.say(0, "5|bob|long enough for three short ones");
-    world.conns[0].send(b"@a|5|bob|1\n12|x\n9|0\n5|nobody|2\nhelp\n5|bob|3\n");
+    world.conns[0].send(b"@a|5|bob|1\n12|x\n9|0\n5|nobody|2\n12|y\n5|bob|3\n");
     assert_eq!(world.conns[0].requests.len(), 3, "writes go out at once");
     while world.serve(0) {}
     let mut answers = std::mem::take(&mut world.conns[0].updates);
@@ -101,10 +101,8 @@ fn replies_come_in_request_order_whatever_is_answered_first() {
     for update in answers.into_iter().rev() {
         world.conns[0].updates(update);
     }
-    let heard = world.conns[0].hear();
-    let finals: Vec<_> = heard.lines().filter(|line| !line.starts_with("help|")).collect();
-    let want = "@a|ok|sent|bob|…\nok|ping|x\nok|ack|0\nerr|NO_SUCH_USER|…\nok|help\nok|sent|bob|…";
-    assert_lines(&finals.join("\n"), want);
+    let want = "@a|ok|sent|bob|…\nok|ping|x\nok|ack|0\nerr|NO_SUCH_USER|…\nok|ping|y\nok|sent|bob|…";
+    assert_lines(&world.conns[0].hear(), want);
 }
 
 #[test]
