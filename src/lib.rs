@@ -20,6 +20,7 @@ mod download;
 mod drill;
 mod exit;
 mod files;
+mod host_setup;
 mod irc;
 mod log;
 mod manual;
@@ -50,8 +51,9 @@ use plainsong_server::server;
 /// and examples fit in 80 columns.
 const EXAMPLES: &str = "\
 Getting started:
-  plainsong cluster       run a cluster on this machine
-  plainsong client        connect to it (or use: nc 127.0.0.1 5001)
+  plainsong demo          try it in a browser, with a failover and a page
+  plainsong cluster       run a cluster here; then open http://127.0.0.1:8001
+  plainsong client        chat in the terminal (or use: nc 127.0.0.1 5001)
   plainsong status        show the leader and which replicas are up
 
 Exit codes: 0 success, 1 failure, 2 usage error, 65 damaged files, 66 missing or unreadable files, 69 no replica answers or a port is \
@@ -59,7 +61,7 @@ in use, 74 I/O error, 75 temporary failure (there is no leader, or a replica mus
 
 Set RUST_LOG=debug for more detailed logging, and NO_COLOR=1 to turn colours off.";
 
-/// A replicated, persistent, fault-tolerant chat server that anyone can speak to with nc.
+/// A team chat and on-call pager that stays up when hosts fail. Use it in a browser, a terminal or an IRC client.
 #[derive(Debug, Parser)]
 #[command(name = "plainsong", version = RELEASE, about, after_help = EXAMPLES, arg_required_else_help = true)]
 struct Cli {
@@ -163,7 +165,7 @@ enum CliCommand {
     /// Collect information for a bug report: the status, and each host's release, config and diagnostic log
     #[command(after_help = operator::report::HELP)]
     Report(operator::report::ReportArgs),
-    /// List, create, suspend or delete accounts, or set a password, as the cluster's operator
+    /// Create the first admin, or list, create, suspend or delete accounts, as the cluster's operator
     #[command(after_help = operator::account::HELP)]
     Account(operator::account::AccountArgs),
     /// List all rooms, give one to another owner, or delete one, as the cluster's operator
@@ -290,7 +292,8 @@ fn execute(cli: Cli) -> Result<(), Failure> {
             // `plainsong cluster` would show this warning for each replica of a first trial.
             let is_trial = args.supervised && config.is_trial_without_phones();
             let warning = config.push_contact_warning().filter(|_| !is_trial);
-            Ok(server::run(&file, &config, args.id, args.join.as_deref(), warning)?)
+            let setup = host_setup::detect(&file, args.id, args.supervised);
+            Ok(server::run(&file, &config, args.id, args.join.as_deref(), warning, setup)?)
         }
         CliCommand::Cluster(args) => cluster::run(&file, &load(&file, &args.data)?),
         CliCommand::Init(args) => setup::init::run(&args, cli.config),

@@ -191,6 +191,7 @@ impl Host {
             requests_per_second: None,
             quota: chat::Quota::NONE,
             push_hosts: chat::PushHosts::default(),
+            host_setup: Arc::default(),
             idle: None,
             send_only: false,
         };

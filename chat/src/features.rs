@@ -154,6 +154,8 @@ features! {
     Answers = 17,
     /// Threads have followers, a reply can be broadcast, and a mention or a reply can be seen apart from its room's read mark.
     Followers = 17,
+    /// The operator's link that creates the first admin.
+    FirstAdmin = 17,
 }
 
 #[cfg(test)]

@@ -246,6 +246,7 @@ fn execute<S: Storage>(storage: &mut S, command: &Command, entry: &mut ApplyCont
             entry.revoke_links(storage, |_| true)?;
             Outcome::Noted
         }
+        Command::FirstAdminLink(hash) => entry.create_first_admin_link(storage, *hash)?,
         Command::Import(record) => import::apply(storage, record, entry)?,
         Command::Pushed(pushed) => pushed.apply(storage, entry)?,
         Command::Paging(record) => record.apply(storage, entry)?,

@@ -2,7 +2,9 @@
 
 use clap::{Arg, Command, ValueEnum as _};
 
-use crate::operator::account::AccountAction::{self, Admin, Close, Create, List, Password, Resume, Suspend};
+use crate::operator::account::AccountAction::{
+    self, Admin, Close, Create, FirstAdmin, List, Password, Resume, Suspend,
+};
 
 const FOOTER: &str = "Run this as the user that runs the replicas, because it needs the cluster's secret. For the exit codes, see \
     `plainsong account --help`.";
@@ -25,6 +27,7 @@ fn empty_page(action: AccountAction) -> Command {
         Password => Command::new("password").alias("passwd"),
         List => Command::new("list"),
         Admin => Command::new("admin"),
+        FirstAdmin => Command::new("first-admin"),
         Suspend => Command::new("suspend"),
         Resume => Command::new("resume"),
         Close => Command::new("close"),
@@ -34,7 +37,7 @@ fn empty_page(action: AccountAction) -> Command {
 /// Words the help of an argument for one action. Returns `None` if the action has no use for it.
 fn adapt(argument: Arg, action: AccountAction) -> Option<Arg> {
     match (argument.get_id().as_str(), action) {
-        ("name", List) => None,
+        ("name", List | FirstAdmin) => None,
         ("name", _) => Some(argument.required(true).help("The name of the account")),
         ("admin", Create) => Some(argument.help("Make the new account an admin")),
         ("admin", List) => Some(argument.help("List only the admins")),
@@ -63,6 +66,7 @@ fn examples(action: AccountAction) -> &'static str {
              an hour of the previous one is not recorded. An account that is in more than 24 rooms takes several lines."
         }
         Admin => "Examples:\n  plainsong account admin bob\n  plainsong account admin bob --remove",
+        FirstAdmin => "Example:\n  plainsong account first-admin\n\nA new link revokes the previous one.",
         Suspend => "Example:\n  plainsong account suspend bob",
         Resume => "Example:\n  plainsong account resume bob",
         Close => "Examples:\n  plainsong account close bob\n  plainsong account close bob --erase",

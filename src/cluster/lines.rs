@@ -31,21 +31,21 @@ const COLUMNS_MIN: usize = 40;
 
 /// Prints the lines of the supervisor and of the replicas, on separate threads.
 pub(super) struct LinePrinter {
-    own: Sender<String>,
+    own: Sender<Vec<u8>>,
     /// A sender that each printing thread holds until it ends, so that `finish` can wait for them.
     printing: Sender<()>,
 }
 
 /// Starts the thread that prints the supervisor's own lines. Pass the returned receiver to [`finish`].
 pub(super) fn start() -> io::Result<(LinePrinter, Receiver<()>)> {
-    let (own, lines) = mpsc::channel::<String>();
+    let (own, lines) = mpsc::channel::<Vec<u8>>();
     let (printing, finished) = mpsc::channel();
     let copy = printing.clone();
     thread::Builder::new().name("printer".to_owned()).spawn(move || {
         let _printing = copy;
         for line in lines {
             // If the terminal is closed, the replicas continue to serve.
-            let _ = io::stdout().write_all(&printed(None, line.as_bytes(), columns(io::stdout())));
+            let _ = io::stdout().write_all(&line);
         }
     })?;
     Ok((LinePrinter { own, printing }, finished))
@@ -62,8 +62,13 @@ impl LinePrinter {
     pub(super) fn print_line(&self, text: &str) {
         for line in follow_up::complete(text).lines() {
             // The send cannot fail, because the thread runs until this sender is dropped.
-            let _ = self.own.send(line.to_owned());
+            let _ = self.own.send(printed(None, line.as_bytes(), columns(io::stdout())));
         }
+    }
+
+    /// Prints a link without wrapping it, so that a click or a copy gets all of it.
+    pub(super) fn print_link(&self, link: &str) {
+        let _ = self.own.send(printed(None, format!("  {link}").as_bytes(), None));
     }
 
     /// Starts forwarding the log output of replica `id`, which runs as `child`, until that output ends.

@@ -20,6 +20,7 @@ mod watch;
 use std::io;
 use std::net::TcpListener;
 use std::path::Path;
+use std::thread;
 use std::time::Duration;
 
 use rustix::process::Signal;
@@ -31,6 +32,7 @@ use tokio::time::timeout;
 use self::lines::LinePrinter;
 use self::supervisor_state::{ChildEvent, SupervisorState};
 use super::{Exit, Failure, block_on};
+use crate::operator::first_admin::{self, Offer};
 use plainsong_server::config::{Config, ReplicaConfig};
 
 /// How long replicas may take to exit after SIGTERM. They transfer leadership and finish the requests in flight within the request timeout,
@@ -54,6 +56,7 @@ pub fn run(file: &Path, config: &Config) -> Result<(), Failure> {
 async fn supervise(file: &Path, config: &Config, lines: &LinePrinter) -> Result<(), Failure> {
     let mut stop = StopSignals::listen()?;
     let (events_in, mut events) = mpsc::channel(EVENTS_MAX);
+    let (offers_in, mut offers) = mpsc::channel(1);
     // The children get only the signals that follow this one.
     let (signals, signal_receiver) = latest::channel(Signal::CONT);
     // Dropped at the end of this function, with all tasks: a child whose task is dropped is killed.
@@ -89,23 +92,39 @@ async fn supervise(file: &Path, config: &Config, lines: &LinePrinter) -> Result<
             return verdict;
         }
         tokio::select! {
-            Some(event) = events.recv() => {
-                for line in state.on_event(event) {
-                    lines.print_line(&line);
-                }
-            }
-            () = stop.asked() => {
-                lines.print_line("stopping all replicas; press Ctrl-C again to kill them");
-                stop_all(&signals, &mut events, &mut state, lines, &mut stop).await;
-                let others = config.replicas.iter().filter(|replica| address_in_use(replica).is_some());
-                let others: Vec<_> = others.map(|replica| format!("replica {}", replica.id)).collect();
-                if !others.is_empty() {
-                    lines.print_line(&format!("still running, because they were started separately: {}", others.join(", ")));
-                }
-                return Ok(());
-            }
+                    Some(event) = events.recv() => {
+                        let had_served = state.has_served();
+                        for line in state.on_event(event) {
+                            lines.print_line(&line);
+                        }
+                        if state.has_served() && !had_served {
+                            look_for_accounts(config.clone(), state.browser_url(), offers_in.clone())?;
+                        }
+                    }
+                    Some(Offer { text, link }) = offers.recv() => {
+                        lines.print_line(&text);
+                        if let Some(link) = link {
+         lines.print_link(&link);
         }
+                    }
+                    () = stop.asked() => {
+                        lines.print_line("stopping all replicas; press Ctrl-C again to kill them");
+                        stop_all(&signals, &mut events, &mut state, lines, &mut stop).await;
+                        let others = config.replicas.iter().filter(|replica| address_in_use(replica).is_some());
+                        let others: Vec<_> = others.map(|replica| format!("replica {}", replica.id)).collect();
+                        if !others.is_empty() {
+                            lines.print_line(&format!("still running, because they were started separately: {}", others.join(", ")));
+                        }
+                        return Ok(());
+                    }
+                }
     }
+}
+
+/// Sends the offer for the first admin, if there is one. It has a thread that nobody waits for, so that it cannot delay Ctrl-C.
+fn look_for_accounts(config: Config, site: Option<String>, offers: mpsc::Sender<Offer>) -> io::Result<()> {
+    let look = move || first_admin::offer(&config, site).map(|offer| offers.try_send(offer));
+    thread::Builder::new().name("first-admin".to_owned()).spawn(look).map(drop)
 }
 
 /// Returns an address of the replica at which another program already listens. The replica would notice this itself, but until then that

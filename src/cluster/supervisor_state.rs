@@ -118,6 +118,19 @@ impl SupervisorState {
         ))
     }
 
+    /// Whether the cluster has begun to serve at some time.
+    pub(super) fn has_served(&self) -> bool {
+        !self.is_guide_due
+    }
+
+    /// Returns the address for browsers of the first replica that is up and has one.
+    pub(super) fn browser_url(&self) -> Option<String> {
+        self.replicas
+            .values()
+            .filter(|replica| replica.phase == ChildPhase::Ready)
+            .find_map(|replica| replica.web.clone())
+    }
+
     fn enter(&mut self, id: u16, phase: ChildPhase) -> Option<&ChildReplica> {
         let replica = self.replicas.get_mut(&id).filter(|replica| replica.phase != ChildPhase::Ended)?;
         replica.phase = phase;

@@ -20,7 +20,7 @@ use crate::{Exit, Failure};
 use plainsong_server::config::Config;
 
 /// The environment variable that makes a replica run as the owner of its folder. The container image sets it.
-const AS_OWNER_VARIABLE: &str = "PLAINSONG_AS_OWNER";
+pub(crate) const AS_OWNER_VARIABLE: &str = "PLAINSONG_AS_OWNER";
 
 /// The user and the group of a folder.
 #[derive(Clone, Copy)]

@@ -140,6 +140,7 @@ fn kind(body: &Body, command: Option<&Command>) -> EntryKind {
             | Command::OperatorErase(_)
             | Command::Forget
             | Command::RevokeLinks
+            | Command::FirstAdminLink(_)
             | Command::Import(_) => EntryKind::Operator,
             Command::Ack { .. } => EntryKind::Ack,
             Command::Change { change: Change::Room(_) | Change::Integration(_), .. } => EntryKind::Room,
@@ -188,6 +189,7 @@ fn concerns(command: &Command, account: &Name) -> bool {
         | Command::Pushed(_)
         | Command::Forget
         | Command::RevokeLinks
+        | Command::FirstAdminLink(_)
         | Command::Paging(_)
         | Command::Phone(_)
         | Command::Expire(_) => false,

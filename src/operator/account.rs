@@ -23,7 +23,7 @@ use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr
 
 use super::members::{OperatorArgs, access};
 use super::operator_client::ask_any;
-use super::{deletion, erasure, operate};
+use super::{deletion, erasure, first_admin, operate};
 use crate::access::first_line;
 use crate::terminal::output;
 use crate::{Exit, Failure, block_on};
@@ -35,6 +35,7 @@ This command needs the cluster's secret, so run it as the user that runs the rep
 change. `plainsong account ACTION --help` describes one action.
 
 Examples:
+  plainsong account first-admin           (prints a link for a browser)
   plainsong account create bob            (prompts for the password)
   plainsong account create ann --admin    (ann can then invite others)
   plainsong account admin bob             (--remove takes the role away)
@@ -64,6 +65,8 @@ pub enum AccountAction {
     List,
     /// Make the account an admin, who can invite and suspend people, reset their passwords, and moderate rooms
     Admin,
+    /// Print a link that creates the first admin. It works once, within an hour, and only while the cluster has no admin
+    FirstAdmin,
     /// Close the account's connections, and refuse its logins and direct messages to it. It keeps its password, rooms and messages
     Suspend,
     /// Lift the account's suspension
@@ -77,7 +80,7 @@ pub enum AccountAction {
 pub struct AccountArgs {
     /// The action to perform
     pub action: AccountAction,
-    /// The name of the account; required for every action except `list`
+    /// The name of the account; required for every action except `list` and `first-admin`
     #[arg(value_parser = Name::fold)]
     pub name: Option<Name>,
     /// Read the new password from the first line of this file [default: prompt in a terminal, otherwise read standard input]
@@ -117,6 +120,7 @@ pub fn run(args: &AccountArgs, config: &Config, file: &Path) -> Result<(), Failu
         args.action,
         AccountAction::List
             | AccountAction::Admin
+            | AccountAction::FirstAdmin
             | AccountAction::Suspend
             | AccountAction::Resume
             | AccountAction::Close
@@ -139,6 +143,10 @@ pub fn run(args: &AccountArgs, config: &Config, file: &Path) -> Result<(), Failu
         (None, AccountAction::List) => return list::run(&args.operator, config, args.admin),
         (Some(_), AccountAction::List) => {
             return Err(Failure::new(Exit::Usage, "`list` prints all accounts, and takes no name"));
+        }
+        (None, AccountAction::FirstAdmin) => return first_admin::run(&args.operator, config),
+        (Some(_), AccountAction::FirstAdmin) => {
+            return Err(Failure::new(Exit::Usage, "`first-admin` takes no name: whoever opens the link chooses one"));
         }
         (None, _) => return Err(Failure::new(Exit::Usage, "this action needs the name of an account")),
         (Some(name), AccountAction::Close) if args.erase => {
@@ -196,7 +204,9 @@ pub fn run(args: &AccountArgs, config: &Config, file: &Path) -> Result<(), Failu
             format!("suspended account {name}; `plainsong account resume {name}` lifts the suspension")
         }
         AccountAction::Resume => format!("{name} can log in again"),
-        AccountAction::Close | AccountAction::List | AccountAction::Admin => unreachable!("they have returned"),
+        AccountAction::Close | AccountAction::List | AccountAction::Admin | AccountAction::FirstAdmin => {
+            unreachable!("they have returned")
+        }
     });
     match (&args.to, generated_password) {
         (Some(file), _) => output::print_stderr(&format!("its password is in {}", file.display())),

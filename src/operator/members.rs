@@ -27,7 +27,7 @@ pub struct MemberArgs {
 }
 
 /// The options of a command that asks members for a change.
-#[derive(Args, Debug)]
+#[derive(Args, Debug, Default)]
 pub struct OperatorArgs {
     /// Contact the member with this internal address instead of those in the config; may be repeated
     #[arg(long = "member", value_name = "HOST:PORT", value_parser = crate::access::internal_address)]

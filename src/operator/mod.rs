@@ -5,6 +5,7 @@
 pub(super) mod account;
 mod deletion;
 mod erasure;
+pub(super) mod first_admin;
 pub(super) mod forget;
 pub(super) mod found;
 pub(super) mod import;
@@ -28,7 +29,7 @@ use tokio::time::{Instant, sleep};
 use super::{Exit, Failure, block_on};
 use crate::terminal::output;
 use members::{OperatorArgs, access};
-use operator_client::{ChangeAnswer, ask_any, ask_for_change, is_being_enabled};
+use operator_client::{ChangeAnswer, MemberAnswer, ask_any, ask_for_change, is_being_enabled};
 use plainsong_server::config::Config;
 use plainsong_server::random_key;
 
@@ -104,13 +105,15 @@ struct Submitted {
     is_repeat: bool,
     /// The `ok` line that a client would get for the same change.
     reply: String,
+    /// The internal address of the member that has answered.
+    member: String,
 }
 
 /// Has the members append an operator's command to the log, and waits until it is applied.
 fn submit(operator: &OperatorArgs, config: &Config, command: Command) -> Result<Submitted, Failure> {
     let access = access(config)?;
     let request = OperatorRequest::Account(command);
-    let (answer, is_repeat) = block_on(async {
+    let (MemberAnswer { member, answer }, is_repeat) = block_on(async {
         let mut deadline = None;
         let mut was_repeated = false;
         loop {
@@ -119,14 +122,14 @@ fn submit(operator: &OperatorArgs, config: &Config, command: Command) -> Result<
             was_repeated |= is_repeat;
             let deadline = *deadline.get_or_insert_with(|| Instant::now() + ENABLED_WITHIN);
             if !is_being_enabled(&answered.answer) || Instant::now() >= deadline {
-                return Ok::<_, Failure>((answered.answer, was_repeated));
+                return Ok::<_, Failure>((answered, was_repeated));
             }
             sleep(ENABLING_PAUSE).await;
         }
     })??;
     match answer.reply {
         Some(OperatorReply::Changed(reply)) if let ChangeVerdict::Done(entry) = answer.verdict => {
-            Ok(Submitted { entry, is_repeat, reply })
+            Ok(Submitted { entry, is_repeat, reply, member })
         }
         Some(OperatorReply::Refused { code, text }) => Err(Failure::new(Exit::Failed, format!("{text} ({code})"))),
         Some(OperatorReply::Retry { code, text }) if code != RetryCode::Unknown.as_str() => {

@@ -20,6 +20,7 @@ use super::local::{Step, find_replica};
 use super::{firewall, rollout};
 use crate::access::Servers;
 use crate::files::program_files::{programs, sibling_name};
+use crate::operator::first_admin::{self, Offer};
 use crate::operator::upgrade::command::{self, ReplicaLocation};
 use crate::operator::upgrade::shell::Shell;
 use crate::operator::upgrade::{self, Purpose, UpgradeArgs};
@@ -38,6 +39,8 @@ Examples:
   plainsong apply --via 'ssh admin@{host} sudo'";
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// How long replicas that are all up may take to found their cluster.
+const FOUNDING_MAX: Duration = Duration::from_secs(10);
 
 /// The arguments of `plainsong apply`, which `plainsong host` shares.
 #[derive(Debug, Args)]
@@ -99,7 +102,27 @@ pub(super) fn apply(args: &ApplyArgs, file: &Path, config: &Config, mut edits: B
             take_first_backup(target)?;
         }
     }
-    Ok(output::print(&format!("done: these replicas vote, and run with this config: {}\n", comma_separated(ids)))?)
+    output::print(&format!("done: these replicas vote, and run with this config: {}\n", comma_separated(ids)))?;
+    offer_first_admin(file, config)
+}
+
+/// Offers a link for the first admin if the cluster serves, or is about to, and has no accounts.
+pub(super) fn offer_first_admin(file: &Path, config: &Config) -> Result<(), Failure> {
+    let deadline = Instant::now() + FOUNDING_MAX;
+    loop {
+        let reports = query(file).unwrap_or_default();
+        if rollout::leading(&reports).is_some() {
+            break;
+        }
+        // The first start needs all replicas.
+        if reports.len() < config.replicas.len() || Instant::now() >= deadline {
+            return Ok(());
+        }
+        thread::sleep(POLL_INTERVAL);
+    }
+    let Some(Offer { text, link }) = first_admin::offer(config, None) else { return Ok(()) };
+    output::print_stderr(&text);
+    Ok(link.map_or(Ok(()), |link| output::print(&format!("{link}\n")))?)
 }
 
 /// Checks the files, the cluster and every host. Returns the hosts, this machine first: after a restore, it has the data.

@@ -10,6 +10,7 @@ use std::process::Stdio;
 use clap::{Args, ValueEnum as _};
 use plainsong_server::config::{Config, PACKAGED_FILE, ReplicaConfig};
 
+use super::apply::offer_first_admin;
 use super::bundle::Bundle;
 use super::local::{self, Step, find_replica};
 use crate::operator::upgrade::command::ReplicaLocation;
@@ -75,7 +76,8 @@ pub fn run(args: &SetupArgs, named: Option<&Path>) -> Result<(), Failure> {
         edits.set_backups(file, count)?;
         edits.write(file)?;
     }
-    Target::reach(replica, shell, Bundle::collect(file, &config, replica)?, no_firewall)?.install(None)
+    Target::reach(replica, shell, Bundle::collect(file, &config, replica)?, no_firewall)?.install(None)?;
+    offer_first_admin(file, &config)
 }
 
 /// Loads the config that `--config` names, or else the one that `plainsong init` writes.

@@ -129,7 +129,7 @@ table inet plainsong {{
             (2..=self.hosts.len()).map(|id| format!("  plainsong setup -i {id} --via 'ssh {{host}}'\n")).collect();
         let check = "  plainsong check-config --online";
         let commands = if is_new {
-            format!("  plainsong setup -i 1\n{further}{check}\n  plainsong account create NAME --generate")
+            format!("  plainsong setup -i 1\n{further}{check}\n  plainsong account first-admin")
         } else {
             format!("  plainsong apply\n{check}")
         };

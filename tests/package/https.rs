@@ -68,7 +68,8 @@ fn install(hosts: &Hosts, dns: &Dns) -> String {
         let addresses = records.iter().filter(|other| other[0] == record[0]);
         dns.set(record[0], &addresses.map(|other| other[2].parse().expect("an address")).collect::<Vec<_>>());
     }
-    follow(hosts, "**4. Set up");
+    let printed = follow(hosts, "**4. Set up");
+    assert!(printed.contains("account first-admin") && !printed.contains("#link="), "this is no terminal: {printed}");
     let printed = follow(hosts, "**5. Check");
     for id in 1..=3 {
         let valid = format!(
@@ -79,8 +80,13 @@ fn install(hosts: &Hosts, dns: &Dns) -> String {
         assert!(!log.contains("cannot validate"), "no host orders before all can answer: {log}");
     }
     assert!(printed.contains("warning: the push service fcm.googleapis.com cannot be reached"), "{printed}");
-    let password = printed.lines().find(|line| !line.is_empty() && !line.contains(' '));
-    password.unwrap_or_else(|| panic!("no password: {printed}")).to_owned()
+    let token = printed.lines().find_map(|line| line.strip_prefix("https://chat.example/#link="));
+    let token = token.unwrap_or_else(|| panic!("no link: {printed}"));
+    let password = "correct-horse";
+    let request = format!("redeem|{token}|ann|{password}\\nquit\\n");
+    let script = format!("bash -c 'exec 3<>/dev/tcp/host1.chat.example/5001; printf \"{request}\" >&3; cat <&3'");
+    assert!(hosts.get(1).run(&script).contains("ok|create|ann"));
+    password.to_owned()
 }
 
 fn reaches_the_chat_in_a_browser(trusted: &Path, password: &str) {

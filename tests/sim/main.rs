@@ -122,7 +122,8 @@ fn invariants_hold_while_replicas_forget() {
 }
 
 /// The minimum average of each case per world with a team.
-const MINIMUM_TEAM_ACTIVITY: [(&str, f64); 12] = [
+const MINIMUM_TEAM_ACTIVITY: [(&str, f64); 13] = [
+    ("first_admins", 0.04),
     ("pinned", 0.5),
     ("unpinned", 0.04),
     ("used_invitations", 0.5),
@@ -154,7 +155,8 @@ fn invariants_hold_with_admins_links_imports_and_erasures() {
 /// The request with which the web port presents a key, and the forms that are counted on their own.
 const FORMS: &str = "key  contact_ntfy contact_pushover contact_remove contact_confirm contact_test contact_tested \
     integration_create integration_revoke set_hours shifts_several acknowledge_several resolve_several incidents_resolved \
-    incidents_timeline incidents_cards acknowledge_flaps acknowledge_seen admin_newcomers admin_welcome link_accept";
+    incidents_timeline incidents_cards acknowledge_flaps acknowledge_seen admin_newcomers admin_welcome link_accept \
+    admin_setup contact_qr";
 
 /// A request that is always refused would test nothing, so each must be answered with `ok`.
 #[test]

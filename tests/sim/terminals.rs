@@ -157,6 +157,7 @@ fn session_config() -> SessionConfig {
         requests_per_second: None,
         quota: chat::Quota::NONE,
         push_hosts: chat::PushHosts::new(&["push.example".to_owned()]).expect("a host name"),
+        host_setup: Arc::default(),
         idle: None,
         send_only: false,
     }

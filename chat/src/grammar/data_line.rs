@@ -84,6 +84,10 @@ pub enum DataLine<'a> {
     Reach { name: &'a str, methods: Vec<&'a str>, tested: Vec<&'a str> },
     /// For a room's verdict: a `problem` or a `warning`, and what to do about it.
     Finding { level: &'a str, cause: &'a str, remedy: &'a str },
+    /// For `contact|qr`: one row of the code, with `1` for a dark module and `0` for a light one.
+    Qr { modules: &'a str },
+    /// For `admin|setup`: a fact about the answering replica's host.
+    Setup { what: &'a str, value: &'a str },
     /// For `heartbeat`: a watched job.
     Heartbeat { job: &'a str, timeout: &'a str, reported: Millis, is_up: bool },
     /// For `profile`: the display name, which may be empty.
@@ -158,6 +162,8 @@ lines! { extensible DataLine {
     "contact" Contact { method, state, tested: OrEmpty, address },
     "reach" Reach { name, methods: Commas, tested: Commas },
     "finding" Finding { level, cause, remedy },
+    "qr" Qr { modules },
+    "setup" Setup { what, value: Rest },
     "heartbeat" Heartbeat { job, timeout, reported, is_up: Up },
     "profile|name" ProfileName { display_name: Rest },
     "profile|role" ProfileRole { is_admin: Admin },

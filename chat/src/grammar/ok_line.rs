@@ -98,6 +98,8 @@ pub enum OkLine<'a> {
     Heartbeat { room: &'a str, jobs: u64 },
     /// Ends the account's contacts.
     Contacts { count: u64 },
+    /// Ends the QR code of this link, which subscribes the ntfy app to the account's topic.
+    ContactQr { link: &'a str },
     /// The account has this new topic.
     ContactNtfy { topic: &'a str },
     /// The Pushover key is stored.
@@ -130,6 +132,8 @@ pub enum OkLine<'a> {
     AdminNewcomers { count: u64, next_after: Option<&'a str> },
     /// The account has entered this many rooms by an invitation.
     LinkAccepted { entered: u64 },
+    /// Ends the facts about a host, with what has started its replica.
+    AdminSetup { supervisor: &'a str },
     /// Ends the list of valid links.
     AdminLinks { count: u64 },
     /// A link was created.
@@ -206,6 +210,7 @@ lines! { extensible OkLine {
     "incidents" Incidents { count },
     "heartbeat" Heartbeat { room, jobs },
     "contact" Contacts { count },
+    "contact|qr" ContactQr { link: Rest },
     "contact|ntfy" ContactNtfy { topic },
     "contact|pushover" ContactPushover {},
     "contact|remove" ContactRemove { method },
@@ -222,6 +227,7 @@ lines! { extensible OkLine {
     "traits" Traits { count },
     "admin|newcomers" AdminNewcomers { count, next_after },
     "link|accept" LinkAccepted { entered },
+    "admin|setup" AdminSetup { supervisor },
     "admin|links" AdminLinks { count },
     "admin" LinkCreated { kind, id, token },
     "admin|revoke" AdminRevoke { id },

@@ -230,6 +230,7 @@ fn named_link<S: Storage>(storage: &S, viewer: AccountId, link: Link) -> Result<
     let mut targets = Vec::new();
     match &link.purpose {
         LinkPurpose::Reset(account) | LinkPurpose::Welcome(account) => targets.extend(storage.name_of(*account)?),
+        LinkPurpose::FirstAdmin => {}
         LinkPurpose::Invitation(rooms) => {
             for id in rooms {
                 if let Some(room) = storage.room(*id)?

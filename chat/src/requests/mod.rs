@@ -189,6 +189,8 @@ pub enum Request {
     CreateLink(LinkRequest),
     /// `admin|links` (op 48): lists the valid links. It becomes [`crate::PeopleQuery::Links`].
     Links,
+    /// `admin|setup` (op 48): says where this replica's config is, and how a change of it takes effect.
+    HostSetup,
     /// `link` (op 49): describes the link with this token. It becomes [`crate::PeopleQuery::Link`].
     Link(LinkToken),
     /// `link|token|accept` (op 49), which needs a login. It becomes [`Change::Acceptance`] once the token has been checked.

@@ -19,6 +19,7 @@
 //! |mark|12:70-74|12:7:5000            the same, and how far account 12 has read chat 7
 //! bob#12|22|9f86d0…                   bob has a ticket, of which this is the SHA-256; `22|end|9f86d0…` ends it
 //! |50|90|zoe|$argon2id$v=19$…         zoe uses link 90: see `requests/admin`
+//! |first-admin|9f86d0…                an operator creates the link for the first admin
 //! operator|@k|13|bob|$argon2id$v=19$…  an operator gives bob another password; 1 makes an account, 4 closes one
 //! operator|@k|4|bob|12                an operator closes bob, unless that is no longer account 12
 //! operator|@k|20|#ops|owner|carol     an operator gives a room to carol
@@ -52,6 +53,8 @@ const OPERATOR_WORD: &str = "operator";
 const FORGET: &str = "forget";
 /// The op of [`Command::RevokeLinks`].
 const REVOKE_LINKS: &str = "revoke-links";
+/// The op of [`Command::FirstAdminLink`].
+const FIRST_ADMIN: &str = "first-admin";
 
 /// The prefix of the field that holds a `PasswordFingerprint` in a printed command.
 const FINGERPRINT_PREFIX: char = '?';
@@ -120,6 +123,8 @@ pub enum Command {
     Forget,
     /// Revokes all invitations and reset links. `plainsong recover` writes it, because their uses and revocations may have been lost.
     RevokeLinks,
+    /// An operator creates the link for the first admin. This is the SHA-256 of its token.
+    FirstAdminLink(TicketHash),
     /// Removes a bounded batch of messages whose retention has passed; see `retention.rs`. It carries the time at which it was proposed.
     Expire(AgreedTime),
 }
@@ -159,6 +164,7 @@ impl fmt::Display for Command {
             | Command::Pushed(_)
             | Command::Forget
             | Command::RevokeLinks
+            | Command::FirstAdminLink(_)
             | Command::Paging(_)
             | Command::Phone(_)
             | Command::Expire(_) => {
@@ -263,6 +269,7 @@ impl Command {
                 Command::Create { name: Name::from_log(first).ok()?, password }
             }
             REDEEM => Command::Redeem(Redemption::parse(args)?),
+            FIRST_ADMIN => Command::FirstAdminLink(TicketHash::parse(args)?),
             "mark" => {
                 Command::Mark { marks: parse_marks(first)?, reads: second.map_or(Some(Vec::new()), parse_reads)? }
             }
@@ -301,6 +308,7 @@ impl Command {
             | Command::Pushed(_)
             | Command::Forget
             | Command::RevokeLinks
+            | Command::FirstAdminLink(_)
             | Command::Import(_)
             | Command::Paging(_)
             | Command::Phone(_)
@@ -337,6 +345,7 @@ impl Command {
             | Command::Pushed(_)
             | Command::Forget
             | Command::RevokeLinks
+            | Command::FirstAdminLink(_)
             | Command::Import(_)
             | Command::Paging(_)
             | Command::Phone(_)
@@ -448,6 +457,7 @@ impl Command {
             Command::Phone(record) => record.write(out),
             Command::Forget => out.write_str(FORGET),
             Command::RevokeLinks => out.write_str(REVOKE_LINKS),
+            Command::FirstAdminLink(hash) => write!(out, "{FIRST_ADMIN}|{hash}"),
             Command::Import(record) => write!(out, "{IMPORT}|{record}"),
             Command::Expire(AgreedTime { time, upto }) => write!(out, "expire|{}|{upto}", time.0),
         }

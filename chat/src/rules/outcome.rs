@@ -6,6 +6,7 @@
 use std::fmt;
 
 use crate::grammar::number;
+use crate::requests::admin::first_admin::HAS_ADMIN;
 use crate::{
     AccountChange, AccountId, Command, Done, ErrCode, Level, LinkId, MessageId, Millis, Principal, Refusal, Reply,
     TriggerResult,
@@ -166,6 +167,9 @@ impl Outcome {
                 );
                 return Some(Refusal::new(*code, text).into());
             }
+            (Outcome::Refused(refusal), Command::FirstAdminLink(_)) => {
+                return Some(Refusal::new(refusal.code, HAS_ADMIN).into());
+            }
             (Outcome::Refused(refusal), _) => return Some(refusal.into()),
             (Outcome::Created(_), Command::Create { name, .. } | Command::Operator { name, .. }) => {
                 Done::Create { name: name.as_str() }
@@ -186,7 +190,7 @@ impl Outcome {
                 Outcome::PasswordSet,
                 Command::Passwd { principal: Principal { name, .. }, .. } | Command::Operator { name, .. },
             ) => Done::Passwd { name: name.as_str() },
-            (Outcome::Noted, Command::Operator { .. } | Command::Forget) => Done::NOTED,
+            (Outcome::Noted, Command::Operator { .. } | Command::Forget | Command::FirstAdminLink(_)) => Done::NOTED,
             (Outcome::Acked(id), Command::Ack { .. }) => Done::Ack { id: *id },
             _ => return None,
         };

@@ -9,6 +9,7 @@ mod accounts;
 mod away;
 mod erasure;
 mod find;
+mod first_admin;
 mod followers;
 mod groups;
 mod import;

@@ -1,4 +1,4 @@
-//! The links that admins create: invitations, and links that set a password.
+//! Invitations and links that set a password, which admins create, and the operator's link for the first admin.
 //!
 //! A link's token has 128 random bits, so it cannot be guessed, and the state stores only its SHA-256.
 
@@ -65,7 +65,7 @@ pub struct Link {
     pub id: LinkId,
     /// The SHA-256 of its token.
     pub hash: TicketHash,
-    /// The admin who created it.
+    /// The admin who created it, or the operator.
     pub creator: AccountId,
     /// The time from which it can no longer be used.
     pub expires: Millis,
@@ -86,13 +86,15 @@ pub enum LinkPurpose {
     Reset(AccountId),
     /// Sets the password of this account, unless it logs in first. Requires log format 16.
     Welcome(AccountId),
+    /// Creates an account that is an admin, while there is none. Requires log format 17.
+    FirstAdmin,
 }
 
 impl LinkPurpose {
     /// Returns the account whose password the link sets.
     pub fn account(&self) -> Option<AccountId> {
         match self {
-            Self::Invitation(_) => None,
+            Self::Invitation(_) | Self::FirstAdmin => None,
             Self::Reset(account) | Self::Welcome(account) => Some(*account),
         }
     }
@@ -107,6 +109,8 @@ tokens! {
         Reset = "reset",
         /// A welcome link.
         Welcome = "welcome",
+        /// The link for the first admin.
+        Admin = "admin",
     }
 }
 
@@ -144,6 +148,7 @@ impl Link {
             LinkPurpose::Invitation(_) => LinkKind::Invite,
             LinkPurpose::Reset(_) => LinkKind::Reset,
             LinkPurpose::Welcome(_) => LinkKind::Welcome,
+            LinkPurpose::FirstAdmin => LinkKind::Admin,
         }
     }
 }

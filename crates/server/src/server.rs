@@ -35,6 +35,7 @@ use plainsong_replica::replica::cluster::liveness::Liveness;
 use plainsong_replica::replica::cluster::releases::RELEASE;
 use plainsong_replica::replica::delivery::receipts::RECEIPTS_BYTES_MAX;
 use plainsong_replica::replica::events::StopReason;
+use plainsong_replica::session::HostSetup;
 use plainsong_replica::wire;
 use plainsong_replica::wire::operator::Addresses;
 use plainsong_storage::{BaseState, LogStore, Opened, Reserve, StateStore, StorageError};
@@ -93,9 +94,10 @@ pub fn run(
     id: u16,
     join: Option<&str>,
     mut warning: Option<String>,
+    host_setup: HostSetup,
 ) -> Result<(), ServerError> {
     signals::outlive_log_rotation()?;
-    let file = ConfigFile::new(file, config);
+    let file = ConfigFile::new(file, config, host_setup);
     let Some(replica) = config.replica(id) else {
         return Err(ServerError::NoSuchReplica {
             id,

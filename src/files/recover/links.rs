@@ -28,7 +28,7 @@ pub(super) fn exist(opened: &Opened) -> Result<bool, StorageError> {
 fn creates_link(entry: &Entry) -> bool {
     let Body::Command(bytes) = &entry.body else { return false };
     let command = payload::decode(bytes).ok().and_then(|proposal| Command::parse(proposal.command));
-    matches!(command, Some(Command::Change { change: Change::NewLink(_), .. }))
+    matches!(command, Some(Command::Change { change: Change::NewLink(_), .. } | Command::FirstAdminLink(_)))
 }
 
 /// Adds the revocation to the batch that founds the new cluster, so that it precedes every request of a client.

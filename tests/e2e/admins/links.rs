@@ -31,6 +31,40 @@ fn assert_not_stored(directory: &Path, token: &str) {
 
 #[test]
 #[ignore = "slow"]
+fn one_of_three_people_becomes_the_first_admin_and_the_link_is_in_no_log() {
+    let _turn = together();
+    let mut cluster = closed_cluster(3);
+    let new_token = |cluster: &Cluster| {
+        let link = done(&operator(cluster, &["first-admin"], ""));
+        link.split_once("/#link=").unwrap_or_else(|| panic!("{link} is no link")).1.to_owned()
+    };
+    let (replaced, token) = (new_token(&cluster), new_token(&cluster));
+    let leader = cluster.await_leader().expect("a leader");
+    cluster.kill(leader).expect("it runs");
+    cluster.restart(leader).expect("it starts again");
+    cluster.await_leader().expect("a leader");
+    let mut guests = [1, 2, 3].map(|id| Person::at(&cluster, id));
+    assert!(guests[0].insists(&format!("link|{replaced}")).starts_with("ok|link|admin|revoked|"));
+    for guest in &mut guests {
+        assert!(guest.insists(&format!("link|{token}")).starts_with("ok|link|admin|valid|"));
+    }
+    for (number, guest) in guests.iter_mut().enumerate() {
+        guest.client().send(&format!("redeem|{token}|guest{number}|{PASSWORD}")).expect("it is connected");
+    }
+    let mut answers = guests.map(|mut guest| guest.answer_within(PATIENCE).expect("an answer"));
+    answers.sort();
+    assert_eq!(answers[..2], [USED, USED]);
+    let name = answers[2].strip_prefix("ok|create|").expect("an account");
+    let admins = done(&operator(&cluster, &["list", "--admin"], ""));
+    assert!(admins.lines().count() == 1 && admins.starts_with(name), "{admins}");
+    assert!(says(&cluster, 1, &["account", "first-admin"]).contains("has an admin already"));
+    assert_not_stored(cluster.dir(), &token);
+    let log = says(&cluster, 0, &["log", "-i", "1", "--kind", "operator"]);
+    assert!(log.lines().filter(|line| line.contains("|first-admin|")).all(|line| line.len() < 100), "{log}");
+}
+
+#[test]
+#[ignore = "slow"]
 fn exactly_one_of_three_people_redeems_the_same_link_at_three_replicas() {
     let _turn = together();
     let cluster = closed_cluster(3);

@@ -21,7 +21,7 @@ const NO_MSG: &str = "NO_SUCH_MESSAGE";
 /// The member, the owner and the admin are in `#ops`, and only the first two are in the closed room `#secret`. The suspended account is an
 /// admin whose login has been refused, and the ticket is the admin's. Each name in braces stands for a new message, link or name.
 #[rustfmt::skip]
-const TABLE: [(&str, [&str; 6]); 32] = [
+const TABLE: [(&str, [&str; 6]); 33] = [
     ("people",                            [ANON, OK,   OK,   OK,      ANON, OK]),
     ("whois|owner",                       [ANON, OK,   OK,   OK,      ANON, OK]),
     ("profile",                           [ANON, OK,   OK,   OK,      ANON, OK]),
@@ -42,6 +42,7 @@ const TABLE: [(&str, [&str; 6]); 32] = [
     ("admin|invite|1d|1|#secret",         [ANON, DENY, DENY, NO_ROOM, ANON, DENY]),
     ("admin|reset|other",                 [ANON, DENY, DENY, OK,      ANON, DENY]),
     ("admin|reset|admin",                 [ANON, DENY, DENY, DENY,    ANON, DENY]),
+    ("admin|setup",                       [ANON, DENY, DENY, OK,      ANON, OK]),
     ("admin|links",                       [ANON, DENY, DENY, OK,      ANON, OK]),
     ("admin|revoke|{link}",               [ANON, DENY, DENY, OK,      ANON, OK]),
     ("admin|suspend|other",               [ANON, DENY, DENY, OK,      ANON, OK]),

@@ -21,7 +21,9 @@ use super::{Invariant, Model, Paging, ensure, fail};
 use crate::sim::world::Time;
 
 /// The arguments that select a form of a request, which is counted on its own.
-const FORMS: [&str; 17] = [
+const FORMS: [&str; 19] = [
+    "setup",
+    "qr",
     "ntfy",
     "pushover",
     "remove",
@@ -306,7 +308,7 @@ impl Conversation {
                     self.principal = Principal::Nobody;
                 }
             }
-            "help" | "replica" | "door" | "detail" | "heartbeat" | "finding" => {}
+            "help" | "replica" | "door" | "detail" | "heartbeat" | "finding" | "setup" | "qr" => {}
             "activity" => self.data.push(line.to_owned()),
             "activity_message" | "activity_root" | "thread_details" => {}
             "event" => self.on_event(line, model),
@@ -497,7 +499,7 @@ impl Conversation {
             }
             ("ok", "delete" | "passwd", _)
             | ("ok", "admin", [_, "invite" | "reset" | "welcome", ..])
-            | ("ok", "contact", [_, "ntfy" | "pushover" | "remove" | "confirm", ..])
+            | ("ok", "contact", [_, "ntfy" | "pushover" | "remove" | "confirm" | "qr", ..])
                 if self.by_ticket =>
             {
                 fail(Invariant::Refusals, format!("{asked:?} is done for a ticket"));

@@ -51,6 +51,7 @@ pub use requests::Requests;
 pub use retention::Retention;
 pub use service::Service;
 pub use state_jobs::StateJobs;
+pub use tickets::sha256;
 
 use super::hosts::Host;
 

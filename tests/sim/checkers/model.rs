@@ -386,6 +386,9 @@ impl Model {
         if let Some(args) = command.strip_prefix("|50|") {
             return self.redeem(entry, args);
         }
+        if let Some(hash) = command.strip_prefix("|first-admin|") {
+            return self.offer_first_admin(entry, hash);
+        }
         if let Some(marks) = command.strip_prefix("|mark|") {
             let (marks, reads) = marks.split_once('|').unwrap_or((marks, ""));
             for read in reads.split(';').filter(|read| !read.is_empty()) {

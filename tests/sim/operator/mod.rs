@@ -11,7 +11,7 @@ use plainsong_replica::wire::operator::OperatorRequest;
 use plainsong_replica::wire::operator_reply::OperatorReply;
 
 use self::imports::RunningImport;
-use super::checkers::{EntryResult, Expected, ensure};
+use super::checkers::{EntryResult, Expected, ensure, sha256};
 use super::world::{Event, MS, World};
 
 /// A time, in Unix milliseconds, that no simulated clock reaches.
@@ -49,9 +49,13 @@ impl World {
         let guest = self.draw_guest();
         let room = self.draw_room();
         let model = &self.checkers.model;
-        let has_admin = model.living().any(|(_, account)| model.is_admin(account));
+        let has_admin = model.has_admin();
         match self.rng.u8(..40) {
+            0..20 if !has_admin && self.link_tokens.is_empty() => self.offer_first_admin(),
+            // Terminals get some time to use the link.
+            0..20 if !has_admin && self.rng.u8(..5) < 3 => {}
             0..20 if !has_admin => self.change(&format!("role|{name}|admin")),
+            39 if self.rng.u8(..4) == 0 => self.offer_first_admin(),
             0 | 1 => self.change(&format!("role|{name}|admin")),
             2 | 3 => self.change(&format!("role|{name}|member")),
             4 => self.change(&format!("suspend|{name}")),
@@ -71,6 +75,15 @@ impl World {
             }
             _ => self.continue_import(),
         }
+    }
+
+    /// Asks for the link that creates the first admin, and sometimes repeats that.
+    fn offer_first_admin(&mut self) {
+        let token = format!("link-{:032x}", self.rng.u128(..));
+        for _ in 0..self.rng.u8(1..3) {
+            self.send_operator_line(&format!("account||first-admin|{}", sha256(&token)), Purpose::Change);
+        }
+        self.link_tokens.push(token);
     }
 
     /// Requests a change, and sometimes repeats it with the same key.

@@ -166,7 +166,7 @@ impl World {
         vec![
             format!("contact|{change}"),
             if self.rng.bool() {
-                "contact".to_owned()
+                self.pick(&["contact", "contact", "contact|qr"]).to_owned()
             } else {
                 format!("contact|{room}{}", self.pick(&["", "|verdict"]))
             },

@@ -112,7 +112,7 @@ impl World {
             9 => vec![format!("admin|resume|{name}"), format!("whois|{name}")],
             10 | 11 => vec![format!("admin|erase|{}", self.draw_message(&room)), format!("pins|{room}")],
             12 | 13 => vec![format!("admin|owner|{room}|{name}"), format!("members|{room}")],
-            _ => vec!["admin|links".to_owned()],
+            _ => vec![self.pick(&["admin|links", "admin|links", "admin|setup"]).to_owned()],
         }
     }
 

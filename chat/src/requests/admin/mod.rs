@@ -5,6 +5,7 @@
 
 pub(crate) mod acceptance;
 pub(crate) mod actions;
+pub(crate) mod first_admin;
 pub(crate) mod links;
 pub(crate) mod redemption;
 
@@ -26,18 +27,19 @@ pub(super) const ADMIN: Op = Op {
     name: "admin",
     needs_login: true,
     kind: |args| match split_field(args).map_or(args, |(action, _)| action).to_ascii_lowercase().as_str() {
-        "links" | "newcomers" => OpKind::Read,
+        "links" | "newcomers" | "setup" => OpKind::Read,
         // A repeat has another token, so it cannot get the first answer. A second link is harmless, because nobody knows its token.
         "invite" | "reset" | "welcome" => OpKind::Unkeyed,
         _ => OpKind::Keyed,
     },
     help: "admin|invite|7d|uses|#room… or admin|reset|name or admin|links or admin|revoke|link or admin|suspend|name or \
-           admin|resume|name or admin|erase|id or admin|owner|#room|name or admin|newcomers or admin|welcome|name: only for admins",
+           admin|resume|name or admin|erase|id or admin|owner|#room|name or admin|newcomers or admin|welcome|name or admin|setup: only for admins",
     read: |args| {
         let (action, args) = split_field(args).unwrap_or((args, ""));
         let name = |typed| Ok::<_, BadArguments>(Name::fold(required(typed, "name")?)?);
         let action = match action.to_ascii_lowercase().as_str() {
             "links" => return no_args(args, Request::Links),
+            "setup" => return no_args(args, Request::HostSetup),
             "invite" => return invitation(args).map(Request::CreateLink),
             "reset" => return Ok(Request::CreateLink(LinkRequest::Reset(name(args)?))),
             "welcome" => return Ok(Request::CreateLink(LinkRequest::Welcome(name(args)?))),
@@ -66,6 +68,7 @@ pub(super) const ADMIN: Op = Op {
                     "owner",
                     "newcomers",
                     "welcome",
+                    "setup",
                 ];
                 return Err(BadArguments::unknown("action", action, actions));
             }
@@ -174,6 +177,7 @@ impl ApplyContext<'_> {
             profile.is_admin = is_admin;
             storage.set_profile(account.id, &profile)?;
             self.revoke_links_of(storage, account.id)?;
+            self.revoke_first_admin_link(storage)?;
             self.notify_of_profile(&Principal { name: account.name, id: account.id }, &Name::operator(), "role");
         }
         Ok(Outcome::Noted)

@@ -45,6 +45,8 @@ impl Redemption {
             LinkPurpose::Invitation(_) => {
                 check_new_account(storage, &self.name, quota.accounts.filter(|max| *max > 0))?
             }
+            // Like an account that the operator creates, it does not count towards a limit.
+            LinkPurpose::FirstAdmin => check_new_account(storage, &self.name, None)?,
             LinkPurpose::Reset(account) | LinkPurpose::Welcome(account)
                 if storage.account_id(&self.name)? == Some(account) => {}
             LinkPurpose::Reset(_) | LinkPurpose::Welcome(_) => return Err(Refused(ErrCode::NoSuchUser)),
@@ -60,11 +62,16 @@ impl Redemption {
         }
         link.uses_left -= 1;
         storage.set_link(&link)?;
+        let id = AccountId(entry.index);
+        let newcomer = Account { id, name: self.name.clone(), password: Some(self.password.clone()) };
         match link.purpose {
+            LinkPurpose::FirstAdmin => {
+                let outcome = create(storage, newcomer.clone())?;
+                entry.set_admin(storage, newcomer, true)?;
+                Ok(outcome)
+            }
             LinkPurpose::Invitation(rooms) => {
-                let id = AccountId(entry.index);
-                let outcome =
-                    create(storage, Account { id, name: self.name.clone(), password: Some(self.password.clone()) })?;
+                let outcome = create(storage, newcomer)?;
                 enter_rooms(storage, entry, link.creator, &Principal { name: self.name.clone(), id }, &rooms)?;
                 Ok(outcome)
             }

@@ -26,9 +26,9 @@ const DAY_MILLIS: u64 = 24 * 60 * 60 * 1_000;
 pub(in crate::requests) const CONTACT: Op = Op {
     name: "contact",
     needs_login: true,
-    kind: |args| if args.is_empty() || args.starts_with('#') { OpKind::Read } else { OpKind::Unkeyed },
+    kind: |args| if matches!(args, "" | "qr") || args.starts_with('#') { OpKind::Read } else { OpKind::Unkeyed },
     help: "contact[|#room]: your phones, or who has one; contact|ntfy or contact|pushover|key: adds one; contact|action|method: test, \
-           confirm or remove; contact|#room|verdict: whether it can page",
+           confirm or remove; contact|#room|verdict: whether it can page; contact|qr: your ntfy topic as a QR code",
     read: |args| parse(args).map(Request::Contact),
 };
 
@@ -49,6 +49,7 @@ fn parse(args: &str) -> Result<ContactRequest, BadArguments> {
         ["remove", word] => ContactRequest::Remove(method(word)?),
         ["confirm", word] => ContactRequest::Confirm(method(word)?),
         ["test", word] => ContactRequest::Test(method(word)?),
+        ["qr", ""] => ContactRequest::Qr,
         ["tested", ""] => ContactRequest::Tested,
         _ => return Err(malformed("the action is not ntfy, pushover, test, confirm or remove")),
     })
@@ -63,6 +64,8 @@ pub enum ContactRequest {
     Reach(Name),
     /// Says whether a room can page now.
     Verdict(Name),
+    /// Prints the link to the account's ntfy topic as a QR code.
+    Qr,
     /// Creates a random topic.
     AddNtfy,
     /// Stores a user key.

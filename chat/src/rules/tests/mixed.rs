@@ -196,6 +196,7 @@ impl Run {
             | Request::Traits(_)
             | Request::Newcomers { .. }
             | Request::Links
+            | Request::HostSetup
             | Request::Link(_)
             | Request::Help
             | Request::Quit => return,

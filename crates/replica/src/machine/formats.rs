@@ -57,6 +57,7 @@ fn required_feature(command: &Command) -> Option<Feature> {
         Command::Pushed(_) => Feature::WebPush,
         Command::Forget => Feature::Forget,
         Command::RevokeLinks => Feature::Safeguards,
+        Command::FirstAdminLink(_) => Feature::FirstAdmin,
         Command::Import(record) if matches!(record.step, ImportStep::Account { display_name: Some(_), .. }) => {
             Feature::Profiles
         }

@@ -8,10 +8,10 @@ use super::core::SessionCore;
 use super::handlers::tickets::hash;
 use super::handlers::{
     accept, accept_key, activity, blocked, calendar, cards, chats, contact, create, create_integration, create_link,
-    describe_link, file, find, groups, handle_change, help, history, incidents, job_heartbeats, levels, list,
-    list_integrations, list_links, login, logout, look_back, members, mentions, newcomers, oncall, passwd, people,
-    pins, profile, push, read, redeem, reply, revoke, room_levels, rooms, shifts, skim, status, thread, threads,
-    ticket, top_level, traits, who, whois,
+    describe_link, file, find, groups, handle_change, help, history, host_setup, incidents, job_heartbeats, levels,
+    list, list_integrations, list_links, login, logout, look_back, members, mentions, newcomers, oncall, passwd,
+    people, pins, profile, push, read, redeem, reply, revoke, room_levels, rooms, shifts, skim, status, thread,
+    threads, ticket, top_level, traits, who, whois,
 };
 use super::jobs::JobResult;
 use super::messages::{FileRequest, RetryLater, SessionResponse, unknown};
@@ -133,6 +133,7 @@ impl SessionCore {
             }
             (Request::Accept(token), Some(principal)) => self.start_handler(|ctx| accept(ctx, principal, token)),
             (Request::Links, Some(Principal { id, .. })) => self.start_handler(|ctx| list_links(ctx, id)),
+            (Request::HostSetup, Some(Principal { id, .. })) => self.start_handler(|ctx| host_setup(ctx, id)),
             (Request::CreateLink(request), Some(principal)) => {
                 let password_fingerprint = self.password_fingerprint;
                 self.start_handler(|ctx| create_link(ctx, principal, password_fingerprint, request));
@@ -284,6 +285,7 @@ pub(super) fn expects_page(request: &Request) -> bool {
             | Request::Traits(_)
             | Request::Newcomers { .. }
             | Request::Links
+            | Request::HostSetup
             | Request::Link(_)
             | Request::Help
     )

@@ -66,6 +66,8 @@ use std::num::NonZeroU32;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+pub use handlers::{HostSetup, Supervisor, hash_link_token};
+
 /// The settings that all sessions of a replica share.
 #[derive(Clone, Debug)]
 pub struct SessionConfig {
@@ -85,6 +87,8 @@ pub struct SessionConfig {
     pub quota: chat::Quota,
     /// The hosts of the push services that subscriptions may use (`push.hosts`).
     pub push_hosts: chat::PushHosts,
+    /// How the operator runs this replica.
+    pub host_setup: Arc<HostSetup>,
     /// How long a connection that never logged in may be silent (`limits.idle_seconds`). `None` means without limit.
     pub idle: Option<Duration>,
     /// Whether the session only sends, as for an HTTP `POST`. It is sent no new messages or events, and its account does not count as

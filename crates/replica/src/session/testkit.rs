@@ -35,6 +35,7 @@ pub fn config() -> SessionConfig {
         requests_per_second: None,
         quota: chat::Quota::NONE,
         push_hosts: chat::PushHosts::default(),
+        host_setup: Arc::default(),
         idle: None,
         send_only: false,
     }
@@ -231,6 +232,7 @@ pub fn word(what: &SessionOp) -> &'static str {
             | Command::Pushed(_)
             | Command::Forget
             | Command::RevokeLinks
+            | Command::FirstAdminLink(_)
             | Command::Redeem(_)
             | Command::Import(_)
             | Command::Paging(_)

@@ -95,8 +95,8 @@ pub enum OperatorRequest {
     Found,
     /// Asks for a membership change.
     Change(MemberChange),
-    /// Asks for a change of an account or a room, to erase messages, or to forget. The command is a [`Command::Operator`], a
-    /// [`Command::OperatorErase`] or [`Command::Forget`].
+    /// Asks for a change of an account or a room, to erase messages, to forget, or for the first admin's link. The command is a
+    /// [`Command::Operator`], a [`Command::OperatorErase`], [`Command::Forget`] or a [`Command::FirstAdminLink`].
     Account(Command),
     /// Asks for the page of the list of rooms that begins after this name.
     Rooms(String),
@@ -104,6 +104,9 @@ pub enum OperatorRequest {
     Accounts(String),
     /// Asks for the page of the list of admins that begins after this name.
     Admins(String),
+    /// Asks for a list with one account, if there is any. Unlike [`OperatorRequest::Accounts`], it enables no format. Releases before 0.7.0
+    /// close the connection instead of answering.
+    AnyAccount,
     /// Asks to count the next batch of messages of an account or a room, after this message id.
     Count(String, u64),
     /// Asks for a page of the messages that an operator wants to erase.
@@ -218,6 +221,7 @@ variants!(OperatorRequest {
     "rooms" Rooms(after),
     "accounts" Accounts(after),
     "admins" Admins(after),
+    "any-account" AnyAccount {},
     "count" Count(name, after),
     "erasable" Erasable(search),
     "impact" PagingImpact(search),
@@ -240,8 +244,9 @@ impl PeerField for Command {
     }
 
     fn read(from: &mut PeerFields<'_>) -> Option<Self> {
-        Self::parse(from.rest()?)
-            .filter(|command| matches!(command, Self::Operator { .. } | Self::OperatorErase(_) | Self::Forget))
+        Self::parse(from.rest()?).filter(|command| {
+            matches!(command, Self::Operator { .. } | Self::OperatorErase(_) | Self::Forget | Self::FirstAdminLink(_))
+        })
     }
 }
 
@@ -290,6 +295,7 @@ impl OperatorRequest {
                 Erasure::Batch { of, .. } => format!("erase {} messages of {of}", erasure.ids().len()),
             },
             Self::Account(Command::Forget) => "forget removed content".to_owned(),
+            Self::Account(Command::FirstAdminLink(_)) => "create a link for the first admin".to_owned(),
             Self::Import(ImportBatch(records)) => format!("import {} records", records.len()),
             _ => self.print(),
         }
@@ -301,6 +307,7 @@ impl OperatorRequest {
         match self {
             Self::Import(ImportBatch(records)) => records.first().is_none_or(|record| record.number > 1),
             Self::Count(..)
+            | Self::AnyAccount
             | Self::Erasable(_)
             | Self::PagingImpact(_)
             | Self::PagingVerdict

@@ -101,7 +101,7 @@ impl OperatorReply {
         let (status, rest) = last.split_once('|').unwrap_or((last, ""));
         let reply = match (request, status) {
             (OperatorRequest::Rooms(_), "ok") => Some(Self::Rooms(parse_all(rows, RoomOverview::parse))),
-            (OperatorRequest::Accounts(_) | OperatorRequest::Admins(_), "ok") => {
+            (OperatorRequest::Accounts(_) | OperatorRequest::Admins(_) | OperatorRequest::AnyAccount, "ok") => {
                 Some(Self::Accounts(parse_all(rows, AccountOverview::parse)))
             }
             (OperatorRequest::PagingVerdict, "ok") => Some(Self::PagingVerdict(parse_all(rows, Finding::parse))),

@@ -152,6 +152,7 @@ impl OpenReplica<'_> {
             requests_per_second: None,
             quota: from_config::quota(config),
             push_hosts: from_config::push_hosts(config),
+            host_setup: Arc::clone(&self.file.host_setup),
             idle: None,
             send_only: false,
         };

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use plainsong_replica::replica::cluster::handshakes::HANDSHAKES_MAX;
 use plainsong_replica::replica::cluster::health::CONFIG_DETAIL;
 use plainsong_replica::replica::events::Event;
-use plainsong_replica::session::SessionConfig;
+use plainsong_replica::session::{HostSetup, SessionConfig};
 use tokio::sync::watch;
 
 use crate::actors::clients::client_listener::{ConnectionSettings, REFUSED_CONNECTIONS_MAX};
@@ -50,6 +50,7 @@ fn transient_connections_max(config: &Config) -> usize {
 /// The config file that a replica was started with, and the limits that were last loaded from it.
 pub(super) struct ConfigFile<'a> {
     pub path: &'a Path,
+    pub host_setup: Arc<HostSetup>,
     started_with: &'a Config,
     /// The limits that were applied last. They stay when the replica restarts within its process.
     limits: Cell<Limits>,
@@ -58,9 +59,10 @@ pub(super) struct ConfigFile<'a> {
 }
 
 impl<'a> ConfigFile<'a> {
-    pub(super) fn new(path: &'a Path, started_with: &'a Config) -> Self {
+    pub(super) fn new(path: &'a Path, started_with: &'a Config, host_setup: HostSetup) -> Self {
         Self {
             path,
+            host_setup: Arc::new(host_setup),
             started_with,
             limits: Cell::new(started_with.limits),
             digest: RefCell::new(started_with.digest(path)),

@@ -1,18 +1,21 @@
-//! Invitations, reset links and welcome links. Terminals create too few of them to reach the limits on their number.
+//! Invitations, reset links, welcome links and the link for the first admin. Terminals create too few of them to reach the limits on their number.
 
 use super::roster::parse_duration;
 use super::{Applying, Expected, Model, NEVER, OrRefused, Timeline, number};
+use crate::sim::checkers::ensure;
 use crate::sim::checkers::tickets::sha256;
 
 /// The lifetime of a reset link, in milliseconds.
 const RESET_LIFETIME: u64 = 24 * 60 * 60 * 1_000;
 const WELCOME_LIFETIME: u64 = 14 * RESET_LIFETIME;
+const FIRST_ADMIN_LIFETIME: u64 = RESET_LIFETIME / 24;
 
 /// A link, which the model keeps even after it has ended.
 #[derive(Debug, Default)]
 pub struct Link {
     pub id: u64,
     hash: String,
+    /// The admin who created it, or 0 for the operator.
     pub creator: u64,
     /// The account whose password it sets, or `None` for an invitation.
     pub resets: Option<u64>,
@@ -25,6 +28,10 @@ pub struct Link {
 }
 
 impl Link {
+    pub fn is_for_first_admin(&self) -> bool {
+        self.creator == 0
+    }
+
     /// Returns whether the link can be used as of an id, unless it has expired.
     pub fn is_open(&self, at: u64) -> bool {
         self.uses_left.at(at) > 0 && !self.is_revoked.at(at)
@@ -64,6 +71,21 @@ impl Model {
         Ok(self.add_link(entry, link, 1, hash))
     }
 
+    pub(super) fn offer_first_admin(&mut self, entry: Applying, hash: &str) -> OrRefused<Expected> {
+        if self.has_admin() {
+            return Err("FORBIDDEN");
+        }
+        if self.links.iter().all(|link| link.hash != hash) {
+            self.revoke_links(entry.id, Link::is_for_first_admin);
+            self.add_link(entry, Link { lifetime: FIRST_ADMIN_LIFETIME, ..Link::default() }, 1, hash);
+        }
+        Ok(Expected::Noted)
+    }
+
+    pub fn has_admin(&self) -> bool {
+        self.living().any(|(_, account)| self.is_admin(account))
+    }
+
     fn add_link(&mut self, entry: Applying, mut link: Link, uses: u64, hash: &str) -> Expected {
         *link.uses_left.change(entry.id) = uses;
         self.links.push(Link { id: entry.id, hash: hash.to_owned(), expires: entry.time + link.lifetime, ..link });
@@ -96,7 +118,10 @@ impl Model {
     /// repeat succeeds even with a link that is used up, and that therefore never counts as expired.
     pub(super) fn accept_invitation(&mut self, entry: Applying, me: u64, id: u64) -> OrRefused<Expected> {
         let is_valid = |link: &&mut Link| {
-            link.resets.is_none() && !link.is_revoked.now() && (entry.time < link.expires || link.uses_left.now() == 0)
+            link.resets.is_none()
+                && !link.is_for_first_admin()
+                && !link.is_revoked.now()
+                && (entry.time < link.expires || link.uses_left.now() == 0)
         };
         let link = self.links.iter_mut().find(|link| link.id == id).filter(is_valid).ok_or("FORBIDDEN")?;
         let mut rooms = link.rooms.clone();
@@ -118,8 +143,9 @@ impl Model {
         let [id, name, password] = args.split('|').collect::<Vec<_>>()[..] else { panic!("{args} is no redemption") };
         let at = self.links.iter().position(|link| link.id == number(id) && link.is_open(NEVER)).ok_or("FORBIDDEN")?;
         let Link { creator, resets, expires, .. } = self.links[at];
+        let is_for_first_admin = self.links[at].is_for_first_admin();
         if resets.is_none() {
-            self.check_new_account(name, entry.limits)?;
+            self.check_new_account(name, if is_for_first_admin { "" } else { entry.limits })?;
         }
         if entry.time >= expires {
             return Err("FORBIDDEN");
@@ -132,6 +158,12 @@ impl Model {
             return Ok(self.set_password(entry, account, password));
         }
         self.add_account(entry.id, name, password);
+        if is_for_first_admin {
+            ensure!(Refusals, !self.has_admin(), "link {id} has made {name} an admin, although there is one");
+            self.set_role(entry.id, entry.id, true);
+            self.tally("first_admins");
+            return Ok(Expected::Created(entry.id));
+        }
         for room in self.links[at].rooms.clone() {
             if self.rooms.can_see(creator, room, NEVER - 1) {
                 self.rooms.enter(entry.id, entry.id, room);

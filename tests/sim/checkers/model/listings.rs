@@ -159,7 +159,8 @@ impl Model {
         } else {
             ("valid", targets)
         };
-        format!("ok|link|{}|{state}|{}|+|{targets}", kind(link), self.name_of(link.creator))
+        let creator = if link.is_for_first_admin() { super::operator::OPERATOR } else { self.name_of(link.creator) };
+        format!("ok|link|{}|{state}|{creator}|+|{targets}", kind(link))
     }
 
     /// Returns the name that a link resets, or those of its rooms that an admin can see.
@@ -175,7 +176,9 @@ fn role(is_admin: bool) -> &'static str {
 }
 
 fn kind(link: &Link) -> &'static str {
-    if link.is_welcome {
+    if link.is_for_first_admin() {
+        "admin"
+    } else if link.is_welcome {
         "welcome"
     } else if link.resets.is_some() {
         "reset"

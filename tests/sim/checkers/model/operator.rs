@@ -2,6 +2,7 @@
 
 use plainsong_consensus::Index;
 
+use super::links::Link;
 use super::{Applying, Expected, Model, NEVER, OrRefused, number};
 
 /// The name under which the operator appears in events.
@@ -67,10 +68,11 @@ impl Model {
         self.appoint_owner(index, room, name)
     }
 
-    fn set_role(&mut self, index: u64, account: u64, is_admin: bool) {
+    pub(super) fn set_role(&mut self, index: u64, account: u64, is_admin: bool) {
         if self.is_admin(account) != is_admin {
             self.profile_mut(index, account).is_admin = is_admin;
             self.revoke_links_of(index, account);
+            self.revoke_links(index, Link::is_for_first_admin);
             self.notify(index, format!("{}|profile|{OPERATOR}|role", self.name_of(account)));
         }
     }

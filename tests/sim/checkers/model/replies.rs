@@ -39,6 +39,10 @@ impl Model {
             ["toplevel", room] => self.list_top_level(me, room, at),
             ["groups"] => Ok(self.list_groups(me, now)),
             ["traits", ref names @ ..] => Ok(self.list_traits(me, names, at)),
+            ["admin", "setup"] if self.accounts[&me].profile.at(now).is_admin => {
+                Ok(vec!["ok|admin|setup|other".to_owned()])
+            }
+            ["admin", "setup"] => Err("FORBIDDEN"),
             ["admin", "newcomers"] => self.list_newcomers(me, "", at),
             ["admin", "newcomers", after] => self.list_newcomers(me, &after[1..], at),
             _ => return None,

@@ -71,6 +71,7 @@ pub(crate) fn on_request(
             cx.request_format(format_of(Feature::Activity));
             read(cx, requests, number, Query::AllAccounts { after: Name::fold(&after).ok(), limit: LISTED });
         }
+        OperatorRequest::AnyAccount => read(cx, requests, number, Query::AllAccounts { after: None, limit: 1 }),
         OperatorRequest::Admins(after) => {
             read(cx, requests, number, Query::Admins { after: Name::fold(&after).ok(), limit: LISTED })
         }

@@ -6,6 +6,7 @@ use chat::{
     ContactState, DataLine, ErrCode, Name, OkLine, Outcome, OwnContacts, PageFields, PageResult, PasswordFingerprint,
     PhoneKey, PhonePage, Principal, Query, Refusal, Reply, ServiceId, TicketHash,
 };
+use qrcodegen::{QrCode, QrCodeEcc};
 
 use super::changes::attempt;
 use super::context::{HandlerContext, HandlerResult};
@@ -29,6 +30,10 @@ pub async fn contact(
         ContactRequest::List => return list(ctx, &me, &services, password.is_some()).await,
         ContactRequest::Reach(room) => return reach(ctx, &me, &services, room).await,
         ContactRequest::Verdict(room) => return verdict(ctx, &me, &services, room).await,
+        ContactRequest::Qr => {
+            by_password()?;
+            return qr_code(ctx, &me, &services).await;
+        }
         ContactRequest::Test(method) => {
             let result = match method {
                 ContactMethod::Push => test_push(&ctx, &me, ticket).await?,
@@ -103,6 +108,34 @@ async fn list(ctx: HandlerContext, me: &Principal, services: &PagingServices, sh
     }
     ctx.print_lines(&lines);
     Ok(ctx.done(OkLine::Contacts { count: contacts.len() as u64 }))
+}
+
+/// Handles `contact|qr`. The code is made here, so that the topic reaches no other service.
+async fn qr_code(ctx: HandlerContext, me: &Principal, services: &PagingServices) -> HandlerResult {
+    ctx.needs_login();
+    require_service(services, ContactMethod::Ntfy)?;
+    ctx.room().await?;
+    let contacts = read_own(&ctx, me, &[]).await?.contacts;
+    let Some(phone) = contacts.into_iter().find(|contact| contact.method == ContactMethod::Ntfy) else {
+        return Err(Refusal::new(ErrCode::Forbidden, "you have no ntfy topic; 'contact|ntfy' creates one").into());
+    };
+    let link = subscription_link(&services.ntfy_url, phone.address.as_str());
+    let code = QrCode::encode_text(&link, QrCodeEcc::Medium)
+        .map_err(|_| Refusal::new(ErrCode::TooLong, "oncall.ntfy.url is too long for a QR code"))?;
+    let mut lines = BytesMut::new();
+    for y in 0..code.size() {
+        let modules = String::from_iter((0..code.size()).map(|x| if code.get_module(x, y) { '1' } else { '0' }));
+        DataLine::Qr { modules: &modules }.write(&mut lines);
+    }
+    ctx.print_in_pieces(lines.into()).await?;
+    Ok(ctx.done(OkLine::ContactQr { link: &link }))
+}
+
+/// Returns the link that makes ntfy's Android app subscribe to a topic. The app assumes HTTPS, unless the link says otherwise.
+fn subscription_link(server: &str, topic: &str) -> String {
+    let (scheme, rest) = server.split_once("://").unwrap_or(("https", server));
+    let query = if scheme.eq_ignore_ascii_case("http") { "?secure=false" } else { "" };
+    format!("ntfy://{}/{topic}{query}", rest.trim_end_matches('/'))
 }
 
 /// Reads the contacts of a room's schedule. It refuses an account that is not a member.

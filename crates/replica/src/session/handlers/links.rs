@@ -16,7 +16,8 @@ use super::login::enter;
 use super::operations::unexpected_answer;
 use super::people::ask;
 
-fn hash(token: &LinkToken) -> TicketHash {
+/// Returns what the log and the state store in place of a token.
+pub fn hash_link_token(token: &LinkToken) -> TicketHash {
     TicketHash(Sha256::digest(token.as_str()).into())
 }
 
@@ -36,7 +37,7 @@ pub async fn create_link(
         LinkRequest::Reset(_) => LinkKind::Reset,
         LinkRequest::Welcome(_) => LinkKind::Welcome,
     };
-    let change = Change::NewLink(Box::new(NewLink { request, password_fingerprint, hash: hash(&token) }));
+    let change = Change::NewLink(Box::new(NewLink { request, password_fingerprint, hash: hash_link_token(&token) }));
     let outcome = attempt(&ctx, &admin, None, &change).await?;
     match &outcome {
         Outcome::Refused(refusal) => Err(change.refusal(refusal.code).into()),
@@ -82,7 +83,7 @@ fn joined(names: &[Name]) -> String {
 
 /// Returns the link that has this token, and its present state.
 async fn look_up(ctx: &HandlerContext, token: &LinkToken) -> Result<(NamedLink, LinkState), Reply<'static>> {
-    let found = match ask(ctx, PeopleQuery::Link(hash(token)), true).await? {
+    let found = match ask(ctx, PeopleQuery::Link(hash_link_token(token)), true).await? {
         PeopleAnswer::Links(mut found) => found.pop().ok_or_else(LinkToken::unknown)?,
         other => return Err(unexpected_answer(&other)),
     };
@@ -140,7 +141,7 @@ async fn check_link(
     let (NamedLink { link, creator, targets }, state) = look_up(ctx, token).await?;
     state.check()?;
     match link.purpose {
-        LinkPurpose::Invitation(_) => {
+        LinkPurpose::Invitation(_) | LinkPurpose::FirstAdmin => {
             name.check_new_name().map_err(Refusal::from)?;
             Ok((link.id, creator, None))
         }

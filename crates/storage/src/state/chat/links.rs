@@ -12,10 +12,14 @@ use crate::state::tables::rows::damaged;
 
 /// The `rooms` of a welcome link, which tell it from a reset link.
 const WELCOME: &str = "welcome";
+/// The `rooms` of the link for the first admin, which tell it from an invitation.
+const FIRST_ADMIN: &str = "admin";
 
 /// Converts a row into a link. An invitation has 0 as its `reset_account`, and spaces separate the ids of its `rooms`.
 fn link([id, creator, expires, uses_left, revoked, reset_account]: [u64; 6], [hash, rooms]: [&str; 2]) -> Option<Link> {
-    let purpose = if reset_account == 0 {
+    let purpose = if rooms == FIRST_ADMIN {
+        LinkPurpose::FirstAdmin
+    } else if reset_account == 0 {
         LinkPurpose::Invitation(
             rooms.split_whitespace().map(|id| id.parse().ok().map(AccountId)).collect::<Option<_>>()?,
         )
@@ -59,6 +63,7 @@ impl LinkStorage for StateStore {
             LinkPurpose::Invitation(rooms) => (0, rooms.iter().map(AccountId::to_string).collect()),
             LinkPurpose::Reset(account) => (account.0, Vec::new()),
             LinkPurpose::Welcome(account) => (account.0, vec![WELCOME.to_owned()]),
+            LinkPurpose::FirstAdmin => (0, vec![FIRST_ADMIN.to_owned()]),
         };
         let numbers =
             [link.id.0, link.creator.0, link.expires.0, link.uses_left, link.is_revoked.into(), reset_account];

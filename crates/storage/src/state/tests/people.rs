@@ -48,6 +48,9 @@ fn random_command(rng: &mut Rng, model: &MapMachine) -> Command {
     if let Some(link) = links.iter().rev().nth(rng.usize(..3)).filter(|_| rng.u8(..6) == 0) {
         return Command::Redeem(Redemption { link: link.id, name: who, password });
     }
+    if rng.u8(..40) == 0 {
+        return Command::FirstAdminLink(TicketHash([rng.u8(9..); 32]));
+    }
     let Ok(Some(account)) = model.chat().account(&who) else {
         return Command::Create { name: who, password: Some(password) };
     };

@@ -29,7 +29,7 @@ pub fn contacts(context: &mut AttackContext) -> anyhow::Result<()> {
     let changes = pipelined("contact|ntfy\ncontact|confirm|ntfy\ncontact|remove|ntfy");
     let tests = "contact|test|ntfy\ncontact|test|pushover\ncontact|tested";
     let uses = pipelined(&format!(
-        "contact\ncontact|{ATTACKERS_ROOM}\ncontact|{ATTACKERS_ROOM}|verdict\ntrigger|{ATTACKERS_ROOM}|||down\n{tests}"
+        "contact\ncontact|qr\ncontact|{ATTACKERS_ROOM}\ncontact|{ATTACKERS_ROOM}|verdict\ntrigger|{ATTACKERS_ROOM}|||down\n{tests}"
     ));
     attack_all_replicas(context, MEMBERS + 1, |n, round| {
         Next::Send(match (n, round) {

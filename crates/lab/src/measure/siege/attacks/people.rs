@@ -70,7 +70,7 @@ pub fn admin(context: &mut AttackContext) -> anyhow::Result<()> {
     let token = create_invitations(context, LIST_MAX - 1)?;
     let erasures = Vec::from_iter(ids.iter().map(|id| format!("admin|erase|{id}\nadmin|revoke|{id}"))).join("\n");
     let chunks = [
-        pipelined("admin|links"),
+        pipelined("admin|links\nadmin|setup"),
         pipelined("admin|reset|eve"),
         pipelined("admin|suspend|bob\nadmin|resume|bob"),
         pipelined("admin|owner|#r0|cyd\nadmin|owner|#r0|eve"),
