@@ -1,11 +1,13 @@
 // @ts-check
-// The dialog that leads through one method: the app, the connection, the settings for silent mode, and a test.
+// What the phone guide shows for one method: the steps that set it up and test it, and the forms that confirm and remove it.
 
 import { copyBox } from '../integrations/recipe-view.js';
-import { showDialog } from '../views/dialogs.js';
 import { button, el, put } from '../views/dom.js';
 import { onSubmit, textField } from '../views/forms.js';
-import { METHOD_NAMES, askWithPassword, listContacts, parseContacts, sendTestPage } from './contacts.js';
+import { askWithPassword, listContacts, parseContacts, sendTestPage } from './contacts.js';
+import { drawQrCode } from './qr-code.js';
+
+/** `onChange` is called when the method's state has changed, and `onDone` folds what is shown. @typedef {{ talk: Talk, method: string, onChange(): void, onDone(): void }} Guide */
 
 const POLL_INTERVAL = 1500;
 
@@ -31,14 +33,12 @@ const ADVICE = {
 /** @param {string} title @param {(Node | string)[]} parts */
 const step = (title, ...parts) => el('li', {}, el('h3', {}, title), ...parts);
 
-export const passwordField = () => textField('Your password', { type: 'password', autocomplete: 'current-password' });
-
 /**
  * Makes a form that needs the password. What `send` resolves with replaces the form, unless that is a problem.
  * @param {string} action @param {Node[]} parts @param {(password: string) => Promise<string | Node[]>} send
  */
 function passwordForm(action, parts, send) {
-  const password = passwordField();
+  const password = textField('Your password', { type: 'password', autocomplete: 'current-password' });
   const [submit, error] = [el('button', {}, action), el('p', { className: 'error', role: 'alert' })];
   const form = el('form', {}, ...parts, password.row, error, submit);
   onSubmit(form, submit, error, async () => {
@@ -52,46 +52,58 @@ function passwordForm(action, parts, send) {
   return form;
 }
 
-/** @param {Talk} talk @param {string} server @param {boolean} exists */
-function topicStep(talk, server, exists) {
+/** @param {Guide} guide @param {boolean} exists */
+function topicStep({ talk, onChange }, exists) {
+  let hasTopic = exists;
   return step('Subscribe to your topic', passwordForm(exists ? 'Show my topic' : 'Create my topic', [], async (password) => {
-    const reply = await askWithPassword(talk, password, ...(exists ? [] : ['ntfy']));
-    const topic = exists ? parseContacts(reply).contacts.get('ntfy')?.address : reply.fields?.[3];
-    if (!topic) return reply.problem || 'Your topic was removed meanwhile. Close this, and set it up again.';
-    const href = `${server.replace(/^https?/, 'ntfy')}/${topic}${server.startsWith('http:') ? '?secure=false' : ''}`;
+    const { problem } = hasTopic ? { problem: '' } : await askWithPassword(talk, password, 'ntfy');
+    if (problem) return problem;
+    hasTopic = true;
+    onChange();
+    const listed = parseContacts(await askWithPassword(talk, password));
+    const topic = listed.contacts.get('ntfy')?.address;
+    if (!topic) return listed.problem || 'Your topic was removed meanwhile. Close this, and set it up again.';
+    // A replica before release 0.7.0 makes no code.
+    const { data, fields } = await askWithPassword(talk, password, 'qr');
+    const code = fields && el('div', { className: 'scan' },
+      drawQrCode(data.filter(([word]) => word === 'qr').map(([, row]) => row), 'QR code of your topic'),
+      el('p', {}, 'On Android, scan this code with the camera. If you are reading this on the phone, ', el('a', { href: fields.slice(3).join('|') }, 'open it in the app'), '.'));
     return [
-      el('p', {}, 'In the app, tap + and enter this topic and server. On Android, you can also ', el('a', { href }, 'open it in the app'), '.'),
+      code ?? el('span'),
+      el('p', {}, `${code ? 'On an iPhone, tap + in the app' : 'In the app, tap +'}, and enter this topic and server.`),
       copyBox('Topic', topic),
-      copyBox('Server', server),
+      copyBox('Server', listed.services.get('ntfy') ?? ''),
       el('p', { className: 'hint' }, 'Keep the topic secret. Whoever knows it can read and acknowledge your pages.'),
     ];
   }));
 }
 
-/** @param {Talk} talk @returns {HTMLFormElement} */
-function keyForm(talk) {
+/** @param {Guide} guide @returns {HTMLFormElement} */
+function keyForm(guide) {
   const key = textField('User key', { required: true, autocapitalize: 'none', spellcheck: false }, 'The app shows it in its settings.');
   return passwordForm('Save key', [key.row], async (password) => {
     const typed = key.input.value.trim();
     if (!/^[A-Za-z0-9]{30}$/.test(typed)) return 'A user key has 30 letters and digits.';
-    return (await askWithPassword(talk, password, 'pushover', typed)).problem || [savedKey(talk)];
+    const { problem } = await askWithPassword(guide.talk, password, 'pushover', typed);
+    guide.onChange();
+    return problem || [savedKey(guide)];
   });
 }
 
-/** @param {Talk} talk */
-function savedKey(talk) {
+/** @param {Guide} guide */
+function savedKey(guide) {
   const change = button('Change key');
   const saved = el('p', {}, 'Your key is saved. ', change);
   change.onclick = () => {
-    const form = keyForm(talk);
+    const form = keyForm(guide);
     saved.replaceWith(form);
     form.querySelector('input')?.focus();
   };
   return saved;
 }
 
-/** @param {Talk} talk @param {string} method */
-function testStep(talk, method) {
+/** @param {Guide} guide */
+function testStep({ talk, method, onChange }) {
   const send = el('button', { className: 'main' }, 'Send a test page');
   const [progress, error] = [el('p', { role: 'status' }), el('p', { className: 'error', role: 'alert' })];
   const form = el('form', {}, send, progress, error);
@@ -103,6 +115,7 @@ function testStep(talk, method) {
       const tested = (await listContacts(talk)).contacts.get(method)?.tested;
       if (tested && tested !== before && test === tests) {
         progress.className = 'tested';
+        onChange();
         return put(progress, 'Acknowledged. This method is tested.');
       }
       await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL));
@@ -125,16 +138,47 @@ function testStep(talk, method) {
   return step('Test it', el('p', {}, `${preparation}A test page is sent once, and only to you.`), form);
 }
 
-/** @param {Talk} talk @param {string} method @param {string} server @param {boolean} exists whether the account has such a phone */
-export function showSteps(talk, method, server, exists) {
+/** @param {string} label @param {Guide} guide */
+const foldButton = (label, { onDone }) => el('div', { className: 'buttons' }, button(label, { onclick: onDone }));
+
+/** @param {Guide} guide @param {boolean} exists whether the account has such a phone */
+export function makeSteps(guide, exists) {
+  const { method } = guide;
   const steps = method === 'push' ? [
     step('Turn on notifications', el('p', {}, 'Click your name below the list of chats. On an iPhone, first add this page to the Home Screen.')),
   ] : [
     step('Install the app', el('p', {}, ADVICE[method].app)),
-    method === 'ntfy' ? topicStep(talk, server, exists) : step('Enter your user key', exists ? savedKey(talk) : keyForm(talk)),
+    method === 'ntfy' ? topicStep(guide, exists) : step('Enter your user key', exists ? savedKey(guide) : keyForm(guide)),
     step('Get past silent mode', el('ul', {}, ...ADVICE[method].settings.map((text) => el('li', {}, text)))),
   ];
-  const done = el('div', { className: 'buttons' }, button('Done', { onclick: () => dialog.close() }));
-  const dialog = showDialog('wide phone-steps', METHOD_NAMES[method], el('ol', {}, ...steps, testStep(talk, method)), done);
-  return dialog;
+  return [el('ol', {}, ...steps, testStep(guide)), foldButton('Done', guide)];
+}
+
+/** @param {Guide} guide */
+export function makeRemoval(guide) {
+  const form = passwordForm('Remove', [el('p', {}, 'This phone will get no more pages.')], async (password) => {
+    const { problem } = await askWithPassword(guide.talk, password, 'remove', guide.method);
+    if (!problem) guide.onDone();
+    return problem || [];
+  });
+  return [form, foldButton('Cancel', guide)];
+}
+
+/** @param {Guide} guide */
+export function makeConfirmation(guide) {
+  const { talk, method, onDone } = guide;
+  const form = passwordForm('Confirm', [el('p', {}, 'Whoever knew your old password could have added this phone.')], async (password) => {
+    const { contacts, problem } = parseContacts(await askWithPassword(talk, password));
+    const address = contacts.get(method)?.address;
+    if (!address) return problem || 'This phone was removed meanwhile.';
+    const [submit, error] = [el('button', { className: 'main' }, 'It is mine'), el('p', { className: 'error', role: 'alert' })];
+    const check = el('form', {}, el('p', {}, 'Is this your phone? Check that your app shows ', el('code', {}, address)), error, submit);
+    onSubmit(check, submit, error, async () => {
+      const reply = await askWithPassword(talk, password, 'confirm', method);
+      if (!reply.problem) onDone();
+      return reply.problem;
+    });
+    return [check];
+  });
+  return [form, foldButton('Cancel', guide)];
 }

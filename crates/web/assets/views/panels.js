@@ -135,7 +135,10 @@ export function setUpPanels(talk, acts) {
     changed();
     drawAccount();
   };
-  $('setupphone').onclick = () => openPhoneGuide(talk);
+  $('setupphone').onclick = () => {
+    $('account').close();
+    openPhoneGuide(talk);
+  };
   $('testpush').onclick = () => talk.push.sendTest();
   $('out').onclick = async () => {
     account.close();
