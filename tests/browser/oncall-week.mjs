@@ -277,7 +277,7 @@ async function holdPages({ page, room, other, me, newcomer, monitor, send, alert
 /** @param {Team} team */
 async function loseMajority({ page, newcomer, look, press, type, unresolved }) {
   await order('kill', 3);
-  await page.getByText('Server 3 is down. If one more fails, chat and paging stop.').waitFor();
+  await page.getByText('Replica 3 is down. If one more fails, chat and paging stop.').waitFor();
   await press(button(page, '1 incident'));
   await look('degraded');
   await order('kill', 2);

@@ -5,8 +5,9 @@ import { createExchange } from './connection/exchange.js';
 import { Link } from './connection/link.js';
 import { watchRelease } from './connection/release.js';
 import { Connection } from './connection/socket.js';
+import { forgetHome, goHome, rememberHome } from './login/home.js';
 import { followStoredLogin } from './login/tabs.js';
-import { canNotify, startWorker, storeLogin, subscribe, unsubscribe } from './notifications/browser-push.js';
+import { canNotify, findWorker, startWorker, storeLogin, subscribe, unsubscribe } from './notifications/browser-push.js';
 import { Keep } from './store/keep.js';
 import { Talk } from './store/talk.js';
 import { setUpApp } from './views/app.js';
@@ -42,14 +43,16 @@ const talk = new Talk(keep, tab, {
     link.learn(doors);
     keep.set('doors', link.doors);
     app.learnAddresses();
+    findWorker().then((worker) => talk.me && rememberHome(link.doors, Boolean(worker?.active)));
   },
   served() {
     link.served();
-    startWorker().catch(() => {});
+    startWorker().then(() => talk.me && rememberHome(link.doors, true), () => {});
     checkRelease();
   },
   ended(why) {
     connection.leave();
+    forgetHome();
     app.ended(why);
   },
 });
@@ -69,5 +72,6 @@ function draw() {
   connection.step();
 }
 
+if (!keep.get('ticket')) goHome();
 followStoredLogin(talk, connection, changed);
 draw();

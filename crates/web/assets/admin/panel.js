@@ -1,8 +1,10 @@
 // @ts-check
 // The admin panel: a dialog with the button that invites people, and a tab each for people, links, rooms and newcomers.
 
+import { isOnThisMachine } from '../connection/exposure.js';
 import { showDialog } from '../views/dialogs.js';
-import { $, button, el } from '../views/dom.js';
+import { $, button, el, put } from '../views/dom.js';
+import { setUpChecklist } from './checklist.js';
 import { askForInvitation } from './link-forms.js';
 import { makeLinksTab } from './links-tab.js';
 import { makeNewcomersTab } from './newcomers-tab.js';
@@ -13,6 +15,7 @@ import { makeRoomsTab } from './rooms-tab.js';
 export function setUpAdmin(talk, acts) {
   /** @type {{ dialog: HTMLDialogElement, tab: AdminTab } | undefined} */
   let shown;
+  const checklist = setUpChecklist(talk, acts);
 
   $('admin').onclick = () => {
     const tabs = { People: makePeopleTab(talk, acts), Links: makeLinksTab(talk, acts), Rooms: makeRoomsTab(talk, acts), Newcomers: makeNewcomersTab(talk, acts) };
@@ -24,7 +27,8 @@ export function setUpAdmin(talk, acts) {
       if (step) buttons.at((buttons.findIndex((one) => one === document.activeElement) + step) % buttons.length)?.click();
     };
     const invite = button('Invite people', { className: 'main', onclick: () => askForInvitation(talk, tabs.Links.load) });
-    const dialog = showDialog('admin wide', 'Admin', el('div', { className: 'setting' }, tabList, invite), pane);
+    const start = button('Get started', { onclick: () => (dialog.close(), checklist.show()) });
+    const dialog = showDialog('admin wide', 'Admin', el('div', { className: 'setting' }, tabList, invite), pane, el('div', { className: 'buttons final' }, start));
 
     /** @param {AdminTab} tab @param {HTMLButtonElement} chosen */
     function select(tab, chosen) {
@@ -45,6 +49,10 @@ export function setUpAdmin(talk, acts) {
     const { isAdmin } = talk.profile;
     $('admin').hidden = !isAdmin;
     $('app').classList.toggle('moderating', isAdmin && talk.open.startsWith('#'));
+    // Whoever uses a server on their own machine has probably started it.
+    $('adminhint').hidden = isAdmin || !isOnThisMachine(location);
+    put($('adminhint').children[0], `plainsong account admin ${talk.me}`);
+    checklist.draw();
     if (!isAdmin) shown?.dialog.close();
     if (shown?.dialog.open) shown.tab.draw();
     else shown = undefined;

@@ -1,6 +1,7 @@
 // @ts-check
-// The page of a link from an admin. It takes the place of the sign-in form or the chats, until the link is used or left.
+// The page of a link from an admin or the operator. It takes the place of the sign-in form or the chats, until the link is used or left.
 
+import { CHECKLIST_OWNER } from '../admin/checklist.js';
 import { isExposed } from '../connection/exposure.js';
 import { addressOf, inside } from '../connection/wire.js';
 import { asDisplayName, checkDisplayName } from '../people/names.js';
@@ -8,11 +9,11 @@ import { $, button, el, isTouch, put } from '../views/dom.js';
 import { onSubmit, textField } from '../views/forms.js';
 import { PASSWORD_HINT } from './new-password.js';
 import { setUpNotificationOffer } from './notification-offer.js';
-import { Redemption, tokenIn } from './redemption.js';
+import { Redemption, createsAccount, tokenIn } from './redemption.js';
 
 const ROOM_LIST = new Intl.ListFormat('en-GB');
 /** @type {Texts} */
-const TITLES = { invite: 'Join your team', reset: 'Set a new password', welcome: 'Welcome to your team' };
+const TITLES = { invite: 'Join your team', reset: 'Set a new password', welcome: 'Welcome to your team', admin: 'Create the first admin' };
 /** The tab stores the token of the open link under this key, so that a reload finds it. Unlike other keys, it belongs to no account. */
 const STORED_TOKEN = 'plainsong-link';
 
@@ -29,6 +30,7 @@ const forgetToken = () => withStorage((storage) => storage.removeItem(STORED_TOK
 
 /** Says who has made a link, and what it does. @param {NonNullable<Redemption['link']>} link */
 function describeLink({ kind, by, rooms, name }) {
+  if (kind === 'admin') return 'This account can invite your team, and a short checklist then helps you to set up paging.';
   if (kind === 'reset') return `The admin ${inside(by)} made this link for the account ${inside(name)}. A new password signs the account out on all devices.`;
   if (kind === 'welcome') return `The admin ${inside(by)} made this link for your account ${inside(name)}. Choose a password, and you will find your rooms and messages.`;
   return `${inside(by)} invites you to ${rooms.length ? ROOM_LIST.format(rooms.map(inside)) : 'this team'}.`;
@@ -126,7 +128,7 @@ export function setUpLinkPage(talk, connection, { changed, signOut }) {
 
   /** @param {Redemption} redemption @param {NonNullable<Redemption['link']>} link */
   function makeForm(redemption, link) {
-    const hasAccount = link.kind !== 'invite';
+    const hasAccount = !createsAccount(link.kind);
     const nameHint = hasAccount ? '' : 'You sign in with it, and others mention you by it. It has no spaces, and cannot be changed.';
     const name = textField('Account name', { value: link.name, readOnly: hasAccount, autocomplete: 'username', autocapitalize: 'none', spellcheck: false, maxLength: 64 }, nameHint);
     const display = textField('Display name (optional)', { autocomplete: 'name', dir: 'auto' }, 'Such as your full name. You can change it later.');
@@ -156,9 +158,10 @@ export function setUpLinkPage(talk, connection, { changed, signOut }) {
     history.replaceState(null, '', link.rooms.length ? addressOf(link.rooms[0]) : location.pathname);
     connection.signIn('login', name, password);
     // What the browser has stored under this name belongs to a deleted account.
-    if (talk.login.account) talk.login.account.isNew = link.kind === 'invite';
+    if (talk.login.account) talk.login.account.isNew = createsAccount(link.kind);
     isWelcomed = link.kind === 'welcome';
     offer.makeTo(name);
+    if (link.kind === 'admin') talk.keep.set(CHECKLIST_OWNER, name);
     if (displayName) talk.fail(await talk.profile.setDisplayName(displayName));
   }
 
@@ -184,7 +187,7 @@ export function setUpLinkPage(talk, connection, { changed, signOut }) {
     if (!page.isConnected) document.body.append(page);
     const me = talk.login.account?.name;
     const losesLogin = me && current.link && current.link.name !== me;
-    put(signedIn, losesLogin ? `You are signed in as ${inside(me)}. ${current.link?.kind === 'invite' ? 'Creating another account' : 'Using this link'} signs that account out in this browser.` : '');
+    put(signedIn, losesLogin ? `You are signed in as ${inside(me)}. ${createsAccount(current.link?.kind) ? 'Creating another account' : 'Using this link'} signs that account out in this browser.` : '');
     join.hidden = !me || !hasRooms();
     put(join, `Join as ${me}`);
     content.querySelector('form button')?.classList.toggle('main', join.hidden);

@@ -1,5 +1,5 @@
 // @ts-check
-// The use of an invitation, a welcome link or a reset link. Pure.
+// The use of an invitation, a welcome link, a reset link or the link for the first admin. Pure.
 
 import { asName, inside, sentence } from '../connection/wire.js';
 import { NEEDS_UPGRADE, explain, submit } from '../people/requests.js';
@@ -17,6 +17,9 @@ const UNSURE = 'The servers did not confirm it. Try again with the same name and
 const STATES = { used: 'has already been used', expired: 'has expired', revoked: 'has been revoked' };
 /** @type {Texts} */
 const KINDS = { invite: 'invitation', reset: 'reset link', welcome: 'welcome link' };
+
+/** Whether a link of this kind creates an account. The others set the password of one. @param {string} [kind] */
+export const createsAccount = (kind) => kind === 'invite' || kind === 'admin';
 
 /** Returns the address at which a link is opened. @param {string} page @param {string} token */
 export const addressOfLink = (page, token) => `${page}${PREFIX}${token}`;
@@ -49,7 +52,8 @@ export class Redemption {
     this.link = state === 'valid' ? { kind, by, rooms: isInvitation ? target.split(' ').filter(Boolean) : [], name: isInvitation ? '' : target } : null;
     this.canRetry = Boolean(reply.isForNow) || reply.code === 'BAD_REQUEST';
     this.problem = explain(reply, { FORBIDDEN: UNKNOWN_LINK, BAD_REQUEST: NEEDS_UPGRADE });
-    if (!reply.code && !this.link) this.problem = `This ${KINDS[kind] ?? 'link'} ${STATES[state] ?? 'is not valid'}. Ask ${inside(by)} for a new one.`;
+    const remedy = kind === 'admin' ? 'If your team has no admin yet, the command “plainsong account first-admin” prints a new one.' : `Ask ${inside(by)} for a new one.`;
+    if (!reply.code && !this.link) this.problem = `This ${KINDS[kind] ?? 'link'} ${STATES[state] ?? 'is not valid'}. ${remedy}`;
   }
 
   /** Uses the link. The result has the account's `name` if that has worked. @param {string} typedName @param {string} password @returns {Promise<{ name?: string, problem: string }>} */
@@ -86,8 +90,10 @@ export class Redemption {
   /** Explains a refused `redeem`. Someone else may have used the link since it was described. @param {Reply} reply */
   async explainFailure(reply) {
     if (reply.code === 'FORBIDDEN') await this.describe();
-    const NAME_TAKEN = 'This account name is taken. If it is yours, sign in below. If your history was imported and you have no password yet, '
-      + `ask ${inside(this.link?.by ?? 'an admin')} for a welcome link, because a new account would not have your messages.`;
+    const NAME_TAKEN = this.link?.kind === 'admin'
+      ? 'This account name is taken. If it is yours, the command “plainsong account admin NAME” makes it an admin.'
+      : 'This account name is taken. If it is yours, sign in below. If your history was imported and you have no password yet, '
+        + `ask ${inside(this.link?.by ?? 'an admin')} for a welcome link, because a new account would not have your messages.`;
     return this.problem || explain(reply, { BAD_NAME: explainRefusal('BAD_NAME', reply.reason), NAME_TAKEN });
   }
 }

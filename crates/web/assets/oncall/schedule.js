@@ -23,8 +23,8 @@ export class Schedule {
   checked = new Map();
   /** The room whose panel is open. */
   panelRoom = '';
-  /** Whether all rooms are shown. */
-  isViewOpen = false;
+  /** The names of the open views that show all rooms. @type {Set<string>} */
+  views = new Set();
   isFetching = false;
   /** When the last fetch began. */
   fetchedAt = 0;
@@ -78,10 +78,15 @@ export class Schedule {
     this.checked.delete(room);
   }
 
-  /** @param {boolean} isOpen */
-  showView(isOpen) {
+  get isViewOpen() {
+    return this.views.size > 0;
+  }
+
+  /** @param {string} view @param {boolean} isOpen */
+  showAll(view, isOpen) {
     if (isOpen && !this.isViewOpen) this.refresh();
-    this.isViewOpen = isOpen;
+    if (isOpen) this.views.add(view);
+    else this.views.delete(view);
   }
 
   /** Drops the rooms that the account has left, and fetches the next one that may have changed. @param {number} now the wall clock */

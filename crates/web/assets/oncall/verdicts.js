@@ -6,11 +6,11 @@ import { part } from './sections.js';
 
 /** @typedef {import('../phones/reach.js').Finding} Finding */
 
-/** Makes a sentence of the server's text, in which settings stand between backticks. @param {string} text */
-function drawSentence(text) {
-  const sentence = `${text.replace(/^(?!ntfy)[a-z]/, (letter) => letter.toUpperCase())}.`;
-  return sentence.split('`').map((piece, at) => (at % 2 ? el('code', {}, piece) : piece));
-}
+/** Draws what stands between backticks as code. @param {string} text */
+export const drawCode = (text) => text.split('`').map((piece, at) => (at % 2 ? el('code', {}, piece) : piece));
+
+/** Makes a sentence of a text in the server's style, which has neither a capital nor a full stop. @param {string} text */
+export const drawSentence = (text) => drawCode(`${text.replace(/^(?!ntfy)[a-z]/, (letter) => letter.toUpperCase())}.`);
 
 /** @param {Finding} finding */
 function drawFinding({ isProblem, cause, remedy }) {

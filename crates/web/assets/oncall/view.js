@@ -59,7 +59,7 @@ export function setUpOnCallView(talk, acts, discuss) {
     $('oncallview').hidden = !name;
     $('oncallentry').ariaCurrent = name ? 'true' : null;
     document.body.classList.toggle('on-call', Boolean(name));
-    talk.schedule.showView(Boolean(name));
+    talk.schedule.showAll('on call', Boolean(name));
     if (!name) {
       drawn = undefined;
       $('oncallpane').replaceChildren();

@@ -70,6 +70,8 @@ export class Talk {
 
   now = 0;
   isUp = false;
+  /** The id of the replica that has greeted last. */
+  replica = 0;
   isIn = false;
   hasQuorum = true;
   /** Since when there is no majority. */
@@ -158,7 +160,8 @@ export class Talk {
     else if (word === 'note') this.noted(fields[1]);
     else if (word === 'bye') this.shell.leave();
     else if (['ok', 'err', 'retry'].includes(word)) this.requests.answered(word, fields);
-    else if (word !== 'hello') this.requests.data.push(fields);
+    else if (word === 'hello') this.replica = Number(fields[2]);
+    else this.requests.data.push(fields);
     this.shell.changed();
   }
 

@@ -5,8 +5,8 @@ import { setUpCatchUpKeys } from '../activity/keys.js';
 import { setUpActivity } from '../activity/view.js';
 import { eraseAsAdmin } from '../admin/moderation.js';
 import { setUpAdmin } from '../admin/panel.js';
-import { setUpReplicaHealth } from '../admin/replica-health.js';
 import { setUpFiles } from '../attachments/files.js';
+import { setUpClusterWatch } from '../cluster/watch.js';
 import { addressOf, asName, chatOf, messageIn, nameIn } from '../connection/wire.js';
 import { setUpLinkPage } from '../login/link-page.js';
 import { setUpAway } from '../login/sign-out-elsewhere.js';
@@ -56,7 +56,7 @@ export function setUpApp(talk, connection, changed) {
   /** @type {Acts} */
   const acts = { changed, fail, go, sent, signOut, showThread, showOnCall: (...all) => onCall.panel.show(...all), showOnCallView: (...all) => onCall.view.show(...all) };
   const onCall = setUpOnCall(talk, connection, acts, (pages) => canNotify(keep) && notes.showPage(pages));
-  const drawReplicaHealth = setUpReplicaHealth(talk);
+  const drawCluster = setUpClusterWatch(talk, connection);
   const activity = setUpActivity(talk, acts);
   setUpCatchUpKeys(talk, acts, activity.show);
   const search = setUpSearch(talk, acts);
@@ -135,7 +135,7 @@ export function setUpApp(talk, connection, changed) {
     if (talk.problem) fail(talk.problem);
     if (talk.outside) offer(talk.outside, id);
     talk.problem = talk.outside = '';
-    drawReplicaHealth();
+    drawCluster();
     onCall.draw();
     drawSide();
     search.draw();

@@ -1,0 +1,42 @@
+// @ts-check
+// Asks how the cluster is run, and words the steps that change its config. Pure.
+
+import { query } from '../oncall/requests.js';
+
+/**
+ * `create`, `apply` and `backup` are commands. `create` is empty if the config file exists.
+ * @typedef {{ supervisor: string, file: string, hasOnCall: boolean, create: string, apply: string, backup: string }} HostSetup
+ * @typedef {{ instruction: string, label: string, text: string }} ConfigStep
+ */
+
+/** Resolves with nothing if the replica does not say. @param {Talk} talk @returns {Promise<HostSetup | undefined>} */
+export async function fetchHostSetup(talk) {
+  const { data, fields } = await query(talk, ['admin', 'setup']);
+  const facts = new Map(data.filter(([word]) => word === 'setup').map(([, what, ...value]) => [what, value.join('|')]));
+  const [file, create, apply, backup] = ['file', 'create', 'apply', 'backup'].map((what) => facts.get(what) ?? '');
+  return fields && { supervisor: fields[3], file, hasOnCall: facts.get('section') === 'oncall', create, apply, backup };
+}
+
+/** @type {Texts} */
+const APPLYING = {
+  cluster: 'Stop the cluster with Ctrl-C, and start it again in the same directory.',
+  service: 'Copy the change to all hosts. The cluster keeps serving meanwhile.',
+  container: 'Make the same change for every replica, and restart their containers one at a time.',
+  other: 'Make the same change for every replica, and restart them one at a time.',
+};
+
+/**
+ * Lists the steps that let a room ring phones. `room` is empty if it is listed already, and `server` if there is an app already.
+ * @param {HostSetup} setup @param {{ room: string, server: string }} missing @returns {ConfigStep[]}
+ */
+export function listPagingSteps({ supervisor, file, hasOnCall, create, apply }, { room, server }) {
+  // A JSON string is also a YAML string.
+  const lines = [!hasOnCall && 'oncall:', room && `  rooms: [${JSON.stringify(room)}]`, server && `  ntfy: { url: ${JSON.stringify(server)} }`];
+  const merging = room ? ' If it has `rooms` already, add the room to that list.' : '';
+  const instruction = hasOnCall ? `Add this to the section \`oncall\` in \`${file}\`.${merging}` : `Add this at the end of \`${file}\`.`;
+  return [
+    ...(create ? [{ instruction: 'Create a config file in the directory in which you started the cluster.', label: 'Command that creates the file', text: create }] : []),
+    { instruction, label: 'Lines for the config', text: lines.filter(Boolean).join('\n') },
+    { instruction: APPLYING[supervisor] ?? APPLYING.other, label: 'Command that applies it', text: apply },
+  ];
+}
