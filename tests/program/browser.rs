@@ -16,8 +16,21 @@ fn the_unit_tests_of_the_web_client_pass() {
 
 /// Runs the tests of a file in a browser, against the cluster in memory or replicas that the file starts.
 fn browse(file: &str) {
+    browse_with(&mut Command::new("node"), file);
+}
+
+fn browse_with(node: &mut Command, file: &str) {
     let browser = env::var_os("PLAINSONG_BROWSER").map_or_else(|| find_program(&BROWSERS), PathBuf::from);
-    run_tests(Command::new("node").env("PLAINSONG_BROWSER", browser), "browser", &[file]);
+    run_tests(node.env("PLAINSONG_BROWSER", browser), "browser", &[file]);
+}
+
+/// The built-in config has fixed ports, so this runs in a network of its own.
+#[test]
+#[ignore = "needs root, Chromium and ntfy"]
+fn the_readme_and_the_screens_lead_from_an_empty_directory_to_an_acknowledged_page() {
+    let mut node = Command::new("unshare");
+    node.args(["--net", "sh", "-c", "ip link set lo up && exec node \"$@\"", "sh"]).env("PLAINSONG_ISOLATED", "1");
+    browse_with(&mut node, "first-minutes.mjs");
 }
 
 #[test]
