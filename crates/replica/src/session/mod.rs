@@ -47,9 +47,11 @@ mod deletion;
 pub mod delivery;
 mod events;
 mod handlers;
+mod host_setup;
 mod input;
 pub mod jobs;
 pub mod limits;
+mod link_tokens;
 mod local_times;
 pub mod messages;
 mod output;
@@ -66,7 +68,8 @@ use std::num::NonZeroU32;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-pub use handlers::{HostSetup, Supervisor, hash_link_token};
+pub use host_setup::{HostSetup, Supervisor};
+pub use link_tokens::hash_link_token;
 
 /// The settings that all sessions of a replica share.
 #[derive(Clone, Debug)]

@@ -6,20 +6,15 @@ use chat::limits::{VALID_LINKS_MAX, WELCOME_LINKS_MAX};
 use chat::{
     Acceptance, AccountId, Change, Command, DataLine, ErrCode, LinkId, LinkKind, LinkPurpose, LinkRequest, LinkState,
     LinkToken, Name, NamedLink, NewLink, OkLine, Outcome, Password, PasswordFingerprint, PasswordHash, PeopleAnswer,
-    PeopleQuery, Principal, Redemption, Refusal, Reply, RetryCode, TicketHash,
+    PeopleQuery, Principal, Redemption, Refusal, Reply, RetryCode,
 };
-use sha2::{Digest, Sha256};
 
 use super::changes::{attempt, handle_change};
 use super::context::{HandlerContext, HandlerResult, LoginMethod};
 use super::login::enter;
 use super::operations::unexpected_answer;
 use super::people::ask;
-
-/// Returns what the log and the state store in place of a token.
-pub fn hash_link_token(token: &LinkToken) -> TicketHash {
-    TicketHash(Sha256::digest(token.as_str()).into())
-}
+use crate::session::link_tokens::hash_link_token;
 
 /// Handles the requests that create a link. `password_fingerprint` identifies the password with which the connection logged in, and is
 /// `None` if it used a ticket.
