@@ -66,6 +66,8 @@ const DATA_LINES: &[&str] = &[
     "contact",
     "reach",
     "finding",
+    "qr",
+    "setup",
     "thread",
     "group",
     "traits",

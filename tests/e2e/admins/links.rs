@@ -7,13 +7,17 @@ use drill::{Cluster, wait_until};
 
 use super::{PASSWORD, create_admin, create_link, create_ticket, log_in};
 use crate::accounts::{done, operator};
-use crate::harness::{PATIENCE, UNHURRIED, says, start, together};
+use crate::harness::{PATIENCE, UNHURRIED, says, start, together, with_web_ports};
 use crate::person::{Person, matches};
 
 const USED: &str = "err|FORBIDDEN|this link has already been used; ask an admin for a new one";
 
+fn closed_config() -> String {
+    format!("{UNHURRIED}\nrequest_timeout_ms: 30000\naccounts: {{ signup: closed }}")
+}
+
 fn closed_cluster(replicas: u16) -> Cluster {
-    start(replicas, &format!("{UNHURRIED}\nrequest_timeout_ms: 30000\naccounts: {{ signup: closed }}"))
+    start(replicas, &closed_config())
 }
 
 /// Asserts that no file under this directory has the secret part of the token.
@@ -33,7 +37,7 @@ fn assert_not_stored(directory: &Path, token: &str) {
 #[ignore = "slow"]
 fn one_of_three_people_becomes_the_first_admin_and_the_link_is_in_no_log() {
     let _turn = together();
-    let mut cluster = closed_cluster(3);
+    let mut cluster = with_web_ports(&closed_config());
     let new_token = |cluster: &Cluster| {
         let link = done(&operator(cluster, &["first-admin"], ""));
         link.split_once("/#link=").unwrap_or_else(|| panic!("{link} is no link")).1.to_owned()

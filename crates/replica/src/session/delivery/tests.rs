@@ -176,7 +176,7 @@ fn the_search_for_a_missed_message_that_is_not_in_the_mailbox_ends() {
     world.say(1, "2|bob");
     let account = world.replica.account("bob").expect("bob");
     world.conns[1].drains = false;
-    world.conns[1].send("help\n".repeat(100).as_bytes());
+    world.conns[1].send(format!("ping|{}\n", "x".repeat(1_000)).repeat(100).as_bytes());
     let line = bytes::Bytes::from(format!("msg|1000|eve|x|{}\n", "removed ".repeat(1000)));
     world.conns[1].core.on_updates(vec![SessionUpdate::Push {
         account,
