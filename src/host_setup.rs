@@ -4,9 +4,8 @@ use std::path::{self, Path};
 use std::{env, fs};
 
 use plainsong_replica::session::{HostSetup, Supervisor};
-use plainsong_server::config::{PACKAGED_FILE, is_built_in};
+use plainsong_server::config::{IMAGE_VARIABLE, PACKAGED_FILE, is_built_in};
 
-use crate::files::owner::AS_OWNER_VARIABLE;
 use crate::terminal::{follow_up, output};
 
 /// systemd sets this variable for every service.
@@ -20,7 +19,7 @@ pub(crate) fn detect(file: &Path, id: u16, is_supervised: bool) -> HostSetup {
     let path = path::absolute(path).unwrap_or_else(|_| path.to_owned());
     let supervisor = if is_supervised {
         Supervisor::Cluster
-    } else if env::var_os(AS_OWNER_VARIABLE).is_some() {
+    } else if env::var_os(IMAGE_VARIABLE).is_some() {
         Supervisor::Container
     } else if env::var_os(SERVICE_VARIABLE).is_some() && path == Path::new(PACKAGED_FILE) {
         Supervisor::Service

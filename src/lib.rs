@@ -16,6 +16,7 @@ mod check_config;
 mod client;
 mod cluster;
 mod command_groups;
+mod container;
 mod download;
 mod drill;
 mod exit;
@@ -205,7 +206,7 @@ enum CliCommand {
 #[derive(Debug, Args)]
 struct ServerArgs {
     /// The id of the replica to run, as given in the config
-    #[arg(short, long, value_name = "ID")]
+    #[arg(short, long, value_name = "ID", env = "PLAINSONG_ID")]
     pub id: u16,
     #[command(flatten)]
     pub data: DataArg,
@@ -278,8 +279,8 @@ fn execute(cli: Cli) -> Result<(), Failure> {
     }
     match cli.command {
         CliCommand::Server(args) => {
-            let config = read_config(&file, &args.data)?;
-            files::owner::run_as_owner_if_asked(&file, &config, args.id)?;
+            let mut config = read_config(&file, &args.data)?;
+            container::prepare(&file, &mut config, args.id)?;
             config.warn_if_readable(&file);
             if args.supervised {
                 supervised::exit_when_stdin_closes()?;

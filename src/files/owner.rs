@@ -15,12 +15,8 @@ use rustix::thread::{
     set_thread_res_gid, set_thread_res_uid,
 };
 
-use crate::access::variable;
 use crate::{Exit, Failure};
 use plainsong_server::config::Config;
-
-/// The environment variable that makes a replica run as the owner of its folder. The container image sets it.
-pub(crate) const AS_OWNER_VARIABLE: &str = "PLAINSONG_AS_OWNER";
 
 /// The user and the group of a folder.
 #[derive(Clone, Copy)]
@@ -74,12 +70,11 @@ pub(super) fn write_as_owner(folder: &Path) -> Result<(), Failure> {
     change().map_err(|error| unchanged(folder, error))
 }
 
-/// Switches from root to the owner of the replica's folder, if `PLAINSONG_AS_OWNER` is set, as in a container: a new volume belongs to a
-/// user, and an old one to root. The process keeps the group of the config file, which may be mounted from a host, and the right to bind
-/// ports below 1024.
-pub(crate) fn run_as_owner_if_asked(file: &Path, config: &Config, id: u16) -> Result<(), Failure> {
+/// Switches from root to the owner of the replica's folder. In a container, a new volume belongs to a user, and an old one to root. The
+/// process keeps the group of the config file, which may be mounted from a host, and the right to bind ports below 1024.
+pub(crate) fn run_as_owner(file: &Path, config: &Config, id: u16) -> Result<(), Failure> {
     let folder = config.replica_dir(id);
-    let Some(owner) = variable(AS_OWNER_VARIABLE).and_then(|_| FolderOwner::of(&folder)) else { return Ok(()) };
+    let Some(owner) = FolderOwner::of(&folder) else { return Ok(()) };
     let groups: Vec<Gid> = fs::metadata(file).iter().map(group).filter(|group| !group.is_root()).collect();
     let change = || {
         let kept = capabilities(None)?.permitted & CapabilitySet::NET_BIND_SERVICE;

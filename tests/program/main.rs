@@ -9,6 +9,7 @@ mod client;
 mod cluster;
 mod config;
 mod engines;
+mod environment;
 mod fuzz_corpus;
 mod monitoring;
 mod no_config;

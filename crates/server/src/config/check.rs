@@ -14,7 +14,7 @@ use plainsong_web::origins::is_site;
 use super::host_names::{self, is_host, without_password};
 use super::{
     CLUSTER_NAME_BYTES_MAX, Config, KEEP_ENTRIES_MIN, LINE_BYTES_MAX, LINE_BYTES_MIN, MetricsFor, PushConfig,
-    REPLICA_ID_MAX, ReplicaConfig, Replication, SECRET_BYTES_MIN,
+    REPLICA_ID_MAX, ReplicaConfig, Replication, SECRET_BYTES_MIN, SuppliedSecret,
 };
 use crate::http::proxies::Network;
 
@@ -96,7 +96,7 @@ fn secret(config: &Config, found: &mut Violations) {
         let what = format!("`secret` has only {bytes} bytes, and could be guessed");
         found.add(&["secret"], what, format!("use at least {SECRET_BYTES_MIN}: `openssl rand -hex 32` generates one"));
     }
-    if has_secret || has_file {
+    if has_secret || has_file || config.supplied_secret != SuppliedSecret::None {
         return;
     }
     // Without either, the first replica that starts generates a file, which only this machine has. Invalid hosts are reported elsewhere.
@@ -255,7 +255,7 @@ fn replicas(config: &Config, found: &mut Violations) {
                 let what = "`web_url` is set, but there is no `web_port`".to_owned();
                 add("web_url", what, "add a `web_port`, or leave it out");
             }
-            Some(url) if !is_site(url) || url.len() > WEB_URL_BYTES_MAX => {
+            Some(url) if !is_web_url(url) => {
                 add("web_url", format!("`web_url` is {:?}", without_password(url)), SITE);
             }
             _ => {}
@@ -300,7 +300,11 @@ fn web(config: &Config, found: &mut Violations) {
     }
 }
 
-const SITE: &str = "write scheme, host and port, and no path, as in https://chat.example:8001";
+pub(super) fn is_web_url(url: &str) -> bool {
+    is_site(url) && url.len() <= WEB_URL_BYTES_MAX
+}
+
+pub(super) const SITE: &str = "write scheme, host and port, and no path, as in https://chat.example:8001";
 /// The maximum length of `web_url`: that of the longest DNS name with a port.
 const WEB_URL_BYTES_MAX: usize = 262;
 

@@ -54,6 +54,9 @@ pub enum ConfigError {
     /// A new cluster would begin with a secret that can be guessed.
     #[error("{0}")]
     WeakSecret(String),
+    /// An environment variable has a value that cannot be used.
+    #[error("{0}")]
+    Environment(String),
     /// The content of the config file is invalid.
     #[error("{}", lines(path, problems))]
     Bad {

@@ -12,7 +12,7 @@ impl ReplicaConfig {
     /// setting, or else one that its `host` setting resolves to. Unless an earlier lookup is remembered, DNS can block
     /// for seconds.
     pub fn listening(&self, port: u16) -> io::Result<SocketAddr> {
-        match self.bind {
+        match self.web_bind.filter(|_| self.web_port == Some(port)).or(self.bind) {
             Some(ip) => Ok(SocketAddr::new(ip, port)),
             None => own_address(Resolver::global(), &self.address(port)),
         }

@@ -11,6 +11,7 @@ mod addresses;
 mod built_in;
 mod check;
 mod digest;
+mod environment;
 mod error;
 mod host_names;
 mod hosts;
@@ -39,6 +40,8 @@ pub use acme::{AcmeConfig, LETS_ENCRYPT, is_dns_name};
 pub use addresses::ClientAddresses;
 pub use built_in::{PACKAGED_FILE, default_config_path, is_built_in};
 use check::Violation;
+use environment::Environment;
+pub use environment::{IMAGE_VARIABLE, URL_VARIABLE};
 pub use error::{ConfigError, Problem, read_error_advice};
 pub use host_names::{is_host, without_brackets, without_password};
 pub use hosts::is_local;
@@ -47,7 +50,7 @@ pub use paths::resolve;
 pub use phones::{PhoneService, ServiceConfig};
 pub use programs::program_problem;
 pub use push::PushConfig;
-pub use secret::{SECRET_BYTES_MIN, Secret, generate_secret, is_readable_by_all, without_padding};
+pub use secret::{SECRET_BYTES_MIN, Secret, SuppliedSecret, generate_secret, is_readable_by_all, without_padding};
 pub use text::utf8;
 pub use tls::chain::Validity;
 pub use tls::pem::{BadPem, Item};
@@ -82,6 +85,9 @@ pub struct Config {
     pub secret: Secret,
     /// The file with the secret, or an empty path for none. [`Config::load`] resolves it against the config file's folder.
     pub secret_file: PathBuf,
+    /// The secret, if this process has it from elsewhere. It is not a setting of the file.
+    #[serde(skip)]
+    pub supplied_secret: SuppliedSecret,
     /// Which connections between replicas are encrypted.
     pub peer_tls: PeerTls,
     /// All replicas, by id in ascending order. Never empty after [`Config::load`].
@@ -170,6 +176,9 @@ pub struct ReplicaConfig {
     /// The URL at which browsers reach `web_port`, if it is not `host` and `web_port`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub web_url: Option<String>,
+    /// The address on which `web_port` listens, if it differs from that of the other ports. Only [`URL_VARIABLE`] sets it.
+    #[serde(skip)]
+    pub web_bind: Option<IpAddr>,
     /// The port for clients with TLS, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls_port: Option<u16>,
@@ -291,6 +300,7 @@ impl Default for Config {
             replication: Replication::default(),
             secret: Secret::default(),
             secret_file: PathBuf::new(),
+            supplied_secret: SuppliedSecret::None,
             peer_tls: PeerTls::default(),
             replicas: Vec::new(),
             avoid_as_leader: Vec::new(),
@@ -345,10 +355,13 @@ impl Limits {
 
 impl Config {
     /// Reads and checks a config file. Relative paths in it are resolved against the file's folder. An empty `path` loads the built-in
-    /// config.
+    /// config. Some environment variables replace its settings.
     pub fn load(path: &Path) -> Result<Self, ConfigError> {
         let bytes = read(path)?;
-        let mut config = Self::parse(&bytes).map_err(|problems| ConfigError::bad(path, problems))?;
+        let bad = |problems| ConfigError::bad(path, problems);
+        let (text, mut config) = Self::parse_unchecked(&bytes).map_err(bad)?;
+        Environment::read()?.apply(&mut config)?;
+        let mut config = config.checked(text).map_err(bad)?;
         if is_built_in(path) {
             config.data_dir = built_in::data_dir()?;
         }
@@ -365,8 +378,7 @@ impl Config {
             }
         }
         if !violations.is_empty() {
-            let text = error::text(&bytes).unwrap_or_default();
-            return Err(ConfigError::bad(path, error::located(text, violations)));
+            return Err(bad(error::located(text, violations)));
         }
         Ok(config)
     }
@@ -393,14 +405,25 @@ impl Config {
 
     /// The part of [`Config::load`] that does no I/O: returns a valid config, or all errors in the bytes of a file.
     pub fn parse(bytes: &[u8]) -> Result<Self, Vec<Problem>> {
+        let (text, config) = Self::parse_unchecked(bytes)?;
+        config.checked(text)
+    }
+
+    /// Returns the text of a file and its settings, which may still violate rules.
+    fn parse_unchecked(bytes: &[u8]) -> Result<(&str, Self), Vec<Problem>> {
         let text = error::text(bytes).map_err(|problem| vec![problem])?;
-        let mut config: Self = serde_yaml::from_str(text).map_err(|error| vec![error::from_yaml(text, &error)])?;
-        let violations = check::violations(&config);
+        let config = serde_yaml::from_str(text).map_err(|error| vec![error::from_yaml(text, &error)])?;
+        Ok((text, config))
+    }
+
+    /// Returns the config if it is valid, or else its problems with their places in `text`.
+    fn checked(mut self, text: &str) -> Result<Self, Vec<Problem>> {
+        let violations = check::violations(&self);
         if !violations.is_empty() {
             return Err(error::located(text, violations));
         }
-        config.replicas.sort_by_key(|replica| replica.id);
-        Ok(config)
+        self.replicas.sort_by_key(|replica| replica.id);
+        Ok(self)
     }
 
     /// Returns the replica with this id, if the config names it.
@@ -557,6 +580,7 @@ mod tests {
                 bind: None,
                 web_port: Some(8000 + id),
                 web_url: None,
+                web_bind: None,
                 tls_port: None,
                 irc_port: None,
                 http_port: None,

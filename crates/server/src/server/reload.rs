@@ -160,6 +160,7 @@ fn needs_restart(running: &Config, read: &Config) -> Vec<&'static str> {
             replication,
             secret,
             secret_file,
+            supplied_secret,
             peer_tls,
             replicas,
             avoid_as_leader,
@@ -183,8 +184,9 @@ fn needs_restart(running: &Config, read: &Config) -> Vec<&'static str> {
         read
     );
     let all = settings.chain(changed_limits(&running.limits, &read.limits)).map(|(name, _)| name);
-    // `--data` may have replaced the file's folder.
-    all.filter(|name| !["limits", "data_dir"].contains(name) && !RELOADABLE_SETTINGS.contains(name)).collect()
+    // `--data` may have replaced the file's folder, and `supplied_secret` is not in the file.
+    all.filter(|name| !["limits", "data_dir", "supplied_secret"].contains(name) && !RELOADABLE_SETTINGS.contains(name))
+        .collect()
 }
 
 #[cfg(test)]
