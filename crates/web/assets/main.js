@@ -6,6 +6,7 @@ import { Link } from './connection/link.js';
 import { watchRelease } from './connection/release.js';
 import { Connection } from './connection/socket.js';
 import { forgetHome, goHome, rememberHome } from './login/home.js';
+import { followSignInLinks } from './login/sign-in-link.js';
 import { followStoredLogin } from './login/tabs.js';
 import { canNotify, findWorker, startWorker, storeLogin, subscribe, unsubscribe } from './notifications/browser-push.js';
 import { Keep } from './store/keep.js';
@@ -57,6 +58,7 @@ const talk = new Talk(keep, tab, {
   },
 });
 const connection = new Connection(talk, link, changed);
+followSignInLinks(talk, connection);
 const app = setUpApp(talk, connection, changed);
 const checkRelease = watchRelease(talk, app);
 
