@@ -6,7 +6,7 @@ use clap::Command;
 
 /// The headings, each with its subcommands in the order in which they are listed.
 const GROUPS: [(&str, &[&str]); 10] = [
-    ("Run", &["cluster", "server", "irc"]),
+    ("Run", &["demo", "cluster", "server", "irc"]),
     ("Install", &["init", "setup", "check-config"]),
     ("Chat", &["client", "send"]),
     ("Accounts and rooms", &["account", "room", "message", "forget"]),

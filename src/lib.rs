@@ -17,6 +17,7 @@ mod client;
 mod cluster;
 mod command_groups;
 mod container;
+mod demo;
 mod download;
 mod drill;
 mod exit;
@@ -82,6 +83,9 @@ enum CliCommand {
     /// Run all replicas in the config on this machine until you press Ctrl-C
     #[command(after_help = "Examples:\n  plainsong cluster\n  plainsong cluster --config test.yaml --data /tmp/test")]
     Cluster(ClusterArgs),
+    /// Try Plainsong: a temporary cluster in which you chat, kill the leader and get paged
+    #[command(after_help = demo::HELP)]
+    Demo,
     /// Write the config, secret and firewall rules of a production cluster with HTTPS
     #[command(after_help = setup::init::HELP)]
     Init(setup::init::InitArgs),
@@ -266,10 +270,12 @@ fn explain(error: clap::Error, arguments: &[OsString]) -> clap::Error {
 
 fn execute(cli: Cli) -> Result<(), Failure> {
     let file = cli.config.clone().unwrap_or_else(default_config_path);
-    // A replica has its own cache of addresses, and the commands that check and set up hosts need what DNS currently answers.
+    // A replica has its own cache of addresses, and the commands that check and set up hosts need what DNS currently answers. The
+    // demo leaves no files behind.
     if !matches!(
         cli.command,
         CliCommand::Server(_)
+            | CliCommand::Demo
             | CliCommand::CheckConfig(_)
             | CliCommand::Setup(_)
             | CliCommand::Apply(_)
@@ -297,6 +303,7 @@ fn execute(cli: Cli) -> Result<(), Failure> {
             Ok(server::run(&file, &config, args.id, args.join.as_deref(), warning, setup)?)
         }
         CliCommand::Cluster(args) => cluster::run(&file, &load(&file, &args.data)?),
+        CliCommand::Demo => demo::run(),
         CliCommand::Init(args) => setup::init::run(&args, cli.config),
         CliCommand::Setup(args) => setup::install::run(&args, cli.config.as_deref()),
         CliCommand::Apply(args) => setup::apply::run(&args, cli.config.as_deref()),

@@ -17,7 +17,7 @@ use plainsong_server::config::is_built_in;
 const QUIET_LOG: &str = "warn,plainsong_server::descriptors=error";
 
 /// Starts a replica as a child process that runs this program. `file` is the config file.
-pub(super) fn start(id: u16, file: &Path, data_dir: &Path) -> io::Result<Child> {
+pub(crate) fn start(id: u16, file: &Path, data_dir: &Path) -> io::Result<Child> {
     let mut command = Command::new(std::env::current_exe()?);
     // The built-in config has no file. The replica finds it as this process did.
     if !is_built_in(file) {
@@ -31,7 +31,7 @@ pub(super) fn start(id: u16, file: &Path, data_dir: &Path) -> io::Result<Child> 
 }
 
 /// Waits for the child to exit, and reports its exit status. Until then, it forwards each new signal from `signals` to the child.
-pub(super) async fn supervise_child(
+pub(crate) async fn supervise_child(
     id: u16,
     mut child: Child,
     mut signals: watch::Receiver<Signal>,

@@ -12,10 +12,10 @@
 //! [`child`] runs one process, [`watch`] looks at the cluster like a client, [`lines`] prints, and [`supervisor_state`] decides
 //! what to print. This module connects them.
 
-mod child;
+pub(crate) mod child;
 mod lines;
-mod supervisor_state;
-mod watch;
+pub(crate) mod supervisor_state;
+pub(crate) mod watch;
 
 use std::io;
 use std::net::TcpListener;
@@ -172,15 +172,15 @@ async fn all_ended(events: &mut mpsc::Receiver<ChildEvent>, state: &mut Supervis
 }
 
 /// The signals that stop the cluster: SIGINT (Ctrl-C), SIGTERM, and SIGHUP from a closed terminal.
-struct StopSignals([unix::Signal; 3]);
+pub(crate) struct StopSignals([unix::Signal; 3]);
 
 impl StopSignals {
-    fn listen() -> io::Result<Self> {
+    pub(crate) fn listen() -> io::Result<Self> {
         Ok(Self([signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?, signal(SignalKind::hangup())?]))
     }
 
     /// Waits for any of the stop signals.
-    async fn asked(&mut self) {
+    pub(crate) async fn asked(&mut self) {
         let [interrupt, terminate, hangup] = &mut self.0;
         tokio::select! { _ = interrupt.recv() => {}, _ = terminate.recv() => {}, _ = hangup.recv() => {} }
     }

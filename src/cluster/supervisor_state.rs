@@ -11,7 +11,7 @@ use plainsong_server::config::Config;
 
 /// An event that the supervisor learns about a replica.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum ChildEvent {
+pub(crate) enum ChildEvent {
     /// Another program listens at one of the replica's addresses, so it was not started.
     AddressInUse { id: u16, address: String },
     /// The replica accepts clients and sends them its greeting.

@@ -44,7 +44,7 @@ pub(super) async fn readiness(id: u16, address: String, events: mpsc::Sender<Chi
 
 /// Polls the replicas at `addresses`, and sends an event for each change of the leader, until the receiver of `events`
 /// is dropped.
-pub(super) async fn leadership(addresses: Vec<String>, events: mpsc::Sender<ChildEvent>) {
+pub(crate) async fn leadership(addresses: Vec<String>, events: mpsc::Sender<ChildEvent>) {
     let mut ticks = interval(LEADER_POLL_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut tracker = LeaderTracker::new(addresses.len());

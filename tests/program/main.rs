@@ -8,6 +8,7 @@ mod browser;
 mod client;
 mod cluster;
 mod config;
+mod demo;
 mod engines;
 mod environment;
 mod fuzz_corpus;

@@ -3,6 +3,7 @@
 //! Every wait is for something to appear, and bounded by [`PATIENCE`].
 
 mod accounts;
+mod demo;
 mod files;
 mod hostile;
 mod oncall;

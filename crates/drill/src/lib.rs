@@ -36,6 +36,7 @@ mod writer;
 use std::path::Path;
 use std::time::Duration;
 
+pub use cleanup::Cleanup;
 pub use client::{LineClient, Msg, Reply, SERVER_LINE_BYTES_MAX};
 pub use cluster::{Cluster, ClusterOptions, Host, Placing, STATUS_WAIT};
 pub use error::DrillError;
