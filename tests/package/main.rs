@@ -3,7 +3,10 @@
 //! Most of these tests need root, and programs that `.ci/packages` installs.
 
 mod authority;
+mod compose;
+mod containers;
 mod debian;
+mod engine;
 mod hosts;
 mod https;
 mod image;
