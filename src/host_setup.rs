@@ -10,6 +10,8 @@ use crate::terminal::{follow_up, output};
 
 /// systemd sets this variable for every service.
 const SERVICE_VARIABLE: &str = "INVOCATION_ID";
+/// The demo sets this variable for its replicas.
+pub(crate) const DEMO_VARIABLE: &str = "PLAINSONG_IN_DEMO";
 /// The config that a command finds in the current directory.
 const LOCAL_FILE: &str = "config.yaml";
 
@@ -17,7 +19,9 @@ const LOCAL_FILE: &str = "config.yaml";
 pub(crate) fn detect(file: &Path, id: u16, is_supervised: bool) -> HostSetup {
     let path = if is_built_in(file) { Path::new(LOCAL_FILE) } else { file };
     let path = path::absolute(path).unwrap_or_else(|_| path.to_owned());
-    let supervisor = if is_supervised {
+    let supervisor = if is_supervised && env::var_os(DEMO_VARIABLE).is_some() {
+        Supervisor::Demo
+    } else if is_supervised {
         Supervisor::Cluster
     } else if env::var_os(IMAGE_VARIABLE).is_some() {
         Supervisor::Container
@@ -31,7 +35,12 @@ pub(crate) fn detect(file: &Path, id: u16, is_supervised: bool) -> HostSetup {
     let (apply_command, backup_command) = match supervisor {
         Supervisor::Cluster => (complete("plainsong cluster"), complete(&backup)),
         Supervisor::Service => ("sudo plainsong apply".to_owned(), "sudo plainsong apply --backups 14".to_owned()),
-        Supervisor::Container => ("docker restart CONTAINER".to_owned(), format!("docker exec CONTAINER {backup}")),
+        Supervisor::Demo => ("plainsong cluster".to_owned(), String::new()),
+        // The manual mounts this folder, because a backup in the data's volume would be lost with it.
+        Supervisor::Container => (
+            "docker restart CONTAINER".to_owned(),
+            format!("docker exec CONTAINER plainsong backup -i {id} --to /backups --keep 14"),
+        ),
         Supervisor::Other => (complete(&format!("plainsong server -i {id}")), complete(&backup)),
     };
     HostSetup {

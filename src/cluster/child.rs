@@ -16,9 +16,11 @@ use plainsong_server::config::is_built_in;
 /// allows, that does not matter for a cluster on one machine.
 const QUIET_LOG: &str = "warn,plainsong_server::descriptors=error";
 
-/// Starts a replica as a child process that runs this program. `file` is the config file.
-pub(crate) fn start(id: u16, file: &Path, data_dir: &Path) -> io::Result<Child> {
+/// Starts a replica as a child process that runs this program. `file` is the config file, and `variables` are added to its
+/// environment.
+pub(crate) fn start(id: u16, file: &Path, data_dir: &Path, variables: &[(&str, &str)]) -> io::Result<Child> {
     let mut command = Command::new(std::env::current_exe()?);
+    command.envs(variables.iter().copied());
     // The built-in config has no file. The replica finds it as this process did.
     if !is_built_in(file) {
         command.arg("--config").arg(file);

@@ -78,7 +78,7 @@ async fn supervise(file: &Path, config: &Config, lines: &LinePrinter) -> Result<
             let message = format!("cannot start replica {} ({error}): was the program moved?", replica.id);
             Failure::new(Exit::Io, message)
         };
-        let mut child = child::start(replica.id, file, &config.data_dir).map_err(cannot)?;
+        let mut child = child::start(replica.id, file, &config.data_dir, &[]).map_err(cannot)?;
         lines.forward_lines(replica.id, &mut child)?;
         tasks.spawn(child::supervise_child(replica.id, child, signal_receiver.clone(), events_in.clone()));
         tasks.spawn(watch::readiness(replica.id, replica.client_address(), events_in.clone()));

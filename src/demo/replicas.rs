@@ -17,6 +17,7 @@ use super::state::Event;
 use crate::cluster::child;
 use crate::cluster::supervisor_state::ChildEvent;
 use crate::cluster::watch::leadership;
+use crate::host_setup::DEMO_VARIABLE;
 use crate::{Exit, Failure};
 
 /// How many lines of a replica's log are shown if it stops by itself.
@@ -56,7 +57,7 @@ impl Replicas {
     }
 
     pub(super) fn start(&mut self, id: u16) -> Result<(), Failure> {
-        let child = child::start(id, &self.config_file, &self.data_dir).map_err(|error| {
+        let child = child::start(id, &self.config_file, &self.data_dir, &[(DEMO_VARIABLE, "1")]).map_err(|error| {
             Failure::new(Exit::Io, format!("cannot start replica {id} ({error}): was the program moved?"))
         })?;
         let pid = child.id().expect("the child has not been awaited");

@@ -21,6 +21,8 @@ pub struct HostSetup {
 pub enum Supervisor {
     /// `plainsong cluster`.
     Cluster,
+    /// `plainsong demo`, whose config cannot be changed.
+    Demo,
     /// The service of the Debian package.
     Service,
     /// A container engine.
@@ -34,6 +36,7 @@ impl Supervisor {
     pub(super) fn as_str(self) -> &'static str {
         match self {
             Self::Cluster => "cluster",
+            Self::Demo => "demo",
             Self::Service => "service",
             Self::Container => "container",
             Self::Other => "other",

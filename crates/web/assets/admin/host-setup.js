@@ -30,6 +30,7 @@ const APPLYING = {
  * @param {HostSetup} setup @param {{ room: string, server: string }} missing @returns {ConfigStep[]}
  */
 export function listPagingSteps({ supervisor, file, hasOnCall, create, apply }, { room, server }) {
+  if (supervisor === 'demo') return [{ instruction: 'The demo contacts no outside service. To ring a phone, start a cluster that keeps its data.', label: 'Command that starts it', text: apply }];
   // A JSON string is also a YAML string.
   const lines = [!hasOnCall && 'oncall:', room && `  rooms: [${JSON.stringify(room)}]`, server && `  ntfy: { url: ${JSON.stringify(server)} }`];
   const merging = room ? ' If it has `rooms` already, add the room to that list.' : '';

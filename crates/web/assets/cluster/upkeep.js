@@ -25,7 +25,7 @@ export function checkReplicas(best, all, setup) {
     const { id } = replica;
     const { level, text } = describeReplica(replica, best, all);
     /** @type {Texts} */
-    const starts = { service: `\`systemctl restart plainsong@${id}\` on its host`, container: 'its container' };
+    const starts = { service: `\`systemctl restart plainsong@${id}\` on its host`, container: 'its container', demo: 'the key `r` in the demo’s terminal' };
     /** @type {Texts} */
     const remedies = {
       Down: `start it again with ${starts[setup?.supervisor ?? ''] ?? `\`plainsong server -i ${id}\``}, and it will catch up by itself`,
@@ -39,6 +39,7 @@ export function checkReplicas(best, all, setup) {
 
 /** One backup is enough to restore a cluster, so the newest counts. @param {Report[]} reports @param {HostSetup | undefined} setup @param {number} now @returns {Check[]} */
 export function checkBackups(reports, setup, now) {
+  if (setup?.supervisor === 'demo') return [{ level: 'good', cause: 'the demo keeps no data, so it needs no backup' }];
   const ages = reports.flatMap((report) => detailsOf(report, 'backup', report.by).map((age) => ({ id: report.by, age: Number(age) })));
   const [newest] = ages.sort((a, b) => a.age - b.age);
   const command = `\`${setup?.backup ?? 'plainsong backup --help'}\``;
