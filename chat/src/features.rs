@@ -156,6 +156,9 @@ features! {
     Followers = 17,
     /// The operator's link that creates the first admin.
     FirstAdmin = 17,
+    /// Absences, swaps, planned maintenance, several periods of paging hours, and the record of a room's duties. Announcements reach the
+    /// backup and whoever gains or loses a shift, and a tap on a real page counts as a test.
+    Schedules = 17,
 }
 
 #[cfg(test)]

@@ -38,7 +38,7 @@ pub mod prelude {
         AccountStorage, ActivityItemStorage, ActivityStorage, AlertStorage, ChoiceStorage, ContactStorage, FactStorage,
         ImportStorage, InboxStorage, IncidentArchiveStorage, IntegrationStorage, KeyStorage, LinkStorage,
         MailboxStorage, MemberStorage, MessageStorage, PagingRecordStorage, PagingStorage, ProfileStorage,
-        RetentionStorage, RoomStorage, StorageBase, SubscriptionStorage, ThreadStorage, TicketStorage,
+        RetentionStorage, RoomStorage, ScheduleStorage, StorageBase, SubscriptionStorage, ThreadStorage, TicketStorage,
     };
 }
 
@@ -51,6 +51,7 @@ pub use grammar::field::split_field;
 pub use grammar::hex::Hex;
 pub use grammar::line::{Framer, Line, LineItem};
 pub use grammar::message_event::{EventDetail, MessageEvent, PageFields};
+pub use grammar::notice_time::{convert_notice_times, notice_time};
 pub use grammar::ok_line::OkLine;
 pub use grammar::refusal::Refusal;
 pub use grammar::reply::{Done, Reply, Role};
@@ -61,6 +62,8 @@ pub use reads::answer;
 pub use reads::answers::{Answer, LoggedIn, RenderedMessage};
 pub use reads::away::{RecentMessage, UnreadSummary};
 pub use reads::contacts::{ContactAnswer, ContactQuery, OwnContacts, RingingStatus};
+pub use reads::due_notices::DueNotice;
+pub use reads::duties::{DutyAnswer, DutyQuery};
 pub use reads::erasable::{ErasureCursor, ErasurePage, ErasureSearch, ErasureTarget};
 pub use reads::groups::GroupSummary;
 pub use reads::import_survey::{Fingerprint, HolderState, ImportSurvey, NameHolder, SurveyList, SurveyPage, SurveyRow};
@@ -99,12 +102,14 @@ pub use requests::paging::actions::{
 };
 pub use requests::paging::answers::IncidentAnswer;
 pub use requests::paging::contacts::{ContactAction, ContactChange, ContactRequest};
-pub use requests::paging::handoffs::{Handoff, PagingWay};
+pub use requests::paging::handoffs::{Handoff, PagingWay, ScheduleNews};
 pub use requests::paging::holds::{HoldChange, HoldRequest};
 pub use requests::paging::leader_entries::{LeaderEntry, LeaderRecord};
 pub use requests::paging::monitors::MonitorRequest;
 pub use requests::paging::phone_entries::PhoneEntry;
 pub use requests::paging::request::PagingRequest;
+pub use requests::paging::schedule_changes::ScheduleChange;
+pub use requests::paging::schedule_requests::ScheduleRequest;
 pub use requests::paging::steps::PageReport;
 pub use requests::pins::PinRequest;
 pub use requests::profiles::ProfileChange;
@@ -151,6 +156,7 @@ pub use storage::paging_records::PagingRecordStorage;
 pub use storage::profiles::ProfileStorage;
 pub use storage::retention::{AgreedTime, Delivery, RetentionStorage};
 pub use storage::rooms::RoomStorage;
+pub use storage::schedules::ScheduleStorage;
 pub use storage::subscriptions::{Subscribed, SubscriptionStorage};
 pub use storage::threads::{ThreadRecord, ThreadStorage};
 pub use storage::tickets::TicketStorage;
@@ -158,7 +164,7 @@ pub use types::alert::{Alert, AlertIdentity, AlertLink, AlertList, shorten};
 pub use types::alert_tracking::{AlertTracking, Snooze};
 pub use types::arrival::{AlertArrivals, Arrival};
 pub use types::contact::{Contact, ContactMethod, ContactState, Contacts, PhoneKey, PhoneLedger, ServiceId};
-pub use types::duty::{Duty, Hold, HoldReason, Maintenance};
+pub use types::duty::{Announced, Duty, Hold, HoldReason, Maintenance, PersonalNotice};
 pub use types::fact::{Choice, Fact, Facts, Level, Reaction};
 pub use types::file::{File, FileHash, FileKind, FileName};
 pub use types::import::{ImportId, ImportProgress, ImportRecord, ImportSettings, ImportStep, ImportedMessage};
@@ -176,7 +182,7 @@ pub use types::paging::{
     Incident, IncidentEvent, JobHeartbeat, Override, RoomPaging, Shifts, Step, Timer, TriggerResult,
 };
 pub use types::paging_fields::{Dedup, JobName, LocalStart, TimeSpan};
-pub use types::paging_hours::PagingHours;
+pub use types::paging_hours::{PagingHours, WeeklyPeriod};
 pub use types::paging_records::{AlertId, Flapping, IncidentRecord, PagingCondition, PendingNotice, SeenNotifications};
 pub use types::password::{Password, PasswordFingerprint, PasswordHash, TicketText};
 pub use types::pattern::Pattern;
@@ -187,6 +193,7 @@ pub use types::room::{
     ConversationEvent, Departure, EventKind, MemberRecord, ReadMark, Room, RoomChange, RoomMember, UNKNOWN_ADDER,
     topic_by_word,
 };
+pub use types::schedule::{Absence, DutyEvent, DutyEventKind, DutyRecord, FeedKey, Roster};
 pub use types::severity::Severity;
 pub use types::subscription::{Device, Endpoint, PushKey, Subscription, SubscriptionId};
 pub use types::terms::each_term;

@@ -317,6 +317,21 @@ pub const SHIFTS_DEFAULT: usize = 10;
 /// The maximum number of periods that `shifts` and the calendar list.
 pub const SHIFTS_MAX: usize = 200;
 
+/// The maximum number of absences of one account. Those that have ended give way to new ones.
+pub const ABSENCES_MAX: usize = 10;
+
+/// The maximum number of planned maintenance windows in one room.
+pub const PLANNED_MAINTENANCE_MAX: usize = 10;
+
+/// The maximum number of periods in a room's paging hours.
+pub const PAGING_PERIODS_MAX: usize = 7;
+
+/// The number of handoffs, of changes of the hold, and of pages that a room remembers. Each kind is counted separately.
+pub const DUTY_RECORDS_MAX: u64 = 50_000;
+
+/// The maximum number of rooms for which an account's own duties are listed.
+pub const OWN_SCHEDULES_MAX: usize = 100;
+
 /// The maximum number of lines in a message from `@pager`. Further ones are only counted.
 pub const NOTICE_LINES_MAX: usize = 20;
 

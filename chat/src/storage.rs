@@ -28,6 +28,7 @@ pub(super) mod paging_records;
 pub(super) mod profiles;
 pub(super) mod retention;
 pub(super) mod rooms;
+pub(super) mod schedules;
 pub(super) mod subscriptions;
 pub(super) mod threads;
 pub(super) mod tickets;
@@ -53,6 +54,7 @@ use paging_records::PagingRecordStorage;
 use profiles::ProfileStorage;
 use retention::RetentionStorage;
 use rooms::RoomStorage;
+use schedules::ScheduleStorage;
 use subscriptions::SubscriptionStorage;
 use threads::ThreadStorage;
 use tickets::TicketStorage;
@@ -87,6 +89,7 @@ pub trait Storage:
     + ProfileStorage
     + RetentionStorage
     + RoomStorage
+    + ScheduleStorage
     + SubscriptionStorage
     + ThreadStorage
     + TicketStorage

@@ -155,7 +155,8 @@ fn kind(body: &Body, command: Option<&Command>) -> EntryKind {
             | Command::Redeem(_) => EntryKind::Admin,
             Command::Change { change: Change::Push(_), .. } | Command::Pushed(_) => EntryKind::Push,
             Command::Change {
-                change: Change::Paging(_) | Change::Monitor(_) | Change::Answer(_) | Change::Hold(_),
+                change:
+                    Change::Paging(_) | Change::Monitor(_) | Change::Answer(_) | Change::Hold(_) | Change::Schedule(_),
                 ..
             }
             | Command::Paging(_) => EntryKind::Oncall,

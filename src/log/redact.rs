@@ -1,10 +1,12 @@
-//! Formats an entry for `plainsong log`: as it is stored, but without the hashes of passwords, tickets and links, or the keys and endpoints of Web
-//! Push. A copy of the output must not help anyone to guess a password or to send a notification to a phone. This module is pure.
+//! Formats an entry for `plainsong log`: as it is stored, but without the hashes of passwords, tickets and links, or the keys and
+//! endpoints of Web Push. A copy of the output must not help anyone to guess a password or to send a notification to a phone. This module
+//! is pure.
 
 use std::borrow::Cow;
 
 use chat::{
-    AccountChange, Change, Command, ContactAction, ImportStep, IntegrationAction, PhoneEntry, PushChange, TicketHash,
+    AccountChange, Change, Command, ContactAction, ImportStep, IntegrationAction, PhoneEntry, PushChange,
+    ScheduleChange, TicketHash,
 };
 use plainsong_consensus::Body;
 use plainsong_replica::machine::body;
@@ -58,6 +60,9 @@ fn ends_with_secret(command: &Command) -> bool {
             matches!(change.action, IntegrationAction::Create(_))
         }
         Command::Change { change: Change::Contact(change), .. } => matches!(change.action, ContactAction::Add(..)),
+        Command::Change { change: Change::Schedule(change), .. } => {
+            matches!(**change, ScheduleChange::FeedKey(Some(_)))
+        }
         Command::Phone(entry) => {
             !matches!(**entry, PhoneEntry::Acknowledged(_) | PhoneEntry::Covers(_) | PhoneEntry::Server(_))
         }

@@ -34,7 +34,7 @@ fn a_notice_is_found_exported_imported_and_restored() {
     assert!(anna.insists(&format!("reply|{notice}|I take over")).starts_with("ok|"));
     await_notices(&cluster, 1);
     assert!(!says(&cluster, 0, &["account", "list"]).contains("@pager"));
-    assert!(says(&cluster, 0, &["log", "-i", "1", "--kind", "oncall"]).contains("|handoff|"));
+    assert!(says(&cluster, 0, &["log", "-i", "1", "--kind", "oncall"]).contains("|announce|"));
 
     let [zip, backup, replayed] =
         ["team.zip", "backup", "replayed"].map(|name| cluster.dir().join(name).display().to_string());

@@ -178,7 +178,7 @@ fn terminals_send_every_request_of_the_table() {
 }
 
 /// The minimum average of each on-call case per world.
-const MINIMUM_ON_CALL_ACTIVITY: [(&str, f64); 49] = [
+const MINIMUM_ON_CALL_ACTIVITY: [(&str, f64); 53] = [
     ("pages", 15.0),
     ("pushes", 1.0),
     ("bundles", 1.0),
@@ -220,6 +220,10 @@ const MINIMUM_ON_CALL_ACTIVITY: [(&str, f64); 49] = [
     ("steps_before_format_16", 0.25),
     ("handoffs", 5.0),
     ("forwarded_notices", 2.0),
+    ("notices_for_others", 2.0),
+    ("absences", 0.5),
+    ("swaps", 0.05),
+    ("planned_holds", 0.05),
     ("holds_by_hours", 0.1),
     ("released_incidents", 3.0),
     ("pages_after_a_hold", 0.5),

@@ -33,6 +33,18 @@ pub enum DataLine<'a> {
     Turns { names: Vec<&'a str> },
     /// For `shifts` and the web port's calendar: a period in which `name`, which may be empty, is paged first.
     Shift { name: &'a str, from: Millis, until: Option<Millis> },
+    /// For `schedule`: a period with the first two accounts of the on-call order, which may be empty.
+    Duty { on_call: &'a str, backup: &'a str, from: Millis, until: Option<Millis> },
+    /// For `schedule` without a room: a period in which the account is on call, or else the backup.
+    OwnDuty { room: &'a str, is_backup: bool, from: Millis, until: Option<Millis> },
+    /// For `schedule`: maintenance that has not begun.
+    Planned { by: &'a str, from: Millis, until: Millis },
+    /// For `schedule` with `past`: how often an account was paged.
+    Pages { name: &'a str, count: u64 },
+    /// For `absence` and `schedule`: an absence that has not ended.
+    Absence { id: u64, name: &'a str, from: Millis, until: Millis },
+    /// For `absence|preview`: `name` would be on call in the account's place. It is the account itself if nobody else can.
+    Cover { room: &'a str, name: &'a str, from: Millis, until: Millis },
     /// For `incidents`: `account` has acknowledged the incident, or else was paged last.
     Incident { id: MessageId, room: &'a str, is_acknowledged: bool, account: &'a str, text: &'a str },
     /// For `incidents`: follows the incident's line. `paged` and `page` describe its last page, and are empty if there is none.
@@ -74,6 +86,8 @@ pub enum DataLine<'a> {
         alert: &'a str,
         text: &'a str,
     },
+    /// For a look back: follows a summary if a hold kept the incident from paging, for this long before its first acknowledgement.
+    IncidentHeld { id: MessageId, millis: u64 },
     /// For a timeline: an event. `page` is empty unless it is a page with a result.
     IncidentEvent { time: Millis, what: &'a str, account: &'a str, page: PageFields<'a> },
     /// For `contact`: a service that the operator has set up. Only ntfy has a `url`.
@@ -145,6 +159,12 @@ lines! { extensible DataLine {
     "hold" Hold { reason, until },
     "turns" Turns { names: Commas },
     "shift" Shift { name, from, until: OrDash },
+    "duty" Duty { on_call, backup, from, until: OrDash },
+    "own_duty" OwnDuty { room, is_backup: Backup, from, until: OrDash },
+    "planned" Planned { by, from, until },
+    "pages" Pages { name, count },
+    "absence" Absence { id, name, from, until },
+    "cover" Cover { room, name, from, until },
     "incident" Incident { id, room, is_acknowledged: Acknowledged, account, text: Rest },
     "incident_details" IncidentDetails { id, acknowledged, paged, page },
     "incident_severity" IncidentSeverity { id, word, rank },
@@ -157,6 +177,7 @@ lines! { extensible DataLine {
     "incident_summary" IncidentSummary {
         id, room, severity, rank, triggered, acknowledged: OrEmpty, acknowledged_by, resolved: OrEmpty, resolved_by, alert, text: Rest
     },
+    "incident_held" IncidentHeld { id, millis },
     "incident_event" IncidentEvent { time, what, account, page },
     "service" Service { method, url },
     "contact" Contact { method, state, tested: OrEmpty, address },

@@ -155,6 +155,7 @@ words! {
     /// Encodes whether a feature waits for the upgrade of a replica.
     Upgrading: "upgrading", "ready" else Some(false);
     /// Encodes whether an account follows a thread.
+    Backup: "backup", "on_call" else Some(false);
     Following: "following", "-" else Some(false);
     /// Encodes whether a timeline accounts for all events.
     Complete: "complete", "partial" else Some(false);

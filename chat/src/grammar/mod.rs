@@ -7,6 +7,7 @@ pub(super) mod field;
 pub(super) mod hex;
 pub(super) mod line;
 pub(super) mod message_event;
+pub(super) mod notice_time;
 pub(super) mod number;
 pub(super) mod ok_line;
 pub(super) mod refusal;

@@ -78,6 +78,22 @@ pub enum OkLine<'a> {
     Override { room: &'a str },
     /// Ends the list of a room's shifts.
     Shifts { room: &'a str, count: u64 },
+    /// Two shifts were swapped.
+    Swap { room: &'a str },
+    /// Ends the coming duties of a room. `room` is empty for the account's own duties.
+    Schedule { room: &'a str, count: u64 },
+    /// Ends the recorded duties of a room. If the period has more, they begin at `next`.
+    SchedulePast { count: u64, next: Option<Millis> },
+    /// The account has this new key for its calendar. It is empty if the key was removed.
+    ScheduleKey { key: &'a str },
+    /// The absence with this id was added.
+    Absence { id: u64 },
+    /// An absence was removed.
+    AbsenceRemoved,
+    /// Ends a list of absences.
+    Absences { count: u64 },
+    /// Ends the preview of an absence.
+    AbsencePreview { count: u64 },
     /// The room's maintenance was started, changed or ended.
     Maintenance { room: &'a str },
     /// An incident was opened or repeated.
@@ -200,6 +216,14 @@ lines! { extensible OkLine {
     "oncall" OnCall { room, next_change: OrDash },
     "override" Override { room },
     "shifts" Shifts { room, count },
+    "swap" Swap { room },
+    "schedule|past" SchedulePast { count, next: OrEmpty },
+    "schedule|key" ScheduleKey { key },
+    "schedule" Schedule { room, count },
+    "absence|removed" AbsenceRemoved {},
+    "absence|list" Absences { count },
+    "absence|preview" AbsencePreview { count },
+    "absence" Absence { id },
     "maintenance" Maintenance { room },
     "trigger" Trigger { id, result, time },
     "acknowledge" Acknowledge { matched },

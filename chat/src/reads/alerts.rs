@@ -107,7 +107,7 @@ pub(crate) fn alerts<S: Storage>(
     Ok(found)
 }
 
-/// Returns the mention that alerts an account even in a muted room: the newest notice for it as the person on call.
+/// Returns the mention that alerts an account even in a muted room: the newest notice about its duties.
 fn notice_among<S: Storage>(
     storage: &S,
     account: AccountId,
@@ -117,8 +117,7 @@ fn notice_among<S: Storage>(
     if mentions.is_empty() {
         return Ok(None);
     }
-    let duty = storage.duty(room)?;
-    Ok((duty.on_call == Some(account) && mentions.contains(&duty.notice)).then_some(duty.notice))
+    Ok(storage.duty(room)?.notice_for(account).filter(|notice| mentions.contains(notice)))
 }
 
 /// Returns the accounts that `account` has blocked.

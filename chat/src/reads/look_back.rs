@@ -4,6 +4,7 @@ use bytes::{Bytes, BytesMut};
 
 use super::incidents::beginning;
 use crate::limits::{INCIDENT_EVENTS_MAX, QUERY_FACTS_MAX, QUERY_PAGE_MESSAGES};
+use crate::requests::paging::duty_records::held_millis;
 use crate::requests::paging::incidents::room_of_incident;
 use crate::requests::rooms::room_and_membership;
 use crate::rules::OrRefused;
@@ -123,5 +124,10 @@ fn write_summary<S: Storage>(
         text,
     }
     .write(out);
+    let millis = acknowledged.map_or(Ok(0), |time| held_millis(storage, room, message.time, time))?;
+    // A page to a named person gets through a hold.
+    if millis > 0 && storage.incident_record(id)?.is_none_or(|record| !record.is_named) {
+        DataLine::IncidentHeld { id, millis }.write(out);
+    }
     Ok(())
 }

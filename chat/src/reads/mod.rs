@@ -15,6 +15,8 @@ mod cards;
 mod chats;
 mod choices;
 pub(super) mod contacts;
+pub(crate) mod due_notices;
+pub(crate) mod duties;
 pub(super) mod erasable;
 pub(super) mod groups;
 mod history;

@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::cards;
+use super::due_notices::{self, DueNotice};
+use super::duties::{self, DutyAnswer, DutyQuery};
 use super::incidents::{self, beginning};
 use super::look_back::{self, LookBackAnswer};
 use super::page_summary::{self, PageSummary};
@@ -13,12 +15,13 @@ use crate::limits::PAGED_ALL_MAX;
 use crate::requests::integrations::access::{PAGING, room_for};
 use crate::requests::paging::events::named_member;
 use crate::requests::paging::notices::is_program;
+use crate::requests::paging::rosters::{self, is_available};
 use crate::requests::rooms::room_and_membership;
 use crate::rules::OrRefused;
 use crate::{
-    AccountId, Contact, ContactMethod, DraftRotation, Duty, Fact, Feature, Incident, IncidentScope, JobHeartbeat,
-    JobName, KeyPurpose, LookBack, MessageId, Millis, Name, PageResult, PhoneKey, PushKey, RoomPaging, ServiceFailure,
-    Step, Storage, Subscribed, Subscription, Text, Timer,
+    Absence, AccountId, Contact, ContactMethod, DraftRotation, Duty, Fact, Feature, Incident, IncidentScope,
+    JobHeartbeat, JobName, KeyPurpose, LookBack, MessageId, Millis, Name, PageResult, PhoneKey, PushKey, RoomPaging,
+    Roster, ServiceFailure, Step, Storage, Subscribed, Subscription, Text, Timer,
 };
 
 /// A query about on-call paging. `account` is the account that asks.
@@ -29,6 +32,8 @@ pub enum PagingQuery {
     Schedule { account: AccountId, room: Name },
     /// For `shifts`: reads a room's schedule, with the `draft` in place of its rotation.
     Shifts { account: AccountId, room: Name, draft: Option<Box<DraftRotation>> },
+    /// For `absence` and `schedule`.
+    Duties(DutyQuery),
     /// The first step of `incidents`: lists the oldest unresolved incidents.
     IncidentIds { account: AccountId, scope: IncidentScope },
     /// For `incidents`: prints these incidents in order, until the lines reach `bytes_max`.
@@ -58,6 +63,7 @@ impl PagingQuery {
         match self {
             Self::Schedule { .. } => "oncall",
             Self::Shifts { .. } => "shifts",
+            Self::Duties(_) => "schedule",
             Self::IncidentIds { .. } | Self::IncidentLines { .. } | Self::Cards { .. } | Self::LookBack { .. } => {
                 "incidents"
             }
@@ -78,6 +84,8 @@ pub enum PagingAnswer {
     Schedule(Box<Schedule>, BTreeMap<AccountId, usize>),
     /// The schedule, and the accounts of its rotation that are members of the room.
     Shifts(Box<Schedule>, Vec<AccountId>),
+    /// What `absence` or `schedule` has asked for.
+    Duties(DutyAnswer),
     /// The ids of the incidents, oldest first.
     IncidentIds(Vec<MessageId>),
     /// The lines, the number of their incidents, and the ids that did not fit. An incident that was resolved meanwhile has no line.
@@ -109,6 +117,8 @@ pub struct Schedule {
     pub names: BTreeMap<AccountId, Name>,
     /// The scheduled accounts that can be paged, because they are members of the room and are not suspended.
     pub available: BTreeSet<AccountId>,
+    /// The absences of those accounts.
+    pub absences: BTreeMap<AccountId, Vec<Absence>>,
 }
 
 impl Schedule {
@@ -139,6 +149,12 @@ pub struct DueWork {
     pub has_notice: bool,
     /// The text of [`Duty::notice`], if it has yet to be sent to the phone of the person on call.
     pub unforwarded: Option<Text>,
+    /// The oldest notice that has yet to be sent to the phones of other people.
+    pub untold: Option<DueNotice>,
+    /// The schedule that was last announced, if it has changed since. [`Schedule::names`] includes its accounts.
+    pub announced: Option<Roster>,
+    /// Whether the state has [`Feature::Schedules`].
+    pub announces_changes: bool,
     /// Whether the state has log format 16.
     pub records_results: bool,
     /// The name and the `JobHeartbeat::version` of each job heartbeat whose job has not reported in time.
@@ -194,6 +210,7 @@ pub(super) fn answer<S: Storage>(storage: &S, query: &PagingQuery) -> OrRefused<
             PagingAnswer::Schedule(Box::new(schedule), subscriptions)
         }
         PagingQuery::Shifts { account, room, draft } => shifts(storage, *account, room, draft.as_deref())?,
+        PagingQuery::Duties(query) => PagingAnswer::Duties(duties::answer(storage, query)?),
         PagingQuery::IncidentIds { account, scope } => {
             PagingAnswer::IncidentIds(incidents::ids(storage, *account, scope)?)
         }
@@ -254,25 +271,25 @@ fn shifts<S: Storage>(
 }
 
 fn schedule_with<S: Storage>(storage: &S, room: AccountId, paging: RoomPaging) -> Result<Schedule, S::Error> {
-    let accounts: BTreeSet<AccountId> =
-        paging.rotation.iter().copied().chain(paging.overrides.iter().map(|one| one.account)).collect();
-    let mut schedule = Schedule { paging, duty: storage.duty(room)?, ..Schedule::default() };
-    if let Some(maintenance) = schedule.duty.maintenance {
-        schedule.names.extend(storage.name_of(maintenance.by)?.map(|name| (maintenance.by, name)));
-    }
-    for account in accounts {
-        if let Some(name) = storage.name_of(account)? {
-            schedule.names.insert(account, name);
-        }
-        if is_available(storage, room, account)? {
-            schedule.available.insert(account);
-        }
-    }
-    Ok(schedule)
+    let Roster { available, absences, .. } = rosters::read(storage, room, &paging)?;
+    let duty = storage.duty(room)?;
+    let mut names = BTreeMap::new();
+    let maintainers = duty.maintenance.iter().chain(&duty.planned).map(|maintenance| maintenance.by);
+    add_names(storage, &mut names, paging.accounts().chain(maintainers))?;
+    Ok(Schedule { paging, duty, names, available, absences })
 }
 
-pub(super) fn is_available<S: Storage>(storage: &S, room: AccountId, account: AccountId) -> Result<bool, S::Error> {
-    Ok(storage.member(room, account)?.is_some() && !storage.is_suspended(account)?)
+fn add_names<S: Storage>(
+    storage: &S,
+    names: &mut BTreeMap<AccountId, Name>,
+    accounts: impl Iterator<Item = AccountId>,
+) -> Result<(), S::Error> {
+    for account in accounts {
+        if !names.contains_key(&account) {
+            names.extend(storage.name_of(account)?.map(|name| (account, name)));
+        }
+    }
+    Ok(())
 }
 
 /// Returns the members that `@all` pages.
@@ -330,7 +347,11 @@ fn due_work<S: Storage>(storage: &S, room: AccountId, now: Millis) -> Result<Opt
     }
     let pending = storage.pending_incident_timers(room.id, now)?;
     let Duty { notice, forwarded, .. } = schedule.duty;
-    let unforwarded = if notice > forwarded { storage.message_in_mailbox(room.id, notice)? } else { None };
+    let unforwarded = if notice > forwarded { due_notices::text_for_phone(storage, room.id, notice)? } else { None };
+    let untold = due_notices::oldest(storage, room.id, &schedule.duty)?;
+    let has_changed = schedule.duty.announced.version != schedule.duty.handoff_version;
+    let announced = if has_changed { storage.announced_roster(room.id)? } else { None };
+    add_names(storage, &mut schedule.names, announced.iter().flat_map(|roster| roster.available.iter().copied()))?;
     let mut work = DueWork {
         room: room.name,
         schedule,
@@ -338,7 +359,10 @@ fn due_work<S: Storage>(storage: &S, room: AccountId, now: Millis) -> Result<Opt
         incidents,
         urgent,
         snoozed,
-        unforwarded: unforwarded.map(|message| message.text),
+        unforwarded,
+        untold,
+        announced,
+        announces_changes: storage.has_feature(Feature::Schedules),
         has_failures: !storage.failed_incidents(room.id, 1)?.is_empty(),
         has_notice: !condition.notice.lines.is_empty(),
         records_results: storage.has_feature(Feature::PageResults),

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use super::paging::{Schedule, everyone, is_available, latest_pages, schedule};
+use super::paging::{Schedule, everyone, latest_pages, schedule};
 use crate::limits::INCIDENTS_DURING_HOLD_MAX;
+use crate::requests::paging::rosters::is_available;
 use crate::{AccountId, ContactMethod, Name, PageResult, Step, Storage};
 
 /// What a room has to retry through one service.

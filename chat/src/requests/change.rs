@@ -15,6 +15,7 @@ use super::paging::contacts::ContactChange;
 use super::paging::holds::HoldRequest;
 use super::paging::monitors::MonitorRequest;
 use super::paging::request::PagingRequest;
+use super::paging::schedule_changes::ScheduleChange;
 use super::pins::PinRequest;
 use super::profiles::ProfileChange;
 use super::pruning::PruneBlocks;
@@ -122,6 +123,8 @@ changes! {
     Answer(Box<IncidentAnswer>),
     /// A change to a room's maintenance or paging hours.
     Hold(Box<HoldRequest>),
+    /// A swap of two shifts, or a change to an account's absences or to the key of its calendar.
+    Schedule(Box<ScheduleChange>),
     /// An alert, a resolve or a report that a monitor has sent to the web port.
     Monitor(Box<MonitorRequest>),
     /// A change to an account's display name, or to the times at which its notifications are paused.

@@ -29,6 +29,7 @@ use arguments::BadArguments;
 use change::Change;
 use find::SearchQuery;
 use paging::contacts::{self, ContactRequest};
+use paging::schedule_requests::{self, ScheduleRequest};
 use tickets::push::{self, PushRequest};
 
 pub(crate) mod accounts;
@@ -128,7 +129,7 @@ pub enum Request {
     /// `passwd` (op 13): sets a new password for the account that is logged in.
     Passwd { new: Password },
     /// A change to a room, a message, an incident or the account's settings, or an admin's action (ops 14, 15, 20, 21, 23 to 25, 28 to
-    /// 30, 32, 34 to 38, 40, 43 to 45, 48, 59, 60, 62), which becomes [`crate::Command::Change`].
+    /// 30, 32, 34 to 38, 40, 43 to 45, 48, 59, 60, 62, 66 to 68), which becomes [`crate::Command::Change`].
     Change(Change),
     /// `reply` (op 26) or `broadcast` (op 65): sends a reply to the message `id`, in the same chat. It becomes [`crate::Query::Partner`],
     /// and then [`crate::Command::Send`].
@@ -166,6 +167,8 @@ pub enum Request {
     OnCall { room: Name, at: Option<Millis> },
     /// `shifts` (op 58): lists the coming shifts of a room. It becomes [`crate::PagingQuery::Shifts`].
     Shifts(Box<ShiftsRequest>),
+    /// `absence` (op 66) or `schedule` (op 68), in a form that is not a [`Change`] yet.
+    Schedule(Box<ScheduleRequest>),
     /// `incidents` (op 39): lists unresolved incidents. It becomes [`crate::PagingQuery::IncidentIds`].
     Incidents { scope: IncidentScope, with_details: bool },
     /// `incidents` (op 39) with `resolved` or `timeline`. It becomes [`crate::PagingQuery::LookBack`].
@@ -357,6 +360,9 @@ ops! {
     "63" SKIM: activity,
     "64" TOPLEVEL: threads,
     "65" BROADCAST: threads,
+    "66" ABSENCE: schedule_requests,
+    "67" SWAP: schedule_requests,
+    "68" SCHEDULE: schedule_requests,
     "help" HELP: connection,
     "quit" QUIT: connection,
 }

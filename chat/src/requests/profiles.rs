@@ -44,7 +44,7 @@ pub(super) const TRAITS: Op = Op {
     read: |args| account_names(args).map(Request::Traits),
 };
 
-fn account_names(args: &str) -> Result<Vec<Name>, BadArguments> {
+pub(super) fn account_names(args: &str) -> Result<Vec<Name>, BadArguments> {
     let names: Vec<&str> = args.split('|').filter(|name| !name.is_empty()).take(PEOPLE_MAX + 1).collect();
     if names.is_empty() {
         return Err(BadArguments::Missing("name"));

@@ -14,7 +14,7 @@ use super::command;
 use crate::grammar::number;
 use crate::requests::numbers::{
     ACK, ACKNOWLEDGE, CREATE, EDIT, HEARTBEAT, INTEGRATION, JOIN, MAINTENANCE, OVERRIDE, REDEEM, REPLY, SEND, SET,
-    TRIGGER,
+    SWAP, TRIGGER,
 };
 use crate::requests::paging::{self, leader_entries::LeaderEntry, monitors::MONITOR};
 use crate::types::import::IMPORT;
@@ -88,10 +88,11 @@ impl Quota {
                 Self { retention, ..Self::NONE }
             }
             Some((true, JOIN, _)) => Self { account_rooms, room_members, rooms, ..Self::NONE },
-            Some((true, TRIGGER, _) | (false, LeaderEntry::MISSED | LeaderEntry::NOTICE | LeaderEntry::HANDOFF, _)) => {
-                Self { retention, ..Self::NONE }
-            }
-            Some((true, OVERRIDE | MAINTENANCE | ACKNOWLEDGE | HEARTBEAT | MONITOR, _)) => {
+            Some(
+                (true, TRIGGER, _)
+                | (false, LeaderEntry::MISSED | LeaderEntry::NOTICE | LeaderEntry::HANDOFF | LeaderEntry::ANNOUNCE, _),
+            ) => Self { retention, ..Self::NONE },
+            Some((true, OVERRIDE | SWAP | MAINTENANCE | ACKNOWLEDGE | HEARTBEAT | MONITOR, _)) => {
                 Self { retention, paging_min_seconds, ..Self::NONE }
             }
             // Earlier releases cannot read this limit, so the settings that they know must not carry it.

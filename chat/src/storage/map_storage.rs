@@ -22,6 +22,7 @@ mod paging;
 mod profiles;
 mod retention;
 mod rooms;
+mod schedules;
 mod subscriptions;
 mod threads;
 mod tickets;
@@ -65,6 +66,7 @@ pub struct MapStorage {
     integrations: BTreeMap<IntegrationId, Integration>,
     links: BTreeMap<LinkId, Link>,
     retention: retention::Retention,
+    schedules: schedules::Schedules,
     subscriptions: subscriptions::Subscriptions,
     /// By room and root.
     threads: BTreeMap<(AccountId, MessageId), ThreadRecord>,

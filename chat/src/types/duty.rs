@@ -29,12 +29,44 @@ pub struct Duty {
     pub hours: Option<PagingHours>,
     /// The time of the last entry that set one of the versions.
     pub changed: Millis,
+    /// The maintenance that has not begun yet, the earliest first. Requires [`crate::Feature::Schedules`].
+    pub planned: Vec<Maintenance>,
+    /// What was announced besides the person on call. Requires [`crate::Feature::Schedules`].
+    pub announced: Announced,
+}
+
+/// The last announcement of a room's schedule.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Announced {
+    /// Its index, or 0. While [`Duty::handoff_version`] is another one, the schedule has a change that is not announced.
+    pub version: u64,
+    /// The second account of the on-call order.
+    pub backup: Option<AccountId>,
+    /// The newest notice for each other person whose duties an announcement has changed, the oldest first.
+    pub notices: Vec<PersonalNotice>,
+}
+
+/// A notice that reaches an account like one for the person on call.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct PersonalNotice {
+    /// The account that it mentions.
+    pub account: AccountId,
+    /// The id of its message.
+    pub id: MessageId,
+    /// Whether it was sent to the account's phones, or did not have to be.
+    pub is_forwarded: bool,
 }
 
 impl Duty {
     /// Returns the time for which to decide. A new leader whose clock is a little behind must not undo a handoff or a hold.
     pub fn time_at(&self, now: Millis) -> Millis {
         if self.changed.0.saturating_sub(now.0) > CLOCK_LAG_MILLIS_MAX { now } else { now.max(self.changed) }
+    }
+
+    /// Returns the newest notice that notifies an account even if it has muted the room.
+    pub fn notice_for(&self, account: AccountId) -> Option<MessageId> {
+        let personal = self.announced.notices.iter().find(|notice| notice.account == account).map(|notice| notice.id);
+        personal.max((self.on_call == Some(account)).then_some(self.notice))
     }
 
     /// Returns the maintenance that includes the time `at`.

@@ -28,6 +28,7 @@ pub(super) mod phone_page;
 pub(super) mod profile;
 pub(super) mod push_hosts;
 pub(super) mod room;
+pub(super) mod schedule;
 pub(super) mod searchable;
 pub(super) mod severity;
 pub(super) mod subscription;

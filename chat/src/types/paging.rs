@@ -48,6 +48,16 @@ impl RoomPaging {
         self.escalate.millis() / 5
     }
 
+    /// Returns the accounts of the rotation and of the overrides. One account can come more than once.
+    pub fn accounts(&self) -> impl Iterator<Item = AccountId> {
+        self.rotation.iter().copied().chain(self.overrides.iter().map(|one| one.account))
+    }
+
+    /// Returns whether an account is in the rotation, or has an override that ends after `now`.
+    pub fn schedules(&self, account: AccountId, now: Millis) -> bool {
+        self.rotation.contains(&account) || self.overrides.iter().any(|one| one.account == account && one.until > now)
+    }
+
     /// Returns `ack_timeout` as it was set.
     pub fn ack_timeout_text(&self) -> &str {
         self.ack_timeout.as_ref().map_or(Self::NEVER, TimeSpan::as_str)
@@ -72,6 +82,8 @@ pub struct Override {
     pub from: Millis,
     /// The first instant after the period.
     pub until: Millis,
+    /// The index of the log entry that added it, or 0 before [`crate::Feature::Schedules`]. It wins over the absences that are older.
+    pub id: u64,
 }
 
 /// A deadline in the replicated state. It keeps its start, so that a leader can tell when the clocks were set back.

@@ -59,6 +59,14 @@ impl TimeSpan {
         self.millis
     }
 
+    /// Spells the duration out, as in `2 weeks`.
+    pub fn in_words(&self) -> String {
+        let letter = &self.text[self.text.len() - 1..];
+        let count = self.millis / 1_000 / unit_seconds(letter).expect("the text was validated");
+        let unit = ["second", "minute", "hour", "day", "week"].into_iter().find(|unit| unit.starts_with(letter));
+        format!("{count} {}{}", unit.expect("each unit has a name"), if count == 1 { "" } else { "s" })
+    }
+
     /// Returns the duration as it was typed.
     pub fn as_str(&self) -> &str {
         &self.text

@@ -6,47 +6,71 @@ use super::paging_fields::is_zone_name;
 use crate::Refusal;
 use crate::grammar::control::Quoted;
 use crate::grammar::number;
+use crate::limits::PAGING_PERIODS_MAX;
 
 const DAYS: [&str; 7] = ["monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday"];
 pub(super) const DAY_MINUTES: u16 = 24 * 60;
 
-/// A period on some days of the week, such as `mon-fri 09:00-17:00[Europe/Berlin]`. Only the form of the zone's name is checked here.
+/// One or more weekly periods, such as `mon-fri 18:00-08:00; sat-sun 00:00-24:00[Europe/Berlin]`. Only the form of the zone's name is
+/// checked here.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PagingHours {
-    /// Whether a period begins on each day, from Monday on.
-    pub days: [bool; 7],
-    /// The first minute of the period, counted from local midnight.
-    pub from: u16,
-    /// The first minute after the period. If it is less than `from`, the period ends on the next day.
-    pub until: u16,
+    /// The periods, which may overlap. More than one require [`crate::Feature::Schedules`].
+    pub periods: Vec<WeeklyPeriod>,
     /// The name of the time zone.
     pub zone: Box<str>,
+}
+
+/// A period on some days of the week.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct WeeklyPeriod {
+    /// Whether it begins on each day, from Monday on.
+    pub days: [bool; 7],
+    /// Its first minute, counted from local midnight.
+    pub from: u16,
+    /// The first minute after it. If that is less than `from`, the period ends on the next day.
+    pub until: u16,
 }
 
 impl PagingHours {
     /// Parses the form that `Display` prints. The days and the minutes are optional.
     pub fn parse(text: &str) -> Option<Self> {
-        let (days, period) = text.split_once([' ', '|']).unwrap_or(("mon-sun", text));
-        let (from, until, zone) = parse_daily_period(period)?;
-        Some(Self { days: parse_days(&days.to_ascii_lowercase())?, from, until, zone: zone.into() })
+        let (list, zone) = split_zone(text)?;
+        let mut periods = Vec::new();
+        for (number, period) in list.split(';').enumerate() {
+            let period = if number == 0 { period } else { period.trim_start() };
+            let (days, times) = period.split_once([' ', '|']).unwrap_or(("mon-sun", period));
+            let (from, until) = parse_times(times).filter(|_| number < PAGING_PERIODS_MAX)?;
+            periods.push(WeeklyPeriod { days: parse_days(&days.to_ascii_lowercase())?, from, until });
+        }
+        Some(Self { periods, zone: zone.into() })
     }
 
     /// Parses hours that a user typed, or explains what is wrong with them.
     pub fn new(typed: &str) -> Result<Self, Refusal> {
         Self::parse(typed).ok_or_else(|| {
             let form = "write days, two different times and a time zone, such as mon-fri 09:00-17:00[Europe/Berlin]";
-            Refusal::bad_request(format!("{} are not paging hours; {form}", Quoted(typed)))
+            let several = format!("semicolons separate up to {PAGING_PERIODS_MAX} periods");
+            Refusal::bad_request(format!("{} are not paging hours; {form}; {several}", Quoted(typed)))
         })
     }
 }
 
 /// Parses a period such as `9-17:30[UTC]` into two different minutes of the day and a zone. Midnight is 0 at the start, and 1440 at the end.
 pub(super) fn parse_daily_period(text: &str) -> Option<(u16, u16, &str)> {
-    let (times, zone) = text.strip_suffix(']')?.split_once('[')?;
+    let (times, zone) = split_zone(text)?;
+    let (from, until) = parse_times(times)?;
+    Some((from, until, zone))
+}
+
+fn split_zone(text: &str) -> Option<(&str, &str)> {
+    text.strip_suffix(']')?.split_once('[').filter(|(_, zone)| is_zone_name(zone))
+}
+
+fn parse_times(times: &str) -> Option<(u16, u16)> {
     let (from, until) = times.split_once('-')?;
     let (from, until) = (parse_clock(from)?, parse_clock(until)?);
-    let is_valid = from != until && is_zone_name(zone);
-    is_valid.then_some((from % DAY_MINUTES, if until == 0 { DAY_MINUTES } else { until }, zone))
+    (from != until).then_some((from % DAY_MINUTES, if until == 0 { DAY_MINUTES } else { until }))
 }
 
 fn parse_clock(clock: &str) -> Option<u16> {
@@ -71,7 +95,14 @@ fn parse_days(list: &str) -> Option<[bool; 7]> {
 
 impl fmt::Display for PagingHours {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { days, from, until, zone } = self;
+        let periods: Vec<String> = self.periods.iter().map(ToString::to_string).collect();
+        write!(f, "{}[{}]", periods.join("; "), self.zone)
+    }
+}
+
+impl fmt::Display for WeeklyPeriod {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { days, from, until } = self;
         let chosen: Vec<usize> = (0..7).filter(|day| days[*day]).collect();
         for (number, run) in chosen.chunk_by(|one, next| one + 1 == *next).enumerate() {
             write!(f, "{}{:.3}", if number == 0 { "" } else { "," }, DAYS[run[0]])?;
@@ -79,7 +110,7 @@ impl fmt::Display for PagingHours {
                 write!(f, "-{:.3}", DAYS[*last])?;
             }
         }
-        write!(f, " {:02}:{:02}-{:02}:{:02}[{zone}]", from / 60, from % 60, until / 60, until % 60)
+        write!(f, " {:02}:{:02}-{:02}:{:02}", from / 60, from % 60, until / 60, until % 60)
     }
 }
 
@@ -93,6 +124,7 @@ mod tests {
             ("Monday-Fri 9-17[Europe/Berlin]", "mon-fri 09:00-17:00[Europe/Berlin]"),
             ("fri-mon,wed 22:30-6[UTC]", "mon,wed,fri-sun 22:30-06:00[UTC]"),
             ("sat|0-24[UTC]", "sat 00:00-24:00[UTC]"),
+            ("mon-fri 18-8;sat,sun 0-24[UTC]", "mon-fri 18:00-08:00; sat-sun 00:00-24:00[UTC]"),
             ("7-0[UTC]", "mon-sun 07:00-24:00[UTC]"),
         ] {
             let hours = PagingHours::parse(typed).expect(typed);
@@ -103,5 +135,7 @@ mod tests {
         {
             assert_eq!(PagingHours::parse(wrong), None, "{wrong}");
         }
+        assert_eq!(PagingHours::parse("9-17;[UTC]"), None);
+        assert_eq!(PagingHours::parse(&format!("{}1-2[UTC]", "1-2;".repeat(PAGING_PERIODS_MAX))), None);
     }
 }

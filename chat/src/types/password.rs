@@ -195,7 +195,7 @@ impl PasswordFingerprint {
     }
 
     /// Parses the 16 hexadecimal digits that `Display` prints.
-    pub(crate) fn parse(printed: &str) -> Option<Self> {
+    pub fn parse(printed: &str) -> Option<Self> {
         let mark = u64::from_str_radix(printed, 16).ok().map(Self)?;
         // Only the printed form.
         (mark.to_string() == printed).then_some(mark)

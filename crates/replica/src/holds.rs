@@ -49,10 +49,16 @@ fn next_edge(hours: &PagingHours, at: Millis) -> Option<Edge> {
         let local = day.saturating_mul(DAY_MILLIS).saturating_add(i64::from(minute) * MINUTE_MILLIS);
         Millis(to_unix(&zone, local).max(0).cast_unsigned())
     };
-    let mut periods = (today - 1..=today + DAYS_AHEAD)
-        .filter(|day| hours.days[(day + EPOCH_WEEKDAY).rem_euclid(7) as usize])
-        .map(|day| time(day, hours.from)..time(day + i64::from(hours.until < hours.from), hours.until))
-        .filter(|period| !period.is_empty() && period.end > at);
+    let mut periods = Vec::new();
+    for day in today - 1..=today + DAYS_AHEAD {
+        let of_day = hours.periods.iter().filter(|period| period.days[(day + EPOCH_WEEKDAY).rem_euclid(7) as usize]);
+        periods.extend(
+            of_day
+                .map(|period| time(day, period.from)..time(day + i64::from(period.until < period.from), period.until)),
+        );
+    }
+    periods.sort_by_key(|period| period.start);
+    let mut periods = periods.into_iter().filter(|period| !period.is_empty() && period.end > at);
     let mut current = periods.next()?;
     if current.start > at {
         return Some(Edge::Start(current.start));
@@ -61,7 +67,7 @@ fn next_edge(hours: &PagingHours, at: Millis) -> Option<Edge> {
         if next.start > current.end {
             return Some(Edge::End(current.end));
         }
-        current.end = next.end;
+        current.end = current.end.max(next.end);
     }
     None
 }
@@ -73,6 +79,7 @@ mod tests {
     use super::*;
 
     const OFFICE: &str = "mon-fri 9-17[Europe/Berlin]";
+    const NIGHTS: &str = "mon-fri 18-8; sat-sun 0-24[UTC]";
 
     fn time(typed: &str) -> Millis {
         Millis::parse_typed(typed).expect(typed)
@@ -95,6 +102,10 @@ mod tests {
             ("mon 9-17[Pacific/Auckland]", "2027-01-03T21:00Z", end("2027-01-04T04:00Z")),
             ("mon-fri 0-24[UTC]", "2027-01-04T12:00Z", end("2027-01-09")),
             ("0-24[Europe/Berlin]", "2027-03-27", None),
+            (NIGHTS, "2027-01-08T12:00Z", start("2027-01-08T18:00Z")),
+            (NIGHTS, "2027-01-08T18:00Z", end("2027-01-11")),
+            (NIGHTS, "2027-01-12T07:00Z", end("2027-01-12T08:00Z")),
+            ("mon 13-14; mon 9-17[UTC]", "2027-01-04T10:00Z", end("2027-01-04T17:00Z")),
         ] {
             assert_eq!(next_edge(&PagingHours::parse(hours).expect(hours), time(at)), edge, "{hours} at {at}");
         }

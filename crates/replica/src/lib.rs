@@ -16,6 +16,7 @@ pub mod machine;
 pub mod quiet_hours;
 pub mod replica;
 pub mod rotation;
+mod schedule_changes;
 pub mod session;
 #[cfg(test)]
 #[path = "../../../tests/tier/mod.rs"]

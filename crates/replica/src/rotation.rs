@@ -1,9 +1,11 @@
-//! Works out who is on call in a room at a given time, from its rotation and its overrides.
+//! Works out who is on call in a room at a given time, from its rotation, its overrides and its people's absences.
 //!
 //! This depends on the time zone database, so the rules that apply log entries never call this module: the leader writes the account
 //! that it paged to the log.
 
-use chat::{AccountId, Millis, Schedule, Shifts};
+use std::collections::{BTreeMap, BTreeSet};
+
+use chat::{Absence, AccountId, Millis, Override, Roster, Schedule, Shifts};
 use jiff::tz::TimeZone;
 
 use crate::time_zones::{find_zone, signed, to_unix};
@@ -11,8 +13,10 @@ use crate::time_zones::{find_zone, signed, to_unix};
 const HOUR_MILLIS: i64 = 60 * 60 * 1_000;
 /// The most hours by which two offsets of a time zone can differ. It bounds the search for the current shift.
 const OFFSET_CHANGE_HOURS_MAX: usize = 52;
+/// One list of periods passes over at most this many starts and ends of absences that do not change who is on call.
+const IGNORED_EDGES_MAX: usize = 200;
 
-/// The time from one handoff, or start or end of an override, to the next.
+/// The time from one handoff, or start or end of an override, to the next. An absence begins or ends one if it changes who is on call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Period {
     /// The account that is on call, if any.
@@ -23,69 +27,162 @@ pub struct Period {
     pub until: Option<Millis>,
 }
 
+/// A time in which the whole on-call order stays the same.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Stretch {
+    /// The first account of the order, if any.
+    pub on_call: Option<AccountId>,
+    /// The second account of the order, if any.
+    pub backup: Option<AccountId>,
+    /// The first instant of the stretch.
+    pub from: Millis,
+    /// The first instant after the stretch, if it ends.
+    pub until: Option<Millis>,
+}
+
 /// The on-call order of one room over time.
 #[derive(Debug)]
 pub struct Rotation<'a> {
-    schedule: &'a Schedule,
+    accounts: &'a [AccountId],
+    overrides: &'a [Override],
+    available: &'a BTreeSet<AccountId>,
+    absences: &'a BTreeMap<AccountId, Vec<Absence>>,
+    /// The starts and ends of those absences, in ascending order.
+    absence_edges: Vec<Millis>,
     handoffs: Option<Handoffs>,
 }
 
 impl<'a> Rotation<'a> {
     /// Prepares the calculations for a room's schedule.
-    pub fn new(schedule: &'a Schedule) -> Self {
-        Self { schedule, handoffs: schedule.paging.shifts.as_ref().map(Handoffs::new) }
+    pub fn new(Schedule { paging, available, absences, .. }: &'a Schedule) -> Self {
+        Self::of_parts(&paging.rotation, paging.shifts.as_ref(), &paging.overrides, available, absences)
+    }
+
+    /// Prepares the calculations for an earlier schedule.
+    pub fn of_roster(Roster { rotation, shifts, overrides, available, absences }: &'a Roster) -> Self {
+        Self::of_parts(rotation, shifts.as_ref(), overrides, available, absences)
+    }
+
+    fn of_parts(
+        accounts: &'a [AccountId],
+        shifts: Option<&Shifts>,
+        overrides: &'a [Override],
+        available: &'a BTreeSet<AccountId>,
+        absences: &'a BTreeMap<AccountId, Vec<Absence>>,
+    ) -> Self {
+        let mut absence_edges = Vec::from_iter(absences.values().flatten().flat_map(|one| [one.from, one.until]));
+        absence_edges.sort_unstable();
+        Self { accounts, overrides, available, absences, absence_edges, handoffs: shifts.map(Handoffs::new) }
     }
 
     /// Returns the position in the rotation of the account whose shift includes the time `at`.
     pub fn turn(&self, at: Millis) -> usize {
         let handoffs = self.handoffs.as_ref().map_or(0, |handoffs| handoffs.count_until(at));
-        handoffs.checked_rem(self.schedule.paging.rotation.len() as i64).unwrap_or(0) as usize
+        handoffs.checked_rem(self.accounts.len() as i64).unwrap_or(0) as usize
+    }
+
+    /// Returns the stretch that includes the time `at`, and those after it. With shifts, they never end.
+    pub fn stretches(&self, at: Millis) -> impl Iterator<Item = Stretch> {
+        let stretch = move |from, at| {
+            let order = self.order(at);
+            Stretch {
+                on_call: order.first().copied(),
+                backup: order.get(1).copied(),
+                from,
+                until: self.next_change(at),
+            }
+        };
+        let last_change = self.last_shift_change(at).max(self.absence_edges_until(at).last().copied());
+        let first = stretch(last_change.unwrap_or(at), at);
+        std::iter::successors(Some(first), move |last| last.until.map(|from| stretch(from, from)))
     }
 
     /// Returns the period that includes the time `at`, and those after it. With shifts, they never end.
     pub fn periods(&self, at: Millis) -> impl Iterator<Item = Period> {
-        let period =
-            move |from, at| Period { account: self.order(at).first().copied(), from, until: self.next_change(at) };
-        let first = period(self.last_change(at).unwrap_or(at), at);
-        std::iter::successors(Some(first), move |last| last.until.map(|from| period(from, from)))
+        let mut stretches = self.stretches(at).peekable();
+        let mut first_start = Some(self.start_of_period(at));
+        let mut ignored = 0;
+        std::iter::from_fn(move || {
+            let Stretch { on_call, from, mut until, .. } = stretches.next()?;
+            let continues =
+                |next: &Stretch| next.on_call == on_call && self.last_shift_change(next.from) != Some(next.from);
+            while ignored < IGNORED_EDGES_MAX
+                && let Some(next) = stretches.next_if(continues)
+            {
+                ignored += 1;
+                until = next.until;
+            }
+            Some(Period { account: on_call, from: first_start.take().unwrap_or(from), until })
+        })
     }
 
     /// Returns the accounts that an incident pages at the time `at`, first to last.
     pub fn order(&self, at: Millis) -> Vec<AccountId> {
-        let Schedule { paging, available, .. } = self.schedule;
-        let mut order = paging.rotation.clone();
+        let mut order = self.accounts.to_vec();
         order.rotate_left(self.turn(at));
-        order.retain(|account| available.contains(account));
-        let in_force = paging
-            .overrides
-            .iter()
-            .rfind(|one| (one.from..one.until).contains(&at) && available.contains(&one.account));
-        if let Some(one) = in_force
-            && order.first() != Some(&one.account)
+        order.retain(|account| self.available.contains(account));
+        let mut in_force = None;
+        for one in self.overrides.iter().rev() {
+            if !(one.from..one.until).contains(&at) || !self.available.contains(&one.account) {
+                continue;
+            }
+            if self.newest_absence(one.account, at).is_none_or(|absence| absence < one.id) {
+                in_force = Some(one.account);
+                break;
+            }
+            // An absence makes no order empty, not even one that consists of an override.
+            if !order.contains(&one.account) {
+                order.push(one.account);
+            }
+        }
+        if let Some(account) = in_force
+            && order.first() != Some(&account)
         {
             if !order.is_empty() {
                 order.rotate_left(1);
             }
-            order.retain(|account| *account != one.account);
-            order.insert(0, one.account);
+            order.retain(|other| *other != account);
+            order.insert(0, account);
         }
-        order
+        let is_absent = |account: &AccountId| in_force != Some(*account) && self.newest_absence(*account, at).is_some();
+        let (absent, mut present): (Vec<_>, Vec<_>) = order.into_iter().partition(is_absent);
+        present.extend(absent);
+        present
     }
 
-    /// Returns the first handoff, start of an override or end of an override after `at`.
+    /// Returns the first handoff after `at`, or the first start or end of an override or an absence.
     pub fn next_change(&self, at: Millis) -> Option<Millis> {
         let handoff = self.handoffs.as_ref().map(|handoffs| handoffs.time_of(handoffs.count_until(at) + 1));
-        self.override_changes().chain(handoff).filter(|time| *time > at).min()
+        let absence_edge = self.absence_edges.get(self.absence_edges_until(at).len()).copied();
+        self.override_changes().chain(handoff).chain(absence_edge).filter(|time| *time > at).min()
     }
 
-    /// Returns when the period that contains `at` began, or `None` if nothing has changed until then.
-    pub fn last_change(&self, at: Millis) -> Option<Millis> {
+    /// Returns the id of the account's newest absence that includes the time `at`.
+    fn newest_absence(&self, account: AccountId, at: Millis) -> Option<u64> {
+        self.absences.get(&account)?.iter().filter(|absence| absence.includes(at)).map(|absence| absence.id).max()
+    }
+
+    /// Returns when the period that includes `at` began, or `at` if nothing has changed until then.
+    fn start_of_period(&self, at: Millis) -> Millis {
+        let shift_change = self.last_shift_change(at);
+        let on_call = |at| self.order(at).first().copied();
+        let edges = self.absence_edges_until(at).iter().rev().take(IGNORED_EDGES_MAX).copied();
+        let mut edges = edges.take_while(|edge| Some(*edge) > shift_change);
+        edges.find(|edge| on_call(Millis(edge.0.saturating_sub(1))) != on_call(*edge)).or(shift_change).unwrap_or(at)
+    }
+
+    /// Returns the last handoff, start of an override or end of an override up to `at`.
+    fn last_shift_change(&self, at: Millis) -> Option<Millis> {
         let handoff = self.handoffs.as_ref().map(|handoffs| handoffs.time_of(handoffs.count_until(at)));
         self.override_changes().chain(handoff).filter(|time| *time <= at).max()
     }
 
     fn override_changes(&self) -> impl Iterator<Item = Millis> {
-        self.schedule.paging.overrides.iter().flat_map(|one| [one.from, one.until])
+        self.overrides.iter().flat_map(|one| [one.from, one.until])
+    }
+
+    fn absence_edges_until(&self, at: Millis) -> &[Millis] {
+        &self.absence_edges[..self.absence_edges.partition_point(|edge| *edge <= at)]
     }
 }
 
@@ -138,7 +235,7 @@ impl Handoffs {
 
 #[cfg(test)]
 mod tests {
-    use chat::{LocalStart, Override, RoomPaging, TimeSpan};
+    use chat::{LocalStart, RoomPaging, TimeSpan};
     use proptest::prelude::*;
 
     use super::*;
@@ -161,7 +258,52 @@ mod tests {
     }
 
     fn add_override(schedule: &mut Schedule, account: u64, from: &str, until: &str) {
-        schedule.paging.overrides.push(Override { account: AccountId(account), from: time(from), until: time(until) });
+        let id = next_id(schedule);
+        schedule.paging.overrides.push(Override {
+            account: AccountId(account),
+            from: time(from),
+            until: time(until),
+            id,
+        });
+    }
+
+    fn add_absence(schedule: &mut Schedule, account: u64, from: &str, until: &str) {
+        let absence = Absence { id: next_id(schedule), from: time(from), until: time(until) };
+        schedule.absences.entry(AccountId(account)).or_default().push(absence);
+    }
+
+    fn next_id(schedule: &Schedule) -> u64 {
+        (1 + schedule.paging.overrides.len() + schedule.absences.values().flatten().count()) as u64
+    }
+
+    #[test]
+    fn an_absent_account_comes_last_and_moves_nobody_elses_shift() {
+        let mut daily = schedule("1d", "2027-01-01T00:00[UTC]");
+        add_absence(&mut daily, 2, "2027-01-01T12:00Z", "2027-01-04");
+        let days = ["2027-01-01", "2027-01-01T12:00Z", "2027-01-02", "2027-01-03", "2027-01-05"];
+        assert_eq!(days.map(|at| order(&daily, at)), [[1, 2, 3], [1, 3, 2], [3, 1, 2], [3, 1, 2], [2, 3, 1]]);
+        let first = Rotation::new(&daily).periods(time("2027-01-01T06:00Z")).next();
+        assert_eq!(
+            first,
+            Some(Period { account: Some(AccountId(1)), from: time("2027-01-01"), until: Some(time("2027-01-02")) })
+        );
+        for account in [1, 3] {
+            add_absence(&mut daily, account, "2027-01-02", "2027-01-03");
+        }
+        assert_eq!(order(&daily, "2027-01-02"), [2, 3, 1]);
+    }
+
+    #[test]
+    fn the_later_of_an_override_and_an_absence_wins() {
+        let mut fixed = schedule("52w", "2027-01-01T00:00[UTC]");
+        add_override(&mut fixed, 4, "2027-02-01", "2027-02-10");
+        add_absence(&mut fixed, 4, "2027-02-03", "2027-02-08");
+        add_override(&mut fixed, 4, "2027-02-05", "2027-02-06");
+        add_absence(&mut fixed, 1, "2027-02-09", "2027-02-11");
+        let days = ["2027-02-02", "2027-02-04", "2027-02-05", "2027-02-09"];
+        assert_eq!(days.map(|at| order(&fixed, at)), [[4, 2, 3, 1], [1, 2, 3, 4], [4, 2, 3, 1], [4, 2, 3, 1]]);
+        fixed.paging.rotation.clear();
+        assert_eq!(order(&fixed, "2027-02-04"), [4]);
     }
 
     #[test]
@@ -212,7 +354,7 @@ mod tests {
         assert_eq!(order(&weekly, "2027-02-10"), [1, 2, 3]);
         let rotation = Rotation::new(&weekly);
         assert_eq!(rotation.next_change(time("2027-02-03")), Some(time("2027-02-05")));
-        assert_eq!(rotation.last_change(time("2027-02-04")), Some(time("2027-02-03")));
+        assert_eq!(rotation.start_of_period(time("2027-02-04")), time("2027-02-03"));
     }
 
     #[test]

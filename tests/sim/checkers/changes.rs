@@ -6,7 +6,7 @@ use super::tickets::sha256;
 use super::{EntryResult, Expected, Model, TypedRequest, ensure};
 
 /// The requests whose arguments appear unchanged in the log, each with its number.
-const LOGGED_AS_TYPED: [(&str, u8); 10] = [
+const LOGGED_AS_TYPED: [(&str, u8); 11] = [
     ("end", 21),
     ("notify", 28),
     ("block", 29),
@@ -17,6 +17,7 @@ const LOGGED_AS_TYPED: [(&str, u8); 10] = [
     ("admin", 48),
     ("integration", 53),
     ("maintenance", 57),
+    ("swap", 67),
 ];
 
 /// Returns the first entry that fits, or `None` for a request that is not checked here.
@@ -34,6 +35,8 @@ pub fn check_change(model: &Model, asked: &TypedRequest, answer: &str) -> Option
         ("acknowledge", [ids, ..]) if ids.contains(',') => (format!("|36|{args}\n"), Some(last)),
         ("resolve", [ids]) if ids.contains(',') => (format!("|38|{args}\n"), Some(last)),
         ("set", [_, "hours", _]) => (format!("|20|{args}\n"), None),
+        ("absence", ["preview" | "of", ..]) => return None,
+        ("absence", [first, _]) => (format!("|66|{args}\n"), Some(last).filter(|_| *first != "remove")),
         ("contact", ["ntfy"]) => (format!(":{last}\n"), None),
         ("contact", ["pushover", key]) => (format!(":{key}\n"), None),
         ("contact", ["remove" | "confirm" | "test" | "tested", ..]) => (format!("|54|{args}|"), None),

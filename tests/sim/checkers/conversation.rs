@@ -311,6 +311,7 @@ impl Conversation {
             "help" | "replica" | "door" | "detail" | "heartbeat" | "finding" | "setup" | "qr" => {}
             "activity" => self.data.push(line.to_owned()),
             "activity_message" | "activity_root" | "thread_details" => {}
+            "duty" | "own_duty" | "planned" | "pages" | "absence" | "cover" | "incident_held" => {}
             "event" => self.on_event(line, model),
             "past" | "chat" | "incident" | "user" | "room" | "member" | "person" | "profile" | "reset" | "link"
             | "unmatched" | "rotation" | "override" | "oncall" | "maintenance" | "hours" | "hold" | "turns"

@@ -4,6 +4,7 @@
 //! must return. Each request of a client carries its number (`m17` as a text, `a17` as an ack's key, `e17` as an erase's key,
 //! `$sim$17` as a password's hash), which links each effect to its request.
 
+mod absences;
 mod activity;
 mod admins;
 mod alerts;
@@ -493,7 +494,7 @@ impl Model {
                 self.rooms.leave(index, id, room)
             }
             Some(("monitor", args)) => self.monitor_request(entry, id, args),
-            Some((op @ ("20" | "34" | "35" | "36" | "37" | "38" | "40" | "57"), args)) => {
+            Some((op @ ("20" | "34" | "35" | "36" | "37" | "38" | "40" | "57" | "66" | "67" | "68"), args)) => {
                 self.paging_request(entry, id, op, args)
             }
             Some(("8", ids)) => self.erase(index, id, key, ids, effect),

@@ -3,6 +3,7 @@
 
 use super::services::{PUSHOVER_PAUSE, ServiceState};
 use super::{ROOMS, SERVICES};
+use crate::sim::checkers::calendar::format_time;
 use crate::sim::checkers::{Timer, ensure};
 use crate::sim::world::{MS, SECOND, Time, World};
 
@@ -91,6 +92,8 @@ impl World {
                 let mut requests: Vec<String> = jobs.chain(incidents).collect();
                 let duty = model.duty(room);
                 requests.extend(duty.maintenance.map(|_| format!("maintenance|{name}|0")));
+                requests
+                    .extend(duty.planned.iter().map(|one| format!("maintenance|{name}|{}|0", format_time(one.since))));
                 if duty.hours.is_some() || model.paging.has_results && model.paging.roster(room).shifts.is_some() {
                     to_own.push(name);
                     requests.extend(["hours", "rotation"].map(|setting| format!("set|{name}|{setting}|")));

@@ -39,6 +39,7 @@ impl World {
         let dedup = format!("d{}", self.rng.u8(..2));
         let has_phones = self.scenario.on_call.as_ref().is_some_and(|on_call| on_call.has_phones);
         let line = match self.rng.u8(..if has_phones { 130 } else { 114 }) {
+            93..96 if self.checkers.model.paging.has_answers => return self.draw_schedule_request(account, room, id),
             100..103 => self.draw_several(&incidents),
             103..106 => return self.draw_look_back(room, target),
             106 => return self.draw_thread_request(target),
@@ -146,6 +147,31 @@ impl World {
             5 => format!("shifts|{room}|2|{names}"),
             _ => format!("shifts|{room}|4|{names}|{}|{}", self.draw_duration(9), self.pick(&STARTS)),
         }
+    }
+
+    /// Returns a change of format 17, and one of the reads that show it.
+    fn draw_schedule_request(&mut self, account: u64, room: &str, id: u64) -> Vec<String> {
+        let names = self.draw_names(id);
+        let later = format!("1970-01-01T02:46:{}.000Z", self.pick(&["44", "48", "52", "56"]));
+        let from = if self.rng.bool() { "" } else { &later };
+        let duration = self.draw_duration(6);
+        let change = match self.rng.u8(..12) {
+            0..5 => format!("absence|{from}|{duration}"),
+            5 => format!("absence|remove|{}", self.checkers.model.absence_ids(account).pop().unwrap_or(1)),
+            6..8 => format!("swap|{room}|{}|{from}|{duration}|{}|{later}|9s", names[0], names[names.len() - 1]),
+            8 | 9 => format!("maintenance|{room}|{later}|{}", self.draw_duration(3)),
+            10 => format!("maintenance|{room}|{later}|0"),
+            _ => self.pick(&["schedule|key", "schedule|key|remove"]).to_owned(),
+        };
+        let read = match self.rng.u8(..6) {
+            0 => "absence".to_owned(),
+            1 => format!("absence|of|{}", names.join("|")),
+            2 => format!("absence|preview|{from}|1h"),
+            3 => "schedule".to_owned(),
+            4 => format!("schedule|{room}"),
+            _ => format!("schedule|{room}|past|1970-01-01|2099-01-01"),
+        };
+        vec![change, read]
     }
 
     fn draw_contact_request(&mut self, account: u64, room: &str) -> Vec<String> {

@@ -1,5 +1,8 @@
 //! The arguments of the on-call requests.
 
+use std::fmt;
+use std::ops::Range;
+
 use crate::{Dedup, IncidentPosition, Mentions, MessageId, MessageIds, Millis, Name, Shifts, Text, TimeSpan};
 
 /// An on-call setting of a room, with its new value.
@@ -38,13 +41,46 @@ pub struct DraftRotation {
     pub shifts: Option<Shifts>,
 }
 
-/// The period of an override, as it was requested.
+/// The period of an override, an absence or planned maintenance, as it was requested.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Period {
     /// When the period starts, or `None` to start when the request enters the log.
     pub from: Option<Millis>,
     /// When the period ends: at a fixed time, or after a duration.
     pub until: Until,
+}
+
+impl Period {
+    /// Returns its start and its end if it is requested at the time `now`, or `None` if it is empty or has ended by then.
+    pub fn at(&self, now: Millis) -> Option<Range<Millis>> {
+        let from = self.from.unwrap_or(now);
+        let until = match &self.until {
+            Until::Time(time) => *time,
+            Until::After(duration) => Millis(from.0.saturating_add(duration.millis())),
+        };
+        (until > from.max(now)).then_some(from..until)
+    }
+
+    /// Parses the two fields that `Display` prints.
+    pub(super) fn read(from: &str, until: &str) -> Option<Self> {
+        let until = read_time(until).map(Until::Time).or_else(|| TimeSpan::parse(until).map(Until::After))?;
+        Some(Self { from: if from.is_empty() { None } else { Some(read_time(from)?) }, until })
+    }
+}
+
+/// Parses a time, but only in its printed form.
+pub(super) fn read_time(printed: &str) -> Option<Millis> {
+    Millis::parse(printed).filter(|time| time.to_string() == printed)
+}
+
+impl fmt::Display for Period {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.from.iter().try_for_each(|from| write!(f, "{from}"))?;
+        match &self.until {
+            Until::Time(time) => write!(f, "|{time}"),
+            Until::After(duration) => write!(f, "|{duration}"),
+        }
+    }
 }
 
 /// When an on-call override or a pause of notifications ends, in the form that the request gave.

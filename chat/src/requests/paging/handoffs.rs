@@ -2,15 +2,21 @@
 //!
 //! Each entry that can change the person on call has the leader look at the room. The leader logs a [`Handoff`] if that person is not the
 //! one last announced. The same entry posts the message, so it is posted exactly once.
+//!
+//! With [`Feature::Schedules`], the leader also logs one after each change of the schedule or of the backup, with its [`ScheduleNews`].
 
 use std::fmt;
 
-use super::notices::{to_the_minute, utc};
-use super::request::{OrEmpty, optional};
+use super::request::{OrEmpty, optional, read_account};
+use super::{duty_records, rosters};
 use crate::grammar::code::tokens;
+use crate::grammar::notice_time::to_the_minute;
 use crate::grammar::number;
+use crate::limits::MENTIONS_MAX;
 use crate::rules::ApplyContext;
-use crate::{AccountId, ContactMethod, Duty, Feature, LocalStart, MessageId, Room, Storage, Subscribed, Text};
+use crate::{
+    AccountId, ContactMethod, Duty, Feature, LocalStart, MessageId, Room, Storage, Subscribed, Text, notice_time,
+};
 
 /// A handoff names this many open incidents, and counts the others.
 const LISTED_INCIDENTS_MAX: usize = 20;
@@ -24,11 +30,27 @@ pub struct Handoff {
     pub account: Option<AccountId>,
     /// The ways in which the cluster can page for this room.
     pub ways: Vec<PagingWay>,
-    /// When the next person takes over, in the room's time zone.
+    /// When the next person takes over. With `news` it is in UTC, and otherwise in the room's time zone.
     pub until: Option<LocalStart>,
     /// Why the room cannot page, or cannot page that account. It needs [`Feature::Verdicts`].
     pub warning: Option<Text>,
+    /// What else has changed. It needs [`Feature::Schedules`], and makes the entry count even if the same account stays on call.
+    pub news: Option<ScheduleNews>,
 }
+
+/// What the leader has found by comparing a room's schedule with the one that was last announced.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ScheduleNews {
+    /// The second account of the on-call order now, if any.
+    pub backup: Option<AccountId>,
+    /// The accounts that have gained or lost a shift, at most [`MENTIONS_MAX`].
+    pub concerned: Vec<AccountId>,
+    /// The lines that say so. They contain no `|`.
+    pub text: Option<Text>,
+}
+
+/// The beginning of the line in which a handoff lists the unresolved incidents.
+pub(crate) const OPEN_INCIDENTS: &str = "Open incidents: ";
 
 tokens! {
     /// A way to page people that the operator has set up.
@@ -46,6 +68,10 @@ tokens! {
 
 impl fmt::Display for Handoff {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(ScheduleNews { backup, concerned, text }) = &self.news {
+            let concerned: Vec<String> = concerned.iter().map(ToString::to_string).collect();
+            write!(f, "{}|{}|{}|", OrEmpty(backup), concerned.join(","), OrEmpty(text))?;
+        }
         let ways: Vec<&str> = self.ways.iter().map(|way| way.as_str()).collect();
         write!(f, "{}|{}|{}|{}", self.version, OrEmpty(&self.account), ways.join(","), OrEmpty(&self.until))?;
         self.warning.iter().try_for_each(|warning| write!(f, "|{warning}"))
@@ -53,16 +79,27 @@ impl fmt::Display for Handoff {
 }
 
 impl Handoff {
-    /// Parses the form that `Display` prints.
+    /// Parses the form that `Display` prints for a handoff with news.
+    pub(super) fn read_with_news(fields: &str) -> Option<Self> {
+        let [backup, concerned, text, rest] = fields.splitn(4, '|').collect::<Vec<_>>()[..] else { return None };
+        let concerned: Vec<AccountId> = concerned.split_terminator(',').map(read_account).collect::<Option<_>>()?;
+        let text = optional(text, |text| Text::new(text).ok())?;
+        let news = ScheduleNews { backup: optional(backup, read_account)?, concerned, text };
+        let handoff = Self::read(rest).filter(|_| news.concerned.len() <= MENTIONS_MAX)?;
+        Some(Self { news: Some(news), ..handoff })
+    }
+
+    /// Parses the form that `Display` prints for a handoff without news.
     pub(super) fn read(fields: &str) -> Option<Self> {
         let fields: Vec<&str> = fields.splitn(5, '|').collect();
         let [version, account, ways, until, ..] = fields[..] else { return None };
         Some(Self {
             version: number::parse(version)?,
-            account: optional(account, super::leader_entries::read_account)?,
+            account: optional(account, read_account)?,
             ways: ways.split_terminator(',').map(PagingWay::from_token).collect::<Option<_>>()?,
             until: optional(until, LocalStart::parse)?,
             warning: fields.get(4).map(|text| Text::new(text)).transpose().ok()?,
+            news: None,
         })
     }
 
@@ -73,22 +110,53 @@ impl Handoff {
         room: Room,
     ) -> Result<(), S::Error> {
         let duty = storage.duty(room.id)?;
-        if duty.handoff_version != self.version || duty.on_call == self.account && self.version != 0 {
+        let needs_change = self.version != 0 && self.news.is_none();
+        if duty.handoff_version != self.version || duty.on_call == self.account && needs_change {
             return Ok(());
         }
-        let mut lines = self.describe(storage, room.id, &duty)?;
-        lines.extend(self.warning.as_ref().map(|warning| format!("Warning: {warning}.")));
-        let changed = duty.time_at(entry.time);
-        let duty = Duty { on_call: self.account, handoff_version: entry.index, notice: MessageId(0), changed, ..duty };
-        storage.set_duty(room.id, &duty)?;
+        // With version 0, the schedule is older than format 16, and an upgrade is no handoff.
+        let is_handoff = duty.on_call != self.account && self.version != 0;
+        let mut lines = Vec::new();
+        let mut concerned = Vec::new();
+        let mut next = Duty {
+            on_call: self.account,
+            handoff_version: entry.index,
+            changed: duty.time_at(entry.time),
+            ..duty.clone()
+        };
+        if is_handoff || self.news.is_none() {
+            next.notice = MessageId(0);
+        }
+        if is_handoff {
+            lines = self.describe(storage, room.id, &duty)?;
+            lines.extend(self.warning.as_ref().map(|warning| format!("Warning: {warning}.")));
+        }
+        if let Some(news) = &self.news {
+            concerned.clone_from(&news.concerned);
+            let has_new_backup = duty.announced.version != 0 && duty.announced.backup != news.backup;
+            if let Some(backup) = news.backup.filter(|_| is_handoff || has_new_backup)
+                && let Some(name) = storage.name_of(backup)?
+            {
+                lines.insert(
+                    lines.len().min(1),
+                    format!("{name} is the backup{}.", if is_handoff { "" } else { " now" }),
+                );
+                concerned.insert(0, backup);
+            }
+            lines.splice(..0, news.text.iter().map(ToString::to_string));
+            next.announced.version = entry.index;
+            next.announced.backup = news.backup;
+            rosters::record_as_announced(storage, room.id)?;
+            duty_records::record_handoff(storage, room.id, next.changed, self.account, news.backup)?;
+        }
+        storage.set_duty(room.id, &next)?;
         // The entry may come from a leader that was replaced.
         entry.announce_timer(room.id, 0);
         if self.version == 0 {
-            // The schedule is older than format 16, and an upgrade is no handoff.
             return Ok(());
         }
-        let mention = self.account.or(room.owner);
-        entry.post_notice(storage, room, lines, mention)
+        let mention = self.account.or(room.owner).filter(|_| is_handoff);
+        entry.post_notice(storage, room, lines, mention, &concerned)
     }
 
     fn describe<S: Storage>(&self, storage: &S, room: AccountId, before: &Duty) -> Result<Vec<String>, S::Error> {
@@ -102,7 +170,7 @@ impl Handoff {
         let previous = name_of(before.on_call)?.map(|previous| format!(", taking over from {previous}"));
         let mut lines = vec![format!("{name} is now on call{}{}.", OrEmpty(&until), OrEmpty(&previous)), incidents];
         if let Some(maintenance) = before.maintenance {
-            lines.push(format!("Maintenance holds pages until {}.", utc(maintenance.until)));
+            lines.push(format!("Maintenance holds pages until {}.", notice_time(maintenance.until)));
         }
         if !self.reaches(storage, account)? {
             lines.push(format!(
@@ -134,8 +202,8 @@ fn describe_incidents<S: Storage>(storage: &S, room: AccountId) -> Result<String
     }
     Ok(match storage.incidents_count(room)?.saturating_sub(listed.len() as u64) {
         _ if listed.is_empty() => "No open incidents.".to_owned(),
-        0 => format!("Open incidents: {}.", listed.join(", ")),
-        more => format!("Open incidents: {}, and {more} more.", listed.join(", ")),
+        0 => format!("{OPEN_INCIDENTS}{}.", listed.join(", ")),
+        more => format!("{OPEN_INCIDENTS}{}, and {more} more.", listed.join(", ")),
     })
 }
 
@@ -149,10 +217,26 @@ pub(super) fn record_forwarded<S: Storage>(
     if duty.notice == notice { storage.set_duty(room, &Duty { forwarded: notice, ..duty }) } else { Ok(()) }
 }
 
+/// Records that a notice was sent to the phones of the other people whom it concerns.
+pub(super) fn record_told<S: Storage>(storage: &mut S, room: AccountId, id: MessageId) -> Result<(), S::Error> {
+    let mut duty = storage.duty(room)?;
+    for notice in duty.announced.notices.iter_mut().filter(|notice| notice.id == id) {
+        notice.is_forwarded = true;
+    }
+    storage.set_duty(room, &duty)
+}
+
 impl ApplyContext<'_> {
-    /// Has the leader work out again who is on call, and outdates a handoff that it has already decided on.
+    /// Has the leader work out again who is on call, and outdates a handoff that it has already decided on. Call it before the change is
+    /// stored, because the first change in a room is compared with the schedule of this moment.
     pub(super) fn review_duty<S: Storage>(&mut self, storage: &mut S, room: AccountId) -> Result<(), S::Error> {
         let duty = storage.duty(room)?;
+        if duty.announced.version == 0
+            && storage.has_feature(Feature::Schedules)
+            && storage.announced_roster(room)?.is_none()
+        {
+            rosters::record_as_announced(storage, room)?;
+        }
         self.announce_timer(room, 0);
         storage.set_duty(room, &Duty { handoff_version: self.index, changed: duty.time_at(self.time), ..duty })
     }
@@ -166,7 +250,7 @@ impl ApplyContext<'_> {
     ) -> Result<(), S::Error> {
         if storage.has_feature(Feature::Duties)
             && let Some(paging) = storage.room_paging(room)?
-            && (paging.rotation.contains(&account) || paging.overrides.iter().any(|one| one.account == account))
+            && paging.accounts().any(|scheduled| scheduled == account)
         {
             self.review_duty(storage, room)?;
         }

@@ -24,6 +24,9 @@
 //! ```text
 //! |retried|7|12|accepted|52:61     while incident 52 waited for this step, a retry of its failed page has reached account 12
 //! |snoozed|7|52:52                 this step belongs to a snoozed alert, and pages nobody
+//! |announce|7|14|12,14|…|90|12|…   the fields of a `ScheduleNews`, and then those of its `Handoff`
+//! |told|7|91                       notice 91 was sent to the phones of the others whom it concerns
+//! |planned|7|1799000               the maintenance that was planned for this time begins
 //! ```
 //!
 //! Each names the version of what it ends. So an entry has no effect if it is logged twice, by a leader that was replaced, or after a
@@ -32,10 +35,11 @@
 use std::fmt::{self, Write};
 
 use super::handoffs::{self, Handoff};
+use super::request::read_account;
 use super::steps::{self, PageReport, incident_at};
 use super::{alert_groups, holds, job_heartbeats, snoozes};
 use crate::grammar::number;
-use crate::limits::{INCIDENTS_MAX, MENTIONS_MAX, MESSAGE_ID_MAX, STEPS_PER_ENTRY_MAX};
+use crate::limits::{INCIDENTS_MAX, MENTIONS_MAX, STEPS_PER_ENTRY_MAX};
 use crate::rules::{ApplyContext, OrRefused};
 use crate::{
     AccountId, Feature, Hold, HoldReason, IncidentEvent, JobName, MessageId, Millis, Outcome, PageResult, Room,
@@ -81,6 +85,10 @@ pub enum LeaderRecord {
     Handoff(Handoff),
     /// This notice was sent to the phone of the person on call.
     Forwarded(MessageId),
+    /// This notice was sent to the phones of the other people whom it concerns.
+    Told(MessageId),
+    /// The maintenance that was planned for this time begins.
+    Planned(Millis),
     /// The room has this hold now, or none. The number is the [`crate::Duty::hold_version`] that the leader has read.
     Hold(u64, Option<Hold>),
 }
@@ -90,6 +98,7 @@ impl LeaderEntry {
     pub(crate) const MISSED: &'static str = "missed";
     pub(crate) const NOTICE: &'static str = "notice";
     pub(crate) const HANDOFF: &'static str = "handoff";
+    pub(crate) const ANNOUNCE: &'static str = "announce";
 
     /// Returns the feature that this entry belongs to.
     pub fn feature(&self) -> Feature {
@@ -98,6 +107,9 @@ impl LeaderEntry {
             LeaderRecord::Retried(..) => Feature::PageRetries,
             LeaderRecord::Snoozed(_) => Feature::Answers,
             LeaderRecord::Notice | LeaderRecord::Forwarded(_) => Feature::PagerNotices,
+            LeaderRecord::Handoff(Handoff { news: Some(_), .. }) | LeaderRecord::Told(_) | LeaderRecord::Planned(_) => {
+                Feature::Schedules
+            }
             LeaderRecord::Handoff(Handoff { warning: Some(_), .. }) => Feature::Verdicts,
             LeaderRecord::Handoff(_) | LeaderRecord::Hold(..) => Feature::Duties,
             LeaderRecord::Paged(..)
@@ -132,6 +144,9 @@ impl LeaderEntry {
             }
             Self::HANDOFF => LeaderRecord::Handoff(Handoff::read(rest)?),
             "forwarded" => LeaderRecord::Forwarded(MessageId(number::parse(rest)?)),
+            Self::ANNOUNCE => LeaderRecord::Handoff(Handoff::read_with_news(rest)?),
+            "told" => LeaderRecord::Told(MessageId(number::parse(rest)?)),
+            "planned" => LeaderRecord::Planned(Millis(number::parse(rest)?)),
             "hold" => read_hold(rest)?,
             "snoozed" => LeaderRecord::Snoozed(read_steps(rest)?),
             "reroute" => LeaderRecord::Reroute(read_steps(rest)?),
@@ -158,7 +173,12 @@ impl LeaderEntry {
             LeaderRecord::Retried(account, result, steps) => (format!("retried|{room}|{account}|{result}"), steps),
             LeaderRecord::Snoozed(steps) => (format!("snoozed|{room}"), steps),
             LeaderRecord::Reroute(steps) => (format!("reroute|{room}"), steps),
-            LeaderRecord::Handoff(handoff) => return write!(out, "{}|{room}|{handoff}", Self::HANDOFF),
+            LeaderRecord::Handoff(handoff) => {
+                let op = if handoff.news.is_some() { Self::ANNOUNCE } else { Self::HANDOFF };
+                return write!(out, "{op}|{room}|{handoff}");
+            }
+            LeaderRecord::Told(notice) => return write!(out, "told|{room}|{notice}"),
+            LeaderRecord::Planned(since) => return write!(out, "planned|{room}|{}", since.0),
             LeaderRecord::Forwarded(notice) => return write!(out, "forwarded|{room}|{notice}"),
             LeaderRecord::Hold(version, None) => return write!(out, "hold|{room}|{version}"),
             LeaderRecord::Hold(version, Some(Hold { reason, until })) => {
@@ -181,7 +201,11 @@ impl LeaderEntry {
                 2 * steps.len()
             }
             LeaderRecord::Notice | LeaderRecord::Handoff(_) => MENTIONS_MAX,
-            LeaderRecord::Missed(..) | LeaderRecord::Forwarded(_) | LeaderRecord::Hold(_, Some(_)) => 1,
+            LeaderRecord::Missed(..)
+            | LeaderRecord::Forwarded(_)
+            | LeaderRecord::Told(_)
+            | LeaderRecord::Planned(_)
+            | LeaderRecord::Hold(_, Some(_)) => 1,
             LeaderRecord::RestartTimers | LeaderRecord::Hold(_, None) => INCIDENTS_MAX,
         }
     }
@@ -197,9 +221,11 @@ impl LeaderEntry {
             }
             LeaderRecord::Reroute(steps) => steps::reroute(storage, entry, &room, steps)?,
             LeaderRecord::Snoozed(steps) => snoozes::acknowledge_flaps(storage, entry, &room, steps)?,
-            LeaderRecord::Notice => entry.post_notice(storage, room, Vec::new(), None)?,
+            LeaderRecord::Notice => entry.post_notice(storage, room, Vec::new(), None, &[])?,
             LeaderRecord::Handoff(handoff) => handoff.apply(storage, entry, room)?,
             LeaderRecord::Forwarded(notice) => handoffs::record_forwarded(storage, room.id, *notice)?,
+            LeaderRecord::Told(notice) => handoffs::record_told(storage, room.id, *notice)?,
+            LeaderRecord::Planned(since) => holds::begin_planned(storage, entry, &room, *since)?,
             LeaderRecord::Hold(version, hold) => holds::change(storage, entry, room.id, *version, *hold)?,
             LeaderRecord::Paged(account, steps) => {
                 steps::end_without_result(storage, entry, &room, paging, Some(*account), steps)?
@@ -246,10 +272,6 @@ fn read_hold(fields: &str) -> Option<LeaderRecord> {
     let until = number::parse(until).filter(|until| i64::try_from(*until).is_ok())?;
     let hold = Hold { reason: HoldReason::from_token(reason)?, until: Millis(until) };
     Some(LeaderRecord::Hold(number::parse(version)?, Some(hold)))
-}
-
-pub(super) fn read_account(digits: &str) -> Option<AccountId> {
-    number::parse(digits).filter(|id| (1..=MESSAGE_ID_MAX).contains(id)).map(AccountId)
 }
 
 /// Triggers acknowledged incidents again, each with a new round.

@@ -18,7 +18,9 @@ pub(crate) mod answers;
 mod archives;
 mod arrival_order;
 pub(crate) mod contacts;
+pub(crate) mod duty_records;
 pub(crate) mod events;
+mod fields;
 pub(crate) mod handoffs;
 pub(crate) mod holds;
 pub(crate) mod incidents;
@@ -29,16 +31,19 @@ pub(crate) mod notices;
 pub(crate) mod phone_entries;
 pub(crate) mod records;
 pub(crate) mod request;
+pub(crate) mod rosters;
+pub(crate) mod schedule_changes;
+pub(crate) mod schedule_requests;
 mod schedules;
 mod snoozes;
 pub(crate) mod steps;
 pub(crate) mod taps;
 
 use actions::{
-    AlertText, DraftRotation, IncidentScope, IncidentSelector, JobAction, LookBack, PagingSetting, Period,
-    ShiftsRequest, Until,
+    AlertText, DraftRotation, IncidentScope, IncidentSelector, JobAction, LookBack, PagingSetting, ShiftsRequest,
 };
 use answers::IncidentAnswer;
+use fields::{fields, parse_period, parse_room, parse_time};
 use holds::{HoldChange, HoldRequest};
 use request::PagingRequest;
 
@@ -48,7 +53,7 @@ use super::{Op, OpKind, Request};
 use crate::grammar::control::Quoted;
 use crate::limits::{INCIDENT_IDS_MAX, ROTATION_NAMES_MAX, SHIFTS_DEFAULT, SHIFTS_MAX, SNOOZE_MILLIS_MAX};
 use crate::{
-    Dedup, ErrCode, IncidentPosition, JobName, LocalStart, MessageId, MessageIds, Millis, Name, PagingHours, Refusal,
+    Dedup, ErrCode, IncidentPosition, JobName, LocalStart, MessageId, MessageIds, Name, PagingHours, Refusal,
     RoomPaging, Shifts, Text, TimeSpan, split_field,
 };
 
@@ -76,7 +81,11 @@ pub(super) const OVERRIDE: Op = Op {
         let [room, name, from, until] = fields(args)?;
         // `override|#room|name||` does not remove anything, because a script with an empty variable sends it.
         let has_period = !from.is_empty() || args.split('|').count() == 4;
-        let period = if has_period { Some(parse_period(from, until)?) } else { None };
+        let period = if has_period {
+            Some(parse_period(from, until, "an override", "override|#room|name|[from]|until")?)
+        } else {
+            None
+        };
         required(room, "room")?;
         let name = required(name, "name")?;
         Ok(change(PagingRequest::Override { room: parse_room(room)?, name: Name::fold(name)?, period }))
@@ -105,10 +114,19 @@ pub(super) const MAINTENANCE: Op = Op {
     name: "maintenance",
     needs_login: true,
     kind: |_| OpKind::Keyed,
-    help: "maintenance|#room|duration: holds the room's pages back for that long, and 0 ends that",
+    help: "maintenance|#room|duration: holds the room's pages back for that long, and 0 ends that; \
+           maintenance|#room|from|until: plans that for later, and 0 as the end cancels it",
     read: |args| {
-        let [room, duration] = fields(args)?;
+        let [room, duration, until] = fields(args)?;
         required(room, "room")?;
+        if args.split('|').count() == 3 {
+            let from = required(duration, "start")?;
+            let change = match until {
+                "0" => HoldChange::Cancel(parse_time(from)?),
+                _ => HoldChange::Plan(parse_period(from, until, "maintenance", "maintenance|#room|from|until")?),
+            };
+            return hold(room, change);
+        }
         let duration = match required(duration, "duration")? {
             "0" => None,
             typed => Some(TimeSpan::new(typed)?),
@@ -336,46 +354,12 @@ fn parse_start(typed: &str) -> Result<LocalStart, Refusal> {
     })
 }
 
-fn parse_period(from: &str, until: &str) -> Result<Period, Refusal> {
-    let from = given(from).map(parse_time).transpose()?;
-    let until = match (Millis::parse_typed(until), TimeSpan::parse_typed(until)) {
-        (Some(time), _) if from.is_some_and(|from| time <= from) => {
-            return Err(Refusal::bad_request("an override must end after it begins"));
-        }
-        (Some(time), _) => Until::Time(time),
-        (None, Some(duration)) => Until::After(duration),
-        (None, None) => {
-            let text = "missing or invalid end; an override ends at a time, such as 2027-01-13T06:00:00Z, or after a duration up to \
-                        366d, such as 8h: override|#room|name|[from]|until";
-            return Err(Refusal::bad_request(text));
-        }
-    };
-    Ok(Period { from, until })
-}
-
-fn parse_time(typed: &str) -> Result<Millis, Refusal> {
-    Millis::parse_typed(typed).ok_or_else(|| {
-        Refusal::bad_request(format!("{} is not a time, such as 2027-01-13T06:00:00Z or 2027-01-13", Quoted(typed)))
-    })
-}
-
-fn parse_room(typed: &str) -> Result<Name, BadArguments> {
-    Ok(Name::fold_room(required(typed, "room")?)?)
-}
-
 /// Parses a field that may be an id or a room. Without a `#` it is neither, so the reply shows both forms.
 fn parse_room_in_place_of_id(typed: &str, expected: &str) -> Result<Name, BadArguments> {
     match Name::fold_room(required(typed, "id or room")?) {
         Err(_) if !typed.starts_with('#') => Err(BadArguments::invalid(typed, expected)),
         room => Ok(room?),
     }
-}
-
-/// Splits arguments into at most `N` fields. Those that are missing are empty.
-fn fields<const N: usize>(args: &str) -> Result<[&str; N], BadArguments> {
-    let mut parts = args.split('|');
-    let fields = std::array::from_fn(|_| parts.next().unwrap_or_default());
-    if parts.next().is_some() { Err(BadArguments::TooMany) } else { Ok(fields) }
 }
 
 fn change(request: PagingRequest) -> Request {

@@ -6,8 +6,8 @@
 use crate::limits::{MENTIONS_MAX, MONITORS_MAX, NOTICE_LINES_MAX};
 use crate::rules::ApplyContext;
 use crate::{
-    Account, AccountId, Duty, Fact, Feature, MessageId, Millis, Name, PendingNotice, Principal, Room, RoomMember,
-    Storage, Subscribed, Text,
+    Account, AccountId, Duty, Fact, Feature, MessageId, Millis, Name, PendingNotice, PersonalNotice, Principal, Room,
+    RoomMember, Storage, Subscribed, Text,
 };
 
 /// A program that logs in by password may take a ticket and drop it on every run, so [`Loss::Ticket`] is reported only this often.
@@ -89,15 +89,6 @@ pub(super) fn register_monitor<S: Storage>(
     storage.set_paging_condition(room, &condition)
 }
 
-/// Prints a time for a notice. The rules know no other time zone.
-pub(super) fn utc(time: Millis) -> String {
-    format!("{} UTC", to_the_minute(time))
-}
-
-pub(super) fn to_the_minute(time: Millis) -> String {
-    time.to_string()[.."2027-01-04T09:00".len()].replace('T', " ")
-}
-
 impl ApplyContext<'_> {
     /// Queues a line for the room's next notice.
     pub(crate) fn tell_room<S: Storage>(
@@ -173,8 +164,7 @@ impl ApplyContext<'_> {
         }
         let Some(paging) = storage.room_paging(room)? else { return Ok(()) };
         let account = member.account;
-        let is_scheduled = paging.rotation.contains(&account)
-            || paging.overrides.iter().any(|one| one.account == account && one.until > self.time);
+        let is_scheduled = paging.schedules(account, self.time);
         // Without a rotation, every member is paged.
         let is_paged = is_scheduled || loss == Loss::PhonesByReset && paging.rotation.is_empty();
         let mut consequences = Vec::from_iter(loss.for_person().filter(|_| is_paged));
@@ -220,13 +210,15 @@ impl ApplyContext<'_> {
         Ok(true)
     }
 
-    /// Posts the lines that are queued for a room, followed by `last_lines`, if there are any.
+    /// Posts the lines that are queued for a room, followed by `last_lines`, if there are any. The message also mentions those who
+    /// are `concerned`, and reaches them as it does the person on call.
     pub(super) fn post_notice<S: Storage>(
         &mut self,
         storage: &mut S,
         room: Room,
         last_lines: Vec<String>,
         mention: Option<AccountId>,
+        concerned: &[AccountId],
     ) -> Result<(), S::Error> {
         let mut condition = storage.paging_condition(room.id)?;
         let PendingNotice { mut lines, omitted, mut mentions } = std::mem::take(&mut condition.notice);
@@ -242,6 +234,7 @@ impl ApplyContext<'_> {
             mentions.truncate(MENTIONS_MAX - 1);
             mentions.push(account);
         }
+        self.add_personal_notices(storage, room.id, concerned, &mut mentions)?;
         let duty = storage.duty(room.id)?;
         if let Some(account) = duty.on_call.filter(|account| mentions.contains(account)) {
             let notice = MessageId(self.index);
@@ -257,6 +250,33 @@ impl ApplyContext<'_> {
         }
         let pager = self.pager(storage)?;
         self.store_room_message(storage, &pager, room, &Text::from_stored(&lines.join("\u{2028}")), facts)
+    }
+
+    /// Adds these accounts to the `mentions` of this entry's notice, and records that it is yet to be sent to their phones.
+    fn add_personal_notices<S: Storage>(
+        &self,
+        storage: &mut S,
+        room: AccountId,
+        accounts: &[AccountId],
+        mentions: &mut Vec<AccountId>,
+    ) -> Result<(), S::Error> {
+        if accounts.is_empty() {
+            return Ok(());
+        }
+        let mut duty = storage.duty(room)?;
+        let notices = &mut duty.announced.notices;
+        for &account in accounts {
+            if !mentions.contains(&account) && mentions.len() < MENTIONS_MAX {
+                mentions.push(account);
+            }
+            if duty.on_call != Some(account) {
+                notices.retain(|notice| notice.account != account);
+                let is_forwarded = storage.contacts(account)?.phones().next().is_none();
+                notices.push(PersonalNotice { account, id: MessageId(self.index), is_forwarded });
+            }
+        }
+        notices.drain(..notices.len().saturating_sub(MENTIONS_MAX));
+        storage.set_duty(room, &duty)
     }
 
     /// Returns the sender of the cluster's own messages. It is stored as a deleted account, which can be neither listed nor used.

@@ -24,8 +24,8 @@ use crate::requests::numbers::{ACKNOWLEDGE, ESCALATE, HEARTBEAT, OVERRIDE, RESOL
 use crate::rules::command::parse_ids;
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
-    Dedup, Done, ErrCode, JobName, LocalStart, Mentions, MessageId, Millis, Name, OkLine, Outcome, Principal, Quota,
-    Refusal, RoomPaging, Shifts, Storage, Text, TimeSpan, split_field,
+    AccountId, Dedup, Done, ErrCode, JobName, LocalStart, Mentions, MessageId, Millis, Name, OkLine, Outcome,
+    Principal, Quota, Refusal, RoomPaging, Shifts, Storage, Text, TimeSpan, split_field,
 };
 
 pub(super) const TOO_SHORT: &str =
@@ -399,6 +399,10 @@ fn read_id(digits: &str) -> Option<MessageId> {
 
 pub(super) fn read_room(word: &str) -> Option<Name> {
     Name::either_from_log(word).ok().filter(Name::is_room)
+}
+
+pub(super) fn read_account(digits: &str) -> Option<AccountId> {
+    number::parse(digits).filter(|id| (1..=MESSAGE_ID_MAX).contains(id)).map(AccountId)
 }
 
 fn read_name(word: &str) -> Option<Name> {

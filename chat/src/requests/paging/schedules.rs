@@ -1,14 +1,13 @@
 //! The rules of a room's on-call settings and overrides.
 
-use super::actions::{PagingSetting, Period, Until};
+use super::actions::{PagingSetting, Period};
 use super::events::named_member;
-use super::notices::utc;
 use crate::limits::OVERRIDES_MAX;
 use crate::requests::rooms::room_and_membership;
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
     AccountId, Effect, ErrCode, EventKind, Feature, Millis, Name, Outcome, Override, Principal, Room, RoomPaging,
-    Shifts, Storage, comma_separated,
+    Shifts, Storage, comma_separated, notice_time,
 };
 
 /// A notice lists this many names of a rotation, and counts the others.
@@ -43,7 +42,14 @@ pub(super) fn set<S: Storage>(
     match setting {
         PagingSetting::Rotation { shifts, .. } => {
             if paging.rotation != accounts || paging.shifts != *shifts {
-                announce(storage, entry, me, room.id, &describe_rotation(names, shifts.as_ref()))?;
+                let deed = match shifts {
+                    // The leader adds today's order, which only it can work out.
+                    Some(shifts) if storage.has_feature(Feature::Schedules) => {
+                        format!("set the rotation to shifts of {}", shifts.length.in_words())
+                    }
+                    _ => describe_rotation(names, shifts.as_ref()),
+                };
+                announce(storage, entry, me, room.id, &deed)?;
             }
             paging.rotation = accounts;
             paging.shifts.clone_from(shifts);
@@ -135,21 +141,50 @@ pub(super) fn change_overrides<S: Storage>(
             paging.overrides.retain(|other| other.account != account);
         }
         Some(period) => {
-            let from = period.from.unwrap_or(entry.time);
-            let until = match &period.until {
-                Until::Time(time) => *time,
-                Until::After(duration) => Millis(from.0.saturating_add(duration.millis())),
-            };
-            if until <= from.max(entry.time) {
-                return Err(Refused(ErrCode::BadRequest));
+            let Override { from, until, .. } = add_override(storage, entry, room.id, &mut paging, account, period)?;
+            let mut deed = format!("added an override for {name}");
+            // From then on, the leader says whose shifts it changes, and when.
+            if !storage.has_feature(Feature::Schedules) {
+                deed = format!("{deed} from {} until {}", notice_time(from), notice_time(until));
             }
-            make_room_for_override(storage, room.id, &mut paging.overrides, entry.time)?;
-            paging.overrides.push(Override { account, from, until });
-            let deed = format!("added an override for {name} from {} until {}", utc(from), utc(until));
             announce(storage, entry, me, room.id, &deed)?;
         }
     }
     Ok(store(storage, entry, me, &room, &paging)?)
+}
+
+/// Adds an override for each of two members, or refuses both.
+pub(super) fn swap<S: Storage>(
+    storage: &mut S,
+    entry: &mut ApplyContext<'_>,
+    me: &Principal,
+    room: &Name,
+    [(first, first_period), (second, second_period)]: &[(Name, Period); 2],
+) -> OrRefused<Outcome, S> {
+    let (_, first_account) = check_override(storage, me, room, first, Some(first_period))?;
+    let (room, second_account) = check_override(storage, me, room, second, Some(second_period))?;
+    let mut paging = storage.room_paging(room.id)?.unwrap_or_default();
+    add_override(storage, entry, room.id, &mut paging, first_account, first_period)?;
+    add_override(storage, entry, room.id, &mut paging, second_account, second_period)?;
+    announce(storage, entry, me, room.id, &format!("swapped shifts of {first} and {second}"))?;
+    Ok(store(storage, entry, me, &room, &paging)?)
+}
+
+/// Adds an override to `paging`, which the caller stores.
+fn add_override<S: Storage>(
+    storage: &S,
+    entry: &ApplyContext<'_>,
+    room: AccountId,
+    paging: &mut RoomPaging,
+    account: AccountId,
+    period: &Period,
+) -> OrRefused<Override, S> {
+    let period = period.at(entry.time).ok_or(Refused(ErrCode::BadRequest))?;
+    make_room_for_override(storage, room, &mut paging.overrides, entry.time)?;
+    let id = if storage.has_feature(Feature::Schedules) { entry.index } else { 0 };
+    let added = Override { account, from: period.start, until: period.end, id };
+    paging.overrides.push(added);
+    Ok(added)
 }
 
 /// Removes the overrides that may give way to a new one, or refuses if too many remain that have not ended.

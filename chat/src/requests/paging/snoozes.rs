@@ -5,12 +5,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::notices::utc;
 use super::steps::incident_at;
 use super::{alert_groups, arrival_order, records};
 use crate::limits::SNOOZE_MILLIS_MAX;
 use crate::rules::ApplyContext;
-use crate::{AccountId, MessageId, Millis, Principal, Room, Snooze, Step, Storage, TimeSpan, comma_separated};
+use crate::{
+    AccountId, MessageId, Millis, Principal, Room, Snooze, Step, Storage, TimeSpan, comma_separated, notice_time,
+};
 
 /// Starts a snooze for the alerts of these incidents, which may be resolved, or ends it. Returns how many it has changed.
 pub(super) fn set<S: Storage>(
@@ -53,7 +54,7 @@ pub(super) fn set<S: Storage>(
         );
         let line = match snooze {
             Some(Snooze { until, .. }) => {
-                format!("{} snoozed the {subject} across flaps, until {}.", me.name, utc(until))
+                format!("{} snoozed the {subject} across flaps, until {}.", me.name, notice_time(until))
             }
             None => format!("{} ended the snooze across flaps for the {subject}.", me.name),
         };

@@ -1,7 +1,7 @@
 //! The rules that end the steps of incidents, record the results of their pages, and start the following steps.
 
-use super::arrival_order;
 use super::records::{self, advance_round};
+use super::{arrival_order, duty_records};
 use crate::limits::{INCIDENT_STEPS_MAX, RECENT_PAGES_MAX};
 use crate::rules::ApplyContext;
 use crate::{
@@ -81,6 +81,7 @@ pub(super) fn end<S: Storage>(
 ) -> Result<(), S::Error> {
     let is_accepted = report.result.is_accepted();
     let mut changes_condition = false;
+    let mut has_counted = false;
     for step in steps {
         let record = match triggered_at(storage, room, *step)? {
             Some(incident) => Some(end_step(storage, entry, room, &paging, report, incident)?),
@@ -89,6 +90,7 @@ pub(super) fn end<S: Storage>(
         if let Some(record) = record.as_ref().filter(|_| is_accepted || !report.is_listed) {
             arrival_order::resolve_if_over(storage, entry, room, record)?;
         }
+        has_counted |= record.is_some();
         // Any member can page somebody who has no phone, which says nothing about the room.
         changes_condition |= record.is_some_and(|record| is_accepted || !record.is_named);
     }
@@ -96,6 +98,9 @@ pub(super) fn end<S: Storage>(
         let mut condition = storage.paging_condition(room.id)?;
         condition.failure = (!is_accepted).then_some((report.result, entry.time));
         storage.set_paging_condition(room.id, &condition)?;
+    }
+    if let Some(account) = report.paged().filter(|account| has_counted && *account != room.id) {
+        duty_records::record_page(storage, room.id, entry.time, &paging, account)?;
     }
     start_bundling(storage, entry, room, paging, report.paged())
 }

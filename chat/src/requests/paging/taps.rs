@@ -41,10 +41,13 @@ pub(super) fn apply<S: Storage>(
     let is_valid = |contact: &Contact| contact.state == ContactState::Active && entry.time < page.expires;
     let contact = recipient(storage, page)?.filter(is_valid).ok_or(Refused(ErrCode::Forbidden))?;
     if awaits_test(&contact, page) {
-        let mut contacts = storage.contacts(page.account)?;
-        contacts.set(Contact { tested: Some((entry.index, entry.time)), ..contact });
-        storage.set_contacts(page.account, &contacts)?;
+        record_test(storage, page.account, contact, (entry.index, entry.time))?;
         return Ok(Outcome::Counted(1));
+    }
+    // A real page proves the phone as of its own time, and so does not answer a test page that was sent later.
+    let proven_at = page.as_of.max(contact.version);
+    if storage.has_feature(Feature::Schedules) && contact.tested.is_none_or(|(index, _)| index < proven_at) {
+        record_test(storage, page.account, contact, (proven_at, entry.time))?;
     }
     let me = Principal { name: storage.name_of(page.account)?.ok_or(Refused(ErrCode::Forbidden))?, id: page.account };
     let ids = match page.room.filter(|_| storage.has_feature(Feature::PageRecords)) {
@@ -55,6 +58,17 @@ pub(super) fn apply<S: Storage>(
         incidents::acknowledge(storage, entry, &me, &IncidentSelector::Id(*id), None, Some(page.as_of))?;
     }
     Ok(Outcome::Counted(ids.len() as u64))
+}
+
+fn record_test<S: Storage>(
+    storage: &mut S,
+    account: AccountId,
+    contact: Contact,
+    test: (u64, Millis),
+) -> Result<(), S::Error> {
+    let mut contacts = storage.contacts(account)?;
+    contacts.set(Contact { tested: Some(test), ..contact });
+    storage.set_contacts(account, &contacts)
 }
 
 /// Records that a tap is used, and returns the incidents that it acknowledges.

@@ -185,6 +185,7 @@ impl Run {
             | Request::Contact(_)
             | Request::OnCall { .. }
             | Request::Shifts(_)
+            | Request::Schedule(_)
             | Request::JobHeartbeats(_)
             | Request::People { .. }
             | Request::Whois(_)

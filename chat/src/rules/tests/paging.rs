@@ -10,6 +10,7 @@ mod look_back;
 mod notices;
 mod phones;
 mod results;
+mod schedules;
 
 use super::*;
 use crate::limits::{INCIDENT_STEPS_MAX, INCIDENTS_MAX, OVERRIDES_MAX};

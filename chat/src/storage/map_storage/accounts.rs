@@ -73,6 +73,7 @@ impl AccountStorage for MapStorage {
         self.phones.contacts.remove(&account.id);
         self.profiles.remove(&account.id);
         self.items.records.remove(&account.id);
+        self.schedules.forget(account.id);
         self.subscriptions.forget(account.id);
         Ok(())
     }

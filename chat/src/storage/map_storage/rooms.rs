@@ -56,6 +56,7 @@ impl RoomStorage for MapStorage {
         self.choices.forget_room(room.id);
         self.integrations.retain(|_, key| key.room != room.id);
         self.paging.forget_room(room.id);
+        self.schedules.forget(room.id);
         self.threads.retain(|(of, _), _| *of != room.id);
         self.items.seen_marks.retain(|(of, _), _| *of != room.id);
         Ok(())

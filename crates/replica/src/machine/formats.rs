@@ -23,7 +23,7 @@ use std::sync::OnceLock;
 
 use chat::{
     AccountChange, Change, ChoiceRequest, Command, Feature, ImportStep, LinkRequest, MessageChange, MessageExtras,
-    NEWEST_FORMAT, RoomChange, RoomRequest, may_be_group,
+    NEWEST_FORMAT, PagingRequest, PagingSetting, RoomChange, RoomRequest, may_be_group,
 };
 use plainsong_consensus::{Format, Founding};
 
@@ -100,7 +100,8 @@ fn feature_of_change(change: &Change) -> Option<Feature> {
         Change::Paging(_) => Feature::Paging,
         Change::Monitor(request) => request.feature(),
         Change::Answer(_) => Feature::Answers,
-        Change::Hold(_) => Feature::Duties,
+        Change::Hold(request) => request.feature(),
+        Change::Schedule(_) => Feature::Schedules,
         Change::Contact(_) => Feature::Phones,
         Change::NewLink(link) if matches!(link.request, LinkRequest::Welcome(_)) => Feature::Welcomes,
         Change::NewLink(_) => Feature::Links,
@@ -124,7 +125,12 @@ fn wanted_feature(command: &Command) -> Option<Feature> {
             RoomChange::Offer => Feature::MemberRecords,
             _ => return None,
         },
-        Command::Change { change: Change::Paging(_), .. } => Feature::PageResults,
+        Command::Change { change: Change::Paging(request), .. } => match **request {
+            PagingRequest::Set { setting: PagingSetting::Rotation { .. }, .. } | PagingRequest::Override { .. } => {
+                Feature::Schedules
+            }
+            _ => Feature::PageResults,
+        },
         Command::Send { to, context, .. } if context.replies_to.is_some() && to.is_room() => Feature::Followers,
         Command::Send { context, .. } if context.mentions.has_alias_of_all() => Feature::AliasesOfAll,
         Command::Create { name, .. } | Command::Operator { name, change: AccountChange::Create(_), .. }

@@ -9,9 +9,9 @@ use super::handlers::tickets::hash;
 use super::handlers::{
     accept, accept_key, activity, blocked, calendar, cards, chats, contact, create, create_integration, create_link,
     describe_link, file, find, groups, handle_change, help, history, host_setup, incidents, job_heartbeats, levels,
-    list, list_integrations, list_links, login, logout, look_back, members, mentions, newcomers, oncall, passwd,
-    people, pins, profile, push, read, redeem, reply, revoke, room_levels, rooms, shifts, skim, status, thread,
-    threads, ticket, top_level, traits, who, whois,
+    list, list_integrations, list_links, login, logout, look_back, members, mentions, newcomers, oncall, own_calendar,
+    passwd, people, pins, profile, push, read, redeem, reply, revoke, room_levels, rooms, schedule, shifts, skim,
+    status, thread, threads, ticket, top_level, traits, who, whois,
 };
 use super::jobs::JobResult;
 use super::messages::{FileRequest, RetryLater, SessionResponse, unknown};
@@ -116,6 +116,9 @@ impl SessionCore {
             (Request::Shifts(request), Some(Principal { id, .. })) => {
                 self.start_handler(|ctx| shifts(ctx, id, request))
             }
+            (Request::Schedule(request), Some(principal)) => {
+                self.start_handler(|ctx| schedule(ctx, principal, request))
+            }
             (Request::JobHeartbeats(room), Some(Principal { id, .. })) => {
                 self.start_handler(|ctx| job_heartbeats(ctx, id, room))
             }
@@ -173,9 +176,10 @@ impl SessionCore {
         !self.next_line_is_blocked
     }
 
-    /// Starts the HTTP listener's request for the on-call calendar of a room. Returns `false` if it must wait, like [`Self::begin_file`].
-    pub(super) fn begin_calendar(&mut self, item: &LineItem, room: Name) -> bool {
-        let Some(account) = self.principal.as_ref().map(|principal| principal.id) else {
+    /// Starts the HTTP listener's request for the calendar of a room or a person. Returns `false` if it must wait, like
+    /// [`Self::begin_file`].
+    pub(super) fn begin_calendar(&mut self, item: &LineItem, name: Name) -> bool {
+        let Some(principal) = self.principal.clone() else {
             return self.refuse(item, &Reply::err(ErrCode::NotLoggedIn));
         };
         self.next_line_is_blocked = !self.replies.is_empty();
@@ -184,7 +188,11 @@ impl SessionCore {
         }
         self.expect_page();
         self.open_barrier(None, 0, false);
-        self.start_handler(|ctx| calendar(ctx, account, room));
+        if name.is_room() {
+            self.start_handler(|ctx| calendar(ctx, principal.id, name));
+        } else {
+            self.start_handler(|ctx| own_calendar(ctx, principal, name));
+        }
         true
     }
 
@@ -272,6 +280,7 @@ pub(super) fn expects_page(request: &Request) -> bool {
             | Request::Blocked
             | Request::OnCall { .. }
             | Request::Shifts(_)
+            | Request::Schedule(_)
             | Request::Incidents { .. }
             | Request::LookBack(_)
             | Request::Cards(_)

@@ -23,11 +23,12 @@ pub(super) fn parse(line: &str, is_logged_in: bool) -> Parsed {
 /// Returns the line with its times in UTC, or `None` if its request takes no times.
 fn in_utc(line: &str) -> Result<Option<String>, Refusal> {
     let op_at = usize::from(line.starts_with('@'));
-    // The longest of these requests has a key, an op and four arguments.
-    let mut fields: Vec<String> = line.splitn(6, '|').map(str::to_owned).collect();
+    // The longest of these requests has a key, an op and seven arguments.
+    let mut fields: Vec<String> = line.splitn(9, '|').map(str::to_owned).collect();
     let first_time = match fields.get(op_at).and_then(|op| requests::classify(op, "")) {
-        Some((numbers::OVERRIDE, _)) => 3,
-        Some((numbers::ONCALL | numbers::PROFILE, _)) => 2,
+        Some((numbers::OVERRIDE | numbers::SWAP | numbers::SCHEDULE, _)) => 3,
+        Some((numbers::ONCALL | numbers::PROFILE | numbers::MAINTENANCE, _)) => 2,
+        Some((numbers::ABSENCE, _)) => 1,
         _ => return Ok(None),
     };
     for field in fields.iter_mut().skip(op_at + first_time) {
@@ -51,6 +52,9 @@ mod tests {
             ("override|#ops|dave||1d12h", "override|#ops|dave||36h"),
             ("oncall|#ops|2027-01-12T09:00[Asia/Tokyo]", "oncall|#ops|2027-01-12"),
             ("profile|pause|2027-01-12T09:00[Asia/Tokyo]", "profile|pause|2027-01-12"),
+            ("absence|2027-01-12T09:00[Asia/Tokyo]|2027-01-13T09:00[Asia/Tokyo]", "absence|2027-01-12|2027-01-13"),
+            ("maintenance|#ops|2027-01-12T09:00[Asia/Tokyo]|2h", "maintenance|#ops|2027-01-12|2h"),
+            ("@k|swap|#ops|a||1h|b||2027-01-12T09:00[Asia/Tokyo]", "@k|swap|#ops|a||1h|b||2027-01-12"),
             ("profile|pause|1h30m", "profile|pause|90m"),
             ("profile|quiet|22-24[UTC]", "profile|quiet|22:00-00:00[UTC]"),
             ("set|#ops|escalate|1h30m", "set|#ops|escalate|90m"),

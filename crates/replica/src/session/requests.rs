@@ -148,9 +148,9 @@ impl SessionCore {
             return self.begin_file(item, key, asked);
         }
         if self.config.send_only
-            && let Some(Ok(room)) = line.strip_prefix("calendar|").map(Name::fold_room)
+            && let Some(Ok(name)) = line.strip_prefix("calendar|").map(Name::fold_either)
         {
-            return self.begin_calendar(item, room);
+            return self.begin_calendar(item, name);
         }
         if self.config.send_only
             && self.principal.is_none()

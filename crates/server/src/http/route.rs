@@ -26,7 +26,7 @@ pub enum Route {
     /// Report that a monitored job has run or failed. The path is parsed later, because it contains a ticket, which must not appear in
     /// debug output.
     Ping,
-    /// Show a room's on-call schedule as iCalendar.
+    /// Show the schedule of a room, or the duties of a person, as iCalendar.
     Calendar(Result<Name, BadName>),
     /// Download the file attached to a message.
     FileOf(MessageId),
@@ -96,6 +96,7 @@ pub fn route(method: &Method, path: &str) -> Result<Route, NoRoute> {
         }
         ["", "ping", _, ..] => (Route::Ping, "GET, HEAD, POST"),
         _ if is_enqueue(path) => (Route::Enqueue, "POST"),
+        ["", "users", user, "oncall.ics" | "oncall.ics/"] => (Route::Calendar(Name::fold(&decoded(user))), "GET, HEAD"),
         ["", "users", user] => (Route::Send(Name::fold(&decoded(user))), "POST"),
         _ => (Route::File(plainsong_web::file(path).ok_or(NoRoute::NotFound)?), "GET, HEAD"),
     };

@@ -19,8 +19,8 @@ struct Contact {
     /// The id since which its pages can be acknowledged, or that of the tested subscription.
     version: u64,
     state: &'static str,
-    /// The id of the entry that acknowledged a test page.
-    tested: Option<u64>,
+    /// The id as of which a tap has proven it, and the time of that tap.
+    tested: Option<(u64, u64)>,
     address: String,
 }
 
@@ -153,7 +153,7 @@ impl Model {
             "remove" => None,
             "confirm" => active.or(Some(Contact { version: entry.id, state: "active", ..known.ok_or("FORBIDDEN")? })),
             "tested" if tests.iter().any(|(tested, _)| tested == method) => {
-                Some(Contact { version: number(fields[2]), tested: Some(entry.id), ..new })
+                Some(Contact { version: number(fields[2]), tested: Some((entry.id, entry.time)), ..new })
             }
             "test" if active.is_some() || method == "push" => {
                 if tests.len() >= TESTS_IN_AN_HOUR_MAX
@@ -216,10 +216,24 @@ impl Model {
         let incidents = self.awaiting_tap(page).filter(|_| entry.time < page.expires).ok_or("FORBIDDEN")?;
         self.paging.transitions.push(Transition::Tap { page: page.clone(), acknowledged: incidents.clone() });
         let phone = self.phone(page.account, &page.method).expect("it may acknowledge");
-        if page.room == 0 && phone.tested < Some(page.as_of) {
-            self.set_contact(entry, page.account, &page.method, Some(Contact { tested: Some(entry.id), ..phone }));
+        if page.room == 0 && phone.tested.is_none_or(|(id, _)| id < page.as_of) {
+            self.set_contact(
+                entry,
+                page.account,
+                &page.method,
+                Some(Contact { tested: Some((entry.id, entry.time)), ..phone }),
+            );
             self.count("tested_phones");
             return Ok(Expected::Counted(1));
+        }
+        let proven = page.as_of.max(phone.version);
+        if self.paging.has_answers && phone.tested.is_none_or(|(id, _)| id < proven) {
+            self.set_contact(
+                entry,
+                page.account,
+                &page.method,
+                Some(Contact { tested: Some((proven, entry.time)), ..phone }),
+            );
         }
         if self.paging.has_answers && !self.contacts.used_taps.contains(page) {
             self.contacts.used_taps.push(page.clone());
@@ -274,7 +288,7 @@ impl Model {
         }
         let contacts = self.contacts_at(asker.account, now);
         for (method, Contact { state, tested, address, .. }) in &contacts {
-            let tested = tested.map(|id| format_time(self.time_of(id))).unwrap_or_default();
+            let tested = tested.map(|(_, time)| format_time(time)).unwrap_or_default();
             lines.push(format!("contact|{method}|{state}|{tested}|{}", if asker.by_ticket { "" } else { address }));
         }
         lines.push(format!("ok|contact|{}", contacts.len()));

@@ -2,7 +2,8 @@
 
 use std::ops::RangeInclusive;
 
-use super::calendar::{DAY, HOUR, Hours, format_minute, minutes_after};
+use super::absences::parse_period;
+use super::calendar::{DAY, HOUR, Hours, format_minute, minutes_after, parse_time};
 use super::roster::parse_duration;
 use super::{Applying, Expected, Model, NEVER, OrRefused, Step, Transition, number};
 
@@ -36,6 +37,10 @@ pub struct Duty {
     pub hold_version: u64,
     pub maintenance: Option<Maintenance>,
     pub hours: Option<Hours>,
+    pub planned: Vec<Maintenance>,
+    /// Whether there was an announcement of format 17, and the backup as of the last one.
+    pub is_announced: bool,
+    pub backup: Option<u64>,
     /// The time spent in earlier maintenance, and when that ended.
     spent: (u64, u64),
     changed: u64,
@@ -70,6 +75,17 @@ impl Duty {
         moments.any(|time| self.hold_at(time) == hold)
     }
 
+    /// Starts maintenance. Returns whether only the owner may do that.
+    fn start_maintenance(&mut self, maintenance: Maintenance) -> bool {
+        let Maintenance { since: now, until, .. } = maintenance;
+        let extends = self.maintenance_at(now).is_none_or(|running| running.until < until);
+        self.end_maintenance(now);
+        self.spent = (self.spent.0.saturating_sub(now.saturating_sub(self.spent.1) / HOUR * HOUR), now);
+        self.maintenance = Some(maintenance);
+        self.hold = Some(Hold::Maintenance);
+        extends && (until - now > DAY || self.spent.0 + until - now > SPENT_MAX)
+    }
+
     fn end_maintenance(&mut self, now: u64) {
         if let Some(Maintenance { since, until, .. }) = self.maintenance.take() {
             self.spent = (SPENT_MAX.min(self.spent.0 + now.clamp(since, until) - since), until.min(now));
@@ -86,7 +102,7 @@ impl Model {
         self.paging.duties.get(&room).map(|duty| duty.at(at)).unwrap_or_default()
     }
 
-    fn duty_mut(&mut self, entry: Applying, room: u64) -> &mut Duty {
+    pub(super) fn duty_mut(&mut self, entry: Applying, room: u64) -> &mut Duty {
         self.paging.rosters.entry(room).or_default();
         let duty = self.paging.duties.entry(room).or_default().change(entry.id);
         duty.changed = duty.time_at(entry.time);
@@ -105,6 +121,16 @@ impl Model {
     pub fn can_be_on_call(&self, room: u64, account: Option<u64>, times: &RangeInclusive<u64>) -> bool {
         let members = self.rooms.available_throughout(room, NEVER - 1, NEVER);
         self.paging.roster(room).orders(times, &members).iter().any(|order| order.first().copied() == account)
+    }
+
+    /// Returns whether the present schedule has this backup behind this account at one of these times.
+    pub fn can_be_backup(&self, room: u64, pair: [Option<u64>; 2], times: &RangeInclusive<u64>) -> bool {
+        let members = self.rooms.available_throughout(room, NEVER - 1, NEVER);
+        self.paging
+            .roster(room)
+            .orders(times, &members)
+            .iter()
+            .any(|order| [0, 1].map(|place| order.get(place).copied()) == pair)
     }
 
     pub(super) fn announce_schedule(&mut self, entry: Applying, room: u64, me: u64, deed: &str) {
@@ -139,23 +165,61 @@ impl Model {
         }
         let now = duty.time_at(entry.time);
         let running = duty.maintenance_at(now);
-        duty.end_maintenance(now);
         let mut deed = "ended maintenance".to_owned();
-        if length > 0 {
+        if length == 0 {
+            duty.end_maintenance(now);
+        } else {
             let until = now + length;
-            duty.spent = (duty.spent.0.saturating_sub(now.saturating_sub(duty.spent.1) / HOUR * HOUR), now);
-            let is_too_long = length > DAY || duty.spent.0 + length > SPENT_MAX;
-            if is_too_long && running.is_none_or(|running| running.until < until) {
+            if duty.start_maintenance(Maintenance { by: me, since: now, until }) {
                 self.owned_room(me, fields[0])?;
             }
-            duty.maintenance = Some(Maintenance { by: me, since: now, until });
-            duty.hold = Some(Hold::Maintenance);
             let verb = if running.is_some() { "set maintenance to end in" } else { "started maintenance for" };
             deed = format!("{verb} {}: pages are held until {}", fields[1], format_minute(until));
         }
         *self.duty_mut(entry, room) = Duty { hold_version: entry.id, changed: now, ..duty };
         self.tell_of_change(entry, room, format!("{} {deed}.", self.name_of(me)));
         Ok(Expected::RoomSet)
+    }
+
+    /// Applies `#room|from|duration`. No world plans more than a room allows, because terminals use few different starts.
+    pub(super) fn plan_maintenance(&mut self, entry: Applying, me: u64, fields: &[&str]) -> OrRefused<Expected> {
+        let room = self.room_of_member(me, fields[0])?;
+        let duty = self.duty(room);
+        let since = parse_time(fields[1]);
+        let until = parse_period(entry, me, fields[1], fields[2]).until;
+        let deed = match fields[2] {
+            "0" if duty.planned.iter().any(|one| one.since == since) => {
+                format!("cancelled the maintenance that was planned for {}", format_minute(since))
+            }
+            _ if until <= since.max(duty.time_at(entry.time)) => return Err("BAD_REQUEST"),
+            _ => format!("planned maintenance from {} until {}", format_minute(since), format_minute(until)),
+        };
+        let duty = self.duty_mut(entry, room);
+        duty.hold_version = entry.id;
+        duty.planned.retain(|one| one.since != since);
+        duty.planned.extend((until > since).then_some(Maintenance { by: me, since, until }));
+        self.tell_of_change(entry, room, format!("{} {deed}.", self.name_of(me)));
+        Ok(Expected::RoomSet)
+    }
+
+    pub(super) fn begin_planned(&mut self, entry: Applying, room: u64, since: u64) {
+        let mut duty = self.duty(room);
+        let Some(planned) = duty.planned.extract_if(.., |one| one.since == since).next() else { return };
+        let now = duty.time_at(entry.time).max(since);
+        if planned.until > duty.maintenance_at(now).map_or(now, |running| running.until) {
+            let mut started = duty.clone();
+            let line = if started.start_maintenance(Maintenance { since: now, ..planned })
+                && self.rooms.owner(room) != Some(planned.by)
+            {
+                "Planned maintenance has not begun, because members can hold pages for only 24 hours in all.".to_owned()
+            } else {
+                duty = started;
+                self.count("planned_holds");
+                format!("Planned maintenance has begun: pages are held until {}.", format_minute(planned.until))
+            };
+            self.tell_of_change(entry, room, line);
+        }
+        *self.duty_mut(entry, room) = Duty { hold_version: entry.id, changed: now, ..duty };
     }
 
     pub(super) fn set_hours(&mut self, entry: Applying, me: u64, room: u64, text: &str) -> Expected {
@@ -165,6 +229,7 @@ impl Model {
             duty.hours = hours;
             duty.hold_version = entry.id;
             let name = self.name_of(me);
+            let text = if self.paging.has_answers { &text.replace('[', " (").replace(']', ")") } else { text };
             let line = match text {
                 "" => format!("{name} removed the paging hours."),
                 _ => format!("{name} set the paging hours to {text}. Outside them, pages are held."),
@@ -209,21 +274,39 @@ impl Model {
         }
     }
 
-    /// Applies a leader's `version|account|ways|until[|warning]`.
-    pub(super) fn hand_off(&mut self, entry: Applying, room: u64, fields: &[&str]) {
+    /// Applies a leader's `version|account|ways|until[|warning]`. `news` is empty, or has `backup|concerned|text`.
+    pub(super) fn hand_off(&mut self, entry: Applying, room: u64, news: &[&str], fields: &[&str]) {
         let before = self.duty(room);
         let account = fields[1].parse().ok();
-        if before.handoff_version != number(fields[0]) || before.on_call == account && before.handoff_version != 0 {
+        let is_same = before.on_call == account && before.handoff_version != 0;
+        if before.handoff_version != number(fields[0]) || is_same && news.is_empty() {
             return self.count("outdated_handoffs");
         }
+        let backup = news.first().and_then(|backup| backup.parse().ok());
         let duty = self.duty_mut(entry, room);
         duty.on_call = account;
         duty.handoff_version = entry.id;
+        if !news.is_empty() {
+            (duty.is_announced, duty.backup) = (true, backup);
+        }
         self.paging.transitions.push(Transition::Handoff { room, since: before.handoff_version });
         // An upgrade is no handoff.
         if before.handoff_version == 0 {
             return;
         }
+        let mut lines = if is_same { Vec::new() } else { self.describe_handoff(room, &before, account, fields) };
+        match backup.map(|backup| self.name_of(backup)) {
+            Some(name) if !is_same => lines.insert(1, format!("{name} is the backup.")),
+            Some(name) if before.is_announced && before.backup != backup => {
+                lines.push(format!("{name} is the backup now."))
+            }
+            _ => {}
+        }
+        lines.splice(..0, news.get(2).filter(|text| !text.is_empty()).map(|text| (*text).to_owned()));
+        self.post_notice(entry, room, lines);
+    }
+
+    fn describe_handoff(&self, room: u64, before: &Duty, account: Option<u64>, fields: &[&str]) -> Vec<String> {
         let mut lines =
             vec!["Nobody is on call now, so incidents page all members.".to_owned(), self.open_incidents(room)];
         if let Some(account) = account {
@@ -242,7 +325,7 @@ impl Model {
             }
         }
         lines.extend(fields.get(4).map(|warning| format!("Warning: {warning}.")));
-        self.post_notice(entry, room, lines);
+        lines
     }
 
     fn open_incidents(&self, room: u64) -> String {

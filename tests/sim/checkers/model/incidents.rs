@@ -231,6 +231,8 @@ pub struct Incidents {
     /// The ids of the overflow incidents.
     pub overflows: BTreeSet<u64>,
     pub(super) duties: BTreeMap<u64, Timeline<Duty>>,
+    /// The absences of all accounts, oldest first.
+    pub(super) absences: Vec<super::roster::Period>,
     /// The ids of the entries that ended a hold.
     pub releases: BTreeSet<u64>,
     pub(super) notices: BTreeMap<u64, Notice>,

@@ -2,7 +2,7 @@
 
 use super::calendar::format_minute;
 use super::incidents::{Acknowledgement, Incident, JobHeartbeat, Target, Transition};
-use super::roster::{Override, Roster, Shifts, parse_duration};
+use super::roster::{Period, Roster, Shifts, parse_duration};
 use super::steps::Report;
 use super::{Expected, Model, NEVER, OrRefused, number};
 
@@ -13,7 +13,10 @@ pub const OVERFLOW: &str = "Overflow (too many unresolved incidents): ";
 /// The timeout of a heartbeat whose first report names none, in milliseconds.
 const TIMEOUT_DEFAULT: u64 = 25 * 60 * 60 * 1_000;
 /// The first words of the entries that the leader's pager writes.
-pub const LEADER_ENTRIES: [&str; 13] = [
+pub const LEADER_ENTRIES: [&str; 16] = [
+    "announce",
+    "told",
+    "planned",
     "snoozed",
     "retried",
     "handoff",
@@ -28,6 +31,12 @@ pub const LEADER_ENTRIES: [&str; 13] = [
     "missed",
     "restart-timers",
 ];
+
+fn in_words(duration: &str) -> String {
+    let (count, unit) = duration.split_at(duration.len() - 1);
+    let unit = ["second", "minute", "hour", "day"].into_iter().find(|word| word.starts_with(unit)).expect("a unit");
+    format!("{count} {unit}{}", if count == "1" { "" } else { "s" })
+}
 
 /// The entry that is being applied.
 #[derive(Clone, Copy)]
@@ -49,6 +58,10 @@ impl Model {
             "20" => self.set(entry, me, &fields),
             "34" => self.change_overrides(entry, me, &fields),
             "35" => self.trigger(entry, me, &fields),
+            "66" => self.change_absences(entry, me, &fields),
+            "67" => self.swap(entry, me, &fields),
+            "68" => Ok(Expected::Noted),
+            "57" if fields.len() > 2 => self.plan_maintenance(entry, me, &fields),
             "57" => self.set_maintenance(entry, me, &fields),
             "40" => self.heartbeat(entry, me, &fields),
             "36" if fields.get(2) == Some(&"flaps") => self.snooze(entry, me, [fields[0], fields[1]]),
@@ -93,7 +106,8 @@ impl Model {
         self.room_of_member(account, room).map(|_| account)
     }
 
-    fn store_roster(&mut self, entry: Applying, room: u64, roster: Roster) -> Expected {
+    pub(super) fn store_roster(&mut self, entry: Applying, room: u64, roster: Roster) -> Expected {
+        let roster = Roster { absences: self.paging.absences.clone(), ..roster };
         self.paging.rosters.entry(room).or_default().push((entry.id, roster));
         Expected::RoomSet
     }
@@ -131,6 +145,9 @@ impl Model {
                     let names = names.replace(' ', ", ");
                     let deed = match shifts {
                         _ if names.is_empty() => "removed the rotation".to_owned(),
+                        [length, _] if self.paging.has_answers => {
+                            format!("set the rotation to shifts of {}", in_words(length))
+                        }
                         [length, start] => format!(
                             "set the rotation to shifts of {length}, counted from a first shift at {start} with the order {names}"
                         ),
@@ -157,14 +174,12 @@ impl Model {
             if until <= entry.time {
                 return Err("BAD_REQUEST");
             }
-            roster.overrides.push(Override { account, from, until });
-            let [from, until] = [from, until].map(format_minute);
-            self.announce_schedule(
-                entry,
-                room,
-                me,
-                &format!("added an override for {} from {from} until {until}", fields[1]),
-            );
+            roster.overrides.push(Period { id: entry.id, account, from, until });
+            let mut deed = format!("added an override for {}", fields[1]);
+            if !self.paging.has_answers {
+                deed = format!("{deed} from {} until {}", format_minute(from), format_minute(until));
+            }
+            self.announce_schedule(entry, room, me, &deed);
             self.count("overrides");
         } else {
             if roster.overrides.iter().any(|one| one.account == account && one.until > entry.time) {
@@ -396,7 +411,10 @@ impl Model {
         match fields[0] {
             _ if self.rooms.has_ended(room) => {}
             "notice" => self.post_notice(entry, room, Vec::new()),
-            "handoff" => self.hand_off(entry, room, &fields[2..]),
+            "handoff" => self.hand_off(entry, room, &[], &fields[2..]),
+            "announce" => self.hand_off(entry, room, &fields[2..5], &fields[5..]),
+            "told" => self.count("notices_for_others"),
+            "planned" => self.begin_planned(entry, room, number(fields[2])),
             "hold" => self.change_hold(entry, room, &fields[2..]),
             "forwarded" => self.count("forwarded_notices"),
             "snoozed" => timers().for_each(|(id, since)| self.acknowledge_flap(entry, id, since)),

@@ -1,4 +1,4 @@
-//! A room's rotation and overrides, and the on-call order that results from them.
+//! A room's rotation, overrides and absences, and the on-call order that results from them.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -10,9 +10,11 @@ const ESCALATE_DEFAULT: u64 = 5 * 60 * 1_000;
 /// The default of `ack_timeout`, in milliseconds.
 const ACK_TIMEOUT_DEFAULT: u64 = 60 * 60 * 1_000;
 
-/// A period in which an account is on call instead of the first of the rotation.
+/// An override or an absence.
 #[derive(Clone, Debug)]
-pub struct Override {
+pub struct Period {
+    /// The id of the entry that added it.
+    pub id: u64,
     pub account: u64,
     pub from: u64,
     pub until: u64,
@@ -58,7 +60,9 @@ pub struct Roster {
     /// The shifts, unless the order is fixed.
     pub shifts: Option<Shifts>,
     /// The overrides, oldest first.
-    pub overrides: Vec<Override>,
+    pub overrides: Vec<Period>,
+    /// The absences of all accounts, as of the last change that concerned this room.
+    pub absences: Vec<Period>,
     pub escalate: u64,
     /// How long an acknowledgement lasts, or 0 if it never expires.
     pub ack_timeout: u64,
@@ -69,6 +73,7 @@ pub static DEFAULT_ROSTER: Roster = Roster {
     rotation: Vec::new(),
     shifts: None,
     overrides: Vec::new(),
+    absences: Vec::new(),
     escalate: ESCALATE_DEFAULT,
     ack_timeout: ACK_TIMEOUT_DEFAULT,
 };
@@ -94,21 +99,37 @@ impl Roster {
         let mut order = self.rotation.clone();
         order.rotate_left(self.turn_at(time));
         order.retain(|account| members.contains(account));
-        let applies = |one: &&Override| (one.from..one.until).contains(&time) && members.contains(&one.account);
-        if let Some(Override { account, .. }) = self.overrides.iter().rfind(applies)
-            && order.first() != Some(account)
-        {
+        let applies = |one: &&Period| (one.from..one.until).contains(&time) && members.contains(&one.account);
+        let is_absent_since =
+            |account, id| self.absences.iter().filter(applies).any(|one| one.account == account && one.id > id);
+        let mut first = None;
+        for one in self.overrides.iter().rev().filter(applies) {
+            if !is_absent_since(one.account, one.id) {
+                first = Some(one.account);
+                break;
+            }
+            order.extend(Some(one.account).filter(|account| !order.contains(account)));
+        }
+        if let Some(account) = first.filter(|account| order.first() != Some(account)) {
             let replaced = (!order.is_empty()).then(|| order.remove(0));
-            order.retain(|other| other != account);
-            order.insert(0, *account);
+            order.retain(|other| *other != account);
+            order.insert(0, account);
             order.extend(replaced);
         }
+        order.sort_by_key(|account| first != Some(*account) && is_absent_since(*account, 0));
         order
+    }
+
+    /// Returns the starts and ends of the absences of those members who are in the schedule.
+    pub fn absence_edges(&self, members: &[u64]) -> Vec<u64> {
+        let counts =
+            |one: &&Period| members.contains(&one.account) && self.accounts().any(|account| account == one.account);
+        self.absences.iter().filter(counts).flat_map(|one| [one.from, one.until]).collect()
     }
 
     /// Returns every on-call order that is in force at one of these times.
     pub fn orders(&self, times: &RangeInclusive<u64>, members: &[u64]) -> BTreeSet<Vec<u64>> {
-        let edges = self.overrides.iter().flat_map(|one| [one.from, one.until]);
+        let edges = self.overrides.iter().chain(&self.absences).flat_map(|one| [one.from, one.until]);
         let mut moments: Vec<u64> = edges.chain([*times.start()]).filter(|time| times.contains(time)).collect();
         if let Some(shifts) = &self.shifts {
             // After each of these moments, the order repeats once every name has had its shift.

@@ -9,11 +9,11 @@ fn or_dash(time: Option<u64>) -> String {
     time.map_or("-".to_owned(), format_time)
 }
 
-/// Returns the last handoff or edge of an override up to a time, and the next one.
-fn changes_around(roster: &Roster, time: u64) -> (Option<u64>, Option<u64>) {
+/// Returns the last handoff, edge of an override or one of the `other` changes up to a time, and the next one.
+fn changes_around(roster: &Roster, other: &[u64], time: u64) -> (Option<u64>, Option<u64>) {
     let changes = |shifts_ahead| {
         let handoff = roster.shifts.as_ref().map(|shifts| shifts.start_of(shifts.number_at(time) + shifts_ahead));
-        roster.overrides.iter().flat_map(|one| [one.from, one.until]).chain(handoff)
+        roster.overrides.iter().flat_map(|one| [one.from, one.until]).chain(handoff).chain(other.iter().copied())
     };
     (changes(0).filter(|change| *change <= time).max(), changes(1).filter(|change| *change > time).min())
 }
@@ -51,8 +51,11 @@ impl Model {
         turns.retain(|account| self.rooms.was_member_between(room, *account, now, now + 1));
         let mut lines = vec![self.rotation_line(&roster), format!("turns|{}", self.join_names(&turns))];
         let available = self.rooms.available_throughout(room, now, now + 1);
+        let mut edges = roster.absence_edges(&available);
+        edges
+            .retain(|edge| roster.order_at(edge - 1, &available).first() != roster.order_at(*edge, &available).first());
         for _ in 0..args.first().map_or(10, |count| number(count)) {
-            let (from, until) = changes_around(&roster, time);
+            let (from, until) = changes_around(&roster, &edges, time);
             let on_call = roster.order_at(time, &available).first().map_or("", |account| self.name_of(*account));
             lines.push(format!("shift|{on_call}|{}|{}", format_time(from.unwrap_or(time)), or_dash(until)));
             let Some(until) = until else { break };
@@ -74,7 +77,8 @@ impl Model {
                 format_time(one.until)
             ));
         }
-        for account in roster.order_at(time, &self.rooms.available_throughout(room, now, now + 1)) {
+        let available = self.rooms.available_throughout(room, now, now + 1);
+        for account in roster.order_at(time, &available) {
             lines.push(format!(
                 "oncall|{}|{}",
                 self.name_of(account),
@@ -102,7 +106,10 @@ impl Model {
                 format_time(resumes)
             ));
         }
-        lines.push(format!("ok|oncall|{name}|{}", or_dash(changes_around(roster, time).1)));
+        lines.push(format!(
+            "ok|oncall|{name}|{}",
+            or_dash(changes_around(roster, &roster.absence_edges(&available), time).1)
+        ));
         Ok(lines)
     }
 }

@@ -59,6 +59,12 @@ impl Paging {
             model.can_be_on_call(room, account, &times),
             "{account:?} is not on call at {times:?} by {roster:?}"
         );
+        let duty = model.duty(room);
+        ensure!(
+            Handoffs,
+            !duty.is_announced || model.can_be_backup(room, [account, duty.backup], &times),
+            "{duty:?} has the wrong backup at {times:?} by {roster:?}"
+        );
         self.count("handoffs");
     }
 

@@ -110,9 +110,10 @@ fn a_hold_from_friday_evening_lasts_an_hour_longer_when_the_clocks_go_back() {
 
 #[test]
 fn a_handoff_keeps_its_local_time_after_a_shift_of_23_or_25_hours() {
-    for (start, handoff, next) in
-        [("2027-03-27", "2027-03-28T07:00Z", "2027-03-29"), ("2027-10-30", "2027-10-31T08:00Z", "2027-11-01")]
-    {
+    for (start, handoff, next) in [
+        ("2027-03-27", "2027-03-28T07:00Z", "2027-03-29 07:00"),
+        ("2027-10-30", "2027-10-31T08:00Z", "2027-11-01 08:00"),
+    ] {
         let mut world = start_before(6, handoff);
         world.request(&format!("set|#ops|rotation|anna,bob,carol|1d|{start}T09:00[Europe/Berlin]"));
         world.request("shifts|#ops");
@@ -120,7 +121,7 @@ fn a_handoff_keeps_its_local_time_after_a_shift_of_23_or_25_hours() {
         assert_on_time(world.await_notice("taking over", MINUTE), MOMENT);
         world.replace_leader();
         world.take_first_step();
-        let told = format!("bob is now on call until {next} 09:00 Europe/Berlin, taking over from anna.");
+        let told = format!("bob is now on call until {next} UTC, taking over from anna.");
         assert_eq!((world.notices_with("taking over"), world.paged_names()), (vec![told.as_str()], vec!["bob"]));
     }
 }
@@ -161,4 +162,28 @@ fn a_handoff_is_not_undone_by_clocks_that_are_a_little_behind() {
     world.replace_leader();
     world.run_for(7 * SECOND);
     assert_eq!(world.notices_with("taking over").len(), 1);
+}
+
+#[test]
+fn an_absence_outlasts_its_leader_and_is_paged_last() {
+    let mut world = start_team(9, scenario());
+    world.request("absence||1h");
+    world.replace_leader();
+    world.await_notice("bob is now on call", MINUTE);
+    world.trigger();
+    world.await_events("paged", 3, MINUTE);
+    assert_eq!(world.paged_names(), ["bob", "carol", "anna"]);
+    assert_eq!(world.notices_with("carol is the backup.").len(), 1);
+}
+
+#[test]
+fn planned_maintenance_begins_under_another_leader_and_ends_with_one_page() {
+    let mut world = start_before(10, "2027-01-05T09:00Z");
+    world.request("maintenance|#ops|2027-01-05T09:00:00.000Z|6s");
+    world.replace_leader();
+    world.run_until(MOMENT);
+    world.trigger();
+    world.trigger();
+    assert_on_time(world.await_page(1, MINUTE), MOMENT + 6 * SECOND);
+    assert_eq!((world.page_sizes(), world.notices_with("Planned maintenance has begun").len()), (vec![2], 1));
 }

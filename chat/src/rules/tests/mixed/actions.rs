@@ -15,6 +15,7 @@ const OTHER_REQUESTS: &str = "list login|NAME logout delete deliver history eras
     notify|CHAT|all block|NAME unblock|NAME push unsend|ID oncall|ROOM override|ROOM|NAME||1h trigger|ROOM|||TEXT acknowledge|ID \
     escalate|ID resolve|ID incidents incidents|ROOM heartbeat|ROOM|job|1h heartbeat|ROOM|job|fail people whois|NAME profile|name|x \
     resolve|IDS acknowledge|IDS incidents|ID|timeline incidents|ROOM|resolved|1970-01-01|2100-01-01 \
+    absence||1h absence|remove|ID swap|ROOM|NAME||1h|NAME|2100-01-01|1h schedule|ROOM maintenance|ROOM|2100-01-01|1h \
     shifts|ROOM maintenance|ROOM|1h maintenance|ROOM|0 set|ROOM|hours|9-17[UTC] \
     pin|ID unpin|ID pins|ROOM mentions|ID admin|reset|NAME admin|revoke|ID admin|suspend|NAME admin|resume|NAME admin|erase|ID \
     admin|owner|ROOM|NAME link|TOKEN link|TOKEN|accept admin|welcome|NAME groups traits|NAME \

@@ -54,6 +54,16 @@ fn a_tap_counts_after_further_steps_but_never_undoes_an_escalation() {
 }
 
 #[test]
+fn a_tap_on_a_real_page_counts_as_a_test_from_format_17_on() {
+    for (feature, is_tested) in [(Feature::Phones, false), (Feature::Schedules, true)] {
+        let (mut world, _, page) = paged();
+        world.state.set_format(feature.format());
+        assert_eq!(world.tap(&page), "ok|counted|1");
+        assert_eq!(world.phone().tested.is_some(), is_tested);
+    }
+}
+
+#[test]
 fn a_tap_expires_after_an_hour() {
     for (seconds, outcome) in [(3_599, "ok|counted|1"), (3_600, "err|FORBIDDEN")] {
         let (mut world, _, page) = paged();

@@ -48,7 +48,7 @@ pub fn estimate(command: &Command, bytes: usize, readers: u32) -> u32 {
 fn estimate_change(change: &Change) -> usize {
     match change {
         // The client decides how many rows these touch, and can reach the bound with every request.
-        Change::Paging(_) | Change::Answer(_) | Change::Monitor(_) | Change::Seen(_) => {
+        Change::Paging(_) | Change::Answer(_) | Change::Monitor(_) | Change::Seen(_) | Change::Schedule(_) => {
             MANY_ROWS.max(FEW_ROWS * change.rows() as usize)
         }
         Change::Room(_)

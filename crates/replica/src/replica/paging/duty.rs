@@ -2,7 +2,7 @@
 
 use chat::{
     AccountId, ContactMethod, DueWork, Feature, Handoff, LeaderEntry, LeaderRecord, LocalStart, Millis, Name,
-    PagingAnswer, PagingQuery, PagingWay, Query, Schedule, Text,
+    PagingAnswer, PagingQuery, PagingWay, Query, Schedule, ScheduleNews, Text, convert_notice_times,
 };
 
 use super::verdict::{Verdict, cluster_findings};
@@ -12,6 +12,7 @@ use crate::holds::{hold_at, next_change};
 use crate::replica::fair_use::user::User;
 use crate::replica::tasks::Consistency;
 use crate::rotation::Rotation;
+use crate::schedule_changes::find_news;
 use crate::time_zones::{find_zone, signed, to_local};
 use crate::wire::paging::Channel;
 
@@ -37,7 +38,9 @@ impl Pager {
             }
             return;
         }
-        let Review { mut records, is_held, next } = review(&work.schedule, || ways_to_page(cx, &work.room), now(cx));
+        let news = |at| work.announces_changes.then(|| find_news(&work.schedule, work.announced.as_ref(), at));
+        let Review { mut records, is_held, next } =
+            review(&work.schedule, news, || ways_to_page(cx, &work.room), now(cx));
         if is_held {
             work.incidents.retain(|incident| !incident.can_be_held());
         }
@@ -46,6 +49,7 @@ impl Pager {
             work.has_notice = false;
         } else {
             records.extend(self.forward_notice(cx, room, work));
+            records.extend(self.tell_others(cx, room, work));
         }
         let is_listed = cx.paging_setups.is_listed(&work.room);
         for record in records {
@@ -85,14 +89,45 @@ impl Pager {
         let duty = &work.schedule.duty;
         let (text, account) = work.unforwarded.as_ref().zip(duty.on_call)?;
         if cx.paging_setups.is_listed(&work.room) {
-            if let Err(later) = self.leading.as_mut()?.notice_budgets.entry(room).or_default().take(now(cx)) {
+            if let Err(later) = self.leading.as_mut()?.notice_budgets.entry(room).or_default().take_for_on_call(now(cx))
+            {
                 self.wake_room(room, later);
                 return None;
             }
-            self.channels.notify(cx, account, &work.room, end_of(text.as_str()));
+            self.channels.notify(cx, account, &work.room, for_phone(&work.schedule, text));
         }
         Some(LeaderRecord::Forwarded(duty.notice))
     }
+
+    /// Sends a notice to the phones of the other people whom it concerns, and returns the entry that records it.
+    fn tell_others(&mut self, cx: &mut Cx<'_>, room: AccountId, work: &DueWork) -> Option<LeaderRecord> {
+        let notice = work.untold.as_ref()?;
+        if let Some(text) = notice.text.as_ref().filter(|_| cx.paging_setups.is_listed(&work.room)) {
+            let budget = self.leading.as_mut()?.notice_budgets.entry(room).or_default();
+            if let Err(later) = budget.take_for_others(notice.accounts.len(), now(cx)) {
+                self.wake_room(room, later);
+                return None;
+            }
+            for account in &notice.accounts {
+                self.channels.notify(cx, *account, &work.room, for_phone(&work.schedule, text));
+            }
+        }
+        Some(LeaderRecord::Told(notice.id))
+    }
+}
+
+/// Words a notice for a phone. Its reader's time zone is not known, so the times are in that of the rotation.
+fn for_phone(schedule: &Schedule, notice: &Text) -> String {
+    let name = zone_of(schedule);
+    let print = |time: Millis| match find_zone(name).zip(jiff::Timestamp::from_millisecond(signed(time)).ok()) {
+        Some((zone, time)) => format!("{} {name}", zone.to_datetime(time).strftime("%a %-d %b %H:%M")),
+        None => chat::notice_time(time),
+    };
+    end_of(&convert_notice_times(notice.as_str(), print))
+}
+
+fn zone_of(schedule: &Schedule) -> &str {
+    schedule.paging.shifts.as_ref().map_or("UTC", |shifts| shifts.start.zone())
 }
 
 /// Returns the last lines of a notice that fit a notification. Those of a handoff come last.
@@ -117,38 +152,53 @@ fn ways_to_page(cx: &Cx<'_>, room: &Name) -> Vec<PagingWay> {
     ways.into_iter().filter_map(|(way, is_set_up)| is_set_up.then_some(way)).collect()
 }
 
-fn review(schedule: &Schedule, ways: impl FnOnce() -> Vec<PagingWay>, now: Millis) -> Review {
+/// `news` returns `None` before [`Feature::Schedules`].
+fn review(
+    schedule: &Schedule,
+    news: impl FnOnce(Millis) -> Option<ScheduleNews>,
+    ways: impl FnOnce() -> Vec<PagingWay>,
+    now: Millis,
+) -> Review {
     let duty = &schedule.duty;
     let at = duty.time_at(now);
     let rotation = Rotation::new(schedule);
     let mut records = Vec::new();
     let hold = hold_at(duty, at);
-    if hold != duty.hold {
+    let planned = duty.planned.first().map(|planned| planned.since);
+    let due = planned.filter(|since| *since <= at);
+    // Planned maintenance comes first, so that a hold which it continues does not end in between.
+    if let Some(since) = due {
+        records.push(LeaderRecord::Planned(since));
+    } else if hold != duty.hold {
         records.push(LeaderRecord::Hold(duty.hold_version, hold));
     }
-    let account = rotation.order(at).first().copied();
+    let order = rotation.order(at);
+    let account = order.first().copied();
     // The first entry for a schedule from before format 16 is silent, so it must not wait for a real handoff.
     let lacks_first_entry = duty.handoff_version == 0 && rotation.next_change(at).is_some();
-    if account != duty.on_call || lacks_first_entry {
+    let has_news = duty.announced.version != duty.handoff_version || duty.announced.backup != order.get(1).copied();
+    let is_handoff = account != duty.on_call || lacks_first_entry;
+    let news = if is_handoff || has_news { news(at) } else { None };
+    if is_handoff || news.is_some() {
         let successor = rotation.periods(at).take(PERIODS_MAX).find(|period| period.account != account);
-        let until = successor.and_then(|period| local_time(schedule, period.from));
+        let zone = if news.is_some() { "UTC" } else { zone_of(schedule) };
         records.push(LeaderRecord::Handoff(Handoff {
             version: duty.handoff_version,
             account,
             ways: ways(),
-            until,
+            until: successor.and_then(|period| local_time(zone, period.from)),
             warning: None,
+            news,
         }));
     }
     let hold_changes = hold.map(|hold| hold.until).or_else(|| next_change(duty.hours.as_ref()?, at));
-    let next = rotation.next_change(at).into_iter().chain(hold_changes).min();
+    let next =
+        rotation.next_change(at).into_iter().chain(hold_changes).chain(planned.filter(|since| *since > at)).min();
     // The entry that ends a hold restarts the held incidents, so they wait for it.
-    Review { records, is_held: hold.or(duty.hold).is_some(), next }
+    Review { records, is_held: hold.or(duty.hold).is_some() || due.is_some(), next }
 }
 
-/// Converts a time to the zone of the rotation.
-fn local_time(schedule: &Schedule, time: Millis) -> Option<LocalStart> {
-    let zone = schedule.paging.shifts.as_ref().map_or("UTC", |shifts| shifts.start.zone());
+fn local_time(zone: &str, time: Millis) -> Option<LocalStart> {
     let local = Millis(u64::try_from(to_local(&find_zone(zone)?, signed(time))).ok()?).to_string();
     LocalStart::parse(&format!("{}[{zone}]", &local[.."2027-01-04T09:00".len()]))
 }
@@ -176,11 +226,21 @@ mod tests {
     fn a_handoff_is_logged_at_its_time_with_the_local_end_of_the_shift() {
         let schedule = weekly(Duty { on_call: Some(AccountId(1)), handoff_version: 7, ..Duty::default() });
         let due = time("2027-10-25T07:00Z");
-        let early = review(&schedule, Vec::new, Millis(due.0 - 1));
+        let early = review(&schedule, |_| None, Vec::new, Millis(due.0 - 1));
         assert_eq!(early, Review { records: Vec::new(), is_held: false, next: Some(due) });
         let until = LocalStart::parse("2027-11-01T09:00[Europe/Berlin]");
-        let handoff = Handoff { version: 7, account: Some(AccountId(2)), ways: Vec::new(), until, warning: None };
-        assert_eq!(review(&schedule, Vec::new, due).records, [LeaderRecord::Handoff(handoff)]);
+        let handoff =
+            Handoff { version: 7, account: Some(AccountId(2)), ways: Vec::new(), until, warning: None, news: None };
+        assert_eq!(review(&schedule, |_| None, Vec::new, due).records, [LeaderRecord::Handoff(handoff)]);
+    }
+
+    #[test]
+    fn a_phone_gets_the_times_of_a_notice_in_the_zone_of_the_rotation() {
+        let notice = Text::from_stored("bob is now on call until 2027-11-01 08:00 UTC.\u{2028}cy is the backup.");
+        assert_eq!(
+            for_phone(&weekly(Duty::default()), &notice),
+            "bob is now on call until Mon 1 Nov 09:00 Europe/Berlin.\ncy is the backup."
+        );
     }
 
     #[test]
@@ -193,7 +253,7 @@ mod tests {
             changed: time("2027-10-25T07:00Z"),
             ..Duty::default()
         });
-        assert_eq!(review(&schedule, Vec::new, time("2027-10-25T06:59:50Z")).records, []);
+        assert_eq!(review(&schedule, |_| None, Vec::new, time("2027-10-25T06:59:50Z")).records, []);
     }
 
     #[test]
@@ -208,18 +268,19 @@ mod tests {
             hold_version: 9,
             ..Duty::default()
         });
-        assert_eq!(review(&schedule, Vec::new, time("2027-10-20")).records, [LeaderRecord::Hold(9, None)]);
+        assert_eq!(review(&schedule, |_| None, Vec::new, time("2027-10-20")).records, [LeaderRecord::Hold(9, None)]);
     }
 
     #[test]
     fn an_upgraded_room_records_that_nobody_is_on_call_before_an_override_starts() {
         let mut schedule = Schedule { available: [AccountId(1)].into(), ..Schedule::default() };
-        let records = |schedule: &Schedule| review(schedule, Vec::new, time("2027-10-20")).records;
+        let records = |schedule: &Schedule| review(schedule, |_| None, Vec::new, time("2027-10-20")).records;
         assert_eq!(records(&schedule), []);
         schedule.paging.overrides.push(chat::Override {
             account: AccountId(1),
             from: time("2027-10-21"),
             until: time("2027-10-22"),
+            id: 0,
         });
         assert!(matches!(records(&schedule)[..], [LeaderRecord::Handoff(Handoff { version: 0, account: None, .. })]));
         schedule.duty.handoff_version = 7;

@@ -106,8 +106,8 @@ struct Leading {
     last_tick: (Instant, Millis),
     /// Whether any room uses paging.
     has_rooms: bool,
-    /// Whether the rooms were searched with log format 16, from which a rotation alone makes a room due.
-    tracks_handoffs: bool,
+    /// Which of [`Feature::Duties`] and [`Feature::Schedules`] the last search of the rooms had. With each, a rotation makes a room due.
+    searched_with: [bool; 2],
     /// The notices that each room in `oncall.rooms` may send to phones.
     notice_budgets: BTreeMap<AccountId, NoticeBudget>,
     /// The handoffs that wait for the verdicts of their rooms.
@@ -169,7 +169,7 @@ impl Pager {
             reading: BTreeMap::new(),
             last_tick: (cx.now.at, now(cx)),
             has_rooms: false,
-            tracks_handoffs: false,
+            searched_with: [false; 2],
             notice_budgets: BTreeMap::new(),
             handoffs: BTreeMap::new(),
             retries: BTreeMap::new(),
@@ -340,8 +340,8 @@ impl LeaderTask for Pager {
                 // The clocks were set back, so any room can have timers that start in the future.
                 leading.scan_after = Some(AccountId(0));
             }
-            if !leading.tracks_handoffs && cx.formats.allows(Feature::Duties) {
-                leading.tracks_handoffs = true;
+            let features = [Feature::Duties, Feature::Schedules].map(|feature| cx.formats.allows(feature));
+            if std::mem::replace(&mut leading.searched_with, features) != features {
                 leading.scan_after = Some(AccountId(0));
             }
             if let Some(after) = leading.scan_after.take() {

@@ -8,13 +8,14 @@ use chat::{
     IntegrationId, IntegrationKey, IntegrationQuery, KeyLogin, KeyPurpose, Name, NamedIntegration, NewIntegration,
     ONLY_KEY_MANAGERS, OkLine, Outcome, PasswordFingerprint, Principal, Query, Refusal, TicketHash,
 };
+use chat::{DutyAnswer, DutyQuery, PagingAnswer, PagingQuery};
 use sha2::{Digest, Sha256};
 
 use super::changes::attempt;
 use super::context::{HandlerContext, HandlerOutcome, HandlerResult};
 use super::operations::{refused, unexpected_answer};
 
-fn hash(key: &IntegrationKey) -> TicketHash {
+pub(super) fn hash(key: &IntegrationKey) -> TicketHash {
     TicketHash(Sha256::digest(key.as_str()).into())
 }
 
@@ -61,6 +62,9 @@ pub async fn list_integrations(ctx: HandlerContext, account: AccountId, room: Na
 
 /// Checks a key against the route at which it has arrived, and lets the session of that HTTP request act as the key's program.
 pub async fn accept_key(ctx: HandlerContext, login: KeyLogin) -> HandlerResult {
+    if let Some(name) = login.chat.as_ref().filter(|chat| login.purpose == KeyPurpose::Calendar && !chat.is_room()) {
+        return accept_feed_key(ctx, name.clone(), hash(&login.key)).await;
+    }
     let found = match ctx.read(Query::Integrations(IntegrationQuery::Key(hash(&login.key)))).await? {
         Answer::Integrations(found) => found.into_iter().next().ok_or_else(IntegrationKey::unknown)?,
         Answer::Refused(ErrCode::Forbidden) => return Err(Refusal::suspended().into()),
@@ -82,5 +86,20 @@ pub async fn accept_key(ctx: HandlerContext, login: KeyLogin) -> HandlerResult {
         let _ = ctx.write(Command::Change { principal: principal.clone(), key: None, change }).await;
     }
     ctx.done(OkLine::KeyAccepted { id: integration.id, room: room.as_str(), name: principal.name.as_str() });
+    Ok(HandlerOutcome::KeyAccepted(principal))
+}
+
+/// Lets the session of an HTTP request for a person's own calendar act as that person. The request can ask for nothing else.
+async fn accept_feed_key(ctx: HandlerContext, name: Name, hash: TicketHash) -> HandlerResult {
+    let principal = match ctx.read(Query::Paging(PagingQuery::Duties(DutyQuery::FeedKey(name, hash)))).await? {
+        Answer::Paging(PagingAnswer::Duties(DutyAnswer::FeedKey(found))) => found,
+        other => return Err(refused(&other)),
+    };
+    let text =
+        "this link was replaced or removed, or its account has a new password; create another under \"My shifts\"";
+    let principal = principal.ok_or(Refusal::new(ErrCode::WrongPassword, text))?;
+    // An account and an integration key never have the same id, because each is that of its log entry.
+    let name = principal.name.as_str();
+    ctx.done(OkLine::KeyAccepted { id: IntegrationId(principal.id.0), room: name, name });
     Ok(HandlerOutcome::KeyAccepted(principal))
 }

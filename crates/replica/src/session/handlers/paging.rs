@@ -13,10 +13,8 @@ use super::context::{HandlerContext, HandlerResult};
 use super::operations::refused;
 use crate::holds;
 use crate::rotation::{Period, Rotation};
+use crate::schedule_changes::HORIZON_MILLIS;
 use crate::session::messages::SessionOp;
-
-/// The calendar includes the periods that begin within this time: 90 days.
-const CALENDAR_MILLIS: u64 = 90 * 24 * 60 * 60 * 1_000;
 
 /// Handles `oncall`: prints a room's settings, and its on-call order at the time `at`, or now.
 pub async fn oncall(ctx: HandlerContext, account: AccountId, room: Name, at: Option<Millis>) -> HandlerResult {
@@ -88,11 +86,11 @@ pub async fn calendar(ctx: HandlerContext, account: AccountId, room: Name) -> Ha
 }
 
 /// Returns the `shift` lines and their number.
-fn calendar_lines(schedule: &Schedule, now: Millis) -> (BytesMut, u64) {
+pub(super) fn calendar_lines(schedule: &Schedule, now: Millis) -> (BytesMut, u64) {
     let rotation = Rotation::new(schedule);
     let mut lines = BytesMut::new();
     let mut count = 0;
-    let begins_in_time = |period: &Period| period.from.0.saturating_sub(now.0) <= CALENDAR_MILLIS;
+    let begins_in_time = |period: &Period| period.from.0.saturating_sub(now.0) <= HORIZON_MILLIS;
     for period in rotation.periods(now).take(SHIFTS_MAX).take_while(begins_in_time) {
         write_shift(schedule, period, &mut lines);
         count += 1;
@@ -176,7 +174,7 @@ pub async fn job_heartbeats(ctx: HandlerContext, account: AccountId, room: Name)
 }
 
 /// Reads a room's schedule, and the number of Web Push subscriptions of its accounts.
-async fn read_schedule(
+pub(super) async fn read_schedule(
     ctx: &HandlerContext,
     account: AccountId,
     room: &Name,

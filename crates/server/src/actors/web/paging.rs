@@ -125,7 +125,7 @@ async fn read_job_output(posting: &PostContext<'_>, body: &mut Incoming) -> Resu
     .await
 }
 
-/// Answers `GET /rooms/ROOM/oncall.ics` with the room's on-call schedule in iCalendar format.
+/// Answers `GET /rooms/ROOM/oncall.ics` and `GET /users/NAME/oncall.ics` in iCalendar format.
 pub(super) async fn show_calendar(
     listener: &HttpListener,
     client: IpAddr,

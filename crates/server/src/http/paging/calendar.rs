@@ -1,4 +1,4 @@
-//! Prints a room's on-call schedule as iCalendar (RFC 5545).
+//! Prints a room's on-call schedule, or a person's duties in all rooms, as iCalendar (RFC 5545).
 
 use bytes::Bytes;
 use chat::{DataLine, Millis, Name};
@@ -14,39 +14,55 @@ const DAY_MILLIS: u64 = 24 * 60 * 60 * 1_000;
 /// For how many more days a period without an end is shown. An event without an end would have no duration at all.
 const ENDLESS_DAYS: u64 = 90;
 
-/// A period in which the on-call order does not change.
-struct Period<'a> {
-    /// The first account in the order, or an empty string if the order is empty.
-    account: &'a str,
+/// One event of a calendar.
+struct Period {
+    /// Together with its end, this identifies the event.
+    series: String,
+    summary: String,
+    description: Option<&'static str>,
     from: Millis,
     until: Option<Millis>,
 }
 
-impl<'a> Period<'a> {
-    /// Parses a `shift` line. Returns `None` for any other line.
-    fn parse(line: &'a str) -> Option<Self> {
-        let DataLine::Shift { name, from, until } = DataLine::parse(line)? else { return None };
-        Some(Self { account: name, from, until })
+impl Period {
+    /// Parses a `shift` or `own_duty` line of the calendar of `owner`. Returns `None` for any other line.
+    fn parse(line: &str, owner: &Name) -> Option<Self> {
+        Some(match DataLine::parse(line)? {
+            DataLine::Shift { name, from, until } => Self {
+                series: owner.to_string(),
+                summary: format!("{} on call in {owner}", if name.is_empty() { "Nobody" } else { name }),
+                description: name.is_empty().then_some("Incidents page the members of the room."),
+                from,
+                until,
+            },
+            DataLine::OwnDuty { room, is_backup, from, until } => Self {
+                series: format!("{owner}|{room}|{is_backup}"),
+                summary: format!("{} in {room}", if is_backup { "Backup" } else { "On call" }),
+                description: is_backup.then_some("You are paged if the person on call does not answer."),
+                from,
+                until,
+            },
+            _ => return None,
+        })
     }
 }
 
-/// Returns the request whose reply lists the periods of a room's schedule. Only the session of an HTTP request accepts it.
-pub fn request(room: &Name) -> String {
-    format!("calendar|{room}")
+/// Returns the request whose reply lists the periods of a room or a person. Only the session of an HTTP request accepts it.
+pub fn request(owner: &Name) -> String {
+    format!("calendar|{owner}")
 }
 
 /// Builds the calendar from the data lines of the reply to [`request`]. `cluster_id` keeps the events of different clusters apart.
-pub fn response(room: &Name, cluster_id: &str, lines: &[String], now: Millis) -> Response<Bytes> {
+pub fn response(owner: &Name, cluster_id: &str, lines: &[String], now: Millis) -> Response<Bytes> {
     let mut calendar = Writer::default();
     calendar.line("BEGIN:VCALENDAR");
     calendar.line("VERSION:2.0");
     calendar.line("PRODID:-//Plainsong//On call//EN");
-    calendar.text("X-WR-CALNAME", &format!("On call in {room}"));
+    calendar.text("X-WR-CALNAME", &format!("On call{} {owner}", if owner.is_room() { " in" } else { ":" }));
     calendar.line("REFRESH-INTERVAL;VALUE=DURATION:PT1H");
     calendar.line("X-PUBLISHED-TTL:PT1H");
-    let schedule_id = xxh3_64(format!("{cluster_id}{room}").as_bytes());
-    for period in lines.iter().filter_map(|line| Period::parse(line)) {
-        calendar.event(room, schedule_id, &period, now);
+    for period in lines.iter().filter_map(|line| Period::parse(line, owner)) {
+        calendar.event(xxh3_64(format!("{cluster_id}{}", period.series).as_bytes()), &period, now);
     }
     calendar.line("END:VCALENDAR");
     let mut response = Response::new(Bytes::from(calendar.0));
@@ -59,7 +75,7 @@ pub fn response(room: &Name, cluster_id: &str, lines: &[String], now: Millis) ->
 struct Writer(String);
 
 impl Writer {
-    fn event(&mut self, room: &Name, schedule_id: u64, period: &Period<'_>, now: Millis) {
+    fn event(&mut self, schedule_id: u64, period: &Period, now: Millis) {
         let horizon = || Millis((period.from.max(now).0 + ENDLESS_DAYS * DAY_MILLIS).next_multiple_of(DAY_MILLIS));
         let start = date_time(period.from);
         let end = date_time(period.until.unwrap_or_else(horizon));
@@ -74,11 +90,9 @@ impl Writer {
         self.line(&format!("DTSTAMP:{}", date_time(now)));
         self.line(&format!("DTSTART:{start}"));
         self.line(&format!("DTEND:{end}"));
-        if period.account.is_empty() {
-            self.text("SUMMARY", &format!("Nobody on call in {room}"));
-            self.text("DESCRIPTION", "Incidents page the members of the room.");
-        } else {
-            self.text("SUMMARY", &format!("{} on call in {room}", period.account));
+        self.text("SUMMARY", &period.summary);
+        if let Some(description) = period.description {
+            self.text("DESCRIPTION", description);
         }
         // A shift does not make the subscriber appear busy.
         self.line("TRANSP:TRANSPARENT");
@@ -141,6 +155,15 @@ mod tests {
         assert_eq!(values(&calendar, "DTSTAMP"), ["20270105T031000Z"; 2]);
         assert_eq!(values(&calendar, "DTSTART"), ["20270104T080000Z", "20270111T080000Z"]);
         assert_eq!(values(&calendar, "DTEND"), ["20270111T080000Z", "20270412T000000Z"]);
+    }
+
+    #[test]
+    fn duties_of_a_person_that_end_together_are_separate_events() {
+        let lines = ["#ops|on_call", "#db|backup"].map(|duty| format!("own_duty|{duty}|2027-01-04T08:00:00.000Z|-"));
+        let body = response(&Name::from_stored("anna"), "cluster", &lines, Millis(0)).into_body();
+        let calendar = str::from_utf8(&body).expect("it is UTF-8");
+        assert_eq!(values(calendar, "SUMMARY"), ["On call in #ops", "Backup in #db"]);
+        assert_ne!(values(calendar, "UID")[0], values(calendar, "UID")[1]);
     }
 
     #[test]

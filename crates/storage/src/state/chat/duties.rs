@@ -1,14 +1,12 @@
-//! Converts between a room's [`Duty`] and its row.
+//! Converts between a room's [`Duty`] and its two rows.
 
-use chat::{AccountId, Duty, Hold, HoldReason, Maintenance, MessageId, Millis, PagingHours};
+use chat::{AccountId, Announced, Duty, Hold, HoldReason, Maintenance, MessageId, Millis, PagingHours, PersonalNotice};
 
 use super::paging::{account, join, optional, split};
 
 pub(super) fn decode(numbers: [u64; 10], [reason, maintenance, hours]: [&str; 3]) -> Option<Duty> {
     let [_, on_call, handoff_version, notice, forwarded, held_until, hold_version, spent, spent_until, changed] =
         numbers;
-    let one_maintenance =
-        |[by, since, until]: [u64; 3]| Maintenance { by: AccountId(by), since: Millis(since), until: Millis(until) };
     Some(Duty {
         on_call: account(on_call),
         handoff_version,
@@ -16,10 +14,11 @@ pub(super) fn decode(numbers: [u64; 10], [reason, maintenance, hours]: [&str; 3]
         forwarded: MessageId(forwarded),
         hold: optional(reason, HoldReason::from_token)?.map(|reason| Hold { reason, until: Millis(held_until) }),
         hold_version,
-        maintenance: split(maintenance, one_maintenance)?.pop(),
+        maintenance: read_maintenance(maintenance)?.pop(),
         spent: (spent, Millis(spent_until)),
         hours: optional(hours, PagingHours::parse)?,
         changed: Millis(changed),
+        ..Duty::default()
     })
 }
 
@@ -39,8 +38,35 @@ pub(super) fn encode(room: AccountId, duty: &Duty) -> ([u64; 10], [String; 3]) {
     ];
     let texts = [
         duty.hold.map(|hold| hold.reason.to_string()).unwrap_or_default(),
-        join(duty.maintenance.iter().map(|one| [one.by.0, one.since.0, one.until.0])),
+        print_maintenance(duty.maintenance.as_slice()),
         duty.hours.as_ref().map(ToString::to_string).unwrap_or_default(),
     ];
     (numbers, texts)
+}
+
+/// Decodes a row of `duty_plans`.
+pub(super) fn decode_plans(
+    [_, version, backup]: [u64; 3],
+    [notices, planned]: [&str; 2],
+) -> Option<(Announced, Vec<Maintenance>)> {
+    let notice = |[account, id, forwarded]: [u64; 3]| PersonalNotice {
+        account: AccountId(account),
+        id: MessageId(id),
+        is_forwarded: forwarded == 1,
+    };
+    Some((Announced { version, backup: account(backup), notices: split(notices, notice)? }, read_maintenance(planned)?))
+}
+
+pub(super) fn encode_plans(room: AccountId, duty: &Duty) -> ([u64; 3], [String; 2]) {
+    let Announced { version, backup, notices } = &duty.announced;
+    let notices = join(notices.iter().map(|one| [one.account.0, one.id.0, one.is_forwarded.into()]));
+    ([room.0, *version, backup.unwrap_or_default().0], [notices, print_maintenance(&duty.planned)])
+}
+
+fn read_maintenance(text: &str) -> Option<Vec<Maintenance>> {
+    split(text, |[by, since, until]| Maintenance { by: AccountId(by), since: Millis(since), until: Millis(until) })
+}
+
+fn print_maintenance(all: &[Maintenance]) -> String {
+    join(all.iter().map(|one| [one.by.0, one.since.0, one.until.0]))
 }

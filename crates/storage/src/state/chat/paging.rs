@@ -49,20 +49,42 @@ pub(super) fn account(id: u64) -> Option<AccountId> {
     (id != 0).then_some(AccountId(id))
 }
 
+/// Decodes the timing of a rotation, whose texts are empty for `None`.
+pub(super) fn read_shifts(length: &str, start: &str) -> Option<Option<Shifts>> {
+    optional(length, |length| Some(Shifts { length: TimeSpan::parse(length)?, start: LocalStart::parse(start)? }))
+}
+
+/// Encodes overrides like [`join`]. Those from before format 17 have no id, and are stored without one.
+pub(super) fn print_overrides(overrides: &[Override]) -> String {
+    let print = |&Override { account, from, until, id }: &Override| match id {
+        0 => format!("{account}:{}:{}", from.0, until.0),
+        _ => format!("{account}:{}:{}:{id}", from.0, until.0),
+    };
+    overrides.iter().map(print).collect::<Vec<_>>().join(",")
+}
+
+pub(super) fn read_overrides(text: &str) -> Option<Vec<Override>> {
+    let read = |text: &str| {
+        let mut numbers = text.split(':').map(|digits| digits.parse::<u64>().ok());
+        let (account, from, until) = (numbers.next()??, numbers.next()??, numbers.next()??);
+        Some(Override {
+            account: AccountId(account),
+            from: Millis(from),
+            until: Millis(until),
+            id: numbers.next().unwrap_or(Some(0))?,
+        })
+    };
+    text.split_terminator(',').map(read).collect()
+}
+
 fn room_paging(_: [u64; 1], texts: [&str; 7]) -> Option<RoomPaging> {
     let [rotation, length, start, escalate, ack_timeout, overrides, recent_pages] = texts;
-    let shifts = |length: &str| Some(Shifts { length: TimeSpan::parse(length)?, start: LocalStart::parse(start)? });
-    let one_override = |[account, from, until]: [u64; 3]| Override {
-        account: AccountId(account),
-        from: Millis(from),
-        until: Millis(until),
-    };
     Some(RoomPaging {
         rotation: split(rotation, |[id]| AccountId(id))?,
-        shifts: optional(length, shifts)?,
+        shifts: read_shifts(length, start)?,
         escalate: TimeSpan::parse(escalate)?,
         ack_timeout: optional(ack_timeout, TimeSpan::parse)?,
-        overrides: split(overrides, one_override)?,
+        overrides: read_overrides(overrides)?,
         recent_pages: split(recent_pages, |[account, time]| (AccountId(account), Millis(time)))?,
     })
 }
@@ -159,7 +181,7 @@ impl PagingStorage for StateStore {
             shifts.as_ref().map_or("", |shifts| shifts.start.as_str()),
             escalate.as_str(),
             ack_timeout.as_ref().map_or("", TimeSpan::as_str),
-            &join(overrides.iter().map(|one| [one.account.0, one.from.0, one.until.0])),
+            &print_overrides(overrides),
             &join(recent_pages.iter().map(|(account, time)| [account.0, time.0])),
         ];
         PAGING_ROOMS.put(self.writer(), [room.0], texts)

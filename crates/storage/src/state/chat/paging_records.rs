@@ -13,7 +13,9 @@ use crate::db;
 use crate::error::StorageError;
 use crate::number::Num;
 use crate::state::StateStore;
-use crate::state::tables::catalog::{ALERT_ARRIVALS, DUTIES, INCIDENT_RECORDS, PAGE_RECORDS, PAGING_CONDITIONS};
+use crate::state::tables::catalog::{
+    ALERT_ARRIVALS, DUTIES, DUTY_PLANS, INCIDENT_RECORDS, PAGE_RECORDS, PAGING_CONDITIONS,
+};
 
 /// A result is stored as its position in this list.
 const TRIGGER_RESULTS: [TriggerResult; 3] = [TriggerResult::New, TriggerResult::Changed, TriggerResult::Same];
@@ -216,10 +218,16 @@ impl PagingRecordStorage for StateStore {
         if !self.has_feature(Feature::Duties) {
             return Ok(Duty::default());
         }
-        Ok(self
-            .paging_rows(&DUTIES, "WHERE room = ?1", [Num::bound(room.0)], duties::decode)?
-            .pop()
-            .unwrap_or_default())
+        let params = [Num::bound(room.0)];
+        let mut duty = self.paging_rows(&DUTIES, "WHERE room = ?1", params, duties::decode)?.pop().unwrap_or_default();
+        if self.has_feature(Feature::Schedules) {
+            let params = [Num::bound(room.0)];
+            (duty.announced, duty.planned) = self
+                .paging_rows(&DUTY_PLANS, "WHERE room = ?1", params, duties::decode_plans)?
+                .pop()
+                .unwrap_or_default();
+        }
+        Ok(duty)
     }
 
     fn held_rooms(&self, limit: usize) -> Result<Vec<AccountId>, StorageError> {
@@ -231,6 +239,10 @@ impl PagingRecordStorage for StateStore {
     }
 
     fn set_duty(&mut self, room: AccountId, duty: &Duty) -> Result<(), StorageError> {
+        if self.has_feature(Feature::Schedules) {
+            let (numbers, texts) = duties::encode_plans(room, duty);
+            DUTY_PLANS.put(self.writer(), numbers, texts.each_ref().map(String::as_str))?;
+        }
         let (numbers, texts) = duties::encode(room, duty);
         DUTIES.put(self.writer(), numbers, texts.each_ref().map(String::as_str))
     }

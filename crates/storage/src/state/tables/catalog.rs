@@ -239,6 +239,23 @@ tables! {
         .since(Feature::Duties)
         .columns("room, on_call, handoff_version, notice, forwarded, held_until, hold_version, spent, spent_until, changed, hold,
                   maintenance, hours");
+    /// The parts of a room's duty that format 17 adds.
+    DUTY_PLANS<3, 2> = table("duty_plans", "room", &[Purged("room")])
+        .since(Feature::Schedules)
+        .columns("room, announced_version, backup, notices, planned");
+    ANNOUNCED_ROSTERS<1, 6> = table("announced_rosters", "room", &[Purged("room")])
+        .since(Feature::Schedules)
+        .columns("room, rotation, shift, start, overrides, available, absences");
+    /// The meaning of `first` and `second` depends on the kind.
+    DUTY_RECORDS<6, 0> = table("duty_records", "room, kind, number", &[Purged("room")])
+        .since(Feature::Schedules)
+        .columns("room, kind, number, time, first, second");
+    ABSENCES<1, 1> = table("absences", "account", &[WithAccount("account")])
+        .since(Feature::Schedules)
+        .columns("account, list");
+    FEED_KEYS<1, 2> = table("feed_keys", "account", &[WithAccount("account")])
+        .since(Feature::Schedules)
+        .columns("account, hash, password_fingerprint");
     PAGING_CONDITIONS<4, 4> = table("paging_conditions", "room", &[Purged("room")])
         .since(Feature::PagerNotices)
         .columns("room, failed_at, overflow, omitted, failure, monitors, lines, mentions");

@@ -227,6 +227,22 @@ const MIGRATIONS: &[(Feature, &str)] = &[
         CREATE INDEX expiring_pages ON page_records (room, expires);",
     ),
     (
+        Feature::Schedules,
+        "CREATE TABLE duty_plans (
+            room INTEGER PRIMARY KEY, announced_version INTEGER NOT NULL, backup INTEGER NOT NULL, notices TEXT NOT NULL,
+            planned TEXT NOT NULL, crc INTEGER NOT NULL) STRICT;
+        CREATE TABLE announced_rosters (
+            room INTEGER PRIMARY KEY, rotation TEXT NOT NULL, shift TEXT NOT NULL, start TEXT NOT NULL, overrides TEXT NOT NULL,
+            available TEXT NOT NULL, absences TEXT NOT NULL, crc INTEGER NOT NULL) STRICT;
+        CREATE TABLE duty_records (
+            room INTEGER NOT NULL, kind INTEGER NOT NULL, number INTEGER NOT NULL, time INTEGER NOT NULL, first INTEGER NOT NULL,
+            second INTEGER NOT NULL, crc INTEGER NOT NULL, PRIMARY KEY (room, kind, number)) STRICT, WITHOUT ROWID;
+        CREATE INDEX duty_records_by_time ON duty_records (room, kind, time, number);
+        CREATE TABLE absences (account INTEGER PRIMARY KEY, list TEXT NOT NULL, crc INTEGER NOT NULL) STRICT;
+        CREATE TABLE feed_keys (
+            account INTEGER PRIMARY KEY, hash TEXT NOT NULL, password_fingerprint TEXT NOT NULL, crc INTEGER NOT NULL) STRICT;",
+    ),
+    (
         Feature::Followers,
         "CREATE TABLE threads (
             room INTEGER NOT NULL, root INTEGER NOT NULL, replies INTEGER NOT NULL, followers TEXT NOT NULL, unfollowers TEXT NOT NULL,

@@ -30,7 +30,13 @@ fn random_request(rng: &mut Rng, model: &MapMachine) -> String {
     let duration = ["1s", "2s", "07s", "1h"][rng.usize(..4)];
     let job = ["a", "b"][rng.usize(..2)];
     let dedup = ["", "x", "é"][rng.usize(..3)];
-    match rng.u8(..46) {
+    match rng.u8(..53) {
+        46 | 47 => format!("absence|{}|{duration}", ["", "2027-01-01"][rng.usize(..2)]),
+        48 => format!("absence|remove|{id}"),
+        49 => format!("swap|{room}|{account}||{duration}|ann|2027-01-01|1h"),
+        50 => format!("maintenance|{room}|2023-11-14T22:14Z|{}", [duration, "0", "2d"][rng.usize(..3)]),
+        51 => format!("set|{room}|hours|mon 9-17; tue 22-6[UTC]"),
+        52 => "schedule|key|remove".to_owned(),
         42 => format!("escalate|{id}|{account}"),
         43 => format!("acknowledge|{id}|{id}|seen"),
         44 | 45 => format!("acknowledge|{id},{},{}|{duration}|flaps", id + 1, id + 2),
@@ -69,7 +75,9 @@ fn random_leader_entry(rng: &mut Rng, model: &MapMachine) -> Option<LeaderEntry>
     let steps = Some(incidents.iter().filter(|_| rng.bool()).map(|one| one.step()).collect::<Vec<_>>());
     let steps = steps.filter(|steps| !steps.is_empty());
     let Ok(duty) = model.chat().duty(room);
-    let record = match rng.u8(..20) {
+    let record = match rng.u8(..24) {
+        20 => LeaderRecord::Told(duty.announced.notices.first()?.id),
+        21 => LeaderRecord::Planned(duty.planned.first()?.since),
         0 => LeaderRecord::RestartTimers,
         1 => LeaderRecord::Skipped(steps?),
         2 => LeaderRecord::AckExpired(steps?),
@@ -98,12 +106,17 @@ fn random_leader_entry(rng: &mut Rng, model: &MapMachine) -> Option<LeaderEntry>
         14 => LeaderRecord::Hold(duty.hold_version, None),
         15 => LeaderRecord::Hold(duty.hold_version, Some(Hold { reason: HoldReason::Hours, until: now(model) })),
         16 => LeaderRecord::Forwarded(duty.notice),
-        17 => LeaderRecord::Handoff(Handoff {
+        17 | 22 | 23 => LeaderRecord::Handoff(Handoff {
             version: duty.handoff_version,
             account: Some(AccountId(rng.u64(2..5))).filter(|_| rng.bool()),
             ways: PagingWay::ALL[..rng.usize(..3)].to_vec(),
             until: None,
             warning: chat::Text::new("a|b").ok().filter(|_| rng.bool()),
+            news: rng.bool().then(|| chat::ScheduleNews {
+                backup: Some(AccountId(rng.u64(2..5))).filter(|_| rng.bool()),
+                concerned: (2..rng.u64(2..6)).map(AccountId).collect(),
+                text: chat::Text::new("a, b").ok().filter(|_| rng.bool()),
+            }),
         }),
         _ => LeaderRecord::Paged(AccountId(rng.u64(2..5)), steps?),
     };

@@ -1,0 +1,185 @@
+//! Absences, swaps, announcements, planned maintenance, and the record of duties.
+
+use super::*;
+use crate::limits::ABSENCES_MAX;
+use crate::{DutyAnswer, DutyQuery, Fact, LookBack, LookBackAnswer, Millis, TicketHash};
+
+const HOUR: u64 = 3_600;
+
+/// Returns a [`rotation`] with format 17, in which ann has been announced as on call, and bob as the backup.
+fn scheduled() -> World {
+    let mut world = rotation();
+    world.state.set_format(Feature::Schedules.format());
+    world.announce("1", "2||");
+    world
+}
+
+impl World {
+    /// Applies a leader's announcement with `backup|concerned|text`, and returns the text and the mentions of its message.
+    fn announce(&mut self, on_call: &str, news: &str) -> Option<(String, Vec<u64>)> {
+        let Ok(duty) = self.state.duty(ROOM);
+        self.say(&format!("|announce|3|{news}|{}|{on_call}|command|", duty.handoff_version));
+        self.effects.iter().find_map(|effect| {
+            let Effect::MessagePosted { message, facts, .. } = effect else { return None };
+            let mentioned = |fact: &Fact| if let Fact::Mentioned(account) = fact { Some(account.0) } else { None };
+            let mut mentions = Vec::from_iter(facts.iter().filter_map(mentioned));
+            mentions.sort_unstable();
+            Some((message.text.as_str().replace('\u{2028}', " "), mentions))
+        })
+    }
+
+    fn read_duties(&self, query: DutyQuery) -> DutyAnswer {
+        let PagingAnswer::Duties(answer) = self.read_paging(PagingQuery::Duties(query)) else {
+            panic!("another answer")
+        };
+        answer
+    }
+
+    /// Returns the recorded lines up to now, with the length of each duty in whole hours in place of its times.
+    fn past(&self, from: Millis) -> Vec<String> {
+        let query = DutyQuery::Past(AccountId(1), Name::from_stored("#ops"), from..time_of(self.index + 1));
+        let DutyAnswer::Past(lines, ..) = self.read_duties(query) else { panic!("another answer") };
+        let describe = |line| match crate::DataLine::parse(line) {
+            Some(crate::DataLine::Duty { on_call, backup, from, until: Some(until) }) => {
+                format!("{on_call} {backup} {}", (until.0 - from.0) / 1_000 / HOUR)
+            }
+            _ => line.to_owned(),
+        };
+        str::from_utf8(&lines).expect("lines are text").lines().map(describe).collect()
+    }
+
+    fn hold_until(&self) -> Option<Millis> {
+        let Ok(duty) = self.state.duty(ROOM);
+        duty.hold.map(|hold| hold.until)
+    }
+}
+
+#[test]
+fn an_announcement_reaches_the_backup_and_those_whose_shifts_change_even_in_a_muted_room() {
+    let mut world = scheduled();
+    world.add_phone("bob#2", 1);
+    world.request("bob", "notify|#ops|nothing");
+    let handoff = "cy is now on call, taking over from ann. ann is the backup. No open incidents.";
+    assert_eq!(world.announce("5", "1||"), Some((handoff.to_owned(), vec![1, 5])));
+    assert_eq!(world.announce("5", "1||"), None, "nothing has changed");
+    world.request("ann", "override|#ops|bob|2030-01-01|1d");
+    let change = "ann added an override for bob. bob covers.";
+    assert_eq!(world.announce("5", "1|2|bob covers."), Some((change.to_owned(), vec![2])));
+    let notice = MessageId(world.index);
+    let bob = (AccountId(2), &Name::from_stored("bob"));
+    let Ok(alerts) = crate::reads::alerts::alerts(&world.state, bob, MessageId(0), MessageId(0));
+    assert_eq!(Vec::from_iter(alerts.into_iter().flat_map(|chat| chat.personal)), [notice]);
+    assert_eq!(world.announce("5", "2||"), Some(("bob is the backup now.".to_owned(), vec![2])));
+}
+
+#[test]
+fn a_swap_adds_both_overrides_or_neither() {
+    let mut world = scheduled();
+    let overrides = |world: &World| world.state.room_paging(ROOM).ok().flatten().map(|paging| paging.overrides.len());
+    for (second, outcome) in [("zed||1h", "err|NO_SUCH_USER"), ("cy|2001-01-01|1h", "err|BAD_REQUEST")] {
+        assert_eq!(world.request("ann", &format!("swap|#ops|bob||1h|{second}")), outcome);
+    }
+    assert_eq!((overrides(&world), world.notice()), (Some(0), String::new()));
+    for _ in 1..OVERRIDES_MAX {
+        world.request("ann", "override|#ops|bob||1h");
+    }
+    assert_eq!(world.request("ann", "swap|#ops|bob||1h|cy||2h"), "err|TOO_MANY");
+    assert_eq!(overrides(&world), Some(OVERRIDES_MAX - 1));
+    world.request("ann", "override|#ops|bob");
+    world.request("ann", "swap|#ops|bob||1h|cy||2h");
+    assert_eq!(overrides(&world), Some(2));
+}
+
+#[test]
+fn an_absence_is_told_where_it_matters_and_ended_ones_make_room() {
+    let mut world = scheduled();
+    world.request("bob", "absence|2030-01-01|1w");
+    let id = world.index;
+    assert_eq!(world.notice(), "bob is absent from 2030-01-01 00:00 UTC until 2030-01-08 00:00 UTC.");
+    assert_eq!(world.request("ann", &format!("absence|remove|{id}")), "err|BAD_REQUEST");
+    for refused in ["2001-01-01|1w", "2030-01-01|2032-01-01"] {
+        assert_eq!(world.request("bob", &format!("absence|{refused}")), "err|BAD_REQUEST");
+    }
+    for _ in 1..ABSENCES_MAX {
+        world.request("bob", "absence||1h");
+    }
+    assert_eq!(world.request("bob", "absence||1h"), "err|TOO_MANY");
+    world.wait(HOUR);
+    assert!(world.request("bob", "absence||1h").starts_with("ok|"));
+    world.request("ann", "set|#ops|rotation|ann");
+    world.notice();
+    assert!(world.request("bob", &format!("absence|remove|{id}")).starts_with("ok|"));
+    assert_eq!(world.notice(), "");
+}
+
+#[test]
+fn the_record_of_duties_and_pages_outlasts_a_new_rotation_and_a_deleted_account() {
+    let mut world = scheduled();
+    world.wait(5 * HOUR);
+    let later = time_of(world.index);
+    world.wait(HOUR);
+    world.announce("5", "1||");
+    let id = world.open("trigger|#ops|||disk");
+    world.log_result(id, "5|accepted||");
+    world.wait(2 * HOUR);
+    world.request("ann", "set|#ops|rotation|bob");
+    world.say("cy#5|4");
+    assert_eq!(world.past(Millis(0)), ["ann bob 6", "cy ann 2", "pages|cy|1"]);
+    assert_eq!(world.past(later)[0], "ann bob 1");
+}
+
+#[test]
+fn the_time_before_an_acknowledgement_names_its_hold_unless_the_page_got_through() {
+    let mut world = scheduled();
+    world.request("bob", "maintenance|#ops|2h");
+    world.wait(HOUR);
+    let ids = ["", "cy"].map(|name| world.open(&format!("trigger|#ops|{name}||disk")));
+    world.wait(HOUR);
+    let Ok(duty) = world.state.duty(ROOM);
+    world.say(&format!("|hold|3|{}", duty.hold_version));
+    let held = world.index - ids[0];
+    world.wait(60);
+    world.request("ann", "acknowledge|#ops");
+    let lines = ids.map(|id| {
+        let wanted = LookBack::Timeline(MessageId(id));
+        let answer = world.read_paging(PagingQuery::LookBack { account: AccountId(1), wanted, limit: 1, bytes_max: 1 });
+        let PagingAnswer::LookBack(LookBackAnswer::Timeline { lines, .. }) = answer else { panic!("another answer") };
+        String::from_utf8_lossy(&lines).lines().find(|line| line.starts_with("incident_held")).map(str::to_owned)
+    });
+    assert_eq!(lines, [Some(format!("incident_held|{}|{held}", ids[0])), None]);
+}
+
+#[test]
+fn planned_maintenance_holds_nothing_until_it_begins_and_cannot_evade_the_limit() {
+    let mut world = scheduled();
+    let [first, second] = [1, 21].map(|hours| time_of(world.index + hours * HOUR * 1_000));
+    assert_eq!(world.request("bob", &format!("maintenance|#ops|{first}|25h")), "err|FORBIDDEN");
+    for from in [first, second] {
+        assert!(world.request("bob", &format!("maintenance|#ops|{from}|20h")).starts_with("ok|"));
+    }
+    assert_eq!(world.hold_until(), None);
+    world.wait(HOUR);
+    world.say(&format!("|planned|3|{}", first.0));
+    assert_eq!(world.hold_until(), Some(second));
+    world.notice();
+    world.wait(20 * HOUR);
+    world.say(&format!("|planned|3|{}", second.0));
+    assert_eq!(world.hold_until(), Some(second));
+    assert!(world.notice().starts_with("Planned maintenance has not begun"));
+    assert_eq!(world.request("bob", &format!("maintenance|#ops|{second}|0")), "err|BAD_REQUEST");
+}
+
+#[test]
+fn the_key_of_a_calendar_works_only_while_its_account_is_unchanged() {
+    let mut world = scheduled();
+    let hash = TicketHash([7; 32]);
+    let is_valid = |world: &World, name| {
+        world.read_duties(DutyQuery::FeedKey(Name::from_stored(name), hash)) != DutyAnswer::FeedKey(None)
+    };
+    for ending in ["bob#2|68|key|", "operator|@a|13|bob|$new", "operator|@b|suspend|bob"] {
+        world.say(&format!("bob#2|68|key|{hash}"));
+        assert_eq!([is_valid(&world, "bob"), is_valid(&world, "ann")], [true, false]);
+        world.say(ending);
+        assert!(!is_valid(&world, "bob"), "{ending}");
+    }
+}

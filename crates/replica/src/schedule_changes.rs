@@ -1,0 +1,206 @@
+//! Compares two schedules of a room, to find out who gains and who loses a shift.
+
+use std::ops::Range;
+
+use chat::limits::MENTIONS_MAX;
+use chat::{AccountId, Millis, Name, Roster, Schedule, ScheduleNews, Text, comma_separated, notice_time};
+
+use crate::rotation::Rotation;
+
+/// How far ahead a change without an end is compared, and the coming duties are listed: 90 days.
+pub(crate) const HORIZON_MILLIS: u64 = 90 * 24 * 60 * 60 * 1_000;
+/// A comparison looks at this many moments at most.
+const STEPS_MAX: usize = 400;
+/// An announcement describes this many changed periods, and names this many accounts of an order.
+const LINES_MAX: usize = 4;
+const NAMES_MAX: usize = 8;
+
+/// A period in which another account is on call than before.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Cover {
+    pub on_call: Option<AccountId>,
+    pub replaced: Option<AccountId>,
+    pub from: Millis,
+    pub until: Option<Millis>,
+}
+
+/// Returns the periods within these `windows` in which the two schedules have different accounts on call, the earliest first.
+pub(crate) fn find_covers(before: &Rotation<'_>, after: &Rotation<'_>, mut windows: Vec<Range<Millis>>) -> Vec<Cover> {
+    windows.sort_by_key(|window| window.start);
+    let mut covers: Vec<Cover> = Vec::new();
+    let mut at = Millis(0);
+    for _ in 0..STEPS_MAX {
+        let Some(window) = windows.iter().find(|window| window.end > at.max(window.start)) else { break };
+        let from = at.max(window.start);
+        let [replaced, on_call] = [before, after].map(|rotation| rotation.order(from).first().copied());
+        let until = [before, after].into_iter().filter_map(|rotation| rotation.next_change(from)).min();
+        match covers.last_mut() {
+            Some(last) if (last.on_call, last.replaced, last.until) == (on_call, replaced, Some(from)) => {
+                last.until = until
+            }
+            _ if on_call != replaced => covers.push(Cover { on_call, replaced, from, until }),
+            _ => {}
+        }
+        let Some(next) = until else { break };
+        at = next;
+    }
+    covers
+}
+
+fn has_other_turns(before: &Roster, after: &Schedule) -> bool {
+    before.rotation != after.paging.rotation || before.shifts != after.paging.shifts
+}
+
+/// Returns the times from `now` on in which two schedules can differ.
+fn changed_windows(before: &Roster, after: &Schedule, now: Millis) -> Vec<Range<Millis>> {
+    let mut windows = Vec::new();
+    let is_skipped_differently =
+        |account: &AccountId| before.available.contains(account) != after.available.contains(account);
+    if has_other_turns(before, after) || after.paging.rotation.iter().any(is_skipped_differently) {
+        windows.push(now..Millis(now.0.saturating_add(HORIZON_MILLIS)));
+    }
+    let overrides = [&before.overrides, &after.paging.overrides];
+    let absences = [&before.absences, &after.absences];
+    for (one, other) in [(0, 1), (1, 0)] {
+        for changed in overrides[one] {
+            if !overrides[other].contains(changed) || is_skipped_differently(&changed.account) {
+                windows.push(changed.from.max(now)..changed.until);
+            }
+        }
+        for (account, all) in absences[one] {
+            let changed =
+                all.iter().filter(|absence| absences[other].get(account).is_none_or(|known| !known.contains(absence)));
+            windows.extend(changed.map(|absence| absence.from.max(now)..absence.until));
+        }
+    }
+    windows
+}
+
+/// Returns what a room must be told about its schedule at the time `now`. `announced` is what it was last told, if that has changed.
+pub(crate) fn find_news(schedule: &Schedule, announced: Option<&Roster>, now: Millis) -> ScheduleNews {
+    let rotation = Rotation::new(schedule);
+    let order = rotation.order(now);
+    let mut news = ScheduleNews { backup: order.get(1).copied(), ..ScheduleNews::default() };
+    let Some(before) = announced else { return news };
+    let name = |account: &AccountId| schedule.names.get(account).map_or("", Name::as_str);
+    let mut lines = Vec::new();
+    if has_other_turns(before, schedule) && schedule.paging.shifts.is_some() && order.len() > 1 {
+        let more =
+            if order.len() > NAMES_MAX { format!(" and {} more", order.len() - NAMES_MAX) } else { String::new() };
+        lines.push(format!("Today's order is {}{more}.", comma_separated(order.iter().take(NAMES_MAX).map(name))));
+    }
+    let covers = find_covers(&Rotation::of_roster(before), &rotation, changed_windows(before, schedule, now));
+    for account in covers.iter().flat_map(|cover| [cover.on_call, cover.replaced]).flatten() {
+        if !news.concerned.contains(&account) && news.concerned.len() < MENTIONS_MAX {
+            news.concerned.push(account);
+        }
+    }
+    // The handoff in the same message describes a change that takes effect at once, and the removal of a rotation says it all.
+    let is_removal = has_other_turns(before, schedule) && schedule.paging.rotation.is_empty();
+    let mut later = covers.iter().filter(|cover| cover.from > now && !is_removal);
+    for Cover { on_call, replaced, from, until } in later.by_ref().take(LINES_MAX) {
+        let end = until.map_or_else(|| "on".to_owned(), |until| format!("until {}", notice_time(until)));
+        let instead = replaced.map(|replaced| format!(", in place of {}", name(&replaced))).unwrap_or_default();
+        lines.push(format!(
+            "{} is on call from {} {end}{instead}.",
+            on_call.as_ref().map_or("Nobody", name),
+            notice_time(*from)
+        ));
+    }
+    lines.extend(later.next().map(|_| "Later shifts change too.".to_owned()));
+    ScheduleNews { text: Text::new(&lines.join("\u{2028}")).ok(), ..news }
+}
+
+#[cfg(test)]
+mod tests {
+    use chat::{Absence, LocalStart, Override, RoomPaging, Shifts, TimeSpan};
+
+    use super::*;
+
+    fn time(typed: &str) -> Millis {
+        Millis::parse_typed(typed).expect(typed)
+    }
+
+    /// Ann, bob and cy take weekly turns from 2027-01-04 on, and dan is a member.
+    fn weekly() -> Schedule {
+        let shifts = TimeSpan::parse("1w")
+            .zip(LocalStart::parse("2027-01-04T09:00[UTC]"))
+            .map(|(length, start)| Shifts { length, start });
+        let accounts = [1, 2, 3, 4].map(AccountId);
+        let paging = RoomPaging { rotation: accounts[..3].into(), shifts, ..RoomPaging::default() };
+        let names = accounts.into_iter().zip(["ann", "bob", "cy", "dan"].map(Name::from_stored)).collect();
+        Schedule { paging, names, available: accounts.into(), ..Schedule::default() }
+    }
+
+    /// Returns who is told of a change on 2027-01-05, and the lines.
+    fn news_of(change: impl FnOnce(&mut Schedule)) -> (Vec<u64>, Vec<String>) {
+        let Schedule { paging: RoomPaging { rotation, shifts, .. }, available, .. } = weekly();
+        let mut schedule = weekly();
+        change(&mut schedule);
+        let news = find_news(
+            &schedule,
+            Some(&Roster { rotation, shifts, available, ..Roster::default() }),
+            time("2027-01-05"),
+        );
+        let lines = news.text.iter().flat_map(|text| text.as_str().split('\u{2028}')).map(str::to_owned).collect();
+        (news.concerned.iter().map(|account| account.0).collect(), lines)
+    }
+
+    #[test]
+    fn both_people_of_a_swap_are_told_however_far_ahead_it_is() {
+        let (concerned, lines) = news_of(|schedule| {
+            for (account, from, until) in
+                [(3, "2027-01-11T09:00Z", "2027-01-18T09:00Z"), (2, "2027-12-20T09:00Z", "2027-12-27T09:00Z")]
+            {
+                schedule.paging.overrides.push(Override {
+                    account: AccountId(account),
+                    from: time(from),
+                    until: time(until),
+                    id: 9,
+                });
+            }
+        });
+        assert_eq!(concerned, [3, 2]);
+        let expected = [
+            "cy is on call from 2027-01-11 09:00 UTC until 2027-01-18 09:00 UTC, in place of bob.",
+            "bob is on call from 2027-12-20 09:00 UTC until 2027-12-27 09:00 UTC, in place of cy.",
+        ];
+        assert_eq!(lines, expected);
+    }
+
+    #[test]
+    fn an_absence_concerns_only_those_whose_shifts_it_changes() {
+        let absent = |account| {
+            let absence = Absence { id: 9, from: time("2027-01-12"), until: time("2027-01-14") };
+            news_of(|schedule| schedule.absences = [(AccountId(account), vec![absence])].into())
+        };
+        assert_eq!(
+            absent(2),
+            (
+                vec![3, 2],
+                vec!["cy is on call from 2027-01-12 00:00 UTC until 2027-01-14 00:00 UTC, in place of bob.".to_owned()]
+            )
+        );
+        assert_eq!(absent(1), (vec![], vec![]));
+    }
+
+    #[test]
+    fn a_departure_tells_the_person_who_covers() {
+        let (concerned, lines) = news_of(|schedule| _ = schedule.available.remove(&AccountId(3)));
+        assert_eq!((concerned, &lines[0][..21]), (vec![1, 3], "ann is on call from 2"));
+    }
+
+    #[test]
+    fn a_new_rotation_is_announced_in_todays_order() {
+        let (concerned, lines) = news_of(|schedule| {
+            schedule.paging.rotation = [4, 1, 2, 3].map(AccountId).into();
+            schedule.paging.shifts.as_mut().expect("shifts").start =
+                LocalStart::parse("2026-12-28T09:00[UTC]").expect("a start");
+        });
+        assert_eq!(
+            (lines[0].as_str(), lines[5].as_str()),
+            ("Today's order is ann, bob, cy, dan.", "Later shifts change too.")
+        );
+        assert_eq!(concerned, [4, 1, 2, 3]);
+    }
+}

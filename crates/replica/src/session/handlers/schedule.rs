@@ -1,0 +1,219 @@
+//! The handlers for `absence` and `schedule`, except for the forms that are plain changes, and for a person's own calendar.
+
+use std::ops::Range;
+
+use bytes::BytesMut;
+use chat::limits::SHIFTS_MAX;
+use chat::{
+    Absence, AccountId, Answer, Change, DataLine, DutyAnswer, DutyQuery, ErrCode, IntegrationKey, Millis, Name, OkLine,
+    Outcome, PagingAnswer, PagingQuery, Period, Principal, Query, Refusal, Reply, Schedule, ScheduleChange,
+    ScheduleRequest,
+};
+
+use super::changes::attempt;
+use super::context::{HandlerContext, HandlerResult};
+use super::integrations::hash;
+use super::operations::{refused, unexpected_answer};
+use super::paging::{name_in, read_schedule};
+use crate::rotation::{Rotation, Stretch};
+use crate::schedule_changes::{Cover, HORIZON_MILLIS, find_covers};
+use crate::session::messages::SessionOp;
+
+/// A list that covers all of an account's rooms takes no further room once it has this many lines.
+const OWN_LINES_MAX: u64 = 2_000;
+
+pub async fn schedule(ctx: HandlerContext, me: Principal, request: Box<ScheduleRequest>) -> HandlerResult {
+    ctx.needs_login();
+    let now = ctx.now().await?;
+    // Each form is boxed, so that a waiting handler holds only the memory of its own.
+    match *request {
+        ScheduleRequest::OwnAbsences => Box::pin(absences(ctx, vec![me.name], now, true)).await,
+        ScheduleRequest::AbsencesOf(names) => Box::pin(absences(ctx, names, now, false)).await,
+        ScheduleRequest::Preview(period) => Box::pin(preview(ctx, me.id, period, now)).await,
+        ScheduleRequest::Room(room) => Box::pin(room_duties(ctx, me.id, room, now)).await,
+        ScheduleRequest::Own => Box::pin(own_duties(ctx, me.id, now)).await,
+        ScheduleRequest::Past(room, period) => {
+            Box::pin(past(ctx, me.id, room, period.start..period.end.min(now))).await
+        }
+        ScheduleRequest::NewKey => Box::pin(create_key(ctx, me)).await,
+    }
+}
+
+/// Handles `calendar|name`, which only the HTTP listener sends. It is answered like `schedule`.
+pub async fn own_calendar(ctx: HandlerContext, me: Principal, name: Name) -> HandlerResult {
+    if name != me.name {
+        return Err(Refusal::new(ErrCode::Forbidden, "only its own account can read this calendar").into());
+    }
+    schedule(ctx, me, Box::new(ScheduleRequest::Own)).await
+}
+
+async fn ask(ctx: &HandlerContext, query: DutyQuery) -> Result<DutyAnswer, Reply<'static>> {
+    ctx.room().await?;
+    match ctx.read(Query::Paging(PagingQuery::Duties(query))).await? {
+        Answer::Paging(PagingAnswer::Duties(answer)) => Ok(answer),
+        other => Err(refused(&other)),
+    }
+}
+
+/// Prints the absences of each account that have not ended: `all` of them, or else only one that is in progress.
+async fn absences(ctx: HandlerContext, names: Vec<Name>, now: Millis, all: bool) -> HandlerResult {
+    ctx.holds(size_of_val(&*names));
+    let mut found = match ask(&ctx, DutyQuery::Absences(names)).await? {
+        DutyAnswer::Absences(found) => found,
+        other => return Err(unexpected_answer(&other)),
+    };
+    found.retain(|(_, absence)| absence.until > now && (all || absence.from <= now));
+    found.dedup_by(|(name, _), (previous, _)| !all && name == previous);
+    let count = found.len() as u64;
+    let mut lines = BytesMut::new();
+    for (name, absence) in found {
+        write_absence(name.as_str(), absence, &mut lines);
+    }
+    ctx.print_in_pieces(lines.into()).await?;
+    Ok(ctx.done(OkLine::Absences { count }))
+}
+
+fn write_absence(name: &str, Absence { id, from, until }: Absence, lines: &mut BytesMut) {
+    DataLine::Absence { id, name, from, until }.write(lines);
+}
+
+async fn room_duties(ctx: HandlerContext, account: AccountId, room: Name, now: Millis) -> HandlerResult {
+    let (lines, count) = duty_lines(&read_schedule(&ctx, account, &room).await?.0, now);
+    ctx.print_in_pieces(lines.into()).await?;
+    Ok(ctx.done(OkLine::Schedule { room: room.as_str(), count }))
+}
+
+/// Returns the stretch in progress, and those that begin within the horizon.
+fn coming_stretches(schedule: &Schedule, now: Millis) -> Vec<Stretch> {
+    let now = schedule.duty.time_at(now);
+    let begins_in_time = |stretch: &Stretch| stretch.from.0.saturating_sub(now.0) <= HORIZON_MILLIS;
+    Rotation::new(schedule).stretches(now).take(SHIFTS_MAX).take_while(begins_in_time).collect()
+}
+
+/// Returns the lines of `schedule|#room`, and the number of duties in them.
+fn duty_lines(schedule: &Schedule, now: Millis) -> (BytesMut, u64) {
+    let name = |account: Option<AccountId>| account.map_or("", |account| name_in(schedule, account));
+    let mut lines = BytesMut::new();
+    let stretches = coming_stretches(schedule, now);
+    for &Stretch { on_call, backup, from, until } in &stretches {
+        DataLine::Duty { on_call: name(on_call), backup: name(backup), from, until }.write(&mut lines);
+    }
+    let scheduled = schedule.absences.iter().filter(|(account, _)| schedule.paging.schedules(**account, now));
+    let mut absences =
+        Vec::from_iter(scheduled.flat_map(|(account, all)| all.iter().map(|absence| (*account, *absence))));
+    absences.retain(|(_, absence)| absence.until > now);
+    absences.sort_by_key(|(_, absence)| absence.from);
+    for (account, absence) in absences.into_iter().take(SHIFTS_MAX) {
+        write_absence(name(Some(account)), absence, &mut lines);
+    }
+    for planned in &schedule.duty.planned {
+        DataLine::Planned { by: name(Some(planned.by)), from: planned.since, until: planned.until }.write(&mut lines);
+    }
+    (lines, stretches.len() as u64)
+}
+
+/// Prints the lines that `describe` returns for each room in whose schedule the account is, and returns their number.
+async fn for_each_room(
+    ctx: &HandlerContext,
+    account: AccountId,
+    now: Millis,
+    describe: impl Fn(&Name, Schedule) -> (BytesMut, u64),
+) -> Result<u64, Reply<'static>> {
+    let rooms = match ask(ctx, DutyQuery::Rooms(account, now)).await? {
+        DutyAnswer::Rooms(rooms) => rooms,
+        other => return Err(unexpected_answer(&other)),
+    };
+    ctx.holds(size_of_val(&*rooms));
+    let mut total = 0;
+    for room in rooms {
+        ctx.room().await?;
+        let query = Query::Paging(PagingQuery::Schedule { account, room: room.clone() });
+        // The account may have left the room meanwhile.
+        let (lines, count) = match ctx.answer(SessionOp::ReadLocal(query)).await? {
+            Answer::Paging(PagingAnswer::Schedule(schedule, _)) => describe(&room, *schedule),
+            _ => continue,
+        };
+        ctx.print_in_pieces(lines.into()).await?;
+        total += count;
+        if total >= OWN_LINES_MAX {
+            break;
+        }
+    }
+    Ok(total)
+}
+
+async fn own_duties(ctx: HandlerContext, account: AccountId, now: Millis) -> HandlerResult {
+    let count =
+        for_each_room(&ctx, account, now, |room, schedule| own_duty_lines(&schedule, room, account, now)).await?;
+    Ok(ctx.done(OkLine::Schedule { room: "", count }))
+}
+
+/// Returns a line for each unbroken time in which the account is on call, or is the backup, and their number.
+fn own_duty_lines(schedule: &Schedule, room: &Name, account: AccountId, now: Millis) -> (BytesMut, u64) {
+    let place = |stretch: &Stretch| [stretch.on_call, stretch.backup].iter().position(|one| *one == Some(account));
+    let mut lines = BytesMut::new();
+    let mut count = 0;
+    for run in coming_stretches(schedule, now).chunk_by(|one, next| place(one) == place(next)) {
+        if let Some(place) = place(&run[0]) {
+            let (from, until) = (run[0].from, run[run.len() - 1].until);
+            DataLine::OwnDuty { room: room.as_str(), is_backup: place == 1, from, until }.write(&mut lines);
+            count += 1;
+        }
+    }
+    (lines, count)
+}
+
+async fn preview(ctx: HandlerContext, account: AccountId, period: Period, now: Millis) -> HandlerResult {
+    let period = period.at(now).ok_or(Refusal::new(ErrCode::BadRequest, "the absence would end in the past"))?;
+    let absence = Absence { id: u64::MAX, from: period.start.max(now), until: period.end };
+    let count =
+        for_each_room(&ctx, account, now, |room, schedule| cover_lines(&schedule, room, account, absence)).await?;
+    Ok(ctx.done(OkLine::AbsencePreview { count }))
+}
+
+/// Returns a line for each of the account's times on call during an absence, with who would take it, and their number.
+fn cover_lines(schedule: &Schedule, room: &Name, account: AccountId, absence: Absence) -> (BytesMut, u64) {
+    let mut absent = schedule.clone();
+    absent.absences.entry(account).or_default().push(absence);
+    let mut gone = schedule.clone();
+    gone.available.remove(&account);
+    let [before, absent, gone] = [schedule, &absent, &gone].map(Rotation::new);
+    let window = absence.from..absence.until;
+    let mut covers = find_covers(&before, &absent, vec![window.clone()]);
+    // Where the account would stay on call in spite of its absence, its removal makes a difference.
+    let uncovered =
+        find_covers(&absent, &gone, vec![window]).into_iter().filter(|cover| cover.replaced == Some(account));
+    covers.retain(|cover| cover.replaced == Some(account));
+    covers.extend(uncovered.map(|cover| Cover { on_call: Some(account), ..cover }));
+    covers.sort_by_key(|cover| cover.from);
+    covers.truncate(SHIFTS_MAX);
+    let mut lines = BytesMut::new();
+    for &Cover { on_call, from, until, .. } in &covers {
+        let name = name_in(schedule, on_call.unwrap_or(account));
+        let until = until.map_or(absence.until, |until| until.min(absence.until));
+        DataLine::Cover { room: room.as_str(), name, from, until }.write(&mut lines);
+    }
+    (lines, covers.len() as u64)
+}
+
+async fn past(ctx: HandlerContext, account: AccountId, room: Name, period: Range<Millis>) -> HandlerResult {
+    let (lines, count, next) = match ask(&ctx, DutyQuery::Past(account, room, period)).await? {
+        DutyAnswer::Past(lines, count, next) => (lines, count, next),
+        other => return Err(unexpected_answer(&other)),
+    };
+    ctx.print_in_pieces(lines).await?;
+    Ok(ctx.done(OkLine::SchedulePast { count, next }))
+}
+
+async fn create_key(ctx: HandlerContext, me: Principal) -> HandlerResult {
+    let key = IntegrationKey::from_bits(ctx.random_bits().await?);
+    let change = Change::Schedule(Box::new(ScheduleChange::FeedKey(Some(hash(&key)))));
+    match attempt(&ctx, &me, None, &change).await? {
+        Outcome::Noted => Ok(ctx.done(OkLine::ScheduleKey { key: key.as_str() })),
+        Outcome::Refused(refusal) => Err(change.refusal(refusal.code).into()),
+        other => Err(unexpected_answer(&other)),
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,77 @@
+//! Absences and swaps.
+
+use super::calendar::{format_minute, parse_time};
+use super::roster::{Period, parse_duration};
+use super::{Applying, Expected, Model, OrRefused, number};
+
+const ABSENCES_MAX: usize = 10;
+
+/// Parses a start, which may be empty, and a duration.
+pub(super) fn parse_period(entry: Applying, account: u64, from: &str, duration: &str) -> Period {
+    let from = if from.is_empty() { entry.time } else { parse_time(from) };
+    Period { id: entry.id, account, from, until: from + parse_duration(duration) }
+}
+
+impl Model {
+    /// Returns the ids of an account's absences.
+    pub fn absence_ids(&self, account: u64) -> Vec<u64> {
+        self.paging.absences.iter().filter(|one| one.account == account).map(|one| one.id).collect()
+    }
+
+    pub(super) fn change_absences(&mut self, entry: Applying, me: u64, fields: &[&str]) -> OrRefused<Expected> {
+        let is_full = self.absence_ids(me).len() >= ABSENCES_MAX;
+        let all = &mut self.paging.absences;
+        let (changed, verb, outcome) = if fields[0] == "remove" {
+            let position = all.iter().position(|one| one.account == me && one.id == number(fields[1]));
+            (all.remove(position.ok_or("BAD_REQUEST")?), "is no longer absent", Expected::Noted)
+        } else {
+            let added = Some(parse_period(entry, me, fields[0], fields[1])).filter(|one| one.until > entry.time);
+            let added = added.ok_or("BAD_REQUEST")?;
+            if is_full {
+                all.remove(all.iter().position(|one| one.account == me && one.until <= entry.time).ok_or("TOO_MANY")?);
+            }
+            all.push(added.clone());
+            (added, "is absent", Expected::Counted(entry.id))
+        };
+        let line = format!(
+            "{} {verb} from {} until {}.",
+            self.name_of(me),
+            format_minute(changed.from),
+            format_minute(changed.until)
+        );
+        for room in Vec::from_iter(self.paging.rosters.keys().copied()) {
+            let roster = self.paging.roster(room).clone();
+            let is_member = !self.rooms.has_ended(room) && self.rooms.member_ids(room).any(|member| member == me);
+            let has_override = roster.overrides.iter().any(|one| one.account == me && one.until > entry.time);
+            if is_member && (roster.rotation.contains(&me) || has_override) {
+                self.tell_of_change(entry, room, line.clone());
+                self.count("absences");
+            }
+            if is_member && roster.accounts().any(|account| account == me) {
+                self.duty_mut(entry, room).handoff_version = entry.id;
+            }
+            self.store_roster(entry, room, roster);
+        }
+        Ok(outcome)
+    }
+
+    pub(super) fn swap(&mut self, entry: Applying, me: u64, fields: &[&str]) -> OrRefused<Expected> {
+        let room = self.room_of_member(me, fields[0])?;
+        let mut added = Vec::new();
+        for shift in fields[1..].chunks(3) {
+            let account = self.named_member(fields[0], shift[0])?;
+            if self.rooms.is_suspended(account) {
+                return Err("FORBIDDEN");
+            }
+            added.push(parse_period(entry, account, shift[1], shift[2]));
+        }
+        if added.iter().any(|one| one.until <= entry.time) {
+            return Err("BAD_REQUEST");
+        }
+        let mut roster = self.paging.roster(room).clone();
+        roster.overrides.extend(added);
+        self.announce_schedule(entry, room, me, &format!("swapped shifts of {} and {}", fields[1], fields[4]));
+        self.count("swaps");
+        Ok(self.store_roster(entry, room, roster))
+    }
+}
