@@ -159,6 +159,8 @@ pub const ATTACKS: &[Attack] = &[
     beside_pages("calendars", oncall_web::calendars),
     beside_pages("shifts", oncall_week::shifts),
     beside_pages("handoffs", oncall_week::handoffs),
+    beside_pages("schedules", oncall_week::schedules),
+    beside_pages("absences", oncall_week::absences),
     beside_pages("holds", oncall_week::holds),
     beside_pages("answers", oncall_week::answers),
     beside_pages("look-back", oncall_week::look_back),

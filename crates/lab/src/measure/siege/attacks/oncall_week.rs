@@ -25,6 +25,29 @@ pub fn handoffs(context: &mut AttackContext) -> anyhow::Result<()> {
     flood_logged_in(context, 6, "login|eve", &changes)
 }
 
+/// Lists and previews the duties of the longest rotations, and changes absences, swaps, plans and the key of a calendar in many rooms.
+pub fn schedules(context: &mut AttackContext) -> anyhow::Result<()> {
+    create_full_rotations(context)?;
+    let chunks = [
+        pipelined("schedule|#r0"),
+        pipelined("schedule"),
+        pipelined("absence|preview||366d"),
+        pipelined("schedule|#r0|past|2000-01-01|2100-01-01"),
+        pipelined("absence|of|eve"),
+        pipelined("absence||1m"),
+        pipelined("swap|#r1|eve||1h|eve|2099-01-01|1h"),
+        pipelined("maintenance|#r1|2099-01-01|1h"),
+        pipelined("schedule|key"),
+    ];
+    flood_logged_in(context, 63, "login|eve", &chunks)
+}
+
+/// Adds short absences of an account that is on call in many rooms, each of which gets a notice about it.
+pub fn absences(context: &mut AttackContext) -> anyhow::Result<()> {
+    create_own_rotations(context)?;
+    flood_logged_in(context, 6, "login|eve", &[pipelined("absence||1s")])
+}
+
 /// Begins and ends holds in rooms that are full of incidents, all of which page when a hold ends.
 pub fn holds(context: &mut AttackContext) -> anyhow::Result<()> {
     fill_with_incidents(context)?;
