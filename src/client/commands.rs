@@ -68,6 +68,8 @@ pub(super) const SLASH_COMMANDS: &[(&str, &str, &str)] = &[
     ("/shifts", "[#ROOM]", "list the coming shifts"),
     ("/rotation", "NAME…", "set who takes turns, from the current shift on"),
     ("/override", "NAME 8h|off", "put someone on call; /override lists other forms"),
+    ("/schedule", "[#ROOM]", "list your duties, or a room's with its backups"),
+    ("/absence", "FIRST LAST", "be paged last on these days; /absence lists yours"),
     ("/maintenance", "2h|off", "hold the room's pages back for a while"),
     ("/hours", "mon-fri 9-17", "page only at these times; /hours off removes them"),
     ("/integration", "", "list, create or revoke the keys of programs"),

@@ -31,6 +31,11 @@ impl Review {
 
     pub(super) fn add(&mut self, page: &Reply, formatter: &MessageFormatter) {
         for line in page.data_lines() {
+            // It follows the summary of an acknowledged incident.
+            if let (DataLine::IncidentHeld { millis, .. }, Some(wait)) = (&line, self.millis_to_acknowledge.last_mut())
+            {
+                *wait = wait.saturating_sub(*millis);
+            }
             let DataLine::IncidentSummary { triggered, acknowledged, alert, .. } = line else { continue };
             *self.per_day.entry(formatter.local(triggered).strftime("%Y-%m-%d %a").to_string()).or_default() += 1;
             *self.per_alert.entry(alert.to_owned()).or_default() += 1;

@@ -53,6 +53,16 @@ pub(super) fn describe_reply(reply: &Reply, formatter: &MessageFormatter) -> Opt
     let summary = match reply.final_line.ok_line()? {
         OkLine::OnCall { room, next_change } => return Some(describe_schedule(room, next_change, reply, local)),
         OkLine::Shifts { .. } => return Some(describe_shifts(reply, formatter)),
+        OkLine::Schedule { count: 0, .. } => "you have no duties in the next 90 days".to_owned(),
+        OkLine::Absences { count: 0 } => "no absences".to_owned(),
+        OkLine::SchedulePast { count: 0, .. } => "nobody was on call in this period".to_owned(),
+        OkLine::AbsencePreview { count: 0 } => "you have no shifts in this period".to_owned(),
+        OkLine::Schedule { .. }
+        | OkLine::SchedulePast { .. }
+        | OkLine::Absences { .. }
+        | OkLine::AbsencePreview { .. } => {
+            return Some(reply.data_lines().filter_map(|line| describe_duty(&line, formatter)).collect());
+        }
         OkLine::Maintenance { room } => format!("updated the maintenance of {room}"),
         OkLine::Incidents { .. } if matches!(reply.data_lines().next(), Some(DataLine::Card { .. })) => {
             return Some(describe_cards(reply, formatter));
@@ -120,15 +130,39 @@ pub(super) fn describe_incident(
     format!("  {id}  {room}  {state}: {}{}", severity_label(severity), title_of_text(text))
 }
 
+fn describe_period(from: Millis, until: Option<Millis>, formatter: &MessageFormatter) -> String {
+    let end = until.map_or("onwards".to_owned(), |until| format!("to {}", formatter.day_and_time(until)));
+    format!("  {} {end}", formatter.day_and_time(from))
+}
+
+/// Formats a line of a reply to `schedule` or `absence`.
+fn describe_duty(line: &DataLine<'_>, formatter: &MessageFormatter) -> Option<String> {
+    let (from, until, what) = match *line {
+        DataLine::Duty { on_call: "", from, until, .. } => (from, until, "nobody".to_owned()),
+        DataLine::Duty { on_call, backup: "", from, until } => (from, until, on_call.to_owned()),
+        DataLine::Duty { on_call, backup, from, until } => (from, until, format!("{on_call}, backup {backup}")),
+        DataLine::OwnDuty { room, is_backup, from, until } => {
+            (from, until, format!("{} in {room}", if is_backup { "backup" } else { "on call" }))
+        }
+        DataLine::Absence { id, name, from, until } => (from, Some(until), format!("{name} is absent ({id})")),
+        DataLine::Planned { by, from, until } => (from, Some(until), format!("maintenance, planned by {by}")),
+        DataLine::Cover { room, name, from, until } => (from, Some(until), format!("{name} in {room}")),
+        DataLine::Pages { name, count } => return Some(format!("  {name}: {}", counted(count, "page"))),
+        _ => return None,
+    };
+    Some(format!("{}: {what}", describe_period(from, until, formatter)))
+}
+
 /// Formats the reply to `shifts`.
 pub(super) fn describe_shifts(reply: &Reply, formatter: &MessageFormatter) -> Vec<String> {
     let describe = |line| match line {
         DataLine::Turns { names } if names.is_empty() => Some("no rotation".to_owned()),
         DataLine::Turns { names } => Some(format!("today's order: {}", names.join(", "))),
-        DataLine::Shift { name, from, until } => {
-            let end = until.map_or("onwards".to_owned(), |until| format!("to {}", formatter.day_and_time(until)));
-            Some(format!("  {} {end}: {}", formatter.day_and_time(from), if name.is_empty() { "nobody" } else { name }))
-        }
+        DataLine::Shift { name, from, until } => Some(format!(
+            "{}: {}",
+            describe_period(from, until, formatter),
+            if name.is_empty() { "nobody" } else { name }
+        )),
         _ => None,
     };
     reply.data_lines().filter_map(describe).collect()
@@ -234,6 +268,19 @@ mod tests {
         let data = ["incident|52|#ops|triggered||a|b\u{202e}\u{2028}c", "incident|53|#ops|acknowledged|bob|full"];
         let expected = [r"  52  #ops  triggered: a|b\u{202e}", "  53  #ops  acknowledged by bob: full"];
         assert_eq!(shown(&data, "incidents|2")[..2], expected);
+    }
+
+    #[test]
+    fn duties_are_listed_with_the_backup_and_the_absences() {
+        let data = [
+            "duty|anna|bob|2027-01-04T08:00:00.000Z|-",
+            "absence|52|cy|2027-01-05T22:00:00.000Z|2027-01-06T22:00:00.000Z",
+        ];
+        let expected = [
+            "  Mon 2027-01-04 10:00 onwards: anna, backup bob",
+            "  Wed 2027-01-06 00:00 to Thu 2027-01-07 00:00: cy is absent (52)",
+        ];
+        assert_eq!(shown(&data, "schedule|#ops|1"), expected);
     }
 
     #[test]

@@ -61,7 +61,9 @@ impl MessageFormatter {
             Some(done) => (done, format!("* {speaker}")),
             None => (without_notice_prefix(&message.text), format!("{speaker}:")),
         };
-        let mut text = split_for_terminal(&emoji::shown(response));
+        let localized = (message.from == chat::Name::pager().as_str())
+            .then(|| chat::convert_notice_times(response, |time| self.day_and_time(time)));
+        let mut text = split_for_terminal(&emoji::shown(localized.as_deref().unwrap_or(response)));
         text[0] = match self.has_colour {
             true => format!("{minute} {BOLD}{who}{PLAIN} {}", text[0]),
             false => format!("{minute} {who} {}", text[0]),

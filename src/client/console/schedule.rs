@@ -1,8 +1,10 @@
-//! The commands for a room's schedule and holds: `/shifts`, `/rotation`, `/override`, `/maintenance` and `/hours`.
+//! The commands for a room's schedule and holds: `/shifts`, `/rotation`, `/override`, `/maintenance` and `/hours`, and for a person's own:
+//! `/schedule` and `/absence`.
 
 use std::time::Instant;
 
 use chat::{DataLine, ErrCode, Millis, Name, PagingHours};
+use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use plainsong_client::{Reply, Verdict};
 
@@ -45,8 +47,19 @@ type Translation = Result<(String, Step), String>;
 fn usage(command: &str) -> String {
     let forms = match command {
         "/shifts" => "/shifts, or /shifts #ROOM",
-        "/maintenance" => "/maintenance 2h holds the room's pages back, and /maintenance off ends that",
-        "/hours" => "/hours mon-fri 9-17 [ZONE] holds pages back at all other times, and /hours off removes that",
+        "/maintenance" => {
+            "/maintenance 2h holds the room's pages back, and /maintenance off ends that; put a start such as 2027-01-12T22:00 first \
+             to plan or cancel it for later"
+        }
+        "/schedule" => "/schedule lists your own duties, and /schedule #ROOM those of a room",
+        "/absence" => {
+            "/absence 2027-02-01 2027-02-07 puts you last in every on-call order on these days, and /absence 3d from now on; \
+             /absence lists yours, and /absence off ID removes one"
+        }
+        "/hours" => {
+            "/hours mon-fri 9-17 [ZONE] holds pages back at all other times, and /hours off removes that; semicolons separate \
+             several periods"
+        }
         _ => {
             "/override NAME 8h puts someone on call from now on, /override NAME shift until the shift ends, and /override NAME \
              2027-01-12T22:00 8h from that time; /override NAME off removes their overrides"
@@ -73,12 +86,30 @@ fn translate(command: &str, room: &str, rest: &str, zone: &TimeZone) -> Translat
             )
         }
         ("/hours", ["off"]) => change(format!("set|{room}|hours|"), format!("{room} pages at all hours")),
-        ("/hours", [first, others @ ..]) => {
-            let has_days = !first.starts_with(|char: char| char.is_ascii_digit());
-            let (days, period) = if has_days { (*first, others) } else { ("mon-sun", &words[..]) };
-            let period = with_zone(&period.join(" "), zone)?;
-            let hours = PagingHours::parse(&format!("{days} {period}")).ok_or_else(|| usage(command))?;
+        ("/maintenance", [from, until]) => {
+            let from = parse_time(from, zone).ok_or_else(|| usage(command))?;
+            if ["off", "0"].contains(until) {
+                return change(format!("maintenance|{room}|{from}|0"), format!("cancelled that maintenance in {room}"));
+            }
+            let until = parse_end(until, zone).ok_or_else(|| usage(command))?;
+            change(format!("maintenance|{room}|{from}|{until}"), format!("planned maintenance in {room} from {from}"))
+        }
+        ("/hours", _) => {
+            let hours = parse_hours(&rest, zone)?;
             change(format!("set|{room}|hours|{hours}"), format!("{room} pages only {hours}"))
+        }
+        ("/schedule", []) if room.is_empty() => Ok(("schedule".to_owned(), Step::Show)),
+        ("/schedule", []) => Ok((format!("schedule|{room}"), Step::Show)),
+        ("/absence", []) => Ok(("absence".to_owned(), Step::Show)),
+        ("/absence", ["off", id]) if id.parse::<u64>().is_ok() => {
+            change(format!("absence|remove|{id}"), "removed that absence".to_owned())
+        }
+        ("/absence", period) => {
+            let period = parse_absence(period, zone).ok_or_else(|| usage(command))?;
+            change(
+                format!("absence|{period}"),
+                "added the absence; /absence lists yours, and /schedule your duties".to_owned(),
+            )
         }
         ("/rotation", _) => {
             let before_now = words.strip_suffix(&["now"]).filter(|names| !names.is_empty());
@@ -92,6 +123,54 @@ fn translate(command: &str, room: &str, rest: &str, zone: &TimeZone) -> Translat
         }
         _ => Err(usage(command)),
     }
+}
+
+/// Converts a duration or a time for the protocol.
+fn parse_end(typed: &str, zone: &TimeZone) -> Option<String> {
+    parse_duration(typed).map(|duration| duration.to_string()).or_else(|| parse_time(typed, zone))
+}
+
+/// Converts `[from] until` to the two fields of an absence. A date as the end includes that day.
+fn parse_absence(words: &[&str], zone: &TimeZone) -> Option<String> {
+    let (from, until) = match *words {
+        [until] => (String::new(), until),
+        [from, until] => (parse_time(from, zone)?, until),
+        _ => return None,
+    };
+    let next_day =
+        until.parse::<Date>().ok().filter(|day| day.to_string() == until).and_then(|day| day.tomorrow().ok());
+    Some(format!("{from}|{}", parse_end(&next_day.map_or(until.to_owned(), |day| day.to_string()), zone)?))
+}
+
+/// Parses `[days] 9-17[; [days] 9-17…] [zone]`.
+fn parse_hours(typed: &str, local: &TimeZone) -> Result<PagingHours, String> {
+    let mut periods = Vec::new();
+    let mut parts = typed.split(';').map(str::trim).peekable();
+    while let Some(part) = parts.next() {
+        let has_days = !part.starts_with(|char: char| char.is_ascii_digit());
+        let (days, rest) =
+            if has_days { part.split_once(' ').ok_or_else(|| usage("/hours"))? } else { ("mon-sun", part) };
+        let rest = rest.trim_start();
+        if let Some(question) = ask_about_afternoon(rest.split([' ', '[']).next().unwrap_or_default()) {
+            return Err(question);
+        }
+        let rest = if parts.peek().is_none() { with_zone(rest, local)? } else { rest.to_owned() };
+        periods.push(format!("{days} {rest}"));
+    }
+    PagingHours::parse(&periods.join(";")).ok_or_else(|| usage("/hours"))
+}
+
+/// Returns the question that hours such as `9-5` raise. With a leading zero, the end is in the morning beyond doubt.
+fn ask_about_afternoon(times: &str) -> Option<String> {
+    let (from, until) = times.split_once('-').filter(|(_, until)| !until.starts_with('0'))?;
+    let (until_hour, minutes) = until.split_at(until.find(':').unwrap_or(until.len()));
+    let hours: (u8, u8) = (from.split(':').next()?.parse().ok()?, until_hour.parse().ok()?);
+    (hours.1 < hours.0.min(10) && hours.0 <= 12).then(|| {
+        format!(
+            "not saved: do you mean {from}-{}{minutes}? For a period that ends the next morning, type {from}-0{until}",
+            hours.1 + 12
+        )
+    })
 }
 
 fn translate_override(room: &str, name: Name, period: &[&str], zone: &TimeZone) -> Option<(String, Step)> {
@@ -142,6 +221,9 @@ fn rotation_fields(reply: &Reply) -> Result<(String, String), String> {
 impl Console {
     pub(super) fn run_schedule_command(&mut self, command: &str, rest: &str, now: Instant) {
         let local = self.formatter.local_time(self.wall_clock);
+        if command == "/absence" || command == "/schedule" && rest.trim().is_empty() {
+            return self.take_step(translate(command, "", rest, local.time_zone()), String::new(), now);
+        }
         match room_and_rest(command, rest, self.to.as_deref().filter(|chat| is_room(chat))) {
             Ok((room, rest)) => self.take_step(translate(command, &room, rest, local.time_zone()), room, now),
             Err(notice) => self.print_notice(&notice),

@@ -89,7 +89,7 @@ impl Console {
             "/page" | "/ack" | "/escalate" | "/resolve" | "/oncall" | "/incidents" => {
                 self.run_oncall_command(word, rest, now);
             }
-            "/shifts" | "/rotation" | "/override" | "/maintenance" | "/hours" => {
+            "/shifts" | "/rotation" | "/override" | "/maintenance" | "/hours" | "/schedule" | "/absence" => {
                 self.run_schedule_command(word, rest, now)
             }
             "/name" | "/pause" | "/resume" | "/quiet" => self.run_profile_command(word, rest, now),
