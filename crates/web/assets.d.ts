@@ -40,6 +40,8 @@ type Item = Line & Partial<Known> & {
   key?: string; note?: string; day?: string; isNew?: boolean; begun?: number; state?: string; error?: string; isNext?: boolean;
   isMine?: boolean; quoted?: Line | null; replies?: number; isRoot?: boolean; by?: string; names?: string[]; mentioned?: string[];
   isIncident?: boolean; gist?: string; displayName?: string; isBot?: boolean; isPinned?: boolean; everyone?: string[];
+  /** For a message from `@pager`: the titles of the incidents that it names, by id. */
+  titles?: Texts;
   /** `unseen` counts the new items in it. It `isUnread` if it has any reply that the person has not looked at. */
   summary?: { root: number; names: string[]; time: number; unseen: number; isUnread: boolean };
 };
@@ -71,14 +73,19 @@ type Incident = {
 type WaitingAction = { fields: Fields; key: string; time?: number };
 /** A period in which an account is on call. `until` is `Infinity` if it has no end. */
 type Shift = { name: string; from: number; until: number };
+/** An absence of `name`. For planned maintenance, which is a `Shift`, `name` has planned it. */
+type Absence = Shift & { id: string };
+/** What `schedule` adds to a room's shifts. Each of the `backups` is unbroken. */
+type Outlook = { backups: Shift[]; absences: Absence[]; planned: Shift[] };
 /** A room's on-call settings as they were set, and the order and shifts that follow from them. */
 type RoomSchedule = {
   names: string[]; shift: string; start: string; escalate: string; ackTimeout: string;
   order: { name: string; hasPush: boolean }[]; overrides: Shift[]; shifts: Shift[]; nextChange: number;
   maintenance?: { by: string; until: number }; hours: string; hold?: { reason: string; until: number };
-  heartbeats: JobHeartbeat[]; fetchedAt: number; reach?: import('./assets/phones/reach.js').Reach;
+  heartbeats: JobHeartbeat[]; fetchedAt: number; outlook?: Outlook; reach?: import('./assets/phones/reach.js').Reach;
 };
-type PagingHours = QuietHours & { days: string[] };
+type WeeklyPeriod = { days: string[]; from: string; until: string };
+type PagingHours = { periods: WeeklyPeriod[]; zone: string };
 /** What a command asks a tab of the on-call view to show. */
 type OnCallOptions = { room?: string; order?: string; days?: number; lastDay?: number };
 /** A tab of the on-call view. `open` is called each time it comes into view. */

@@ -71,7 +71,7 @@ test('a phone and a monitor are connected in the browser, and one tap acknowledg
   await ann.getByLabel('Page the next person after', { exact: true }).selectOption('Other…');
   await box(ann, 'other duration').fill(`${ESCALATE}s`);
   await press(ann, 'Save');
-  const untested = async () => `${await dialog(ann).locator('li:has-text("No tested method") .name').allTextContents()}`;
+  const untested = async () => `${await dialog(ann).locator('li:has-text("No phone") .name').allTextContents()}`;
   await until('nobody is tested', async () => (await untested()) === 'ann,bob');
   await sees(ann, '#ops cannot page: no phone is set up for ann, bob.');
   await look(ann, 'cannot-page');
@@ -101,7 +101,7 @@ test('a phone and a monitor are connected in the browser, and one tap acknowledg
   await press(ann, 'Close');
 
   await openSchedule(bob);
-  await sees(bob, 'No tested method');
+  await sees(bob, 'No phone');
   await sees(bob, '#ops: no phone is set up for bob.');
   await look(bob, 'schedule');
   await press(bob, 'Set up your phone');

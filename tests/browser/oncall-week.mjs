@@ -243,7 +243,7 @@ async function holdPages({ page, room, other, me, newcomer, monitor, send, alert
   await press(tab(page, 'Schedule'));
   await press(page.locator('.whole').filter({ hasText: other }).first());
   await press(button(page, 'Set paging hours'));
-  await press(page.getByLabel('Wed'));
+  await press(page.getByLabel('Wed', { exact: true }));
   await look('hours');
   await press(button(page, 'Save'));
   await dialog(page).getByText('Mon–Tue, Thu–Fri from 09:00 to 17:00 (Europe/Berlin)').waitFor();
@@ -295,7 +295,7 @@ async function loseMajority({ page, newcomer, look, press, type, unresolved }) {
   await row(page, 'the shop is down').getByText('Acknowledgement not sent yet').waitFor();
   await look('outage');
   await press(tab(page, 'Schedule'));
-  await page.locator('#oncallview').getByText(newcomer, { exact: true }).waitFor();
+  await page.locator('#oncallview .whole').getByText(newcomer, { exact: true }).waitFor();
 
   await order('restart', 2);
   await order('restart', 3);

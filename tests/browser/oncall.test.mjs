@@ -239,7 +239,7 @@ test('the saved copy has its age, claims no paging, yields to the cluster, and i
   assert.equal(label(), 'Triggered, paging has stopped');
   ann.talk.savedOnCall.update(now + 300_000);
   assert.equal(describeAge(ann.talk.savedOnCall.currentAt, now + 300_000), '13:00 (5 minutes ago)');
-  assert.equal(describeOnCall(ann.talk.schedule.rooms.get('#ops'), now), 'On call: bob');
+  assert.equal(describeOnCall(ann.talk.schedule.rooms.get('#ops'), now), 'On call: bob · Backup: ann');
 
   by(`resolve|${id}`);
   await settle(ann);
@@ -341,11 +341,11 @@ test('the line says when another person takes over, and follows handoffs and ove
   };
   assert.equal(await line(), '');
   ann.talk.schedule.change(['set', '#ops', 'rotation', 'ann,bob', '1w', '2027-01-04T08:00[UTC]']);
-  assert.equal(await line(), 'On call: ann, until Mon 09:00');
+  assert.equal(await line(), 'On call: ann, until Mon 09:00 · Backup: bob');
   by('override|#ops|ann|2027-01-10T00:00Z|2d');
-  assert.equal(await line(), 'On call: ann, until Tue 01:00');
+  assert.equal(await line(), 'On call: ann, until Tue 12 Jan 01:00 · Backup: bob');
   now = Date.parse('2027-01-12T00:00Z');
-  assert.equal(await line(), 'On call: bob, until Mon 09:00');
+  assert.equal(await line(), 'On call: bob, until Mon 09:00 · Backup: ann');
   ann.talk.schedule.showPanel('#ops');
   await line();
   assert.deepEqual(ann.talk.schedule.current?.shifts.map(({ name }) => name), ['bob', 'ann', 'bob', 'ann', 'bob', 'ann', 'bob', 'ann']);

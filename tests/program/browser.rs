@@ -101,6 +101,12 @@ fn the_web_client_supports_habits_from_other_chat_programs() {
 
 #[test]
 #[ignore = "needs Chromium"]
+fn a_browser_books_a_holiday_and_swaps_a_shift() {
+    browse("holiday.mjs");
+}
+
+#[test]
+#[ignore = "needs Chromium"]
 fn a_browser_sets_up_a_rotation_and_acknowledges_incidents() {
     browse("oncall.mjs");
 }

@@ -1,10 +1,11 @@
 // @ts-check
 // The *Activity* view in the main pane. It has an entry in the browser's history, so *Back* returns to it from an item.
 
-import { addressOf, inside } from '../connection/wire.js';
+import { PAGER, addressOf, inside } from '../connection/wire.js';
 import { drawName } from '../people/person-name.js';
 import { clock, shortDay } from '../store/log.js';
 import { counted } from '../store/order.js';
+import { withLocalTimes } from '../text/notices.js';
 import { flat } from '../text/text.js';
 import { avatar } from '../views/avatar.js';
 import { $, all, button, el, put, said, sync } from '../views/dom.js';
@@ -45,7 +46,7 @@ export function setUpActivity(talk, acts) {
     drawName(who, talk.people.get(from));
     put(place, `${isMention ? 'mentioned you' : 'replied'} in ${where} · ${shortDay(time)}, ${clock(time)}`);
     put(context, subject ? flat(subject) : root ? 'a deleted message' : '');
-    put(excerpt, flat(text, Infinity));
+    put(excerpt, flat(from === PAGER ? withLocalTimes(text) : text, Infinity));
   }
 
   function describeState() {

@@ -49,7 +49,7 @@ const isLong = (text) => new TextEncoder().encode(text).length > TEXT_BYTES;
 const percent = (/** @type {number} */ part) => `${Math.min(99, Math.floor(part * 100))} %`;
 
 /** @param {string} name @param {Blob} blob */
-function save(name, blob) {
+export function save(name, blob) {
   const href = URL.createObjectURL(blob);
   el('a', { href, download: name }).click();
   setTimeout(() => URL.revokeObjectURL(href), PATIENCE);

@@ -31,9 +31,10 @@ export function countPerDay(incidents, days) {
   return days.map((day) => ({ day, count: counts.get(day) ?? 0 }));
 }
 
-/** Leaves out the incidents that never got that far. @param {Summary[]} incidents @param {'acknowledged' | 'resolved'} state */
+/** Leaves out the incidents that never got that far. A hold does not count towards an acknowledgement. @param {Summary[]} incidents @param {'acknowledged' | 'resolved'} state */
 export function medianTimeUntil(incidents, state) {
-  const waits = incidents.flatMap(({ time, [state]: answer }) => (answer ? [Math.max(0, answer.time - time)] : [])).sort((a, b) => a - b);
+  const start = (/** @type {Summary} */ { time, held = 0 }) => time + (state === 'acknowledged' ? held : 0);
+  const waits = incidents.flatMap((incident) => (incident[state] ? [Math.max(0, incident[state].time - start(incident))] : [])).sort((a, b) => a - b);
   const middle = (waits.length - 1) / 2;
   return waits.length ? (waits[Math.floor(middle)] + waits[Math.ceil(middle)]) / 2 : undefined;
 }

@@ -7,19 +7,25 @@ import { message, sentence } from '../connection/wire.js';
 const INCIDENTS_MAX = 20_000;
 const REPLIES_MAX = 1000;
 const REPLIES_PER_REQUEST = 200;
+/** So many requests cover all the handoffs and pages that a room keeps. */
+const DUTY_REQUESTS_MAX = 300;
 
 const UPGRADE = 'The look back is available once all servers are upgraded.';
 const UNAVAILABLE = 'The servers cannot answer right now.';
 
 /** Who did something, and when. @typedef {{ name: string, time: number }} Answer */
 /**
- * `alert` is equal for the incidents of a recurring alert, and `acknowledged` is the first acknowledgement.
+ * `alert` is equal for the incidents of a recurring alert, and `acknowledged` is the first acknowledgement. Before that, its pages were
+ * `held` for so many milliseconds.
  * @typedef {{
  *   id: number, room: string, severity: string, rank: number, time: number, acknowledged?: Answer, resolved?: Answer, alert: string, text: string,
+ *   held?: number,
  * }} Summary
  */
 /** An event, or a `reply` with its `text`. @typedef {Answer & { what: string, outcome?: string, reason?: string, text?: string }} Entry */
 /** @typedef {{ incident: Summary, entries: Entry[], omitted: number, isComplete: boolean, hasMoreReplies: boolean }} Timeline */
+
+/** What a person has done in one room. The times are milliseconds. @typedef {{ name: string, room: string, onCall: number, backup: number, pages: number }} Service */
 
 /** A read that has failed. Its message is a sentence for people. */
 export class ReadError extends Error {}
@@ -60,6 +66,12 @@ function parseSummary([, id, room, severity, rank, time, acknowledged, acknowled
   };
 }
 
+/** @param {string[][]} data @returns {Summary[]} */
+function parseSummaries(data) {
+  const held = new Map(linesOf(data, 'incident_held').map(([, id, millis]) => [Number(id), Number(millis)]));
+  return linesOf(data, 'incident_summary').map(parseSummary).map((summary) => (held.has(summary.id) ? { ...summary, held: held.get(summary.id) } : summary));
+}
+
 /**
  * Returns the incidents, newest first. `isCut` says that the period has more.
  * @param {Talk} talk @param {string[]} rooms @param {{ from: number, until: number }} period @param {() => boolean} isWanted
@@ -72,7 +84,7 @@ export async function readResolved(talk, rooms, { from, until }, isWanted) {
     let next = new Date(until).toISOString();
     while (next && incidents.length < INCIDENTS_MAX && isWanted()) {
       const { fields, data } = await ask(talk, ['incidents', room, 'resolved', new Date(from).toISOString(), next]);
-      incidents.push(...linesOf(data, 'incident_summary').map(parseSummary));
+      incidents.push(...parseSummaries(data));
       next = fields[4];
     }
     isCut ||= Boolean(next);
@@ -80,10 +92,41 @@ export async function readResolved(talk, rooms, { from, until }, isWanted) {
   return { incidents: incidents.sort((a, b) => b.time - a.time || b.id - a.id), isCut };
 }
 
+/**
+ * Adds up each person's recorded duties and pages in each room. A replica that records none gives an empty list.
+ * @param {Talk} talk @param {string[]} rooms @param {{ from: number, until: number }} period @param {() => boolean} isWanted
+ */
+export async function readServices(talk, rooms, { from, until }, isWanted) {
+  /** @type {Map<string, Service>} */
+  const services = new Map();
+  /** @param {string} name @param {string} room @param {'onCall' | 'backup' | 'pages'} what @param {number} amount */
+  function add(name, room, what, amount) {
+    const service = services.get(`${name} ${room}`) ?? { name, room, onCall: 0, backup: 0, pages: 0 };
+    service[what] += amount;
+    if (name) services.set(`${name} ${room}`, service);
+  }
+  for (const room of rooms) {
+    let next = new Date(from).toISOString();
+    for (let asked = 0; next && asked < DUTY_REQUESTS_MAX && isWanted(); asked++) {
+      const reply = await ask(talk, ['schedule', room, 'past', next, new Date(until).toISOString()]).catch((error) => {
+        if (error.message !== UPGRADE) throw error;
+      });
+      if (!reply) return [];
+      for (const [, onCall, backup, start, end] of linesOf(reply.data, 'duty')) {
+        add(onCall, room, 'onCall', Date.parse(end) - Date.parse(start));
+        add(backup, room, 'backup', Date.parse(end) - Date.parse(start));
+      }
+      for (const [, name, count] of linesOf(reply.data, 'pages')) add(name, room, 'pages', Number(count));
+      next = reply.fields[4];
+    }
+  }
+  return [...services.values()].sort((a, b) => a.name.localeCompare(b.name) || a.room.localeCompare(b.room));
+}
+
 /** @param {Talk} talk @param {number} id @returns {Promise<Timeline>} */
 export async function readTimeline(talk, id) {
   const { fields, data } = await ask(talk, ['incidents', id, 'timeline']);
-  const [incident] = linesOf(data, 'incident_summary').map(parseSummary);
+  const [incident] = parseSummaries(data);
   /** @type {Entry[]} */
   const entries = linesOf(data, 'incident_event').map(([, time, what, name, outcome, ...reason]) => (
     { time: Date.parse(time), what, name, outcome, reason: reason.join('|') }

@@ -8,7 +8,8 @@ import { button, counting, el, said } from '../views/dom.js';
 import { countPerDay, frequentAlerts, medianTimeUntil, periodOf } from './figures.js';
 import { readFailure, severityLabel } from './parts.js';
 import { plot } from './plot.js';
-import { readResolved } from './reads.js';
+import { readResolved, readServices } from './reads.js';
+import { serviceTable } from './services.js';
 import { openTimeline } from './timeline.js';
 import { describeAnswers, formatDay, formatWait } from './wording.js';
 
@@ -111,10 +112,12 @@ export function setUpLookBack(talk, acts) {
     later.ariaDisabled = `${back === 0}`;
     content.replaceChildren(el('p', { className: 'hint' }, 'Loading…'));
     try {
-      const { incidents, isCut } = await readResolved(talk, room.value ? [room.value] : rooms, period, isWanted);
+      const chosen = room.value ? [room.value] : rooms;
+      const [{ incidents, isCut }, services] = await Promise.all([readResolved(talk, chosen, period, isWanted), readServices(talk, chosen, period, isWanted)]);
       if (!isWanted()) return;
-      if (incidents.length) content.replaceChildren(figures(incidents), charts(incidents, period.days), incidentList(incidents, open));
-      else content.replaceChildren(el('p', { className: 'hint' }, 'No resolved incidents in this period.'));
+      const table = services.length ? serviceTable(services, period) : '';
+      if (incidents.length) content.replaceChildren(figures(incidents), charts(incidents, period.days), table, incidentList(incidents, open));
+      else content.replaceChildren(el('p', { className: 'hint' }, 'No resolved incidents in this period.'), table);
       if (isCut) content.prepend(el('p', { className: 'past-gap' }, 'There are too many incidents to count them all. Choose a shorter period, or one room.'));
     } catch (error) {
       if (isWanted()) content.replaceChildren(readFailure(error, () => load(back)));

@@ -19,9 +19,10 @@ export function formatWait(millis) {
 export const formatDay = (time, more) => new Date(time).toLocaleDateString('en-GB', { day: 'numeric', month: 'short', ...more });
 
 /** @param {import('./reads.js').Summary} incident */
-export function describeAnswers({ time, acknowledged, resolved }) {
+export function describeAnswers({ time, acknowledged, resolved, held = 0 }) {
+  const hold = held ? ` and a hold of ${formatWait(held)}` : '';
   return [
-    acknowledged ? `Acknowledged by ${acknowledged.name} after ${formatWait(acknowledged.time - time)}` : 'No acknowledgement recorded',
+    acknowledged ? `Acknowledged by ${acknowledged.name} after ${formatWait(acknowledged.time - time - held)}${hold}` : 'No acknowledgement recorded',
     resolved ? `Resolved by ${resolved.name} after ${formatWait(resolved.time - time)}` : 'Not resolved yet',
   ];
 }

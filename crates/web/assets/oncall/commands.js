@@ -7,8 +7,8 @@ import { foldName } from '../text/mentions.js';
 import { endSnooze } from './incident-actions.js';
 import { chooseRoomToPage, knownOnCall } from './page-target.js';
 import { UNSUPPORTED } from './requests.js';
-import { coverRequest, fetchShifts } from './shifts.js';
-import { parseDuration, parseTime, printHours, splitHours } from './typed.js';
+import { coverFields, fetchShifts } from './shifts.js';
+import { askAboutAfternoon, parseDuration, parseLastDay, parseTime, printHours, splitHours } from './typed.js';
 import { describeHours, formatDuration, formatTime } from './wording.js';
 
 const WAITING = 'There is no connection. This will be sent as soon as it is back';
@@ -154,7 +154,7 @@ export async function showIncidents(talk, acts, typed) {
 async function coverCurrentShift(talk, acts, room, name) {
   const { problem, shifts: [shift] } = await fetchShifts(talk, room, 1);
   if (problem || shift.until === Infinity) return problem || 'The current shift has no end, so type a duration.';
-  return changeSchedule(talk, acts, coverRequest(room, name, shift, Infinity), `${inside(name)} is on call until ${formatTime(shift.until, Date.now())}.`, name);
+  return changeSchedule(talk, acts, ['override', room, ...coverFields(name, shift, Infinity)], `${inside(name)} is on call until ${formatTime(shift.until, Date.now())}.`, name);
 }
 
 /** `/override [#room] name off | shift | [from] until` */
@@ -178,21 +178,49 @@ export const rotation = inRoom(async (talk, acts, room, typed) => {
   return '';
 });
 
+/** `/maintenance [#room] from until | off` @param {Talk} talk @param {Acts} acts @param {string} room @param {string[]} words */
+async function planMaintenance(talk, acts, room, [start, end, more]) {
+  const [from, isCancelled] = [parseTime(start), /^(off|0)$/i.test(end)];
+  const until = isCancelled ? '0' : parseDuration(end) || parseTime(end);
+  if (!from || !until || more) return 'Type a start and a duration, such as /maintenance 2027-01-12T22:00 2h. With off as the duration, that is cancelled.';
+  return changeSchedule(talk, acts, ['maintenance', room, from, until], `That maintenance in ${inside(room)} is ${isCancelled ? 'cancelled' : 'planned'}.`);
+}
+
+/** `/absence [[from] until | off id]` @type {Command} */
+export async function absence(talk, acts, typed) {
+  const words = splitWords(typed);
+  if (!words.length) return showSchedules(talk, acts, '');
+  if (/^off \d+$/i.test(words.join(' '))) return changeSchedule(talk, acts, ['absence', 'remove', words[1]], 'That absence is removed.');
+  const end = words.pop() ?? '';
+  const [from, until] = [parseTime(words.join()), parseDuration(end) || parseLastDay(end)];
+  if (!until || (words.length && !from)) return 'Type the first and the last day, such as /absence 2027-02-01 2027-02-07, or a duration, such as /absence 3d.';
+  return changeSchedule(talk, acts, ['absence', from, until], 'You come last in every on-call order during that time.');
+}
+
+/** `/schedule [#room]` @type {Command} */
+export async function showSchedules(talk, acts, typed) {
+  if (typed) return showOnCall(talk, acts, typed);
+  acts.showOnCallView('Schedule');
+  return '';
+}
+
 /** `/maintenance [#room] duration | off` */
 export const maintenance = inRoom(async (talk, acts, room, typed) => {
   if (!typed) return showOnCall(talk, acts, room);
   if (/^(off|0)$/i.test(typed)) return changeSchedule(talk, acts, ['maintenance', room, 0], `Maintenance in ${inside(room)} has ended.`);
   const duration = parseDuration(typed);
+  if (!duration && splitWords(typed).length > 1) return planMaintenance(talk, acts, room, splitWords(typed));
   if (!duration) return 'Type a duration, such as /maintenance 2h, or /maintenance off.';
   return changeSchedule(talk, acts, ['maintenance', room, duration], `Pages in ${inside(room)} are held for ${formatDuration(duration)}.`);
 });
 
-/** `/hours [#room] [days] 9-17 [zone] | off` */
+/** `/hours [#room] [days] 9-17[; …] [zone] | off` */
 export const hours = inRoom(async (talk, acts, room, typed) => {
   if (!typed) return showOnCall(talk, acts, room);
   if (/^off$/i.test(typed)) return changeSchedule(talk, acts, ['set', room, 'hours', ''], `${inside(room)} pages around the clock.`);
   const parsed = splitHours(typed);
   if (!parsed) return 'Type days and hours, such as /hours mon-fri 9-17, or /hours off.';
+  if (askAboutAfternoon(typed)) return askAboutAfternoon(typed);
   const setting = printHours(parsed);
   return changeSchedule(talk, acts, ['set', room, 'hours', setting], `${inside(room)} pages only ${describeHours(setting)}.`);
 });

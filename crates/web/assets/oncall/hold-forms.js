@@ -1,13 +1,16 @@
 // @ts-check
 // The dialogs that hold a room's pages back: maintenance, and paging hours.
 
-import { el } from '../views/dom.js';
+import { button, el } from '../views/dom.js';
 import { labelControl, textField } from '../views/forms.js';
 import { durationField, pair, showSavingForm, zoneChoice } from './fields.js';
 import { hint } from './sections.js';
-import { WEEKDAYS, printHours, splitHours } from './typed.js';
-import { capitalise } from './wording.js';
+import { PERIODS_MAX, WEEKDAYS, printHours, splitHours } from './typed.js';
+import { capitalise, toLocalInput } from './wording.js';
 
+const DAY = 86_400_000;
+const OFFICE_HOURS = { days: WEEKDAYS.slice(0, 5), from: '09:00', until: '17:00' };
+const WEEKEND = { days: WEEKDAYS.slice(5), from: '00:00', until: '24:00' };
 const EFFECT = 'Incidents still open and resolve, and those that are still triggered page together afterwards. A page to a named person always gets through.';
 
 /** @param {Talk} talk @param {string} room @param {boolean} isRunning */
@@ -17,25 +20,58 @@ export function editMaintenance(talk, room, isRunning) {
   showSavingForm(`Maintenance in ${room}`, isRunning ? 'Save' : 'Start', parts, () => talk.schedule.change(['maintenance', room, duration.read()]));
 }
 
-/** @param {Talk} talk @param {string} room @param {string} setting */
-export function editHours(talk, room, setting) {
-  const before = splitHours(setting || 'mon-fri 9-17');
-  const boxes = WEEKDAYS.map((day) => el('input', { type: 'checkbox', value: day, checked: before?.days.includes(day) }));
+/** @param {Talk} talk @param {string} room */
+export function planMaintenance(talk, room) {
+  const from = textField('Begins', { type: 'datetime-local', required: true, value: toLocalInput(new Date(Date.now() + DAY).setMinutes(0, 0, 0)) }, 'In the time zone of this device.');
+  const duration = durationField('Holds pages for', ['30m', '1h', '2h', '4h', '8h'], '1h');
+  const parts = [hint(`Nobody is paged during maintenance, and the person on call is told when it begins. ${EFFECT}`), pair(from.row, duration.element)];
+  showSavingForm(`Plan maintenance in ${room}`, 'Plan', parts, () => talk.schedule.change(['maintenance', room, new Date(from.input.value).toISOString(), duration.read()]));
+}
+
+/** The fields of one period of paging hours. @param {WeeklyPeriod} period @param {() => void} [remove] */
+function periodFields(period, remove) {
+  const boxes = WEEKDAYS.map((day) => el('input', { type: 'checkbox', value: day, checked: period.days.includes(day) }));
   const labels = boxes.map((box) => el('label', {}, box, capitalise(box.value)));
-  const from = textField('From', { type: 'time', required: true, value: before?.from });
-  const until = textField('Until', { type: 'time', required: true, value: before?.until.replace('24:', '00:') });
-  const zone = zoneChoice(before?.zone);
-  const parts = [
-    hint(`Nobody is paged outside these hours, whatever the severity. ${EFFECT}`),
+  const from = textField('From', { type: 'time', required: true, value: period.from });
+  const until = textField('Until', { type: 'time', required: true, value: period.until.replace('24:', '00:') });
+  const element = el('div', { className: 'period' },
     el('fieldset', {}, el('legend', {}, 'Days'), el('div', { className: 'choices weekdays' }, ...labels)),
     pair(from.row, until.row),
-    labelControl('Time zone', zone),
-  ];
-  showSavingForm(`Paging hours of ${room}`, 'Save', parts, async () => {
-    const days = boxes.filter(({ checked }) => checked).map(({ value }) => value);
-    const hours = { days, from: from.input.value, until: until.input.value.replace('00:00', '24:00'), zone: zone.value };
-    if (!days.length) return 'Choose at least one day.';
-    if (hours.from === hours.until) return 'Choose two different times, or midnight twice for whole days.';
-    return talk.schedule.change(['set', room, 'hours', printHours(hours)]);
+    remove ? button('Remove this period', { className: 'bad quiet', onclick: remove }) : '');
+  const days = () => boxes.filter(({ checked }) => checked).map(({ value }) => value);
+  return { element, read: () => ({ days: days(), from: from.input.value, until: until.input.value.replace('00:00', '24:00') }) };
+}
+
+/** @param {Talk} talk @param {string} room @param {string} setting */
+export function editHours(talk, room, setting) {
+  const before = splitHours(setting);
+  /** @type {Set<ReturnType<typeof periodFields>>} */
+  const rows = new Set();
+  const list = el('div');
+  const more = button('Add a period', { onclick: () => addPeriod(WEEKEND).querySelector('input')?.focus() });
+
+  /** @param {WeeklyPeriod} period */
+  function addPeriod(period) {
+    const remove = () => {
+      rows.delete(row);
+      row.element.remove();
+      more.hidden = false;
+      more.focus();
+    };
+    const row = periodFields(period, rows.size ? remove : undefined);
+    rows.add(row);
+    list.append(row.element);
+    more.hidden = rows.size >= PERIODS_MAX;
+    return row.element;
+  }
+
+  for (const period of before?.periods ?? [OFFICE_HOURS]) addPeriod(period);
+  const zone = zoneChoice(before?.zone);
+  const about = hint(`Nobody is paged outside these hours, whatever the severity. ${EFFECT}`);
+  showSavingForm(`Paging hours of ${room}`, 'Save', [about, list, el('div', {}, more), labelControl('Time zone', zone)], async () => {
+    const periods = [...rows].map(({ read }) => read());
+    if (periods.some(({ days }) => !days.length)) return 'Choose at least one day.';
+    if (periods.some(({ from, until }) => from === until)) return 'Choose two different times, or midnight twice for whole days.';
+    return talk.schedule.change(['set', room, 'hours', printHours({ periods, zone: zone.value })]);
   });
 }

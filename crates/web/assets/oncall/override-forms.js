@@ -6,7 +6,7 @@ import { labelControl } from '../views/forms.js';
 import { choice, pair, showSavingForm, zoneChoice } from './fields.js';
 import { fetchMembers } from './requests.js';
 import { hint } from './sections.js';
-import { coverRequest, remainingShifts } from './shifts.js';
+import { coverFields, remainingShifts } from './shifts.js';
 import { deviceZone } from './typed.js';
 import { describePeriod, named, toLocalInput } from './wording.js';
 
@@ -43,19 +43,12 @@ export async function coverShift(talk, acts, room, shift) {
   const swapField = labelControl(`In return, ${named(shift.name)} takes`, swap);
   const warning = el('p', { className: 'caution', role: 'status' });
   const returned = () => (swap.value ? shifts[Number(swap.value)] : undefined);
-  /** @param {string} name @param {Shift} taken */
-  const give = (name, taken) => talk.schedule.change(coverRequest(room, name, taken, Date.now()), name);
-  /** Who has got the shift in an attempt whose second half was refused. */
-  let coveredBy = '';
 
   const about = hint(`${shift.name ? named(shift.name) : 'Nobody'} in ${named(room)}: ${describePeriod(shift, Date.now())}`);
   const { submit } = showSavingForm('Cover or swap a shift', 'Cover shift', [about, labelControl('Covered by', who), swapField, warning], async () => {
     const [name, other] = [who.value, returned()];
-    const refusal = coveredBy === name ? '' : await give(name, shift);
-    if (refusal || !other) return refusal;
-    coveredBy = name;
-    const second = await give(shift.name, other);
-    return second && `${named(name)} now covers this shift, but also keeps their own. ${second}`;
+    const covered = coverFields(name, shift, Date.now());
+    return talk.schedule.change(other ? ['swap', room, ...covered, ...coverFields(shift.name, other, Date.now())] : ['override', room, ...covered], name);
   });
 
   function drawOutcome() {

@@ -8,11 +8,13 @@ import { button, el, said } from '../views/dom.js';
 import { labelControl } from '../views/forms.js';
 import { choice } from './fields.js';
 import { coverShift } from './override-forms.js';
-import { buttonRow, drawParts, heartbeatList, hint, part, person, rowList, section } from './sections.js';
-import { currentDuty, remainingShifts } from './shifts.js';
+import { addAbsence, showOwnCalendar } from './own-forms.js';
+import { buttonRow, drawParts, heartbeatList, hint, part, person, removeButton, row, rowList, section } from './sections.js';
+import { currentDuty, hasShifts, remainingBackups, remainingShifts } from './shifts.js';
+import { setUpTimelines } from './timeline.js';
 import { describeHold, describePeriod, formatTime, named } from './wording.js';
 
-/** *My shifts* has this many of each room. */
+/** *My shifts* has this many of each room, and as many times as backup. */
 const OWN_SHIFTS_SHOWN = 3;
 
 /** @param {() => ReturnType<typeof part>[]} listParts @returns {OnCallTab} */
@@ -42,22 +44,38 @@ function chooseRoom(talk, acts) {
 
 /** @param {Talk} talk @param {Acts} acts @param {number} now */
 function ownShiftsPart(talk, acts, now) {
-  const own = talk.schedule.inUse.flatMap(([room, schedule]) => {
-    const shifts = remainingShifts(schedule, now).filter(({ name }) => name === talk.me);
-    return shifts.slice(0, OWN_SHIFTS_SHOWN).map((shift) => ({ room, shift, period: describePeriod(shift, now) }));
-  }).sort((a, b) => a.shift.from - b.shift.from);
-  const note = own.length ? 'Choose a shift to hand it over or to swap it.' : describeNone(talk, 'You have no shifts coming up.');
-  return part('own', [own, note], () => {
-    const rows = own.map(({ room, shift, period }) => buttonRow(said('b', 'name', room), period, () => coverShift(talk, acts, room, shift)));
-    return section('My shifts', button('Set up your phone', { onclick: () => openPhoneGuide(talk) }), hint(note), rowList(rows));
+  const own = talk.schedule.inUse.flatMap(([room, schedule]) => [remainingShifts(schedule, now), remainingBackups(schedule, now)].flatMap((all, place) => {
+    const shifts = all.filter(({ name }) => name === talk.me).slice(0, OWN_SHIFTS_SHOWN);
+    return shifts.map((shift) => ({ room, shift, isBackup: place === 1, period: describePeriod(shift, now) }));
+  })).sort((a, b) => a.shift.from - b.shift.from);
+  const note = own.length ? 'Choose a shift to hand it over or to swap it. As the backup, you are paged if the person on call does not answer.' : describeNone(talk, 'You have no shifts coming up.');
+  return part('own', [own.map(({ room, isBackup, period }) => [room, isBackup, period]), note], () => {
+    const rows = own.map(({ room, shift, isBackup, period }) => {
+      const subject = el('span', { className: 'label' }, said('b', 'name', room), isBackup ? ' as backup' : '');
+      return buttonRow(subject, period, () => (isBackup ? acts.showOnCall(room) : coverShift(talk, acts, room, shift)));
+    });
+    const buttons = [button('Set up your phone', { onclick: () => openPhoneGuide(talk) }), button('Add to my calendar', { onclick: () => showOwnCalendar(talk) })];
+    return section('My shifts', '', hint(note), rowList(rows), el('div', { className: 'buttons' }, ...buttons));
+  });
+}
+
+/** @param {Talk} talk @param {Acts} acts @param {Absence[]} absences @param {number} now */
+function absencesPart(talk, acts, absences, now) {
+  const periods = absences.map((absence) => ({ id: absence.id, period: describePeriod(absence, now) }));
+  return part('absences', periods, () => {
+    const remove = async (/** @type {string} */ id) => acts.fail(await talk.schedule.change(['absence', 'remove', id]));
+    const rows = periods.map(({ id, period }) => row(el('span', {}, period), '', removeButton(`Remove the absence ${period}`, () => remove(id))));
+    return section('My absences', button('Add absence', { onclick: () => addAbsence(talk) }),
+      rows.length ? rowList(rows) : hint('During a holiday, you come last in the on-call order of all your rooms.'));
   });
 }
 
 /** @param {Talk} talk @param {Acts} acts @param {number} now */
 function roomsPart(talk, acts, now) {
   const rooms = talk.schedule.inUse.map(([room, schedule]) => {
-    const { name, until, next } = currentDuty(schedule, now);
-    const detail = until === Infinity ? '' : `until ${formatTime(until, now)}${next && `, then ${named(next)}`}`;
+    const { name, until, next, backup } = currentDuty(schedule, now);
+    const end = until === Infinity ? '' : `until ${formatTime(until, now)}${next && `, then ${named(next)}`}`;
+    const detail = [end, backup && `Backup: ${named(backup)}`].filter(Boolean).join(' · ');
     return { room, name, displayName: name && talk.people.get(name).displayName, detail, caution: [describeHold(schedule, now), warnAboutPeople(schedule.reach)].filter(Boolean).join(' ') };
   });
   const note = rooms.length ? '' : describeNone(talk, 'None of your rooms has a rotation yet.');
@@ -71,7 +89,20 @@ function roomsPart(talk, acts, now) {
 }
 
 /** @param {Talk} talk @param {Acts} acts */
-export const makeScheduleTab = (talk, acts) => makeTab(() => [roomsPart(talk, acts, Date.now()), ownShiftsPart(talk, acts, Date.now())]);
+export function makeScheduleTab(talk, acts) {
+  const timelinePart = setUpTimelines(talk, acts);
+  return makeTab(() => {
+    const { inUse, absences } = talk.schedule;
+    const now = Date.now();
+    const scheduled = inUse.filter(([, schedule]) => hasShifts(schedule));
+    return [
+      roomsPart(talk, acts, now),
+      ...scheduled.map(([room, schedule]) => timelinePart(room, schedule, now, (buttons, chart) => section(room, buttons, chart))),
+      ownShiftsPart(talk, acts, now),
+      ...(absences ? [absencesPart(talk, acts, absences, now)] : []),
+    ];
+  });
+}
 
 /** @param {Talk} talk @param {Acts} acts */
 export const makeHeartbeatTab = (talk, acts) => makeTab(() => {

@@ -4,17 +4,18 @@
 import { inside } from '../connection/wire.js';
 import { openAddIntegration, openIntegrations } from '../integrations/dialog.js';
 import { openPhoneGuide } from '../phones/guide.js';
-import { describeTested, warnAboutRoom } from '../phones/reach.js';
+import { describeGap, describeTested, warnAboutRoom } from '../phones/reach.js';
 import { confirmLoss, showDialog } from '../views/dialogs.js';
 import { button, el } from '../views/dom.js';
-import { editHours, editMaintenance } from './hold-forms.js';
+import { editHours, editMaintenance, planMaintenance } from './hold-forms.js';
 import { addOverride, coverShift } from './override-forms.js';
 import { NO_CONNECTION, UNSUPPORTED, fetchMembers } from './requests.js';
 import { editRotation } from './rotation-form.js';
 import { buttonRow, drawParts, heartbeatList, hint, part, person, removeButton, row, rowList, section } from './sections.js';
 import { hasShifts, remainingShifts } from './shifts.js';
+import { setUpTimelines } from './timeline.js';
 import { findingParts } from './verdicts.js';
-import { describeAge, describeHold, describeHours, describePeriod, formatDuration, formatShortTime, named, splitStart } from './wording.js';
+import { describeAbsence, describeAge, describeHold, describeHours, describePeriod, formatDuration, formatShortTime, named, splitStart } from './wording.js';
 
 /** The panel shows this many shifts, until all are asked for. */
 const SHIFTS_SHOWN = 5;
@@ -26,7 +27,8 @@ const group = (...buttons) => el('div', { className: 'buttons' }, ...buttons);
 
 /** @param {Talk} talk @param {Acts} acts @param {string} room */
 function openPanel(talk, acts, room) {
-  const body = el('div');
+  const body = el('div', { className: 'room-schedule' });
+  const timelinePart = setUpTimelines(talk, acts);
   const dialog = showDialog('oncall', `On call in ${room}`, body);
   let owner = '';
   let isOwnerAsked = false;
@@ -51,12 +53,15 @@ function openPanel(talk, acts, room) {
   }
 
   /** @param {RoomSchedule} schedule */
-  function makeOrder({ order, reach }) {
-    const rows = order.map(({ name, hasPush }) => {
+  function makeOrder({ order, reach, outlook }) {
+    const now = Date.now();
+    const rows = order.map(({ name, hasPush }, place) => {
       const tested = reach ? describeTested(reach, name) : '';
+      const absence = outlook?.absences.find((one) => one.name === name && one.from <= now);
       // A replica before release 0.6.0 knows only who has Web Push.
-      const warning = reach ? !tested && 'No tested method' : !hasPush && 'No push notifications';
-      return row(person(talk, name), tested && `Tested: ${tested}`, warning ? el('small', { className: 'warning' }, warning) : '');
+      const warnings = [describeAbsence(absence?.until ?? 0, now), reach ? describeGap(reach, name) : !hasPush && 'No push notifications'];
+      const detail = [['On call', 'Backup'][place], tested && `Tested: ${tested}`].filter(Boolean).join(' · ');
+      return row(person(talk, name), detail, ...warnings.map((warning) => (warning ? el('small', { className: 'warning' }, warning) : '')));
     });
     const caution = warnAboutRoom(reach);
     return section('Paging order', '',
@@ -106,12 +111,18 @@ function openPanel(talk, acts, room) {
   }
 
   /** @param {RoomSchedule} schedule */
-  function makeMaintenance({ maintenance }) {
+  function makeMaintenance({ maintenance, outlook }) {
     const onclick = () => editMaintenance(talk, room, Boolean(maintenance));
-    if (!maintenance) return section('Maintenance', button('Start', { ariaLabel: 'Start maintenance', onclick }), hint('Holds pages back during planned work.'));
     const end = button('End', { ariaLabel: 'End maintenance', onclick: () => change(['maintenance', room, 0]) });
-    return section('Maintenance', group(button('Change', { ariaLabel: 'Change maintenance', onclick }), end),
-      hint(`Set by ${named(maintenance.by)}, until ${formatShortTime(maintenance.until, Date.now())}.`));
+    const actions = maintenance ? [button('Change', { ariaLabel: 'Change maintenance', onclick }), end] : [button('Start', { ariaLabel: 'Start maintenance', onclick })];
+    const plan = outlook ? button('Plan', { ariaLabel: 'Plan maintenance', onclick: () => planMaintenance(talk, room) }) : '';
+    const rows = (outlook?.planned ?? []).map((one) => {
+      const period = describePeriod(one, Date.now());
+      const cancel = () => change(['maintenance', room, new Date(one.from).toISOString(), 0]);
+      return row(el('span', {}, period), `by ${named(one.name)}`, removeButton(`Remove the maintenance ${period}`, cancel));
+    });
+    const about = maintenance ? `Set by ${named(maintenance.by)}, until ${formatShortTime(maintenance.until, Date.now())}.` : 'Holds pages back during planned work.';
+    return section('Maintenance', group(...actions, plan), hint(about), rowList(rows));
   }
 
   /** @param {RoomSchedule} schedule */
@@ -160,10 +171,11 @@ function openPanel(talk, acts, room) {
       ...findingParts([schedule]),
       ...cautions.filter(Boolean).map((text) => part('caution', text, () => el('p', { className: 'caution' }, text))),
       ...(names.length ? [] : [settings]),
+      ...(hasShifts(schedule) ? [timelinePart(room, schedule, now, (buttons, chart) => section('Timeline', buttons, chart))] : []),
       ...(hasShifts(schedule) ? [part('shifts', [periods(shifts), displayNames, shiftLimit], () => makeShifts(shifts))] : []),
-      part('order', [order, displayNames, schedule.reach], () => makeOrder(schedule)),
+      part('order', [order, displayNames, schedule.reach, schedule.outlook?.absences], () => makeOrder(schedule)),
       part('overrides', [periods(overrides), displayNames], () => makeOverrides(schedule)),
-      part('maintenance', schedule.maintenance, () => makeMaintenance(schedule)),
+      part('maintenance', [schedule.maintenance, schedule.outlook?.planned], () => makeMaintenance(schedule)),
       part('hours', [schedule.hours, owner], () => makeHours(schedule)),
       ...(names.length ? [settings] : []),
       part('monitors', mayAddKeys(), makeMonitors),

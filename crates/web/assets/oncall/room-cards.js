@@ -2,6 +2,7 @@
 // Incidents among the messages of a room or a thread: their cards, and the messages that only repeat what a card says.
 
 import { BREAK, PAGER } from '../connection/wire.js';
+import { findIncidents } from '../text/notices.js';
 import { makeCard } from './card.js';
 import { summariseNotification, titleOf } from './titles.js';
 
@@ -9,6 +10,14 @@ import { summariseNotification, titleOf } from './titles.js';
 const FAILURE_NOTICE = /^The page to \S+ for incident (\d+) failed: /;
 /** A card is taken to have just arrived if its message is this recent. */
 const RECENT = 5000;
+
+/** Returns the titles of the known incidents that a notice names. @param {Talk} talk @param {string} notice @returns {Texts} */
+function listTitles({ incidents }, notice) {
+  return Object.fromEntries(findIncidents(notice).map((id) => {
+    const incident = incidents.get(Number(id));
+    return [id, incident?.text ? titleOf(incident) : ''];
+  }));
+}
 
 /** `bannerId` returns the incident in the banner. @param {Talk} talk @param {Acts} acts @param {Pane} pane @param {() => number} bannerId */
 export function setUpRoomCards(talk, acts, pane, bannerId) {
@@ -38,6 +47,7 @@ export function setUpRoomCards(talk, acts, pane, bannerId) {
       for (const item of items) {
         const original = item.quoted && incidents.get(item.quoted.id);
         if (original && item.quoted) item.quoted = { ...item.quoted, text: titleOf(original) };
+        if (item.from === PAGER) item.titles = listTitles(talk, item.text);
         item.isIncident = Boolean(item.text && incidents.get(item.id));
         if (item.isIncident && !pane.isThread) item.replies ??= 0;
         if (!item.isIncident && item.text && monitors.has(item.from)) item.gist = summariseNotification(item.text);

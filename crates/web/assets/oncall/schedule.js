@@ -4,7 +4,7 @@
 import { PAGER } from '../connection/wire.js';
 import { fetchReach } from '../phones/reach.js';
 import { change } from './requests.js';
-import { fetchHeartbeats, fetchSchedule, hasShifts, isInUse } from './shifts.js';
+import { fetchAbsences, fetchHeartbeats, fetchOutlook, fetchSchedule, hasShifts, isInUse } from './shifts.js';
 
 /** If this device's clock is ahead, the next change is asked for again, less often the longer it seems overdue. */
 const ASK_AGAIN_MIN = 2000;
@@ -25,6 +25,10 @@ export class Schedule {
   panelRoom = '';
   /** The names of the open views that show all rooms. @type {Set<string>} */
   views = new Set();
+  /** The account's own absences, if the replica has listed them. @type {Absence[] | undefined} */
+  absences;
+  /** When they were asked for, or 0 if they may have changed. */
+  absencesCheckedAt = 0;
   isFetching = false;
   /** When the last fetch began. */
   fetchedAt = 0;
@@ -54,6 +58,7 @@ export class Schedule {
   /** Events may have been missed, so all rooms are fetched again. */
   refresh() {
     this.checked.clear();
+    this.absencesCheckedAt = 0;
   }
 
   /** @param {string[]} event */
@@ -63,8 +68,10 @@ export class Schedule {
   }
 
   /** Only a notice tells of some changes, such as the suspension of the person on call. @param {Line} line */
-  onMessage({ from, to }) {
-    if (from === PAGER) this.checked.delete(to);
+  onMessage({ from, to, text }) {
+    if (from !== PAGER) return;
+    this.checked.delete(to);
+    if (text.includes(' absent from ')) this.talk.absences.expire();
   }
 
   /** Whether an account is in the open room's rotation, or has an override there. @param {string} name */
@@ -102,6 +109,14 @@ export class Schedule {
     this.fetchedAt ||= now;
     const room = this.chooseRoom(now);
     if (room) this.fetch(room, now);
+    if (this.views.has('on call') && Math.abs(now - this.absencesCheckedAt) >= SHOWN_FRESH) this.fetchAbsences(now);
+  }
+
+  /** @param {number} now */
+  async fetchAbsences(now) {
+    this.absencesCheckedAt = now;
+    this.absences = (await fetchAbsences(this.talk)) ?? this.absences;
+    this.talk.shell.changed();
   }
 
   /** @param {number} now */
@@ -128,9 +143,15 @@ export class Schedule {
     Object.assign(this, { isFetching: true, fetchedAt: now });
     this.checked.set(room, now);
     const isShown = this.isViewOpen || room === this.panelRoom;
-    const [schedule, heartbeats, reach] = await Promise.all([fetchSchedule(talk, room, now), isShown ? fetchHeartbeats(talk, room) : undefined, isShown ? fetchReach(talk, room) : undefined]);
+    const [schedule, heartbeats, reach, outlook] = await Promise.all([
+      fetchSchedule(talk, room, now, isShown),
+      isShown ? fetchHeartbeats(talk, room) : undefined,
+      isShown ? fetchReach(talk, room) : undefined,
+      isShown ? fetchOutlook(talk, room) : undefined,
+    ]);
     this.isFetching = false;
-    if (schedule) this.rooms.set(room, { ...schedule, heartbeats: heartbeats ?? this.rooms.get(room)?.heartbeats ?? [], reach: reach ?? this.rooms.get(room)?.reach });
+    const known = this.rooms.get(room);
+    if (schedule) this.rooms.set(room, { ...schedule, heartbeats: heartbeats ?? known?.heartbeats ?? [], reach: reach ?? known?.reach, outlook: outlook ?? known?.outlook });
     this.version++;
     talk.shell.changed();
   }
@@ -139,6 +160,10 @@ export class Schedule {
   async change(request, account) {
     const { problem } = await change(this.talk, request, account);
     this.checked.delete(`${request[1]}`);
+    if (request[0] === 'absence') {
+      this.refresh();
+      this.talk.absences.expire();
+    }
     // Removing a heartbeat resolves its incident, and this connection gets no event for that.
     if (request[0] === 'heartbeat') this.talk.incidents.list(`${request[1]}`);
     this.talk.shell.changed();

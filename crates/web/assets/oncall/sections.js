@@ -50,10 +50,12 @@ export function heartbeatList(talk, acts, room, heartbeats) {
 /** Describes a section that is built again only if its data has changed. @param {string} name @param {unknown} data @param {() => HTMLElement} make */
 export const part = (name, data, make) => ({ key: `${name} ${JSON.stringify(data)}`, make });
 
-/** If the section with the focus is built again, its first button gets the focus. @param {HTMLElement} parent @param {ReturnType<typeof part>[]} parts */
+/** If the section with the focus is built again, its button with the same label gets the focus, or else its first one. @param {HTMLElement} parent @param {ReturnType<typeof part>[]} parts */
 export function drawParts(parent, parts) {
   const focused = [...parent.children].findIndex((child) => child.contains(document.activeElement));
+  const label = document.activeElement?.ariaLabel;
   sync(parent, parts, ({ make }) => make());
   if (focused < 0 || parent.contains(document.activeElement)) return;
-  (parent.children[focused]?.querySelector('button') ?? parent.querySelector('button'))?.focus({ preventScroll: true });
+  const buttons = [...(parent.children[focused]?.querySelectorAll('button') ?? [])];
+  (buttons.find(({ ariaLabel }) => label && ariaLabel === label) ?? buttons[0] ?? parent.querySelector('button'))?.focus({ preventScroll: true });
 }

@@ -5,6 +5,8 @@ import { query } from './requests.js';
 
 const SHIFTS_MIN = 12;
 const SHIFTS_MAX = 200;
+/** How far ahead the server lists the backups. */
+export const OUTLOOK = 90 * 86_400_000;
 /** A replica without the request `shifts` needs one request for each shift, so it is asked for only this many. */
 const FOLLOWED_MAX = 8;
 
@@ -59,16 +61,48 @@ async function followShifts(talk, room, first) {
   return shifts;
 }
 
-/** Fetches a schedule with two shifts of everybody. Resolves with nothing if that fails. @param {Talk} talk @param {string} room @param {number} now */
-export async function fetchSchedule(talk, room, now) {
+/**
+ * Fetches a schedule with two shifts of everybody, and if it `isShown`, all those of its timeline. Resolves with nothing if that fails.
+ * @param {Talk} talk @param {string} room @param {number} now
+ */
+export async function fetchSchedule(talk, room, now, isShown = false) {
   const reply = await query(talk, ['oncall', room]);
   if (reply.code) return undefined;
   const schedule = parseSchedule(reply, now);
   if (!hasShifts(schedule)) return schedule;
-  const count = Math.min(SHIFTS_MIN + 2 * (schedule.names.length + schedule.overrides.length), SHIFTS_MAX);
-  const { code, shifts } = await fetchShifts(talk, room, count);
-  schedule.shifts = code ? await followShifts(talk, room, schedule.shifts[0]) : shifts;
+  const wanted = Math.min(SHIFTS_MIN + 2 * (schedule.names.length + schedule.overrides.length), SHIFTS_MAX);
+  const { code, shifts } = await fetchShifts(talk, room, isShown ? SHIFTS_MAX : wanted);
+  schedule.shifts = code ? await followShifts(talk, room, schedule.shifts[0]) : shifts.filter(({ from }, at) => at < wanted || from < now + OUTLOOK);
   return talk.isIn ? schedule : undefined;
+}
+
+/** @param {string[]} line @returns {Absence} */
+const parseAbsence = ([, id, ...fields]) => ({ id, ...parseShift(['', ...fields]) });
+
+/** Resolves with nothing if the replica does not say. @param {Talk} talk @param {string} room @returns {Promise<Outlook | undefined>} */
+export async function fetchOutlook(talk, room) {
+  const { code, data } = await query(talk, ['schedule', room]);
+  if (code) return undefined;
+  /** @type {Shift[]} */
+  const backups = [];
+  for (const [, , ...fields] of linesOf(data, 'duty')) {
+    const [last, next] = [backups.at(-1), parseShift(['', ...fields])];
+    if (last?.name === next.name) last.until = next.until;
+    else backups.push(next);
+  }
+  return { backups: backups.filter(({ name }) => name), absences: linesOf(data, 'absence').map(parseAbsence), planned: linesOf(data, 'planned').map(parseShift) };
+}
+
+/** Fetches the account's own absences, or resolves with nothing. @param {Talk} talk */
+export async function fetchAbsences(talk) {
+  const { code, data } = await query(talk, ['absence']);
+  return code ? undefined : data.map(parseAbsence);
+}
+
+/** Asks who would take the account's shifts during an absence. @param {Talk} talk @param {string[]} period */
+export async function previewAbsence(talk, period) {
+  const { problem, data } = await query(talk, ['absence', 'preview', ...period]);
+  return { problem, covers: data.map(([, room, ...fields]) => ({ room, ...parseShift(['', ...fields]) })) };
 }
 
 /** @param {Talk} talk @param {string} room @returns {Promise<JobHeartbeat[] | undefined>} */
@@ -81,7 +115,7 @@ export async function fetchHeartbeats(talk, room) {
 export const hasShifts = (schedule) => Boolean(schedule?.names.length || schedule?.overrides.length);
 
 /** Whether anything about on-call is set up in a room. @param {RoomSchedule} [schedule] */
-export const isInUse = (schedule) => hasShifts(schedule) || Boolean(schedule?.heartbeats.length || schedule?.hours || schedule?.maintenance);
+export const isInUse = (schedule) => hasShifts(schedule) || Boolean(schedule?.heartbeats.length || schedule?.hours || schedule?.maintenance || schedule?.outlook?.planned.length);
 
 /**
  * Whether a period has ended since the schedule was fetched. If it seemed over even then, the clock of this device is ahead.
@@ -95,17 +129,22 @@ export const remainingShifts = (schedule, now) => schedule.shifts.filter((shift)
 /** @param {RoomSchedule | undefined} schedule @param {number} now */
 export const currentHold = (schedule, now) => (schedule?.hold && !hasEnded(schedule, schedule.hold, now) ? schedule.hold : undefined);
 
-/** Returns who is on call, when another person takes over, and who that is. @param {RoomSchedule} schedule @param {number} now */
+/** The backups that have not ended. @param {RoomSchedule} schedule @param {number} now */
+export const remainingBackups = (schedule, now) => (schedule.outlook?.backups ?? []).filter((shift) => !hasEnded(schedule, shift, now));
+
+/** Returns who is on call and who is the backup, when another person takes over, and who that is. @param {RoomSchedule} schedule @param {number} now */
 export function currentDuty(schedule, now) {
   const shifts = remainingShifts(schedule, now);
   const name = shifts[0]?.name ?? '';
   const next = shifts.find((shift) => shift.name !== name);
   const isAlone = schedule.order.length < 2 && !schedule.overrides.length;
-  return { name, until: next?.from ?? (isAlone ? Infinity : shifts.at(-1)?.until ?? Infinity), next: next?.name ?? '' };
+  // A saved copy can be older than the shift.
+  const backup = schedule.order[0]?.name === name ? schedule.order[1]?.name : remainingBackups(schedule, now).find(({ from }) => from <= now)?.name;
+  return { name, backup: backup ?? '', until: next?.from ?? (isAlone ? Infinity : shifts.at(-1)?.until ?? Infinity), next: next?.name ?? '' };
 }
 
 /**
- * The request that gives a shift to an account. It names the end, because a shift across a change of the clock has another length.
- * @param {string} room @param {string} name @param {Shift} shift @param {number} now
+ * The fields that give a shift to an account. They name the end, because a shift across a change of the clock has another length.
+ * @param {string} name @param {Shift} shift @param {number} now
  */
-export const coverRequest = (room, name, { from, until }, now) => ['override', room, name, from > now ? new Date(from).toISOString() : '', new Date(until).toISOString()];
+export const coverFields = (name, { from, until }, now) => [name, from > now ? new Date(from).toISOString() : '', new Date(until).toISOString()];

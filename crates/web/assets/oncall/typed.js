@@ -6,7 +6,9 @@
 const UNITS = Object.entries({ w: 604_800, d: 86_400, h: 3600, m: 60, s: 1 });
 const DURATION = new RegExp(`^${UNITS.map(([unit]) => `(?:(\\d{1,9})${unit})?`).join('')}$`, 'i');
 const TIME = /^(\d{4}-\d\d-\d\d)(T\d\d:\d\d(?::\d\d(?:\.\d+)?)?)?(Z|[+-]\d\d:\d\d|\[[\w/+-]+\])?$/i;
-const HOURS = /^(?:([a-z,-]+)\s+)?(\d\d?)(?::([0-5]\d))?-(\d\d?)(?::([0-5]\d))?(?:\s*\[([\w/+-]+)\]|\s+([\w/+-]+))?$/i;
+const PERIOD = /^(?:([a-z,-]+)\s+)?(\d\d?)(?::([0-5]\d))?-(\d\d?)(?::([0-5]\d))?$/i;
+const ZONE_AT_END = /(?<=\d)(?:\s*\[([\w/+-]+)\]|\s+([a-z][\w/+-]*))$/i;
+export const PERIODS_MAX = 7;
 const DAY_NAMES = ['monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'saturday', 'sunday'];
 export const WEEKDAYS = DAY_NAMES.map((name) => name.slice(0, 3));
 
@@ -41,15 +43,36 @@ function listDays(typed) {
   return WEEKDAYS.filter((_, day) => ranges.some(([first, last = first]) => (day - first + 7) % 7 <= (last - first + 7) % 7));
 }
 
-/** Splits `[days] 9-17 [zone]`, and also the protocol's form of it. @param {string} typed @returns {PagingHours | undefined} */
-export function splitHours(typed) {
-  const match = typed.trim().match(HOURS);
+/** @param {string} typed `[days] 9-17` @returns {WeeklyPeriod | undefined} */
+function splitPeriod(typed) {
+  const match = typed.trim().match(PERIOD);
   if (!match) return undefined;
-  const [, named = 'mon-sun', fromHour, fromMinute = '00', untilHour, untilMinute = '00', bracketed, zone = bracketed ?? deviceZone()] = match;
+  const [, named = 'mon-sun', fromHour, fromMinute = '00', untilHour, untilMinute = '00'] = match;
   const from = `${fromHour.padStart(2, '0')}:${fromMinute}`;
   const until = `${untilHour.padStart(2, '0')}:${untilMinute}`;
   const days = listDays(named);
-  return days.length && from < '24:00' && until <= '24:00' && from !== until ? { days, from, until, zone } : undefined;
+  return days.length && from < '24:00' && until <= '24:00' && from !== until ? { days, from, until } : undefined;
+}
+
+/** Splits `[days] 9-17[; [days] 9-17…] [zone]`, and also the protocol's form of it. @param {string} typed @returns {PagingHours | undefined} */
+export function splitHours(typed) {
+  const [, bracketed, zone = bracketed ?? deviceZone()] = typed.trim().match(ZONE_AT_END) ?? [];
+  const texts = typed.trim().replace(ZONE_AT_END, '').split(';');
+  const periods = texts.flatMap((text) => splitPeriod(text) ?? []);
+  return periods.length === texts.length && periods.length <= PERIODS_MAX ? { periods, zone } : undefined;
+}
+
+/** Returns the question that hours such as `9-5` raise. With a leading zero, the end is in the morning beyond doubt. @param {string} typed */
+export function askAboutAfternoon(typed) {
+  const periods = [...typed.matchAll(/(?<![\d:])((\d\d?)(?::\d\d)?)-([1-9])(:\d\d)?(?![\d:])/g)];
+  const [, from, , until, minutes = ''] = periods.find(([, , first, last]) => Number(last) < Number(first) && Number(first) <= 12) ?? [];
+  return from ? `Do you mean ${from}-${Number(until) + 12}${minutes}? For a period that ends the next morning, type ${from}-0${until}${minutes}.` : '';
+}
+
+/** Like `parseTime`, but a date means the end of that day. @param {string} typed */
+export function parseLastDay(typed) {
+  const next = /^\d{4}-\d\d-\d\d$/.test(typed) ? Date.parse(typed) + 86_400_000 : NaN;
+  return parseTime(next ? new Date(next).toISOString().slice(0, 10) : typed);
 }
 
 /** Prints days with a range for each run of them. @param {string[]} days */
@@ -59,4 +82,4 @@ export function printDays(days) {
 }
 
 /** @param {PagingHours} hours */
-export const printHours = ({ days, from, until, zone }) => `${printDays(days)} ${from}-${until}[${zone}]`;
+export const printHours = ({ periods, zone }) => `${periods.map(({ days, from, until }) => `${printDays(days)} ${from}-${until}`).join('; ')}[${zone}]`;

@@ -19,11 +19,11 @@ const ACTION_NOUNS = { acknowledge: 'Acknowledgement', escalate: 'Escalation', r
 /** Only a name beyond ASCII can turn its neighbours around. @param {string} name */
 export const named = (name) => (name === '@all' ? 'everyone' : /[^ -~]/.test(name) ? inside(name) : name);
 
-/** Formats a local time as `Mon 09:00` within the coming week, and otherwise as `Mon 11 Jan 09:00`. @param {number} time @param {number} now */
+/** Formats a local time as `Mon 09:00` up to six days after today, and otherwise as `Mon 11 Jan 09:00`. @param {number} time @param {number} now */
 export function formatTime(time, now, needsDate = false) {
   const date = new Date(time);
   const part = (/** @type {Intl.DateTimeFormatOptions} */ options) => date.toLocaleDateString('en-GB', options);
-  const isNear = !needsDate && time >= new Date(now).setHours(0, 0, 0, 0) && time - now < 7 * DAY;
+  const isNear = !needsDate && time >= new Date(now).setHours(0, 0, 0, 0) && time < new Date(now).setHours(7 * 24, 0, 0, 0);
   const year = Math.abs(time - now) > 300 * DAY ? 'numeric' : undefined;
   return [part({ weekday: 'short' }), ...(isNear ? [] : [part({ day: 'numeric', month: 'short', year })]), clock(time)].join(' ');
 }
@@ -50,9 +50,12 @@ export function splitStart(start) {
 
 /** The line above a room's messages. It is empty if nobody is on call. @param {RoomSchedule | undefined} schedule @param {number} now */
 export function describeOnCall(schedule, now) {
-  const { name = '', until = Infinity } = schedule ? currentDuty(schedule, now) : {};
-  return name && `On call: ${named(name)}${until === Infinity ? '' : `, until ${formatTime(until, now)}`}`;
+  const { name = '', until = Infinity, backup = '' } = schedule ? currentDuty(schedule, now) : {};
+  return name && `On call: ${named(name)}${until === Infinity ? '' : `, until ${formatTime(until, now)}`}${backup && ` · Backup: ${named(backup)}`}`;
 }
+
+/** @param {number} until the end of an absence in progress, or 0 @param {number} now */
+export const describeAbsence = (until, now) => (until ? `Absent until ${formatTime(until, now)}` : '');
 
 /** @param {Shift} shift @param {number} now */
 export function describePeriod({ from, until }, now) {
@@ -104,7 +107,8 @@ export const capitalise = (text) => text.replace(/\b[a-z]/g, (letter) => letter.
 export function describeHours(setting) {
   const hours = splitHours(setting);
   if (!hours) return setting;
-  return `${capitalise(printDays(hours.days)).replaceAll('-', '–').replaceAll(',', ', ')} from ${hours.from} to ${hours.until} (${hours.zone})`;
+  const periods = hours.periods.map(({ days, from, until }) => `${capitalise(printDays(days)).replaceAll('-', '–').replaceAll(',', ', ')} from ${from} to ${until}`);
+  return `${periods.join(', and ')} (${hours.zone})`;
 }
 
 /** Says what a new rotation does to the shift in progress. @param {Shift} before @param {Shift} after @param {number} now */

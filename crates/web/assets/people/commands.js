@@ -23,7 +23,8 @@ export async function pause(talk, acts, typed) {
 
 /** `/quiet 22-7 [zone]` or `/quiet off` @type {Command} */
 export async function quiet(talk, acts, typed) {
-  const hours = /^\d/.test(typed) ? splitHours(typed) : undefined;
+  const parsed = /^\d[^;]*$/.test(typed) ? splitHours(typed) : undefined;
+  const hours = parsed && { ...parsed.periods[0], zone: parsed.zone };
   if (!hours && !/^off$/i.test(typed)) return 'Type /quiet 22-7, /quiet 22:30-7 Europe/Berlin or /quiet off.';
   const problem = await talk.profile.setQuietHours(hours ? { ...hours, until: hours.until.replace('24:', '00:') } : null);
   if (!problem) acts.fail(hours ? `Your quiet hours are from ${hours.from} to ${hours.until} (${hours.zone}).` : 'Your quiet hours are off.');

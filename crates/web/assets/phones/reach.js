@@ -6,7 +6,7 @@ import { METHOD_NAMES } from './contacts.js';
 
 /**
  * `services` names what serves the rooms in `oncall.rooms`: `command`, `ntfy` and `pushover`.
- * @typedef {{ isListed: boolean, services: string[], people: { name: string, tested: string[] }[], findings?: Finding[] }} Reach
+ * @typedef {{ isListed: boolean, services: string[], people: { name: string, methods?: string[], tested: string[] }[], findings?: Finding[] }} Reach
  * @typedef {{ isProblem: boolean, cause: string, remedy: string }} Finding
  */
 
@@ -15,7 +15,7 @@ const splitList = (field = '') => (field ? field.split(',') : []);
 /** Resolves with nothing if the server does not say. @param {Talk} talk @param {string} room @returns {Promise<Reach | undefined>} */
 export async function fetchReach(talk, room) {
   const { fields, data } = await query(talk, ['contact', room]);
-  const people = data.filter(([word]) => word === 'reach').map(([, name, , tested]) => ({ name, tested: splitList(tested) }));
+  const people = data.filter(([word]) => word === 'reach').map(([, name, methods, tested]) => ({ name, methods: splitList(methods), tested: splitList(tested) }));
   const isListed = fields?.[3] === 'listed';
   return fields && { isListed, services: splitList(fields[4]), people, findings: isListed ? await fetchFindings(talk, room) : [] };
 }
@@ -38,8 +38,23 @@ export function warnAboutRoom(reach) {
   return `This room pages only by browser notifications, which do not wake a silenced phone. Ask the operator to ${remedy}.`;
 }
 
-/** Names those in the schedule who have no tested method, if there are any. @param {Reach} [reach] */
+/** Says what a person lacks before the room can be trusted to reach them, if anything. @param {Reach} reach @param {string} name */
+export function describeGap({ isListed, services, people }, name) {
+  const { methods = [], tested = [] } = people.find((person) => person.name === name) ?? {};
+  const ringsPhones = isListed && services.some((service) => service !== 'command');
+  const counts = (/** @type {string} */ method) => !ringsPhones || method !== 'push';
+  if (tested.some(counts)) return '';
+  if (methods.some(counts)) return 'Not tested';
+  return ringsPhones ? 'No phone' : 'No device';
+}
+
+/** Names those in the schedule who lack something, if there are any. @param {Reach} [reach] */
 export function warnAboutPeople(reach) {
-  const names = reach?.people.filter(({ tested }) => !tested.length).map(({ name }) => name) ?? [];
-  return names.length ? `No tested method: ${names.join(', ')}` : '';
+  /** @type {Map<string, string[]>} */
+  const lacking = new Map();
+  for (const { name } of reach?.people ?? []) {
+    const gap = reach && describeGap(reach, name);
+    if (gap) lacking.set(gap, [...(lacking.get(gap) ?? []), name]);
+  }
+  return [...lacking].map(([gap, names]) => `${gap}: ${names.join(', ')}.`).join(' ');
 }

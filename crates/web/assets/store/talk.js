@@ -3,6 +3,7 @@
 // its parts: they know neither the page nor sockets, and are told the time.
 
 import { About } from './edits-and-reactions.js';
+import { Absences } from '../people/absences.js';
 import { Activity } from '../activity/activity.js';
 import { Alerts } from './alert-levels.js';
 import { Blocks } from './blocked-accounts.js';
@@ -55,6 +56,7 @@ export class Talk {
   savedOnCall = new SavedOnCall(this);
   people = new People(this);
   traits = new Traits(this);
+  absences = new Absences(this);
   groups = new Groups(this);
   profile = new Profile(this);
   pins = new Pins(this);
@@ -207,6 +209,7 @@ export class Talk {
     this.alerts.tick();
     this.groups.tick();
     this.traits.tick();
+    this.absences.tick();
     this.people.tick();
     this.pins.tick();
   }

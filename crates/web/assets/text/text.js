@@ -4,7 +4,8 @@
 import { withEmoji } from './emoji.js';
 import { readBlock } from './fences.js';
 import { LABELLED_LINK, showLabelledLink } from './labelled-links.js';
-import { BREAK, addressOf } from '../connection/wire.js';
+import { withLocalTimes } from './notices.js';
+import { BREAK, PAGER, addressOf } from '../connection/wire.js';
 
 /** Up to so many lines are shown. Of more, the first and the last, because an error often stands at the end. */
 const LINES_MAX = 20;
@@ -205,6 +206,6 @@ export const flat = (text, letters = QUOTED) => shape(text.slice(0, letters)).al
 
 /** The text of a message for a notification: without markup, with emoji, and with the name before an action. @param {Line} line */
 export function toPlainText({ from, text }) {
-  const plain = shape(text).all().map((part) => seen(part, true)).join('').trim();
+  const plain = shape(from === PAGER ? withLocalTimes(text) : text).all().map((part) => seen(part, true)).join('').trim();
   return isAction(text) ? `${from} ${plain}` : plain;
 }

@@ -2,6 +2,7 @@
 // What introduces the open chat: the bar above it, and the row before its first message.
 
 import { inside } from '../connection/wire.js';
+import { describeAbsence } from '../oncall/wording.js';
 import { describePause } from '../people/quiet-hours.js';
 import { parts } from '../text/text.js';
 import { chatIcon, drawChatLabel } from './chat-label.js';
@@ -25,8 +26,9 @@ export function drawChatHeader(talk) {
   const count = here?.people.filter((person) => person.isHere).length;
   const presence = `${talk.logs.get(open)?.isUnmet(talk.me) ? 'new account, ' : ''}${online.has(open) ? 'online' : 'offline'}`;
   const pause = isRoom ? '' : describePause(talk.people.get(open), Date.now());
-  put($('here'), isRoom ? `${count ?? 0} online` : `${presence}${pause && ' · paused'}`);
-  $('here').title = pause;
+  const absence = describeAbsence(talk.absences.endOf(open), Date.now());
+  put($('here'), isRoom ? `${count ?? 0} online` : [presence, pause && 'paused', absence && 'absent'].filter(Boolean).join(' · '));
+  $('here').title = [pause, absence].filter(Boolean).join('\n');
   // Without a connection, nothing is known about the others.
   $('here').hidden = !talk.isIn || (isRoom && !here);
   $('here').classList.toggle('online', isRoom ? Boolean(count) : online.has(open));

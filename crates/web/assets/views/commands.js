@@ -3,7 +3,7 @@
 
 import { inside } from '../connection/wire.js';
 import { review, timeline } from '../look-back/commands.js';
-import { acknowledge, escalate, hours, maintenance, override, page, resolve, rotation, showIncidents, showOnCall } from '../oncall/commands.js';
+import { absence, acknowledge, escalate, hours, maintenance, override, page, resolve, rotation, showIncidents, showOnCall, showSchedules } from '../oncall/commands.js';
 import { pause, quiet, resume } from '../people/commands.js';
 import { addPeople, setTopic } from '../store/rooms.js';
 import { help } from './dialogs.js';
@@ -51,6 +51,8 @@ const COMMANDS = new Map([
   ['/incidents', { run: showIncidents, hint: 'Show unresolved incidents' }],
   ['/override', { run: override, hint: 'Put somebody on call' }],
   ['/shifts', { run: showOnCall, hint: 'Show the next shifts' }],
+  ['/schedule', { run: showSchedules, hint: 'Show the coming weeks' }],
+  ['/absence', { run: absence, hint: 'Record a holiday' }],
   ['/rotation', { run: rotation, hint: 'Change the rotation' }],
   ['/maintenance', { run: maintenance, hint: 'Hold pages for a while' }],
   ['/hours', { run: hours, hint: 'Set the paging hours' }],

@@ -8,6 +8,7 @@ import { drawName } from '../people/person-name.js';
 import { isFromBot } from '../text/bots.js';
 import { highlightMentions } from '../text/mention-highlights.js';
 import { withEmoji } from '../text/emoji.js';
+import { linkIncidents, withLocalTimes } from '../text/notices.js';
 import { clock, shortDay } from '../store/log.js';
 import { flat, isAction, isNotice, shape } from '../text/text.js';
 import { PAGER, inside } from '../connection/wire.js';
@@ -110,8 +111,10 @@ export function made(part) {
 
 /** The text of a line, of which at first only so much is shown. @param {Item} item @param {string} me */
 function body(item, me) {
-  const { first, last, count, isTall, all } = shape(item.text);
-  const show = (/** @type {Part[]} */ parts) => highlightMentions(parts, item.mentioned ?? [], me, item.everyone).map(made);
+  const isFromPager = item.from === PAGER;
+  const { first, last, count, isTall, all } = shape(isFromPager ? withLocalTimes(item.text) : item.text);
+  const withLinks = (/** @type {Part[]} */ parts) => (isFromPager ? linkIncidents(parts, item.to, item.titles ?? {}) : parts);
+  const show = (/** @type {Part[]} */ parts) => highlightMentions(withLinks(parts), item.mentioned ?? [], me, item.everyone).map(made);
   const text = said('div', 'text', '');
   const place = isAction(item.text) ? said('span', '', '') : text;
   place.append(...show(first));
@@ -209,14 +212,15 @@ export const stepRow = ({ label, isFailure }) => (isFailure ? el('li', { classNa
 export function updateItem(node, item, me, showFile, card) {
   if (!item.text) return;
   const { id, state, isNext, isMine, isCall, text, time, error, isEdited, original, quoted, file, reactions = [], replies, gist } = item;
-  const sign = JSON.stringify([id, state, isNext, isCall, time, error, text, isEdited, quoted, file, reactions, replies, item.summary, item.isRoot, item.mentioned, item.isIncident, gist, item.everyone, item.displayName, item.isBot, item.isPinned]);
+  const sign = JSON.stringify([id, state, isNext, isCall, time, error, text, isEdited, quoted, file, reactions, replies, item.summary, item.isRoot, item.mentioned, item.isIncident, gist, item.everyone, item.displayName, item.isBot, item.isPinned, item.titles]);
   if (node.sign === sign && (!card || card.parentNode)) return;
   const look = ['line', state, isNext && 'next', isMine && 'mine', isCall && 'call', isAction(text) && 'action', isNotice(text) && 'notice', isEdited && 'edited'];
   if (item.isRoot) look.push('root');
   if (item.from === PAGER) look.push('system');
   const [content] = node.getElementsByClassName('body');
   // What was unfolded or selected stays so, unless the text changed.
-  const isSame = node.item?.text === text && !node.item.isIncident && node.item.gist === gist && !node.item.file === !file && `${node.item.mentioned}` === `${item.mentioned}` && `${node.item.everyone}` === `${item.everyone}`;
+  const isSame = node.item?.text === text && !node.item.isIncident && node.item.gist === gist && !node.item.file === !file && `${node.item.mentioned}` === `${item.mentioned}` && `${node.item.everyone}` === `${item.everyone}`
+    && JSON.stringify(node.item.titles) === JSON.stringify(item.titles);
   const makeText = () => (gist ? [folded(gist, () => body(item, me))] : body(item, me));
   const same = card ? [card] : isSame ? [...content.children].filter(({ className }) => !/quote|kinds|file|replies|pinmark/.test(className)) : file?.name === text ? [] : makeText();
   const [focused] = /** @type {HTMLButtonElement[] & Row[]} */ (all('button:focus', content));

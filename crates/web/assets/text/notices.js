@@ -1,0 +1,34 @@
+// @ts-check
+// Words the messages of `@pager` for their reader. They are stored with times in UTC, and with only the ids of incidents, because a
+// title must not outlive an erased incident. Pure, except that it reads the time zone of the device.
+
+import { addressOf, inside } from '../connection/wire.js';
+
+const TIME = /(\d{4}-\d\d-\d\d) (\d\d:\d\d) UTC/g;
+/** The number in `incident 52`, and each of those in `Open incidents: 52 (triggered), 53 (triggered)`. */
+const INCIDENT = /((?<=\b[Ii]ncidents?:? (?:\d+(?: \([a-z]+\))?, ){0,100})\d+\b)/;
+const TITLE_LETTERS_MAX = 80;
+
+/** Converts the times of a notice, as in `Mon 11 Jan 09:00`. Those of other years have their year. @param {string} text */
+export function withLocalTimes(text, now = Date.now()) {
+  return text.replace(TIME, (all, day, minute) => {
+    const date = new Date(`${day}T${minute}Z`);
+    const year = date.getFullYear() === new Date(now).getFullYear() ? undefined : 'numeric';
+    const part = (/** @type {Intl.DateTimeFormatOptions} */ options) => date.toLocaleString('en-GB', options);
+    return Number.isNaN(date.getTime()) ? all : `${part({ weekday: 'short' })} ${part({ day: 'numeric', month: 'short', year })} ${part({ hour: '2-digit', minute: '2-digit' })}`;
+  });
+}
+
+/** Returns the ids of the incidents that a notice names. @param {string} text */
+export const findIncidents = (text) => text.split(INCIDENT).filter((_, at) => at % 2);
+
+/** Links each incident that a notice names, and adds its title if that is known. @param {Part[]} parts @param {string} room @param {Texts} titles @returns {Part[]} */
+export function linkIncidents(parts, room, titles) {
+  /** @param {string} id @returns {Part} */
+  function link(id) {
+    const letters = [...(titles[id] ?? '')];
+    const title = letters.length > TITLE_LETTERS_MAX ? `${letters.slice(0, TITLE_LETTERS_MAX).join('')}…` : letters.join('');
+    return { tag: 'a', link: addressOf(room, Number(id)), inside: [title ? `${id} “${inside(title)}”` : id] };
+  }
+  return parts.flatMap((part) => (typeof part === 'string' ? part.split(INCIDENT).map((piece, at) => (at % 2 ? link(piece) : piece)) : part));
+}
