@@ -115,14 +115,14 @@ function openPanel(talk, acts, room) {
     const onclick = () => editMaintenance(talk, room, Boolean(maintenance));
     const end = button('End', { ariaLabel: 'End maintenance', onclick: () => change(['maintenance', room, 0]) });
     const actions = maintenance ? [button('Change', { ariaLabel: 'Change maintenance', onclick }), end] : [button('Start', { ariaLabel: 'Start maintenance', onclick })];
-    const plan = outlook ? button('Plan', { ariaLabel: 'Plan maintenance', onclick: () => planMaintenance(talk, room) }) : '';
+    const plan = outlook ? group(button('Plan maintenance', { onclick: () => planMaintenance(talk, room) })) : '';
     const rows = (outlook?.planned ?? []).map((one) => {
       const period = describePeriod(one, Date.now());
       const cancel = () => change(['maintenance', room, new Date(one.from).toISOString(), 0]);
       return row(el('span', {}, period), `by ${named(one.name)}`, removeButton(`Remove the maintenance ${period}`, cancel));
     });
     const about = maintenance ? `Set by ${named(maintenance.by)}, until ${formatShortTime(maintenance.until, Date.now())}.` : 'Holds pages back during planned work.';
-    return section('Maintenance', group(...actions, plan), hint(about), rowList(rows));
+    return section('Maintenance', group(...actions), hint(about), rowList(rows), plan);
   }
 
   /** @param {RoomSchedule} schedule */
