@@ -302,6 +302,9 @@ fn pings_report_a_job_and_its_failures() {
         ("fail", &b""[..], ""),
         ("1", b"\x1b[31mFAILED\x1b[0m a|b\r\nK\xf6ln\n", ": exit status 1\u{2028}FAILED a|b\u{2028}K\u{fffd}ln"),
         ("137/", b"", ": exit status 137"),
+        ("-1", b"", ": exit status -1"),
+        ("3010", b"", ": exit status 3010"),
+        ("?status=down&msg=OK", b"", ""),
         ("?timeout=2h/fail?create=1", b"0", ": 0"),
     ] {
         ping("POST", &format!("backup/{suffix}"), output);
@@ -404,7 +407,7 @@ fn bad_requests_are_refused_and_change_nothing() {
         let (got, _, line) = request(at, method, path, headers, body.as_bytes());
         assert!(got == status && line.starts_with(code), "{method} {path}: {got} {line}");
     }
-    for rest in ["", "backup/256", "backup%7C0", "backup?timeout=0", "backup?timeout=fail", "backup?timeout=1s"] {
+    for rest in ["", "backup/01", "backup%7C0", "backup?timeout=0", "backup?timeout=fail", "backup?timeout=1s"] {
         let (status, line) = post(at, &format!("/ping/{key}/{rest}"), "", "");
         assert!(status == 400 && line.starts_with("err|BAD_REQUEST|"), "{rest}: {status} {line}");
     }

@@ -1,6 +1,7 @@
 //! Translates a job's ping, `/ping/<routing key>/<name>[/<exit status>]`, into a `heartbeat` request.
 
 use std::collections::VecDeque;
+use std::ops::RangeInclusive;
 
 use bytes::Bytes;
 use chat::{Arrival, ErrCode, JobName, Key, Name, Refusal, Severity, TimeSpan};
@@ -13,6 +14,12 @@ use crate::text::{self, LINE_SEPARATOR};
 
 /// The line that stands for the omitted middle of a job's output.
 const GAP: &str = "\u{2028}[…]\u{2028}";
+/// Windows has exit statuses of 32 bits, which programs print with or without a sign.
+const EXIT_STATUSES: RangeInclusive<i64> = i32::MIN as i64..=u32::MAX as i64;
+/// The values of the parameter `status` that report a failure. Uptime Kuma's push URLs have `down`.
+const FAILURE_WORDS: [&str; 5] = ["down", "fail", "failed", "failure", "error"];
+/// The parameters whose values never contain a slash.
+const PLAIN_PARAMETERS: [&str; 5] = ["timeout", "severity", "status", "create", "rid"];
 
 /// What a ping says about its job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -20,7 +27,7 @@ pub enum Signal {
     /// The job has run successfully.
     Success,
     /// The job has failed, with this exit status if it gave one. The body is its output.
-    Failure(Option<u8>),
+    Failure(Option<i64>),
     /// The job has started or logs something, which changes nothing.
     Progress,
 }
@@ -32,10 +39,18 @@ impl Signal {
             "fail" => Some(Self::Failure(None)),
             "start" | "log" => Some(Self::Progress),
             _ => {
-                let status = suffix.parse::<u8>().ok().filter(|status| status.to_string() == suffix)?;
-                Some(Self::Failure(Some(status)))
+                let status = suffix.parse::<i64>().ok().filter(|status| status.to_string() == suffix)?;
+                EXIT_STATUSES.contains(&status).then_some(Self::Failure(Some(status)))
             }
         }
+    }
+
+    /// Returns the failure that the parameter `status` reports, if it reports one.
+    fn parse_failure(status: &str) -> Option<Self> {
+        if FAILURE_WORDS.iter().any(|word| status.eq_ignore_ascii_case(word)) {
+            return Some(Self::Failure(None));
+        }
+        Self::parse(status).filter(|signal| matches!(signal, Self::Failure(_)))
     }
 }
 
@@ -45,8 +60,12 @@ fn split_suffix(query: &str) -> (&str, Option<Signal>) {
     let Some((before, suffix)) = query.rsplit_once('/') else { return (query, None) };
     let before = before.trim_end_matches('/');
     // A value such as `/var/log` or `2027/1/5` only looks as if it had a suffix.
-    let is_path = before.rsplit('&').next().is_some_and(|parameter| parameter.contains('/'));
+    let parameter = before.rsplit('&').next().unwrap_or_default();
+    let is_path = parameter.contains('/');
+    let is_plain = parameter.split('=').next().is_some_and(|name| name.is_empty() || PLAIN_PARAMETERS.contains(&name));
     match Signal::parse(suffix) {
+        // So does `1/2027`.
+        Some(Signal::Failure(Some(..0 | 256..))) if !is_plain => (query, None),
         Some(signal) if !is_path || matches!(suffix, "fail" | "start") => (before, Some(signal)),
         _ => (query, None),
     }
@@ -77,11 +96,13 @@ impl Ping {
         let key = RoutingKey::parse(key)?;
         let job = JobName::new(&percent_decode_str(job).decode_utf8_lossy())?;
         let Some(mut signal) = Signal::parse(suffix.trim_matches('/')) else {
-            let why = "the name of a job can be followed only by /fail, /start, /log or an exit status from /0 to /255";
+            let why =
+                "the name of a job can be followed only by /fail, /start, /log or an exit status such as /0 or /1";
             return Err(Refusal::new(ErrCode::BadRequest, why));
         };
         let mut timeout = None;
         let mut severity = None;
+        let mut failure = None;
         // After its suffix, borgmatic may append a second query: `?timeout=8d/fail?create=1`.
         for (query, appended) in query.unwrap_or_default().split('?').map(split_suffix) {
             if signal == Signal::Success {
@@ -93,8 +114,13 @@ impl Ping {
                     timeout = Some(TimeSpan::new(&value)?);
                 } else if name == "severity" {
                     severity = Severity::new(&value);
+                } else if name == "status" {
+                    failure = failure.or(Signal::parse_failure(&value));
                 }
             }
+        }
+        if signal == Signal::Success {
+            signal = failure.unwrap_or(signal);
         }
         Ok((Self { signal, job, timeout, severity }, key))
     }
@@ -197,6 +223,9 @@ mod tests {
             ("/backup/fail", "", "@k|monitor||||heartbeat|#ops|backup|fail"),
             ("/backup/1?timeout=2h", "a|b", "@k|monitor|||2h|heartbeat|#ops|backup|fail|exit status 1\u{2028}a|b"),
             ("/backup/255", "", "@k|monitor||||heartbeat|#ops|backup|fail|exit status 255"),
+            ("/backup/-1", "", "@k|monitor||||heartbeat|#ops|backup|fail|exit status -1"),
+            ("/backup/3010", "", "@k|monitor||||heartbeat|#ops|backup|fail|exit status 3010"),
+            ("/backup/4294967295", "", "@k|monitor||||heartbeat|#ops|backup|fail|exit status 4294967295"),
             ("/backup/start?timeout=2h", "", "heartbeat|#ops"),
             ("/backup/log", "x", "heartbeat|#ops"),
         ] {
@@ -220,6 +249,9 @@ mod tests {
             ("?timeout=8d/start", "/start"),
             ("?timeout=8d/log", "/log"),
             ("/fail?run=7/0", "/fail"),
+            ("?timeout=8d/-1", "/-1?timeout=8d"),
+            ("?timeout=8d&create=1/3010", "/3010?timeout=8d"),
+            ("?month=1/2027", ""),
             ("?dir=/var/log", ""),
             ("?day=2027/1/5", ""),
             ("?dir=/var/log/fail", "/fail"),
@@ -230,9 +262,29 @@ mod tests {
     }
 
     #[test]
+    fn the_parameter_status_turns_a_success_into_a_failure() {
+        for (rest, usual) in [
+            ("?status=down&msg=OK&ping=", "/fail"),
+            ("/0?status=DOWN", "/fail"),
+            ("?status=down&status=up", "/fail"),
+            ("?status=3", "/3"),
+            ("?status=up&msg=OK&ping=", ""),
+            ("?status=0", ""),
+            ("?status=start", ""),
+            ("/fail?status=up", "/fail"),
+            ("/7?status=down", "/7"),
+            ("/start?status=down", "/start"),
+        ] {
+            let expected = request(&format!("/backup{usual}"), "").expect("it is valid");
+            assert_eq!(request(&format!("/backup{rest}"), ""), Ok(expected), "{rest}");
+        }
+    }
+
+    #[test]
     fn no_part_of_the_url_becomes_another_form_of_the_request() {
-        let suffixes = ["256", "00", "01", "+1", "-1", "FAIL", "2h", "0/0"].map(|suffix| format!("/backup/{suffix}"));
-        let timeouts = ["", "0", "fail", "25", "2h/256", "2h/x", "/fail", "2h%7Cx", "2h%0Adelete"]
+        let suffixes =
+            ["4294967296", "00", "01", "+1", "-0", "FAIL", "2h", "0/0"].map(|suffix| format!("/backup/{suffix}"));
+        let timeouts = ["", "0", "fail", "25", "2h/01", "2h/x", "/fail", "2h%7Cx", "2h%0Adelete"]
             .map(|timeout| format!("/backup?timeout={timeout}"));
         let names = ["", "/", "/Backup", "/backup%7C0", "/a%0Ab", "/%FF"].map(str::to_owned);
         for rest in suffixes.iter().chain(&timeouts).chain(&names) {
