@@ -76,7 +76,9 @@ impl Paging {
         if !model.paging.releases.contains(&step.since) || incident.steps.iter().any(is_also_possible) {
             return;
         }
-        let steps = model.paging.unresolved(sent.room).filter_map(|incident| incident.steps.last());
+        // An alert that is snoozed across its flaps is acknowledged instead.
+        let audible = model.paging.unresolved(sent.room).filter(|incident| incident.group.snooze.is_none());
+        let steps = audible.filter_map(|incident| incident.steps.last());
         let waiting = steps.filter(|other| other.since == step.since && other.stopped_by().is_none()).count();
         ensure!(Holds, sent.count >= waiting, "{waiting} incidents were released together, and {sent:?} has fewer");
         self.count("pages_after_a_hold");
