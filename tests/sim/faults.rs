@@ -392,6 +392,7 @@ impl World {
             return;
         }
         self.crash(host);
+        self.last_wipe_at = self.now;
         self.note(|| format!("{} comes back with an old copy of its disk", id(host)));
         self.checkers.ledger.lost_disks.insert(self.hosts[host].disk.me);
         self.checkers.ledger.lost_disks.insert(disk.me);
