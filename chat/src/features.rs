@@ -159,6 +159,8 @@ features! {
     /// Absences, swaps, planned maintenance, several periods of paging hours, and the record of a room's duties. Announcements reach the
     /// backup and whoever gains or loses a shift, and a tap on a real page counts as a test.
     Schedules = 17,
+    /// The notifications of a hook count in the order of their sender's times, and the copies of a resolve are told by their receivers.
+    HookOrder = 17,
 }
 
 #[cfg(test)]

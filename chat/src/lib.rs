@@ -162,7 +162,7 @@ pub use storage::threads::{ThreadRecord, ThreadStorage};
 pub use storage::tickets::TicketStorage;
 pub use types::alert::{Alert, AlertIdentity, AlertLink, AlertList, shorten};
 pub use types::alert_tracking::{AlertTracking, Snooze};
-pub use types::arrival::{AlertArrivals, Arrival};
+pub use types::arrival::{AlertArrivals, Arrival, HookHistory, ResolveCopy};
 pub use types::contact::{Contact, ContactMethod, ContactState, Contacts, PhoneKey, PhoneLedger, ServiceId};
 pub use types::duty::{Announced, Duty, Hold, HoldReason, Maintenance, PersonalNotice};
 pub use types::fact::{Choice, Fact, Facts, Level, Reaction};

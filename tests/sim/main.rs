@@ -178,7 +178,7 @@ fn terminals_send_every_request_of_the_table() {
 }
 
 /// The minimum average of each on-call case per world.
-const MINIMUM_ON_CALL_ACTIVITY: [(&str, f64); 53] = [
+const MINIMUM_ON_CALL_ACTIVITY: [(&str, f64); 54] = [
     ("pages", 15.0),
     ("pushes", 1.0),
     ("bundles", 1.0),
@@ -217,6 +217,7 @@ const MINIMUM_ON_CALL_ACTIVITY: [(&str, f64); 53] = [
     ("interrupted_acknowledgements", 0.02),
     ("copies", 1.0),
     ("outdated_resolves", 0.5),
+    ("outdated_hooks", 0.05),
     ("steps_before_format_16", 0.25),
     ("handoffs", 5.0),
     ("forwarded_notices", 2.0),

@@ -403,7 +403,8 @@ pub fn parse(line: &str, is_logged_in: bool) -> Parsed {
     }
 }
 
-/// Parses a line with the prefix of a [`MonitorRequest`], which only the web port may send. Returns `None` for any other line.
+/// Parses a line with the prefix of a [`MonitorRequest`], which only the web port may send. Returns `None` for any other line. The
+/// text of a hook mentions nobody.
 pub fn parse_from_monitor(line: &str, is_logged_in: bool) -> Option<Parsed> {
     let (key, line) = split_key(line).ok()?;
     let (_, args) = split_field(line).filter(|(op, _)| *op == paging::monitors::MONITOR)?;
@@ -411,6 +412,7 @@ pub fn parse_from_monitor(line: &str, is_logged_in: bool) -> Option<Parsed> {
     let Parsed { op, request, .. } = parse(line, is_logged_in);
     let wrap = |request| match request {
         Request::Change(Change::Paging(request)) => {
+            let request = if details.is_hook { request.without_mentions() } else { request };
             Request::Change(Change::Monitor(Box::new(MonitorRequest { details, request })))
         }
         other => other,

@@ -71,6 +71,34 @@ pub struct AlertArrivals {
     pub is_firing: bool,
     /// The incident whose resolve has overtaken its trigger, and which therefore ends with its first page.
     pub ends_after_page: Option<MessageId>,
+    /// What hooks have said about it.
+    pub hook: HookHistory,
+}
+
+/// What the notifications of a hook have said about an alert.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct HookHistory {
+    /// The time of the newest trigger, by the sender's clock.
+    pub began: Option<Millis>,
+    /// The time of the newest resolve, by the sender's clock.
+    pub ended: Option<Millis>,
+    /// When that resolve was logged.
+    pub logged: Millis,
+    /// Whether that resolve has ended an outage whose trigger has not arrived.
+    pub lacks_trigger: bool,
+    /// The recent resolves, the oldest first.
+    pub resolves: Vec<ResolveCopy>,
+}
+
+/// One delivery of a resolve.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ResolveCopy {
+    /// The fingerprint of the notification.
+    pub fingerprint: u64,
+    /// The [`Arrival::receiver`].
+    pub receiver: u64,
+    /// When it was logged.
+    pub logged: Millis,
 }
 
 impl AlertArrivals {
@@ -86,6 +114,7 @@ impl AlertArrivals {
             ended: None,
             is_firing: false,
             ends_after_page: None,
+            hook: HookHistory::default(),
         }
     }
 }

@@ -95,16 +95,19 @@ impl World {
         let time = (self.now / SECOND).saturating_sub(self.rng.u64(..2));
         let list = format!("firing={}\ttitle=down\t", time % 4);
         let alerts = if model.paging.has_answers { format!("alerts={}:{list}|", list.len()) } else { String::new() };
+        let is_hook = model.paging.has_answers && self.sessions.is_multiple_of(3);
+        let (hook, dedup) = if is_hook { ("hook|", "h0") } else { ("", "d0") };
         vec![match (account, self.rng.u8(..30)) {
             (_, 0) => "quit".to_owned(),
             (None, _) if model.living().any(|(living, _)| living == name) => format!("login|{name}|{PASSWORD}"),
             (None, _) => "quit".to_owned(),
-            (_, 8 | 9) if program.is_some() => format!("send|{room}|x{}", self.sessions),
+            (_, 8) if program.is_some() => format!("monitor||||send|{room}|x{}", self.sessions),
+            (_, 9) if program.is_some() => format!("send|{room}|x{}", self.sessions),
             (_, 10 | 11) if program.is_some() => self.draw_heartbeat(room),
             (_, 12) if program.is_some() => format!("calendar|{room}"),
             (Some(account), _) if program.is_none() && !model.rooms.is_member(account, room) => format!("join|{room}"),
-            (_, 1..8) => format!("monitor|{time}|{time}||resolve|{room}|d0"),
-            _ => format!("monitor|{time}|{time}||{severity}{alerts}trigger|{room}||d0|down since {time}"),
+            (_, 1..8) => format!("monitor|{time}|{time}||{hook}resolve|{room}|{dedup}"),
+            _ => format!("monitor|{time}|{time}||{hook}{severity}{alerts}trigger|{room}||{dedup}|down since {time}"),
         }]
     }
 

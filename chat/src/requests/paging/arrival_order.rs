@@ -8,9 +8,11 @@
 //! | a resolve or an acknowledgement that certainly follows the last trigger | the usual one |
 //! | any other | none |
 //!
-//! A request that is not late always has its usual effect, so a wrong clock alone changes nothing.
+//! A request that is not late always has its usual effect, so a wrong clock alone changes nothing. The notifications of a hook are first
+//! placed by [`super::hook_order`].
 
 use super::actions::{AlertText, IncidentSelector, JobAction};
+use super::hook_order::Order;
 use super::records::{alert_id, hash_text};
 use super::request::PagingRequest;
 use crate::limits::ORDERED_ALERTS_MAX;
@@ -18,7 +20,7 @@ use crate::requests::integrations::access::{PAGING, room_for};
 use crate::rules::{ApplyContext, OrRefused};
 use crate::{
     AlertArrivals, AlertId, Arrival, Dedup, Feature, Incident, IncidentRecord, JobName, MessageId, Millis, Outcome,
-    Principal, Room, Storage, TriggerResult,
+    Principal, ResolveCopy, Room, Storage, TriggerResult,
 };
 
 /// The error of the difference of two arrivals. Each is measured in ticks of a kernel, which take up to 10 ms.
@@ -32,6 +34,8 @@ pub(super) struct Timing {
     pub arrival: Option<Arrival>,
     /// When the alert began or ended, by the monitor's clock.
     pub monitor_time: Option<Millis>,
+    /// The fingerprint of the notification, if it comes from a hook.
+    pub hook: Option<u64>,
 }
 
 #[derive(Clone, Copy)]
@@ -87,6 +91,10 @@ pub(super) fn apply<S: Storage>(
     let arrival = as_of_entry(timing.arrival, entry.time);
     let mut statement = Statement { me, room, subject, arrival, monitor_time: timing.monitor_time, known };
     let outcome = match kind {
+        Kind::Trigger(alert) if timing.hook.is_some() => statement.trigger_by_hook(storage, entry, alert, perform)?,
+        Kind::Resolve if let Some(fingerprint) = timing.hook => {
+            statement.resolve_by_hook(storage, entry, fingerprint, perform)?
+        }
         Kind::Trigger(alert) => statement.trigger(storage, entry, alert, perform)?,
         Kind::Resolve => statement.resolve(storage, entry, perform)?,
         Kind::Acknowledge if arrival.is_late && !statement.follows_last_trigger() => return Ok(Outcome::Counted(0)),
@@ -165,6 +173,56 @@ impl Subject<'_> {
 }
 
 impl Statement<'_> {
+    fn trigger_by_hook<S: Storage>(
+        &mut self,
+        storage: &mut S,
+        entry: &mut ApplyContext<'_>,
+        alert: &AlertText,
+        perform: impl FnOnce(&mut S, &mut ApplyContext<'_>) -> OrRefused<Outcome, S>,
+    ) -> OrRefused<Outcome, S> {
+        let is_open = self.incident(storage)?.is_some();
+        let mut order = self.known.hook.order_of_trigger(self.monitor_time, is_open, entry.time);
+        if order == Order::Outdated {
+            match storage.latest_incident_record(self.room.id, self.known.alert)? {
+                Some(record) => return Ok(self.without_effect(storage, Some(record.id), entry.time)?),
+                // The reply must name an incident.
+                None if is_open => order = Order::Unknown,
+                None => order = Order::Missed,
+            }
+        }
+        self.arrival.is_late &= order == Order::Unknown;
+        let outcome = self.trigger(storage, entry, alert, perform)?;
+        let incident = self.incident(storage)?;
+        if incident.is_some() || order != Order::Unknown {
+            self.known.hook.record_trigger(self.monitor_time, order);
+        }
+        if let Some(incident) = incident.filter(|_| order == Order::Missed) {
+            self.known.is_firing = false;
+            entry.resolve_incident(storage, &self.room, &incident, self.me.id)?;
+        }
+        Ok(outcome)
+    }
+
+    fn resolve_by_hook<S: Storage>(
+        &mut self,
+        storage: &mut S,
+        entry: &mut ApplyContext<'_>,
+        fingerprint: u64,
+        perform: impl FnOnce(&mut S, &mut ApplyContext<'_>) -> OrRefused<Outcome, S>,
+    ) -> OrRefused<Outcome, S> {
+        let is_open = self.incident(storage)?.is_some();
+        let order = self.known.hook.record_resolve(self.monitor_time, is_open, entry.time);
+        let delivery = ResolveCopy { fingerprint, receiver: self.arrival.receiver, logged: entry.time };
+        let is_copy = self.known.hook.count_delivery(delivery);
+        // A host that lags behind the others has opened this incident with its own copy of the trigger.
+        let is_own = self.known.trigger.is_some_and(|trigger| trigger.has_same_receiver(self.arrival));
+        if order == Order::Outdated || order == Order::Unknown && is_copy && !is_own {
+            return Ok(Outcome::Counted(0));
+        }
+        self.arrival.is_late &= order != Order::Newest;
+        self.resolve(storage, entry, perform)
+    }
+
     fn trigger<S: Storage>(
         &mut self,
         storage: &mut S,

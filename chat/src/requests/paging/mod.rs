@@ -23,6 +23,7 @@ pub(crate) mod events;
 mod fields;
 pub(crate) mod handoffs;
 pub(crate) mod holds;
+mod hook_order;
 pub(crate) mod incidents;
 mod job_heartbeats;
 pub(crate) mod leader_entries;

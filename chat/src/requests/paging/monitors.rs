@@ -5,6 +5,7 @@
 //! monitor||||severity=critical|35|#ops||db1||down               a severity, if there is one, precedes the request
 //! monitor||||arrival=7.90.1500.1500.1.0|38|#ops|db1             and so does an `Arrival`
 //! monitor||||alerts=19:firing=→title=down→|35|#ops||db1||down   and an `AlertList`, after its length
+//! monitor|7301|1798513200000||hook|38|#ops|db1                  a hook's time is that of a change of state
 //! ```
 //!
 //! A monitor sends each notification to several replicas, and repeats it. The state recognises the copies, because only the state knows
@@ -48,6 +49,8 @@ pub(crate) struct MonitorDetails {
     time: Option<Millis>,
     /// The timeout that a job's failure gives to its heartbeat.
     timeout: Option<TimeSpan>,
+    /// Whether [`super::hook_order`] applies. Alertmanager cannot use that, because an alert that fires again can keep its time.
+    pub(crate) is_hook: bool,
     severity: Option<Severity>,
     arrival: Option<Arrival>,
     alerts: Option<AlertList>,
@@ -60,6 +63,7 @@ impl MonitorDetails {
         let (fingerprint, args) = split_field(args)?;
         let (time, args) = split_field(args)?;
         let (timeout, request) = split_field(args)?;
+        let (is_hook, request) = request.strip_prefix("hook|").map_or((false, request), |rest| (true, rest));
         let (severity, request) = request.strip_prefix("severity=").map_or(Some(("", request)), split_field)?;
         let (arrival, request) = request.strip_prefix("arrival=").map_or(Some(("", request)), split_field)?;
         let (alerts, request) = match request.strip_prefix("alerts=") {
@@ -74,6 +78,7 @@ impl MonitorDetails {
             fingerprint: optional(fingerprint, storable)?,
             time: optional(time, storable)?.map(Millis),
             timeout: optional(timeout, TimeSpan::parse)?,
+            is_hook,
             severity: optional(severity, Severity::parse)?,
             arrival: optional(arrival, Arrival::parse)?,
             alerts,
@@ -85,7 +90,9 @@ impl MonitorDetails {
 impl MonitorRequest {
     /// Returns the feature that the log needs for this request.
     pub fn feature(&self) -> Feature {
-        if self.details.alerts.is_some() {
+        if self.details.is_hook {
+            Feature::HookOrder
+        } else if self.details.alerts.is_some() {
             Feature::Alerts
         } else if self.details.arrival.is_some() {
             Feature::ArrivalOrder
@@ -105,7 +112,7 @@ impl MonitorRequest {
             (PagingRequest::Trigger { dedup: Some(dedup), .. }, Some(fingerprint)) => {
                 self.trigger(storage, me, entry, (room, dedup), fingerprint)?
             }
-            (PagingRequest::Resolve(IncidentSelector::Dedup(_, dedup)), Some(fingerprint)) => {
+            (PagingRequest::Resolve(IncidentSelector::Dedup(_, dedup)), Some(fingerprint)) if !self.details.is_hook => {
                 self.resolve(storage, me, entry, (room, dedup), fingerprint)?
             }
             _ => self.apply_with_details(storage, me, entry, room)?,
@@ -253,8 +260,11 @@ impl Rule for Box<MonitorRequest> {
     }
 
     fn write(&self, out: &mut impl Write) -> fmt::Result {
-        let MonitorDetails { fingerprint, time, timeout, severity, arrival, alerts } = &self.details;
+        let MonitorDetails { fingerprint, time, timeout, is_hook, severity, arrival, alerts } = &self.details;
         write!(out, "{MONITOR}|{}|{}|{}|", OrEmpty(fingerprint), OrEmpty(&time.map(|time| time.0)), OrEmpty(timeout))?;
+        if *is_hook {
+            out.write_str("hook|")?;
+        }
         if let Some(severity) = severity {
             write!(out, "severity={severity}|")?;
         }
@@ -282,7 +292,8 @@ impl Rule for Box<MonitorRequest> {
         };
         let room = room_for(storage, me.id, room, PAGING)?.id;
         self.request.check_duration::<S>(entry)?;
-        let timing = Timing { arrival: self.details.arrival, monitor_time: self.details.time };
+        let hook = self.details.is_hook.then_some(self.details.fingerprint.unwrap_or_default());
+        let timing = Timing { arrival: self.details.arrival, monitor_time: self.details.time, hook };
         let outcome = arrival_order::apply(storage, me, entry, &self.request, timing, |storage, entry| {
             self.perform(storage, me, entry, room)
         })?;

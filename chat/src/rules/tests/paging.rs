@@ -5,6 +5,7 @@ mod answers;
 mod arrival_order;
 mod copies;
 mod duty;
+mod hooks;
 mod integrations;
 mod look_back;
 mod notices;

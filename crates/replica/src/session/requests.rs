@@ -161,11 +161,12 @@ impl SessionCore {
         // No barrier is under way, so the login is that of all earlier requests.
         let is_logged_in = self.principal.is_some();
         let from_monitor = if self.config.send_only { requests::parse_from_monitor(line, is_logged_in) } else { None };
+        let may_mention = from_monitor.is_none();
         let Parsed { key, op, request } = from_monitor.unwrap_or_else(|| super::local_times::parse(line, is_logged_in));
         self.ops.add(op);
         match request.and_then(|request| self.allows(&request).map(|()| request)) {
             Err(refusal) => self.refuse(item, &refusal.into()),
-            Ok(request) if is_pipelined(&request) => self.begin_pipelined(key, line.len(), request),
+            Ok(request) if is_pipelined(&request) => self.begin_pipelined(key, line.len(), request, may_mention),
             Ok(request) => {
                 self.next_line_is_blocked = !self.replies.is_empty();
                 let prints_pages = expects_page(&request) || matches!(request, Request::Deliver { .. });
@@ -179,11 +180,13 @@ impl SessionCore {
         }
     }
 
-    fn begin_pipelined(&mut self, key: Option<Key>, cost: usize, request: Request) -> bool {
+    /// Starts a request that need not wait for earlier ones. A message with a monitor's prefix is a hook's, and may not mention anyone.
+    fn begin_pipelined(&mut self, key: Option<Key>, cost: usize, request: Request, may_mention: bool) -> bool {
         let principal = self.principal.clone();
         let command = match (request, principal) {
             (Request::Send { to, text }, Some(principal)) => {
-                let mut context = MessageExtras { mentions: Mentions::of(text.as_str()), ..MessageExtras::default() };
+                let mentions = if may_mention { Mentions::of(text.as_str()) } else { Mentions::default() };
+                let mut context = MessageExtras { mentions, ..MessageExtras::default() };
                 if self.config.send_only {
                     context.mentions.drop_aliases_of_all();
                 }

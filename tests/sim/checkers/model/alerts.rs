@@ -38,6 +38,15 @@ pub struct Flapping {
     pub round: Vec<Target>,
 }
 
+/// The times of a hook's notifications about one alert.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct HookTimes {
+    began: Option<u64>,
+    ended: Option<u64>,
+    /// Whether the newest resolve came before any trigger of its outage.
+    lacks_trigger: bool,
+}
+
 impl Flapping {
     /// Records a page, and returns when the wait for the next step begins. An incident's first page can continue a turn.
     pub fn take_turn(&mut self, target: Target, is_first: bool, time: u64) -> u64 {
@@ -114,11 +123,13 @@ impl Model {
         }
     }
 
-    /// Applies `fingerprint|time||[severity=word|][alerts=list|]request`, where the request is a `trigger` or a `resolve` with a key.
+    /// Applies `fingerprint|time||[hook|][severity=word|][alerts=list|]request`, where the request is a `trigger` or a `resolve` with a key.
     pub(super) fn monitor_request(&mut self, entry: Applying, me: u64, args: &str) -> Expected {
         let [fingerprint, time, "", op, args] = args.splitn(5, '|').collect::<Vec<_>>()[..] else {
             panic!("monitors do not send {args}");
         };
+        let is_hook = op == "hook";
+        let (op, args) = args.split_once('|').filter(|_| is_hook).unwrap_or((op, args));
         let severity = op.strip_prefix("severity=");
         let (op, args) = severity.and(args.split_once('|')).unwrap_or((op, args));
         let alerts = op.strip_prefix("alerts=").and_then(|field| field.split_once(':'));
@@ -130,6 +141,9 @@ impl Model {
             Err(code) => return Expected::Refused(code),
         };
         self.register_monitor(room, me);
+        if op == "38" && is_hook {
+            return self.resolve_by_hook(entry, me, room, time, args);
+        }
         if op == "38" {
             let record = self.latest_record(room, me, fields[1]);
             if record.is_some_and(|record| !record.accept_resolve(fingerprint, time)) {
@@ -139,6 +153,20 @@ impl Model {
             return self.paging_request(entry, me, op, args);
         }
         let dedup = fields[2];
+        let mut has_ended = false;
+        if is_hook {
+            let times = *self.paging.hooks.entry((room, me)).or_default();
+            let latest = self.latest_incident(room, &(me, dedup.to_owned())).map(|one| (one.id, one.resolved == NEVER));
+            has_ended = Some(time) < times.ended;
+            let is_missed = times.lacks_trigger && Some(time) > times.began;
+            if let Some((id, is_open)) = latest
+                && (has_ended && (is_open || !is_missed) || is_open && Some(time) < times.began)
+            {
+                self.count("outdated_hooks");
+                return Expected::Triggered(id, "same");
+            }
+            self.paging.hooks.insert((room, me), HookTimes { began: Some(time), lacks_trigger: false, ..times });
+        }
         if let Some(reply) = self.latest_record(room, me, dedup).and_then(|one| one.original(fingerprint, entry.time)) {
             self.count("copies");
             return reply;
@@ -154,7 +182,25 @@ impl Model {
             record.triggers.push((fingerprint, reply.clone()));
             record.newest = record.newest.max(time);
         }
+        if let Some(id) = self.find_by_dedup(room, me, dedup).filter(|_| has_ended) {
+            self.resolve(entry, me, id);
+        }
         reply
+    }
+
+    /// Applies a hook's `resolve|args`, which closes nothing if a trigger has a later time.
+    fn resolve_by_hook(&mut self, entry: Applying, me: u64, room: u64, time: u64, args: &str) -> Expected {
+        let is_open = args.split_once('|').and_then(|(_, dedup)| self.find_by_dedup(room, me, dedup)).is_some();
+        let times = self.paging.hooks.entry((room, me)).or_default();
+        if Some(time) > times.ended {
+            times.lacks_trigger = !is_open && times.began <= times.ended;
+            times.ended = Some(time);
+        }
+        if Some(time) < times.began {
+            self.count("outdated_hooks");
+            return Expected::Counted(0);
+        }
+        self.paging_request(entry, me, "38", args)
     }
 }
 

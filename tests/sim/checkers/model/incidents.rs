@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-use super::alerts::Record;
+use super::alerts::{HookTimes, Record};
 use super::answers::Group;
 use super::duty::Duty;
 use super::notices::Notice;
@@ -238,6 +238,8 @@ pub struct Incidents {
     pub(super) notices: BTreeMap<u64, Notice>,
     /// The rooms and the accounts that send them alerts, each with whether the room was told of a lost ticket.
     pub(super) monitors: BTreeMap<(u64, u64), bool>,
+    /// The times in the notifications of hooks, by room and sender. Each uses one deduplication key.
+    pub(super) hooks: BTreeMap<(u64, u64), HookTimes>,
     /// The listed rooms whose last page has failed.
     pub(super) failed_rooms: BTreeSet<u64>,
     /// The problems, by the id from which they apply.

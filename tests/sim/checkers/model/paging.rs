@@ -234,7 +234,7 @@ impl Model {
         Ok(Expected::Triggered(id, self.repeat_trigger(entry, me, id, &text)))
     }
 
-    fn find_by_dedup(&self, room: u64, sender: u64, dedup: &str) -> Option<u64> {
+    pub(super) fn find_by_dedup(&self, room: u64, sender: u64, dedup: &str) -> Option<u64> {
         let alert = Some((sender, dedup.to_owned()));
         self.paging.unresolved(room).find(|incident| incident.alert == alert).map(|incident| incident.id)
     }
@@ -323,7 +323,7 @@ impl Model {
         self.count("escalations");
     }
 
-    fn resolve(&mut self, entry: Applying, by: u64, id: u64) {
+    pub(super) fn resolve(&mut self, entry: Applying, by: u64, id: u64) {
         self.record_event(entry, "resolved", by, id);
         self.close_incident(entry, id);
     }

@@ -1,9 +1,9 @@
 //! Stores in SQLite the records of incidents, and the condition of each room's paging.
 
 use chat::{
-    AccountId, AlertArrivals, AlertId, Arrival, Duty, Feature, Flapping, IncidentRecord, MessageId, Millis, PageRecord,
-    PageResult, PagingCondition, PagingRecordStorage, PendingNotice, SeenNotifications, StorageBase as _,
-    TriggerResult,
+    AccountId, AlertArrivals, AlertId, Arrival, Duty, Feature, Flapping, HookHistory, IncidentRecord, MessageId,
+    Millis, PageRecord, PageResult, PagingCondition, PagingRecordStorage, PendingNotice, ResolveCopy,
+    SeenNotifications, StorageBase as _, TriggerResult,
 };
 use rusqlite::Params;
 
@@ -48,8 +48,12 @@ fn incident_record(numbers: [u64; 12], [turn, round, triggers, resolves]: [&str;
     })
 }
 
-fn alert_arrivals(numbers: [u64; 7], [trigger, resolve, ended]: [&str; 3]) -> Option<AlertArrivals> {
-    let [room, owner, hash, version, text_hash, firing, ends_after_page] = numbers;
+fn alert_arrivals(numbers: [u64; 9], texts: [&str; 6]) -> Option<AlertArrivals> {
+    let [room, owner, hash, version, text_hash, firing, ends_after_page, hook_logged, lacks_trigger] = numbers;
+    let [trigger, resolve, ended, hook_began, hook_ended, hook_resolves] = texts;
+    let time = |text| Some(split(text, |[time]| Millis(time))?.pop());
+    let copy =
+        |[fingerprint, receiver, logged]: [u64; 3]| ResolveCopy { fingerprint, receiver, logged: Millis(logged) };
     Some(AlertArrivals {
         room: AccountId(room),
         alert: AlertId { owner: AccountId(owner), hash },
@@ -57,9 +61,16 @@ fn alert_arrivals(numbers: [u64; 7], [trigger, resolve, ended]: [&str; 3]) -> Op
         trigger: optional(trigger, Arrival::parse)?,
         text_hash,
         resolve: optional(resolve, Arrival::parse)?,
-        ended: split(ended, |[time]| Millis(time))?.pop(),
+        ended: time(ended)?,
         is_firing: firing == 1,
         ends_after_page: (ends_after_page != 0).then_some(MessageId(ends_after_page)),
+        hook: HookHistory {
+            began: time(hook_began)?,
+            ended: time(hook_ended)?,
+            logged: Millis(hook_logged),
+            lacks_trigger: lacks_trigger == 1,
+            resolves: split(hook_resolves, copy)?,
+        },
     })
 }
 
@@ -166,8 +177,18 @@ impl PagingRecordStorage for StateStore {
     }
 
     fn set_alert_arrivals(&mut self, arrivals: &AlertArrivals) -> Result<(), StorageError> {
-        let AlertArrivals { room, alert, version, trigger, text_hash, resolve, ended, is_firing, ends_after_page } =
-            *arrivals;
+        let AlertArrivals {
+            room,
+            alert,
+            version,
+            trigger,
+            text_hash,
+            resolve,
+            ended,
+            is_firing,
+            ends_after_page,
+            ref hook,
+        } = *arrivals;
         let numbers = [
             room.0,
             alert.owner.0,
@@ -176,9 +197,14 @@ impl PagingRecordStorage for StateStore {
             text_hash,
             is_firing.into(),
             ends_after_page.unwrap_or_default().0,
+            hook.logged.0,
+            hook.lacks_trigger.into(),
         ];
         let [trigger, resolve] = [trigger, resolve].map(|one| one.map(|one| one.to_string()).unwrap_or_default());
-        ALERT_ARRIVALS.put(self.writer(), numbers, [&trigger, &resolve, &join(ended.iter().map(|time| [time.0]))])
+        let [ended, hook_began, hook_ended] =
+            [ended, hook.began, hook.ended].map(|time| join(time.iter().map(|time| [time.0])));
+        let resolves = join(hook.resolves.iter().map(|copy| [copy.fingerprint, copy.receiver, copy.logged.0]));
+        ALERT_ARRIVALS.put(self.writer(), numbers, [&trigger, &resolve, &ended, &hook_began, &hook_ended, &resolves])
     }
 
     fn trim_alert_arrivals(&mut self, room: AccountId, keep: usize) -> Result<(), StorageError> {

@@ -229,9 +229,10 @@ tables! {
         .since(Feature::IncidentRecords)
         .columns("id, room, owner, hash, is_resolved, resolved, named, last_step, failures, failed_round, unanswered, newest, turn, round,
                   triggers, resolves");
-    ALERT_ARRIVALS<7, 3> = table("alert_arrivals", "room, owner, hash", &[Purged("room")])
+    ALERT_ARRIVALS<9, 6> = table("alert_arrivals", "room, owner, hash", &[Purged("room")])
         .since(Feature::ArrivalOrder)
-        .columns("room, owner, hash, version, text_hash, firing, ends_after_page, last_trigger, last_resolve, ended");
+        .columns("room, owner, hash, version, text_hash, firing, ends_after_page, hook_logged, lacks_trigger, last_trigger, last_resolve,
+                  ended, hook_began, hook_ended, hook_resolves");
     PAGE_RECORDS<3, 1> = table("page_records", "room, digest", &[Purged("room")])
         .since(Feature::PageRecords)
         .columns("room, digest, expires, incidents");

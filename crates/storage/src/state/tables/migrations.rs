@@ -199,7 +199,9 @@ const MIGRATIONS: &[(Feature, &str)] = &[
         "CREATE TABLE alert_arrivals (
             room INTEGER NOT NULL, owner INTEGER NOT NULL, hash INTEGER NOT NULL, version INTEGER NOT NULL, text_hash INTEGER NOT NULL,
             firing INTEGER NOT NULL, ends_after_page INTEGER NOT NULL, last_trigger TEXT NOT NULL, last_resolve TEXT NOT NULL,
-            ended TEXT NOT NULL, crc INTEGER NOT NULL, PRIMARY KEY (room, owner, hash)) STRICT, WITHOUT ROWID;
+            ended TEXT NOT NULL, hook_logged INTEGER NOT NULL, lacks_trigger INTEGER NOT NULL, hook_began TEXT NOT NULL,
+            hook_ended TEXT NOT NULL, hook_resolves TEXT NOT NULL, crc INTEGER NOT NULL,
+            PRIMARY KEY (room, owner, hash)) STRICT, WITHOUT ROWID;
         CREATE INDEX recent_arrivals ON alert_arrivals (room, version);",
     ),
     (

@@ -146,8 +146,9 @@ fn random_command(rng: &mut Rng, model: &MapMachine) -> Command {
     let list = format!("firing={}\ttitle=é|{applied}\tunlisted={}\t", rng.u8(..4), rng.u8(1..3));
     let time = rng.u64(..=now(model).0);
     let arrival = format!("{}.{time}.{time}.{time}.{}.{}", rng.u8(..3), rng.u8(..2), rng.u8(..2));
+    let hook = if applied.is_multiple_of(2) { "hook|" } else { "" };
     let from_monitor = format!(
-        "monitor|{}|{}|1h|severity=p{}|arrival={arrival}|alerts={}:{list}|{line}",
+        "monitor|{}|{}|1h|{hook}severity=p{}|arrival={arrival}|alerts={}:{list}|{line}",
         rng.u8(..3),
         rng.u8(..3),
         applied % 3,
