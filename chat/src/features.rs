@@ -161,6 +161,8 @@ features! {
     Schedules = 17,
     /// The notifications of a hook count in the order of their sender's times, and the copies of a resolve are told by their receivers.
     HookOrder = 17,
+    /// A key records how its first request was understood, and when its first recovery came.
+    KeyReadings = 17,
 }
 
 #[cfg(test)]

@@ -170,7 +170,7 @@ pub use types::file::{File, FileHash, FileKind, FileName};
 pub use types::import::{ImportId, ImportProgress, ImportRecord, ImportSettings, ImportStep, ImportedMessage};
 pub use types::import_trace::{ImportOrigin, ImportTrace};
 pub use types::incident_archive::{IncidentArchive, IncidentPosition};
-pub use types::integration::{Integration, IntegrationId, IntegrationKey, KeyLogin, KeyPurpose};
+pub use types::integration::{Integration, IntegrationId, IntegrationKey, KeyLogin, KeyPurpose, KeyReadings, Reading};
 pub use types::key::{BadKey, Key};
 pub use types::link::{Link, LinkId, LinkKind, LinkPurpose, LinkState, LinkToken};
 pub use types::mention::Mentions;

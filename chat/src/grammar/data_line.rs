@@ -8,7 +8,7 @@ use std::fmt::{self, Formatter, Write};
 use bytes::BytesMut;
 
 use super::field::{As, Fields, Plain, lines};
-use crate::{IntegrationId, KeyPurpose, Level, LinkId, LinkKind, MessageId, Millis, PageFields};
+use crate::{IntegrationId, KeyPurpose, Level, LinkId, LinkKind, MessageId, Millis, PageFields, Reading};
 
 /// A line of a reply before its final line. `Display` prints it without the LF.
 #[expect(missing_docs, reason = "the protocol page describes the fields")]
@@ -145,6 +145,8 @@ pub enum DataLine<'a> {
         created: Millis,
         used: Option<Millis>,
     },
+    /// For `integration|#room|readings`: what the requests with the key `id` have shown.
+    Reading { id: IntegrationId, first: Reading, message: Option<MessageId>, recovered: Option<Millis> },
     /// For `admin|links`: `targets` are the rooms of an invitation, or the account of a reset.
     Link { id: LinkId, kind: LinkKind, creator: &'a str, expires: Millis, uses_left: u64, targets: Vec<&'a str> },
 }
@@ -200,6 +202,7 @@ lines! { extensible DataLine {
     "traits" Traits { name, words: Spaces },
     "unmatched" Unmatched { name, has_account: Outside },
     "integration" Integration { id, purpose, name, creator, created, used: OrDash },
+    "reading" Reading { id, first, message: OrEmpty, recovered: OrDash },
     "link" Link { id, kind, creator, expires, uses_left, targets: Spaces },
     else |out| {}
 } }

@@ -8,7 +8,7 @@ use super::number;
 use crate::limits::HUMAN_TEXT_BYTES_MAX;
 use crate::{
     ByeCode, Code, File, IntegrationId, IntegrationKey, KeyPurpose, Level, LinkId, LinkKind, LinkState, LinkToken,
-    MessageId, Millis, NoteCode, TicketText, TriggerResult,
+    MessageId, Millis, NoteCode, Reading, TicketText, TriggerResult,
 };
 
 /// Splits `line` at its first `|`. Returns `None` if it has none.
@@ -80,6 +80,7 @@ field! {
     IntegrationId: id => id, word => number::parse(word).map(IntegrationId);
     IntegrationKey: key => key.as_str(), word => IntegrationKey::parse(word);
     KeyPurpose: purpose => purpose, word => KeyPurpose::from_token(word);
+    Reading: reading => reading, word => Reading::from_token(word);
     File: file => file, word => File::parse(word);
     // An empty field stands for `None`.
     Option<&'a str>: text => text.unwrap_or_default(), word => Some((!word.is_empty()).then_some(word));

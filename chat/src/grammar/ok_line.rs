@@ -174,6 +174,8 @@ pub enum OkLine<'a> {
     Integrations { room: &'a str, count: u64 },
     /// For the web port: the integration key is valid, and acts in `room` as the program `name`.
     KeyAccepted { id: IntegrationId, room: &'a str, name: &'a str },
+    /// For the web port: the reading of a key's request is recorded.
+    ReadingRecorded,
     /// For the web port: ends the shifts of a room.
     Calendar { count: u64 },
     /// For the web port: the key of the upload was used before.
@@ -262,6 +264,7 @@ lines! { extensible OkLine {
     "link" Link { kind, state, creator, expires, targets: Spaces },
     "integration" IntegrationCreated { id, key },
     "integration|revoke" IntegrationRevoked { id },
+    "integration|reading" ReadingRecorded {},
     "integration" Integrations { room, count },
     "key" KeyAccepted { id, room, name },
     "calendar" Calendar { count },
@@ -371,6 +374,7 @@ mod tests {
             ),
             ("integration|revoke|7", OkLine::IntegrationRevoked { id: IntegrationId(7) }),
             ("integration|#ops|2", OkLine::Integrations { room: "#ops", count: 2 }),
+            ("integration|reading", OkLine::ReadingRecorded),
             ("key|7|#ops|cron", OkLine::KeyAccepted { id: IntegrationId(7), room: "#ops", name: "cron" }),
             ("admin|links|2", OkLine::AdminLinks { count: 2 }),
             (

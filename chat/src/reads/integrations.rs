@@ -2,7 +2,7 @@
 
 use crate::requests::integrations::access::managed_room;
 use crate::rules::{OrRefused, Refused};
-use crate::{AccountId, ErrCode, Integration, IntegrationFilter, Name, Storage, TicketHash};
+use crate::{AccountId, ErrCode, Integration, IntegrationFilter, KeyReadings, Name, Storage, TicketHash};
 
 /// A query about integration keys.
 #[derive(Clone, Debug)]
@@ -24,6 +24,8 @@ pub struct NamedIntegration {
     pub program: Name,
     /// The name of its creator.
     pub creator: Name,
+    /// What its requests have shown. Only a list has this.
+    pub readings: Option<KeyReadings>,
 }
 
 pub(super) fn answer<S: Storage>(storage: &S, query: &IntegrationQuery) -> OrRefused<Vec<NamedIntegration>, S> {
@@ -40,7 +42,11 @@ pub(super) fn answer<S: Storage>(storage: &S, query: &IntegrationQuery) -> OrRef
             && let Some(program) = storage.name_of(integration.program)?
             && let Some(creator) = storage.name_of(integration.creator)?
         {
-            found.push(NamedIntegration { integration, room, program, creator });
+            let readings = match query {
+                IntegrationQuery::List(..) => storage.key_readings(integration.id)?,
+                IntegrationQuery::Key(_) => None,
+            };
+            found.push(NamedIntegration { integration, room, program, creator, readings });
         }
     }
     Ok(found)

@@ -28,6 +28,7 @@ use admin::links::LinkRequest;
 use arguments::BadArguments;
 use change::Change;
 use find::SearchQuery;
+use integrations::changes::IntegrationChange;
 use paging::contacts::{self, ContactRequest};
 use paging::schedule_requests::{self, ScheduleRequest};
 use tickets::push::{self, PushRequest};
@@ -212,8 +213,8 @@ pub enum Request {
     Activity(ActivityRequest),
     /// `skim` (op 63): moves a room's read mark, but leaves its items new. It becomes a `read`, or else [`Change::Seen`].
     Skim { room: Name, up_to: MessageId },
-    /// `integration` (op 53) with only a room: lists its keys. It becomes [`crate::Query::Integrations`].
-    Integrations(Name),
+    /// `integration` (op 53) with only a room, or with `readings`: lists its keys. It becomes [`crate::Query::Integrations`].
+    Integrations { room: Name, with_readings: bool },
     /// `integration|#room|create` (op 53), which becomes [`Change::Integration`] once a key has been drawn.
     CreateIntegration { room: Name, purpose: KeyPurpose, name: Name },
     /// `contact` (op 54): lists, changes or tests the ways in which the account is paged.
@@ -410,6 +411,11 @@ pub fn parse_from_monitor(line: &str, is_logged_in: bool) -> Option<Parsed> {
     let (_, args) = split_field(line).filter(|(op, _)| *op == paging::monitors::MONITOR)?;
     let (details, line) = paging::monitors::MonitorDetails::split(args)?;
     let Parsed { op, request, .. } = parse(line, is_logged_in);
+    if let Some(change) = line.strip_prefix("integration|").and_then(IntegrationChange::parse_reading)
+        && is_logged_in
+    {
+        return Some(Parsed { key, op, request: Ok(Request::Change(Change::Integration(change))) });
+    }
     let wrap = |request| match request {
         Request::Change(Change::Paging(request)) => {
             let request = if details.is_hook { request.without_mentions() } else { request };

@@ -1,7 +1,7 @@
 //! The storage of integration keys.
 
 use super::base::StorageBase;
-use crate::{AccountId, Integration, IntegrationId, TicketHash};
+use crate::{AccountId, Integration, IntegrationId, KeyReadings, TicketHash};
 
 /// Selects integration keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,6 +33,12 @@ pub trait IntegrationStorage: StorageBase {
     /// Stores a new key, or the changes of one.
     fn set_integration(&mut self, integration: &Integration) -> Result<(), Self::Error>;
 
-    /// Removes a key.
+    /// Returns the readings of a key. There are none before [`crate::Feature::KeyReadings`].
+    fn key_readings(&self, id: IntegrationId) -> Result<Option<KeyReadings>, Self::Error>;
+
+    /// Stores the readings of an existing key.
+    fn set_key_readings(&mut self, key: &Integration, readings: KeyReadings) -> Result<(), Self::Error>;
+
+    /// Removes a key with its readings.
     fn remove_integration(&mut self, id: IntegrationId) -> Result<(), Self::Error>;
 }

@@ -31,8 +31,8 @@ use std::collections::BTreeMap;
 use std::convert::Infallible;
 
 use crate::{
-    AccountId, Integration, IntegrationId, Link, LinkId, MessageId, Name, Profile, Room, Storage, StorageBase,
-    ThreadRecord,
+    AccountId, Integration, IntegrationId, KeyReadings, Link, LinkId, MessageId, Name, Profile, Room, Storage,
+    StorageBase, ThreadRecord,
 };
 
 /// The result of an operation on maps, which cannot fail.
@@ -64,6 +64,7 @@ pub struct MapStorage {
     phones: contacts::Phones,
     profiles: BTreeMap<AccountId, Profile>,
     integrations: BTreeMap<IntegrationId, Integration>,
+    key_readings: BTreeMap<IntegrationId, KeyReadings>,
     links: BTreeMap<LinkId, Link>,
     retention: retention::Retention,
     schedules: schedules::Schedules,

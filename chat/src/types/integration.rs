@@ -4,7 +4,7 @@ use std::fmt;
 
 use crate::grammar::code::tokens;
 use crate::grammar::hex;
-use crate::{AccountId, ErrCode, Millis, Name, Refusal, TicketHash, split_field};
+use crate::{AccountId, ErrCode, MessageId, Millis, Name, Refusal, TicketHash, split_field};
 
 /// How old the recorded use of a key must be before another one is logged.
 const USE_INTERVAL_MILLIS: u64 = 60 * 60 * 1_000;
@@ -93,6 +93,44 @@ impl Integration {
     pub fn should_record_use(&self, now: Millis) -> bool {
         self.used.is_none_or(|used| used.0.abs_diff(now.0) >= USE_INTERVAL_MILLIS)
     }
+}
+
+tokens! {
+    /// How the web port has understood a request.
+    Reading {
+        /// An alert is firing, or a job has failed.
+        Alert = "alert",
+        /// An alert is over.
+        Recovery = "recovery",
+        /// A job has run.
+        Report = "report",
+        /// The request has a text for the room.
+        Message = "message",
+        /// The sender waits until a person opens the link that was posted.
+        Confirmation = "confirmation",
+        /// The request is of a kind that has no effect.
+        Ignored = "ignored",
+        /// The body is not in the sender's format.
+        Unreadable = "unreadable",
+    }
+}
+
+impl Reading {
+    /// Returns whether such a request can resolve an incident.
+    pub fn is_recovery(self) -> bool {
+        matches!(self, Self::Recovery | Self::Report)
+    }
+}
+
+/// What the requests with a key have shown about the setup of its sender.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct KeyReadings {
+    /// How the first request was understood.
+    pub first: Reading,
+    /// The message or the incident that it has stored, if any.
+    pub message: Option<MessageId>,
+    /// When the first recovery arrived.
+    pub recovered: Option<Millis>,
 }
 
 /// The request with which the web port presents a key to a session, in place of `login`. No other port accepts it.

@@ -46,6 +46,7 @@ const DATA_LINES: &[&str] = &[
     "activity",
     "activity_message",
     "activity_root",
+    "reading",
     "card_snooze",
     "alert",
     "alert_description",

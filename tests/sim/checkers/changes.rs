@@ -27,7 +27,7 @@ pub fn check_change(model: &Model, asked: &TypedRequest, answer: &str) -> Option
     let link = |token| model.link_of(token).map_or(0, |link| link.id);
     // A line feed stands for the end of the command.
     let (part, count) = match (op, &args.split('|').collect::<Vec<_>>()[..]) {
-        ("admin", ["links" | "newcomers" | "setup", ..]) | ("integration", [_]) => return None,
+        ("admin", ["links" | "newcomers" | "setup", ..]) | ("integration", [_] | [_, "readings"]) => return None,
         ("admin", ["invite" | "reset" | "welcome", ..]) => (format!("|{}\n", sha256(last)), None),
         ("integration", [_, "create", ..]) => (format!("|{}\n", sha256(last)), answer.split('|').nth(2)),
         ("redeem", [token, name, _]) => (format!("|50|{}|{name}|$sim$x\n", link(token)), None),

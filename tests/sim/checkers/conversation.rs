@@ -21,9 +21,11 @@ use super::{Invariant, Model, Paging, ensure, fail};
 use crate::sim::world::Time;
 
 /// The arguments that select a form of a request, which is counted on its own.
-const FORMS: [&str; 19] = [
+const FORMS: [&str; 21] = [
     "setup",
     "qr",
+    "reading",
+    "readings",
     "ntfy",
     "pushover",
     "remove",
@@ -316,8 +318,10 @@ impl Conversation {
             "event" => self.on_event(line, model),
             "past" | "chat" | "incident" | "user" | "room" | "member" | "person" | "profile" | "reset" | "link"
             | "unmatched" | "rotation" | "override" | "oncall" | "maintenance" | "hours" | "hold" | "turns"
-            | "shift" | "service" | "contact" | "reach" | "integration" | "card" | "card_snooze" | "alert"
-            | "incident_summary" | "incident_event" | "thread" | "group" | "traits" => self.data.push(line.to_owned()),
+            | "shift" | "service" | "contact" | "reach" | "integration" | "reading" | "card" | "card_snooze"
+            | "alert" | "incident_summary" | "incident_event" | "thread" | "group" | "traits" => {
+                self.data.push(line.to_owned())
+            }
             "bye" => self.is_closed = true,
             _ => return self.on_final_line(line, (model, paging), committed, deliveries),
         }

@@ -19,7 +19,10 @@ impl World {
         );
         let list = format!("integration|{room}");
         if self.rng.usize(..KEYS_MAX) < ids.len() {
-            return vec![format!("{list}|revoke|{}", ids[0] + u64::from(self.rng.u8(..8) == 0)), list];
+            return vec![
+                format!("{list}|revoke|{}", ids[0] + u64::from(self.rng.u8(..8) == 0)),
+                format!("{list}|readings"),
+            ];
         }
         let name = self.draw_program();
         let create = format!("{list}|create|{}|{name}", self.pick(&PURPOSES));
@@ -31,6 +34,16 @@ impl World {
     pub(super) fn draw_key_login(&mut self) -> Option<String> {
         let secret = self.rng.choice(&self.integration_keys)?.clone();
         Some(format!("key|{}|{}|{secret}", self.pick(&PURPOSES), self.pick(&["", "", ROOMS[0], ROOMS[1]])))
+    }
+
+    /// Returns the line with which the web port records how it has understood a request with one of the room's keys.
+    pub(super) fn draw_reading(&mut self, room: &str) -> String {
+        let reading = self.pick(&["alert|7", "recovery|0", "ignored|0"]);
+        let model = &self.checkers.model;
+        let ids = Vec::from_iter(
+            model.keys_at(u64::MAX - 1).filter(|key| model.rooms.name(key.room) == room).map(|key| key.id),
+        );
+        format!("monitor||||integration|{room}|reading|{}|{reading}", self.rng.choice(ids).unwrap_or(1))
     }
 
     /// Returns a room for which a program has a key, or sometimes any room.

@@ -104,6 +104,7 @@ impl World {
             (_, 8) if program.is_some() => format!("monitor||||send|{room}|x{}", self.sessions),
             (_, 9) if program.is_some() => format!("send|{room}|x{}", self.sessions),
             (_, 10 | 11) if program.is_some() => self.draw_heartbeat(room),
+            (_, 13..16) if program.is_some() && model.paging.has_answers => self.draw_reading(room),
             (_, 12) if program.is_some() => format!("calendar|{room}"),
             (Some(account), _) if program.is_none() && !model.rooms.is_member(account, room) => format!("join|{room}"),
             (_, 1..8) => format!("monitor|{time}|{time}||{hook}resolve|{room}|{dedup}"),

@@ -4,13 +4,14 @@
 //! #ops|create|page|grafana|<password fingerprint>|<SHA-256 of the key>
 //! #ops|revoke|57
 //! #ops|used|57
+//! #ops|reading|57|alert|61
 //! ```
 
 use std::fmt::{self, Write};
 
 use super::access::managed_room;
 use crate::grammar::number;
-use crate::limits::{CREATED_PROGRAMS_MAX, PROGRAM_KEYS_BATCH, ROOM_KEYS_MAX};
+use crate::limits::{CREATED_PROGRAMS_MAX, MESSAGE_ID_MAX, PROGRAM_KEYS_BATCH, ROOM_KEYS_MAX};
 use crate::requests::accounts::check_new_account;
 use crate::requests::change::Rule;
 use crate::requests::numbers::INTEGRATION;
@@ -18,8 +19,9 @@ use crate::requests::paging::events::register_room;
 use crate::requests::rooms::room;
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
-    Account, AccountId, ActivityRecord, ErrCode, Integration, IntegrationFilter, IntegrationId, KeyPurpose, Name,
-    OkLine, Outcome, PasswordFingerprint, PasswordHash, Principal, Quota, Refusal, Room, Storage, TicketHash,
+    Account, AccountId, ActivityRecord, ErrCode, Feature, Integration, IntegrationFilter, IntegrationId, KeyPurpose,
+    KeyReadings, MessageId, Name, OkLine, Outcome, PasswordFingerprint, PasswordHash, Principal, Quota, Reading,
+    Refusal, Room, Storage, TicketHash,
 };
 
 /// The text of the refusal for a member who may not manage a room's keys.
@@ -43,6 +45,24 @@ pub enum IntegrationAction {
     Revoke(IntegrationId),
     /// Records that a key is being used. No client can ask for this.
     RecordUse(IntegrationId),
+    /// Records how a request with a key was understood, and which message it has stored. Only the web port can ask for this.
+    RecordReading(IntegrationId, Reading, Option<MessageId>),
+}
+
+impl IntegrationChange {
+    /// Returns the feature that the log needs for this change.
+    pub fn feature(&self) -> Feature {
+        match self.action {
+            IntegrationAction::RecordReading(..) => Feature::KeyReadings,
+            _ => Feature::Integrations,
+        }
+    }
+
+    /// Parses the arguments of the web port's `integration|#ops|reading|57|alert|61`. Returns `None` for any other form.
+    pub(crate) fn parse_reading(args: &str) -> Option<Box<Self>> {
+        <Box<Self>>::read(INTEGRATION, args)
+            .filter(|change| matches!(change.action, IntegrationAction::RecordReading(..)))
+    }
 }
 
 /// A key that is to be created.
@@ -137,6 +157,11 @@ fn find_key<S: Storage>(storage: &S, room: &Room, id: IntegrationId) -> OrRefuse
     keys.into_iter().find(|key| key.id == id).ok_or(Refused(ErrCode::BadRequest))
 }
 
+fn find_own_key<S: Storage>(storage: &S, me: &Principal, name: &Name, id: IntegrationId) -> OrRefused<Integration, S> {
+    let key = find_key(storage, &room(storage, name)?, id)?;
+    if key.program == me.id { Ok(key) } else { Err(Refused(ErrCode::Forbidden)) }
+}
+
 impl Rule for Box<IntegrationChange> {
     fn read(op: &str, args: &str) -> Option<Self> {
         let fields: Vec<&str> = (op == INTEGRATION).then_some(args)?.split('|').collect();
@@ -150,6 +175,11 @@ impl Rule for Box<IntegrationChange> {
             }),
             ["revoke", id] => IntegrationAction::Revoke(IntegrationId(number::parse(id)?)),
             ["used", id] => IntegrationAction::RecordUse(IntegrationId(number::parse(id)?)),
+            ["reading", id, reading, message] => IntegrationAction::RecordReading(
+                IntegrationId(number::parse(id)?),
+                Reading::from_token(reading)?,
+                Some(MessageId(number::parse(message).filter(|id| *id <= MESSAGE_ID_MAX)?)).filter(|id| id.0 != 0),
+            ),
             _ => return None,
         };
         Some(Box::new(IntegrationChange { room: Name::either_from_log(room).ok().filter(Name::is_room)?, action }))
@@ -163,6 +193,9 @@ impl Rule for Box<IntegrationChange> {
             }
             IntegrationAction::Revoke(id) => write!(out, "revoke|{id}"),
             IntegrationAction::RecordUse(id) => write!(out, "used|{id}"),
+            IntegrationAction::RecordReading(id, reading, message) => {
+                write!(out, "reading|{id}|{reading}|{}", message.unwrap_or_default())
+            }
         }
     }
 
@@ -173,6 +206,7 @@ impl Rule for Box<IntegrationChange> {
                 find_key(storage, &managed_room(storage, me.id, &self.room)?, *id).map(drop)
             }
             IntegrationAction::RecordUse(id) => find_key(storage, &room(storage, &self.room)?, *id).map(drop),
+            IntegrationAction::RecordReading(id, ..) => find_own_key(storage, me, &self.room, *id).map(drop),
         }
     }
 
@@ -195,6 +229,12 @@ impl Rule for Box<IntegrationChange> {
             IntegrationAction::RecordUse(id) => {
                 let key = find_key(storage, &room(storage, &self.room)?, *id)?;
                 storage.set_integration(&Integration { used: Some(entry.time), ..key })?;
+            }
+            &IntegrationAction::RecordReading(id, first, message) => {
+                let key = find_own_key(storage, me, &self.room, id)?;
+                let known = storage.key_readings(id)?.unwrap_or(KeyReadings { first, message, recovered: None });
+                let recovered = known.recovered.or(first.is_recovery().then_some(entry.time));
+                storage.set_key_readings(&key, KeyReadings { recovered, ..known })?;
             }
         }
         Ok(Outcome::Noted)
@@ -220,6 +260,7 @@ impl Rule for Box<IntegrationChange> {
     fn answer(&self, outcome: &Outcome) -> Option<OkLine<'_>> {
         match self.action {
             IntegrationAction::Revoke(id) => (*outcome == Outcome::Noted).then_some(OkLine::IntegrationRevoked { id }),
+            IntegrationAction::RecordReading(..) => (*outcome == Outcome::Noted).then_some(OkLine::ReadingRecorded),
             // Only the handler knows a new key.
             IntegrationAction::Create(_) | IntegrationAction::RecordUse(_) => None,
         }

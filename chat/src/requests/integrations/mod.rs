@@ -18,15 +18,15 @@ pub(super) const INTEGRATION: Op = Op {
     name: "integration",
     needs_login: true,
     kind: |args| match split_field(args) {
-        None | Some((_, "")) => OpKind::Read,
+        None | Some((_, "" | "readings")) => OpKind::Read,
         Some(_) => OpKind::Keyed,
     },
     help: "integration|#room[|revoke|id] or integration|#room|create|page, post or calendar|name: the keys of programs",
     read: |args| {
         let (room, args) = split_field(args).unwrap_or((args, ""));
         let room = required(room, "room")?;
-        if args.is_empty() {
-            return Ok(Request::Integrations(Name::fold_room(room)?));
+        if matches!(args, "" | "readings") {
+            return Ok(Request::Integrations { room: Name::fold_room(room)?, with_readings: !args.is_empty() });
         }
         match split_field(args).unwrap_or((args, "")) {
             ("create", args) => parse_create(room, args),
@@ -37,7 +37,7 @@ pub(super) const INTEGRATION: Op = Op {
                     action,
                 }))))
             }
-            (other, _) => Err(BadArguments::unknown("action", other, ["create", "revoke"])),
+            (other, _) => Err(BadArguments::unknown("action", other, ["create", "revoke", "readings"])),
         }
     },
 };

@@ -192,7 +192,7 @@ impl Run {
             | Request::Profile
             | Request::Mentions(_)
             | Request::Threads { .. }
-            | Request::Integrations(_)
+            | Request::Integrations { .. }
             | Request::Groups
             | Request::Traits(_)
             | Request::Newcomers { .. }

@@ -2,7 +2,7 @@
 
 use super::{MapResult, MapStorage};
 use crate::limits::PROGRAM_KEYS_BATCH;
-use crate::{Integration, IntegrationFilter, IntegrationId, IntegrationStorage};
+use crate::{Integration, IntegrationFilter, IntegrationId, IntegrationStorage, KeyReadings};
 
 impl IntegrationStorage for MapStorage {
     fn integrations(&self, filter: IntegrationFilter) -> MapResult<Vec<Integration>> {
@@ -20,7 +20,17 @@ impl IntegrationStorage for MapStorage {
         Ok(())
     }
 
+    fn key_readings(&self, id: IntegrationId) -> MapResult<Option<KeyReadings>> {
+        Ok(self.key_readings.get(&id).copied())
+    }
+
+    fn set_key_readings(&mut self, key: &Integration, readings: KeyReadings) -> MapResult<()> {
+        self.key_readings.insert(key.id, readings);
+        Ok(())
+    }
+
     fn remove_integration(&mut self, id: IntegrationId) -> MapResult<()> {
+        self.key_readings.remove(&id);
         self.integrations.remove(&id);
         Ok(())
     }

@@ -55,6 +55,7 @@ impl RoomStorage for MapStorage {
         self.members.forget_room(room.id);
         self.choices.forget_room(room.id);
         self.integrations.retain(|_, key| key.room != room.id);
+        self.key_readings.retain(|id, _| self.integrations.contains_key(id));
         self.paging.forget_room(room.id);
         self.schedules.forget(room.id);
         self.threads.retain(|(of, _), _| *of != room.id);

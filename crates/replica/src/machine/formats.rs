@@ -94,7 +94,7 @@ fn feature_of_change(change: &Change) -> Option<Feature> {
         },
         Change::Choice(_) => Feature::Choices,
         Change::PruneBlocks(_) => Feature::PruneBlocks,
-        Change::Integration(_) => Feature::Integrations,
+        Change::Integration(change) => change.feature(),
         Change::Push(_) => Feature::WebPush,
         Change::Paging(request) if request.several_ids().is_some() => Feature::IncidentBatches,
         Change::Paging(_) => Feature::Paging,

@@ -141,8 +141,8 @@ impl SessionCore {
                 let password_fingerprint = self.password_fingerprint;
                 self.start_handler(|ctx| create_link(ctx, principal, password_fingerprint, request));
             }
-            (Request::Integrations(room), Some(Principal { id, .. })) => {
-                self.start_handler(|ctx| list_integrations(ctx, id, room))
+            (Request::Integrations { room, with_readings }, Some(Principal { id, .. })) => {
+                self.start_handler(|ctx| list_integrations(ctx, id, room, with_readings))
             }
             (Request::CreateIntegration { room, purpose, name }, Some(principal)) => {
                 let password_fingerprint = self.password_fingerprint;
@@ -289,7 +289,7 @@ pub(super) fn expects_page(request: &Request) -> bool {
             | Request::Whois(_)
             | Request::Profile
             | Request::Mentions(_)
-            | Request::Integrations(_)
+            | Request::Integrations { .. }
             | Request::Groups
             | Request::Traits(_)
             | Request::Newcomers { .. }

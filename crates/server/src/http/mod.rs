@@ -22,6 +22,7 @@
 //! | [`submission`](posts::submission) | which requests store a posted text, and trigger or resolve its incident |
 //! | [`failover`](posts::failover) | which other replicas are asked to serve a monitor, and when |
 //! | [`monitor`](posts::monitor) | how a request tells the state which notification it comes from |
+//! | [`readings`](posts::readings) | when a key records how its request was understood |
 //! | [`dedup`](posts::dedup) | how a deduplication key is made to fit the line protocol |
 //! | [`paging`] | what PagerDuty events and the pings of jobs ask for, and the on-call calendar |
 //! | [`metrics`] | the text for Prometheus |

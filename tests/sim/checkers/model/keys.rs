@@ -15,6 +15,8 @@ pub struct Key {
     pub program: u64,
     creator: u64,
     used: Timeline<Option<u64>>,
+    /// The first reading with its message, and the time of the first recovery.
+    readings: Timeline<(Option<String>, Option<u64>)>,
     revoked: u64,
 }
 
@@ -80,6 +82,7 @@ impl Model {
                     program,
                     creator: me,
                     used: Timeline::default(),
+                    readings: Timeline::default(),
                     revoked: NEVER,
                 });
                 return Ok(Expected::Counted(id));
@@ -95,6 +98,17 @@ impl Model {
             [room, "used", id] => {
                 *self.key_mut(self.rooms.living(room).ok_or("NO_SUCH_ROOM")?, id)?.used.change(entry.id) =
                     Some(entry.time)
+            }
+            [room, "reading", id, reading, message] => {
+                let key = self.key_mut(self.rooms.living(room).ok_or("NO_SUCH_ROOM")?, id)?;
+                if key.program != me {
+                    return Err("FORBIDDEN");
+                }
+                let (first, recovered) = key.readings.change(entry.id);
+                first.get_or_insert(format!("{reading}|{}", message.trim_start_matches('0')));
+                if reading == "recovery" {
+                    recovered.get_or_insert(entry.time);
+                }
             }
             _ => panic!("terminals do not send integration|{args}"),
         }
@@ -124,7 +138,7 @@ impl Model {
         }
     }
 
-    pub(super) fn list_keys(&self, me: u64, name: &str, now: u64) -> OrRefused<Vec<String>> {
+    pub(super) fn list_keys(&self, me: u64, name: &str, with_readings: bool, now: u64) -> OrRefused<Vec<String>> {
         let room = self.managed_room(me, name, now)?;
         let mut lines = Vec::new();
         for key @ Key { id, purpose, .. } in self.keys_at(now).filter(|key| key.room == room) {
@@ -132,8 +146,13 @@ impl Model {
             let created = format_time(self.time_of(*id));
             let used = key.used.at(now).map_or("-".to_owned(), format_time);
             lines.push(format!("integration|{id}|{purpose}|{program}|{creator}|{created}|{used}"));
+            let (first, recovered) = key.readings.at(now).clone();
+            if let Some(first) = first.filter(|_| with_readings) {
+                lines.push(format!("reading|{id}|{first}|{}", recovered.map_or("-".to_owned(), format_time)));
+            }
         }
-        lines.push(format!("ok|integration|{name}|{}", lines.len()));
+        let count = self.keys_at(now).filter(|key| key.room == room).count();
+        lines.push(format!("ok|integration|{name}|{count}"));
         Ok(lines)
     }
 

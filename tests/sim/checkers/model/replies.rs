@@ -25,7 +25,8 @@ impl Model {
         let me = asker.account;
         Some(match *request {
             ["key", purpose, room, secret] => self.accept_key([purpose, room, secret], now),
-            ["integration", room] => self.list_keys(me, room, now),
+            ["integration", room] => self.list_keys(me, room, false, now),
+            ["integration", room, "readings"] => self.list_keys(me, room, true, now),
             ["contact"] => Ok(self.list_contacts(asker, now)),
             ["contact", room] if room.starts_with('#') => self.list_reach(asker, room, now),
             ["shifts", room, ref args @ ..] => self.list_shifts(asker, room, args, at),

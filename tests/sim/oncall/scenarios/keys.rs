@@ -25,6 +25,9 @@ fn a_key_serves_one_room_and_purpose_and_its_incident_outlasts_it_and_the_leader
     world.assert_with_key("page", &post, alert, "err|FORBIDDEN|");
     world.assert_with_key("page", &page, "trigger|#dev|||another room", "err|NOT_A_MEMBER|");
     world.assert_with_key("page", &page, alert, "ok|trigger|");
+    let reading = format!("monitor||||integration|#ops|reading|{id}|recovery|0");
+    world.assert_with_key("page", &page, &reading, "ok|integration|reading");
+    assert_eq!(world.request("integration|#ops|readings"), "ok|integration|#ops|3");
     world.assert_with_key("post", &post, "send|#ops|deployed", "ok|sent|");
     world.assert_with_key("calendar", &calendar, "calendar|#ops", "ok|calendar|");
     world.request(&format!("integration|#ops|revoke|{id}"));

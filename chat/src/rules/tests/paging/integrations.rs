@@ -5,7 +5,7 @@
 use super::*;
 use crate::limits::{CREATED_PROGRAMS_MAX, KEYS_PER_ACCOUNT_MAX, PROGRAM_KEYS_BATCH, ROOM_KEYS_MAX};
 use crate::requests::numbers::INTEGRATION;
-use crate::{HistoryPage, Integration, IntegrationFilter, PasswordFingerprint};
+use crate::{HistoryPage, Integration, IntegrationFilter, IntegrationId, KeyReadings, PasswordFingerprint, Reading};
 
 /// Returns the entry with which `by` creates a key. `what` is `purpose|name`.
 fn creation(by: &str, room: &str, what: &str) -> String {
@@ -80,6 +80,22 @@ fn a_use_is_recorded_once_an_hour() {
     world.say(&format!("bot#8|{INTEGRATION}|#ops|used|8"));
     let key = &keys_of_bot(&world)[0];
     assert_eq!([3_599_999, 3_600_000].map(|later| key.should_record_use(time_of(9 + later))), [false, true]);
+}
+
+#[test]
+fn a_key_keeps_its_first_reading_and_its_first_recovery_until_it_is_revoked() {
+    let mut world = with_key("page");
+    world.state.set_format(Feature::KeyReadings.format());
+    let mut record = |by: &str, reading: &str| world.say(&format!("{by}|{INTEGRATION}|#ops|reading|8|{reading}"));
+    assert_eq!(record("ann#1", "message|5"), "err|FORBIDDEN");
+    for reading in ["alert|7", "recovery|0", "recovery|0", "unreadable|9"] {
+        assert_eq!(record("bot#8", reading), "ok|noted");
+    }
+    let expected = KeyReadings { first: Reading::Alert, message: Some(MessageId(7)), recovered: Some(time_of(11)) };
+    assert_eq!(world.state.key_readings(IntegrationId(8)), Ok(Some(expected)));
+    assert!(requests::parse("integration|#ops|reading|8|alert|7", true).request.is_err(), "no client can send it");
+    world.request("ann", "integration|#ops|revoke|8");
+    assert_eq!(world.state.key_readings(IntegrationId(8)), Ok(None));
 }
 
 #[test]

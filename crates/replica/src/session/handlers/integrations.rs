@@ -5,8 +5,8 @@
 use bytes::BytesMut;
 use chat::{
     AccountId, Answer, Change, Command, DataLine, ErrCode, Integration, IntegrationAction, IntegrationChange,
-    IntegrationId, IntegrationKey, IntegrationQuery, KeyLogin, KeyPurpose, Name, NamedIntegration, NewIntegration,
-    ONLY_KEY_MANAGERS, OkLine, Outcome, PasswordFingerprint, Principal, Query, Refusal, TicketHash,
+    IntegrationId, IntegrationKey, IntegrationQuery, KeyLogin, KeyPurpose, KeyReadings, Name, NamedIntegration,
+    NewIntegration, ONLY_KEY_MANAGERS, OkLine, Outcome, PasswordFingerprint, Principal, Query, Refusal, TicketHash,
 };
 use chat::{DutyAnswer, DutyQuery, PagingAnswer, PagingQuery};
 use sha2::{Digest, Sha256};
@@ -42,8 +42,13 @@ pub async fn create_integration(
     }
 }
 
-/// Handles `integration|#room`.
-pub async fn list_integrations(ctx: HandlerContext, account: AccountId, room: Name) -> HandlerResult {
+/// Handles `integration|#room[|readings]`.
+pub async fn list_integrations(
+    ctx: HandlerContext,
+    account: AccountId,
+    room: Name,
+    with_readings: bool,
+) -> HandlerResult {
     ctx.needs_login();
     let keys = match ctx.read(Query::Integrations(IntegrationQuery::List(account, room.clone()))).await? {
         Answer::Integrations(keys) => keys,
@@ -52,9 +57,13 @@ pub async fn list_integrations(ctx: HandlerContext, account: AccountId, room: Na
     };
     let count = keys.len() as u64;
     let mut lines = BytesMut::new();
-    for NamedIntegration { integration: Integration { id, purpose, created, used, .. }, program, creator, .. } in keys {
+    for NamedIntegration { integration, program, creator, readings, .. } in keys {
+        let Integration { id, purpose, created, used, .. } = integration;
         DataLine::Integration { id, purpose, name: program.as_str(), creator: creator.as_str(), created, used }
             .write(&mut lines);
+        if let Some(KeyReadings { first, message, recovered }) = readings.filter(|_| with_readings) {
+            DataLine::Reading { id, first, message, recovered }.write(&mut lines);
+        }
     }
     ctx.print_in_pieces(lines.into()).await?;
     Ok(ctx.done(OkLine::Integrations { room: room.as_str(), count }))

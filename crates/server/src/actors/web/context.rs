@@ -7,7 +7,9 @@ use std::time::{Duration, Instant, SystemTime};
 
 use bytes::Bytes;
 use chat::limits::KEYS_PER_ACCOUNT_MAX;
-use chat::{AccountId, Arrival, Code, Feature, IntegrationId, Key, Millis, Name, OkLine, Refusal, Reply, RetryCode};
+use chat::{
+    AccountId, Arrival, Code, Feature, IntegrationId, Key, Millis, Name, OkLine, Reading, Refusal, Reply, RetryCode,
+};
 use hyper::body::Incoming;
 use hyper::{Response, StatusCode};
 use plainsong_replica::machine::format_of;
@@ -28,10 +30,11 @@ use crate::actors::links::relay_lines::LogProgress;
 use crate::actors::threads::bodies::BodyThread;
 use crate::http::posts::failover::{busy, unknown};
 use crate::http::posts::rate_limit::PostRateLimiter;
+use crate::http::posts::readings::{RecordedReadings, reading_line};
 use crate::http::posts::reminders::AlertDeduplicator;
 use crate::http::posts::sender::Sender;
 use crate::http::posts::submission::Stored;
-use crate::http::posts::{Attempts, status};
+use crate::http::posts::{Attempts, is_ok, status};
 use crate::http::text;
 use crate::text::key_of;
 
@@ -43,6 +46,8 @@ const SHORT_BYTES_MAX: usize = 16 << 10;
 const OUTCOME_MAX: Duration = Duration::from_secs(10);
 /// How long a request is repeated while the cluster enables the log format that it needs.
 const ENABLING_MAX: Duration = Duration::from_secs(2);
+/// How long the response to a request may wait for its reading to be recorded.
+const READING_MAX: Duration = Duration::from_secs(1);
 /// The pause between two tries.
 const AGAIN_PAUSE: Duration = Duration::from_millis(200);
 
@@ -51,6 +56,7 @@ const AGAIN_PAUSE: Duration = Duration::from_millis(200);
 pub(super) struct PostState {
     paces: RefCell<PostRateLimiter>,
     reminders: RefCell<AlertDeduplicator>,
+    readings: RefCell<RecordedReadings>,
     pub(super) bodies: SharedBodies,
     /// The thread that parses long bodies. It is started for the first one.
     body_thread: OnceCell<BodyThread>,
@@ -306,6 +312,28 @@ impl<'a> PostContext<'a> {
                 return last;
             }
             sleep_until((Instant::now() + AGAIN_PAUSE).into()).await;
+        }
+    }
+
+    /// Records how a request with an integration key was understood, if that is news. `answer` is the final line that has carried it out.
+    /// After a failure, the key's next request tries again.
+    pub(super) async fn record_reading(&self, session: &mut PostSession, reading: Reading, answer: &str) {
+        let Some(key) = self.accepted.get() else { return };
+        let recorded = &self.listener.posts.readings;
+        if self.progress(session).format < format_of(Feature::KeyReadings)
+            || !recorded.borrow().is_news(key.id, reading)
+        {
+            return;
+        }
+        let line = reading_line(&key.room, key.id, reading, Stored::parse(answer).map(|stored| stored.id));
+        let recording = async {
+            match session {
+                PostSession::Local(pipe) => pipe.ask(&line).await.unwrap_or_default(),
+                PostSession::Monitor(session) => session.ask(self.listener, self.config, Some(&line)).await,
+            }
+        };
+        if timeout(READING_MAX, recording).await.is_ok_and(|last| is_ok(&last)) {
+            recorded.borrow_mut().insert(key.id, reading);
         }
     }
 

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use bytes::Bytes;
-use chat::{BadName, KeyPurpose, Millis, Name, Refusal};
+use chat::{BadName, KeyPurpose, Millis, Name, Reading, Refusal};
 use hyper::body::Incoming;
 use hyper::http::request::Parts;
 use hyper::{Request, Response};
@@ -68,7 +68,10 @@ async fn process_event(
     let room = posting.routed_room(room);
     let arrival = posting.arrival(&session, origin).await;
     let request = event.request(&random_key(), &room, arrival, posting.progress(&session).format);
-    require_ok(posting.submit(&mut session, &request, true).await)?;
+    let answer = require_ok(posting.submit(&mut session, &request, true).await)?;
+    if let Some(reading) = event.reading() {
+        posting.record_reading(&mut session, reading, &answer).await;
+    }
     Ok(event)
 }
 
@@ -101,7 +104,14 @@ async fn process_ping(
     };
     let room = posting.routed_room(key.room);
     let arrival = posting.arrival(&session, origin).await;
-    require_ok(posting.submit(&mut session, &ping.request(&random_key(), &room, &output, arrival), true).await)
+    require_ok(posting.submit(&mut session, &ping.request(&random_key(), &room, &output, arrival), true).await)?;
+    let reading = match ping.signal {
+        Signal::Success => Reading::Report,
+        Signal::Failure(_) => Reading::Alert,
+        Signal::Progress => return Ok(()),
+    };
+    posting.record_reading(&mut session, reading, "").await;
+    Ok(())
 }
 
 /// Receives the output of a failed job, and returns it as the text of one message.
@@ -147,6 +157,6 @@ pub(super) async fn show_calendar(
     reading.await.unwrap_or_else(|refused| refused.response(false))
 }
 
-fn require_ok(final_line: String) -> Result<(), RefusedPost> {
-    if is_ok(&final_line) { Ok(()) } else { Err(final_line.into()) }
+fn require_ok(final_line: String) -> Result<String, RefusedPost> {
+    if is_ok(&final_line) { Ok(final_line) } else { Err(final_line.into()) }
 }

@@ -79,7 +79,9 @@ pub(super) async fn send(
         let (mut submission, notification_key) = posting.read(&mut body, read).await?;
         submission.arrival = posting.arrival(&session, origin).await;
         is_notification.set(submission.is_notification());
-        Ok::<_, RefusedPost>(submit_all(&mut posting, &mut session, &submission, own_key, notification_key).await?)
+        let answer = submit_all(&mut posting, &mut session, &submission, own_key, notification_key).await?;
+        posting.record_reading(&mut session, submission.reading(), &answer).await;
+        Ok::<_, RefusedPost>(answer)
     };
     let last = sending.await.map_or_else(|refused| refused, RefusedPost::from);
     discard_body(body, &head.headers, last.status);

@@ -16,7 +16,8 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use chat::limits::ALERT_TITLE_BYTES_MAX;
 use chat::{
-    Alert, AlertLink, AlertList, Arrival, Dedup, ErrCode, Feature, Key, Name, Refusal, Reply, RetryCode, Severity,
+    Alert, AlertLink, AlertList, Arrival, Dedup, ErrCode, Feature, Key, Name, Reading, Refusal, Reply, RetryCode,
+    Severity,
 };
 use hyper::header::{CONTENT_TYPE, HeaderValue};
 use hyper::{Response, StatusCode};
@@ -120,6 +121,15 @@ impl Event {
             Action::Acknowledge if arrival.is_some() => format!("@{key}|{prefix}|acknowledge|{room}|{dedup}"),
             Action::Acknowledge => format!("@{key}|acknowledge|{room}|{dedup}"),
             Action::Resolve => format!("@{key}|{prefix}|resolve|{room}|{dedup}"),
+        }
+    }
+
+    /// Returns how the event was understood, unless it is an acknowledgement.
+    pub fn reading(&self) -> Option<Reading> {
+        match self.action {
+            Action::Trigger { .. } => Some(Reading::Alert),
+            Action::Acknowledge => None,
+            Action::Resolve => Some(Reading::Recovery),
         }
     }
 

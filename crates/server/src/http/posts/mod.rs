@@ -12,6 +12,7 @@ pub mod monitor;
 mod mrkdwn;
 pub mod query;
 pub mod rate_limit;
+pub mod readings;
 pub mod reminders;
 pub mod sender;
 pub mod slack;

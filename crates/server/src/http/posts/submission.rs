@@ -9,7 +9,8 @@
 use chat::limits::{DEDUP_BYTES_MAX, KEY_BYTES_MAX, NAME_BYTES_MAX};
 use chat::requests::numbers::SEND;
 use chat::{
-    AlertList, Arrival, Code, Dedup, Done, ErrCode, Feature, Key, MessageId, Millis, Name, OkLine, Reply, TriggerResult,
+    AlertList, Arrival, Code, Dedup, Done, ErrCode, Feature, Key, MessageId, Millis, Name, OkLine, Reading, Reply,
+    TriggerResult,
 };
 use plainsong_consensus::Format;
 use plainsong_replica::machine::format_of;
@@ -120,6 +121,15 @@ impl Submission {
     /// Returns whether only [`Self::notification_key`] keeps copies from repeating the first request.
     pub fn needs_notification_key(&self) -> bool {
         self.is_notification() && !self.is_recognized_trigger()
+    }
+
+    /// Returns how the `POST` was understood.
+    pub fn reading(&self) -> Reading {
+        match self.action {
+            Action::Send => Reading::Message,
+            Action::Trigger(_) => Reading::Alert,
+            Action::SendAndResolve(_) => Reading::Recovery,
+        }
     }
 
     /// Returns whether the body was an alert notification.

@@ -2,8 +2,8 @@
 
 use chat::limits::PROGRAM_KEYS_BATCH;
 use chat::{
-    AccountId, Feature, Integration, IntegrationFilter, IntegrationId, IntegrationStorage, KeyPurpose, Millis,
-    StorageBase as _, TicketHash,
+    AccountId, Feature, Integration, IntegrationFilter, IntegrationId, IntegrationStorage, KeyPurpose, KeyReadings,
+    MessageId, Millis, Reading, StorageBase as _, TicketHash,
 };
 use rusqlite::ToSql;
 
@@ -11,7 +11,7 @@ use crate::db;
 use crate::error::StorageError;
 use crate::number::Num;
 use crate::state::StateStore;
-use crate::state::tables::catalog::INTEGRATIONS;
+use crate::state::tables::catalog::{INTEGRATIONS, KEY_READINGS};
 use crate::state::tables::rows::damaged;
 
 fn from_row(
@@ -27,6 +27,14 @@ fn from_row(
         creator: AccountId(creator),
         created: Millis(created),
         used: (is_used == 1).then_some(Millis(used)),
+    })
+}
+
+fn readings_from_row([_, _, message, has_recovered, recovered]: [u64; 5], [first]: [&str; 1]) -> Option<KeyReadings> {
+    Some(KeyReadings {
+        first: Reading::from_token(first)?,
+        message: (message != 0).then_some(MessageId(message)),
+        recovered: (has_recovered == 1).then_some(Millis(recovered)),
     })
 }
 
@@ -60,7 +68,25 @@ impl IntegrationStorage for StateStore {
         INTEGRATIONS.put(self.writer(), numbers, [purpose.as_str(), &hash.to_string()])
     }
 
+    fn key_readings(&self, id: IntegrationId) -> Result<Option<KeyReadings>, StorageError> {
+        if !self.has_feature(Feature::KeyReadings) {
+            return Ok(None);
+        }
+        let row = KEY_READINGS.all(&self.conn, "WHERE id = ?1", [Num::bound(id.0)], readings_from_row)?.pop();
+        row.map(|row| row.ok_or_else(|| damaged("the readings of a key cannot be read"))).transpose()
+    }
+
+    fn set_key_readings(&mut self, key: &Integration, readings: KeyReadings) -> Result<(), StorageError> {
+        let KeyReadings { first, message, recovered } = readings;
+        let message = message.unwrap_or_default();
+        let numbers = [key.id.0, key.room.0, message.0, recovered.is_some().into(), recovered.unwrap_or_default().0];
+        KEY_READINGS.put(self.writer(), numbers, [first.as_str()])
+    }
+
     fn remove_integration(&mut self, id: IntegrationId) -> Result<(), StorageError> {
+        if self.has_feature(Feature::KeyReadings) {
+            db::execute(self.writer(), "DELETE FROM key_readings WHERE id = ?1", [Num(id.0)])?;
+        }
         db::execute(self.writer(), "DELETE FROM integrations WHERE id = ?1", [Num(id.0)])
     }
 }

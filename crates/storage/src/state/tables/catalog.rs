@@ -192,6 +192,9 @@ tables! {
     INTEGRATIONS<7, 2> = table("integrations", "id", &[WithRoom("room")])
         .since(Feature::Integrations)
         .columns("id, room, program, creator, created, is_used, used, purpose, hash");
+    KEY_READINGS<5, 1> = table("key_readings", "id", &[WithRoom("room")])
+        .since(Feature::KeyReadings)
+        .columns("id, room, message, has_recovered, recovered, first");
     IMPORT_TRACES<6, 0> = table("import_traces", "import, entry", &[ByRules])
         .since(Feature::ImportTraces)
         .columns("import, entry, kind, subject, object, value");

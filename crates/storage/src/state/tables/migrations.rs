@@ -256,4 +256,11 @@ const MIGRATIONS: &[(Feature, &str)] = &[
             room INTEGER NOT NULL, account INTEGER NOT NULL, up_to INTEGER NOT NULL, crc INTEGER NOT NULL,
             PRIMARY KEY (room, account)) STRICT, WITHOUT ROWID;",
     ),
+    (
+        Feature::KeyReadings,
+        "CREATE TABLE key_readings (
+            id INTEGER PRIMARY KEY, room INTEGER NOT NULL, message INTEGER NOT NULL, has_recovered INTEGER NOT NULL,
+            recovered INTEGER NOT NULL, first TEXT NOT NULL, crc INTEGER NOT NULL) STRICT;
+        CREATE INDEX room_readings ON key_readings (room);",
+    ),
 ];

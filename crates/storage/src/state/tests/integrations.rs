@@ -1,7 +1,7 @@
 //! Random changes to integration keys have the same outcomes and leave the same keys in SQLite as in memory.
 
 use chat::requests::numbers::INTEGRATION;
-use chat::{IntegrationFilter, KeyPurpose};
+use chat::{IntegrationFilter, KeyPurpose, Reading};
 
 use super::*;
 
@@ -24,7 +24,11 @@ fn random_line(rng: &mut Rng, model: &MapMachine) -> String {
         2..8 => format!("ann#2|14|{room}"),
         8..14 => format!("ann#2|{INTEGRATION}|{room}|revoke|{id}"),
         14..24 => format!("{bot}|{INTEGRATION}|{room}|used|{id}"),
-        24..38 => format!("{bot}|@k{}|5|{room}|hello", rng.u8(..9)),
+        24..32 => {
+            let reading = Reading::ALL[rng.usize(..Reading::ALL.len())];
+            format!("{bot}|{INTEGRATION}|{room}|reading|{id}|{reading}|{}", rng.u8(..3))
+        }
+        32..38 => format!("{bot}|@k{}|5|{room}|hello", rng.u8(..9)),
         _ => {
             let purpose = KeyPurpose::ALL[rng.usize(..KeyPurpose::ALL.len())];
             format!("ann#2|{INTEGRATION}|{room}|create|{purpose}|{program}|{}|{hash}", PasswordFingerprint::of(None))
@@ -35,6 +39,7 @@ fn random_line(rng: &mut Rng, model: &MapMachine) -> String {
 #[test]
 fn random_changes_to_integrations_give_the_same_state_as_in_memory() {
     let mut has_used_key = false;
+    let mut has_readings = false;
     for seed in 0..runs(2, 8) {
         let mut rng = Rng::with_seed(seed);
         let dir = dir();
@@ -59,8 +64,13 @@ fn random_changes_to_integrations_give_the_same_state_as_in_memory() {
             let filter = IntegrationFilter::Hash(TicketHash([rng.u8(..HASHES); 32]));
             let Ok(expected) = model.chat().integrations(filter);
             has_used_key |= expected.iter().any(|key| key.used.is_some());
+            for id in expected.iter().map(|key| key.id) {
+                let Ok(readings) = model.chat().key_readings(id);
+                has_readings |= readings.is_some();
+                assert_eq!(state.key_readings(id).ok(), Some(readings));
+            }
             assert_eq!(state.integrations(filter).ok(), Some(expected));
         }
     }
-    assert!(has_used_key);
+    assert!(has_used_key && has_readings);
 }
