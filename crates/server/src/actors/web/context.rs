@@ -250,12 +250,13 @@ impl<'a> PostContext<'a> {
         .await
     }
 
-    /// Submits the first request of an alert notification, and returns the key that it used with the final reply line. A recent duplicate
-    /// gets the reply of the original, and a later one is a new request.
+    /// Submits the first request of an alert notification, and returns the key that it used with the final reply line. A duplicate within
+    /// `same_for` gets the reply of the original, and a later one is a new request.
     pub(super) async fn submit_notification(
         &mut self,
         session: &mut PostSession,
         first: &Key,
+        same_for: Duration,
         line: impl Fn(&Key) -> String,
     ) -> Result<(Key, String), String> {
         let health = self.listener.condition().await.ok_or_else(|| self.late())?;
@@ -269,7 +270,8 @@ impl<'a> PostContext<'a> {
             let answer = self.submit(session, &line(&key), true).await;
             let now = Millis(Millis::from_system_time(SystemTime::now()).0.saturating_sub(clock_ahead));
             let stored = Stored::parse(&answer);
-            match stored.and_then(|stored| reminders.borrow_mut().next(first, &key, &stored, committed, now)) {
+            match stored.and_then(|stored| reminders.borrow_mut().next(first, &key, &stored, same_for, committed, now))
+            {
                 Some(next) => key = next,
                 None => return Ok((key, answer)),
             }

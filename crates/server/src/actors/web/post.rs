@@ -14,6 +14,7 @@ use super::context::{PostContext, PostSession, RefusedPost};
 use super::origin::RequestOrigin;
 use crate::http::posts;
 use crate::http::posts::query::{BodyFormat, PostParameters};
+use crate::http::posts::reminders::SAME_FOR;
 use crate::http::posts::sender::{KeyScope, Sender};
 use crate::http::posts::submission::{PostKind, Stored, Submission, text_bytes_max};
 use crate::text::key_of;
@@ -100,7 +101,9 @@ async fn submit_all(
     // A sender that has chosen the key does its own retries.
     let is_own_key = own_key.is_some();
     let (key, mut answer) = match notification_key {
-        Some(first) => posting.submit_notification(session, &first, |key| submission.first_request(key)).await?,
+        Some(first) => {
+            posting.submit_notification(session, &first, SAME_FOR, |key| submission.first_request(key)).await?
+        }
         None => {
             let key = own_key.unwrap_or_else(random_key);
             let answer = posting.submit(session, &submission.first_request(&key), !is_own_key).await;
@@ -126,19 +129,26 @@ pub fn random_key() -> Key {
     Key::new(&random).expect("letters and digits")
 }
 
-/// Extracts the sender's credentials and the optional idempotency key from a request. A key that is too long is hashed.
+/// Extracts the sender's credentials and the optional idempotency key from a request.
 pub(super) fn addressed(
     headers: &HeaderMap,
     query: &PostParameters<'_>,
     scope: KeyScope<'_>,
 ) -> Result<(Sender, Option<Key>), Refusal> {
-    let header = |name: HeaderName| headers.get(name).map(|value| str::from_utf8(value.as_bytes()).unwrap_or_default());
-    let sender = query.identify(header(AUTHORIZATION), scope)?;
-    let key = match headers.get(IDEMPOTENCY_KEY) {
+    let sender = query.identify(headers.get(AUTHORIZATION).map(header_text), scope)?;
+    Ok((sender, idempotency_key(headers)?))
+}
+
+/// Returns the idempotency key that a request has given. One that is too long is hashed.
+pub(super) fn idempotency_key(headers: &HeaderMap) -> Result<Option<Key>, Refusal> {
+    Ok(match headers.get(IDEMPOTENCY_KEY) {
         Some(long) if long.len() > chat::limits::KEY_BYTES_MAX => Some(key_of(&[long])),
-        _ => header(IDEMPOTENCY_KEY).map(Key::new).transpose()?,
-    };
-    Ok((sender, key))
+        given => given.map(header_text).map(Key::new).transpose()?,
+    })
+}
+
+fn header_text(value: &HeaderValue) -> &str {
+    str::from_utf8(value.as_bytes()).unwrap_or_default()
 }
 
 /// Returns whether the body is `multipart/form-data`, as `curl -F` sends it.

@@ -30,15 +30,13 @@ use serde_json::Value;
 use super::routing_key::RoutingKey;
 use crate::http::posts::dedup::fit_dedup;
 use crate::http::posts::json_bytes;
+use crate::http::posts::layout::{clean, fit_parts, join_lines, shown};
 use crate::http::posts::monitor::MonitorPrefix;
 use crate::http::posts::submission::trigger_line;
-use crate::text::{LINE_SEPARATOR, one_line};
+use crate::text::LINE_SEPARATOR;
 
 /// The maximum size of an event's body.
 pub const BODY_BYTES_MAX: usize = 512 << 10;
-
-/// The mark at the end of a part of the text that was cut.
-const ELLIPSIS: &str = "…";
 
 /// A validated event, which triggers, acknowledges or resolves an incident.
 #[derive(Debug)]
@@ -214,46 +212,10 @@ fn read_alert(event: &Value) -> Alert {
     alert
 }
 
-/// Returns a value as text for a message: a string as it is, and anything else as JSON.
-fn shown(value: &Value) -> String {
-    match value {
-        Value::Null => String::new(),
-        Value::String(text) => clean(text),
-        other => clean(&other.to_string()),
-    }
-}
-
 /// Returns `name: value`, or an empty string if the value is empty.
 fn labelled(name: &str, value: &Value) -> String {
     let value = shown(value);
     if value.is_empty() { value } else { format!("{}: {value}", clean(name)) }
-}
-
-fn clean(text: &str) -> String {
-    one_line(text).trim().to_owned()
-}
-
-fn join_lines(lines: impl IntoIterator<Item = String>) -> String {
-    let lines: Vec<String> = lines.into_iter().filter(|line| !line.is_empty()).collect();
-    lines.join(LINE_SEPARATOR.encode_utf8(&mut [0; 4]))
-}
-
-/// Joins the parts of a text within `bytes_max`. Short parts stay whole and long ones share the rest, so long details displace no link.
-fn fit_parts(mut parts: Vec<String>, bytes_max: usize) -> String {
-    parts.retain(|part| !part.is_empty());
-    let mut left = bytes_max.saturating_sub(parts.len().saturating_sub(1) * LINE_SEPARATOR.len_utf8());
-    let mut shortest_first: Vec<&mut String> = parts.iter_mut().collect();
-    shortest_first.sort_by_key(|part| part.len());
-    let count = shortest_first.len();
-    for (done, part) in shortest_first.into_iter().enumerate() {
-        let share = left / (count - done);
-        if part.len() > share {
-            part.truncate(part.floor_char_boundary(share.saturating_sub(ELLIPSIS.len())));
-            part.push_str(ELLIPSIS);
-        }
-        left = left.saturating_sub(part.len());
-    }
-    join_lines(parts)
 }
 
 #[cfg(test)]

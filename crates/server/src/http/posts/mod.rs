@@ -8,6 +8,7 @@ pub mod arrival;
 pub mod dedup;
 pub mod failover;
 mod grafana;
+pub(super) mod layout;
 pub mod monitor;
 mod mrkdwn;
 pub mod query;

@@ -30,13 +30,21 @@ impl AlertDeduplicator {
         self.0.get(first).unwrap_or(first).clone()
     }
 
-    /// Returns the next idempotency key to try if `answer` shows that the message stored under the key `tried` is older than `SAME_FOR`, so
+    /// Returns the next idempotency key to try if `answer` shows that the message stored under the key `tried` is older than `same_for`, so
     /// that the notification is a reminder. Returns `None` for a mere retry. `committed` is the log's commit index when the notification
     /// arrived. A later message counts as recent, whatever the clocks say.
-    pub fn next(&mut self, first: &Key, tried: &Key, answer: &Stored, committed: u64, now: Millis) -> Option<Key> {
+    pub fn next(
+        &mut self,
+        first: &Key,
+        tried: &Key,
+        answer: &Stored,
+        same_for: Duration,
+        committed: u64,
+        now: Millis,
+    ) -> Option<Key> {
         let Stored { id, time, .. } = answer;
         let age = Duration::from_millis(now.0.saturating_sub(time.0));
-        if id.0 > committed || age < SAME_FOR {
+        if id.0 > committed || age < same_for {
             return None;
         }
         let next = key_of(&[&tried.as_str(), &id.0.to_be_bytes()]);
@@ -73,7 +81,7 @@ mod tests {
                     self.0.len() - 1
                 });
                 let sent = Stored { id: MessageId(at as u64 + 1), time: Millis(self.0[at].1), is_changed: false };
-                match replica.next(&first, &key, &sent, committed, Millis(minute * MINUTE)) {
+                match replica.next(&first, &key, &sent, SAME_FOR, committed, Millis(minute * MINUTE)) {
                     Some(next) => key = next,
                     None => return at,
                 }
@@ -107,6 +115,6 @@ mod tests {
         // The leader's clock is an hour behind that of this replica.
         let late = Stored { id: MessageId(2), time: Millis(40 * MINUTE), is_changed: false };
         let first = key_of(&[&"another"]);
-        assert_eq!(replica.next(&first, &first, &late, 1, Millis(100 * MINUTE)), None);
+        assert_eq!(replica.next(&first, &first, &late, SAME_FOR, 1, Millis(100 * MINUTE)), None);
     }
 }

@@ -26,27 +26,36 @@ const PARTS: [&str; 11] = [
 /// The fields that hold the URL of a block or a button.
 const LINKS: [&str; 4] = ["url", "title_url", "video_url", "image_url"];
 
-/// Returns the text of a Slack webhook request, and the highest severity in its attachments' fields of that name.
+/// Returns the text of a Slack webhook request, and its [`severity`].
 pub fn read(body: &[u8]) -> Result<(String, Option<Severity>), Refusal> {
-    // A link in JSON can contain `&payload=`.
-    let is_json = body.trim_ascii_start().starts_with(b"{");
-    let form = if is_json { None } else { form_urlencoded::parse(body).find(|(name, _)| name == "payload") };
-    let json = form.as_ref().map_or(body, |(_, payload)| payload.trim_start_matches('\u{feff}').as_bytes());
-    let payload = serde_json::from_slice::<Map<_, _>>(json).map(Value::Object).map_err(|error| {
-        Refusal::new(ErrCode::BadRequest, format!("this is not a message in Slack's format: {error}"))
-    })?;
-    let severity = each(&payload["attachments"])
-        .flat_map(|attachment| each(&attachment["fields"]))
-        .filter(|field| literal(&field["title"]).eq_ignore_ascii_case("severity"))
-        .filter_map(|field| Severity::new(&literal(&field["value"])))
-        .max_by_key(Severity::rank);
-    message_text(&payload).map(|text| (text, severity)).ok_or_else(|| {
+    let payload = parse_payload(body)?;
+    message_text(&payload).map(|text| (text, severity(&payload))).ok_or_else(|| {
         Refusal::new(ErrCode::BadText, "the message has no `text`, `blocks` or `attachments` with words")
     })
 }
 
+/// Parses the JSON object in the body of a Slack webhook request.
+pub fn parse_payload(body: &[u8]) -> Result<Value, Refusal> {
+    // A link in JSON can contain `&payload=`.
+    let is_json = body.trim_ascii_start().starts_with(b"{");
+    let form = if is_json { None } else { form_urlencoded::parse(body).find(|(name, _)| name == "payload") };
+    let json = form.as_ref().map_or(body, |(_, payload)| payload.trim_start_matches('\u{feff}').as_bytes());
+    serde_json::from_slice::<Map<_, _>>(json)
+        .map(Value::Object)
+        .map_err(|error| Refusal::new(ErrCode::BadRequest, format!("this is not a message in Slack's format: {error}")))
+}
+
+/// Returns the highest severity in the attachments' fields of that name.
+pub fn severity(payload: &Value) -> Option<Severity> {
+    each(&payload["attachments"])
+        .flat_map(|attachment| each(&attachment["fields"]))
+        .filter(|field| literal(&field["title"]).eq_ignore_ascii_case("severity"))
+        .filter_map(|field| Severity::new(&literal(&field["value"])))
+        .max_by_key(Severity::rank)
+}
+
 /// Reads an alert from a converted message. A link that ends its first line was that of the title, and leads to the source.
-pub(super) fn read_alert(text: &str) -> Alert {
+pub fn read_alert(text: &str) -> Alert {
     let (first, rest) = text.split_once('\n').unwrap_or((text, ""));
     let linked = first.rsplit_once(' ').and_then(|(title, url)| Some((title, AlertLink::new(AlertLink::SOURCE, url)?)));
     let Some((title, source)) = linked else { return Alert::from_text(text) };
