@@ -1,4 +1,4 @@
-//! Fuzzes the parsers of webhooks: plain text, Slack, Alertmanager, Grafana, PagerDuty, the pings of jobs, and their credentials.
+//! Fuzzes the parsers of webhooks: plain text, Slack, Alertmanager, Grafana, PagerDuty, the pings of jobs, hooks, and their credentials.
 //!
 //! An input is a `POST`. Its first line has the target and, after a space, the `Authorization` header. The rest is the body. It is either
 //! refused in one line, or becomes requests that a session accepts.
@@ -6,9 +6,13 @@
 use std::collections::HashSet;
 
 use chat::limits::{LINE_BYTES_DEFAULT, LINE_BYTES_MIN};
-use chat::{Change, Feature, Key, KeyLogin, KeyPurpose, MessageId, Millis, Name, Refusal, Reply, Request, requests};
+use chat::{
+    Change, Feature, Key, KeyLogin, KeyPurpose, MessageId, Millis, Name, Reading, Refusal, Reply, Request, requests,
+};
 use hyper::{Method, StatusCode};
 use plainsong_replica::machine::format_of;
+use plainsong_server::http::hooks::Hook;
+use plainsong_server::http::hooks::notification::message_line;
 use plainsong_server::http::paging::pagerduty::{self, Event};
 use plainsong_server::http::paging::ping::{JobOutput, Ping, failure_text};
 use plainsong_server::http::posts::query::{BodyFormat, PostParameters};
@@ -49,6 +53,7 @@ pub fn run(input: &[u8]) {
             Ok(Route::Send(Err(bad)) | Route::Incidents(Err(bad))) => Err(bad.into()),
             Ok(Route::Enqueue) => post.check_event(),
             Ok(Route::Ping) => post.check_ping(),
+            Ok(Route::Hook) => post.check_hook(),
             Ok(other) => panic!("this target does not cover {other:?}"),
             Err(_) => return,
         };
@@ -167,6 +172,50 @@ impl Post<'_> {
         assert_eq!(whole, cut);
         assert!(whole.len() <= text_bytes, "{whole:?}");
         self.parse_request(&ping.request(&self.key, &routing.room.unwrap_or_else(room_of_keys), &whole, None));
+        Ok(())
+    }
+
+    /// Checks that a page key refuses no body, that whatever is firing or unreadable triggers, and that only a recovery resolves.
+    fn check_hook(&self) -> Result<(), Refusal> {
+        let (hook, routing) = Hook::parse(self.path, self.query)?;
+        check_login(&routing.sender);
+        let room = routing.room.unwrap_or_else(room_of_keys);
+        let text_bytes = text_bytes_max(self.line_bytes);
+        for &purpose in hook.purposes() {
+            let pages = purpose == KeyPurpose::Page;
+            let notification = match hook.read(self.body, purpose) {
+                Err(refusal) if !pages => return Err(refusal),
+                read => read.expect("a page key refuses no body"),
+            };
+            let change = notification.change(purpose, &room, text_bytes);
+            if let Some(change) = &change {
+                assert!(matches!(
+                    self.parse_request(&change.line(&self.key, None)),
+                    Request::Change(Change::Monitor(_))
+                ));
+                assert!(matches!(
+                    self.parse_request(&change.plain_line(&self.key)),
+                    Request::Change(Change::Paging(_))
+                ));
+            }
+            let line = change.map(|change| change.plain_line(&self.key)).unwrap_or_default();
+            let op = line.split('|').nth(1);
+            assert_eq!(
+                op == Some("trigger"),
+                pages && matches!(notification.reading, Reading::Alert | Reading::Unreadable)
+            );
+            assert!(op != Some("resolve") || notification.reading == Reading::Recovery, "{line:?}");
+            let messages = notification.messages(purpose, text_bytes);
+            assert_eq!(
+                op.is_none() && messages.is_empty(),
+                notification.reading == Reading::Ignored,
+                "{notification:?}"
+            );
+            for (at, text) in messages.iter().enumerate() {
+                let request = self.parse_request(&message_line(&self.key, at, &room, text));
+                assert!(matches!(request, Request::Send { to, .. } if to == room));
+            }
+        }
         Ok(())
     }
 

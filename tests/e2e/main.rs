@@ -25,6 +25,7 @@ mod files;
 mod floods;
 mod forgetting;
 mod founding;
+mod hooks;
 mod host_names;
 mod importing;
 mod irc;

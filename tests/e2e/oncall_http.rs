@@ -35,7 +35,11 @@ impl Team {
 
     /// Creates an integration key with which `program` can page the room.
     pub fn create_page_key(&mut self, program: &str) -> String {
-        let request = format!("integration|#{}|create|page|{program}", self.name);
+        self.create_key("page", program)
+    }
+
+    pub fn create_key(&mut self, purpose: &str, program: &str) -> String {
+        let request = format!("integration|#{}|create|{purpose}|{program}", self.name);
         let reply = self.owner.client().request_with_retries(&request).expect("the owner may");
         reply.last.rsplit('|').next().expect("the key is the last field").to_owned()
     }
@@ -45,7 +49,7 @@ impl Team {
     }
 
     /// Returns the data lines of the reply to `request|#room`, each split into its fields.
-    fn list(&mut self, request: &str) -> Vec<Vec<String>> {
+    pub fn list(&mut self, request: &str) -> Vec<Vec<String>> {
         let request = format!("{request}|#{}", self.name);
         let reply = self.owner.client().request_with_retries(&request).expect("the replica serves");
         assert!(reply.is_ok(), "{reply:?}");

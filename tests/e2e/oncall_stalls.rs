@@ -14,7 +14,7 @@ use crate::oncall_http::{Team, post};
 use crate::web::{http, web};
 
 /// The time between two requests about one alert. It is also long enough to count as a stall.
-const PAUSE: Duration = Duration::from_millis(700);
+pub const PAUSE: Duration = Duration::from_millis(700);
 
 #[derive(Clone, Copy, Debug)]
 enum Step {
@@ -43,7 +43,7 @@ fn requests(team: &Team, room: &str, is_firing: bool) -> [(String, String); 3] {
 }
 
 /// Sends a request, and closes only the sending half. To the replica, the sender has given up, but the test can still read the response.
-fn abandon(at: SocketAddr, path: &str, login: &str, body: &str) -> TcpStream {
+pub fn abandon(at: SocketAddr, path: &str, login: &str, body: &str) -> TcpStream {
     let mut stream = http::begin(at, &format!("POST {path}"), login, body.len()).expect("the kernel accepts it");
     stream.write_all(body.as_bytes()).and_then(|()| stream.shutdown(Shutdown::Write)).expect("it is open");
     stream

@@ -25,6 +25,7 @@
 //! | [`readings`](posts::readings) | when a key records how its request was understood |
 //! | [`dedup`](posts::dedup) | how a deduplication key is made to fit the line protocol |
 //! | [`paging`] | what PagerDuty events and the pings of jobs ask for, and the on-call calendar |
+//! | [`hooks`] | what the webhooks of hosted services mean |
 //! | [`metrics`] | the text for Prometheus |
 //! | [`challenge`] | the responses at `http_port`: ACME challenges, and redirects to HTTPS |
 
@@ -32,6 +33,7 @@ pub mod ack_tracker;
 pub mod bodies;
 pub mod challenge;
 pub mod frames;
+pub mod hooks;
 pub mod metrics;
 pub mod metrics_access;
 pub mod paging;

@@ -26,6 +26,8 @@ pub enum Route {
     /// Report that a monitored job has run or failed. The path is parsed later, because it contains a ticket, which must not appear in
     /// debug output.
     Ping,
+    /// Read the webhook of a hosted service. This path is parsed later too.
+    Hook,
     /// Show the schedule of a room, or the duties of a person, as iCalendar.
     Calendar(Result<Name, BadName>),
     /// Download the file attached to a message.
@@ -52,6 +54,7 @@ impl Route {
             | Self::Incidents(_)
             | Self::Enqueue
             | Self::Ping
+            | Self::Hook
             | Self::Calendar(_)
             | Self::FileOf(_) => true,
             Self::File(_) | Self::FileLimit | Self::Preflight | Self::Health | Self::PagingHealth | Self::Metrics => {
@@ -95,6 +98,7 @@ pub fn route(method: &Method, path: &str) -> Result<Route, NoRoute> {
             (Route::Calendar(Name::fold_known_room(&decoded(room))), "GET, HEAD")
         }
         ["", "ping", _, ..] => (Route::Ping, "GET, HEAD, POST"),
+        ["", "hooks", _, ..] => (Route::Hook, "POST"),
         _ if is_enqueue(path) => (Route::Enqueue, "POST"),
         ["", "users", user, "oncall.ics" | "oncall.ics/"] => (Route::Calendar(Name::fold(&decoded(user))), "GET, HEAD"),
         ["", "users", user] => (Route::Send(Name::fold(&decoded(user))), "POST"),
@@ -152,6 +156,7 @@ mod tests {
         for (path, action, methods) in [
             ("/rooms/Caf%C3%A9/incidents", Route::Incidents(room.clone()), "POST"),
             ("/rooms/caf%C3%A9/oncall.ics", Route::Calendar(room), "GET, HEAD"),
+            ("/hooks/sns/1f", Route::Hook, "POST"),
             ("/v2/enqueue", Route::Enqueue, "POST"),
             ("/ping/ops:cron:ticket-1f/backup/0", Route::Ping, "GET, HEAD, POST"),
         ] {

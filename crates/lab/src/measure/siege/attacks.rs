@@ -175,6 +175,7 @@ pub const ATTACKS: &[Attack] = &[
     beside_pages("contacts", integrations::contacts),
     beside_pages("key-changes", integrations::key_changes),
     beside_pages("key-posts", integrations::key_posts),
+    beside_pages("hooks", integrations::hooks),
     beside_alerts("threads", threads::threads),
     beside_alerts("followers", threads::followers),
     beside_alerts("activity", threads::activity),

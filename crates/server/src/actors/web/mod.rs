@@ -13,6 +13,7 @@ pub mod certificates;
 pub(super) mod channel;
 mod context;
 mod files;
+mod hooks;
 mod memory;
 mod origin;
 mod paging;
@@ -355,6 +356,7 @@ impl HttpConnection {
             Route::Incidents(room) => post::send(&self.listener, origin(), PostKind::Incident, room, request).await,
             Route::Enqueue => paging::enqueue(&self.listener, origin(), request).await,
             Route::Ping => paging::ping(&self.listener, origin(), request).await,
+            Route::Hook => hooks::receive(&self.listener, origin(), request).await,
             Route::Calendar(room) => paging::show_calendar(&self.listener, client, room, &request.into_parts().0).await,
             Route::FileLimit => text(StatusCode::OK, self.listener.settings.file_bytes.to_string()),
             Route::Preflight => {

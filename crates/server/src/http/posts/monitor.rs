@@ -1,4 +1,4 @@
-//! The prefix `monitor|FINGERPRINT|TIME|TIMEOUT|[severity=WORD|][arrival=WORD|][alerts=BYTES:LIST|]`, which marks a request as a
+//! The prefix `monitor|FINGERPRINT|TIME|TIMEOUT|[hook|][severity=WORD|][arrival=WORD|][alerts=BYTES:LIST|]`, which marks a request as a
 //! monitor's, and adds what the line protocol cannot say.
 
 use std::fmt;
@@ -50,6 +50,8 @@ pub struct MonitorPrefix {
     pub time: Option<Millis>,
     /// The timeout that a job's failure gives to its heartbeat.
     pub timeout: Option<TimeSpan>,
+    /// Whether the request comes from a hook, so that its time is that of a change of state, and its text mentions nobody.
+    pub is_hook: bool,
     /// The severity of a trigger, or of a job's failure.
     pub severity: Option<Severity>,
     /// When the request arrived, if the log can record that.
@@ -60,7 +62,7 @@ pub struct MonitorPrefix {
 
 impl MonitorPrefix {
     /// The maximum length of a trigger's prefix, whose two numbers have up to 19 digits.
-    pub const BYTES_MAX: usize = "monitor||||severity=|arrival=|alerts=99999:|".len()
+    pub const BYTES_MAX: usize = "monitor||||hook|severity=|arrival=|alerts=99999:|".len()
         + chat::limits::ALERT_LIST_BYTES_MAX
         + Arrival::BYTES_MAX
         + 2 * 19
@@ -71,6 +73,9 @@ impl fmt::Display for MonitorPrefix {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let time = self.time.map(|time| time.0);
         write!(f, "monitor|{}|{}|{}", or_empty(self.fingerprint), or_empty(time), or_empty(self.timeout.as_ref()))?;
+        if self.is_hook {
+            f.write_str("|hook")?;
+        }
         self.severity.iter().try_for_each(|severity| write!(f, "|severity={severity}"))?;
         self.arrival.iter().try_for_each(|arrival| write!(f, "|arrival={arrival}"))?;
         self.alerts.iter().map(ToString::to_string).try_for_each(|list| write!(f, "|alerts={}:{list}", list.len()))

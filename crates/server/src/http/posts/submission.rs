@@ -112,6 +112,7 @@ impl Submission {
             fingerprint: group.map(|group| group.fingerprint),
             time: group.and_then(|group| group.time),
             timeout: None,
+            is_hook: false,
             arrival: self.arrival,
             alerts: self.alerts.clone(),
             severity: self.content.severity.clone().filter(|_| matches!(self.action, Action::Trigger(_))),

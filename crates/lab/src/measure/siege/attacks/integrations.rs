@@ -4,7 +4,7 @@ use super::super::context::AttackContext;
 use super::super::paging_probe::ATTACKERS_ROOM;
 use super::super::swarm::{Next, attack_all_replicas, flood_logged_in, once, pipelined};
 use super::oncall::{NOTICE_ROOMS, create_own_rotations, create_rooms, for_each};
-use super::oncall_web::{enqueue, flood};
+use super::oncall_web::{enqueue, flood, large_details};
 use crate::http;
 
 const LOGIN: &str = "login|eve|secret";
@@ -12,6 +12,8 @@ const LOGIN: &str = "login|eve|secret";
 const KEYS_MAX: usize = 50;
 /// The number of members with phones.
 const MEMBERS: usize = 30;
+/// The senders of the route for hooks.
+const HOOK_SENDERS: [&str; 8] = ["sns", "google", "azure", "sentry", "pingdom", "uptimerobot", "slack", "json"];
 
 /// Adds and removes the only phone of an account that is on call in many rooms. Others test and page phones whose services are down.
 pub fn contacts(context: &mut AttackContext) -> anyhow::Result<()> {
@@ -47,7 +49,7 @@ pub fn key_changes(context: &mut AttackContext) -> anyhow::Result<()> {
     let keys = create_keys(context, &["page"; KEYS_MAX])?;
     let chunks = [
         for_each(NOTICE_ROOMS, |room| format!("integration|#r{room}|create|page|program")),
-        pipelined("integration|#r0"),
+        pipelined("integration|#r0\nintegration|#r0|readings"),
         for_each(KEYS_MAX, |n| format!("integration|#r0|revoke|{}", keys[n].0)),
         for_each(NOTICE_ROOMS, |room| format!("integration|#r{room}|create|post|program{room}")),
     ];
@@ -66,6 +68,26 @@ pub fn key_posts(context: &mut AttackContext) -> anyhow::Result<()> {
             [format!("ping/{key}/backup"), format!("rooms/r0?key={key}"), format!("rooms/r0/incidents?key={key}")]
         {
             requests.push(http::anonymous_request(&format!("POST /{path}"), &[b'x'; 7_000]).into());
+        }
+    }
+    flood(context, &requests)
+}
+
+/// Sends each hook unreadable and expensive bodies, and alerts that fire and recover, with both kinds of key and a wrong one.
+pub fn hooks(context: &mut AttackContext) -> anyhow::Result<()> {
+    create_rooms(context, 1)?;
+    let keys = create_keys(context, &["page", "post"])?;
+    let words = "a *b* http://c.example/ ".repeat(600);
+    let mut bodies = Vec::from_iter(HOOK_SENDERS.map(|sender| (sender, "\"".repeat(16_000))));
+    bodies.extend(large_details().map(|details| ("json", format!(r#"{{"message":{details}}}"#))));
+    for (state, color) in [("alerting", "danger"), ("ok", "good")] {
+        bodies.push(("json", format!(r#"{{"alert_uid":1,"state":"{state}","message":"{words}"}}"#)));
+        bodies.push(("slack", format!(r#"{{"attachments":[{{"color":"{color}","text":"{words}"}}]}}"#)));
+    }
+    let mut requests = Vec::new();
+    for key in keys.into_iter().map(|(_, key)| key).chain(["0".repeat(32)]) {
+        for (sender, body) in &bodies {
+            requests.push(http::anonymous_request(&format!("POST /hooks/{sender}/{key}"), body.as_bytes()).into());
         }
     }
     flood(context, &requests)

@@ -118,7 +118,7 @@ fn create_routing_key(context: &AttackContext) -> anyhow::Result<String> {
 }
 
 /// Returns JSON values of about [`BODY_BYTES`] that are expensive to parse, each in another way.
-fn large_details() -> [String; 5] {
+pub fn large_details() -> [String; 5] {
     let nested = |depth: usize| "[".repeat(depth) + &"]".repeat(depth);
     let fields = Vec::from_iter((0..BODY_BYTES / 11).map(|n| format!(r#""{n:06}":0"#)));
     [

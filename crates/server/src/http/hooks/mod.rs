@@ -1,0 +1,102 @@
+//! The pure logic of `POST /hooks/<sender>/<key>`, which reads the webhooks of hosted services in their own formats.
+//!
+//! | file | decides |
+//! |---|---|
+//! | [`senders`] | where each monitor puts an alert's id, state, time and text |
+//! | [`rules`] | how such a description is applied to a body |
+//! | [`values`] | how a JSON value is read as a text or a time |
+//! | [`slack`] | whether a message in Slack's format is a recovery, and of which check |
+//! | [`notification`] | which requests carry out what was read |
+//! | [`unreadable`] | what is shown of a body that is not in its sender's format |
+
+pub mod notification;
+mod rules;
+mod senders;
+mod slack;
+#[cfg(test)]
+mod tests;
+mod unreadable;
+mod values;
+
+use chat::{ErrCode, KeyPurpose, Refusal};
+use serde_json::Value;
+
+use super::paging::routing_key::RoutingKey;
+use super::posts::json_bytes;
+use super::posts::query::{BodyFormat, PostParameters};
+use notification::Notification;
+use senders::{Dialect, HookSender, SENDERS};
+
+/// A request for a hook, without its body. It does not implement `Debug`, because it contains the key.
+#[derive(Clone)]
+pub struct Hook {
+    sender: &'static HookSender,
+    /// The key as the path has it.
+    secret: String,
+    query: String,
+}
+
+impl Hook {
+    /// Parses the path and the query. Returns the hook and its routing key.
+    pub fn parse(path: &str, query: Option<&str>) -> Result<(Self, RoutingKey), Refusal> {
+        let ["", "hooks", name, secret] = path.trim_end_matches('/').splitn(5, '/').collect::<Vec<_>>()[..] else {
+            return Err(Refusal::new(ErrCode::BadRequest, "a hook names a sender and a key: /hooks/sns/KEY"));
+        };
+        let Some(sender) = SENDERS.iter().find(|sender| sender.name.eq_ignore_ascii_case(name)) else {
+            let names = Vec::from_iter(SENDERS.iter().map(|sender| sender.name)).join(", ");
+            return Err(Refusal::new(ErrCode::BadRequest, format!("the sender in the URL must be one of {names}")));
+        };
+        let hook = Self { sender, secret: secret.to_owned(), query: query.unwrap_or_default().to_owned() };
+        Ok((hook, RoutingKey::parse(secret)?))
+    }
+
+    /// Returns the purposes that a key may have, the likeliest first. An account acts like a key of the first one.
+    pub fn purposes(&self) -> &'static [KeyPurpose] {
+        &[KeyPurpose::Page, KeyPurpose::Post]
+    }
+
+    /// Returns the format whose responses the sender expects.
+    pub fn response_format(&self) -> BodyFormat {
+        if matches!(self.sender.dialect, Dialect::Slack) { BodyFormat::Slack } else { BodyFormat::Text }
+    }
+
+    /// Reads a body that has come with a key of this purpose. With a page key, it refuses none.
+    pub fn read(&self, body: &[u8], purpose: KeyPurpose) -> Result<Notification, Refusal> {
+        let decoded = json_bytes(body).unwrap_or(body.into());
+        // A byte in an older encoding must not cost the whole alert.
+        let text = String::from_utf8_lossy(&decoded);
+        let mut notification = match self.read_text(&text) {
+            Ok(notification) => notification,
+            Err(why) if purpose == KeyPurpose::Page => {
+                self.unreadable(&why, if text.trim().is_empty() { &self.query } else { &text })
+            }
+            Err(why) => {
+                return Err(Refusal::new(
+                    ErrCode::BadRequest,
+                    format!("this is not from {}: {why}", self.sender.label),
+                ));
+            }
+        };
+        if notification.alert.severity.is_none() && !self.query.contains("severity=/") {
+            notification.alert.severity = PostParameters::parse(Some(&self.query)).severity;
+        }
+        Ok(notification)
+    }
+
+    /// Returns the notification that pages for a body which cannot be read or received. `why` gives the reason.
+    pub fn unreadable(&self, why: &str, body: &str) -> Notification {
+        unreadable::describe(self.sender, why, body, &self.secret)
+    }
+
+    fn read_text(&self, text: &str) -> Result<Notification, String> {
+        let json = || serde_json::from_str::<Value>(text).map_err(|error| format!("it is not JSON ({error})"));
+        let name = self.sender.name;
+        match self.sender.dialect {
+            Dialect::Json(rules) => rules::apply(name, rules, &json()?),
+            Dialect::Sns(rules) => rules::apply(name, rules, &senders::unwrap_sns(json()?)),
+            Dialect::Form(rules) => rules::apply(name, rules, &values::merge_fields(&self.query, text)),
+            Dialect::Custom => senders::read_custom(&self.query, &json()?),
+            Dialect::Slack => slack::read(text),
+        }
+    }
+}
