@@ -1,7 +1,7 @@
 //! Fuzzes the parsers of webhooks: plain text, Slack, Alertmanager, Grafana, PagerDuty, the pings of jobs, hooks, and their credentials.
 //!
-//! An input is a `POST`. Its first line has the target and, after a space, the `Authorization` header. The rest is the body. It is either
-//! refused in one line, or becomes requests that a session accepts.
+//! An input is a `POST`. Its first line has the target and, after a space, the `Authorization` header or a hook's `X-GitHub-Event`.
+//! The rest is the body. It is either refused in one line, or becomes requests that a session accepts.
 
 use std::collections::HashSet;
 
@@ -9,7 +9,7 @@ use chat::limits::{LINE_BYTES_DEFAULT, LINE_BYTES_MIN};
 use chat::{
     Change, Feature, Key, KeyLogin, KeyPurpose, MessageId, Millis, Name, Reading, Refusal, Reply, Request, requests,
 };
-use hyper::{Method, StatusCode};
+use hyper::{HeaderMap, Method, StatusCode};
 use plainsong_replica::machine::format_of;
 use plainsong_server::http::hooks::Hook;
 use plainsong_server::http::hooks::notification::message_line;
@@ -53,7 +53,7 @@ pub fn run(input: &[u8]) {
             Ok(Route::Send(Err(bad)) | Route::Incidents(Err(bad))) => Err(bad.into()),
             Ok(Route::Enqueue) => post.check_event(),
             Ok(Route::Ping) => post.check_ping(),
-            Ok(Route::Hook) => post.check_hook(),
+            Ok(Route::Hook) => post.check_hook(authorization),
             Ok(other) => panic!("this target does not cover {other:?}"),
             Err(_) => return,
         };
@@ -176,8 +176,12 @@ impl Post<'_> {
     }
 
     /// Checks that a page key refuses no body, that whatever is firing or unreadable triggers, and that only a recovery resolves.
-    fn check_hook(&self) -> Result<(), Refusal> {
-        let (hook, routing) = Hook::parse(self.path, self.query)?;
+    fn check_hook(&self, event: Option<&str>) -> Result<(), Refusal> {
+        let mut headers = HeaderMap::new();
+        if let Some(Ok(event)) = event.map(str::parse) {
+            headers.insert("x-github-event", event);
+        }
+        let (hook, routing) = Hook::parse(self.path, self.query, &headers)?;
         check_login(&routing.sender);
         let room = routing.room.unwrap_or_else(room_of_keys);
         let text_bytes = text_bytes_max(self.line_bytes);

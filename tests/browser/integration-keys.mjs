@@ -93,6 +93,7 @@ test('each kind of key works at the routes of its purpose in its room, and nowhe
     [[200, 200, 403], '/hooks/json/KEY', '{"alert_uid":1,"state":"ok"}'],
     [[200, 200, 403], '/hooks/slack/KEY', '{"text":"hello"}'],
     [[200, 400, 403], '/hooks/sns/KEY', 'unreadable'],
+    [[403, 400, 403], '/hooks/github/KEY', 'unreadable'],
     [[403, 200, 403], '/rooms/ops?key=KEY', 'hello'],
     [[403, 200, 403], '/rooms/ops?slack&key=KEY', '{"text":"hello"}'],
     [[403, 200, 403], '/rooms/ops?alertmanager&key=KEY', alert],

@@ -138,6 +138,23 @@ fn a_hook_mentions_nobody() {
 
 #[test]
 #[ignore = "slow"]
+fn github_posts_one_line_for_the_copies_of_an_event() {
+    let cluster = shared();
+    let mut team = Team::new(&cluster, "hook-github");
+    let path = format!("/hooks/github/{}", team.create_key("post", "hook-octocat"));
+    let issue = r#""issue":{"number":7,"title":"@all help","html_url":"https://git.example/7"}"#;
+    for (host, action, answer) in [(1, "opened", "ok|sent|"), (2, "opened", "ok|sent|"), (3, "labeled", "ok|ignored")] {
+        let body =
+            format!(r#"{{"action":"{action}",{issue},"repository":{{"full_name":"a/b"}},"sender":{{"login":"eve"}}}}"#);
+        let (status, line) = post(web(&cluster, host), &path, "X-GitHub-Event: issues\r\n", body);
+        assert!(status == 200 && line.starts_with(answer), "{line}");
+    }
+    assert_eq!(texts_of(&mut team, "hook-octocat"), ["a/b: eve opened issue #7: @all help https://git.example/7"]);
+    team.owner.expect("activity", "ok|activity|0||ready");
+}
+
+#[test]
+#[ignore = "slow"]
 fn a_key_shows_its_first_reading_and_its_first_recovery() {
     let cluster = shared();
     let mut team = Team::new(&cluster, "hook-readings");

@@ -45,7 +45,7 @@ pub(super) async fn receive(
     let config = listener.session_factory.limits().session;
     let mut format = BodyFormat::Text;
     let serving = async {
-        let (hook, key) = Hook::parse(head.uri.path(), head.uri.query())?;
+        let (hook, key) = Hook::parse(head.uri.path(), head.uri.query(), &head.headers)?;
         format = hook.response_format();
         // A hosted service may send this header in a form of its own, which must not cost its alert.
         let own_key = idempotency_key(&head.headers).unwrap_or_default();

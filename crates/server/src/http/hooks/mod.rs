@@ -6,9 +6,11 @@
 //! | [`rules`] | how such a description is applied to a body |
 //! | [`values`] | how a JSON value is read as a text or a time |
 //! | [`slack`] | whether a message in Slack's format is a recovery, and of which check |
+//! | [`github`] | which events of GitHub, Gitea and Forgejo are posted, and in which words |
 //! | [`notification`] | which requests carry out what was read |
 //! | [`unreadable`] | what is shown of a body that is not in its sender's format |
 
+mod github;
 pub mod notification;
 mod rules;
 mod senders;
@@ -19,6 +21,7 @@ mod unreadable;
 mod values;
 
 use chat::{ErrCode, KeyPurpose, Refusal};
+use hyper::HeaderMap;
 use serde_json::Value;
 
 use super::paging::routing_key::RoutingKey;
@@ -34,11 +37,13 @@ pub struct Hook {
     /// The key as the path has it.
     secret: String,
     query: String,
+    /// The header that names the kind of GitHub's event.
+    event: String,
 }
 
 impl Hook {
-    /// Parses the path and the query. Returns the hook and its routing key.
-    pub fn parse(path: &str, query: Option<&str>) -> Result<(Self, RoutingKey), Refusal> {
+    /// Parses the head of a request. Returns the hook and its routing key.
+    pub fn parse(path: &str, query: Option<&str>, headers: &HeaderMap) -> Result<(Self, RoutingKey), Refusal> {
         let ["", "hooks", name, secret] = path.trim_end_matches('/').splitn(5, '/').collect::<Vec<_>>()[..] else {
             return Err(Refusal::new(ErrCode::BadRequest, "a hook names a sender and a key: /hooks/sns/KEY"));
         };
@@ -46,13 +51,17 @@ impl Hook {
             let names = Vec::from_iter(SENDERS.iter().map(|sender| sender.name)).join(", ");
             return Err(Refusal::new(ErrCode::BadRequest, format!("the sender in the URL must be one of {names}")));
         };
-        let hook = Self { sender, secret: secret.to_owned(), query: query.unwrap_or_default().to_owned() };
+        let event = headers.get("x-github-event").and_then(|event| event.to_str().ok()).unwrap_or_default().to_owned();
+        let hook = Self { sender, secret: secret.to_owned(), query: query.unwrap_or_default().to_owned(), event };
         Ok((hook, RoutingKey::parse(secret)?))
     }
 
     /// Returns the purposes that a key may have, the likeliest first. An account acts like a key of the first one.
     pub fn purposes(&self) -> &'static [KeyPurpose] {
-        &[KeyPurpose::Page, KeyPurpose::Post]
+        match self.sender.dialect {
+            Dialect::GitHub => &[KeyPurpose::Post],
+            _ => &[KeyPurpose::Page, KeyPurpose::Post],
+        }
     }
 
     /// Returns the format whose responses the sender expects.
@@ -97,6 +106,7 @@ impl Hook {
             Dialect::Form(rules) => rules::apply(name, rules, &values::merge_fields(&self.query, text)),
             Dialect::Custom => senders::read_custom(&self.query, &json()?),
             Dialect::Slack => slack::read(text),
+            Dialect::GitHub => github::read(&self.event, &self.query, text),
         }
     }
 }

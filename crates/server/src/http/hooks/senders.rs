@@ -34,6 +34,8 @@ pub enum Dialect {
     Custom,
     /// The body is a message for a Slack webhook.
     Slack,
+    /// The body is an event of a repository, which never pages.
+    GitHub,
 }
 
 /// All senders.
@@ -46,6 +48,7 @@ pub const SENDERS: &[HookSender] = &[
     HookSender { name: "uptimerobot", label: "UptimeRobot", dialect: Dialect::Form(UPTIMEROBOT) },
     HookSender { name: "slack", label: "a Slack-style webhook", dialect: Dialect::Slack },
     HookSender { name: "json", label: "a JSON webhook", dialect: Dialect::Custom },
+    HookSender { name: "github", label: "GitHub", dialect: Dialect::GitHub },
 ];
 
 const CLOUDWATCH: Rule = Rule {

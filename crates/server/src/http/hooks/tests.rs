@@ -51,7 +51,7 @@ impl Sample {
 /// Parses a `target`, which is a sender's name and perhaps a query.
 fn hook(target: &str) -> Hook {
     let (sender, query) = target.split_once('?').map_or((target, None), |(sender, query)| (sender, Some(query)));
-    Hook::parse(&format!("/hooks/{sender}/{KEY}"), query).expect("it is valid").0
+    Hook::parse(&format!("/hooks/{sender}/{KEY}"), query, &HeaderMap::new()).expect("it is valid").0
 }
 
 fn read(target: &str, body: &str) -> Notification {
@@ -269,7 +269,10 @@ fn no_body_shows_the_key_or_the_link_that_unsubscribes() {
 #[test]
 fn a_bad_path_is_refused_without_being_quoted() {
     for path in [format!("/hooks/{KEY}"), format!("/hooks/{KEY}/sns"), format!("/hooks/sns/{KEY}/x")] {
-        assert!(Hook::parse(&path, None).is_err_and(|refusal| !refusal.text.contains(KEY)), "{path}");
+        assert!(
+            Hook::parse(&path, None, &HeaderMap::new()).is_err_and(|refusal| !refusal.text.contains(KEY)),
+            "{path}"
+        );
     }
-    assert!(Hook::parse(&format!("/hooks/SNS/{KEY}/"), None).is_ok());
+    assert!(Hook::parse(&format!("/hooks/SNS/{KEY}/"), None, &HeaderMap::new()).is_ok());
 }

@@ -13,7 +13,8 @@ const KEYS_MAX: usize = 50;
 /// The number of members with phones.
 const MEMBERS: usize = 30;
 /// The senders of the route for hooks.
-const HOOK_SENDERS: [&str; 8] = ["sns", "google", "azure", "sentry", "pingdom", "uptimerobot", "slack", "json"];
+const HOOK_SENDERS: [&str; 9] =
+    ["sns", "google", "azure", "sentry", "pingdom", "uptimerobot", "slack", "json", "github"];
 
 /// Adds and removes the only phone of an account that is on call in many rooms. Others test and page phones whose services are down.
 pub fn contacts(context: &mut AttackContext) -> anyhow::Result<()> {
