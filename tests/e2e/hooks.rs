@@ -2,6 +2,8 @@
 //!
 //! Holds: The copies of a hosted monitor's alert make one incident, and its newest state wins.
 
+mod programs;
+
 use std::fs;
 use std::io::Write as _;
 
