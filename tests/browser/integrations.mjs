@@ -5,9 +5,10 @@
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
 import { freePort } from '../push/cluster.mjs';
@@ -67,7 +68,7 @@ async function startRoom(name) {
   const rows = async (request, word) => (await lines(last, `login|${name}|${PASSWORD}`, `${request}|${room}`)).map((line) => line.split('|')).filter(([it]) => it === word);
   const incidents = async () => (await rows('incidents', 'incident')).map((fields) => fields[5]);
   const sentBy = async (/** @type {string} */ sender) => (await rows('history', 'past')).filter((fields) => fields[2] === sender).map((fields) => fields[5]);
-  return { add, incidents, sentBy };
+  return { page, add, incidents, sentBy };
 }
 
 /** Checks that the present state is accessible and fits its screen. @param {Page} page @param {string} state */
@@ -95,9 +96,12 @@ for (const [device, options] of Object.entries(DEVICES)) {
     await status(page, 'Copied.').waitFor();
     await shell(await page.evaluate(() => navigator.clipboard.readText()));
     await status(page, 'The first request has arrived.').waitFor();
+    await status(page, 'No recovery has arrived yet.').waitFor();
+    await page.getByText(/^It was read as an alert: “.disk 3 is full.”$/).waitFor();
     await look(page, 'recipe');
     await button(page, 'Done').click();
     await page.getByText('Pages whoever is on call · used in the last hour').waitFor();
+    await page.getByText('No recovery has arrived yet.').waitFor();
     await look(page, 'list');
     assert.ok(!(await page.evaluate(() => document.body.innerHTML + JSON.stringify([localStorage, sessionStorage]))).includes(recipe.Key));
     await page.getByRole('button', { name: /^Revoke key \d+ of script$/ }).click();
@@ -113,6 +117,70 @@ test('a member is not offered integrations', async () => {
   await page.locator('#title').click();
   await page.locator('#members li').nth(1).waitFor();
   assert.ok(await button(page, 'Manage integrations').isHidden());
+});
+
+/** Returns a sender's firing and recovered body. @param {string} sender */
+const sample = (sender) => readFileSync(new URL(`../../crates/server/src/http/hooks/samples/${sender}.txt`, import.meta.url), 'utf8').trim().split('\n');
+
+/** Posts a body to every URL of a recipe. @param {Record<string, string>} recipe @param {string} body @param {Record<string, string>} [headers] */
+async function postToAll(recipe, body, headers) {
+  const urls = Object.keys(recipe).filter((label) => /^URL( \d)?$/.test(label));
+  assert.ok(urls.length);
+  for (const label of urls) assert.equal((await fetch(recipe[label], { method: 'POST', body, headers, signal: AbortSignal.timeout(WITHIN) })).status, 200);
+}
+
+test('the recipe of a hosted monitor warns of its test button, and shows its first alert and its recovery', async () => {
+  const { page, incidents } = await startRoom('cy');
+  const [firing, recovered] = sample('google');
+  await submitIntegration(page, { kind: 'Google Cloud Monitoring', password: PASSWORD });
+  const recipe = await readRecipe(page);
+  await page.getByText('“Test connection” button pages whoever is on call').waitFor();
+  await postToAll(recipe, firing);
+  await page.getByText(/^It was read as an alert: “.Disk space \(db-4711\).”$/).waitFor();
+  await status(page, 'No recovery has arrived yet.').waitFor();
+  await look(page, 'hook');
+  await postToAll(recipe, recovered);
+  await status(page, 'A recovery has arrived.').waitFor();
+  assert.deepEqual(await incidents(), []);
+  await button(page, 'Done').click();
+
+  await submitIntegration(page, { kind: 'Azure Monitor', password: PASSWORD });
+  await postToAll(await readRecipe(page), firing);
+  await status(page, 'It could not be read, and has opened an incident that shows why.').waitFor();
+});
+
+test('the recipe of each hook opens an incident and resolves it', async () => {
+  const { add, incidents, sentBy } = await startRoom('dee');
+  /** @param {Record<string, string>} recipe @param {string[]} bodies */
+  async function checkPair(recipe, [firing, recovered]) {
+    await postToAll(recipe, firing);
+    assert.match((await incidents()).join(), /^[^,]*(4711|disk 3)[^,]*$/, firing);
+    await postToAll(recipe, recovered);
+    assert.deepEqual(await incidents(), [], recovered);
+  }
+  for (const [kind, sender] of [['Amazon CloudWatch', 'sns'], ['Azure Monitor', 'azure'], ['Sentry', 'sentry'], ['Pingdom', 'pingdom'], ['UptimeRobot', 'uptimerobot']]) {
+    await checkPair(await add(kind), sample(sender));
+  }
+  await checkPair(await add('Slack-style webhook', 'Pages whoever is on call'), sample('slack'));
+
+  /** Fills in a template as its program would. @param {string} template @param {string} variable @param {string[]} states */
+  const fill = (template, variable, states) => states.map((state) => template.replace(variable, state).replace('$NAME_JSON', '"4711"').replace(/\$[A-Z_]+|\[[A-Z_]+\]/g, '4711'));
+  const datadog = await add('Datadog');
+  await checkPair(datadog, fill(datadog.Payload, '$ALERT_TRANSITION', ['Triggered', 'Recovered']));
+  const healthchecks = await add('Healthchecks');
+  await checkPair(healthchecks, fill(healthchecks.Body, '$STATUS', ['down', 'up']));
+  const json = await add('JSON webhook');
+  await checkPair(json, fill(json.Body, 'alerting', ['alerting', 'ok']));
+  const [, address, template] = (await add('Gatus')).Configuration.match(/url: (\S+).*body: \|(.*)/s) ?? assert.fail('it has a URL and a body');
+  await checkPair({ URL: address }, fill(template, '[ALERT_TRIGGERED_OR_RESOLVED]', ['TRIGGERED', 'RESOLVED']));
+
+  await postToAll(await add('GitHub, Gitea or Forgejo'), '{"repository":{"full_name":"a/b"}}', { 'x-github-event': 'ping' });
+  assert.deepEqual(await sentBy('github'), ['a/b: the webhook is connected']);
+  const zabbix = await add('Zabbix');
+  assert.equal((await post(zabbix.URL, { routing_key: zabbix.Token, event_action: 'trigger', payload: { summary: 'Problem' } })).status, 202);
+  const apprise = fileURLToPath(new URL('../../target/tmp/apprise', import.meta.url));
+  await shell(`export PYTHONPATH='${apprise}' PATH='${apprise}/bin':"$PATH"; ${(await add('Apprise'))['Test command']}`);
+  assert.deepEqual((await incidents()).map((text) => text.split('\u2028')[0]), ['Problem', 'Backup failed']);
 });
 
 test('the recipes for curl, cron, Alertmanager and Grafana name a dead host, and get past it', async (t) => {

@@ -142,7 +142,7 @@ fn an_imported_team_finds_its_accounts_and_group_chats() {
 }
 
 #[test]
-#[ignore = "needs Chromium, curl, nginx and Alertmanager"]
+#[ignore = "needs Chromium, curl, nginx, Alertmanager and Apprise"]
 fn the_recipes_that_a_browser_shows_for_integrations_work() {
     browse("integrations.mjs");
 }

@@ -8,6 +8,7 @@ import { confirmLoss, showDialog } from '../views/dialogs.js';
 import { button, counting, el, put, said } from '../views/dom.js';
 import { labelControl, showRequestForm, textField } from '../views/forms.js';
 import { createKey, listKeys, revokeKey } from './keys.js';
+import { describeRecovery } from './readings.js';
 import { showRecipe } from './recipe-view.js';
 import { KINDS } from './recipes.js';
 
@@ -32,12 +33,21 @@ async function fetchAddresses(talk) {
   return { hosts: hosts.length ? hosts : [common], common };
 }
 
+/** @param {string} chosen is one of `KINDS` */
+function makeKindGroups(chosen) {
+  const groups = new Set(Object.values(KINDS).map(({ group }) => group));
+  return [...groups].map((group) => {
+    const kinds = Object.entries(KINDS).filter(([, kind]) => kind.group === group);
+    return el('optgroup', { label: group }, ...kinds.map(([value, { label }]) => el('option', { value, selected: value === chosen }, label)));
+  });
+}
+
 /**
  * Asks what to connect, creates its key, and shows the recipe.
  * @param {Talk} talk @param {string} room @param {string} chosen is one of `KINDS` @param {() => void} closed is called after the recipe
  */
 export function openAddIntegration(talk, room, chosen = 'alertmanager', closed = () => {}) {
-  const kind = el('select', {}, ...Object.entries(KINDS).map(([value, { label }]) => el('option', { value, selected: value === chosen }, label)));
+  const kind = el('select', {}, ...makeKindGroups(chosen));
   const purpose = el('select');
   const nameHint = 'It posts under this name. Give each installation or job its own. To replace a key, use the same name again.';
   const name = textField('Name', { required: true, autocapitalize: 'none', spellcheck: false }, nameHint);
@@ -113,7 +123,7 @@ export function openIntegrations(talk, room) {
   /** @param {Integration} key */
   function makeRow(key) {
     const day = new Date(key.created).toLocaleDateString('en-GB', { dateStyle: 'medium' });
-    const details = [`${PURPOSES[key.purpose] ?? key.purpose} · ${describeUse(key.used)}`, `Key ${key.id}, created by ${inside(key.creator)} on ${day}`];
+    const details = [`${PURPOSES[key.purpose] ?? key.purpose} · ${describeUse(key.used)}`, describeRecovery(key), `Key ${key.id}, created by ${inside(key.creator)} on ${day}`].filter(Boolean);
     const revoking = button('Revoke', { className: 'bad', ariaLabel: `Revoke key ${key.id} of ${key.name}`, onclick: () => revoke(key) });
     return el('li', {}, el('div', {}, said('span', 'name', key.name), ...details.map((text) => el('small', {}, text))), revoking);
   }

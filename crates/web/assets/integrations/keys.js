@@ -6,7 +6,11 @@ import { isTicket } from '../login/ending.js';
 import { NEEDS_UPGRADE, explain, submit } from '../people/requests.js';
 
 /** @typedef {'page' | 'post' | 'calendar'} Purpose */
-/** A listed key. `used` is 0 until its first request. @typedef {{ id: string, purpose: string, name: string, creator: string, created: number, used: number }} Integration */
+/** How a key's `first` request was understood, and what it stored. The numbers are 0 for none. @typedef {{ first: string, message: number, recovered: number }} Readings */
+/**
+ * A listed key. `used` is 0 until its first request.
+ * @typedef {{ id: string, purpose: string, name: string, creator: string, created: number, used: number, readings?: Readings }} Integration
+ */
 
 /** A key is requested at most this often while the outcome is unknown, or the cluster is enabling keys. */
 const ATTEMPTS_MAX = 3;
@@ -22,9 +26,18 @@ const REFUSALS = {
 
 /** Fetches the keys of a room, the oldest first. @param {Talk} talk @param {string} room @returns {Promise<{ keys: Integration[], problem: string }>} */
 export async function listKeys(talk, room) {
-  const { data, problem } = await submit(talk, ['integration', room], { ...REFUSALS, BAD_REQUEST: NEEDS_UPGRADE });
-  const lines = data.filter(([word]) => word === 'integration');
-  const keys = lines.map(([, id, purpose, name, creator, created, used]) => ({ id, purpose, name, creator, created: Date.parse(created), used: used === '-' ? 0 : Date.parse(used) }));
+  const refusals = { ...REFUSALS, BAD_REQUEST: NEEDS_UPGRADE };
+  const detailed = await submit(talk, ['integration', room, 'readings'], refusals);
+  // A replica of 0.6.0 has no readings.
+  const { data, problem } = detailed.code === 'BAD_REQUEST' ? await submit(talk, ['integration', room], refusals) : detailed;
+  const parseTime = (/** @type {string} */ field) => (field === '-' ? 0 : Date.parse(field));
+  /** @type {Integration[]} */
+  const keys = [];
+  for (const [word, id, ...fields] of data) {
+    if (word === 'integration') keys.push({ id, purpose: fields[0], name: fields[1], creator: fields[2], created: parseTime(fields[3]), used: parseTime(fields[4]) });
+    const key = keys.at(-1);
+    if (word === 'reading' && key) key.readings = { first: fields[0], message: Number(fields[1]), recovered: parseTime(fields[2]) };
+  }
   return { keys, problem };
 }
 

@@ -2,6 +2,8 @@
 // The recipes that connect programs to a room. docs/integrations explains how they get past a host that is down. Pure.
 
 import { hashOf } from '../connection/wire.js';
+import { HOOK_KINDS } from './hook-recipes.js';
+import { singleUrl } from './single-url.js';
 
 /** @typedef {import('./keys.js').Purpose} Purpose */
 /**
@@ -10,9 +12,10 @@ import { hashOf } from '../connection/wire.js';
  * @typedef {{ room: string, name: string, purpose: Purpose, id: string, key: string, hosts: string[], common: string }} Setup
  */
 /** An instruction, with a `text` to copy that is called `label`. @typedef {{ instruction: string, label?: string, text?: string }} Step */
-/** A kind of program, with a suggestion for its `name`. @typedef {{ label: string, name: string, purposes: Purpose[], write: (setup: Setup) => Step[] }} Kind */
-
-const PROXY = '127.0.0.1:8480';
+/**
+ * A kind of program, with a suggestion for its `name`. `test` names its test button, if that can send an alert without a recovery.
+ * @typedef {{ label: string, group: string, name: string, purposes: Purpose[], write: (setup: Setup) => Step[], test?: string, lacksRecovery?: boolean }} Kind
+ */
 
 /** Returns a room's path, without any character that means something to a shell or to YAML. @param {string} room */
 function roomPath(room) {
@@ -64,43 +67,11 @@ function grafana(setup) {
   ];
 }
 
-/** Returns the config of an nginx that tries each host under its own name, so that they need no common certificate. @param {string[]} hosts */
-function failoverProxy(hosts) {
-  const locations = hosts.map((host, at) => {
-    const next = at + 1 < hosts.length ? ` error_page 502 503 504 = @host${at + 2};` : '';
-    return `  location ${at ? `@host${at + 1}` : '/'} { proxy_pass ${host};${next} }`;
-  });
-  return `server {
-  listen ${PROXY};
-  access_log off;
-  recursive_error_pages on;
-  proxy_intercept_errors on;
-  proxy_set_header Idempotency-Key $request_id;
-  proxy_connect_timeout 2s;
-  proxy_read_timeout 6s;
-  proxy_ssl_server_name on;
-  proxy_ssl_verify on;
-  proxy_ssl_verify_depth 3;
-  proxy_ssl_trusted_certificate /etc/ssl/certs/ca-certificates.crt;
-${locations.join('\n')}
-}`;
-}
-
-/** Returns the steps for a program that tries one URL once. @param {Setup} setup @param {string} instruction @param {string} path @returns {Step[]} */
-function singleUrl({ hosts, common }, instruction, path) {
-  const direct = { instruction, label: 'URL', text: common + path };
-  if (hosts.length === 1) return [direct];
-  const why = 'With that URL, a notification can be lost while a host is down. To prevent that, run nginx next to the program, with this in /etc/nginx/conf.d/plainsong.conf.';
-  return [
-    direct,
-    { instruction: why, label: 'Proxy configuration', text: failoverProxy(hosts) },
-    { instruction: 'Then give the program this URL instead.', label: 'Proxy URL', text: `http://${PROXY}${path}` },
-  ];
-}
-
 /** @param {Setup} setup */
 function slackWebhook(setup, instruction = 'Enter this where the program asks for the URL of a Slack webhook.') {
-  return singleUrl(setup, instruction, `${roomPath(setup.room)}?slack&key=${setup.key}`);
+  if (setup.purpose === 'post') return singleUrl(setup, instruction, `${roomPath(setup.room)}?slack&key=${setup.key}`);
+  const rule = 'Every message pages unless it is green. A green one resolves an incident only if it clearly names the same check.';
+  return singleUrl(setup, `${instruction} ${rule}`, `/hooks/slack/${setup.key}`);
 }
 
 /** @param {Setup} setup @returns {Step[]} */
@@ -147,11 +118,12 @@ function calendar({ common, room, key }) {
 
 /** @type {Record<string, Kind>} */
 export const KINDS = {
-  alertmanager: { label: 'Alertmanager', name: 'alertmanager', purposes: ['page', 'post'], write: alertmanager },
-  grafana: { label: 'Grafana', name: 'grafana', purposes: ['page', 'post'], write: grafana },
-  kuma: { label: 'Uptime Kuma', name: 'uptime-kuma', purposes: ['page', 'post'], write: uptimeKuma },
-  cron: { label: 'Cron job', name: 'cron-job', purposes: ['page'], write: cronJob },
-  slack: { label: 'Slack-style webhook', name: 'webhook', purposes: ['post'], write: slackWebhook },
-  curl: { label: 'curl', name: 'script', purposes: ['page', 'post'], write: curl },
-  calendar: { label: 'Calendar', name: 'calendar', purposes: ['calendar'], write: calendar },
+  alertmanager: { label: 'Alertmanager', group: 'Monitors', name: 'alertmanager', purposes: ['page', 'post'], write: alertmanager },
+  grafana: { label: 'Grafana', group: 'Monitors', name: 'grafana', purposes: ['page', 'post'], write: grafana, test: 'Test' },
+  kuma: { label: 'Uptime Kuma', group: 'Monitors', name: 'uptime-kuma', purposes: ['page', 'post'], write: uptimeKuma, test: 'Test' },
+  ...HOOK_KINDS,
+  cron: { label: 'Cron job', group: 'Other programs', name: 'cron-job', purposes: ['page'], write: cronJob, lacksRecovery: true },
+  slack: { label: 'Slack-style webhook', group: 'Other programs', name: 'webhook', purposes: ['post', 'page'], write: slackWebhook, test: 'Test' },
+  curl: { label: 'curl', group: 'Other programs', name: 'script', purposes: ['page', 'post'], write: curl },
+  calendar: { label: 'Calendar', group: 'Other programs', name: 'calendar', purposes: ['calendar'], write: calendar },
 };
