@@ -243,6 +243,11 @@ describe('the previous release', { concurrency: 2 }, () => {
     await watcher.ok(`escalate|${next}|anna`);
     await terminal.shows(new RegExp(`you escalated incident ${next}`));
 
+    await terminal.ask('/to #ops\r', /anna to #ops/);
+    await watcher.ok('swap|#ops|anna|2090-01-01|2090-01-02|bob|2090-01-02|2090-01-03');
+    await watcher.ok('absence|2090-02-01|2090-02-08');
+    for (const client of [terminal, irc]) await client.shows(/swapped shifts of anna and bob.*is absent/s);
+
     // The bot follows the thread in which it was named, but must answer no further reply.
     await terminal.ask(`/to ${room}\r`, /anna to #zoe/);
     const { id: question } = await owner.send(room, '@echo @anna @bob who is there?');
