@@ -148,6 +148,7 @@ fn a_year_of_operation_by_the_manual_loses_no_message() {
         );
         year.does("**4. Set up");
         year.does("**5. Check");
+        year.hosts.get(1).run("plainsong account create ann --generate");
         let made = year.hosts.get(1).run("plainsong account create cron --generate --join '#ops' 2> /dev/null");
         *year.password.lock().expect("nobody panics") = made.trim().to_owned();
         thread::scope(|scope| {
