@@ -120,7 +120,7 @@ for (const { device, room, names, options } of TEAMS) {
     assert.match(await readFile(await download.path(), 'utf8'), new RegExp(`^"${third}","${room}",.*,1\r$`, 'm'));
 
     await page.goBack();
-    await page.locator('#log').getByRole('link', { name: /Disk 3 is full/ }).waitFor();
+    await page.locator('#log').getByRole('link', { name: /Disk 3 is full/ }).last().waitFor();
     await look('notices');
     await type('/hours mon-fri 9-5');
     await page.getByText('Do you mean 9-17?').waitFor();
