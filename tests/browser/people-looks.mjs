@@ -60,6 +60,8 @@ async function tour(hand, colorScheme) {
   await press('Pinned messages: 2');
   await look('pins', page.getByRole('dialog').getByText('rotate the log'));
   await close();
+  // The dialog's removal renews the field's focus, which closes its suggestions.
+  await page.locator('dialog', { hasText: 'rotate the log' }).waitFor({ state: 'detached' });
   await box(page, 'Message').fill('thanks, @ali');
   await look('names', page.getByRole('option', { name: '@mallory' }));
   await box(page, 'Message').fill('');
