@@ -155,13 +155,15 @@ describe('the previous release', { concurrency: 2 }, () => {
       if (replica.id === 2) await checkStatesAgree(team);
     }
     assert.deepEqual([first.message.isCancelled, second.message.isCancelled, team.phone.pages.length], [false, false, 3]);
-    await team.phone.tap(first.note);
-    second.message.acknowledgedBy = second.message.fields.user;
     const anna = await team.open('login|anna');
-    for (const { id } of [first, second]) await awaitLine(anna, `incidents|${id}|details`, /^incident\|.*acknowledged\|anna/);
-    await until('the ringing stops', () => first.message.isCancelled);
     await until("ntfy's server is logged", async () => /phone\|server/.test(await team.run(TODAY, 'log', '--id', '1')));
     await awaitLine(anna, 'contact|#db', /^reach\|anna\|ntfy,pushover\|ntfy$/);
+    await team.phone.tap(first.note);
+    second.message.acknowledgedBy = second.message.fields.user;
+    for (const { id } of [first, second]) await awaitLine(anna, `incidents|${id}|details`, /^incident\|.*acknowledged\|anna/);
+    await until('the ringing stops', () => first.message.isCancelled);
+    // The tap on a real page counts as a test of that phone.
+    await awaitLine(anna, 'contact|#db', /^reach\|anna\|ntfy,pushover\|ntfy,pushover$/);
     assert.deepEqual(team.pushover.faults, []);
   });
 
