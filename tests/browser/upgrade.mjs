@@ -77,7 +77,10 @@ test('an open page goes on, one that is loaded is whole, and drafts and unsent m
       const text = `line ${(said += 1)}`;
       await page.getByPlaceholder('Message #ops').fill(text);
       await page.getByPlaceholder('Message #ops').press('Enter');
-      for (const reader of pages) await reader.getByRole('log').getByText(text, { exact: true }).waitFor();
+      for (const reader of pages) {
+        const describeScreen = async () => `"${text}" is missing from this screen:\n${await reader.locator('body').innerText()}`;
+        await reader.getByRole('log').getByText(text, { exact: true }).waitFor().catch(async () => assert.fail(await describeScreen()));
+      }
     }
   }
 
