@@ -104,8 +104,8 @@ impl<'a> Rotation<'a> {
         let mut ignored = 0;
         std::iter::from_fn(move || {
             let Stretch { on_call, from, mut until, .. } = stretches.next()?;
-            let continues =
-                |next: &Stretch| next.on_call == on_call && self.last_shift_change(next.from) != Some(next.from);
+            let shift_end = self.next_shift_change(at.max(from));
+            let continues = |next: &Stretch| next.on_call == on_call && Some(next.from) != shift_end;
             while ignored < IGNORED_EDGES_MAX
                 && let Some(next) = stretches.next_if(continues)
             {
@@ -152,9 +152,14 @@ impl<'a> Rotation<'a> {
 
     /// Returns the first handoff after `at`, or the first start or end of an override or an absence.
     pub fn next_change(&self, at: Millis) -> Option<Millis> {
-        let handoff = self.handoffs.as_ref().map(|handoffs| handoffs.time_of(handoffs.count_until(at) + 1));
         let absence_edge = self.absence_edges.get(self.absence_edges_until(at).len()).copied();
-        self.override_changes().chain(handoff).chain(absence_edge).filter(|time| *time > at).min()
+        self.next_shift_change(at).into_iter().chain(absence_edge).min()
+    }
+
+    /// Returns the first handoff after `at`, or the first start or end of an override.
+    fn next_shift_change(&self, at: Millis) -> Option<Millis> {
+        let handoff = self.handoffs.as_ref().map(|handoffs| handoffs.time_of(handoffs.count_until(at) + 1));
+        self.override_changes().chain(handoff).filter(|time| *time > at).min()
     }
 
     /// Returns the id of the account's newest absence that includes the time `at`.
