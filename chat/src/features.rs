@@ -163,6 +163,8 @@ features! {
     HookOrder = 17,
     /// A key records how its first request was understood, and when its first recovery came.
     KeyReadings = 17,
+    /// A ticket has a label, and records its last use.
+    Devices = 17,
 }
 
 #[cfg(test)]

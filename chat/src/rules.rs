@@ -24,7 +24,7 @@ use crate::requests::{accounts, message_changes, messages, tickets};
 use crate::{
     Account, AccountId, Command, ConversationEvent, ErrCode, EventKind, Fact, Feature, FileHash, IdempotencyRecord,
     Message, MessageId, Millis, Name, OPERATOR, Outcome, PasswordFingerprint, Quota, ReadMark, Storage, StorageBase,
-    SubscriptionId, Timer,
+    SubscriptionId, TicketId, Timer,
 };
 use notices::ActivityKind;
 
@@ -115,6 +115,13 @@ pub enum Effect {
     FileImported { at: MessageId, hash: FileHash, bytes: u64 },
     /// The account has set another password: log out its connections, except the one that asked.
     PasswordChanged { at: MessageId, account: AccountId },
+    /// The connection that asked has got this ticket.
+    TicketCreated { at: MessageId, ticket: TicketId },
+    /// The connection that asked has labelled this ticket as its own.
+    TicketLabelled { at: MessageId, ticket: TicketId },
+    /// The ticket was revoked: log out its connections, except the one that asked. `is_sign_out` says that somebody with the password has
+    /// removed it from the account's devices.
+    TicketRevoked { at: MessageId, account: AccountId, ticket: TicketId, is_sign_out: bool },
     /// The next message is the first between `reader` and a new account that has the name of an earlier partner: send `event` before it.
     NameReused { reader: AccountId, event: ConversationEvent },
     /// The account joined the room: notify all members, including this one.
@@ -143,6 +150,9 @@ impl Effect {
             Effect::Push { message, .. } | Effect::MessagePosted { message, .. } => message.id,
             Effect::Gone { at, .. }
             | Effect::PasswordChanged { at, .. }
+            | Effect::TicketCreated { at, .. }
+            | Effect::TicketLabelled { at, .. }
+            | Effect::TicketRevoked { at, .. }
             | Effect::Suspended { at, .. }
             | Effect::Subscribed { at, .. }
             | Effect::PagingTimer { at, .. }
@@ -219,8 +229,11 @@ fn execute<S: Storage>(storage: &mut S, command: &Command, entry: &mut ApplyCont
             }
             accounts::set_password(storage, entry, principal.id, password)?
         }
-        Command::Ticket { principal, ticket, ends, .. } => {
-            tickets::change(storage, entry, principal.id, ticket, *ends)?
+        Command::Ticket { principal, ticket, ends: false, .. } => {
+            tickets::create(storage, entry, principal.id, ticket)?
+        }
+        Command::Ticket { principal, ticket, ends: true, password_fingerprint } => {
+            tickets::revoke(storage, entry, principal.id, ticket, password_fingerprint.is_some())?
         }
         Command::Operator { name, change, .. } => accounts::apply_operator_change(storage, entry, name, change)?,
         Command::OperatorErase(erasure) => erasure.apply(storage, entry)?,

@@ -28,7 +28,7 @@ pub enum EntryKind {
     Erase,
     /// A new password
     Passwd,
-    /// The creation or revocation of a login ticket
+    /// The creation, labelling or revocation of a login ticket
     Ticket,
     /// A change that an operator made to an account or a room, or messages that an operator erased
     Operator,
@@ -135,7 +135,7 @@ fn kind(body: &Body, command: Option<&Command>) -> EntryKind {
             Command::Send { .. } => EntryKind::Send,
             Command::Erase { .. } => EntryKind::Erase,
             Command::Passwd { .. } => EntryKind::Passwd,
-            Command::Ticket { .. } => EntryKind::Ticket,
+            Command::Ticket { .. } | Command::Change { change: Change::Label(_), .. } => EntryKind::Ticket,
             Command::Operator { .. }
             | Command::OperatorErase(_)
             | Command::Forget

@@ -15,6 +15,7 @@ mod alerts;
 mod bench;
 mod damage;
 mod dark_sites;
+mod devices;
 mod diagnostics;
 mod disaster;
 mod disks;

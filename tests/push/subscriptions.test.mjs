@@ -36,6 +36,21 @@ describe('subscriptions', { concurrency: true }, () => {
     assert.doesNotMatch(await page.ask(line), /^ok/);
   });
 
+  it('the last subscribed device is removed only with the word anyway', async () => {
+    const bob = await stage.account();
+    const listed = async () => (await bob.lines('device')).filter((line) => line.startsWith('device|')).map((line) => line.split('|'));
+    for (let count = 0; count < 2; count++) {
+      for (const request of ['ticket', stage.service.device().line()]) await bob.ok(request);
+    }
+    const [first, second] = await listed();
+    assert.deepEqual([first[3], second[3]], ['pages', 'own pages']);
+    await bob.ok(`device|remove|${second[1]}`);
+    assert.deepEqual((await listed()).map((fields) => fields[3]), ['pages last']);
+    await bob.refused('FORBIDDEN', `device|remove|${first[1]}`);
+    await bob.ok(`device|remove|${first[1]}|anyway`);
+    assert.deepEqual(await listed(), []);
+  });
+
   it('malformed keys and endpoints are BAD_REQUEST, and leave the subscription as it is', async () => {
     const { alice, bob, phone } = await stage.pair();
     const { host, port } = stage.service;

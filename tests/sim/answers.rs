@@ -45,7 +45,7 @@ impl World {
                 }
             }
             SessionUpdate::Missed { .. } => unreachable!("a simulated client handles its updates at once"),
-            SessionUpdate::LoggedOut(account) => {
+            SessionUpdate::LoggedOut(account) | SessionUpdate::TicketRevoked(account) => {
                 let this_client = &mut self.clients[client];
                 this_client.principal = this_client.principal.take().filter(|s| s.id != account);
             }

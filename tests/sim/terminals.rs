@@ -4,6 +4,7 @@
 //! Several of them share an account, on any replicas, some in manual mode. They pipeline, switch and delete accounts, stop
 //! reading, and disconnect at any time. [`Conversation`] checks what each connection receives.
 
+mod devices;
 mod keys;
 mod paging;
 #[cfg(test)]

@@ -3,14 +3,15 @@
 use super::{Check, XorShift, enter, key, ok, record};
 use crate::prelude::*;
 use crate::{
-    AccountId, Device, MapStorage, MessageId, OPERATOR, PasswordHash, PushKey, Storage, Subscribed, Subscription,
-    SubscriptionId, TicketHash,
+    AccountId, Device, DisplayName, MapStorage, MessageId, Millis, OPERATOR, PasswordHash, PushKey, Storage,
+    Subscribed, Subscription, SubscriptionId, TicketDetails, TicketHash, TicketId,
 };
 
 pub(super) fn checks<S: Storage>() -> Vec<(&'static str, Check<S>)> {
     vec![
         ("a ticket belongs to one account, until it is taken away", a_ticket_belongs_to_one_account),
         ("the oldest tickets are taken away", the_oldest_tickets_are_taken_away),
+        ("the details of a ticket are kept as long as the ticket", details_end_with_their_ticket),
         ("a random walk with tickets agrees with the map", a_walk_with_tickets_agrees_with_the_map),
         ("subscriptions are found in each way, and go with their account", subscriptions_are_found),
         ("the keys of operators belong to no account", operators_have_keys),
@@ -56,6 +57,24 @@ fn the_oldest_tickets_are_taken_away<S: Storage>(storage: &mut S) {
     let left = [3, 1, 2].map(|n| ok(storage.has_ticket(ann.id, &ticket(n))));
     assert_eq!(left, [false, true, true]);
     assert!(ok(storage.has_ticket(bob.id, &ticket(0))), "of that account only");
+}
+
+fn details_end_with_their_ticket<S: Storage>(storage: &mut S) {
+    let ann = enter(storage, 1, "ann").id;
+    let bob = enter(storage, 2, "bob").id;
+    let details = TicketDetails { label: DisplayName::parse("a|b"), used: Some(Millis(7)) };
+    for n in [3, 4] {
+        ok(storage.insert_ticket(ann, &ticket(n), n.into(), 2));
+        assert_eq!(ok(storage.ticket_details(ann, TicketId(n.into()))), Some(TicketDetails::default()));
+        ok(storage.set_ticket_details(ann, TicketId(n.into()), &details));
+    }
+    assert_eq!(ok(storage.tickets(ann)), [(TicketId(3), ticket(3)), (TicketId(4), ticket(4))]);
+    assert_eq!(ok(storage.ticket_details(bob, TicketId(3))), None);
+    ok(storage.insert_ticket(ann, &ticket(5), 5, 2));
+    assert_eq!([3, 4, u64::MAX].map(|id| ok(storage.ticket_details(ann, TicketId(id)))), [None, Some(details), None]);
+    ok(storage.remove_tickets(ann, Some(&ticket(4))));
+    ok(storage.insert_ticket(ann, &ticket(4), 4, 2));
+    assert_eq!(ok(storage.ticket_details(ann, TicketId(4))), Some(TicketDetails::default()), "no row is left behind");
 }
 
 fn a_walk_with_tickets_agrees_with_the_map<S: Storage>(storage: &mut S) {

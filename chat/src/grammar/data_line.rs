@@ -94,6 +94,8 @@ pub enum DataLine<'a> {
     Service { method: &'a str, url: &'a str },
     /// For `contact`: one of the account's contacts. `address` is empty after a login by ticket.
     Contact { method: &'a str, state: &'a str, tested: Option<Millis>, address: &'a str },
+    /// For `device`: a ticket or a phone. `words` are some of `own`, `phone`, `pages` and `last`.
+    Device { id: &'a str, used: Option<Millis>, words: Vec<&'a str>, label: &'a str },
     /// For `contact` with a room: the methods by which that room can page a person, and those that are tested.
     Reach { name: &'a str, methods: Vec<&'a str>, tested: Vec<&'a str> },
     /// For a room's verdict: a `problem` or a `warning`, and what to do about it.
@@ -183,6 +185,7 @@ lines! { extensible DataLine {
     "incident_event" IncidentEvent { time, what, account, page },
     "service" Service { method, url },
     "contact" Contact { method, state, tested: OrEmpty, address },
+    "device" Device { id, used: OrEmpty, words: Spaces, label: Rest },
     "reach" Reach { name, methods: Commas, tested: Commas },
     "finding" Finding { level, cause, remedy },
     "qr" Qr { modules },
@@ -328,6 +331,11 @@ mod tests {
             ("reset|@operator|TIME", DataLine::PasswordReset { by: "@operator", time }),
             ("thread|7|2", DataLine::Thread { root: id, replies: 2 }),
             ("group|#a-b-c|3|b c", DataLine::Group { room: "#a-b-c", members: 3, others: vec!["b", "c"] }),
+            (
+                "device|57||own pages|a|b",
+                DataLine::Device { id: "57", used: None, words: vec!["own", "pages"], label: "a|b" },
+            ),
+            ("device|57|||", DataLine::Device { id: "57", used: None, words: vec![], label: "" }),
             ("traits|jira|bot", DataLine::Traits { name: "jira", words: vec!["bot"] }),
             ("unmatched|bob|outside", DataLine::Unmatched { name: "bob", has_account: true }),
             ("unmatched|bob|unknown", DataLine::Unmatched { name: "bob", has_account: false }),

@@ -132,6 +132,12 @@ pub enum OkLine<'a> {
     Verdict { room: &'a str, verdict: &'a str },
     /// Ends the methods of a room's people. `services` serve the rooms in `oncall.rooms`.
     Reach { room: &'a str, is_listed: bool, services: Vec<&'a str> },
+    /// Ends the list of the account's devices.
+    Devices { count: u64 },
+    /// The device was signed out or removed.
+    DeviceRemoved { id: &'a str },
+    /// Answers a label, or the suggestion of one.
+    DeviceLabel,
     /// Ends a page of people. Unless it is the last, the next one begins after the name.
     People { count: u64, next_after: Option<&'a str> },
     /// Ends the accounts that `whois` found.
@@ -245,6 +251,9 @@ lines! { extensible OkLine {
     "contact|tested" ContactTested {},
     "contact|verdict" Verdict { room, verdict },
     "contact" Reach { room, is_listed: Listed, services: Commas },
+    "device" Devices { count },
+    "device|remove" DeviceRemoved { id },
+    "device|label" DeviceLabel {},
     "people" People { count, next_after },
     "whois" Whois { count },
     "profile" Profile { count },
@@ -362,6 +371,9 @@ mod tests {
             ("people|2|bob", OkLine::People { count: 2, next_after: Some("bob") }),
             ("people|2|", OkLine::People { count: 2, next_after: None }),
             ("groups|2", OkLine::Groups { count: 2 }),
+            ("device|2", OkLine::Devices { count: 2 }),
+            ("device|remove|57", OkLine::DeviceRemoved { id: "57" }),
+            ("device|label", OkLine::DeviceLabel),
             ("traits|2", OkLine::Traits { count: 2 }),
             ("admin|newcomers|2|bob", OkLine::AdminNewcomers { count: 2, next_after: Some("bob") }),
             ("link|accept|2", OkLine::LinkAccepted { entered: 2 }),

@@ -98,6 +98,14 @@ impl Refusal {
         Self { code: ErrCode::Forbidden, text: Cow::Borrowed(text) }
     }
 
+    /// Returns the refusal of a request that needs the connection's ticket, which is no longer valid.
+    pub const fn ticket_revoked() -> Self {
+        Self {
+            code: ErrCode::Forbidden,
+            text: Cow::Borrowed("the ticket of this connection was revoked; log in again"),
+        }
+    }
+
     /// Creates a `BAD_REQUEST` refusal with a custom sentence.
     pub(crate) fn bad_request(text: impl Into<Cow<'static, str>>) -> Self {
         Self::new(ErrCode::BadRequest, text)

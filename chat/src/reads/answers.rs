@@ -14,9 +14,9 @@ use super::people::PeopleAnswer;
 use super::threads::ThreadSummary;
 use super::unpushed::Unpushed;
 use crate::{
-    Account, AccountId, AccountOverview, ChatSummary, ErrCode, File, FileHash, IdRange, Level, LevelSummary,
+    Account, AccountId, AccountOverview, ChatSummary, Devices, ErrCode, File, FileHash, IdRange, Level, LevelSummary,
     MemberSummary, MessageId, Name, NamedIntegration, NamesSnapshot, Outcome, Principal, PushKey, ReadMark, Room,
-    RoomOverview, SearchScope, Subscription, SubscriptionId,
+    RoomOverview, SearchScope, Subscription, SubscriptionId, TicketId,
 };
 #[cfg(doc)]
 use crate::{Query, predict_outcome};
@@ -31,8 +31,10 @@ pub enum Answer {
     List { names: Vec<Name>, matching: u64 },
     /// The account that [`Query::Account`] asked for, or `None` if there is none.
     Account(Option<Account>),
-    /// The account to which the ticket of a [`Query::Ticket`] belongs.
-    Principal(Principal),
+    /// The account to which the ticket of a [`Query::Ticket`] belongs, and the ticket's id.
+    Ticket(Principal, TicketId),
+    /// The answer to a [`Query::Devices`].
+    Devices(Devices),
     /// The result of a successful [`Query::Login`].
     Login(LoggedIn),
     /// The outcome of the command in a [`Query::Predict`] if it would change nothing, and otherwise `None` ([`predict_outcome`]).
@@ -160,4 +162,6 @@ pub struct LoggedIn {
     pub undelivered: u64,
     /// The rooms of which the account is a member, and whose new messages are therefore sent to the connection.
     pub rooms: Vec<Name>,
+    /// The ticket with which it logs in.
+    pub ticket: Option<TicketId>,
 }

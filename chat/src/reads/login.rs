@@ -3,7 +3,7 @@
 use crate::rules::{OrRefused, Refused};
 use crate::{
     Account, AccountId, Answer, Credential, ErrCode, LoggedIn, Name, PasswordFingerprint, Principal, Storage,
-    Subscribed, TicketHash,
+    Subscribed, TicketHash, TicketId,
 };
 
 /// Returns whether the credential with which a login was checked is still valid.
@@ -20,18 +20,31 @@ pub(super) fn is_credential_valid<S: Storage>(
 }
 
 /// Returns what a session needs to know about an account that logs in.
-pub(super) fn logged_in<S: Storage>(storage: &S, account: AccountId) -> Result<LoggedIn, S::Error> {
+pub(super) fn logged_in<S: Storage>(
+    storage: &S,
+    account: AccountId,
+    credential: Option<&Credential>,
+) -> Result<LoggedIn, S::Error> {
     let mut rooms = Vec::new();
     for (room, _) in storage.rooms_of(account, usize::MAX)? {
         rooms.extend(storage.name_of(room)?);
     }
-    Ok(LoggedIn { undelivered: storage.undelivered_count(account)?, rooms })
+    let ticket = match credential {
+        Some(Credential::Ticket(hash)) => ticket_id(storage, account, hash)?,
+        Some(Credential::Password(_)) | None => None,
+    };
+    Ok(LoggedIn { undelivered: storage.undelivered_count(account)?, rooms, ticket })
 }
 
-/// Returns the account with this name if it has this ticket, and refuses otherwise.
-pub(super) fn by_ticket<S: Storage>(storage: &S, name: &Name, ticket: &TicketHash) -> OrRefused<Principal, S> {
+fn ticket_id<S: Storage>(storage: &S, account: AccountId, hash: &TicketHash) -> Result<Option<TicketId>, S::Error> {
+    Ok(storage.tickets(account)?.into_iter().find(|(_, known)| known == hash).map(|(id, _)| id))
+}
+
+/// Answers with the account of this name if it has this ticket, and refuses otherwise.
+pub(super) fn by_ticket<S: Storage>(storage: &S, name: &Name, ticket: &TicketHash) -> OrRefused<Answer, S> {
     let Account { id, name, .. } = storage.account(name)?.ok_or(Refused(ErrCode::NoSuchUser))?;
-    if storage.has_ticket(id, ticket)? { Ok(Principal { name, id }) } else { Err(Refused(ErrCode::WrongPassword)) }
+    let ticket = ticket_id(storage, id, ticket)?.ok_or(Refused(ErrCode::WrongPassword))?;
+    Ok(Answer::Ticket(Principal { name, id }, ticket))
 }
 
 /// Answers with the cluster's push key and, if `login` is given, the subscription of that login.

@@ -15,6 +15,7 @@ mod cards;
 mod chats;
 mod choices;
 pub(super) mod contacts;
+pub(super) mod devices;
 pub(crate) mod due_notices;
 pub(crate) mod duties;
 pub(super) mod erasable;
@@ -69,7 +70,8 @@ fn answer_or_refuse<S: Storage>(storage: &S, query: &Query) -> OrRefused<Answer,
             Answer::List { names, matching }
         }
         Query::Account(name) => Answer::Account(storage.account(name)?),
-        Query::Ticket(name, ticket) => Answer::Principal(login::by_ticket(storage, name, ticket)?),
+        Query::Ticket(name, ticket) => login::by_ticket(storage, name, ticket)?,
+        Query::Devices(account) => Answer::Devices(devices::list(storage, *account)?),
         Query::Login(name, id, credential) => match storage.account(name)?.filter(|account| account.id == *id) {
             None => Answer::Refused(ErrCode::NoSuchUser),
             Some(account) if account.password.as_ref().is_some_and(PasswordHash::is_suspended) => {
@@ -78,7 +80,7 @@ fn answer_or_refuse<S: Storage>(storage: &S, query: &Query) -> OrRefused<Answer,
             Some(account) if !login::is_credential_valid(storage, &account, credential.as_ref())? => {
                 Answer::Refused(ErrCode::WrongPassword)
             }
-            Some(_) => Answer::Login(login::logged_in(storage, *id)?),
+            Some(_) => Answer::Login(login::logged_in(storage, *id, credential.as_ref())?),
         },
         Query::Predict(request) => Answer::Predicted(predict_outcome(storage, &request.1, &request.0)?),
         Query::Undelivered { account, shown, again_after, counts_left, limit, bytes_max } => {

@@ -35,6 +35,8 @@ pub enum Query {
     /// The second half of a login: checks that the account still exists and the credential is still valid, and counts the undelivered
     /// messages.
     Login(Name, AccountId, Option<Credential>),
+    /// Lists the tickets and phones of an account.
+    Devices(AccountId),
     /// Checks whether a write would be refused, in which case it needs no log entry.
     Predict(Box<(Command, Quota)>),
     /// For `deliver`: reads the oldest undelivered messages, and counts the further ones that the connection has not seen.
@@ -183,6 +185,7 @@ impl Query {
             Query::Paging(query) => query.name(),
             Query::Integrations(_) => "integration",
             Query::Contacts(_) => "contact",
+            Query::Devices(_) => "device",
             Query::People(query) => query.name(),
             Query::Read { .. } => "read",
             Query::AckStep { .. } => "ack",

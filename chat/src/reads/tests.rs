@@ -290,7 +290,7 @@ fn a_login_checks_the_account_id() {
     let bob = Name::from_stored("bob");
     assert_eq!(
         answer(&state, &Query::Login(bob.clone(), BOB, Some(Credential::Password(PasswordFingerprint::of(None))))),
-        Ok(Answer::Login(LoggedIn { undelivered: 2, rooms: vec![] }))
+        Ok(Answer::Login(LoggedIn { undelivered: 2, rooms: vec![], ticket: None }))
     );
     let refused = |name: &Name, id, credential| answer(&state, &Query::Login(name.clone(), id, credential));
     assert_eq!(refused(&bob, AccountId(1), None), Ok(Answer::Refused(ErrCode::NoSuchUser)));

@@ -21,6 +21,7 @@ use super::profiles::ProfileChange;
 use super::pruning::PruneBlocks;
 use super::rooms::changes::RoomRequest;
 use super::threads::followers::FollowRequest;
+use super::tickets::devices::LabelChange;
 use super::tickets::push::PushChange;
 use crate::rules::{ApplyContext, OrRefused};
 use crate::{ErrCode, Name, OkLine, Outcome, Principal, Quota, Refusal, RoomChange, Storage};
@@ -145,6 +146,8 @@ changes! {
     Acceptance(Acceptance),
     /// A change to a way in which the account is paged.
     Contact(ContactChange),
+    /// A new label for one of the account's tickets.
+    Label(LabelChange),
 }
 
 impl Change {

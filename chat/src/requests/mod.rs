@@ -31,6 +31,7 @@ use find::SearchQuery;
 use integrations::changes::IntegrationChange;
 use paging::contacts::{self, ContactRequest};
 use paging::schedule_requests::{self, ScheduleRequest};
+use tickets::devices::{self, DeviceRequest};
 use tickets::push::{self, PushRequest};
 
 pub(crate) mod accounts;
@@ -219,6 +220,8 @@ pub enum Request {
     CreateIntegration { room: Name, purpose: KeyPurpose, name: Name },
     /// `contact` (op 54): lists, changes or tests the ways in which the account is paged.
     Contact(ContactRequest),
+    /// `device` (op 69): lists, labels or removes the account's tickets and phones. It begins with [`crate::Query::Devices`].
+    Device(DeviceRequest),
     /// `groups` (op 55): lists the account's group chats. It becomes [`crate::PeopleQuery::Groups`].
     Groups,
     /// `traits` (op 56): says what is special about these accounts. It becomes [`crate::PeopleQuery::Traits`].
@@ -364,6 +367,7 @@ ops! {
     "66" ABSENCE: schedule_requests,
     "67" SWAP: schedule_requests,
     "68" SCHEDULE: schedule_requests,
+    "69" DEVICE: devices,
     "help" HELP: connection,
     "quit" QUIT: connection,
 }

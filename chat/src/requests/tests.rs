@@ -155,7 +155,7 @@ fn every_op_has_the_kind_that_the_protocol_promises() {
         "list history who status ping rooms members|#a chats find|x notify notify|#a block oncall|#a shifts|#a incidents heartbeat|#a \
          heartbeat|#a| people whois|a profile pins|#a mentions|1 thread|1|>0|5 threads|1,2 admin|Links link|{token} help \
          groups traits|a admin|newcomers|>a activity activity|9|5|new toplevel|#a|>1 threads|1|details chats|5|toplevel \
-         absence absence|of|a absence|preview||1h schedule schedule|#a schedule|#a|past|2027-01-01|2027-01-02"
+         device absence absence|of|a absence|preview||1h schedule schedule|#a schedule|#a|past|2027-01-01|2027-01-02"
     );
     let keyed = "send|a|x erase|1 ack|1 join|#a leave|#a set|#a|topic|x set|#a|escalate|5m end|#a edit|1|x react|1|x unreact|1|x \
                  reply|1|x notify|#a|all block|a unblock|a unsend|1 override|#a|a maintenance|#a|0 trigger|#a|||x acknowledge|1 escalate|1 \
@@ -164,7 +164,8 @@ fn every_op_has_the_kind_that_the_protocol_promises() {
                  seen|1,2 broadcast|1|x absence||1h absence|remove|1 swap|#a|a||1h|b||2h schedule|key|remove";
     let unkeyed = format!(
         "create|a login|a logout delete deliver ack|0 ack|00 passwd|x push push|end admin|invite|1d|1 admin|Reset|a \
-         admin|welcome|a link|{token}|accept redeem|{token}|a|x contact|ntfy contact|test|push schedule|key quit"
+         admin|welcome|a link|{token}|accept redeem|{token}|a|x contact|ntfy contact|test|push schedule|key \
+         device|remove|1 device|label|a quit"
     );
     let mut covered = Ops::default();
     for (kind, lines) in [
@@ -224,7 +225,7 @@ fn without_a_login_most_requests_are_refused_after_their_syntax_and_before_their
 fn help_lists_exactly_what_is_served() {
     let lines: Vec<String> = help_lines().collect();
     let numbers: Vec<&str> = lines.iter().map(|line| line.split('|').next().expect("a word")).collect();
-    let served: Vec<String> = (0..=68).map(|number| number.to_string()).chain(["help".into(), "quit".into()]).collect();
+    let served: Vec<String> = (0..=69).map(|number| number.to_string()).chain(["help".into(), "quit".into()]).collect();
     assert_eq!(numbers, served);
     for line in lines {
         let mut words = line.splitn(3, '|');

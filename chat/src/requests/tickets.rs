@@ -1,5 +1,6 @@
 //! The `ticket` request. A ticket is a random token that replaces the password at later logins.
 
+pub(crate) mod devices;
 pub(crate) mod push;
 
 use super::arguments::{BadArguments, pair};
@@ -7,7 +8,9 @@ use super::paging::notices::Loss;
 use super::{Op, OpKind, Request};
 use crate::limits::TICKETS_PER_ACCOUNT_MAX;
 use crate::rules::ApplyContext;
-use crate::{AccountId, Feature, Name, Outcome, Storage, Subscribed, TicketHash};
+use crate::{
+    AccountId, Effect, Feature, MessageId, Name, Outcome, Storage, Subscribed, TicketDetails, TicketHash, TicketId,
+};
 
 pub(super) const TICKET: Op = Op {
     name: "ticket",
@@ -31,30 +34,60 @@ fn revocation(args: &str) -> Result<Request, BadArguments> {
     Ok(Request::Revoke { name, ticket })
 }
 
-pub(crate) fn change<S: Storage>(
+/// Adds a ticket, and evicts an old one if the account has too many. An eviction logs nobody out.
+pub(crate) fn create<S: Storage>(
     storage: &mut S,
     entry: &mut ApplyContext<'_>,
     account: AccountId,
     ticket: &TicketHash,
-    ends: bool,
 ) -> Result<Outcome, S::Error> {
     let known = storage.tickets(account)?;
-    if ends {
-        storage.remove_tickets(account, Some(ticket))?;
-        if known == [*ticket] {
+    if known.len() >= TICKETS_PER_ACCOUNT_MAX && storage.has_feature(Feature::SubscribedTicketsLast) {
+        // The oldest ticket is often that of the phone that gets the account's pages.
+        let subscriptions = storage.subscriptions(Subscribed::Account(account))?;
+        let unsubscribed =
+            known.iter().find(|(_, hash)| subscriptions.iter().all(|subscription| subscription.ticket != *hash));
+        let (_, evicted) = unsubscribed.unwrap_or(&known[0]);
+        storage.remove_tickets(account, Some(evicted))?;
+        entry.report_loss(storage, account, Loss::Ticket)?;
+    }
+    let id = TicketId(entry.index);
+    storage.insert_ticket(account, ticket, id.0, TICKETS_PER_ACCOUNT_MAX)?;
+    if storage.has_feature(Feature::Devices) {
+        record_use(storage, entry, account, id)?;
+    }
+    entry.effects.push(Effect::TicketCreated { at: MessageId(entry.index), ticket: id });
+    push::remove_orphaned_subscriptions(storage, entry, account)?;
+    Ok(Outcome::Ticket)
+}
+
+/// Revokes a ticket, if the account has it. `is_sign_out` is described at [`Effect::TicketRevoked`].
+pub(crate) fn revoke<S: Storage>(
+    storage: &mut S,
+    entry: &mut ApplyContext<'_>,
+    account: AccountId,
+    ticket: &TicketHash,
+    is_sign_out: bool,
+) -> Result<Outcome, S::Error> {
+    let known = storage.tickets(account)?;
+    storage.remove_tickets(account, Some(ticket))?;
+    if let Some((id, _)) = known.iter().find(|(_, hash)| hash == ticket) {
+        entry.effects.push(Effect::TicketRevoked { at: MessageId(entry.index), account, ticket: *id, is_sign_out });
+        if known.len() == 1 {
             entry.report_loss(storage, account, Loss::Ticket)?;
         }
-    } else {
-        if known.len() >= TICKETS_PER_ACCOUNT_MAX && storage.has_feature(Feature::SubscribedTicketsLast) {
-            // The oldest ticket is often that of the phone that gets the account's pages.
-            let subscriptions = storage.subscriptions(Subscribed::Account(account))?;
-            let unsubscribed =
-                known.iter().find(|one| subscriptions.iter().all(|subscription| subscription.ticket != **one));
-            storage.remove_tickets(account, Some(unsubscribed.unwrap_or(&known[0])))?;
-            entry.report_loss(storage, account, Loss::Ticket)?;
-        }
-        storage.insert_ticket(account, ticket, entry.index, TICKETS_PER_ACCOUNT_MAX)?;
     }
     push::remove_orphaned_subscriptions(storage, entry, account)?;
     Ok(Outcome::Ticket)
+}
+
+/// Records that a ticket is in use at the time of this entry, unless it has been revoked.
+pub(crate) fn record_use<S: Storage>(
+    storage: &mut S,
+    entry: &ApplyContext<'_>,
+    account: AccountId,
+    id: TicketId,
+) -> Result<(), S::Error> {
+    let Some(details) = storage.ticket_details(account, id)? else { return Ok(()) };
+    storage.set_ticket_details(account, id, &TicketDetails { used: Some(entry.time), ..details })
 }

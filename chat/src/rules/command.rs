@@ -97,7 +97,7 @@ pub enum Command {
     Ack { principal: Principal, key: Option<Key>, id: MessageId, ranges: Vec<IdRange> },
     /// A change to a room, a message, an incident or the account's settings; see [`Change`].
     Change { principal: Principal, key: Option<Key>, change: Change },
-    /// `ticket` (op 22): adds a ticket, or revokes it if `ends` is set.
+    /// `ticket` (op 22): adds a ticket, or revokes it if `ends` is set. Only a revocation by `device|remove` has a fingerprint.
     Ticket { principal: Principal, password_fingerprint: Option<PasswordFingerprint>, ticket: TicketHash, ends: bool },
     /// `redeem` (op 50): creates an account by an invitation, or sets a password by a reset link.
     Redeem(Redemption),

@@ -1,8 +1,10 @@
-//! Account activity that replicas observe and record in the log: logins, and runs of the program that notifies an account that is away.
+//! Account activity that replicas observe and record in the log: logins, uses of tickets, and runs of the program that
+//! notifies an account that is away.
 
 use crate::grammar::code::tokens;
+use crate::requests::tickets;
 use crate::rules::{ApplyContext, Effect};
-use crate::{AccountId, ActivityRecord, LinkPurpose, MessageId, Storage};
+use crate::{AccountId, ActivityRecord, LinkPurpose, MessageId, Storage, TicketId};
 
 tokens! {
     /// A kind of account activity that a replica records. The log entry holds the kind, and a number for each account.
@@ -14,6 +16,8 @@ tokens! {
         Called = "called",
         /// The account has read or written something since the notification program was run. The number is unused.
         Back = "back",
+        /// A ticket is in use. The number is its id.
+        TicketUsed = "used",
     }
 }
 
@@ -43,12 +47,13 @@ impl ActivityKind {
                     storage.set_activity_record(account, ActivityRecord::Away, Some(value))?;
                 }
                 Self::Back => storage.set_activity_record(account, ActivityRecord::Away, None)?,
+                Self::TicketUsed => tickets::record_use(storage, entry, account, TicketId(value))?,
             }
         }
         if !first_logins.is_empty() {
             entry.revoke_links(storage, |link| first_logins.contains(&link.purpose))?;
         }
-        if self != Self::Login {
+        if matches!(self, Self::Called | Self::Back) {
             let at = MessageId(entry.index);
             let accounts = accounts.iter().map(|(account, _)| *account).collect();
             entry.effects.push(Effect::AccountActivity { at, activity_kind: self, accounts });

@@ -1,7 +1,7 @@
 //! The storage of the login tickets of accounts.
 
 use super::base::StorageBase;
-use crate::{AccountId, TicketHash};
+use crate::{AccountId, TicketDetails, TicketHash, TicketId};
 
 /// Stores the tickets of accounts: random tokens with which a client can log in instead of the password.
 pub trait TicketStorage: StorageBase {
@@ -9,7 +9,18 @@ pub trait TicketStorage: StorageBase {
     fn has_ticket(&self, account: AccountId, ticket: &TicketHash) -> Result<bool, Self::Error>;
 
     /// Returns the tickets of an existing account, oldest first.
-    fn tickets(&self, account: AccountId) -> Result<Vec<TicketHash>, Self::Error>;
+    fn tickets(&self, account: AccountId) -> Result<Vec<(TicketId, TicketHash)>, Self::Error>;
+
+    /// Returns the details of an existing account's ticket, or `None` if it has no such ticket.
+    fn ticket_details(&self, account: AccountId, id: TicketId) -> Result<Option<TicketDetails>, Self::Error>;
+
+    /// Replaces the details of an existing ticket. They are removed with it. It needs [`crate::Feature::Devices`].
+    fn set_ticket_details(
+        &mut self,
+        account: AccountId,
+        id: TicketId,
+        details: &TicketDetails,
+    ) -> Result<(), Self::Error>;
 
     /// Adds a ticket to an account, and removes its oldest tickets so that at most `keep` remain. `at` is the index of the log entry, which
     /// orders the tickets.

@@ -7,6 +7,7 @@
 use std::fmt;
 
 use crate::grammar::hex;
+use crate::{DisplayName, Millis};
 
 /// The prefix of every ticket. No password may begin with it.
 pub const TICKET_PREFIX: &str = "ticket-";
@@ -32,6 +33,19 @@ impl fmt::Debug for TicketHash {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("TicketHash(…)")
     }
+}
+
+/// Identifies a ticket without revealing its hash: the index of the log entry that created it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct TicketId(pub u64);
+
+/// What helps a person to recognise the device that has a ticket.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct TicketDetails {
+    /// The name that the device has given itself, such as `Firefox on Linux`.
+    pub label: Option<DisplayName>,
+    /// When the ticket was last used, to about an hour.
+    pub used: Option<Millis>,
 }
 
 #[cfg(test)]

@@ -72,6 +72,7 @@ const DATA_LINES: &[&str] = &[
     "incident_held",
     "service",
     "contact",
+    "device",
     "reach",
     "finding",
     "qr",

@@ -17,6 +17,7 @@ use super::changes::check_change;
 use super::listings::check_listing;
 use super::model::{Asker, Chat, OVERFLOW, calendar};
 use super::paging::check_incident_list;
+use super::revocations::ConnectionTickets;
 use super::{Invariant, Model, Paging, ensure, fail};
 use crate::sim::world::Time;
 
@@ -112,6 +113,7 @@ pub struct Conversation {
     login_failed: bool,
     /// The last `login` was with a ticket.
     by_ticket: bool,
+    tickets: ConnectionTickets,
     mode: Mode,
     /// The newest push, by account.
     pushed: BTreeMap<u64, u64>,
@@ -234,6 +236,7 @@ impl Conversation {
             principal: Principal::Nobody,
             login_failed: false,
             by_ticket: false,
+            tickets: ConnectionTickets::default(),
             mode: Mode::Automatic,
             pushed: BTreeMap::new(),
             shown: BTreeSet::new(),
@@ -253,6 +256,7 @@ impl Conversation {
 
     /// Records a line that the terminal has typed.
     pub fn on_request(&mut self, asked: TypedRequest, deliveries: &mut DeliveryTracker) {
+        self.tickets.on_request(&asked.words());
         match asked.words()[..] {
             ["send" | "reply" | "broadcast", _, text] => deliveries.record_send(text),
             ["trigger", _, rest] => self.alerts.extend(rest.rsplit('|').next().map(str::to_owned)),
@@ -288,6 +292,9 @@ impl Conversation {
             ensure!(Order, line.starts_with("hello|1|"), "the first line is {line:?}");
             return None;
         }
+        if let ["msg" | "past", id, ..] = line.splitn(3, '|').collect::<Vec<_>>()[..] {
+            self.tickets.check_message(id.parse().expect("an id"), line, model);
+        }
         match line.split('|').next().unwrap_or_default() {
             "msg" => self.on_message(line, model, deliveries),
             "note" => {
@@ -298,13 +305,14 @@ impl Conversation {
                     let stays = |account| {
                         !model.is_deleted(account)
                             && !model.has_new_password(account)
+                            && !self.tickets.explains_logout(model)
                             && !model.rooms.was_suspended(account, 0..u64::MAX)
                     };
                     let is_right = !matches!(self.principal, Principal::Account(account) if stays(account));
                     ensure!(
                         Delivery,
                         is_right,
-                        "{:?} lives, has its first password, and is logged out",
+                        "{:?} lives, has its first password and its ticket, and is logged out",
                         self.principal
                     );
                     self.settle_pushes(model);
@@ -319,7 +327,7 @@ impl Conversation {
             "past" | "chat" | "incident" | "user" | "room" | "member" | "person" | "profile" | "reset" | "link"
             | "unmatched" | "rotation" | "override" | "oncall" | "maintenance" | "hours" | "hold" | "turns"
             | "shift" | "service" | "contact" | "reach" | "integration" | "reading" | "card" | "card_snooze"
-            | "alert" | "incident_summary" | "incident_event" | "thread" | "group" | "traits" => {
+            | "alert" | "incident_summary" | "incident_event" | "thread" | "group" | "traits" | "device" => {
                 self.data.push(line.to_owned())
             }
             "bye" => self.is_closed = true,
@@ -461,6 +469,7 @@ impl Conversation {
         let second = words.next().unwrap_or_default();
         let rest: Vec<&str> = words.collect();
         let request = asked.words();
+        self.tickets.on_reply(&request, answer, model);
         if first == "ok" {
             for form in asked.forms() {
                 *deliveries.succeeded.entry(form).or_default() += 1;

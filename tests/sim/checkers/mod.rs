@@ -12,6 +12,7 @@
 //! - [`notifications`]: the events that announce pins, profiles and erasures;
 //! - [`state_jobs`]: the commits and queries of the state's thread;
 //! - [`tickets`]: which login tickets are valid;
+//! - [`revocations`]: that a revoked ticket's connections get nothing new;
 //! - [`retention`]: that no message is deleted too early;
 //! - [`paging`]: who is paged for an incident, when, and with which result;
 //! - [`service`]: that a healthy majority makes progress.
@@ -29,6 +30,7 @@ mod notifications;
 mod paging;
 mod requests;
 mod retention;
+mod revocations;
 mod rooms;
 mod service;
 mod state_jobs;

@@ -418,7 +418,7 @@ impl Model {
             self.record_logins(index, pairs);
             return Ok(Expected::Noted);
         }
-        if ["|called|", "|back|", "|forget"].iter().any(|begin| command.starts_with(begin)) {
+        if ["|called|", "|back|", "|used|", "|forget"].iter().any(|begin| command.starts_with(begin)) {
             return Ok(Expected::Noted);
         }
         if let Some(now) = command.strip_prefix("|expire|") {
@@ -508,10 +508,15 @@ impl Model {
                 self.set_password(entry, id, hash)
             }
             Some(("22", ticket)) => {
-                if self.tickets.change(index, id, ticket, self.paging.has_results) {
+                if self.tickets.change(index, id, ticket, mark.is_some(), self.paging.has_results) {
                     self.report_loss(entry, id, Loss::Ticket);
                 }
                 Expected::Ticket
+            }
+            Some(("69", label)) => {
+                let (ticket, _) = label.split_once('|').expect("a ticket and a label");
+                let exists = self.tickets.ids_at(id, index).contains(&number(ticket));
+                if exists { Expected::Noted } else { Expected::Refused("FORBIDDEN") }
             }
             Some(("31", push)) if push.starts_with("key|") => Expected::Noted,
             Some(("31", push)) if self.tickets.is_valid(id, &push[..64]) => {

@@ -15,6 +15,8 @@ struct Ticket {
     hash: String,
     from: u64,
     to: u64,
+    /// Whether a request for this one ticket has revoked it, and if so, whether that was a sign-out with the password.
+    revoked_by_sign_out: Option<bool>,
     /// The id and the device of its subscription.
     subscription: Option<(u64, String)>,
 }
@@ -31,18 +33,35 @@ pub struct Tickets {
 
 impl Tickets {
     /// Applies a ticket command (`22` in the log), which issues or revokes a ticket. Returns whether it has revoked the account's last
-    /// ticket, or evicted one.
-    pub fn change(&mut self, index: u64, account: u64, args: &str, spares_subscriptions: bool) -> bool {
+    /// ticket, or evicted one. `by_password` says that the command has the fingerprint of a password.
+    pub fn change(
+        &mut self,
+        index: u64,
+        account: u64,
+        args: &str,
+        by_password: bool,
+        spares_subscriptions: bool,
+    ) -> bool {
         let count = self.valid(account).count();
         if let Some(hash) = args.strip_prefix("end|") {
             let is_last = count == 1 && self.is_valid(account, hash);
             self.end(index, |ticket| ticket.account == account && ticket.hash == hash);
+            for ticket in self.all.iter_mut().filter(|ticket| ticket.to == index) {
+                ticket.revoked_by_sign_out = Some(by_password);
+            }
             return is_last;
         }
         let oldest = self.valid(account).min_by_key(|ticket| spares_subscriptions && ticket.subscription.is_some());
         let evicted = oldest.filter(|_| count >= TICKETS_MAX).map(|ticket| ticket.from);
         self.end(index, |ticket| Some(ticket.from) == evicted);
-        self.all.push(Ticket { account, hash: args.to_owned(), from: index, to: NEVER, subscription: None });
+        self.all.push(Ticket {
+            account,
+            hash: args.to_owned(),
+            from: index,
+            to: NEVER,
+            revoked_by_sign_out: None,
+            subscription: None,
+        });
         evicted.is_some()
     }
 
@@ -72,6 +91,21 @@ impl Tickets {
 
     pub fn subscriptions_at(&self, account: u64, at: u64) -> Vec<u64> {
         self.subscriptions.at(at).into_iter().filter(|(of, _)| *of == account).map(|(_, id)| id).collect()
+    }
+
+    /// Returns the ids of the tickets that an account had at some id, the oldest first.
+    pub fn ids_at(&self, account: u64, at: u64) -> Vec<u64> {
+        let valid =
+            self.all.iter().filter(|ticket| ticket.account == account && (ticket.from..ticket.to).contains(&at));
+        valid.map(|ticket| ticket.from).collect()
+    }
+
+    /// Returns the id at which a request has revoked this one ticket, and whether it was a sign-out.
+    pub fn revocation_of(&self, hash: &str) -> Option<(u64, bool)> {
+        self.all
+            .iter()
+            .find(|ticket| ticket.hash == hash)
+            .and_then(|ticket| Some((ticket.to, ticket.revoked_by_sign_out?)))
     }
 
     pub fn had_any(&self, account: u64, at: u64) -> bool {

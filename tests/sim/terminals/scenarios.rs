@@ -1,6 +1,7 @@
 //! Directed tests of what a connection receives.
 
 use super::TERMINALS;
+use crate::sim::checkers::sha256;
 use crate::sim::scenario::Scenario;
 use crate::sim::trace::Trace;
 use crate::sim::world::{MS, SECOND, World};
@@ -51,4 +52,47 @@ fn a_login_that_a_stopping_replica_refuses_ends_the_previous_login() {
     world.run_for(SECOND);
     assert!(!world.terminals[0].is_connected());
     assert_eq!(world.checkers.deliveries.shown, 0);
+}
+
+/// Each kind of connection is at another replica than the one that revokes, and its replica applies the revocation late.
+#[test]
+fn a_revocation_logs_out_the_connections_of_its_ticket() {
+    // The request, and whether it logs out the connection that has only created the ticket.
+    for (request, ends_creator) in [("ticket|end|pat|HASH", false), ("device|remove|ID", true)] {
+        let mut world = World::new(7, Some(Scenario::plain(SECOND)), Trace::off());
+        world.clients_enabled = false;
+        world.run_for(3 * SECOND);
+        let leader = world.leader().expect("there is a leader");
+        let follower = (leader + 1) % 3;
+        for (terminal, host) in [(0, leader), (1, follower), (2, follower), (3, follower)] {
+            world.log_terminal_in(terminal, host, "pat");
+        }
+        let ticket = world.ask(1, "ticket").replace("ok|ticket|", "");
+        assert!(world.ask(2, &format!("login|pat|{ticket}")).starts_with("ok|"));
+        let (_, account) = world.terminal_accounts()[0];
+        let id = world.checkers.model.tickets.ids_at(account, u64::MAX - 1)[0];
+
+        world.hosts[follower].hung_disk_until = world.now + 200 * MS;
+        let request = request.replace("HASH", &sha256(&ticket)).replace("ID", &id.to_string());
+        assert!(world.ask(0, &request).starts_with("ok|"));
+        assert!(world.ask(0, "send|pat|x1").starts_with("ok|"));
+        let answers = [1, 2, 3].map(|terminal| world.ask(terminal, "history"));
+        let is_out = answers.each_ref().map(|answer| answer.starts_with("err|NOT_LOGGED_IN|"));
+        assert_eq!(is_out, [ends_creator, true, false], "{request}: {answers:?}");
+    }
+}
+
+#[test]
+fn the_eviction_of_a_ticket_logs_nobody_out() {
+    let mut world = World::new(7, Some(Scenario::plain(SECOND)), Trace::off());
+    world.clients_enabled = false;
+    world.run_for(3 * SECOND);
+    for terminal in [0, 1] {
+        world.log_terminal_in(terminal, terminal, "pat");
+    }
+    let login = world.ask(0, "ticket").replace("ok|ticket|", "login|pat|");
+    assert!(world.ask(1, &login).starts_with("ok|"));
+    world.ask_all(0, vec!["ticket".to_owned(); 20]);
+    assert!(world.ask(1, "history").starts_with("ok|"));
+    assert!(world.ask(1, &login).starts_with("err|WRONG_PASSWORD|"));
 }

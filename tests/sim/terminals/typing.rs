@@ -58,10 +58,6 @@ impl World {
         let room = rooms[self.rng.usize(0..rooms.len())];
         let room_message = connection.conversation.newest_room_message;
         let room_message = room_message.map(|(room, id)| (self.checkers.model.rooms.name(room).to_owned(), id));
-        let by_ticket = self.terminals[terminal].ticket.as_ref().map(|(account, ticket)| {
-            let login = format!("login|{}|{ticket}", self.checkers.model.name_of(*account));
-            vec![login, "deliver".to_owned()]
-        });
         let target =
             room_message.as_ref().map(|(_, id)| *id).filter(|_| self.rng.bool()).or(Some(newest)).filter(|id| *id > 0);
         let lines = match (account, self.rng.u8(0..150)) {
@@ -69,10 +65,10 @@ impl World {
                 Some(id) => self.edit_react_or_reply(id),
                 None => vec![format!("join|{room}"), "chats".to_owned()],
             },
-            (Some(_), 125..129) => vec!["ticket".to_owned()],
-            (Some(_), 129) => vec!["ticket|end".to_owned()],
+            (Some(_), 125..128) => vec!["ticket".to_owned()],
+            (Some(account), 128 | 129) => self.draw_device_request(account),
             (Some(_), 130) => vec![format!("passwd|{PASSWORD}")],
-            (_, 125..) => by_ticket.unwrap_or_else(|| vec!["ticket".to_owned()]),
+            (_, 125..) => self.draw_login_by_ticket(),
             (Some(_), 100..106) => vec![format!("join|{room}")],
             (Some(_), 106 | 107) => vec![format!("leave|{room}")],
             (Some(_), 108..112) => vec!["chats".to_owned()],

@@ -100,8 +100,7 @@ impl Rule for PushChange {
     }
 
     fn refusal(&self, code: ErrCode) -> Refusal {
-        let revoked = Refusal::new(code, "the ticket of this connection was revoked; log in again");
-        if code == ErrCode::Forbidden { revoked } else { Refusal::of(code) }
+        if code == ErrCode::Forbidden { Refusal::ticket_revoked() } else { Refusal::of(code) }
     }
 
     /// Returns `None`, because the final line contains the cluster's key, and the session's handler writes it.

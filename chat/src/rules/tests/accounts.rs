@@ -8,17 +8,20 @@ fn ticket(n: u64) -> String {
     format!("{n:064x}")
 }
 
-fn speaks(world: &World, name: &str, n: u64) -> Answer {
+fn speaks(world: &World, name: &str, n: u64) -> Result<Principal, ErrCode> {
     let hash = TicketHash::parse(&ticket(n)).expect("a hash");
-    let Ok(answer) = answer(&world.state, &Query::Ticket(Name::from_stored(name), hash));
-    answer
+    match answer(&world.state, &Query::Ticket(Name::from_stored(name), hash)) {
+        Ok(Answer::Ticket(principal, _)) => Ok(principal),
+        Ok(Answer::Refused(code)) => Err(code),
+        other => panic!("{other:?}"),
+    }
 }
 
-fn ann() -> Answer {
-    Answer::Principal(Principal { name: Name::from_stored("ann"), id: AccountId(1) })
+fn ann() -> Result<Principal, ErrCode> {
+    Ok(Principal { name: Name::from_stored("ann"), id: AccountId(1) })
 }
 
-const WRONG: Answer = Answer::Refused(ErrCode::WrongPassword);
+const WRONG: Result<Principal, ErrCode> = Err(ErrCode::WrongPassword);
 
 #[test]
 fn a_ticket_logs_in_until_it_is_revoked() {
@@ -27,7 +30,7 @@ fn a_ticket_logs_in_until_it_is_revoked() {
     assert_eq!(world.say(&format!("ann#1|22|{}", ticket(2))), "ok|ticket");
     assert_eq!(speaks(&world, "ann", 1), ann());
     assert_eq!(speaks(&world, "bob", 1), WRONG);
-    assert_eq!(speaks(&world, "eve", 1), Answer::Refused(ErrCode::NoSuchUser));
+    assert_eq!(speaks(&world, "eve", 1), Err(ErrCode::NoSuchUser));
     assert_eq!(world.say(&format!("ann#1|22|end|{}", ticket(1))), "ok|ticket");
     assert_eq!((speaks(&world, "ann", 1), speaks(&world, "ann", 2)), (WRONG, ann()), "that one alone");
     assert_eq!(world.say(&format!("ann#9|22|{}", ticket(1))), "err|NOT_LOGGED_IN");

@@ -200,6 +200,7 @@ impl Run {
             | Request::HostSetup
             | Request::Link(_)
             | Request::Help
+            | Request::Device(_)
             | Request::Quit => return,
         };
         self.commit(&command);

@@ -8,7 +8,8 @@ use super::keys::Keys;
 use super::{MapResult, MapStorage};
 use crate::limits::MAILBOX_SCAN_MAX;
 use crate::{
-    AccountId, HistoryPage, MailboxItem, MailboxStorage, Message, MessageId, Name, Received, Text, TicketHash,
+    AccountId, HistoryPage, MailboxItem, MailboxStorage, Message, MessageId, Name, Received, Text, TicketDetails,
+    TicketHash, TicketId,
 };
 
 /// The data of one existing account or room.
@@ -22,8 +23,8 @@ pub(super) struct MapMailbox {
     /// The total bytes of the texts of the undelivered messages.
     pub(super) undelivered_bytes: u64,
     pub(super) keys: Keys,
-    /// The login tickets by the index of their log entries, oldest first.
-    pub(super) tickets: BTreeMap<u64, TicketHash>,
+    /// The login tickets, oldest first.
+    pub(super) tickets: BTreeMap<TicketId, (TicketHash, TicketDetails)>,
 }
 
 impl MapMailbox {

@@ -22,8 +22,8 @@
 use std::sync::OnceLock;
 
 use chat::{
-    AccountChange, Change, ChoiceRequest, Command, Feature, ImportStep, LinkRequest, MessageChange, MessageExtras,
-    NEWEST_FORMAT, PagingRequest, PagingSetting, RoomChange, RoomRequest, may_be_group,
+    AccountChange, ActivityKind, Change, ChoiceRequest, Command, Feature, ImportStep, LinkRequest, MessageChange,
+    MessageExtras, NEWEST_FORMAT, PagingRequest, PagingSetting, RoomChange, RoomRequest, may_be_group,
 };
 use plainsong_consensus::{Format, Founding};
 
@@ -71,6 +71,7 @@ fn required_feature(command: &Command) -> Option<Feature> {
         | Command::OperatorErase(_) => Feature::Moderation,
         Command::Operator { change: AccountChange::EndRoom, .. } => Feature::OperatorEndsRoom,
         Command::Operator { change: AccountChange::Suspend | AccountChange::Resume, .. } => Feature::Suspension,
+        Command::ActivityRecord { activity_kind: ActivityKind::TicketUsed, .. } => Feature::Devices,
         Command::ActivityRecord { .. } => Feature::Activity,
         _ if command.password_fingerprint().is_some() => Feature::PasswordFingerprints,
         _ => return None,
@@ -103,6 +104,7 @@ fn feature_of_change(change: &Change) -> Option<Feature> {
         Change::Hold(request) => request.feature(),
         Change::Schedule(_) => Feature::Schedules,
         Change::Contact(_) => Feature::Phones,
+        Change::Label(_) => Feature::Devices,
         Change::NewLink(link) if matches!(link.request, LinkRequest::Welcome(_)) => Feature::Welcomes,
         Change::NewLink(_) => Feature::Links,
         Change::Acceptance(_) => Feature::Welcomes,

@@ -7,11 +7,11 @@ use super::barrier::{Deliver, Step};
 use super::core::SessionCore;
 use super::handlers::tickets::hash;
 use super::handlers::{
-    accept, accept_key, activity, blocked, calendar, cards, chats, contact, create, create_integration, create_link,
-    describe_link, file, find, groups, handle_change, help, history, host_setup, incidents, job_heartbeats, levels,
-    list, list_integrations, list_links, login, logout, look_back, members, mentions, newcomers, oncall, own_calendar,
-    passwd, people, pins, profile, push, read, redeem, reply, revoke, room_levels, rooms, schedule, shifts, skim,
-    status, thread, threads, ticket, top_level, traits, who, whois,
+    DeviceOwner, accept, accept_key, activity, blocked, calendar, cards, chats, contact, create, create_integration,
+    create_link, describe_link, device, file, find, groups, handle_change, help, history, host_setup, incidents,
+    job_heartbeats, levels, list, list_integrations, list_links, login, logout, look_back, members, mentions,
+    newcomers, oncall, own_calendar, passwd, people, pins, profile, push, read, redeem, reply, revoke, room_levels,
+    rooms, schedule, shifts, skim, status, thread, threads, ticket, top_level, traits, who, whois,
 };
 use super::jobs::JobResult;
 use super::messages::{FileRequest, RetryLater, SessionResponse, unknown};
@@ -54,6 +54,11 @@ impl SessionCore {
                 let password = self.password_fingerprint;
                 let ticket = self.ticket.as_ref().map(|ticket| hash(&ticket.text));
                 self.start_handler(|ctx| contact(ctx, principal, password, ticket, request));
+            }
+            (Request::Device(request), Some(principal)) => {
+                let ticket = self.ticket.as_ref().map(|ticket| hash(&ticket.text));
+                let owner = DeviceOwner { principal, password: self.password_fingerprint, ticket };
+                self.start_handler(|ctx| device(ctx, owner, request));
             }
             (Request::Change(change), Some(principal)) => {
                 self.start_handler(|ctx| handle_change(ctx, principal, key, change));

@@ -1,10 +1,11 @@
 //! The `delete` request. It is an explicit state machine, because the connection may learn that its account is gone before it gets the
 //! answer, and because an account in many rooms leaves them in several log entries.
 
-use chat::{Command, Done, Outcome, Principal, Reply, RetryCode};
+use chat::{Command, Done, NoteCode, Outcome, Principal, Reply, RetryCode};
 
 use super::barrier::{DeleteInProgress, Step};
 use super::core::SessionCore;
+use super::events::ACCOUNT_CHANGED;
 use super::messages::{RetryLater, SessionOp, SessionResponse, unknown};
 
 impl SessionCore {
@@ -40,7 +41,7 @@ impl SessionCore {
         };
         self.finish(&reply);
         if deleting.is_gone {
-            self.note_logged_out();
+            self.note(NoteCode::LoggedOut, ACCOUNT_CHANGED);
         }
     }
 }

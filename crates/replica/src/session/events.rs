@@ -3,13 +3,18 @@
 use core::net::IpAddr;
 use std::time::Instant;
 
-use chat::{AccountId, ByeCode, ErrCode, Refusal, Reply};
+use chat::{AccountId, ByeCode, ErrCode, NoteCode, Refusal, Reply};
 
 use super::barrier::Step;
 use super::core::{SessionCore, SessionPhase};
 use super::jobs::JobResult;
 use super::limits::DRAIN;
 use super::messages::{RetryLater, SessionResponse, SessionUpdate, Slot};
+
+/// The texts of `note|LOGGED_OUT`.
+pub(super) const ACCOUNT_CHANGED: &str =
+    "the account was deleted or suspended, or has another password; you are logged out";
+const TICKET_REVOKED: &str = "the ticket of this device was revoked; you are logged out";
 
 impl SessionCore {
     /// Sets the current time. Call this before any other input.
@@ -106,7 +111,8 @@ impl SessionCore {
             SessionUpdate::Push { account, id, line, kind } => self.push(account, id, &line, kind),
             SessionUpdate::Missed { account, to } => self.missed(account, to.take()),
             SessionUpdate::EventsMissed(account) => self.miss_events(account),
-            SessionUpdate::LoggedOut(account) => self.logged_out(account),
+            SessionUpdate::LoggedOut(account) => self.logged_out(account, ACCOUNT_CHANGED),
+            SessionUpdate::TicketRevoked(account) => self.logged_out(account, TICKET_REVOKED),
             SessionUpdate::Note(code, text) => self.note(code, text),
             SessionUpdate::Drain(why) => self.drain(why, bye_text(why)),
             SessionUpdate::DiskIsSlow => {
@@ -198,7 +204,7 @@ impl SessionCore {
         // Otherwise it answers a request whose connection was logged out meanwhile, or the last `Leave`.
     }
 
-    fn logged_out(&mut self, account: AccountId) {
+    fn logged_out(&mut self, account: AccountId, why: &'static str) {
         if self.principal.as_ref().is_none_or(|principal| principal.id != account) {
             return;
         }
@@ -214,7 +220,7 @@ impl SessionCore {
             }
             _ => {}
         }
-        self.note_logged_out();
+        self.note(NoteCode::LoggedOut, why);
     }
 
     fn drain(&mut self, why: ByeCode, text: &'static str) {

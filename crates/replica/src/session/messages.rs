@@ -216,6 +216,8 @@ pub enum SessionUpdate {
     EventsMissed(AccountId),
     /// The session is logged out of this account, because the account was deleted or an operator set another password.
     LoggedOut(AccountId),
+    /// The session is logged out of this account, because its ticket was revoked.
+    TicketRevoked(AccountId),
     /// A `note` line, which tells the client about its connection or the cluster, such as `NO_QUORUM` or `QUORUM_BACK`.
     Note(NoteCode, &'static str),
     /// The replica is stopping for this reason. The session must answer the requests in progress, start no more, and

@@ -208,11 +208,4 @@ impl SessionCore {
             }
         }
     }
-
-    pub(super) fn note_logged_out(&mut self) {
-        self.note(
-            NoteCode::LoggedOut,
-            "the account was deleted or suspended, or has another password; you are logged out",
-        );
-    }
 }

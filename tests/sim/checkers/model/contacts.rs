@@ -295,6 +295,17 @@ impl Model {
         lines
     }
 
+    pub(super) fn list_devices(&self, account: u64, now: u64) -> Vec<String> {
+        let mut lines = Vec::from_iter(self.tickets.ids_at(account, now).iter().map(|id| format!("device|{id}|*|*|*")));
+        for (method, contact) in self.contacts_at(account, now) {
+            if PHONES.contains(&method) && contact.state != "disabled" {
+                lines.push(format!("device|{method}|*|+|+"));
+            }
+        }
+        lines.push(format!("ok|device|{}", lines.len()));
+        lines
+    }
+
     pub(super) fn list_reach(&self, asker: &Asker, name: &str, now: u64) -> OrRefused<Vec<String>> {
         let room = self.room_of_member_at(asker.account, name, now)?;
         let is_listed = COMMAND_ROOMS.contains(&name);

@@ -27,6 +27,7 @@ impl Model {
             ["key", purpose, room, secret] => self.accept_key([purpose, room, secret], now),
             ["integration", room] => self.list_keys(me, room, false, now),
             ["integration", room, "readings"] => self.list_keys(me, room, true, now),
+            ["device"] => Ok(self.list_devices(me, now)),
             ["contact"] => Ok(self.list_contacts(asker, now)),
             ["contact", room] if room.starts_with('#') => self.list_reach(asker, room, now),
             ["shifts", room, ref args @ ..] => self.list_shifts(asker, room, args, at),

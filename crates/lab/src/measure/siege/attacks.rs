@@ -120,6 +120,7 @@ pub const ATTACKS: &[Attack] = &[
     plain("connects", strangers::connects),
     Attack { probe: Probe::Logins, bounds: &[("logins", AtLeast(LOGINS))], ..plain("squatters", crowds::squatters) },
     beside_alerts("churn", accounts::churn),
+    beside_alerts("devices", accounts::devices),
     beside_alerts("mentions", messages::mentions),
     beside_alerts("reactions", messages::reactions),
     beside_alerts("find", messages::find),

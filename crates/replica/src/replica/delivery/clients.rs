@@ -1,8 +1,10 @@
 //! Opens and closes sessions, logs them in and out, and answers their requests.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
-use chat::{AccountId, ActivityKind, Answer, ByeCode, Command, Effect, ErrCode, Feature, LoggedIn, Name, Outcome};
+use chat::{
+    AccountId, ActivityKind, Answer, ByeCode, Command, Effect, ErrCode, Feature, LoggedIn, Name, Outcome, TicketId,
+};
 use plainsong_consensus::Index;
 
 use super::logins::Logins;
@@ -25,6 +27,9 @@ use crate::session::messages::{
 };
 use crate::wire::PeerLine;
 
+/// How often the tickets of open connections count as used, because a browser can stay connected for weeks.
+const TICKET_SWEEP_INTERVAL: Duration = Duration::from_secs(15 * 60);
+
 /// Everything that a replica knows about its client sessions.
 #[derive(Debug, Default)]
 pub(crate) struct Clients {
@@ -32,7 +37,9 @@ pub(crate) struct Clients {
     pub receipts: Receipts,
     pub online: Online,
     pub metrics: RequestMetrics,
-    logins: Logins,
+    logins: Logins<AccountId>,
+    ticket_uses: Logins<TicketId>,
+    next_ticket_sweep: Option<Instant>,
     outage: OutageNotes,
     push_tests: TestNotifications,
 }
@@ -77,7 +84,13 @@ impl Clients {
 
     /// Queues a login of `account` to be recorded in the state.
     pub fn record_login(&mut self, cx: &Context, account: AccountId) {
-        self.logins.add(account, cx.agreed_time(), cx.now.at);
+        self.logins.add(account, (account, cx.agreed_time()), cx.now.at);
+    }
+
+    fn record_ticket_use(&mut self, cx: &Context, account: AccountId, ticket: TicketId) {
+        if cx.formats.allows(Feature::Devices) {
+            self.ticket_uses.add(ticket, (account, ticket.0), cx.now.at);
+        }
     }
 
     /// Returns the number of this replica's connections that receive a message to this account or room.
@@ -93,7 +106,7 @@ impl Clients {
         }
     }
 
-    /// Notifies the sessions of an outage, and proposes an entry for the recent logins.
+    /// Notifies the sessions of an outage, and proposes entries for the recent logins and uses of tickets.
     pub fn tick(&mut self, cx: &mut Context, requests: &mut Requests) {
         self.outage.tick(cx, &mut self.registry);
         if !cx.formats.allows(Feature::Activity) {
@@ -101,10 +114,20 @@ impl Clients {
             self.logins = Logins::default();
             return;
         }
-        let accounts = self.logins.take(cx.now.at);
-        if !accounts.is_empty() {
-            let command = Command::ActivityRecord { activity_kind: ActivityKind::Login, accounts };
-            requests.write(cx, &command, WriteRequest::internal(WriteWaiter::Nobody, cx.now.at));
+        let now = cx.now.at;
+        if self.next_ticket_sweep.is_none_or(|due| due <= now) {
+            self.next_ticket_sweep = Some(now + TICKET_SWEEP_INTERVAL);
+            for (account, ticket) in self.registry.tickets_in_use() {
+                self.record_ticket_use(cx, account, ticket);
+            }
+        }
+        let due =
+            [(ActivityKind::Login, self.logins.take(now)), (ActivityKind::TicketUsed, self.ticket_uses.take(now))];
+        for (activity_kind, accounts) in due {
+            if !accounts.is_empty() {
+                let command = Command::ActivityRecord { activity_kind, accounts };
+                requests.write(cx, &command, WriteRequest::internal(WriteWaiter::Nobody, now));
+            }
         }
     }
 
@@ -147,8 +170,11 @@ impl Clients {
         mut answer: Answer,
         applied: Index,
     ) {
-        if let Answer::Predicted(Some(Outcome::Refused(_))) = answer {
-            self.metrics.refused += 1;
+        match &answer {
+            Answer::Predicted(Some(Outcome::Refused(_))) => self.metrics.refused += 1,
+            // Every port checks a ticket with this read.
+            Answer::Ticket(principal, ticket) => self.record_ticket_use(cx, principal.id, *ticket),
+            _ => {}
         }
         self.complete(cx, &mut answer, applied);
         let response = match login {
@@ -186,9 +212,12 @@ impl Clients {
         applied: Index,
     ) -> Result<LoginConfirmed, ErrCode> {
         match answer {
-            Answer::Login(LoggedIn { undelivered, rooms }) if self.registry.contains(session) => {
+            Answer::Login(LoggedIn { undelivered, rooms, ticket }) if self.registry.contains(session) => {
                 if let Some(previous) = self.registry.log_in(session, name, account, rooms) {
                     self.announce_logout(cx, &previous);
+                }
+                if let Some(ticket) = ticket {
+                    self.registry.set_own_ticket(session, ticket);
                 }
                 self.record_login(cx, account);
                 Ok(LoginConfirmed { pushes_after: cx.message_id_at(applied), undelivered })

@@ -2,6 +2,7 @@
 
 mod clients;
 pub(super) mod fanout;
+mod held_tickets;
 mod logins;
 mod outage;
 pub(super) mod presence;

@@ -15,10 +15,11 @@ use std::collections::{BTreeSet, VecDeque};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use chat::{AccountId, ByeCode, ConversationEvent, Effect, Fact, MessageId, Name, Outcome, ReadMark};
+use chat::{AccountId, ByeCode, ConversationEvent, Effect, Fact, MessageId, Name, Outcome, ReadMark, TicketId};
 use foldhash::HashMap;
 
 use super::fanout::{FANOUT_CONNECTIONS_MIN, FanoutScheduler, Push, WaveContent};
+use super::held_tickets::HeldTickets;
 use super::push_rounds::{MEMBERS_PER_STEP, PushRounds};
 use super::receipts::ReceiptRequest;
 use super::roster::Roster;
@@ -59,6 +60,7 @@ struct SessionEntry {
     address: User,
     backlog: Backlog,
     logged_in_as: Option<(Name, AccountId)>,
+    tickets: HeldTickets,
     /// The marker for pushes that were skipped because the session is far behind.
     missed: Option<Missed>,
     /// Whether the session was told that it is missing events, and has been sent none since.
@@ -99,6 +101,7 @@ impl Registry {
             address,
             backlog,
             logged_in_as: None,
+            tickets: HeldTickets::default(),
             missed: None,
             misses_events: false,
             read: None,
@@ -150,6 +153,7 @@ impl Registry {
         }
         if let Some(entry) = self.sessions.get_mut(&session) {
             entry.logged_in_as = Some((name, account));
+            entry.tickets = HeldTickets::default();
             entry.missed = None;
             entry.misses_events = false;
             self.by_account.entry(account).or_default().push(session);
@@ -157,11 +161,23 @@ impl Registry {
         left
     }
 
+    /// Records that a session has logged in with `ticket`, or has labelled it as its own.
+    pub fn set_own_ticket(&mut self, session: SessionId, ticket: TicketId) {
+        if let Some(entry) = self.sessions.get_mut(&session) {
+            entry.tickets.own = Some(ticket);
+        }
+    }
+
+    /// Returns the own tickets of the sessions that are logged in, in ascending order.
+    pub fn tickets_in_use(&self) -> BTreeSet<(AccountId, TicketId)> {
+        self.sessions.values().filter_map(|entry| Some((entry.logged_in_as.as_ref()?.1, entry.tickets.own?))).collect()
+    }
+
     /// Records that a session has logged out. Returns the account to which it was logged in.
     pub fn log_out(&mut self, session: SessionId) -> Option<Name> {
         let (name, account) = self.sessions.get_mut(&session)?.logged_in_as.take()?;
         if let Some(sessions) = self.by_account.get_mut(&account)
-            && let Some(position) = sessions.iter().position(|of| *of == session)
+            && let Some(position) = sessions.iter().rposition(|of| *of == session)
         {
             sessions.remove(position);
             self.fanout.on_connection_removed(account, position);
@@ -345,7 +361,23 @@ impl Registry {
                     &[SessionUpdate::LoggedOut(account), SessionUpdate::Drain(ByeCode::Forbidden)],
                 );
             }
-            Effect::PasswordChanged { at, account } => return self.log_out_others(account, self.requester(at)),
+            Effect::PasswordChanged { at, account } => {
+                return self.log_out_others(account, self.requester(at), &SessionUpdate::LoggedOut(account), |_| true);
+            }
+            Effect::TicketCreated { at, ticket } => {
+                if let Some(entry) = self.requester(at).and_then(|session| self.sessions.get_mut(&session)) {
+                    entry.tickets.created = Some(ticket);
+                }
+            }
+            Effect::TicketLabelled { at, ticket } => {
+                if let Some(session) = self.requester(at) {
+                    self.set_own_ticket(session, ticket);
+                }
+            }
+            Effect::TicketRevoked { at, account, ticket, is_sign_out } => {
+                let ends = |held: HeldTickets| held.ends_with(ticket, is_sign_out);
+                return self.log_out_others(account, self.requester(at), &SessionUpdate::TicketRevoked(account), ends);
+            }
             Effect::Gone { account, .. } => return self.log_out_all(account, &[SessionUpdate::LoggedOut(account)]),
         }
         Vec::new()
@@ -365,13 +397,21 @@ impl Registry {
         sessions.into_iter().filter_map(logged_out).collect()
     }
 
-    /// Logs out all sessions of an account except `stays`. Returns the account's name once for each of them.
-    fn log_out_others(&mut self, account: AccountId, stays: Option<SessionId>) -> Vec<Name> {
+    /// Logs out the sessions of an account whose login `ends`, except `stays`, and sends each `update`. Returns the account's name once for
+    /// each of them.
+    fn log_out_others(
+        &mut self,
+        account: AccountId,
+        stays: Option<SessionId>,
+        update: &SessionUpdate,
+        ends: impl Fn(HeldTickets) -> bool,
+    ) -> Vec<Name> {
+        let mut sessions = self.by_account.get(&account).cloned().unwrap_or_default();
+        sessions.retain(|session| self.sessions.get(session).is_some_and(|entry| ends(entry.tickets)));
         // From the end, so that few have to move up when one is removed.
-        let sessions = self.by_account.get(&account).cloned().unwrap_or_default();
         let others = sessions.into_iter().rev().filter(|session| Some(*session) != stays);
         let log_out = |session| {
-            self.notify(session, SessionUpdate::LoggedOut(account));
+            self.notify(session, update.clone());
             self.log_out(session)
         };
         others.filter_map(log_out).collect()

@@ -64,6 +64,7 @@ fn estimate_change(change: &Change) -> usize {
         | Change::Admin(_)
         | Change::NewLink(_)
         | Change::Acceptance(_)
+        | Change::Label(_)
         | Change::Contact(_) => MANY_ROWS,
     }
 }

@@ -95,6 +95,7 @@ pub async fn reply(
 }
 
 pub async fn levels(ctx: HandlerContext, principal: Principal) -> HandlerResult {
+    ctx.needs_login();
     match ctx.read(Query::Levels(principal)).await? {
         Answer::Levels(levels) => {
             let lines: String = levels.iter().map(|level| format!("{level}\n")).collect();
@@ -106,6 +107,7 @@ pub async fn levels(ctx: HandlerContext, principal: Principal) -> HandlerResult 
 
 /// Handles `notify|#room`: answers with the account's notification level in the room, and the room's default.
 pub async fn room_levels(ctx: HandlerContext, account: AccountId, room: Name) -> HandlerResult {
+    ctx.needs_login();
     match ctx.read(Query::RoomLevels(account, room.clone())).await? {
         Answer::RoomLevels { own, default } => Ok(ctx.done(OkLine::RoomLevels { room: room.as_str(), own, default })),
         other => Err(refused(&other)),
@@ -113,6 +115,7 @@ pub async fn room_levels(ctx: HandlerContext, account: AccountId, room: Name) ->
 }
 
 pub async fn blocked(ctx: HandlerContext, account: AccountId) -> HandlerResult {
+    ctx.needs_login();
     match ctx.read(Query::Blocked(account)).await? {
         Answer::Blocked(names) => {
             let lines = written(names.iter().map(|name| ServerLine::User(name.as_str())));

@@ -56,7 +56,7 @@ pub async fn login(ctx: HandlerContext, name: Name, given: Option<Password>) -> 
 
 async fn by_ticket(ctx: &HandlerContext, name: Name, ticket: Password) -> HandlerResult {
     let principal = match ctx.read(Query::Ticket(name.clone(), tickets::hash(&ticket))).await? {
-        Answer::Principal(principal) => principal,
+        Answer::Ticket(principal, _) => principal,
         Answer::Refused(code) => {
             return refuse(ctx, Refusal::of(code), placeholder_account(&name, "ticket"), None).await;
         }

@@ -55,5 +55,6 @@ pub(super) use schedule::{own_calendar, schedule};
 pub(super) use shifts::shifts;
 pub(super) use status::status;
 pub(super) use threads::{thread, threads};
+pub(super) use tickets::devices::{DeviceOwner, device};
 pub(super) use tickets::{push::push, revoke, ticket};
 pub(super) use top_level::top_level;

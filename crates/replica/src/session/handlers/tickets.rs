@@ -4,6 +4,7 @@
 //! that logged in with a ticket gets no other ticket, and can neither set a password nor delete the account. But what it has done
 //! in rooms stays: it can add members, and make another account the owner.
 
+pub(super) mod devices;
 pub(super) mod push;
 
 use chat::{
@@ -43,7 +44,7 @@ pub async fn ticket(ctx: HandlerContext, principal: Principal, wanted: TicketAct
         // The same ticket again, if it is still valid.
         TicketAction::Same(ticket) => {
             return match ctx.read(Query::Ticket(principal.name, hash(&ticket))).await? {
-                Answer::Principal(_) => Ok(show(&ctx, Some(ticket))),
+                Answer::Ticket(..) => Ok(show(&ctx, Some(ticket))),
                 other => Err(refused(&other)),
             };
         }
@@ -58,7 +59,7 @@ pub async fn ticket(ctx: HandlerContext, principal: Principal, wanted: TicketAct
 
 /// Revokes a ticket of which the client has only the hash. The answer is the same if there is none, and costs no log entry.
 pub async fn revoke(ctx: HandlerContext, name: Name, ticket: TicketHash) -> HandlerResult {
-    if let SessionResponse::Answer(Answer::Principal(principal)) =
+    if let SessionResponse::Answer(Answer::Ticket(principal, _)) =
         ctx.ask(SessionOp::Read(Query::Ticket(name, ticket))).await?
     {
         ctx.write(Command::Ticket { principal, password_fingerprint: None, ticket, ends: true }).await?;

@@ -1,6 +1,7 @@
 //! Conversations with connections that have no sockets and no clocks.
 
 mod core;
+mod devices;
 mod entries;
 mod files;
 mod logins;

@@ -119,6 +119,10 @@ tables! {
         .columns("account, at, time, request, key, outcome");
     TICKETS<2, 1> = table("tickets", "account, at", &[Purged("account")])
         .columns("account, at, hash");
+    /// `used` is 0, and `label` empty, if it is unknown.
+    TICKET_DETAILS<3, 1> = table("ticket_details", "account, at", &[Purged("account")])
+        .since(Feature::Devices)
+        .columns("account, at, used, label");
     DELIVERIES<6, 0> = table("deliveries", "at, n", &[ByRules])
         .columns("at, n, time, account, first, last");
     DATES<2, 0> = table("dates", "upto", &[ByRules])

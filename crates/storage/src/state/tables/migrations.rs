@@ -263,4 +263,10 @@ const MIGRATIONS: &[(Feature, &str)] = &[
             recovered INTEGER NOT NULL, first TEXT NOT NULL, crc INTEGER NOT NULL) STRICT;
         CREATE INDEX room_readings ON key_readings (room);",
     ),
+    (
+        Feature::Devices,
+        "CREATE TABLE ticket_details (
+            account INTEGER NOT NULL, at INTEGER NOT NULL, used INTEGER NOT NULL, label TEXT NOT NULL, crc INTEGER NOT NULL,
+            PRIMARY KEY (account, at)) STRICT, WITHOUT ROWID;",
+    ),
 ];

@@ -1,6 +1,6 @@
 //! Entries at random, for two states that must not differ.
 
-use chat::Feature;
+use chat::{ActivityKind, DisplayName, Feature, LabelChange, TicketId};
 
 use super::*;
 
@@ -76,6 +76,17 @@ impl Script {
                 Command::Create { name: self.name(), password }
             }
             12..15 => Command::Delete { password_fingerprint: self.password_fingerprint(model, &principal), principal },
+            15 if model.chat().has_feature(Feature::Devices) && self.rng.u8(..3) == 0 => {
+                let Ok(tickets) = model.chat().tickets(principal.id);
+                let ticket = self.rng.choice(tickets).map_or(TicketId(1), |(id, _)| id);
+                if self.rng.bool() {
+                    let label = DisplayName::parse("laptop|é").expect("a label");
+                    Command::Change { principal, key: None, change: Change::Label(LabelChange { ticket, label }) }
+                } else {
+                    let accounts = vec![(principal.id, ticket.0)];
+                    Command::ActivityRecord { activity_kind: ActivityKind::TicketUsed, accounts }
+                }
+            }
             15 if self.rng.bool() => {
                 let ticket = TicketHash([self.rng.u8(..3); 32]);
                 Command::Ticket {

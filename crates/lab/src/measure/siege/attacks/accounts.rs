@@ -132,3 +132,12 @@ pub fn churn(context: &mut AttackContext) -> anyhow::Result<()> {
         Next::Send(once(&format!("{lives}create|p{n}-{}\npasswd|secret\nquit", fastrand::u64(..))))
     })
 }
+
+/// Lists, labels and revokes the tickets of an account that has as many as it may, and many connections, which each revocation examines.
+pub fn devices(context: &mut AttackContext) -> anyhow::Result<()> {
+    context.prepare(["create|roamer"])?;
+    let label = "é".repeat(30);
+    let lines =
+        format!("ticket\ndevice|label|{label}\ndevice\nticket\ndevice|suggest|{label}\nticket|end\ndevice|remove|1");
+    attack_all_replicas(context, 1_000, |_, round| Next::Send(once(if round == 0 { "login|roamer" } else { &lines })))
+}

@@ -1,0 +1,40 @@
+//! The query behind the `device` request.
+
+use crate::{AccountId, Contact, Feature, Storage, Subscribed, TicketDetails, TicketHash, TicketId};
+
+/// The devices of an account.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Devices {
+    /// Its tickets, the oldest first.
+    pub tickets: Vec<ListedTicket>,
+    /// Its phones that get pages.
+    pub phones: Vec<Contact>,
+    /// Whether the state's format stores [`TicketDetails`].
+    pub has_details: bool,
+}
+
+/// A ticket, with what is known about its device.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ListedTicket {
+    /// The id that people see.
+    pub id: TicketId,
+    /// The hash, which is never shown, because anybody could revoke the ticket with it.
+    pub hash: TicketHash,
+    /// Its label and last use.
+    pub details: TicketDetails,
+    /// Whether it has a Web Push subscription.
+    pub is_subscribed: bool,
+}
+
+pub(super) fn list<S: Storage>(storage: &S, account: AccountId) -> Result<Devices, S::Error> {
+    let subscriptions = storage.subscriptions(Subscribed::Account(account))?;
+    let mut tickets = Vec::new();
+    for (id, hash) in storage.tickets(account)? {
+        let details = storage.ticket_details(account, id)?.unwrap_or_default();
+        let is_subscribed = subscriptions.iter().any(|subscription| subscription.ticket == hash);
+        tickets.push(ListedTicket { id, hash, details, is_subscribed });
+    }
+    let mut phones = super::contacts::current(storage, account)?;
+    phones.retain(Contact::rings);
+    Ok(Devices { tickets, phones, has_details: storage.has_feature(Feature::Devices) })
+}
