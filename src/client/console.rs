@@ -9,6 +9,7 @@
 
 mod acknowledgements;
 mod activity;
+mod devices;
 mod files;
 mod incident_lines;
 mod integrations;
@@ -123,6 +124,8 @@ enum PendingRequest {
     People(PeopleRequest),
     /// A form of `/integration`.
     Integration,
+    /// A form of `/devices`.
+    Devices,
     /// A form of `/phone`.
     Phone,
     /// The request that follows `/oncall`, for who has a tested method.

@@ -124,6 +124,12 @@ pub fn run(args: &ClientArgs, file: &Path) -> Result<(), Failure> {
     ended
 }
 
+/// Returns the label under which this terminal appears among the account's devices.
+fn device_label() -> String {
+    let host = std::fs::read_to_string("/proc/sys/kernel/hostname");
+    host.map_or_else(|_| "Terminal".to_owned(), |host| format!("Terminal on {host}"))
+}
+
 async fn run_session(servers: Servers, login: Option<Login>, is_raw: bool) -> Result<(), Failure> {
     // A password can also be typed later, or be in a piped line.
     servers.warn_if_exposed().await;
@@ -138,7 +144,7 @@ async fn run_session(servers: Servers, login: Option<Login>, is_raw: bool) -> Re
         options.fetch = if is_raw { Fetch::Missed } else { Fetch::Waiting };
         let mut extras = ClientExtras::default();
         if !is_raw {
-            extras = extras.incident_events_with_replies().giving_up_on_upgrades();
+            extras = extras.incident_events_with_replies().giving_up_on_upgrades().labelled(&device_label());
         }
         let (client, events) = Client::open_with(options, extras)?;
         let session = async { Ok(terminal::run(&client, events, login, is_raw, &servers).await?) };

@@ -15,6 +15,7 @@ pub struct ClientExtras {
     pub(crate) gives_up_on_upgrades: bool,
     pub(crate) fetches_on_demand: bool,
     pub(crate) is_bounded: bool,
+    pub(crate) label: Option<String>,
 }
 
 impl ClientExtras {
@@ -84,6 +85,14 @@ impl ClientExtras {
     #[must_use]
     pub fn bounded_in_bytes(mut self) -> Self {
         self.is_bounded = true;
+        self
+    }
+
+    /// Gives the tickets that the client creates for itself a label, by which the account's owner recognises them in the list of devices.
+    /// Forbidden characters become spaces, and a long label is cut.
+    #[must_use]
+    pub fn labelled(mut self, label: &str) -> Self {
+        self.label = chat::DisplayName::from_foreign(label).map(|label| label.to_string());
         self
     }
 }

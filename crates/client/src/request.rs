@@ -42,7 +42,7 @@ pub(crate) enum RequestKind {
     CreateLink,
     /// `integration|#room|create`.
     CreateIntegration,
-    /// A `contact` that adds, confirms or removes a phone.
+    /// A `contact` that adds, confirms or removes a phone, or the removal of a `device`.
     ChangeContact,
     /// A change that needs no special handling.
     Change,
@@ -127,6 +127,7 @@ impl RequestKind {
             numbers::ADMIN if kind == OpKind::Unkeyed => RequestKind::CreateLink,
             numbers::INTEGRATION if args.split('|').nth(1) == Some("create") => RequestKind::CreateIntegration,
             numbers::CONTACT if kind == OpKind::Unkeyed && !args.starts_with("test") => RequestKind::ChangeContact,
+            numbers::DEVICE if args.starts_with("remove") => RequestKind::ChangeContact,
             numbers::QUIT => RequestKind::Quit,
             _ => match kind {
                 OpKind::Read => RequestKind::Other,

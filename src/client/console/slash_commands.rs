@@ -85,6 +85,7 @@ impl Console {
                 self.run_protocol_line(&format!("erase|{}", ids.join(",")), now);
             }
             "/edit" | "/unsend" | "/react" | "/unreact" | "/reply" => self.run_message_command(word, rest, now),
+            "/devices" => self.run_devices_command(rest, now),
             "/phone" => self.run_phone_command(rest, now),
             "/page" | "/ack" | "/escalate" | "/resolve" | "/oncall" | "/incidents" => {
                 self.run_oncall_command(word, rest, now);

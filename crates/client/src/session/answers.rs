@@ -55,7 +55,7 @@ impl ClientSession {
             InFlightLine::Logout => self.logged_out(&last),
             InFlightLine::Restore => self.restored(last),
             InFlightLine::Ticket => self.ticket_answered(&last),
-            InFlightLine::TicketEnd => {}
+            InFlightLine::TicketEnd | InFlightLine::Label => {}
             InFlightLine::Page => self.page_answered(&last),
             InFlightLine::Chats => self.chats_answered(&last),
             InFlightLine::Ack => self.ack_answered(&last),

@@ -69,6 +69,8 @@ enum InFlightLine {
     Ticket,
     /// A `ticket|end`, which revokes one of the client's own tickets.
     TicketEnd,
+    /// The suggestion of a label for a new ticket. An older replica refuses it.
+    Label,
     /// A `deliver` for a page of undelivered messages.
     Page,
     /// A `chats`, or a `history` for the missed messages of one chat.
@@ -155,6 +157,8 @@ pub(crate) struct ClientSession {
     credentials: Option<AccountLogin>,
     tickets: Tickets,
     remember: Remember,
+    /// The label for the tickets that the client creates.
+    label: Option<String>,
     /// Whether the account is logged out on this connection, because a `create` or a `login` was refused.
     is_login_ended: bool,
     hello: Option<ReplicaHello>,
@@ -208,6 +212,7 @@ impl ClientSession {
             credentials: None,
             tickets: Tickets::default(),
             remember: options.remember,
+            label: None,
             is_login_ended: false,
             hello: None,
             has_outage: false,
@@ -258,6 +263,7 @@ impl ClientSession {
             fetches_on_demand,
             is_bounded,
             is_proxy,
+            label: extras.label.clone(),
             ..self
         }
     }

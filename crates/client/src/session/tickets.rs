@@ -65,6 +65,9 @@ impl ClientSession {
         let has_password = self.supplied_secret().is_some_and(|secret| !secret.is_ticket());
         if has_password && self.tickets.login.is_none() && self.remember != Remember::Password {
             self.send_line(b"ticket".to_vec(), InFlightLine::Ticket);
+            if let Some(label) = &self.label {
+                self.send_line(format!("device|suggest|{label}").into_bytes(), InFlightLine::Label);
+            }
         }
     }
 
