@@ -107,6 +107,12 @@ fn a_browser_books_a_holiday_and_swaps_a_shift() {
 
 #[test]
 #[ignore = "needs Chromium"]
+fn a_browser_signs_a_lost_device_out() {
+    browse("devices.mjs");
+}
+
+#[test]
+#[ignore = "needs Chromium"]
 fn a_browser_sets_up_a_rotation_and_acknowledges_incidents() {
     browse("oncall.mjs");
 }

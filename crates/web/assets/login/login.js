@@ -3,6 +3,7 @@
 
 import { addEndings, clear, ended, endings, isTicket } from './ending.js';
 import { SAVED_ON_CALL } from '../oncall/saved-copy.js';
+import { labelFor } from '../devices/devices.js';
 import { clearPins } from '../pins/saved-pins.js';
 import { saved } from '../store/recent-messages.js';
 import { take } from '../store/left.js';
@@ -84,7 +85,7 @@ export class Login {
     if (code === 'WRONG_PASSWORD' && this.renew()) return;
     if (code) {
       // An account that is suspended can come back.
-      if (code !== 'FORBIDDEN' && talk.keep.get('ticket') === login.secret) talk.keep.set('ticket');
+      if (code !== 'FORBIDDEN') this.dropStoredLogin();
       // Another account may have this name one day.
       if (code === 'NO_SUCH_USER' && talk.tab.get('of') === login.name) talk.tab.clear();
       const isNew = login.op === 'create';
@@ -109,9 +110,27 @@ export class Login {
       if (!this.account || !fields?.[2]) return;
       this.account.secret = fields[2];
       this.talk.keep.set('ticket', fields[2]);
+      this.talk.ask(['device', 'suggest', labelFor(globalThis.navigator?.userAgent)]);
       // A subscription belongs to the ticket.
       this.talk.push.sync();
     });
+  }
+
+  /** Removes this login's ticket, which is no longer valid. The stored messages go with it, because the device may be lost. */
+  dropStoredLogin() {
+    const { keep } = this.talk;
+    if (keep.get('ticket') !== this.account?.secret) return;
+    ['ticket', 'last', 'people', 'groups', SAVED_ON_CALL].forEach((key) => keep.set(key));
+    clearPins(keep);
+  }
+
+  /** Handles `note|LOGGED_OUT`. @param {string} reason */
+  onLoggedOut(reason) {
+    if (this.renew()) return;
+    if (!reason.includes('revoked')) return this.out('You were signed out: the account has a new password, or was suspended or deleted.');
+    const { keep, tab } = this.talk;
+    this.dropStoredLogin();
+    this.out(keep.get('name') === tab.get('of') ? 'This device was signed out. Sign in again.' : '');
   }
 
   /** Another tab of this browser may have a newer ticket: it has set a new password. */
@@ -183,6 +202,8 @@ export class Login {
         if (login && !reply.code) login.secret = fresh;
         talk.isIn = true;
         if (!reply.code) this.fetchTicket();
+        // Only a login with its ticket ends when this device is signed out.
+        else this.enter();
         talk.outbox.pump();
         done(reply.code ? sentence(reply.code) : '');
       }, { isEntry: true, lost });

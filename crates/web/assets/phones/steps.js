@@ -1,6 +1,7 @@
 // @ts-check
 // What the phone guide shows for one method: the steps that set it up and test it, and the forms that confirm and remove it.
 
+import { LAST_WAY_WARNING, listDevices } from '../devices/devices.js';
 import { copyBox } from '../integrations/recipe-view.js';
 import { button, el, put } from '../views/dom.js';
 import { onSubmit, textField } from '../views/forms.js';
@@ -156,7 +157,9 @@ export function makeSteps(guide, exists) {
 
 /** @param {Guide} guide */
 export function makeRemoval(guide) {
-  const form = passwordForm('Remove', [el('p', {}, 'This phone will get no more pages.')], async (password) => {
+  const warning = el('p', { className: 'caution', role: 'alert' });
+  listDevices(guide.talk).then(({ devices }) => put(warning, devices.some(({ id, isLast }) => id === guide.method && isLast) ? LAST_WAY_WARNING : ''));
+  const form = passwordForm('Remove', [el('p', {}, 'This phone will get no more pages.'), warning], async (password) => {
     const { problem } = await askWithPassword(guide.talk, password, 'remove', guide.method);
     if (!problem) guide.onDone();
     return problem || [];

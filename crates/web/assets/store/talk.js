@@ -159,7 +159,7 @@ export class Talk {
     const { word, fields } = read(line);
     if (word === 'msg') this.came(message(fields));
     else if (word === 'event') this.happened(fields);
-    else if (word === 'note') this.noted(fields[1]);
+    else if (word === 'note') this.noted(fields[1], fields[2]);
     else if (word === 'bye') this.shell.leave();
     else if (['ok', 'err', 'retry'].includes(word)) this.requests.answered(word, fields);
     else if (word === 'hello') this.replica = Number(fields[2]);
@@ -168,10 +168,10 @@ export class Talk {
   }
 
   /** @param {string} code */
-  noted(code) {
+  noted(code, reason = '') {
     if (CUT_OFF.includes(code)) this.cutOff(code);
     if (code === 'QUORUM_BACK') this.hasQuorum = true;
-    if (code === 'LOGGED_OUT' && !this.login.renew()) this.login.out('You were signed out: the account has a new password, or was suspended or deleted.');
+    if (code === 'LOGGED_OUT') this.login.onLoggedOut(reason);
     if (code === 'EVENTS_MISSED') {
       this.chats.list();
       this.activity.check();

@@ -1,6 +1,7 @@
 // @ts-check
 // The dialogs of a chat and of the account.
 
+import { openDevices } from '../devices/dialog.js';
 import { openPhoneGuide } from '../phones/guide.js';
 import { avatar } from './avatar.js';
 import { describeAccess, drawTopic } from './chat-header.js';
@@ -139,6 +140,10 @@ export function setUpPanels(talk, acts) {
   $('setupphone').onclick = () => {
     $('account').close();
     openPhoneGuide(talk);
+  };
+  $('devices').onclick = () => {
+    account.close();
+    openDevices(talk);
   };
   $('testpush').onclick = () => talk.push.sendTest();
   $('out').onclick = async () => {

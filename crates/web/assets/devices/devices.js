@@ -1,0 +1,51 @@
+// @ts-check
+// Lists and describes the account's devices: its logins and its phones. Pure.
+
+import { query } from '../oncall/requests.js';
+import { NEEDS_UPGRADE } from '../people/requests.js';
+
+/**
+ * `used` is a time, or empty. `isLast` says that no other device gets pages.
+ * @typedef {{ id: string, label: string, used: string, isOwn: boolean, isPhone: boolean, getsPages: boolean, isLast: boolean }} Device
+ */
+
+export const LAST_WAY_WARNING = 'None of your other devices gets pages. Without this one, a page cannot reach you until you set up another.';
+/** The server records the use of an open connection at least this often. */
+const USE_RECORDED_WITHIN = 80 * 60_000;
+
+/** A user agent also names the products that it resembles, so the first match counts. @type {[RegExp, string][]} */
+const BROWSERS = [[/Edg(e|A|iOS)?\//, 'Edge'], [/OPR\//, 'Opera'], [/SamsungBrowser\//, 'Samsung Internet'], [/Firefox\/|FxiOS\//, 'Firefox'], [/Chrome\/|CriOS\//, 'Chrome'], [/AppleWebKit\//, 'Safari']];
+/** @type {[RegExp, string][]} */
+const SYSTEMS = [[/iPhone/, 'iPhone'], [/iPad/, 'iPad'], [/Android/, 'Android'], [/CrOS/, 'ChromeOS'], [/Windows/, 'Windows'], [/Macintosh/, 'Mac'], [/Linux/, 'Linux']];
+
+/** Returns a label such as `Firefox on Linux`. @param {string} [userAgent] */
+export function labelFor(userAgent = '') {
+  const find = (/** @type {[RegExp, string][]} */ table) => table.find(([pattern]) => pattern.test(userAgent))?.[1];
+  return [find(BROWSERS) ?? 'Browser', find(SYSTEMS)].filter(Boolean).join(' on ');
+}
+
+/** @param {string[]} fields @returns {Device} */
+function parseDevice([, id, used, list, ...label]) {
+  const words = list.split(' ');
+  return { id, label: label.join('|'), used, isOwn: words.includes('own'), isPhone: words.includes('phone'), getsPages: words.includes('pages'), isLast: words.includes('last') };
+}
+
+/** Lists this device first, and then the others by their last use. @param {Talk} talk @returns {Promise<{ devices: Device[], problem: string }>} */
+export async function listDevices(talk) {
+  const { code, data, problem } = await query(talk, ['device']);
+  const devices = data.filter(([word]) => word === 'device').map(parseDevice);
+  devices.sort((a, b) => Number(b.isOwn) - Number(a.isOwn) || Number(a.isPhone) - Number(b.isPhone) || b.used.localeCompare(a.used));
+  return { devices, problem: code === 'BAD_REQUEST' ? NEEDS_UPGRADE : problem };
+}
+
+/** @param {Device} device */
+export const nameOf = ({ id, label, isPhone }) => (isPhone ? `Phone with ${label}` : label || `Unnamed login ${id}`);
+
+/** @param {Device} device @param {number} now */
+export function describeUse({ used, isOwn, isPhone }, now) {
+  if (isOwn) return 'This device';
+  if (!used) return isPhone ? 'Not tested yet' : 'No use recorded yet';
+  const when = new Date(used).toLocaleString('en-GB', { dateStyle: 'medium', timeStyle: 'short' });
+  if (isPhone) return `Acknowledged a page on ${when}`;
+  return now - Date.parse(used) < USE_RECORDED_WITHIN ? 'Used in about the last hour' : `Last used around ${when}`;
+}

@@ -1,0 +1,71 @@
+// @ts-check
+// The dialog that lists the account's devices, and signs one out.
+
+import { inside } from '../connection/wire.js';
+import { requestWithPassword } from '../login/with-password.js';
+import { query } from '../oncall/requests.js';
+import { showDialog } from '../views/dialogs.js';
+import { button, el, put, sync } from '../views/dom.js';
+import { showRequestForm, textField } from '../views/forms.js';
+import { LAST_WAY_WARNING, describeUse, labelFor, listDevices, nameOf } from './devices.js';
+
+/** @typedef {import('./devices.js').Device} Device */
+
+const NOT_LISTED = 'IRC clients that log in with your password are not listed. If a lost device has your password, change it.';
+
+/** @param {Talk} talk @param {Device} device @param {() => Promise<Device[] | undefined>} reload */
+function askToRemove(talk, device, reload) {
+  const action = device.isPhone ? 'Remove' : 'Sign out';
+  const effect = device.isPhone ? 'This phone will get no more pages.' : 'It is disconnected at once, and gets no more messages or notifications. A monitor or bot that uses this login stops working.';
+  const parts = [el('p', {}, effect)];
+  if (device.isLast) parts.push(el('p', { className: 'caution' }, LAST_WAY_WARNING));
+  const password = textField('Your password', { type: 'password', autocomplete: 'current-password' });
+  showRequestForm(`${action} ${inside(nameOf(device))}?`, device.isLast ? `${action} anyway` : action, [...parts, password.row], async () => {
+    const { problem } = await requestWithPassword(talk, password.input.value, ['device', 'remove', device.id, ...(device.isLast ? ['anyway'] : [])]);
+    // An attempt whose answer was lost may have removed it.
+    const left = await reload();
+    return left?.every(({ id }) => id !== device.id) ? '' : problem;
+  });
+}
+
+/** @param {Talk} talk @param {Device} device @param {() => Promise<unknown>} reload */
+function askForLabel(talk, device, reload) {
+  const { row, input } = textField('Name', { value: device.label, required: true, dir: 'auto' });
+  showRequestForm('Rename this device', 'Save', [row], async () => {
+    const { problem } = await query(talk, ['device', 'label', input.value]);
+    await reload();
+    return problem;
+  });
+  input.select();
+}
+
+/** @param {Talk} talk */
+export async function openDevices(talk) {
+  const list = el('ul', { className: 'methods', ariaLabel: 'Devices' });
+  const status = el('p', { className: 'hint', role: 'status' }, 'Loading…');
+
+  /** Resolves with the devices, unless they cannot be listed. */
+  async function load() {
+    const { devices, problem } = await listDevices(talk);
+    put(status, problem || NOT_LISTED);
+    if (problem) return undefined;
+    sync(list, devices.map((device) => ({ key: device.id, device })), () => el('li', {}, el('div', { className: 'method' })), (item, { device }) => drawRow(item, device));
+    return devices;
+  }
+
+  /** @param {Row} item @param {Device} device */
+  function drawRow(item, device) {
+    const name = nameOf(device);
+    const label = device.isOwn ? 'Rename' : device.isPhone ? 'Remove' : 'Sign out';
+    const onclick = () => (device.isOwn ? askForLabel : askToRemove)(talk, device, load);
+    const facts = [describeUse(device, Date.now()), device.getsPages && 'gets pages'].filter(Boolean).join(' · ');
+    item.firstChild.replaceChildren(el('div', {}, el('b', { dir: 'auto' }, name), el('small', {}, facts)), button(label, { ariaLabel: `${label} ${name}`, onclick }));
+  }
+
+  showDialog('wide devices', 'Your devices', list, status);
+  // In a cluster that was upgraded, the first label makes it store labels and uses.
+  if ((await load())?.some(({ isOwn, label }) => isOwn && !label)) {
+    await query(talk, ['device', 'label', labelFor(navigator.userAgent)]);
+    await load();
+  }
+}
