@@ -1,5 +1,6 @@
 # Builds the container image from the source, so the host needs no Rust. `docker compose up` uses this file.
-# docs/hosting/containers.md says how to run the image. `Containerfile` makes the same image from the program of `scripts/package.sh`.
+# docs/hosting/containers.md says how to run the image. `Containerfile` makes the same image from the program of `scripts/package.sh`. They
+# are two files because Docker's classic builder runs every stage of one.
 #
 #   docker build -t plainsong .
 #   podman build -t plainsong -f Dockerfile .

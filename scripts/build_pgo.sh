@@ -2,6 +2,8 @@
 # Builds target/dist/plainsong with profile-guided optimisation: it builds the program with counters, runs it under load with
 # `scripts/train_pgo.sh`, and builds it again for what was executed.
 #
+# This is not part of the profile `dist`: a recording fits only one source and compiler, so it cannot be kept in the repository.
+#
 # Usage:   scripts/build_pgo.sh [OPTIONS OF `cargo rustc`]     For example: scripts/build_pgo.sh --features post-quantum
 # Needs:   llvm-profdata of the LLVM version that `rustc -vV` shows: from `rustup component add llvm-tools`, on the PATH, or in
 #          $LLVM_PROFDATA.

@@ -71,7 +71,8 @@ impl From<Exit> for ExitCode {
     }
 }
 
-/// Why a subcommand failed: a text that says what to do, and the exit code.
+/// Why a subcommand failed: a text that says what to do, and the exit code. No caller tells errors apart any further, and the code that
+/// fails is best placed to choose both.
 #[derive(Debug, thiserror::Error)]
 #[error("{message}")]
 pub struct Failure {

@@ -10,7 +10,8 @@
 //!
 //! A count of more than 5 % above `baseline.txt` is an error. Counts depend on the compiler and the profile, and the file names
 //! both. With another compiler, or without valgrind, the comparison fails. The counts do not show system calls,
-//! cache misses or waiting; `crates/lab/src/measure` covers those.
+//! cache misses or waiting; `crates/lab/src/measure` covers those. They would also mislead about a change that executes more instructions
+//! in less time, as vectorised code can.
 //!
 //! The program runs itself under valgrind, once for each part. Only what [`meter::Meter::measure`] is given is counted,
 //! not what leads up to it.

@@ -111,7 +111,8 @@ pub const TOPIC_BYTES_MAX: usize = 512;
 /// applies to all rooms to which it was added, by anyone.
 pub const ADDED_ROOMS_MAX: usize = 100;
 
-/// The maximum number of rooms that an account leaves in one log entry while it is being deleted.
+/// The maximum number of rooms that an account leaves in one log entry while it is being deleted. Each may need a new owner. The account
+/// itself goes last, or member lists and counts would include a deleted account.
 pub const LEAVE_BATCH_ROOMS_MAX: usize = 64;
 
 /// The maximum number of erased message ids in one `event` line, so that the line is not too long.

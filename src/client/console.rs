@@ -96,7 +96,8 @@ enum PendingRequest {
     Titles(String, Box<Reply>),
     /// The members of a room that is being opened.
     Members(String),
-    /// A check that the other account exists, when a conversation is being opened.
+    /// A check that the other account exists, when a conversation is being opened. `history` answers alike for an unknown name and for a
+    /// silent account, so a mistyped name would look real.
     Account(String),
     /// A ticket, with which a file is then sent or saved over HTTP.
     Ticket(PendingTransfer),

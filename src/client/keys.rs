@@ -3,6 +3,9 @@
 //! A paste is one [`Keystroke::Paste`], including its tabs and empty lines. The terminal normally brackets it (`ESC[200~ … ESC[201~`).
 //! Without brackets, several lines that arrive together count as a paste, and so does text that contains a tab, unless it is a slash
 //! command followed by a tab. The bytes of one key may arrive in two reads.
+//!
+//! Libraries such as `crossterm` recognise only a bracketed paste. In other terminals, the tabs of a pasted table could then trigger
+//! completion, and run a command.
 
 /// The escape sequence that turns on bracketed paste, so that the terminal marks pastes.
 pub(super) const ENABLE_BRACKETED_PASTE: &str = "\x1b[?2004h";

@@ -2,7 +2,7 @@
 //!
 //! `list/*.txt` says which text each bug replaces, and which test finds it. One copy of the package holds all of them, each
 //! behind a branch on one environment variable, so one build is enough. A text that is no longer in the source fails the test,
-//! so the list stays true.
+//! so the list stays true. The real source has no hooks for them, which would distract its readers.
 //!
 //! ```text
 //! cargo test --test mutants -- --ignored                                             those that the golden scripts find

@@ -1,4 +1,7 @@
 //! The programs of earlier releases, built from git.
+//!
+//! Today's build with a lower format would still have today's parsers and clients, so it could not show what released code does with new
+//! lines.
 
 use std::path::PathBuf;
 use std::process::Command;

@@ -1,6 +1,8 @@
 //! A random walk over the primary-backup core (`plainsong_consensus::primary_backup`), in clusters of three or sometimes five
 //! replicas. There is no clock: each step is chosen at random.
 //!
+//! This mode's worst cases are rare, so random simulations of the whole product miss most of its deliberate bugs.
+//!
 //! Replicas crash in the middle of a turn, lose unsynced writes, restart, lose links with their frames, learn of real deaths at any
 //! later time, and campaign for no reason. `oracle.rs` checks that no acknowledged entry is lost or reordered, that no older view
 //! acknowledges after a newer one, that the last replica to fail is the first to lead, and that frames claim only durable data.

@@ -2,7 +2,8 @@
 //!
 //! An *item* is a message that mentions an account, or a reply in a thread that it follows. It is *new* until `seen` names it, or `read`
 //! passes it. A client that shows only a part of a room sends `skim` instead of `read`. If that passes a new item, the earlier read mark is
-//! kept as the member's *seen mark*.
+//! kept as the member's *seen mark*. `skim` has no mark of its own, or the terminal and released clients would show as unread what was read
+//! in a browser.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Write};

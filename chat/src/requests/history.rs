@@ -1,4 +1,6 @@
 //! The `history` request, which pages through the messages of an account or a room.
+//!
+//! An unknown name is no error. It only filters the account's own messages, and those exchanged with a deleted account must still be found.
 
 use std::num::NonZeroU32;
 

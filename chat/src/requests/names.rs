@@ -27,7 +27,7 @@ pub struct NameCollector {
     limit: usize,
     /// The first matching names.
     pub names: Vec<Name>,
-    /// The number of matching names.
+    /// The number of matching names. Those before `after` do not count, so a client knows when it has the last page.
     pub matching: u64,
 }
 

@@ -2,7 +2,8 @@
 //!
 //! If a retention is in force, each delivery receipt leaves a [`Delivery`]: the account, the ids, and the entry. A
 //! message is delivered only once. So deliveries do not overlap, and the oldest is the first to expire. The command
-//! [`crate::Command::Expire`] removes them from that end, in bounded steps, and says whether there is more.
+//! [`crate::Command::Expire`] removes them from that end, in bounded steps, and says whether there is more. So expiry needs no index over
+//! all messages.
 //!
 //! The time of an entry does not show the age of a delivery, because it is the clock of one machine:
 //!   1. A machine starts with the clock of last month. It becomes the leader, and records that Bob has read a message.

@@ -89,7 +89,8 @@ impl Mentions {
         self.0.iter().any(|names| position_of_implied_all(names).is_some())
     }
 
-    /// Makes `@here`, `@channel` and `@everyone` ordinary names. It is for texts from webhooks, whose senders expect that.
+    /// Makes `@here`, `@channel` and `@everyone` ordinary names. It is for texts from webhooks, whose senders expect that. They quote code
+    /// and logs, and rely on Slack's rule that only `<!here>` or `link_names` notifies a room.
     pub fn drop_aliases_of_all(&mut self) {
         for names in &mut self.0 {
             if let Some(all) = position_of_implied_all(names) {

@@ -2,7 +2,8 @@
 //!
 //! [`Name::fold`] creates a [`Name`] from a typed word. Folding is PRECIS `UsernameCaseMapped` (RFC 8265, section 3.3), and its tables
 //! depend on the Unicode version of the build. So a name is folded once, before it enters the log. The reader of the log checks only its
-//! shape, and all replicas read the same name.
+//! shape, and all replicas read the same name. A library does the folding, although it lengthens the first build, because a mistake would
+//! give one account's messages to another.
 
 use std::borrow::{Borrow, Cow};
 use std::fmt;

@@ -44,7 +44,7 @@ pub enum PageResult {
     Service(ContactMethod, ServiceFailure),
 }
 
-/// The failed channels of an accepted page.
+/// The failed channels of an accepted page. ntfy accepts a page even without a subscriber, which would hide a failure of Pushover.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Degraded {
     /// The numbers of [`PageResult::Partly`], if not everybody was reached.

@@ -43,7 +43,8 @@ impl RoomPaging {
     pub const NEVER: &'static str = "0";
 
     /// Returns the minimum time between two pages from this room to one account: a fifth of `escalate`. Incidents that become due meanwhile
-    /// are bundled into one page.
+    /// are bundled into one page. A first page does not wait for related alerts, because that would delay every page. A fixed fraction
+    /// needs no setting of its own.
     pub fn bundling_millis(&self) -> u64 {
         self.escalate.millis() / 5
     }

@@ -107,7 +107,8 @@ impl fmt::Debug for TicketText<'_> {
     }
 }
 
-/// The prefix of the password hash of a suspended account, like `!` in `/etc/shadow`. No PHC string begins with it.
+/// The prefix of the password hash of a suspended account, like `!` in `/etc/shadow`. No PHC string begins with it. A `send` already reads
+/// both accounts, so the check needs no further lookup.
 const SUSPENDED: &str = "$suspended";
 
 /// The password hash of every program account. It is like [`PasswordHash::unmatchable`], but has a salt of its own.

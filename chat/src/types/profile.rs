@@ -43,7 +43,8 @@ pub struct PasswordReset {
     pub time: Millis,
 }
 
-/// The name by which a person wants to be shown, such as `Zoë O'Brien`. It identifies nobody: two accounts can have the same one.
+/// The name by which a person wants to be shown, such as `Zoë O'Brien`. It identifies nobody: two accounts can have the same one. People
+/// share names, and look-alike letters would defeat any comparison.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DisplayName(Box<str>);
 

@@ -75,7 +75,8 @@ pub struct MemberRecord {
 pub enum RoomChange {
     /// `join`: adds the named account, or the requesting one if there is no name.
     Join(Option<Name>),
-    /// A `join` by which the owner of a private room adds an account that has left it, which `Join` would refuse.
+    /// A `join` by which the owner of a private room adds an account that has left it, which `Join` would refuse. It is a change of its own
+    /// because it needs log format 10, and an ordinary `join` should not prevent a rollback.
     Readd(Name),
     /// `leave`: removes the named account, or the requesting one if there is no name.
     Leave(Option<Name>),
@@ -102,7 +103,8 @@ pub enum RoomChange {
 pub struct ReadMark {
     /// The account that has read the chat.
     pub account: AccountId,
-    /// The room, or for a direct chat, the first account that had the partner's name.
+    /// The room, or for a direct chat, the first account that had the partner's name. It is a number so that a mark takes at most 30 bytes
+    /// in the log; a name can have 64.
     pub chat: AccountId,
     /// The newest message that is read.
     pub up_to: MessageId,

@@ -135,7 +135,7 @@ fn is_base64url(text: &str) -> bool {
 }
 
 /// The key with which a cluster signs its Web Push notifications, as `public|private`. Browsers accept them only from the key that they
-/// subscribed with.
+/// subscribed with. It is stored in the log, because a key derived from the cluster's secret would end all subscriptions when that changes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PushKey(Redacted);
 

@@ -11,6 +11,9 @@
 //!
 //! Until the history of a chat is asked, its pushes are dropped, because the history contains them. Pushes that come during the request
 //! wait for its reply. `mailbox` handles the delivery of direct messages.
+//!
+//! There is one gap: messages can be missed if the connection breaks between the first login and the reply to its `chats`. To close it, the
+//! reply to a login would have to say from which entry on messages are pushed.
 
 use std::collections::{BTreeMap, BTreeSet};
 

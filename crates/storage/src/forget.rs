@@ -10,6 +10,9 @@
 //! 4. The archive, the search index, snapshots, set-aside files and unused attached files are deleted.
 //! 5. The file `forgotten` records the `forget` entry that was carried out.
 //!
+//! The log is not cut at the `forget` entry, because a cut needs a base state at the same entry. The live state is one, whereas a state at
+//! that entry would have to be replayed from the old log.
+//!
 //! # Promises
 //! - After a crash at any point, the replica starts with all its entries and its vote. Without step 5, it takes its turn again.
 //! - Nothing is changed if the disk has no room for the new files.
@@ -34,7 +37,8 @@ use crate::error::StorageError;
 use crate::files::FileStore;
 use crate::{Opened, archive, backup, db, log, scratch, snapshot, state};
 
-/// The file that names the newest `forget` entry that this directory has carried out.
+/// The file that names the newest `forget` entry that this directory has carried out. That is a fact about one directory, and so is not in
+/// the log. The file also names the directory's identity, so a replica that was wiped or restored takes another turn.
 const MARKER: &str = "forgotten";
 const MARKER_PART: &str = "forgotten.part";
 /// The temporary file name of a database while it is being rewritten.

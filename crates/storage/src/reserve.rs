@@ -4,6 +4,8 @@
 //! apply it, and so cannot tell its client. With the first write that finds no space, the reserve is released. Then
 //! everything that was begun gets its true answer, and new requests are refused.
 //!
+//! A threshold on the free space would not do: it misses quotas, and other programs can use up the space below it.
+//!
 //! The length of the file `reserve` is the space that is wanted, and its blocks are there only while the space is held. So a
 //! restart on a full disk does not take a part of what was released for free space.
 //!

@@ -1,4 +1,6 @@
 //! Revokes the invitations and reset links of a recovered cluster. The entries that used or revoked them may be among the lost ones.
+//!
+//! Integration keys stay, because revoking them would silence all monitors just after a disaster.
 
 use chat::{Change, Command, Feature, LinkStorage as _, Millis};
 use plainsong_consensus::{Batch, Body, Boot, ClusterId, Entry, Incarnation, Member, Recovered};

@@ -1,4 +1,6 @@
 //! The use of a link. The log orders all uses, so of two people who take the last one at the same moment, the second is refused.
+//!
+//! A welcome link is recorded like a reset, because an admin could open it, and read the person's imported direct messages.
 
 use std::fmt::{self, Write};
 

@@ -5,6 +5,7 @@
 //!
 //! The account is created with the first key of its name, and outlasts its keys. Incidents belong to the account, so a new key of the
 //! same name continues where a revoked one stopped. Any room can use the name, so nothing that can be used up is counted for the account.
+//! Rooms share names because every team has an `alertmanager`. Rate limits therefore count by key, and idempotency keys by room.
 
 pub(crate) mod access;
 pub(crate) mod changes;

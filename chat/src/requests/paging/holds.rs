@@ -1,6 +1,7 @@
 //! The rules of holds: `maintenance`, a room's paging hours, and the leader's entry that begins or ends a hold.
 //!
-//! The steps of held incidents stay due. When the hold ends, they all start a new round, so that one page covers them.
+//! The steps of held incidents stay due. When the hold ends, they all start a new round, so that one page covers them. Because the leader
+//! logs each hold, a page's confirmation, `status` and the watchdog need no time zones, and a hold that is never ended shows as overdue.
 
 use std::fmt::{self, Write};
 

@@ -1,7 +1,8 @@
 //! Snoozes an alert across its flaps.
 //!
 //! Each new incident inherits the snooze from the previous one with its key. The leader then logs an acknowledgement in place of its page,
-//! so every client shows who has silenced it, and until when. A snooze that is lost or in doubt pages.
+//! so every client shows who has silenced it, and until when. That is an entry of its own, so released clients see an ordinary incident and
+//! then an ordinary acknowledgement. A snooze that is lost or in doubt pages.
 
 use std::collections::{BTreeMap, BTreeSet};
 

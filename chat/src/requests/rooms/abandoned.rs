@@ -2,12 +2,15 @@
 //!
 //! Such a room counts towards the limit of its `creator`, so that one account cannot use up all rooms. It is deleted with that account,
 //! unless it may hold other people's messages. It then stays without a creator, like an imported room.
+//!
+//! An ordinary empty room goes to the next account that joins it. Released programs rely on that, and its members left knowing the rule.
 
 use crate::limits::LEAVE_BATCH_ROOMS_MAX;
 use crate::rules::ApplyContext;
 use crate::{AccountId, Feature, HistoryPage, MessageId, Name, Principal, Room, Storage};
 
-/// A room with more messages than this is kept without a look at their senders, so that an entry takes bounded time.
+/// A room with more messages than this is kept without a look at their senders, so that an entry takes bounded time. Keeping a room is the
+/// mistake that can be undone.
 const EXAMINED_MESSAGES_MAX: usize = 1_000;
 
 /// Returns whether the room is deleted as soon as its last member leaves.

@@ -1,7 +1,8 @@
 //! Who owns a room next: when its owner offers it to the next member, and when its owner leaves.
 //!
 //! A program that creates a room for its alerts should not end up as its owner. So a member can decline to inherit a room, and
-//! an owner that offers a room declines it too.
+//! an owner that offers a room declines it too. The server cannot simply skip programs, because a program can use any account, and a person
+//! may want to own one room but not another.
 
 use crate::{AccountId, Choice, Feature, MemberRecord, Room, RoomMember, Storage};
 

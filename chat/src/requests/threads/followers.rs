@@ -2,6 +2,10 @@
 //!
 //! A thread gets its [`ThreadRecord`] with the first `reply`, `follow` or `unfollow`. Until then, its followers are derived from its
 //! messages, so threads that are imported or older than format 17 need no migration.
+//!
+//! Following is not a mention, because released bots answer whatever mentions them, and two in one thread would never stop. A reply writes
+//! a row for each follower, so that `activity` and each notification read one index, however many threads a person follows. The rows hold
+//! only ids, which a read checks against the present state, so erasing a message or leaving a room need not find them.
 
 use std::collections::BTreeSet;
 use std::fmt::{self, Write};

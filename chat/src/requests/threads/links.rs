@@ -2,7 +2,8 @@
 //!
 //! A *thread* is a message that is no reply, its *root*, together with its replies and the replies to those. The state only links each
 //! reply to its original, so a read walks these links. The walk ends after [`THREAD_WALK_MAX`] replies; from there on, a thread has only
-//! the direct replies to its root. An erased message loses its link, and so becomes the root of its own replies.
+//! the direct replies to its root. An erased message loses its link, and so becomes the root of its own replies. Storing each reply's root
+//! instead would need a rewrite of all earlier replies.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -95,7 +95,8 @@ impl ClientSession {
         self.emit(Event::Message(message));
     }
 
-    /// Processes again the messages that were held back because they might be the result of an unanswered `send`.
+    /// Processes again the messages that were held back because they might be the result of an unanswered `send`. Until the reply names its
+    /// id, the same text could also come from another device.
     pub(super) fn recheck_doubtful(&mut self) {
         for message in std::mem::take(&mut self.chats.doubtful) {
             self.on_ackless_message(message);

@@ -169,7 +169,7 @@ pub enum Action {
     Publish(MemberDirectory),
     /// The cluster has this id. It never changes. The replica reports it once after each start.
     Founded(ClusterId),
-    /// This replica was removed from the cluster: stop it.
+    /// This replica was removed from the cluster: stop it. If it ran on without serving, each of its clients would have to discover that.
     Removed,
     /// The replica has stopped serving, for this reason. No action follows.
     End(StopReason),

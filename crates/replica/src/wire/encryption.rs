@@ -6,6 +6,9 @@
 //! - An acceptor refuses a plain greeting, unless it sees one machine.
 //! - If a plain greeting is refused for this reason, the dialer tries again with TLS. This happens if the two ends see different addresses,
 //!   as with a forwarded port. A false refusal does no harm, because it only leads to encryption.
+//!
+//! Host names are not used, because they can change, and a host can have several addresses. A tunnel therefore looks like one machine, and
+//! needs `peer_tls: always`.
 
 use core::net::IpAddr;
 

@@ -29,6 +29,9 @@
 //!   1. Replica 2 of one cluster is wiped. Its new config has the address of replica 1 of another cluster, with another secret.
 //!   2. That one is linked with a replica 2 of its own, and answers `TWIN`.
 //!   3. The first replica 2 ends, though no other process has its id.
+//!
+//! The proof does not help between two clusters with the same name and secret. There, an empty replica with a wrong address can be taken
+//! for a missing replica of the other cluster.
 
 use std::{fmt, iter};
 

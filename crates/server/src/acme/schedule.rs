@@ -1,6 +1,7 @@
 //! Decides when a replica orders a certificate. Pure: times are arguments, in Unix seconds.
 //!
-//! The replicas do not coordinate, but share the rate limits of one account. Those of Let's Encrypt are:
+//! The replicas do not take turns, because that would need agreement just when a host is down. But they share the rate limits of one
+//! account. Those of Let's Encrypt are:
 //! - five failed validations of a name at once, and then one every twelve minutes. So each of N replicas waits N times as long;
 //! - 1,152 failed validations of a name in a row, after which the account is paused. So the wait doubles, up to half a day;
 //! - 300 orders in three hours, and five certificates for the same names in a week.

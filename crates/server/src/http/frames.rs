@@ -5,7 +5,8 @@
 //! shortened, but so that the session still sees that it is too long. The connection ends only if the peer breaks the
 //! protocol of frames, as with a text message that is not UTF-8, or sends more than [`MESSAGE_BYTES_MAX`] in a message.
 //!
-//! An incomplete message takes no more memory than a line may have. Without input, there is no buffer.
+//! An incomplete message takes no more memory than a line may have. Without input, there is no buffer. Only the headers of frames are left
+//! to tungstenite, which would buffer a whole message, and end the connection at one that is too long.
 
 use std::io::Cursor;
 

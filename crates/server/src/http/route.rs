@@ -91,6 +91,7 @@ pub fn route(method: &Method, path: &str) -> Result<Route, NoRoute> {
         ["", "files", id] => (Route::FileOf(id_in(id).ok_or(NoRoute::NotFound)?), "GET, HEAD"),
         // `ops` is the room `#ops`, and so is `%23ops`.
         ["", "rooms", room] => (Route::Send(Name::fold_known_room(&decoded(room))), "POST"),
+        // A release without paging answers this path with 404. It would ignore a parameter, answer 200, and page nobody.
         ["", "rooms", room, "incidents" | "incidents/"] => {
             (Route::Incidents(Name::fold_known_room(&decoded(room))), "POST")
         }

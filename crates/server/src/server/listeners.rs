@@ -1,7 +1,8 @@
 //! Opens the ports for clients: `port`, `tls_port`, `web_port`, `irc_port` and `http_port`.
 //!
 //! The ports with TLS do not listen before the first automatic certificate. A browser tries the next address of a name if a connection is
-//! refused, but not if a handshake fails.
+//! refused, but not if a handshake fails. A self-signed certificate would teach people to click through a warning. The replica starts all
+//! the same, because its peers need its vote and its `http_port` to get their certificates.
 
 use std::net::TcpListener;
 use std::path::Path;

@@ -172,7 +172,8 @@ impl WalCopier {
 /// Extends a write-ahead log with zeros, so that commits overwrite space that is already allocated. An fsync of a
 /// growing file also waits for the file system's journal, which all files of the disk share, and that wait is half of
 /// the time of a single commit. SQLite treats a frame of zeros as the log's end, like the frames left over from before
-/// a checkpoint.
+/// a checkpoint. `posix_fallocate` would not do, because the first write to each such block changes the journal too. A file system that
+/// never overwrites in place gains nothing.
 ///
 /// Nothing else in this process may write the database meanwhile. Closing the descriptor is safe: SQLite's locks are on the main file and
 /// on -shm, not on -wal.

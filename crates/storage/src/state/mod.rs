@@ -60,7 +60,8 @@ pub use view::StateView;
 
 pub(super) use tables::schema::{FILE, adopt, position, position_for};
 
-/// SQLite's page cache for the state: it is read and written all over.
+/// SQLite's page cache for the state: it is read and written all over. It is small so that large messages which nobody reads do not make a
+/// replica's memory grow. Reads from a state much larger than memory would gain from more.
 const CACHE_KIB: u32 = 16 << 10;
 
 /// The current accounts, rooms and messages, in `state.db`. It applies log entries, and answers queries between them.

@@ -48,7 +48,8 @@ impl StateStore {
 /// Removes the traces of deleted content from `copy`, a copy of the state in `data`, if that replica has yet to rewrite
 /// its own files for a `forget` entry.
 ///
-/// A snapshot needs this, because the replica that installs it may have rewritten its files already.
+/// A snapshot needs this, because the replica that installs it may have rewritten its files already. If that one took another turn after
+/// each snapshot, it would cut its log and delete its archive at moments that no operator chose.
 pub(crate) fn clean_copy_if_required(data: &Path, copy: &Path, owner: &LogOwner) -> Result<(), StorageError> {
     let mut state = StateStore::load(db::create_scratch(copy)?, Formats::for_this_process())?;
     let done = forgotten_up_to(data, owner.member);

@@ -2,7 +2,8 @@
 //!
 //! Each replica sends the accounts with live sessions at it to all others: the whole list when a link comes up, then
 //! every change, on the same ordered link as everything else. So if a replica asks the leader something after a login,
-//! the leader already knows of the login. When a link ends, the list of that replica is dropped.
+//! the leader already knows of the login. When a link ends, the list of that replica is dropped. Whole lists would be too long beyond about
+//! 100,000 online accounts for each replica.
 //!
 //! A process that hangs keeps its links. The list of a *silent* replica does not count as long as it is silent, and
 //! counts again when it continues: it is sent only once. Other code decides which replica is silent.

@@ -10,6 +10,8 @@
 //!   `plainsong_storage::Reserve`.
 //! - **Too many disks are full.** Nothing new is committed, so no replica falls behind, and all of them answer reads.
 //!
+//! Disks are compared because replicas often share their storage. If each stepped aside at a fixed threshold, none would be left to serve.
+//!
 //! The conclusions are published in `Cluster::disks`. `requests/refusals.rs` and `leadership/` act on them.
 
 #[cfg(test)]

@@ -1,7 +1,8 @@
 //! Keeps connections that have not logged in from taking the processor time that logins need.
 //!
 //! Each connection has an allowance, which is ample for logging in. While passwords are being hashed, all connections beyond their
-//! allowance share a tenth of the time: after each turn, a connection pauses until that turn and all earlier ones are paid for.
+//! allowance share a tenth of the time: after each turn, a connection pauses until that turn and all earlier ones are paid for. Only
+//! hashing needs this, because it has a lower priority than serving. At other times, a script may use the idle processor.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,7 @@
 //! Tracks whether this replica is ready for its turn to forget, and its requests for one.
+//!
+//! A follower asks, because an order from the leader could arrive late, when another turn has begun. It can measure the age of an answer on
+//! its own clock.
 
 use std::time::{Duration, Instant};
 

@@ -12,7 +12,8 @@
 //!
 //! If only two replicas are linked, the last clock that was heard from a third still decides between them. Otherwise, in a cluster of three
 //! with one wrong clock, every restart would make the time jump, and on-call timers would end early. If no third was ever heard, nothing
-//! shows which is right. Then entries get the own time, and nothing is deleted.
+//! shows which is right. Then entries get the own time, and nothing is deleted. A leader whose clock disagrees does not step down, because
+//! odd times are better than no service.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};

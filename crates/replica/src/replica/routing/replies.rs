@@ -51,6 +51,9 @@ impl Replica {
     }
 
     /// Delivers the refusals that the request queues have collected.
+    ///
+    /// The queues cannot answer by themselves: a request can belong to a session, an operator or a task, and each of those needs the
+    /// queues. This runs in the same turn, so nothing is delayed.
     #[inline]
     pub(in crate::replica) fn deliver_refusals(&mut self) {
         while let Some(refusal) = self.requests.refusals.pop_front() {

@@ -9,6 +9,9 @@
 //! Messages in rooms, and those that the account sent on its other connections, are pushed and fed in the same order, and need no delivery
 //! receipt. If this connection is behind, it remembers the messages that it sends, so that the feed leaves them out.
 //!
+//! The reply to a `send` is written before any newer message. A client shows its own message with the id from that reply, and would
+//! otherwise have to insert it above one that it already shows.
+//!
 //! **`deliver`** has five steps:
 //! 1. *Settle*: the messages that were shown before the last login are marked. So the mailbox knows which messages not to show again, for
 //!    all accounts that the connection was logged in to.

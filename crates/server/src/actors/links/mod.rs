@@ -1,7 +1,8 @@
 //! Dials other replicas, and shakes hands. Then the link is an [`OpenLink`](open_link::OpenLink).
 //!
 //! Each pair of replicas has a *heartbeat link*, and a *data link* for everything else. The higher id dials each, and both use it. So both
-//! agree on when the link is up, and nothing that is sent over it is lost while it is.
+//! agree on when the link is up, and nothing that is sent over it is lost while it is. The price is that a replica whose outgoing
+//! connections are blocked has no link to those with lower ids.
 
 pub(super) mod data_links;
 mod dialer_handshake;

@@ -5,9 +5,9 @@
 //!                      ^──── progress ───────┘
 //! ```
 //!
-//! It is polled after each message to the session, and when the socket or the alarm is ready. Each time it looks at what the session
-//! wants: output to write, lines to read, a time to wake up. Reader, session and writer are one task, because three tasks that wake each
-//! other took more time, and a fifth more memory (NOTEBOOK, "The program").
+//! It is polled after each message to the session, and when the socket or the alarm is ready. Each time it looks at what the session wants:
+//! output to write, lines to read, a time to wake up. Reader, session and writer are one task, because three tasks that wake each other
+//! took more time, and a fifth more memory. Separate tasks would pay off only if writing a client's output delayed reading its input.
 //!
 //! It reads no more than [`SessionCore::readable`] allows. So TCP stops a peer that sends faster than it is served, or reads slower than it
 //! asks. No buffer is held while nothing comes, because it reads onto the stack.

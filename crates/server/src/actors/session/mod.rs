@@ -1,7 +1,9 @@
 //! The actor around one client connection. [`plainsong_replica::session`] makes all decisions, and documents the guarantees.
 //!
 //! The actor ([`actor::Session`]) carries out the turns of the pure core. Its only future moves the bytes ([`io`]).
-//! NOTEBOOK.md explains why it does not use `actix::io`.
+//!
+//! Neither it nor the links use `actix::io`. That has no backpressure, so a peer that does not read makes its buffer grow without bound. It
+//! also discards buffered output when a client closes its sending side, as `nc -N` does.
 
 use actix::{Addr, Recipient};
 use plainsong_replica::replica::events::Event;

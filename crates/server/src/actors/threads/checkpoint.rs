@@ -1,7 +1,8 @@
 //! Checkpoints and syncs the write-ahead log of `state.db`, while another thread writes the state.
 //!
 //! A commit that checkpoints by itself holds up every answer: with 1,000 requests in flight, it stalls the state's thread for 40 to 90 ms
-//! every 0.7 s, on all replicas at about the same time.
+//! every 0.7 s, on all replicas at about the same time. The writer must still copy the last pages before the file can start again. It waits
+//! for a small commit to do so, at the price of a file of up to about 56 MiB under heavy load.
 //!
 //! # Promises
 //! - Copying only works ahead. The writer copies whatever is left (as on a full disk) with a later commit.

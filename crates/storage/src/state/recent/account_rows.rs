@@ -1,10 +1,9 @@
 //! The index rows that are not in the tables yet, sorted by account and id. The structure fits the order in which they
 //! arrive: the ids of an account ascend, and many accounts take turns.
 //!
-//! In one large B-tree, each row would go to another leaf, and finding the leaf would cost most: three trees of 131,072
-//! rows took a fifth of the time of an entry in the state (NOTEBOOK). Here, a row is appended to the queue of its
-//! account. The accounts are sorted once, when the first row is removed. A row itself says whether its message is
-//! undelivered: another map would be another cache miss.
+//! In one large B-tree, each row would go to another leaf, and finding the leaf would cost most: three trees of 131,072 rows took a fifth
+//! of the time of an entry in the state. Here, a row is appended to the queue of its account. The accounts are sorted once, when the first
+//! row is removed. A row itself says whether its message is undelivered: another map would be another cache miss.
 
 use std::collections::VecDeque;
 use std::collections::hash_map::Entry;

@@ -2,9 +2,12 @@
 //! entries, each one row of `pages`. `conversations` has one row for each page and each name on it, except in rooms: see
 //! [`NameIndex`].
 //!
-//! Why: one row for each entry and one for each conversation were four rows a message, and most of its cost in the
-//! state (NOTEBOOK, "The log and the state on disk"). Recent messages are written many at a time, in the order of accounts (see
-//! [`crate::state::recent::memtable`]), so most pages are full.
+//! `conversations` is keyed by name and not by account, because a `history` covers every account that has ever had the name.
+//!
+//! Why: one row for each entry and one for each conversation were four rows a message, and most of its cost in the state. Recent messages
+//! are written many at a time, in the order of accounts (see [`crate::state::recent::memtable`]), so most pages are full. The price is that
+//! `erase` rewrites a page, and that the history of one conversation reads whole pages. That would be the wrong trade if most messages were
+//! erased.
 //!
 //! # Promises
 //! - A page's key is at most its smallest id, and stays when that entry is removed. So the pages of an account do not
