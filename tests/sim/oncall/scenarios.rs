@@ -1,4 +1,4 @@
-//! Directed tests of paging: one for each failure that docs/hosting/paging.md lists, and for the limits. All checkers run in them too.
+//! Directed tests of paging: one for each failure that docs/reference/pager.md lists, and for the limits. All checkers run in them too.
 
 mod attempts;
 mod duty;
