@@ -1,7 +1,8 @@
 //! The rules of an import: each record is applied exactly once, in order, and alerts nobody.
 //!
 //! The outcome of every record is the number of the import's last applied record. So a repeat, or a record after a gap, has no effect, and
-//! tells the command where to continue.
+//! tells the command where to continue. The count is in the state, because it changes there in the same step as the record. A file of the
+//! command's could be lost, or be behind.
 //!
 //! The import remembers the id of each account and room that it creates, and finds them by that id later. Otherwise:
 //!   1. The command is killed. An operator closes the imported account `bob`, and gives the name to someone else.

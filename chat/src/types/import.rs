@@ -27,7 +27,8 @@ use crate::grammar::number;
 use crate::limits::{IMPORT_CLEAN_IDS_MAX, TOPIC_BYTES_MAX};
 use crate::{AccountId, DisplayName, File, MessageId, Millis, Name, PasswordHash, Reaction, Text, split_field};
 
-/// A hash of an export and of the names chosen for it. It identifies an import when the command is repeated.
+/// A hash of an export and of the names chosen for it. It identifies an import when the command is repeated. It covers the content and not
+/// the ZIP, because people unpack an export and zip it again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ImportId(pub u64);
 

@@ -1,5 +1,5 @@
 //! The hashes of tickets. A *ticket* is a login token that replaces a password, so that no client has to store one
-//! ([`crate::Password::ticket`]).
+//! ([`crate::Password::ticket`]). It is also quick to check, which matters when a replica dies and all its clients log in at once.
 //!
 //! The state contains only the SHA-256 of each, so a copy of the state reveals no ticket. A ticket has 128 random bits.
 //! It cannot be guessed, so it needs no slow hash. `Debug` does not print it, as for the hash of a password.

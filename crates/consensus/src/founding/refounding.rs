@@ -14,7 +14,8 @@
 //!   3. the three meet: each entry of one side contradicts what the other side has acknowledged.
 //!
 //! With it, replicas of the two refuse each other's links. The founding record stays what it was, so the new id stands
-//! next to it, durable with the entry. A replica that joins takes the id from the leader that sends it the record.
+//! next to it, durable with the entry. A replica that joins takes the id from the leader that sends it the record. The record cannot be
+//! changed, because the log's digest covers it, and could not be recomputed for a compacted log.
 
 use crate::log::stored::{Batch, Recovered};
 use crate::types::{Body, Boot, ClusterId, Entry, FoundingState, HardState, Member, Membership, Mode, Run, Term};

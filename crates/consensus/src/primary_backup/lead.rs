@@ -1,4 +1,7 @@
 //! Replication, commits and reads on a proposer or leader in `primary-backup` mode. What both modes share is in `Followers`.
+//!
+//! Functions that look like those of the other mode follow different rules. For example, a leader there reacts to a rejected append even
+//! while it streams entries, which here would send them twice.
 
 use crate::{Entry, Frame, Index, Member, ReplicaId, Requester, Round, Term};
 

@@ -18,6 +18,10 @@
 //! 3. **Install.** When *all* members have accepted, and hold that log on their disks, the proposer makes "installed"
 //!    durable, and only then tells them. It leads: it appends a no-op, and what *all* hold on their disks is committed.
 //!
+//! Three rules are stricter than safety needs, to keep the rest simple. All members hold the proposer's log before the installation, so a
+//! new one can go on alone as soon as it is told. The proposer replicates under the new view's number before that. And a member
+//! acknowledges a view's entries only once it has stored that the view is installed.
+//!
 //! A **warm** replica, one that was told of an installed view that names its running process, proposes everyone in the
 //! views that it has installed or promised, but for those *proven* dead, and, while it leads, one newcomer that is caught
 //! up. A **cold** one, just started, proposes only after it has heard all members of its installed view, in whatever
@@ -43,7 +47,8 @@
 //! different numbers, ascending.
 //!
 //! **Reads** take the commit index and wait until all members of the view have answered a round of heartbeats begun
-//! afterwards. A member that has promised a newer view does not answer, and no newer view serves without one that did.
+//! afterwards. A member that has promised a newer view does not answer, and no newer view serves without one that did. Reads need this
+//! because a firewall that rejects connections can make the proof of a death wrong.
 //!
 //! # What is left out, and its price
 //!

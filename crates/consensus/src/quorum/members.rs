@@ -275,6 +275,8 @@ impl Node {
     ///   1. 1 leads 2 and 3, and is cut off; the disk of 2 is lost;
     ///   2. a second later 1, which has not noticed, is asked to remove 3, and writes that the voters are 1 and 2;
     ///   3. when it is heard again, neither it nor 3 has a majority any more, ever.
+    ///
+    /// A disk that is lost within the last few heartbeats can still go unnoticed.
     fn is_responding(&self, leader: &Leader, member: Member) -> bool {
         self.is_alive(leader, member) && self.may_respond(leader, member)
     }

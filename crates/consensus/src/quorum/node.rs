@@ -205,6 +205,8 @@ impl Node {
     ///   1. two connections are dialed; on the second, the peer shows that its log ends at 8;
     ///   2. on the first, it acknowledges 10, and 10 is committed;
     ///   3. the second replaces the first: 8 is less than 10, and a healthy replica is told to wipe itself.
+    ///
+    /// A copy that was taken during the peer's latest run, and restored before its next one, looks like an ordinary restart.
     fn is_restored_copy(&self, peer: &Introduction) -> bool {
         let known = self.common.runs.get(&peer.member);
         // A member of the cluster before this one is no copy: its disk may be all that is left of that cluster.

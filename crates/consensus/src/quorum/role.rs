@@ -51,7 +51,9 @@ pub(crate) struct Leader {
     pub(crate) responded: BTreeSet<Member>,
     /// The voters that answered between the last quorum check and the one before it.
     pub(crate) responded_before: BTreeSet<Member>,
-    /// The replicas that have asked to join, with their addresses. Each becomes a voter when it has caught up.
+    /// The replicas that have asked to join, with their addresses. Each becomes a voter when it has caught up. They are not in the log, and
+    /// repeat their request, so joining takes one entry, and a replica that gives up leaves nothing behind. The price is that only the
+    /// replicas to which a learner connects know its address.
     pub(crate) joining: BTreeMap<ReplicaId, (Member, Address)>,
     /// The requested membership change whose entry is not committed yet, if any.
     pub(crate) pending: Option<PendingChange>,

@@ -5,6 +5,8 @@
 //! back to. Followers are not asked: one that is dead must not fill the others' disks. One that comes back too late is
 //! offered a copy of the state.
 //!
+//! A new replica gets no snapshot while the log is whole, because it would lack the history that the operator has chosen to keep.
+//!
 //! The copy itself never passes through here. The leader offers it; the follower decides whether it wants it,
 //! once when it is offered and again when it is there, because much can happen meanwhile:
 //!   1. replica 3 lacks entries 5 to 90; leader 1 has cut them, and offers its state after 90;

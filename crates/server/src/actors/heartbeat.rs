@@ -1,5 +1,6 @@
 //! The actor around [`Liveness`], which detects which replicas are alive. It owns the heartbeat links, runs probes and drives the timers.
-//! The heartbeats themselves come from the Replicator.
+//! The heartbeats themselves come from the Replicator. A tokio socket delivers its events to the thread that accepted it, so this thread
+//! takes over each heartbeat link after it was accepted.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;

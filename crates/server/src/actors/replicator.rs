@@ -85,6 +85,7 @@ impl Replicator {
             self.turn(ctx);
         } else if !self.turn_is_due {
             self.turn_is_due = true;
+            // This relies on actix delivering it after the messages that are already in the mailbox, so that a burst shares one fsync.
             ctx.notify(TakeTurn);
         }
     }
@@ -172,6 +173,7 @@ impl Replicator {
             // It may be set already: the replica repeats this in each run.
             Action::Founded(cluster) => drop(shared.cluster.set(cluster.to_string())),
             Action::Removed => shared.shutdown_signal.trigger(StopReason::Removed),
+            // The actor keeps running, because it owns the links, and their last lines have yet to be written.
             Action::End(ending) => {
                 let action_targets = self.action_targets.take()?;
                 // The start-up code is gone only if the process is.

@@ -16,7 +16,7 @@ use plainsong_consensus::{Member, ReplicaId, Run};
 use crate::replica::events::{Action, ToElection, ToHeartbeat};
 use crate::wire::PeerLine;
 
-/// The minimum interval between two reports to the election timers that the leader was heard.
+/// The minimum interval between two reports to the election timers that the leader was heard. It saves wake-ups.
 const HEARD_INTERVAL: Duration = Duration::from_millis(10);
 /// An order to campaign that arrives this soon after a vote request was issued before the election timers knew of that request.
 const STALE_CAMPAIGN_WINDOW: Duration = Duration::from_millis(30);

@@ -6,7 +6,8 @@
 //!
 //! A follower that cannot reach the leader serves nobody, and webhooks and `nc` cannot move to another replica. So a leader with a broken
 //! link hands over to a replica that reaches all others, if there is one. That replica is a *stand-in*: it may be far from the clients, so
-//! it hands back when the links of the original leader have worked for a while. An avoided replica never stands in.
+//! it hands back when the links of the original leader have worked for a while. An avoided replica never stands in. It is usually far away,
+//! so all clients would wait longer for the sake of the one follower that is cut off.
 
 mod campaign_delay;
 mod history;

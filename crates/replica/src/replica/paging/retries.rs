@@ -6,7 +6,8 @@
 //! ```
 //!
 //! A *retry* uses one service and no step, and is logged only if it succeeds. Each room and service has its own pauses. The failures are in
-//! the state, so a new leader continues. The command is never retried, because a call costs money.
+//! the state, so a new leader continues. The command is never retried, because a call costs money. A retry is no step, because steps are
+//! limited and pass the turn on: a short outage would use them up, and wake the wrong person.
 
 use std::collections::BTreeSet;
 

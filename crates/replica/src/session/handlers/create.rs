@@ -36,8 +36,8 @@ fn create_refusal_reply(outcome: &Outcome) -> Reply<'static> {
     }
 }
 
-/// Handles `passwd`: sets a new password, which logs out all other connections of the account. `password_fingerprint` identifies the
-/// password with which this connection logged in.
+/// Handles `passwd`: sets a new password, which logs out all other connections of the account, in case one was stolen.
+/// `password_fingerprint` identifies the password with which this connection logged in.
 pub async fn passwd(
     ctx: HandlerContext,
     principal: Principal,
