@@ -1,10 +1,11 @@
 //! `plainsong import`: moves a team's history from Slack or Mattermost into the running cluster.
 //!
-//! Everything is checked before anything is changed: the export, the names, the room for files, and the passwords file. The cluster
-//! remembers how far the import has come, so the same command continues one that was interrupted.
+//! Everything is checked before anything is changed: the export, the names, the order, the room for files, and the passwords file. The
+//! cluster remembers how far the import has come, so the same command continues one that was interrupted.
 
 mod cluster;
 mod conflicts;
+mod order;
 mod passwords;
 mod sending;
 
@@ -30,7 +31,8 @@ use passwords::Passwords;
 pub const HELP: &str = "Examples:\n  plainsong import slack.zip --dry-run\n  plainsong import slack.zip --passwords passwords.tsv\n  \
     plainsong import mattermost.zip --merge-accounts --rename '#general=#old'\n\n\
     The report on standard output lists what is renamed and left out. If the command is interrupted, repeat it: it continues where it \
-    stopped, and imports nothing twice. A later export of the same workspace adds only what is new.";
+    stopped, and imports nothing twice. A later export of the same workspace adds only what is new. Import \
+    the exports of several periods in their order, the oldest first.";
 
 /// The arguments of `plainsong import`.
 #[derive(Args, Debug)]
@@ -54,6 +56,9 @@ pub struct ImportArgs {
     /// repeated
     #[arg(long, value_name = "NAME", value_parser = Name::fold_either)]
     pub merge: Vec<Name>,
+    /// Add messages that are older than those already imported into their chat, although they will stand after the newer ones
+    #[arg(long)]
+    pub allow_out_of_order: bool,
     /// When the export was made that release 0.5.0 has imported, if the command asks for it. TIME is RFC 3339 or a date, in UTC unless it
     /// has an offset
     #[arg(long, value_name = "TIME", value_parser = utc)]
@@ -90,6 +95,14 @@ pub fn run(args: &ImportArgs, config: &Config) -> Result<(), Failure> {
     } else {
         check_same_records(&plan, progress)?;
         conflicts::check(&plan.conflicts, progress.applied > 0)?;
+        // To refuse an import that has begun would only leave it unfinished.
+        if !plan.report.out_of_order.is_empty() && !args.allow_out_of_order && progress.applied == 0 {
+            if args.dry_run {
+                output::print(&plan.report.to_string())?;
+            }
+            return Err(order::refusal(&plan.report));
+        }
+        order::warn_of_missing_roots(&plan.report);
         check_room_for_files(&cluster, &plan, progress.applied, config.limits.files_total)?;
         let passwords = Passwords::prepare(args.passwords.as_deref(), &plan, progress.applied, &plan.report.merged)?;
         if !args.dry_run {

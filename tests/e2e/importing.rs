@@ -338,3 +338,31 @@ fn a_later_export_adds_only_its_new_messages() {
     assert!(markdown(&cluster, 1, "#ops").trim_end().ends_with("(reply to #0)"));
     says(&cluster, 0, &["verify", "-i", "1"]);
 }
+
+#[test]
+fn periods_keep_their_threads_and_an_older_one_needs_consent() {
+    let _turn = together();
+    let cluster = start(1, "");
+    let root = json!({ "ts": LONG_AGO + 10, "user": "U1", "text": "when?" });
+    let reply = json!({ "ts": LONG_AGO + 20, "thread_ts": LONG_AGO + 10, "user": "U2", "text": "on Friday" });
+    let oldest = json!({ "ts": LONG_AGO, "user": "U1", "text": "hello" });
+    let export =
+        |messages: &[&Value]| text_of(&slack_export(&cluster, &messages.iter().copied().cloned().collect::<Vec<_>>()));
+    assert!(says(&cluster, 0, &["import", &export(&[&reply]), "--dry-run"]).contains("must be imported first"));
+    printed(&cluster, &["import", &export(&[&root])]);
+    assert!(!says(&cluster, 0, &["import", &export(&[&reply])]).contains("warning"));
+    let in_order = markdown(&cluster, 1, "#ops");
+    assert!(in_order.ends_with("on Friday\n  (reply to #0)\n"), "{in_order}");
+
+    let all = export(&[&oldest, &root, &reply]);
+    let passwords = text_of(&cluster.dir().join("passwords.tsv"));
+    assert!(says(&cluster, 1, &["import", &all, "--dry-run"]).contains("out-of-order\t#ops\t1\n"));
+    let refusal = says(&cluster, 1, &["import", &all, "--passwords", &passwords]);
+    assert!(
+        refusal.contains("#ops: 1, the first from 2016-01-15T05:55:52") && refusal.contains("--allow-out-of-order")
+    );
+    assert!(markdown(&cluster, 1, "#ops") == in_order && !Path::new(&passwords).exists());
+    assert!(printed(&cluster, &["import", &all, "--allow-out-of-order"]).contains("out-of-order\t#ops\t1\n"));
+    assert!(markdown(&cluster, 1, "#ops").ends_with("hello\n"));
+    assert!(says(&cluster, 0, &["import", &all]).contains("nothing is added"));
+}

@@ -8,7 +8,8 @@
 //!
 //! # Promises
 //! - Nothing here connects to anything. The whole export is read and checked before there is a first record.
-//! - Memory grows with the number of accounts, chats and files, but not with that of messages, which are sorted in temporary files.
+//! - Memory grows with the number of accounts, chats, files and irregular threads, but not with that of messages, which are sorted in
+//!   temporary files.
 //! - The same export, names and settings give the same records, however the export was packed.
 //! - No path and no symbolic link leads outside of the export.
 

@@ -59,7 +59,7 @@ fn advice(Conflict { name, in_export, kind }: &Conflict) -> String {
             run `plainsong account suspend {word}`, or use --merge {word} to keep it active"
         ),
         ConflictKind::OpenRoom => {
-            format!("it is open here, but private in the export; have its owner make it private, {for_room}")
+            format!("it is public here, but private in the export; have its owner make it private, {for_room}")
         }
         ConflictKind::Outsiders(names) => {
             let names = names.iter().map(chat::Name::as_str).collect::<Vec<_>>().join(", ");

@@ -306,7 +306,8 @@ impl LineReader<'_> {
             (Some(micros), Some(author)) => {
                 let parent = own.and_then(|own| own.replies_to.scaled(0)).or(parent);
                 let post = self.convert(chat, message, author);
-                if self.spool.add(Place { chat, key, parent, micros, rank: own_id.unwrap_or(0) }, &post)? {
+                let place = Place { chat, key, parent, parent_author: None, micros, rank: own_id.unwrap_or(0) };
+                if self.spool.add(place, &post)? {
                     self.team.count_post(chat, &post);
                 }
             }

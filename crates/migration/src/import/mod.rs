@@ -6,6 +6,7 @@
 mod choices;
 mod conflicts;
 mod earlier;
+mod early_replies;
 mod json;
 mod mattermost;
 mod messages;
@@ -29,6 +30,6 @@ pub use earlier::inventory::{Destination, Inventory};
 pub use names::Rename;
 pub use plan::{Plan, PlannedFile};
 pub use records::Records;
-pub use report::Report;
+pub use report::{OutOfOrder, Report};
 pub use roster::PlannedAccount;
 pub use source::Source;

@@ -1,5 +1,6 @@
 //! Decides what an import does: its accounts, rooms and messages under their final names, and its report.
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{Read as _, Write};
 use std::sync::Arc;
@@ -13,13 +14,15 @@ use sha2::{Digest as _, Sha256};
 use super::choices::Choices;
 use super::conflicts::Conflict;
 use super::earlier::inventory::Inventory;
+use super::earlier::newest::NewestImported;
+use super::early_replies::visit_roots_first;
 use super::messages::{self, Part};
 use super::names::Names;
 use super::report::Report;
 use super::roster::{PlannedAccount, PlannedRoom, Roster, RosterBuilder, without_repeats};
 use super::scratch::{ScratchFile, ScratchWriter, temporary_file};
 use super::source::Source;
-use super::spool::Spooled;
+use super::spool::{MissingRoot, Spooled};
 use super::team::{Attachment, Party, PersonId};
 use crate::OnProgress;
 use crate::archive::Archive;
@@ -86,12 +89,15 @@ impl Source {
         names.keep(&known.names())?;
         let begun = inventory.imports.iter().find(|import| import.id == id);
         let progress = begun.map_or(ImportProgress { settings, ..ImportProgress::default() }, |import| import.progress);
-        let Self { mut archive, mut team, mut spool, .. } = self;
+        let Self { mut archive, mut team, mut spool, threads, .. } = self;
         let report = Report { left_out: std::mem::take(&mut team.left_out), ..Report::default() };
         let mut planner = Planner {
             roster: RosterBuilder::new(&team, &names, &known, inventory),
             settings: progress.settings,
             archive: &mut archive,
+            missing_roots: &threads.without_root,
+            newest_imported: NewestImported::find(inventory, id)?,
+            reached: Millis(0),
             out: ScratchWriter::new()?,
             steps: 0,
             threads: 0,
@@ -99,8 +105,10 @@ impl Source {
             report,
         };
         let count = spool.count;
-        spool.visit(|message| {
-            on_progress(message.position, count);
+        let mut done = 0;
+        visit_roots_first(&mut spool, threads.with_early_reply, |message| {
+            done += 1;
+            on_progress(done, count);
             planner.add_message(message)
         })?;
         let Planner { roster, mut out, steps, threads, mut files, mut report, .. } = planner;
@@ -157,6 +165,10 @@ struct Planner<'a> {
     roster: RosterBuilder<'a>,
     settings: ImportSettings,
     archive: &'a mut Archive,
+    missing_roots: &'a BTreeMap<u64, MissingRoot>,
+    newest_imported: NewestImported<'a>,
+    /// The latest time of a message so far. It is that of the current one, or of its root if it is an early reply.
+    reached: Millis,
     out: ScratchWriter,
     /// The number of lines in `out`.
     steps: u64,
@@ -188,13 +200,14 @@ impl<'a> Planner<'a> {
     }
 
     fn add_message(&mut self, message: Spooled) -> Result<()> {
+        let time = Millis(message.micros / 1_000);
+        self.reached = self.reached.max(time);
         if let Some(reason) = self.reason_to_leave_out(&message)? {
             self.report.leave_out(reason);
             return Ok(());
         }
-        let RosterBuilder { team, names, known, inventory, .. } = self.roster;
-        let Spooled { chat, micros, mut thread, replies_to, post, .. } = message;
-        let time = Millis(micros / 1_000);
+        let RosterBuilder { team, names, .. } = self.roster;
+        let Spooled { chat, mut thread, replies_to, post, .. } = message;
         let (files, paths, missing) = self.read_files(&post.files)?;
         let text = messages::text_of(&post.body, team, names);
         let text_bytes = usize::try_from(self.settings.text_bytes).unwrap_or(usize::MAX);
@@ -206,11 +219,11 @@ impl<'a> Planner<'a> {
         self.threads += u64::from(thread.is_some());
         let from = self.roster.use_name(Party::Person(post.author));
         let to = self.roster.use_name(team.recipient(chat, post.webhook_owner.unwrap_or(post.author)));
-        if let Some(thread) = replies_to.filter(|_| known.is_later)
-            && let Some(message) = inventory.stamps.start_of(thread)?
-        {
-            self.threads += 1;
-            self.write(&ImportStep::Thread { thread, to: to.clone(), message })?;
+        if let Some(thread) = replies_to {
+            self.link_to_earlier_root(thread, &to)?;
+        }
+        if let Some(newest) = self.newest_imported.in_chat(&from, &to).filter(|newest| self.reached < *newest) {
+            self.report.add_out_of_order(&from, &to, time, newest);
         }
         let mut paths = paths.into_iter();
         for (at, Part { text, file, has_original_text }) in parts.into_iter().enumerate() {
@@ -230,6 +243,23 @@ impl<'a> Planner<'a> {
             }
         }
         Ok(())
+    }
+
+    /// Prepares a reply to the recipient `to`, if an earlier import has stored the root of its thread.
+    fn link_to_earlier_root(&mut self, thread: u64, to: &Name) -> Result<()> {
+        let RosterBuilder { known, inventory, .. } = self.roster;
+        let is_missing = self.missing_roots.contains_key(&thread);
+        let root = if known.is_later && !is_missing {
+            inventory.stamps.start_of(thread)?
+        } else {
+            known.roots.get(&thread).copied()
+        };
+        let Some(message) = root else {
+            self.report.replies_without_root += u64::from(is_missing);
+            return Ok(());
+        };
+        self.threads += 1;
+        self.write(&ImportStep::Thread { thread, to: to.clone(), message })
     }
 
     fn add_reactions(&mut self, reactions: &[(String, Vec<PersonId>)], to: &Name) -> Result<()> {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use chat::Name;
+use chat::{Millis, Name};
 
 /// What an import does with an export. `Display` prints it as lines with fields that are separated by tabs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -14,6 +14,10 @@ pub struct Report {
     pub merged: BTreeSet<Name>,
     /// Each room of an earlier import with each account that stays out of it, although the export lists it as a member.
     pub not_added: Vec<(Name, Name)>,
+    /// The chats that get messages which are older than those of an earlier import. A direct chat is named like `anna,bob`.
+    pub out_of_order: BTreeMap<String, OutOfOrder>,
+    /// The number of replies that become ordinary messages, because neither the export nor an earlier import has their root.
+    pub replies_without_root: u64,
     /// How many things of each kind are not imported.
     pub left_out: BTreeMap<String, u64>,
     /// The number of new accounts, including merged ones.
@@ -26,7 +30,24 @@ pub struct Report {
     pub files: u64,
 }
 
+/// The new messages of a chat that would stand after newer ones.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct OutOfOrder {
+    /// Their number.
+    pub messages: u64,
+    /// The time of the first of them.
+    pub oldest: Millis,
+    /// The time of the newest message that was imported into the chat before.
+    pub imported_until: Millis,
+}
+
 impl Report {
+    /// Counts a message from this `time`, which follows one from the time `imported_until`.
+    pub(super) fn add_out_of_order(&mut self, from: &Name, to: &Name, time: Millis, imported_until: Millis) {
+        let chat = if to.is_room() { to.to_string() } else { format!("{},{}", from.min(to), from.max(to)) };
+        self.out_of_order.entry(chat).or_insert(OutOfOrder { messages: 0, oldest: time, imported_until }).messages += 1;
+    }
+
     pub(super) fn leave_out(&mut self, what: &str) {
         let total = self.left_out.entry(what.to_owned()).or_default();
         *total = total.saturating_add(1);
@@ -43,6 +64,9 @@ impl fmt::Display for Report {
         }
         for (room, account) in &self.not_added {
             writeln!(f, "not-added\t{room}\t{account}")?;
+        }
+        for (chat, OutOfOrder { messages, .. }) in &self.out_of_order {
+            writeln!(f, "out-of-order\t{chat}\t{messages}")?;
         }
         for (what, count) in &self.left_out {
             writeln!(f, "left-out\t{}\t{count}", field(what))?;

@@ -61,6 +61,7 @@ struct Message {
     subtype: Scalar,
     ts: Scalar,
     thread_ts: Scalar,
+    parent_user_id: Scalar,
     user: Scalar,
     user_profile: Option<Named>,
     username: Scalar,
@@ -305,7 +306,8 @@ impl ChatReader<'_> {
             }
         }
         let parent = micros_of(&message.thread_ts).filter(|parent| *parent != micros);
-        Ok((Place { chat: self.chat, key: micros, parent, micros, rank: 0 }, post))
+        let parent_author = message.parent_user_id.given().and_then(|key| self.team.find_person(key));
+        Ok((Place { chat: self.chat, key: micros, parent, parent_author, micros, rank: 0 }, post))
     }
 
     fn author(&mut self, message: &Message) -> Option<PersonId> {

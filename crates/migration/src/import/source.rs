@@ -10,7 +10,7 @@ use super::earlier::inventory::Inventory;
 use super::earlier::known::Known;
 use super::earlier::stamps::PostStamp;
 use super::names::{Names, Rename};
-use super::spool::Spool;
+use super::spool::{IrregularThreads, Spool};
 use super::team::Team;
 use super::{mattermost, messages, slack};
 use crate::OnProgress;
@@ -22,6 +22,7 @@ pub struct Source {
     pub(super) archive: Archive,
     pub(super) team: Team,
     pub(super) spool: Spool,
+    pub(super) threads: IrregularThreads,
     pub(super) renames: Vec<Rename>,
 }
 
@@ -41,16 +42,25 @@ impl Source {
         let mut renames = renames.to_vec();
         renames.sort();
         renames.dedup();
-        Ok(Self { archive, team, spool, renames })
+        let threads = spool.irregular_threads()?;
+        Ok(Self { archive, team, spool, threads, renames })
     }
 
     /// Returns the id of a first import of this export: a hash of the contents of the Slack or Mattermost export, and of
     /// the names that the operator has chosen to change. It does not depend on how the export was packed.
     pub fn id(&self) -> ImportId {
+        self.id_with(!self.threads.with_early_reply.is_empty())
+    }
+
+    /// Releases up to 0.6.0 left an early reply before its root. Records with other numbers need another id.
+    pub(super) fn id_with(&self, moves_replies: bool) -> ImportId {
         let mut hasher = self.spool.hasher.clone();
         hasher.update(serde_json::to_vec(&self.team).expect("a team has only texts and numbers"));
         for rename in &self.renames {
             hasher.update(format!("\n{rename}"));
+        }
+        if moves_replies {
+            hasher.update("\nroots first");
         }
         ImportId(u64::from_be_bytes(*hasher.finalize().first_chunk().expect("SHA-256 has 32 bytes")))
     }
@@ -62,14 +72,19 @@ impl Source {
         inventory: &Inventory,
         choices: &Choices,
     ) -> Result<(ImportId, Known)> {
-        let export = self.id();
         let imports = &inventory.imports;
+        // An import that an earlier release has begun is continued in that release's order.
+        let unmoved = self.id_with(false);
+        if imports.iter().any(|import| import.id == unmoved && !import.is_finished()) {
+            self.threads.with_early_reply.clear();
+        }
+        let export = self.id();
         if imports.iter().all(|import| import.id == export) {
             return Ok((export, Known::default()));
         }
         self.stamp_posts(names, inventory)?;
         let without = |ignored| -> Result<(ImportId, Known)> {
-            let known = Known::find(&self.team, names, inventory, choices, ignored)?;
+            let known = Known::find(&self.team, &self.threads, names, inventory, choices, ignored)?;
             Ok((known.import_id(export, inventory)?, known))
         };
         for interrupted in imports.iter().filter(|import| import.is_traced() && !import.is_finished()) {

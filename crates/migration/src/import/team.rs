@@ -24,7 +24,7 @@ pub(super) enum Party {
 pub(super) struct Team {
     pub people: Vec<Person>,
     pub chats: Vec<Chat>,
-    /// Whether the keys of people and channels are ids that never change, as in Slack.
+    /// Whether the keys of people and channels are ids that never change, and the key of a message is its time, as in Slack.
     pub has_ids: bool,
     /// The people whom the export lists as users or bots, in its order.
     pub listed: Vec<PersonId>,

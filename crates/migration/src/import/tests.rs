@@ -3,6 +3,7 @@
 mod archives;
 mod later;
 mod mattermost;
+mod periods;
 mod slack;
 
 use std::fs::{self, File};

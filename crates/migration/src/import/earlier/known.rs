@@ -2,15 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use chat::{AccountId, HolderState, ImportId, Name, NameHolder};
+use chat::{AccountId, HolderState, ImportId, MessageId, Name, NameHolder};
 use sha2::{Digest as _, Sha256};
 
 use super::gaps::mark_erased_posts;
 use super::inventory::Inventory;
 use super::matching::{Comparison, Identities};
+use super::roots::find_roots;
 use crate::error::{MigrationError, Result};
 use crate::import::choices::Choices;
 use crate::import::names::Names;
+use crate::import::spool::IrregularThreads;
 use crate::import::team::{Party, Team};
 
 /// The people and chats that the cluster has, or has had. The old posts are marked in the inventory's stamps.
@@ -27,12 +29,15 @@ pub(in crate::import) struct Known {
     pub untraced: BTreeSet<AccountId>,
     /// The rooms that an interrupted import has left before their first member.
     pub unfinished: BTreeSet<AccountId>,
+    /// The imported roots that the export lacks, by the numbers of their threads.
+    pub roots: BTreeMap<u64, MessageId>,
 }
 
 impl Known {
     /// Compares the export with all imports except `ignored`.
     pub fn find(
         team: &Team,
+        threads: &IrregularThreads,
         names: &Names,
         inventory: &Inventory,
         choices: &Choices,
@@ -42,10 +47,12 @@ impl Known {
         let mut known = Self::default();
         let mut identities = Identities::new();
         let mut untraced = Vec::new();
+        let mut matched = Vec::new();
         let mut completed = BTreeSet::new();
         for import in inventory.imports.iter().filter(|import| Some(import.id) != ignored) {
             let comparison = Comparison { team, names, inventory, import };
             let Some(found) = comparison.find_match(&identities)? else { continue };
+            matched.push(import.id);
             comparison.mark_old_posts(&found.identities)?;
             let ids: BTreeSet<AccountId> = found.identities.values().copied().collect();
             identities.retain(|_, id| !ids.contains(id));
@@ -81,6 +88,7 @@ impl Known {
                 known.unfinished.insert(id);
             }
         }
+        known.roots = find_roots(team, &threads.without_root, &known.holders, &inventory.stamps, &matched)?;
         Ok(known)
     }
 
@@ -107,6 +115,9 @@ impl Known {
             hasher.update(format!("{party:?} {} {} {is_open_room}", holder.id.0, holder.is_gone()));
         }
         hasher.update(format!("{export} {:?} {:?} {:?}", self.memberships, self.untraced, self.unfinished));
+        for (thread, root) in &self.roots {
+            hasher.update([*thread, root.0].map(u64::to_le_bytes).as_flattened());
+        }
         Ok(ImportId(u64::from_be_bytes(*hasher.finalize().first_chunk().expect("SHA-256 has 32 bytes"))))
     }
 }

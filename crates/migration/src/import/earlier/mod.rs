@@ -7,10 +7,14 @@
 //! 2. [`stamps`] puts those next to the export's *posts*, which are its messages before they are split.
 //! 3. [`matching`] decides for each import whether it is of the same workspace, and which person and chat became which account and room.
 //! 4. [`gaps`] finds the posts that an untraced import may have stored, and that were erased since.
-//! 5. [`known`] combines the results of all imports.
+//! 5. [`roots`] finds the imported messages to which the export has replies, although it lacks them.
+//! 6. [`known`] combines the results of all imports.
+//! 7. [`newest`] says up to which time each chat has imported messages, so that no older ones are appended unnoticed.
 
 mod gaps;
 pub(super) mod inventory;
 pub(super) mod known;
 mod matching;
+pub(super) mod newest;
+mod roots;
 pub(super) mod stamps;

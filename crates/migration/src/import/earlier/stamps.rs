@@ -66,6 +66,35 @@ impl Stamps {
         self.execute("INSERT INTO posts VALUES (?, ?, ?, ?, ?, ?, ?, ?)", &row)
     }
 
+    /// Returns the import's messages that have this time, in the order of their ids.
+    pub(super) fn messages_at(&self, import: ImportId, time: Millis) -> Result<Vec<MessageStamp>> {
+        let mut messages = Vec::new();
+        self.visit("SELECT * FROM messages WHERE import = ? AND time = ? ORDER BY id", &[import.0, time.0], |row| {
+            messages.push(message_of(row));
+            Ok(())
+        })?;
+        Ok(messages)
+    }
+
+    /// Visits the import's messages, oldest first. With `only_old`, it skips those that are not the first message of an old post.
+    pub(super) fn visit_messages_by_time(
+        &self,
+        import: ImportId,
+        only_old: bool,
+        mut visit: impl FnMut(MessageStamp),
+    ) -> Result<()> {
+        let sql = if only_old {
+            "SELECT messages.* FROM old CROSS JOIN posts ON number = post
+             CROSS JOIN messages ON import = ? AND messages.time = posts.time AND id = message ORDER BY post"
+        } else {
+            "SELECT * FROM messages WHERE import = ? ORDER BY time"
+        };
+        self.visit(sql, &[import.0], |row| {
+            visit(message_of(row));
+            Ok(())
+        })
+    }
+
     /// Visits each time at which there are both posts and messages of the import.
     pub(super) fn visit_shared_times(
         &self,
@@ -74,15 +103,7 @@ impl Stamps {
     ) -> Result<()> {
         let mut flush = |posts: &[PostStamp]| {
             let Some(first) = posts.first() else { return Ok(()) };
-            let mut messages = Vec::new();
-            self.visit(
-                "SELECT * FROM messages WHERE import = ? AND time = ? ORDER BY id",
-                &[import.0, first.time.0],
-                |row| {
-                    messages.push(message_of(row));
-                    Ok(())
-                },
-            )?;
+            let messages = self.messages_at(import, first.time)?;
             if messages.is_empty() { Ok(()) } else { visit(posts, &messages) }
         };
         let mut posts: Vec<PostStamp> = Vec::new();

@@ -14,11 +14,11 @@ use crate::import::{Choices, Destination, Inventory};
 
 /// A state, and the options of the next import.
 #[derive(Clone, Default)]
-struct Cluster {
-    state: MapStorage,
+pub(super) struct Cluster {
+    pub state: MapStorage,
     index: u64,
-    choices: Choices,
-    renames: Vec<&'static str>,
+    pub choices: Choices,
+    pub renames: Vec<&'static str>,
 }
 
 impl Destination for Cluster {
@@ -36,14 +36,14 @@ impl Destination for Cluster {
 }
 
 impl Cluster {
-    fn new() -> Self {
+    pub(super) fn new() -> Self {
         let mut cluster = Self::default();
         cluster.state.set_format(Feature::ImportTraces.format());
         cluster
     }
 
     /// Returns two copies that have imported the export: with traces, and without them, as release 0.5.0 did.
-    fn after_trial(&self, files: &Files) -> [Self; 2] {
+    pub(super) fn after_trial(&self, files: &Files) -> [Self; 2] {
         let mut traced = self.clone();
         traced.import(files);
         let mut untraced = self.clone();
@@ -56,7 +56,7 @@ impl Cluster {
         [traced, untraced]
     }
 
-    fn apply(&mut self, line: &str) {
+    pub(super) fn apply(&mut self, line: &str) {
         self.index += 1;
         let command = Command::parse(line).unwrap_or_else(|| panic!("{line}"));
         let Ok(outcome) =
@@ -69,11 +69,11 @@ impl Cluster {
         Principal { id: self.state.account_id(&name).ok().flatten().expect("it exists"), name }
     }
 
-    fn request(&mut self, name: &str, request: &str) {
+    pub(super) fn request(&mut self, name: &str, request: &str) {
         self.apply(&format!("{name}#{}|{request}", self.principal(name).id.0));
     }
 
-    fn operate(&mut self, request: &str) {
+    pub(super) fn operate(&mut self, request: &str) {
         self.apply(&format!("operator|@k{}|{request}", self.index));
     }
 
@@ -83,16 +83,16 @@ impl Cluster {
     }
 
     /// Returns the times of all messages in seconds, in the order of their ids.
-    fn times(&self) -> Vec<u64> {
+    pub(super) fn times(&self) -> Vec<u64> {
         self.messages().iter().map(|message| message.time.0 / 1_000).collect()
     }
 
-    fn erase(&mut self, second: u64) {
+    pub(super) fn erase(&mut self, second: u64) {
         let message = self.messages().into_iter().find(|message| message.time.0 == second * 1_000).expect("it exists");
         self.operate(&format!("8|{}", message.id.0));
     }
 
-    fn plan(&self, files: &Files) -> Result<Plan> {
+    pub(super) fn plan(&self, files: &Files) -> Result<Plan> {
         let renames: Vec<Rename> = self.renames.iter().map(|rename| rename.parse().expect("OLD=NEW")).collect();
         let source = Source::read(unpacked(files).path(), &renames, &mut |_, _| {})?;
         let inventory = Inventory::read(self, source.id())?;
@@ -105,7 +105,7 @@ impl Cluster {
     }
 
     /// Applies at most `records` further records of the export's import, and returns the report.
-    fn import_some(&mut self, files: &Files, records: usize) -> String {
+    pub(super) fn import_some(&mut self, files: &Files, records: usize) -> String {
         let plan = self.plan(files).expect("a plan");
         assert_eq!(plan.conflicts, []);
         for record in plan.records_after(plan.progress.applied).take(records) {
@@ -114,7 +114,7 @@ impl Cluster {
         plan.report.to_string().replace('\t', "|")
     }
 
-    fn import(&mut self, files: &Files) -> String {
+    pub(super) fn import(&mut self, files: &Files) -> String {
         let report = self.import_some(files, usize::MAX);
         assert!(self.plan(files).expect("a plan").adds_nothing());
         report
@@ -123,7 +123,7 @@ impl Cluster {
 
 /// Returns a Slack export. A person's id is a letter, from `a` for the first of `users`. A chat is a name and the ids of its members, and
 /// the first letter of the name gives its kind: `o`pen, `p`rivate, `d`irect or `g`roup. A post is its second, its chat and its author.
-fn workspace(users: &[&str], chats: &[(&str, &str)], posts: &[(u64, &str, char)]) -> Files {
+pub(super) fn workspace(users: &[&str], chats: &[(&str, &str)], posts: &[(u64, &str, char)]) -> Files {
     let user = |(name, id): (&&str, char)| json!({ "id": id, "name": name.trim_end_matches('!'), "deleted": name.ends_with('!') });
     let mut files = vec![json_file("users.json", &users.iter().zip('a'..).map(user).collect())];
     for (kind, list) in [('o', "channels.json"), ('p', "groups.json"), ('d', "dms.json"), ('g', "mpims.json")] {
@@ -141,8 +141,8 @@ fn workspace(users: &[&str], chats: &[(&str, &str)], posts: &[(u64, &str, char)]
     files
 }
 
-const USERS: [&str; 4] = ["anna", "bob", "cy", "di"];
-const CHATS: [(&str, &str); 4] = [("ops", "abc"), ("pay", "ab"), ("d1", "ab"), ("g1", "abc")];
+pub(super) const USERS: [&str; 4] = ["anna", "bob", "cy", "di"];
+pub(super) const CHATS: [(&str, &str); 4] = [("ops", "abc"), ("pay", "ab"), ("d1", "ab"), ("g1", "abc")];
 const POSTS: [(u64, &str, char); 5] =
     [(10, "ops", 'a'), (20, "pay", 'b'), (30, "d1", 'b'), (40, "g1", 'a'), (50, "ops", 'a')];
 
