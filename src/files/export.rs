@@ -27,7 +27,7 @@ pub const HELP: &str = "Examples:\n  plainsong export -i 1 --to team.zip\n  plai
 
 /// What no ZIP contains. The manual has the complete list.
 const LEFT_OUT: &str = "an export is not a backup: it leaves out passwords, tickets, links, push subscriptions, read marks, blocks, quiet \
-    hours, on-call settings and job heartbeats; see docs/hosting/export.md";
+    hours, on-call settings and job heartbeats; see docs/reference/import.md";
 
 /// The pause between two checks for a file that the replica is still fetching.
 const FETCH_PAUSE: Duration = Duration::from_millis(500);
