@@ -165,6 +165,8 @@ features! {
     KeyReadings = 17,
     /// A ticket has a label, and records its last use.
     Devices = 17,
+    /// A search by time allows for an imported reply that is older than its root.
+    EarlyReplies = 17,
 }
 
 #[cfg(test)]

@@ -189,6 +189,9 @@ fn store_message<S: Storage>(
             note_if_backdated(storage, to, id, message.time)?;
             let continued = storage.quiet_ranges(to, 1)?.pop().filter(|(_, range)| range.to == room.newest);
             storage.set_quiet_range(to, to, IdRange::new(continued.map_or(id, |(_, range)| range.from), id))?;
+        } else if message.replies_to.is_some() && storage.has_feature(Feature::EarlyReplies) {
+            // A reply follows its root even if it is older.
+            note_if_backdated(storage, to, id, message.time)?;
         }
         storage.insert_imported_message(id, from, to, message.time, &message.text)?;
         storage.set_room(&Room { newest: id, ..room })?;

@@ -179,6 +179,15 @@ fn a_reply_that_is_older_than_its_root_follows_it() {
 }
 
 #[test]
+fn a_search_by_time_allows_for_an_early_reply() {
+    let mut cluster = Cluster::new();
+    cluster.state.set_format(Feature::EarlyReplies.format());
+    cluster.import(&with_lines(&[thread(10, &[20]), thread(50, &[5, 60])]));
+    let Ok(messages) = cluster.state.envelopes(MessageId(0), 9);
+    assert_eq!(cluster.state.backdated_messages(messages[3].to, 9), Ok(vec![messages[3].id]));
+}
+
+#[test]
 fn replies_to_early_replies_follow_them_and_a_circle_loses_nothing() {
     let own = |id: u64, time: u64, replies_to: Option<u64>| {
         let mut line = post(time, &format!("m{id}"), &Value::Null);
