@@ -77,11 +77,14 @@ impl ImportStorage for StateStore {
             return Ok(Vec::new());
         }
         let which = "WHERE import = ?1 AND entry > ?2 ORDER BY entry LIMIT ?3";
-        let rows = self.import_rows(
+        let mut rows = self.import_rows(
             &IMPORT_TRACES,
             which,
             params![Bits(import.0), Num::bound(after.0), Num::bound(limit as u64)],
         )?;
+        let cache = self.import_cache.borrow();
+        let unwritten = cache.unwritten_traces().iter().filter(|[of, at, ..]| *of == import.0 && *at > after.0);
+        rows.extend(unwritten.take(limit - rows.len()));
         let traces =
             rows.into_iter().map(|[_, at, trace @ ..]| Some((MessageId(at), ImportTrace::from_numbers(trace)?)));
         traces.collect::<Option<_>>().ok_or_else(|| damaged("an import has a trace of an unknown kind"))
@@ -89,7 +92,8 @@ impl ImportStorage for StateStore {
 
     fn insert_import_trace(&mut self, import: ImportId, at: MessageId, trace: ImportTrace) -> Result<(), StorageError> {
         let [kind, subject, object, value] = trace.to_numbers();
-        IMPORT_TRACES.put(self.writer(), [import.0, at.0, kind, subject, object, value], [])
+        self.assert_open();
+        self.import_cache.get_mut().add_trace(&self.conn, [import.0, at.0, kind, subject, object, value])
     }
 
     fn imported_id(&self, import: ImportId, key: &str) -> Result<Option<u64>, StorageError> {
