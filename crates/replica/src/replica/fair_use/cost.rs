@@ -1,7 +1,7 @@
 //! Estimates the cost of a write in microseconds, because it enters the log before its real cost is known. Its user is charged the rest
 //! when it is applied.
 
-use chat::{AccountChange, Change, Command};
+use chat::{AccountChange, Change, Command, ImportStep};
 
 use crate::replica::delivery::fanout::FANOUT_CONNECTIONS_MIN;
 
@@ -36,6 +36,8 @@ pub fn estimate(command: &Command, bytes: usize, readers: u32) -> u32 {
         Command::Operator { change: AccountChange::Close | AccountChange::CloseById(_), .. } => MANY_ROWS,
         Command::Erase { ids, .. } => ids.as_slice().len(),
         Command::OperatorErase(erasure) => FEW_ROWS * erasure.ids().len(),
+        // These are written in batches like a `send`. A higher estimate would leave the log waiting for round trips.
+        Command::Import(record) if matches!(record.step, ImportStep::Message(_)) => 0,
         Command::Import(record) => FEW_ROWS * record.step.rows() as usize,
         Command::Mark { marks, reads } => marks.len() + reads.len(),
         Command::Paging(entry) => MANY_ROWS + FEW_ROWS * entry.rows(),
