@@ -22,7 +22,7 @@ pub(super) struct Items<'a> {
     /// The number of the line that is being read.
     line: u64,
     /// The number of the line in which `item` begins.
-    item_line: u64,
+    pub item_line: u64,
     item: Vec<u8>,
     /// The number of bytes consumed so far.
     pub bytes_read: u64,
@@ -153,6 +153,11 @@ impl<'a> Items<'a> {
             let line = self.item_line + error.line().saturating_sub(1) as u64;
             MigrationError::at_line(self.file, line, format!("broken JSON: {what:.200}"))
         })
+    }
+
+    /// Returns the length of the current line or item.
+    pub fn item_bytes(&self) -> usize {
+        self.item.len()
     }
 
     /// Creates the error for a problem with the current value. It names the file, and the line at which that value begins.

@@ -11,11 +11,12 @@ use serde_json::Value;
 
 use super::json::{Items, List, Scalar};
 use super::names::loses_characters;
+use super::read_ahead::{Output, read_ahead};
 use super::slack::rich;
 use super::spool::{MICROS_END, Place, Spool};
 use super::team::{Attachment, Body, ChatId, ChatKind, PersonId, Post, Team};
 use crate::archive::{Archive, Index, NO_EXPORT, paths};
-use crate::error::Result;
+use crate::error::{MigrationError, Result};
 use crate::{OnProgress, reactions};
 
 /// The keys that this reader gives to posts begin here, above the ids in Plainsong's own export.
@@ -151,7 +152,37 @@ pub(super) fn read(
 ) -> Result<()> {
     let Archive { index, reader } = archive;
     let entry = index.get(file).expect("the archive has found this file");
-    let mut items = Items::new(reader.open(file, entry)?, file)?;
+    let mut lines = LineReader { index, team, spool, teams: BTreeSet::new(), channel_teams: BTreeMap::new(), posts: 0 };
+    read_ahead(
+        |output| parse_lines(Items::new(reader.open(file, entry)?, file)?, output),
+        |ParsedLine { kind, line, number, bytes_read }| {
+            on_progress(bytes_read, entry.bytes);
+            let Some(line) = line else {
+                lines.team.leave_out(kind.given().unwrap_or("line-without-type"), 1);
+                return Ok(());
+            };
+            if !lines.add(&kind, line)? {
+                let what = format!("this line of the type {0} has no field {0}", &*kind);
+                return Err(MigrationError::at_line(file, number, what));
+            }
+            Ok(())
+        },
+    )?;
+    lines.separate_teams();
+    Ok(())
+}
+
+struct ParsedLine {
+    kind: Scalar,
+    /// `None` if this kind is not imported.
+    line: Option<Line>,
+    number: u64,
+    /// The bytes of the file up to its end.
+    bytes_read: u64,
+}
+
+/// Checks the version in the first line, and parses the others.
+fn parse_lines(mut items: Items<'_>, output: &mut Output<ParsedLine>) -> Result<()> {
     if items.peek_past_space()? != Some(b'{') || !items.next_line()? {
         return Err(items.error(NO_EXPORT));
     }
@@ -161,17 +192,13 @@ pub(super) fn read(
     if &*items.parse::<Line>()?.version != "1" {
         return Err(items.error("only version 1 of Mattermost's bulk format can be read"));
     }
-    let mut lines = LineReader { index, team, spool, teams: BTreeSet::new(), channel_teams: BTreeMap::new(), posts: 0 };
     while items.next_line()? {
         let kind = items.parse::<Head>()?.r#type;
-        if !["team", "channel", "user", "bot", "direct_channel", "post", "direct_post"].contains(&&*kind) {
-            lines.team.leave_out(kind.given().unwrap_or("line-without-type"), 1);
-        } else if !lines.add(&kind, items.parse()?)? {
-            return Err(items.error(format!("this line of the type {0} has no field {0}", &*kind)));
-        }
-        on_progress(items.bytes_read, entry.bytes);
+        let is_imported = ["team", "channel", "user", "bot", "direct_channel", "post", "direct_post"].contains(&&*kind);
+        let line = is_imported.then(|| items.parse()).transpose()?;
+        let parsed = ParsedLine { kind, line, number: items.item_line, bytes_read: items.bytes_read };
+        output.push(parsed, items.item_bytes())?;
     }
-    lines.separate_teams();
     Ok(())
 }
 

@@ -12,6 +12,7 @@ mod mattermost;
 mod messages;
 mod names;
 mod plan;
+mod read_ahead;
 mod records;
 mod report;
 mod roster;

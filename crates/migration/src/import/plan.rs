@@ -20,7 +20,7 @@ use super::messages::{self, Part};
 use super::names::Names;
 use super::report::Report;
 use super::roster::{PlannedAccount, PlannedRoom, Roster, RosterBuilder, without_repeats};
-use super::scratch::{ScratchFile, ScratchWriter, temporary_file};
+use super::scratch::{Freeing, ScratchFile, ScratchWriter, temporary_file};
 use super::source::Source;
 use super::spool::{MissingRoot, Spooled};
 use super::team::{Attachment, Party, PersonId};
@@ -55,6 +55,7 @@ pub struct Plan {
     pub(super) message_steps: u64,
     pub(super) clean_steps: u64,
     archive: Archive,
+    _spool: Freeing,
 }
 
 /// A file that an import attaches to a message.
@@ -133,6 +134,7 @@ impl Source {
             // The first record also stores an id.
             clean_steps: (1 + identified + threads).div_ceil(IMPORT_CLEAN_IDS_MAX as u64),
             archive,
+            _spool: Freeing::start(spool),
         })
     }
 }

@@ -135,6 +135,22 @@ impl Drop for ScratchFile {
     }
 }
 
+/// Frees temporary files on another thread, because that is slow on purpose. Dropping it waits for the end.
+pub(super) struct Freeing(Option<thread::JoinHandle<()>>);
+
+impl Freeing {
+    pub fn start(files: impl Send + 'static) -> Self {
+        // Without a thread, they are freed at once.
+        Self(thread::Builder::new().name("free-files".to_owned()).spawn(|| drop(files)).ok())
+    }
+}
+
+impl Drop for Freeing {
+    fn drop(&mut self) {
+        let _ = self.0.take().map(thread::JoinHandle::join);
+    }
+}
+
 struct ScratchReader {
     file: Arc<ScratchFile>,
     offset: u64,

@@ -11,6 +11,7 @@ use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::{Value, json};
 
 use super::json::{Items, List, Scalar};
+use super::read_ahead::read_ahead;
 use super::spool::{MICROS_END, Place, Spool};
 use super::team::{Attachment, Body, ChatId, ChatKind, PersonId, Post, Team};
 use crate::archive::{Archive, Entry, Index, Reader, paths};
@@ -144,21 +145,30 @@ pub(super) fn read(
         }
     }
     let total = days.values().flatten().map(|(_, entry)| entry.bytes).fold(0, u64::saturating_add);
-    let mut done = 0;
-    for (chat, name, id) in chats {
+    let with_days = chats.into_iter().filter_map(|(chat, name, id)| {
         let candidates = [paths::normalize(&name), id.0, paths::from_cp437(name.as_bytes())];
-        let Some((directory, files)) = candidates.iter().find_map(|name| days.remove_entry(name.as_str())) else {
-            continue;
-        };
-        for (path, entry) in files {
-            let mut items = Items::new(reader.open(path, entry)?, path)?;
-            while items.next_item()? {
-                ChatReader { index, team, spool, chat, directory }.add(items.parse()?)?;
-                on_progress(done + items.bytes_read, total);
+        Some((chat, candidates.iter().find_map(|name| days.remove_entry(name.as_str()))?))
+    });
+    read_ahead(
+        |messages| {
+            let mut done = 0;
+            for (chat, (directory, files)) in with_days {
+                for (path, entry) in files {
+                    let mut items = Items::new(reader.open(path, entry)?, path)?;
+                    while items.next_item()? {
+                        messages
+                            .push((chat, directory, items.parse()?, done + items.bytes_read), items.item_bytes())?;
+                    }
+                    done += entry.bytes;
+                }
             }
-            done += entry.bytes;
-        }
-    }
+            Ok(())
+        },
+        |(chat, directory, message, done)| {
+            on_progress(done, total);
+            ChatReader { index, team, spool, chat, directory }.add(message)
+        },
+    )?;
     for (directory, files) in days {
         let mut messages = 0;
         for (path, entry) in files {

@@ -9,6 +9,7 @@ use rusqlite::OptionalExtension as _;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
+use super::read_ahead::{Output, read_ahead};
 use super::scratch::ScratchDb;
 use super::sorter::Sorter;
 use super::team::{ChatId, PersonId, Post};
@@ -132,20 +133,25 @@ impl Spool {
     }
 
     /// Passes all messages to `visit`, oldest first.
-    pub fn visit(&mut self, mut visit: impl FnMut(Spooled) -> Result<()>) -> Result<()> {
+    pub fn visit(&mut self, visit: impl FnMut(Spooled) -> Result<()>) -> Result<()> {
+        read_ahead(|output| self.read_into(output), visit)
+    }
+
+    fn read_into(&mut self, output: &mut Output<Spooled>) -> Result<()> {
         let mut find_thread = self.db.prepare("SELECT number FROM threads WHERE chat = ? AND key = ?")?;
         let mut position = 0;
         self.posts.visit(|[micros, _, _, chat, key, replies_to], json| {
             position += 1;
             let thread = find_thread.query_row([chat, key].map(u64::cast_signed), |row| row.get(0)).optional()?;
-            visit(Spooled {
+            let message = Spooled {
                 position,
                 chat: chat as ChatId,
                 micros,
                 thread: thread.map(i64::cast_unsigned),
                 replies_to: (replies_to > 0).then_some(replies_to),
                 post: serde_json::from_slice(json).map_err(std::io::Error::other)?,
-            })
+            };
+            output.push(message, json.len())
         })
     }
 }
