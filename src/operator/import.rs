@@ -7,6 +7,7 @@ mod cluster;
 mod conflicts;
 mod order;
 mod passwords;
+mod pipeline;
 mod sending;
 
 use std::collections::BTreeMap;

@@ -3,6 +3,7 @@
 //! Holds: An import stores each message once, however often it is interrupted and repeated.
 
 mod samples;
+mod streams;
 
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;

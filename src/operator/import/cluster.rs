@@ -9,10 +9,11 @@ use plainsong_replica::wire::operator::OperatorRequest;
 use plainsong_replica::wire::operator_reply::OperatorReply;
 use plainsong_server::PeerAccess;
 use plainsong_server::config::Config;
+use plainsong_server::operator::{ImportStream, OperatorAnswer, OperatorConnection};
 use tokio::time::{Instant, sleep};
 
 use crate::operator::members::{OperatorArgs, access};
-use crate::operator::operator_client::{ask_any, ask_for_change, upload};
+use crate::operator::operator_client::{MemberAnswer, Recipients, ask_all, ask_any, ask_for_change, upload};
 use crate::operator::{ENABLED_WITHIN, describe, explain_if_outdated};
 use crate::{Exit, Failure, block_on};
 
@@ -65,6 +66,18 @@ impl<'a> Cluster<'a> {
         Ok(ask_for_change(&self.contacts, &self.access, request).await?.answered.answer.reply)
     }
 
+    /// Opens a stream with its first batch, as [`ImportStream::open`] does. Returns `None` after an error.
+    ///
+    /// It prefers the leader. Any other member would take a further round trip for each group of records that it forwards.
+    pub async fn open_stream(&self, first: &OperatorRequest) -> Option<(OperatorAnswer, Option<ImportStream>)> {
+        let request = OperatorRequest::Leaders;
+        let answers =
+            ask_all(&self.contacts, Recipients::Contacts, &self.access, &request, is_from_leader).await.ok()?;
+        let chosen = answers.iter().find(|answered| is_from_leader(answered)).or(answers.first())?;
+        let connection = OperatorConnection::open(&chosen.member, &self.access).await.ok()?;
+        ImportStream::open(connection, first).await.ok()
+    }
+
     /// Uploads a file, and waits until a majority has it.
     pub async fn upload(&self, file: &File, hash: FileHash, bytes: u64) -> Result<(), Failure> {
         let send = async || Ok(upload(&self.contacts, &self.access, file, hash, bytes).await?.answered.answer.reply);
@@ -91,6 +104,13 @@ impl Destination for Cluster<'_> {
             other => Err(unfinished(other)),
         }
     }
+}
+
+/// Returns whether the member that has listed the changes of the leader is the last leader in its list.
+fn is_from_leader(MemberAnswer { member, answer }: &MemberAnswer) -> bool {
+    let Some(OperatorReply::Leaders(changes)) = &answer.reply else { return false };
+    let leader = changes.iter().max_by_key(|change| change.term).map(|change| change.leader);
+    answer.members.addresses.iter().any(|address| Some(address.id) == leader && address.replicas == *member)
 }
 
 /// Repeats `ask` while no member answers, or the reply is a temporary failure. The time counts from the first failure.

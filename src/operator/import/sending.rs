@@ -4,35 +4,31 @@
 //! deletes one that has had no message for a minute.
 
 use std::iter::Peekable;
-use std::time::{Duration, Instant};
 
-use chat::{ErrCode, ImportRecord, ImportStep};
+use chat::{ImportRecord, ImportStep};
 use futures_util::future::{join_all, try_join_all};
 use plainsong_migration::import::{Destination as _, Inventory, Plan, PlannedFile, Records};
-use plainsong_replica::wire::limits::IMPORT_BATCH_RECORDS_MAX;
-use plainsong_replica::wire::operator::{ImportBatch, OperatorRequest};
+use plainsong_replica::wire::operator::OperatorRequest;
 use plainsong_replica::wire::operator_reply::OperatorReply;
 
-use super::cluster::{Cluster, unfinished};
+use super::cluster::Cluster;
 use super::passwords::Passwords;
+use super::pipeline::Pipeline;
 use crate::terminal::progress::ProgressLine;
 use crate::{Exit, Failure, block_on};
 
 /// A batch ends with the record that brings its texts to this size.
 const BATCH_TEXT_BYTES: usize = 256 << 10;
+/// The most files whose messages are sent and that are not confirmed yet. A run that continues an import confirms this many again, also
+/// if it is of release 0.6.0.
+const UNCONFIRMED_FILES_MAX: usize = 32;
 /// A batch ends with this many files, or with the one that brings them to `BATCH_FILE_BYTES`.
-const BATCH_FILES_MAX: usize = 32;
+const BATCH_FILES_MAX: usize = UNCONFIRMED_FILES_MAX / 2;
 const BATCH_FILE_BYTES: u64 = 32 << 20;
 /// A batch has at most this many accounts, because each may need a password hash.
 const BATCH_ACCOUNTS_MAX: usize = 50;
-/// The number of records in the first batch, and the fewest to which slow batches are reduced.
-const BATCH_RECORDS_MIN: usize = 64;
-/// A batch that takes longer is followed by a smaller one, so that none comes near the cluster's request timeout.
-const BATCH_TIME_MAX: Duration = Duration::from_secs(2);
 /// How many files are sent at the same time. A member serves eight operators at once.
 const UPLOADS_MAX: usize = 4;
-/// How often a batch is sent while the cluster answers but applies none of it.
-const FRUITLESS_TRIES_MAX: u32 = 5;
 
 /// Sends the import's remaining records to the cluster. `inventory` is the one for which the plan was made.
 pub(super) fn send(
@@ -43,8 +39,8 @@ pub(super) fn send(
 ) -> Result<(), Failure> {
     let applied = plan.progress.applied;
     let mut records = plan.records_after(applied).peekable();
-    let mut progress = ProgressLine::of("importing", plan.record_count(), "records").starting_at(applied);
-    let mut sender = Sender { cluster, plan, applied, batch_records: BATCH_RECORDS_MIN };
+    let progress = ProgressLine::of("importing", plan.record_count(), "records").starting_at(applied);
+    let mut sender = Sender { cluster, plan, pipeline: Pipeline::new(cluster, applied), finished: applied, progress };
     if applied == 0 {
         sender.begin(records.next().expect("an import has a first record")?)?;
     }
@@ -53,19 +49,21 @@ pub(super) fn send(
         return Err(Failure::new(Exit::Temporary, "another import is running: repeat this command when it has ended"));
     }
     block_on(async {
-        // An earlier run may have ended before it confirmed the files of its last batch.
-        let stored = sender.plan.files.partition_point(|file| file.record <= applied);
-        let unconfirmed = sender.plan.files[stored.saturating_sub(BATCH_FILES_MAX)..stored].to_vec();
+        // An earlier run may have ended before it confirmed the files of its last batches.
+        let stored = sender.files_between(0, applied);
+        let unconfirmed = stored[stored.len().saturating_sub(UNCONFIRMED_FILES_MAX)..].to_vec();
         sender.confirm_files(&unconfirmed).await?;
         while records.peek().is_some() {
-            let mut batch = next_batch(&mut records, sender.batch_records)?;
+            let mut batch = next_batch(&mut records, sender.pipeline.batch_records())?;
             for record in &mut batch {
                 if let ImportStep::Account { name, password, .. } = &mut record.step {
                     *password = passwords.hash_for(name)?;
                 }
             }
             sender.send_batch(batch).await?;
-            progress.at(sender.applied);
+        }
+        while !sender.pipeline.is_empty() {
+            sender.finish_oldest().await?;
         }
         Ok(())
     })?
@@ -104,19 +102,26 @@ fn is_clean_up(record: &ImportRecord) -> bool {
     matches!(record.step, ImportStep::Clean)
 }
 
+fn distinct(files: &[PlannedFile]) -> Vec<PlannedFile> {
+    let mut files = files.to_vec();
+    files.sort_unstable_by_key(|file| file.hash);
+    files.dedup_by_key(|file| file.hash);
+    files
+}
+
 struct Sender<'a> {
     cluster: &'a Cluster<'a>,
     plan: &'a mut Plan,
-    /// The number of the last record that the cluster is known to have applied.
-    applied: u64,
-    /// The maximum number of records in the next batch.
-    batch_records: usize,
+    pipeline: Pipeline<'a>,
+    /// The number of the last record up to which all are applied, and all files confirmed.
+    finished: u64,
+    progress: ProgressLine,
 }
 
 impl Sender<'_> {
     /// Sends the first record, and makes sure that no concurrent run has begun the import with other settings.
     fn begin(&mut self, first: ImportRecord) -> Result<(), Failure> {
-        block_on(self.send_records(vec![first]))??;
+        block_on(self.pipeline.send_until_applied(&[first]))??;
         if self.cluster.progress(self.plan.id)?.settings != self.plan.settings {
             return Err(Failure::new(Exit::Temporary, "another command has just begun this import: repeat this one"));
         }
@@ -125,42 +130,27 @@ impl Sender<'_> {
 
     async fn send_batch(&mut self, batch: Vec<ImportRecord>) -> Result<(), Failure> {
         let [first, last] = [batch.first(), batch.last()].map(|record| record.expect("no batch is empty").number);
-        let [from, to] = [first - 1, last].map(|number| self.plan.files.partition_point(|file| file.record <= number));
-        let mut files = self.plan.files[from..to].to_vec();
-        files.sort_unstable_by_key(|file| file.hash);
-        files.dedup_by_key(|file| file.hash);
-        self.upload_files(&files).await?;
-        let began = Instant::now();
-        self.send_records(batch).await?;
-        let records = if began.elapsed() > BATCH_TIME_MAX { self.batch_records / 2 } else { self.batch_records * 2 };
-        self.batch_records = records.clamp(BATCH_RECORDS_MIN, IMPORT_BATCH_RECORDS_MAX);
-        self.confirm_files(&files).await
+        let unconfirmed_max = if batch.iter().any(is_clean_up) { 0 } else { UNCONFIRMED_FILES_MAX };
+        while self.pipeline.is_full() || self.files_between(self.finished, last).len() > unconfirmed_max {
+            self.finish_oldest().await?;
+        }
+        self.upload_files(&distinct(self.files_between(first - 1, last))).await?;
+        self.pipeline.send(batch).await;
+        Ok(())
     }
 
-    /// Sends records until all are applied. The cluster ignores those that it has.
-    async fn send_records(&mut self, records: Vec<ImportRecord>) -> Result<(), Failure> {
-        let last = records.last().map_or(0, |record| record.number);
-        let mut request = OperatorRequest::Import(ImportBatch(records));
-        let mut fruitless = 0;
-        while self.applied < last {
-            let applied = match self.cluster.write(&request).await? {
-                Some(OperatorReply::Imported(applied)) => applied,
-                Some(OperatorReply::Refused { code, .. }) if code == ErrCode::NameTaken.as_str() => self.applied,
-                other => return Err(unfinished(other)),
-            };
-            fruitless = if applied > self.applied { 0 } else { fruitless + 1 };
-            if fruitless == FRUITLESS_TRIES_MAX {
-                let why = "the import has stopped, probably because someone has just taken a name that it needs";
-                return Err(Failure::new(Exit::Temporary, format!("{why}: repeat the command, which names it")));
-            }
-            self.applied = applied;
-            if let OperatorRequest::Import(ImportBatch(records)) = &mut request
-                && applied < last
-            {
-                records.retain(|record| record.number > applied);
-            }
-        }
+    async fn finish_oldest(&mut self) -> Result<(), Failure> {
+        let last = self.pipeline.finish_oldest().await?;
+        self.confirm_files(&distinct(self.files_between(self.finished, last))).await?;
+        self.finished = last;
+        self.progress.at(last);
         Ok(())
+    }
+
+    /// Returns the files of the records that follow the number `after`, up to `last`.
+    fn files_between(&self, after: u64, last: u64) -> &[PlannedFile] {
+        let [from, to] = [after, last].map(|number| self.plan.files.partition_point(|file| file.record <= number));
+        &self.plan.files[from..to]
     }
 
     async fn upload_files(&mut self, files: &[PlannedFile]) -> Result<(), Failure> {

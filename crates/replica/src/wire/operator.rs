@@ -45,6 +45,9 @@
 //!
 //! caller:  body|records|<bytes>|<SHA-256>|<proof>           after the member's proof, these bytes follow: import|<record>…
 //! member:  ok|<applied>
+//! member:  more                                           further batches may follow; release 0.6.0 closes the connection instead
+//! caller:  body|records|<bytes>|<SHA-256>                  and the bytes. The member answers a batch when the next one has arrived,
+//! caller:  wait                                           or after this line
 //!
 //! caller:  body|file|<bytes>|<SHA-256>|<proof>              the same for a file; or  keep|<SHA-256>|<bytes>  for one that was sent before
 //! member:  ok                                             a majority has the file

@@ -7,6 +7,7 @@
 pub(super) mod data_links;
 mod dialer_handshake;
 pub mod dialing;
+mod import_stream;
 pub mod joining;
 mod member_names;
 pub mod open_link;

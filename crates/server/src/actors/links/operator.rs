@@ -12,6 +12,7 @@ use tokio::time::timeout;
 
 pub use super::LinkError;
 use super::dialer_handshake::ChallengedConnection;
+pub use super::import_stream::ImportStream;
 use super::operator_bodies::{STEP_BYTES, STEP_TIMEOUT};
 use super::peer_stream::{PeerAccess, PeerStream};
 use super::{challenge, random_bits, receive_line, receive_line_up_to, send_line};
@@ -57,17 +58,19 @@ impl OperatorConnection {
     /// Sends the admin request and returns the answer. Call it soon after `open`, because the replica waits only a few
     /// seconds for the request.
     pub async fn ask(self, request: &OperatorRequest) -> Result<OperatorAnswer, LinkError> {
-        let line = request.print();
-        if !matches!(request, OperatorRequest::Import(_)) {
-            return await_answer(self.prove(&line).await?, request).await;
-        }
-        let hash = FileHash(Sha256::digest(&line).into());
-        let mut stream =
-            self.announce(OperatorBody { kind: BodyKind::Records, bytes: line.len() as u64, hash }).await?;
-        for step in line.as_bytes().chunks(STEP_BYTES) {
-            send_step(&mut stream, step).await?;
-        }
-        await_answer(stream, request).await
+        let mut stream = if matches!(request, OperatorRequest::Import(_)) {
+            self.send_records(request).await?
+        } else {
+            self.prove(&request.print()).await?
+        };
+        await_answer(&mut stream, request).await
+    }
+
+    pub(super) async fn send_records(self, request: &OperatorRequest) -> Result<PeerStream, LinkError> {
+        let records = request.print();
+        let mut stream = self.announce(describe_records(&records)).await?;
+        send_body(&mut stream, records.as_bytes()).await?;
+        Ok(stream)
     }
 
     /// Uploads a file with this hash and length, and returns the answer to [`OperatorRequest::KeepFile`]. It reads the file with blocking
@@ -80,7 +83,7 @@ impl OperatorConnection {
             file.read_exact_at(step, offset)?;
             send_step(&mut stream, step).await?;
         }
-        await_answer(stream, &OperatorRequest::KeepFile(hash, bytes)).await
+        await_answer(&mut stream, &OperatorRequest::KeepFile(hash, bytes)).await
     }
 
     async fn announce(self, body: OperatorBody) -> Result<PeerStream, LinkError> {
@@ -93,11 +96,29 @@ impl OperatorConnection {
     }
 }
 
-async fn send_step(stream: &mut PeerStream, bytes: &[u8]) -> Result<(), LinkError> {
+pub(super) fn describe_records(records: &str) -> OperatorBody {
+    OperatorBody {
+        kind: BodyKind::Records,
+        bytes: records.len() as u64,
+        hash: FileHash(Sha256::digest(records).into()),
+    }
+}
+
+pub(super) async fn send_body(stream: &mut PeerStream, body: &[u8]) -> Result<(), LinkError> {
+    for step in body.chunks(STEP_BYTES) {
+        send_step(stream, step).await?;
+    }
+    Ok(())
+}
+
+pub(super) async fn send_step(stream: &mut PeerStream, bytes: &[u8]) -> Result<(), LinkError> {
     Ok(timeout(STEP_TIMEOUT, stream.send(bytes)).await.map_err(|_| LinkError::Timeout)??)
 }
 
-async fn await_answer(stream: PeerStream, request: &OperatorRequest) -> Result<OperatorAnswer, LinkError> {
+pub(super) async fn await_answer(
+    stream: &mut PeerStream,
+    request: &OperatorRequest,
+) -> Result<OperatorAnswer, LinkError> {
     let limit = if matches!(request, OperatorRequest::KeepFile(..)) { KEEP_TIMEOUT } else { ASK_TIMEOUT };
     timeout(limit, receive_answer(stream, request)).await.unwrap_or(Err(LinkError::Timeout))
 }
@@ -106,14 +127,13 @@ fn greet(access: &PeerAccess) -> String {
     greeting(&access.credentials.cluster_name, random_bits())
 }
 
-async fn receive_answer(mut stream: PeerStream, request: &OperatorRequest) -> Result<OperatorAnswer, LinkError> {
-    let verdict = wire::parse(&receive_line(&mut stream).await?).ok_or(LinkRefusal::NotAReplica)?;
-    let (mut members, count) =
-        Addresses::parse_head(&receive_line(&mut stream).await?).ok_or(LinkRefusal::NotAReplica)?;
+async fn receive_answer(stream: &mut PeerStream, request: &OperatorRequest) -> Result<OperatorAnswer, LinkError> {
+    let verdict = wire::parse(&receive_line(stream).await?).ok_or(LinkRefusal::NotAReplica)?;
+    let (mut members, count) = Addresses::parse_head(&receive_line(stream).await?).ok_or(LinkRefusal::NotAReplica)?;
     for _ in 0..count {
-        members.addresses.push(wire::parse(&receive_line(&mut stream).await?).ok_or(LinkRefusal::NotAReplica)?);
+        members.addresses.push(wire::parse(&receive_line(stream).await?).ok_or(LinkRefusal::NotAReplica)?);
     }
-    let reply = if OperatorReply::follows(request) { Some(receive_reply(&mut stream, request).await?) } else { None };
+    let reply = if OperatorReply::follows(request) { Some(receive_reply(stream, request).await?) } else { None };
     Ok(OperatorAnswer { verdict, members, reply })
 }
 

@@ -37,7 +37,7 @@ pub(super) async fn receive(
     }
 }
 
-async fn receive_records(stream: &mut PeerStream, body: OperatorBody) -> Result<OperatorRequest, LinkError> {
+pub(super) async fn receive_records(stream: &mut PeerStream, body: OperatorBody) -> Result<OperatorRequest, LinkError> {
     let length = usize::try_from(body.bytes).ok().filter(|length| *length <= IMPORT_BATCH_BYTES_MAX);
     let mut bytes = vec![0; length.ok_or(LinkRefusal::NotAReplica)?];
     for step in bytes.chunks_mut(STEP_BYTES) {

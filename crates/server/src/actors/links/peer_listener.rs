@@ -27,7 +27,7 @@ use super::operator::{OperatorAnswer, OperatorCall};
 use super::peer_stream::PeerStream;
 use super::relay::{RelayHandler, answer_calls};
 use super::{Caller, Identity, LinkError};
-use super::{member_names, operator, operator_bodies};
+use super::{import_stream, member_names, operator, operator_bodies};
 use crate::actors::clients::accept::accept;
 use crate::actors::envelope::ActorSender;
 use crate::actors::messages::AttachLink;
@@ -214,13 +214,20 @@ impl PeerListener {
             let verdict = ChangeVerdict::Refused(ChangeRefusal::NotFoundAt(member.id));
             return operator::reply(&mut stream, &answer(verdict, None)).await;
         }
-        let (answer, answered) = oneshot::channel();
-        self.recipients.questions.do_send(OperatorCall { request, answer });
+        let is_import = matches!(request, OperatorRequest::Import(_));
         // Dropped unanswered only when this replica ends.
-        if let Ok(answer) = answered.await {
-            operator::reply(&mut stream, &answer).await?;
+        let Ok(answer) = self.submit(request).await else { return Ok(()) };
+        operator::reply(&mut stream, &answer).await?;
+        if is_import {
+            import_stream::serve(&mut stream, |batch| self.submit(batch)).await?;
         }
         Ok(())
+    }
+
+    fn submit(&self, request: OperatorRequest) -> oneshot::Receiver<OperatorAnswer> {
+        let (answer, answered) = oneshot::channel();
+        self.recipients.questions.do_send(OperatorCall { request, answer });
+        answered
     }
 }
 
