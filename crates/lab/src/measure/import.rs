@@ -2,12 +2,15 @@
 
 use std::fmt::Write as _;
 use std::fs;
-use std::path::Path;
-use std::process::{Command, Stdio};
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
 use std::time::{Duration, Instant};
 
+use anyhow::Context as _;
 use drill::load::{Load, Pace};
-use drill::{Cluster, ClusterOptions, KeyedWriter, pass};
+use drill::network::Network;
+use drill::sites::{RoundTrips, Sites};
+use drill::{Cluster, ClusterOptions, Host, KeyedWriter, enclosure, pass};
 
 use super::{ANSWER_WAIT, binary, proc};
 
@@ -22,17 +25,89 @@ const DIRECT_CHATS: u64 = 10;
 /// The number of messages in one day's file of one chat.
 const DAY_MESSAGES: u64 = 100;
 
+/// The same as in the drills with distant sites.
+const ROUND_TRIPS: RoundTrips = RoundTrips([20, 90, 160]);
+
 #[derive(clap::Args)]
 pub struct Args {
     /// The number of messages in the export. A fifth are direct messages, a tenth are replies, and a tenth have a reaction.
     #[arg(long, default_value_t = 1_000_000)]
     messages: u64,
+    /// Another `plainsong`, such as the previous release. In each round it imports the same export into replicas of its own.
+    #[arg(long, value_name = "PROGRAM")]
+    against: Option<PathBuf>,
+    /// How often each program imports the export.
+    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..))]
+    rounds: u16,
+    /// Put the replicas at three distant sites, of which site 1 leads, and run the command at this one. Needs root, and has no limits.
+    #[arg(long, value_parser = clap::value_parser!(u16).range(1..=3))]
+    site: Option<u16>,
+    /// The process is in its own network namespace already.
+    #[arg(long, hide = true)]
+    enclosed: bool,
+}
+
+/// The figures of one import.
+struct Figures {
+    took: Duration,
+    memory_mib: u64,
+    /// The processor time of the command, and that of all replicas.
+    command_cpu: Duration,
+    replicas_cpu: Duration,
+    /// How long each message of the other users has waited, and when it was sent, the shortest first.
+    waits: Vec<(Duration, Duration)>,
 }
 
 pub fn run(args: &Args) -> anyhow::Result<()> {
-    let cluster = Cluster::start(&binary()?, &ClusterOptions { replicas: 3, ..ClusterOptions::default() })?;
-    let export = cluster.dir().join("export");
-    write_export(&export, args.messages)?;
+    if args.site.is_some() && !args.enclosed {
+        return Err(enclosure::enter(true).into());
+    }
+    let network = args.site.map(|_| Network::make(3)).transpose()?;
+    let _sites = network.as_ref().map(|network| Sites::create(network, ROUND_TRIPS, 1)).transpose()?;
+    let hosts = network.as_ref().map_or_else(|| Host::loopback(3), Network::hosts);
+    let export = tempfile::tempdir()?;
+    write_export(export.path(), args.messages)?;
+    let measure = |program: &Path| -> anyhow::Result<Figures> {
+        let program = program.canonicalize().with_context(|| format!("no {}", program.display()))?;
+        let figures = import(&start_cluster(&program, &hosts, args)?, export.path(), args)?;
+        figures.print(args.messages, &program);
+        Ok(figures)
+    };
+
+    let mut ratios = Vec::new();
+    let mut is_within_limits = true;
+    for _ in 0..args.rounds {
+        let other = args.against.as_deref().map(measure).transpose()?;
+        let own = measure(&binary()?)?;
+        ratios.extend(other.map(|other| other.took.div_duration_f64(own.took)));
+        is_within_limits &=
+            own.took <= time_max(args) && own.memory_mib <= MEMORY_MIB_MAX && own.wait(1_000) < WAIT_MAX;
+    }
+    ratios.sort_by(f64::total_cmp);
+    if let [least, .., most] | [least @ most] = ratios[..] {
+        println!("import_rate_ratio|median={:.2}|least={least:.2}|most={most:.2}", ratios[ratios.len() / 2]);
+    }
+    anyhow::ensure!(is_within_limits || args.site.is_some(), "a limit was exceeded");
+    Ok(())
+}
+
+fn time_max(args: &Args) -> Duration {
+    TIME_MAX.mul_f64((args.messages as f64 / 1e6).max(1.0))
+}
+
+fn start_cluster(program: &Path, hosts: &[Host], args: &Args) -> anyhow::Result<Cluster> {
+    let extra = if args.site.is_some() { "secret: known-to-the-measurement" } else { "" };
+    let options = ClusterOptions { replicas: 3, extra: extra.to_owned() };
+    let cluster = Cluster::start_on(program, &options, hosts, |_| Ok(()))?;
+    if args.site.is_some() {
+        enclosure::succeed(cluster.command_at(1).args(["leader", "--to", "1", "--config"]).arg(cluster.config()))
+            .map_err(anyhow::Error::msg)?;
+    }
+    Ok(cluster)
+}
+
+/// Imports the export while a client of each replica sends messages.
+fn import(cluster: &Cluster, export: &Path, args: &Args) -> anyhow::Result<Figures> {
     proc::settle_disk()?;
     cluster.connect(1, ANSWER_WAIT)?.request_with_retries("1|reader")?;
     let mut loads = Vec::new();
@@ -43,14 +118,15 @@ pub fn run(args: &Args) -> anyhow::Result<()> {
     }
 
     let began = Instant::now();
-    let time_max = TIME_MAX.mul_f64((args.messages as f64 / 1e6).max(1.0));
-    let mut command = Command::new(binary()?);
-    command.arg("import").arg(&export).arg("--config").arg(cluster.config());
+    let mut command = cluster.command_at(args.site.unwrap_or(1));
+    command.arg("import").arg(export).arg("--config").arg(cluster.config());
     let mut child = command.stdin(Stdio::null()).stdout(Stdio::piped()).spawn()?;
     let mut memory_mib = 0;
+    let mut command_cpu = Duration::ZERO;
     while child.try_wait()?.is_none() {
         memory_mib = memory_mib.max(peak_memory_mib(child.id()).unwrap_or(0));
-        if began.elapsed() > 5 * time_max {
+        command_cpu = proc::cpu_of(&child.id().to_string())?;
+        if began.elapsed() > 10 * time_max(args) {
             child.kill()?;
         }
         pass(Duration::from_millis(100));
@@ -61,25 +137,38 @@ pub fn run(args: &Args) -> anyhow::Result<()> {
     anyhow::ensure!(output.status.success(), "`plainsong import` ended with {}", output.status);
     anyhow::ensure!(report.contains(&format!("messages\t{}\n", args.messages)), "the report is wrong: {report}");
 
+    let replicas_cpu = cluster.ids().into_iter().map(|id| proc::cpu(cluster, id)).sum::<anyhow::Result<_>>()?;
     let mut waits = Vec::new();
     for load in loads {
         let written = load.finish();
         anyhow::ensure!(written.gave_up.is_none(), "a client gave up: {:?}", written.gave_up);
-        waits.extend(written.sent.iter().map(|sent| (sent.acked - sent.began, sent.began)));
+        waits.extend(written.sent.iter().map(|it| (it.acked - it.began, it.began.saturating_duration_since(began))));
     }
     waits.sort_unstable();
-    let [(p99, _), (longest, longest_at)] = [waits.len() * 99 / 100, waits.len() - 1].map(|at| waits[at]);
-    println!(
-        "import|messages={}|seconds={:.1}|memory_mib={memory_mib}|sent={}|p99_wait_ms={}|longest_wait_ms={}|longest_wait_at_s={:.1}",
-        args.messages,
-        took.as_secs_f64(),
-        waits.len(),
-        p99.as_millis(),
-        longest.as_millis(),
-        longest_at.saturating_duration_since(began).as_secs_f64()
-    );
-    anyhow::ensure!(took <= time_max && memory_mib <= MEMORY_MIB_MAX && longest < WAIT_MAX, "a limit was exceeded");
-    Ok(())
+    Ok(Figures { took, memory_mib, command_cpu, replicas_cpu, waits })
+}
+
+impl Figures {
+    /// Returns the wait that this many of 1,000 messages have not exceeded.
+    fn wait(&self, per_mille: usize) -> Duration {
+        self.waits[(self.waits.len() - 1) * per_mille / 1_000].0
+    }
+
+    fn print(&self, messages: u64, program: &Path) {
+        let [seconds, command_cpu, replicas_cpu, longest_at] =
+            [self.took, self.command_cpu, self.replicas_cpu, self.waits[self.waits.len() - 1].1]
+                .map(|time| time.as_secs_f64());
+        let [p99, p999, longest] = [990, 999, 1_000].map(|per_mille| self.wait(per_mille).as_millis());
+        println!(
+            "import|messages={messages}|seconds={seconds:.1}|memory_mib={}|sent={}|p99_wait_ms={p99}|longest_wait_ms={longest}|\
+            longest_wait_at_s={longest_at:.1}|p999_wait_ms={p999}|per_second={:.0}|command_cpu_s={command_cpu:.1}|\
+            replicas_cpu_s={replicas_cpu:.1}|program={}",
+            self.memory_mib,
+            self.waits.len(),
+            messages as f64 / seconds,
+            program.display()
+        );
+    }
 }
 
 /// Returns the most memory that a running process has had so far.
