@@ -17,8 +17,11 @@ use crate::{Exit, Failure};
 
 /// The number of batches on their way. The member holds two, and the others cover the round trip to it.
 const IN_FLIGHT_MAX: usize = 4;
-/// The number of records in the first batch, and the fewest to which slow batches are reduced.
-const BATCH_RECORDS_MIN: usize = 64;
+/// The rows of the first batch, and the fewest to which slow batches are reduced. A batch is measured in [rows](chat::ImportStep::rows),
+/// because a member admits 25 messages for each membership.
+const BATCH_ROWS_MIN: u32 = 128;
+/// No record has fewer than two rows.
+const BATCH_ROWS_MAX: u32 = 2 * IMPORT_BATCH_RECORDS_MAX as u32;
 /// A batch that takes longer is followed by smaller ones, so that the two at a member stay within its request timeout.
 const BATCH_TIME_MAX: Duration = Duration::from_secs(1);
 /// How often a batch is sent while the cluster answers but applies none of it.
@@ -33,7 +36,7 @@ pub(super) struct Pipeline<'a> {
     in_flight: VecDeque<SentBatch>,
     /// The number of the last record that the cluster is known to have applied.
     applied: u64,
-    batch_records: usize,
+    batch_rows: u32,
 }
 
 struct SentBatch {
@@ -52,13 +55,13 @@ impl<'a> Pipeline<'a> {
             is_stream_declined: false,
             in_flight: VecDeque::new(),
             applied,
-            batch_records: BATCH_RECORDS_MIN,
+            batch_rows: BATCH_ROWS_MIN,
         }
     }
 
-    /// Returns the maximum number of records in the next batch.
-    pub fn batch_records(&self) -> usize {
-        self.batch_records
+    /// Returns the number of rows with which the next batch ends.
+    pub fn batch_rows(&self) -> u32 {
+        self.batch_rows
     }
 
     /// Returns whether [`Pipeline::finish_oldest`] must be called before the next batch is sent.
@@ -98,7 +101,7 @@ impl<'a> Pipeline<'a> {
         let began = Instant::now();
         if awaits_answer && let Some(stream) = &mut self.stream {
             if stream.receive().await.is_ok_and(|answer| self.note_answer(&answer, last)) {
-                self.adjust_batch_size(records.len(), took + began.elapsed());
+                self.adjust_batch_size(records.iter().map(|record| record.step.rows()).sum(), took + began.elapsed());
             } else {
                 self.abandon_stream();
             }
@@ -110,15 +113,15 @@ impl<'a> Pipeline<'a> {
     /// Starts again with small batches, because the cause may be that the cluster was too slow for the large ones.
     fn abandon_stream(&mut self) {
         self.stream = None;
-        self.batch_records = BATCH_RECORDS_MIN;
+        self.batch_rows = BATCH_ROWS_MIN;
     }
 
-    /// Adjusts the size of the next batches, after one with this many records has taken this long.
-    fn adjust_batch_size(&mut self, records: usize, took: Duration) {
+    /// Adjusts the size of the next batches, after one with this many rows has taken this long.
+    fn adjust_batch_size(&mut self, rows: u32, took: Duration) {
         if took > BATCH_TIME_MAX {
-            self.batch_records = self.batch_records.min(records / 2).max(BATCH_RECORDS_MIN);
+            self.batch_rows = self.batch_rows.min(rows / 2).max(BATCH_ROWS_MIN);
         } else if took < BATCH_TIME_MAX / 2 {
-            self.batch_records = self.batch_records.max(records * 2).min(IMPORT_BATCH_RECORDS_MAX);
+            self.batch_rows = self.batch_rows.max(rows * 2).min(BATCH_ROWS_MAX);
         }
     }
 
@@ -134,9 +137,15 @@ impl<'a> Pipeline<'a> {
     pub async fn send_until_applied(&mut self, records: &[ImportRecord]) -> Result<(), Failure> {
         let mut fruitless = 0;
         while self.applied < last_number(records) {
-            let lacking = records.iter().filter(|record| record.number > self.applied);
-            let piece: Vec<_> = lacking.take(self.batch_records).cloned().collect();
-            let length = piece.len();
+            let mut piece = Vec::new();
+            let mut rows = 0;
+            let mut lacking = records.iter().filter(|record| record.number > self.applied);
+            while rows < self.batch_rows
+                && let Some(record) = lacking.next()
+            {
+                rows += record.step.rows();
+                piece.push(record.clone());
+            }
             let request = OperatorRequest::Import(ImportBatch(piece));
             let began = Instant::now();
             let applied = match self.cluster.write(&request).await? {
@@ -145,7 +154,7 @@ impl<'a> Pipeline<'a> {
                 other => return Err(unfinished(other)),
             };
             // Half of the time counts, because this batch was alone at its member.
-            self.adjust_batch_size(length, began.elapsed() / 2);
+            self.adjust_batch_size(rows, began.elapsed() / 2);
             fruitless = if applied > self.applied { 0 } else { fruitless + 1 };
             if fruitless == FRUITLESS_TRIES_MAX {
                 let why = "the import has stopped, probably because someone has just taken a name that it needs";

@@ -54,7 +54,7 @@ pub(super) fn send(
         let unconfirmed = stored[stored.len().saturating_sub(UNCONFIRMED_FILES_MAX)..].to_vec();
         sender.confirm_files(&unconfirmed).await?;
         while records.peek().is_some() {
-            let mut batch = next_batch(&mut records, sender.pipeline.batch_records())?;
+            let mut batch = next_batch(&mut records, sender.pipeline.batch_rows())?;
             for record in &mut batch {
                 if let ImportStep::Account { name, password, .. } = &mut record.step {
                     *password = passwords.hash_for(name)?;
@@ -70,13 +70,14 @@ pub(super) fn send(
 }
 
 /// Takes the next batch. The clean-up begins a new one, so an import is never finished before its last files are confirmed.
-fn next_batch(records: &mut Peekable<Records>, records_max: usize) -> Result<Vec<ImportRecord>, Failure> {
+fn next_batch(records: &mut Peekable<Records>, rows_max: u32) -> Result<Vec<ImportRecord>, Failure> {
     let mut batch = Vec::new();
+    let mut rows = 0;
     let mut text_bytes = 0;
     let mut files = 0;
     let mut file_bytes = 0;
     let mut accounts = 0;
-    while batch.len() < records_max
+    while rows < rows_max
         && text_bytes < BATCH_TEXT_BYTES
         && files < BATCH_FILES_MAX
         && file_bytes < BATCH_FILE_BYTES
@@ -84,6 +85,7 @@ fn next_batch(records: &mut Peekable<Records>, records_max: usize) -> Result<Vec
         && let Some(record) = records.next_if(|next| files == 0 || !next.as_ref().is_ok_and(is_clean_up))
     {
         let record = record?;
+        rows += record.step.rows();
         match &record.step {
             ImportStep::Message(message) => {
                 text_bytes += message.text.as_str().len();
