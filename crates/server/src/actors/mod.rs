@@ -53,7 +53,7 @@
 //! | all threads → Replicator | [`Event`](plainsong_replica::replica::events::Event) | one for each job | — |
 //! | Replicator → a link | lines that its socket does not take, in its [`links::open_link::Outbox`] | the follower's in-flight window, the origin's window | `LINK_OUT_BYTES_MAX`: the link is cut |
 //! | the link's reader → Replicator | [`links::open_link::LinkMessage`] | one chunk of the socket (`send().await`) | the socket is not read |
-//! | listener → Replicator | [`links::operator::OperatorCall`] | [`links::peer_listener::ADMINS_MAX`] conversations | the caller must ask again |
+//! | listener → Replicator | [`links::operator::OperatorCall`] | [`links::peer_listener::ADMINS_MAX`] conversations, each with at most two calls | the caller must ask again |
 //! | Replicator → dialers, links | [`directory::MemberDirectory`] | a watch: the newest | — |
 //! | Heartbeat ⇄ Replicator | heartbeats and their answers; which runs to watch, proven deaths | one tick | the next round replaces a heartbeat that does not fit |
 //! | Heartbeat → Election | which replicas are alive, evidence | one per change | — |
