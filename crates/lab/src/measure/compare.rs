@@ -1,7 +1,8 @@
 //! Compares Plainsong's throughput with that of Redis, and optionally with that of another build.
 //!
 //! Each system runs as three nodes on loopback, and acknowledges a message of 100 bytes when two of them have it. The systems take turns
-//! in each round, on fresh data, so that a change in the machine's speed affects all alike.
+//! in each round, on fresh data, so that a change in the machine's speed affects all alike. Redis runs twice: once it only stores each
+//! message, and once it also delivers it, as Plainsong does.
 
 mod chart;
 mod generator;
@@ -33,8 +34,11 @@ pub struct Args {
     #[arg(long, value_name = "PROGRAM")]
     baseline: Option<PathBuf>,
     /// Draws the rates into this SVG file.
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", requires = "build")]
     chart: Option<PathBuf>,
+    /// How Plainsong was built, for the chart, such as "packaged build (PGO)".
+    #[arg(long, value_name = "TEXT", requires = "chart")]
+    build: Option<String>,
 }
 
 const NODES: u16 = 3;
@@ -64,10 +68,12 @@ pub fn run(args: &Args) -> anyhow::Result<()> {
     proc::raise_descriptor_limit(WORKLOADS.iter().map(|workload| workload.connections).sum())?;
     let mut of_plainsong = Vec::new();
     let mut of_redis = Vec::new();
+    let mut of_redis_chat = Vec::new();
     let mut of_baseline = Vec::new();
     for round in 1..=args.rounds {
         eprintln!("round {round} of {}", args.rounds);
-        of_redis.push(measure_redis(workloads, time)?);
+        of_redis.push(measure_redis("redis", Protocol::Redis, workloads, time)?);
+        of_redis_chat.push(measure_redis("redis-chat", Protocol::RedisChat, workloads, time)?);
         let mut builds = vec![("plainsong", &program, &mut of_plainsong)];
         builds.extend(baseline.as_ref().map(|baseline| ("baseline", baseline, &mut of_baseline)));
         // The order matters: in a virtual machine, memory that the first build has just freed is cheaper than untouched memory.
@@ -79,20 +85,22 @@ pub fn run(args: &Args) -> anyhow::Result<()> {
         }
     }
     print_ratios(workloads, &of_plainsong, "redis", &of_redis);
+    print_ratios(workloads, &of_plainsong, "redis-chat", &of_redis_chat);
     if baseline.is_some() {
         print_ratios(workloads, &of_plainsong, "baseline", &of_baseline);
     }
-    if let Some(path) = &args.chart {
-        let svg = chart::draw(workloads, &medians(&of_plainsong), &medians(&of_redis));
+    if let (Some(path), Some(build)) = (&args.chart, &args.build) {
+        let svg =
+            chart::draw(build, workloads, [&of_plainsong, &of_redis_chat, &of_redis].map(|rounds| medians(rounds)));
         std::fs::write(path, svg).with_context(|| format!("cannot write {}", path.display()))?;
     }
     Ok(())
 }
 
-fn measure_redis(workloads: &[Workload], time: Duration) -> anyhow::Result<Round> {
+fn measure_redis(name: &str, protocol: Protocol, workloads: &[Workload], time: Duration) -> anyhow::Result<Round> {
     let redis = Redis::start(NODES.into())?;
-    measure_round("redis", workloads, time, |_| {
-        Ok(Target { protocol: Protocol::Redis, addresses: vec![redis.primary], pids: redis.pids() })
+    measure_round(name, workloads, time, |_| {
+        Ok(Target { protocol, addresses: vec![redis.primary], pids: redis.pids() })
     })
 }
 

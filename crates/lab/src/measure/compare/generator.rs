@@ -16,6 +16,8 @@ use crate::{ANSWER_WAIT, proc};
 
 const TEXT_BYTES: usize = 100;
 const READ_BYTES: usize = 32 << 10;
+/// Makes Redis answer once a replica has the writes of the connection.
+const WAIT: &str = "WAIT 1 0\r\n";
 const WARM_UP: Duration = Duration::from_secs(1);
 
 /// A number of unacknowledged messages, divided evenly among connections.
@@ -34,7 +36,10 @@ impl fmt::Display for Workload {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Protocol {
     Plainsong,
+    /// Redis adds all messages to one stream, which nobody reads.
     Redis,
+    /// Redis adds each message to its recipient's stream, and publishes it to the recipient's connection.
+    RedisChat,
 }
 
 /// The system under load.
@@ -88,10 +93,14 @@ async fn start_clients(
         stream.set_nodelay(true)?;
         let stream = BufReader::with_capacity(READ_BYTES, stream);
         let mut client = Client { stream, line: String::new(), window, acked: Arc::clone(acked) };
-        if target.protocol == Protocol::Plainsong {
-            client.stream.write_all(format!("create|{}\n", name(n)).as_bytes()).await?;
-            client.expect("hello|").await?;
-            client.expect("ok|").await?;
+        match target.protocol {
+            Protocol::Plainsong => {
+                client.stream.write_all(format!("create|{}\n", name(n)).as_bytes()).await?;
+                client.expect("hello|").await?;
+                client.expect("ok|").await?;
+            }
+            Protocol::Redis => {}
+            Protocol::RedisChat => client.subscribe(&name(n)).await?,
         }
         clients.push(client);
     }
@@ -100,6 +109,7 @@ async fn start_clients(
         match target.protocol {
             Protocol::Plainsong => tasks.spawn(client.send_messages(name(n + 1))),
             Protocol::Redis => tasks.spawn(client.add_entries()),
+            Protocol::RedisChat => tasks.spawn(client.add_and_publish(name(n + 1))),
         };
     }
     Ok(tasks)
@@ -149,9 +159,7 @@ impl Client {
 
     /// Adds batches to a Redis stream until the task is dropped. `WAIT` blocks its connection, so there is one for each batch.
     async fn add_entries(mut self) -> anyhow::Result<()> {
-        let words =
-            ["XADD", "chat", "*", "m", &"x".repeat(TEXT_BYTES)].map(|word| format!("${}\r\n{word}\r\n", word.len()));
-        let batch = format!("*{}\r\n{}", words.len(), words.concat()).repeat(self.window) + "WAIT 1 0\r\n";
+        let batch = redis_command(&["XADD", "chat", "*", "m", &"x".repeat(TEXT_BYTES)]).repeat(self.window) + WAIT;
         loop {
             self.stream.write_all(batch.as_bytes()).await?;
             for _ in 0..self.window {
@@ -163,4 +171,40 @@ impl Client {
             self.acked.fetch_add(self.window as u64, Relaxed);
         }
     }
+
+    /// Subscribes to a Redis channel. With version 3 of the protocol, the connection can still send commands.
+    async fn subscribe(&mut self, channel: &str) -> anyhow::Result<()> {
+        self.stream.write_all(format!("HELLO 3\r\nSUBSCRIBE {channel}\r\nPING\r\n").as_bytes()).await?;
+        while self.read_redis_line().await? != "+PONG" {}
+        Ok(())
+    }
+
+    /// Sends batches to a subscriber, and reads its own messages, until the task is dropped.
+    async fn add_and_publish(mut self, to: String) -> anyhow::Result<()> {
+        let text = "x".repeat(TEXT_BYTES);
+        let message = redis_command(&["XADD", &to, "*", "m", &text]) + &redis_command(&["PUBLISH", &to, &text]);
+        let batch = message.repeat(self.window) + WAIT;
+        loop {
+            self.stream.write_all(batch.as_bytes()).await?;
+            // Only `PUBLISH` and `WAIT` answer with a number: that of the readers, and that of the replicas.
+            let mut numbers = 0;
+            while numbers <= self.window {
+                let line = self.read_redis_line().await?;
+                ensure!(line != ":0", "a message has reached no reader or no replica");
+                numbers += usize::from(line.starts_with(':'));
+            }
+            self.acked.fetch_add(self.window as u64, Relaxed);
+        }
+    }
+
+    async fn read_redis_line(&mut self) -> anyhow::Result<&str> {
+        let line = self.read_line().await?;
+        ensure!(!line.starts_with('-'), "the server answered {line}");
+        Ok(line)
+    }
+}
+
+fn redis_command(words: &[&str]) -> String {
+    let fields = Vec::from_iter(words.iter().map(|word| format!("${}\r\n{word}\r\n", word.len())));
+    format!("*{}\r\n{}", words.len(), fields.concat())
 }
