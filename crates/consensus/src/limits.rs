@@ -1,5 +1,7 @@
 //! The limits of the consensus core. Each of its loops and queues is bounded by one of them.
 
+use std::ops::RangeInclusive;
+
 /// The size in bytes of the log's tail that is kept in memory (the *window*), for followers that are only slightly behind.
 pub const WINDOW_BYTES: usize = 8 << 20;
 /// Once the oldest entry in the log's in-memory tail has this age, in milliseconds, the tail shrinks to [`OLD_WINDOW_BYTES`]: a follower
@@ -27,6 +29,9 @@ pub const APPLYING_BYTES_MAX: usize = 4 << 20;
 pub const HEARTBEATS_WITHOUT_PROGRESS_MAX: u32 = 3;
 /// When a voter is to be removed, another voter counts as alive only if it has missed at most this many heartbeats in a row.
 pub const HEARTBEATS_UNANSWERED_MAX: u32 = 3;
+/// While a follower has missed this many heartbeats in a row, each is accompanied by an empty append. The range covers a packet that is lost
+/// twice. It ends, because reads need heartbeats: a leader whose heartbeats no longer arrive must be replaced.
+pub const BYPASSED_HEARTBEATS: RangeInclusive<u32> = 3..=30;
 /// A learner counts as caught up when it lacks at most this many entries of the leader's log.
 pub const LEARNER_LAG_MAX: u64 = 1_000;
 

@@ -204,6 +204,14 @@ impl Progress {
         self.window.on_heartbeat();
     }
 
+    /// Asks for an empty append while the follower answers no heartbeats. A lost packet holds up all later heartbeats, but
+    /// appends have another connection, so the follower hears of its leader before its election timeout.
+    pub(super) fn bypass_stalled_heartbeats(&mut self) {
+        if limits::BYPASSED_HEARTBEATS.contains(&self.unanswered) && matches!(self.flow, Flow::Stream(_)) {
+            self.stuck = limits::HEARTBEATS_WITHOUT_PROGRESS_MAX;
+        }
+    }
+
     /// Records how far the follower has received the log, according to its answer to a heartbeat.
     pub(super) fn record_received(&mut self, received: Index) {
         if received >= self.next && matches!(self.flow, Flow::Probe { sent: true }) {

@@ -16,9 +16,7 @@ impl CommonState {
         commit: Index,
         entries: Vec<Entry>,
     ) -> bool {
-        if self.log.term_at(prev.0) != Some(prev.1) {
-            let (hint, hint_term) = self.log.highest_with_term_at_most(prev.1, prev.0);
-            self.send_frame(leader, Frame::AppendReject { term, prev: prev.0, hint, hint_term });
+        if self.reject_if_missing(leader, term, prev) {
             return false;
         }
         let end = entries.last().map_or(prev.0, |e| e.index);
@@ -27,6 +25,17 @@ impl CommonState {
         // Commit no further than this append has verified: later entries may still be another leader's.
         self.commit_to(commit.min(end).max(self.commit));
         true
+    }
+
+    /// Rejects appends that follow the entry `prev`, if this log lacks it. Returns whether it does.
+    #[inline]
+    pub(crate) fn reject_if_missing(&mut self, leader: ReplicaId, term: Term, prev: (Index, Term)) -> bool {
+        let is_missing = self.log.term_at(prev.0) != Some(prev.1);
+        if is_missing {
+            let (hint, hint_term) = self.log.highest_with_term_at_most(prev.1, prev.0);
+            self.send_frame(leader, Frame::AppendReject { term, prev: prev.0, hint, hint_term });
+        }
+        is_missing
     }
 
     /// Appends the entries that are new, after truncating any that conflict with them.

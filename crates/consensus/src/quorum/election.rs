@@ -45,6 +45,19 @@ impl Node {
         }
         if granted {
             self.withdraw_in_favour_of(from, term);
+        } else if !self.leader_lost && !leads {
+            self.early_pre_votes.retain(|(earlier, _)| earlier.id != from.id);
+            self.early_pre_votes.push((from, Frame::PreVote { term, last, last_term }));
+        }
+    }
+
+    /// Counts the leader as lost, and answers again the requests for pre-votes that came too early, as if the network had delayed them.
+    ///
+    /// A replica near the leader misses it sooner than a distant one. Without the second answer, it would wait for another timeout.
+    pub(crate) fn on_leader_lost(&mut self) {
+        self.leader_lost = true;
+        for (from, request) in std::mem::take(&mut self.early_pre_votes) {
+            self.frame(from, request);
         }
     }
 
@@ -132,6 +145,10 @@ impl Node {
             self.common.outputs.push(Output::ResetElectionTimer);
         }
         self.common.send_frame(from.id, Frame::VoteReply { term: self.hard.term, granted });
+        if granted {
+            // The winner's first append would follow its last entry. If that is missing here, saying so now saves a round trip.
+            self.common.reject_if_missing(from.id, term, (last, last_term));
+        }
     }
 
     pub(crate) fn on_vote_reply(&mut self, from: Member, term: Term, granted: bool) {

@@ -27,6 +27,8 @@ pub struct Node {
     pub(crate) state_durable: Index,
     /// Whether the leader counts as lost, so that pre-votes may be granted.
     pub(crate) leader_lost: bool,
+    /// The newest request for a pre-vote from each peer that was refused since the leader was last heard.
+    pub(crate) early_pre_votes: Vec<(Member, Frame)>,
     /// The last term for which this replica withdrew its pre-vote in favour of a rival.
     pub(crate) withdrew_for: Term,
     /// Whether this replica is stalled. It does not lead or campaign until its disk confirms a batch.
@@ -51,6 +53,7 @@ impl Node {
             role: QuorumRole::Follower { leader: None },
             state_durable: recovered.base.index,
             leader_lost: true,
+            early_pre_votes: Vec::new(),
             withdrew_for: Term(0),
             stalled: false,
             last_ack: (Term(0), Index(0)),
@@ -70,7 +73,7 @@ impl Node {
             Input::LinkDown(id) => self.link_down(id),
             Input::Frame(from, frame) => self.frame(from, frame),
             Input::Campaign => self.campaign(),
-            Input::LeaderLost => self.leader_lost = true,
+            Input::LeaderLost => self.on_leader_lost(),
             Input::HeartbeatDue => self.heartbeat_due(),
             Input::QuorumCheckDue => self.quorum_check_due(),
             Input::Propose(payloads) => self.propose(payloads),
@@ -226,7 +229,7 @@ impl Node {
         }
     }
 
-    fn frame(&mut self, from: Member, frame: Frame) {
+    pub(crate) fn frame(&mut self, from: Member, frame: Frame) {
         if self.common.linked(from).is_none() {
             return;
         }
@@ -297,6 +300,7 @@ impl Node {
         );
         self.become_follower(Some(leader));
         self.leader_lost = false;
+        self.early_pre_votes.clear();
         self.common.outputs.push(Output::ResetElectionTimer);
     }
 

@@ -3,6 +3,7 @@
 use super::node::Node;
 use super::role::QuorumRole;
 use crate::frame::Frame;
+use crate::progress::Progress;
 use crate::rounds::Requester;
 use crate::types::{Index, Member, Round, Term};
 
@@ -13,6 +14,7 @@ impl Node {
         }
         if let Some(leader) = self.leader() {
             leader.followers.on_heartbeat_due();
+            leader.followers.progress.values_mut().for_each(Progress::bypass_stalled_heartbeats);
         }
         self.begin_round();
     }
