@@ -4,6 +4,7 @@
 //! - At a random time between the shortest and the longest timeout it campaigns itself. The *rank delay* comes on top: a few
 //!   milliseconds for each living replica with a lower id. So the lowest living one usually goes first. The replicas of
 //!   `avoid_as_leader` come after all others.
+//! - The pre-vote changes nothing, so it overlaps the random part of the timeout: it begins a round trip earlier.
 //! - When the connection to the leader has ended, and nothing there answers for its process, that is *evidence* that it is
 //!   gone. Then the leader is lost at once, and only the rank delay is left. Other voters find the evidence a moment earlier or
 //!   later, so the first try may be refused, and is repeated a few times in quick succession.
@@ -122,7 +123,9 @@ impl ElectionTimers {
     }
 
     fn start(&mut self, now: Instant, random: f64) {
-        self.lost_at = Some(now + self.min + self.leader_round_trip());
+        // A lost packet delays heartbeats by a whole round trip, and the campaign allows for that. Half is enough for a voter, because it
+        // only confirms what the candidate has seen.
+        self.lost_at = Some(now + self.min + self.leader_round_trip() / 2);
         if self.may_campaign() {
             self.campaign_at = Some(now + self.random_timeout(random));
         }
@@ -224,8 +227,17 @@ impl ElectionTimers {
     }
 
     fn random_timeout(&self, random: f64) -> Duration {
-        let pause = self.min + (self.max - self.min).mul_f64(random.clamp(0.0, 1.0));
+        let random_part = (self.max - self.min).mul_f64(random.clamp(0.0, 1.0));
+        let pause = self.min + random_part.saturating_sub(self.pre_vote_time());
         pause * self.backoff.min(TIMEOUT_BACKOFF_MAX) + self.leader_round_trip() + self.rank_delay()
+    }
+
+    /// Returns the least time that a pre-vote against the leader takes. Without a leader it returns zero: an election has failed, and the
+    /// next one needs all of the random part to separate the candidates.
+    fn pre_vote_time(&self) -> Duration {
+        let Some(leader) = self.status.and_then(|status| status.leader) else { return Duration::ZERO };
+        let others = self.round_trips.iter().filter(|(id, _)| **id != leader);
+        others.map(|(_, round_trip)| *round_trip).min().unwrap_or_default()
     }
 
     fn check_interval(&self) -> Duration {
@@ -425,13 +437,26 @@ mod tests {
         timers.living = [ReplicaId(2)].into();
         timers.handle(start, ToElection::RoundTrips([(ReplicaId(1), near), (ReplicaId(3), far)].into()), 0.0);
         timers.on_leader_heard(start, 0.0);
-        assert_eq!(timers.next(), Some(start + MIN + near), "only the way to the leader counts");
+        assert_eq!(timers.lost_at, Some(start + MIN + near / 2), "only the way to the leader counts");
+        assert_eq!(timers.campaign_at, Some(start + MIN + near));
         timers.handle(start, ToElection::PreVoteGranted, 0.0);
         assert!(timers.campaign_at > Some(start + far), "the request for its vote is on its way");
         timers.set_status(start, status(NodeRole::Candidate, 4, None), 0.0);
         assert_eq!(timers.campaign_at, Some(start + VOTING_TIME + 2 * far));
         timers.set_status(start, status(NodeRole::Leader, 4, Some(2)), 0.0);
         assert_eq!(timers.next(), Some(start + MAX + 2 * far));
+    }
+
+    #[test]
+    fn the_first_pre_vote_overlaps_only_the_random_part_of_the_timeout() {
+        let start = Instant::now();
+        let round_trip = Duration::from_millis(100);
+        let mut timers = follower(2, start);
+        timers.living = [ReplicaId(2)].into();
+        timers.round_trips = [(ReplicaId(1), Duration::ZERO), (ReplicaId(3), round_trip)].into();
+        assert_eq!([0.0, 0.3, 1.0].map(|random| timers.random_timeout(random)), [MIN, MIN, MAX - round_trip]);
+        timers.set_status(start, status(NodeRole::Candidate, 3, None), 0.5);
+        assert_eq!(timers.random_timeout(1.0), MAX + round_trip);
     }
 
     #[test]
