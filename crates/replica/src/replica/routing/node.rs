@@ -91,6 +91,10 @@ impl Replica {
         let cx = &mut self.cx;
         let leader = status.leader.map_or_else(|| "nobody".to_owned(), |id| format!("replica {id}"));
         log::info!("term {}: {:?}, led by {leader}", status.term, status.role);
+        if status.leader == Some(cx.id()) {
+            // The leader's tasks begin with a tick, and a page must not wait for the next one.
+            self.next_tick_at = cx.now.at;
+        }
         self.leadership.on_status(cx, status);
         cx.cluster.set_status(status, cx.now.at);
         cx.act(Action::Election(ToElection::NodeStatus(status)));
