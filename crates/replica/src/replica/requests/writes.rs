@@ -123,7 +123,8 @@ impl Requests {
         if self.backpressure.should_hold(cx.now.at) && self.batcher.try_hold(cx.now.at) {
             return;
         }
-        let is_in_round = cx.node.commit() < cx.node.last();
+        // The entry that opens a term has not been sent until the election is announced.
+        let is_in_round = cx.node.commit() < cx.node.last() && cx.cluster.reachable_leader().is_some();
         if let Some(payloads) = self.batcher.take(cx.node.status().term, is_in_round, cx.now.at) {
             cx.step(Input::Propose(stamp(cx, online, payloads)));
             self.idle_followers.proposed = Some(cx.node.last());

@@ -166,8 +166,11 @@ impl Cluster {
     ///   1. Replica 1 leads term 4. A vote moves this node to term 5, in which it knows no leader yet.
     ///   2. According to `self`, 1 still leads. Waiting requests would be sent to it, for term 5, and ignored.
     ///   3. 1 is elected in term 5. The requests count as already sent to the leader of that term, so they are never sent again.
+    ///
+    /// A node that has just been elected is the destination at once, so that waiting writes go out with the entry that opens its term.
     pub fn destination(&self, now: NodeStatus) -> Option<(Term, ReplicaId)> {
-        self.reachable_leader().filter(|leader| now.leader == Some(*leader)).map(|leader| (now.term, leader))
+        let is_reachable = |leader: &ReplicaId| *leader == self.me.id || self.reachable_leader() == Some(*leader);
+        now.leader.filter(is_reachable).map(|leader| (now.term, leader))
     }
 
     /// Returns for how long there has been no leader to send requests to, or `None` if there is one.
