@@ -32,7 +32,8 @@ pub enum User {
     /// The replica's queries for Web Push, which any user's messages can cause. They have their own share, so that they do not delay the
     /// replica's other work.
     Pushes,
-    /// The pager's queries, which any user's incidents can cause. They have their own share, so that pushes do not delay pages.
+    /// The pager's queries and entries, which any user's incidents can cause. They have their own share, so that pushes and receipts do not
+    /// delay pages.
     Pages,
     /// The records of an operator's import. They have their own share, so that they delay neither clients nor the replica's own work.
     Import,

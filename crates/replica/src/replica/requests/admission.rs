@@ -71,7 +71,7 @@ impl<Job> Admission<Job> {
 
     /// Admits the next job, if there is one and room for it. Its cost is in flight until [`Admission::release`].
     pub fn admit(&mut self) -> Option<(u32, Job)> {
-        let is_full = self.in_flight >= self.in_flight_max;
+        let is_full = self.is_full();
         if is_full || !self.shared.is_empty() {
             self.share();
         }
@@ -84,6 +84,22 @@ impl<Job> Admission<Job> {
         };
         self.in_flight += u64::from(cost);
         Some((cost, job))
+    }
+
+    /// Counts a job as in flight that has not waited here, even beyond the limit.
+    pub fn admit_at_once(&mut self, cost: u32) {
+        self.in_flight += u64::from(cost);
+    }
+
+    /// Returns whether the work in flight has reached its limit.
+    pub fn is_full(&self) -> bool {
+        self.in_flight >= self.in_flight_max
+    }
+
+    /// Returns whether `user` is paused, or has a job that waits.
+    pub fn holds_back(&self, user: User) -> bool {
+        let mut waiting = self.arrived.iter().map(|(user, ..)| *user).chain(self.shared.users());
+        self.paused.contains_key(&user) || waiting.any(|other| other == user)
     }
 
     /// Releases the capacity of a finished job with this cost.

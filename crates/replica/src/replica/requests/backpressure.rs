@@ -1,7 +1,7 @@
 //! Decides when the leader holds proposals back, because the state of some replica has fallen behind a flood of writes.
 //!
 //! Each replica paces its writes by its own state. Without backpressure, the fastest replica writes more than a slower one can apply, and
-//! the clients of that one wait ever longer.
+//! the clients of that one wait ever longer. Pages and acknowledgements are not held ([`super::urgent`]).
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};

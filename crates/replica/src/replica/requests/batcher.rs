@@ -31,6 +31,8 @@ pub struct ProposalBatcher {
     /// When the gathered proposals must be appended, or `None` if there are none.
     pub due: Option<Instant>,
     held_until: Option<Instant>,
+    /// The number of gathered proposals that [`ProposalBatcher::take_unexamined`] has returned.
+    examined: usize,
     /// The number of proposals in the last round.
     last: usize,
     /// After a round has ended: how many proposals the next one waits for, and until when.
@@ -52,6 +54,12 @@ impl ProposalBatcher {
     pub fn try_hold(&mut self, now: Instant) -> bool {
         self.due = self.due.map(|_| *self.held_until.get_or_insert(now + HOLD_MAX));
         self.due.is_some_and(|due| now < due)
+    }
+
+    /// Returns the gathered proposals that no earlier call has returned. They stay gathered.
+    pub fn take_unexamined(&mut self) -> &[Bytes] {
+        let first = std::mem::replace(&mut self.examined, self.payloads.len());
+        &self.payloads[first..]
     }
 
     /// Takes the gathered proposals, unless they should wait for more or are not for `term`. `is_in_round` says whether the log has

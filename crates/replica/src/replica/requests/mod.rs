@@ -10,6 +10,7 @@ pub(crate) mod prefetches;
 pub(super) mod read_queue;
 pub(super) mod refusals;
 mod task_request;
+mod urgent;
 pub(super) mod window;
 pub(super) mod write_queue;
 mod writes;
@@ -28,6 +29,7 @@ use postponed::Postponed;
 use read_queue::{QueuedRead, ReadQueue};
 use refusals::Refusal;
 pub(crate) use task_request::TaskRequest;
+use urgent::Passes;
 use write_queue::WriteQueue;
 
 /// The reads and writes of one replica that have no reply yet.
@@ -40,6 +42,9 @@ pub(crate) struct Requests {
     sent_to: Option<(Term, ReplicaId)>,
     pub batcher: ProposalBatcher,
     pub backpressure: backpressure::Backpressure,
+    /// The urgent writes that have passed the full window, and those that have passed the backpressure.
+    window_passes: Passes,
+    hold_passes: Passes,
     pub idle_followers: IdleFollowers,
     /// The refusals that are not delivered yet. The replica empties this queue after each batch of events.
     pub refusals: VecDeque<Refusal>,
@@ -55,6 +60,8 @@ impl Requests {
             sent_to: None,
             batcher: ProposalBatcher::default(),
             backpressure: backpressure::Backpressure::default(),
+            window_passes: Passes::default(),
+            hold_passes: Passes::default(),
             idle_followers: IdleFollowers::default(),
             refusals: VecDeque::new(),
             last_task_request: TaskRequest(0),

@@ -171,14 +171,10 @@ impl WriteQueue {
     /// most, but include at least one write if there is any.
     pub fn send(&mut self, bytes_max: usize, now: Instant) -> Vec<Bytes> {
         while self.sent_bytes < SENT_BYTES_MAX
-            && let Some((cost, held)) = self.held.admit()
+            && let Some((_, held)) = self.held.admit()
         {
             self.held_bytes -= held.bytes();
-            let origin = Origin { member: self.me, boot: self.boot, n: self.first + self.sent.len() as u64 };
-            let payload = payload::encode(origin, &held.command).freeze();
-            self.sent_bytes += payload.len();
-            let waiter = Some((held.waiter, held.arrived));
-            self.sent.push_back(SentWrite { payload, waiter, user: held.user, cost, at: now });
+            self.add_to_stream(held, now);
         }
         let from = usize::try_from(self.unsent - self.first).expect("the queue fits memory");
         let mut bytes = 0;
@@ -190,6 +186,30 @@ impl WriteQueue {
         let payloads: Vec<_> = self.sent.range(from..).take_while(fits).map(|sent| sent.payload.clone()).collect();
         self.unsent += payloads.len() as u64;
         payloads
+    }
+
+    #[inline]
+    fn add_to_stream(&mut self, HeldWrite { waiter, arrived, command, user, cost }: HeldWrite, now: Instant) {
+        let origin = Origin { member: self.me, boot: self.boot, n: self.first + self.sent.len() as u64 };
+        let payload = payload::encode(origin, &command).freeze();
+        self.sent_bytes += payload.len();
+        self.sent.push_back(SentWrite { payload, waiter: Some((waiter, arrived)), user, cost, at: now });
+    }
+
+    /// Returns whether a new write has to wait for room in the log.
+    pub fn is_window_full(&self) -> bool {
+        self.held.is_full()
+    }
+
+    /// Returns whether a write of `user` may go before the held ones. The writes of one user keep their order.
+    pub fn may_overtake(&self, user: User) -> bool {
+        self.sent_bytes < SENT_BYTES_MAX && !self.held.holds_back(user)
+    }
+
+    /// Lets a write go with the next [`WriteQueue::send`], although the window is full.
+    pub fn overtake(&mut self, write: HeldWrite, now: Instant) {
+        self.held.admit_at_once(write.cost);
+        self.add_to_stream(write, now);
     }
 
     /// Marks all unresolved writes as unsent, because there is a new leader or a new link to it.
@@ -296,6 +316,23 @@ mod tests {
     fn sent(queue: &mut WriteQueue, bytes_max: usize, now: Instant) -> String {
         let command = |payload: &Bytes| String::from_utf8_lossy(payload).rsplit('|').next().map(str::to_owned);
         queue.send(bytes_max, now).iter().filter_map(command).collect::<Vec<_>>().join(" ")
+    }
+
+    #[test]
+    fn a_write_overtakes_only_those_of_other_users() {
+        let now = Instant::now();
+        let mut queue = queue([]);
+        assert!(queue.hold(HeldWrite { cost: WRITES_IN_FLIGHT_MAX, ..held(1, now) }).is_empty());
+        assert_eq!(sent(&mut queue, usize::MAX, now), "1");
+        assert!(queue.is_window_full() && queue.may_overtake(User::Replica));
+        assert!(queue.hold(held(2, now)).is_empty());
+        assert!(!queue.may_overtake(User::Replica), "its write has just arrived");
+        assert_eq!(sent(&mut queue, usize::MAX, now), "");
+        assert!(!queue.may_overtake(User::Replica) && queue.may_overtake(User::Pages));
+        queue.overtake(HeldWrite { user: User::Pages, ..held(3, now) }, now);
+        assert_eq!(sent(&mut queue, usize::MAX, now), "3");
+        assert_eq!(queue.resolve(2, 0, 0, now), Some((waiter(3), now)));
+        assert_eq!(sent(&mut queue, usize::MAX, now), "2");
     }
 
     #[test]

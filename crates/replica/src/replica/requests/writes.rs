@@ -10,6 +10,7 @@ use plainsong_consensus::{Frame, Index, Input, ReplicaId, Term};
 
 use super::Requests;
 use super::refusals::{self, Refusal, retry};
+use super::urgent;
 use super::write_queue::{HeldWrite, WriteRequest, WriteWaiter};
 use crate::machine;
 use crate::replica::context::Context;
@@ -17,6 +18,7 @@ use crate::replica::delivery::presence::Online;
 use crate::replica::events::ProposalResult;
 use crate::replica::fair_use::cost;
 use crate::replica::fair_use::fair_queue::micros;
+use crate::replica::fair_use::user::User;
 use crate::wire::PeerLine;
 
 /// Room for a printed command, so that most are printed without growing.
@@ -48,7 +50,19 @@ impl Requests {
         let mut line = String::with_capacity(COMMAND_BYTES_USUAL);
         write!(line, "{command}").expect("a String takes any text");
         let cost = cost::estimate(command, line.len(), local_readers);
-        for waiter in self.writes.hold(HeldWrite { waiter, arrived, command: line, user, cost }) {
+        let mut write = HeldWrite { waiter, arrived, command: line, user, cost };
+        if urgent::is_urgent(command) {
+            if user == User::Replica {
+                // Otherwise the pager's entries would queue behind the delivery receipts of a flood.
+                write.user = User::Pages;
+            }
+            let is_delayed = self.writes.is_window_full() && cx.destination().is_some();
+            if is_delayed && self.window_passes.try_take(cx.now.at) && self.writes.may_overtake(write.user) {
+                self.writes.overtake(write, cx.now.at);
+                return;
+            }
+        }
+        for waiter in self.writes.hold(write) {
             let text = "too many requests are waiting on this replica; nothing was done";
             self.refuse(cx, Refusal::Write(waiter, retry(RetryCode::Busy, text)));
         }
@@ -121,7 +135,11 @@ impl Requests {
     /// Appends the proposals that have gathered at the leader, unless they wait for more, or for a state that is behind.
     pub fn propose_batch(&mut self, cx: &mut Context, online: &Online) {
         if self.backpressure.should_hold(cx.now.at) && self.batcher.try_hold(cx.now.at) {
-            return;
+            // Each replica's proposals must keep their order, so an urgent one takes the others with it.
+            let has_urgent = self.batcher.take_unexamined().iter().any(|payload| urgent::is_urgent_payload(payload));
+            if !(has_urgent && self.hold_passes.try_take(cx.now.at)) {
+                return;
+            }
         }
         // The entry that opens a term has not been sent until the election is announced.
         let is_in_round = cx.node.commit() < cx.node.last() && cx.cluster.reachable_leader().is_some();
