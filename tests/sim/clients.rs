@@ -9,7 +9,7 @@ use chat::{
 };
 use plainsong_consensus::Index;
 use plainsong_replica::replica::events::Event as ReplicaEvent;
-use plainsong_replica::replica::fair_use::user::User;
+use plainsong_replica::replica::fair_use::user::{ClientAddress, User};
 use plainsong_replica::session::delivery::backlog::Backlog;
 use plainsong_replica::session::messages::{SessionId, SessionOp, SessionRequest, Slot};
 
@@ -152,6 +152,8 @@ pub struct Client {
     pub is_draining: bool,
     /// Whether the replica has reported that it has no leader or no quorum.
     pub was_told_to_move: bool,
+    /// The number of messages to the account `sink` that it keeps in flight while it is logged in.
+    pub flood_window: usize,
 }
 
 impl Client {
@@ -170,6 +172,7 @@ impl Client {
             served: 0,
             is_draining: false,
             was_told_to_move: false,
+            flood_window: 0,
         }
     }
 }
@@ -237,7 +240,10 @@ impl World {
         self.clients[client].slot = 0;
         self.clients[client].is_draining = false;
         self.clients[client].was_told_to_move = false;
-        self.post(host, life, ReplicaEvent::Opened { session, address: User::Replica, backlog: Backlog::default() });
+        // A flood must not use the share of the replica's own work.
+        let floods = self.clients[client].flood_window > 0;
+        let address = if floods { User::Address(ClientAddress::LOCAL) } else { User::Replica };
+        self.post(host, life, ReplicaEvent::Opened { session, address, backlog: Backlog::default() });
     }
 
     pub fn hang_up(&mut self, client: usize) {
@@ -388,6 +394,18 @@ impl World {
             client,
             vec![(SessionOp::Enter { name: name.clone(), account, credential: None }, Kind::Enter { name, account })],
         );
+    }
+
+    /// Replaces the messages of a flood that have been answered.
+    pub fn continue_flood(&mut self, client: usize) {
+        let count = self.clients[client].flood_window.saturating_sub(self.clients[client].pending.len());
+        if count > 0
+            && let Some(principal) = self.clients[client].principal.clone()
+        {
+            let sends = (0..count).map(|_| (self.checkers.requests.register(), name("sink"), None, None));
+            let sends = sends.collect();
+            self.send(client, sends, &principal);
+        }
     }
 
     fn send_new(&mut self, client: usize, principal: &Principal, count: usize, keyed: bool) {

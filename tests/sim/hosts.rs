@@ -56,6 +56,8 @@ pub struct Host {
     pub slow_disk_until: Time,
     /// How long an fsync takes while the disk is slow.
     pub slow_fsync: RangeInclusive<Time>,
+    /// How long the state takes for each entry, besides the usual delay of its thread.
+    pub entry_time: Time,
     pub hung_disk_until: Time,
     pub full_disk_until: Time,
     /// Whether the next fsync of the log fails.
@@ -105,6 +107,7 @@ impl Host {
             paused_until: 0,
             slow_disk_until: 0,
             slow_fsync: 0..=0,
+            entry_time: 0,
             hung_disk_until: 0,
             full_disk_until: 0,
             fsync_fails: false,

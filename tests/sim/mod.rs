@@ -35,6 +35,8 @@ mod clients;
 #[cfg(test)]
 mod clocks;
 mod disk;
+#[cfg(test)]
+mod failovers;
 pub mod faults;
 mod files;
 mod forgetting;

@@ -14,9 +14,9 @@ use super::trace::Trace;
 use super::world::{MS, SECOND, Time, World, id};
 
 /// Three providers: the round trips between hosts 0 and 1, 1 and 2, and 0 and 2.
-const PROVIDERS: [Time; 3] = [20, 90, 160];
+pub const PROVIDERS: [Time; 3] = [20, 90, 160];
 /// The length of a cut that only `World::heal` ends.
-const UNTIL_HEALED: Time = 3_600 * SECOND;
+pub const UNTIL_HEALED: Time = 3_600 * SECOND;
 
 /// A running cluster that host 0 leads.
 fn cluster(seed: u64, sites: Sites, scenario: Scenario) -> World {
@@ -34,7 +34,7 @@ fn three_providers(seed: u64) -> World {
 }
 
 impl World {
-    fn term(&self) -> Term {
+    pub fn term(&self) -> Term {
         let replicas = self.hosts.iter().filter_map(|host| host.replica.as_ref());
         replicas.map(|process| process.node().status().term).max().expect("one runs")
     }

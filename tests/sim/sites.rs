@@ -5,7 +5,7 @@
 
 use bytes::BytesMut;
 use fastrand::Rng;
-use plainsong_consensus::Frame;
+use plainsong_consensus::{Frame, Term};
 use plainsong_replica::wire::{PeerLine, encode};
 
 use super::net::Kind;
@@ -15,6 +15,8 @@ use super::world::{MS, SECOND, Time, World, id};
 const QUEUE_MAX: Time = 100 * MS;
 /// Linux sends a lost packet again after this time plus a round trip.
 const RETRANSMISSION: Time = 200 * MS;
+/// How often in a row a packet can be lost on an unsteady network.
+const LOSSES_MAX: u32 = 3;
 const PACKET_BYTES: u64 = 1_400;
 
 /// The network between the hosts of a world.
@@ -26,6 +28,8 @@ pub struct Sites {
     pub bytes_per_second: u64,
     /// How many of a thousand packets are lost.
     pub lost_per_mille: u64,
+    /// Whether delays vary by a fifth, and a packet that is sent again can be lost again.
+    pub is_unsteady: bool,
 }
 
 impl Sites {
@@ -33,7 +37,7 @@ impl Sites {
     pub fn three([first, last, outer]: [Time; 3]) -> Self {
         let rows = [[0, first, outer], [first, 0, last], [outer, last, 0]];
         let round_trips = rows.map(|row| row.map(|millis| millis * MS).into()).into();
-        Self { round_trips, bytes_per_second: 2_500_000, lost_per_mille: 0 }
+        Self { round_trips, bytes_per_second: 2_500_000, lost_per_mille: 0, is_unsteady: false }
     }
 
     /// Hosts at random distances of up to 400 ms.
@@ -46,7 +50,7 @@ impl Sites {
             round_trips[other][one] = round_trip;
         }
         let bytes_per_second = [100_000, 2_500_000][rng.usize(..2)];
-        Self { round_trips, bytes_per_second, lost_per_mille: [0, 0, 10][rng.usize(..3)] }
+        Self { round_trips, bytes_per_second, lost_per_mille: [0, 0, 10][rng.usize(..3)], is_unsteady: false }
     }
 
     /// The longest round trip, including one retransmission if packets are lost.
@@ -63,6 +67,8 @@ pub struct Traffic {
     pub busy_until: Time,
     /// The entries in all appends.
     pub entries: u64,
+    /// The last term that the receiver was asked to begin by a hand-over.
+    pub handed_over: Option<Term>,
 }
 
 impl World {
@@ -83,8 +89,10 @@ impl World {
         let traffic = &mut self.traffic[from][to];
         for line in lines {
             encode(line, &mut encoded);
-            if let PeerLine::Frame(Frame::Append { entries, .. }) = line {
-                traffic.entries += entries.len() as u64;
+            match line {
+                PeerLine::Frame(Frame::Append { entries, .. }) => traffic.entries += entries.len() as u64,
+                PeerLine::Frame(Frame::TimeoutNow { term }) => traffic.handed_over = Some(term.next()),
+                _ => {}
             }
         }
         let bytes = encoded.len() as u64;
@@ -97,8 +105,13 @@ impl World {
             }
         };
         let round_trip = sites.round_trips[from][to];
-        let is_lost = self.rng.u64(..1_000) < sites.lost_per_mille * bytes.div_ceil(PACKET_BYTES);
-        queued + round_trip / 2 + if is_lost { RETRANSMISSION + round_trip } else { 0 }
+        let mut is_lost = || self.rng.u64(..1_000) < sites.lost_per_mille * bytes.div_ceil(PACKET_BYTES);
+        let losses_max = if sites.is_unsteady { LOSSES_MAX } else { 1 };
+        // TCP doubles its timeout with each attempt.
+        let resending: Time =
+            (0..losses_max).take_while(|_| is_lost()).map(|n| (RETRANSMISSION + round_trip) << n).sum();
+        let percent = if sites.is_unsteady { self.rng.u64(80..=120) } else { 100 };
+        queued + round_trip / 2 * percent / 100 + resending
     }
 
     /// Cuts one link, in one direction or in both, for long enough that the leader moves.

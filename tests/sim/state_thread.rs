@@ -61,6 +61,7 @@ impl World {
         stores.thread.checker.check_all_answered();
         self.checkers.ledger.check_applied(disk, &entries);
         if stores.thread.writer.can_apply_inline()
+            && self.hosts[host].entry_time == 0
             && self.rng.bool()
             && let Some(event) = self.use_writer(host, |writer, backend| writer.apply_inline(backend, &entries))
         {
@@ -87,9 +88,10 @@ impl World {
             self.after(hangs, Event::StateTurn { host, life });
             return;
         }
+        let jobs_max = if self.hosts[host].entry_time > 0 { 1 } else { usize::MAX };
         let thread = &mut self.hosts[host].stores.thread;
         thread.turn_at = None;
-        let count = self.rng.usize(thread.jobs.len().min(1)..=thread.jobs.len());
+        let count = self.rng.usize(thread.jobs.len().min(1)..=thread.jobs.len().min(jobs_max));
         let jobs: Vec<StateJob> = thread.jobs.drain(..count).collect();
         self.use_writer(host, |writer, backend| writer.run_turn(backend, jobs)).expect("no state is damaged");
         self.hosts[host].stores.thread.checker.check_commit_is_timely(self.now);
@@ -104,7 +106,12 @@ impl World {
     fn schedule_state_turn(&mut self, host: usize, life: u64) {
         let thread = &self.hosts[host].stores.thread;
         let due = thread.writer.next_turn_at(self.instant()).map(|at| self.time_of(at).max(thread.clock));
-        let woken = (!thread.jobs.is_empty()).then(|| self.now + self.rng.u64(20..self.scenario.apply_max));
+        let work = match thread.jobs.front() {
+            Some(StateJob::Apply(entries)) => self.hosts[host].entry_time * entries.len() as u64,
+            _ => 0,
+        };
+        let due = due.filter(|_| work == 0);
+        let woken = (!thread.jobs.is_empty()).then(|| self.now + work + self.rng.u64(20..self.scenario.apply_max));
         let thread = &mut self.hosts[host].stores.thread;
         let Some(at) = due.into_iter().chain(woken).min() else {
             thread.checker.check_may_sleep();
@@ -182,6 +189,8 @@ impl StateBackend for Backend<'_> {
         self.write()?;
         let host = self.host;
         check_formats(self.world.formats(host), self.database().format(), entries);
+        // The few slow entries would keep the window of writes too small for a flood.
+        let is_flooded = self.world.clients.iter().any(|client| client.flood_window > 0);
         let World { hosts, checkers, .. } = &mut *self.world;
         let Host { stores, replica, .. } = &mut hosts[host];
         let process = replica.as_ref().expect("it runs");
@@ -189,7 +198,7 @@ impl StateBackend for Backend<'_> {
         let database = thread.rolled_back.as_mut().unwrap_or(&mut stores.state);
         let Ok(event) = applying::apply(database, (process.me, process.run.boot), entries, |state, entry, applied| {
             checkers.on_applied(host, entry.index, applied, state.digest());
-            processor_time(entry.index.0)
+            if is_flooded { Duration::ZERO } else { processor_time(entry.index.0) }
         });
         if let (StateEvent::Applied { effects, .. }, Some(first), Some(last)) =
             (&event, entries.first(), entries.last())

@@ -398,7 +398,10 @@ impl World {
             }
             Event::Client(client) => self.run_client(client),
             Event::Terminal { terminal, session, event } => self.on_terminal_event(terminal, session, *event),
-            Event::ClientUpdates { client, session, updates } => self.on_client_updates(client, session, updates),
+            Event::ClientUpdates { client, session, updates } => {
+                self.on_client_updates(client, session, updates);
+                self.continue_flood(client);
+            }
             Event::Cut { client, session } => self.on_client_disconnected(client, session),
             Event::Fault => self.inject_random_fault(),
             Event::PagingFault => self.inject_paging_fault(),

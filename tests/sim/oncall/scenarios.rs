@@ -2,6 +2,7 @@
 
 mod attempts;
 mod duty;
+mod floods;
 mod keys;
 mod outages;
 mod phones;
@@ -204,6 +205,19 @@ fn the_first_page_of_a_trigger_does_not_wait_for_a_tick() {
         // Two reads from the disk and a round of heartbeats lie between the commit and the page.
         assert!(world.checkers.paging.committed_before(began - 15 * MS) < id, "page {number} is late");
         world.request(&format!("resolve|{id}"));
+    }
+}
+
+#[test]
+fn the_first_page_after_a_failover_does_not_wait_for_a_tick() {
+    for seed in 0..4 {
+        let mut world = start_team(seed, scenario());
+        world.run_for(2 * SECOND + seed * 17 * MS);
+        world.crash(world.current_leader());
+        world.trigger();
+        let answered = world.now;
+        let began = world.await_page(1, SECOND);
+        assert!(began < answered + 10 * MS, "seed {seed}");
     }
 }
 
