@@ -29,8 +29,8 @@ pub const APPLYING_BYTES_MAX: usize = 4 << 20;
 pub const HEARTBEATS_WITHOUT_PROGRESS_MAX: u32 = 3;
 /// When a voter is to be removed, another voter counts as alive only if it has missed at most this many heartbeats in a row.
 pub const HEARTBEATS_UNANSWERED_MAX: u32 = 3;
-/// While a follower has missed this many heartbeats in a row, each is accompanied by an empty append. The range covers a packet that is lost
-/// twice. It ends, because reads need heartbeats: a leader whose heartbeats no longer arrive must be replaced.
+/// While a follower has missed this many heartbeats in a row, each is accompanied by an empty append. The range covers a packet that is
+/// lost twice. It ends, because reads need heartbeats: a leader whose heartbeats no longer arrive must be replaced.
 pub const BYPASSED_HEARTBEATS: RangeInclusive<u32> = 3..=30;
 /// A learner counts as caught up when it lacks at most this many entries of the leader's log.
 pub const LEARNER_LAG_MAX: u64 = 1_000;
