@@ -92,7 +92,7 @@ pub use options::{ClientOptions, ConnectError, Fetch, Remember, RequestError};
 pub use page_results::{AckExpiry, IncidentDetails, PageOutcome, PageResult};
 pub use people::{PasswordReset, Profile, UnmatchedMention};
 use queued::QueueReader;
-pub use resolver::Resolver;
+pub use resolver::{Detour, Resolver};
 use session::KeptData;
 pub use session::Reply;
 pub use wire::{Connection, Handshake, LineStream, Tls, connect};

@@ -12,6 +12,7 @@ use std::fs::{self, File};
 use std::io::{self, Read as _};
 use std::net::{SocketAddr, ToSocketAddrs as _};
 use std::path::{Path, PathBuf};
+use std::pin::Pin;
 use std::sync::{Arc, Condvar, LazyLock, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 use std::{fmt, thread};
@@ -32,6 +33,11 @@ const FILE_BYTES_MAX: u64 = 256 << 10;
 
 type LookupFunction = dyn Fn(&str) -> io::Result<Vec<SocketAddr>> + Send + Sync;
 
+/// An attempt to connect to a server in another way than at its own address, such as through a tunnel.
+pub type Detour = Pin<Box<dyn Future<Output = io::Result<TcpStream>> + Send>>;
+
+type DetourFunction = dyn Fn(&str, Duration) -> Option<Detour> + Send + Sync;
+
 /// Looks up host names, and remembers their addresses. Clones share what they know.
 #[derive(Clone)]
 pub struct Resolver(Arc<ResolverState>);
@@ -45,6 +51,7 @@ struct ResolverState {
     changed_for_tasks: watch::Sender<()>,
     /// Where the addresses are saved.
     file: OnceLock<PathBuf>,
+    detours: OnceLock<Box<DetourFunction>>,
 }
 
 impl fmt::Debug for Resolver {
@@ -70,6 +77,7 @@ impl Resolver {
             changed_for_threads: Condvar::new(),
             changed_for_tasks: watch::Sender::new(()),
             file: OnceLock::new(),
+            detours: OnceLock::new(),
         }))
     }
 
@@ -89,9 +97,23 @@ impl Resolver {
         self.save_in_background();
     }
 
+    /// From now on, [`Resolver::connect`] first passes its arguments to `find`, and awaits the detour if there is one. Only the first
+    /// function that is given is used.
+    pub fn use_detours(&self, find: impl Fn(&str, Duration) -> Option<Detour> + Send + Sync + 'static) {
+        self.0.detours.get_or_init(|| Box::new(find));
+    }
+
     /// Connects to `server`, which is `host:port`. If the name has several addresses, the next one is tried when one fails or is silent
     /// for 250 ms. `limit` does not include the wait for a lookup, which is at most 12 s.
     pub async fn connect(&self, server: &str, limit: Duration) -> io::Result<TcpStream> {
+        match self.0.detours.get().and_then(|find| find(server, limit)) {
+            Some(detour) => detour.await,
+            None => self.connect_directly(server, limit).await,
+        }
+    }
+
+    /// Connects like [`Resolver::connect`], but takes no detour.
+    pub async fn connect_directly(&self, server: &str, limit: Duration) -> io::Result<TcpStream> {
         if let Ok(address) = server.parse() {
             return connect_to_any(&[address], limit).await;
         }
