@@ -6,6 +6,7 @@ use std::{env, fs};
 use plainsong_replica::session::{HostSetup, Supervisor};
 use plainsong_server::config::{IMAGE_VARIABLE, PACKAGED_FILE, is_built_in};
 
+use crate::setup::record;
 use crate::terminal::{follow_up, output};
 
 /// systemd sets this variable for every service.
@@ -32,7 +33,12 @@ pub(crate) fn detect(file: &Path, id: u16, is_supervised: bool) -> HostSetup {
     };
     let complete = |command: &str| output::column(&follow_up::complete(command));
     let backup = format!("plainsong backup -i {id} --to backups --keep 14");
+    // The host may be unable to log in to the others, so admins are sent to the place from which the cluster is operated.
+    let origin = record::origin(&path).filter(|_| supervisor == Supervisor::Service);
     let (apply_command, backup_command) = match supervisor {
+        Supervisor::Service if origin.is_some() => {
+            ("plainsong apply".to_owned(), "plainsong apply --backups 14".to_owned())
+        }
         Supervisor::Cluster => (complete("plainsong cluster"), complete(&backup)),
         Supervisor::Service => ("sudo plainsong apply".to_owned(), "sudo plainsong apply --backups 14".to_owned()),
         Supervisor::Demo => ("plainsong cluster".to_owned(), String::new()),
@@ -45,7 +51,9 @@ pub(crate) fn detect(file: &Path, id: u16, is_supervised: bool) -> HostSetup {
     };
     HostSetup {
         supervisor,
-        file: output::column(&path.display().to_string()),
+        file: output::column(
+            &origin.map_or_else(|| path.display().to_string(), |(machine, path)| format!("{path} on {machine}")),
+        ),
         has_oncall: fs::read_to_string(file).is_ok_and(|text| has_oncall(&text)),
         create_command: is_built_in(file).then(|| complete(&format!("plainsong check-config --print > {LOCAL_FILE}"))),
         apply_command,

@@ -28,6 +28,7 @@ mod log;
 mod manual;
 mod operator;
 mod send;
+mod settings_diff;
 mod setup;
 mod status;
 mod supervised;
@@ -92,7 +93,7 @@ enum CliCommand {
     /// Install the config on this host or another one, and start its replica as a service
     #[command(after_help = setup::install::HELP)]
     Setup(setup::install::SetupArgs),
-    /// Copy a changed config to all hosts, and restart their replicas one at a time
+    /// Install the config on all hosts, and start or restart their replicas one at a time
     #[command(after_help = setup::apply::HELP)]
     Apply(setup::apply::ApplyArgs),
     /// Add a host to the cluster, or replace a lost one
@@ -116,7 +117,7 @@ enum CliCommand {
     /// Validate a config file and print a summary of it
     #[command(after_help = "Examples:\n  plainsong check-config test.yaml && plainsong cluster --config test.yaml\n  \
                             plainsong check-config --print > config.yaml   (creates a config to edit)\n  \
-                            plainsong check-config --online                (run it on one of the hosts)\n\n\
+                            plainsong check-config --online                (tests the running cluster)\n\n\
                             With --online, the exit code is 1 if a problem is found. It connects only to the hosts, the push services \
                             and the certificate authority in the config.")]
     CheckConfig(check_config::CheckConfigArgs),
@@ -282,6 +283,24 @@ fn execute(cli: Cli) -> Result<(), Failure> {
             | CliCommand::Host(_)
     ) {
         access::known_addresses::use_cache();
+    }
+    // The commands that change hosts, and those with a --via, choose their routes themselves. People and programs that chat use none.
+    if matches!(
+        cli.command,
+        CliCommand::Status(_)
+            | CliCommand::Backup(_)
+            | CliCommand::Export(_)
+            | CliCommand::Found(_)
+            | CliCommand::Leave(_)
+            | CliCommand::Remove(_)
+            | CliCommand::Leader(_)
+            | CliCommand::Account(_)
+            | CliCommand::Room(_)
+            | CliCommand::Message(_)
+            | CliCommand::Forget(_)
+            | CliCommand::Import(_)
+    ) {
+        access::routes::use_for_file(&file);
     }
     match cli.command {
         CliCommand::Server(args) => {

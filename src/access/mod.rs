@@ -5,7 +5,10 @@
 pub(super) mod known_addresses;
 mod password;
 mod plain_text;
+pub(super) mod routes;
 pub(super) mod tls;
+pub(super) mod tunnel;
+pub(super) mod via;
 pub(super) mod web;
 pub(super) mod wire;
 

@@ -78,7 +78,8 @@ pub(super) fn ports(who: &str, address: IpAddr, ports: &[Port]) -> Vec<Finding> 
                 "is refused: restart the replica with this config, or correct a firewall that rejects it"
             }
             PortState::Silent if ["port", "internal_port"].contains(key) => {
-                "is blocked: if this machine is one of the hosts, let its address pass in firewall.nft, ufw and the provider's firewall"
+                "is blocked: if this machine is one of the hosts, let its address pass in firewall.nft, ufw and the provider's firewall; \
+                 otherwise give a --via that works"
             }
             PortState::Silent => "is blocked: open it to everyone in the firewalls of that host and of its provider",
         };

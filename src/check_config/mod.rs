@@ -14,6 +14,8 @@ use plainsong_consensus::majority::majority;
 
 use super::files::owner;
 use super::{DataArg, Failure, load};
+use crate::access::{routes, via};
+use crate::operator::upgrade::shell::check_via;
 use crate::terminal::output;
 use plainsong_server::acme::AccountKey;
 use plainsong_server::config::{Config, Replication, default_config_path, is_built_in, program_problem};
@@ -31,7 +33,8 @@ pub struct CheckConfigArgs {
     /// firewall rules, push services and paging
     #[arg(long, conflicts_with = "print")]
     pub online: bool,
-    /// With --online, also look for the firewall rules on the other hosts, through a prefix such as 'ssh {host}'
+    /// With --online, reach the hosts' private ports and firewall rules through a prefix such as 'ssh {host}'. It is remembered [default:
+    /// the last one]
     #[arg(long, value_name = "COMMAND", requires = "online")]
     pub via: Option<String>,
 }
@@ -54,10 +57,13 @@ pub fn run(args: &CheckConfigArgs, named: Option<PathBuf>) -> Result<(), Failure
         return Ok(());
     }
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    let checked = runtime.block_on(online::run(&file, &config, args.via.as_deref()));
+    let via = via::choose(&file, args.via.as_deref());
+    check_via(via.as_deref())?;
+    routes::use_for(&config, via.as_deref());
+    let checked = runtime.block_on(online::run(&file, &config, via.as_deref()));
     // A DNS lookup that has timed out may still block a thread.
     runtime.shutdown_background();
-    checked
+    checked.inspect(|()| via::remember(&file, args.via.as_deref()))
 }
 
 /// Checks the files and programs that a config names, and returns warnings about it. Fails if a replica could not start with it. `file` is
@@ -87,7 +93,7 @@ pub(crate) fn warnings(file: &Path, config: &Config) -> Result<Vec<String>, Fail
     let warnings = warnings.chain(config.certificate_warnings()?);
     let warnings = warnings.chain(program_warning("away.command", &config.away.command));
     let warnings = warnings.chain(program_warning("oncall.command", &config.oncall.command));
-    let warnings = warnings.chain(config.oncall.warning());
+    let warnings = warnings.chain(config.oncall.warning()).chain(config.oncall.watchdog_problem());
     let warnings =
         warnings.chain(config.oncall.services().into_iter().filter_map(|service| service.read_token().err()));
     Ok(warnings.chain(config.push_contact_warning()).collect())

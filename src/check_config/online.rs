@@ -94,8 +94,13 @@ async fn check_cluster(checker: &Checker<'_>) -> Vec<Finding> {
     }
     found.extend(findings::cluster(&reports, checker.access.is_some()));
     found.extend(check_paging(config, &reports).await);
-    let outdated = status::outdated_config(&reports, &config.digest(checker.file), checker.file);
-    found.extend(outdated.map(|line| Finding(Level::Warning, line)));
+    let differences = status::files::differences(&reports, Some((checker.file, config)));
+    found.extend(
+        differences
+            .into_iter()
+            .chain(status::backups::overdue(&reports, false))
+            .map(|line| Finding(Level::Warning, line)),
+    );
     found
 }
 

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant, SystemTime};
 use chat::comma_separated;
 use futures_util::future::join_all;
 use hyper::header::DATE;
-use plainsong_client::{Connection, Tls};
+use plainsong_client::{Connection, Resolver, Tls};
 use plainsong_replica::wire::operator::OperatorRequest;
 use plainsong_server::config::{Config, ReplicaConfig};
 use plainsong_server::{PeerAccess, acme, operator, outbound};
@@ -18,6 +18,7 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 use super::findings::{self, Finding, Level, Port, PortState};
+use crate::access::routes;
 use crate::access::tls::NO_CERTIFICATE;
 use crate::access::wire::ReplicaConnection;
 use crate::status::{self, Report};
@@ -47,6 +48,11 @@ impl Checker<'_> {
         let probes = join_all(addresses.iter().map(async |ip| Some((*ip, probe_ports(replica, *ip).await?)))).await;
         let mut probes: Vec<_> = probes.into_iter().flatten().collect();
         let is_open = |port: &Port| matches!(port.state, PortState::Open(_));
+        for (ip, ports) in probes.iter_mut().filter(|(_, ports)| !ports.iter().any(is_open)) {
+            if let Some(inside) = routes::inside_nat(replica, *ip) {
+                (*ip, *ports) = (inside, probe_ports(replica, inside).await.unwrap_or_default());
+            }
+        }
         let reached = probes.iter().find(|(_, ports)| ports.iter().any(is_open)).cloned();
         if let Some((open, _)) = &reached {
             // `localhost` is also ::1, where a replica does not listen.
@@ -95,8 +101,13 @@ impl Checker<'_> {
 /// Connects to each port of a replica. Returns `None` for an IPv6 address if this machine has no IPv6.
 async fn probe_ports(replica: &ReplicaConfig, ip: IpAddr) -> Option<Vec<Port>> {
     let probe = async |(key, number): (&'static str, u16)| {
+        let server = server(replica, (ip, number).into());
+        if routes::has_tunnel(&server) {
+            // The login is not part of the round trip.
+            let _ = connect(&server).await;
+        }
         let began = Instant::now();
-        let state = match connect((ip, number).into()).await.map_err(|error| error.kind()) {
+        let state = match connect(&server).await.map_err(|error| error.kind()) {
             Ok(_) => PortState::Open(began.elapsed()),
             Err(ErrorKind::ConnectionRefused) => PortState::Refused,
             Err(ErrorKind::NetworkUnreachable | ErrorKind::AddrNotAvailable) if ip.is_ipv6() => return None,
@@ -107,8 +118,13 @@ async fn probe_ports(replica: &ReplicaConfig, ip: IpAddr) -> Option<Vec<Port>> {
     join_all(replica.ports().map(probe)).await.into_iter().collect()
 }
 
-async fn connect(address: SocketAddr) -> io::Result<TcpStream> {
-    timeout(STEP_MAX, TcpStream::connect(address)).await?
+/// Returns what to connect to for one of a replica's ports. A tunnel is found by the replica's name.
+fn server(replica: &ReplicaConfig, address: SocketAddr) -> String {
+    Some(replica.address(address.port())).filter(|name| routes::has_tunnel(name)).unwrap_or_else(|| address.to_string())
+}
+
+async fn connect(server: &str) -> io::Result<TcpStream> {
+    Resolver::global().connect(server, STEP_MAX).await
 }
 
 /// A replica that accepts connections. Each check is skipped if its port is `None`.
@@ -127,7 +143,8 @@ impl Reached<'_> {
     /// Asks for the status at `port`. Fails unless the right replica answers.
     async fn ask_status(&self, port: Option<SocketAddr>) -> Result<Option<Report>, Finding> {
         let Some(address) = port else { return Ok(None) };
-        let asking = async { status::ask(&mut ReplicaConnection::open(&address.to_string(), None).await?).await };
+        let asking =
+            async { status::ask(&mut ReplicaConnection::open(&server(self.replica, address), None).await?).await };
         let why = match asking.await {
             Ok(report) if report.answered_by == u64::from(self.replica.id) => return Ok(Some(report)),
             Ok(report) => format!("replica {} answers there: correct the DNS record, or `host`", report.answered_by),
@@ -139,8 +156,9 @@ impl Reached<'_> {
     /// Checks that the replica has this machine's cluster name and secret.
     async fn secret(&self, internal_port: Option<SocketAddr>) -> Option<Finding> {
         let access = self.checker.access.as_ref()?;
-        let error =
-            operator::ask(&internal_port?.to_string(), access, &OperatorRequest::MemberDirectory).await.err()?;
+        let error = operator::ask(&server(self.replica, internal_port?), access, &OperatorRequest::MemberDirectory)
+            .await
+            .err()?;
         let what = if error.needs_operator() { "refuses this machine's config or secret" } else { "does not answer" };
         Some(self.finding(Level::Problem, &format!("`internal_port` {what}: {error}")))
     }
@@ -167,7 +185,7 @@ impl Reached<'_> {
     }
 
     async fn connect_with_tls(&self, address: SocketAddr, name: &str) -> io::Result<Box<dyn Connection>> {
-        let stream = connect(address).await?;
+        let stream = connect(&address.to_string()).await?;
         timeout(STEP_MAX, self.checker.tls.shake_hands(&format!("{name}:{}", address.port()), stream)).await?
     }
 
@@ -181,7 +199,7 @@ impl Reached<'_> {
             (None, Some(address)) if config.has_tls() => {
                 self.connect_with_tls(address, config.secure_hosts(self.replica).first()?).await.ok()?
             }
-            (Some(address), _) | (None, Some(address)) => Box::new(connect(address).await.ok()?),
+            (Some(address), _) | (None, Some(address)) => Box::new(connect(&server(self.replica, address)).await.ok()?),
         };
         let unix_seconds =
             |time: SystemTime| time.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs_f64();

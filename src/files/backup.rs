@@ -3,8 +3,9 @@
 //! A backup is taken while the replica runs. If the replica is serving, the backup contains everything that any replica had acknowledged
 //! before the backup began: the command first sends a read, which the replica answers only once it has applied all of that.
 
+mod phones;
 mod series;
-pub(crate) mod settings;
+mod settings;
 
 use std::collections::BTreeSet;
 use std::num::NonZeroUsize;
@@ -118,8 +119,8 @@ async fn is_current(config: &Config, id: u16) -> bool {
 }
 
 /// Runs `plainsong restore`, and prints what to do next.
-pub fn restore(args: &RestoreArgs, config: &Path) -> Result<(), Failure> {
-    let config = load(config, &args.data)?;
+pub fn restore(args: &RestoreArgs, file: &Path) -> Result<(), Failure> {
+    let config = load(file, &args.data)?;
     let id = args.id;
     let dir = config.replica_dir(args.id);
     super::owner::write_as_owner(&dir)?;
@@ -137,11 +138,17 @@ pub fn restore(args: &RestoreArgs, config: &Path) -> Result<(), Failure> {
             config.cluster
         ));
     }
-    for loss in settings::find_losses(&args.from, &config) {
+    for loss in
+        settings::find_losses(&args.from, &config).into_iter().chain(settings::differences(&args.from, file, &config))
+    {
         output::print_stderr(&format!("warning: {loss}"));
     }
+    let opened = plainsong_storage::open(&dir, ReplicaId(id), &cluster)?;
+    for warning in phones::warnings(&opened.state, settings::saved(&args.from).as_ref(), &config)? {
+        output::print_stderr(&format!("warning: {warning}"));
+    }
     // The cluster of the backup may have had more replicas than the config has.
-    let memberships = plainsong_storage::open(&dir, ReplicaId(id), &cluster)?.recovered.memberships;
+    let memberships = opened.recovered.memberships;
     let voters = memberships.last().into_iter().flat_map(|(_, membership)| &membership.voters);
     let mut others: BTreeSet<u16> =
         config.replicas.iter().map(|one| one.id).chain(voters.map(|one| one.id.0)).collect();

@@ -5,7 +5,6 @@ pub(super) mod backup;
 pub(super) mod export;
 pub(super) mod missing;
 pub(super) mod owner;
-pub(super) mod program_files;
 pub(super) mod rebuild;
 pub(super) mod recover;
 pub(super) mod replay;

@@ -85,6 +85,18 @@ pub(crate) fn run_as_owner(file: &Path, config: &Config, id: u16) -> Result<(), 
     change().map_err(|error| unchanged(&folder, error))
 }
 
+/// Runs `attempt` as the owner of `folder`, if this process is root and can become that user.
+pub(crate) fn as_owner<T: Send>(folder: &Path, attempt: impl FnOnce() -> T + Send) -> T {
+    let owner = FolderOwner::of(folder);
+    let run = || {
+        if let Some(owner) = owner {
+            let _ = owner.drop_privileges(&owner.account().map(|(_, groups)| groups).unwrap_or_default());
+        }
+        attempt()
+    };
+    thread::scope(|scope| scope.spawn(run).join().expect("a panic aborts"))
+}
+
 /// Fails if root can read one of these files, and the user that owns `data_dir` cannot.
 pub(crate) fn check_readable(data_dir: &Path, files: &[&Path]) -> Result<(), Failure> {
     let Some(owner) = FolderOwner::of(data_dir).filter(|_| data_dir.exists()) else { return Ok(()) };

@@ -205,7 +205,11 @@ fn no_member_answers(failures: Vec<(String, LinkError)>) -> Failure {
             "use the config and the secret with which the replicas run, and a member's internal port",
         )
     } else {
-        ("answers", "start the replicas, or name a member's internal port with --member HOST:PORT")
+        (
+            "answers",
+            "start the replicas, or name a member's internal port with --member HOST:PORT\n\
+            a machine that is none of the hosts needs a way in: `plainsong check-config --online --via COMMAND` tests and remembers one",
+        )
     };
     let mut failures: Vec<String> = failures.iter().map(|(member, error)| format!("{member}: {error}")).collect();
     failures.sort_unstable();

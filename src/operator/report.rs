@@ -19,9 +19,12 @@ use tokio::time::{Instant, sleep_until};
 
 use super::leader;
 use super::upgrade::command::{self, ReplicaLocation};
+use super::upgrade::shell::check_via;
 use crate::access::wire::ANSWER_WAIT_MAX;
+use crate::access::{routes, via};
+use crate::settings_diff::flatten;
 use crate::terminal::output;
-use crate::{DataArg, Exit, Failure, block_on, status};
+use crate::{DataArg, Failure, block_on, status};
 use plainsong_server::config::{Config, ReplicaConfig, is_built_in, without_padding};
 
 pub(crate) const HELP: &str = "\
@@ -43,8 +46,8 @@ const UNREACHABLE_MAX: Duration = Duration::from_millis(2_500);
 /// The arguments of `plainsong report`.
 #[derive(Args, Debug)]
 pub struct ReportArgs {
-    /// The prefix that runs a command on a replica's host. It must contain a placeholder such as {id} or {host} [default: 'ssh {host}', or
-    /// no prefix for a replica that only this machine can reach]
+    /// The prefix that runs a command on a replica's host. It must contain a placeholder such as {id} or {host} [default: that of
+    /// `plainsong apply`, or else 'ssh {host}', or no prefix for a replica that only this machine can reach]
     #[arg(long, value_name = "COMMAND")]
     pub via: Option<String>,
     /// The number of lines to include from the end of each diagnostic log
@@ -64,12 +67,9 @@ struct HostReport {
 
 /// Runs `plainsong report`: prints diagnostic information about the cluster. `config` was read from `file`.
 pub fn run(args: &ReportArgs, config: &Config, file: &Path) -> Result<(), Failure> {
-    if args.via.as_ref().is_some_and(|via| !command::has_placeholder(via)) {
-        return Err(Failure::new(
-            Exit::Usage,
-            "--via would run the same command for all replicas: include {id} or {host} in it",
-        ));
-    }
+    let args = &ReportArgs { via: via::choose(file, args.via.as_deref()), data: DataArg::default(), ..*args };
+    check_via(args.via.as_deref())?;
+    routes::use_for(config, args.via.as_deref());
     let asking = async {
         let hosts = join_all(config.replicas.iter().map(|replica| ask_host(args, config, replica, file)));
         tokio::join!(status::for_report(file), leader::history(config), hosts)
@@ -170,9 +170,8 @@ fn this_program(file: &Path) -> String {
 
 /// Lists the settings that differ between hosts, each with its values and the replicas that have them.
 fn compare(hosts: &[HostReport]) -> String {
-    let read = hosts.iter().filter_map(|host| Some((host.id, settings("", host.config.as_ref()?))));
-    let configs: BTreeMap<u16, BTreeMap<String, String>> =
-        read.map(|(id, all)| (id, all.into_iter().collect())).collect();
+    let read = hosts.iter().filter_map(|host| Some((host.id, settings(host.config.as_ref()?))));
+    let configs: BTreeMap<u16, BTreeMap<String, String>> = read.collect();
     let mut text = String::new();
     for key in configs.values().flat_map(BTreeMap::keys).collect::<BTreeSet<_>>() {
         let mut values = BTreeMap::<&str, Vec<u16>>::new();
@@ -196,17 +195,10 @@ fn compare(hosts: &[HostReport]) -> String {
     text
 }
 
-/// Flattens the config below `path` into pairs of path and value. Paths look like `limits.list`, or `replicas.3.port` for replica 3.
-fn settings(path: &str, value: &Value) -> Vec<(String, String)> {
-    let text = |value: &Value| serde_json::to_string(value).unwrap_or_default();
-    let below = |key: &str, value| settings(format!("{path}.{key}").trim_start_matches('.'), value);
-    match value {
-        Value::Mapping(all) => all.iter().flat_map(|(key, value)| below(key.as_str().unwrap_or("?"), value)).collect(),
-        Value::Sequence(all) if path == "replicas" => {
-            all.iter().flat_map(|one| below(&text(&one["id"]), one)).collect()
-        }
-        _ => vec![(path.to_owned(), text(value))],
-    }
+fn settings(config: &Value) -> BTreeMap<String, String> {
+    let mut flat = BTreeMap::new();
+    flatten("", &serde_json::to_value(config).unwrap_or_default(), &mut flat);
+    flat
 }
 
 #[cfg(test)]

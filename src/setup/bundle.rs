@@ -6,19 +6,24 @@ use std::io::{self, Read, Write as _};
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, fchown};
 use std::path::{self, Path};
 
-use plainsong_server::config::{Config, FIREWALL_FILE, ReplicaConfig, utf8};
+use plainsong_server::config::program_files::{self, sibling_name};
+use plainsong_server::config::{BACKUP_FILE, BackupPlan, Config, FIREWALL_FILE, ReplicaConfig, utf8};
+use serde::{Deserialize, Serialize};
 
-use crate::files::backup::settings::BACKUP_FILE;
-use crate::files::program_files::{self, sibling_name};
+use crate::settings_diff::{Settings, parse_unchecked};
 use crate::{Exit, Failure};
 
 /// The name of the config in a bundle.
 pub(super) const CONFIG_FILE: &str = "config.yaml";
+/// The name of a host's record of the last apply.
+pub(super) const RECORD_FILE: &str = "config.yaml.applied";
+/// The file in which a host keeps the files of the last apply that has succeeded, to go back to them.
+pub(super) const SNAPSHOT_FILE: &str = ".last-good.json";
 /// The maximum size of a bundle that is read from standard input.
 const BYTES_MAX: u64 = 4 << 20;
 
 /// The texts of a config and of the files next to it, by file name. It contains secrets, so it has no `Debug` output.
-#[derive(Clone, Default)]
+#[derive(Clone, Default, PartialEq, Eq, Deserialize, Serialize)]
 pub(super) struct Bundle(BTreeMap<String, String>);
 
 impl Bundle {
@@ -79,6 +84,53 @@ impl Bundle {
         self.0.get(name).map(String::as_str)
     }
 
+    pub fn names(&self) -> impl Iterator<Item = &str> {
+        self.0.keys().map(String::as_str)
+    }
+
+    /// Returns the config as it is written, which need not be valid.
+    pub fn config(&self) -> Option<Config> {
+        parse_unchecked(self.get(CONFIG_FILE)?)
+    }
+
+    pub fn settings(&self) -> Option<Settings> {
+        self.config().as_ref().map(Settings::of)
+    }
+
+    /// Returns the names and texts of the files, except for the config, the record and the cluster's secret, which no apply changes.
+    pub fn other_files(&self) -> impl Iterator<Item = (&str, &str)> {
+        let secret = self.config().unwrap_or_default().secret_file;
+        let is_other =
+            move |name: &str| ![CONFIG_FILE, RECORD_FILE].contains(&name) && secret.file_name() != Some(name.as_ref());
+        self.0.iter().map(|(name, text)| (name.as_str(), text.as_str())).filter(move |(name, _)| is_other(name))
+    }
+
+    /// Returns the files that `other` has with another text.
+    pub fn differing_from<'a>(&'a self, other: &'a Self) -> impl Iterator<Item = (&'a str, &'a str)> {
+        let files = self.0.iter().map(|(name, text)| (name.as_str(), text.as_str()));
+        files.filter(|(name, text)| other.get(name).is_some_and(|other| other != *text))
+    }
+
+    /// Returns the names of the certificate and its key, if the config has them in files.
+    pub fn certificate_files(&self) -> Vec<String> {
+        let config = self.config().unwrap_or_default();
+        let paths = config.certificate().into_iter().flat_map(|tls| [&tls.cert, &tls.key]);
+        paths.filter_map(|path| Some(path.file_name()?.to_str()?.to_owned())).collect()
+    }
+
+    pub fn without_certificate(&self) -> Self {
+        let certificate = self.certificate_files();
+        let mut rest = self.clone();
+        rest.0.retain(|name, _| !certificate.contains(name));
+        rest
+    }
+
+    /// Returns the files to keep for going back. A certificate is not among them, because it may have expired by then.
+    pub fn snapshot(&self) -> Self {
+        let files = self.other_files().chain(self.get(CONFIG_FILE).map(|text| (CONFIG_FILE, text)));
+        Self(files.map(|(name, text)| (name.to_owned(), text.to_owned())).collect()).without_certificate()
+    }
+
     /// Adds the files of `other`, in place of those with the same names.
     pub fn overlay(&mut self, other: &Self) {
         self.0.extend(other.0.clone());
@@ -93,15 +145,22 @@ impl Bundle {
     pub fn set_backups(&mut self, file: &Path, count: u16) -> Result<(), Failure> {
         let path = file.with_file_name(BACKUP_FILE);
         let before = if path.exists() { read(&path)? } else { String::new() };
-        let others: String =
-            before.lines().filter(|line| kept_count(line).is_none()).flat_map(|line| [line, "\n"]).collect();
+        let others: String = before
+            .lines()
+            .filter(|line| BackupPlan::value(line, "KEEP").is_none())
+            .flat_map(|line| [line, "\n"])
+            .collect();
         self.insert(BACKUP_FILE, format!("{others}KEEP={count}\n"));
         Ok(())
     }
 
     /// Returns whether daily backups are on, or `None` if the operator has not said.
     pub fn has_backups(&self) -> Option<bool> {
-        Some(self.get(BACKUP_FILE)?.lines().rev().find_map(kept_count) != Some("0"))
+        Some(self.backup_plan()?.is_daily)
+    }
+
+    pub fn backup_plan(&self) -> Option<BackupPlan> {
+        self.get(BACKUP_FILE).map(BackupPlan::parse)
     }
 
     /// Writes the config to `file`, and the other files next to it. Returns the names of the files that have changed.
@@ -123,6 +182,10 @@ impl Bundle {
                 }
                 continue;
             }
+            if path.ends_with(RECORD_FILE) {
+                write_private(&path, text.as_bytes())?;
+                continue;
+            }
             let is_edited_by_hand = path != secret_file
                 && oncall.token_files().all(|token| *token != path)
                 && !text.contains("-----BEGIN ");
@@ -134,10 +197,6 @@ impl Bundle {
         }
         Ok(changed)
     }
-}
-
-fn kept_count(line: &str) -> Option<&str> {
-    Some(line.trim().strip_prefix("KEEP=")?.trim_matches(['"', '\'']))
 }
 
 fn is_script(content: &[u8]) -> bool {
@@ -173,7 +232,7 @@ pub(super) fn read(path: &Path) -> Result<String, Failure> {
 }
 
 /// Replaces a file atomically and durably. Only its owner can read it, and the group of the folder if root has given that to the service.
-fn write_private(path: &Path, content: &[u8]) -> Result<(), Failure> {
+pub(super) fn write_private(path: &Path, content: &[u8]) -> Result<(), Failure> {
     let write = || {
         let path = path::absolute(path)?;
         let folder = path.parent().unwrap_or(&path);

@@ -23,7 +23,11 @@ pub(super) struct HostChange {
 
 /// Returns the DNS name that leads to all hosts.
 pub(super) fn common_name(config: &Config) -> Option<String> {
-    let of_origin = config.common_web_url().and_then(|url| Some(url.parse::<Uri>().ok()?.host()?.to_owned()));
+    // Behind a proxy, all replicas have its URL.
+    let first = config.replicas.first().and_then(|replica| replica.web_url.clone());
+    let of_proxy = first.filter(|url| !config.has_tls() && config.web.origins.contains(url));
+    let of_origin =
+        config.common_web_url().or(of_proxy).and_then(|url| Some(url.parse::<Uri>().ok()?.host()?.to_owned()));
     of_origin.or_else(|| config.acme.as_ref()?.names.first().cloned())
 }
 

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use chat::comma_separated;
 use clap::{Args, ValueHint};
 use plainsong_server::acme::AccountKey;
+use plainsong_server::config::program_files::sibling_name;
 use plainsong_server::config::{
     Config, ConfigError, FIREWALL_FILE, LETS_ENCRYPT, PACKAGED_FILE, TlsConfig, generate_secret,
 };
@@ -16,8 +17,8 @@ use super::bundle::{self, Bundle, CONFIG_FILE, is_packaged_default};
 use super::hosts::{Host, look_up, parse_hosts, parse_name};
 use super::merge::merge;
 use super::plan::{CERT_FILE, CertificateSource, KEY_FILE, Plan};
-use crate::access::{is_public, variable};
-use crate::files::program_files::sibling_name;
+use crate::access::{is_public, variable, via};
+use crate::operator::upgrade::shell::check_via;
 use crate::terminal::output;
 use crate::{Exit, Failure};
 
@@ -25,17 +26,20 @@ pub(crate) const HELP: &str = "\
 A host is its public address, and gets the name host1.NAME, host2.NAME and so on. To choose its name, write HOSTNAME=ADDRESS, or only \
 HOSTNAME if that already resolves. Separate the IPv4 and the IPv6 address of one host with a comma.
 
-The files are written to /etc/plainsong, or next to the file that --config names. An existing secret or account key is kept. The command \
+The files are written to the current directory, or to /etc/plainsong if you may write there, or next to the file that --config \
+names. An existing secret or account key is kept. The command \
 starts nothing, and contacts no host.
 
 Examples:
   plainsong init chat.example 192.0.2.1 198.51.100.2 203.0.113.3 --accept-terms
   plainsong init chat.example a.example b.example c.example --accept-terms
   plainsong init chat.example 10.0.0.1 10.0.0.2 10.0.0.3 \\
-    --cert fullchain.pem --key privkey.pem";
+    --cert fullchain.pem --key privkey.pem
+  plainsong init chat.example 10.0.0.1 10.0.0.2 10.0.0.3 --proxy 10.0.0.7";
 
 /// The environment variable with the default of `--acme-directory`.
 const DIRECTORY_VARIABLE: &str = "PLAINSONG_ACME_DIRECTORY";
+const ENABLED_UNITS: &str = "/etc/systemd/system/multi-user.target.wants";
 
 /// The arguments of `plainsong init`.
 #[derive(Debug, Args)]
@@ -60,6 +64,14 @@ pub struct InitArgs {
     /// The PEM file with the private key for --cert
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, requires = "cert")]
     pub key: Option<PathBuf>,
+    /// Leave ports 80 and 443 and the certificates to a reverse proxy, which forwards to port 8001. Give its addresses or networks, or none
+    /// if it runs on the hosts themselves
+    #[arg(long, value_name = "ADDRESS,…", num_args = 0..=1, value_delimiter = ',')]
+    #[arg(conflicts_with_all = ["cert", "accept_terms", "acme_directory"])]
+    pub proxy: Option<Vec<String>>,
+    /// The prefix with which later commands run as root on a host; {host} stands for its name [default: ssh {host}]
+    #[arg(long, value_name = "COMMAND")]
+    pub via: Option<String>,
     /// Replace the hosts, the common name and the certificates in an existing config, and its firewall rules. The cluster keeps its name
     /// and its other settings, and the earlier files get the suffix .old
     #[arg(long)]
@@ -68,11 +80,13 @@ pub struct InitArgs {
 
 /// Runs `plainsong init`. `named` is the value of `--config`, if it was given.
 pub fn run(args: &InitArgs, named: Option<PathBuf>) -> Result<(), Failure> {
-    let file = named.unwrap_or_else(|| PACKAGED_FILE.into());
+    let file = named.unwrap_or_else(default_file);
+    check_via(args.via.as_deref())?;
     let existing = if args.force { read_existing(&file)? } else { None };
     let old = existing.as_ref().map(|(_, config)| config);
     let hosts = parse_hosts(&args.name, &args.hosts, look_up).map_err(|why| Failure::new(Exit::Usage, why))?;
-    let plan = Plan { common_name: args.name.clone(), hosts, certificates: certificate_source(args, old)? };
+    let certificates = certificate_source(args, old, &hosts)?;
+    let plan = Plan { common_name: args.name.clone(), hosts, certificates };
     let text = match &existing {
         Some((text, old)) => merge(text, old, &plan).map_err(|error| Failure::of(Exit::Config, &error))?,
         None => plan.config(),
@@ -87,10 +101,12 @@ pub fn run(args: &InitArgs, named: Option<PathBuf>) -> Result<(), Failure> {
     bundle.insert(FIREWALL_FILE, plan.firewall(&config));
     bundle.insert(CONFIG_FILE, text);
     let written = bundle.write(&file)?;
+    via::remember(&file, args.via.as_deref());
     for warning in warnings(&plan) {
         output::print_stderr(&warning);
     }
-    let folder = file.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new(".")).display();
+    let folder = file.parent().filter(|folder| !folder.as_os_str().is_empty());
+    let folder = folder.map_or_else(|| "the current directory".to_owned(), |folder| folder.display().to_string());
     let done = match written[..] {
         [] => format!("The files in {folder} are up to date.\n"),
         _ => format!("Wrote {} in {folder}.\n", comma_separated(written)),
@@ -104,6 +120,15 @@ pub fn run(args: &InitArgs, named: Option<PathBuf>) -> Result<(), Failure> {
         format!("The cluster keeps its name, {}, and its other settings{except}.\n", config.cluster)
     });
     Ok(output::print_advice(&(done + &kept.unwrap_or_default() + &plan.next_steps(&config, old.is_none())))?)
+}
+
+/// Returns the installed config if this user may write it or this machine is a host, and otherwise one in the current directory.
+fn default_file() -> PathBuf {
+    let folder = Path::new(PACKAGED_FILE).ancestors().skip(1).find(|folder| folder.exists());
+    let is_writable = folder.is_some_and(|folder| rustix::fs::access(folder, rustix::fs::Access::WRITE_OK).is_ok());
+    let units = fs::read_dir(ENABLED_UNITS).into_iter().flatten().flatten();
+    let is_host = units.map(|unit| unit.file_name()).any(|name| name.to_string_lossy().starts_with("plainsong@"));
+    if is_writable || is_host { PACKAGED_FILE.into() } else { CONFIG_FILE.into() }
 }
 
 /// Returns the text and the settings of `file`, unless it has nothing to keep. They need not be valid: a backup's lack the secret.
@@ -122,7 +147,14 @@ fn read_existing(file: &Path) -> Result<Option<(String, Config)>, Failure> {
     Ok((!is_unused).then_some((text, config)))
 }
 
-fn certificate_source(args: &InitArgs, old: Option<&Config>) -> Result<CertificateSource, Failure> {
+fn certificate_source(args: &InitArgs, old: Option<&Config>, hosts: &[Host]) -> Result<CertificateSource, Failure> {
+    if let Some(named) = &args.proxy {
+        let of_hosts = hosts.iter().flat_map(|host| &host.addresses).map(IpAddr::to_string);
+        let own = ["127.0.0.1", "::1"].map(str::to_owned).into_iter().chain(of_hosts);
+        let proxies =
+            if named.is_empty() { own.collect() } else { named.iter().map(|one| one.trim().to_owned()).collect() };
+        return Ok(CertificateSource::Proxy(proxies));
+    }
     if args.cert.is_some() {
         return Ok(CertificateSource::Files);
     }
@@ -138,7 +170,7 @@ fn certificate_source(args: &InitArgs, old: Option<&Config>) -> Result<Certifica
     };
     let why = format!(
         "automatic certificates are subject to the terms of {terms}\nadd --accept-terms if you agree to them, or use a certificate of \
-         your own with --cert and --key"
+         your own with --cert and --key, or a reverse proxy with --proxy"
     );
     Err(Failure::new(Exit::Usage, why))
 }
@@ -218,6 +250,13 @@ fn warnings(plan: &Plan) -> Vec<String> {
     if plan.hosts.iter().any(has_ipv6) && !plan.hosts.iter().all(has_ipv6) {
         warnings.push(
             "only some hosts have an IPv6 address: if the others can use IPv6 too, give their addresses, or the firewall blocks them"
+                .to_owned(),
+        );
+    }
+    if matches!(plan.certificates, CertificateSource::Proxy(_)) && plan.addresses().any(is_public) {
+        warnings.push(
+            "a proxy forwards passwords and messages unencrypted: between public addresses, run one on each host, and let it forward \
+             only to 127.0.0.1"
                 .to_owned(),
         );
     }

@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::io::{ErrorKind, Write as _};
+use std::net::TcpListener;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
@@ -10,16 +11,18 @@ use chat::comma_separated;
 use clap::ValueEnum;
 use futures_util::future::join_all;
 use plainsong_client::Resolver;
+use plainsong_server::config::program_files::{programs, sibling_name};
 use plainsong_server::config::{
     Config, FIREWALL_FILE, PACKAGED_FILE, ReplicaConfig, program_problem, resolve, without_padding,
 };
 use plainsong_storage::LogReader;
 
-use super::bundle::{Bundle, CONFIG_FILE};
+use super::bundle::{self, Bundle, CONFIG_FILE, SNAPSHOT_FILE};
+use super::inspection::Inspection;
 use super::rollout::{self, Peer};
 use super::service::{self, systemctl};
+use super::{backups, ufw};
 use crate::access::wire::ReplicaConnection;
-use crate::files::program_files::{programs, sibling_name};
 use crate::terminal::output;
 use crate::{Exit, Failure, block_on, check_config, status};
 
@@ -29,54 +32,129 @@ const FIREWALL_ADVICE: &str = "install the package nftables, or add --no-firewal
 /// The time limit for a connection to another replica.
 const CONNECT_MAX: Duration = Duration::from_secs(4);
 
-/// A part of the setup. `plainsong apply` takes each on all hosts before the next.
+/// A part of the setup. Release 0.6.0 has only `Check`, `Copy` and `Start`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Step {
+    /// Print what the host has, as JSON
+    Inspect,
     /// Test whether the other steps can succeed, and change nothing
     Check,
+    /// Test whether the replica's new ports are free
+    CheckPorts,
     /// Write the files, load the firewall rules, and set the timer for backups
     Copy,
     /// Start the replica, as a new member if necessary
     Start,
+    /// Keep the files as those to go back to, because the replica works with them
+    Commit,
 }
 
 /// Takes one step for replica `id`, or else copies and starts.
 pub(super) fn install(id: u16, bundle: &Bundle, step: Option<Step>, no_firewall: bool) -> Result<(), Failure> {
-    if !rustix::process::geteuid().is_root() {
-        return Err(Failure::new(Exit::Failed, "only root can set up a host: use `sudo`, also at the end of --via"));
-    }
     let file = Path::new(PACKAGED_FILE);
+    let config = admit(id, bundle)?;
+    let replica = find_replica(&config, id)?;
+    let rules = bundle.get(FIREWALL_FILE).filter(|_| !no_firewall);
+    let host = &replica.host;
+    let refuse = |why: String| Failure::new(Exit::Config, format!("{host}: {why}"));
+    if matches!(step, None | Some(Step::Check)) {
+        if let Some(warning) = ufw::warning(replica, rules.is_some()) {
+            output::print_stderr(&format!("warning: {warning}"));
+        }
+        if let Some(plan) = bundle.backup_plan().filter(|plan| plan.is_daily) {
+            backups::check_folder(&plan.folder).map_err(refuse)?;
+        }
+    }
+    let done = match step {
+        Some(Step::Inspect) => {
+            let found = serde_json::to_string(&inspect(id, bundle)?).expect("strings are valid JSON");
+            return Ok(output::print(&format!("\n{found}\n"))?);
+        }
+        Some(Step::Check) => {
+            check_files(file, &config, id, bundle).map_err(refuse)?;
+            return rules.map_or(Ok(()), check_rules);
+        }
+        Some(Step::CheckPorts) => return check_ports(file, replica).map_err(refuse),
+        Some(Step::Commit) => return commit(file, bundle),
+        Some(Step::Copy) => match copy(file, id, bundle, rules.is_some())?[..] {
+            [] => "the files are up to date".to_owned(),
+            ref changed => format!("wrote {}", comma_separated(changed)),
+        },
+        Some(Step::Start) => start(file, &config, id).map(|_| format!("replica {id} is running"))?,
+        None => {
+            let changed = copy(file, id, bundle, rules.is_some())?;
+            let has_started = start(file, &config, id)?;
+            if has_started {
+                commit(file, bundle)?;
+            }
+            let is_outdated = !has_started && changed.iter().any(|name| name == CONFIG_FILE);
+            let state =
+                if is_outdated { "keeps running, and uses the new config after its restart" } else { "is running" };
+            format!("replica {id} {state}")
+        }
+    };
+    Ok(output::print(&format!("{host}: {done}\n"))?)
+}
+
+/// Returns the config in `bundle`. Fails unless this process may set up this machine with it, as the host of replica `id`.
+fn admit(id: u16, bundle: &Bundle) -> Result<Config, Failure> {
+    if !rustix::process::geteuid().is_root() {
+        let next = "use `sudo`, or from another machine --via 'ssh USER@{host} sudo'";
+        return Err(Failure::new(Exit::Failed, format!("only root can set up a host: {next}")));
+    }
     let config = Config::parse(bundle.get(CONFIG_FILE).unwrap_or_default().as_bytes()).map_err(|problems| {
         Failure::new(Exit::Config, format!("{}: install the same release on all hosts", problems[0].what))
     })?;
-    let replica = find_replica(&config, id)?;
-    check_host(&config, replica)?;
-    check_no_other_cluster(file, &config, bundle)?;
-    let rules = bundle.get(FIREWALL_FILE).filter(|_| !no_firewall);
-    let host = &replica.host;
-    if step == Some(Step::Check) {
-        check_files(file, &config, id, bundle).map_err(|why| Failure::new(Exit::Config, format!("{host}: {why}")))?;
-        return rules.map_or(Ok(()), check_rules);
-    }
-    let changed = if step == Some(Step::Start) { Vec::new() } else { copy(file, id, bundle, rules.is_some())? };
-    if step == Some(Step::Copy) {
-        let done = if changed.is_empty() {
-            "the files are up to date".to_owned()
-        } else {
-            format!("wrote {}", comma_separated(changed))
-        };
-        return Ok(output::print(&format!("{host}: {done}\n"))?);
-    }
-    let has_data = Config::load(file)?.replica_dir(id).exists();
+    check_host(&config, find_replica(&config, id)?)?;
+    check_no_other_cluster(Path::new(PACKAGED_FILE), &config, bundle)?;
+    Ok(config)
+}
+
+/// Returns what this machine has, which is to get `bundle` as the host of replica `id`.
+pub(super) fn inspect(id: u16, bundle: &Bundle) -> Result<Inspection, Failure> {
+    let file = Path::new(PACKAGED_FILE);
+    let new = admit(id, bundle)?;
+    let installed = Config::load(file).ok();
+    let found = Inspection::of_files(|name| Ok(bundle::read(&file.with_file_name(name)).ok()))?;
+    Ok(Inspection {
+        has_data: installed.as_ref().unwrap_or(&new).replica_dir(id).exists(),
+        lacks_secret: installed.as_ref().is_some_and(|config| config.read_secret().is_err()),
+        digest: installed.map(|config| config.digest(file)),
+        has_failed_backup: bundle.has_backups() == Some(true) && service::has_failed(&backups::unit(id)),
+        ..found
+    })
+}
+
+/// Starts the replica, as a new member if necessary. Returns `false` if it has just kept running.
+fn start(file: &Path, config: &Config, id: u16) -> Result<bool, Failure> {
+    let has_data = Config::load(file).as_ref().unwrap_or(config).replica_dir(id).exists();
     let was_running = has_data && service::is_running(id);
     let others = config.replicas.iter().filter(|other| other.id != id);
     let peers = block_on(join_all(others.map(async |other| (other, examine(other).await))))?;
     let contact =
-        rollout::join_contact(&config, id, has_data, &peers).map_err(|why| Failure::new(Exit::Temporary, why))?;
+        rollout::join_contact(config, id, has_data, &peers).map_err(|why| Failure::new(Exit::Temporary, why))?;
     service::start(id, contact.as_deref())?;
-    let is_outdated = was_running && contact.is_none() && changed.iter().any(|name| name == CONFIG_FILE);
-    let state = if is_outdated { "keeps running, and uses the new config after its restart" } else { "is running" };
-    Ok(output::print(&format!("{host}: replica {id} {state}\n"))?)
+    Ok(!was_running || contact.is_some())
+}
+
+fn commit(file: &Path, bundle: &Bundle) -> Result<(), Failure> {
+    bundle::write_private(&file.with_file_name(SNAPSHOT_FILE), &bundle.snapshot().to_json())
+}
+
+/// Fails if another program listens on a port that the replica does not have yet.
+fn check_ports(file: &Path, replica: &ReplicaConfig) -> Result<(), String> {
+    let Some(old) = Config::load(file).ok().and_then(|config| config.replica(replica.id).cloned()) else {
+        return Ok(());
+    };
+    for (key, port) in replica.ports().filter(|(_, port)| old.ports().all(|(_, used)| used != *port)) {
+        if replica.listening(port).and_then(TcpListener::bind).is_err_and(|error| error.kind() == ErrorKind::AddrInUse)
+        {
+            return Err(format!(
+                "`{key}` {port} is in use: find the process with `ss -ltnp` and stop it, or choose another port"
+            ));
+        }
+    }
+    Ok(())
 }
 
 pub(super) fn find_replica(config: &Config, id: u16) -> Result<&ReplicaConfig, Failure> {

@@ -42,19 +42,29 @@ pub(super) fn merge(text: &str, old: &Config, plan: &Plan) -> Result<String, Err
             if *directory != before.directory {
                 all["acme"]["directory"] = directory.as_str().into();
             }
-            let ca = std::mem::take(&mut all["tls"])["ca"].clone();
-            if !ca.is_null() {
-                all["tls"]["ca"] = ca;
-            }
+            keep_only_authority(&mut all);
         }
         CertificateSource::Files => {
             all["acme"] = Value::Null;
             all["tls"]["cert"] = CERT_FILE.into();
             all["tls"]["key"] = KEY_FILE.into();
         }
+        CertificateSource::Proxy(_) => {
+            all["acme"] = Value::Null;
+            all["web"]["proxies"] = fresh["web"]["proxies"].clone();
+            keep_only_authority(&mut all);
+        }
     }
     let keys = ["replicas", "accounts", "limits", "secret_file", "web", "acme", "tls"];
     keys.into_iter().try_fold(text.to_owned(), |text, key| edit::set(&text, key, &all[key]))
+}
+
+/// Removes the certificate and its key from `tls`.
+fn keep_only_authority(all: &mut Value) {
+    let ca = std::mem::take(&mut all["tls"])["ca"].clone();
+    if !ca.is_null() {
+        all["tls"]["ca"] = ca;
+    }
 }
 
 /// A host keeps the replica that has its name. The other hosts take over the remaining replicas in order, and then get new ids.
@@ -67,7 +77,7 @@ fn replicas(old: &Config, plan: &Plan, fresh: Vec<ReplicaConfig>) -> Vec<Replica
     for (host, fresh) in plan.hosts.iter().zip(fresh) {
         let named = old.replicas.iter().find(|replica| replica.host.eq_ignore_ascii_case(&host.name));
         replicas.push(match named.or_else(|| remaining.next()) {
-            Some(kept) if old.has_tls() => {
+            Some(kept) if old.has_tls() && plan.proxies().is_empty() => {
                 ReplicaConfig { http_port: kept.http_port.or(fresh.http_port), ..moved(kept, host) }
             }
             Some(&ReplicaConfig { id, port, internal_port, irc_port, .. }) => {

@@ -13,6 +13,8 @@ const TLS_PORT: u16 = 6001;
 const INTERNAL_PORT: u16 = 7001;
 const WEB_PORT: u16 = 443;
 const HTTP_PORT: u16 = 80;
+/// The `web_port` behind a reverse proxy.
+const PROXIED_PORT: u16 = 8001;
 
 /// The names of the files next to the config.
 pub(super) const SECRET_FILE: &str = "secret";
@@ -29,6 +31,8 @@ pub(super) enum CertificateSource {
     Acme(String),
     /// The operator supplies one certificate for all names.
     Files,
+    /// A reverse proxy at these addresses or networks has the certificate.
+    Proxy(Vec<String>),
 }
 
 /// A new cluster. Its replicas have the ids 1, 2, … in the order of the hosts.
@@ -45,7 +49,7 @@ impl Plan {
     pub fn config(&self) -> String {
         let name = &self.common_name;
         let cluster = &name[..name.len().min(CLUSTER_NAME_BYTES_MAX)];
-        let replicas: String = self.hosts.iter().zip(1..).map(|(host, id)| replica(host, id)).collect();
+        let replicas: String = self.hosts.iter().zip(1..).map(|(host, id)| self.replica(host, id)).collect();
         let certificates = match &self.certificates {
             CertificateSource::Acme(directory) => {
                 let mut section = format!(
@@ -63,6 +67,18 @@ impl Plan {
                     "# Replicas load renewed files within ten seconds.\ntls: {{ cert: {CERT_FILE}, key: {KEY_FILE} }}\n"
                 )
             }
+            CertificateSource::Proxy(_) => "# A reverse proxy serves HTTPS, and forwards to `web_port`.\n".to_owned(),
+        };
+        let (open, proxies) = match self.proxies() {
+            [] => (
+                "`web_port`, `http_port` and `tls_port` are open to everyone. The firewall lets only the hosts reach \
+                 `port` and `internal_port`.",
+                String::new(),
+            ),
+            proxies => (
+                "The firewall lets only the hosts and the proxies reach these ports.",
+                format!("  proxies: {}\n", serde_json::Value::from(proxies)),
+            ),
         };
         format!(
             "# The config of {name}. All hosts have the same one: after a change, run `plainsong apply`.
@@ -71,13 +87,13 @@ cluster: {cluster}
 secret_file: {SECRET_FILE}
 data_dir: {DATA_DIR}
 
-# `web_port`, `http_port` and `tls_port` are open to everyone. The firewall lets only the hosts reach `port` and `internal_port`.
+# {open}
 replicas:
 {replicas}
 {certificates}
 web:
   origins: [https://{name}]
-
+{proxies}
 # Only the operator creates accounts, each has a password, and strangers see no names.
 accounts: {{ signup: closed, require_password: true, names: members }}
 
@@ -89,13 +105,19 @@ limits: {{ connections_per_address: 2000 }}
 
     /// Returns the nftables rules that let only the cluster's hosts reach the unencrypted client port and the internal port.
     pub fn firewall(&self, config: &Config) -> String {
-        let private = ports(config, true);
+        let private = self.ports(config, true);
         let mut allowed = String::new();
         for (family, is_ipv4) in [("ip", true), ("ip6", false)] {
             let addresses = comma_separated(self.addresses().filter(|address| address.is_ipv4() == is_ipv4));
             if !addresses.is_empty() {
                 allowed += &format!("    {family} saddr {{ {addresses} }} accept\n");
             }
+        }
+        for proxy in self.other_proxies() {
+            allowed += &format!(
+                "    {} saddr {{ {proxy} }} accept # a proxy\n",
+                if proxy.contains(':') { "ip6" } else { "ip" }
+            );
         }
         // The first two lines make it safe to load the file again.
         format!(
@@ -114,7 +136,8 @@ table inet plainsong {{
     /// Returns the operator's next steps: the DNS records to create, the firewall rules, and the commands to run. `is_new` is false if an existing config was changed.
     pub fn next_steps(&self, config: &Config, is_new: bool) -> String {
         let name = &self.common_name;
-        let shared = self.addresses().map(|address| (name, address));
+        // The name of a proxy on another machine is that machine's matter.
+        let shared = self.addresses().filter(|_| self.other_proxies().next().is_none()).map(|address| (name, address));
         let own = self.hosts.iter().filter(|host| host.name != *name);
         let own = own.flat_map(|host| host.addresses.iter().map(|address| (&host.name, *address)));
         let width = self.hosts.iter().map(|host| host.name.len()).fold(name.len(), usize::max) + 1;
@@ -123,18 +146,25 @@ table inet plainsong {{
             format!("  {:width$}  {kind:4}  {address}\n", format!("{name}."))
         };
         let records: String = shared.chain(own).map(record).collect();
-        let hosts = comma_separated(self.addresses());
+        let hosts =
+            comma_separated(self.addresses().map(|address| address.to_string()).chain(self.other_proxies().cloned()));
+        let [public, private] = [false, true].map(|is_private| self.ports(config, is_private));
+        let open = if public.is_empty() { String::new() } else { format!("  {public:16}  to everyone\n") };
+        let all = [&*public, &private]
+            .join(" ")
+            .split([',', ' '])
+            .filter(|port| !port.is_empty())
+            .collect::<Vec<_>>()
+            .join(",");
         let rules: String = self.firewall(config).lines().map(|line| format!("  {line}\n")).collect();
-        let further: String =
-            (2..=self.hosts.len()).map(|id| format!("  plainsong setup -i {id} --via 'ssh {{host}}'\n")).collect();
-        let check = "  plainsong check-config --online";
-        let commands = if is_new {
-            format!("  plainsong setup -i 1\n{further}{check}\n  plainsong account first-admin")
-        } else {
-            format!("  plainsong apply\n{check}")
+        let last_id = config.replicas.last().map_or(1, |replica| replica.id);
+        let first_admin = if is_new { "  plainsong account first-admin\n" } else { "" };
+        let last = match self.proxies() {
+            [] => format!("The chat is then at https://{name}"),
+            _ => format!(
+                "4. Let the proxy forward https://{name} to port {PROXIED_PORT} of the hosts, as docs/hosting/proxy.md shows."
+            ),
         };
-        let [public, private] = [false, true].map(|is_private| ports(config, is_private));
-        let first = &self.hosts[0].name;
         format!(
             "
 1. Create these DNS records:
@@ -142,42 +172,67 @@ table inet plainsong {{
 {records}
 2. If a provider has a firewall of its own, open these TCP ports in it:
 
-  {public:13}  to everyone
-  {private:13}  only to {hosts}
+{open}  {private:16}  only to {hosts}
 
-   On each host, the next step loads these rules into nftables:
+   On a host with ufw, run `ufw allow {all}/tcp`. The next step loads these rules on each host, which apply too:
 
 {rules}
-3. When the names resolve, run these commands as root on {first}:
+3. When the names resolve, and the hosts have the package, run these commands here. The first logs in to the hosts with ssh; unless
+   that makes you root, add --via 'ssh USER@{{host}} sudo' to it.
 
-{commands}
+  plainsong apply
+  plainsong check-config --online
+{first_admin}
+   To set up only one host, such as the last, run `plainsong setup -i {last_id} --via 'ssh {{host}}'` in place of the first.
 
-The chat is then at https://{name}
+{last}
 "
         )
+    }
+
+    /// Returns the addresses and networks of the reverse proxies.
+    pub fn proxies(&self) -> &[String] {
+        match &self.certificates {
+            CertificateSource::Proxy(proxies) => proxies,
+            CertificateSource::Acme(_) | CertificateSource::Files => &[],
+        }
+    }
+
+    /// Returns the proxies that are none of the hosts.
+    fn other_proxies(&self) -> impl Iterator<Item = &String> {
+        let is_host = |proxy: IpAddr| proxy.is_loopback() || self.addresses().any(|address| address == proxy);
+        self.proxies().iter().filter(move |proxy| !proxy.parse().is_ok_and(is_host))
     }
 
     /// Returns the addresses of all hosts.
     pub fn addresses(&self) -> impl Iterator<Item = IpAddr> {
         self.hosts.iter().flat_map(|host| host.addresses.iter().copied())
     }
-}
 
-/// Lists the ports that only the hosts may reach, or the others.
-fn ports(config: &Config, is_private: bool) -> String {
-    let all = config.replicas.iter().flat_map(|replica| replica.ports());
-    let chosen = all.filter(|(key, _)| ["port", "internal_port"].contains(key) == is_private);
-    comma_separated(chosen.map(|(_, port)| port).collect::<BTreeSet<_>>())
-}
+    /// Lists the ports that only the hosts and the proxies may reach, or the others.
+    fn ports(&self, config: &Config, is_private: bool) -> String {
+        let all = config.replicas.iter().flat_map(|replica| replica.ports());
+        // Behind a proxy, no port has TLS.
+        let chosen = all
+            .filter(|(key, _)| (["port", "internal_port"].contains(key) || !self.proxies().is_empty()) == is_private);
+        comma_separated(chosen.map(|(_, port)| port).collect::<BTreeSet<_>>())
+    }
 
-/// Formats a replica for the config. It listens on all addresses, because behind a provider's NAT the public one is not the host's own.
-fn replica(host: &Host, id: u16) -> String {
-    let name = &host.name;
-    let bind = if host.addresses.iter().any(IpAddr::is_ipv6) { "'::'" } else { "0.0.0.0" };
-    format!(
-        "  - {{ id: {id}, host: {name}, bind: {bind}, port: {PORT}, tls_port: {TLS_PORT}, internal_port: {INTERNAL_PORT},\n      \
-         web_port: {WEB_PORT}, http_port: {HTTP_PORT}, web_url: https://{name} }}\n"
-    )
+    /// Formats a replica for the config. It listens on all addresses, because behind a provider's NAT the public one is not the host's own.
+    fn replica(&self, host: &Host, id: u16) -> String {
+        let name = &host.name;
+        let bind = if host.addresses.iter().any(IpAddr::is_ipv6) { "'::'" } else { "0.0.0.0" };
+        let (tls, web) = match self.proxies() {
+            [] => (
+                format!(" tls_port: {TLS_PORT},"),
+                format!("web_port: {WEB_PORT}, http_port: {HTTP_PORT}, web_url: https://{name}"),
+            ),
+            _ => (String::new(), format!("web_port: {PROXIED_PORT}, web_url: https://{}", self.common_name)),
+        };
+        format!(
+            "  - {{ id: {id}, host: {name}, bind: {bind}, port: {PORT},{tls} internal_port: {INTERNAL_PORT},\n      {web} }}\n"
+        )
+    }
 }
 
 #[cfg(test)]
@@ -212,6 +267,26 @@ mod tests {
     }
 
     #[test]
+    fn behind_a_proxy_no_port_is_public_and_hosts_can_be_added() {
+        let plan = plan(CertificateSource::Proxy(["192.0.2.1", "10.0.0.0/24", "::1"].map(str::to_owned).into()));
+        let config = Config::parse(plan.config().as_bytes()).expect("it is valid");
+        assert!(!config.has_tls() && config.web.proxies.len() == 3 && config.push_contact_warning().is_none());
+        assert_eq!(config.paging_web_url(&config.replicas[1]).as_deref(), Some("https://chat.example"));
+        let rules = plan.firewall(&config);
+        assert!(
+            rules.contains("{ 10.0.0.0/24 } accept # a proxy\n    tcp dport { 5001, 7001, 8001 } iif != lo drop"),
+            "{rules}"
+        );
+        let grown = super::super::changes::add(&config, &["192.0.2.4".to_owned()], &|_| Ok(Vec::new()))
+            .expect("added")
+            .replicas;
+        assert_eq!(
+            (&*grown[3].host, grown[3].web_url.as_deref()),
+            ("host4.chat.example", Some("https://chat.example"))
+        );
+    }
+
+    #[test]
     fn pages_link_to_the_common_name() {
         for name in ["chat.example".to_owned(), format!("chat.{}.example", "a".repeat(60))] {
             for source in [CertificateSource::Files, CertificateSource::Acme(LETS_ENCRYPT.to_owned())] {
@@ -235,7 +310,7 @@ mod tests {
             "c.example. A 203.0.113.3",
             "ip saddr { 192.0.2.1, 198.51.100.2, 203.0.113.3 } accept",
             "ip6 saddr { 2001:db8::2 } accept",
-            "plainsong setup -i 3 --via 'ssh {host}'",
+            "plainsong apply",
         ] {
             assert!(lines.iter().any(|line| line == expected), "{expected}\n{steps}");
         }

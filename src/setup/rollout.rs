@@ -27,7 +27,7 @@ pub(super) fn join_contact(
     if !has_data && !blocked.is_empty() {
         return Err(format!(
             "replica {id} is not started, because a firewall keeps its host from {blocked}\n`plainsong host add` and `plainsong host \
-             replace` update firewall.nft on all hosts; the firewalls of the providers must admit the new address too"
+             replace` update firewall.nft on all hosts; the firewalls of the providers and ufw must admit the new address too"
         ));
     }
     let serving = peers.iter().filter_map(|(replica, peer)| match peer {
@@ -54,6 +54,33 @@ pub(super) fn unlisted_member(config: &Config, reports: &[Report]) -> Option<u64
 pub(super) fn to_restart(reports: &[Report], digest: &str) -> Vec<u64> {
     let outdated = reports.iter().filter(|report| report.own_detail(CONFIG_DETAIL) != Some(digest));
     outdated.map(|report| report.answered_by).collect()
+}
+
+/// Returns the replicas that get their files only just before their restart. There are none if no restart can follow, because hosts are
+/// `skipped` or no cluster serves: the new files may be what repairs it.
+pub(super) fn deferred(reports: &[Report], digest: &str, skipped: &[u16]) -> Vec<u64> {
+    if skipped.is_empty() && leading(reports).is_some() { to_restart(reports, digest) } else { Vec::new() }
+}
+
+/// Returns those of the replicas `ids` that run with other settings `now` than `before`, or that did not run then.
+pub(super) fn restarted_since(before: &[Report], now: &[Report], ids: &[u64]) -> Vec<u64> {
+    let digest = |reports: &[Report], id: u64| {
+        reports
+            .iter()
+            .find(|report| report.answered_by == id)
+            .map(|report| report.own_detail(CONFIG_DETAIL).map(str::to_owned))
+    };
+    ids.iter().copied().filter(|id| digest(now, *id).is_some() && digest(now, *id) != digest(before, *id)).collect()
+}
+
+/// Returns whether replicas of a cluster answer, but too few to serve even once the others have joined with empty disks.
+pub(super) fn lacks_majority(config: &Config, reports: &[Report]) -> bool {
+    let members = reports.iter().filter(|report| report.is_voter(report.answered_by) && report.cluster != "-");
+    let voters = members.clone().map(|report| report.voters().count()).max().unwrap_or(0);
+    config.replication == Replication::Quorum
+        && leading(reports).is_none()
+        && voters > 0
+        && 2 * members.count() <= voters
 }
 
 /// Returns the outdated replicas that the leader serves without. Their settings may be what keeps them from voting.
@@ -123,6 +150,26 @@ mod tests {
     fn a_replica_with_the_current_settings_is_not_restarted_again() {
         let reports = [report(1, &[], Some("new")), report(2, &[], Some("old")), report(3, &[], None)];
         assert_eq!(to_restart(&reports, "new"), [2, 3]);
+    }
+
+    #[test]
+    fn files_wait_for_a_restart_only_if_one_can_follow() {
+        let serving =
+            [report(1, &["leader", "follower"], Some("old")), report(2, &["leader", "follower"], Some("new"))];
+        assert_eq!(deferred(&serving, "new", &[]), [1]);
+        assert!(
+            deferred(&serving, "new", &[3]).is_empty()
+                && deferred(&[report(1, &[], Some("old"))], "new", &[]).is_empty()
+        );
+        let before = [report(1, &[], Some("old")), report(2, &[], Some("old"))];
+        assert_eq!(restarted_since(&before, &serving, &[1, 2, 3]), [2]);
+    }
+
+    #[test]
+    fn two_lost_hosts_are_a_majority_of_three_but_not_of_five() {
+        let answers = |count, voters| Vec::from_iter((1..=count).map(|id| report(id, &vec!["follower"; voters], None)));
+        assert!(lacks_majority(&config(), &answers(1, 3)));
+        assert!(!lacks_majority(&config(), &answers(3, 5)) && !lacks_majority(&config(), &[]));
     }
 
     #[test]

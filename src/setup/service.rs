@@ -38,6 +38,10 @@ pub(super) fn is_running(id: u16) -> bool {
     command(&["is-active", "--quiet", &format!("plainsong@{id}")]).status().is_ok_and(|status| status.success())
 }
 
+pub(super) fn has_failed(unit: &str) -> bool {
+    command(&["is-failed", "--quiet", unit]).status().is_ok_and(|status| status.success())
+}
+
 /// Runs `systemctl` for the unit that is its last argument, and shows that unit's status while it takes long.
 pub(super) fn systemctl(arguments: &[&str], advice: &str) -> Result<(), Failure> {
     let line = format!("systemctl {}", arguments.join(" "));

@@ -3,8 +3,9 @@
 //! It queries all replicas concurrently, and shows the answer with the highest term that has a leader, preferably the leader's own. A
 //! replica that is cut off may also answer, but with outdated information.
 
+pub(crate) mod backups;
 mod certificates;
-mod hosts;
+pub(crate) mod files;
 mod links;
 pub(crate) mod paging;
 mod report;
@@ -20,14 +21,13 @@ use clap::Args;
 use futures_util::future::join_all;
 use plainsong_replica::finding::Finding;
 use plainsong_replica::replica::cluster::foreign::FOREIGN_REPLICA_DETAIL;
-use plainsong_server::config::{Config, PACKAGED_FILE};
+use plainsong_server::config::{Config, FIREWALL_FILE, PACKAGED_FILE};
 use tokio::time::{Instant, interval};
 
-use super::access::Servers;
+use super::access::{Servers, via};
 use super::{Exit, Failure, block_on};
 use crate::files::missing;
 use crate::terminal::output;
-pub(crate) use hosts::outdated_config;
 pub(crate) use report::{Report, ask};
 
 /// How long to keep asking before the cluster is reported as not serving. An election and its first heartbeats take less time.
@@ -53,6 +53,12 @@ pub struct StatusArgs {
     /// Let problems with paging not affect the exit code, for scripts that ask whether a replica may be restarted
     #[arg(long, requires = "check")]
     pub ignore_paging: bool,
+    /// Also exit with 1 if a backup is overdue, or there is none
+    #[arg(long, requires = "check")]
+    pub backups: bool,
+    /// Also exit with 1 if a replica has other settings, or other tokens, scripts or firewall rules
+    #[arg(long, requires = "check")]
+    pub files: bool,
 }
 
 /// Runs `plainsong status`: asks all replicas for the cluster's status, and prints the best-informed answer.
@@ -64,7 +70,8 @@ pub fn run(args: &StatusArgs, file: &Path) -> Result<(), Failure> {
         block_on(wait_for_report(&servers, file))?.map_err(|response| Failure::new(silent, response))?;
     let config = (file.is_file() || servers.is_complete).then(|| Config::load(file).ok()).flatten();
     let findings = block_on(paging::findings(&all, config.as_ref()))?;
-    output::print(&(report.table(replication) + &host_lines(&servers, file, &all) + &warnings(&all, &findings)))?;
+    let (host_lines, differences) = host_lines(&servers, file, &all);
+    output::print(&(report.table(replication) + &host_lines + &warnings(&all, &findings)))?;
     if report.health(replication).is_err() {
         let next = if report.broken_links.is_empty() {
             "start the replicas that are down, and free space on full disks; if they all look healthy, try again in a second"
@@ -102,7 +109,11 @@ pub fn run(args: &StatusArgs, file: &Path) -> Result<(), Failure> {
             format!("pages may wake nobody: {}", output::column(&problem.to_string())),
         ));
     }
-    Ok(())
+    let overdue = backups::overdue(&all, true).filter(|_| args.backups);
+    match overdue.or(differences.into_iter().next().filter(|_| args.files)) {
+        Some(why) => Err(Failure::new(Exit::WARNING, why)),
+        None => Ok(()),
+    }
 }
 
 /// Returns what `plainsong status` prints, for `plainsong report`. It names the replicas' release even if all run the same one.
@@ -113,7 +124,7 @@ pub(super) async fn for_report(file: &Path) -> Result<String, Failure> {
     // A report is for strangers, so it names no people.
     let findings = paging::findings(&all, None).await;
     let equal = report.release_line(1..2);
-    Ok(report.table(servers.replication) + &equal + &host_lines(&servers, file, &all) + &warnings(&all, &findings))
+    Ok(report.table(servers.replication) + &equal + &host_lines(&servers, file, &all).0 + &warnings(&all, &findings))
 }
 
 /// Returns the best report and those of all replicas, as soon as the best says that the cluster serves, or else after
@@ -166,14 +177,20 @@ fn warnings(reports: &[Report], findings: &[Finding]) -> String {
         .collect()
 }
 
-/// Returns the lines about backups and outdated settings. They never affect the exit code.
-fn host_lines(servers: &Servers, file: &Path, reports: &[Report]) -> String {
-    // Only a host's config is compared, because a client's need not have all settings.
+/// Returns the lines about backups, settings and copied files, and apart from that the differences among them. They affect the exit code
+/// only on request.
+fn host_lines(servers: &Servers, file: &Path, reports: &[Report]) -> (String, Vec<String>) {
+    // Only the config of a host or of the operator is compared, because a client's need not have all settings.
     let config = (servers.is_complete && file.is_file()).then(|| Config::load(file).ok()).flatten();
-    let config = config.filter(|config| config.replicas.iter().any(|replica| config.replica_dir(replica.id).exists()));
-    let is_installed = config.is_some() && path::absolute(file).is_ok_and(|file| file == Path::new(PACKAGED_FILE));
-    let outdated = config.and_then(|config| outdated_config(reports, &config.digest(file), file));
-    hosts::backups(reports, is_installed).into_iter().chain(outdated).map(|line| line + "\n").collect()
+    let is_for_hosts = file.with_file_name(FIREWALL_FILE).exists() || via::choose(file, None).is_some();
+    let config = config
+        .filter(|config| is_for_hosts || config.replicas.iter().any(|replica| config.replica_dir(replica.id).exists()));
+    let is_installed =
+        config.is_some() && (is_for_hosts || path::absolute(file).is_ok_and(|file| file == Path::new(PACKAGED_FILE)));
+    let differences = files::differences(reports, config.as_ref().map(|config| (file, config)));
+    let overdue = backups::overdue(reports, false).map(|why| format!("warning: {why}"));
+    let lines = backups::ages(reports, is_installed).into_iter().chain(overdue).chain(differences.clone());
+    (lines.map(|line| line + "\n").collect(), differences)
 }
 
 fn certificate_warnings(reports: &[Report]) -> Vec<certificates::CertificateWarning> {

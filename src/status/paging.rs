@@ -14,6 +14,7 @@ use plainsong_server::{PeerAccess, operator};
 use tokio::time::timeout;
 
 use super::report::Report;
+use crate::access::routes;
 use crate::terminal::output;
 
 /// The remedy where the real one is not known.
@@ -49,8 +50,8 @@ async fn ask(config: &Config, report: &Report) -> Option<Vec<Finding>> {
     let address =
         config.replicas.iter().find(|replica| u64::from(replica.id) == report.answered_by)?.internal_address();
     let access = PeerAccess::of(config).ok()?;
-    let answer =
-        timeout(ASK_MAX, operator::ask(&address, &access, &OperatorRequest::PagingVerdict)).await.ok()?.ok()?;
+    let limit = if routes::has_tunnel(&address) { ASK_MAX + routes::LOGIN_MAX } else { ASK_MAX };
+    let answer = timeout(limit, operator::ask(&address, &access, &OperatorRequest::PagingVerdict)).await.ok()?.ok()?;
     // With `--server`, the report may be that of another cluster.
     let is_same_cluster = answer.members.cluster?.to_string() == report.cluster;
     match answer.reply? {

@@ -11,6 +11,8 @@ const PORTS: [&str; 4] = [
 ];
 /// The code that accepts connections on the internal port, which has bounds of its own.
 const INTERNAL_PORT: [&str; 2] = ["crates/server/src/actors/links/", "crates/server/src/server/forget.rs"];
+/// It listens only to make a pair of sockets, and closes that port after its own connection.
+const SOCKET_PAIR: &str = "src/access/tunnel.rs";
 
 /// The ways to accept a connection.
 const ACCEPTS: [&str; 4] = [".accept()", "accept(&", "poll_accept(", ".incoming()"];
@@ -51,7 +53,7 @@ const MAY_WRITE: [(&str, &str, &str); 8] = [
 /// Finds connections that are accepted outside of the ports, and writes in a port that bypass the bounds.
 pub fn unbounded_writes(source: &Source) -> Vec<String> {
     let path = source.path.as_str();
-    if !crate::is_product(path) || INTERNAL_PORT.iter().any(|code| path.starts_with(code)) {
+    if !crate::is_product(path) || path == SOCKET_PAIR || INTERNAL_PORT.iter().any(|code| path.starts_with(code)) {
         return Vec::new();
     }
     let (is_forbidden, why): (fn(&str) -> bool, _) = if PORTS.iter().any(|folder| path.starts_with(folder)) {

@@ -1,11 +1,11 @@
 //! Runs one replica until it must stop: opens its ports and data directory, starts its threads and actors, connects them, and ends
 //! them in order.
 
-mod backup_age;
 mod data_dir;
 mod error;
 pub mod forget;
 mod from_config;
+mod host_files;
 mod listeners;
 mod ready;
 mod reload;
@@ -66,10 +66,11 @@ use crate::actors::threads::prefetching::PrefetchPool;
 use crate::actors::threads::watchdog::Watchdog;
 use crate::actors::threads::{compaction, store, transfer};
 use crate::actors::web::relay::Relay;
-use crate::config::{self, Config, ConfigError, ReplicaConfig, Replication};
+use crate::config::{self, Config, ConfigError, CopiedFiles, ReplicaConfig, Replication};
 use crate::{acme, memory, panics};
 use data_dir::{open, set_aside, set_aside_state};
 pub use error::ServerError;
+use host_files::HostFiles;
 use listeners::{Listeners, bind};
 use reload::ConfigFile;
 
@@ -114,6 +115,10 @@ pub fn run(
     Resolver::global().load(&config.addresses_file(id));
     if let Some(warning) = config.host_warning(replica) {
         log::warn!("{warning}");
+    }
+    if let Some(problem) = config.oncall.watchdog_problem() {
+        // The chat and the pager matter more than the watchdog, whose silence raises an alarm anyway.
+        log::error!("{problem}; until then, this replica does not request the watchdog");
     }
     let access = access(config, join.is_some())?;
     let dir = config.replica_dir(id);
@@ -372,7 +377,12 @@ impl OpenReplica<'_> {
         .start();
         let events = || ActorSender::to(&replicator);
         events().do_send(self.file.status_detail());
-        actix_rt::spawn(backup_age::report(config.replica_dir(me.id.0), events()));
+        let host_files = HostFiles {
+            config_file: self.file.path.to_owned(),
+            replica_dir: config.replica_dir(me.id.0),
+            copied: CopiedFiles::new(config),
+        };
+        actix_rt::spawn(host_files.report(events()));
         let no_thread = system("cannot start a thread");
         let no_reader = |error: StorageError| ServerError::Storage(error.to_string());
         let index = state.index().map_err(no_reader)?;

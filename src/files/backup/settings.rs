@@ -5,12 +5,11 @@ use std::io::{self, Write as _};
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{self, Path};
 
-use plainsong_server::config::{Config, FIREWALL_FILE};
+use plainsong_server::config::program_files::{self, INSTALLED_FOLDER};
+use plainsong_server::config::{BACKUP_FILE, Config, FIREWALL_FILE};
 
-use crate::files::program_files;
+use crate::settings_diff::{Settings, parse_unchecked};
 
-/// The settings of `plainsong-backup@.service`, next to the config.
-pub(crate) const BACKUP_FILE: &str = "backup.env";
 const FOLDER: &str = "config";
 const CONFIG_FILE: &str = "config.yaml";
 const LIST_FILE: &str = "not-included.txt";
@@ -25,7 +24,9 @@ pub(super) fn save(file: &Path, config: &Config, backup: &Path) -> io::Result<()
     let folder = backup.join(FOLDER);
     DirBuilder::new().mode(0o700).create(&folder)?;
     // The file itself is not copied, because even its comments may contain secrets.
-    write(&folder.join(CONFIG_FILE), config.to_yaml(file)?.as_bytes())?;
+    // Without their folder, the names of the other files also suit the operator's copy.
+    let text = config.to_yaml(file)?.replace(&format!(": {INSTALLED_FOLDER}"), ": ");
+    write(&folder.join(CONFIG_FILE), text.as_bytes())?;
     let mut left_out = secret_files(file, config)?;
     for name in [FIREWALL_FILE, BACKUP_FILE] {
         match fs::read(file.with_file_name(name)) {
@@ -45,11 +46,38 @@ fn secret_files(file: &Path, config: &Config) -> io::Result<String> {
     files.insert(config.secret_file.clone());
     files.extend(config.acme.iter().map(|acme| acme.account_key.clone()));
     files.extend(config.tls.iter().flat_map(|tls| [&tls.cert, &tls.key, &tls.ca]).cloned());
-    if !config.secret.is_empty() || !config.oncall.watchdog_url.is_empty() {
+    if !config.secret.is_empty() || config.oncall.has_inline_watchdog_url() {
         files.insert(file.to_owned());
     }
     let named = files.iter().filter(|path| !path.as_os_str().is_empty());
     named.map(|path| Ok(format!("{}\n", path::absolute(path)?.display()))).collect()
+}
+
+/// Returns the config in a backup. Those of earlier releases have none.
+pub(super) fn saved(backup: &Path) -> Option<Config> {
+    parse_unchecked(&fs::read_to_string(backup.join(FOLDER).join(CONFIG_FILE)).ok()?)
+}
+
+/// Returns a warning that lists how `config`, which was read from `file`, and the files beside it differ from those in a backup.
+pub(super) fn differences(backup: &Path, file: &Path, config: &Config) -> Option<String> {
+    let folder = backup.join(FOLDER);
+    // Both are compared as a backup has them: without secrets, and with whole paths.
+    let now = parse_unchecked(&config.to_yaml(file).ok()?)?;
+    let mut lines = Settings::of(&saved(backup)?).changes(&Settings::of(&now));
+    for name in [FIREWALL_FILE, BACKUP_FILE] {
+        if fs::read(folder.join(name)).is_ok_and(|then| fs::read(file.with_file_name(name)).ok() != Some(then)) {
+            lines.push(format!("{name}: other content"));
+        }
+    }
+    (!lines.is_empty()).then(|| {
+        format!(
+            "the backup's settings differ from those of {} (backup -> now):\n  {}\n\
+             if this config is the older one, take them from {} before you start a replica",
+            file.display(),
+            lines.join("\n  "),
+            folder.display()
+        )
+    })
 }
 
 /// Returns warnings about what the cluster of a backup had, and what this host and its `config` lack.
@@ -79,7 +107,8 @@ pub(super) fn find_losses(backup: &Path, config: &Config) -> Vec<String> {
         }
     }
     if text.contains("`watchdog_url` is a secret") && config.oncall.watchdog_url.is_empty() {
-        losses.push("the cluster had `oncall.watchdog_url`, which no backup contains: set it again".to_owned());
+        let next = "set it again, best as `oncall.watchdog_url_file`";
+        losses.push(format!("the cluster had `oncall.watchdog_url`, which no backup contains: {next}"));
     }
     let list = fs::read_to_string(backup.join(LIST_FILE)).unwrap_or_default();
     let missing = chat::comma_separated(list.lines().filter(|path| !Path::new(path).exists()));
@@ -107,6 +136,15 @@ mod tests {
         assert!(read("config/config.yaml").contains("#ops") && !read("config/config.yaml").contains("hush"));
         assert_eq!(read(LIST_FILE), format!("{}\n{}\n", file.display(), script.display()));
         assert!(find_losses(backup.path(), &config).is_empty());
+
+        assert_eq!(differences(backup.path(), &file, &config), None);
+        fs::write(&file, text.replace("#ops", "#old")).expect("written");
+        let warning =
+            differences(backup.path(), &file, &Config::load(&file).expect("it is valid")).expect("a setting differs");
+        assert!(
+            warning.contains("\n  oncall.rooms: [\"#ops\"] -> [\"#old\"]\nif") && !warning.contains("hush"),
+            "{warning}"
+        );
 
         fs::remove_file(script).expect("removed");
         let losses = find_losses(backup.path(), &Config::default());

@@ -1,6 +1,7 @@
 //! Runs an operator's shell command for a replica: fills in its placeholders, handles its output, and stops it if necessary.
 
 use std::io::{self, BufRead as _, BufReader, PipeReader, Read as _, Write as _};
+use std::os::unix::process::CommandExt as _;
 use std::process::{ExitStatus, Stdio};
 use std::sync::Arc;
 use std::thread;
@@ -61,7 +62,7 @@ impl ReplicaLocation {
 }
 
 /// Returns whether the command contains a placeholder, and so differs between replicas.
-pub(in crate::operator) fn has_placeholder(command: &str) -> bool {
+pub(crate) fn has_placeholder(command: &str) -> bool {
     ["{id}", "{host}", "{address}"].iter().any(|name| command.contains(name))
 }
 
@@ -121,18 +122,22 @@ pub(crate) async fn capture(command: &str, give_up: impl Future<Output = String>
     (String::from_utf8_lossy(&output).into_owned(), String::from_utf8_lossy(&errors).into_owned() + &failure)
 }
 
-/// Starts a shell command in a new session. It has no terminal, so a password prompt fails at once. It has its own process group, so that
-/// it can be killed together with everything that it has started.
 fn start(command: &str, output: Stdio, errors: Stdio) -> io::Result<Child> {
-    let mut shell = Command::new("sh");
-    shell.args(["-c", command]).stdin(Stdio::null()).stdout(output).stderr(errors);
+    Command::from(detached_shell(command)).stdin(Stdio::null()).stdout(output).stderr(errors).spawn()
+}
+
+/// Prepares a shell command for a new session. It has no terminal, so a password prompt fails at once. It has its own process group, so that
+/// it can be killed together with everything that it has started.
+pub(crate) fn detached_shell(command: &str) -> std::process::Command {
+    let mut shell = std::process::Command::new("sh");
+    shell.args(["-c", command]);
     let detach = || setsid().map(drop).map_err(io::Error::from);
     // SAFETY: between `fork` and `exec`, this makes one system call, and allocates nothing.
     #[allow(unsafe_code, reason = "no safe function starts a process in a new session")]
     unsafe {
         shell.pre_exec(detach)
     };
-    shell.spawn()
+    shell
 }
 
 async fn terminate_process_group(child: &mut Child) -> io::Result<ExitStatus> {

@@ -31,7 +31,7 @@ pub(crate) use self::plan::Purpose;
 use self::plan::{UpgradePlan, UpgradeStep, UpgradeTimes};
 use self::shell::Shell;
 use self::view::{ClusterView, StatusLinkEvent};
-use crate::access::Servers;
+use crate::access::{Servers, routes, via};
 use crate::files::confirm;
 use crate::status::{self, Report};
 use crate::terminal::output;
@@ -55,13 +55,14 @@ const TICK_INTERVAL: Duration = Duration::from_millis(50);
 const EVENTS_MAX: usize = 256;
 
 /// The arguments of `plainsong upgrade`.
-#[derive(Args, Debug)]
+#[derive(Args, Clone, Debug)]
 pub struct UpgradeArgs {
     /// The shell command that restarts one replica. The placeholders {id}, {host} and {address} (host:port) are replaced with that
     /// replica's values. By default, the service plainsong@ID is restarted
     #[arg(long, value_name = "COMMAND")]
     pub run: Option<String>,
-    /// The prefix that runs a command as root on another host; {host} stands for its name [default: ssh {host}]
+    /// The prefix that runs a command as root on another host; {host} stands for its name. It is remembered [default: the last one, or
+    /// else ssh {host}]
     #[arg(long, value_name = "COMMAND", conflicts_with = "run")]
     pub via: Option<String>,
     /// Restart only these replicas
@@ -98,8 +99,9 @@ pub fn run(args: &UpgradeArgs, file: &Path) -> Result<(), Failure> {
                 format!("--run would run the same command for all replicas: {next}"),
             ));
         }
+        routes::use_for_file(file);
         let servers = Servers::find(&args.servers, file)?;
-        return restart_in_turn(args, &servers, file, Purpose::Release, |place| Ok(place.fill_in(run)));
+        return restart_in_turn(args, &servers, file, Purpose::Release, &|_| Ok(()), |place| Ok(place.fill_in(run)));
     }
     let config = Config::load(file)?;
     if !args.servers.is_empty()
@@ -110,17 +112,22 @@ pub fn run(args: &UpgradeArgs, file: &Path) -> Result<(), Failure> {
             "without the config of an installed cluster, --run must say how to restart a replica",
         ));
     }
-    restart_services(args, &config, file, Purpose::Release)
+    let args = UpgradeArgs { via: via::choose(file, args.via.as_deref()), ..args.clone() };
+    routes::use_for(&config, args.via.as_deref());
+    restart_services(&args, &config, file, Purpose::Release, &|_| Ok(()))?;
+    via::remember(file, args.via.as_deref());
+    Ok(())
 }
 
-/// Restarts the services of the replicas in `config` one at a time.
+/// Restarts the services of the replicas in `config` one at a time. `prepare` gets the id of each just before its restart.
 pub(crate) fn restart_services(
     args: &UpgradeArgs,
     config: &Config,
     file: &Path,
     purpose: Purpose,
+    prepare: &dyn Fn(u64) -> Result<(), Failure>,
 ) -> Result<(), Failure> {
-    restart_in_turn(args, &Servers::of_config(file)?, file, purpose, |place| {
+    restart_in_turn(args, &Servers::of_config(file)?, file, purpose, prepare, |place| {
         // The cluster learns a new host name only from this restart.
         let configured = config.replicas.iter().map(ReplicaLocation::of).find(|other| other.id == place.id);
         let shell = Shell::find(config, configured.as_ref().unwrap_or(place), args.via.as_deref())?;
@@ -133,6 +140,7 @@ fn restart_in_turn(
     servers: &Servers,
     file: &Path,
     purpose: Purpose,
+    prepare: &dyn Fn(u64) -> Result<(), Failure>,
     command_for: impl Fn(&ReplicaLocation) -> Result<String, Failure>,
 ) -> Result<(), Failure> {
     block_on(async {
@@ -166,7 +174,7 @@ fn restart_in_turn(
             };
             tasks.spawn(links::watch(servers, replica.id, address.to_owned(), events_in.clone()));
         }
-        execute(plan, &commands, events, &events_in, &mut tasks).await
+        execute(plan, &commands, prepare, events, &events_in, &mut tasks).await
     })?
 }
 
@@ -227,6 +235,7 @@ fn locations(report: &Report, args: &UpgradeArgs) -> Result<Vec<ReplicaLocation>
 async fn execute(
     mut plan: UpgradePlan,
     commands: &BTreeMap<u64, String>,
+    prepare: &dyn Fn(u64) -> Result<(), Failure>,
     mut events: mpsc::Receiver<UpgradeEvent>,
     events_in: &mpsc::Sender<UpgradeEvent>,
     tasks: &mut JoinSet<()>,
@@ -240,6 +249,11 @@ async fn execute(
         for step in plan.steps(Instant::now()) {
             match step {
                 UpgradeStep::Restart(id) => {
+                    // This blocks, but the plan has nothing to decide until the command has begun.
+                    if let Err(failure) = prepare(id) {
+                        plan.command_ended(Err(failure.to_string()), Instant::now());
+                        continue;
+                    }
                     let command = commands[&id].clone();
                     let end = Arc::clone(&end);
                     let events = events_in.clone();

@@ -9,7 +9,7 @@ use super::command::{ReplicaLocation, has_placeholder};
 use crate::{Exit, Failure};
 
 /// The default of `--via`. Without these options, `ssh` waits for minutes for a host that is down.
-const SSH: &str = "ssh -oConnectTimeout=15 -oServerAliveInterval=15 {host}";
+pub(crate) const SSH: &str = "ssh -oConnectTimeout=15 -oServerAliveInterval=15 {host}";
 
 /// The way to one host. It holds the prefix of each command, or `None` for this machine.
 #[derive(Clone, Debug)]
@@ -20,10 +20,7 @@ impl Shell {
 
     /// Returns the shell for one of several hosts. `via` is used unless the replica runs on this machine.
     pub fn find(config: &Config, place: &ReplicaLocation, via: Option<&str>) -> Result<Self, Failure> {
-        if via.is_some_and(|via| !has_placeholder(via)) {
-            let why = "--via would run the same command for all replicas: include {id} or {host} in it";
-            return Err(Failure::new(Exit::Usage, why));
-        }
+        check_via(via)?;
         if local_replicas(config).iter().any(|replica| u64::from(replica.id) == place.id) {
             return Ok(Self::LOCAL);
         }
@@ -59,6 +56,15 @@ impl Shell {
         command.args(["-c", &self.line(words)]).stdin(Stdio::null()).stderr(Stdio::inherit());
         command
     }
+}
+
+/// Fails unless `via` can serve for several hosts.
+pub(crate) fn check_via(via: Option<&str>) -> Result<(), Failure> {
+    if via.is_some_and(|via| !has_placeholder(via)) {
+        let why = "--via would run the same command for all replicas: include {id} or {host} in it";
+        return Err(Failure::new(Exit::Usage, why));
+    }
+    Ok(())
 }
 
 /// Returns the replicas of this machine. Data counts only if no address matches, as behind a NAT, because it may be left over.

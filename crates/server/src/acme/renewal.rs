@@ -63,6 +63,7 @@ pub(crate) fn start(
             authorities,
             names: config.certificate_names(replica),
         },
+        host: replica.host.clone(),
         http_port: replica.http_port.expect("a config with `acme` has it"),
         schedule: Schedule { retry_seconds: acme.retry_seconds.into(), replicas: config.replicas.len() as u64 },
         failures: Failures::default(),
@@ -112,6 +113,7 @@ impl CertificateRequest {
 /// The state of the thread. Times are in Unix seconds.
 struct Renewal {
     request: CertificateRequest,
+    host: String,
     http_port: u16,
     schedule: Schedule,
     failures: Failures,
@@ -232,7 +234,8 @@ impl Renewal {
 
     /// Returns whether all hosts behind the certificate's names answer challenges, and logs it if the reason why not is new.
     async fn check_hosts(&mut self) -> bool {
-        let obstacle = check_names(&self.request.names, self.http_port, self.request.key.thumbprint()).await.err();
+        let obstacle =
+            check_names(&self.request.names, &self.host, self.http_port, self.request.key.thumbprint()).await.err();
         if let Some(why) = obstacle.as_ref().filter(|_| obstacle != self.due.obstacle) {
             log::info!("a certificate is due, but its validation may fail: {why}");
         }

@@ -8,6 +8,7 @@ use futures_util::future::join_all;
 use tokio::net::{TcpStream, lookup_host};
 use tokio::time::timeout;
 
+use crate::config::is_behind_nat;
 use crate::http::challenge::CHALLENGE_PATH;
 use crate::outbound::{self, with_causes};
 
@@ -17,25 +18,39 @@ const STEP_MAX: Duration = Duration::from_secs(5);
 const PUBLIC_PORT: u16 = 80;
 /// The number of addresses of one name that are asked.
 const ADDRESSES_MAX: usize = 32;
+const NO_ANSWER: &str = "does not answer";
 const TOKEN: &str = "self-check";
 
 /// Checks that every address of every name answers challenges for the account with this thumbprint. The error names the first that fails.
-pub(super) async fn check_names(names: &[String], http_port: u16, thumbprint: &str) -> Result<(), String> {
+/// `own_host` is the name of this replica's host.
+pub(super) async fn check_names(
+    names: &[String],
+    own_host: &str,
+    http_port: u16,
+    thumbprint: &str,
+) -> Result<(), String> {
+    let own = look_up(own_host).await.unwrap_or_default();
+    let check_address = async |ip: IpAddr, name: &str| {
+        let Err(why) = ask_challenge((ip, http_port).into(), name, thumbprint).await else { return Ok(()) };
+        if http_port != PUBLIC_PORT && ask_challenge((ip, PUBLIC_PORT).into(), name, thumbprint).await.is_ok() {
+            return Ok(());
+        }
+        // Many NATs do not lead a host back to itself, so this says nothing about what the authority can reach.
+        if why.starts_with(NO_ANSWER) && own.contains(&ip) && is_behind_nat(ip) {
+            return Ok(());
+        }
+        Err(format!("{name} leads to {ip}, where port {http_port} {why}"))
+    };
     let check_name = async |name: &String| {
-        let found = timeout(STEP_MAX, lookup_host((name.as_str(), 0))).await;
-        let Ok(Ok(found)) = found else { return Err(format!("{name} has no address in DNS")) };
-        let checks = found.take(ADDRESSES_MAX).map(|address| check_address(address.ip(), http_port, name, thumbprint));
-        join_all(checks).await.into_iter().collect()
+        let found = look_up(name).await.ok_or_else(|| format!("{name} has no address in DNS"))?;
+        join_all(found.into_iter().map(|ip| check_address(ip, name))).await.into_iter().collect()
     };
     join_all(names.iter().map(check_name)).await.into_iter().collect()
 }
 
-async fn check_address(ip: IpAddr, http_port: u16, name: &str, thumbprint: &str) -> Result<(), String> {
-    let Err(why) = ask_challenge((ip, http_port).into(), name, thumbprint).await else { return Ok(()) };
-    if http_port != PUBLIC_PORT && ask_challenge((ip, PUBLIC_PORT).into(), name, thumbprint).await.is_ok() {
-        return Ok(());
-    }
-    Err(format!("{name} leads to {ip}, where port {http_port} {why}"))
+async fn look_up(name: &str) -> Option<Vec<IpAddr>> {
+    let found = timeout(STEP_MAX, lookup_host((name, 0))).await.ok()?.ok()?;
+    Some(found.take(ADDRESSES_MAX).map(|address| address.ip()).collect())
 }
 
 /// Checks that the HTTP server at `address` answers an ACME challenge for `name` with this account thumbprint. The error completes a
@@ -46,7 +61,7 @@ pub async fn ask_challenge(address: SocketAddr, name: &str, thumbprint: &str) ->
             Ok(stream) => stream,
             // This host has no IPv6, which says nothing about what the authority can reach.
             Err(error) if address.is_ipv6() && error.kind() == ErrorKind::NetworkUnreachable => return Ok(()),
-            Err(error) => return Err(format!("does not answer ({error})")),
+            Err(error) => return Err(format!("{NO_ANSWER} ({error})")),
         };
         let response = outbound::get(stream, name, &format!("{CHALLENGE_PATH}{TOKEN}")).await;
         let response = response.map_err(|error| format!("does not speak HTTP ({})", with_causes(&*error)))?;
@@ -56,5 +71,5 @@ pub async fn ask_challenge(address: SocketAddr, name: &str, thumbprint: &str) ->
             None => Err(format!("answers {} to a challenge: it is not a replica with `acme`", response.status())),
         }
     };
-    timeout(STEP_MAX, asking).await.unwrap_or_else(|_| Err("does not answer".to_owned()))
+    timeout(STEP_MAX, asking).await.unwrap_or_else(|_| Err(NO_ANSWER.to_owned()))
 }

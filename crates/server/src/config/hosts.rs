@@ -33,6 +33,18 @@ pub fn is_local(mut address: SocketAddr) -> bool {
     UdpSocket::bind(address).is_ok()
 }
 
+/// Returns whether `public` may be this machine's address at a NAT: it is a public one, and this machine would reach it from a private one.
+#[must_use]
+pub fn is_behind_nat(public: IpAddr) -> bool {
+    let is_private =
+        |ip| matches!(ip, IpAddr::V4(ip) if ip.is_private() || ip.octets()[0] == 100 && ip.octets()[1] & 0xc0 == 64);
+    // Connecting a UDP socket only chooses the route, and sends nothing.
+    let source = || {
+        UdpSocket::bind("0.0.0.0:0").and_then(|socket| socket.connect((public, 9)).and_then(|()| socket.local_addr()))
+    };
+    !is_private(public) && source().is_ok_and(|source| is_private(source.ip()))
+}
+
 /// The first address, but for `localhost` the IPv4 one. On many systems `localhost` is also `::1`, which comes first,
 /// and clients that connect to 127.0.0.1 would fail.
 fn preferred(found: &[SocketAddr]) -> Option<SocketAddr> {

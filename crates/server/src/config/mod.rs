@@ -8,8 +8,10 @@
 
 mod acme;
 mod addresses;
+mod backup_plan;
 mod built_in;
 mod check;
+mod copied_files;
 mod digest;
 mod environment;
 mod error;
@@ -22,6 +24,7 @@ mod pasted_secrets;
 mod paths;
 mod phones;
 mod print;
+pub mod program_files;
 mod programs;
 mod push;
 mod secret;
@@ -38,14 +41,17 @@ use serde::{Deserialize, Serialize};
 
 pub use acme::{AcmeConfig, LETS_ENCRYPT, is_dns_name};
 pub use addresses::ClientAddresses;
+pub use backup_plan::{BACKUP_FILE, BACKUP_PLAN_DETAIL, BackupPlan};
 pub use built_in::{PACKAGED_FILE, default_config_path, is_built_in};
 use check::Violation;
+pub use copied_files::{COPIED_DETAIL, CopiedFiles};
 use environment::Environment;
 pub use environment::{IMAGE_VARIABLE, URL_VARIABLE};
 pub use error::{ConfigError, Problem, read_error_advice};
 pub use host_names::{is_host, without_brackets, without_password};
-pub use hosts::is_local;
+pub use hosts::{is_behind_nat, is_local};
 pub use oncall::OnCallConfig;
+pub use pasted_secrets::SETTINGS as SECRET_FILE_SETTINGS;
 pub use paths::resolve;
 pub use phones::{PhoneService, ServiceConfig};
 pub use programs::program_problem;
@@ -380,17 +386,19 @@ impl Config {
         if !violations.is_empty() {
             return Err(bad(error::located(text, violations)));
         }
+        config.oncall.load_watchdog_url();
         Ok(config)
     }
 
     /// All files and folders that the config names, with their keys.
-    fn paths_mut(&mut self) -> impl Iterator<Item = (&'static str, &mut PathBuf)> {
+    pub fn paths_mut(&mut self) -> impl Iterator<Item = (&'static str, &mut PathBuf)> {
         let others = [
             ("data_dir", &mut self.data_dir),
             ("log.archive", &mut self.log.archive),
             ("secret_file", &mut self.secret_file),
             ("away.command", &mut self.away.command),
             ("oncall.command", &mut self.oncall.command),
+            ("oncall.watchdog_url_file", &mut self.oncall.watchdog_url_file),
         ];
         let tls = self
             .tls

@@ -1,5 +1,6 @@
 //! The `oncall` section of the config: how people are paged, the watchdog, and the shortest duration that on-call requests may use.
 
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -10,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::check::Violation;
+use super::phones::read_token;
 use super::{PhoneService, Secret, ServiceConfig};
 
 /// The largest `oncall.min_seconds`. It is 366 days, the longest duration that a request may use.
@@ -44,6 +46,10 @@ pub struct OnCallConfig {
     /// The URL that the leader requests while paging works, or an empty text for none.
     #[serde(skip_serializing)]
     pub watchdog_url: Secret,
+    /// The file with that URL, or an empty path for none. [`super::Config::load`] reads it into `watchdog_url`, if it can. It is printed
+    /// only if it is set, because release 0.6.0 refuses this key.
+    #[serde(skip_serializing_if = "is_unset")]
+    pub watchdog_url_file: PathBuf,
     /// The time between two of those requests. The default is not printed, because release 0.5.0 refuses this key.
     #[serde(skip_serializing_if = "is_default_interval")]
     pub watchdog_seconds: u64,
@@ -62,6 +68,10 @@ fn is_default_interval(seconds: &u64) -> bool {
     *seconds == WATCHDOG_SECONDS_DEFAULT
 }
 
+fn is_unset(path: &Path) -> bool {
+    path.as_os_str().is_empty()
+}
+
 impl Default for OnCallConfig {
     fn default() -> Self {
         Self {
@@ -72,6 +82,7 @@ impl Default for OnCallConfig {
             command_as_written: PathBuf::new(),
             min_seconds: 60,
             watchdog_url: Secret::default(),
+            watchdog_url_file: PathBuf::new(),
             watchdog_seconds: WATCHDOG_SECONDS_DEFAULT,
         }
     }
@@ -96,6 +107,34 @@ impl OnCallConfig {
         Some((parse_url(self.watchdog_url.trim())?, Duration::from_secs(self.watchdog_seconds)))
     }
 
+    /// Returns whether the config file itself contains the watchdog's URL, and so is a secret.
+    #[must_use]
+    pub fn has_inline_watchdog_url(&self) -> bool {
+        !self.watchdog_url.is_empty() && is_unset(&self.watchdog_url_file)
+    }
+
+    /// Returns why `watchdog_url_file` cannot be used, if it is set. That does not make the config invalid, because a client need not be
+    /// able to read the file.
+    #[must_use]
+    pub fn watchdog_problem(&self) -> Option<String> {
+        self.read_watchdog_url().err().filter(|_| !is_unset(&self.watchdog_url_file))
+    }
+
+    pub(super) fn load_watchdog_url(&mut self) {
+        if let Ok(url) = self.read_watchdog_url() {
+            self.watchdog_url = url;
+        }
+    }
+
+    fn read_watchdog_url(&self) -> Result<Secret, String> {
+        let why = match read_token(&self.watchdog_url_file) {
+            Ok(url) if parse_url(&url).is_some() => return Ok(url),
+            Err(error) if error.kind() != ErrorKind::Other => format!("{error}; correct the file, or its name"),
+            _ => "write the whole URL into it, with https:// or http://, and nothing else".to_owned(),
+        };
+        Err(format!("`oncall.watchdog_url_file` cannot be used: {}: {why}", self.watchdog_url_file.display()))
+    }
+
     /// Returns those of ntfy and Pushover that are set.
     #[must_use]
     pub fn services(&self) -> Vec<PhoneService> {
@@ -103,10 +142,10 @@ impl OnCallConfig {
         both.into_iter().filter_map(|(method, config)| Some(PhoneService::new(method, config.as_ref()?))).collect()
     }
 
-    /// Returns the files with the tokens of the services.
+    /// Returns the files with the tokens of the services, and with the watchdog's URL.
     pub fn token_files(&self) -> impl Iterator<Item = &PathBuf> {
         let files = self.ntfy.iter().chain(&self.pushover).map(|service| &service.token_file);
-        files.filter(|file| !file.as_os_str().is_empty())
+        files.chain([&self.watchdog_url_file]).filter(|file| !is_unset(file))
     }
 
     /// Returns what this replica tells its peers about these settings.
@@ -116,6 +155,7 @@ impl OnCallConfig {
             min_seconds,
             watchdog_url,
             watchdog_seconds,
+            watchdog_url_file: _,
             command: _,
             ntfy: _,
             pushover: _,
@@ -198,6 +238,10 @@ impl OnCallConfig {
             let advice = "write the whole URL, with https:// or http://, and without a user name";
             found.push(Violation::new(&["oncall.watchdog_url"], "`oncall.watchdog_url` cannot be requested", advice));
         }
+        if !self.watchdog_url.is_empty() && !is_unset(&self.watchdog_url_file) {
+            let what = "both `oncall.watchdog_url` and `oncall.watchdog_url_file` are set";
+            found.push(Violation::new(&["oncall.watchdog_url_file"], what, "keep only one of them"));
+        }
         if !(1..=WATCHDOG_SECONDS_MAX).contains(&self.watchdog_seconds) {
             let what = format!("`oncall.watchdog_seconds` is {}", self.watchdog_seconds);
             let advice = format!("write 1 to {WATCHDOG_SECONDS_MAX}, or leave it out for the default");
@@ -256,6 +300,31 @@ mod tests {
         ] {
             assert_ne!(digest(other), digest("{}"), "{other}");
         }
+    }
+
+    #[test]
+    fn the_watchdog_url_is_read_from_its_file_and_never_printed() {
+        let folder = tempfile::tempdir().expect("a temporary folder");
+        let file = folder.path().join("config.yaml");
+        let load = |setting: &str, content: &str| {
+            let text =
+                format!("replicas: [{{id: 1, host: localhost, port: 1, internal_port: 2}}]\noncall: {{ {setting} }}");
+            std::fs::write(&file, text)
+                .and_then(|()| std::fs::write(file.with_file_name("url"), content))
+                .expect("written");
+            Config::load(&file)
+        };
+        let config = load("watchdog_url_file: url", "\u{feff}https://ping.example/hush\r\n").expect("it is valid");
+        assert_eq!(config.oncall.watchdog().expect("it is set").0, "https://ping.example/hush");
+        assert!(config.oncall.watchdog_problem().is_none() && !config.oncall.has_inline_watchdog_url());
+        assert!(!config.to_yaml(&file).expect("text").contains("hush"));
+        for (name, content) in
+            [("url", "ping.example/hush"), ("url", ""), ("absent", ""), ("https://a.example/hush", "")]
+        {
+            let oncall = load(&format!("watchdog_url_file: '{name}'"), content).expect("a client can use it").oncall;
+            assert!(oncall.watchdog().is_none() && !oncall.watchdog_problem().expect(name).contains("hush"));
+        }
+        assert!(load("watchdog_url_file: url, watchdog_url: 'https://a.example/'", "").is_err());
     }
 
     #[test]

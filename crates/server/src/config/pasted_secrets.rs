@@ -6,8 +6,14 @@ use std::path::Path;
 use super::{Config, SECRET_BYTES_MIN, Secret};
 
 /// The settings that name a file with a secret or a private key.
-pub(super) const SETTINGS: [&str; 5] =
-    ["secret_file", "tls.key", "acme.account_key", "oncall.ntfy.token_file", "oncall.pushover.token_file"];
+pub const SETTINGS: [&str; 6] = [
+    "secret_file",
+    "tls.key",
+    "acme.account_key",
+    "oncall.ntfy.token_file",
+    "oncall.pushover.token_file",
+    "oncall.watchdog_url_file",
+];
 /// The file name that replaces a value that may be a secret. Errors and `check-config --print` show it as the path.
 pub(super) const PLACEHOLDER: &str = "(hidden: this setting takes the name of a file, not its content)";
 
@@ -31,7 +37,8 @@ pub(super) fn may_be_secret(folder: &Path, value: &Path) -> bool {
     let is_missing = path.symlink_metadata().is_err_and(|error| error.kind() != ErrorKind::PermissionDenied);
     let has_folder =
         value.parent().is_some_and(|parent| parent.file_name().is_some()) && path.parent().is_some_and(Path::is_dir);
-    is_missing && !has_folder && !looks_like_path(&value.to_string_lossy())
+    let text = value.to_string_lossy();
+    is_missing && (text.contains("://") || !has_folder && !looks_like_path(&text))
 }
 
 fn looks_like_path(value: &str) -> bool {
@@ -63,6 +70,7 @@ mod tests {
             "q3Zx/8PbV0m/+Tn4kLr7s/Yc1Wd9HfA2eU/6oJiG5tM=",
             "/3Zx/8PbV0m/+Tn4kLr7s/Yc1Wd9HfA2eU/6oJiG5tM=",
             "$ecret with spaces. and a dot",
+            "https://ping.example/5f0c.txt",
             &pem,
         ] {
             assert!(is_hidden(secret), "{secret}");

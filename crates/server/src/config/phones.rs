@@ -75,7 +75,8 @@ impl PhoneService {
     }
 }
 
-fn read_token(file: &Path) -> io::Result<Secret> {
+/// Reads a file that contains one word.
+pub(super) fn read_token(file: &Path) -> io::Result<Secret> {
     let mut bytes = Vec::new();
     File::open(file)?.take(TOKEN_FILE_BYTES_MAX).read_to_end(&mut bytes)?;
     let text = String::from_utf8(utf8(bytes)).unwrap_or_default();

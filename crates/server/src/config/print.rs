@@ -41,7 +41,7 @@ impl Config {
             }
             if key == ONCALL {
                 text += "# On-call paging. Release 0.4 and earlier refuse a config with this section.\n";
-                if !self.oncall.watchdog_url.is_empty() {
+                if self.oncall.has_inline_watchdog_url() {
                     text += &format!("# `watchdog_url` is a secret, and is left out here. Copy it from {source}.\n");
                 }
             }

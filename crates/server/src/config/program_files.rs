@@ -5,20 +5,20 @@ use std::fs::File;
 use std::io::Read as _;
 use std::path::{self, Path, PathBuf};
 
-use plainsong_server::config::Config;
+use super::Config;
 
 /// The config's folder on a host.
-const INSTALLED_FOLDER: &str = "/etc/plainsong/";
+pub const INSTALLED_FOLDER: &str = "/etc/plainsong/";
 /// How much of a file is searched for the names of others.
 const SEARCHED_BYTES_MAX: u64 = 1 << 20;
 
 /// Returns the programs that the config names.
-pub(crate) fn programs(config: &Config) -> impl Iterator<Item = &Path> {
+pub fn programs(config: &Config) -> impl Iterator<Item = &Path> {
     [&*config.oncall.command, &*config.away.command].into_iter().filter(|path| !path.as_os_str().is_empty())
 }
 
 /// Returns the name of `path` if it is next to the config `file`, here or on a host.
-pub(crate) fn sibling_name<'a>(file: &Path, path: &'a Path) -> Option<&'a str> {
+pub fn sibling_name<'a>(file: &Path, path: &'a Path) -> Option<&'a str> {
     let folder_of = |file: &Path| path::absolute(file).ok()?.parent().map(Path::to_owned);
     let folder = folder_of(path)?;
     let is_sibling = folder == Path::new(INSTALLED_FOLDER) || Some(folder) == folder_of(file);
@@ -27,7 +27,7 @@ pub(crate) fn sibling_name<'a>(file: &Path, path: &'a Path) -> Option<&'a str> {
 
 /// Returns the token files, the programs, and each file next to the config `file` that they name as `/etc/plainsong/NAME`, directly or
 /// through another.
-pub(crate) fn find(file: &Path, config: &Config) -> BTreeSet<PathBuf> {
+pub fn find(file: &Path, config: &Config) -> BTreeSet<PathBuf> {
     let locate =
         |path: &Path| sibling_name(file, path).map_or_else(|| path.to_owned(), |name| file.with_file_name(name));
     let mut unread: Vec<PathBuf> =
@@ -45,7 +45,8 @@ pub(crate) fn find(file: &Path, config: &Config) -> BTreeSet<PathBuf> {
     found
 }
 
-fn mentioned_names(text: &str) -> impl Iterator<Item = &str> {
+/// Returns each `NAME` that a text has as `/etc/plainsong/NAME`.
+pub fn mentioned_names(text: &str) -> impl Iterator<Item = &str> {
     let ends_name = |char: char| !char.is_alphanumeric() && !"._-".contains(char);
     let names = text.split(INSTALLED_FOLDER).skip(1).filter_map(move |rest| rest.split(ends_name).next());
     names.map(|name| name.trim_end_matches('.'))
