@@ -127,7 +127,7 @@ impl Host {
         command.args(["--net", "--mount", "--target"]).arg(self.holder.id().to_string());
         command.arg("chroot").arg(self.root.path()).args(words);
         command.env_clear().env("PATH", "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin").env("ID", self.id.to_string());
-        command.env("PLAINSONG_ACME_DIRECTORY", crate::authority::DIRECTORY);
+        command.env("HOME", "/root").env("PLAINSONG_ACME_DIRECTORY", crate::authority::DIRECTORY);
         command
     }
 
@@ -289,7 +289,7 @@ impl Host {
 }
 
 fn find<'a>(all: &'a [Arc<Host>], name: &str) -> Option<&'a Host> {
-    let id: u8 = name.strip_prefix("host")?.strip_suffix(".chat.example")?.parse().ok()?;
+    let id: u8 = name.trim_start_matches("root@").strip_prefix("host")?.strip_suffix(".chat.example")?.parse().ok()?;
     all.iter().find(|host| host.id == id).map(AsRef::as_ref)
 }
 

@@ -154,7 +154,8 @@ fn await_log(host: &Host, since: usize, text: &str) {
 fn renews_while_a_host_is_down(hosts: &Hosts, dns: &Dns, trusted: &Path, password: &str) {
     // Retries in seconds, in place of the 36 minutes that Let's Encrypt needs.
     hosts.get(1).run("sed -i 's/^acme:/&\\n  retry_seconds: 1/' /etc/plainsong/config.yaml");
-    let copied = follow(hosts, "**4. Set up");
+    let copied =
+        hosts.get(1).run("plainsong setup -i 1; for id in 2 3; do plainsong setup -i $id --via 'ssh {host}'; done");
     assert!(copied.contains("replica 2 keeps running, and uses the new config after its restart"), "{copied}");
     for host in hosts.all() {
         host.run("systemctl restart plainsong@$ID");

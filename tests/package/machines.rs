@@ -12,9 +12,13 @@ use crate::authority::{Authority, DIRECTORY, Dns};
 use crate::hosts::HUB;
 use crate::{PATIENCE, program, run};
 
+/// The private addresses of the NAT, and of the one machine behind it.
+const NAT: Ipv4Addr = Ipv4Addr::new(10, 9, 0, 1);
+const BEHIND_NAT: Ipv4Addr = Ipv4Addr::new(10, 9, 0, 2);
 const SCRIPTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/package");
 
-/// Unpacks the root of all machines into `folder`, with the package and a key for ssh. The first time, this needs the network.
+/// Unpacks the root of all machines into `folder`, with the package, a key for ssh, and the user admin, who may use sudo. The
+/// first time, this needs the network.
 pub fn prepare(folder: &Path) {
     let archive = program::folder().join("../systemd-root.tar");
     run(Command::new(format!("{SCRIPTS}/prepare.sh")).arg(&archive).arg("systemd"));
@@ -26,6 +30,9 @@ pub fn prepare(folder: &Path) {
     let script = format!(
         "mkdir -p /root/.ssh /etc/ssl/certs; cd /root/.ssh; ssh-keygen -q -t ed25519 -N '' -f id_ed25519; cp id_ed25519.pub authorized_keys
          printf 'StrictHostKeyChecking accept-new\\nKexAlgorithms curve25519-sha256\\n' > config
+         useradd --create-home admin; cp -r /root/.ssh /home/admin; chown -R admin: /home/admin
+         echo 'admin ALL=NOPASSWD: ALL' > /etc/sudoers.d/admin
+         rm /etc/systemd/system/multi-user.target.wants/nginx.service
          echo nameserver {HUB} > /etc/resolv.conf; rm /etc/systemd/system/timers.target.wants/*"
     );
     run(Command::new("chroot").arg(base).args(["sh", "-ec", &script]));
@@ -49,7 +56,7 @@ impl Internet {
         ip("link add hub address 02:00:00:00:00:fe type bridge");
         ip("link set hub up");
         ip(&format!("addr add {HUB}/24 dev hub"));
-        ip("route add default dev hub");
+        ip(&format!("route add default dev hub src {HUB}"));
         let dns = Dns::start(folder);
         let authority = Authority::start(folder, 90 * 24 * 60 * 60);
         fs::copy(&authority.trusted, folder.join("base/etc/ssl/certs/ca-certificates.crt")).expect("copied");
@@ -58,6 +65,35 @@ impl Internet {
 
     /// Boots an empty machine with a new host key.
     pub fn boot(&self, address: Ipv4Addr) -> Machine {
+        let machine = self.power_on(address, address);
+        ip(&format!("link set to{} master hub up", machine.init));
+        machine.run(&format!("ip addr add {address}/32 dev eth0; ip link set eth0 up; ip route add default dev eth0"));
+        machine
+    }
+
+    /// Boots a machine that has only a private address. The hub forwards `address` to it, but not for the machine itself.
+    pub fn boot_behind_nat(&self, address: Ipv4Addr) -> Machine {
+        let machine = self.power_on(address, BEHIND_NAT);
+        ip(&format!("addr add {NAT}/24 dev to{}", machine.init));
+        ip(&format!("link set to{} up", machine.init));
+        ip(&format!("addr replace {address}/32 dev hub"));
+        fs::write("/proc/sys/net/ipv4/ip_forward", "1").expect("the network is ours");
+        let rules = format!(
+            "table ip nat; delete table ip nat; table ip nat {{
+               chain hairpin {{ type filter hook prerouting priority -300; ip saddr {BEHIND_NAT} ip daddr {address} drop; }}
+               chain inbound {{ type nat hook prerouting priority -100; ip daddr {address} dnat to {BEHIND_NAT}; }}
+               chain own {{ type nat hook output priority -100; ip daddr {address} dnat to {BEHIND_NAT}; }}
+               chain outbound {{ type nat hook postrouting priority 100; ip saddr {BEHIND_NAT} snat to {address};
+                                ip saddr {address} snat to {HUB}; }}
+             }}"
+        );
+        run(Command::new("chroot").arg(self.folder.join("base")).args(["/usr/sbin/nft", &rules]));
+        machine
+            .run(&format!("ip addr add {BEHIND_NAT}/24 dev eth0; ip link set eth0 up; ip route add default via {NAT}"));
+        machine
+    }
+
+    fn power_on(&self, address: Ipv4Addr, own_address: Ipv4Addr) -> Machine {
         let own = tempfile::tempdir_in(&self.folder).expect("a folder").keep();
         let console = own.with_extension("log");
         let mut boot = Command::new("unshare");
@@ -68,16 +104,15 @@ impl Internet {
         BufReader::new(holder.stdout.take().expect("piped")).read_line(&mut line).expect("the pipe can be read");
         let init =
             line.trim().parse().unwrap_or_else(|_| panic!("it does not boot: {:?}", fs::read_to_string(console)));
-        let machine = Machine { address, init, holder };
+        let machine = Machine { address, own_address, init, holder, user: "root", folder: "." };
         ip(&format!("link add to{init} type veth peer name eth0 netns {init}"));
-        ip(&format!("link set to{init} master hub up"));
         ip("neigh flush dev hub");
         wait_until("ssh runs", PATIENCE, || (machine.tries("systemctl is-active ssh").0 == Some(0)).then_some(()))
             .expect("it boots");
-        machine.run(&format!(
-            "ip addr add {address}/32 dev eth0; ip link set eth0 up; ip route add default dev eth0
-             rm /etc/ssh/ssh_host_*; ssh-keygen -q -t ed25519 -N '' -f /etc/ssh/ssh_host_ed25519_key; systemctl restart ssh"
-        ));
+        machine.run(
+            "rm /etc/ssh/ssh_host_*; ssh-keygen -q -t ed25519 -N '' -f /etc/ssh/ssh_host_ed25519_key; systemctl restart ssh
+             echo 127.0.1.1 $(cat /proc/sys/kernel/hostname) >> /etc/hosts",
+        );
         machine
     }
 }
@@ -85,18 +120,32 @@ impl Internet {
 /// A running host. Dropping it pulls its plug, and loses its disk.
 pub struct Machine {
     pub address: Ipv4Addr,
+    /// It differs from `address` behind a NAT.
+    pub own_address: Ipv4Addr,
+    /// Who runs scripts, and in which folder.
+    user: &'static str,
+    folder: &'static str,
     /// The process id of its systemd.
     init: u32,
     holder: Child,
 }
 
 impl Machine {
-    /// Runs a script as root, in root's home. Returns its exit code, and both of its outputs.
+    /// Makes `user` run all further scripts, in this folder of their home.
+    pub fn work_as(&mut self, user: &'static str, folder: &'static str) {
+        self.user = user;
+        self.run(&format!("mkdir -p {folder}"));
+        self.folder = folder;
+    }
+
+    /// Runs a script, at first as root in root's home. Returns its exit code, and both of its outputs.
     pub fn tries(&self, script: &str) -> (Option<i32>, String) {
         let mut command = Command::new("nsenter");
-        command.args(["--all", "--target", &self.init.to_string(), "timeout", "600", "sh", "-ec"]);
-        command.arg(format!("exec 2>&1; cd\n{script}")).env_clear().stdin(Stdio::null());
-        command.envs([("PATH", "/usr/sbin:/usr/bin"), ("HOME", "/root"), ("PLAINSONG_ACME_DIRECTORY", DIRECTORY)]);
+        command.args(["--all", "--target", &self.init.to_string(), "timeout", "600"]);
+        command.args(["setpriv", "--reuid", self.user, "--regid", self.user, "--init-groups", "sh", "-ec"]);
+        let home = if self.user == "root" { "/root".to_owned() } else { format!("/home/{}", self.user) };
+        command.arg(format!("exec 2>&1; cd; cd {}\n{script}", self.folder)).env_clear().stdin(Stdio::null());
+        command.envs([("PATH", "/usr/sbin:/usr/bin"), ("HOME", &home), ("PLAINSONG_ACME_DIRECTORY", DIRECTORY)]);
         let output = command.output().expect("nsenter runs");
         (output.status.code(), String::from_utf8_lossy(&output.stdout).into_owned())
     }

@@ -12,6 +12,7 @@ mod https;
 mod image;
 mod machines;
 mod manual;
+mod mistakes;
 mod names;
 mod neighbours;
 mod network;
@@ -20,6 +21,7 @@ mod program;
 #[path = "../released/programs.rs"]
 mod released_programs;
 mod second_day;
+mod site;
 mod unit;
 mod year;
 

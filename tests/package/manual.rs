@@ -3,12 +3,14 @@
 use crate::hosts::Hosts;
 
 const INSTALL: &str = include_str!("../../docs/hosting/install.md");
-const PAGES: [&str; 10] = [
+const PROXY: &str = include_str!("../../docs/hosting/proxy.md");
+const PAGES: [&str; 11] = [
     INSTALL,
     include_str!("../../docs/hosting/accounts.md"),
     include_str!("../../docs/hosting/backups.md"),
     include_str!("../../docs/hosting/certificates.md"),
     include_str!("../../docs/hosting/paging.md"),
+    PROXY,
     include_str!("../../docs/hosting/replicas.md"),
     include_str!("../../docs/hosting/running.md"),
     include_str!("../../docs/hosting/securing.md"),
@@ -25,17 +27,36 @@ pub fn scripts(below: &str) -> Vec<(&'static str, &'static str)> {
     blocks.map(|block| block.split_once("\n```").expect("it ends").0.split_once('\n').expect("a place")).collect()
 }
 
+/// Returns the first block of settings after a text.
+pub fn settings(after: &str) -> &'static str {
+    let (_, text) =
+        PAGES.iter().find_map(|page| page.split_once(after)).unwrap_or_else(|| panic!("no page has {after}"));
+    block(text, "yaml")
+}
+
+pub fn nginx_site() -> &'static str {
+    block(PROXY, "nginx")
+}
+
+fn block(text: &'static str, language: &str) -> &'static str {
+    let (_, rest) = text.split_once(&format!("```{language}\n")).expect("a block follows");
+    rest.split_once("\n```").expect("it ends").0
+}
+
 /// Runs the scripts below a heading or a bold beginning of a paragraph, each on the hosts that it names. Returns what they have printed.
+///
+/// The operator of these hosts has no laptop, and works as root on the first one.
 pub fn follow(hosts: &Hosts, below: &str) -> String {
     eprintln!("{below}");
     let mut printed = String::new();
     for (place, script) in scripts(below) {
+        let script = if place == "your laptop" { format!("cd /etc/plainsong\n{script}") } else { script.to_owned() };
         for host in hosts.all().filter(|host| match place {
             _ if place.starts_with("each host") => true,
-            "any host" | "the first host" => host.id == 1,
+            "any host" | "the first host" | "your laptop" => host.id == 1,
             _ => panic!("where is {place}?"),
         }) {
-            printed += &host.run(script);
+            printed += &host.run(&script);
         }
     }
     printed
@@ -50,6 +71,6 @@ fn the_installation_takes_at_most_ten_commands_apart_from_the_package() {
         let commands = block.lines().skip(1).filter(|line| !line.starts_with("apt install")).count();
         commands * if block.starts_with("# on each host") { 3 } else { 1 }
     };
-    assert_eq!(blocks.map(count).sum::<usize>(), 6);
-    assert!(INSTALL.contains("in six commands"));
+    assert_eq!(blocks.map(count).sum::<usize>(), 4);
+    assert!(INSTALL.contains("in four commands"));
 }

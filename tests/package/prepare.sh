@@ -4,7 +4,7 @@
 set -eu
 packages=adduser,curl,exim4-daemon-light,iproute2,needrestart,nftables variant=essential
 if [ "${2-}" = systemd ]; then
-  packages=adduser,curl,dbus,iproute2,nftables,openssh-client,openssh-server,systemd-container,systemd-sysv variant=apt
+  packages=adduser,curl,dbus,iproute2,nftables,nginx-light,openssh-client,openssh-server,sudo,systemd-container,systemd-sysv,ufw variant=apt
 fi
 if [ ! -e "$1" ] || [ "$(cat "$1.packages" 2>/dev/null)" != $packages ]; then
   # In memory, because dpkg waits for the disk after each file. In a container, no program can run from there, or it is too small.

@@ -240,9 +240,9 @@ fn reports(year: &Year) {
     let [one, two] = [1, 2].map(|id| year.hosts.get(id));
     two.run("echo 'request_timeout_ms: 4000' >> /etc/plainsong/config.yaml");
     year.does("## Reporting a bug");
-    let report = one.run("cat ticket.txt");
+    let report = one.run("cat /etc/plainsong/ticket.txt");
     assert!(report.contains("== Configs\nrequest_timeout_ms: 3000 on 1, 3; 4000 on 2\n\n"), "{report}");
-    assert!(report.contains("$ ssh host3.chat.example plainsong --version\nplainsong 0."), "{report}");
+    assert!(report.contains("$ ssh root@host3.chat.example plainsong --version\nplainsong 0."), "{report}");
     assert!(report.contains("== Leaders\nSINCE "), "{report}");
     assert!(!report.contains(one.run("cat /etc/plainsong/secret").trim()));
 }
@@ -272,9 +272,7 @@ fn moves(year: &Year) {
     }
     year.network.store(1, Ordering::Relaxed);
     set_names(&year.hosts, 1);
-    for host in year.hosts.all() {
-        let _ = host.run(after.1);
-    }
+    year.hosts.get(1).run(&format!("cd /etc/plainsong\n{}", after.1));
 }
 
 fn loses_all(year: &Year) {
