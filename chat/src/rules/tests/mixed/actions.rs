@@ -19,7 +19,7 @@ const OTHER_REQUESTS: &str = "list login|NAME logout delete deliver history eras
     shifts|ROOM maintenance|ROOM|1h maintenance|ROOM|0 set|ROOM|hours|9-17[UTC] \
     pin|ID unpin|ID pins|ROOM mentions|ID admin|reset|NAME admin|revoke|ID admin|suspend|NAME admin|resume|NAME admin|erase|ID \
     admin|owner|ROOM|NAME link|TOKEN link|TOKEN|accept admin|welcome|NAME groups traits|NAME \
-    integration|ROOM integration|ROOM|create|page|NAME integration|ROOM|revoke|ID thread|ID threads|ID contact \
+    integration|ROOM integration|ROOM|create|page|NAME integration|ROOM|revoke|ID thread|ID threads|ID contact device \
     follow|ID unfollow|ID activity seen|ID skim|ROOM|ID toplevel|ROOM broadcast|ID|TEXT help quit";
 
 const OPERATOR_ENTRIES: &str = "operator|KEY|1|NAME|$hash operator|KEY|13|NAME|$hash operator|KEY|4|NAME operator|KEY|4|ACCOUNT \
