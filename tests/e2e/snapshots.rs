@@ -122,8 +122,10 @@ fn compacted_entries_are_archived_first_and_read_as_part_of_the_log() {
     }
     cluster.await_whole().expect("all is well");
     send(&mut bob, 3 * MESSAGES, MESSAGES);
-    // The commands below read the base state, which delays a compaction that is still under way.
-    await_cut(&cluster, &[victim, leader], 4 * MESSAGES as u64 - 1_500);
+    // The commands below read the base state, which delays a compaction that is still under way. With an archive, at least 1,000 entries
+    // leave at a time, so none is due once fewer than 2,000 are left.
+    let last = LogReader::open(&cluster.data_dir(leader)).and_then(|log| log.last()).expect("it reads");
+    await_cut(&cluster, &[victim, leader], last.0 - 2_000);
     cluster.await_whole().expect("all have applied all");
     for id in [victim, leader] {
         let id = id.to_string();
