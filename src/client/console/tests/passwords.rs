@@ -167,7 +167,7 @@ fn a_password_that_was_deleted_in_its_question_does_not_come_back_in_a_conversat
 fn a_password_that_is_typed_after_a_forced_logout_is_not_posted() {
     let mut alice = TestUser::talks_in_ops();
     alice.types("half a sen");
-    let text = "the password was changed".to_owned();
+    let text = "the password was changed; you are logged out".to_owned();
     let notice = alice.receives(&Event::Note(Remark { code: NoteCode::LoggedOut.to_string(), text }));
     assert!(notice.contains("you are logged out: the password was changed. /login alice logs in again"), "{notice:?}");
     assert!(notice.ends_with("[1]> "), "{notice:?}");
