@@ -1,7 +1,7 @@
 //! Joins a script and all that it imports into one file, so that a browser needs one request for them.
 //!
-//! The code stays as it is written, with its comments. Each module becomes a function that returns its exports, and runs after the
-//! modules that it imports. Only these statements are understood, each at the start of a line:
+//! The code stays as it is written. Each module becomes a function that returns its exports, and runs after the modules that it
+//! imports. Only these statements are understood, each at the start of a line:
 //!
 //! - `import { a, b as c } from './x.js';`, on one line or several, and `import './x.js';`
 //! - `export` before `const`, `class`, `function` or `async function`, with one name

@@ -1,9 +1,10 @@
-//! Prepares the web client's files for the library to embed: joins the scripts, and compresses each file once.
+//! Prepares the web client's files for the library to embed: joins the scripts without their comments, and compresses each file once.
 //!
 //! Every file below `assets` is found by itself, so a new one needs no entry anywhere. A script at the top of that folder is an entry
 //! point, and is served together with the scripts that it imports (see [`join`]). Scripts in subfolders have no URL of their own, and
 //! style sheets in subfolders are appended to `style.css`.
 
+mod comments;
 mod join;
 
 use std::collections::BTreeMap;
@@ -64,15 +65,16 @@ fn read_folder(folder: &Path, prefix: &str, files: &mut Files) -> io::Result<()>
 
 /// Returns the files to serve: each entry point with all that it imports, and every file that is not a script.
 fn join_scripts(sources: &Files) -> Result<Files, Box<dyn Error>> {
-    let mut scripts = join::Scripts::new();
+    let mut code = Vec::new();
     let mut served = Files::new();
     for (name, bytes) in sources {
         if name.ends_with(".js") {
-            scripts.insert(name, str::from_utf8(bytes)?);
+            code.push((name, comments::remove_comment_lines(str::from_utf8(bytes)?)));
         } else {
             served.insert(name.clone(), bytes.clone());
         }
     }
+    let scripts: join::Scripts = code.iter().map(|(name, code)| (name.as_str(), code.as_str())).collect();
     for &entry in scripts.keys().filter(|name| !name.contains('/')) {
         served.insert(entry.to_owned(), join::join(entry, &scripts)?.into_bytes());
     }

@@ -7,6 +7,9 @@
 //! This crate performs no I/O: `plainsong-server` serves the assets at its web port.
 
 #[cfg(test)]
+#[path = "../build/comments.rs"]
+mod comments;
+#[cfg(test)]
 #[path = "../build/join.rs"]
 mod join;
 pub mod origins;
@@ -241,6 +244,12 @@ mod tests {
             let is_import = |line: &&str| ["import ", "importScripts("].iter().any(|word| line.starts_with(word));
             assert_eq!(script.lines().find(is_import), None, "{name}");
         }
+    }
+
+    #[test]
+    fn the_script_is_served_without_its_documentation() {
+        let script = String::from_utf8_lossy(file("/main.js").expect("it is there").plain);
+        assert_eq!(script.lines().find(|line| ["/**", "// @ts-check"].contains(&line.trim())), None);
     }
 
     fn header(path: &str, name: HeaderName) -> Option<String> {
