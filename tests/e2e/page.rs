@@ -20,6 +20,8 @@ struct Stage {
     quits: bool,
     /// The replicas that were killed or paused, and are to continue.
     away: Vec<u16>,
+    /// A refusal that came before the note about its outage.
+    early_refusal: Option<String>,
 }
 
 impl Stage {
@@ -64,8 +66,16 @@ impl Stage {
 
     /// The next line. What took effect after `retry|UNKNOWN` is pushed to the account's connections, and whether it did is chance.
     fn line(&mut self, page: &str) -> String {
+        if let Some(refusal) = self.early_refusal.take() {
+            return refusal;
+        }
         loop {
             let line = self.terminal().line().unwrap_or_else(|error| panic!("instead of {page:?}: {error}"));
+            // The note and the request have separate timers, so on a busy machine either can be first.
+            if page.starts_with("note|NO_QUORUM|") && line.contains("retry|") && self.early_refusal.is_none() {
+                self.early_refusal = Some(line);
+                continue;
+            }
             let from = line.strip_prefix("msg|").and_then(|rest| rest.split('|').nth(1));
             if from != Some(self.person.as_str()) || page.starts_with("msg|") {
                 return line;
@@ -153,6 +163,7 @@ fn every_example_of_the_protocol_page_is_true() {
         person: String::new(),
         quits: false,
         away: Vec::new(),
+        early_refusal: None,
     };
     for (number, step) in steps {
         println!("docs/reference/protocol.md:{number}: {step:?}");
