@@ -19,10 +19,10 @@ use plainsong_replica::replica::events::{
 use plainsong_replica::replica::fair_use::user::{ClientAddress, User};
 use plainsong_replica::replica::maintenance::log_retention::LogRetentionLimits;
 use plainsong_replica::replica::{Now, Replica, ReplicaSettings, applying};
-use plainsong_replica::session::SessionConfig;
 use plainsong_replica::session::core::SessionCore;
 use plainsong_replica::session::delivery::backlog::Backlog;
 use plainsong_replica::session::messages::SessionId;
+use plainsong_replica::session::{ListingPool, SessionConfig};
 use plainsong_replica::wire::operator::Addresses;
 use plainsong_replica::wire::{self, Decoder, PeerLine};
 use plainsong_storage::{Opened, SearchIndex, WalCopier};
@@ -192,6 +192,7 @@ impl Host {
             quota: chat::Quota::NONE,
             push_hosts: chat::PushHosts::default(),
             host_setup: Arc::default(),
+            listings: ListingPool::default(),
             idle: None,
             send_only: false,
         };

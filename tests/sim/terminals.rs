@@ -20,11 +20,11 @@ use std::sync::{Arc, OnceLock};
 use chat::{Name, PasswordHash, PushKey};
 use plainsong_replica::replica::events::Event as ReplicaEvent;
 use plainsong_replica::replica::fair_use::user::User;
-use plainsong_replica::session::SessionConfig;
 use plainsong_replica::session::core::SessionCore;
 use plainsong_replica::session::delivery::backlog::Backlog;
 use plainsong_replica::session::jobs::{Job, JobResult};
 use plainsong_replica::session::messages::{SessionId, SessionUpdate, Slot};
+use plainsong_replica::session::{ListingPool, SessionConfig};
 
 use super::checkers::{Conversation, Principal, TypedRequest};
 use super::world::{Event, MS, SECOND, Time, World};
@@ -159,6 +159,7 @@ fn session_config() -> SessionConfig {
         quota: chat::Quota::NONE,
         push_hosts: chat::PushHosts::new(&["push.example".to_owned()]).expect("a host name"),
         host_setup: Arc::default(),
+        listings: ListingPool::default(),
         idle: None,
         send_only: false,
     }

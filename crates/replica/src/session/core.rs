@@ -298,10 +298,10 @@ impl SessionCore {
         if waits && !owed { self.config.idle.and_then(|idle| self.active.checked_add(idle)) } else { None }
     }
 
-    /// Returns when the remaining lines of a listing are dropped unless the client reads more, or `None` if no listing is being written.
+    /// Returns when the remaining lines of a listing are dropped unless the client reads more.
     fn lines_deadline(&self) -> Option<Instant> {
         match self.waits_for() {
-            Some(Step::PrintLines(left)) => Some(left.since + RETRY_PAUSE),
+            Some(Step::PrintLines(pending)) => pending.deadline(),
             _ => None,
         }
     }

@@ -28,8 +28,8 @@
 //! - Replies come in request order. Each has one final line, and nothing comes between its lines.
 //! - Requests take effect in line order. Writes are pipelined. A request that reads or changes the connection's account waits for all
 //!   before it, and all after it wait for it.
-//! - A peer that does not read costs at most 32 KiB ([`limits::window`]), and loses no message. Only replies that stay unread for
-//!   [`limits::UNREAD_MAX`] end the connection.
+//! - A peer that does not read costs at most 32 KiB ([`limits::window`]) and its share of one pool ([`limits::listings`]), and loses no
+//!   message. Only replies that stay unread for [`limits::UNREAD_MAX`] end the connection.
 //! - After a `create` or a `login` that did not end with `ok`, the connection is logged out.
 //! - A connection that logged in with a ticket cannot take the account over ([`handlers::tickets`]).
 //! - Each message is pushed exactly once on a connection. It is marked as delivered only after the peer's kernel has acknowledged its
@@ -69,6 +69,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 pub use host_setup::{HostSetup, Supervisor};
+pub use limits::listings::ListingPool;
 pub use link_tokens::hash_link_token;
 
 /// The settings that all sessions of a replica share.
@@ -92,6 +93,8 @@ pub struct SessionConfig {
     pub push_hosts: chat::PushHosts,
     /// How the operator runs this replica.
     pub host_setup: Arc<HostSetup>,
+    /// Where long listings wait for their readers.
+    pub listings: ListingPool,
     /// How long a connection that never logged in may be silent (`limits.idle_seconds`). `None` means without limit.
     pub idle: Option<Duration>,
     /// Whether the session only sends, as for an HTTP `POST`. It is sent no new messages or events, and its account does not count as

@@ -12,7 +12,6 @@ use chat::{
     Query, Quota, RetryCode, answer, apply,
 };
 
-use crate::session::SessionConfig;
 use crate::session::core::SessionCore;
 use crate::session::jobs::{Job, JobResult};
 use crate::session::limits::window::MemoryBudget;
@@ -20,6 +19,7 @@ use crate::session::messages::{
     AsOf, ClusterStatus, LoginConfirmed, PushKind, ReplicaStatus, RetryLater, SessionId, SessionOp, SessionRequest,
     SessionResponse, SessionUpdate,
 };
+use crate::session::{ListingPool, SessionConfig};
 
 const ALL: usize = usize::MAX;
 
@@ -36,6 +36,7 @@ pub fn config() -> SessionConfig {
         quota: chat::Quota::NONE,
         push_hosts: chat::PushHosts::default(),
         host_setup: Arc::default(),
+        listings: ListingPool::default(),
         idle: None,
         send_only: false,
     }

@@ -14,7 +14,7 @@ use std::{fs, io};
 use actix::Addr;
 use plainsong_consensus::ReplicaId;
 use plainsong_replica::replica::events::Event;
-use plainsong_replica::session::SessionConfig;
+use plainsong_replica::session::{ListingPool, SessionConfig};
 use tokio::sync::watch;
 
 use super::{OpenReplica, ServerError, from_config};
@@ -154,6 +154,7 @@ impl OpenReplica<'_> {
             quota: from_config::quota(config),
             push_hosts: from_config::push_hosts(config),
             host_setup: Arc::clone(&self.file.host_setup),
+            listings: ListingPool::default(),
             idle: None,
             send_only: false,
         };

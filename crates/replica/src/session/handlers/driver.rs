@@ -7,7 +7,6 @@ use chat::{Done, NoteCode, Reply, ServerLine};
 use super::context::{
     CompletedLogin, HandlerContext, HandlerOutcome, HandlerResult, HandlerSignal, LoginMethod, RunningHandler,
 };
-use super::lines::PendingLines;
 use crate::session::barrier::Step;
 use crate::session::core::{SessionCore, Ticket};
 
@@ -79,10 +78,7 @@ impl SessionCore {
                 self.log_out_locally();
                 self.finish(&Reply::Ok(Done::Logout { name: name.as_str() }));
             }
-            HandlerOutcome::Lines(lines, of) => {
-                self.barrier().step = Step::PrintLines(PendingLines::new(lines, of, self.now));
-                self.print_lines();
-            }
+            HandlerOutcome::Lines(lines, kind) => self.begin_listing(&lines, kind),
         }
     }
 

@@ -1,18 +1,36 @@
-//! Buffers the lines of a complete answer while they are written at the client's pace. This is plain data; the logic is in `printing.rs`.
+//! The state of a listing that is written at the client's pace. This is plain data; the logic is in `printing.rs`.
 
 use std::time::Instant;
 
-use bytes::{Bytes, BytesMut};
 use chat::{Done, Name, OkLine};
 
-/// The lines of an answer that are not printed yet.
+use crate::session::limits::RETRY_PAUSE;
+use crate::session::limits::listings::PooledLines;
+
+/// A listing that did not fit into the output at once.
 #[derive(Debug)]
 pub(crate) struct PendingLines {
-    pub(crate) lines: Bytes,
-    shown: u64,
-    of: ListingKind,
+    pub(super) rest: PooledLines,
+    /// How many bytes of `rest` are printed.
+    pub(super) offset: usize,
+    /// How many lines of the whole listing are printed.
+    pub(super) shown: u64,
+    pub(super) kind: ListingKind,
     /// When some of the lines were last written to the output.
-    pub(crate) since: Instant,
+    pub(super) since: Instant,
+}
+
+impl PendingLines {
+    /// Returns when the listing ends early unless the client reads more. Without a total, the client would not notice that.
+    pub(crate) fn deadline(&self) -> Option<Instant> {
+        self.kind.has_total().then(|| self.since + RETRY_PAUSE)
+    }
+}
+
+/// Returns the first lines that fit into `room` bytes, and their number.
+pub(super) fn whole_lines(lines: &[u8], room: usize) -> (&[u8], u64) {
+    let end = memchr::memrchr(b'\n', &lines[..room.min(lines.len())]).map_or(0, |at| at + 1);
+    (&lines[..end], memchr::memchr_iter(b'\n', &lines[..end]).count() as u64)
 }
 
 /// The kind of listing that a reply contains, with the values that its final `ok` line has besides the number of lines.
@@ -31,28 +49,17 @@ pub(crate) enum ListingKind {
     Blocked,
 }
 
-impl PendingLines {
-    pub(crate) fn new(lines: BytesMut, of: ListingKind, now: Instant) -> Self {
-        Self { lines: lines.freeze(), shown: 0, of, since: now }
-    }
-
-    /// Takes as many whole lines as fit into `room` bytes.
-    pub(crate) fn take(&mut self, mut room: usize) -> Bytes {
-        let mut end = 0;
-        while let Some(length) = self.lines[end..].iter().position(|byte| *byte == b'\n').map(|at| at + 1)
-            && let Some(rest) = room.checked_sub(length)
-        {
-            room = rest;
-            end += length;
-            self.shown += 1;
+impl ListingKind {
+    /// Returns whether the final line says how many entries exist, so that the client can tell that some are missing.
+    pub(super) fn has_total(&self) -> bool {
+        match self {
+            ListingKind::List(_) | ListingKind::Rooms(_) | ListingKind::Members(..) => true,
+            ListingKind::Chats | ListingKind::Levels | ListingKind::Blocked => false,
         }
-        self.lines.split_to(end)
     }
 
-    /// Builds the content of the `ok` line that ends the listing.
-    pub(crate) fn done(&self) -> OkLine<'_> {
-        let shown = self.shown;
-        match &self.of {
+    pub(super) fn final_line(&self, shown: u64) -> OkLine<'_> {
+        match self {
             ListingKind::List(matching) => Done::List { shown, matching: *matching }.into(),
             ListingKind::Rooms(matching) => Done::Rooms { shown, matching: *matching }.into(),
             ListingKind::Members(room, all) => Done::Members { room: room.as_str(), shown, all: *all }.into(),

@@ -3,6 +3,7 @@
 pub(super) mod credit;
 #[cfg(test)]
 pub(super) mod credit_tests;
+pub mod listings;
 pub mod pace;
 pub mod window;
 

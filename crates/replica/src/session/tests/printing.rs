@@ -5,10 +5,12 @@ use std::time::Instant;
 use chat::limits::{REACTIONS_MAX, REACTORS_NAMED_MAX};
 use chat::{Command, Name, NoteCode, RetryCode};
 
+use crate::session::SessionConfig;
+use crate::session::limits::listings::POOL_BYTES_MAX;
 use crate::session::limits::window::PAGE_BYTES_MAX;
 use crate::session::limits::{RETRY_PAUSE, WHO_PAGE_NAMES};
 use crate::session::messages::SessionUpdate;
-use crate::session::testkit::{World, assert_lines, last, past_ids as ids};
+use crate::session::testkit::{World, assert_lines, config, last, past_ids as ids};
 
 /// Connection 0 speaks for ann, 1 for bob, 2 for bob as well; their accounts are the entries 1 and 2.
 fn ann_and_bob() -> World {
@@ -131,13 +133,13 @@ fn no_request_overtakes_a_password_change() {
 #[test]
 fn listing_online_accounts_needs_no_login_and_handles_long_lists() {
     let mut world = ann_and_bob();
-    let nobody = world.connect(crate::session::testkit::config());
+    let nobody = world.connect(config());
     assert_eq!(world.say(nobody, "10"), "user|ann\nuser|bob\nok|who|2\n");
     assert_eq!(world.say(nobody, "@k|who|^b"), "user|bob\n@k|ok|who|1\n");
     assert!(world.say(nobody, "10|(").starts_with("err|BAD_REGEX|"));
     let many = 2 * WHO_PAGE_NAMES;
     for n in 0..many {
-        let conn = world.connect(crate::session::testkit::config());
+        let conn = world.connect(config());
         world.say(conn, &format!("1|u{n:03}"));
     }
     let heard = world.say(nobody, "10|^u\n10|^u.*7$\n12");
@@ -207,6 +209,41 @@ fn a_list_is_whole_for_a_peer_that_reads_and_shorter_for_one_that_does_not() {
     let rest = world.conns[1].hear();
     assert_eq!(rest, format!("ok|list|{shown}|1100\n"));
     assert_eq!(drain(&mut world, 1), "ok|ping|next\n");
+}
+
+/// Returns a world in which connection 0 has asked for 100 chats with long topics, and has read none.
+fn unread_chats(config: SessionConfig) -> World {
+    let mut world = World::new(0);
+    world.connect(config);
+    world.say(0, "1|ann");
+    for n in 0..100 {
+        world.say(0, &format!("join|#room{n}\ntopic|#room{n}|{}", "x".repeat(500)));
+    }
+    world.conns[0].drains = false;
+    assert!(!world.say(0, "chats").contains("ok|"));
+    world
+}
+
+#[test]
+fn a_slow_reader_gets_all_chats_because_it_could_not_tell_that_some_are_missing() {
+    let mut world = unread_chats(config());
+    world.conns[0].wait_until(Instant::now() + 10 * RETRY_PAUSE);
+    assert_eq!(last(&drain(&mut world, 0)), "ok|chats|100");
+}
+
+#[test]
+fn a_listing_that_the_pool_has_dropped_does_not_look_complete() {
+    let shared = config();
+    let mut world = unread_chats(shared.clone());
+    let other = world.connect(shared.clone());
+    world.say(other, "2|ann");
+    world.conns[other].drains = false;
+    let shown = world.say(other, "rooms").lines().count();
+    drop(shared.listings.insert(None, &vec![b'\n'; POOL_BYTES_MAX]));
+    assert_lines(&drain(&mut world, 0), "retry|BUSY|…");
+    assert_eq!(drain(&mut world, other), format!("ok|rooms|{shown}|100\n"));
+    world.conns[0].send(b"chats\n");
+    assert_eq!(last(&drain(&mut world, 0)), "ok|chats|100");
 }
 
 /// The ids of the remaining messages also count towards the connection's memory.
