@@ -10,7 +10,6 @@ use plainsong_replica::wire::operator::OperatorRequest;
 
 use super::disk::Disk;
 use super::links::USER_TIMEOUT;
-use super::members::WIPE_REMOVAL_GAP;
 use super::net::{Kind, Wire};
 use super::world::{Event, MS, SECOND, Time, World, id};
 
@@ -359,7 +358,7 @@ impl World {
     /// that a majority of complete disks is left. During the founding no disk may be lost: a replica that has copied the founding
     /// record waits for all members in it, and a wiped replica is another member.
     fn may_lose_disk(&self) -> bool {
-        if self.last_removal_at > 0 && self.now - self.last_removal_at <= WIPE_REMOVAL_GAP {
+        if self.is_removal_under_way() {
             return false;
         }
         let Some((changed_at, membership)) = self.checkers.ledger.membership() else { return false };

@@ -15,7 +15,7 @@ const JOIN_RETRY_INTERVAL: Time = 300 * MS;
 const AWAY_MAX: Time = 2 * SECOND;
 /// The shortest time between the loss of a disk and a request to remove a replica, in either order. The request may still be on
 /// its way to the leader, and until then the lost replica counts as a voter.
-pub const WIPE_REMOVAL_GAP: Time = 500 * MS;
+const WIPE_REMOVAL_GAP: Time = 500 * MS;
 /// The longest pause between two removals that are asked for.
 const PAUSE_MAX: Time = 4 * SECOND;
 
@@ -59,6 +59,15 @@ impl World {
         }
         let pause = self.rng.u64(500 * MS..PAUSE_MAX);
         self.after(pause, Event::Removal);
+    }
+
+    /// Returns whether a request to remove a replica can still reach a leader. One that is cut off keeps it for seconds.
+    pub fn is_removal_under_way(&self) -> bool {
+        let is_pending = |asked: &OperatorRequest| {
+            matches!(asked.change, MemberChange::Remove(_)) && self.hosts[asked.host].life == asked.life
+        };
+        self.last_removal_at > 0 && self.now - self.last_removal_at <= WIPE_REMOVAL_GAP
+            || self.admin_requests.iter().any(is_pending)
     }
 
     /// Forgets the requests of ended processes, and returns whether a process is stopping or a membership change is still pending.

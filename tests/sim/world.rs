@@ -448,8 +448,10 @@ impl World {
         let enough = is_enough(voters) && newer.all(|replica| is_enough(&replica.node().voters()));
         let serves = connected && quiet && !voters.is_empty() && enough && self.clients_enabled;
         let disturbed_at = self.hosts.iter().map(|h| h.disturbed_at).max().unwrap_or(0);
-        // A disk counts as slow for some seconds after its last slow write.
-        let is_trusted = |host: &Host| now >= host.hung_disk_until.max(host.slow_disk_until) + SLOW_WRITE_MEMORY;
+        // A disk counts as slow for some seconds after its last slow write, which can outlast the fault.
+        let is_trusted = |host: &Host| {
+            now >= host.hung_disk_until.max(host.slow_disk_until + host.slow_fsync.end()) + SLOW_WRITE_MEMORY
+        };
         // With views, the leader waits for every disk.
         let hangs = self
             .leader()

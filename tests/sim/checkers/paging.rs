@@ -40,6 +40,8 @@ use results::{CONNECTION_WAIT_MAX, HANDLED_MAX};
 
 /// The number of commands that the specification allows at a time.
 const COMMANDS_MAX: usize = 8;
+/// How long an event can wait for the turn of a process that is not paused.
+const TURN_DELAY_MAX: Time = 10 * MS;
 /// By how many milliseconds the clocks can go back before a leader notices.
 const CLOCK_TOLERANCE: u64 = 500;
 /// The longest pause for bundling after a failed page, in milliseconds.
@@ -95,6 +97,8 @@ pub struct SentPage {
     pub incident: u64,
     pub count: usize,
     pub began: Time,
+    /// How long it can have waited for a connection before it began.
+    waited_max: Time,
     /// The newest committed id when the page began.
     committed: u64,
     /// The id since which the step was awaited, if the step was over or held when the page began.
@@ -169,6 +173,7 @@ impl Paging {
     }
 
     pub fn record_start(&mut self, pager: Pager) {
+        self.forget_connections(pager);
         self.pagers.insert(pager.origin(), pager);
     }
 
@@ -324,6 +329,7 @@ impl Paging {
         if self.find_page(pager, page.id).is_none() {
             let mut sent = self.check_new_page(model, now, (pager, term), page, subscriptions);
             if self.was_busy(pager, channel, now.saturating_sub(HANDLED_MAX)) {
+                sent.waited_max = if channel == Channel::Command { 0 } else { CONNECTION_WAIT_MAX };
                 // A page that has waited for a connection knows nothing of the devices that were added meanwhile.
                 let confirmed = self.committed_before(now.saturating_sub(CONNECTION_WAIT_MAX));
                 sent.missing.retain(|other| match other {
@@ -363,6 +369,17 @@ impl Paging {
         ensure!(Incidents, commands <= COMMANDS_MAX, "{pager:?} runs {commands} commands at a time");
         if commands == COMMANDS_MAX {
             self.count("eighth_commands");
+        }
+        self.note_if_commands_full(pager);
+    }
+
+    /// Records when a process has no command to spare. It frees one only in the turn after its end.
+    fn note_if_commands_full(&mut self, pager: Pager) {
+        let now = self.now();
+        self.phones.ended_commands.retain(|(_, at)| now <= at + TURN_DELAY_MAX);
+        let just_ended = self.phones.ended_commands.iter().filter(|(by, _)| *by == pager).count();
+        if self.are_commands_full(pager) || self.running_commands(pager).len() + just_ended >= COMMANDS_MAX {
+            self.phones.commands_full_at.insert(pager.origin(), now);
         }
     }
 
@@ -404,6 +421,7 @@ impl Paging {
             incident: page.incident.0,
             count: page.count,
             began: now,
+            waited_max: 0,
             committed: self.commits.last_key_value().map_or(0, |(id, _)| *id),
             late_for: None,
             missing: Vec::new(),
@@ -520,6 +538,8 @@ impl Paging {
             let pause = if self.rooms_with_failures.contains(&sent.room) { pause.min(URGENT_PAUSE_MAX) } else { pause };
             let jump = latest - earliest;
             let pause = if jump > CLOCK_TOLERANCE { 0 } else { pause.saturating_sub(jump) * MS };
+            // A page can end at another replica while it still waits for a connection here.
+            let pause = pause.saturating_sub(previous.waited_max);
             ensure!(Bundling, sent.began >= previous.began + pause, "{sent:?} follows {previous:?} within {pause} us");
         }
         if sent.count > 1 {
@@ -536,8 +556,9 @@ impl Paging {
 
     /// Records that a command or a push has ended.
     pub fn record_end(&mut self, pager: Pager, id: PageId, channel: Channel, outcome: PageResult) {
-        if channel == Channel::Command && self.are_commands_full(pager) {
-            self.phones.commands_full_at.insert(pager.origin(), self.now());
+        if channel == Channel::Command {
+            self.note_if_commands_full(pager);
+            self.phones.ended_commands.push((pager, self.now()));
         }
         if let Some(run) = self.attempt_runs.extract_if(.., |run| (run.pager, run.page) == (pager, id)).next() {
             for at in run.attempts {

@@ -20,6 +20,8 @@ pub struct Group {
     is_pending: bool,
     /// Who has snoozed it across flaps, and until when.
     pub snooze: Option<(u64, u64)>,
+    /// The step that the leader took for snoozed after the snooze had ended, by the id since which it is awaited.
+    pub unsnoozed_step: Option<u64>,
 }
 
 impl Group {
@@ -172,7 +174,9 @@ impl Model {
             self.acknowledge(entry, by, id, Some(until - entry.time), NEVER);
             self.count("snoozed_flaps");
         } else {
-            self.incident_mut(id).group.snooze = None;
+            let group = &mut self.incident_mut(id).group;
+            group.snooze = None;
+            group.unsnoozed_step = Some(since);
         }
     }
 

@@ -29,7 +29,10 @@ impl Model {
             ["pins", room] => self.list_pins(me, room, now),
             ["mentions", id] => self.list_unmatched(me, number(id), at),
             ["admin", "links"] => self.list_links(me, now),
-            ["link", token] => self.link_of(token).map(|link| vec![self.describe_link(link, now)]).ok_or("FORBIDDEN"),
+            ["link", token] => {
+                let link = self.link_of(token).filter(|link| link.id <= now);
+                link.map(|link| vec![self.describe_link(link, now)]).ok_or("FORBIDDEN")
+            }
             _ => return None,
         })
     }

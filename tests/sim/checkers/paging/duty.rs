@@ -76,8 +76,11 @@ impl Paging {
         if !model.paging.releases.contains(&step.since) || incident.steps.iter().any(is_also_possible) {
             return;
         }
-        // An alert that is snoozed across its flaps is acknowledged instead.
-        let audible = model.paging.unresolved(sent.room).filter(|incident| incident.group.snooze.is_none());
+        // An alert that is snoozed across its flaps is acknowledged instead. If that entry finds the snooze over, the next page has it.
+        let audible = model
+            .paging
+            .unresolved(sent.room)
+            .filter(|incident| incident.group.snooze.is_none() && incident.group.unsnoozed_step != Some(step.since));
         let steps = audible.filter_map(|incident| incident.steps.last());
         let waiting = steps.filter(|other| other.since == step.since && other.stopped_by().is_none()).count();
         ensure!(Holds, sent.count >= waiting, "{waiting} incidents were released together, and {sent:?} has fewer");

@@ -18,6 +18,8 @@ pub struct Phones {
     connections: BTreeMap<(String, ContactMethod), (usize, Option<Time>)>,
     /// When each process last had as many commands as it may.
     pub commands_full_at: BTreeMap<String, Time>,
+    /// The commands that have just ended.
+    pub ended_commands: Vec<(Pager, Time)>,
     /// The processes whose token ntfy has refused.
     pub failed_logins: BTreeSet<String>,
     taps: Vec<Tap>,
@@ -41,6 +43,13 @@ pub fn is_final_refusal(result: &PageResult) -> bool {
 }
 
 impl Paging {
+    /// A process that starts with an old copy of its disk has the name of an earlier one, but not its connections.
+    pub(super) fn forget_connections(&mut self, pager: Pager) {
+        for method in SERVICES {
+            self.phones.connections.entry((pager.origin(), method)).and_modify(|(open, _)| *open = 0);
+        }
+    }
+
     pub fn check_call(&mut self, pager: Pager, method: ContactMethod) {
         let (open, _) = self.phones.connections.entry((pager.origin(), method)).or_default();
         *open += 1;
