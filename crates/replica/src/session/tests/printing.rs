@@ -217,7 +217,7 @@ fn unread_chats(config: SessionConfig) -> World {
     world.connect(config);
     world.say(0, "1|ann");
     for n in 0..100 {
-        world.say(0, &format!("join|#room{n}\ntopic|#room{n}|{}", "x".repeat(500)));
+        world.say(0, &format!("join|#room{n}\nset|#room{n}|topic|{}", "x".repeat(500)));
     }
     world.conns[0].drains = false;
     assert!(!world.say(0, "chats").contains("ok|"));
