@@ -106,6 +106,14 @@ impl<'a> Run<'a> {
         self.delivered.push(delivery);
     }
 
+    /// Returns whether, without times, each running host has got the second trigger before the resolve. To them, that is one outage with a
+    /// reminder, which has ended.
+    fn hides_second_outage(&self) -> bool {
+        let position = |delivery| self.delivered.iter().position(|other| *other == delivery);
+        let is_reversed = |host| position((2, host)).is_some_and(|trigger| Some(trigger) < position((1, host)));
+        !self.story.has_times && HOSTS.into_iter().filter(|host| *host != FROZEN).all(is_reversed)
+    }
+
     fn check(&self) {
         let Story { name, changes, has_times } = self.story;
         let Ok(unresolved) = self.state.incidents_count(ROOM);
@@ -170,7 +178,9 @@ proptest! {
                 run.deliver(waiting.remove(next));
             }
             prop_assert!(waiting.is_empty());
-            run.check();
+            if !run.hides_second_outage() {
+                run.check();
+            }
         }
     }
 }
