@@ -40,7 +40,7 @@ pub(super) use wal::{reserve, rewrite_cached_data};
 /// How long a writer waits for a reader that is just recovering or resetting the write-ahead log.
 const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The capacity of a connection's cache of prepared statements. No store has this many, so each is prepared only once.
+/// The capacity of a connection's cache of prepared statements. Only those that are rarely used have to be prepared again.
 const STATEMENTS_CACHED: usize = 128;
 
 /// The size limit of a write-ahead log. One that grew larger, because a long reader delayed it, is truncated as soon as possible.

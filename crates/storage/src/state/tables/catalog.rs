@@ -6,6 +6,8 @@
 #[cfg(test)]
 mod tests;
 
+use std::sync::OnceLock;
+
 use chat::Feature;
 
 use Deletion::{ByRules, Purged, WithAccount, WithIncident, WithMailboxes, WithMessage, WithRoom};
@@ -22,6 +24,7 @@ pub(crate) struct Description {
     pub texts: usize,
     pub deletions: &'static [Deletion],
     pub comparison: Comparison,
+    pub usual_write: UsualWrite,
     /// The first format that has the table.
     format: u64,
 }
@@ -45,6 +48,17 @@ pub(crate) enum Deletion {
     WithIncident,
 }
 
+/// What most writes to a table do. It affects only their speed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum UsualWrite {
+    /// Nothing is assumed. That is the best choice for a table without an index.
+    Any,
+    /// They add a row.
+    Insert,
+    /// They change a row, but keep these columns besides its key.
+    Update(&'static [&'static str]),
+}
+
 /// How a table of two states is compared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Comparison {
@@ -62,11 +76,22 @@ pub(crate) enum Comparison {
     Progress,
 }
 
-/// A table whose rows are read and written as `NUMBERS` integers, `TEXTS` strings and a crc. Its methods are in [`super::rows`].
-pub(crate) struct Table<const NUMBERS: usize, const TEXTS: usize>(pub Description);
+/// A table whose rows are read and written as `NUMBERS` integers, `TEXTS` strings and a crc. Its methods are in [`super::rows`], and in
+/// [`super::writes`], which keeps its SQL in the second field.
+pub(crate) struct Table<const NUMBERS: usize, const TEXTS: usize>(pub Description, pub OnceLock<Vec<String>>);
 
 const fn table(name: &'static str, key: &'static str, deletions: &'static [Deletion]) -> Description {
-    Description { name, key, columns: "", numbers: 0, texts: 0, deletions, comparison: Comparison::Rows, format: 0 }
+    Description {
+        name,
+        key,
+        columns: "",
+        numbers: 0,
+        texts: 0,
+        deletions,
+        comparison: Comparison::Rows,
+        usual_write: UsualWrite::Any,
+        format: 0,
+    }
 }
 
 impl Description {
@@ -78,6 +103,10 @@ impl Description {
         Self { columns, ..self }
     }
 
+    const fn usually(self, usual_write: UsualWrite) -> Self {
+        Self { usual_write, ..self }
+    }
+
     const fn compared_as(self, comparison: Comparison) -> Self {
         Self { comparison, ..self }
     }
@@ -85,14 +114,14 @@ impl Description {
 
 /// Returns the tables that a state of this format has.
 pub(crate) fn tables_of(format: u64) -> impl Iterator<Item = &'static Description> {
-    ALL.iter().filter(move |table| table.format <= format)
+    ALL.iter().copied().filter(move |table| table.format <= format)
 }
 
 macro_rules! tables {
     ($($(#[$doc:meta])* $name:ident<$numbers:literal, $texts:literal> = $description:expr;)*) => {
-        $($(#[$doc])* pub(crate) const $name: Table<$numbers, $texts> =
-            Table(Description { numbers: $numbers, texts: $texts, ..$description });)*
-        static ALL: &[Description] = &[$($name.0,)*];
+        $($(#[$doc])* pub(crate) static $name: Table<$numbers, $texts> =
+            Table(Description { numbers: $numbers, texts: $texts, ..$description }, OnceLock::new());)*
+        static ALL: &[&Description] = &[$(&$name.0,)*];
     };
 }
 
@@ -116,7 +145,8 @@ tables! {
     INBOX<0, 0> = table("inbox", "account, id", &[Purged("account")])
         .compared_as(Comparison::Inbox);
     KEYS<4, 2> = table("keys", "account, key", &[Purged("account")])
-        .columns("account, at, time, request, key, outcome");
+        .columns("account, at, time, request, key, outcome")
+        .usually(UsualWrite::Insert);
     TICKETS<2, 1> = table("tickets", "account, at", &[Purged("account")])
         .columns("account, at, hash");
     /// `used` is 0, and `label` empty, if it is unknown.
@@ -136,7 +166,8 @@ tables! {
     /// Facts about messages: replies, mentions, files, edits and reactions.
     NOTES<4, 1> = table("notes", "message, kind, account, word", &[WithMessage])
         .since(Feature::MessageFacts)
-        .columns("message, kind, account, number, word");
+        .columns("message, kind, account, number, word")
+        .usually(UsualWrite::Insert);
     CHOICES<4, 0> = table("choices", "account, about, kind", &[WithAccount("account"), WithRoom("about")])
         .since(Feature::Choices)
         .columns("account, about, kind, value");
@@ -166,7 +197,8 @@ tables! {
     INCIDENTS<13, 3> = table("incidents", "id", &[Purged("room")])
         .since(Feature::Paging)
         .columns("id, room, sender, only_account, last_message, acknowledged_by, last_paged, steps, escalated, since, millis, due, version,
-                  dedup, job, round");
+                  dedup, job, round")
+        .usually(UsualWrite::Update(&["room", "sender", "dedup"]));
     JOB_HEARTBEATS<6, 2> = table("job_heartbeats", "room, name", &[Purged("room")])
         .since(Feature::Paging)
         .columns("room, version, reporter, reported, since, incident, name, timeout");
@@ -235,7 +267,8 @@ tables! {
     INCIDENT_RECORDS<12, 4> = table("incident_records", "id", &[Purged("room")])
         .since(Feature::IncidentRecords)
         .columns("id, room, owner, hash, is_resolved, resolved, named, last_step, failures, failed_round, unanswered, newest, turn, round,
-                  triggers, resolves");
+                  triggers, resolves")
+        .usually(UsualWrite::Update(&["room", "owner", "hash"]));
     ALERT_ARRIVALS<9, 6> = table("alert_arrivals", "room, owner, hash", &[Purged("room")])
         .since(Feature::ArrivalOrder)
         .columns("room, owner, hash, version, text_hash, firing, ends_after_page, hook_logged, lacks_trigger, last_trigger, last_resolve,
@@ -246,7 +279,8 @@ tables! {
     DUTIES<10, 3> = table("duties", "room", &[Purged("room")])
         .since(Feature::Duties)
         .columns("room, on_call, handoff_version, notice, forwarded, held_until, hold_version, spent, spent_until, changed, hold,
-                  maintenance, hours");
+                  maintenance, hours")
+        .usually(UsualWrite::Update(&["hold"]));
     /// The parts of a room's duty that format 17 adds.
     DUTY_PLANS<3, 2> = table("duty_plans", "room", &[Purged("room")])
         .since(Feature::Schedules)

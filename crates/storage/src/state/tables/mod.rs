@@ -7,3 +7,4 @@ pub(super) mod purge;
 pub(super) mod rooms;
 pub(super) mod rows;
 pub(super) mod schema;
+mod writes;

@@ -50,7 +50,7 @@ pub(crate) fn crc(numbers: &[u64], texts: &[&str]) -> u32 {
 impl<const NUMBERS: usize, const TEXTS: usize> Table<NUMBERS, TEXTS> {
     /// Builds the `SELECT` whose rows [`Table::read`] decodes. `which` is the SQL that follows the table's name.
     pub fn select(&self, which: &str) -> String {
-        format!("SELECT {}, crc FROM {} {which}", self.0.columns, self.0.name)
+        ["SELECT ", self.0.columns, ", crc FROM ", self.0.name, " ", which].concat()
     }
 
     /// Verifies a row's checksum, and returns its numbers and texts.
@@ -103,22 +103,6 @@ impl<const NUMBERS: usize, const TEXTS: usize> Table<NUMBERS, TEXTS> {
             Ok(true)
         })?;
         Ok(all)
-    }
-
-    /// Inserts a row, replacing any row with the same key.
-    pub fn put(&self, conn: &Connection, numbers: [u64; NUMBERS], texts: [&str; TEXTS]) -> Result<(), StorageError> {
-        let values = "?, ".repeat(NUMBERS + TEXTS);
-        let sql = format!("INSERT OR REPLACE INTO {} ({}, crc) VALUES ({values}?)", self.0.name, self.0.columns);
-        let mut statement = conn.prepare_cached(&sql)?;
-        for (position, number) in (1_usize..).zip(numbers) {
-            statement.raw_bind_parameter(position, Bits(number))?;
-        }
-        for (position, text) in (NUMBERS + 1..).zip(texts) {
-            statement.raw_bind_parameter(position, text)?;
-        }
-        statement.raw_bind_parameter(NUMBERS + TEXTS + 1, crc(&numbers, &texts))?;
-        statement.raw_execute()?;
-        Ok(())
     }
 }
 

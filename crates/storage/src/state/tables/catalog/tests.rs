@@ -34,7 +34,7 @@ fn columns_of(state: &StateStore, table: &Description, which: &str) -> Vec<Strin
 }
 
 fn compared_by_rows() -> impl Iterator<Item = &'static Description> {
-    ALL.iter().filter(|table| table.comparison == Comparison::Rows)
+    ALL.iter().copied().filter(|table| table.comparison == Comparison::Rows)
 }
 
 /// Inserts a row in which every number is `id`.
@@ -72,7 +72,7 @@ fn the_sql_of_the_released_formats_is_unchanged() {
 #[test]
 fn every_key_and_column_is_described() {
     let state = state_in(NEWEST_FORMAT);
-    for table in ALL {
+    for &table in ALL {
         assert_eq!(columns_of(&state, table, "WHERE pk > 0 ORDER BY pk").join(", "), table.key, "{}", table.name);
     }
     for table in compared_by_rows() {
@@ -86,7 +86,8 @@ fn every_key_and_column_is_described() {
 fn rows_that_name_an_account_a_room_or_a_message_are_deleted_with_it() {
     let state = state_in(NEWEST_FORMAT);
     let has_owner = |table| !columns_of(&state, table, "WHERE name IN ('account', 'room', 'message')").is_empty();
-    let kept = ALL.iter().filter(|table| table.deletions.iter().all(|one| *one == ByRules) && has_owner(*table));
+    let kept =
+        ALL.iter().copied().filter(|table| table.deletions.iter().all(|one| *one == ByRules) && has_owner(*table));
     // These hold only ids and times.
     let exceptions = ["deliveries", "backdated", "quiet_ranges", "purges", "changes"];
     assert_eq!(Vec::from_iter(kept.map(|table| table.name)), exceptions);
@@ -114,7 +115,7 @@ fn a_deletion_removes_its_own_rows_and_no_others() {
 #[test]
 fn no_deletion_scans_a_table() {
     let state = state_in(NEWEST_FORMAT);
-    for table in ALL {
+    for &table in ALL {
         for deletion in table.deletions {
             let sql = match *deletion {
                 ByRules | WithMailboxes => continue,
