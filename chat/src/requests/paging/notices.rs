@@ -6,8 +6,8 @@
 use crate::limits::{MENTIONS_MAX, MONITORS_MAX, NOTICE_LINES_MAX};
 use crate::rules::ApplyContext;
 use crate::{
-    Account, AccountId, Duty, Fact, Feature, MessageId, Millis, Name, PendingNotice, PersonalNotice, Principal, Room,
-    RoomMember, Storage, Subscribed, Text,
+    Account, AccountId, Duty, Fact, Feature, MessageId, Millis, Name, PagingCondition, PendingNotice, PersonalNotice,
+    Principal, Room, RoomMember, Storage, Subscribed, Text,
 };
 
 /// A program that logs in by password may take a ticket and drop it on every run, so [`Loss::Ticket`] is reported only this often.
@@ -98,12 +98,21 @@ impl ApplyContext<'_> {
         line: String,
         mentions: impl IntoIterator<Item = AccountId>,
     ) -> Result<(), S::Error> {
-        if !storage.has_feature(Feature::PagerNotices) {
-            return Ok(());
-        }
-        let mut condition = storage.paging_condition(room)?;
+        let condition = storage.paging_condition(room)?;
+        self.queue_line(storage, room, condition, line, mentions)
+    }
+
+    /// Adds a line to the room's `condition` and stores that, unless it has the line already.
+    fn queue_line<S: Storage>(
+        &mut self,
+        storage: &mut S,
+        room: AccountId,
+        mut condition: PagingCondition,
+        line: String,
+        mentions: impl IntoIterator<Item = AccountId>,
+    ) -> Result<(), S::Error> {
         let notice = &mut condition.notice;
-        if notice.lines.contains(&line) {
+        if !storage.has_feature(Feature::PagerNotices) || notice.lines.contains(&line) {
             return Ok(());
         }
         if notice.lines.len() < NOTICE_LINES_MAX {
@@ -129,11 +138,8 @@ impl ApplyContext<'_> {
         mention: Option<AccountId>,
     ) -> Result<(), S::Error> {
         let mut condition = storage.paging_condition(room)?;
-        if let Some(position) = condition.notice.lines.iter().position(|queued| *queued == line) {
-            condition.notice.lines.remove(position);
-            storage.set_paging_condition(room, &condition)?;
-        }
-        self.tell_room(storage, room, line, mention)
+        condition.notice.lines.retain(|queued| *queued != line);
+        self.queue_line(storage, room, condition, line, mention)
     }
 
     /// Reports a loss in all rooms whose paging depends on the account.

@@ -52,9 +52,10 @@ pub(super) fn update<S: Storage>(
     if !storage.has_feature(Feature::IncidentRecords) {
         return Ok(());
     }
-    let mut record = of(storage, incident)?;
+    let stored = storage.incident_record(incident.id)?;
+    let mut record = stored.clone().unwrap_or_else(|| new_record(incident));
     change(&mut record);
-    storage.set_incident_record(&record)
+    if stored.as_ref() == Some(&record) { Ok(()) } else { storage.set_incident_record(&record) }
 }
 
 /// Stores the record of a new incident. If its alert is flapping, the incident takes over the round of the previous one.
