@@ -12,6 +12,9 @@ use crate::state::tables::catalog::READS;
 use crate::state::tables::pages;
 use crate::state::tables::rows::NameId;
 
+/// The most entries that are fetched from the memtable at a time.
+const BATCH_ROWS_MAX: usize = 64;
+
 impl MailboxStorage for StateStore {
     fn history(
         &self,
@@ -150,12 +153,15 @@ impl StateStore {
         mut visit: impl FnMut(pages::MailboxEntry) -> bool,
     ) -> bool {
         let mut next = Some(page);
+        // Many visits end at the first entry, and each further one of a chat may take a long scan.
+        let mut batch_rows = 1;
         while let Some(page) = next {
-            let (some, rest) = self.memtable.read().view(account, with, page);
+            let (some, rest) = self.memtable.read().view(account, with, page, batch_rows);
             if !some.into_iter().all(&mut visit) {
                 return false;
             }
             next = rest;
+            batch_rows = BATCH_ROWS_MAX.min(4 * batch_rows);
         }
         true
     }

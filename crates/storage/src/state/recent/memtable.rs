@@ -55,9 +55,6 @@ impl Default for FlushLimits {
     }
 }
 
-/// How many mailbox entries are fetched from the memtable at a time.
-const MAILBOX_BATCH_ROWS: usize = 64;
-
 /// How many rows are flushed for each new row, so that the old generation is empty before the new one is full.
 const ROWS_FLUSHED_PER_ROW: usize = 2;
 
@@ -258,7 +255,7 @@ impl Memtable {
         found.map(|row| MessageId(row.id))
     }
 
-    /// Returns a batch of the account's entries, and the position to continue from if there may be more. Entries descend before an id, or
+    /// Returns up to `limit` of the account's entries, and where to continue if there may be more. Entries descend before an id, or
     /// ascend after one, as `page` says. `with` restricts them to the chat with one name. There is no index by name: the memtable is small
     /// enough to be scanned, and a third row for each message would slow down every send.
     pub fn view(
@@ -266,6 +263,7 @@ impl Memtable {
         account: AccountId,
         with: Option<NameId>,
         page: HistoryPage,
+        limit: usize,
     ) -> (Vec<pages::MailboxEntry>, Option<HistoryPage>) {
         let ids = match page {
             HistoryPage::After(id) => id.0.saturating_add(1)..=MESSAGE_ID_MAX,
@@ -276,10 +274,10 @@ impl Memtable {
         let found = old.range(account.0, ids.clone()).chain(new.range(account.0, ids));
         let found = found.filter(|row| with.is_none_or(|name| row.other == name)).map(entry);
         let some: Vec<_> = match page {
-            HistoryPage::After(_) => found.take(MAILBOX_BATCH_ROWS).collect(),
-            HistoryPage::Before(_) => found.rev().take(MAILBOX_BATCH_ROWS).collect(),
+            HistoryPage::After(_) => found.take(limit).collect(),
+            HistoryPage::Before(_) => found.rev().take(limit).collect(),
         };
-        let last = some.last().filter(|_| some.len() == MAILBOX_BATCH_ROWS).map(|last| MessageId(last.id));
+        let last = some.last().filter(|_| some.len() == limit).map(|last| MessageId(last.id));
         let next = last.map(|last| match page {
             HistoryPage::After(_) => HistoryPage::After(last),
             HistoryPage::Before(_) => HistoryPage::Before(last),
