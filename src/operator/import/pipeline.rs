@@ -18,7 +18,7 @@ use crate::{Exit, Failure};
 /// The number of batches on their way. The member holds two, and the others cover the round trip to it.
 const IN_FLIGHT_MAX: usize = 4;
 /// The rows of the first batch, and the fewest to which slow batches are reduced. A batch is measured in [rows](chat::ImportStep::rows),
-/// because a member admits 25 messages for each membership.
+/// because a member may admit 25 messages for each membership.
 const BATCH_ROWS_MIN: u32 = 128;
 /// No record has fewer than two rows.
 const BATCH_ROWS_MAX: u32 = 2 * IMPORT_BATCH_RECORDS_MAX as u32;

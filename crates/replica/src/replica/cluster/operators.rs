@@ -49,12 +49,12 @@ pub(crate) fn on_request(
         }
         OperatorRequest::Change(change) => members.changes.open(number, change, cx.now.at),
         OperatorRequest::ForgetStatus
+        | OperatorRequest::Import(_)
         | OperatorRequest::KeepFile(..)
         | OperatorRequest::PagingVerdict
         | OperatorRequest::FileUsage => {
             unreachable!("it is routed to the part that owns its subject")
         }
-        OperatorRequest::Import(batch) => import(cx, requests, number, batch),
         OperatorRequest::ImportSurvey(survey) => read(cx, requests, number, Query::ImportSurvey(survey)),
         OperatorRequest::ImportStatus(inquiry) => read(cx, requests, number, Query::ImportStatus(inquiry)),
         OperatorRequest::Account(Command::Forget) if cx.node.mode() == Mode::PrimaryBackup => {
@@ -118,14 +118,21 @@ fn change_account(cx: &mut Context, requests: &mut Requests, number: u64, comman
 }
 
 /// Proposes the records of an import. Only the outcome of the last one is awaited, because it says how far the import has come.
-fn import(cx: &mut Context, requests: &mut Requests, number: u64, ImportBatch(records): ImportBatch) {
+pub(crate) fn import(
+    cx: &mut Context,
+    requests: &mut Requests,
+    number: u64,
+    ImportBatch(records): ImportBatch,
+    accounts_online: usize,
+) {
+    let readers = u32::try_from(accounts_online).unwrap_or(u32::MAX);
     let mut commands = records.into_iter().map(|record| Command::Import(Box::new(record))).peekable();
     while let Some(command) = commands.next() {
         let waiter = match commands.peek() {
             Some(_) => WriteWaiter::Nobody,
             None => WriteWaiter::Operator(number, Box::new(command.clone())),
         };
-        requests.write(cx, &command, WriteRequest { user: User::Import, ..WriteRequest::internal(waiter, cx.now.at) });
+        requests.write(cx, &command, WriteRequest { waiter, arrived: cx.now.at, user: User::Import, readers });
     }
 }
 

@@ -11,6 +11,8 @@ const FEW_ROWS: usize = 4;
 const KEY: usize = 12;
 /// The cost of storing and indexing the mentions of a message, in microseconds. Unlike the message, they are not written in batches.
 const MENTIONS: usize = 24;
+/// The cost of storing an imported membership, in microseconds.
+const MEMBERSHIP: usize = 24;
 /// The cost of a write that can touch thousands of rows, in microseconds. Most touch few, but hundreds of such writes must not be in flight
 /// at once.
 const MANY_ROWS: usize = 200;
@@ -23,7 +25,7 @@ const PUSH_IN_ROUNDS: usize = 1;
 const BYTES: usize = 64;
 
 /// Estimates the cost in microseconds of a command whose printed form has `bytes` bytes. For a message, `readers` is the number of
-/// this replica's connections that will receive it.
+/// this replica's connections that will receive it. For an import, it is the number of accounts that are online.
 pub fn estimate(command: &Command, bytes: usize, readers: u32) -> u32 {
     let more = match command {
         Command::Send { context, .. } => {
@@ -38,6 +40,10 @@ pub fn estimate(command: &Command, bytes: usize, readers: u32) -> u32 {
         Command::OperatorErase(erasure) => FEW_ROWS * erasure.ids().len(),
         // These are written in batches like a `send`. A higher estimate would leave the log waiting for round trips.
         Command::Import(record) if matches!(record.step, ImportStep::Message(_)) => 0,
+        // The room's members get an event, but few people are online before their team is imported.
+        Command::Import(record) if matches!(record.step, ImportStep::Member { .. }) => {
+            MANY_ROWS.min(MEMBERSHIP + event_pushes(readers as usize))
+        }
         Command::Import(record) => FEW_ROWS * record.step.rows() as usize,
         Command::Mark { marks, reads } => marks.len() + reads.len(),
         Command::Paging(entry) => MANY_ROWS + FEW_ROWS * entry.rows(),
@@ -107,6 +113,15 @@ mod tests {
         for answer in ["ann#2|36|72,75,80|4h|flaps", "ann#2|36|72,75,80|90|seen"] {
             assert_eq!(cost(answer), FEW_ROWS + 3 * MANY_ROWS, "{answer}");
         }
+    }
+
+    #[test]
+    fn an_imported_membership_is_cheap_only_while_few_people_are_online() {
+        let [room, account] = ["#ops", "ann"].map(chat::Name::from_stored);
+        let step = ImportStep::Member { room, account };
+        let command = Command::Import(Box::new(chat::ImportRecord { import: chat::ImportId(1), number: 2, step }));
+        let costs = [0, 3, 5_000].map(|online| estimate(&command, 0, online) as usize - FEW_ROWS);
+        assert_eq!(costs, [MEMBERSHIP, MEMBERSHIP + 3 * PUSH, MANY_ROWS]);
     }
 
     #[test]

@@ -68,14 +68,14 @@ pub struct WriteRequest {
     pub arrived: Instant,
     /// The client address or account whose fair share of the log's capacity the write uses.
     pub user: User,
-    /// For a message, the number of this replica's connections that will receive it.
-    pub local_readers: u32,
+    /// The readers that the write's [estimate](crate::replica::fair_use::cost::estimate) allows for.
+    pub readers: u32,
 }
 
 impl WriteRequest {
     /// Describes a write that the replica makes for itself or for an operator.
     pub fn internal(waiter: WriteWaiter, arrived: Instant) -> Self {
-        Self { waiter, arrived, user: User::Replica, local_readers: 0 }
+        Self { waiter, arrived, user: User::Replica, readers: 0 }
     }
 }
 

@@ -42,14 +42,14 @@ impl Requests {
         // During an upgrade, a message mentions nobody.
         let without_mentions = cx.formats.required_format(command).map(|_| command.clone().downgraded());
         let command = without_mentions.as_ref().unwrap_or(command);
-        let WriteRequest { waiter, arrived, user, local_readers } = request;
+        let WriteRequest { waiter, arrived, user, readers } = request;
         if let Some(why) = cx.request_format_for(command).or_else(|| refusals::of_write(cx)) {
             self.refuse(cx, Refusal::Write(waiter, why));
             return;
         }
         let mut line = String::with_capacity(COMMAND_BYTES_USUAL);
         write!(line, "{command}").expect("a String takes any text");
-        let cost = cost::estimate(command, line.len(), local_readers);
+        let cost = cost::estimate(command, line.len(), readers);
         let mut write = HeldWrite { waiter, arrived, command: line, user, cost };
         if urgent::is_urgent(command) {
             if user == User::Replica {

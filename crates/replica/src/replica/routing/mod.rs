@@ -107,6 +107,9 @@ impl Replica {
             Event::OperatorRequest(number, OperatorRequest::KeepFile(hash, bytes)) => {
                 self.files.store_for_operator(cx, number, hash, bytes);
             }
+            Event::OperatorRequest(number, OperatorRequest::Import(batch)) => {
+                operators::import(cx, &mut self.requests, number, batch, self.clients.online.count());
+            }
             Event::OperatorRequest(number, OperatorRequest::FileUsage) => self.files.report_usage(cx, number),
             Event::OperatorRequest(number, OperatorRequest::PagingVerdict) => self.report_paging_findings(number),
             Event::OperatorRequest(number, request) => {

@@ -28,9 +28,9 @@ impl Replica {
         match what {
             SessionOp::Write(command) => {
                 clients.registry.await_write(session);
-                let mut local_readers = 0;
+                let mut readers = 0;
                 if let Command::Send { to, .. } = &command {
-                    local_readers = clients.count_readers(to);
+                    readers = clients.count_readers(to);
                 }
                 // A `POST` logs in for one request, without a login that the replica would see.
                 if let User::Address(_) = user
@@ -40,7 +40,7 @@ impl Replica {
                     clients.record_login(cx, principal.id);
                 }
                 let waiter = WriteWaiter::Session(session, slot);
-                requests.write(cx, &command, WriteRequest { waiter, arrived, user, local_readers });
+                requests.write(cx, &command, WriteRequest { waiter, arrived, user, readers });
             }
             SessionOp::Read(query) => requests.read(cx, read(query, None)),
             SessionOp::ReadLocal(query) => requests.reads.push_local(read(query, None)),
