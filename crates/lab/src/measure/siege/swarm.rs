@@ -37,6 +37,8 @@ const CHUNK_BYTES: usize = 32 << 10;
 
 /// The receive buffer of a connection that does not read. It is small, so that the output stays with the replica.
 const DEAF_RECEIVE_BYTES: usize = 4096;
+/// Its send buffer. A real attacker's unsent requests lie on another host. Here, they would use up the memory for all TCP sockets.
+const DEAF_SEND_BYTES: usize = CHUNK_BYTES;
 
 /// The beginnings of lines that are counted, and the names of their counts.
 const COUNTED: [(&str, &str); 11] = [
@@ -150,6 +152,9 @@ impl Swarm {
 
     fn open(&self, context: &AttackContext, epoll: &OwnedFd, n: usize) -> anyhow::Result<Connection> {
         let stream = context.dial(self.at[n % self.at.len()], (!self.reads).then_some(DEAF_RECEIVE_BYTES))?;
+        if !self.reads {
+            socket2::SockRef::from(&stream).set_send_buffer_size(DEAF_SEND_BYTES)?;
+        }
         epoll::add(epoll, &stream, EventData::new_u64(n as u64), self.interest())?;
         Ok(Connection { stream, round: 0, output: Rc::default(), sent_bytes: 0, inside: false })
     }
