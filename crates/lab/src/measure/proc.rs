@@ -38,6 +38,13 @@ pub fn cpu_of(pid: &str) -> anyhow::Result<Duration> {
     Ok(Duration::from_millis(ticks * 1000 / TICKS_PER_SECOND))
 }
 
+/// Returns for how long the hypervisor has kept this machine's cores from running so far, summed over the cores.
+pub fn stolen_time() -> anyhow::Result<Duration> {
+    let stat = fs::read_to_string("/proc/stat")?;
+    let ticks: u64 = stat.split_whitespace().nth(8).context("the eighth number is the stolen time")?.parse()?;
+    Ok(Duration::from_millis(ticks * 1000 / TICKS_PER_SECOND))
+}
+
 /// Confines a replica to one core, and moves the other replicas to the remaining cores, as if they had other hosts.
 pub fn confine_to_one_core(cluster: &Cluster, confined: u16) -> anyhow::Result<()> {
     let number = sched_getcpu();

@@ -147,6 +147,7 @@ fn run_attack(attack: &'static Attack, program: &Path, args: &Args) -> anyhow::R
     }
     let before = LeaderSample::at(&cluster, &Status::parse(&observer.request("11|")?)?)?;
     let resident = resident_mib(&cluster)?;
+    let stolen_before = proc::stolen_time()?;
     let begun = Instant::now();
     begin.send(())?;
     let disk = thread::spawn(move || proc::longest_disk_wait(time));
@@ -159,6 +160,7 @@ fn run_attack(attack: &'static Attack, program: &Path, args: &Args) -> anyhow::R
     let mut figures =
         summarize_answers(answers?.into_iter().filter(|answer| (begun..begun + time).contains(&answer.due)));
     figures.push(("disk_max_ms", disk.join().expect("a write does not panic")?.as_secs_f64() * 1000.0));
+    figures.push(("stolen_ms", proc::stolen_time()?.saturating_sub(stolen_before).as_millis() as f64));
     figures.extend(probed?);
     let held = resident_mib(&cluster)?;
     figures.extend([("memory_mib_before", resident), ("memory_mib_after", held)]);
