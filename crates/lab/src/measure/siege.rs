@@ -35,7 +35,7 @@ pub struct Args {
     /// Which attacks; by default all, one after the other.
     #[arg(value_parser = PossibleValuesParser::new(ATTACKS.iter().map(|attack| attack.name)))]
     attacks: Vec<String>,
-    /// How long each attack lasts.
+    /// How long each attack lasts. Those that are measured with logins last at least 30 seconds.
     #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u64).range(5..=600))]
     seconds: u64,
     /// The attacker has the address of the honest users, as in one office.
@@ -88,7 +88,7 @@ pub fn run(args: &Args) -> anyhow::Result<()> {
 
 fn run_attack(attack: &'static Attack, program: &Path, args: &Args) -> anyhow::Result<Figures> {
     let source = if args.neighbour { Ipv4Addr::LOCALHOST } else { SOURCE };
-    let time = Duration::from_secs(args.seconds);
+    let time = Duration::from_secs(args.seconds).max(attack.probe.minimum_time());
     // What the attack before left to the disk is not this one's.
     proc::settle_disk()?;
     // It is bound and does not listen, so each push fails at once.
@@ -152,7 +152,7 @@ fn run_attack(attack: &'static Attack, program: &Path, args: &Args) -> anyhow::R
     begin.send(())?;
     let disk = thread::spawn(move || proc::longest_disk_wait(time));
     let probed = thread::scope(|scope| {
-        scope.spawn(|| show_progress(attack.name, args.seconds, &users));
+        scope.spawn(|| show_progress(attack.name, time.as_secs(), &users));
         attack.probe.measure(&mut cluster, leader, follower, time)
     });
     let answers = users.stop();

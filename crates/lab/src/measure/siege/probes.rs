@@ -15,6 +15,8 @@ use crate::{http, proc};
 
 /// How many honest users log in during an attack, from their own address and from the attacker's.
 pub const LOGINS: u32 = 79;
+/// The shortest time over which the logins are spread. In less, hashing their passwords would itself overload a small host.
+const LOGINS_TIME_MIN: Duration = Duration::from_secs(30);
 /// The time after which a login counts as failed.
 const LOGIN_WAIT: Duration = Duration::from_secs(3);
 /// The time limit for the answer to an alert, which is Alertmanager's.
@@ -65,6 +67,11 @@ pub fn backlog() -> impl Iterator<Item = String> {
 }
 
 impl Probe {
+    /// Returns how long an attack must last for this measurement.
+    pub fn minimum_time(self) -> Duration {
+        if matches!(self, Self::Logins | Self::AlertsAndLogins) { LOGINS_TIME_MIN } else { Duration::ZERO }
+    }
+
     /// Creates the accounts and rooms that the probe needs, before the attack is prepared.
     pub fn prepare(self, cluster: &Cluster) -> anyhow::Result<()> {
         if matches!(self, Self::Alerts | Self::AlertsAndLogins) {
