@@ -7,7 +7,7 @@ use std::path::Path;
 use drill::wait_until;
 
 use crate::accounts::{done, operator};
-use crate::harness::{PATIENCE, said, start, three, together};
+use crate::harness::{PATIENCE, said, says, start, three, together};
 use crate::person::Person;
 
 #[test]
@@ -78,6 +78,9 @@ fn the_away_command_runs_once_for_each_absence_even_if_the_leader_dies() {
     let mut bob = Person::new(&cluster, 2, "bob");
     let (_, first) = ann.sends("bob", "one");
     await_calls(folder.path(), &["bob 1 ann"]);
+    // The next leader rightly repeats a command whose end is not in the log. The message after that entry proves that it is committed.
+    let is_logged = || says(&cluster, 0, &["log", "-i", "1", "--kind", "notice"]).contains("called|").then_some(());
+    wait_until("the end of the command is logged", PATIENCE, is_logged).expect("it has run");
     ann.sends("bob", "two");
     let leader = cluster.await_leader().expect("a leader");
     cluster.kill(leader).expect("it ran");
