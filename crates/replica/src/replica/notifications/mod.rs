@@ -65,8 +65,10 @@ impl Notifier {
 
     fn send_checks(&mut self, cx: &mut TaskContext<'_, Check>) {
         while let Some((check, query)) = self.0.next_check(cx.now.at, |index| cx.message_id_at(index)) {
-            // A majority confirms the read before a push, so a leader that was replaced sends nothing.
-            let consistency = if check.subscriber().is_some() { Consistency::Linearizable } else { Consistency::Local };
+            // A majority confirms the read before a notification. A new leader then knows what its predecessor has sent, and one that was
+            // replaced sends nothing.
+            let may_notify = matches!(check, Check::Unread(_) | Check::Unpushed(_));
+            let consistency = if may_notify { Consistency::Linearizable } else { Consistency::Local };
             let user = if check.lane() == Lane::Pushes { User::Pushes } else { User::Replica };
             cx.read(check, query, consistency, user);
         }
@@ -108,14 +110,14 @@ impl LeaderTask for Notifier {
 
 #[cfg(test)]
 mod tests {
-    use chat::{Answer, MessageId, UnreadSummary};
+    use chat::{Answer, MessageId, Query, UnreadSummary};
     use plainsong_consensus::{Body, Entry, Index, ReplicaId};
 
     use super::*;
     use crate::machine::{Formats, format_of, payload};
-    use crate::replica::events::Event;
+    use crate::replica::events::{Event, LogJob, StateJob};
     use crate::replica::tasks::TaskRunner;
-    use crate::replica::testkit::{leader, run_until_idle};
+    use crate::replica::testkit::{leader, run_until_idle, voter};
     use crate::replica::{Now, Replica};
 
     const BOB: AccountId = AccountId(7);
@@ -175,6 +177,35 @@ mod tests {
         let (mut replica, now) = leader_with_away_command();
         replica.handle(now, Event::Stop(chat::ByeCode::Draining));
         assert!(!answer_unread(&mut replica, Millis(0)));
+    }
+
+    /// The entries of earlier terms may say that the command has run, or that the messages have been read.
+    #[test]
+    fn a_new_leader_looks_for_unread_messages_only_after_its_log_is_committed() {
+        let (mut replica, now) = voter(1, Formats::RELEASED);
+        replica.cx.formats.allowed = format_of(Feature::Activity);
+        let mut notifier = Notifier::new(Some(Duration::ZERO), None, now.at);
+        notifier.0.schedule.remove(Check::NotifiedAccounts);
+        notifier.0.schedule.add(Check::Unread(BOB), now.at);
+        replica.tasks.notifier = TaskRunner::new(notifier);
+        replica.handle(now, Event::Campaign);
+        let mut jobs = Vec::new();
+        for _ in 0..10 {
+            replica.tasks.notifier.run(&mut replica.cx, &mut replica.requests, &replica.clients.online, Notifier::tick);
+            // The disk answers only when the replica has done all that it can do without it.
+            let actions: Vec<_> = (0..10).flat_map(|_| replica.turn(now)).collect();
+            for action in actions {
+                match action {
+                    Action::Log(LogJob::Persist(batch)) => {
+                        replica.handle(now, Event::Stored(batch.ticket));
+                    }
+                    Action::ApplyAtOnce(_) | Action::State(StateJob::Apply(_)) => jobs.push("apply"),
+                    Action::Prefetch(_, Query::UnreadSummary(BOB)) => jobs.push("query"),
+                    _ => {}
+                }
+            }
+        }
+        assert_eq!(jobs, ["apply", "query"]);
     }
 
     /// With a full disk, the replica cannot write. Without a leader, it would be the same.
