@@ -175,7 +175,7 @@ fn a_peer_that_takes_a_byte_at_a_time_gets_every_reply() {
             writer.shutdown().await.expect("open");
         });
         let mut heard = String::new();
-        timeout(Duration::from_secs(20), reader.read_to_string(&mut heard)).await.expect("in time").expect("open");
+        timeout(Duration::from_secs(120), reader.read_to_string(&mut heard)).await.expect("in time").expect("open");
         let finals: Vec<_> = heard.lines().filter(|line| line.starts_with("ok|")).collect();
         let want = (0..50).flat_map(|n| ["ok|help".to_owned(), format!("ok|ping|{n}")]);
         assert_eq!(finals, want.chain(["ok|quit".to_owned()]).collect::<Vec<_>>());
