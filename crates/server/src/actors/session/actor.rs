@@ -5,7 +5,7 @@ use std::io;
 use std::net::IpAddr;
 use std::rc::Rc;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use actix::{Actor, ActorContext, Addr, AsyncContext, Context, Handler};
 use chat::requests::Ops;
@@ -27,6 +27,10 @@ use crate::actors::clients::connection_limits::{ConnectionLimit, ConnectionRefus
 use crate::actors::clients::kernel::Kernel;
 use crate::actors::messages::{JobEnded, SessionOpened, SessionUpdates};
 use crate::actors::stopwatch::Stopwatch;
+
+/// What the end of a connection costs its user. It is an estimate, because the socket is closed after the session's last turn. Without it,
+/// thousands of connections that hang up together would all be handled before any other work.
+const CLOSE_COST: Duration = Duration::from_micros(20);
 
 /// The client at the other end of a connection, with its session id and its share of the connection limits.
 #[derive(Debug)]
@@ -194,6 +198,7 @@ impl Session {
     fn notify_closed(&mut self) {
         if !self.closed {
             self.closed = true;
+            turns::record_work(self.user(), CLOSE_COST);
             self.links.replicator.do_send(Event::Closed(self.peer.session));
         }
     }

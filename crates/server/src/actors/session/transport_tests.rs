@@ -227,3 +227,21 @@ fn a_flood_of_http_requests_delays_no_other_client() {
         assert_eq!(served.get(), FLOOD);
     });
 }
+
+#[test]
+fn a_crowd_that_hangs_up_delays_no_other_client() {
+    const CROWD: usize = 1000;
+    run(async {
+        let bench = Bench::new();
+        let mut crowd: Vec<_> = (0..CROWD).map(|_| bench.pipe(1024)).collect();
+        for client in &mut crowd {
+            assert!(client.line().await.starts_with("hello|"));
+        }
+        drop(crowd);
+        let ann = User::from(IpAddr::from([10, 0, 0, 2]));
+        tokio::task::spawn_local(turns::in_passes(move || ann, "a page", async {})).await.expect("it is served");
+        let closed = bench.on_replica(|replicator| replicator.closed.borrow().len()).await;
+        assert!(closed < CROWD / 10, "{closed} before her");
+        bench.until_closed(CROWD).await;
+    });
+}

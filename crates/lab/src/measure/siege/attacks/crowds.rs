@@ -16,6 +16,8 @@ const SESSIONS: usize = 2_000;
 const SPARE: usize = 300;
 /// How long to wait until a replica has reached its connection limit.
 const FULL_WAIT: Duration = Duration::from_secs(30);
+/// How long before the end of the measurement the squatters hang up.
+const HANG_UP_TIME: Duration = Duration::from_secs(3);
 const QUERY_WAIT: Duration = Duration::from_secs(1);
 
 /// Asks for long lists, then sends long lines, and never reads.
@@ -51,7 +53,7 @@ pub fn fanout(context: &mut AttackContext) -> anyhow::Result<()> {
     })
 }
 
-/// Takes all connections that one replica allows before the measurement begins, and sends nothing.
+/// Takes all connections that one replica allows before the measurement begins, sends nothing, and then closes them all at once.
 pub fn squatters(context: &mut AttackContext) -> anyhow::Result<()> {
     probes::create_login_accounts(context)?;
     let leader = context.at.clients[0];
@@ -69,6 +71,8 @@ pub fn squatters(context: &mut AttackContext) -> anyhow::Result<()> {
     }
     context.begin()?;
     context.count("connections", context.held.len() as u64);
+    drill::pass(context.left().saturating_sub(HANG_UP_TIME));
+    context.held.clear();
     drill::pass(context.left());
     Ok(())
 }
