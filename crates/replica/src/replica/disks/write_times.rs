@@ -42,6 +42,8 @@ pub struct WriteTimes {
     watched: (Instant, Duration),
     /// The time of a slow write, and when it ended.
     remembered: (Duration, Instant),
+    /// The time of the last completed write.
+    last: Duration,
     /// The times of the last writes that were noticed, since the disk was last quick.
     recent: VecDeque<Duration>,
     others: BTreeMap<ReplicaId, Duration>,
@@ -58,6 +60,7 @@ impl WriteTimes {
             since: now,
             watched: (now, Duration::ZERO),
             remembered: (Duration::ZERO, now),
+            last: Duration::ZERO,
             recent: VecDeque::new(),
             others: BTreeMap::new(),
             needs_probe: false,
@@ -84,6 +87,7 @@ impl WriteTimes {
         if took >= remembered || now >= at + SLOW_WRITE_MEMORY {
             self.remembered = (took, now);
         }
+        self.last = took;
         if took >= WRITE_TIME_MIN {
             self.recent.truncate(RECENT_MAX - 1);
             self.recent.push_front(took);
@@ -117,9 +121,10 @@ impl WriteTimes {
     }
 
     /// Returns whether the idle disk should be timed with a test write. Test writes stay rare while `in_election` is set, because one would
-    /// delay a vote.
+    /// delay a vote. A disk that is quick again is exempt: campaigns wait until a write has replaced its slow time.
     pub fn is_probe_due(&self, now: Instant, in_election: bool) -> bool {
-        let pause = match self.are_quick() || in_election {
+        let is_recovering = || self.last < WRITE_TIME_MIN && self.remembered.0 >= WRITE_TIME_MIN;
+        let pause = match self.are_quick() || in_election && !is_recovering() {
             true => PROBE_PAUSE,
             false if self.needs_probe => Duration::ZERO,
             false => PROBE_PAUSE_SLOW,
@@ -191,6 +196,19 @@ mod tests {
             assert_eq!(disks.own(), time * MS, "after {after} ms");
         }
         assert!(!disks.is_probe_due(now + 7_000 * MS, false) && disks.is_probe_due(now + 9_000 * MS, false));
+    }
+
+    #[test]
+    fn during_an_election_a_slow_disk_is_probed_soon_only_if_its_last_write_was_quick() {
+        let start = Instant::now();
+        let mut disks = WriteTimes::new(start);
+        disks.on_submitted(Write::Batch(Ticket(1)), start);
+        let now = watches(&mut disks, start, 600);
+        disks.on_completed(Write::Batch(Ticket(1)), now);
+        assert!(!disks.is_probe_due(now + 1_100 * MS, true));
+        disks.on_submitted(Write::Batch(Ticket(2)), now);
+        disks.on_completed(Write::Batch(Ticket(2)), now + MS);
+        assert!(disks.is_probe_due(now + 1_100 * MS, true));
     }
 
     #[test]
