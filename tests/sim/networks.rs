@@ -142,6 +142,17 @@ fn with_any_single_link_cut_every_replica_serves_and_the_leader_returns_after_th
     }
 }
 
+/// The leader has no stand-in, and sees only one other disk, which is no majority.
+#[test]
+fn a_leader_with_a_broken_link_is_replaced_when_its_disk_hangs() {
+    let mut world = cluster(3, Sites::three(PROVIDERS), Scenario { avoided: vec![id(2)], ..Scenario::plain(SECOND) });
+    world.cut_between(0, 1);
+    world.run_for(5 * SECOND);
+    world.hosts[0].hung_disk_until = world.now + UNTIL_HEALED;
+    world.run_for(4 * SECOND);
+    assert!(world.try_write(&[1, 2], 3 * SECOND));
+}
+
 #[test]
 fn an_avoided_replica_does_not_stand_in_and_clients_are_told_to_move_within_two_seconds() {
     let mut world = cluster(3, Sites::three(PROVIDERS), Scenario { avoided: vec![id(2)], ..Scenario::plain(SECOND) });

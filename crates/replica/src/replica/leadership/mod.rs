@@ -110,13 +110,15 @@ impl Leadership {
         }
     }
 
-    /// Gives up leadership if this leader's disk is so slow that the others commit entries without waiting for it.
+    /// Gives up leadership if this leader's disk is so slow that the others commit entries without waiting for it, or could do so.
     pub fn hand_over_if_disk_slow(&mut self, cx: &mut Context, times: &WriteTimes) {
-        if !cx.cluster.steps_aside() || !cx.is_leader() {
+        let hangs = times.outstanding() > cx.settings.election_timeout_max;
+        let can_be_spared = cx.cluster.steps_aside() || hangs && another_reaches_a_quick_majority(cx, times);
+        if !can_be_spared || !cx.is_leader() {
             return;
         }
         self.history.record_hand_over("its disk is slow", cx.now.at);
-        if times.outstanding() > cx.settings.election_timeout_max {
+        if hangs {
             // An orderly change of leader would wait for this disk.
             cx.step(Input::Stalled);
         } else {
@@ -184,6 +186,20 @@ impl Leadership {
         self.history.record_hand_over(why, cx.now.at);
         cx.step(Input::HandOverTo(to));
     }
+}
+
+/// Returns whether another voter reaches a majority with quick disks that does not include this replica. Voters behind a broken link cannot
+/// report their disks here, so those are assumed to be quick.
+fn another_reaches_a_quick_majority(cx: &Context, times: &WriteTimes) -> bool {
+    let reports = &cx.cluster.network.reports;
+    let (mut quick, voters) = cx.cluster.storing_voters(cx.now.at);
+    quick.retain(|id| *id != cx.id() && times.of_peer(*id).is_zero());
+    let is_cut_off = |id| id != cx.id() && reports.get(&cx.id()).is_some_and(|own| own.misses(id));
+    quick.iter().filter_map(|id| reports.get(id)).any(|report| {
+        let peers = cx.node.log().voters().iter().filter(|voter| report.round_trip_ms(voter.id).is_some());
+        let helpers = peers.filter(|voter| quick.contains(&voter.id) || is_cut_off(voter.id)).count();
+        1 + helpers >= cx.cluster.quorum_size(voters)
+    })
 }
 
 fn successor(cx: &Context) -> Option<ReplicaId> {
