@@ -153,6 +153,7 @@ impl Model {
             return self.paging_request(entry, me, op, args);
         }
         let dedup = fields[2];
+        let original = self.latest_record(room, me, dedup).and_then(|one| one.original(fingerprint, entry.time));
         let mut has_ended = false;
         if is_hook {
             let times = *self.paging.hooks.entry((room, me)).or_default();
@@ -165,9 +166,13 @@ impl Model {
                 self.count("outdated_hooks");
                 return Expected::Triggered(id, "same");
             }
-            self.paging.hooks.insert((room, me), HookTimes { began: Some(time), lacks_trigger: false, ..times });
+            // An old copy that is ignored after a person's resolve begins no outage.
+            let is_ignored = original.is_some() && latest.is_some_and(|(_, is_open)| !is_open);
+            if !is_ignored || has_ended || Some(time) > times.began.max(times.ended) {
+                self.paging.hooks.insert((room, me), HookTimes { began: Some(time), lacks_trigger: false, ..times });
+            }
         }
-        if let Some(reply) = self.latest_record(room, me, dedup).and_then(|one| one.original(fingerprint, entry.time)) {
+        if let Some(reply) = original {
             self.count("copies");
             return reply;
         }

@@ -77,6 +77,9 @@ impl Paging {
             return;
         }
         // An alert that is snoozed across its flaps is acknowledged instead. If that entry finds the snooze over, the next page has it.
+        if incident.group.unsnoozed_step == Some(step.since) {
+            return;
+        }
         let audible = model
             .paging
             .unresolved(sent.room)
