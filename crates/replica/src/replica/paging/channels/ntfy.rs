@@ -136,7 +136,7 @@ impl Ntfy {
             act(cx, action);
         }
         if let Some(call) = self.replies.take_due_poll(signer, role, at) {
-            self.call(call, Priority::Poll, Purpose::RegularPoll, at);
+            self.call(call, Priority::Probe, Purpose::RegularPoll, at);
         }
         if self.replies.state == ServiceState::Works && self.quota.take_due_read(at) {
             // This does not count towards the rate limit.

@@ -144,7 +144,7 @@ impl Pushover {
         self.is_probing = true;
         self.queue.push(
             Call::Validate { user: phone.address.clone() },
-            Priority::UrgentPoll,
+            Priority::Probe,
             Purpose::Probe(phone.proven_at()),
             now,
         );

@@ -9,12 +9,14 @@ use super::calls::{Call, CallId};
 
 /// The maximum number of waiting calls for each priority.
 const WAITING_MAX: usize = chat::limits::RINGING_PAGES_MAX;
-/// A call that has waited this long for a connection is dropped, unless it is a poll.
+/// A call that has waited this long for a connection is dropped, unless it is a probe or a poll.
 const WAIT_MAX: Duration = Duration::from_secs(9);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Priority {
     Page,
+    /// If the service hangs, each call ahead of a probe delays the report of the outage by its whole time limit.
+    Probe,
     Other,
     UrgentPoll,
     Poll,
@@ -68,7 +70,9 @@ impl<P> CallQueue<P> {
 
     /// Frees the connection of a call, and returns its purpose.
     pub fn end(&mut self, id: CallId, now: Instant) -> P {
-        let late = self.waiting.extract_if(..(Priority::UrgentPoll, 0), |_, (.., since)| now >= *since + WAIT_MAX);
+        let late = self.waiting.extract_if(..(Priority::UrgentPoll, 0), |(priority, _), (.., since)| {
+            *priority != Priority::Probe && now >= *since + WAIT_MAX
+        });
         self.dropped.extend(late.map(|(_, (_, purpose, _))| purpose));
         self.open.remove(&id).expect("each call ends once").1
     }
@@ -76,7 +80,7 @@ impl<P> CallQueue<P> {
 
 #[cfg(test)]
 mod tests {
-    use super::Priority::{Page, Poll, UrgentPoll};
+    use super::Priority::{Other, Page, Poll, Probe, UrgentPoll};
     use super::*;
 
     #[test]
@@ -95,5 +99,19 @@ mod tests {
         assert_eq!([pop(&mut queue), pop(&mut queue)], [Some(4), None]);
         queue.end(CallId(method, 3), now + WAIT_MAX);
         assert_eq!((pop(&mut queue), queue.dropped), (Some(6), vec![5]));
+    }
+
+    #[test]
+    fn a_probe_waits_only_for_the_call_that_hangs() {
+        let mut queue = CallQueue::new(ContactMethod::Pushover, 2);
+        let start = Instant::now();
+        queue.push(Call::ReadQuota, Poll, (), start);
+        let (hanging, _) = queue.pop().expect("a connection is free");
+        queue.push(Call::ReadQuota, UrgentPoll, (), start);
+        queue.push(Call::ReadQuota, Probe, (), start);
+        let probe = queue.last_id;
+        queue.push(Call::ReadQuota, Other, (), start + WAIT_MAX);
+        queue.end(hanging, start + WAIT_MAX);
+        assert_eq!(queue.pop().map(|(id, _)| id), Some(probe));
     }
 }
