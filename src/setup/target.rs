@@ -36,6 +36,19 @@ pub(super) enum Package {
     Current,
 }
 
+impl Package {
+    /// Reads the output of `plainsong --version`. Returns `None` for a release before 0.5.0.
+    fn of(version: &str) -> Option<Self> {
+        // The releases from 0.3.0 to 0.5.0 print the number of their predecessor.
+        match (2..=6).find(|minor| version.contains(&format!("plainsong 0.{minor}."))) {
+            Some(2 | 3) => None,
+            Some(4 | 5) => Some(Self::V0_5),
+            Some(_) => Some(Self::V0_6),
+            None => Some(Self::Current),
+        }
+    }
+}
+
 /// A host that can be reached, with the files that it has and those that it gets.
 pub(super) struct Target<'a> {
     pub replica: &'a ReplicaConfig,
@@ -57,10 +70,10 @@ impl<'a> Target<'a> {
         if !target.shell.is_local() {
             let answer = target.shell.command("plainsong --version").output()?;
             target.judge(answer.status.code())?;
-            let version = String::from_utf8_lossy(&answer.stdout);
-            let earlier = [("plainsong 0.5.", Package::V0_5), ("plainsong 0.6.", Package::V0_6)];
-            target.package =
-                earlier.iter().find(|(text, _)| version.contains(text)).map_or(Package::Current, |found| found.1);
+            target.package = Package::of(&String::from_utf8_lossy(&answer.stdout)).ok_or_else(|| {
+                let why = format!("{} has a release without `setup`: install this release there", replica.host);
+                Failure::new(Exit::Failed, why)
+            })?;
         }
         if target.package == Package::V0_5 && target.bundle.has_backups() == Some(true) {
             let next = "install this release there, and repeat the command";
@@ -224,6 +237,16 @@ fn last_error(log: &str) -> Vec<&str> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_release_is_recognised_by_the_version_that_it_prints() {
+        let packages =
+            ["0.3.0", "0.4.0", "0.6.0", "0.7.0", "0.40.1"].map(|number| Package::of(&format!("plainsong {number}\n")));
+        assert_eq!(
+            packages,
+            [None, Some(Package::V0_5), Some(Package::V0_6), Some(Package::Current), Some(Package::Current)]
+        );
+    }
 
     #[test]
     fn the_last_error_is_found_among_the_lines_of_systemd() {
