@@ -25,7 +25,7 @@ mod retries;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-use chat::{ContactMethod, Effect, Fact, PageResult, Subscription, SubscriptionId};
+use chat::{ConfirmedPage, ContactMethod, Effect, Fact, PageResult, Subscription, SubscriptionId};
 use plainsong_consensus::{Boot, Index, Member, Term};
 use plainsong_replica::replica::paging::{Page, PageId};
 
@@ -95,6 +95,7 @@ pub struct SentPage {
     pub account: u64,
     /// The oldest incident in the page.
     pub incident: u64,
+    incidents: Vec<u64>,
     pub count: usize,
     pub began: Time,
     /// How long it can have waited for a connection before it began.
@@ -118,9 +119,7 @@ impl SentPage {
 
     /// Returns whether the page can be the one that was sent for a step of this incident.
     fn can_cover(&self, incident: u64, step: &Step) -> bool {
-        let others = self.logged.iter().filter(|logged| **logged != self.incident).count();
-        let includes = self.incident == incident || self.incident < incident && others + 1 < self.count;
-        includes && self.committed >= step.since && !self.logged.contains(&incident)
+        self.incidents.contains(&incident) && self.committed >= step.since && !self.logged.contains(&incident)
     }
 }
 
@@ -152,6 +151,8 @@ pub struct Paging {
     pagers: BTreeMap<String, Pager>,
     /// When a peer first told each process of the listed rooms.
     knows_rooms_since: BTreeMap<String, Time>,
+    /// Each step that a read has confirmed for a page: the name of the account, the incident, and the id since which it is awaited.
+    confirmed_steps: BTreeSet<(String, u64, u64)>,
     /// The pages that leaders have sent themselves.
     pub pages: Vec<SentPage>,
     pub retries: Vec<SentPage>,
@@ -170,6 +171,11 @@ impl Paging {
         self.turns[host] = now;
         let (lowest, highest) = self.clock_errors.unwrap_or((clock_error, clock_error));
         self.clock_errors = Some((lowest.min(clock_error), highest.max(clock_error)));
+    }
+
+    pub fn record_confirmation(&mut self, page: &ConfirmedPage) {
+        let steps = page.steps.iter().map(|step| (page.account.to_string(), step.incident.0, step.version));
+        self.confirmed_steps.extend(steps);
     }
 
     pub fn record_start(&mut self, pager: Pager) {
@@ -419,6 +425,7 @@ impl Paging {
             room,
             account,
             incident: page.incident.0,
+            incidents: page.incidents.iter().map(|id| id.0).collect(),
             count: page.count,
             began: now,
             waited_max: 0,
@@ -475,8 +482,14 @@ impl Paging {
     ) -> (&'a Step, u64) {
         let mut accounts = model.accounts_named(page.account.as_str());
         accounts.sort_unstable_by_key(|account| std::cmp::Reverse(*account));
-        let mut attempts = incident.steps.iter().rev().flat_map(|step| accounts.iter().map(move |id| (step, *id)));
-        let found = attempts.find(|(step, account)| self.can_page(model, now, pager, incident, step, *account));
+        // A page that has waited for a connection can belong to an earlier step than the newest one that would justify it.
+        let mut steps = Vec::from_iter(incident.steps.iter().rev());
+        steps.sort_by_cached_key(|step| {
+            !self.confirmed_steps.contains(&(page.account.to_string(), incident.id, step.since))
+        });
+        let mut attempts = steps.into_iter().flat_map(|step| accounts.iter().map(move |id| (step, *id)));
+        let found =
+            attempts.find(|(step, account)| self.can_page(model, now, (pager, page.id), incident, step, *account));
         found.unwrap_or_else(|| {
             let step = incident.steps.last().expect("each incident has a first step");
             let invariant = if step.is_over() {
@@ -497,11 +510,19 @@ impl Paging {
     }
 
     /// Returns whether a process can have found, with a read that a majority confirmed, that it must page an account for a step.
-    fn can_page(&self, model: &Model, now: Time, pager: Pager, incident: &Incident, step: &Step, account: u64) -> bool {
+    fn can_page(
+        &self,
+        model: &Model,
+        now: Time,
+        (pager, page): (Pager, PageId),
+        incident: &Incident,
+        step: &Step,
+        account: u64,
+    ) -> bool {
         // A read that begins after the step is over or held must see that.
         let last_turn = |commit: &Commit| commit.turns.get(pager.host).copied().unwrap_or(0);
         let checked = step.stopped_by().map_or(now, |id| last_turn(&self.commits[&id]));
-        let previous = self.previous_page(pager, incident.room, account);
+        let previous = self.previous_page((pager, page), incident.room, account);
         if previous.is_some_and(|previous| previous.began > checked)
             || model.earliest_due(incident, step) > self.clocks_at(checked).1
             || model.was_always_held(incident.room, step, &self.times_of(step, now))
@@ -513,8 +534,10 @@ impl Paging {
         targets.contains(&Target::Account(account)) || targets.contains(&Target::All) && was_member()
     }
 
-    fn previous_page(&self, pager: Pager, room: u64, account: u64) -> Option<&SentPage> {
-        self.pages.iter().rfind(|page| (page.pager, page.room, page.account) == (pager, room, account))
+    /// Returns the page that a process has decided on before the page `id`. One that waits for a connection can begin after a later one.
+    fn previous_page(&self, (pager, id): (Pager, PageId), room: u64, account: u64) -> Option<&SentPage> {
+        let alike = self.pages.iter().filter(|page| (page.pager, page.room, page.account) == (pager, room, account));
+        alike.filter(|page| page.id < id).max_by_key(|page| page.id)
     }
 
     /// Checks that a page for a step that is over is the only such page of its process, unless the step pages `@all`.
@@ -530,7 +553,7 @@ impl Paging {
 
     /// Checks that a leader pauses between two pages of a room to an account, and counts no more incidents than can be waiting.
     fn check_bundling(&mut self, model: &Model, sent: &SentPage) {
-        let previous = self.previous_page(sent.pager, sent.room, sent.account);
+        let previous = self.previous_page((sent.pager, sent.id), sent.room, sent.account);
         if let Some(previous) = previous.filter(|previous| previous.term == sent.term) {
             // The pause is measured with the cluster's clock, which may have jumped forward. A jump back ends the pause.
             let (earliest, latest) = self.clocks_at(sent.began);
@@ -546,7 +569,9 @@ impl Paging {
             let is_waiting = |incident: &&Incident| {
                 let mut steps = incident.steps.iter().rev();
                 incident.id >= sent.incident
-                    && steps.any(|step| self.can_page(model, sent.began, sent.pager, incident, step, sent.account))
+                    && steps.any(|step| {
+                        self.can_page(model, sent.began, (sent.pager, sent.id), incident, step, sent.account)
+                    })
             };
             let waiting = model.paging.incidents(sent.room).filter(is_waiting).count();
             ensure!(Bundling, sent.count <= waiting, "{sent:?} counts more than the {waiting} that can be waiting");

@@ -14,6 +14,11 @@ impl<T: Clone + Default> Timeline<T> {
         self.at(u64::MAX)
     }
 
+    /// Returns the versions that began after an id, except for the present one.
+    pub fn replaced_after(&self, id: u64) -> impl Iterator<Item = &T> {
+        self.0.iter().rev().skip(1).take_while(move |(since, _)| *since > id).map(|(_, value)| value)
+    }
+
     /// Begins a new version, which starts as a copy of the present one.
     pub fn change(&mut self, id: u64) -> &mut T {
         self.0.push((id, self.now()));

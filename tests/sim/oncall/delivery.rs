@@ -1,9 +1,9 @@
 //! Runs the commands and pushes of pages, and shows their beginnings and ends to the checker.
 
 use chat::prelude::*;
-use chat::{Name, PageResult, Subscribed, SubscriptionId};
+use chat::{Answer, Name, PageResult, PagingAnswer, Subscribed, SubscriptionId};
 use plainsong_replica::machine::MachineStorage as _;
-use plainsong_replica::replica::events::Event as ReplicaEvent;
+use plainsong_replica::replica::events::{Event as ReplicaEvent, StateEvent};
 use plainsong_replica::replica::notifications::pushes::PushEnd;
 use plainsong_replica::replica::paging::{Page, PageId, PagePush};
 use plainsong_replica::wire::PeerLine;
@@ -105,6 +105,18 @@ impl World {
                 }
                 PeerLine::Clock(theirs) => self.checkers.paging.record_peer_clock(self.now, *theirs),
                 _ => {}
+            }
+        }
+    }
+
+    /// Shows the checker the confirmations of pages that a replica is about to handle.
+    pub fn observe_confirmations(&mut self, host: usize) {
+        for event in self.hosts[host].replica.iter().flat_map(|process| &process.mailbox) {
+            let ReplicaEvent::State(events) = event else { continue };
+            for event in events {
+                if let StateEvent::Answer(_, Answer::Paging(PagingAnswer::ConfirmPage(Some(page))), _) = event {
+                    self.checkers.paging.record_confirmation(page);
+                }
             }
         }
     }

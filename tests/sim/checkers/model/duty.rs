@@ -102,6 +102,16 @@ impl Model {
         self.paging.duties.get(&room).map(|duty| duty.at(at)).unwrap_or_default()
     }
 
+    /// Returns the duty as a leader can have read it for a handoff or a hold that names the entry `since`.
+    ///
+    /// A later entry from a clock that has jumped outdates neither decision, but lets the leader go by its own clock again.
+    pub fn duty_decided_on(&self, room: u64, since: u64) -> Duty {
+        let duty = self.duty_at(room, since);
+        let mut later = self.paging.duties[&room].replaced_after(since);
+        let has_jumped = later.any(|later| later.changed.abs_diff(duty.changed) > CLOCK_LAG_MAX);
+        if has_jumped { Duty { changed: 0, ..duty } } else { duty }
+    }
+
     pub(super) fn duty_mut(&mut self, entry: Applying, room: u64) -> &mut Duty {
         self.paging.rosters.entry(room).or_default();
         let duty = self.paging.duties.entry(room).or_default().change(entry.id);

@@ -38,7 +38,7 @@ impl Paging {
     }
 
     pub(super) fn check_hold(&mut self, model: &Model, room: u64, since: u64) {
-        let before = model.duty_at(room, since);
+        let before = model.duty_decided_on(room, since);
         let hold = model.duty(room).hold;
         let clocks = self.clocks_since_entry(since);
         ensure!(Holds, before.calls_for(hold, &clocks), "{before:?} is followed by {hold:?} at {clocks:?}");
@@ -52,7 +52,7 @@ impl Paging {
     pub(super) fn check_handoff(&mut self, model: &Model, room: u64, since: u64) {
         let account = model.duty(room).on_call;
         let clocks = self.clocks_since_entry(since);
-        let times = model.duty_at(room, since).times_at(&clocks);
+        let times = model.duty_decided_on(room, since).times_at(&clocks);
         let roster = model.paging.roster(room);
         ensure!(
             Handoffs,
@@ -71,7 +71,8 @@ impl Paging {
     /// Checks that the first page after a hold covers all the released incidents that still wait for it.
     pub(super) fn check_release(&mut self, model: &Model, incident: &Incident, step: &Step, sent: &SentPage) {
         let is_also_possible = |other: &Step| {
-            other.since != step.since && self.can_page(model, sent.began, sent.pager, incident, other, sent.account)
+            other.since != step.since
+                && self.can_page(model, sent.began, (sent.pager, sent.id), incident, other, sent.account)
         };
         if !model.paging.releases.contains(&step.since) || incident.steps.iter().any(is_also_possible) {
             return;
