@@ -21,6 +21,9 @@ use super::revocations::ConnectionTickets;
 use super::{Invariant, Model, Paging, ensure, fail};
 use crate::sim::world::Time;
 
+/// Stands for the recipient of messages after a login whose name has belonged to several accounts meanwhile.
+const UNKNOWN_ACCOUNT: u64 = 0;
+
 /// The arguments that select a form of a request, which is counted on its own.
 const FORMS: [&str; 21] = [
     "setup",
@@ -371,7 +374,7 @@ impl Conversation {
         let (account, principal) = match self.principal {
             Principal::Nobody => fail(Invariant::Delivery, format!("{line:?}, and the connection is not logged in")),
             Principal::Account(account) => (account, Some(account)),
-            Principal::Unsure => (0, None),
+            Principal::Unsure => (UNKNOWN_ACCOUNT, None),
         };
         let Some((_, is_marked)) = model.visible_message(id, principal) else {
             let invariant = if model.rooms.message(id).is_some() { Invariant::Rooms } else { Invariant::Delivery };
@@ -769,8 +772,8 @@ impl Conversation {
         }
         let Principal::Account(account) = self.principal else { return };
         if left == 0 && asked.words().len() == 1 && !model.is_deleted(account) {
-            let missing =
-                |mail: &&super::model::InboxMessage| mail.is_waiting() && !self.shown.contains(&(account, mail.id));
+            let was_shown = |id| [account, UNKNOWN_ACCOUNT].iter().any(|to| self.shown.contains(&(*to, id)));
+            let missing = |mail: &&super::model::InboxMessage| mail.is_waiting() && !was_shown(mail.id);
             let missed = model.received(account, asked.floor).find(missing);
             ensure!(
                 Delivery,
