@@ -208,7 +208,10 @@ fn a_config_is_applied_to_hosts_that_still_have_release_0_5() {
         let mut site = Site::without_laptop(&internet);
         site.rent(&ADDRESSES[..2]);
         fs::copy(&released, site.hosts[1].at("usr/bin/plainsong")).expect("copied");
-        site.install();
+        // Release 0.5.0 does not report its settings, so `apply` restarts it. With two replicas, that needs a confirmation.
+        // The manual's `account first-admin` is refused until all replicas are upgraded.
+        let script = "plainsong apply --via 'ssh root@{host}' --yes && plainsong check-config --online";
+        site.install_with(|| site.operator().run(script));
         site.rent(&ADDRESSES[2..3]);
         site.follow("## Adding hosts");
         site.add_paging();

@@ -79,13 +79,17 @@ impl<'a> Site<'a> {
 
     /// Installs the hosts so far, with the account anna and two rooms.
     pub fn install(&self) {
+        self.install_with(|| self.follow("**4. Set up") + &self.follow("**5. Check"));
+    }
+
+    /// Like [`Self::install`], with `set_up` in place of the manual's steps that start and check the replicas.
+    pub fn install_with(&self, set_up: impl FnOnce() -> String) {
         let init = scripts("**2. Write the config")[0].1.to_owned();
         let init =
             ADDRESSES[self.hosts.len()..].iter().fold(init, |init, absent| init.replace(&absent.to_string(), ""));
         self.operator().run(&init);
         self.operator().run("echo 'push: { hosts: [] }' >> config.yaml");
-        self.follow("**4. Set up");
-        self.follow("**5. Check");
+        set_up();
         self.operator().run(&format!("echo {PASSWORD} | plainsong account create anna --join '#ops' --join '#log'"));
     }
 
