@@ -24,8 +24,9 @@ cp Cargo.lock fuzz/
 failed=0
 for target in client_line peer_line log_row config server_line irc_line export webhook; do
   mkdir -p "fuzz/found/$target"
-  if cargo +nightly fuzz run "$target" "fuzz/found/$target" "fuzz/corpus/$target" -- -max_total_time="$seconds" \
-    -rss_limit_mb=1024 -timeout=10 -print_final_stats=1; then
+  # The server replaces malloc with mimalloc, and AddressSanitizer then crashes before the first input.
+  if cargo +nightly fuzz run --sanitizer none "$target" "fuzz/found/$target" "fuzz/corpus/$target" -- \
+    -max_total_time="$seconds" -rss_limit_mb=1024 -timeout=10 -print_final_stats=1; then
     printf 'fuzz|%s|pass\n' "$target"
   else
     printf 'fuzz|%s|fail\n' "$target"
