@@ -1,7 +1,7 @@
 //! Runs the test that should detect one deliberate bug, in a child process.
 
 use std::fs;
-use std::io::Read;
+use std::io::{self, BufRead, BufReader};
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::sync::mpsc;
@@ -47,17 +47,19 @@ pub fn hunt(copy: &Path, program: &Path, mutant: &Mutant, seeds: u64) -> Result<
     command.env("PLAINSONG_MUTANT", &mutant.name).env("HUNT_SEEDS", seeds.to_string());
     // Some of the unit tests that find a bug need as many random cases as CI draws.
     command.env("PLAINSONG_TIER", "ci").env("PROPTEST_CASES", "256");
+    // Nobody reads the smallest failing case, and the search for it can take minutes.
+    command.env("PROPTEST_MAX_SHRINK_ITERS", "0");
     command.current_dir(copy).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
     let mut child = command.spawn().map_err(|why| format!("{hunter} does not start: {why}"))?;
-    let mut out = child.stdout.take().expect("it is piped");
+    let stdout = BufReader::new(child.stdout.take().expect("it is piped"));
+    // The script that differs is named only in the report at the end.
+    let stops_at_failure = hunter != "golden";
     let (sender, receiver) = mpsc::channel();
     std::thread::spawn(move || {
-        let mut output = Vec::new();
-        let read = out.read_to_end(&mut output).map(|_| String::from_utf8_lossy(&output).into_owned());
-        let _ = sender.send(read);
+        let _ = sender.send(read_output(stdout, stops_at_failure));
     });
     let output = receiver.recv_timeout(HUNT_MAX);
-    if output.is_err() {
+    if !matches!(&output, Ok(Ok(output)) if failed_test(output).is_none()) {
         child.kill().map_err(|why| format!("{hunter} cannot be ended: {why}"))?;
     }
     let status = child.wait().map_err(|why| format!("{hunter} does not end: {why}"))?;
@@ -87,11 +89,28 @@ pub fn hunt(copy: &Path, program: &Path, mutant: &Mutant, seeds: u64) -> Result<
             Err(format!("{hunter} ends with {status}:\n{output}"))
         }
         _ => {
-            let failed = output.lines().find_map(|line| line.strip_prefix("test ")?.strip_suffix(" ... FAILED"));
-            let test = failed.unwrap_or("?").rsplit("::").next().unwrap_or("?");
+            let test = failed_test(&output).unwrap_or("?").rsplit("::").next().unwrap_or("?");
             found(format!("{hunter} {}", mutant.module), test, "a unit test fails")
         }
     }
+}
+
+/// Reads the output of a test program to its end, or only up to the first test that fails.
+fn read_output(stdout: impl BufRead, stops_at_failure: bool) -> io::Result<String> {
+    let mut output = String::new();
+    for bytes in stdout.split(b'\n') {
+        let line = String::from_utf8_lossy(&bytes?).into_owned();
+        output.extend([&line, "\n"]);
+        if stops_at_failure && failed_test(&line).is_some() {
+            break;
+        }
+    }
+    Ok(output)
+}
+
+/// Returns the name of the first test that has failed.
+fn failed_test(output: &str) -> Option<&str> {
+    output.lines().find_map(|line| line.strip_prefix("test ")?.strip_suffix(" ... FAILED"))
 }
 
 /// Names the check that failed: an invariant, or the function that contains a failed assertion.

@@ -13,7 +13,7 @@
 //!
 //! A run prints a table. "Found by" names the check that failed: a rule of `tests/sim`, `golden` if a conversation differs from its
 //! script, or the name of a crate for its unit tests. "Where" names the script, the seed or the unit test. Seeds that failed once are
-//! tried first, then 1, 2, 3 and so on. All bugs take about 20 minutes on two cores.
+//! tried first, then 1, 2, 3 and so on. All bugs take up to 40 minutes on two cores.
 
 mod copy;
 mod hunt;
