@@ -12,6 +12,9 @@ use super::chunks::chunks;
 const LIMITS: [usize; 3] = [8192, 256, 300];
 /// The longest server line, including its LF, under the smallest `limits.line_bytes`.
 const OUR_LINE_BYTES_MAX: usize = chat::limits::LINE_BYTES_MIN + chat::limits::SERVER_LINE_EXTRA_BYTES;
+/// The codes with which the parser refuses a line. `Forbidden` is for the malformed token of a link, and `TooMany` for a long list.
+const PARSER_CODES: [ErrCode; 6] =
+    [ErrCode::BadRequest, ErrCode::BadName, ErrCode::BadText, ErrCode::BadRegex, ErrCode::Forbidden, ErrCode::TooMany];
 
 /// Runs this target on one input, and panics if an invariant is broken.
 pub fn run(input: &[u8]) {
@@ -77,8 +80,7 @@ fn check_invariants(request: &Request) {
 
 /// Checks that a refusal is one line that scripts can read and terminals can show, within the protocol's bound.
 fn refused(refusal: &Refusal, key: Option<&Key>) {
-    let may_be = [ErrCode::BadRequest, ErrCode::BadName, ErrCode::BadText, ErrCode::BadRegex];
-    assert!(may_be.contains(&refusal.code), "{refusal:?}");
+    assert!(PARSER_CODES.contains(&refusal.code), "{refusal:?}");
     let mut bytes = BytesMut::new();
     Reply::from(refusal.clone()).write(key, &mut bytes);
     assert!(bytes.len() <= OUR_LINE_BYTES_MAX, "{} bytes: {bytes:?}", bytes.len());

@@ -135,7 +135,10 @@ fn row(entry: &Entry) -> Entry {
 fn check_outcome(applied: &Applied, entry: &Entry) {
     match (applied, &entry.body) {
         (Applied::Done { outcome, .. }, Body::Command(_)) => {
-            let time = if let chat::Outcome::Sent { time, .. } = outcome { *time } else { chat::Millis(0) };
+            let time = match outcome {
+                chat::Outcome::Sent { time, .. } | chat::Outcome::Triggered { time, .. } => *time,
+                _ => chat::Millis(0),
+            };
             assert_eq!(chat::Outcome::parse(&outcome.to_string(), time).as_ref(), Some(outcome));
         }
         (Applied::Skipped { .. } | Applied::Nothing, _) => {}

@@ -67,13 +67,12 @@ fn check_invariants(line: &PeerLine) {
             assert!([term.0, prev.0, prev_term.0, commit.0].iter().all(|number| *number <= NUMBER_MAX));
             let mut index = *prev;
             let mut of_term = *prev_term;
-            let mut time = 0;
+            // Times may fall, because a leader's clock can be set back.
             for entry in entries {
-                assert!(entry.index == index.next() && entry.term >= of_term && entry.time >= time);
+                assert!(entry.index == index.next() && entry.term >= of_term);
                 assert!(entry.index.0 <= NUMBER_MAX && entry.term <= *term && entry.time <= NUMBER_MAX);
                 index = entry.index;
                 of_term = entry.term;
-                time = entry.time;
             }
         }
         PeerLine::Restored(_, run) | PeerLine::Removed(_, run) => assert!(run.boot.0 <= NUMBER_MAX),
