@@ -47,7 +47,7 @@ pub fn hunt(copy: &Path, program: &Path, mutant: &Mutant, seeds: u64) -> Result<
     command.env("PLAINSONG_MUTANT", &mutant.name).env("HUNT_SEEDS", seeds.to_string());
     // Some of the unit tests that find a bug need as many random cases as CI draws.
     command.env("PLAINSONG_TIER", "ci").env("PROPTEST_CASES", "256");
-    // Nobody reads the smallest failing case, and the search for it can take minutes.
+    // The report names only the test, so it does not need the smallest failing case.
     command.env("PROPTEST_MAX_SHRINK_ITERS", "0");
     command.current_dir(copy).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
     let mut child = command.spawn().map_err(|why| format!("{hunter} does not start: {why}"))?;
@@ -59,7 +59,11 @@ pub fn hunt(copy: &Path, program: &Path, mutant: &Mutant, seeds: u64) -> Result<
         let _ = sender.send(read_output(stdout, stops_at_failure));
     });
     let output = receiver.recv_timeout(HUNT_MAX);
-    if !matches!(&output, Ok(Ok(output)) if failed_test(output).is_none()) {
+    let may_still_run = match &output {
+        Ok(Ok(output)) => failed_test(output).is_some(),
+        _ => true,
+    };
+    if may_still_run {
         child.kill().map_err(|why| format!("{hunter} cannot be ended: {why}"))?;
     }
     let status = child.wait().map_err(|why| format!("{hunter} does not end: {why}"))?;
