@@ -28,9 +28,18 @@ mod rules;
 mod storage;
 mod types;
 
-#[cfg(any(test, feature = "testing"))]
-pub mod conformance;
 pub mod limits;
+
+#[cfg(test)]
+extern crate self as chat;
+#[cfg(test)]
+#[path = "../../crates/testkit/src/conformance/mod.rs"]
+pub mod conformance;
+#[cfg(test)]
+#[path = "../../crates/testkit/src/map_storage/mod.rs"]
+mod map_storage;
+#[cfg(test)]
+pub use map_storage::MapStorage;
 
 /// The traits that [`Storage`] combines. Import them to call storage methods on a concrete type.
 pub mod prelude {
@@ -148,8 +157,6 @@ pub use storage::integrations::{IntegrationFilter, IntegrationStorage};
 pub use storage::keys::{IdempotencyRecord, KeyStorage, OPERATOR};
 pub use storage::links::LinkStorage;
 pub use storage::mailboxes::{HistoryPage, HistoryPosition, MailboxItem, MailboxStorage, Received};
-#[cfg(any(test, feature = "testing"))]
-pub use storage::map_storage::MapStorage;
 pub use storage::members::MemberStorage;
 pub use storage::messages::{Envelope, MessageStorage};
 pub use storage::names::{AccountNames, NameChanges, NamesSnapshot, NetNameChanges};

@@ -1,7 +1,7 @@
 //! The storage that the rules use: maps in tests and in the simulation, SQLite in the server.
 //!
 //! Each subject has its own trait, and [`Storage`] is their sum. No trait promises durability: the caller wraps commands and their index
-//! in a transaction. The module `conformance` checks an implementation against the documentation of these traits.
+//! in a transaction. `plainsong_testkit::conformance` checks an implementation against the documentation of these traits.
 
 pub(super) mod accounts;
 pub(super) mod activity;
@@ -18,8 +18,6 @@ pub(super) mod integrations;
 pub(super) mod keys;
 pub(super) mod links;
 pub(super) mod mailboxes;
-#[cfg(any(test, feature = "testing"))]
-pub(super) mod map_storage;
 pub(super) mod members;
 pub(super) mod messages;
 pub(super) mod names;

@@ -2,9 +2,10 @@
 
 use std::fs;
 
-use chat::{Command, Feature, ImportSettings, MapStorage, Millis, Outcome, Quota};
+use chat::{Command, Feature, ImportSettings, Millis, Outcome, Quota};
 use plainsong_migration::MigrationError;
 use plainsong_migration::import::{Plan, Source};
+use plainsong_testkit::MapStorage;
 
 /// The files of the Slack export that an input stands for if it begins with `[`. NUL bytes separate their contents.
 const SLACK_FILES: [&str; 7] =

@@ -9,8 +9,9 @@ use chat::{Command, Quota};
 use plainsong_consensus::{Body, Boot, Entry, Incarnation, Index, Member, ReplicaId, Term};
 use plainsong_replica::machine::body::{self, BodyKind};
 use plainsong_replica::machine::payload::{self, Origin, PREFIX_BYTES_MAX, Proposal};
-use plainsong_replica::machine::{Applied, MachineStorage, MapMachine, apply};
+use plainsong_replica::machine::{Applied, MachineStorage, apply};
 use plainsong_storage::LogRow;
+use plainsong_testkit::MapMachine;
 
 const ORIGIN: Member = Member { id: ReplicaId(1), incarnation: Incarnation(0xa0) };
 /// The limit on the length of a log. Many short logs find more than a few long ones.

@@ -13,7 +13,8 @@ use crate::insert::insert;
 use crate::list::Mutant;
 
 /// The libraries in the copy. Each is in the folder `crates/<name>`, except for `chat`.
-const LIBRARIES: [&str; 9] = ["chat", "bounds", "client", "consensus", "irc", "replica", "server", "storage", "web"];
+const LIBRARIES: [&str; 10] =
+    ["chat", "bounds", "client", "consensus", "irc", "replica", "server", "storage", "testkit", "web"];
 /// The other folders and files of the copy.
 const OTHER_PATHS: [&str; 8] = [
     "Cargo.lock",
@@ -53,14 +54,16 @@ mutant.workspace = true
 chat.workspace = true
 plainsong-client.workspace = true
 plainsong-consensus.workspace = true
-plainsong-replica = { workspace = true, features = ["testing"] }
+plainsong-replica.workspace = true
+plainsong-testkit.workspace = true
 bytes.workspace = true
 fastrand.workspace = true
 sha2.workspace = true
 "#;
 /// The packages that are optimised, so that a simulation tries five times as many seeds in the same time. They are named on Cargo's command
 /// line, because the copied profiles may already have a table for them.
-const OPTIMISED_PACKAGES: [&str; 4] = ["hunters", "plainsong-chat", "plainsong-consensus", "plainsong-replica"];
+const OPTIMISED_PACKAGES: [&str; 5] =
+    ["hunters", "plainsong-chat", "plainsong-consensus", "plainsong-replica", "plainsong-testkit"];
 
 /// The copy of the workspace that contains all deliberate bugs.
 pub struct Copy {

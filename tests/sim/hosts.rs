@@ -9,9 +9,10 @@ use chat::Quota;
 use fastrand::Rng;
 use plainsong_consensus::mode::Core;
 use plainsong_consensus::{Address, ClusterId, Incarnation, Index, Member, ReplicaId, Run, Settings, Snapshot};
-use plainsong_replica::machine::{self, MachineStorage, MapMachine};
+use plainsong_replica::machine::{self, MachineStorage};
 use plainsong_replica::replica::events::{Event as ReplicaEvent, LogJob};
 use plainsong_replica::wire::operator::Addresses;
+use plainsong_testkit::MapMachine;
 
 use super::disk::Disk;
 use super::files::FilesOnDisk;

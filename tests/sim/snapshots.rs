@@ -3,10 +3,11 @@
 
 use bytes::Bytes;
 use plainsong_consensus::{Checkpoint, Index, ReplicaId, Snapshot};
-use plainsong_replica::machine::{self, MachineStorage as _, MapMachine};
+use plainsong_replica::machine::{self, MachineStorage as _};
 use plainsong_replica::replica::events::{Event as ReplicaEvent, LogJob, TransferJob};
 use plainsong_replica::replica::maintenance::log_retention::CompactionRange;
 use plainsong_replica::wire::{Chunk, FetchChunk};
+use plainsong_testkit::MapMachine;
 
 use super::hosts::Host;
 use super::world::{Event, MS, World};

@@ -6,10 +6,11 @@ use std::time::{Duration, Instant};
 
 use chat::Answer;
 use plainsong_consensus::{Entry, Index};
-use plainsong_replica::machine::{MachineStorage, MapMachine};
+use plainsong_replica::machine::MachineStorage;
 use plainsong_replica::replica::applying;
 use plainsong_replica::replica::events::{Event as ReplicaEvent, StateEvent, StateJob, StateQuery};
 use plainsong_replica::replica::state_writer::{Recovery, StateBackend, StateWriter};
+use plainsong_testkit::MapMachine;
 
 use super::checkers::{StateJobs, check_incident_events, check_notifications, ensure};
 use super::hosts::Host;

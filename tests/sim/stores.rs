@@ -2,8 +2,9 @@
 
 use std::collections::VecDeque;
 
-use plainsong_replica::machine::{MachineStorage, MapMachine};
+use plainsong_replica::machine::MachineStorage;
 use plainsong_replica::replica::events::{Event as ReplicaEvent, LogJob};
+use plainsong_testkit::MapMachine;
 
 use super::state_thread::StateThread;
 use super::world::{Event, MS, World, id};

@@ -9,11 +9,11 @@ use std::time::{Duration, Instant};
 
 use fastrand::Rng;
 use plainsong_consensus::{Member, Mode, ReplicaId, Run};
-use plainsong_replica::machine::MapMachine;
 use plainsong_replica::replica::cluster::liveness::Reason;
 use plainsong_replica::replica::events;
 use plainsong_replica::replica::paging::PageId;
 use plainsong_replica::session::messages::{SessionId, SessionUpdate};
+use plainsong_testkit::MapMachine;
 
 use super::checkers::{Checkers, ensure};
 use super::clients::Client;

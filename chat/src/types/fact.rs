@@ -111,7 +111,7 @@ impl Facts {
     }
 
     /// Returns the account and the time of an incident's first event of this kind.
-    pub(crate) fn first_event(&self, kind: IncidentEvent) -> Option<(AccountId, Millis)> {
+    pub fn first_event(&self, kind: IncidentEvent) -> Option<(AccountId, Millis)> {
         self.facts.iter().find_map(|fact| match *fact {
             Fact::Incident { what, by, time, .. } if what == kind => Some((by, time)),
             _ => None,

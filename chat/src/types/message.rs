@@ -15,11 +15,11 @@ pub struct MessageId(pub u64);
 
 impl MessageId {
     /// An id that is greater than that of any message.
-    pub(crate) const MAX: Self = Self(u64::MAX);
+    pub const MAX: Self = Self(u64::MAX);
 
     /// Returns the next greater id, which need not belong to a message.
     #[inline]
-    pub(crate) fn next(self) -> Self {
+    pub fn next(self) -> Self {
         Self(self.0.saturating_add(1))
     }
 

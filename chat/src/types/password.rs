@@ -135,7 +135,7 @@ impl PasswordHash {
 
     /// Returns `hash` with the prefix that marks a suspended account. This also invalidates a login that was checked against the plain
     /// hash.
-    pub(crate) fn suspended(hash: Option<&Self>) -> Self {
+    pub fn suspended(hash: Option<&Self>) -> Self {
         Self(format!("{SUSPENDED}{}", hash.map_or("", Self::as_str)).into())
     }
 

@@ -23,3 +23,9 @@ pub mod session;
 mod tier;
 mod time_zones;
 pub mod wire;
+
+// The modules that the unit tests include from `plainsong-testkit` use these names.
+#[cfg(test)]
+extern crate self as plainsong_replica;
+#[cfg(test)]
+use plainsong_testkit::MapStorage;

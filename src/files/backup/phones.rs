@@ -58,7 +58,8 @@ pub(super) fn warnings<S: Storage>(
 #[cfg(test)]
 mod tests {
     use chat::prelude::*;
-    use chat::{Account, AccountId, Contact, Contacts, MapStorage, Name, NtfyServers};
+    use chat::{Account, AccountId, Contact, Contacts, Name, NtfyServers};
+    use plainsong_testkit::MapStorage;
 
     use super::*;
     use crate::settings_diff::parse_unchecked;

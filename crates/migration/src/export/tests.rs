@@ -6,7 +6,8 @@ mod mattermost;
 use std::fs::File;
 use std::io::{Cursor, Read};
 
-use chat::{Command, Feature, FileHash, ImportSettings, MapStorage, Millis, Name, Outcome, Quota};
+use chat::{Command, Feature, FileHash, ImportSettings, Millis, Name, Outcome, Quota};
+use plainsong_testkit::MapStorage;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::{Index, select};

@@ -11,7 +11,8 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 use chat::prelude::*;
-use chat::{Command, Fact, Feature, ImportSettings, MapStorage, MessageId, Millis, Name, Outcome, Quota};
+use chat::{Command, Fact, Feature, ImportSettings, MessageId, Millis, Name, Outcome, Quota};
+use plainsong_testkit::MapStorage;
 use serde_json::Value;
 use tempfile::TempDir;
 use zip::ZipWriter;

@@ -24,7 +24,8 @@ pub mod audit;
 pub mod body;
 mod cost;
 pub mod formats;
-#[cfg(any(test, feature = "testing"))]
+#[cfg(test)]
+#[path = "../../../testkit/src/map_machine.rs"]
 mod map;
 pub mod payload;
 #[cfg(test)]
@@ -34,6 +35,6 @@ pub mod view;
 pub use apply::{Applied, ErrorOf, MachineStorage, apply};
 pub use cost::{affected_messages_max, request_name};
 pub use formats::{Formats, format_of};
-#[cfg(any(test, feature = "testing"))]
+#[cfg(test)]
 pub use map::MapMachine;
 pub use payload::Origin;

@@ -214,13 +214,23 @@ impl SessionCore {
     }
 
     /// Returns the connection's memory usage, without delivery receipts and the unused parts of its buffers.
-    pub(super) fn held(&self) -> MemoryUsage {
+    pub fn held(&self) -> MemoryUsage {
         MemoryUsage {
             input: self.input.len(),
             replies: self.replies.held(),
             output: self.output.unsent() as usize,
             printing: self.barrier.as_ref().map_or(0, |barrier| barrier.held()) + self.expected + self.mailbox.held(),
         }
+    }
+
+    /// Returns the bytes of the input's buffer, including its unused part.
+    pub fn input_buffer_bytes(&self) -> usize {
+        self.input.held()
+    }
+
+    /// Returns the bytes of memory that the delivery receipts take.
+    pub fn receipts_bytes(&self) -> usize {
+        self.mailbox.marks.held()
     }
 
     /// Returns the account to which the connection is logged in, if any.

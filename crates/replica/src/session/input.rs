@@ -128,7 +128,6 @@ impl LineInput {
     }
 
     /// Returns the bytes of memory held.
-    #[cfg(any(test, feature = "testing"))]
     pub fn held(&self) -> usize {
         self.allocated + self.front_bytes()
     }

@@ -59,7 +59,8 @@ mod replies;
 mod requests;
 pub mod search;
 mod steps;
-#[cfg(any(test, feature = "testing"))]
+#[cfg(test)]
+#[path = "../../../testkit/src/session.rs"]
 pub mod testkit;
 #[cfg(test)]
 mod tests;

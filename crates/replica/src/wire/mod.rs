@@ -37,7 +37,8 @@ mod lines;
 pub mod operator;
 pub mod operator_reply;
 pub mod paging;
-#[cfg(any(test, feature = "testing"))]
+#[cfg(test)]
+#[path = "../../../testkit/src/wire.rs"]
 pub mod testkit;
 #[cfg(test)]
 mod tests;

@@ -159,7 +159,7 @@ mod tests {
     use crate::actors::testkit::{identity, listener};
     use crate::config::Config;
     use plainsong_replica::wire::handshake::{Hello, LinkKind};
-    use plainsong_replica::wire::testkit::hello;
+    use plainsong_testkit::wire::hello;
 
     /// Longer than a line takes on a busy machine.
     const LINE_WAIT: Duration = Duration::from_secs(10);

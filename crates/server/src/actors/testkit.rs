@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use actix::{Actor, ArbiterHandle, Context, Handler, Recipient};
-use plainsong_replica::wire::testkit::hello;
+use plainsong_testkit::wire::hello;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
 use super::directory::{MemberDirectory, Shared};

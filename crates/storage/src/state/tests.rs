@@ -34,7 +34,8 @@ use crate::tier::runs;
 use plainsong_consensus::{
     Body, Boot, ClusterId, Entry, Format, Founding, Incarnation, Index, Member, Mode, ReplicaId, Term,
 };
-use plainsong_replica::machine::{Applied, Formats, MachineStorage, MapMachine, Origin, apply, payload};
+use plainsong_replica::machine::{Applied, Formats, MachineStorage, Origin, apply, payload};
+use plainsong_testkit::MapMachine;
 
 const ME: Member = Member { id: ReplicaId(3), incarnation: Incarnation(u64::MAX) };
 const NAMES: [&str; 6] = ["ann", "bob", "cyd", "dan", "eve", "zoë"];
@@ -57,7 +58,7 @@ fn name(typed: &str) -> Name {
 
 #[test]
 fn the_sqlite_state_passes_the_conformance_checks() {
-    for (what, check) in chat::conformance::checks() {
+    for (what, check) in plainsong_testkit::conformance::checks() {
         println!("{what}");
         let dir = dir();
         let mut state = open(dir.path());

@@ -118,7 +118,6 @@ impl PendingReceipts {
     }
 
     /// Returns the bytes of memory held.
-    #[cfg(any(test, feature = "testing"))]
     pub fn held(&self) -> usize {
         self.waiting.capacity() * size_of::<IdStep>()
             + self.runs.capacity() * size_of::<IdRun>()

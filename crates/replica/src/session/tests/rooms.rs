@@ -62,7 +62,8 @@ fn a_slow_reader_gets_the_messages_of_its_rooms_and_other_devices_in_one_order()
         world.run();
         told += usize::from(conn != 1);
     }
-    assert!(world.conns[1].core.held_beside_output() < 32 << 10);
+    let core = &world.conns[1].core;
+    assert!(core.held().total() - core.held().output + core.receipts_bytes() < 32 << 10);
     world.conns[1].drains = true;
     world.conns[1].move_on(u64::MAX / 2, u64::MAX / 2);
     for _ in 0..100 {

@@ -4,7 +4,7 @@
 
 use plainsong_consensus::{Address, Boot, ClusterId, Run};
 use plainsong_replica::wire::handshake::VERSION;
-use plainsong_replica::wire::testkit::{hello, member};
+use plainsong_testkit::wire::{hello, member};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 

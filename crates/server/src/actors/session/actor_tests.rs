@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use chat::{Command, Name, Principal, Text};
 use plainsong_replica::replica::fair_use::user::User;
-use plainsong_replica::session::testkit::config;
+use plainsong_testkit::session::config;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;

@@ -11,7 +11,7 @@ use plainsong_replica::session::SessionConfig;
 use plainsong_replica::session::limits::UNREAD_MAX;
 use plainsong_replica::session::limits::window::{HELD_BYTES_MAX, UNUSED_BYTES_MAX};
 use plainsong_replica::session::messages::SessionUpdate;
-use plainsong_replica::session::testkit::{World, config, last};
+use plainsong_testkit::session::{World, config, last};
 
 use super::Session;
 use super::testkit::{Bench, run};
@@ -190,7 +190,8 @@ impl Message for HowMuch {
 impl Handler<HowMuch> for Session {
     type Result = usize;
     fn handle(&mut self, _: HowMuch, _: &mut Self::Context) -> usize {
-        self.core.held_beside_output() + self.outgoing.held()
+        let held = self.core.held();
+        held.total() - held.output + self.core.receipts_bytes() + self.outgoing.held()
     }
 }
 

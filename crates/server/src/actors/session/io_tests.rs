@@ -14,7 +14,7 @@ use plainsong_bounds::TurnBudget;
 use plainsong_replica::session::SessionConfig;
 use plainsong_replica::session::limits::{DRAIN, LINGER};
 use plainsong_replica::session::messages::{SessionId, SessionUpdate};
-use plainsong_replica::session::testkit::config;
+use plainsong_testkit::session::config;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, DuplexStream, ReadBuf, ReadHalf};
 use tokio::sync::{Notify, oneshot};
 use tokio::task::coop::{has_budget_remaining, poll_proceed};

@@ -11,8 +11,8 @@ use std::time::{Duration, Instant};
 use actix::{Actor, Addr, Context, Handler};
 use plainsong_replica::replica::events::Event;
 use plainsong_replica::session::messages::{SessionId, SessionUpdate};
-use plainsong_replica::session::testkit;
-use plainsong_replica::session::testkit::config;
+use plainsong_testkit::session;
+use plainsong_testkit::session::config;
 use tokio::io::{
     AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader, DuplexStream, WriteHalf,
 };
@@ -30,7 +30,7 @@ use crate::actors::threads::matcher::Matcher;
 
 /// The test's replica as an actor.
 pub(super) struct Replicator {
-    pub(super) replica: testkit::Replica,
+    pub(super) replica: session::Replica,
     pub(super) sessions: Vec<SessionOpened>,
     pub(super) closed: Rc<RefCell<Vec<SessionId>>>,
 }
@@ -131,7 +131,7 @@ impl Bench {
     pub(super) fn new() -> Self {
         let closed = Rc::default();
         let replicator =
-            Replicator { replica: testkit::Replica::default(), sessions: Vec::new(), closed: Rc::clone(&closed) }
+            Replicator { replica: session::Replica::default(), sessions: Vec::new(), closed: Rc::clone(&closed) }
                 .start();
         let links = SessionRecipients {
             opened: replicator.clone().recipient(),

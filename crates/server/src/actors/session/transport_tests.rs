@@ -12,7 +12,7 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use plainsong_replica::replica::fair_use::user::User;
 use plainsong_replica::session::limits::READ_BYTES_MAX;
-use plainsong_replica::session::testkit::config;
+use plainsong_testkit::session::config;
 use rustls::crypto::ring;
 use rustls::pki_types::{PrivateKeyDer, ServerName};
 use rustls::{ClientConfig, RootCertStore, ServerConfig};

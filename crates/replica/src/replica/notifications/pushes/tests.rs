@@ -1,8 +1,9 @@
 //! Tests of Web Push against a real state, with a clock that goes in steps of 100 ms.
 
 use chat::prelude::*;
-use chat::{Command, Feature, MapStorage, Millis, Outcome, Quota, Subscribed};
+use chat::{Command, Feature, Millis, Outcome, Quota, Subscribed};
 use plainsong_consensus::Index;
+use plainsong_testkit::MapStorage;
 
 use super::slots::{ACCOUNT_ATTEMPTS_MAX, HOST_ATTEMPTS_MAX};
 use super::*;

@@ -3,9 +3,10 @@
 //! Holds: The copies of a hosted monitor's alert make one incident, and its newest state wins.
 
 use chat::{
-    AccountId, Arrival, Command, MapStorage, Millis, NEWEST_FORMAT, Outcome, PagingStorage as _, Principal, Quota,
-    Request, TriggerResult, requests,
+    AccountId, Arrival, Command, Millis, NEWEST_FORMAT, Outcome, PagingStorage as _, Principal, Quota, Request,
+    TriggerResult, requests,
 };
+use plainsong_testkit::MapStorage;
 use proptest::prelude::*;
 
 use super::*;
