@@ -18,7 +18,7 @@ use plainsong_replica::replica::events::{
 };
 use plainsong_replica::replica::fair_use::user::{ClientAddress, User};
 use plainsong_replica::replica::maintenance::log_retention::LogRetentionLimits;
-use plainsong_replica::replica::{Now, Replica, ReplicaSettings, applying};
+use plainsong_replica::replica::{Now, Replica, ReplicaSettings};
 use plainsong_replica::session::core::SessionCore;
 use plainsong_replica::session::delivery::backlog::Backlog;
 use plainsong_replica::session::messages::SessionId;
@@ -259,7 +259,7 @@ impl Host {
             }
             Action::State(StateJob::Apply(entries)) => self.apply(&entries),
             Action::State(StateJob::Query(StateQuery { number, query, .. })) => {
-                let answer = chat::answer(&self.disk.state, &query).expect("it reads");
+                let answer = self.disk.state.answer(&query).expect("it reads");
                 self.mailbox.push(Event::State(vec![StateEvent::Answer(number, answer, self.disk.state.applied())]));
             }
             Action::Prefetch(number, _) => self.mailbox.push(Event::Prefetched(number, false)),
@@ -284,7 +284,7 @@ impl Host {
     fn apply(&mut self, entries: &[Entry]) {
         let me = (self.disk.recovered.me, self.disk.recovered.boot);
         // The clock is read as in a replica, but its time would change the batches.
-        let applied = applying::apply(&mut self.disk.state, me, entries, |_, _, _| {
+        let applied = self.disk.state.apply_entries(me, entries, &mut |_| {
             black_box(Instant::now());
             Duration::from_micros(4)
         });

@@ -22,6 +22,7 @@ mod names;
 mod prefetch;
 mod recent;
 mod rewrite;
+mod rules;
 mod search_index;
 mod tables;
 #[cfg(test)]

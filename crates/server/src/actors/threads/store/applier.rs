@@ -5,7 +5,6 @@ use std::time::{Duration, Instant};
 use chat::Answer;
 use plainsong_consensus::{Boot, Entry, Index, Member};
 use plainsong_replica::machine::{self, MachineStorage};
-use plainsong_replica::replica::applying;
 use plainsong_replica::replica::events::{Event, StateEvent, StateQuery};
 use plainsong_replica::replica::state_writer::{Recovery, StateBackend, StateWriter};
 use plainsong_storage::{StateStore, StorageError};
@@ -67,14 +66,14 @@ impl StateBackend for SqliteBackend {
 
     fn apply(&mut self, entries: &[Entry]) -> Result<StateEvent, StorageError> {
         let mut stopwatch = Stopwatch::start(Instant::now());
-        applying::apply(&mut self.store, (self.me, self.boot), entries, |_, entry, _| {
+        self.store.apply_entries((self.me, self.boot), entries, &mut |entry| {
             stopwatch.lap(|| format!("entry {} of the log ({})", entry.index, machine::request_name(entry)))
         })
     }
 
     fn answer(&mut self, StateQuery { query, .. }: &StateQuery) -> Result<(Answer, Duration), StorageError> {
         let mut stopwatch = Stopwatch::start(Instant::now());
-        let answer = chat::answer(&self.store, query)?;
+        let answer = self.store.answer(query)?;
         Ok((answer, stopwatch.lap(|| format!("a query of the state ({})", query.name()))))
     }
 
