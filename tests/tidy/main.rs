@@ -1,8 +1,9 @@
-//! Checks the design rules that the compiler cannot: purity, imports, bounded writes, tested guarantees, and links.
+//! Checks the design rules that the compiler cannot: purity, imports, bounded writes, tested guarantees, one shared build, and links.
 //!
 //! Each rule returns its violations as messages. [`self_tests`] shows that each rule can fail.
 
 mod cycles;
+mod features;
 mod guarantees;
 mod imports;
 mod links;
@@ -244,6 +245,12 @@ fn each_guarantee_has_a_test() {
 #[test]
 fn cargo_test_covers_the_central_guarantees() {
     assert_none(&guarantees::ignored_by_default(&guarantees::CENTRAL_TESTS, sources()));
+}
+
+#[test]
+fn cargo_test_reuses_the_libraries_of_cargo_build() {
+    let [program, tests] = ["normal,build", "normal,build,dev"].map(features::resolve);
+    assert_none(&features::rebuilt_libraries(&program, &tests));
 }
 
 #[test]

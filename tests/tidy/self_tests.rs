@@ -164,3 +164,12 @@ fn a_request_without_an_attack_is_named() {
     let found = requests_without_attack(&files.map(|(path, text)| Source::new(path, text)));
     assert!(matches!(&found[..], [one] if one.contains("`erase`")), "{found:?}");
 }
+
+#[test]
+fn a_feature_that_only_tests_enable_is_reported() {
+    let count = |tests| crate::features::rebuilt_libraries("chat|\nlibc|std", tests).len();
+    assert_eq!(count("chat|\nlibc|std\nproptest|std"), 0);
+    assert_eq!(count("chat|testing\nlibc|std"), 1);
+    // A build script may still use the library with the program's features.
+    assert_eq!(count("chat|\nlibc|std\nlibc|extra_traits,std"), 1);
+}

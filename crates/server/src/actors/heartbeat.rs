@@ -164,7 +164,7 @@ mod tests {
     /// Longer than a line takes on a busy machine.
     const LINE_WAIT: Duration = Duration::from_secs(10);
 
-    #[actix_rt::test]
+    #[actix_macros::test]
     async fn a_heartbeat_is_received_while_the_thread_that_accepted_its_link_is_busy() {
         let heartbeat_arbiter = Arbiter::new();
         let (replicator, mut heard) = listener(&heartbeat_arbiter.handle());

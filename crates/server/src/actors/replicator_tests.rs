@@ -99,7 +99,7 @@ fn prepare(dir: &Path) -> Prepared {
 
 /// Heartbeat runs on its own thread, and can tick before this actor has its action targets. If that tick were dropped, Heartbeat would wait
 /// forever, and the replica would seem silent to its peers.
-#[actix_rt::test]
+#[actix_macros::test]
 async fn a_tick_before_the_action_targets_arrive_is_handled_like_any_other() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let Prepared { replicator, action_targets, mut heartbeats, .. } = prepare(dir.path());
@@ -115,7 +115,7 @@ async fn a_tick_before_the_action_targets_arrive_is_handled_like_any_other() {
     }
 }
 
-#[actix_rt::test]
+#[actix_macros::test]
 async fn a_due_round_begins_before_earlier_client_requests_are_handled() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let Prepared { replicator, shared, action_targets, .. } = prepare(dir.path());

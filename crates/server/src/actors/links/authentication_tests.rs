@@ -56,7 +56,7 @@ async fn answer(replica: &Identity, lines: &str) -> String {
     masked.collect::<Vec<_>>().join("\n")
 }
 
-#[actix_rt::test]
+#[actix_macros::test]
 async fn a_dialer_without_the_secret_gets_nothing_that_depends_on_it() {
     let [ours, others] = SECRETS.map(|secret| replica(1, secret));
     let known = hello(2, 1).print();
@@ -114,7 +114,7 @@ async fn dialed(replica: &Identity, answers: &[&str]) -> (Vec<String>, LinkError
     (heard, ended.expect_err("a stranger is taken for a replica"))
 }
 
-#[actix_rt::test]
+#[actix_macros::test]
 async fn an_acceptor_without_the_secret_gets_one_proof_and_stops_no_process() {
     let ours = replica(3, SECRETS[0]);
     let duplicate = format!("refuse|{}", LinkRefusal::DuplicateId(ReplicaId(3)));
@@ -130,7 +130,7 @@ async fn an_acceptor_without_the_secret_gets_one_proof_and_stops_no_process() {
     assert!(timeout(Duration::ZERO, ours.shared.shutdown_signal.triggered()).await.is_err(), "it serves on");
 }
 
-#[actix_rt::test]
+#[actix_macros::test]
 async fn replicas_that_share_the_secret_are_linked_and_a_removed_one_is_told_so() {
     let acceptor = replica(1, SECRETS[0]);
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a loopback port");
@@ -182,7 +182,7 @@ async fn through(
     }
 }
 
-#[actix_rt::test]
+#[actix_macros::test]
 async fn a_relay_that_terminates_tls_is_refused_and_a_transparent_one_is_harmless() {
     let [one, three] = [1, 3].map(|id| replica_with(id, SECRETS[0], PeerTls::Always));
     let wire = async |mut near: TcpStream, beyond: String| {
@@ -206,7 +206,7 @@ async fn a_relay_that_terminates_tls_is_refused_and_a_transparent_one_is_harmles
     );
 }
 
-#[actix_rt::test]
+#[actix_macros::test]
 async fn a_plain_dial_is_refused_and_repeated_over_tls_and_no_relay_can_strip_it() {
     let [always, usual] = [PeerTls::Always, PeerTls::BetweenHosts];
     let one = replica_with(1, SECRETS[0], always);

@@ -201,7 +201,7 @@ mod tests {
         }
     }
 
-    #[actix_rt::test]
+    #[actix_macros::test]
     async fn each_new_run_of_a_peer_ends_the_backoff_once() {
         let links = LinkTable::default();
         let mut pauses = DialBackoff::new(ReplicaId(2));
@@ -214,7 +214,7 @@ mod tests {
         assert!(!should_continue(&mut pauses, &links).await, "that run was dialed, and the other replica is not meant");
     }
 
-    #[actix_rt::test]
+    #[actix_macros::test]
     async fn a_replica_is_announced_until_it_is_linked_and_has_answered() {
         let links = LinkTable::default();
         let id = ReplicaId(5);

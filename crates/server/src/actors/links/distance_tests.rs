@@ -65,7 +65,7 @@ async fn far_from(target: SocketAddr) -> String {
     address.to_string()
 }
 
-#[actix_rt::test]
+#[actix_macros::test]
 #[ignore = "slow"]
 async fn a_replica_400_ms_away_links_and_a_nearby_duplicate_is_refused() {
     let (at_one, one_address) = listen().await;
@@ -85,7 +85,7 @@ async fn a_replica_400_ms_away_links_and_a_nearby_duplicate_is_refused() {
     assert!(matches!(&refused, LinkError::RefusedByPeer(why) if why.starts_with(DUPLICATE_ID)), "{refused}");
 }
 
-#[actix_rt::test]
+#[actix_macros::test]
 #[ignore = "slow"]
 async fn a_lookup_that_outlasts_the_time_limit_for_connecting_does_not_prevent_a_link() {
     let (listener, address) = listen().await;
@@ -102,7 +102,7 @@ async fn a_lookup_that_outlasts_the_time_limit_for_connecting_does_not_prevent_a
     dialing.await.expect("linked");
 }
 
-#[actix_rt::test]
+#[actix_macros::test]
 async fn a_refusal_proves_a_death_only_at_an_address_that_dns_confirms_and_at_which_the_run_has_answered() {
     let (listener, address) = listen().await;
     let name = format!("two.test:{}", address.port());

@@ -259,7 +259,7 @@ mod tests {
     }
 
     /// One command with the marks of hundreds of connections can be that long. It is resent, so refusing it would end every new link too.
-    #[actix_rt::test]
+    #[actix_macros::test]
     async fn a_line_longer_than_any_client_line_does_not_end_the_link() {
         for peer_tls in [PeerTls::BetweenHosts, PeerTls::Always] {
             passes(
@@ -271,14 +271,14 @@ mod tests {
     }
 
     /// The test sends more than the kernel accepts in one write.
-    #[actix_rt::test]
+    #[actix_macros::test]
     async fn bytes_left_after_a_partial_write_are_sent_in_order() {
         for peer_tls in [PeerTls::BetweenHosts, PeerTls::Always] {
             passes(pair(peer_tls).await, (0..200).map(|term| forward(term, 50_000)).collect()).await;
         }
     }
 
-    #[actix_rt::test]
+    #[actix_macros::test]
     async fn a_line_is_sent_before_any_task_runs() {
         let (near, far) = pair(PeerTls::BetweenHosts).await;
         let PeerStream::Plain(mut far) = far else { panic!("it is not encrypted") };

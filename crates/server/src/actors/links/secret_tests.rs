@@ -52,7 +52,7 @@ async fn reaches(dialer: &Identity, acceptor: &Identity) -> bool {
     }
 }
 
-#[actix_rt::test]
+#[actix_macros::test]
 async fn replicas_of_both_releases_are_linked_while_a_cluster_whose_secret_has_white_space_is_upgraded() {
     for secret in [WITH_MARK, WITH_SPACE] {
         let dialers = [released(3, secret), replica(3, secret)];
@@ -65,7 +65,7 @@ async fn replicas_of_both_releases_are_linked_while_a_cluster_whose_secret_has_w
     }
 }
 
-#[actix_rt::test]
+#[actix_macros::test]
 async fn only_surrounding_white_space_is_ignored_when_secrets_are_compared() {
     let secrets = [BARE, WITH_MARK, WITH_SPACE, "0123456789abcdef0123456789abcdef\r\n\n"];
     let acceptors = secrets.map(|secret| replica(1, secret));

@@ -144,7 +144,7 @@ mod tests {
         }
     }
 
-    #[actix_rt::test]
+    #[actix_macros::test]
     #[ignore = "needs IPv6"]
     async fn a_host_is_reached_over_ipv4_while_its_ipv6_addresses_are_silent() {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
@@ -159,7 +159,7 @@ mod tests {
         assert_eq!(timeout(CONNECT_MAX - Duration::from_secs(1), reaches(&resolver, &listener)).await, Ok(true));
     }
 
-    #[actix_rt::test]
+    #[actix_macros::test]
     async fn a_known_host_is_reached_while_dns_is_down() {
         static IS_DOWN: AtomicBool = AtomicBool::new(false);
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");

@@ -105,7 +105,7 @@ mod tests {
     use super::*;
     use crate::actors::testkit::listener;
 
-    #[actix_rt::test]
+    #[actix_macros::test]
     async fn a_file_is_checked_once_for_many_readers_and_again_when_it_has_changed() {
         let dir = tempfile::tempdir().expect("a folder");
         let (to, _heard) = listener(&Arbiter::current());
@@ -126,7 +126,7 @@ mod tests {
     }
 
     /// Another replica's first part of a file arrives after a client has uploaded the whole file. No further part would be fetched.
-    #[actix_rt::test]
+    #[actix_macros::test]
     async fn a_file_that_a_client_has_uploaded_is_not_fetched_again_from_a_replica() {
         let dir = tempfile::tempdir().expect("a folder");
         let (to, mut heard) = listener(&Arbiter::current());

@@ -130,7 +130,7 @@ mod tests {
     use super::*;
     use crate::actors::testkit::job_listener;
 
-    #[actix_rt::test]
+    #[actix_macros::test]
     async fn one_user_neither_displaces_nor_delays_the_searches_of_another() {
         let [greedy, ann] = [1, 2].map(|id| User::Account(AccountId(id), ClientAddress::LOCAL));
         let (to, mut heard) = job_listener(&Arbiter::current());

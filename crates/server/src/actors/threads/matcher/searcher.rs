@@ -81,7 +81,7 @@ mod tests {
     use super::*;
     use crate::actors::testkit::job_listener;
 
-    #[actix_rt::test]
+    #[actix_macros::test]
     async fn the_index_keeps_up_during_a_search() {
         let dir = tempfile::tempdir().expect("a temporary directory");
         let mut opened = plainsong_storage::open(dir.path(), ReplicaId(1), "plainsong").expect("it opens");

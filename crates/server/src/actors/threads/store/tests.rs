@@ -94,7 +94,7 @@ fn at_once(access: &StateAccess, entries: &[Entry]) -> StateEvent {
     }
 }
 
-#[actix_rt::test]
+#[actix_macros::test]
 async fn a_sync_is_reported_once_all_earlier_entries_are_committed() {
     let (dir, opened) = logged(20);
     let me = opened.recovered.me;
@@ -109,7 +109,7 @@ async fn a_sync_is_reported_once_all_earlier_entries_are_committed() {
     drop(dir);
 }
 
-#[actix_rt::test]
+#[actix_macros::test]
 async fn few_entries_are_applied_inline_and_many_by_the_thread() {
     let many = 2 + INLINE_ENTRIES_MAX as u64 + 1;
     let (dir, Opened { dir: lock, log, state, recovered }) = logged(many + 1);
@@ -133,7 +133,7 @@ async fn few_entries_are_applied_inline_and_many_by_the_thread() {
 }
 
 /// An account with many sessions asks for so much that everybody else would wait.
-#[actix_rt::test]
+#[actix_macros::test]
 async fn neither_entries_nor_other_users_wait_behind_all_queries() {
     const MANY: u64 = 500;
     let (dir, opened) = logged(1);
@@ -164,7 +164,7 @@ async fn neither_entries_nor_other_users_wait_behind_all_queries() {
 }
 
 /// Applying inline would make the serving thread, and so all clients, wait for the disk.
-#[actix_rt::test]
+#[actix_macros::test]
 async fn while_the_state_must_be_read_from_the_disk_the_thread_applies() {
     let (dir, opened) = logged(3);
     let me = opened.recovered.me;
@@ -179,7 +179,7 @@ async fn while_the_state_must_be_read_from_the_disk_the_thread_applies() {
     assert!(begun.elapsed() >= INLINE_PAUSE_MAX, "it has paused");
 }
 
-#[actix_rt::test]
+#[actix_macros::test]
 async fn an_ack_of_many_messages_is_left_to_the_thread() {
     let many = INLINE_MESSAGES_MAX + 2;
     let (dir, opened) = logged(2);
@@ -199,7 +199,7 @@ async fn an_ack_of_many_messages_is_left_to_the_thread() {
     assert_eq!(until(&at_once(&access, &ack(3, many))), Index(many + 1), "just few enough");
 }
 
-#[actix_rt::test]
+#[actix_macros::test]
 async fn entries_applied_inline_are_committed_in_time() {
     let (dir, opened) = logged(2);
     let me = opened.recovered.me;
@@ -215,7 +215,7 @@ async fn entries_applied_inline_are_committed_in_time() {
     }
 }
 
-#[actix_rt::test]
+#[actix_macros::test]
 async fn damage_found_inline_is_reported_by_the_thread() {
     let (dir, mut opened) = logged(2);
     let me = opened.recovered.me;
@@ -240,7 +240,7 @@ async fn damage_found_inline_is_reported_by_the_thread() {
     thread.join().expect("it ends");
 }
 
-#[actix_rt::test]
+#[actix_macros::test]
 #[ignore = "slow"]
 async fn the_write_ahead_log_is_checkpointed_concurrently_with_writes() {
     /// In one commit they are 3 MB of pages: enough for the copier, and too few for the writer.
