@@ -4,6 +4,7 @@
 export CARGO_TERM_COLOR=never
 export CARGO_INCREMENTAL=0           # Nothing is built twice here.
 export CARGO_PROFILE_DEV_OPT_LEVEL=1 # The slow tests repay an optimised build.
+export RUSTC_WORKSPACE_WRAPPER=$PWD/.ci/rustc
 # One unit per crate takes less CPU time to compile, and instruction counts do not depend on how the compiler splits a crate.
 export CARGO_PROFILE_DEV_CODEGEN_UNITS=1
 export PLAINSONG_TIER=${PLAINSONG_TIER-ci}
