@@ -5,7 +5,7 @@
 
 use std::process::Command;
 
-use crate::harness::{alone, binary, is_timed, said};
+use crate::harness::{alone_if_timed, binary, is_timed, said};
 
 /// Runs a drill. One that is skipped reports no counts, and so fails the test.
 fn passes(name: &str) {
@@ -20,7 +20,7 @@ fn passes(name: &str) {
 #[test]
 #[ignore = "needs root"]
 fn writes_acknowledged_after_a_failed_fsync_survive_a_power_loss() {
-    let _turn = alone();
+    let _turn = alone_if_timed();
     passes("thin_disk");
     passes("thin_disk_alone");
 }
@@ -28,7 +28,7 @@ fn writes_acknowledged_after_a_failed_fsync_survive_a_power_loss() {
 #[test]
 #[ignore = "needs root"]
 fn a_full_disk_or_quota_costs_clients_one_change_of_replica_and_no_wrong_answer() {
-    let _turn = alone();
+    let _turn = alone_if_timed();
     passes("full_for_clients");
     passes("quota_for_clients");
 }
@@ -36,6 +36,6 @@ fn a_full_disk_or_quota_costs_clients_one_change_of_replica_and_no_wrong_answer(
 #[test]
 #[ignore = "needs root"]
 fn in_primary_backup_one_full_disk_stops_all_writes_but_no_reads() {
-    let _turn = alone();
+    let _turn = alone_if_timed();
     passes("full_stops_all");
 }

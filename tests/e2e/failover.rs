@@ -11,7 +11,7 @@ use drill::Cluster;
 use drill::judge::longest_gap;
 use drill::load::Load;
 
-use crate::harness::{alone, binary, five, is_timed, last_follower, said, start, together, writer};
+use crate::harness::{alone_if_timed, binary, five, is_timed, last_follower, said, start, together, writer};
 use crate::load::{AT_ONCE, Crew, Story, assert_kept, kill_leaders};
 use crate::person::Person;
 use crate::tier::runs;
@@ -83,7 +83,7 @@ fn gap_around(cluster: &mut Cluster, name: &str, end: impl FnOnce(&mut Cluster, 
 #[test]
 #[ignore = "slow"]
 fn a_failover_is_short_at_a_client_on_a_follower_and_a_handover_shorter() {
-    let _turn = alone();
+    let _turn = alone_if_timed();
     let mut cluster = five();
     drop(Person::new(&cluster, 1, "reader"));
     let kills = if is_timed() { KILLS_TIMED } else { KILLS_BUSY };

@@ -42,9 +42,14 @@ pub fn together() -> RwLockReadGuard<'static, ()> {
     MACHINE.read().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// The right to run while no other test does.
+/// The right to run while no other test does, for one that floods the machine or cannot bear a late election.
 pub fn alone() -> RwLockWriteGuard<'static, ()> {
     MACHINE.write().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// For a test that mostly waits: it runs alone only if its times are judged.
+pub fn alone_if_timed() -> impl Sized {
+    (is_timed().then(alone), (!is_timed()).then(together))
 }
 
 /// The binary under test.

@@ -9,7 +9,7 @@ use std::io::Write as _;
 
 use drill::{Cluster, pass, wait_until};
 
-use crate::harness::{PATIENCE, alone, shared, with_web_ports};
+use crate::harness::{PATIENCE, alone_if_timed, shared, with_web_ports};
 use crate::oncall_http::{Team, post, triggered};
 use crate::oncall_stalls::{PAUSE, abandon};
 use crate::web::{http, web};
@@ -68,7 +68,7 @@ fn the_copies_of_each_senders_alert_make_one_incident_or_one_message() {
 #[test]
 #[ignore = "slow"]
 fn the_copies_at_a_frozen_host_change_nothing() {
-    let _turn = alone();
+    let _turn = alone_if_timed();
     let mut cluster = with_web_ports("");
     let samples = samples();
     // In the first room each alert ends, and in the second it fires again.

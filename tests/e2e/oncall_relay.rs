@@ -12,7 +12,9 @@ use drill::network::Network;
 use drill::{Cluster, ClusterOptions, DrillError, Host, wait_until};
 use serde_json::json;
 
-use crate::harness::{PATIENCE, alone, await_log, binary, is_timed, run, said, soon, together, with_web_ports};
+use crate::harness::{
+    PATIENCE, alone_if_timed, await_log, binary, is_timed, run, said, soon, together, with_web_ports,
+};
 use crate::oncall_http::{Team, triggered};
 use crate::released_programs::released_program;
 use crate::scripted::Installed;
@@ -99,7 +101,7 @@ pub fn enclose(test: impl FnOnce() -> Result<(), DrillError>) {
     if std::env::var_os(ENCLOSED).is_some() {
         return test().expect("the cluster and its faults can be set up");
     }
-    let _turn = alone();
+    let _turn = alone_if_timed();
     let mut again = Command::new("unshare");
     // Unlike the path of the program, this still works after a build has replaced it.
     again.args(["--mount", "--net"]).arg(format!("/proc/{}/exe", std::process::id()));
@@ -124,7 +126,7 @@ fn start_on(hosts: &[Host], prepare: impl Fn(&Cluster) -> Result<(), DrillError>
 #[test]
 #[ignore = "slow"]
 fn a_follower_with_a_slow_disk_loses_and_doubles_no_alert() {
-    let (_turn, dir) = (alone(), tempfile::tempdir().expect("a folder"));
+    let (_turn, dir) = (alone_if_timed(), tempfile::tempdir().expect("a folder"));
     let cluster = slow_disks::cluster(dir.path());
     let mut team = create_team(&cluster);
     let at = web(&cluster, 3);
@@ -208,7 +210,7 @@ fn a_follower_with_a_full_disk_passes_alerts_on() {
 #[test]
 #[ignore = "slow"]
 fn a_replica_that_stops_passes_on_the_alert_that_it_is_receiving() {
-    let _turn = alone();
+    let _turn = alone_if_timed();
     let mut cluster = with_web_ports("");
     let mut team = create_team(&cluster);
     let at = web(&cluster, 3);

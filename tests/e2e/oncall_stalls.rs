@@ -9,7 +9,7 @@ use std::time::Duration;
 use drill::pass;
 use serde_json::json;
 
-use crate::harness::{alone, with_web_ports};
+use crate::harness::{alone_if_timed, with_web_ports};
 use crate::oncall_http::{Team, post};
 use crate::web::{http, web};
 
@@ -62,7 +62,7 @@ fn a_frozen_replica_undoes_nothing_and_loses_no_alert() {
         (&[Resolve(Frozen), Fire(Frozen)], true),
         (&[Fire(Running), Resolve(Running), Fire(Frozen)], true),
     ];
-    let _turn = alone();
+    let _turn = alone_if_timed();
     let mut cluster = with_web_ports("");
     let rooms = Vec::from_iter((0..cases.len()).map(|case| format!("case{case}")));
     let mut teams = Vec::from_iter(rooms.iter().map(|room| Team::new(&cluster, room)));

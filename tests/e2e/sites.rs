@@ -6,11 +6,11 @@
 use std::io::{self, Write as _};
 use std::process::Command;
 
-use crate::harness::{alone, binary, said};
+use crate::harness::{alone_if_timed, binary, said};
 
-/// Runs the short form of a drill. Other tests wait meanwhile, because their load could cause an election.
+/// Runs the short form of a drill.
 fn assert_passes(name: &str) {
-    let _turn = alone();
+    let _turn = alone_if_timed();
     let output = Command::new(binary()).args(["drill", name, "--short"]).output().expect("the binary runs");
     let verdict = String::from_utf8_lossy(&output.stdout);
     assert!(verdict.starts_with(&format!("drill|{name}|pass|")), "{}", said(&output));

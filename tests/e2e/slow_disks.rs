@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use drill::{Cluster, ClusterOptions, Host, KeyedWriter, wait_until};
 
-use crate::harness::{PATIENCE, alone, await_log, binary, last_follower, run, said, says, soon, writer};
+use crate::harness::{PATIENCE, alone_if_timed, await_log, binary, last_follower, run, said, says, soon, writer};
 use crate::person::Person;
 use crate::web::{get, web};
 
@@ -65,7 +65,7 @@ fn takes(writer: &mut KeyedWriter, key: &str) -> Duration {
 #[test]
 #[ignore = "slow"]
 fn a_follower_with_a_slow_disk_redirects_its_clients_and_still_helps_to_elect_a_leader() {
-    let (_turn, dir) = (alone(), tempfile::tempdir().expect("a folder"));
+    let (_turn, dir) = (alone_if_timed(), tempfile::tempdir().expect("a folder"));
     let mut cluster = cluster(dir.path());
     let leader = cluster.await_leader().expect("one leads");
     let slow = last_follower(&cluster, leader);
@@ -97,7 +97,7 @@ fn a_follower_with_a_slow_disk_redirects_its_clients_and_still_helps_to_elect_a_
 #[test]
 #[ignore = "slow"]
 fn one_pause_of_a_disk_costs_the_spare_for_a_moment_and_no_connection() {
-    let (_turn, dir) = (alone(), tempfile::tempdir().expect("a folder"));
+    let (_turn, dir) = (alone_if_timed(), tempfile::tempdir().expect("a folder"));
     let cluster = cluster(dir.path());
     let leader = cluster.await_leader().expect("one leads");
     let paused = last_follower(&cluster, leader);
@@ -114,7 +114,7 @@ fn one_pause_of_a_disk_costs_the_spare_for_a_moment_and_no_connection() {
 #[test]
 #[ignore = "slow"]
 fn a_leader_with_a_slow_disk_hands_over_unless_all_disks_are_slow() {
-    let (_turn, dir) = (alone(), tempfile::tempdir().expect("a folder"));
+    let (_turn, dir) = (alone_if_timed(), tempfile::tempdir().expect("a folder"));
     let cluster = cluster(dir.path());
     let first = cluster.await_leader().expect("one leads");
     // No client writes: the replica finds it out itself.

@@ -14,7 +14,6 @@ mod pty;
 mod rooms;
 mod tickets;
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use drill::{Cluster, ClusterOptions, Host, LineClient};
@@ -22,13 +21,6 @@ use pty::Terminal;
 
 /// Nothing here takes this long; what does has failed.
 const PATIENCE: Duration = Duration::from_secs(60);
-
-/// One cluster at a time: these tests wait for each other rather than for the machine.
-static MACHINE: Mutex<()> = Mutex::new(());
-
-fn alone() -> MutexGuard<'static, ()> {
-    MACHINE.lock().unwrap_or_else(PoisonError::into_inner)
-}
 
 /// Three replicas with the accounts alice and bob.
 fn cluster() -> Cluster {
@@ -78,7 +70,6 @@ fn client_at(cluster: &Cluster, id: u16, name: &str) -> Terminal {
 #[test]
 #[ignore = "slow"]
 fn a_half_typed_line_survives_incoming_messages() {
-    let _turn = alone();
     let cluster = cluster();
     let mut bob = bob(&cluster);
     let mut alice = client(&cluster, &["--login", "alice"]);
@@ -97,7 +88,6 @@ fn a_half_typed_line_survives_incoming_messages() {
 
 #[test]
 fn a_user_chats_and_runs_slash_commands() {
-    let _turn = alone();
     let cluster = cluster();
     let mut bob = bob(&cluster);
     let mut alice = client(&cluster, &["--login", "alice"]);
@@ -135,7 +125,6 @@ fn a_user_chats_and_runs_slash_commands() {
 #[test]
 #[ignore = "slow"]
 fn control_c_clears_a_half_typed_line_and_does_not_quit() {
-    let _turn = alone();
     let cluster = cluster();
     let mut bob = bob(&cluster);
     for text in ["one", "two"] {
@@ -161,7 +150,6 @@ fn control_c_clears_a_half_typed_line_and_does_not_quit() {
 #[test]
 #[ignore = "slow"]
 fn the_client_ends_when_its_terminal_is_closed() {
-    let _turn = alone();
     let cluster = cluster();
     let mut bob = bob(&cluster);
     let mut alice = client(&cluster, &["--login", "alice"]);
@@ -177,7 +165,6 @@ fn the_client_ends_when_its_terminal_is_closed() {
 #[test]
 #[ignore = "slow"]
 fn removing_a_replica_at_a_terminal_needs_confirmation() {
-    let _turn = alone();
     let mut cluster = cluster();
     let config = cluster.config();
     let words = ["--config", config.to_str().expect("UTF-8"), "remove", "-i", "3"];

@@ -1,11 +1,10 @@
 //! Accounts and their passwords, which are never shown and never kept.
 
-use super::{PATIENCE, alone, ask, bob, client, cluster};
+use super::{PATIENCE, ask, bob, client, cluster};
 
 #[test]
 #[ignore = "slow"]
 fn a_password_is_asked_for_and_never_shown() {
-    let _turn = alone();
     let cluster = cluster();
     let mut carol = client(&cluster, &["--login", "carol"]);
     carol.expect("/create carol creates it");
@@ -41,7 +40,6 @@ fn a_password_is_asked_for_and_never_shown() {
 #[test]
 #[ignore = "slow"]
 fn a_password_that_was_typed_in_a_wrong_way_is_neither_shown_nor_kept() {
-    let _turn = alone();
     let cluster = cluster();
     let mut alice = client(&cluster, &["--login", "alice"]);
     alice.expect("[1] alice> ");
@@ -66,7 +64,6 @@ fn a_password_that_was_typed_in_a_wrong_way_is_neither_shown_nor_kept() {
 #[test]
 #[ignore = "slow"]
 fn a_login_that_is_pasted_into_a_conversation_is_not_sent() {
-    let _turn = alone();
     let cluster = cluster();
     let mut bob = bob(&cluster);
     let mut alice = client(&cluster, &["--login", "alice"]);
@@ -93,7 +90,6 @@ fn a_login_that_is_pasted_into_a_conversation_is_not_sent() {
 #[test]
 #[ignore = "slow"]
 fn a_password_that_was_typed_before_the_prompt_asked_for_it_logs_in() {
-    let _turn = alone();
     let cluster = cluster();
     ask(&mut cluster.connect(1, PATIENCE).expect("a greeting"), "1|carol|geheim");
     let mut carol = client(&cluster, &["--login", "carol"]);

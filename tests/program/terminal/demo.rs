@@ -1,12 +1,10 @@
 //! The keys of `plainsong demo`.
 
-use super::alone;
 use super::pty::Terminal;
 
 #[test]
 #[ignore = "slow"]
 fn an_alert_waits_while_the_demo_has_no_majority_and_pages_after_a_restart() {
-    let _turn = alone();
     let mut demo = Terminal::run(&["demo"]);
     demo.expect("leads.");
     demo.type_in("k");

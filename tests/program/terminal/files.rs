@@ -2,12 +2,11 @@
 
 use std::fs;
 
-use super::{alone, client_at, cluster};
+use super::{client_at, cluster};
 
 #[test]
 #[ignore = "slow"]
 fn one_user_sends_a_file_and_another_saves_it() {
-    let _turn = alone();
     let cluster = cluster();
     let mut alice = client_at(&cluster, 1, "alice");
     let mut bob = client_at(&cluster, 2, "bob");

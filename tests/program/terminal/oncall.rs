@@ -4,14 +4,13 @@ use std::io::{self, BufRead, BufReader, Write};
 use std::net::{TcpListener, TcpStream};
 use std::thread;
 
-use super::{Terminal, alone, ask, client_at, cluster_with};
+use super::{Terminal, ask, client_at, cluster_with};
 
 const BELL: &str = "\x07";
 
 #[test]
 #[ignore = "slow"]
 fn an_incident_rings_at_one_terminal_after_the_other_and_not_in_the_history() {
-    let _turn = alone();
     let cluster = cluster_with("oncall: { min_seconds: 1 }");
     let mut owner = super::bob(&cluster);
     for request in ["join|#ops", "join|#ops|alice"] {

@@ -2,11 +2,10 @@
 //!
 //! Holds: `plainsong client` and the web client send each message once and show it once when their replica dies.
 
-use super::{PATIENCE, alone, ask, bob, client, cluster};
+use super::{PATIENCE, ask, bob, client, cluster};
 
 #[test]
 fn the_client_continues_at_another_replica_when_its_own_is_killed() {
-    let _turn = alone();
     let mut cluster = cluster();
     let mut bob = bob(&cluster);
     let mut alice = client(&cluster, &["--login", "alice"]);
@@ -30,7 +29,6 @@ fn the_client_continues_at_another_replica_when_its_own_is_killed() {
 #[test]
 #[ignore = "slow"]
 fn a_message_to_a_silent_replica_is_sent_through_another() {
-    let _turn = alone();
     let mut cluster = cluster();
     let mut bob = bob(&cluster);
     let mut alice = client(&cluster, &["--login", "alice"]);
@@ -48,7 +46,6 @@ fn a_message_to_a_silent_replica_is_sent_through_another() {
 #[test]
 #[ignore = "slow"]
 fn an_outage_prints_two_lines_and_messages_written_meanwhile_arrive() {
-    let _turn = alone();
     let mut cluster = cluster();
     let mut alice = client(&cluster, &["--login", "alice"]);
     alice.expect("[1] alice> ");

@@ -1,7 +1,7 @@
 //! Pasted lines are sent as text. They count as requests only when no conversation is open.
 
 use super::pty::Terminal;
-use super::{PATIENCE, alone, ask, bob, client, cluster};
+use super::{PATIENCE, ask, bob, client, cluster};
 
 const LOG: &str = "log: 13|worker|restarted\n\n\tat main (a.rs:4)\n/quit\ndelete\n";
 const LOG_AS_MESSAGE: &str = "log: 13|worker|restarted\u{2028}\u{2028}\tat main (a.rs:4)\u{2028}/quit\u{2028}delete";
@@ -15,7 +15,6 @@ fn open_conversation(alice: &mut Terminal) {
 #[test]
 #[ignore = "slow"]
 fn pasted_log_lines_do_not_change_the_password() {
-    let _turn = alone();
     let cluster = cluster();
     let mut bob = bob(&cluster);
     let mut alice = client(&cluster, &["--login", "alice"]);
@@ -39,7 +38,6 @@ fn pasted_log_lines_do_not_change_the_password() {
 #[test]
 #[ignore = "slow"]
 fn pasted_spreadsheet_cells_neither_delete_nor_create_an_account() {
-    let _turn = alone();
     let cluster = cluster();
     let mut bob = bob(&cluster);
     let mut alice = client(&cluster, &["--login", "alice"]);
@@ -63,7 +61,6 @@ fn pasted_spreadsheet_cells_neither_delete_nor_create_an_account() {
 fn two_hundred_pasted_lines_go_out_once_and_in_order_while_others_talk() {
     const LINES: usize = 200;
     const TALK: usize = 40;
-    let _turn = alone();
     let cluster = cluster();
     let mut listener = bob(&cluster);
     let mut talker = bob(&cluster);
@@ -102,7 +99,6 @@ fn two_hundred_pasted_lines_go_out_once_and_in_order_while_others_talk() {
 #[ignore = "slow"]
 fn messages_that_arrive_during_a_paste_ending_in_quit_are_shown_or_stay_undelivered() {
     const TALK: usize = 60;
-    let _turn = alone();
     let cluster = cluster();
     let mut talker = bob(&cluster);
     let mut alice = client(&cluster, &["--login", "alice"]);

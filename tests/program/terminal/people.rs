@@ -1,13 +1,12 @@
 //! Display names, pauses, pins and mentions in a terminal.
 
-use super::{alone, ask, client_at, cluster};
+use super::{ask, client_at, cluster};
 
 const BELL: char = '\x07';
 
 #[test]
 #[ignore = "slow"]
 fn a_team_uses_display_names_pauses_and_pins() {
-    let _turn = alone();
     let cluster = cluster();
     let mut alice = client_at(&cluster, 1, "alice");
     alice.type_in("/name Zoë O'Brien\r");

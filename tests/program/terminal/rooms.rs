@@ -1,11 +1,10 @@
 //! A team in a room, each in a terminal of their own and at a replica of their own.
 
-use super::{PATIENCE, alone, ask, client_at, cluster};
+use super::{PATIENCE, ask, client_at, cluster};
 
 #[test]
 #[ignore = "slow"]
 fn a_team_creates_joins_uses_and_leaves_a_room() {
-    let _turn = alone();
     let mut cluster = cluster();
     let mut alice = client_at(&cluster, 1, "alice");
     let mut bob = client_at(&cluster, 2, "bob");
@@ -89,7 +88,6 @@ fn a_team_creates_joins_uses_and_leaves_a_room() {
 #[test]
 #[ignore = "slow"]
 fn a_message_sent_at_one_terminal_is_shown_and_read_at_the_other() {
-    let _turn = alone();
     let cluster = cluster();
     let mut desk = client_at(&cluster, 1, "alice");
     let mut couch = client_at(&cluster, 2, "alice");

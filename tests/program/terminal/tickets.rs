@@ -10,7 +10,7 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use drill::{Cluster, wait_until};
 use rustix::process::{Pid, Signal, kill_process};
 
-use super::{PATIENCE, alone, ask, client_at, cluster};
+use super::{PATIENCE, ask, client_at, cluster};
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_plainsong");
 const PASSWORD: &str = "opensesame";
@@ -82,7 +82,6 @@ fn converse(client: &mut Child, request: &str, start: &str) -> String {
 #[test]
 #[ignore = "slow"]
 fn a_terminal_client_revokes_its_tickets_when_its_window_closes_or_it_is_terminated() {
-    let _turn = alone();
     let cluster = cluster_with_carol();
     // Without a controlling terminal there is no SIGHUP, and only reads and writes fail.
     for (earlier, wrapper) in [&["setsid", "--ctty"][..], &["setsid"]].into_iter().enumerate() {
@@ -114,7 +113,6 @@ fn a_terminal_client_revokes_its_tickets_when_its_window_closes_or_it_is_termina
 #[test]
 #[ignore = "slow"]
 fn a_piped_client_revokes_its_ticket_and_still_dies_from_a_signal() {
-    let _turn = alone();
     let cluster = cluster_with_carol();
     for (count, sent) in (1..).zip([Signal::HUP, Signal::INT, Signal::TERM]) {
         let mut client = carol(&cluster, &[], PASSWORD).spawn().expect("it starts");
@@ -145,7 +143,6 @@ fn a_piped_client_revokes_its_ticket_and_still_dies_from_a_signal() {
 #[test]
 #[ignore = "slow"]
 fn a_ticket_that_the_user_requested_or_supplied_stays_valid() {
-    let _turn = alone();
     let cluster = cluster_with_carol();
     let mut client = carol(&cluster, &[], PASSWORD).spawn().expect("it starts");
     let ticket = converse(&mut client, "ticket", "ok|ticket|");
