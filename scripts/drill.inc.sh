@@ -1,12 +1,15 @@
 # shellcheck shell=bash
-# What the drill scripts share: `drill NAME [OPTION…]` runs one against $PLAINSONG, or else against the release
-# binary, which is built first (quick when it is up to date). Options and output: see kill_leader.sh.
+# What the drill scripts share: `drill NAME [OPTION…]` runs one against $PLAINSONG, or else against a build of this checkout. That is
+# the release build, unless the script has set `drill_profile=dev` because it judges no speed. Options and output: see kill_leader.sh.
 set -euo pipefail
 
 root=$(cd -- "$(dirname -- "${BASH_SOURCE[0]}")/.." && pwd)
 if [ -z "${PLAINSONG:-}" ]; then
-  cargo build --quiet --release --locked --manifest-path "$root/Cargo.toml" --bin plainsong >&2 || exit 1
-  PLAINSONG=${CARGO_TARGET_DIR:-$root/target}/release/plainsong
+  : "${drill_profile:=release}"
+  target=$(realpath -m -- "${CARGO_TARGET_DIR:-$root/target}")
+  # In another directory, Cargo would miss .cargo/config.toml, and compile SQLite again.
+  (cd -- "$root" && cargo build --profile "$drill_profile" --locked --target-dir "$target" --bin plainsong >&2) || exit 1
+  PLAINSONG=$target/${drill_profile/dev/debug}/plainsong
 fi
 export PLAINSONG
 

@@ -8,8 +8,10 @@
 #
 # Every drill: real processes in a temporary directory, judged by what the clients saw, not by logs or files.
 # Usage:   scripts/NAME.sh [--messages N] [--seconds N] [--seed N] [--svg FILE] [--keep]
-#          Uses $PLAINSONG if set, else builds the release binary (quick when it is up to date).
+#          Uses $PLAINSONG if set. Otherwise kill_*.sh and two_of_three.sh use the build of `cargo run`, and the others that of
+#          `--release`. To measure this one, set PLAINSONG=target/release/plainsong.
 # Prints:  drill|kill_leader|pass|sent=400|acked=400|lost=0|doubled=0|reordered=0|gap_ms=41,38|unexpected=0
 # Exit:    0 passed, or skipped for want of something that the line names; 1 not passed.
+drill_profile=dev
 . "$(dirname -- "${BASH_SOURCE[0]}")/drill.inc.sh"
 drill kill_leader "$@"

@@ -4,5 +4,6 @@
 #          acknowledge the client's messages alone. Then it dies, too, and all are started, the last to die as the last.
 # Pass:    as kill_leader: no acknowledged message is lost, doubled or reordered, read from every replica; and all three
 #          are in one view again after each order (recovered_ms).
+drill_profile=dev
 . "$(dirname -- "${BASH_SOURCE[0]}")/drill.inc.sh"
 drill two_of_three "$@"
