@@ -85,6 +85,11 @@ impl BenchPlan {
 /// Runs `plainsong bench` and prints its report. `file` is the config file.
 pub(super) fn run(args: &BenchArgs, file: &Path) -> Result<(), Failure> {
     let servers = Servers::find(&args.servers, file)?;
+    if cfg!(debug_assertions) {
+        output::print_stderr(
+            "this build is not optimised; to measure, build the replicas and the benchmark with `cargo build --release`",
+        );
+    }
     let prefix = format!("bench-{:08x}", fastrand::u32(..));
     let plan = Rc::new(BenchPlan { args: args.clone(), servers, prefix });
     let stats = block_on(async { LocalSet::new().run_until(measure(&plan)).await })?.map_err(|error| {

@@ -43,7 +43,9 @@ fn a_benchmark_survives_the_death_of_the_leader_and_ends_only_if_nobody_serves()
     // One of these connections has the replica that is down first in its list.
     cluster.await_leader().expect("two of three");
     let words = ["bench", "-n", "3", "--in-flight", "2", "--duration", "0.2", "--warmup", "0.1"];
-    let said = figures(&run(&cluster, &words));
+    let output = run(&cluster, &words);
+    assert_eq!(String::from_utf8_lossy(&output.stderr).contains("not optimised"), cfg!(debug_assertions));
+    let said = figures(&output);
     assert!(said["acked"] > 0 && said["reconnects"] == 0, "{said:?}");
     let left = cluster.running();
     Person::at(&cluster, left[0]).expect("0|^bench-", "ok|list|0|0");

@@ -1,4 +1,5 @@
-//! The diagnostic log contains no content of messages, even at the level `trace`, because nothing can erase it from there.
+//! The diagnostic log contains no content of messages, even at the level `trace`, because nothing can erase it from there. It does
+//! say when a hosted replica is not optimised.
 
 use std::fs;
 use std::io::{BufRead as _, BufReader, Read, Write};
@@ -6,11 +7,13 @@ use std::net::{SocketAddr, TcpStream};
 use std::os::unix::fs::PermissionsExt as _;
 use std::sync::Arc;
 
+use drill::network::Network;
 use drill::{Cluster, ClusterOptions, Host, wait_until};
 use rustls::pki_types::ServerName;
 use rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
 
-use crate::harness::{PATIENCE, binary, together};
+use crate::harness::{PATIENCE, binary, start, together};
+use crate::oncall_relay::enclose;
 use crate::person::Person;
 use crate::web::{Page, basic, get, post, web};
 
@@ -179,4 +182,22 @@ fn no_text_that_is_sent_over_tls_reaches_the_log() {
     send_over_irc(over_tls("irc_port"));
     send_to_wrong_port(port(&cluster, "tls_port"));
     assert_logs_lack_mark(cluster);
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_replica_that_other_machines_can_reach_says_that_it_is_not_optimised() {
+    enclose(|| {
+        let network = Network::make(3)?;
+        let options = ClusterOptions { replicas: 3, extra: "secret: known-to-the-test".to_owned() };
+        let hosted = Cluster::start_on(binary(), &options, &network.hosts(), |_| Ok(()))?;
+        assert_eq!(log_of(&hosted, 1).contains("not optimised"), cfg!(debug_assertions));
+        Ok(())
+    });
+}
+
+#[test]
+fn a_local_replica_does_not_say_that_it_is_not_optimised() {
+    let _turn = together();
+    assert!(!log_of(&start(1, ""), 1).contains("not optimised"));
 }

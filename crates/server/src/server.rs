@@ -80,6 +80,8 @@ const REBUILDS_MAX: u32 = 3;
 const DISK_FULL_PAUSE: Duration = Duration::from_secs(1);
 /// How long the heartbeat thread may take to end, after serving has ended.
 const ARBITER_END: Duration = Duration::from_secs(1);
+const NOT_OPTIMISED: &str =
+    "this build is not optimised, and needs several times the CPU; for hosting, use `cargo build --release`";
 
 // Every request and every batch of receipts fits in a line between replicas.
 const _: () = assert!(
@@ -94,7 +96,7 @@ pub fn run(
     config: &Config,
     id: u16,
     join: Option<&str>,
-    mut warning: Option<String>,
+    warning: Option<String>,
     host_setup: HostSetup,
 ) -> Result<(), ServerError> {
     signals::outlive_log_rotation()?;
@@ -126,6 +128,9 @@ pub fn run(
         plainsong_storage::restrict_to_owner(&archive);
     }
     let acme = config.acme.as_ref().map(|acme| acme::start(config, acme, replica)).transpose()?;
+    let is_hosted_unoptimised = cfg!(debug_assertions) && replica.exposed().is_some();
+    let mut warnings =
+        Vec::from_iter(warning.as_deref().into_iter().chain(is_hosted_unoptimised.then_some(NOT_OPTIMISED)));
     let mut rebuilds = 0;
     let mut failed_turns = None;
     let mut is_disk_full = false;
@@ -152,7 +157,7 @@ pub fn run(
             None => from_config::addresses(config),
             Some(contact) => known_or_joined_members(config, replica, contact, &access, &opened.recovered)?,
         };
-        if let Some(warning) = warning.take() {
+        for warning in warnings.drain(..) {
             log::warn!("{warning}");
         }
         let failures = failed_turns.clone();
