@@ -1,5 +1,5 @@
 # This file configures a cluster, and is read by both its replicas and its clients. `plainsong cluster` runs all of its replicas on this
-# machine, and `plainsong server -i 3` runs one of them. If you built from source, the program is `target/release/plainsong`.
+# machine, and `plainsong server -i 3` runs one of them. In the source directory, `cargo run --` stands for `plainsong`.
 # Only `replicas` is required. Every other setting defaults to the value shown here. Check your changes with `plainsong check-config`.
 # Relative paths start at this file's directory. docs/reference/settings.md leads to the manual's page for each setting.
 

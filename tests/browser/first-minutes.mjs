@@ -101,7 +101,7 @@ function kill(id) {
 }
 
 test('from an empty directory to an acknowledged page, and through the loss of replicas', async () => {
-  const [, command] = readFileSync('../../README.md', 'utf8').match(/^cargo run --release -- (cluster)\b/m) ?? assert.fail('the README starts no cluster');
+  const [, command] = readFileSync('../../README.md', 'utf8').match(/^cargo run -- (cluster)\b/m) ?? assert.fail('the README starts no cluster');
   const first = typeIn(`plainsong ${command}`);
   const findLink = () => first.shown.match(/http\S+#link=\S+(?=\s)/)?.[0];
   await until('the terminal has a link', findLink);

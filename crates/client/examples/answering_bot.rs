@@ -1,7 +1,7 @@
 //! A bot that answers direct messages, and room messages that address it, whatever happens to the replicas meanwhile.
 //!
 //! ```text
-//! cargo run --release -- cluster                                                # in one terminal
+//! cargo run -- cluster                                                          # in one terminal
 //! cargo run -p plainsong-client --example answering_bot -- echo 127.0.0.1:5001 '#ops'    # in another
 //! printf 'create|dora\njoin|#ops\nsend|#ops|@echo are you there?\n' | nc 127.0.0.1 5002  # and in a third
 //! ```
