@@ -1,6 +1,7 @@
 //! Directed tests of paging: one for each failure that docs/reference/pager.md lists, and for the limits. All checkers run in them too.
 
 mod attempts;
+mod copies;
 mod duty;
 mod floods;
 mod keys;

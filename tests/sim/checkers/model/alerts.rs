@@ -1,6 +1,4 @@
 //! What links the incidents of one alert from format 16 on: its escalation while it flaps, and the copies of its notifications.
-//!
-//! The rules that need an hour to pass are left out, because no world lasts that long.
 
 use super::incidents::{Incident, Target, advance_round};
 use super::paging::Applying;
@@ -10,6 +8,8 @@ pub const FLAPPING_FROM: u64 = 3;
 const FINGERPRINTS_MAX: usize = 8;
 /// For how long copies are ignored after a person's resolve, in milliseconds.
 const COPIES_AFTER_RESOLVE: u64 = 120_000;
+/// For how long a copy is recognised, and a resolve bears on what follows it. No world lasts that long, but its clocks can jump further.
+const MEMORY_MILLIS: u64 = 3_600_000;
 
 /// What is known about an incident in format 16.
 #[derive(Clone, Debug, Default)]
@@ -21,8 +21,8 @@ pub struct Record {
     pub has_failed_round: bool,
     pub resolved_at: Option<u64>,
     pub flapping: Flapping,
-    /// The fingerprint of each trigger, and its reply.
-    triggers: Vec<(u64, Expected)>,
+    /// The fingerprint of each trigger, the time of its entry, and its reply.
+    triggers: Vec<(u64, u64, Expected)>,
     resolves: Vec<u64>,
     /// The newest time in any notification.
     newest: u64,
@@ -43,6 +43,8 @@ pub struct Flapping {
 pub struct HookTimes {
     began: Option<u64>,
     ended: Option<u64>,
+    /// The time of the entry that has set `ended`.
+    logged: u64,
     /// Whether the newest resolve came before any trigger of its outage.
     lacks_trigger: bool,
 }
@@ -83,9 +85,11 @@ impl Model {
             }
             let named = named.filter(|_| !is_handed_over);
             record.resolves.clone_from(&previous.resolves);
-            record.newest = previous.newest;
-            if previous.flapping.incidents > 0 && named.or(incident.named).is_none() {
-                record.flapping = previous.flapping.clone();
+            if previous.is_recently_resolved(entry.time) {
+                record.newest = previous.newest;
+                if previous.flapping.incidents > 0 && named.or(incident.named).is_none() {
+                    record.flapping = previous.flapping.clone();
+                }
             }
         }
         record.flapping.incidents += 1;
@@ -158,10 +162,10 @@ impl Model {
         if is_hook {
             let times = *self.paging.hooks.entry((room, me)).or_default();
             let latest = self.latest_incident(room, &(me, dedup.to_owned())).map(|one| (one.id, one.resolved == NEVER));
-            has_ended = Some(time) < times.ended;
+            has_ended = Some(time) < times.ended && entry.time.abs_diff(times.logged) < MEMORY_MILLIS;
             let is_missed = times.lacks_trigger && Some(time) > times.began;
             if let Some((id, is_open)) = latest
-                && (has_ended && (is_open || !is_missed) || is_open && Some(time) < times.began)
+                && (has_ended && !is_missed || is_open && Some(time) < times.began.max(times.ended))
             {
                 self.count("outdated_hooks");
                 return Expected::Triggered(id, "same");
@@ -169,7 +173,10 @@ impl Model {
             // An old copy that is ignored after a person's resolve begins no outage.
             let is_ignored = original.is_some() && latest.is_some_and(|(_, is_open)| !is_open);
             if !is_ignored || has_ended || Some(time) > times.began.max(times.ended) {
-                self.paging.hooks.insert((room, me), HookTimes { began: Some(time), lacks_trigger: false, ..times });
+                let ended = times.ended.filter(|ended| has_ended || *ended <= time);
+                self.paging
+                    .hooks
+                    .insert((room, me), HookTimes { began: Some(time), ended, lacks_trigger: false, ..times });
             }
         }
         if let Some(reply) = original {
@@ -184,7 +191,7 @@ impl Model {
             self.receive_alerts(entry, *id, list);
         }
         if let Some(record) = self.latest_record(room, me, dedup).filter(|record| record.resolved_at.is_none()) {
-            record.triggers.push((fingerprint, reply.clone()));
+            record.triggers.push((fingerprint, entry.time, reply.clone()));
             record.newest = record.newest.max(time);
         }
         if let Some(id) = self.find_by_dedup(room, me, dedup).filter(|_| has_ended) {
@@ -200,6 +207,7 @@ impl Model {
         if Some(time) > times.ended {
             times.lacks_trigger = !is_open && times.began <= times.ended;
             times.ended = Some(time);
+            times.logged = entry.time;
         }
         if Some(time) < times.began {
             self.count("outdated_hooks");
@@ -210,9 +218,15 @@ impl Model {
 }
 
 impl Record {
+    pub fn is_recently_resolved(&self, now: u64) -> bool {
+        self.resolved_at.is_some_and(|time| now.abs_diff(time) < MEMORY_MILLIS)
+    }
+
     /// Returns the reply to the trigger of which this one is a copy.
     fn original(&self, fingerprint: u64, now: u64) -> Option<Expected> {
-        let (_, reply) = self.triggers.iter().rev().take(FINGERPRINTS_MAX).find(|(seen, _)| *seen == fingerprint)?;
+        let remembered = &self.triggers[self.triggers.len().saturating_sub(FINGERPRINTS_MAX)..];
+        let (.., reply) =
+            remembered.iter().find(|(seen, time, _)| *seen == fingerprint && now.abs_diff(*time) < MEMORY_MILLIS)?;
         self.resolved_at.is_none_or(|time| now.abs_diff(time) < COPIES_AFTER_RESOLVE).then(|| reply.clone())
     }
 

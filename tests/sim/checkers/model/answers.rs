@@ -101,7 +101,8 @@ impl Model {
         else {
             return;
         };
-        let counts = incident.record.as_ref().is_some_and(|record| record.flapping.incidents > 0)
+        let record = incident.record.as_ref().filter(|record| record.is_recently_resolved(entry.time));
+        let counts = record.is_some_and(|record| record.flapping.incidents > 0)
             && self.rooms.member_ids(incident.room).any(|member| member == me);
         let latest = incident.alert.as_ref().and_then(|alert| self.latest_incident(incident.room, alert));
         let Some(latest) = latest.filter(|_| counts).map(|latest| latest.id) else { return };

@@ -4,7 +4,7 @@ use super::*;
 
 impl World {
     /// Returns the id and the secret of a new key.
-    fn create_key(&mut self, purpose: &str) -> [String; 2] {
+    pub(super) fn create_key(&mut self, purpose: &str) -> [String; 2] {
         let answer = self.request(&format!("integration|#ops|create|{purpose}|uptime"));
         [2, 3].map(|at| answer.split('|').nth(at).expect("an id and a key").to_owned())
     }
