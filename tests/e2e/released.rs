@@ -9,6 +9,7 @@
 //! - `> history|alice`: a line that is typed. `first> send|…`: the id or the ticket in its answer is `{first}` from here on,
 //!   and its time `{first.time}`.
 //! - `< paged`: waits until the terminal receives an event of this kind.
+//! - `% /path {key.secret} {…}`: posts JSON to that path, optionally with the integration key that `key>` has created.
 //! - `$ log -i 1`: a command of the program. `secret$ account …`: what it prints is `{secret}`.
 //!
 //! Answers are indented. Every other line is prose.
@@ -27,8 +28,10 @@ use plainsong_replica::machine::MachineStorage as _;
 use plainsong_storage::{LogReader, StateView};
 
 use crate::harness::{PATIENCE, binary, said, together};
+use crate::oncall_http;
 use crate::person::Person;
 use crate::snapshots::{MESSAGES, await_cut, send};
+use crate::web::web;
 
 /// The program of a release. [`record`] keeps its files.
 const PROGRAM: &str = "PLAINSONG_RELEASED";
@@ -292,11 +295,12 @@ impl<'c> Player<'c> {
             self.page += &format!("{line}\n");
             let (name, step) = line.split_once(' ').unwrap_or((line, ""));
             let step = named(step, &self.names);
-            let (name, mark) = name.split_at(name.len() - usize::from(name.ends_with(['#', '>', '<', '$'])));
+            let (name, mark) = name.split_at(name.len() - usize::from(name.ends_with(['#', '>', '<', '$', '%'])));
             let answers = match mark {
                 "#" => self.sit_down(&step),
                 ">" => self.types(&step),
                 "<" => vec![self.await_event(&step)],
+                "%" => vec![self.post(&step)],
                 "$" => self.runs(&step),
                 _ => continue,
             };
@@ -309,7 +313,11 @@ impl<'c> Player<'c> {
                     }
                     ["ok", "trigger", id, _, _] | [_, "ok", "trigger", id, _, _] => id,
                     ["ok", "ticket", ticket] => ticket,
-                    ["ok", "integration", id, _] => id,
+                    ["ok", "integration", id, secret] => {
+                        self.names.insert(format!("{name}.secret"), secret.to_owned());
+                        id
+                    }
+                    ["ok", "absence", id] => id,
                     ["ok", "admin", "invite" | "reset", _, token] => token,
                     _ => answer,
                 };
@@ -356,6 +364,18 @@ impl<'c> Player<'c> {
         let next =
             || Some(client.event().expect("another event")).filter(|event| event.split('|').nth(3) == Some(kind));
         wait_until(kind, PATIENCE, next).expect("the event comes")
+    }
+
+    /// Posts to the first replica. `step` is the path, an optional integration key, and a JSON object.
+    fn post(&self, step: &str) -> String {
+        let (target, body) = step.split_at(step.find(" {").expect("it has a body"));
+        let (path, headers) = match target.split_once(' ') {
+            Some((path, key)) => (path, format!("Authorization: Bearer {key}\r\n")),
+            None => (target, String::new()),
+        };
+        let (status, line) = oncall_http::post(web(self.cluster, 1), path, &headers, body.trim_start());
+        assert_eq!(status, 200, "{step}: {line}");
+        line
     }
 
     fn runs(&self, words: &str) -> Vec<String> {
