@@ -98,7 +98,12 @@ async function useReleasedFeatures({ open }, name, members) {
   for (const line of [
     `edit|${reply}|do not restart it`, `react|${reply}|👍`, `pin|${reply}`, `unsend|${typo}`, `acknowledge|${incident}|30m`, `resolve|${incident}`,
     `heartbeat|${room}|backup|1h`, `override|${room}|${members[0]}||1h`, `maintenance|${room}|1h`, `set|${room}|topic|upgrades`,
+    `unfollow|${incident}`, `follow|${incident}`, `skim|${room}|${reply}`, `seen|${reply}`,
+    `swap|${room}|${name}|2090-01-01|2090-01-02|${members[0]}|2090-01-02|2090-01-03`, 'absence|2090-02-01|2090-02-08', 'schedule|key',
+    `maintenance|${room}|2090-03-01|1h`, 'device|label|Laptop',
   ]) await owner.ok(line);
+  const [flap] = await owner.ok(`trigger|${room}||link|the link flaps`);
+  for (const line of [`escalate|${flap}|${name}`, `acknowledge|${flap}|1h|flaps`, `resolve|${flap}`]) await owner.ok(line);
   await awaitLine(owner, `history|${room}`, /@pager.*maintenance/is);
   return { owner, room, incident };
 }
@@ -149,8 +154,10 @@ describe('the previous release', { concurrency: 2 }, () => {
     const [first, second] = [await ring(team, '#ops'), await ring(team, '#db')];
     for (const replica of team.cluster.replicas) {
       await install(team, replica, TODAY);
-      const { owner, room } = await useReleasedFeatures(team, `team${replica.id}`, ['bob']);
-      assert.equal((await owner.ok('activity'))[2], replica.id < 3 ? 'upgrading' : 'ready');
+      const { owner, room, incident } = await useReleasedFeatures(team, `team${replica.id}`, ['bob']);
+      // The gateway of 0.7.0 loses the tags of a history that has a broadcast, so the test of its history must not have one.
+      await owner.ok(`broadcast|${incident}|it is back`);
+      assert.equal((await owner.ok('activity'))[2], 'ready');
       if (replica.id === 1) for (const line of [`end|${room}`, 'delete']) await owner.ok(line);
       if (replica.id === 2) await checkStatesAgree(team);
     }
@@ -169,7 +176,7 @@ describe('the previous release', { concurrency: 2 }, () => {
 
   it('is installed again, and continues with what the new build has written', async (t) => {
     const team = await startTeam(t, RELEASED);
-    // With all replicas upgraded, a cluster that pages would enable a new format.
+    // With all replicas upgraded, a cluster that pages would enable a new format, if this build has one.
     const upgraded = team.cluster.replicas.slice(1);
     for (const replica of upgraded) await install(team, replica, TODAY);
     const { incident } = await useReleasedFeatures(team, 'during', ['anna']);
