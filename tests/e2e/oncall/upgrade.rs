@@ -76,6 +76,7 @@ fn upgrade_from(earlier: &str) {
     upgrade(&mut cluster, 1);
     upgrade(&mut cluster, 2);
     assert_pages_as_before(&cluster, &mut team, 1, "anna");
+    Person::new(&cluster, 1, "early").expect("activity", "ok|activity|0||upgrading");
 
     // The old replica continues from a snapshot of a new one, and a new one starts from a compacted log.
     cluster.kill(3).expect("it runs");
@@ -92,6 +93,7 @@ fn upgrade_from(earlier: &str) {
     upgrade(&mut cluster, 3);
     wait_until("format 16 is enabled", PATIENCE, || (format_of(&cluster, 3) >= 16).then_some(()))
         .expect("no request is needed");
+    Person::new(&cluster, 3, "late").expect("activity", "ok|activity|0||ready");
     team.reconnect(&cluster, 3);
     team.set("rotation|dave");
     let oldest = team.by("anna").request("incidents").remove(0);
