@@ -136,7 +136,9 @@ impl PushQueue {
 
     pub(crate) fn add_event(&mut self, event: ChatEvent) {
         // These describe the message that follows. If that is skipped, the history repeats them.
-        if self.bytes >= MESSAGE_BYTES_MAX && matches!(event.what.as_str(), "replied" | "mentioned" | "file") {
+        if self.bytes >= MESSAGE_BYTES_MAX
+            && matches!(event.what.as_str(), "replied" | "broadcast" | "mentioned" | "file")
+        {
             return;
         }
         if self.bytes < EVENT_BYTES_MAX {

@@ -15,7 +15,7 @@ impl ChatEvent {
     /// Returns whether this event could be the metadata of an old message in a reply. Any other event is live.
     fn may_be_old(&self) -> bool {
         match self.what.as_str() {
-            "replied" | "file" | "mentioned" | "reacted" | "pinned" | "created" => true,
+            "replied" | "broadcast" | "file" | "mentioned" | "reacted" | "pinned" | "created" => true,
             "edited" => self.about_message().is_some_and(|event| event.detail == EventDetail::Edited { text: None }),
             _ => false,
         }
@@ -30,9 +30,11 @@ impl ChatEvent {
         }
         let Some(event) = self.about_message().filter(|event| event.id == id) else { return false };
         match event.detail {
-            EventDetail::Replied { .. } | EventDetail::File { .. } | EventDetail::Mentioned | EventDetail::Pinned => {
-                true
-            }
+            EventDetail::Replied { .. }
+            | EventDetail::Broadcast
+            | EventDetail::File { .. }
+            | EventDetail::Mentioned
+            | EventDetail::Pinned => true,
             EventDetail::Edited { text } => text.is_none(),
             EventDetail::Reacted { .. } => self.time == time,
             _ => false,

@@ -92,3 +92,20 @@ fn the_events_before_pinned_messages_are_part_of_the_reply() {
         );
     }
 }
+
+#[test]
+fn a_broadcast_in_a_history_leaves_all_events_with_their_messages() {
+    for extras in [ClientExtras::default(), ClientExtras::default().bounded_in_bytes()] {
+        let mut session = alice(&extras.known_with_replies());
+        session.request(b"history|#ops");
+        let lines = [
+            "event|#ops|OLD|reacted|reader|5|x|1",
+            "event|#ops|OLD|replied|bob|6|5",
+            "event|#ops|OLD|broadcast|bob|6",
+            "past|5|ann|#ops|OLD|question",
+            "past|6|bob|#ops|OLD|answer",
+            "ok|history|2",
+        ];
+        assert_eq!(hears(&mut session, &lines), ["history|#ops", r#"known: ["reader", "bob", "bob"]"#]);
+    }
+}
