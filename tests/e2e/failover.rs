@@ -156,8 +156,10 @@ fn drill(name: &str) -> String {
 fn the_drill_kill_leader_passes_and_says_so_in_one_line() {
     let _turn = together();
     let told = drill("kill_leader");
-    let expected = "drill|kill_leader|pass|sent=60|acked=60|lost=0|doubled=0|reordered=0|gap_ms=";
-    assert!(told.starts_with(expected), "{told}");
+    // The writer goes on until the last kill, so a busy machine sends more than was asked for.
+    let sent = told.split(['=', '|']).nth(4).and_then(|count| count.parse::<u32>().ok()).expect("it has a count");
+    let expected = format!("drill|kill_leader|pass|sent={sent}|acked={sent}|lost=0|doubled=0|reordered=0|gap_ms=");
+    assert!(sent >= 60 && told.starts_with(&expected), "{told}");
 }
 
 #[test]
