@@ -148,6 +148,8 @@ async function reloaded(page) {
 /** A page behind the proxy, with its worker. @param {Hand} hand */
 async function behindProxy(hand) {
   fake.doors = [front];
+  // With many files, a page that mixes two releases shows it.
+  replicas.forEach((replica) => (replica.servesModules = true));
   script('alice')('join|#ops', 'send|#ops|hello');
   const page = await visit(await hand.device({ serviceWorkers: 'allow' }), front);
   await hand.signIn(page, 'alice');

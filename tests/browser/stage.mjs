@@ -9,6 +9,7 @@ import { after, afterEach, before, beforeEach } from 'node:test';
 
 import { chooseChat } from './chat-list.mjs';
 import { Fake } from './fake.mjs';
+import { fetchJoinedScripts } from './joined-scripts.mjs';
 import { launch } from './launch.mjs';
 import { accept } from './socket.mjs';
 
@@ -18,6 +19,10 @@ import { accept } from './socket.mjs';
 /** One of a page. @typedef {import('./fake.mjs').Connection & { socket: ReturnType<typeof accept> }} Connection */
 
 const FOLDER = new URL(process.env.PLAINSONG_PAGE ?? '../../crates/web/assets/', import.meta.url);
+const SOURCES = readdirSync(FOLDER, { recursive: true, encoding: 'utf8' }).filter((file) => file.includes('.'));
+const TOP_FILES = SOURCES.filter((file) => !file.includes('/'));
+/** The scripts of the program, if there is one. They are what users get, and load much faster than its many modules. */
+const JOINED = process.env.PLAINSONG && !process.env.PLAINSONG_PAGE ? await fetchJoinedScripts(TOP_FILES.filter((file) => file.endsWith('.js'))) : undefined;
 /** @type {Record<string, string>} */
 const TYPES = { html: 'text/html', js: 'text/javascript', css: 'text/css', png: 'image/png', txt: 'text/plain', webmanifest: 'application/manifest+json' };
 /** What the page may load and ask, as the server says it. */
@@ -38,8 +43,8 @@ export let doors;
 export let front;
 /**
  * The release of each replica, and the status that it answers in place of the page. One that `isDead` closes each connection, and one
- * that `hangs` does not answer a request for the page.
- * @type {{ release: string, status?: number, isDead?: boolean, hangs?: boolean }[]}
+ * that `hangs` does not answer a request for the page. One that `servesModules` does not join its scripts.
+ * @type {{ release: string, status?: number, isDead?: boolean, hangs?: boolean, servesModules?: boolean }[]}
  */
 export let replicas;
 /** What a test does to a request when some of its bytes are there: it can wait, or end the connection. */
@@ -74,13 +79,14 @@ async function answer(request, response) {
  * Serves the page. Releases differ in the name of one file, and each script notes its release in `releases` of the page.
  * @param {import('node:http').IncomingMessage} request @param {import('node:http').ServerResponse} response @param {(typeof replicas)[0]} replica
  */
-function serve(request, response, { release, status, isDead, hangs }) {
+function serve(request, response, { release, status, isDead, hangs, servesModules }) {
   if (isDead) return request.socket.destroy();
   if (/^\/(files|rooms|users)\b(?!\.)/.test(`${request.url}`)) return answer(request, response);
   if (hangs) return undefined;
   if (status) return response.writeHead(status).end('not now');
   const renamed = (/** @type {string} */ text) => text.replace('order.js', `order-${release}.js`);
-  const files = readdirSync(FOLDER, { recursive: true, encoding: 'utf8' }).filter((file) => file.includes('.'));
+  const joined = servesModules ? undefined : JOINED;
+  const files = joined ? TOP_FILES : SOURCES;
   const name = files.find((file) => renamed(file) === (request.url?.split('?')[0].slice(1) || 'index.html'));
   if (!name) return response.writeHead(404).end();
   const others = fake.origins.map((origin) => ` ${origin}`).join('');
@@ -95,11 +101,11 @@ function serve(request, response, { release, status, isDead, hangs }) {
   });
   if (name.endsWith('.png')) return response.end(readFileSync(new URL(name, FOLDER)));
   if (name === 'style.css') {
-    const sheets = [name, ...files.filter((file) => /\/.*\.css$/.test(file)).sort()];
+    const sheets = [name, ...SOURCES.filter((file) => /\/.*\.css$/.test(file)).sort()];
     return response.end(Buffer.concat(sheets.map((file) => readFileSync(new URL(file, FOLDER)))));
   }
   const note = name.endsWith('.js') && name !== 'worker.js' ? `(self.releases ??= new Set()).add('${release}');` : '';
-  response.end(renamed(readFileSync(new URL(name, FOLDER), 'utf8')) + note);
+  response.end((joined?.get(name) ?? renamed(readFileSync(new URL(name, FOLDER), 'utf8'))) + note);
 }
 
 /** @param {import('node:http').IncomingMessage} request @param {import('node:stream').Duplex} stream */
