@@ -2,7 +2,7 @@
 # Keeps small files that a release wrote, and its answers about them, in tests/released/VERSION. The tests of each later build open,
 # restore and replay these files, and compare the answers.
 #
-# Usage:   scripts/record_release.sh     at the commit of the release. It takes three minutes, and the files about a megabyte.
+# Usage:   scripts/record_release.sh     at the commit of the release. It takes about four minutes, and the files may take 2 MiB.
 #          Uses $PLAINSONG if set, else builds the release binary.
 . "$(dirname -- "${BASH_SOURCE[0]}")/drill.inc.sh"
 PLAINSONG_RELEASED=$(realpath -- "$PLAINSONG")
