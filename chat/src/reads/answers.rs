@@ -4,19 +4,17 @@ use bytes::Bytes;
 
 use super::activity::ActivityPage;
 use super::away::{RecentMessage, UnreadSummary};
-use super::contacts::ContactAnswer;
 use super::erasable::ErasurePage;
 use super::import_survey::SurveyPage;
 use super::imports::ImportStatus;
-use super::paging::PagingAnswer;
-use super::paging_impact::PagingImpacts;
 use super::people::PeopleAnswer;
 use super::threads::ThreadSummary;
 use super::unpushed::Unpushed;
 use crate::{
-    Account, AccountId, AccountOverview, ChatSummary, Devices, ErrCode, File, FileHash, IdRange, Level, LevelSummary,
-    MemberSummary, MessageId, Name, NamedIntegration, NamesSnapshot, Outcome, Principal, PushKey, ReadMark, Room,
-    RoomOverview, SearchScope, Subscription, SubscriptionId, TicketId,
+    Account, AccountId, AccountOverview, ChatSummary, ContactAnswer, Devices, ErrCode, File, FileHash, IdRange, Level,
+    LevelSummary, MemberSummary, MessageId, Name, NamedIntegration, NamesSnapshot, Outcome, PagingAnswer,
+    PagingImpacts, Principal, PushKey, ReadMark, Room, RoomOverview, SearchScope, Subscription, SubscriptionId,
+    TicketId,
 };
 #[cfg(doc)]
 use crate::{Query, predict_outcome};

@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use super::by_time::Timeline;
 use super::imports::QuietMessages;
 use crate::limits::{CHATS_MESSAGES_MAX, CHATS_PEOPLE_MAX, UNREAD_MAX};
-use crate::requests::rooms::room_and_membership;
-use crate::rules::{OrRefused, Refused};
+use crate::requests::rooms::membership::room_and_membership;
+use crate::rules::context::{OrRefused, Refused};
 use crate::{
     AccountId, Answer, ChatSummary, ErrCode, HistoryPosition, MailboxItem, MessageId, Name, Principal, ReadMark, Room,
     Storage,

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use crate::requests::choices::{default_of, has_blocked, level_in};
-use crate::requests::rooms::room_and_membership;
-use crate::rules::OrRefused;
+use crate::requests::rooms::membership::room_and_membership;
+use crate::rules::context::OrRefused;
 use crate::{AccountId, Answer, Choice, IdRange, Level, LevelSummary, MessageId, Name, Principal, RoomMember, Storage};
 
 /// The maximum number of mentions that are counted for an account, and for each of its rooms.

@@ -34,7 +34,7 @@ pub(super) fn list<S: Storage>(storage: &S, account: AccountId) -> Result<Device
         let is_subscribed = subscriptions.iter().any(|subscription| subscription.ticket == hash);
         tickets.push(ListedTicket { id, hash, details, is_subscribed });
     }
-    let mut phones = super::contacts::current(storage, account)?;
+    let mut phones = crate::pager::current_contacts(storage, account)?;
     phones.retain(Contact::rings);
     Ok(Devices { tickets, phones, has_details: storage.has_feature(Feature::Devices) })
 }

@@ -8,10 +8,10 @@ use super::by_time::Timeline;
 use crate::grammar::number;
 use crate::limits::{ERASE_IDS_MAX, SENDER_SCAN_MAX};
 use crate::requests::rooms::abandoned::account_exists;
-use crate::requests::rooms::room;
+use crate::requests::rooms::membership::room;
 use crate::rules::command::parse_ids;
+use crate::rules::context::{OrRefused, Refused};
 use crate::rules::erasure::stored_message;
-use crate::rules::{OrRefused, Refused};
 use crate::{AccountId, ErrCode, HistoryPage, MessageId, MessageIds, Millis, Name, Storage, split_field};
 
 /// The messages that an operator wants to erase.

@@ -7,9 +7,9 @@ use super::by_time::Timeline;
 use super::metadata::{self, MetadataLines};
 use crate::grammar::server_line::past_line;
 use crate::limits::QUERY_FACTS_MAX;
-use crate::requests::rooms::room_and_membership;
+use crate::requests::rooms::membership::room_and_membership;
 use crate::requests::successors;
-use crate::rules::OrRefused;
+use crate::rules::context::OrRefused;
 use crate::{
     AccountId, Answer, ConversationEvent, Feature, HistoryPage, HistoryPosition, IdRange, MessageId, Name,
     RenderedMessage, Storage,

@@ -1,7 +1,7 @@
 //! The queries about integration keys.
 
 use crate::requests::integrations::access::managed_room;
-use crate::rules::{OrRefused, Refused};
+use crate::rules::context::{OrRefused, Refused};
 use crate::{AccountId, ErrCode, Integration, IntegrationFilter, KeyReadings, Name, Storage, TicketHash};
 
 /// A query about integration keys.

@@ -1,6 +1,6 @@
 //! The queries of a login: its credential, its rooms, and its Web Push subscription.
 
-use crate::rules::{OrRefused, Refused};
+use crate::rules::context::{OrRefused, Refused};
 use crate::{
     Account, AccountId, Answer, Credential, ErrCode, LoggedIn, Name, PasswordFingerprint, Principal, Storage,
     Subscribed, TicketHash, TicketId,

@@ -4,7 +4,7 @@ use bytes::{Bytes, BytesMut};
 
 use crate::limits::REACTORS_NAMED_MAX;
 use crate::requests::visible::visible_message;
-use crate::rules::{OrRefused, Refused, catch_refusal};
+use crate::rules::context::{OrRefused, Refused, catch_refusal};
 use crate::{
     AccountId, ErrCode, EventDetail, EventKind, Fact, Facts, Feature, File, Key, Message, MessageEvent, MessageId,
     Name, Outcome, ServerLine, Storage,

@@ -11,30 +11,19 @@ pub(super) mod answers;
 pub(super) mod away;
 mod batch;
 mod by_time;
-mod cards;
 mod chats;
 mod choices;
-pub(super) mod contacts;
 pub(super) mod devices;
-pub(crate) mod due_notices;
-pub(crate) mod duties;
 pub(super) mod erasable;
 pub(super) mod groups;
 mod history;
 pub(super) mod import_survey;
 pub(super) mod imports;
-mod incidents;
 pub(super) mod integrations;
 mod login;
-pub(super) mod look_back;
 mod metadata;
-pub(super) mod page_summary;
-pub(super) mod paging;
-pub(super) mod paging_impact;
-pub(super) mod paging_problems;
 pub(super) mod people;
 pub(super) mod query;
-pub(super) mod readiness;
 mod rooms;
 mod search;
 pub(super) mod shown;
@@ -44,11 +33,11 @@ pub(super) mod threads;
 mod top_level;
 mod undelivered;
 pub(super) mod unpushed;
-pub(super) mod unreached;
 
 use crate::requests::names::NameCollector;
-use crate::rules::{OrRefused, catch_refusal, operator};
-use crate::{Answer, ErrCode, HistoryPage, PasswordHash, Query, Storage, Subscribed, predict_outcome};
+use crate::rules::context::{OrRefused, catch_refusal};
+use crate::rules::operator;
+use crate::{Answer, ErrCode, HistoryPage, PasswordHash, Query, Storage, Subscribed, pager, predict_outcome};
 use batch::MessageBatch;
 
 /// Answers a read-only query from `storage`. The caller must ensure that the storage has applied enough of the log for
@@ -120,9 +109,9 @@ fn answer_or_refuse<S: Storage>(storage: &S, query: &Query) -> OrRefused<Answer,
         Query::Among { principal, wanted, ids } => search::among(storage, principal, wanted, ids)?,
         Query::Levels(principal) => Answer::Levels(choices::levels(storage, principal)?),
         Query::RoomLevels(account, room) => choices::room_levels(storage, *account, room)?,
-        Query::Paging(query) => Answer::Paging(paging::answer(storage, query)?),
+        Query::Paging(query) => Answer::Paging(pager::answer(storage, query)?),
         Query::Integrations(query) => Answer::Integrations(integrations::answer(storage, query)?),
-        Query::Contacts(query) => Answer::Contacts(contacts::answer(storage, query)?),
+        Query::Contacts(query) => Answer::Contacts(pager::answer_about_contacts(storage, query)?),
         Query::People(query) => Answer::People(people::answer(storage, query)?),
         Query::Blocked(account) => Answer::Blocked(choices::blocked(storage, *account)?),
         Query::Rooms { account, after, limit } => {
@@ -140,7 +129,7 @@ fn answer_or_refuse<S: Storage>(storage: &S, query: &Query) -> OrRefused<Answer,
             Answer::Count { messages: ids.len(), last: ids.last().copied().unwrap_or(*after) }
         }
         Query::Erasable(search) => Answer::Erasable(erasable::search(storage, search)?),
-        Query::PagingImpact(search) => Answer::PagingImpact(paging_impact::search(storage, search)?),
+        Query::PagingImpact(search) => Answer::PagingImpact(pager::search_impact(storage, search)?),
         Query::ImportSurvey(survey) => Answer::ImportSurvey(survey.answer(storage)?),
         Query::ImportStatus(inquiry) => Answer::ImportStatus(inquiry.answer(storage)?),
         Query::UnreadSummary(account) => Answer::UnreadSummary(away::summarize_unread(storage, *account)?),

@@ -4,9 +4,10 @@
 
 use super::groups::{self, GroupSummary};
 use crate::requests::admin::{can_see, is_newcomer, require_admin};
-use crate::requests::rooms::{members_set_topic, room_and_membership};
+use crate::requests::rooms::members_set_topic;
+use crate::requests::rooms::membership::room_and_membership;
 use crate::requests::visible::{VisibleMessage, visible_message};
-use crate::rules::OrRefused;
+use crate::rules::context::OrRefused;
 use crate::rules::message_extras::resolve_mention;
 use crate::types::name::ALL;
 use crate::types::searchable::searchable;

@@ -3,17 +3,15 @@
 use regex_lite::Regex;
 
 use super::activity::ActivityQuery;
-use super::contacts::ContactQuery;
 use super::erasable::ErasureSearch;
 use super::import_survey::ImportSurvey;
 use super::imports::ImportInquiry;
-use super::paging::PagingQuery;
-use super::paging_impact::ImpactSearch;
 use super::people::PeopleQuery;
 use super::unpushed::PushProgress;
 use crate::{
-    AccountId, ActivityRecord, Command, FileHash, HistoryPage, HistoryPosition, IntegrationQuery, Key, MessageId, Name,
-    PasswordFingerprint, Principal, Quota, SearchQuery, ShownRanges, SubscriptionId, TicketHash,
+    AccountId, ActivityRecord, Command, ContactQuery, FileHash, HistoryPage, HistoryPosition, ImpactSearch,
+    IntegrationQuery, Key, MessageId, Name, PagingQuery, PasswordFingerprint, Principal, Quota, SearchQuery,
+    ShownRanges, SubscriptionId, TicketHash,
 };
 
 /// A read-only query of the accounts, rooms and messages that a replica has built by applying the log.

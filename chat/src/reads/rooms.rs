@@ -1,7 +1,7 @@
 //! Answers `rooms` and `members`.
 
-use crate::requests::rooms::room;
-use crate::rules::{OrRefused, Refused};
+use crate::requests::rooms::membership::room;
+use crate::rules::context::{OrRefused, Refused};
 use crate::{AccountId, Answer, ErrCode, MemberSummary, Name, Room, RoomMember, Storage};
 
 /// Reads up to `limit` rooms whose names follow `after`. Returns those that the account may see, and the name after which to continue, or

@@ -5,9 +5,9 @@
 //! state itself.
 
 use super::by_time::{Timeline, has_clock_regressions};
-use crate::requests::rooms::room_and_membership;
+use crate::requests::rooms::membership::room_and_membership;
 use crate::requests::visible::visible_message;
-use crate::rules::{OrRefused, catch_refusal};
+use crate::rules::context::{OrRefused, catch_refusal};
 use crate::{
     AccountId, Answer, Feature, HistoryPage, HistoryPosition, MessageId, Millis, Name, Principal, SearchQuery,
     SearchScope, Storage,

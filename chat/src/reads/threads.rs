@@ -7,7 +7,7 @@ use bytes::BytesMut;
 use crate::limits::THREAD_WALK_MAX;
 use crate::requests::threads::followers::record_of;
 use crate::requests::threads::links::{find_mailbox, find_root, reply_page, select, walk};
-use crate::rules::{OrRefused, Refused};
+use crate::rules::context::{OrRefused, Refused};
 use crate::{AccountId, Answer, DataLine, ErrCode, HistoryPage, MessageId, Millis, Name, Storage};
 
 /// The details name up to so many senders, from so many of the newest replies.

@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 
 use super::imports::QuietMessages;
-use crate::requests::rooms::room_and_membership;
-use crate::rules::OrRefused;
+use crate::requests::rooms::membership::room_and_membership;
+use crate::rules::context::OrRefused;
 use crate::{AccountId, Answer, HistoryPage, MessageId, Name, Storage};
 
 /// The number of messages that one query examines.

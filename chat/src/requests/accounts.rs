@@ -2,13 +2,12 @@
 
 use super::arguments::{BadArguments, no_args};
 use super::{Op, OpKind, Request};
-use crate::requests::paging::contacts::change_phones;
-use crate::requests::paging::notices::Loss;
-use crate::requests::rooms::room;
-use crate::rules::{ApplyContext, OrRefused, Refused};
+use crate::pager::chat_changes;
+use crate::requests::rooms::membership::room;
+use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::{
-    Account, AccountChange, AccountId, ActivityRecord, ContactState, Effect, ErrCode, Feature, MessageId, Name,
-    OPERATOR, Outcome, Password, PasswordHash, Principal, Quota, Storage, split_field,
+    Account, AccountChange, AccountId, ActivityRecord, Effect, ErrCode, Feature, MessageId, Name, OPERATOR, Outcome,
+    Password, PasswordHash, Principal, Quota, Storage, split_field,
 };
 
 pub(super) const CREATE: Op = Op {
@@ -126,8 +125,7 @@ pub(crate) fn set_password<S: Storage>(
 ) -> Result<Outcome, S::Error> {
     storage.set_password(account, Some(password))?;
     storage.remove_tickets(account, None)?;
-    change_phones(storage, account, |phone| phone.state = ContactState::Unconfirmed)?;
-    entry.report_loss(storage, account, Loss::Password)?;
+    chat_changes::after_new_password(storage, entry, account)?;
     super::tickets::push::remove_orphaned_subscriptions(storage, entry, account)?;
     Ok(Outcome::PasswordSet)
 }
@@ -142,18 +140,15 @@ pub(super) fn set_suspended<S: Storage>(
     if storage.is_suspended(account)? == suspends {
         return Ok(());
     }
-    for (room, _) in storage.rooms_of(account, usize::MAX)? {
-        entry.review_duty_of(storage, room, account)?;
-    }
     if !suspends {
-        // A tap that was made during the suspension must not count when it is read again.
-        change_phones(storage, account, |phone| phone.version = entry.index)?;
+        chat_changes::before_resumption(storage, entry, account)?;
         return storage.set_password(account, password.and_then(|marked| marked.without_suspension()).as_ref());
     }
+    chat_changes::before_suspension(storage, entry, account)?;
     storage.set_password(account, Some(&PasswordHash::suspended(password.as_ref())))?;
     entry.effects.push(Effect::Suspended { at: MessageId(entry.index), account });
     entry.tell_rooms_of_keys(storage, account, "is suspended, so its keys are refused")?;
-    entry.report_loss(storage, account, Loss::Access)?;
+    chat_changes::after_suspension(storage, entry, account)?;
     entry.revoke_links_of(storage, account)
 }
 
@@ -188,7 +183,7 @@ pub(crate) fn apply_operator_change<S: Storage>(
             let marked = storage.is_suspended(account)?.then(|| PasswordHash::suspended(Some(password)));
             entry.effects.push(Effect::Gone { at, account });
             entry.revoke_links_of(storage, account)?;
-            entry.disable_phones(storage, account)?;
+            chat_changes::before_password_reset(storage, entry, account)?;
             entry.record_reset(storage, account, OPERATOR)?;
             Ok(set_password(storage, entry, account, marked.as_ref().unwrap_or(password))?)
         }

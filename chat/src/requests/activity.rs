@@ -9,15 +9,16 @@ use std::collections::BTreeMap;
 use std::fmt::{self, Write};
 
 use super::arguments::{BadArguments, id, id_list, page_by_id, pair, strip_option};
-use super::change::{Change, Rule};
+use super::change::Change;
+use super::rooms::membership::room_and_membership;
 use super::rooms::messages::id_lists;
-use super::rooms::room_and_membership;
 use super::visible::{VisibleMessage, visible_message};
 use super::{Op, OpKind, Request, numbers};
 use crate::grammar::number;
 use crate::limits::{ACTIVITY_ITEMS_MAX, ITEM_RECORDS_KEPT, SEEN_IDS_MAX};
 use crate::rules::command::parse_ids;
-use crate::rules::{ApplyContext, OrRefused, catch_refusal};
+use crate::rules::context::{ApplyContext, OrRefused, catch_refusal};
+use crate::rules::rule::Rule;
 use crate::{
     AccountId, Effect, ErrCode, EventKind, HistoryPage, IdRange, ItemCause, ItemRecord, MessageId, MessageIds, Name,
     OkLine, Outcome, Principal, Quota, ReadMark, Refusal, Storage, split_field,

@@ -13,7 +13,7 @@ use crate::{
 
 /// Why the arguments of a request are refused.
 #[derive(Debug)]
-pub(super) enum BadArguments {
+pub(crate) enum BadArguments {
     /// The argument with this name is absent or empty.
     Missing(&'static str),
     /// There are more fields than the request has.
@@ -32,12 +32,12 @@ impl<T: Into<Refusal>> From<T> for BadArguments {
 
 impl BadArguments {
     /// Reports that `typed` is not what was `expected`. It is quoted, so it must not be a secret.
-    pub(super) fn invalid(typed: &str, expected: &str) -> Self {
+    pub(crate) fn invalid(typed: &str, expected: &str) -> Self {
         Self::Malformed(format!("{} is not {expected}", Quoted(typed)))
     }
 
     /// Reports that `typed` is none of the `choices` for the argument `what`.
-    pub(super) fn unknown(what: &str, typed: &str, choices: impl IntoIterator<Item: ToString>) -> Self {
+    pub(crate) fn unknown(what: &str, typed: &str, choices: impl IntoIterator<Item: ToString>) -> Self {
         let mistake =
             if typed.is_empty() { format!("missing {what}") } else { format!("unknown {what} {}", Quoted(typed)) };
         Refusal::bad_request(format!("{mistake}; use one of: {}", comma_separated(choices))).into()
@@ -45,7 +45,7 @@ impl BadArguments {
 
     /// Builds the refusal, which names the mistake and then shows how `op` is written.
     #[cold]
-    pub(super) fn into_refusal(self, op: &Op) -> Refusal {
+    pub(crate) fn into_refusal(self, op: &Op) -> Refusal {
         let mistake = match self {
             Self::Missing(what) => format!("missing {what}"),
             Self::TooMany => "too many arguments".to_owned(),
@@ -58,13 +58,13 @@ impl BadArguments {
 
 /// Returns the argument `what`, which must not be empty.
 #[inline]
-pub(super) fn required<'a>(field: &'a str, what: &'static str) -> Result<&'a str, BadArguments> {
+pub(crate) fn required<'a>(field: &'a str, what: &'static str) -> Result<&'a str, BadArguments> {
     if field.is_empty() { Err(BadArguments::Missing(what)) } else { Ok(field) }
 }
 
 /// Splits the argument named `first` from the rest, which begins with the one named `second`. Either may be empty, but the `|` is needed.
 #[inline]
-pub(super) fn pair<'a>(
+pub(crate) fn pair<'a>(
     args: &'a str,
     first: &'static str,
     second: &'static str,
@@ -76,12 +76,12 @@ pub(super) fn pair<'a>(
 }
 
 /// Returns `request` if it has no arguments, and refuses it otherwise. A trailing `|` is allowed: `3` and `3|` are the same.
-pub(super) fn no_args(args: &str, request: Request) -> Result<Request, BadArguments> {
+pub(crate) fn no_args(args: &str, request: Request) -> Result<Request, BadArguments> {
     if args.is_empty() { Ok(request) } else { Err(BadArguments::TooMany) }
 }
 
 /// Returns the field, or `None` if it is empty. An empty field counts as an omitted argument.
-pub(super) fn given(field: &str) -> Option<&str> {
+pub(crate) fn given(field: &str) -> Option<&str> {
     if field.is_empty() { None } else { Some(field) }
 }
 
@@ -89,32 +89,32 @@ pub(super) fn given(field: &str) -> Option<&str> {
 type Fold = fn(&str) -> Result<Name, BadName>;
 
 /// Parses `[>after|]rest` into the optional name after which a page begins, and the remaining arguments.
-pub(super) fn after_name(args: &str, fold: Fold) -> Result<(Option<Name>, &str), BadArguments> {
+pub(crate) fn after_name(args: &str, fold: Fold) -> Result<(Option<Name>, &str), BadArguments> {
     let Some(paged) = args.strip_prefix('>') else { return Ok((None, args)) };
     let (after, rest) = split_field(paged).unwrap_or((paged, ""));
     Ok((Some(fold(after)?), rest))
 }
 
 /// Parses the arguments `[>after|]regex`. A regex that begins with `>` must be written `[>]`. No name contains a `>`, so nothing is lost.
-pub(super) fn page(args: &str, fold: Fold) -> Result<(Option<Name>, Option<Pattern>), BadArguments> {
+pub(crate) fn page(args: &str, fold: Fold) -> Result<(Option<Name>, Option<Pattern>), BadArguments> {
     let (after, regex) = after_name(args, fold)?;
     Ok((after, given(regex).map(Pattern::new).transpose()?))
 }
 
 /// Parses a count from 1 to `max`. Returns `None` for an empty field.
-pub(super) fn count(field: &str, max: u32) -> Result<Option<NonZeroU32>, BadArguments> {
+pub(crate) fn count(field: &str, max: u32) -> Result<Option<NonZeroU32>, BadArguments> {
     let count = |digits| NonZeroU32::new(number::parse(digits)?.try_into().ok()?).filter(|count| count.get() <= max);
     let wrong = || BadArguments::invalid(field, &format!("a number from 1 to {max}"));
     given(field).map(|digits| count(digits).ok_or_else(wrong)).transpose()
 }
 
-pub(super) fn id(digits: &str) -> Result<MessageId, BadArguments> {
+pub(crate) fn id(digits: &str) -> Result<MessageId, BadArguments> {
     let id = number::parse(required(digits, "id")?).filter(|id| *id <= MESSAGE_ID_MAX);
     id.map(MessageId).ok_or_else(|| BadArguments::invalid(digits, "an id"))
 }
 
 /// Parses a list of at most `max` ids with commas between them.
-pub(super) fn id_list(field: &str, max: usize) -> Result<Vec<MessageId>, BadArguments> {
+pub(crate) fn id_list(field: &str, max: usize) -> Result<Vec<MessageId>, BadArguments> {
     if field.split(',').count() > max {
         return Err(BadArguments::Malformed(format!("more than {max} ids")));
     }
@@ -122,7 +122,7 @@ pub(super) fn id_list(field: &str, max: usize) -> Result<Vec<MessageId>, BadArgu
 }
 
 /// Parses `[before|>after][|n]`, where the positions are ids, and `n` is at most `max`.
-pub(super) fn page_by_id(args: &str, max: u32) -> Result<(HistoryPage<MessageId>, u32), BadArguments> {
+pub(crate) fn page_by_id(args: &str, max: u32) -> Result<(HistoryPage<MessageId>, u32), BadArguments> {
     let (position, limit) = split_field(args).unwrap_or((args, ""));
     let page = match position.strip_prefix('>') {
         Some(after) => HistoryPage::After(id(after)?),
@@ -133,13 +133,13 @@ pub(super) fn page_by_id(args: &str, max: u32) -> Result<(HistoryPage<MessageId>
 }
 
 /// Removes the last field if it is `word`, and returns whether it was.
-pub(super) fn strip_option<'a>(args: &'a str, word: &str) -> (&'a str, bool) {
+pub(crate) fn strip_option<'a>(args: &'a str, word: &str) -> (&'a str, bool) {
     let (rest, last) = args.rsplit_once('|').unwrap_or(("", args));
     if last.eq_ignore_ascii_case(word) { (rest, true) } else { (args, false) }
 }
 
 /// Parses a position in a history: a message id or a time.
-pub(super) fn point(field: &str) -> Result<HistoryPosition, BadArguments> {
+pub(crate) fn point(field: &str) -> Result<HistoryPosition, BadArguments> {
     required(field, "message id or time")?;
     let wrong = || {
         let example = "2026-11-21T09:30:00Z";
@@ -151,7 +151,7 @@ pub(super) fn point(field: &str) -> Result<HistoryPosition, BadArguments> {
 }
 
 /// Parses the arguments `id|text`.
-pub(super) fn id_and_text(args: &str) -> Result<(MessageId, Text), BadArguments> {
+pub(crate) fn id_and_text(args: &str) -> Result<(MessageId, Text), BadArguments> {
     let (of, text) = pair(args, "id", "text")?;
     Ok((id(of)?, Text::new(required(text, "text")?)?))
 }

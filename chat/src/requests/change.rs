@@ -10,12 +10,6 @@ use super::admin::links::NewLink;
 use super::choices::ChoiceRequest;
 use super::integrations::changes::IntegrationChange;
 use super::message_changes::MessageRequest;
-use super::paging::answers::IncidentAnswer;
-use super::paging::contacts::ContactChange;
-use super::paging::holds::HoldRequest;
-use super::paging::monitors::MonitorRequest;
-use super::paging::request::PagingRequest;
-use super::paging::schedule_changes::ScheduleChange;
 use super::pins::PinRequest;
 use super::profiles::ProfileChange;
 use super::pruning::PruneBlocks;
@@ -23,36 +17,12 @@ use super::rooms::changes::RoomRequest;
 use super::threads::followers::FollowRequest;
 use super::tickets::devices::LabelChange;
 use super::tickets::push::PushChange;
-use crate::rules::{ApplyContext, OrRefused};
-use crate::{ErrCode, Name, OkLine, Outcome, Principal, Quota, Refusal, RoomChange, Storage};
-
-/// Defines one type of state change: how it is logged, validated, applied and answered.
-pub(crate) trait Rule: Sized {
-    /// Parses exactly the form that [`Rule::write`] writes. Returns `None` for anything else.
-    fn read(op: &str, args: &str) -> Option<Self>;
-
-    /// Writes the request for the log, as a client could have typed it. A digest of this text is stored with the idempotency key.
-    fn write(&self, out: &mut impl Write) -> fmt::Result;
-
-    /// Refuses the change if [`Rule::apply`] would, without modifying the state.
-    fn check<S: Storage>(&self, storage: &S, quota: &Quota, me: &Principal) -> OrRefused<(), S>;
-
-    /// Applies the change to the state, or refuses it.
-    fn apply<S: Storage>(&self, storage: &mut S, me: &Principal, entry: &mut ApplyContext<'_>)
-    -> OrRefused<Outcome, S>;
-
-    /// Builds the refusal for `code`, with a sentence that fits this change.
-    fn refusal(&self, code: ErrCode) -> Refusal;
-
-    /// Returns the final line, or `None` if this change cannot have that outcome, or if its handler builds the line.
-    fn answer(&self, outcome: &Outcome) -> Option<OkLine<'_>>;
-
-    /// Returns whether the change affects the account or room `name`.
-    fn concerns(&self, name: &Name) -> bool;
-
-    /// Returns an upper bound on the rows that the change reads or writes.
-    fn rows(&self) -> u32;
-}
+use crate::rules::context::{ApplyContext, OrRefused};
+use crate::rules::rule::Rule;
+use crate::{
+    ContactChange, ErrCode, HoldRequest, IncidentAnswer, MonitorRequest, Name, OkLine, Outcome, PagingRequest,
+    Principal, Quota, Refusal, RoomChange, ScheduleChange, Storage,
+};
 
 macro_rules! changes {
     ($($(#[$doc:meta])* $variant:ident($type:ty),)*) => {

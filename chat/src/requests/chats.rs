@@ -5,7 +5,7 @@ use std::num::NonZeroU32;
 use super::arguments::{after_name, count, pair, point, strip_option};
 use super::{Op, OpKind, Request};
 use crate::limits::{CHATS_DEFAULT, CHATS_MAX};
-use crate::rules::ApplyContext;
+use crate::rules::context::ApplyContext;
 use crate::{Effect, EventKind, MessageId, Millis, Name, ReadMark, RoomMember, ServerLine, Storage, Text};
 
 pub(super) const CHATS: Op = Op {

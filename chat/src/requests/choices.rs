@@ -3,13 +3,14 @@
 use std::fmt::{self, Write};
 
 use super::arguments::{BadArguments, given, required};
-use super::change::{Change, Rule};
+use super::change::Change;
 use super::numbers::{BLOCK as BLOCKS, NOTIFY as NOTIFIES, UNBLOCK as UNBLOCKS};
 use super::rooms::groups::is_group;
-use super::rooms::room_and_membership;
+use super::rooms::membership::room_and_membership;
 use super::{Op, OpKind, Request};
 use crate::limits::CHOICES_MAX;
-use crate::rules::{ApplyContext, OrRefused, Refused};
+use crate::rules::context::{ApplyContext, OrRefused, Refused};
+use crate::rules::rule::Rule;
 use crate::{
     AccountId, Choice, DataLine, Effect, ErrCode, EventKind, Feature, Level, MessageId, Name, OkLine, Outcome,
     Principal, Quota, Refusal, Room, Storage, split_field,

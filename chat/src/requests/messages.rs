@@ -4,8 +4,8 @@ use super::arguments::{BadArguments, count, id, id_and_text, pair, required};
 use super::choices::has_blocked;
 use super::{Op, OpKind, Request, successors};
 use crate::limits::{DELIVER_MESSAGES_MAX, ERASE_IDS_MAX};
+use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::rules::retention;
-use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
     Account, AccountId, Effect, ErrCode, Feature, IdRange, Message, MessageExtras, MessageId, MessageIds, Name,
     Outcome, Principal, Quota, Storage, Text,

@@ -19,9 +19,11 @@ use std::fmt;
 use std::num::NonZeroU32;
 
 use crate::grammar::control::Quoted;
+use crate::pager::ops as pager;
 use crate::{
-    ErrCode, HistoryPage, HistoryPosition, IncidentScope, Key, KeyPurpose, LinkToken, LookBack, MessageId, MessageIds,
-    Millis, MonitorRequest, Name, Password, Pattern, Refusal, ShiftsRequest, Text, TicketHash, split_field,
+    ContactRequest, ErrCode, HistoryPage, HistoryPosition, IncidentScope, Key, KeyPurpose, LinkToken, LookBack,
+    MessageId, MessageIds, Millis, MonitorRequest, Name, Password, Pattern, Refusal, ScheduleRequest, ShiftsRequest,
+    Text, TicketHash, split_field,
 };
 use activity::ActivityRequest;
 use admin::links::LinkRequest;
@@ -29,15 +31,13 @@ use arguments::BadArguments;
 use change::Change;
 use find::SearchQuery;
 use integrations::changes::IntegrationChange;
-use paging::contacts::{self, ContactRequest};
-use paging::schedule_requests::{self, ScheduleRequest};
 use tickets::devices::{self, DeviceRequest};
 use tickets::push::{self, PushRequest};
 
 pub(crate) mod accounts;
 pub(crate) mod activity;
 pub(crate) mod admin;
-mod arguments;
+pub(crate) mod arguments;
 pub(crate) mod change;
 pub(crate) mod chats;
 pub(crate) mod choices;
@@ -48,7 +48,6 @@ pub(crate) mod integrations;
 pub(crate) mod message_changes;
 pub(crate) mod messages;
 pub(crate) mod names;
-pub(crate) mod paging;
 pub(crate) mod pins;
 pub(crate) mod profiles;
 pub(crate) mod pruning;
@@ -261,17 +260,17 @@ impl Request {
 }
 
 /// The definition of an op, which is a type of request.
-struct Op {
+pub(crate) struct Op {
     /// The op's name, in lower case.
-    name: &'static str,
+    pub name: &'static str,
     /// Whether the connection must be logged in. `ack|0`, `ticket|end|name|sha256` and `link|token|accept` are exceptions.
-    needs_login: bool,
+    pub needs_login: bool,
     /// Classifies a request by its arguments. It does not validate them, because a later release may accept more.
-    kind: fn(&str) -> OpKind,
+    pub kind: fn(&str) -> OpKind,
     /// The op's line of help, after `help|<number>|<name>|`: its forms, a colon, and what it does.
-    help: &'static str,
+    pub help: &'static str,
     /// Parses the text after the op and its `|`. It checks the whole syntax before it validates the first field.
-    read: fn(&str) -> Result<Request, BadArguments>,
+    pub read: fn(&str) -> Result<Request, BadArguments>,
 }
 
 impl Op {
@@ -331,14 +330,14 @@ ops! {
     "30" UNBLOCK: choices,
     "31" PUSH: push,
     "32" UNSEND: message_changes,
-    "33" ONCALL: paging,
-    "34" OVERRIDE: paging,
-    "35" TRIGGER: paging,
-    "36" ACKNOWLEDGE: paging,
-    "37" ESCALATE: paging,
-    "38" RESOLVE: paging,
-    "39" INCIDENTS: paging,
-    "40" HEARTBEAT: paging,
+    "33" ONCALL: pager,
+    "34" OVERRIDE: pager,
+    "35" TRIGGER: pager,
+    "36" ACKNOWLEDGE: pager,
+    "37" ESCALATE: pager,
+    "38" RESOLVE: pager,
+    "39" INCIDENTS: pager,
+    "40" HEARTBEAT: pager,
     "41" PEOPLE: profiles,
     "42" WHOIS: profiles,
     "43" PROFILE: profiles,
@@ -352,11 +351,11 @@ ops! {
     "51" THREAD: threads,
     "52" THREADS: threads,
     "53" INTEGRATION: integrations,
-    "54" CONTACT: contacts,
+    "54" CONTACT: pager,
     "55" GROUPS: rooms,
     "56" TRAITS: profiles,
-    "57" MAINTENANCE: paging,
-    "58" SHIFTS: paging,
+    "57" MAINTENANCE: pager,
+    "58" SHIFTS: pager,
     "59" FOLLOW: threads,
     "60" UNFOLLOW: threads,
     "61" ACTIVITY: activity,
@@ -364,9 +363,9 @@ ops! {
     "63" SKIM: activity,
     "64" TOPLEVEL: threads,
     "65" BROADCAST: threads,
-    "66" ABSENCE: schedule_requests,
-    "67" SWAP: schedule_requests,
-    "68" SCHEDULE: schedule_requests,
+    "66" ABSENCE: pager,
+    "67" SWAP: pager,
+    "68" SCHEDULE: pager,
     "69" DEVICE: devices,
     "help" HELP: connection,
     "quit" QUIT: connection,
@@ -412,8 +411,8 @@ pub fn parse(line: &str, is_logged_in: bool) -> Parsed {
 /// text of a hook mentions nobody.
 pub fn parse_from_monitor(line: &str, is_logged_in: bool) -> Option<Parsed> {
     let (key, line) = split_key(line).ok()?;
-    let (_, args) = split_field(line).filter(|(op, _)| *op == paging::monitors::MONITOR)?;
-    let (details, line) = paging::monitors::MonitorDetails::split(args)?;
+    let (_, args) = split_field(line).filter(|(op, _)| *op == pager::MONITOR)?;
+    let (details, line) = pager::MonitorDetails::split(args)?;
     let Parsed { op, request, .. } = parse(line, is_logged_in);
     if let Some(change) = line.strip_prefix("integration|").and_then(IntegrationChange::parse_reading)
         && is_logged_in

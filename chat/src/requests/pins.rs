@@ -3,12 +3,13 @@
 use std::fmt::{self, Write};
 
 use super::arguments::{id, required};
-use super::change::{Change, Rule};
+use super::change::Change;
 use super::visible::{VisibleMessage, visible_message};
 use super::{Op, OpKind, Request, numbers};
 use crate::grammar::number;
 use crate::limits::PINS_MAX;
-use crate::rules::{ApplyContext, OrRefused, Refused};
+use crate::rules::context::{ApplyContext, OrRefused, Refused};
+use crate::rules::rule::Rule;
 use crate::{ErrCode, EventKind, Fact, MessageId, Name, OkLine, Outcome, Principal, Quota, Refusal, Storage};
 
 pub(super) const PIN: Op = Op {

@@ -3,12 +3,13 @@
 use std::fmt::{self, Write};
 
 use super::arguments::{BadArguments, after_name, given};
-use super::change::{Change, Rule};
+use super::change::Change;
 use super::{Op, OpKind, Request, numbers};
 use crate::grammar::control::Quoted;
 use crate::grammar::number;
 use crate::limits::{DISPLAY_NAME_BYTES_MAX, PASSWORD_RESETS_MAX, PAUSE_MILLIS_MAX, PEOPLE_MAX};
-use crate::rules::{ApplyContext, OrRefused, Refused};
+use crate::rules::context::{ApplyContext, OrRefused, Refused};
+use crate::rules::rule::Rule;
 use crate::{
     AccountId, DisplayName, Effect, ErrCode, EventKind, Feature, Millis, Name, OkLine, Outcome, PasswordReset,
     Principal, QuietHours, Quota, Refusal, Storage, TimeSpan, Until, split_field,
@@ -44,7 +45,7 @@ pub(super) const TRAITS: Op = Op {
     read: |args| account_names(args).map(Request::Traits),
 };
 
-pub(super) fn account_names(args: &str) -> Result<Vec<Name>, BadArguments> {
+pub(crate) fn account_names(args: &str) -> Result<Vec<Name>, BadArguments> {
     let names: Vec<&str> = args.split('|').filter(|name| !name.is_empty()).take(PEOPLE_MAX + 1).collect();
     if names.is_empty() {
         return Err(BadArguments::Missing("name"));

@@ -5,9 +5,9 @@
 
 use std::fmt::{self, Write};
 
-use super::change::Rule;
 use super::choices::{ChoiceAction, ChoiceRequest};
-use crate::rules::{ApplyContext, OrRefused, Refused};
+use crate::rules::context::{ApplyContext, OrRefused, Refused};
+use crate::rules::rule::Rule;
 use crate::{AccountId, Choice, ErrCode, Name, OkLine, Outcome, Principal, Quota, Refusal, Storage, split_field};
 
 /// The word that precedes the wrapped request in the log.

@@ -1,8 +1,8 @@
 //! The request `set`, which changes a setting of a room or of its paging.
 
 use super::arguments::{BadArguments, pair};
-use super::{Op, OpKind, paging, rooms};
-use crate::split_field;
+use super::{Op, OpKind, rooms};
+use crate::{pager, split_field};
 
 pub(super) const SET: Op = Op {
     name: "set",
@@ -20,10 +20,10 @@ pub(super) const SET: Op = Op {
         let what = typed.to_ascii_lowercase();
         if rooms::SETTINGS.contains(&what.as_str()) {
             rooms::parse_setting(room, &what, value?)
-        } else if paging::SETTINGS.contains(&what.as_str()) {
-            paging::parse_setting(room, &what, value?)
+        } else if pager::ops::SETTINGS.contains(&what.as_str()) {
+            pager::ops::parse_setting(room, &what, value?)
         } else {
-            Err(BadArguments::unknown("setting", typed, rooms::SETTINGS.iter().chain(&paging::SETTINGS)))
+            Err(BadArguments::unknown("setting", typed, rooms::SETTINGS.iter().chain(&pager::ops::SETTINGS)))
         }
     },
 };

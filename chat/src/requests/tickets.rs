@@ -4,10 +4,10 @@ pub(crate) mod devices;
 pub(crate) mod push;
 
 use super::arguments::{BadArguments, pair};
-use super::paging::notices::Loss;
 use super::{Op, OpKind, Request};
 use crate::limits::TICKETS_PER_ACCOUNT_MAX;
-use crate::rules::ApplyContext;
+use crate::pager::chat_changes;
+use crate::rules::context::ApplyContext;
 use crate::{
     AccountId, Effect, Feature, MessageId, Name, Outcome, Storage, Subscribed, TicketDetails, TicketHash, TicketId,
 };
@@ -49,7 +49,7 @@ pub(crate) fn create<S: Storage>(
             known.iter().find(|(_, hash)| subscriptions.iter().all(|subscription| subscription.ticket != *hash));
         let (_, evicted) = unsubscribed.unwrap_or(&known[0]);
         storage.remove_tickets(account, Some(evicted))?;
-        entry.report_loss(storage, account, Loss::Ticket)?;
+        chat_changes::after_lost_ticket(storage, entry, account)?;
     }
     let id = TicketId(entry.index);
     storage.insert_ticket(account, ticket, id.0, TICKETS_PER_ACCOUNT_MAX)?;
@@ -74,7 +74,7 @@ pub(crate) fn revoke<S: Storage>(
     if let Some((id, _)) = known.iter().find(|(_, hash)| hash == ticket) {
         entry.effects.push(Effect::TicketRevoked { at: MessageId(entry.index), account, ticket: *id, is_sign_out });
         if known.len() == 1 {
-            entry.report_loss(storage, account, Loss::Ticket)?;
+            chat_changes::after_lost_ticket(storage, entry, account)?;
         }
     }
     push::remove_orphaned_subscriptions(storage, entry, account)?;

@@ -2,7 +2,7 @@
 
 use crate::requests::integrations::access::{PAGING, has_key};
 use crate::requests::rooms::abandoned::account_exists;
-use crate::rules::{ApplyContext, OrRefused, Refused, catch_refusal};
+use crate::rules::context::{ApplyContext, OrRefused, Refused, catch_refusal};
 use crate::{AccountId, Effect, ErrCode, EventKind, Message, MessageId, Name, Storage};
 
 /// A message that an account can see.

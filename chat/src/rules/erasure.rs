@@ -8,10 +8,10 @@ use std::collections::BTreeMap;
 use std::fmt::{self, Write};
 
 use super::command::parse_ids;
+use super::context::{ApplyContext, OrRefused, Refused};
 use crate::limits::ERASE_IDS_MAX;
 use crate::requests::numbers::ERASE;
 use crate::requests::rooms::messages::id_lists;
-use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
     AccountId, Effect, ErrCode, EventKind, Key, Message, MessageId, MessageIds, Name, Outcome, Storage, split_field,
 };

@@ -3,7 +3,8 @@
 //! The entry changes no message. The state only records the newest such entry, so that a replica that restarts or installs a snapshot
 //! knows whether it still has to forget.
 
-use crate::rules::{ApplyContext, Effect};
+use super::context::ApplyContext;
+use super::effect::Effect;
 use crate::{ActivityRecord, MessageId, Millis, OPERATOR, Outcome, Storage};
 
 /// The position and the time of a `forget` entry.

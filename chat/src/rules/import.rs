@@ -10,9 +10,9 @@
 //!
 //! A record whose account or room is gone counts as applied, and changes nothing else.
 
+use super::context::{ApplyContext, OrRefused, Refused};
 use crate::limits::{IMPORT_CLEAN_IDS_MAX, QUIET_RANGES_MAX, UNREAD_MAX};
 use crate::requests::threads::followers::add_quiet_reply;
-use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::types::room::access_word;
 use crate::{
     Account, AccountId, ActivityRecord, Departure, Effect, ErrCode, EventKind, Fact, Feature, HistoryPage, IdRange,

@@ -1,8 +1,8 @@
 //! The parts of a new message besides its text, and whom it mentions.
 
+use super::context::{OrRefused, Refused, catch_refusal};
 use crate::requests::choices::has_blocked;
 use crate::requests::visible::replied_message;
-use crate::rules::{OrRefused, Refused, catch_refusal};
 use crate::types::name::ALL;
 use crate::{AccountId, ActivityRecord, ErrCode, Fact, Feature, File, Mentions, MessageId, Name, Principal, Storage};
 

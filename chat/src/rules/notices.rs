@@ -1,9 +1,10 @@
 //! Account activity that replicas observe and record in the log: logins, uses of tickets, and runs of the program that
 //! notifies an account that is away.
 
+use super::context::ApplyContext;
+use super::effect::Effect;
 use crate::grammar::code::tokens;
 use crate::requests::tickets;
-use crate::rules::{ApplyContext, Effect};
 use crate::{AccountId, ActivityRecord, LinkPurpose, MessageId, Storage, TicketId};
 
 tokens! {

@@ -12,12 +12,13 @@ use std::fmt::{self, Write as _};
 
 use super::command;
 use crate::grammar::number;
+use crate::pager::ops::MONITOR;
 use crate::requests::numbers::{
     ACK, ACKNOWLEDGE, CREATE, EDIT, HEARTBEAT, INTEGRATION, JOIN, MAINTENANCE, OVERRIDE, REDEEM, REPLY, SEND, SET,
     SWAP, TRIGGER,
 };
-use crate::requests::paging::{self, leader_entries::LeaderEntry, monitors::MONITOR};
 use crate::types::import::IMPORT;
+use crate::{LeaderEntry, pager};
 
 /// The limits under which a command is applied. A field that is `None` is unlimited.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -96,7 +97,9 @@ impl Quota {
                 Self { retention, paging_min_seconds, ..Self::NONE }
             }
             // Earlier releases cannot read this limit, so the settings that they know must not carry it.
-            Some((true, SET, args)) if args.split('|').nth(1).is_some_and(|what| paging::SETTINGS.contains(&what)) => {
+            Some((true, SET, args))
+                if args.split('|').nth(1).is_some_and(|what| pager::ops::SETTINGS.contains(&what)) =>
+            {
                 Self { paging_min_seconds, ..Self::NONE }
             }
             _ => Self::NONE,

@@ -34,9 +34,10 @@
 
 pub(crate) mod legacy;
 
+use super::context::ApplyContext;
 use crate::limits::{EXPIRE_MESSAGES_MAX, RETENTION_PARTS, RETENTION_PAUSE_MS};
+use crate::pager::chat_changes;
 use crate::requests::rooms::messages::remove_messages;
-use crate::rules::ApplyContext;
 use crate::{
     AccountId, AgreedTime, Delivery, Feature, HistoryPage, IdRange, Message, MessageId, Millis, Outcome, Room, Storage,
 };
@@ -197,7 +198,7 @@ fn expire_room_message<S: Storage>(
     storage.remove_delivery(delivery.at, delivery.n)?;
     let id = delivery.range.to;
     let Some(message) = storage.message_in_mailbox(room.id, id)? else { return Ok(0) };
-    entry.resolve_incidents_among(storage, &room, &[id], &message.from)?;
+    chat_changes::before_message_removal(storage, entry, &room, &[id], &message.from)?;
     remove_from_room(storage, room, &[id])?;
     Ok(1)
 }

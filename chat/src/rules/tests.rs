@@ -4,6 +4,7 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::prelude::*;
+use crate::{Fact, ReadMark};
 
 mod accounts;
 mod away;
@@ -18,7 +19,6 @@ mod mixed;
 mod newcomers;
 mod origins;
 mod ownership;
-mod paging;
 mod people;
 mod rooms;
 mod safeguards;
@@ -27,19 +27,19 @@ use crate::{HistoryPage, IdRange, Key, MapStorage, Name, Password, PasswordHash,
 
 /// A state and the next index: says commands as lines, as the log would hold them.
 #[derive(Clone, Debug, Default, PartialEq)]
-struct World {
-    state: MapStorage,
-    index: u64,
-    effects: Vec<Effect>,
+pub struct World {
+    pub state: MapStorage,
+    pub index: u64,
+    pub effects: Vec<Effect>,
 }
 
 impl World {
     /// Applies the printed command at the next index; the recipient is online. What came of it, printed.
-    fn say(&mut self, line: &str) -> String {
+    pub fn say(&mut self, line: &str) -> String {
         self.apply(true, &Command::parse(line).unwrap_or_else(|| panic!("{line}"))).to_string()
     }
 
-    fn apply(&mut self, online: bool, command: &Command) -> Outcome {
+    pub fn apply(&mut self, online: bool, command: &Command) -> Outcome {
         self.index += 1;
         self.effects.clear();
         let time = time_of(self.index);
@@ -53,12 +53,12 @@ impl World {
     }
 }
 
-fn time_of(index: u64) -> Millis {
+pub fn time_of(index: u64) -> Millis {
     Millis(1_767_323_045_000 + index)
 }
 
 /// Accounts ann#1, bob#2.
-fn two() -> World {
+pub fn two() -> World {
     let mut world = World::default();
     assert_eq!(world.say("|1|ann"), "ok|created|1");
     assert_eq!(world.say("|1|bob|$hash"), "ok|created|2");

@@ -1,36 +1,22 @@
 //! The validated values that lines contain, such as names, texts, keys and passwords. Each is checked where it enters the program.
 
-pub(super) mod alert;
-pub(super) mod alert_tracking;
-pub(super) mod arrival;
-pub(super) mod contact;
-pub(super) mod duty;
+pub(crate) mod daily_period;
 pub(super) mod fact;
 pub(super) mod file;
 pub(super) mod import;
 pub(super) mod import_trace;
-pub(super) mod incident_archive;
 pub(super) mod integration;
 pub(super) mod key;
 pub(super) mod link;
 pub(super) mod mention;
 pub(super) mod message;
 pub(super) mod name;
-pub(super) mod ntfy_servers;
-pub(super) mod page_result;
-pub(super) mod paging;
-pub(super) mod paging_fields;
-pub(super) mod paging_hours;
-pub(super) mod paging_records;
 pub(super) mod password;
 pub(super) mod pattern;
-pub(super) mod phone_page;
 pub(super) mod profile;
 pub(super) mod push_hosts;
 pub(super) mod room;
-pub(super) mod schedule;
 pub(super) mod searchable;
-pub(super) mod severity;
 pub(super) mod subscription;
 pub(super) mod terms;
 pub(super) mod text;

@@ -4,8 +4,7 @@ use std::fmt;
 
 use unicode_normalization::UnicodeNormalization as _;
 
-use super::paging_fields::is_zone_name;
-use super::paging_hours::{DAY_MINUTES, parse_daily_period};
+use super::daily_period::{DAY_MINUTES, is_zone_name, parse_daily_period};
 use crate::grammar::control::{Quoted, has_control};
 use crate::grammar::number;
 use crate::limits::DISPLAY_NAME_BYTES_MAX;

@@ -5,11 +5,11 @@ use std::fmt::{self, Write};
 use super::can_see;
 use crate::grammar::number;
 use crate::limits::LINK_ROOMS_MAX;
-use crate::requests::change::Rule;
 use crate::requests::numbers::LINK;
 use crate::requests::rooms::changes::ROWS_MAX;
 use crate::requests::rooms::plan::check_limits;
-use crate::rules::{ApplyContext, OrRefused, Refused, catch_refusal};
+use crate::rules::context::{ApplyContext, OrRefused, Refused, catch_refusal};
+use crate::rules::rule::Rule;
 use crate::{
     Departure, ErrCode, Link, LinkId, LinkPurpose, LinkState, Name, OkLine, Outcome, Principal, Quota, Refusal, Room,
     Storage,

@@ -6,10 +6,10 @@ use super::{ONLY_ADMINS, can_see, managed_account, require_admin, visible_room};
 use crate::grammar::number;
 use crate::limits::STORED_LINKS_MAX;
 use crate::requests::accounts::set_suspended;
-use crate::requests::change::Rule;
 use crate::requests::numbers::ADMIN;
 use crate::requests::rooms::plan::other_member;
-use crate::rules::{ApplyContext, OrRefused, Refused};
+use crate::rules::context::{ApplyContext, OrRefused, Refused};
+use crate::rules::rule::Rule;
 use crate::{
     AccountId, ErrCode, Link, LinkId, MessageId, Name, OkLine, Outcome, Principal, Quota, Refusal, Storage, split_field,
 };

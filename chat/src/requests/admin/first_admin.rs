@@ -4,7 +4,7 @@
 //! it stays dead even if that admin is removed again.
 
 use crate::limits::{FIRST_ADMIN_LINK_MILLIS, STORED_LINKS_MAX};
-use crate::rules::{ApplyContext, OrRefused, Refused};
+use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::{ErrCode, Link, LinkId, LinkPurpose, Millis, OPERATOR, Outcome, Storage, TicketHash};
 
 /// Why the operator gets no link.

@@ -15,10 +15,10 @@ use crate::grammar::number;
 use crate::limits::{
     LINK_ROOMS_MAX, RESET_LINK_MILLIS, STORED_LINKS_MAX, VALID_LINKS_MAX, WELCOME_LINK_MILLIS, WELCOME_LINKS_MAX,
 };
-use crate::requests::change::Rule;
 use crate::requests::integrations::access::refuse_program;
 use crate::requests::numbers::ADMIN;
-use crate::rules::{ApplyContext, OrRefused, Refused};
+use crate::rules::context::{ApplyContext, OrRefused, Refused};
+use crate::rules::rule::Rule;
 use crate::{
     AccountId, ErrCode, Link, LinkId, LinkPurpose, LinkState, Millis, Name, OkLine, Outcome, PasswordFingerprint,
     Principal, Quota, Refusal, Storage, TicketHash, TimeSpan, split_field,

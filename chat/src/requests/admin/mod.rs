@@ -14,10 +14,10 @@ use links::LinkRequest;
 
 use super::arguments::{BadArguments, count, given, id, no_args, pair, required};
 use super::change::Change;
-use super::rooms::room;
+use super::rooms::membership::room;
 use super::{Op, OpKind, Request};
 use crate::limits::{INVITATION_MILLIS_MAX, LINK_ROOMS_MAX, LINK_USES_MAX};
-use crate::rules::{ApplyContext, OrRefused, Refused};
+use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::{
     Account, AccountId, ActivityRecord, ErrCode, LinkId, LinkToken, Name, Outcome, Password, Principal, Refusal, Room,
     Storage, TimeSpan, split_field,

@@ -6,9 +6,10 @@ use std::fmt::{self, Write};
 
 use super::can_see;
 use crate::grammar::number;
+use crate::pager::chat_changes;
 use crate::requests::accounts::{check_new_account, create, set_password};
 use crate::requests::numbers::REDEEM;
-use crate::rules::{ApplyContext, OrRefused, Refused};
+use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::{
     Account, AccountId, Effect, ErrCode, Link, LinkId, LinkPurpose, LinkState, MessageId, Name, Outcome, PasswordHash,
     Principal, Quota, Storage, split_field,
@@ -79,7 +80,7 @@ impl Redemption {
             }
             LinkPurpose::Reset(account) | LinkPurpose::Welcome(account) => {
                 entry.effects.push(Effect::Gone { at: MessageId(entry.index), account });
-                entry.disable_phones(storage, account)?;
+                chat_changes::before_password_reset(storage, entry, account)?;
                 entry.record_reset(storage, account, link.creator)?;
                 Ok(set_password(storage, entry, account, &self.password)?)
             }

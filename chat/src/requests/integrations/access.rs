@@ -1,8 +1,8 @@
 //! Who may manage keys, and what a program account may do.
 
 use crate::requests::admin::require_admin;
-use crate::requests::rooms::{room, room_and_membership};
-use crate::rules::{OrRefused, Refused};
+use crate::requests::rooms::membership::{room, room_and_membership};
+use crate::rules::context::{OrRefused, Refused};
 use crate::{AccountId, Change, Command, ErrCode, IntegrationFilter, KeyPurpose, Name, Room, Storage};
 
 /// The keys that can trigger incidents and report heartbeats.

@@ -12,12 +12,12 @@ use std::fmt::{self, Write};
 use super::access::managed_room;
 use crate::grammar::number;
 use crate::limits::{CREATED_PROGRAMS_MAX, MESSAGE_ID_MAX, PROGRAM_KEYS_BATCH, ROOM_KEYS_MAX};
+use crate::pager::chat_changes;
 use crate::requests::accounts::check_new_account;
-use crate::requests::change::Rule;
 use crate::requests::numbers::INTEGRATION;
-use crate::requests::paging::events::register_room;
-use crate::requests::rooms::room;
-use crate::rules::{ApplyContext, OrRefused, Refused};
+use crate::requests::rooms::membership::room;
+use crate::rules::context::{ApplyContext, OrRefused, Refused};
+use crate::rules::rule::Rule;
 use crate::{
     Account, AccountId, ActivityRecord, ErrCode, Feature, Integration, IntegrationFilter, IntegrationId, KeyPurpose,
     KeyReadings, MessageId, Name, OkLine, Outcome, PasswordFingerprint, PasswordHash, Principal, Quota, Reading,
@@ -141,9 +141,8 @@ impl NewIntegration {
             created: entry.time,
             used: None,
         })?;
-        // A new leader looks for queued notices only in registered rooms.
-        register_room(storage, room)?;
-        entry.tell_room(storage, room, format!("{} has created the {purpose} key {id} for {name}.", me.name), [])?;
+        let line = format!("{} has created the {purpose} key {id} for {name}.", me.name);
+        chat_changes::after_key_change(storage, entry, room, line, None)?;
         Ok(Outcome::Counted(id.0))
     }
 }
@@ -223,7 +222,7 @@ impl Rule for Box<IntegrationChange> {
                 storage.remove_integration(key.id)?;
                 if let Some(name) = storage.name_of(key.program)? {
                     let line = format!("{} has revoked the {} key {id} of {name}.", me.name, key.purpose);
-                    entry.tell_room(storage, key.room, line, [])?;
+                    chat_changes::after_key_change(storage, entry, key.room, line, None)?;
                 }
             }
             IntegrationAction::RecordUse(id) => {
@@ -286,7 +285,7 @@ impl ApplyContext<'_> {
         let keys = storage.integrations(IntegrationFilter::Program(account))?;
         for key in &keys {
             if let (Some(name), Some(room)) = (storage.name_of(account)?, storage.room(key.room)?) {
-                self.tell_room(storage, room.id, format!("{name} {what}."), room.owner)?;
+                chat_changes::after_key_change(storage, self, room.id, format!("{name} {what}."), room.owner)?;
             }
         }
         Ok(keys)

@@ -2,7 +2,7 @@
 
 use crate::requests::rooms::abandoned::account_exists;
 use crate::requests::visible::{VisibleMessage, visible_message, visible_or_sent_message};
-use crate::rules::{ApplyContext, OrRefused, Refused};
+use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::{
     AlertList, ErrCode, EventDetail, EventKind, Fact, Feature, IdRange, MessageEvent, MessageId, Principal, Quota,
     Storage, Text,

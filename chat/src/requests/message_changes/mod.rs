@@ -7,14 +7,15 @@ mod reactions;
 use std::fmt::{self, Write};
 
 use super::arguments::{BadArguments, id, id_and_text, pair};
-use super::change::{Change, Rule};
+use super::change::Change;
 use super::choices::has_blocked;
 use super::numbers::{EDIT as EDITS, REACT as REACTS, UNREACT as UNREACTS, UNSEND as UNSENDS};
 use super::visible::{VisibleMessage, visible_message};
 use super::{Op, OpKind, Request};
 use crate::grammar::number;
 use crate::limits::REACTIONS_MAX;
-use crate::rules::{ApplyContext, OrRefused, catch_refusal};
+use crate::rules::context::{ApplyContext, OrRefused, catch_refusal};
+use crate::rules::rule::Rule;
 use crate::{
     AccountId, ErrCode, MessageId, Name, OkLine, Outcome, Principal, Quota, Reaction, Refusal, Storage, Text,
     split_field,

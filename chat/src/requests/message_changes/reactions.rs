@@ -2,7 +2,7 @@
 
 use crate::limits::REACTIONS_MAX;
 use crate::requests::visible::{VisibleMessage, visible_message};
-use crate::rules::{ApplyContext, OrRefused, Refused};
+use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::{ErrCode, EventDetail, Fact, MessageEvent, MessageId, Principal, Reaction, Storage};
 
 /// The present use of one reaction to a message.

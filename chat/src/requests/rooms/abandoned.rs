@@ -6,7 +6,7 @@
 //! An ordinary empty room goes to the next account that joins it. Released programs rely on that, and its members left knowing the rule.
 
 use crate::limits::LEAVE_BATCH_ROOMS_MAX;
-use crate::rules::ApplyContext;
+use crate::rules::context::ApplyContext;
 use crate::{AccountId, Feature, HistoryPage, MessageId, Name, Principal, Room, Storage};
 
 /// A room with more messages than this is kept without a look at their senders, so that an entry takes bounded time. Keeping a room is the

@@ -9,12 +9,12 @@ use super::groups::is_group;
 use super::ownership::{self, take_offer};
 use super::plan::{Plan, other_member, plan};
 use crate::limits::{LEAVE_BATCH_ROOMS_MAX, READD_INTERVAL_MILLIS, TOPIC_BYTES_MAX};
-use crate::requests::change::Rule;
+use crate::pager::chat_changes;
 use crate::requests::choices;
 use crate::requests::integrations::access::refuse_program;
 use crate::requests::numbers::{END, JOIN, LEAVE, SET};
-use crate::requests::paging::notices::Loss;
-use crate::rules::{ApplyContext, OrRefused, Refused};
+use crate::rules::context::{ApplyContext, OrRefused, Refused};
+use crate::rules::rule::Rule;
 use crate::types::room::{access_word, parse_access, parse_topic_by, parse_yes_or_no, topic_by_word, yes_or_no};
 use crate::{
     AccountId, Choice, Departure, Done, Effect, ErrCode, EventKind, Feature, Level, MemberRecord, MessageId, Millis,
@@ -231,7 +231,7 @@ impl ApplyContext<'_> {
         name: &Name,
         owner: &Name,
     ) -> OrRefused<Outcome, S> {
-        let mut room = super::room(storage, name)?;
+        let mut room = super::membership::room(storage, name)?;
         room.owner = Some(other_member(storage, &room, owner)?.account);
         take_offer(storage, &room)?;
         storage.set_room(&room)?;
@@ -241,7 +241,7 @@ impl ApplyContext<'_> {
 
     /// Adds the account to the room if that has no members. Nobody else could let it into an abandoned private room.
     pub fn admit_if_abandoned<S: Storage>(&mut self, storage: &mut S, room: &Name, name: &Name) -> OrRefused<(), S> {
-        let room = super::room(storage, room)?;
+        let room = super::membership::room(storage, room)?;
         if room.members == 0 && storage.has_feature(Feature::Safeguards) {
             let id = storage.account_id(name)?.ok_or(Refused(ErrCode::NoSuchUser))?;
             refuse_program(storage, name)?;
@@ -274,7 +274,7 @@ impl ApplyContext<'_> {
             storage.set_departure(&Departure { room: room.id, account, added_by: None }, false)?;
         }
         storage.set_member(room.id, &RoomMember { account, name, joined: self.index, added_by, read })?;
-        self.review_duty_of(storage, room.id, account)?;
+        chat_changes::after_join(storage, self, room.id, account)?;
         room.members += 1;
         let giver = ownership::pass_to_newcomer(storage, &mut room, who.id)?;
         storage.set_room(&room)?;
@@ -306,8 +306,7 @@ impl ApplyContext<'_> {
             self.event(&room.name, EventKind::Removed, by, member.name.as_str())
         };
         self.effects.push(Effect::Left { account: member.account, event });
-        self.report_loss_in(storage, room.id, member, Loss::Membership)?;
-        self.review_duty_of(storage, room.id, member.account)?;
+        chat_changes::before_leave(storage, self, room.id, member)?;
         storage.remove_member(room.id, member)?;
         choices::forget_level(storage, member.account, room.id)?;
         if storage.has_feature(Feature::Followers) {

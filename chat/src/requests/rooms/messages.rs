@@ -1,9 +1,10 @@
 //! The rules of the messages in a room: posting and erasing them.
 
 use crate::limits::EVENT_IDS_MAX;
+use crate::pager::chat_changes;
 use crate::requests::integrations::access::{POSTING, room_for};
 use crate::requests::threads::followers::erase_with_records;
-use crate::rules::{ApplyContext, OrRefused};
+use crate::rules::context::{ApplyContext, OrRefused};
 use crate::{
     AccountId, Effect, EventKind, Fact, Feature, HistoryPage, IdRange, Message, MessageExtras, MessageId, Name,
     Outcome, Principal, Room, Storage, Text,
@@ -66,7 +67,7 @@ impl ApplyContext<'_> {
         for some in room_messages.chunk_by(|(one, _), (next, _)| one == next) {
             let Some(mut room) = storage.room(some[0].0)? else { continue };
             let ids: Vec<MessageId> = some.iter().map(|(_, id)| *id).collect();
-            self.resolve_incidents_among(storage, &room, &ids, by)?;
+            chat_changes::before_message_removal(storage, self, &room, &ids, by)?;
             remove_messages(storage, &mut room, &ids)?;
             storage.set_room(&room)?;
             for list in id_lists(&ids) {

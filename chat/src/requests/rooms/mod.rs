@@ -6,16 +6,15 @@ use super::arguments::{BadArguments, given, no_args, page, required};
 use super::change::Change;
 use super::{Op, OpKind, Request};
 use crate::limits::TOPIC_BYTES_MAX;
-use crate::rules::{OrRefused, Refused};
 use crate::types::room::{parse_access, parse_topic_by, parse_yes_or_no};
 use crate::{
-    AccountId, Choice, ErrCode, Feature, Level, Name, Refusal, Room, RoomChange, RoomMember, ServerLine, Storage, Text,
-    split_field,
+    AccountId, Choice, ErrCode, Feature, Level, Name, Refusal, Room, RoomChange, ServerLine, Storage, Text, split_field,
 };
 
 pub(crate) mod abandoned;
 pub(crate) mod changes;
 pub(crate) mod groups;
+pub(crate) mod membership;
 pub(crate) mod messages;
 pub(crate) mod ownership;
 pub(super) mod plan;
@@ -148,22 +147,6 @@ impl MemberSummary {
     pub fn line(&self) -> ServerLine<'_> {
         ServerLine::Member { name: self.name.as_str(), owner: self.owner, online: self.online }
     }
-}
-
-/// Returns the room with this name and the account's membership in it. Refuses if there is no such room, or the account is not a member.
-pub(crate) fn room_and_membership<S: Storage>(
-    storage: &S,
-    account: AccountId,
-    name: &Name,
-) -> OrRefused<(Room, RoomMember), S> {
-    let room = room(storage, name)?;
-    storage.member(room.id, account)?.map(|me| (room, me)).ok_or(Refused(ErrCode::NotAMember))
-}
-
-/// Returns the room with this name, or refuses with `NO_SUCH_ROOM`.
-pub(crate) fn room<S: Storage>(storage: &S, name: &Name) -> OrRefused<Room, S> {
-    let id = storage.account_id(name)?.ok_or(Refused(ErrCode::NoSuchRoom))?;
-    storage.room(id)?.ok_or(Refused(ErrCode::NoSuchRoom))
 }
 
 /// Returns whether the owner of the room lets all its members set the topic.

@@ -2,11 +2,12 @@
 //!
 //! The order of checks is that of the protocol: the room, the membership, the permission, the other account.
 
-use super::{members_set_topic, room, room_and_membership};
+use super::members_set_topic;
+use super::membership::{room, room_and_membership};
 use crate::limits::ADDED_ROOMS_MAX;
 use crate::requests::choices;
 use crate::requests::integrations::access::refuse_program;
-use crate::rules::{OrRefused, Refused, catch_refusal};
+use crate::rules::context::{OrRefused, Refused, catch_refusal};
 use crate::types::room::access_word;
 use crate::{
     AccountId, Departure, ErrCode, EventKind, Feature, Level, Name, Principal, Quota, Room, RoomChange, RoomMember,

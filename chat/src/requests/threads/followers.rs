@@ -14,10 +14,10 @@ use super::links::{find_mailbox, find_root, reply_page};
 use crate::grammar::number;
 use crate::limits::{FOLLOWERS_MAX, QUERY_FACTS_MAX, THREAD_WALK_MAX};
 use crate::requests::activity::store_item;
-use crate::requests::change::Rule;
 use crate::requests::choices::has_blocked;
 use crate::requests::numbers;
-use crate::rules::{ApplyContext, OrRefused, Refused};
+use crate::rules::context::{ApplyContext, OrRefused, Refused};
+use crate::rules::rule::Rule;
 use crate::{
     AccountId, Effect, ErrCode, EventKind, Fact, Feature, HistoryPage, IncidentEvent, ItemCause, ItemRecord,
     MessageExtras, MessageId, Name, OkLine, Outcome, Principal, Quota, Refusal, Room, Storage, ThreadRecord,

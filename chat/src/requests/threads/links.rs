@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::limits::{QUERY_PAGE_MESSAGES, THREAD_WALK_MAX};
 use crate::requests::visible::visible_message;
-use crate::rules::catch_refusal;
+use crate::rules::context::catch_refusal;
 use crate::{AccountId, HistoryPage, MessageId, Storage};
 
 /// Returns a page of the replies in the thread of `root`, in ascending order, whoever may see them.

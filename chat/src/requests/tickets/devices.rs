@@ -11,9 +11,9 @@ use std::fmt::{self, Write};
 use crate::grammar::number;
 use crate::limits::DISPLAY_NAME_BYTES_MAX;
 use crate::requests::arguments::{BadArguments, required};
-use crate::requests::change::Rule;
 use crate::requests::{Op, OpKind, Request, numbers};
-use crate::rules::{ApplyContext, OrRefused, Refused};
+use crate::rules::context::{ApplyContext, OrRefused, Refused};
+use crate::rules::rule::Rule;
 use crate::{
     ContactMethod, DisplayName, Effect, ErrCode, MessageId, Name, OkLine, Outcome, Principal, Quota, Refusal, Storage,
     TicketDetails, TicketId, split_field,

@@ -9,12 +9,12 @@
 
 use std::fmt::{self, Write};
 
+use crate::pager::chat_changes;
 use crate::requests::arguments::BadArguments;
-use crate::requests::change::Rule;
 use crate::requests::numbers::PUSH as PUSHES;
-use crate::requests::paging::notices::Loss;
 use crate::requests::{Op, OpKind, Request};
-use crate::rules::{ApplyContext, OrRefused, Refused};
+use crate::rules::context::{ApplyContext, OrRefused, Refused};
+use crate::rules::rule::Rule;
 use crate::{
     AccountId, Device, Effect, ErrCode, MessageId, Name, OkLine, Outcome, Principal, PushKey, Quota, Refusal, Storage,
     Subscribed, Subscription, SubscriptionId, TicketHash, split_field,
@@ -166,7 +166,7 @@ fn unsubscribe<S: Storage>(
 ) -> Result<(), S::Error> {
     storage.set_subscription(subscription, false)?;
     if storage.subscriptions(Subscribed::Account(subscription.account))?.is_empty() {
-        entry.report_loss(storage, subscription.account, Loss::Device)?;
+        chat_changes::after_last_subscription(storage, entry, subscription.account)?;
     }
     Ok(())
 }

@@ -1,9 +1,8 @@
 //! Tests of the rules for rooms: membership, ownership, messages and read marks.
 
 use super::*;
-use crate::Room;
 use crate::limits::{ADDED_ROOMS_MAX, CHATS_MESSAGES_MAX, EVENT_IDS_MAX, LEAVE_BATCH_ROOMS_MAX};
-use crate::{Answer, EventKind, HistoryPosition, Query, ServerLine, answer};
+use crate::{Answer, EventKind, HistoryPosition, Query, Room, ServerLine, answer};
 
 /// Accounts ann#1, bob#2, cyd#3, and #ops with the first two in it. The next entry is 7.
 fn ops() -> World {
@@ -38,7 +37,7 @@ fn told(world: &World) -> Vec<String> {
 }
 
 fn room(world: &World, name: &str) -> Option<Room> {
-    crate::requests::rooms::room(&world.state, &Name::from_stored(name)).ok()
+    crate::requests::rooms::membership::room(&world.state, &Name::from_stored(name)).ok()
 }
 
 fn principal(name: &str, id: u64) -> Principal {

@@ -1,0 +1,122 @@
+//! Reads the timers of a room that are due, for the leader.
+
+use std::collections::BTreeSet;
+
+use super::phones::due_notices::{self, DueNotice};
+use super::schedule::room_schedule::{Schedule, add_names, everyone, schedule};
+use super::schedule::rosters::is_available;
+use crate::{AccountId, Duty, Feature, Incident, JobName, MessageId, Millis, Name, Roster, Storage, Text, Timer};
+
+/// The timers of a room that are due, and what the leader needs to act on them.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DueWork {
+    /// The name of the room.
+    pub room: Name,
+    /// The room's schedule. Its available accounts include those that the incidents name.
+    pub schedule: Schedule,
+    /// The members to page if nobody is on call (`@all`). They are read only if a step can need them.
+    pub everyone: Vec<AccountId>,
+    /// The incidents whose next step is due, or whose acknowledgement has ended, oldest first.
+    pub incidents: Vec<Incident>,
+    /// The incidents whose step follows a failed page, and must not wait long for bundling.
+    pub urgent: BTreeSet<MessageId>,
+    /// The incidents that have inherited a snooze.
+    pub snoozed: BTreeSet<MessageId>,
+    /// Whether the last page of any incident has failed, due or not.
+    pub has_failures: bool,
+    /// Whether the room has a notice to be posted.
+    pub has_notice: bool,
+    /// The text of [`Duty::notice`], if it has yet to be sent to the phone of the person on call.
+    pub unforwarded: Option<Text>,
+    /// The oldest notice that has yet to be sent to the phones of other people.
+    pub untold: Option<DueNotice>,
+    /// The schedule that was last announced, if it has changed since. [`Schedule::names`] includes its accounts.
+    pub announced: Option<Roster>,
+    /// Whether the state has [`Feature::Schedules`].
+    pub announces_changes: bool,
+    /// Whether the state has log format 16.
+    pub records_results: bool,
+    /// The name and the `JobHeartbeat::version` of each job heartbeat whose job has not reported in time.
+    pub missed: Vec<(JobName, u64)>,
+    /// The earliest deadline among the room's timers that are not due yet, or `None` if there are none.
+    pub next_due: Option<Millis>,
+    /// The latest start among the room's timers that are not due yet. If it is in the future, the clocks were set back.
+    pub latest_start: Option<Millis>,
+}
+
+pub(super) fn due_work<S: Storage>(storage: &S, room: AccountId, now: Millis) -> Result<Option<DueWork>, S::Error> {
+    let Some(room) = storage.room(room)? else { return Ok(None) };
+    let mut incidents = storage.due_incidents(room.id, now)?;
+    let mut schedule = schedule(storage, room.id)?;
+    if schedule.duty.hold.is_some() {
+        incidents.retain(|incident| !incident.can_be_held());
+    }
+    let mut everyone = Vec::new();
+    if incidents.iter().any(|incident| incident.acknowledged_by.is_none()) {
+        for account in incidents.iter().filter_map(|incident| incident.only).collect::<BTreeSet<_>>() {
+            if is_available(storage, room.id, account)? {
+                schedule.available.insert(account);
+            }
+        }
+        if !schedule.has_rotation() {
+            everyone = self::everyone(storage, room.id)?;
+        }
+    }
+    let condition = storage.paging_condition(room.id)?;
+    let mut urgent = BTreeSet::new();
+    for incident in incidents.iter().filter(|incident| incident.timer.is_some_and(|timer| timer.millis == 0)) {
+        let may_clear_failure = incident.only.is_some() && condition.failure.is_some();
+        if may_clear_failure
+            || incident.steps > 0 && storage.incident_record(incident.id)?.is_some_and(|record| record.failures > 0)
+        {
+            urgent.insert(incident.id);
+        }
+    }
+    let mut snoozed = BTreeSet::new();
+    for incident in incidents
+        .iter()
+        .filter(|incident| incident.last_paged.is_none() && (incident.dedup.is_some() || incident.job.is_some()))
+    {
+        snoozed.extend(storage.alert_tracking(incident.id)?.snooze.map(|_| incident.id));
+    }
+    let pending = storage.pending_incident_timers(room.id, now)?;
+    let Duty { notice, forwarded, .. } = schedule.duty;
+    let unforwarded = if notice > forwarded { due_notices::text_for_phone(storage, room.id, notice)? } else { None };
+    let untold = due_notices::oldest(storage, room.id, &schedule.duty)?;
+    let has_changed = schedule.duty.announced.version != schedule.duty.handoff_version;
+    let announced = if has_changed { storage.announced_roster(room.id)? } else { None };
+    add_names(storage, &mut schedule.names, announced.iter().flat_map(|roster| roster.available.iter().copied()))?;
+    let mut work = DueWork {
+        room: room.name,
+        schedule,
+        everyone,
+        incidents,
+        urgent,
+        snoozed,
+        unforwarded,
+        untold,
+        announced,
+        announces_changes: storage.has_feature(Feature::Schedules),
+        has_failures: !storage.failed_incidents(room.id, 1)?.is_empty(),
+        has_notice: !condition.notice.lines.is_empty(),
+        records_results: storage.has_feature(Feature::PageResults),
+        missed: Vec::new(),
+        next_due: pending.next_due,
+        latest_start: pending.latest_start,
+    };
+    for heartbeat in storage.job_heartbeats(room.id)? {
+        match heartbeat.timer() {
+            Some(timer) if timer.due() <= now => work.missed.push((heartbeat.name, heartbeat.version)),
+            Some(timer) => work.add_pending(timer),
+            None => {}
+        }
+    }
+    Ok(Some(work))
+}
+
+impl DueWork {
+    fn add_pending(&mut self, timer: Timer) {
+        self.next_due = Some(self.next_due.map_or(timer.due(), |due| due.min(timer.due())));
+        self.latest_start = self.latest_start.max(Some(timer.since));
+    }
+}

@@ -1,0 +1,105 @@
+//! Finds what is wrong with paging in the rooms of `oncall.rooms`, for `status` and the watchdog.
+
+use std::fmt;
+
+use crate::{AccountId, Hold, HoldReason, MessageId, Millis, Name, PageResult, Storage, Timer};
+
+/// A timer is overdue this long after its deadline and any pause for bundling. That allows for a command that hangs on one replica.
+const OVERDUE_MILLIS: u64 = 60_000;
+/// Holds outside `oncall.rooms` are looked for in this many rooms.
+const HELD_ROOMS_MAX: usize = 100;
+/// This many public rooms outside `oncall.rooms` are named.
+const NAMED_ROOMS_MAX: usize = 10;
+
+/// A reason to think that a room's alerts wake nobody.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum PagingProblem {
+    /// The room's last page failed, at this time.
+    LastPageFailed(Name, PageResult, Millis),
+    /// This triggered incident has had a whole round of failed pages.
+    RoundFailed(Name, MessageId),
+    /// A step, the end of an acknowledgement or a missed heartbeat should long have been logged.
+    Overdue(Name),
+}
+
+/// Names no person, because `status` needs no login.
+impl fmt::Display for PagingProblem {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::LastPageFailed(room, result, time) => {
+                write!(f, "the last page in {room} failed at {time}: {}", result.reason())
+            }
+            Self::RoundFailed(room, id) => write!(f, "incident {id} in {room} has had a whole round of failed pages"),
+            Self::Overdue(room) => write!(f, "a page in {room} is overdue"),
+        }
+    }
+}
+
+pub(crate) fn find<S: Storage>(
+    storage: &S,
+    room: AccountId,
+    name: &Name,
+    now: Millis,
+) -> Result<Vec<PagingProblem>, S::Error> {
+    let mut problems = Vec::new();
+    if let Some((result, time)) = storage.paging_condition(room)?.failure {
+        problems.push(PagingProblem::LastPageFailed(name.clone(), result, time));
+    }
+    if let Some(incident) = storage.incident_with_failed_round(room)? {
+        problems.push(PagingProblem::RoundFailed(name.clone(), incident));
+    }
+    if has_overdue_timer(storage, room, now)? {
+        problems.push(PagingProblem::Overdue(name.clone()));
+    }
+    Ok(problems)
+}
+
+/// Describes the holds of all rooms, and the paging hours of the listed ones. They are intended, and so are no problems.
+/// A private room that is not listed is only counted, because `status` needs no login.
+pub(crate) fn describe_holds<S: Storage>(storage: &S, listed: &[Name]) -> Result<Vec<String>, S::Error> {
+    let held = storage.held_rooms(listed.len() + HELD_ROOMS_MAX)?;
+    let at_least = if held.len() == listed.len() + HELD_ROOMS_MAX { "at least " } else { "" };
+    let mut named = Vec::new();
+    let mut unnamed = 0;
+    for id in held {
+        match storage.room(id)?.filter(|room| !listed.contains(&room.name)) {
+            Some(room) if room.open && named.len() < NAMED_ROOMS_MAX => named.push(room.name),
+            Some(_) => unnamed += 1,
+            None => {}
+        }
+    }
+    let mut holds = Vec::new();
+    for name in listed.iter().chain(&named) {
+        let Some(room) = storage.account_id(name)? else { continue };
+        let duty = storage.duty(room)?;
+        if let Some(maintenance) = duty.maintenance {
+            holds.push(format!("{name} is in maintenance, so its pages are held until {}", maintenance.until));
+        }
+        holds.extend(duty.hours.map(|hours| match duty.hold {
+            Some(Hold { reason: HoldReason::Hours, until }) => {
+                format!("{name} is outside its paging hours, {hours}, so its pages are held until {until}")
+            }
+            _ => format!("{name} has the paging hours {hours}"),
+        }));
+    }
+    if unnamed > 0 {
+        let rooms = if unnamed == 1 { "room that is" } else { "rooms that are" };
+        holds.push(format!("pages are held in {at_least}{unnamed} {rooms} not named here"));
+    }
+    Ok(holds)
+}
+
+fn has_overdue_timer<S: Storage>(storage: &S, room: AccountId, now: Millis) -> Result<bool, S::Error> {
+    let Some(paging) = storage.room_paging(room)? else { return Ok(false) };
+    // A step for `@all` can wait for two pauses.
+    let limit = now.0.saturating_sub(OVERDUE_MILLIS + 2 * paging.bundling_millis());
+    let is_overdue =
+        |timer: Option<Timer>| timer.is_some_and(|timer| timer.since.0.saturating_add(timer.millis) < limit);
+    let mut incidents = storage.due_incidents(room, Millis(limit))?;
+    // Held steps are due from the end of their hold. So a pager that fails to end a hold is noticed.
+    if storage.duty(room)?.hold.is_some_and(|hold| hold.until.0 >= limit) {
+        incidents.retain(|incident| !incident.can_be_held());
+    }
+    Ok(incidents.iter().any(|incident| incident.only.is_none() && is_overdue(incident.timer))
+        || storage.job_heartbeats(room)?.iter().any(|heartbeat| is_overdue(heartbeat.timer())))
+}

@@ -1,0 +1,74 @@
+//! Reads what the state says about whether a room in `oncall.rooms` can page. The replica adds what it knows about the services.
+
+use std::collections::BTreeMap;
+
+use super::problems::{self, PagingProblem};
+use crate::pager::schedule::room_schedule::{Schedule, everyone, schedule};
+use crate::{AccountId, ContactMethod, Incident, Millis, Name, Storage};
+
+/// One listed room.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RoomReadiness {
+    /// Its name in the config.
+    pub name: Name,
+    /// What has gone wrong with its pages.
+    pub problems: Vec<PagingProblem>,
+    /// Whom it pages, or `None` if it does not exist.
+    pub team: Option<Team>,
+}
+
+/// The people whom a room pages.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Team {
+    /// The room's schedule.
+    pub schedule: Schedule,
+    /// The available people of the schedule. Without a rotation, also those whom `@all` pages.
+    pub people: BTreeMap<AccountId, PagedPerson>,
+    /// The incident that has paged them most often without an answer, unless pages are held.
+    pub most_paged: Option<Incident>,
+}
+
+/// A person whom a room pages.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PagedPerson {
+    /// The name of the account.
+    pub name: Name,
+    /// The phones that get pages.
+    pub phones: Vec<PagedPhone>,
+}
+
+/// A phone, without its address.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct PagedPhone {
+    /// Its service.
+    pub method: ContactMethod,
+    /// Its [`crate::Contact::proven_at`].
+    pub proven_at: u64,
+    /// Whether it listens at an ntfy server that is not in use any more.
+    pub is_left_behind: bool,
+}
+
+pub(crate) fn read<S: Storage>(storage: &S, name: &Name, now: Millis) -> Result<RoomReadiness, S::Error> {
+    let Some(room) = storage.account_id(name)? else {
+        return Ok(RoomReadiness { name: name.clone(), problems: Vec::new(), team: None });
+    };
+    let schedule = schedule(storage, room)?;
+    let everyone = if schedule.has_rotation() { Vec::new() } else { everyone(storage, room)? };
+    let servers = storage.ntfy_servers()?;
+    let mut people = BTreeMap::new();
+    for &account in schedule.available.iter().chain(&everyone) {
+        let Some(name) = storage.name_of(account)? else { continue };
+        let mut phones = Vec::new();
+        for phone in storage.contacts(account)?.phones() {
+            phones.push(PagedPhone {
+                method: phone.method,
+                proven_at: phone.proven_at(),
+                is_left_behind: servers.has_left_behind(phone),
+            });
+        }
+        people.insert(account, PagedPerson { name, phones });
+    }
+    let most_paged = if schedule.duty.hold.is_some() { None } else { storage.most_paged_incident(room)? };
+    let problems = problems::find(storage, room, name, now)?;
+    Ok(RoomReadiness { name: name.clone(), problems, team: Some(Team { schedule, people, most_paged }) })
+}

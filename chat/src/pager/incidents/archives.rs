@@ -1,0 +1,56 @@
+//! Keeps the [`IncidentArchive`] of each incident.
+
+use crate::limits::{ARCHIVED_EVENTS_MAX, ARCHIVED_EVENTS_OF_ANY_KIND};
+use crate::rules::context::ApplyContext;
+use crate::{
+    EventDetail, Fact, Feature, IncidentArchive, IncidentEvent, MessageEvent, MessageId, Name, Severity, Storage,
+};
+
+pub(crate) fn open<S: Storage>(storage: &mut S, id: MessageId) -> Result<(), S::Error> {
+    if !storage.has_feature(Feature::IncidentArchives) {
+        return Ok(());
+    }
+    storage.set_incident_archive(id, &IncidentArchive { is_from_start: true, ..IncidentArchive::default() })
+}
+
+/// Archives an event that has left the facts of its message, or counts it if the archive is full.
+pub(crate) fn add<S: Storage>(storage: &mut S, id: MessageId, event: &Fact) -> Result<(), S::Error> {
+    if !storage.has_feature(Feature::IncidentArchives) {
+        return Ok(());
+    }
+    let mut archive = storage.incident_archive(id)?;
+    let mut events_max = ARCHIVED_EVENTS_OF_ANY_KIND;
+    if let Fact::Incident { what: IncidentEvent::Acknowledged, by, time, .. } = *event {
+        archive.acknowledged.get_or_insert((by, time));
+        events_max = ARCHIVED_EVENTS_MAX;
+    }
+    if archive.events < events_max {
+        archive.events += 1;
+        storage.archive_event(id, event)?;
+    } else {
+        archive.omitted += 1;
+    }
+    storage.set_incident_archive(id, &archive)
+}
+
+impl ApplyContext<'_> {
+    /// Stores an incident's severity, and notifies the room if it has changed.
+    pub(in crate::pager) fn set_severity<S: Storage>(
+        &mut self,
+        storage: &mut S,
+        room: &Name,
+        sender: &Name,
+        id: MessageId,
+        severity: &Severity,
+    ) -> Result<(), S::Error> {
+        let mut archive = storage.incident_archive(id)?;
+        if archive.severity.as_ref() == Some(severity) {
+            return Ok(());
+        }
+        archive.severity = Some(severity.clone());
+        let event =
+            MessageEvent { id, detail: EventDetail::Severity { word: severity.as_str(), rank: severity.rank() } };
+        self.notify_before_message(self.event(room, event.kind(), sender, event.to_string()));
+        storage.set_incident_archive(id, &archive)
+    }
+}

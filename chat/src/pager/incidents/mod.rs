@@ -1,0 +1,16 @@
+//! An incident from its trigger to its end: its steps, the answers of people, and what they see of it.
+
+pub(super) mod alert_groups;
+pub(super) mod answers;
+pub(super) mod archives;
+pub(super) mod cards;
+pub(super) mod events;
+pub(super) mod history;
+pub(super) mod incident;
+pub(super) mod lifecycle;
+pub(super) mod listing;
+pub(super) mod look_back;
+pub(super) mod ops;
+pub(super) mod records;
+pub(super) mod snoozes;
+pub(super) mod steps;

@@ -1,0 +1,128 @@
+//! The pager: it turns alerts into incidents, and wakes people until one of them answers.
+//!
+//! An *alert* comes from a monitor. An *incident* tracks it, and is a message in a room with a state. A *page* tries to wake one person.
+//!
+//! ```text
+//!              trigger, or a missed heartbeat
+//!                          v
+//!    paged (a step) <- triggered -- acknowledge --> acknowledged
+//!                          |     <-- escalate, or the acknowledgement expires
+//!                          v
+//!                       resolved (from both states)
+//! ```
+//!
+//! # The subjects
+//!
+//! [`intake`] decides what a *notification* does. A monitor sends each one to several hosts and repeats it, and a stalled host passes it on
+//! late, so the log has copies, in any order. A *deduplication key* ties the notifications about one alert to one incident. A job that
+//! stops reporting opens an incident too.
+//!
+//! [`incidents`] escalate in *steps*. Each step pages one person, and makes the next one due after the room's `escalate`. An
+//! acknowledgement stops that for a while. An alert that *flaps* has one incident after another, so a record outlives each and passes its
+//! escalation and its snooze on.
+//!
+//! [`schedule`] says whom a step pages: the rotation, changed by overrides and absences. During a *hold*, which is maintenance or the time
+//! outside the paging hours, steps stay due and page nobody.
+//!
+//! [`phones`] has each person's contacts, and what a page says. A *tap* on the page comes back through ntfy or Pushover, and acknowledges
+//! only what that page has shown.
+//!
+//! [`health`] reads whether a room can page, and [`notices`] tell the room when that changes.
+//!
+//! Each folder has the types, rules and queries of its subject. [`request`], [`leader_entries`] and [`queries`] dispatch to them.
+//!
+//! # The rules store deadlines, and the leader acts
+//!
+//! A rule must have the same effect on every replica, so it reads no clock and no time zone database, and sends nothing. It stores a
+//! [`Timer`]. The leader reads which timers have run out ([`due_work`]), works out who is on call, pages, and only then logs what it did
+//! ([`leader_entries`]). A leader that dies in between leaves the step due, and its successor pages again. So a page can come twice, but
+//! is not lost. Each such entry names the *version* of what it ends, and has no effect if a person or another leader was faster. The
+//! leader's side is in `crates/replica/src/replica/paging`.
+//!
+//! # The rest of the chat
+//!
+//! Other rules reach the pager only through the functions of [`chat_changes`], for example when a member leaves.
+
+mod arguments;
+pub(crate) mod chat_changes;
+mod due_work;
+mod fields;
+mod health;
+mod incidents;
+mod intake;
+mod leader_entries;
+mod notices;
+mod phones;
+mod queries;
+mod request;
+mod schedule;
+mod storage;
+#[cfg(test)]
+mod tests;
+mod values;
+
+pub use arguments::{
+    AlertText, DraftRotation, IncidentScope, IncidentSelector, JobAction, LookBack, PagingSetting, Period,
+    ShiftsRequest, Until,
+};
+pub use due_work::DueWork;
+pub use health::problems::PagingProblem;
+pub use health::readiness::{PagedPerson, PagedPhone, RoomReadiness, Team};
+pub use health::removal_impact::{ImpactKind, ImpactSearch, PagingImpact, PagingImpacts, PlannedRemoval};
+pub use incidents::answers::IncidentAnswer;
+pub use incidents::history::{
+    AlertId, AlertTracking, Flapping, IncidentArchive, IncidentPosition, IncidentRecord, PagingCondition,
+    PendingNotice, SeenNotifications, Snooze,
+};
+pub use incidents::incident::{Incident, IncidentEvent, JobHeartbeat, Step, Timer, TriggerResult};
+pub use incidents::look_back::LookBackAnswer;
+pub use incidents::steps::PageReport;
+pub use intake::alert::{Alert, AlertIdentity, AlertLink, AlertList, shorten};
+pub use intake::arrival::{AlertArrivals, Arrival, HookHistory, ResolveCopy};
+pub use intake::monitors::MonitorRequest;
+pub use intake::severity::Severity;
+pub use leader_entries::{LeaderEntry, LeaderRecord};
+pub use phones::confirmation::ConfirmedPage;
+pub use phones::contact::{Contact, ContactMethod, ContactState, Contacts, PhoneKey, PhoneLedger, ServiceId};
+pub use phones::contact_request::{ContactAction, ContactChange, ContactRequest};
+pub use phones::due_notices::DueNotice;
+pub use phones::entries::PhoneEntry;
+pub use phones::ntfy_servers::{NtfyServer, NtfyServers};
+pub use phones::page_result::{Degraded, PageResult, ServiceFailure};
+pub use phones::page_summary::{PageLine, PageSummary};
+pub use phones::phone_page::{PageRecord, PhonePage, RingingPage};
+pub use phones::queries::{ContactAnswer, ContactQuery, OwnContacts, RingingStatus};
+pub use phones::unreached::{Unreached, UnreachedIncident};
+pub use queries::{PagingAnswer, PagingQuery};
+pub use request::PagingRequest;
+pub use schedule::absences::ScheduleChange;
+pub use schedule::duty::{Announced, Duty, Hold, HoldReason, Maintenance, PersonalNotice};
+pub use schedule::handoffs::{Handoff, PagingWay, ScheduleNews};
+pub use schedule::holds::{HoldChange, HoldRequest};
+pub use schedule::hours::{PagingHours, WeeklyPeriod};
+pub use schedule::ops::ScheduleRequest;
+pub use schedule::queries::{DutyAnswer, DutyQuery};
+pub use schedule::room_schedule::Schedule;
+pub use schedule::settings::{
+    Absence, DutyEvent, DutyEventKind, DutyRecord, FeedKey, Override, RoomPaging, Roster, Shifts,
+};
+pub use storage::alerts::AlertStorage;
+pub use storage::contacts::ContactStorage;
+pub use storage::incident_archives::IncidentArchiveStorage;
+pub use storage::paging::{PagingStorage, TimerSummary};
+pub use storage::paging_records::PagingRecordStorage;
+pub use storage::schedules::ScheduleStorage;
+pub use values::{Dedup, JobName, LocalStart, TimeSpan};
+
+pub(crate) use health::removal_impact::search as search_impact;
+pub(crate) use phones::queries::{answer as answer_about_contacts, current as current_contacts};
+pub(crate) use queries::answer;
+
+/// The pager's requests, for the table of ops.
+pub(crate) mod ops {
+    pub(crate) use super::incidents::ops::*;
+    pub(crate) use super::intake::monitors::{MONITOR, MonitorDetails};
+    pub(crate) use super::intake::ops::*;
+    pub(crate) use super::phones::contact_request::CONTACT;
+    pub(crate) use super::schedule::ops::*;
+}

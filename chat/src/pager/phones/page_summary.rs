@@ -1,0 +1,141 @@
+//! Decides what a page says about its incidents. Each of them is either listed or counted.
+
+use std::cmp::Reverse;
+
+use crate::pager::incidents::cards::{Card, CardAlerts};
+use crate::{AccountId, AlertList, Incident, MessageId, Severity, Storage, shorten};
+
+/// The maximum length of a title in the list.
+const LINE_TITLE_BYTES_MAX: usize = 120;
+/// What a line takes besides its title and its severity.
+const LINE_EXTRA_BYTES: usize = 24;
+/// The size of the list. With the counts after it, it fits Pushover's 1,024 characters.
+const LIST_BYTES_MAX: usize = 640;
+/// The number of severities that are counted separately.
+const COUNTED_SEVERITIES_MAX: usize = 4;
+/// After this much text, the other incidents are counted without being read.
+const READ_BYTES_MAX: usize = 1 << 20;
+
+/// The content of a page.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct PageSummary {
+    /// The incident that comes first.
+    pub lead: MessageId,
+    /// The alerts of that incident.
+    pub alerts: AlertList,
+    /// The listed incidents: pages by people, then the most severe, and then the oldest.
+    pub lines: Vec<PageLine>,
+    /// How many other incidents have each severity. `None` stands for all further ones.
+    pub counted: Vec<(Option<Severity>, usize)>,
+    /// The index of the newest entry that has made an incident due, or brought it a new alert.
+    pub as_of: u64,
+}
+
+/// The incidents of a page that have the same alert name and severity.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct PageLine {
+    /// Their number.
+    pub count: usize,
+    /// Their severity.
+    pub severity: Option<Severity>,
+    /// What they have in common.
+    pub name: String,
+    /// The title of the oldest.
+    pub title: String,
+    /// The number of its firing alerts.
+    pub firing: u64,
+    /// Whether the words come from a message, with its markup.
+    pub has_markup: bool,
+}
+
+impl PageLine {
+    fn new(card: &Card, CardAlerts { list, is_from_text, .. }: &CardAlerts) -> Self {
+        let alert = &list.alerts[0];
+        let title = shorten(&alert.title, LINE_TITLE_BYTES_MAX);
+        // A count must not hide a person's words, or the alert that has ended an acknowledgement.
+        let stands_alone = card.is_from_person || card.tracking.interrupted.is_some() && card.tracking.is_new(alert);
+        let name = if stands_alone { &title } else { &alert.name }.clone();
+        Self {
+            count: 1,
+            severity: card.severity.clone(),
+            name,
+            title,
+            firing: list.firing_count(),
+            has_markup: *is_from_text,
+        }
+    }
+
+    fn bytes(&self) -> usize {
+        self.title.len().max(self.name.len())
+            + self.severity.as_ref().map_or(0, |severity| severity.as_str().len())
+            + LINE_EXTRA_BYTES
+    }
+}
+
+pub(crate) fn read<S: Storage>(storage: &S, room: AccountId, incidents: &[Incident]) -> Result<PageSummary, S::Error> {
+    let overflow = storage.paging_condition(room)?.overflow;
+    let mut summary = PageSummary::default();
+    let mut cards = Vec::new();
+    for incident in incidents {
+        let card = Card::of(storage, incident, overflow)?;
+        summary.as_of = summary.as_of.max(incident.version).max(card.tracking.grown);
+        cards.push(card);
+    }
+    cards.sort_by_key(|card| (!card.is_from_person, Reverse(card.rank()), card.id));
+    let (pages, alerts) = cards.split_at(cards.partition_point(|card| card.is_from_person));
+    // A script that passes for a person must leave room for the alerts.
+    let mut unlisted =
+        summary.list(storage, pages, if alerts.is_empty() { LIST_BYTES_MAX } else { LIST_BYTES_MAX / 2 })?;
+    unlisted.splice(..0, summary.list(storage, alerts, LIST_BYTES_MAX)?);
+    for card in unlisted {
+        summary.count(card.severity.as_ref());
+    }
+    Ok(summary)
+}
+
+impl PageSummary {
+    /// Adds cards to the list until that has `bytes_max`, and returns those that it does not cover.
+    fn list<'c, S: Storage>(
+        &mut self,
+        storage: &S,
+        cards: &'c [Card],
+        bytes_max: usize,
+    ) -> Result<Vec<&'c Card>, S::Error> {
+        let mut unlisted = Vec::new();
+        let mut read_bytes = 0;
+        for card in cards {
+            if read_bytes > READ_BYTES_MAX {
+                unlisted.push(card);
+                continue;
+            }
+            let alerts = card.alerts(storage)?;
+            read_bytes += alerts.bytes;
+            let line = PageLine::new(card, &alerts);
+            if self.lines.is_empty() {
+                self.lead = card.id;
+                self.alerts = alerts.list;
+            }
+            if let Some(same) =
+                self.lines.iter_mut().find(|other| other.name == line.name && other.severity == line.severity)
+            {
+                same.count += 1;
+            } else if unlisted.is_empty()
+                && self.lines.iter().chain([&line]).map(PageLine::bytes).sum::<usize>() <= bytes_max
+            {
+                self.lines.push(line);
+            } else {
+                unlisted.push(card);
+            }
+        }
+        Ok(unlisted)
+    }
+
+    fn count(&mut self, severity: Option<&Severity>) {
+        let position = |wanted: Option<&Severity>| self.counted.iter().position(|(other, _)| other.as_ref() == wanted);
+        let severity = severity.filter(|_| position(severity).is_some() || self.counted.len() < COUNTED_SEVERITIES_MAX);
+        match position(severity) {
+            Some(at) => self.counted[at].1 += 1,
+            None => self.counted.push((severity.cloned(), 1)),
+        }
+    }
+}

@@ -1,0 +1,205 @@
+//! The rules of absences, swaps and the key of an account's calendar. They need [`Feature::Schedules`].
+//!
+//! ```text
+//! 66|2027-02-01T00:00:00.000Z|1w          adds an absence; without a start, it begins with its entry
+//! 66|remove|52                            removes the absence that entry 52 has added
+//! 67|#ops|bob||8h|cy|2027-02-01T…|8h      adds two overrides
+//! 68|key|<SHA-256 of the key>             sets the key, or removes it if the hash is empty
+//! ```
+
+use std::fmt::{self, Write};
+
+use super::rotations;
+use crate::grammar::number;
+use crate::limits::{ABSENCES_MAX, OVERRIDES_MAX, PAGING_DURATION_MILLIS_MAX, ROTATION_NAMES_MAX};
+use crate::pager::arguments::{Period, Until};
+use crate::pager::fields::{OrEmpty, TOO_SHORT, optional, read_room};
+use crate::requests::numbers::{ABSENCE, SCHEDULE, SWAP};
+use crate::rules::context::{ApplyContext, OrRefused, Refused};
+use crate::rules::rule::Rule;
+use crate::{
+    Absence, ErrCode, Feature, FeedKey, Name, OkLine, Outcome, PasswordFingerprint, Principal, Quota, Refusal, Storage,
+    TicketHash, notice_time,
+};
+
+/// A change of an absence looks at each of the account's rooms. This is the default limit on them.
+const ABSENCE_ROWS: u32 = 1_000;
+
+/// A change that `absence`, `swap` or `schedule` asks for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ScheduleChange {
+    /// Adds an absence of the account. The outcome is [`Outcome::Counted`] with its id.
+    AddAbsence(Period),
+    /// Removes the account's absence with this id.
+    RemoveAbsence(u64),
+    /// Adds an override for each of these two members of the room.
+    Swap(Name, [(Name, Period); 2]),
+    /// Sets the key of the account's calendar to that with this hash, or removes it.
+    FeedKey(Option<TicketHash>),
+}
+
+fn add_absence<S: Storage>(
+    storage: &mut S,
+    entry: &mut ApplyContext<'_>,
+    me: &Principal,
+    period: &Period,
+) -> OrRefused<Outcome, S> {
+    let period = period.at(entry.time).filter(|period| period.end.0 - period.start.0 <= PAGING_DURATION_MILLIS_MAX);
+    let period = period.ok_or(Refused(ErrCode::BadRequest))?;
+    let mut absences = storage.absences(me.id)?;
+    if absences.len() >= ABSENCES_MAX {
+        let ended = absences.iter().position(|absence| absence.until <= entry.time);
+        absences.remove(ended.ok_or(Refused(ErrCode::TooMany))?);
+    }
+    let absence = Absence { id: entry.index, from: period.start, until: period.end };
+    absences.push(absence);
+    store_absences(storage, entry, me, &absences, "is absent", absence)?;
+    Ok(Outcome::Counted(absence.id))
+}
+
+/// Returns the account's absences without the one with this id, and that one.
+fn without_absence<S: Storage>(storage: &S, me: &Principal, id: u64) -> OrRefused<(Vec<Absence>, Absence), S> {
+    let mut absences = storage.absences(me.id)?;
+    let position = absences.iter().position(|absence| absence.id == id).ok_or(Refused(ErrCode::BadRequest))?;
+    let removed = absences.remove(position);
+    Ok((absences, removed))
+}
+
+/// Stores an account's absences, and tells the rooms that depend on it about the one that has `changed`.
+fn store_absences<S: Storage>(
+    storage: &mut S,
+    entry: &mut ApplyContext<'_>,
+    me: &Principal,
+    absences: &[Absence],
+    verb: &str,
+    changed: Absence,
+) -> Result<(), S::Error> {
+    let line = format!("{} {verb} from {} until {}.", me.name, notice_time(changed.from), notice_time(changed.until));
+    for (room, _) in storage.rooms_of(me.id, usize::MAX)? {
+        let Some(paging) = storage.room_paging(room)? else { continue };
+        if paging.schedules(me.id, entry.time) {
+            entry.tell_of_change(storage, room, line.clone(), None)?;
+        }
+        if paging.accounts().any(|account| account == me.id) {
+            entry.review_duty(storage, room)?;
+        }
+    }
+    storage.set_absences(me.id, absences)
+}
+
+impl Rule for Box<ScheduleChange> {
+    fn read(op: &str, args: &str) -> Option<Self> {
+        if ![ABSENCE, SWAP, SCHEDULE].contains(&op) {
+            return None;
+        }
+        let shift = |name, from, until| Some((Name::from_log(name).ok()?, Period::read(from, until)?));
+        Some(Box::new(match (op, &args.split('|').collect::<Vec<_>>()[..]) {
+            (ABSENCE, &["remove", id]) => ScheduleChange::RemoveAbsence(number::parse(id)?),
+            (ABSENCE, &[from, until]) => ScheduleChange::AddAbsence(Period::read(from, until)?),
+            (SWAP, &[room, first, first_from, first_until, second, second_from, second_until]) => {
+                let shifts = [shift(first, first_from, first_until)?, shift(second, second_from, second_until)?];
+                ScheduleChange::Swap(read_room(room)?, shifts)
+            }
+            (SCHEDULE, &["key", hash]) => ScheduleChange::FeedKey(optional(hash, TicketHash::parse)?),
+            _ => return None,
+        }))
+    }
+
+    fn write(&self, out: &mut impl Write) -> fmt::Result {
+        match &**self {
+            ScheduleChange::AddAbsence(period) => write!(out, "{ABSENCE}|{period}"),
+            ScheduleChange::RemoveAbsence(id) => write!(out, "{ABSENCE}|remove|{id}"),
+            ScheduleChange::Swap(room, shifts) => {
+                write!(out, "{SWAP}|{room}")?;
+                shifts.iter().try_for_each(|(name, period)| write!(out, "|{name}|{period}"))
+            }
+            ScheduleChange::FeedKey(hash) => write!(out, "{SCHEDULE}|key|{}", OrEmpty(hash)),
+        }
+    }
+
+    /// This does not check the periods, which depend on the leader's stamps.
+    fn check<S: Storage>(&self, storage: &S, _: &Quota, me: &Principal) -> OrRefused<(), S> {
+        match &**self {
+            ScheduleChange::AddAbsence(_) | ScheduleChange::FeedKey(_) => Ok(()),
+            ScheduleChange::RemoveAbsence(id) => without_absence(storage, me, *id).map(drop),
+            ScheduleChange::Swap(room, shifts) => shifts.iter().try_for_each(|(name, period)| {
+                rotations::check_override(storage, me, room, name, Some(period)).map(drop)
+            }),
+        }
+    }
+
+    fn apply<S: Storage>(
+        &self,
+        storage: &mut S,
+        me: &Principal,
+        entry: &mut ApplyContext<'_>,
+    ) -> OrRefused<Outcome, S> {
+        let is_too_short = |(_, period): &(Name, Period)| matches!(&period.until, Until::After(length) if !entry.allows_duration(length));
+        match &**self {
+            _ if !storage.has_feature(Feature::Schedules) => Err(Refused(ErrCode::BadRequest)),
+            ScheduleChange::AddAbsence(period) => add_absence(storage, entry, me, period),
+            ScheduleChange::RemoveAbsence(id) => {
+                let (absences, removed) = without_absence(storage, me, *id)?;
+                store_absences(storage, entry, me, &absences, "is no longer absent", removed)?;
+                Ok(Outcome::Noted)
+            }
+            ScheduleChange::Swap(_, shifts) if shifts.iter().any(is_too_short) => Err(Refused(ErrCode::BadRequest)),
+            ScheduleChange::Swap(room, shifts) => rotations::swap(storage, entry, me, room, shifts),
+            ScheduleChange::FeedKey(hash) => {
+                let password = storage.account(&me.name)?.and_then(|account| account.password);
+                let password_fingerprint = PasswordFingerprint::of(password.as_ref());
+                storage.set_feed_key(me.id, hash.map(|hash| FeedKey { hash, password_fingerprint }))?;
+                Ok(Outcome::Noted)
+            }
+        }
+    }
+
+    fn refusal(&self, code: ErrCode) -> Refusal {
+        let text = match (code, &**self) {
+            (ErrCode::BadRequest, ScheduleChange::AddAbsence(_)) => {
+                "the absence would end in the past, or last longer than 366 days".to_owned()
+            }
+            (ErrCode::TooMany, ScheduleChange::AddAbsence(_)) => {
+                format!("an account has at most {ABSENCES_MAX} absences that have not ended; 'absence' lists yours")
+            }
+            (ErrCode::BadRequest, ScheduleChange::RemoveAbsence(_)) => {
+                "you have no absence with this id; 'absence' lists yours".to_owned()
+            }
+            (ErrCode::BadRequest, ScheduleChange::Swap(..)) => format!("a shift would end in the past, or {TOO_SHORT}"),
+            (ErrCode::Forbidden, ScheduleChange::Swap(_, [(first, _), (second, _)])) => {
+                format!("{first} or {second} is suspended, and cannot be paged")
+            }
+            (ErrCode::NotAMember, ScheduleChange::Swap(_, [(first, _), (second, _)])) => {
+                format!("you, {first} and {second} must be members of this room")
+            }
+            (ErrCode::TooMany, ScheduleChange::Swap(..)) => {
+                format!("a room has at most {OVERRIDES_MAX} overrides; remove some with override|#room|name")
+            }
+            (_, ScheduleChange::Swap(room, _)) => return Refusal::about(code, room.as_str()),
+            _ => return Refusal::of(code),
+        };
+        Refusal::new(code, text)
+    }
+
+    fn answer(&self, outcome: &Outcome) -> Option<OkLine<'_>> {
+        match (&**self, outcome) {
+            (ScheduleChange::AddAbsence(_), Outcome::Counted(id)) => Some(OkLine::Absence { id: *id }),
+            (ScheduleChange::RemoveAbsence(_), Outcome::Noted) => Some(OkLine::AbsenceRemoved),
+            (ScheduleChange::Swap(room, _), Outcome::RoomSet) => Some(OkLine::Swap { room: room.as_str() }),
+            (ScheduleChange::FeedKey(None), Outcome::Noted) => Some(OkLine::ScheduleKey { key: "" }),
+            _ => None,
+        }
+    }
+
+    fn concerns(&self, name: &Name) -> bool {
+        matches!(&**self, ScheduleChange::Swap(room, shifts) if room == name || shifts.iter().any(|(named, _)| named == name))
+    }
+
+    fn rows(&self) -> u32 {
+        match &**self {
+            ScheduleChange::AddAbsence(_) | ScheduleChange::RemoveAbsence(_) => ABSENCE_ROWS,
+            ScheduleChange::Swap(..) => ROTATION_NAMES_MAX as u32,
+            ScheduleChange::FeedKey(_) => 1,
+        }
+    }
+}

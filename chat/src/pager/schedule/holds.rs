@@ -1,0 +1,336 @@
+//! The rules of holds: `maintenance`, a room's paging hours, and the leader's entry that begins or ends a hold.
+//!
+//! The steps of held incidents stay due. When the hold ends, they all start a new round, so that one page covers them. Because the leader
+//! logs each hold, a page's confirmation, `status` and the watchdog need no time zones, and a hold that is never ended shows as overdue.
+
+use std::fmt::{self, Write};
+
+use super::duty_records;
+use crate::limits::{MEMBER_MAINTENANCE_HOURS_MAX, MENTIONS_MAX, PAGING_DURATION_MILLIS_MAX, PLANNED_MAINTENANCE_MAX};
+use crate::pager::arguments::{Period, Until, read_time};
+use crate::pager::fields::{OrEmpty, TOO_SHORT, optional, read_room};
+use crate::pager::incidents::events::register_room;
+use crate::pager::incidents::records;
+use crate::requests::numbers::{MAINTENANCE, SET};
+use crate::requests::rooms::membership::room_and_membership;
+use crate::rules::context::{ApplyContext, OrRefused, Refused};
+use crate::rules::rule::Rule;
+use crate::{
+    AccountId, Done, Duty, Effect, ErrCode, EventKind, Feature, Hold, HoldReason, Incident, Maintenance, Millis, Name,
+    OkLine, Outcome, PagingHours, Principal, Quota, Refusal, Room, Storage, TimeSpan, notice_time, split_field,
+};
+
+const HOUR_MILLIS: u64 = 60 * 60 * 1_000;
+const MEMBER_MILLIS_MAX: u64 = MEMBER_MAINTENANCE_HOURS_MAX * HOUR_MILLIS;
+/// The limit on the sum has a minute to spare, so that a member can correct a duration. That minute is spent like any other.
+const SPENT_MILLIS_MAX: u64 = MEMBER_MILLIS_MAX + 60_000;
+
+/// A request that changes when a room's pages are held.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct HoldRequest {
+    /// The room whose pages are held.
+    pub room: Name,
+    /// What the request sets.
+    pub change: HoldChange,
+}
+
+/// A reason for holds with its new value. `None` removes it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum HoldChange {
+    /// `maintenance`: holds pages for this long from now.
+    Maintenance(Option<TimeSpan>),
+    /// `maintenance` with a start: holds pages for that period.
+    Plan(Period),
+    /// `maintenance` with a start and `0`: cancels the maintenance that was planned for that time.
+    Cancel(Millis),
+    /// `set|#room|hours`: holds pages outside these hours.
+    Hours(Option<PagingHours>),
+}
+
+impl HoldRequest {
+    /// Returns the feature that this request belongs to.
+    pub fn feature(&self) -> Feature {
+        match &self.change {
+            HoldChange::Plan(_) | HoldChange::Cancel(_) => Feature::Schedules,
+            HoldChange::Hours(Some(hours)) if hours.periods.len() > 1 => Feature::Schedules,
+            HoldChange::Maintenance(_) | HoldChange::Hours(_) => Feature::Duties,
+        }
+    }
+
+    fn permitted_room<S: Storage>(&self, storage: &S, me: &Principal) -> OrRefused<Room, S> {
+        let (room, _) = room_and_membership(storage, me.id, &self.room)?;
+        if matches!(self.change, HoldChange::Hours(_)) && room.owner != Some(me.id) {
+            return Err(Refused(ErrCode::Forbidden));
+        }
+        Ok(room)
+    }
+}
+
+impl Rule for Box<HoldRequest> {
+    fn read(op: &str, args: &str) -> Option<Self> {
+        let (room, value) = split_field(args)?;
+        let change = match op {
+            MAINTENANCE if value == "0" => HoldChange::Maintenance(None),
+            MAINTENANCE => match split_field(value) {
+                None => HoldChange::Maintenance(Some(TimeSpan::parse(value)?)),
+                Some((from, "0")) => HoldChange::Cancel(read_time(from)?),
+                Some((from, until)) => HoldChange::Plan(Period::read(from, until)?),
+            },
+            SET => HoldChange::Hours(optional(value.strip_prefix("hours|")?, PagingHours::parse)?),
+            _ => return None,
+        };
+        Some(Box::new(HoldRequest { room: read_room(room)?, change }))
+    }
+
+    fn write(&self, out: &mut impl Write) -> fmt::Result {
+        let room = &self.room;
+        match &self.change {
+            HoldChange::Maintenance(None) => write!(out, "{MAINTENANCE}|{room}|0"),
+            HoldChange::Maintenance(Some(duration)) => write!(out, "{MAINTENANCE}|{room}|{duration}"),
+            HoldChange::Plan(period) => write!(out, "{MAINTENANCE}|{room}|{period}"),
+            HoldChange::Cancel(from) => write!(out, "{MAINTENANCE}|{room}|{from}|0"),
+            HoldChange::Hours(hours) => write!(out, "{SET}|{room}|hours|{}", OrEmpty(hours)),
+        }
+    }
+
+    /// This does not check the duration, which depends on the leader's stamps.
+    fn check<S: Storage>(&self, storage: &S, _: &Quota, me: &Principal) -> OrRefused<(), S> {
+        self.permitted_room(storage, me).map(drop)
+    }
+
+    fn apply<S: Storage>(
+        &self,
+        storage: &mut S,
+        me: &Principal,
+        entry: &mut ApplyContext<'_>,
+    ) -> OrRefused<Outcome, S> {
+        let room = self.permitted_room(storage, me)?;
+        if !storage.has_feature(self.feature()) {
+            return Err(Refused(ErrCode::BadRequest));
+        }
+        let mut duty = storage.duty(room.id)?;
+        let now = duty.time_at(entry.time);
+        let deed = match &self.change {
+            HoldChange::Maintenance(Some(duration))
+            | HoldChange::Plan(Period { until: Until::After(duration), .. })
+                if !entry.allows_duration(duration) =>
+            {
+                return Err(Refused(ErrCode::BadRequest));
+            }
+            HoldChange::Maintenance(Some(duration)) => {
+                let until = Millis(now.0.saturating_add(duration.millis()));
+                let is_running = duty.maintenance_at(now).is_some();
+                duty = with_maintenance(duty, &room, Maintenance { by: me.id, since: now, until })
+                    .ok_or(Refused(ErrCode::Forbidden))?;
+                let verb = if is_running { "set maintenance to end in" } else { "started maintenance for" };
+                format!("{verb} {duration}: pages are held until {}", notice_time(until))
+            }
+            HoldChange::Plan(period) => plan(&mut duty, &room, me.id, period, now).map_err(Refused)?,
+            HoldChange::Cancel(from) => {
+                let position = duty.planned.iter().position(|planned| planned.since == *from);
+                duty.planned.remove(position.ok_or(Refused(ErrCode::BadRequest))?);
+                format!("cancelled the maintenance that was planned for {}", notice_time(*from))
+            }
+            HoldChange::Maintenance(None) if duty.maintenance.is_none() => return Ok(Outcome::RoomSet),
+            HoldChange::Maintenance(None) => {
+                end_maintenance(&mut duty, now);
+                expire_hold(&mut duty, HoldReason::Maintenance, now);
+                "ended maintenance".to_owned()
+            }
+            HoldChange::Hours(hours) if *hours == duty.hours => return Ok(Outcome::RoomSet),
+            HoldChange::Hours(hours) => {
+                duty.hours.clone_from(hours);
+                expire_hold(&mut duty, HoldReason::Hours, now);
+                match hours {
+                    Some(hours) => {
+                        let mut hours = hours.to_string();
+                        if storage.has_feature(Feature::Schedules) {
+                            hours = hours.replace('[', " (").replace(']', ")");
+                        }
+                        format!("set the paging hours to {hours}. Outside them, pages are held")
+                    }
+                    None => "removed the paging hours".to_owned(),
+                }
+            }
+        };
+        register_room(storage, room.id)?;
+        entry.effects.push(Effect::Event(entry.event(&room.name, EventKind::OnCall, &me.name, "")));
+        let concerned = duty.on_call.or(room.owner).filter(|account| *account != me.id);
+        entry.tell_of_change(storage, room.id, format!("{} {deed}.", me.name), concerned)?;
+        store(storage, entry, room.id, duty, now)?;
+        Ok(Outcome::RoomSet)
+    }
+
+    fn refusal(&self, code: ErrCode) -> Refusal {
+        let text = match (code, &self.change) {
+            (ErrCode::Forbidden, HoldChange::Maintenance(_) | HoldChange::Plan(_)) => format!(
+                "only the owner of the room may extend maintenance beyond {MEMBER_MAINTENANCE_HOURS_MAX} hours in all, which \
+                 includes recent maintenance; choose a shorter duration, or ask the owner"
+            ),
+            (ErrCode::Forbidden, HoldChange::Hours(_)) => "only the owner of the room may do that".to_owned(),
+            (ErrCode::TooMany, _) => {
+                format!("a room can plan maintenance at most {PLANNED_MAINTENANCE_MAX} times ahead")
+            }
+            (ErrCode::BadRequest, HoldChange::Plan(_)) => {
+                format!("the maintenance would end in the past or last longer than 366 days, or {TOO_SHORT}")
+            }
+            (ErrCode::BadRequest, HoldChange::Cancel(_)) => {
+                format!("no maintenance is planned for that time; 'schedule|{}' lists the plans", self.room)
+            }
+            (ErrCode::BadRequest, _) => TOO_SHORT.to_owned(),
+            _ => return Refusal::about(code, self.room.as_str()),
+        };
+        Refusal::new(code, text)
+    }
+
+    fn answer(&self, outcome: &Outcome) -> Option<OkLine<'_>> {
+        let room = self.room.as_str();
+        (*outcome == Outcome::RoomSet).then(|| match self.change {
+            HoldChange::Maintenance(_) | HoldChange::Plan(_) | HoldChange::Cancel(_) => OkLine::Maintenance { room },
+            HoldChange::Hours(_) => Done::Set { room }.into(),
+        })
+    }
+
+    fn concerns(&self, name: &Name) -> bool {
+        self.room == *name
+    }
+
+    fn rows(&self) -> u32 {
+        MENTIONS_MAX as u32
+    }
+}
+
+/// Stores a duty whose hold or its reasons have changed at the time `now`.
+fn store<S: Storage>(
+    storage: &mut S,
+    entry: &ApplyContext<'_>,
+    room: AccountId,
+    duty: Duty,
+    now: Millis,
+) -> Result<(), S::Error> {
+    duty_records::record_hold(storage, room, now, duty.hold.is_some())?;
+    storage.set_duty(room, &Duty { hold_version: entry.index, changed: now, ..duty })
+}
+
+/// Starts maintenance or moves its end. Returns `None` if only the owner may do that.
+fn with_maintenance(mut duty: Duty, room: &Room, maintenance: Maintenance) -> Option<Duty> {
+    let Maintenance { by, since: now, until } = maintenance;
+    let millis = until.0 - now.0;
+    let shortens = duty.maintenance_at(now).is_some_and(|running| until <= running.until);
+    end_maintenance(&mut duty, now);
+    // Each whole hour without maintenance gives one back. So a short break gains nothing, and a nightly window never adds up.
+    let (spent, ended) = duty.spent;
+    let spent = spent.saturating_sub(now.0.saturating_sub(ended.0) / HOUR_MILLIS * HOUR_MILLIS);
+    let is_too_long = millis > MEMBER_MILLIS_MAX || spent + millis > SPENT_MILLIS_MAX;
+    if is_too_long && !shortens && room.owner != Some(by) {
+        return None;
+    }
+    let hold = Some(Hold { reason: HoldReason::Maintenance, until });
+    Some(Duty { spent: (spent, now), maintenance: Some(maintenance), hold, ..duty })
+}
+
+/// Plans maintenance in place of any with the same start, and describes that. The members' limit on the sum applies when it begins.
+fn plan(duty: &mut Duty, room: &Room, by: AccountId, period: &Period, now: Millis) -> Result<String, ErrCode> {
+    let period = period.at(now).ok_or(ErrCode::BadRequest)?;
+    let (since, until) = (period.start, period.end);
+    let millis = until.0 - since.max(now).0;
+    if millis > PAGING_DURATION_MILLIS_MAX {
+        return Err(ErrCode::BadRequest);
+    }
+    if millis > MEMBER_MILLIS_MAX && room.owner != Some(by) {
+        return Err(ErrCode::Forbidden);
+    }
+    duty.planned.retain(|planned| planned.since != since);
+    if duty.planned.len() >= PLANNED_MAINTENANCE_MAX {
+        return Err(ErrCode::TooMany);
+    }
+    duty.planned.push(Maintenance { by, since, until });
+    duty.planned.sort_by_key(|planned| planned.since);
+    Ok(format!("planned maintenance from {} until {}", notice_time(since), notice_time(until)))
+}
+
+/// Applies the leader's finding that the maintenance which was planned for the time `since` is due.
+pub(crate) fn begin_planned<S: Storage>(
+    storage: &mut S,
+    entry: &mut ApplyContext<'_>,
+    room: &Room,
+    since: Millis,
+) -> Result<(), S::Error> {
+    let mut duty = storage.duty(room.id)?;
+    let Some(position) = duty.planned.iter().position(|planned| planned.since == since) else { return Ok(()) };
+    let Maintenance { by, until, .. } = duty.planned.remove(position);
+    let now = duty.time_at(entry.time).max(since);
+    // It must not shorten maintenance that is in progress, and it may have passed while the cluster was down.
+    if until > duty.maintenance_at(now).map_or(now, |running| running.until) {
+        let line = match with_maintenance(duty.clone(), room, Maintenance { by, since: now, until }) {
+            Some(started) => {
+                duty = started;
+                format!("Planned maintenance has begun: pages are held until {}.", notice_time(until))
+            }
+            None => format!(
+                "Planned maintenance has not begun, because members can hold pages for only {MEMBER_MAINTENANCE_HOURS_MAX} hours in all."
+            ),
+        };
+        entry.tell_of_change(storage, room.id, line, duty.on_call.or(room.owner))?;
+    }
+    entry.announce_timer(room.id, 0);
+    store(storage, entry, room.id, duty, now)
+}
+
+fn end_maintenance(duty: &mut Duty, now: Millis) {
+    if let Some(Maintenance { since, until, .. }) = duty.maintenance.take() {
+        let end = until.min(now);
+        duty.spent = ((duty.spent.0 + end.0.saturating_sub(since.0)).min(SPENT_MILLIS_MAX), end);
+    }
+}
+
+/// Leaves it to the leader to end a hold, because only the leader can tell whether the room is within its hours.
+fn expire_hold(duty: &mut Duty, reason: HoldReason, now: Millis) {
+    if let Some(hold) = duty.hold.as_mut().filter(|hold| hold.reason == reason) {
+        hold.until = now;
+    }
+}
+
+/// Applies the leader's finding that the room now has this hold, or none.
+pub(crate) fn change<S: Storage>(
+    storage: &mut S,
+    entry: &mut ApplyContext<'_>,
+    room: AccountId,
+    version: u64,
+    hold: Option<Hold>,
+) -> Result<(), S::Error> {
+    let mut duty = storage.duty(room)?;
+    if duty.hold_version != version {
+        return Ok(());
+    }
+    let now = duty.time_at(entry.time);
+    if duty.maintenance.is_some() && hold.is_none_or(|hold| hold.reason != HoldReason::Maintenance) {
+        end_maintenance(&mut duty, now);
+        let rest = if hold.is_some() { " Pages are held until the paging hours begin." } else { "" };
+        entry.tell_of_change(storage, room, format!("Maintenance has ended.{rest}"), None)?;
+    }
+    if duty.hold.is_some() && hold.is_none() {
+        release(storage, entry, room)?;
+    }
+    entry.announce_timer(room, 0);
+    store(storage, entry, room, Duty { hold, ..duty }, now)
+}
+
+fn release<S: Storage>(storage: &mut S, entry: &ApplyContext<'_>, room: AccountId) -> Result<(), S::Error> {
+    for mut incident in storage.incidents(room)?.into_iter().filter(Incident::can_be_held) {
+        incident.is_escalation_pending = false;
+        entry.restart_paging(storage, &mut incident)?;
+        // The turn of a flapping alert would have run out during the hold.
+        if incident.last_paged.is_none() && records::of(storage, &incident)?.flapping.turn.is_some() {
+            records::update(storage, &incident, |record| record.flapping.turn = None)?;
+        }
+    }
+    Ok(())
+}
+
+impl Incident {
+    /// Returns whether a hold keeps this incident from paging.
+    pub fn can_be_held(&self) -> bool {
+        self.acknowledged_by.is_none() && self.only.is_none()
+    }
+}

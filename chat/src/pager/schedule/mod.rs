@@ -1,0 +1,14 @@
+//! Who is on call and when: rotations, overrides, absences, handoffs, and the holds during which nobody is paged.
+
+pub(super) mod absences;
+pub(super) mod duty;
+pub(super) mod duty_records;
+pub(super) mod handoffs;
+pub(super) mod holds;
+pub(super) mod hours;
+pub(super) mod ops;
+pub(super) mod queries;
+pub(super) mod room_schedule;
+pub(super) mod rosters;
+pub(super) mod rotations;
+pub(super) mod settings;

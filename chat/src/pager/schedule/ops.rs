@@ -1,0 +1,244 @@
+//! Parses the requests about schedules and holds.
+
+use std::ops::Range;
+
+use super::absences::ScheduleChange;
+use super::holds::{HoldChange, HoldRequest};
+use crate::grammar::control::Quoted;
+use crate::limits::{ROTATION_NAMES_MAX, SHIFTS_DEFAULT, SHIFTS_MAX};
+use crate::pager::arguments::{DraftRotation, PagingSetting, Period, ShiftsRequest};
+use crate::pager::fields::{fields, parse_period, parse_room, parse_time};
+use crate::pager::request::PagingRequest;
+use crate::requests::arguments::{BadArguments, given, id, required};
+use crate::requests::profiles::account_names;
+use crate::requests::{Op, OpKind, Request};
+use crate::{
+    Change, ErrCode, LocalStart, Millis, Name, PagingHours, Refusal, RoomPaging, Shifts, TimeSpan, split_field,
+};
+
+const ABSENCE_FORM: &str = "absence|[from]|until";
+const SWAP_FORM: &str = "swap|#room|name|[from]|until|name|[from]|until";
+
+/// A form of `absence` or `schedule` that has its own handler.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ScheduleRequest {
+    /// Lists the account's absences that have not ended.
+    OwnAbsences,
+    /// Lists the absences of these accounts that are in progress.
+    AbsencesOf(Vec<Name>),
+    /// Lists who would cover the account's shifts during an absence.
+    Preview(Period),
+    /// Lists the coming duties of a room.
+    Room(Name),
+    /// Lists the account's coming duties in all its rooms.
+    Own,
+    /// Lists the recorded duties of a room in a period.
+    Past(Name, Range<Millis>),
+    /// Becomes [`ScheduleChange::FeedKey`] once a key has been drawn.
+    NewKey,
+}
+
+pub(crate) const ABSENCE: Op = Op {
+    name: "absence",
+    needs_login: true,
+    kind: |args| match split_field(args).unwrap_or((args, "")) {
+        ("preview" | "of", _) => OpKind::Read,
+        _ if args.is_empty() => OpKind::Read,
+        _ => OpKind::Keyed,
+    },
+    help: "absence|[from]|until: puts you last in every on-call order; absence: lists yours; absence|remove|id: ends one; \
+           absence|preview|[from]|until: who would cover; absence|of|name…: who is absent now",
+    read: |args| {
+        let period = |args| -> Result<Period, BadArguments> {
+            let [from, until] = fields(args)?;
+            Ok(parse_period(from, until, "an absence", ABSENCE_FORM)?)
+        };
+        Ok(match split_field(args).unwrap_or((args, "")) {
+            _ if args.is_empty() => request(ScheduleRequest::OwnAbsences),
+            ("of", names) => request(ScheduleRequest::AbsencesOf(account_names(names)?)),
+            ("preview", args) => request(ScheduleRequest::Preview(period(args)?)),
+            ("remove", digits) => change(ScheduleChange::RemoveAbsence(id(digits)?.0)),
+            _ => change(ScheduleChange::AddAbsence(period(args)?)),
+        })
+    },
+};
+
+pub(crate) const SWAP: Op = Op {
+    name: "swap",
+    needs_login: true,
+    kind: |_| OpKind::Keyed,
+    help: "swap|#room|name|[from]|until|name|[from]|until: adds these two overrides, or neither",
+    read: |args| {
+        let [room, first, first_from, first_until, second, second_from, second_until] = fields(args)?;
+        required(room, "room")?;
+        let (first, second) = (required(first, "name")?, required(second, "second name")?);
+        let first_period = parse_period(first_from, first_until, "a shift", SWAP_FORM)?;
+        let second_period = parse_period(second_from, second_until, "a shift", SWAP_FORM)?;
+        let room = parse_room(room)?;
+        let shifts = [(Name::fold(first)?, first_period), (Name::fold(second)?, second_period)];
+        Ok(change(ScheduleChange::Swap(room, shifts)))
+    },
+};
+
+pub(crate) const SCHEDULE: Op = Op {
+    name: "schedule",
+    needs_login: true,
+    kind: |args| match args {
+        "key" => OpKind::Unkeyed,
+        "key|remove" => OpKind::Keyed,
+        _ => OpKind::Read,
+    },
+    help: "schedule|#room: who will be on call, and the backup; schedule: your duties in all rooms; \
+           schedule|#room|past|from|until: who was; schedule|key[|remove]: a key for your calendar",
+    read: |args| match (args, fields(args)?) {
+        ("", _) => Ok(request(ScheduleRequest::Own)),
+        ("key", _) => Ok(request(ScheduleRequest::NewKey)),
+        ("key|remove", _) => Ok(change(ScheduleChange::FeedKey(None))),
+        (_, [room, "", "", ""]) => Ok(request(ScheduleRequest::Room(parse_room(room)?))),
+        (_, [room, "past", from, until]) => {
+            let from = parse_time(required(from, "start of the period")?)?;
+            let until = parse_time(required(until, "end of the period")?)?;
+            if until < from {
+                return Err(Refusal::bad_request("a period must end after it begins").into());
+            }
+            Ok(request(ScheduleRequest::Past(parse_room(room)?, from..until)))
+        }
+        (_, [_, other, ..]) => Err(BadArguments::invalid(other, "the word past")),
+    },
+};
+
+fn request(request: ScheduleRequest) -> Request {
+    Request::Schedule(Box::new(request))
+}
+
+fn change(change: ScheduleChange) -> Request {
+    Request::Change(Change::Schedule(Box::new(change)))
+}
+
+/// The settings of `set` that belong to paging.
+pub(crate) const SETTINGS: [&str; 4] = ["rotation", "escalate", "ack_timeout", "hours"];
+
+pub(crate) const ONCALL: Op = Op {
+    name: "oncall",
+    needs_login: true,
+    kind: |_| OpKind::Read,
+    help: "oncall|#room[|time]: who is on call; the owner sets that with set|#room|rotation|anna,bob|1w|2027-01-04T09:00[UTC]",
+    read: |args| {
+        let [room, time] = fields(args)?;
+        let at = given(time).map(parse_time).transpose()?;
+        Ok(Request::OnCall { room: parse_room(room)?, at })
+    },
+};
+
+pub(crate) const OVERRIDE: Op = Op {
+    name: "override",
+    needs_login: true,
+    kind: |_| OpKind::Keyed,
+    help: "override|#room|name|[from]|until: puts a member on call until a time, or for a duration; override|#room|name: undoes that",
+    read: |args| {
+        let [room, name, from, until] = fields(args)?;
+        // `override|#room|name||` does not remove anything, because a script with an empty variable sends it.
+        let has_period = !from.is_empty() || args.split('|').count() == 4;
+        let period = if has_period {
+            Some(parse_period(from, until, "an override", "override|#room|name|[from]|until")?)
+        } else {
+            None
+        };
+        required(room, "room")?;
+        let name = required(name, "name")?;
+        Ok(Request::from(PagingRequest::Override { room: parse_room(room)?, name: Name::fold(name)?, period }))
+    },
+};
+
+pub(crate) const SHIFTS: Op = Op {
+    name: "shifts",
+    needs_login: true,
+    kind: |_| OpKind::Read,
+    help: "shifts|#room[|count]: the coming shifts; shifts|#room|count|names[|shift|start]: previews a rotation in today's order",
+    read: |args| {
+        let mut parts = args.splitn(3, '|');
+        let room = parts.next().unwrap_or_default();
+        let count = match parts.next().and_then(given) {
+            Some(typed) => (typed.parse().ok().filter(|count| (1..=SHIFTS_MAX).contains(count)))
+                .ok_or_else(|| BadArguments::invalid(typed, &format!("a count from 1 to {SHIFTS_MAX}")))?,
+            None => SHIFTS_DEFAULT,
+        };
+        let draft = parts.next().map(parse_rotation).transpose()?;
+        Ok(Request::Shifts(Box::new(ShiftsRequest { room: parse_room(room)?, count, draft })))
+    },
+};
+
+pub(crate) const MAINTENANCE: Op = Op {
+    name: "maintenance",
+    needs_login: true,
+    kind: |_| OpKind::Keyed,
+    help: "maintenance|#room|duration: holds the room's pages back for that long, and 0 ends that; \
+           maintenance|#room|from|until: plans that for later, and 0 as the end cancels it",
+    read: |args| {
+        let [room, duration, until] = fields(args)?;
+        required(room, "room")?;
+        if args.split('|').count() == 3 {
+            let from = required(duration, "start")?;
+            let change = match until {
+                "0" => HoldChange::Cancel(parse_time(from)?),
+                _ => HoldChange::Plan(parse_period(from, until, "maintenance", "maintenance|#room|from|until")?),
+            };
+            return hold(room, change);
+        }
+        let duration = match required(duration, "duration")? {
+            "0" => None,
+            typed => Some(TimeSpan::new(typed)?),
+        };
+        hold(room, HoldChange::Maintenance(duration))
+    },
+};
+
+/// Parses a `set` of one of [`SETTINGS`].
+pub(crate) fn parse_setting(room: &str, what: &str, value: &str) -> Result<Request, BadArguments> {
+    let setting = match what {
+        "rotation" => {
+            let DraftRotation { names, shifts } = parse_rotation(value)?;
+            PagingSetting::Rotation { names, shifts }
+        }
+        "hours" => return hold(room, HoldChange::Hours(given(value).map(PagingHours::new).transpose()?)),
+        "escalate" => PagingSetting::Escalate(TimeSpan::new(value)?),
+        _ if value == RoomPaging::NEVER => PagingSetting::AckTimeout(None),
+        _ => PagingSetting::AckTimeout(Some(TimeSpan::new(value)?)),
+    };
+    Ok(Request::from(PagingRequest::Set { room: Name::fold_room(room)?, setting }))
+}
+
+/// Parses `names[|shift|start]`.
+fn parse_rotation(value: &str) -> Result<DraftRotation, Refusal> {
+    let wrong_form =
+        || Refusal::bad_request("malformed rotation; write anna,bob|1w|2027-01-04T09:00[Europe/Berlin] or anna,bob");
+    let (typed_names, shifts) = match fields(value).map_err(|_| wrong_form())? {
+        ["", "", ""] => return Ok(DraftRotation { names: Vec::new(), shifts: None }),
+        [names, "", ""] => (names, None),
+        parts if parts.contains(&"") => return Err(wrong_form()),
+        [names, length, start] => (names, Some(Shifts { length: TimeSpan::new(length)?, start: parse_start(start)? })),
+    };
+    if typed_names.split(',').count() > ROTATION_NAMES_MAX {
+        return Err(Refusal::new(ErrCode::TooMany, format!("a rotation has at most {ROTATION_NAMES_MAX} names")));
+    }
+    let mut names = Vec::new();
+    for typed in typed_names.split(',') {
+        let name = Name::fold(given(typed.trim()).ok_or_else(wrong_form)?)?;
+        if names.contains(&name) {
+            return Err(Refusal::bad_request(format!("{name} is in the rotation twice")));
+        }
+        names.push(name);
+    }
+    Ok(DraftRotation { names, shifts })
+}
+
+fn parse_start(typed: &str) -> Result<LocalStart, Refusal> {
+    LocalStart::parse(typed).ok_or_else(|| {
+        let example = "2027-01-04T09:00[Europe/Berlin]";
+        Refusal::bad_request(format!("{} is not a local time with a time zone, such as {example}", Quoted(typed)))
+    })
+}
+
+fn hold(room: &str, change: HoldChange) -> Result<Request, BadArguments> {
+    Ok(Request::Change(Change::Hold(Box::new(HoldRequest { room: parse_room(room)?, change }))))
+}

@@ -1,0 +1,78 @@
+//! Reads a room's schedule, and the members that it pages without one.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::rosters;
+use crate::limits::PAGED_ALL_MAX;
+use crate::pager::notices::is_program;
+use crate::{Absence, AccountId, Duty, Name, RoomPaging, Roster, Storage};
+
+/// Everything from which a room's on-call order follows at any time.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Schedule {
+    /// The room's settings.
+    pub paging: RoomPaging,
+    /// The room's holds, and who was last announced as being on call.
+    pub duty: Duty,
+    /// The name of each account in the rotation, the overrides and the maintenance.
+    pub names: BTreeMap<AccountId, Name>,
+    /// The scheduled accounts that can be paged, because they are members of the room and are not suspended.
+    pub available: BTreeSet<AccountId>,
+    /// The absences of those accounts.
+    pub absences: BTreeMap<AccountId, Vec<Absence>>,
+}
+
+impl Schedule {
+    /// Returns whether somebody is on call even without an override.
+    pub(crate) fn has_rotation(&self) -> bool {
+        self.paging.rotation.iter().any(|account| self.available.contains(account))
+    }
+}
+
+pub(crate) fn schedule<S: Storage>(storage: &S, room: AccountId) -> Result<Schedule, S::Error> {
+    schedule_with(storage, room, storage.room_paging(room)?.unwrap_or_default())
+}
+
+pub(crate) fn schedule_with<S: Storage>(
+    storage: &S,
+    room: AccountId,
+    paging: RoomPaging,
+) -> Result<Schedule, S::Error> {
+    let Roster { available, absences, .. } = rosters::read(storage, room, &paging)?;
+    let duty = storage.duty(room)?;
+    let mut names = BTreeMap::new();
+    let maintainers = duty.maintenance.iter().chain(&duty.planned).map(|maintenance| maintenance.by);
+    add_names(storage, &mut names, paging.accounts().chain(maintainers))?;
+    Ok(Schedule { paging, duty, names, available, absences })
+}
+
+pub(crate) fn add_names<S: Storage>(
+    storage: &S,
+    names: &mut BTreeMap<AccountId, Name>,
+    accounts: impl Iterator<Item = AccountId>,
+) -> Result<(), S::Error> {
+    for account in accounts {
+        if !names.contains_key(&account) {
+            names.extend(storage.name_of(account)?.map(|name| (account, name)));
+        }
+    }
+    Ok(())
+}
+
+/// Returns the members that `@all` pages.
+pub(crate) fn everyone<S: Storage>(storage: &S, room: AccountId) -> Result<Vec<AccountId>, S::Error> {
+    let mut people = Vec::new();
+    let mut after = None;
+    while people.len() < PAGED_ALL_MAX {
+        let members = storage.members(room, after.as_ref(), PAGED_ALL_MAX)?;
+        let Some(last) = members.last() else { break };
+        after = Some(last.name.clone());
+        for member in members {
+            if !storage.is_suspended(member.account)? && !is_program(storage, room, member.account)? {
+                people.push(member.account);
+            }
+        }
+    }
+    people.truncate(PAGED_ALL_MAX);
+    Ok(people)
+}

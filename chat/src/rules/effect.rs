@@ -1,0 +1,90 @@
+//! What the rules tell a replica about the changes that they have made.
+
+use crate::{
+    AccountId, ActivityKind, ConversationEvent, Fact, FileHash, Message, MessageId, Millis, ReadMark, SubscriptionId,
+    TicketId, Timer,
+};
+
+/// Something that a replica must do after it has applied a command, usually to notify connected clients. In every
+/// variant, `at` is the index of the command's log entry.
+#[expect(missing_docs, reason = "the comment of each variant names its fields")]
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Effect {
+    /// Push the direct message to every connection of the recipient, and to the other connections of the sender. `facts` are its mentions,
+    /// its file, and the message to which it replies.
+    Push { to: AccountId, from: AccountId, message: Message, facts: Vec<Fact> },
+    /// Push the message to every connection of every member of the room.
+    MessagePosted { room: AccountId, from: AccountId, message: Message, facts: Vec<Fact> },
+    /// The account was deleted by the log entry `at`, or an operator set another password: log out its connections.
+    Gone { at: MessageId, account: AccountId },
+    /// The account was suspended: close its connections.
+    Suspended { at: MessageId, account: AccountId },
+    /// These accounts were notified of messages while they were away, or have become active again; `activity_kind` says
+    /// which.
+    AccountActivity { at: MessageId, activity_kind: ActivityKind, accounts: Vec<AccountId> },
+    /// The account has a new Web Push subscription. `all` lists all of its subscriptions, including the new one.
+    Subscribed { at: MessageId, account: AccountId, all: Vec<SubscriptionId> },
+    /// The entry has started an on-call timer in the room, so the leader must look at the room when that is due.
+    PagingTimer { at: MessageId, room: AccountId, timer: Timer },
+    /// A `forget` entry with this time was applied, so each replica must rewrite its files without the removed content.
+    Forget { at: MessageId, time: Millis },
+    /// An imported message has the file with this hash and length, so each replica must store it.
+    FileImported { at: MessageId, hash: FileHash, bytes: u64 },
+    /// The account has set another password: log out its connections, except the one that asked.
+    PasswordChanged { at: MessageId, account: AccountId },
+    /// The connection that asked has got this ticket.
+    TicketCreated { at: MessageId, ticket: TicketId },
+    /// The connection that asked has labelled this ticket as its own.
+    TicketLabelled { at: MessageId, ticket: TicketId },
+    /// The ticket was revoked: log out its connections, except the one that asked. `is_sign_out` says that somebody with the password has
+    /// removed it from the account's devices.
+    TicketRevoked { at: MessageId, account: AccountId, ticket: TicketId, is_sign_out: bool },
+    /// The next message is the first between `reader` and a new account that has the name of an earlier partner: send `event` before it.
+    NameReused { reader: AccountId, event: ConversationEvent },
+    /// The account joined the room: notify all members, including this one.
+    Joined { account: AccountId, event: ConversationEvent },
+    /// The account left the room: notify all members, and this account.
+    Left { account: AccountId, event: ConversationEvent },
+    /// The room was deleted: notify all its members.
+    Ended(ConversationEvent),
+    /// Any other event in a room: notify all members.
+    Event(ConversationEvent),
+    /// Send `event` to the connections of this account.
+    NotifyAccount { account: AccountId, event: ConversationEvent },
+    /// The next message is a reply that concerns these followers without mentioning them: send them `event` before it.
+    Followed { room: AccountId, accounts: Box<[AccountId]>, event: ConversationEvent },
+    /// Notify the members of the room, except those in `except`.
+    NotifyRoom { event: ConversationEvent, except: Vec<AccountId> },
+    /// The account has read more of a chat: notify its other connections.
+    Read { mark: ReadMark, event: ConversationEvent },
+}
+
+impl Effect {
+    /// Returns the index of the log entry that caused this effect.
+    #[inline]
+    pub fn at(&self) -> MessageId {
+        match self {
+            Effect::Push { message, .. } | Effect::MessagePosted { message, .. } => message.id,
+            Effect::Gone { at, .. }
+            | Effect::PasswordChanged { at, .. }
+            | Effect::TicketCreated { at, .. }
+            | Effect::TicketLabelled { at, .. }
+            | Effect::TicketRevoked { at, .. }
+            | Effect::Suspended { at, .. }
+            | Effect::Subscribed { at, .. }
+            | Effect::PagingTimer { at, .. }
+            | Effect::Forget { at, .. }
+            | Effect::FileImported { at, .. }
+            | Effect::AccountActivity { at, .. } => *at,
+            Effect::Joined { event, .. }
+            | Effect::Left { event, .. }
+            | Effect::Ended(event)
+            | Effect::Event(event)
+            | Effect::NotifyAccount { event, .. }
+            | Effect::NotifyRoom { event, .. }
+            | Effect::Followed { event, .. }
+            | Effect::NameReused { event, .. }
+            | Effect::Read { event, .. } => event.at,
+        }
+    }
+}
