@@ -2,11 +2,9 @@
 
 use std::path::Path;
 
+use plainsong_command::access::variable;
+use plainsong_command::{Exit, Failure, owner};
 use plainsong_server::config::{Config, IMAGE_VARIABLE, ReplicaConfig, Signup, URL_VARIABLE};
-
-use crate::access::variable;
-use crate::files::owner;
-use crate::{Exit, Failure};
 
 /// The variable that lets a replica create a missing `secret_file`. It is for replicas that share that file, as those of `compose.yaml` do.
 const GENERATE_VARIABLE: &str = "PLAINSONG_GENERATE_SECRET";

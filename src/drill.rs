@@ -6,12 +6,10 @@ use std::time::Duration;
 
 use clap::builder::{PossibleValue, PossibleValuesParser};
 use clap::{Args, ValueHint};
-
-use super::{Exit, Failure};
-use crate::terminal::output;
 use drill::report::as_field;
 use drill::stage::Options;
 use drill::{DRILLS, Drill, DrillError, Needs, enclosure, picture};
+use plainsong_command::{Exit, Failure, output};
 
 /// The longest duration of a drill, in seconds: a day.
 const SECONDS_MAX: u64 = 86_400;

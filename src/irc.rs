@@ -3,17 +3,14 @@
 use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueHint};
+use plainsong_client::Resolver;
+use plainsong_command::access::Servers;
+use plainsong_command::{Exit, Failure, block_on};
+use plainsong_server::config::TlsConfig;
+use plainsong_server::{Certificates, IrcListener, descriptors};
 use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::LocalSet;
-
-use super::access::Servers;
-use super::{Exit, Failure, block_on};
-use plainsong_client::Resolver;
-use plainsong_server::Certificates;
-use plainsong_server::IrcListener;
-use plainsong_server::config::TlsConfig;
-use plainsong_server::descriptors;
 
 /// The maximum number of IRC connections. It equals a replica's default limit on connections.
 const CONNECTIONS_MAX: u64 = 20_000;
@@ -33,7 +30,7 @@ Examples:
 #[derive(Debug, Args)]
 pub struct IrcArgs {
     /// The address on which to listen for IRC clients
-    #[arg(long, value_name = "HOST:PORT", default_value = "127.0.0.1:6667", value_parser = super::access::irc_address)]
+    #[arg(long, value_name = "HOST:PORT", default_value = "127.0.0.1:6667", value_parser = plainsong_command::access::irc_address)]
     pub listen: String,
     /// Connect to this replica instead of those in the config; may be repeated
     #[arg(long = "server", value_name = "HOST:PORT")]

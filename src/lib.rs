@@ -6,49 +6,35 @@
 //! - Results go to standard output, and everything else to standard error.
 //! - It is not a failure if the reader closes standard output early, as in `plainsong log -i 1 | head`.
 
-// `println!` panics if the reader has closed the pipe. Use `terminal::output`.
+// `println!` panics if the reader has closed the pipe. Use `plainsong_command::output`.
 #![cfg_attr(not(test), warn(clippy::print_stdout))]
 
-mod access;
 mod action_help;
 mod bench;
-mod check_config;
-mod client;
 mod cluster;
 mod command_groups;
 mod container;
+mod data;
 mod demo;
-mod download;
 mod drill;
-mod exit;
-mod files;
-mod host_setup;
 mod irc;
-mod log;
 mod manual;
 mod operator;
-mod send;
-mod settings_diff;
-mod setup;
-mod status;
 mod supervised;
-mod terminal;
-mod upload;
 
 use std::ffi::OsString;
-use std::io;
-use std::path::{Path, PathBuf};
-use std::sync::Once;
-use std::time::Duration;
+use std::path::PathBuf;
 
 use clap::error::ErrorKind;
 use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand, ValueHint};
 
-pub use exit::Exit;
-use exit::Failure;
+pub use plainsong_command::Exit;
+use plainsong_command::{DataArg, Failure, access, follow_up, load, note_default_config, output, read_config};
+use plainsong_deploy::{check_config, host_setup, setup, status, upgrade};
 use plainsong_replica::replica::cluster::releases::RELEASE;
-use plainsong_server::config::{Config, ConfigError, default_config_path, is_built_in, resolve};
+use plainsong_server::config::{Config, default_config_path};
 use plainsong_server::server;
+use plainsong_terminal::{client, send};
 
 /// The text at the end of `plainsong --help`. In all help texts, a paragraph is one line, which clap wraps to the width of the terminal,
 /// and examples fit in 80 columns.
@@ -124,35 +110,35 @@ enum CliCommand {
     /// Print the replicated log of a replica as text: index|term|time|entry
     #[command(after_help = "Examples:\n  plainsong log -i 1 --tail 3\n  plainsong log -i 1 --follow --account bob\n  \
                             plainsong log data/1 --kind voters --since 2026-11-21T09:30:00Z")]
-    Log(log::LogArgs),
+    Log(data::log::LogArgs),
     /// Reconstruct the state as of any log entry, in a separate directory
     #[command(after_help = "Examples:\n  plainsong replay -i 1 --into then --until 2026-11-21T09:30:00Z\n  \
                             plainsong replay -i 1 --into then --mailbox bob")]
-    Replay(files::replay::ReplayArgs),
+    Replay(data::replay::ReplayArgs),
     /// Check every row of a replica's files, and compare the state with the log
     #[command(after_help = "Example:\n  plainsong verify -i 1 && echo intact\n\n\
                             The exit code is 65 if the files are damaged.")]
-    Verify(files::verify::VerifyArgs),
+    Verify(data::verify::VerifyArgs),
     /// Repair a stopped replica from its own log or from the other replicas
     #[command(after_help = "Examples:\n  plainsong rebuild -i 1 --state\n  plainsong rebuild -i 1 --from-others\n\n\
                             The files that are replaced are moved aside, never deleted.")]
-    Rebuild(files::rebuild::RebuildArgs),
+    Rebuild(data::rebuild::RebuildArgs),
     /// Recreate the cluster from one stopped replica, after a majority of the disks is permanently lost
     #[command(after_help = "Example:\n  plainsong recover --force -i 1 --lost 2,3\n\n\
                             Choose the replica with the longest log. `plainsong log -i 1 --tail 1` prints the last entry of replica 1.")]
-    Recover(files::recover::RecoverArgs),
+    Recover(data::recover::RecoverArgs),
     /// Back up the files of a running replica, in case all disks are lost
     #[command(
         after_help = "Examples:\n  plainsong backup -i 1 --to /backups/monday\n  plainsong backup -i 1 --to /backups --keep 14\n\n\
                             `plainsong apply --backups 14` takes a daily backup on every host."
     )]
-    Backup(files::backup::BackupArgs),
+    Backup(data::backup::BackupArgs),
     /// Restore a backup into the data directory of a replica
     #[command(
         after_help = "Example, after the loss of all replicas:\n  plainsong restore --from /backups/monday -i 1\n  \
                             plainsong recover --force -i 1 --lost 2,3"
     )]
-    Restore(files::backup::RestoreArgs),
+    Restore(data::backup::RestoreArgs),
     /// Create a new cluster without waiting for all replicas in the config
     #[command(after_help = "Example:\n  plainsong found")]
     Found(operator::found::FoundArgs),
@@ -163,8 +149,8 @@ enum CliCommand {
     #[command(after_help = "Examples:\n  plainsong remove -i 3\n  plainsong remove -i 3 --member 10.0.0.2:7002 --yes")]
     Remove(operator::members::MemberArgs),
     /// Restart the replicas one at a time while the cluster keeps serving, for example to run a new release
-    #[command(after_help = operator::upgrade::HELP)]
-    Upgrade(operator::upgrade::UpgradeArgs),
+    #[command(after_help = upgrade::HELP)]
+    Upgrade(upgrade::UpgradeArgs),
     /// Show when and why the leader changed, or transfer leadership to another replica
     #[command(after_help = operator::leader::HELP)]
     Leader(operator::leader::LeaderArgs),
@@ -187,8 +173,8 @@ enum CliCommand {
     #[command(after_help = operator::import::HELP)]
     Import(operator::import::ImportArgs),
     /// Export the whole chat or one person's messages in Mattermost's format, or one room as Markdown
-    #[command(after_help = files::export::HELP)]
-    Export(files::export::ExportArgs),
+    #[command(after_help = data::export::HELP)]
+    Export(data::export::ExportArgs),
     /// Measure how fast the cluster acknowledges messages
     #[command(after_help = "Examples:\n  plainsong bench\n  plainsong bench -n 1 --duration 5\n  \
                             plainsong bench --failover --duration 60   (kill the leader while it runs)\n  \
@@ -230,32 +216,17 @@ struct ClusterArgs {
     pub data: DataArg,
 }
 
-fn seconds(text: &str) -> Result<Duration, String> {
-    let seconds = text.parse().ok().filter(|seconds: &f64| *seconds > 0.0);
-    seconds
-        .and_then(|seconds| Duration::try_from_secs_f64(seconds).ok())
-        .ok_or_else(|| "expected a number of seconds greater than 0".to_owned())
-}
-
-/// The `--data` option, which is shared by the subcommands that use the replicas' data directories.
-#[derive(Debug, Default, Args)]
-pub struct DataArg {
-    /// The directory that contains the replicas' data directories [default: `data_dir` in the config]
-    #[arg(long = "data", value_name = "DIR", value_hint = ValueHint::DirPath)]
-    pub dir: Option<PathBuf>,
-}
-
 /// Runs a command line and returns its exit code. If the command fails, prints the reason to standard error.
 pub fn run(arguments: impl IntoIterator<Item: Into<OsString> + Clone>) -> Exit {
     let arguments: Vec<OsString> = arguments.into_iter().map(Into::into).collect();
     let given =
         Cli::command().try_get_matches_from(&arguments).unwrap_or_else(|error| explain(error, &arguments).exit());
     let cli = Cli::from_arg_matches(&given).unwrap_or_else(|error| error.exit());
-    terminal::follow_up::keep(&given);
+    follow_up::keep(&given, Cli::command);
     let Err(failure) = execute(cli) else { return Exit::Done };
     let exit = failure.exit();
     if exit != Exit::Done {
-        terminal::output::print_failure(&failure.within(given.subcommand_name().unwrap_or_default()).to_string());
+        output::print_failure(&failure.within(given.subcommand_name().unwrap_or_default()).to_string());
     }
     exit
 }
@@ -302,6 +273,7 @@ fn execute(cli: Cli) -> Result<(), Failure> {
     ) {
         access::routes::use_for_file(&file);
     }
+    let offer = |config: &Config| operator::first_admin::offer(config, None);
     match cli.command {
         CliCommand::Server(args) => {
             let mut config = read_config(&file, &args.data)?;
@@ -312,7 +284,7 @@ fn execute(cli: Cli) -> Result<(), Failure> {
             } else {
                 note_default_config(&file, &config);
                 if let Some(warning) = config.signup_warning() {
-                    ::log::warn!("{warning}");
+                    log::warn!("{warning}");
                 }
             }
             // `plainsong cluster` would show this warning for each replica of a first trial.
@@ -324,25 +296,25 @@ fn execute(cli: Cli) -> Result<(), Failure> {
         CliCommand::Cluster(args) => cluster::run(&file, &load(&file, &args.data)?),
         CliCommand::Demo => demo::run(),
         CliCommand::Init(args) => setup::init::run(&args, cli.config),
-        CliCommand::Setup(args) => setup::install::run(&args, cli.config.as_deref()),
-        CliCommand::Apply(args) => setup::apply::run(&args, cli.config.as_deref()),
-        CliCommand::Host(args) => setup::host::run(&args, cli.config.as_deref()),
+        CliCommand::Setup(args) => setup::install::run(&args, cli.config.as_deref(), offer),
+        CliCommand::Apply(args) => setup::apply::run(&args, cli.config.as_deref(), offer),
+        CliCommand::Host(args) => setup::host::run(&args, cli.config.as_deref(), offer),
         CliCommand::Client(args) => client::run(&args, &file),
         CliCommand::Send(args) => send::run(&args, &file),
         CliCommand::Irc(args) => irc::run(&args, &file),
         CliCommand::Status(args) => status::run(&args, &file),
         CliCommand::CheckConfig(args) => check_config::run(&args, cli.config),
-        CliCommand::Log(args) => log::run(&args, &file),
-        CliCommand::Replay(args) => files::replay::run(&args, &file),
-        CliCommand::Verify(args) => files::verify::run(&args, &file),
-        CliCommand::Rebuild(args) => files::rebuild::run(&args, &file),
-        CliCommand::Recover(args) => files::recover::run(&args, &file),
-        CliCommand::Backup(args) => files::backup::backup(&args, &file),
-        CliCommand::Restore(args) => files::backup::restore(&args, &file),
+        CliCommand::Log(args) => data::log::run(&args, &file),
+        CliCommand::Replay(args) => data::replay::run(&args, &file),
+        CliCommand::Verify(args) => data::verify::run(&args, &file),
+        CliCommand::Rebuild(args) => data::rebuild::run(&args, &file),
+        CliCommand::Recover(args) => data::recover::run(&args, &file),
+        CliCommand::Backup(args) => data::backup::backup(&args, &file),
+        CliCommand::Restore(args) => data::backup::restore(&args, &file),
         CliCommand::Found(args) => operator::found::run(&args, &load(&file, &args.data)?),
         CliCommand::Leave(args) => operator::members::remove(&args, &load(&file, &args.operator.data)?, true),
         CliCommand::Remove(args) => operator::members::remove(&args, &load(&file, &args.operator.data)?, false),
-        CliCommand::Upgrade(args) => operator::upgrade::run(&args, &file),
+        CliCommand::Upgrade(args) => upgrade::run(&args, &file),
         CliCommand::Leader(args) => operator::leader::run(&args, &load(&file, &args.data)?),
         CliCommand::Report(args) => operator::report::run(&args, &load(&file, &args.data)?, &file),
         CliCommand::Account(args) => operator::account::run(&args, &load(&file, &args.operator.data)?, &file),
@@ -350,46 +322,12 @@ fn execute(cli: Cli) -> Result<(), Failure> {
         CliCommand::Message(args) => operator::message::run(&args, &load(&file, &args.operator().data)?),
         CliCommand::Forget(args) => operator::forget::run(&args, &load(&file, &args.operator.data)?),
         CliCommand::Import(args) => operator::import::run(&args, &load(&file, &args.operator.data)?),
-        CliCommand::Export(args) => files::export::run(&args, &file),
+        CliCommand::Export(args) => data::export::run(&args, &file),
         CliCommand::Bench(args) => bench::run(&args, &file),
         CliCommand::Completions(args) => Ok(manual::completions(&args)?),
         CliCommand::Man(args) => Ok(manual::man(&args)?),
         CliCommand::Drill(args) => drill::run(&args),
     }
-}
-
-/// Runs a future to completion on the current thread.
-fn block_on<T>(future: impl Future<Output = T>) -> io::Result<T> {
-    Ok(tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(future))
-}
-
-/// Loads the config for a command that uses the replicas' data directories. Prints a note if it is the built-in config.
-fn load(file: &Path, data: &DataArg) -> Result<Config, ConfigError> {
-    let config = read_config(file, data)?;
-    note_default_config(file, &config);
-    access::known_addresses::load_from_replicas(&config);
-    Ok(config)
-}
-
-fn note_default_config(file: &Path, config: &Config) {
-    static TELL: Once = Once::new();
-    if is_built_in(file) {
-        let data = config.data_dir.display();
-        TELL.call_once(|| {
-            terminal::output::print_stderr(&format!(
-                "no config.yaml here: using the built-in config, with data in {data}"
-            ))
-        });
-    }
-}
-
-fn read_config(file: &Path, data: &DataArg) -> Result<Config, ConfigError> {
-    let mut config = Config::load(file)?;
-    if let Some(dir) = &data.dir {
-        // Shells expand the `~` in `--data ~/x`, but not the one in `--data=~/x`.
-        config.data_dir = resolve(Path::new(""), dir).unwrap_or_else(|_| dir.clone());
-    }
-    Ok(config)
 }
 
 #[cfg(test)]

@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use clap::error::ErrorKind;
 use clap::{Args, CommandFactory as _, ValueHint};
 use clap_complete::Shell;
+use plainsong_command::output;
 
-use super::Cli;
-use crate::terminal::output;
+use crate::Cli;
 
 /// The arguments of `plainsong completions`.
 #[derive(Args, Debug)]

@@ -20,11 +20,10 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 use futures_util::stream::{self, FuturesUnordered, StreamExt, TryStreamExt};
+use plainsong_command::access::Servers;
+use plainsong_command::{Exit, Failure, block_on, output, seconds};
 use tokio::task::{LocalSet, spawn_local};
 
-use super::access::Servers;
-use super::{Exit, Failure, block_on, seconds};
-use crate::terminal::output;
 use sender::BenchSender;
 use stats::BenchStats;
 

@@ -10,11 +10,10 @@ use std::sync::mpsc::{self, Receiver, Sender};
 use std::thread;
 use std::time::Duration;
 
+use plainsong_command::follow_up;
+use plainsong_server::text::pieces;
 use rustix::termios::tcgetwinsize;
 use tokio::process::Child;
-
-use crate::terminal::follow_up;
-use plainsong_server::text::pieces;
 
 /// Longer lines are printed in parts of this size.
 const LINE_BYTES_MAX: u64 = 64 * 1024;

@@ -17,12 +17,14 @@ mod lines;
 pub(crate) mod supervisor_state;
 pub(crate) mod watch;
 
-use std::io;
 use std::net::TcpListener;
 use std::path::Path;
-use std::thread;
 use std::time::Duration;
+use std::{io, thread};
 
+use plainsong_command::{Exit, Failure, block_on};
+use plainsong_deploy::setup::Offer;
+use plainsong_server::config::{Config, ReplicaConfig};
 use rustix::process::Signal;
 use tokio::signal::unix::{self, SignalKind, signal};
 use tokio::sync::{mpsc, watch as latest};
@@ -31,9 +33,7 @@ use tokio::time::timeout;
 
 use self::lines::LinePrinter;
 use self::supervisor_state::{ChildEvent, SupervisorState};
-use super::{Exit, Failure, block_on};
-use crate::operator::first_admin::{self, Offer};
-use plainsong_server::config::{Config, ReplicaConfig};
+use crate::operator::first_admin;
 
 /// How long replicas may take to exit after SIGTERM. They transfer leadership and finish the requests in flight within the request timeout,
 /// and this limit is several times that timeout's default.

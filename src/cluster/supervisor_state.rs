@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
 
-use super::super::{Exit, Failure};
-use super::watch::READY_WAIT_MAX;
+use plainsong_command::{Exit, Failure};
 use plainsong_server::config::Config;
+
+use super::watch::READY_WAIT_MAX;
 
 /// An event that the supervisor learns about a replica.
 #[derive(Debug, PartialEq, Eq)]

@@ -5,12 +5,12 @@
 
 use std::time::Duration;
 
+use plainsong_command::access::wire::ReplicaConnection;
+use plainsong_command::report::{self, Report};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, MissedTickBehavior, interval};
 
-use super::super::status;
 use super::supervisor_state::ChildEvent;
-use crate::access::wire::ReplicaConnection;
 
 /// How long a replica may take from its start until it greets a client. In that time it opens its files and checks
 /// their ends.
@@ -67,11 +67,11 @@ pub(crate) async fn leadership(addresses: Vec<String>, events: mpsc::Sender<Chil
     }
 }
 
-async fn poll_status(open: &mut Option<ReplicaConnection>, address: &str) -> Option<status::Report> {
+async fn poll_status(open: &mut Option<ReplicaConnection>, address: &str) -> Option<Report> {
     if open.is_none() {
         *open = Some(ReplicaConnection::open(address, None).await.ok()?);
     }
-    status::ask(open.as_mut()?).await.ok()
+    report::ask(open.as_mut()?).await.ok()
 }
 
 /// Tracks what the replicas have said about the leader, so that only changes are reported.

@@ -19,6 +19,7 @@ use std::time::{Duration, Instant};
 
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
+use plainsong_command::{Exit, Failure, block_on, output};
 use tokio::time::timeout;
 
 use self::keyboard::Keyboard;
@@ -27,8 +28,6 @@ use self::site::Site;
 use self::state::{Action, DemoState, Event};
 use self::team::Team;
 use crate::cluster::StopSignals;
-use crate::terminal::output;
-use crate::{Exit, Failure, block_on};
 
 pub(crate) const HELP: &str = "\
 The demo runs three replicas on this machine, and prints a link that signs you in. It ignores the config, contacts no outside \

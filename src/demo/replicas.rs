@@ -5,6 +5,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use drill::Cleanup;
+use plainsong_command::{Exit, Failure};
+use plainsong_deploy::host_setup::DEMO_VARIABLE;
 use rustix::process::Signal;
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::process::{Child, ChildStderr};
@@ -17,8 +19,6 @@ use super::state::Event;
 use crate::cluster::child;
 use crate::cluster::supervisor_state::ChildEvent;
 use crate::cluster::watch::leadership;
-use crate::host_setup::DEMO_VARIABLE;
-use crate::{Exit, Failure};
 
 /// How many lines of a replica's log are shown if it stops by itself.
 const LOG_LINES_MAX: usize = 5;

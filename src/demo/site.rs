@@ -8,6 +8,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{self, Path, PathBuf};
 
 use drill::{Cleanup, free_ports};
+use plainsong_command::{Exit, Failure};
 use plainsong_server::config::{Config, program_problem};
 use rustix::fs::{CWD, Mode, mkfifoat};
 use tokio::io::{AsyncBufReadExt as _, BufReader, Split};
@@ -15,7 +16,6 @@ use tokio::net::unix::pipe;
 
 use super::state::REPLICAS;
 use super::team::ROOM;
-use crate::{Exit, Failure};
 
 /// Its parent is the replica that sends the page. With `1<>`, opening the pipe does not wait for a reader.
 const PAGING_COMMAND: &str = r#"#!/bin/sh

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::time::Instant;
 
 use chat::MessageId;
+use plainsong_command::output;
 
 use super::team::{ESCALATE, ROOM, USER};
-use crate::terminal::output;
 
 /// The ids of the replicas.
 pub(super) const REPLICAS: [u16; 3] = [1, 2, 3];

@@ -6,10 +6,10 @@ use std::time::Duration;
 use chat::{Done, Hex, MessageId};
 use jiff::Timestamp;
 use plainsong_client::{Client, ClientOptions, Event, Events, FinalLine, Verdict};
+use plainsong_command::{Exit, Failure};
 use tokio::process::Command;
 
 use super::site::Site;
-use crate::{Exit, Failure};
 
 /// The account of the person who runs the demo.
 pub(super) const USER: &str = "anna";

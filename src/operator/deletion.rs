@@ -2,17 +2,16 @@
 //! They therefore report how much they deleted, what that does to paging, and which command shows the deleted messages again.
 
 use chat::{AccountChange, MessageId, Name, PlannedRemoval};
+use plainsong_command::{Failure, block_on, output};
 use plainsong_consensus::{ChangeVerdict, Index};
 use plainsong_replica::wire::operator::OperatorRequest;
 use plainsong_replica::wire::operator_reply::OperatorReply;
+use plainsong_server::config::Config;
 
 use super::members::{OperatorArgs, access};
 use super::operator_client::ask_any;
 use super::paging_impact::{self, ImpactReport};
 use super::{operate, quoted};
-use crate::terminal::output;
-use crate::{Failure, block_on};
-use plainsong_server::config::Config;
 
 /// The maximum number of requests for counting a mailbox. For a mailbox that needs more, no number is shown.
 const STEPS_MAX: usize = 100_000;

@@ -12,18 +12,17 @@ use chat::{
     AccountChange, Command, Done, Erasure, ErasureCursor, ErasurePage, ErasureSearch, ErasureTarget, MessageId,
     MessageIds, Millis, Name, PlannedRemoval, Reply,
 };
+use plainsong_command::progress::ProgressLine;
+use plainsong_command::{Exit, Failure, block_on, output};
 use plainsong_replica::wire::operator::OperatorRequest;
 use plainsong_replica::wire::operator_reply::OperatorReply;
+use plainsong_server::config::Config;
+use plainsong_server::random_key;
 
 use super::members::{OperatorArgs, access};
 use super::operator_client::ask_any;
 use super::paging_impact::{self, ImpactReport};
 use super::{Submitted, describe, explain_if_outdated, operate, submit};
-use crate::terminal::output;
-use crate::terminal::progress::ProgressLine;
-use crate::{Exit, Failure, block_on};
-use plainsong_server::config::Config;
-use plainsong_server::random_key;
 
 /// The number of messages that one log entry erases from a large set.
 const BATCH_MESSAGES: usize = 256;

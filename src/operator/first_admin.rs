@@ -6,6 +6,8 @@
 use std::io::{self, IsTerminal as _};
 
 use chat::{Command, LinkToken};
+use plainsong_command::{Exit, Failure, block_on, output};
+use plainsong_deploy::setup::Offer;
 use plainsong_replica::session::hash_link_token;
 use plainsong_replica::wire::operator::OperatorRequest;
 use plainsong_replica::wire::operator_reply::OperatorReply;
@@ -14,17 +16,8 @@ use plainsong_server::config::Config;
 use super::members::{OperatorArgs, access};
 use super::operator_client::ask_any;
 use super::{Submitted, explain_if_outdated, submit};
-use crate::terminal::output;
-use crate::{Exit, Failure, block_on};
 
 const WITHOUT_BROWSER: &str = "`plainsong account create NAME --admin`";
-
-/// What a cluster without accounts tells its operator.
-pub(crate) struct Offer {
-    pub text: String,
-    /// It follows the text, on a line of its own.
-    pub link: Option<String>,
-}
 
 /// Runs `plainsong account first-admin`.
 pub(super) fn run(operator: &OperatorArgs, config: &Config) -> Result<(), Failure> {

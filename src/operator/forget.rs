@@ -9,6 +9,7 @@ use chat::Command;
 use clap::Args;
 use futures_util::future::join_all;
 use plainsong_client::Resolver;
+use plainsong_command::{Exit, Failure, block_on, output};
 use plainsong_consensus::{Address, Index, ReplicaId};
 use plainsong_replica::wire::forget::NO_CUT_IN_PRIMARY_BACKUP;
 use plainsong_replica::wire::operator::OperatorRequest;
@@ -22,8 +23,6 @@ use tokio::time::{Instant, sleep, timeout};
 use super::members::{OperatorArgs, access};
 use super::operator_client::{Recipients, ask_all};
 use super::{explain_if_outdated, submit};
-use crate::terminal::output;
-use crate::{Exit, Failure, block_on};
 use watch::{Observation, Verdict, Watch};
 
 pub(crate) const HELP: &str = "\

@@ -16,16 +16,15 @@ use std::time::{Duration, SystemTime};
 
 use chat::{ImportProgress, ImportSettings, Millis, Name};
 use clap::{Args, ValueHint};
+use plainsong_command::progress::ProgressLine;
+use plainsong_command::time::utc;
+use plainsong_command::{Exit, Failure, output};
 use plainsong_migration::import::{Choices, Inventory, Plan, Rename, Source};
 use plainsong_replica::replica::files::FileStats;
 use plainsong_server::config::Config;
 use plainsong_server::text::size;
 
 use super::members::OperatorArgs;
-use crate::terminal::output;
-use crate::terminal::progress::ProgressLine;
-use crate::terminal::time::utc;
-use crate::{Exit, Failure};
 use cluster::Cluster;
 use passwords::Passwords;
 

@@ -4,18 +4,17 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use clap::Args;
+use plainsong_command::{DataArg, Exit, Failure, block_on, output};
 use plainsong_consensus::{ChangeVerdict, ReplicaId, Term};
 use plainsong_replica::wire::operator::{LeaderChange, OperatorRequest};
 use plainsong_replica::wire::operator_reply::OperatorReply;
+use plainsong_server::PeerAccess;
+use plainsong_server::config::{Config, ReplicaConfig};
+use plainsong_server::operator::{self, OperatorAnswer};
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
 
 use super::members::access;
 use super::operator_client::{MemberAnswer, Recipients, STRAGGLERS_WAIT, ask_all, ask_any};
-use crate::terminal::output;
-use crate::{DataArg, Exit, Failure, block_on};
-use plainsong_server::PeerAccess;
-use plainsong_server::config::{Config, ReplicaConfig};
-use plainsong_server::operator::{self, OperatorAnswer};
 
 pub(crate) const HELP: &str = "\
 This command needs the cluster's secret, so run it as the user that runs the replicas. Each replica remembers the last 100 changes of \

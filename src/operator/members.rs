@@ -6,15 +6,14 @@
 use std::io::{self, IsTerminal as _};
 
 use clap::Args;
+use plainsong_command::{DataArg, Exit, Failure, block_on, output};
 use plainsong_consensus::majority::{majority, spare};
 use plainsong_consensus::{ChangeRefusal, ChangeVerdict, MemberChange, ReplicaId};
 use plainsong_replica::wire::operator::{Addresses, OperatorRequest};
-
-use super::operator_client::{MemberAnswer, Recipients, ask_all, ask_any, ask_for_change};
-use crate::terminal::output;
-use crate::{DataArg, Exit, Failure, block_on};
 use plainsong_server::PeerAccess;
 use plainsong_server::config::{Config, ConfigError, ReplicaConfig};
+
+use super::operator_client::{MemberAnswer, Recipients, ask_all, ask_any, ask_for_change};
 
 /// The arguments of `plainsong leave` and `plainsong remove`.
 #[derive(Args, Debug)]
@@ -30,7 +29,7 @@ pub struct MemberArgs {
 #[derive(Args, Debug, Default)]
 pub struct OperatorArgs {
     /// Contact the member with this internal address instead of those in the config; may be repeated
-    #[arg(long = "member", value_name = "HOST:PORT", value_parser = crate::access::internal_address)]
+    #[arg(long = "member", value_name = "HOST:PORT", value_parser = plainsong_command::access::internal_address)]
     pub members: Vec<String>,
     /// Do not ask for confirmation (the command asks only in a terminal)
     #[arg(short, long)]

@@ -16,22 +16,20 @@ mod operator_client;
 mod paging_impact;
 pub(super) mod report;
 pub(super) mod room;
-pub(super) mod upgrade;
 
 use std::time::Duration;
 
 use chat::{AccountChange, Command, Name, RetryCode};
+use plainsong_command::{Exit, Failure, block_on, output};
 use plainsong_consensus::{ChangeVerdict, Index};
 use plainsong_replica::wire::operator::OperatorRequest;
 use plainsong_replica::wire::operator_reply::OperatorReply;
-use tokio::time::{Instant, sleep};
-
-use super::{Exit, Failure, block_on};
-use crate::terminal::output;
-use members::{OperatorArgs, access};
-use operator_client::{ChangeAnswer, MemberAnswer, ask_any, ask_for_change, is_being_enabled};
 use plainsong_server::config::Config;
 use plainsong_server::random_key;
+use tokio::time::{Instant, sleep};
+
+use members::{OperatorArgs, access};
+use operator_client::{ChangeAnswer, MemberAnswer, ask_any, ask_for_change, is_being_enabled};
 
 /// How long to retry while a new kind of change is being enabled. Its first use enables it, which takes one round of replication.
 const ENABLED_WITHIN: Duration = Duration::from_secs(5);

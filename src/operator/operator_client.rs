@@ -9,13 +9,12 @@ use std::time::Duration;
 use chat::{FileHash, RetryCode};
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
+use plainsong_command::{Exit, Failure};
 use plainsong_consensus::ChangeVerdict;
 use plainsong_replica::wire::operator::OperatorRequest;
-use tokio::time::{Instant, timeout_at};
-
-use crate::{Exit, Failure};
 use plainsong_server::PeerAccess;
 use plainsong_server::operator::{self, LinkError, OperatorAnswer, OperatorConnection};
+use tokio::time::{Instant, timeout_at};
 
 /// How long to wait for the other members after one has answered. A request takes four round trips, of up to 400 ms each.
 pub(super) const STRAGGLERS_WAIT: Duration = Duration::from_millis(1_800);

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use chat::{AccountId, ImpactKind, ImpactSearch, PagingImpact, PlannedRemoval};
+use plainsong_command::{Exit, Failure, block_on, output};
 use plainsong_replica::wire::operator::OperatorRequest;
 use plainsong_replica::wire::operator_reply::OperatorReply;
 use plainsong_server::config::Config;
@@ -10,8 +11,6 @@ use plainsong_server::text::LINE_SEPARATOR;
 
 use super::members::{OperatorArgs, access};
 use super::operator_client::ask_any;
-use crate::terminal::output;
-use crate::{Exit, Failure, block_on};
 
 /// The maximum number of impacts of one kind that are listed. The others are counted.
 const LISTED_MAX: usize = 20;

@@ -13,19 +13,19 @@ use chat::{Millis, comma_separated};
 use clap::Args;
 use futures_util::future::join_all;
 use plainsong_client::Resolver;
+use plainsong_command::access::wire::ANSWER_WAIT_MAX;
+use plainsong_command::access::{routes, via};
+use plainsong_command::settings_diff::flatten;
+use plainsong_command::shell::check_via;
+use plainsong_command::shell::template::{self, ReplicaLocation};
+use plainsong_command::{DataArg, Failure, block_on, output};
+use plainsong_deploy::status;
 use plainsong_replica::replica::cluster::releases::RELEASE;
+use plainsong_server::config::{Config, ReplicaConfig, is_built_in, without_padding};
 use serde_yaml::Value;
 use tokio::time::{Instant, sleep_until};
 
 use super::leader;
-use super::upgrade::command::{self, ReplicaLocation};
-use super::upgrade::shell::check_via;
-use crate::access::wire::ANSWER_WAIT_MAX;
-use crate::access::{routes, via};
-use crate::settings_diff::flatten;
-use crate::terminal::output;
-use crate::{DataArg, Failure, block_on, status};
-use plainsong_server::config::{Config, ReplicaConfig, is_built_in, without_padding};
 
 pub(crate) const HELP: &str = "\
 Examples:
@@ -124,14 +124,14 @@ async fn ask_host(args: &ReportArgs, config: &Config, replica: &ReplicaConfig, f
         is_given_up.set(true);
         "the host does not answer".to_owned()
     };
-    let mut results = vec![(&first, command::capture(&format!("{before}{first}"), give_up).await)];
+    let mut results = vec![(&first, template::capture(&format!("{before}{first}"), give_up).await)];
     if !is_given_up.get() {
         let deadline = Instant::now() + COMMANDS_MAX;
         let give_up = async || {
             sleep_until(deadline).await;
             format!("it did not finish within {} s", COMMANDS_MAX.as_secs())
         };
-        let run = async |asked| (asked, command::capture(&format!("{before}{asked}"), give_up()).await);
+        let run = async |asked| (asked, template::capture(&format!("{before}{asked}"), give_up()).await);
         results.extend(join_all(others.iter().map(run)).await);
     }
     for (asked, (printed, errors)) in results {

@@ -12,7 +12,7 @@ const PORTS: [&str; 4] = [
 /// The code that accepts connections on the internal port, which has bounds of its own.
 const INTERNAL_PORT: [&str; 2] = ["crates/server/src/actors/links/", "crates/server/src/server/forget.rs"];
 /// It listens only to make a pair of sockets, and closes that port after its own connection.
-const SOCKET_PAIR: &str = "src/access/tunnel.rs";
+const SOCKET_PAIR: &str = "crates/command/src/access/tunnel.rs";
 
 /// The ways to accept a connection.
 const ACCEPTS: [&str; 4] = [".accept()", "accept(&", "poll_accept(", ".incoming()"];

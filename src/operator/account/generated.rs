@@ -3,7 +3,7 @@
 use std::io;
 use std::path::Path;
 
-use crate::{Exit, Failure};
+use plainsong_command::{Exit, Failure};
 use plainsong_server::config::new_file;
 
 /// The length of a generated password. With 32 characters that do not look alike, that is 100 random bits.

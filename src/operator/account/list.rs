@@ -1,14 +1,13 @@
 //! `plainsong account list`.
 
 use chat::AccountOverview;
+use plainsong_command::{Failure, output};
 use plainsong_replica::wire::operator::OperatorRequest;
 use plainsong_replica::wire::operator_reply::OperatorReply;
+use plainsong_server::config::Config;
 
-use crate::Failure;
 use crate::operator::members::OperatorArgs;
 use crate::operator::print_all;
-use crate::terminal::output;
-use plainsong_server::config::Config;
 
 /// Prints all accounts or only the admins, fetching one page of the list after another.
 pub fn run(operator: &OperatorArgs, config: &Config, only_admins: bool) -> Result<(), Failure> {

@@ -5,12 +5,11 @@ use std::path::Path;
 
 use chat::{Done, ErrCode, Name, Reply};
 use plainsong_client::{Client, Fetch, Remember, RequestError, Verdict};
+use plainsong_command::access::Servers;
+use plainsong_command::{Exit, Failure, block_on, output};
+use plainsong_terminal::send::judge;
 
 use super::AccountArgs;
-use crate::access::Servers;
-use crate::send::judge;
-use crate::terminal::output;
-use crate::{Exit, Failure, block_on};
 
 /// Logs in as the account `name`, joins the rooms in `args`, and prints a ticket if `args` asks for one.
 pub(super) fn run(args: &AccountArgs, name: &Name, password: &str, file: &Path) -> Result<(), Failure> {

@@ -4,6 +4,7 @@ use std::fs::File;
 use std::time::Duration;
 
 use chat::{FileHash, ImportId, ImportInquiry, ImportProgress, ImportSurvey, RetryCode, SurveyPage};
+use plainsong_command::{Exit, Failure, block_on};
 use plainsong_migration::import::Destination;
 use plainsong_replica::wire::operator::OperatorRequest;
 use plainsong_replica::wire::operator_reply::OperatorReply;
@@ -15,7 +16,6 @@ use tokio::time::{Instant, sleep};
 use crate::operator::members::{OperatorArgs, access};
 use crate::operator::operator_client::{MemberAnswer, Recipients, ask_all, ask_any, ask_for_change, upload};
 use crate::operator::{ENABLED_WITHIN, describe, explain_if_outdated};
-use crate::{Exit, Failure, block_on};
 
 /// How long a request that changes something is repeated while the cluster cannot carry it out.
 const WRITE_PATIENCE: Duration = Duration::from_secs(30);

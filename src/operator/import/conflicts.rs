@@ -1,9 +1,9 @@
 //! Tells the operator how to resolve the conflicts of an import.
 
+use plainsong_command::{Exit, Failure};
 use plainsong_migration::import::{Conflict, ConflictKind};
 
 use crate::operator::quoted;
-use crate::{Exit, Failure};
 
 /// How many conflicts an error lists.
 const CONFLICTS_SHOWN: usize = 20;

@@ -1,9 +1,7 @@
 //! Tells the operator what happens if the exports of several periods are not imported in their order.
 
+use plainsong_command::{Exit, Failure, output};
 use plainsong_migration::import::{OutOfOrder, Report};
-
-use crate::terminal::output;
-use crate::{Exit, Failure};
 
 /// How many chats an error lists.
 const CHATS_SHOWN: usize = 20;

@@ -10,11 +10,11 @@ use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
 use std::path::Path;
 
 use chat::{Name, Password, PasswordHash};
+use plainsong_command::{Exit, Failure};
 use plainsong_migration::import::{Plan, PlannedAccount};
 use plainsong_server::hash_password;
 
 use crate::operator::account::generated;
-use crate::{Exit, Failure};
 
 /// The passwords of the accounts that an import creates.
 #[derive(Default)]

@@ -7,13 +7,13 @@ use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
 use chat::{ErrCode, ImportRecord};
+use plainsong_command::{Exit, Failure};
 use plainsong_replica::wire::limits::IMPORT_BATCH_RECORDS_MAX;
 use plainsong_replica::wire::operator::{ImportBatch, OperatorRequest};
 use plainsong_replica::wire::operator_reply::OperatorReply;
 use plainsong_server::operator::{ImportStream, OperatorAnswer};
 
 use super::cluster::{Cluster, unfinished};
-use crate::{Exit, Failure};
 
 /// The number of batches on their way. The member holds two, and the others cover the round trip to it.
 const IN_FLIGHT_MAX: usize = 4;

@@ -7,6 +7,8 @@ use std::iter::Peekable;
 
 use chat::{ImportRecord, ImportStep};
 use futures_util::future::{join_all, try_join_all};
+use plainsong_command::progress::ProgressLine;
+use plainsong_command::{Exit, Failure, block_on};
 use plainsong_migration::import::{Destination as _, Inventory, Plan, PlannedFile, Records};
 use plainsong_replica::wire::operator::OperatorRequest;
 use plainsong_replica::wire::operator_reply::OperatorReply;
@@ -14,8 +16,6 @@ use plainsong_replica::wire::operator_reply::OperatorReply;
 use super::cluster::Cluster;
 use super::passwords::Passwords;
 use super::pipeline::Pipeline;
-use crate::terminal::progress::ProgressLine;
-use crate::{Exit, Failure, block_on};
 
 /// A batch ends with the record that brings its texts to this size.
 const BATCH_TEXT_BYTES: usize = 256 << 10;

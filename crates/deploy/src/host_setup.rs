@@ -1,0 +1,79 @@
+//! Finds out how this replica is run, so that the web client can show admins the commands for this cluster.
+
+use std::path::{self, Path};
+use std::{env, fs};
+
+use plainsong_command::{follow_up, output};
+use plainsong_replica::session::{HostSetup, Supervisor};
+use plainsong_server::config::{IMAGE_VARIABLE, PACKAGED_FILE, is_built_in};
+
+use crate::setup::record;
+
+/// systemd sets this variable for every service.
+const SERVICE_VARIABLE: &str = "INVOCATION_ID";
+/// The demo sets this variable for its replicas.
+pub const DEMO_VARIABLE: &str = "PLAINSONG_IN_DEMO";
+/// The config that a command finds in the current directory.
+const LOCAL_FILE: &str = "config.yaml";
+
+/// Describes replica `id`, whose config was read from `file`. It `is_supervised` if `plainsong cluster` has started it.
+pub fn detect(file: &Path, id: u16, is_supervised: bool) -> HostSetup {
+    let path = if is_built_in(file) { Path::new(LOCAL_FILE) } else { file };
+    let path = path::absolute(path).unwrap_or_else(|_| path.to_owned());
+    let supervisor = if is_supervised && env::var_os(DEMO_VARIABLE).is_some() {
+        Supervisor::Demo
+    } else if is_supervised {
+        Supervisor::Cluster
+    } else if env::var_os(IMAGE_VARIABLE).is_some() {
+        Supervisor::Container
+    } else if env::var_os(SERVICE_VARIABLE).is_some() && path == Path::new(PACKAGED_FILE) {
+        Supervisor::Service
+    } else {
+        Supervisor::Other
+    };
+    let complete = |command: &str| output::column(&follow_up::complete(command));
+    let backup = format!("plainsong backup -i {id} --to backups --keep 14");
+    // The host may be unable to log in to the others, so admins are sent to the place from which the cluster is operated.
+    let origin = record::origin(&path).filter(|_| supervisor == Supervisor::Service);
+    let (apply_command, backup_command) = match supervisor {
+        Supervisor::Service if origin.is_some() => {
+            ("plainsong apply".to_owned(), "plainsong apply --backups 14".to_owned())
+        }
+        Supervisor::Cluster => (complete("plainsong cluster"), complete(&backup)),
+        Supervisor::Service => ("sudo plainsong apply".to_owned(), "sudo plainsong apply --backups 14".to_owned()),
+        Supervisor::Demo => ("plainsong cluster".to_owned(), String::new()),
+        // The manual mounts this folder, because a backup in the data's volume would be lost with it.
+        Supervisor::Container => (
+            "docker restart CONTAINER".to_owned(),
+            format!("docker exec CONTAINER plainsong backup -i {id} --to /backups --keep 14"),
+        ),
+        Supervisor::Other => (complete(&format!("plainsong server -i {id}")), complete(&backup)),
+    };
+    HostSetup {
+        supervisor,
+        file: output::column(
+            &origin.map_or_else(|| path.display().to_string(), |(machine, path)| format!("{path} on {machine}")),
+        ),
+        has_oncall: fs::read_to_string(file).is_ok_and(|text| has_oncall(&text)),
+        create_command: is_built_in(file).then(|| complete(&format!("plainsong check-config --print > {LOCAL_FILE}"))),
+        apply_command,
+        backup_command,
+    }
+}
+
+/// The parsed config cannot tell a missing section from one with the default values.
+fn has_oncall(text: &str) -> bool {
+    let text = text.trim_start_matches('\u{feff}');
+    serde_yaml::from_str::<serde_yaml::Value>(text).is_ok_and(|config| config.get("oncall").is_some())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_section_counts_even_if_it_is_empty_but_not_as_a_comment() {
+        let texts = ["cluster: a\noncall:\n", "\u{feff}oncall: {}\r\n", "{\"oncall\": {}}", "cluster: a\n# oncall:\n"];
+        assert_eq!(texts.map(has_oncall), [true, true, true, false]);
+    }
+}

@@ -1,0 +1,11 @@
+//! The commands that set up the hosts of a cluster, change them and check them: `init`, `setup`, `apply`, `host`, `upgrade`, `check-config`
+//! and `status`.
+
+// `println!` panics if the reader has closed the pipe. Use `plainsong_command::output`.
+#![cfg_attr(not(test), warn(clippy::print_stdout))]
+
+pub mod check_config;
+pub mod host_setup;
+pub mod setup;
+pub mod status;
+pub mod upgrade;

@@ -1,0 +1,183 @@
+//! `plainsong apply`: makes all hosts match the config.
+//!
+//! It keeps no record of its progress. Each stage compares what it finds with the config, so an interrupted run is simply repeated.
+
+use std::path::Path;
+use std::time::Duration;
+
+use chat::comma_separated;
+use clap::Args;
+use plainsong_command::access::{routes, via};
+use plainsong_command::report::Report;
+use plainsong_command::shell::SSH;
+use plainsong_command::{Exit, Failure, output};
+use plainsong_server::config::Config;
+
+use super::bundle::Bundle;
+use super::deploy::Deployment;
+use super::local::Step;
+use super::options::{RolloutArgs, load_cluster};
+use super::review::{self, Review};
+use super::target::Target;
+use super::watch::{offer_first_admin, query, wait_for};
+use super::{FindOffer, backups, fetch, preflight, rollout};
+use crate::status;
+
+/// The text at the end of `--help`.
+pub const HELP: &str = "\
+Run this after `plainsong init`, and whenever you have edited the config or a file beside it. It checks the config and every host, and \
+shows what will change. Then it copies the files, starts the replicas that are not running, and restarts those with outdated settings, \
+one host at a time. If a replica does not start, the old files are put back. If the command is interrupted, run it again.
+
+It refuses to undo a change that this copy of the config has never seen. `ssh` and `sudo` must not prompt for a password.
+
+Examples:
+  plainsong apply --via 'ssh admin@{host} sudo'
+  plainsong apply --dry-run
+  plainsong apply --fetch
+  plainsong apply --backups 14";
+
+/// How long replicas may take to notice files that need no restart.
+const NOTICED_WITHIN: Duration = Duration::from_secs(6);
+pub(super) const UNCHANGED: &str = "nothing was changed";
+
+/// The arguments of `plainsong apply`.
+#[derive(Debug, Args)]
+pub struct ApplyArgs {
+    /// Change no host, but bring the changes that this copy of the config has never seen from the hosts
+    #[arg(long, conflicts_with_all = ["force", "backups"])]
+    fetch: bool,
+    #[command(flatten)]
+    options: RolloutArgs,
+}
+
+/// Runs `plainsong apply`. `named` is the value of `--config`.
+pub fn run(args: &ApplyArgs, named: Option<&Path>, offer: FindOffer) -> Result<(), Failure> {
+    let (file, config) = load_cluster(named)?;
+    let options = connect(&args.options, file, &config);
+    if !args.fetch {
+        return apply(&options, file, &config, Bundle::default(), offer);
+    }
+    let mut targets = preflight::inspect(&options, file, &config, &Bundle::default())?;
+    fetch::run(file, &mut targets, options.dry_run)?;
+    if !options.dry_run {
+        remember_via(&options, file, &targets);
+    }
+    Ok(())
+}
+
+/// Returns the options with the remembered `--via`, and lets this process reach the replicas through it.
+pub(super) fn connect(args: &RolloutArgs, file: &Path, config: &Config) -> RolloutArgs {
+    let via = via::choose(file, args.via.as_deref());
+    routes::use_for(config, Some(via.as_deref().unwrap_or(SSH)));
+    RolloutArgs { via, ..args.clone() }
+}
+
+/// A machine that is none of the hosts also remembers the default, because its other commands need a tunnel.
+fn remember_via(args: &RolloutArgs, file: &Path, targets: &[Target<'_>]) {
+    via::remember(file, args.via.as_deref().or(is_elsewhere(targets).then_some(SSH)));
+}
+
+fn is_elsewhere(targets: &[Target<'_>]) -> bool {
+    targets.iter().all(|target| !target.shell.is_local())
+}
+
+/// Applies `config`, which is what `file` says after the `edits`. Those are written once all checks have passed.
+pub(super) fn apply(
+    args: &RolloutArgs,
+    file: &Path,
+    config: &Config,
+    mut edits: Bundle,
+    offer: FindOffer,
+) -> Result<(), Failure> {
+    if let Some(count) = args.services.backups {
+        edits.set_backups(file, count)?;
+    }
+    let (targets, reports, review) = check(args, file, config, &edits).map_err(|failure| failure.within(UNCHANGED))?;
+    review::show(&targets, &reports)?;
+    if args.dry_run {
+        let restarts = comma_separated(rollout::to_restart(&reports, &config.digest(file)));
+        let restarts = if restarts.is_empty() {
+            "no replica needs a restart".to_owned()
+        } else {
+            format!("these replicas need a restart: {restarts}")
+        };
+        return Ok(output::print(&format!("{restarts}\ndry run: {UNCHANGED}\n"))?);
+    }
+    if !args.yes && !args.force {
+        review.confirm_removals(&targets)?;
+    }
+    edits.write(file)?;
+    if is_elsewhere(&targets) && via::choose(file, None).is_none() {
+        // If the first installation stops, the commands that look for the cause need it already.
+        remember_via(args, file, &targets);
+    }
+    let revision = review.begin(&targets)?;
+    let deployment = Deployment {
+        args,
+        file,
+        config,
+        targets: &targets,
+        reports: &reports,
+        revision: &revision,
+        changed: Default::default(),
+    };
+    let waiting = deployment.run()?;
+    review.finish(&revision);
+    remember_via(args, file, &targets);
+    if !waiting.is_empty() {
+        let what = format!("the files are copied, and these replicas need a restart: {}", comma_separated(waiting));
+        let next = "run `plainsong apply` when all hosts are back";
+        return Err(Failure::new(Exit::Temporary, format!("{what}\na restart could stop the cluster now: {next}")));
+    }
+    for target in targets.iter().filter(|target| target.found.snapshot.as_ref() != Some(&target.bundle.snapshot())) {
+        target.take(Step::Commit)?;
+    }
+    let ids = Vec::from_iter(targets.iter().map(Target::id));
+    let current = await_files(file, config, &ids)?;
+    backups::take_unproven(&targets, &reports, &current)?;
+    output::print(&format!("done: these replicas vote, and run with this config: {}\n", comma_separated(ids)))?;
+    if !args.skip.is_empty() {
+        let skipped = comma_separated(&args.skip);
+        output::print_stderr(&format!(
+            "replica {skipped} keeps its old files: run `plainsong apply` when its host is back, or else `plainsong host replace`"
+        ));
+    }
+    offer_first_admin(file, config, offer)
+}
+
+/// Checks the files, the cluster and every host. Returns the hosts, and the replicas' answers to `status`.
+fn check<'a>(
+    args: &RolloutArgs,
+    file: &'a Path,
+    config: &'a Config,
+    edits: &Bundle,
+) -> Result<(Vec<Target<'a>>, Vec<Report>, Review<'a>), Failure> {
+    preflight::check_files(file, config)?;
+    let mut targets = preflight::inspect(args, file, config, edits)?;
+    let review = Review::new(file, &targets);
+    if !args.force {
+        review.spare_renewed_certificates(&mut targets);
+        review.refuse_to_undo(&targets)?;
+    }
+    let reports = query(file)?;
+    preflight::check_hosts(args, config, &targets, &reports)?;
+    Ok((targets, reports, review))
+}
+
+/// Waits until the replicas `ids` report the files that they have got, so that `plainsong status` agrees. Returns all reports.
+fn await_files(file: &Path, config: &Config, ids: &[u64]) -> Result<Vec<Report>, Failure> {
+    let own = status::files::OwnFiles::read(file, config);
+    let mut reports = Vec::new();
+    let noticed =
+        wait_for("the replicas to notice their files", NOTICED_WITHIN, "`plainsong status` compares them", || {
+            reports = query(file)?;
+            let mut changed = reports.iter().filter(|report| ids.contains(&report.answered_by));
+            let late = changed.find(|report| own.as_ref().is_some_and(|own| !own.missing_on(report).is_empty()));
+            Ok(late.map(|report| format!("replica {} reports other files", report.answered_by)))
+        });
+    if let Err(failure) = noticed {
+        output::print_stderr(&format!("warning: {failure}"));
+    }
+    Ok(reports)
+}

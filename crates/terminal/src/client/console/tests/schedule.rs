@@ -1,0 +1,84 @@
+//! Tests of the commands for schedules and holds, and of the table of commands that the web client shares.
+
+use super::*;
+
+const TIMING: &str = "1w|2027-03-01T09:00[Europe/Berlin]";
+
+fn in_berlin() -> TestUser {
+    let mut alice = TestUser::logged_in();
+    alice.opens_ops();
+    let night = "2027-01-12T01:37:00Z".parse().expect("a time");
+    alice.console.formatter = MessageFormatter::new(false, TimeZone::get("Europe/Berlin").expect("a zone"), night);
+    alice.console.set_wall_clock(night);
+    alice
+}
+
+impl TestUser {
+    /// Answers `shifts` with a week of 169 hours, which the first of `turns` has.
+    fn receives_shifts(&mut self, stored: &str, turns: &str) -> String {
+        let first = turns.split(',').next().expect("a name");
+        let data = [
+            format!("rotation|{stored}|{TIMING}|5m|1h"),
+            format!("turns|{turns}"),
+            format!("shift|{first}|2027-10-25T07:00:00.000Z|2027-11-01T08:00:00.000Z"),
+        ];
+        self.receives_reply(&data.each_ref().map(String::as_str), Done::Later("shifts|#ops|1"))
+    }
+}
+
+#[test]
+fn commands_take_the_same_arguments_as_in_the_web_client() {
+    let table = include_str!("../../../../../../tests/browser/slash-commands.txt");
+    let rows = Vec::from_iter(table.lines().filter(|row| row.starts_with('/')));
+    assert!(rows.len() > 50);
+    for row in rows {
+        let (command, expected) = row.split_once(" => ").expect(row);
+        let requests = in_berlin().types(&format!("{command}\r"));
+        let first = requests.first().map_or("refused", String::as_str);
+        assert!(
+            expected.strip_suffix('…').map_or(first == expected, |start| first.starts_with(start)),
+            "{row}: {first}"
+        );
+    }
+}
+
+#[test]
+fn covering_a_shift_sends_its_end() {
+    let mut alice = in_berlin();
+    alice.types("/override dave shift\r");
+    alice.receives_shifts("anna,bob,carol", "bob,carol,anna");
+    assert_eq!(alice.types(""), ["override|#ops|dave||2027-11-01T08:00:00.000Z"]);
+    assert!(alice.is_answered(Done::Later("override|#ops")).contains("until Mon 2027-11-01 09:00"));
+}
+
+#[test]
+fn a_new_rotation_keeps_the_current_shift_unless_told_otherwise() {
+    for (names, suffix, stored, is_saved) in [
+        ("bob,carol,anna,dave", "", "anna,dave,bob,carol", true),
+        ("anna,bob,carol,dave", "", "carol,dave,anna,bob", false),
+        ("anna,bob,carol,dave", " now", "carol,dave,anna,bob", true),
+    ] {
+        let mut alice = in_berlin();
+        alice.types(&format!("/rotation {names}{suffix}\r"));
+        alice.receives_shifts("anna,bob,carol", "bob,carol,anna");
+        assert_eq!(alice.types(""), [format!("shifts|#ops|5|{names}|{TIMING}")]);
+        let shown = alice.receives_shifts(stored, names);
+        assert_eq!(shown.contains("anna would take over the current shift from bob"), !is_saved, "{shown}");
+        assert_eq!(alice.types(""), Vec::from_iter(is_saved.then(|| format!("set|#ops|rotation|{stored}|{TIMING}"))));
+    }
+}
+
+#[test]
+fn the_schedule_shows_holds_in_local_time() {
+    let mut alice = in_berlin();
+    assert_eq!(alice.types("/maintenance\r"), ["oncall|#ops"]);
+    let data = [
+        "maintenance|bob|2027-01-12T03:00:00.000Z",
+        "hours|mon-fri 09:00-17:00[Europe/Berlin]|2027-01-12T08:00:00.000Z",
+        "hold|maintenance|2027-01-12T08:00:00.000Z",
+    ];
+    let shown = alice.receives_reply(&data, Done::Later("oncall|#ops|-"));
+    for part in ["maintenance by bob until Tue 2027-01-12 04:00", "hours: mon-fri", "held until Tue 2027-01-12 09:00"] {
+        assert!(shown.contains(part), "{shown}");
+    }
+}
