@@ -2,7 +2,7 @@
 //!
 //! One test program, because each takes longer to link than most of these tests take. `tests/mutants` builds it, too.
 
-#[path = "sim/disk.rs"]
+#[path = "../crates/sim/src/disk.rs"]
 mod disk;
 mod golden;
 mod tier;

@@ -20,7 +20,7 @@ mod baseline;
 mod cases;
 mod cluster;
 mod cores;
-#[path = "../../tests/sim/disk.rs"]
+#[path = "../../crates/sim/src/disk.rs"]
 #[allow(dead_code)] // only how a replica starts
 mod disk;
 mod mentions;

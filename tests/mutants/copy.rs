@@ -22,7 +22,7 @@ const OTHER_PATHS: [&str; 8] = [
     "tests/cores.rs",
     "tests/golden",
     "tests/senders",
-    "tests/sim",
+    "crates/sim",
     "tests/tier",
     "tests/views",
 ];
@@ -48,6 +48,10 @@ const ROOT_PACKAGE: &str = r#"
 [package]
 name = "hunters"
 edition.workspace = true
+
+[[test]]
+name = "sim"
+path = "crates/sim/src/lib.rs"
 
 [dev-dependencies]
 mutant.workspace = true
@@ -127,7 +131,7 @@ impl Copy {
         let level = if count > 1 { 1 } else { 0 };
         command.args(OPTIMISED_PACKAGES.map(|name| format!("--config=profile.dev.package.{name}.opt-level={level}")));
         let programs: Vec<&str> = HUNTERS[..count].iter().map(|(_, program)| *program).collect();
-        command.args(["--workspace", "--test=cores"]);
+        command.args(["--workspace", "--exclude=plainsong-sim", "--test=cores"]);
         if count > 1 {
             command.arg("--test=sim");
         }

@@ -37,10 +37,10 @@ pub fn hunt(copy: &Path, program: &Path, mutant: &Mutant, seeds: u64) -> Result<
     match hunter {
         "golden" => command.args(["golden::", "--include-ignored"]),
         "sim" if mutant.module.is_empty() => {
-            command.args(["report_first_failing_seed", "--exact", "--ignored", "--nocapture"])
+            command.args(["tests::report_first_failing_seed", "--exact", "--ignored", "--nocapture"])
         }
         "sim" if mutant.module == ON_CALL_SEEDS => {
-            command.args(["report_first_failing_on_call_seed", "--exact", "--ignored", "--nocapture"])
+            command.args(["tests::report_first_failing_on_call_seed", "--exact", "--ignored", "--nocapture"])
         }
         _ => command.args([mutant.module.as_str(), "--include-ignored", "--test-threads=1"]),
     };

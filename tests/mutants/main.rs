@@ -11,7 +11,7 @@
 //! HUNT_SEEDS=5000 PLAINSONG_MUTANT=…                                                 with more seeds
 //! ```
 //!
-//! A run prints a table. "Found by" names the check that failed: a rule of `tests/sim`, `golden` if a conversation differs from its
+//! A run prints a table. "Found by" names the check that failed: a rule of `crates/sim`, `golden` if a conversation differs from its
 //! script, or the name of a crate for its unit tests. "Where" names the script, the seed or the unit test. Seeds that failed once are
 //! tried first, then 1, 2, 3 and so on. All bugs take up to 40 minutes on two cores.
 

@@ -73,7 +73,9 @@ const FOLDERS_WITHOUT_CYCLES: [(&str, &[&str]); 2] =
 
 /// Returns whether a file belongs to the product, as opposed to its tests, drills and measurements.
 fn is_product(path: &str) -> bool {
-    let is_tool = ["crates/drill/", "crates/lab/", "crates/testkit/"].iter().any(|folder| path.starts_with(folder));
+    let is_tool = ["crates/drill/", "crates/lab/", "crates/sim/", "crates/testkit/"]
+        .iter()
+        .any(|folder| path.starts_with(folder));
     let is_source = path.starts_with("src/") || path.contains("/src/") && !path.starts_with("fuzz/");
     is_source && !is_tool
 }

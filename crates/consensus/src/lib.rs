@@ -10,7 +10,7 @@
 //! sentence below says that they are our own.
 //!
 //! Everything here is pure. A [`Node`] is told one [`Input`] at a time and hands out [`Output`]s, in the order in which they have to be
-//! done; it uses no clock, randomness, disk or network. So a whole cluster runs inside one test, from one seed (`tests/sim`), and every
+//! done; it uses no clock, randomness, disk or network. So a whole cluster runs inside one test, from one seed (`crates/sim`), and every
 //! exchange of messages can be written down (`tests/golden`).
 //!
 //! # How it works
@@ -81,7 +81,7 @@
 //! | a ticket is confirmed only if it was issued | [`Tickets::confirm_ticket`] |
 //!
 //! What no single replica can assert (logs agree, nothing acknowledged is lost, reads are current, and in the end
-//! all replicas agree again) is checked from outside, by `tests/sim/checkers`.
+//! all replicas agree again) is checked from outside, by `crates/sim/src/checkers`.
 //!
 //! # What is left out, and its price
 //!

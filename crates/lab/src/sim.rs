@@ -9,24 +9,13 @@
 //! A world that breaks ends its process (releases abort on a panic, as the server does). So each world runs in a child process, which
 //! prints its counts or what broke.
 
-#[path = "../../../tests/sim/mod.rs"]
-#[expect(dead_code, reason = "the test uses the rest")]
-mod sim;
-#[cfg(test)]
-#[path = "../../../tests/tier/mod.rs"]
-mod tier;
-
 use std::process::{Command, ExitCode};
 use std::sync::mpsc::channel;
 use std::thread;
 use std::time::Instant;
 
 use clap::Parser;
-use sim::run::{Summary, add, run};
-use sim::scenario::ON_CALL_FROM;
-use sim::seeds::{Violation, replay_command};
-use sim::trace::Trace;
-use sim::world::SECOND;
+use plainsong_sim::{ON_CALL_FROM, SECOND, Summary, Trace, Violation, add, replay_command, run};
 
 /// The number of seeds between two lines of progress.
 const PROGRESS_INTERVAL: u64 = 1_000;

@@ -4,7 +4,7 @@
 //! The model has three replicas of the real core, ordered links, and disks that lose unfinished writes in a crash. An *always*
 //! property is checked in every state. A *sometimes* property keeps the model from passing only because nothing happens in it.
 //!
-//! The model leaves founding, reads, wiped disks, membership changes and time to `tests/sim`. Without time, every peer of a
+//! The model leaves founding, reads, wiped disks, membership changes and time to `crates/sim`. Without time, every peer of a
 //! candidate also misses the leader, and an outage is the same as a delay in delivery.
 //!
 //! ```text
@@ -12,7 +12,7 @@
 //! cargo test --release -p model -- --ignored --nocapture --test-threads 1    the larger bounds
 //! ```
 
-#[path = "../../../tests/sim/disk.rs"]
+#[path = "../../sim/src/disk.rs"]
 #[allow(dead_code)] // no log is cut here
 mod disk;
 mod replica;

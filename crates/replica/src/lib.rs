@@ -1,7 +1,7 @@
 //! Everything that a Plainsong replica decides, as pure state machines: events go in, and actions come out.
 //!
 //! This crate uses no clock, socket, file, thread or random numbers. `plainsong-server` performs the actions that it returns, and the
-//! simulator in `tests/sim` runs the same code under simulated faults.
+//! simulator in `crates/sim` runs the same code under simulated faults.
 //!
 //! - [`session`] handles one client connection.
 //! - [`replica`] connects sessions, consensus and storage on one replica.
