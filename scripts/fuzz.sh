@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Claim:   no input from a client, a peer, a log, a config file, a server, an export or a webhook makes its parser
 #          panic, hang, grow or contradict itself.
-# Method:  libFuzzer runs each target of fuzz/src, one after the other, on one core, from the inputs in fuzz/corpus. New
-#          inputs go to fuzz/found; the corpus does not change.
+# Method:  libFuzzer runs each target of fuzz/src, one after the other, on one core, from the inputs in fuzz/corpus and
+#          the examples of all requests. New inputs go to fuzz/found; the corpus does not change.
 # Pass:    no target ends before its time. An input that breaks a target is stored in fuzz/artifacts, with the command
 #          to repeat it.
 #
@@ -21,6 +21,9 @@ cargo +nightly fuzz --version >/dev/null 2>&1 || missing 'cargo-fuzz: cargo inst
 
 # The versions that the program is built with.
 cp Cargo.lock fuzz/
+cargo test --test program fuzz_corpus::the_examples
+mkdir -p fuzz/found/client_line
+cp "${CARGO_TARGET_DIR:-target}"/tmp/fuzz-examples/* fuzz/found/client_line
 failed=0
 for target in client_line peer_line log_row config server_line irc_line export webhook; do
   mkdir -p "fuzz/found/$target"

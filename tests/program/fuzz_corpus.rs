@@ -35,6 +35,18 @@ fn the_client_line_corpus_passes() {
     run("client_line", bodies::client_line::run);
 }
 
+/// It also stores each example as an input, from which `scripts/fuzz.sh` starts.
+#[test]
+fn the_examples_of_all_requests_pass() {
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("fuzz-examples");
+    fs::create_dir_all(&folder).expect("the target directory can be written");
+    for (number, line) in chat::requests::examples().enumerate() {
+        let input = format!("\x01\0{line}\n");
+        bodies::client_line::run(input.as_bytes());
+        fs::write(folder.join(number.to_string()), input).expect("the target directory can be written");
+    }
+}
+
 #[test]
 fn the_peer_line_corpus_passes() {
     run("peer_line", bodies::peer_line::run);

@@ -1,7 +1,7 @@
 //! The requests for accounts and logins: `create`, `login`, `logout`, `delete` and `passwd`.
 
 use super::arguments::{BadArguments, no_args};
-use super::{Op, OpKind, Request};
+use super::{Op, OpKind, ReplyShape, Request};
 use crate::pager::chat_changes;
 use crate::requests::rooms::membership::room;
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
@@ -15,6 +15,8 @@ pub(super) const CREATE: Op = Op {
     needs_login: false,
     kind: |_| OpKind::Unkeyed,
     help: "create|name or create|name|password: creates an account and logs in to it",
+    examples: &["create|bob", "create|bob|secret"],
+    reply: ReplyShape::FinalLine,
     read: |args| {
         let (name, password) = name_and_password(args)?;
         name.check_name_for_create()?;
@@ -27,6 +29,8 @@ pub(super) const LOGIN: Op = Op {
     needs_login: false,
     kind: |_| OpKind::Unkeyed,
     help: "login|name or login|name|password: logs in to the account",
+    examples: &["login|bob|secret"],
+    reply: ReplyShape::FinalLine,
     read: |args| {
         let (name, password) = name_and_password(args)?;
         Ok(Request::Login { name, password: Password::new(password) })
@@ -38,6 +42,8 @@ pub(super) const LOGOUT: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Unkeyed,
     help: "logout: logs out",
+    examples: &["logout"],
+    reply: ReplyShape::FinalLine,
     read: |args| no_args(args, Request::Logout),
 };
 
@@ -46,6 +52,8 @@ pub(super) const DELETE: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Unkeyed,
     help: "delete: deletes your account and its mailbox; recipients keep what it sent",
+    examples: &["delete"],
+    reply: ReplyShape::FinalLine,
     read: |args| no_args(args, Request::Delete),
 };
 
@@ -54,6 +62,8 @@ pub(super) const PASSWD: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Unkeyed,
     help: "passwd|new: sets a new password for your account; every later login needs it",
+    examples: &["passwd|secret"],
+    reply: ReplyShape::FinalLine,
     read: |args| Ok(Request::Passwd { new: Password::chosen(args)?.ok_or(BadArguments::Missing("password"))? }),
 };
 

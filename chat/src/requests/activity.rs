@@ -13,7 +13,7 @@ use super::change::Change;
 use super::rooms::membership::room_and_membership;
 use super::rooms::messages::id_lists;
 use super::visible::{VisibleMessage, visible_message};
-use super::{Op, OpKind, Request, numbers};
+use super::{Op, OpKind, ReplyShape, Request, numbers};
 use crate::grammar::number;
 use crate::limits::{ACTIVITY_ITEMS_MAX, ITEM_RECORDS_KEPT, SEEN_IDS_MAX};
 use crate::rules::command::parse_ids;
@@ -33,6 +33,8 @@ pub(super) const ACTIVITY: Op = Op {
     kind: |_| OpKind::Read,
     help: "activity or activity|before|n or activity|>after|n: your mentions, and the replies in threads that you follow, the newest \
            first; activity|before|n|new: only the new ones in rooms",
+    examples: &["activity"],
+    reply: ReplyShape::Pages(&["activity", "activity_message", "activity_root"]),
     read: |args| {
         let (args, only_new) = strip_option(args, "new");
         let (page, limit) = page_by_id(args, ACTIVITY_ITEMS_MAX)?;
@@ -49,6 +51,8 @@ pub(super) const SEEN: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Keyed,
     help: "seen|id,id: marks up to 100 items of your activity as seen",
+    examples: &["seen|7"],
+    reply: ReplyShape::FinalLine,
     read: |args| {
         let ids = MessageIds::new(id_list(args, SEEN_IDS_MAX)?).ok_or(BadArguments::Missing("id"))?;
         Ok(Request::Change(Change::Seen(SeenChange::Items(ids))))
@@ -60,6 +64,8 @@ pub(super) const SKIM: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Repeatable,
     help: "skim|#room|id: like read, but the items of your activity stay new",
+    examples: &["skim|#ops|7"],
+    reply: ReplyShape::FinalLine,
     read: |args| {
         let (room, up_to) = pair(args, "room", "id")?;
         let up_to = id(up_to)?;

@@ -3,7 +3,7 @@
 use std::num::NonZeroU32;
 
 use super::arguments::{after_name, count, pair, point, strip_option};
-use super::{Op, OpKind, Request};
+use super::{Op, OpKind, ReplyShape, Request};
 use crate::limits::{CHATS_DEFAULT, CHATS_MAX};
 use crate::rules::context::ApplyContext;
 use crate::{Effect, EventKind, MessageId, Millis, Name, ReadMark, RoomMember, ServerLine, Storage, Text};
@@ -14,6 +14,8 @@ pub(super) const CHATS: Op = Op {
     kind: |_| OpKind::Read,
     help: "chats or chats|n or chats|>after|n: your rooms, and the accounts with which you exchanged messages, the newest first, at \
            most n, which is at most 1000; chats|n|toplevel: replies that stay in their threads do not count as unread",
+    examples: &["chats", "chats|toplevel"],
+    reply: ReplyShape::Pages(&["chat"]),
     read: |args| {
         let (args, counts_top_level) = strip_option(args, "toplevel");
         let (after, limit) = after_name(args, Name::fold_either)?;
@@ -27,6 +29,8 @@ pub(super) const READ: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Repeatable,
     help: "read|name|id or read|#room|id: marks the messages of this chat up to id as read",
+    examples: &["read|bob|7", "read|#ops|7"],
+    reply: ReplyShape::FinalLine,
     read: |args| {
         let (chat, up_to) = pair(args, "name or room", "id")?;
         let up_to = point(up_to)?;

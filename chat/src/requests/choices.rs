@@ -7,7 +7,7 @@ use super::change::Change;
 use super::numbers::{BLOCK as BLOCKS, NOTIFY as NOTIFIES, UNBLOCK as UNBLOCKS};
 use super::rooms::groups::is_group;
 use super::rooms::membership::room_and_membership;
-use super::{Op, OpKind, Request};
+use super::{Op, OpKind, ReplyShape, Request};
 use crate::limits::CHOICES_MAX;
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::rules::rule::Rule;
@@ -22,6 +22,8 @@ pub(super) const NOTIFY: Op = Op {
     kind: |args| if args.contains('|') { OpKind::Keyed } else { OpKind::Read },
     help: "notify|name|level or notify|#room|level: which of its messages alert you, on all devices: all, mentioned, nothing or default; \
            notify|#room: your level and its default; notify: your chats with unread mentions or a level of their own",
+    examples: &["notify", "notify|bob|all", "notify|#ops|all"],
+    reply: ReplyShape::Pages(&["notify"]),
     read: |args| {
         let Some(args) = given(args) else { return Ok(Request::Levels) };
         let Some((chat, word)) = split_field(args) else {
@@ -41,6 +43,8 @@ pub(super) const BLOCK: Op = Op {
     needs_login: true,
     kind: |args| if args.is_empty() { OpKind::Read } else { OpKind::Keyed },
     help: "block|name: this account can neither write to you nor add you to rooms; block: those that you have blocked",
+    examples: &["block", "block|bob"],
+    reply: ReplyShape::Pages(&["user"]),
     read: |args| match given(args) {
         Some(name) => Ok(choice_request(Name::fold(name)?, ChoiceAction::Block(true))),
         None => Ok(Request::Blocked),
@@ -52,6 +56,8 @@ pub(super) const UNBLOCK: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Keyed,
     help: "unblock|name: removes the block",
+    examples: &["unblock|bob"],
+    reply: ReplyShape::FinalLine,
     read: |args| Ok(choice_request(Name::fold(required(args, "name")?)?, ChoiceAction::Block(false))),
 };
 

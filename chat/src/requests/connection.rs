@@ -1,7 +1,7 @@
 //! `status`, `ping`, `help` and `quit`: they concern the connection or the replica, and need no account.
 
 use super::arguments::{given, no_args};
-use super::{Op, OpKind, Request};
+use super::{Op, OpKind, ReplyShape, Request};
 use crate::Text;
 
 pub(super) const STATUS: Op = Op {
@@ -9,6 +9,8 @@ pub(super) const STATUS: Op = Op {
     needs_login: false,
     kind: |_| OpKind::Read,
     help: "status: the replicas of the cluster, as this one knows them",
+    examples: &["status"],
+    reply: ReplyShape::Lines(&["replica", "door", "detail"]),
     read: |args| no_args(args, Request::Status),
 };
 
@@ -17,6 +19,8 @@ pub(super) const PING: Op = Op {
     needs_login: false,
     kind: |_| OpKind::Read,
     help: "ping or ping|text: returns the text",
+    examples: &["ping|hello"],
+    reply: ReplyShape::FinalLine,
     read: |args| Ok(Request::Ping { text: given(args).map(Text::new).transpose()? }),
 };
 
@@ -25,6 +29,8 @@ pub(super) const HELP: Op = Op {
     needs_login: false,
     kind: |_| OpKind::Read,
     help: "help: shows these lines",
+    examples: &["help"],
+    reply: ReplyShape::Pages(&["help"]),
     read: |args| no_args(args, Request::Help),
 };
 
@@ -33,5 +39,7 @@ pub(super) const QUIT: Op = Op {
     needs_login: false,
     kind: |_| OpKind::Unkeyed,
     help: "quit: closes the connection after the replies to earlier requests",
+    examples: &["quit"],
+    reply: ReplyShape::FinalLine,
     read: |args| no_args(args, Request::Quit),
 };

@@ -4,7 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use super::arguments::{BadArguments, point, required};
-use super::{Op, OpKind, Request};
+use super::{Op, OpKind, ReplyShape, Request};
 use crate::types::terms::{matches_as_prefix, terms};
 use crate::{AccountId, Facts, HistoryPosition, Message, MessageId, Name, Refusal};
 
@@ -13,6 +13,8 @@ pub(super) const FIND: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Read,
     help: "find|words: the newest 50 of your messages with all words; \"a phrase\", beg*, from:name, in:name, in:#room, before: and after: (an id, a date or a time) narrow the search",
+    examples: &["find|text", "find|from:ann"],
+    reply: ReplyShape::Pages(&["past"]),
     read: |args| SearchQuery::parse(required(args, "words")?).map(Request::Find),
 };
 

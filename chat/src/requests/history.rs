@@ -5,7 +5,7 @@
 use std::num::NonZeroU32;
 
 use super::arguments::{BadArguments, count, given, point};
-use super::{Op, OpKind, Request};
+use super::{Op, OpKind, ReplyShape, Request};
 use crate::limits::{HISTORY_MESSAGES_DEFAULT, HISTORY_MESSAGES_MAX};
 use crate::{HistoryPage, HistoryPosition, MessageId, Name};
 
@@ -15,6 +15,8 @@ pub(super) const HISTORY: Op = Op {
     kind: |_| OpKind::Read,
     help: "history or history|name|before|n or history|name|>after|n: your messages, with name or #room only (empty: \
            with all): the newest n older than id before, or the oldest n newer than id after; n is at most 1000",
+    examples: &["history", "history|bob", "history|#ops"],
+    reply: ReplyShape::Pages(&["past"]),
     read: arguments,
 };
 

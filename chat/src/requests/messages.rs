@@ -2,7 +2,7 @@
 
 use super::arguments::{BadArguments, count, id, id_and_text, pair, required};
 use super::choices::has_blocked;
-use super::{Op, OpKind, Request, successors};
+use super::{Op, OpKind, ReplyShape, Request, successors};
 use crate::limits::{DELIVER_MESSAGES_MAX, ERASE_IDS_MAX};
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::rules::retention;
@@ -16,6 +16,8 @@ pub(super) const SEND: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Keyed,
     help: "send|name|text or send|#room|text: stores the message and pushes it to every session of the recipient or of the members",
+    examples: &["send|bob|hello", "send|#ops|hello"],
+    reply: ReplyShape::FinalLine,
     read: |args| {
         let (to, text) = pair(args, "recipient", "text")?;
         let text = required(text, "text")?;
@@ -28,6 +30,8 @@ pub(super) const REPLY: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Keyed,
     help: "reply|id|text: sends a message to the chat of this one, as a reply to it",
+    examples: &["reply|7|hello"],
+    reply: ReplyShape::FinalLine,
     read: |args| id_and_text(args).map(|(id, text)| Request::Reply { id, text, is_broadcast: false }),
 };
 
@@ -36,6 +40,8 @@ pub(super) const MENTIONS: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Read,
     help: "mentions|id: the @names in the message that match no one in its chat",
+    examples: &["mentions|7"],
+    reply: ReplyShape::Pages(&["unmatched"]),
     read: |args| id(args).map(Request::Mentions),
 };
 
@@ -44,6 +50,8 @@ pub(super) const DELIVER: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Unkeyed,
     help: "deliver or deliver|n: your undelivered messages, oldest first, at most n",
+    examples: &["deliver", "deliver|2"],
+    reply: ReplyShape::Lines(&["msg"]),
     read: |args| Ok(Request::Deliver { limit: count(args, DELIVER_MESSAGES_MAX)? }),
 };
 
@@ -52,6 +60,8 @@ pub(super) const ACK: Op = Op {
     needs_login: true,
     kind: |args| if matches!(id(args), Ok(MessageId(0))) { OpKind::Unkeyed } else { OpKind::Keyed },
     help: "ack|id: confirms the messages up to id that this connection was shown; from now on only this marks them as delivered",
+    examples: &["ack|0", "ack|7"],
+    reply: ReplyShape::FinalLine,
     read: |args| match id(args)? {
         MessageId(0) => Ok(Request::Manual),
         id => Ok(Request::Ack { id }),
@@ -64,6 +74,8 @@ pub(super) const ERASE: Op = Op {
     kind: |_| OpKind::Keyed,
     help: "erase|id or erase|id,id: removes these messages from your mailbox, or from a room for everybody; all of \
            them or none, at most 1000",
+    examples: &["erase|7"],
+    reply: ReplyShape::FinalLine,
     read: |args| {
         let ids = args.split(',').map(id).collect::<Result<Vec<_>, _>>()?;
         let ids = Some(ids).filter(|ids| ids.len() <= ERASE_IDS_MAX).and_then(MessageIds::new);

@@ -80,6 +80,12 @@ impl Ops {
     pub fn add(&mut self, others: Self) {
         self.0 |= others.0;
     }
+
+    /// Returns whether the reply to `request` begins with a page of lines. `self` is its [`Parsed::op`].
+    pub fn expects_page(self, request: &Request) -> bool {
+        let shape = OPS.get(self.0.trailing_zeros() as usize).map(|(_, op)| op.reply);
+        matches!(shape, Some(ReplyShape::Pages(_))) && !matches!(request, Request::Change(_))
+    }
 }
 
 impl fmt::Display for Ops {
@@ -244,6 +250,17 @@ pub enum OpKind {
     Unkeyed,
 }
 
+/// The data lines that a reply can have, each named by its first field.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ReplyShape {
+    /// It has none.
+    FinalLine,
+    /// It has these, and the request starts without reserving room in the connection's output.
+    Lines(&'static [&'static str]),
+    /// It has these, and the request waits until a page of them fits. The forms that are a [`Change`] print none, and do not wait.
+    Pages(&'static [&'static str]),
+}
+
 impl Request {
     /// Returns whether the request becomes a command that carries its idempotency key.
     fn carries_key(&self) -> bool {
@@ -269,6 +286,11 @@ pub(crate) struct Op {
     pub kind: fn(&str) -> OpKind,
     /// The op's line of help, after `help|<number>|<name>|`: its forms, a colon, and what it does.
     pub help: &'static str,
+    /// A valid line for each of its main forms. The fuzzer starts from them, and the mix of all requests sends them with random values in
+    /// place of `bob`, `#ops`, `hello` and the ids 7 and 8.
+    pub examples: &'static [&'static str],
+    /// What precedes the final line of its reply. The simulator checks every reply against it.
+    pub reply: ReplyShape,
     /// Parses the text after the op and its `|`. It checks the whole syntax before it validates the first field.
     pub read: fn(&str) -> Result<Request, BadArguments>,
 }
@@ -493,6 +515,19 @@ pub(crate) fn op_is_login_attempt(line: &[u8]) -> bool {
 /// Returns the names of all ops.
 pub fn op_names() -> impl Iterator<Item = &'static str> {
     OPS.iter().map(|(_, op)| op.name)
+}
+
+/// Returns the first fields of the data lines in a reply to the op `word`, or `None` if there is no such op.
+pub fn data_lines(word: &str) -> Option<&'static [&'static str]> {
+    op(word).map(|op| match op.reply {
+        ReplyShape::FinalLine => &[],
+        ReplyShape::Lines(lines) | ReplyShape::Pages(lines) => lines,
+    })
+}
+
+/// Returns valid requests, at least one of each op.
+pub fn examples() -> impl Iterator<Item = &'static str> {
+    OPS.iter().flat_map(|(_, op)| op.examples).copied()
 }
 
 /// Returns the `help` line of each request type, without the `help|` prefix.

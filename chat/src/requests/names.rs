@@ -1,7 +1,7 @@
 //! `list` and `who`: the names of accounts.
 
 use super::arguments::{given, page};
-use super::{Op, OpKind, Request};
+use super::{Op, OpKind, ReplyShape, Request};
 use crate::{Name, Pattern, Regex};
 
 pub(super) const LIST: Op = Op {
@@ -9,6 +9,8 @@ pub(super) const LIST: Op = Op {
     needs_login: false,
     kind: |_| OpKind::Read,
     help: "list|regex or list|>after|regex: the accounts whose names match, sorted (empty: all)",
+    examples: &["list"],
+    reply: ReplyShape::Pages(&["user"]),
     read: |args| page(args, Name::fold).map(|(after, pattern)| Request::List { pattern, after }),
 };
 
@@ -17,6 +19,8 @@ pub(super) const WHO: Op = Op {
     needs_login: false,
     kind: |_| OpKind::Read,
     help: "who or who|regex: the accounts that are online, as far as this replica knows (empty: all)",
+    examples: &["who"],
+    reply: ReplyShape::Pages(&["user"]),
     read: |args| Ok(Request::Who { pattern: given(args).map(Pattern::new).transpose()? }),
 };
 

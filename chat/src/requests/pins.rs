@@ -5,7 +5,7 @@ use std::fmt::{self, Write};
 use super::arguments::{id, required};
 use super::change::Change;
 use super::visible::{VisibleMessage, visible_message};
-use super::{Op, OpKind, Request, numbers};
+use super::{Op, OpKind, ReplyShape, Request, numbers};
 use crate::grammar::number;
 use crate::limits::PINS_MAX;
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
@@ -17,6 +17,8 @@ pub(super) const PIN: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Keyed,
     help: "pin|id: pins the message in its room",
+    examples: &["pin|7"],
+    reply: ReplyShape::FinalLine,
     read: |args| Ok(Request::Change(Change::Pin(PinRequest { id: id(args)?, is_pinned: true }))),
 };
 
@@ -25,6 +27,8 @@ pub(super) const UNPIN: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Keyed,
     help: "unpin|id: removes the pin of the message",
+    examples: &["unpin|7"],
+    reply: ReplyShape::FinalLine,
     read: |args| Ok(Request::Change(Change::Pin(PinRequest { id: id(args)?, is_pinned: false }))),
 };
 
@@ -33,6 +37,8 @@ pub(super) const PINS: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Read,
     help: "pins|#room: the pinned messages of the room, oldest first",
+    examples: &["pins|#ops"],
+    reply: ReplyShape::Pages(&["past"]),
     read: |args| Ok(Request::Pins(Name::fold_room(required(args, "room")?)?)),
 };
 

@@ -4,7 +4,7 @@ use std::fmt::{self, Write};
 
 use super::arguments::{BadArguments, after_name, given};
 use super::change::Change;
-use super::{Op, OpKind, Request, numbers};
+use super::{Op, OpKind, ReplyShape, Request, numbers};
 use crate::grammar::control::Quoted;
 use crate::grammar::number;
 use crate::limits::{DISPLAY_NAME_BYTES_MAX, PASSWORD_RESETS_MAX, PAUSE_MILLIS_MAX, PEOPLE_MAX};
@@ -20,6 +20,8 @@ pub(super) const PEOPLE: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Read,
     help: "people|text or people|>after|text: the accounts whose name or display name contains the text (empty: all)",
+    examples: &["people|b"],
+    reply: ReplyShape::Pages(&["person"]),
     read: |args| {
         let (after, text) = after_name(args, Name::fold)?;
         if text.len() > DISPLAY_NAME_BYTES_MAX {
@@ -34,6 +36,8 @@ pub(super) const WHOIS: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Read,
     help: "whois|name or whois|name|name…: the role, the pause and the display name of up to 100 accounts",
+    examples: &["whois|bob"],
+    reply: ReplyShape::Pages(&["person"]),
     read: |args| account_names(args).map(Request::Whois),
 };
 
@@ -42,6 +46,8 @@ pub(super) const TRAITS: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Read,
     help: "traits|name or traits|name|name…: what is special about up to 100 accounts, such as being an imported bot",
+    examples: &["traits|bob"],
+    reply: ReplyShape::Pages(&["traits"]),
     read: |args| account_names(args).map(Request::Traits),
 };
 
@@ -62,6 +68,8 @@ pub(super) const PROFILE: Op = Op {
     kind: |args| if args.is_empty() { OpKind::Read } else { OpKind::Keyed },
     help: "profile or profile|name|text or profile|pause|1h or profile|quiet|22:00-07:00[Europe/Berlin]: shows your settings, or sets your \
            display name, a pause of notifications, or daily quiet hours; an empty value removes the setting",
+    examples: &["profile", "profile|name|Bob", "profile|pause|8h", "profile|quiet|22:00-07:00[UTC]"],
+    reply: ReplyShape::Pages(&["profile", "reset"]),
     read: |args| {
         if args.is_empty() {
             return Ok(Request::Profile);

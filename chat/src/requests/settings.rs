@@ -1,7 +1,7 @@
 //! The request `set`, which changes a setting of a room or of its paging.
 
 use super::arguments::{BadArguments, pair};
-use super::{Op, OpKind, rooms};
+use super::{Op, OpKind, ReplyShape, rooms};
 use crate::{pager, split_field};
 
 pub(super) const SET: Op = Op {
@@ -11,6 +11,17 @@ pub(super) const SET: Op = Op {
     help: "set|#room|topic|text or set|#room|access|open or set|#room|owner|name or set|#room|notify|all: only for its owner; access is \
            open or closed, notify is all, mentioned or nothing; also topic_by (owner or members), rotation, hours, escalate and \
            ack_timeout. set|#room|inherit|no: you never inherit it",
+    examples: &[
+        "set|#ops|access|open",
+        "set|#ops|owner|bob",
+        "set|#ops|owner|*",
+        "set|#ops|inherit|no",
+        "set|#ops|topic|disks",
+        "set|#ops|rotation|bob|1w|2027-01-04T09:00[UTC]",
+        "set|#ops|escalate|5m",
+        "set|#ops|hours|9-17[UTC]",
+    ],
+    reply: ReplyShape::FinalLine,
     read: |args| {
         let (room, setting) = pair(args, "room", "setting")?;
         let (typed, value) = match split_field(setting) {

@@ -222,10 +222,22 @@ fn without_a_login_most_requests_are_refused_after_their_syntax_and_before_their
 }
 
 #[test]
+fn each_op_has_valid_examples() {
+    for (_, op) in OPS {
+        assert!(!op.examples.is_empty(), "{}", op.name);
+        for line in op.examples {
+            let parsed = parse(line, true);
+            assert_eq!((parsed.op.to_string().as_str(), parsed.request.err()), (op.name, None), "{line}");
+        }
+    }
+}
+
+#[test]
 fn help_lists_exactly_what_is_served() {
     let lines: Vec<String> = help_lines().collect();
     let numbers: Vec<&str> = lines.iter().map(|line| line.split('|').next().expect("a word")).collect();
-    let served: Vec<String> = (0..=69).map(|number| number.to_string()).chain(["help".into(), "quit".into()]).collect();
+    let served: Vec<String> =
+        (0..OPS.len() - 2).map(|number| number.to_string()).chain(["help".into(), "quit".into()]).collect();
     assert_eq!(numbers, served);
     for line in lines {
         let mut words = line.splitn(3, '|');

@@ -4,7 +4,7 @@ pub(crate) mod devices;
 pub(crate) mod push;
 
 use super::arguments::{BadArguments, pair};
-use super::{Op, OpKind, Request};
+use super::{Op, OpKind, ReplyShape, Request};
 use crate::limits::TICKETS_PER_ACCOUNT_MAX;
 use crate::pager::chat_changes;
 use crate::rules::context::ApplyContext;
@@ -18,6 +18,8 @@ pub(super) const TICKET: Op = Op {
     kind: |_| OpKind::Repeatable,
     help: "ticket or ticket|end or ticket|end|name|sha256: creates a ticket, which replaces the password at login; or \
            revokes this one, or the account's ticket with this SHA-256, which needs no login",
+    examples: &["ticket", "ticket|end"],
+    reply: ReplyShape::FinalLine,
     read: |args| match args {
         "" | "end" => Ok(Request::Ticket { ends: !args.is_empty() }),
         _ => revocation(args),

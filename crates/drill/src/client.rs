@@ -21,67 +21,11 @@ const READ_BYTES: usize = 64 * 1024;
 /// The number of requests that `request_all` sends before it reads their replies.
 const AT_ONCE: usize = 200;
 
-/// The first field of each kind of line that belongs to a reply and precedes its final line.
-const DATA_LINES: &[&str] = &[
-    "user",
-    "past",
-    "replica",
-    "help",
-    "room",
-    "member",
-    "chat",
-    "door",
-    "detail",
-    "notify",
-    "rotation",
-    "override",
-    "oncall",
-    "incident",
-    "incident_details",
-    "incident_severity",
-    "incident_summary",
-    "incident_event",
-    "card",
-    "thread_details",
-    "activity",
-    "activity_message",
-    "activity_root",
-    "reading",
-    "card_snooze",
-    "alert",
-    "alert_description",
-    "alert_label",
-    "alert_link",
-    "heartbeat",
-    "person",
-    "profile",
-    "reset",
-    "link",
-    "unmatched",
-    "maintenance",
-    "hours",
-    "hold",
-    "turns",
-    "shift",
-    "duty",
-    "own_duty",
-    "planned",
-    "pages",
-    "absence",
-    "cover",
-    "incident_held",
-    "service",
-    "contact",
-    "device",
-    "reach",
-    "finding",
-    "qr",
-    "setup",
-    "thread",
-    "group",
-    "traits",
-    "integration",
-];
+/// Returns whether a line with this first field belongs to a reply. As the protocol says, that may be a word that a client does not know.
+fn is_data_line(kind: &str) -> bool {
+    !matches!(kind, "" | "hello" | "msg" | "note" | "event")
+        && kind.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'_'))
+}
 
 /// A parsed line `msg|<id>|<from>|<to>|<time>|<text>`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -283,11 +227,11 @@ impl LineClient {
                     self.keep_pushes(&messages)?;
                     return Ok(Reply { key: key.map(str::to_owned), data, last: rest.to_owned() });
                 }
-                kind if DATA_LINES.contains(&kind) => data.push(line),
                 "msg" if data.is_empty() => messages.push(line),
                 "note" if data.is_empty() => self.notes.push_back(line),
                 "event" if data.is_empty() => self.events.push_back(line),
                 "bye" => return Err(DrillError::Bye(line)),
+                kind if is_data_line(kind) => data.push(line),
                 _ => return Err(DrillError::Protocol { what: "a line inside a reply", line }),
             }
         }

@@ -99,7 +99,6 @@ pub enum Kind {
     },
     Ack {
         op: usize,
-        id: MessageId,
     },
     /// A request to replicate a file. It is sent both before and after the file's message.
     Keep {
@@ -486,7 +485,7 @@ impl World {
         self.checkers.requests.attempt(op);
         let key = Some(Key::new(&format!("a{op}")).expect("a good key"));
         let command = Command::Ack { principal, key, id, ranges: vec![IdRange::new(MessageId(1), id)] };
-        self.submit(client, vec![(SessionOp::Write(command), Kind::Ack { op, id })]);
+        self.submit(client, vec![(SessionOp::Write(command), Kind::Ack { op })]);
     }
 
     fn mark(&mut self, client: usize, account: AccountId) {

@@ -41,6 +41,7 @@ impl Trace {
         }
     }
 
+    /// Returns the lines that were kept.
     pub fn text(&self) -> &str {
         self.text.as_deref().unwrap_or_default()
     }

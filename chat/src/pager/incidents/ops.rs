@@ -7,7 +7,7 @@ use crate::pager::fields::{fields, parse_room, parse_time};
 use crate::pager::request::PagingRequest;
 use crate::requests::arguments::{BadArguments, given, id, required};
 use crate::requests::change::Change;
-use crate::requests::{Op, OpKind, Request};
+use crate::requests::{Op, OpKind, ReplyShape, Request};
 use crate::{Dedup, ErrCode, IncidentPosition, MessageId, MessageIds, Name, Refusal, TimeSpan, split_field};
 
 pub(crate) const ACKNOWLEDGE: Op = Op {
@@ -16,6 +16,8 @@ pub(crate) const ACKNOWLEDGE: Op = Op {
     kind: |_| OpKind::Keyed,
     help: "acknowledge|id[,id...][|duration] or acknowledge|#room[|dedup]: stops the paging for a while; \
            with |flaps after the duration, also if the alert resolves and fires again",
+    examples: &["acknowledge|7", "acknowledge|7,8", "acknowledge|7|9|seen", "acknowledge|7|1h|flaps"],
+    reply: ReplyShape::FinalLine,
     read: |args| {
         match fields(args) {
             Ok([ids, duration, "flaps"]) => {
@@ -44,6 +46,8 @@ pub(crate) const ESCALATE: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Keyed,
     help: "escalate|id[|name]: pages the next account now, or else that member",
+    examples: &["escalate|7", "escalate|7|bob"],
+    reply: ReplyShape::FinalLine,
     read: |args| match split_field(args) {
         Some((first, name)) => Ok(answer(IncidentAnswer::HandOver(id(first)?, Name::fold(required(name, "name")?)?))),
         None => Ok(Request::from(PagingRequest::Escalate(id(args)?))),
@@ -55,6 +59,8 @@ pub(crate) const RESOLVE: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Keyed,
     help: "resolve|id[,id...] or resolve|#room|dedup: ends the incidents",
+    examples: &["resolve|7", "resolve|7,8", "resolve|#ops|db1"],
+    reply: ReplyShape::FinalLine,
     read: |args| {
         let which = match fields(args)? {
             [room, ""] if room.starts_with('#') => return Err(BadArguments::Missing("deduplication key")),
@@ -74,6 +80,27 @@ pub(crate) const INCIDENTS: Op = Op {
     kind: |_| OpKind::Read,
     help: "incidents[|#room]: the unresolved incidents; incidents|[#room or id]|details: with their last page; \
            incidents|#room|resolved|from|until: past ones; incidents|id|timeline: its events; incidents|id[,id...]|cards: their alerts",
+    examples: &[
+        "incidents",
+        "incidents|#ops|details",
+        "incidents|7|timeline",
+        "incidents|7,8|cards",
+        "incidents|#ops|resolved|1970-01-01|2100-01-01",
+    ],
+    reply: ReplyShape::Pages(&[
+        "incident",
+        "incident_details",
+        "incident_severity",
+        "incident_summary",
+        "incident_held",
+        "incident_event",
+        "card",
+        "card_snooze",
+        "alert",
+        "alert_description",
+        "alert_label",
+        "alert_link",
+    ]),
     read: |args| {
         match args.split('|').nth(1) {
             Some("cards") => return Ok(Request::Cards(parse_id_list(fields::<2>(args)?[0])?)),

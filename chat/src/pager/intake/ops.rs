@@ -4,7 +4,7 @@ use crate::pager::arguments::{AlertText, JobAction};
 use crate::pager::fields::parse_room;
 use crate::pager::request::PagingRequest;
 use crate::requests::arguments::{BadArguments, given, required};
-use crate::requests::{Op, OpKind, Request};
+use crate::requests::{Op, OpKind, ReplyShape, Request};
 use crate::{Dedup, JobName, Name, Text, TimeSpan, split_field};
 
 pub(crate) const TRIGGER: Op = Op {
@@ -12,6 +12,8 @@ pub(crate) const TRIGGER: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Keyed,
     help: "trigger|#room|[name]|[dedup]|text: sends a message that pages who is on call, or the name, until a member acknowledges it",
+    examples: &["trigger|#ops|||hello", "trigger|#ops|bob|db1|down"],
+    reply: ReplyShape::FinalLine,
     read: |args| {
         let [room, name, dedup, text] = required(args, "room")?.splitn(4, '|').collect::<Vec<_>>()[..] else {
             return Err(BadArguments::Malformed(
@@ -35,6 +37,8 @@ pub(crate) const HEARTBEAT: Op = Op {
     },
     help: "heartbeat|#room|name[|timeout]: a job ran, and pages if it stays silent; as the timeout, fail[|text] pages now, and 0 removes \
            it; heartbeat|#room: all jobs",
+    examples: &["heartbeat|#ops", "heartbeat|#ops|backup|1h", "heartbeat|#ops|backup|fail"],
+    reply: ReplyShape::Pages(&["heartbeat"]),
     read: |args| {
         let (room, args) = split_field(args).unwrap_or((args, ""));
         if args.is_empty() {

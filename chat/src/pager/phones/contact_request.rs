@@ -14,7 +14,7 @@ use crate::limits::{ACCOUNT_TEST_PAGES_MAX, MEMBER_TEST_PAGES_MAX, OTHER_TEST_PA
 use crate::pager::fields::fields;
 use crate::pager::notices::Loss;
 use crate::requests::arguments::BadArguments;
-use crate::requests::{Op, OpKind, Request, numbers};
+use crate::requests::{Op, OpKind, ReplyShape, Request, numbers};
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::rules::rule::Rule;
 use crate::{
@@ -30,6 +30,8 @@ pub(crate) const CONTACT: Op = Op {
     kind: |args| if matches!(args, "" | "qr") || args.starts_with('#') { OpKind::Read } else { OpKind::Unkeyed },
     help: "contact[|#room]: your phones, or who has one; contact|ntfy or contact|pushover|key: adds one; contact|action|method: test, \
            confirm or remove; contact|#room|verdict: whether it can page; contact|qr: your ntfy topic as a QR code",
+    examples: &["contact", "contact|#ops|verdict", "contact|test|ntfy"],
+    reply: ReplyShape::Pages(&["service", "contact", "reach", "finding", "qr"]),
     read: |args| parse(args).map(Request::Contact),
 };
 

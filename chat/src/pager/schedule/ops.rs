@@ -11,7 +11,7 @@ use crate::pager::fields::{fields, parse_period, parse_room, parse_time};
 use crate::pager::request::PagingRequest;
 use crate::requests::arguments::{BadArguments, given, id, required};
 use crate::requests::profiles::account_names;
-use crate::requests::{Op, OpKind, Request};
+use crate::requests::{Op, OpKind, ReplyShape, Request};
 use crate::{
     Change, ErrCode, LocalStart, Millis, Name, PagingHours, Refusal, RoomPaging, Shifts, TimeSpan, split_field,
 };
@@ -48,6 +48,8 @@ pub(crate) const ABSENCE: Op = Op {
     },
     help: "absence|[from]|until: puts you last in every on-call order; absence: lists yours; absence|remove|id: ends one; \
            absence|preview|[from]|until: who would cover; absence|of|name…: who is absent now",
+    examples: &["absence||1h", "absence|remove|7", "absence|preview||1h", "absence|of|bob"],
+    reply: ReplyShape::Pages(&["absence", "cover"]),
     read: |args| {
         let period = |args| -> Result<Period, BadArguments> {
             let [from, until] = fields(args)?;
@@ -68,6 +70,8 @@ pub(crate) const SWAP: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Keyed,
     help: "swap|#room|name|[from]|until|name|[from]|until: adds these two overrides, or neither",
+    examples: &["swap|#ops|ann||1h|bob|2100-01-01|1h"],
+    reply: ReplyShape::FinalLine,
     read: |args| {
         let [room, first, first_from, first_until, second, second_from, second_until] = fields(args)?;
         required(room, "room")?;
@@ -90,6 +94,8 @@ pub(crate) const SCHEDULE: Op = Op {
     },
     help: "schedule|#room: who will be on call, and the backup; schedule: your duties in all rooms; \
            schedule|#room|past|from|until: who was; schedule|key[|remove]: a key for your calendar",
+    examples: &["schedule|#ops", "schedule|#ops|past|1970-01-01|2100-01-01"],
+    reply: ReplyShape::Pages(&["duty", "own_duty", "planned", "pages", "absence"]),
     read: |args| match (args, fields(args)?) {
         ("", _) => Ok(request(ScheduleRequest::Own)),
         ("key", _) => Ok(request(ScheduleRequest::NewKey)),
@@ -123,6 +129,8 @@ pub(crate) const ONCALL: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Read,
     help: "oncall|#room[|time]: who is on call; the owner sets that with set|#room|rotation|anna,bob|1w|2027-01-04T09:00[UTC]",
+    examples: &["oncall|#ops"],
+    reply: ReplyShape::Pages(&["rotation", "override", "oncall", "maintenance", "hours", "hold"]),
     read: |args| {
         let [room, time] = fields(args)?;
         let at = given(time).map(parse_time).transpose()?;
@@ -135,6 +143,8 @@ pub(crate) const OVERRIDE: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Keyed,
     help: "override|#room|name|[from]|until: puts a member on call until a time, or for a duration; override|#room|name: undoes that",
+    examples: &["override|#ops|bob||1h", "override|#ops|bob"],
+    reply: ReplyShape::FinalLine,
     read: |args| {
         let [room, name, from, until] = fields(args)?;
         // `override|#room|name||` does not remove anything, because a script with an empty variable sends it.
@@ -155,6 +165,8 @@ pub(crate) const SHIFTS: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Read,
     help: "shifts|#room[|count]: the coming shifts; shifts|#room|count|names[|shift|start]: previews a rotation in today's order",
+    examples: &["shifts|#ops", "shifts|#ops|3|ann,bob"],
+    reply: ReplyShape::Pages(&["rotation", "turns", "shift"]),
     read: |args| {
         let mut parts = args.splitn(3, '|');
         let room = parts.next().unwrap_or_default();
@@ -174,6 +186,8 @@ pub(crate) const MAINTENANCE: Op = Op {
     kind: |_| OpKind::Keyed,
     help: "maintenance|#room|duration: holds the room's pages back for that long, and 0 ends that; \
            maintenance|#room|from|until: plans that for later, and 0 as the end cancels it",
+    examples: &["maintenance|#ops|1h", "maintenance|#ops|0", "maintenance|#ops|2100-01-01|1h"],
+    reply: ReplyShape::FinalLine,
     read: |args| {
         let [room, duration, until] = fields(args)?;
         required(room, "room")?;

@@ -15,7 +15,7 @@ use links::LinkRequest;
 use super::arguments::{BadArguments, count, given, id, no_args, pair, required};
 use super::change::Change;
 use super::rooms::membership::room;
-use super::{Op, OpKind, Request};
+use super::{Op, OpKind, ReplyShape, Request};
 use crate::limits::{INVITATION_MILLIS_MAX, LINK_ROOMS_MAX, LINK_USES_MAX};
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::{
@@ -34,6 +34,20 @@ pub(super) const ADMIN: Op = Op {
     },
     help: "admin|invite|7d|uses|#room… or admin|reset|name or admin|links or admin|revoke|link or admin|suspend|name or \
            admin|resume|name or admin|erase|id or admin|owner|#room|name or admin|newcomers or admin|welcome|name or admin|setup: only for admins",
+    examples: &[
+        "admin|invite|1d|3|#ops",
+        "admin|reset|bob",
+        "admin|welcome|bob",
+        "admin|revoke|7",
+        "admin|suspend|bob",
+        "admin|resume|bob",
+        "admin|erase|7",
+        "admin|owner|#ops|bob",
+        "admin|links",
+        "admin|newcomers",
+        "admin|setup",
+    ],
+    reply: ReplyShape::Pages(&["link", "person", "setup"]),
     read: |args| {
         let (action, args) = split_field(args).unwrap_or((args, ""));
         let name = |typed| Ok::<_, BadArguments>(Name::fold(required(typed, "name")?)?);
@@ -82,6 +96,8 @@ pub(super) const LINK: Op = Op {
     needs_login: false,
     kind: |args| if args.contains('|') { OpKind::Unkeyed } else { OpKind::Read },
     help: "link|token: describes the link with this token; link|token|accept: joins the rooms of an invitation with your account",
+    examples: &["link|link-8fca93d98d5dc850aa8cd66303cb6580", "link|link-8fca93d98d5dc850aa8cd66303cb6580|accept"],
+    reply: ReplyShape::Pages(&["link"]),
     read: |args| match split_field(args) {
         Some((token, action)) if action.eq_ignore_ascii_case("accept") => Ok(Request::Accept(LinkToken::new(token)?)),
         _ => Ok(Request::Link(LinkToken::new(required(args, "token")?)?)),
@@ -93,6 +109,8 @@ pub(super) const REDEEM: Op = Op {
     needs_login: false,
     kind: |_| OpKind::Unkeyed,
     help: "redeem|token|name|password: creates the account by an invitation, or sets its password by a reset link, and logs in",
+    examples: &["redeem|link-8fca93d98d5dc850aa8cd66303cb6580|bob|password"],
+    reply: ReplyShape::FinalLine,
     read: |args| {
         let (token, login) = pair(args, "token", "name")?;
         let (name, password) = pair(login, "name", "password")?;

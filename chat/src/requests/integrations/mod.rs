@@ -11,7 +11,7 @@ pub(crate) mod access;
 pub(crate) mod changes;
 
 use super::arguments::{BadArguments, id, pair, required};
-use super::{Op, OpKind, Request};
+use super::{Op, OpKind, ReplyShape, Request};
 use crate::{Change, IntegrationId, KeyPurpose, Name, split_field};
 use changes::{IntegrationAction, IntegrationChange};
 
@@ -23,6 +23,8 @@ pub(super) const INTEGRATION: Op = Op {
         Some(_) => OpKind::Keyed,
     },
     help: "integration|#room[|revoke|id] or integration|#room|create|page, post or calendar|name: the keys of programs",
+    examples: &["integration|#ops|readings", "integration|#ops|create|page|bob", "integration|#ops|revoke|7"],
+    reply: ReplyShape::Pages(&["integration", "reading"]),
     read: |args| {
         let (room, args) = split_field(args).unwrap_or((args, ""));
         let room = required(room, "room")?;

@@ -11,7 +11,7 @@ use super::change::Change;
 use super::choices::has_blocked;
 use super::numbers::{EDIT as EDITS, REACT as REACTS, UNREACT as UNREACTS, UNSEND as UNSENDS};
 use super::visible::{VisibleMessage, visible_message};
-use super::{Op, OpKind, Request};
+use super::{Op, OpKind, ReplyShape, Request};
 use crate::grammar::number;
 use crate::limits::REACTIONS_MAX;
 use crate::rules::context::{ApplyContext, OrRefused, catch_refusal};
@@ -26,6 +26,8 @@ pub(super) const EDIT: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Keyed,
     help: "edit|id|text: replaces the text of your message, for everybody; a mention that it adds alerts no one",
+    examples: &["edit|7|corrected"],
+    reply: ReplyShape::FinalLine,
     read: |args| id_and_text(args).map(|(id, text)| change_request(id, MessageChange::Edit(text))),
 };
 
@@ -34,6 +36,8 @@ pub(super) const UNSEND: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Keyed,
     help: "unsend|id: removes your message, also from the mailbox of its recipient",
+    examples: &["unsend|7"],
+    reply: ReplyShape::FinalLine,
     read: |args| id(args).map(|id| change_request(id, MessageChange::Unsend)),
 };
 
@@ -42,6 +46,8 @@ pub(super) const REACT: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Keyed,
     help: "react|id|reaction: reacts to the message with an emoji or a short word",
+    examples: &["react|7|yes"],
+    reply: ReplyShape::FinalLine,
     read: |args| with_reaction(args).map(|(id, reaction)| change_request(id, MessageChange::React(reaction))),
 };
 
@@ -50,6 +56,8 @@ pub(super) const UNREACT: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Keyed,
     help: "unreact|id|reaction: takes the reaction back",
+    examples: &["unreact|7|yes"],
+    reply: ReplyShape::FinalLine,
     read: |args| with_reaction(args).map(|(id, reaction)| change_request(id, MessageChange::Unreact(reaction))),
 };
 

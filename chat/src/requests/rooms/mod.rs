@@ -4,7 +4,7 @@ use changes::RoomRequest;
 
 use super::arguments::{BadArguments, given, no_args, page, required};
 use super::change::Change;
-use super::{Op, OpKind, Request};
+use super::{Op, OpKind, ReplyShape, Request};
 use crate::limits::TOPIC_BYTES_MAX;
 use crate::types::room::{parse_access, parse_topic_by, parse_yes_or_no};
 use crate::{
@@ -24,6 +24,8 @@ pub(super) const JOIN: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Keyed,
     help: "join|#room or join|#room|name: enters the room, or adds the account to it; creates the room if there is none",
+    examples: &["join|#ops", "join|#ops|bob"],
+    reply: ReplyShape::FinalLine,
     read: |args| room_and_name(args).map(|(room, name)| room_request(room, RoomChange::Join(name))),
 };
 
@@ -32,6 +34,8 @@ pub(super) const LEAVE: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Keyed,
     help: "leave|#room or leave|#room|name: leaves the room; its owner can remove another account",
+    examples: &["leave|#ops", "leave|#ops|bob"],
+    reply: ReplyShape::FinalLine,
     read: |args| room_and_name(args).map(|(room, name)| room_request(room, RoomChange::Leave(name))),
 };
 
@@ -40,6 +44,8 @@ pub(super) const ROOMS: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Read,
     help: "rooms|regex or rooms|>after|regex: the rooms whose names match, sorted (empty: all)",
+    examples: &["rooms"],
+    reply: ReplyShape::Pages(&["room"]),
     read: |args| page(args, Name::fold_room).map(|(after, pattern)| Request::Rooms { pattern, after }),
 };
 
@@ -48,6 +54,8 @@ pub(super) const MEMBERS: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Read,
     help: "members|#room or members|#room|>after: the members of the room, the owner first, then by name",
+    examples: &["members|#ops"],
+    reply: ReplyShape::Pages(&["member"]),
     read: |args| {
         let (room, after) = split_field(args).unwrap_or((args, ""));
         let room = required(room, "room")?;
@@ -65,6 +73,8 @@ pub(super) const GROUPS: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Read,
     help: "groups: your group chats, which are private rooms that are named after their people",
+    examples: &["groups"],
+    reply: ReplyShape::Pages(&["group"]),
     read: |args| no_args(args, Request::Groups),
 };
 
@@ -74,6 +84,8 @@ pub(super) const END: Op = Op {
     kind: |_| OpKind::Keyed,
     // Not a form of `delete`: `delete|$room` with an empty variable would delete the account.
     help: "end|#room: deletes the room and its messages; only for its owner",
+    examples: &["end|#ops"],
+    reply: ReplyShape::FinalLine,
     read: |args| {
         let room = Name::fold_room(required(args, "room")?)?;
         Ok(room_request(room, RoomChange::End))

@@ -5,7 +5,7 @@ pub(crate) mod links;
 
 use super::arguments::{id, id_and_text, id_list, page_by_id, required, strip_option};
 use super::change::Change;
-use super::{Op, OpKind, Request};
+use super::{Op, OpKind, ReplyShape, Request};
 use crate::limits::{HISTORY_MESSAGES_MAX, THREAD_IDS_MAX, THREAD_PAGE_MAX};
 use crate::{Name, split_field};
 use followers::FollowRequest;
@@ -16,6 +16,8 @@ pub(super) const THREAD: Op = Op {
     kind: |_| OpKind::Read,
     help: "thread|id or thread|id|before|n or thread|id|>after|n: the thread that contains this message, in pages like \
            history; n is at most 200",
+    examples: &["thread|7"],
+    reply: ReplyShape::Pages(&["past"]),
     read: |args| {
         let (message, rest) = split_field(args).unwrap_or((args, ""));
         let id = id(message)?;
@@ -30,6 +32,8 @@ pub(super) const THREADS: Op = Op {
     kind: |_| OpKind::Read,
     help: "threads|id,id: the number of replies in the threads of up to 100 messages; threads|id,id|details: also who has \
            replied, and whether you follow them",
+    examples: &["threads|7,8|details"],
+    reply: ReplyShape::Pages(&["thread", "thread_details"]),
     read: |args| {
         let (ids, with_details) = strip_option(args, "details");
         Ok(Request::Threads { ids: id_list(ids, THREAD_IDS_MAX)?, with_details })
@@ -41,6 +45,8 @@ pub(super) const FOLLOW: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Keyed,
     help: "follow|id: notifies you of the replies in the thread of this message",
+    examples: &["follow|7"],
+    reply: ReplyShape::FinalLine,
     read: |args| Ok(Request::Change(Change::Follow(FollowRequest { id: id(args)?, follows: true }))),
 };
 
@@ -49,6 +55,8 @@ pub(super) const UNFOLLOW: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Keyed,
     help: "unfollow|id: stops following the thread of this message, until you reply in it or are named in it",
+    examples: &["unfollow|7"],
+    reply: ReplyShape::FinalLine,
     read: |args| Ok(Request::Change(Change::Follow(FollowRequest { id: id(args)?, follows: false }))),
 };
 
@@ -58,6 +66,8 @@ pub(super) const TOPLEVEL: Op = Op {
     kind: |_| OpKind::Read,
     help: "toplevel|#room or toplevel|#room|before|n or toplevel|#room|>after|n: the history of the room without the replies that \
            stay in their threads",
+    examples: &["toplevel|#ops"],
+    reply: ReplyShape::Pages(&["past"]),
     read: |args| {
         let (room, rest) = split_field(args).unwrap_or((args, ""));
         let (page, limit) = page_by_id(rest, HISTORY_MESSAGES_MAX)?;
@@ -70,5 +80,7 @@ pub(super) const BROADCAST: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Keyed,
     help: "broadcast|id|text: a reply that is shown both in its thread and in the room",
+    examples: &["broadcast|7|hello"],
+    reply: ReplyShape::FinalLine,
     read: |args| id_and_text(args).map(|(id, text)| Request::Reply { id, text, is_broadcast: true }),
 };

@@ -11,7 +11,7 @@ use std::fmt::{self, Write};
 use crate::grammar::number;
 use crate::limits::DISPLAY_NAME_BYTES_MAX;
 use crate::requests::arguments::{BadArguments, required};
-use crate::requests::{Op, OpKind, Request, numbers};
+use crate::requests::{Op, OpKind, ReplyShape, Request, numbers};
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::rules::rule::Rule;
 use crate::{
@@ -25,6 +25,8 @@ pub(in crate::requests) const DEVICE: Op = Op {
     kind: |args| if args.is_empty() { OpKind::Read } else { OpKind::Unkeyed },
     help: "device: your logins and phones; device|remove|id[|anyway]: signs one out; device|label|text or device|suggest|text: names \
            this one",
+    examples: &["device", "device|label|laptop", "device|remove|7"],
+    reply: ReplyShape::Pages(&["device"]),
     read: |args| parse(args).map(Request::Device),
 };
 

@@ -12,7 +12,7 @@ use std::fmt::{self, Write};
 use crate::pager::chat_changes;
 use crate::requests::arguments::BadArguments;
 use crate::requests::numbers::PUSH as PUSHES;
-use crate::requests::{Op, OpKind, Request};
+use crate::requests::{Op, OpKind, ReplyShape, Request};
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::rules::rule::Rule;
 use crate::{
@@ -30,6 +30,8 @@ pub(in crate::requests) const PUSH: Op = Op {
     kind: |_| OpKind::Unkeyed,
     help: "push or push|p256dh|auth|endpoint or push|end or push|test: the cluster's key for Web Push; or subscribes this login, which \
            needs a ticket; or unsubscribes it; or sends it a test notification",
+    examples: &["push"],
+    reply: ReplyShape::FinalLine,
     read: |args| match args.splitn(3, '|').collect::<Vec<_>>()[..] {
         [""] => Ok(Request::Push(PushRequest::Key)),
         [END] => Ok(Request::Push(PushRequest::End)),

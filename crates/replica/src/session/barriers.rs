@@ -21,7 +21,7 @@ impl SessionCore {
     /// Starts a barrier. No other request may be in progress, and if the answer can have many lines, the output must have room for a page.
     /// `cost` is the length of its line in bytes.
     pub(super) fn begin_barrier(&mut self, key: Option<Key>, cost: usize, request: Request) {
-        let bytes_max = if expects_page(&request) { self.expect_page() } else { 0 };
+        let bytes_max = if self.barrier_op.expects_page(&request) { self.expect_page() } else { 0 };
         let is_login_attempt =
             matches!(request, Request::Create { .. } | Request::Login { .. } | Request::Redeem { .. });
         self.open_barrier(key.clone(), cost, is_login_attempt);
@@ -265,42 +265,5 @@ pub(super) fn is_pipelined(request: &Request) -> bool {
             | Request::Ack { .. }
             | Request::Ping { .. }
             | Request::Quit
-    )
-}
-
-/// Returns whether the answer to the request begins with a page of lines.
-pub(super) fn expects_page(request: &Request) -> bool {
-    matches!(
-        request,
-        Request::List { .. }
-            | Request::Who { .. }
-            | Request::Rooms { .. }
-            | Request::Members { .. }
-            | Request::Chats { .. }
-            | Request::History { .. }
-            | Request::Threads { .. }
-            | Request::Activity(_)
-            | Request::Levels
-            | Request::RoomLevels(_)
-            | Request::Blocked
-            | Request::OnCall { .. }
-            | Request::Shifts(_)
-            | Request::Schedule(_)
-            | Request::Incidents { .. }
-            | Request::LookBack(_)
-            | Request::Cards(_)
-            | Request::JobHeartbeats(_)
-            | Request::People { .. }
-            | Request::Whois(_)
-            | Request::Profile
-            | Request::Mentions(_)
-            | Request::Integrations { .. }
-            | Request::Groups
-            | Request::Traits(_)
-            | Request::Newcomers { .. }
-            | Request::Links
-            | Request::HostSetup
-            | Request::Link(_)
-            | Request::Help
     )
 }

@@ -19,7 +19,7 @@ use chat::{
     Parsed, Reply, Request, RetryCode,
 };
 
-use super::barriers::{expects_page, is_pipelined};
+use super::barriers::is_pipelined;
 use super::core::{SessionCore, SessionPhase};
 use super::limits::REQUESTS_MAX;
 use super::messages::{FileRequest, RetryLater, SessionResponse, Slot};
@@ -169,7 +169,7 @@ impl SessionCore {
             Ok(request) if is_pipelined(&request) => self.begin_pipelined(key, line.len(), request, may_mention),
             Ok(request) => {
                 self.next_line_is_blocked = !self.replies.is_empty();
-                let prints_pages = expects_page(&request) || matches!(request, Request::Deliver { .. });
+                let prints_pages = op.expects_page(&request) || matches!(request, Request::Deliver { .. });
                 if self.next_line_is_blocked || prints_pages && !self.has_room_for_page() {
                     return false;
                 }

@@ -11,6 +11,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
 
+use chat::requests::data_lines;
 use plainsong_consensus::Index;
 
 use super::changes::check_change;
@@ -20,6 +21,11 @@ use super::paging::check_incident_list;
 use super::revocations::ConnectionTickets;
 use super::{Invariant, Model, Paging, ensure, fail};
 use crate::world::Time;
+
+/// The first fields of the data lines that are compared with the model.
+const PREDICTED_LINES: &str = "activity alert card card_snooze chat contact device group hold hours incident incident_event \
+    incident_summary integration link maintenance member oncall override past person profile reach reading reset room rotation service \
+    shift thread traits turns unmatched user";
 
 /// Stands for the recipient of messages after a login whose name has belonged to several accounts meanwhile.
 const UNKNOWN_ACCOUNT: u64 = 0;
@@ -322,21 +328,25 @@ impl Conversation {
                     self.principal = Principal::Nobody;
                 }
             }
-            "help" | "replica" | "door" | "detail" | "heartbeat" | "finding" | "setup" | "qr" => {}
-            "activity" => self.data.push(line.to_owned()),
-            "activity_message" | "activity_root" | "thread_details" => {}
-            "duty" | "own_duty" | "planned" | "pages" | "absence" | "cover" | "incident_held" => {}
             "event" => self.on_event(line, model),
-            "past" | "chat" | "incident" | "user" | "room" | "member" | "person" | "profile" | "reset" | "link"
-            | "unmatched" | "rotation" | "override" | "oncall" | "maintenance" | "hours" | "hold" | "turns"
-            | "shift" | "service" | "contact" | "reach" | "integration" | "reading" | "card" | "card_snooze"
-            | "alert" | "incident_summary" | "incident_event" | "thread" | "group" | "traits" | "device" => {
-                self.data.push(line.to_owned())
-            }
             "bye" => self.is_closed = true,
-            _ => return self.on_final_line(line, (model, paging), committed, deliveries),
+            word if matches!(word, "ok" | "err" | "retry") || word.starts_with('@') => {
+                return self.on_final_line(line, (model, paging), committed, deliveries);
+            }
+            word => self.on_data_line(word, line),
         }
         None
+    }
+
+    /// Checks that the request declares such a line, and keeps it if the model predicts it.
+    fn on_data_line(&mut self, word: &str, line: &str) {
+        // The web port's own requests, such as `calendar`, are not ops.
+        let declares =
+            |asked: &TypedRequest| data_lines(asked.words()[0]).map_or(self.is_monitor, |lines| lines.contains(&word));
+        ensure!(Order, self.asked.front().is_some_and(declares), "{:?} is answered with {line:?}", self.asked.front());
+        if PREDICTED_LINES.split_whitespace().any(|predicted| predicted == word) {
+            self.data.push(line.to_owned());
+        }
     }
 
     /// Checks an `event` line, which must concern a room of the account or a read mark from another device.

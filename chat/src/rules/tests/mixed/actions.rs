@@ -9,19 +9,6 @@ const ROOMS: [&str; 4] = ["#a", "#b", "#c", "#d"];
 const COMMON_REQUESTS: &str = "create|NAME join|ROOM join|ROOM|NAME leave|ROOM send|ROOM|TEXT send|CHAT|TEXT history|CHAT \
     set|ROOM|access|closed admin|invite|1d|3|ROOM redeem|TOKEN|NAME|password";
 
-const OTHER_REQUESTS: &str = "list login|NAME logout delete deliver history erase|ID ack|ID who status ping passwd|password \
-    leave|ROOM|NAME rooms members|ROOM chats read|CHAT|ID set|ROOM|access|open set|ROOM|owner|NAME set|ROOM|owner|* set|ROOM|inherit|no \
-    set|ROOM|topic|x set|ROOM|rotation|NAME end|ROOM ticket edit|ID|corrected react|ID|yes unreact|ID|yes reply|ID|TEXT find|text \
-    notify|CHAT|all block|NAME unblock|NAME push unsend|ID oncall|ROOM override|ROOM|NAME||1h trigger|ROOM|||TEXT acknowledge|ID \
-    escalate|ID resolve|ID incidents incidents|ROOM heartbeat|ROOM|job|1h heartbeat|ROOM|job|fail people whois|NAME profile|name|x \
-    resolve|IDS acknowledge|IDS incidents|ID|timeline incidents|ROOM|resolved|1970-01-01|2100-01-01 \
-    absence||1h absence|remove|ID swap|ROOM|NAME||1h|NAME|2100-01-01|1h schedule|ROOM maintenance|ROOM|2100-01-01|1h \
-    shifts|ROOM maintenance|ROOM|1h maintenance|ROOM|0 set|ROOM|hours|9-17[UTC] \
-    pin|ID unpin|ID pins|ROOM mentions|ID admin|reset|NAME admin|revoke|ID admin|suspend|NAME admin|resume|NAME admin|erase|ID \
-    admin|owner|ROOM|NAME link|TOKEN link|TOKEN|accept admin|welcome|NAME groups traits|NAME \
-    integration|ROOM integration|ROOM|create|page|NAME integration|ROOM|revoke|ID thread|ID threads|ID contact device \
-    follow|ID unfollow|ID activity seen|ID skim|ROOM|ID toplevel|ROOM broadcast|ID|TEXT help quit";
-
 const OPERATOR_ENTRIES: &str = "operator|KEY|1|NAME|$hash operator|KEY|13|NAME|$hash operator|KEY|4|NAME operator|KEY|4|ACCOUNT \
     operator|KEY|suspend|NAME operator|KEY|resume|NAME operator|KEY|role|NAME|admin operator|KEY|21|ROOM \
     operator|KEY|20|ROOM|owner|NAME operator|KEY|8|ID operator|erase|CHAT|ID |forget |revoke-links |expire|NOW";
@@ -38,7 +25,7 @@ impl Run {
             }
             1 | 2 => self.continue_import(),
             kind => {
-                let line = self.draw(if kind < 7 { COMMON_REQUESTS } else { OTHER_REQUESTS });
+                let line = if kind < 6 { self.draw(COMMON_REQUESTS) } else { self.draw_example() };
                 match self.account() {
                     Some(me) => self.request(&me, &line),
                     None => drop(self.commit_line("operator|@first|1|ann|$hash")),
@@ -72,6 +59,19 @@ impl Run {
     fn draw(&mut self, templates: &str) -> String {
         let template = self.rng.choice(templates.split(' ').collect::<Vec<_>>()).expect("there are templates");
         template.split('|').map(|field| self.fill(field)).collect::<Vec<_>>().join("|")
+    }
+
+    fn draw_example(&mut self) -> String {
+        let example = self.rng.choice(Vec::from_iter(requests::examples())).expect("there are examples");
+        let fields = example.split('|').map(|field| match field {
+            "bob" => "NAME",
+            "#ops" => "ROOM",
+            "hello" => "TEXT",
+            "7" => "ID",
+            "7,8" => "IDS",
+            literal => literal,
+        });
+        self.draw(&Vec::from_iter(fields).join("|"))
     }
 
     fn fill(&mut self, field: &str) -> String {
