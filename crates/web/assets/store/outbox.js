@@ -134,6 +134,8 @@ export class Outbox {
       if (line.original && line.isBroadcast) for (const log of talk.logs.list(to)) log.learn('broadcast', talk.me, id);
       else if (line.original && talk.threads.folds(to)) said.isFolded = true;
       talk.logs.add(to, said);
+      // After a lost connection, this can answer a repeat of a message that another device has since erased or edited.
+      if (talk.logs.get(to)?.asked) talk.logs.checkNext(to);
       talk.chats.count(said);
       warnAboutMentions(talk, said);
     }
