@@ -195,7 +195,7 @@ test('a new password leaves the tabs of this browser signed in, and signs out ot
   await Promise.all([page.reload(), tab.reload()]);
   await Promise.all([line(page, 'another plan').waitFor(), line(tab, 'another plan').waitFor()]);
 
-  await phone.getByText('You were signed out: the account has a new password, or was suspended or deleted.').waitFor();
+  await phone.getByText('You were signed out: the account has a new password, or was deleted.').waitFor();
   assert.doesNotMatch(await phone.evaluate(() => document.documentElement.outerHTML), /plan|not sent/);
   await sign(phone, 'Sign in', 'alice', 'a new one');
   await line(phone, 'another plan').waitFor();

@@ -7,6 +7,7 @@ import { test } from 'node:test';
 import { listPagingSteps } from '../../crates/web/assets/admin/host-setup.js';
 import { LeaderHistory, chooseBest, describeCluster, describeReplica, parseReport } from '../../crates/web/assets/cluster/report.js';
 import { checkBackups, checkCertificates, checkPaging } from '../../crates/web/assets/cluster/upkeep.js';
+import { learnCodes } from '../../crates/web/assets/connection/codes.js';
 
 const DAY = 86_400;
 
@@ -43,6 +44,10 @@ test('paging is not called ready while a room of others cannot page, and a fault
   const reach = (/** @type {string[]} */ ...causes) => ({ isListed: true, services: ['ntfy'], people: [], findings: causes.map((cause) => ({ isProblem: true, cause, remedy: 'mend it' })) });
   const failing = report({ details: ['1|paging|a room cannot page'] });
   assert.deepEqual(checkPaging(failing, [['#ops', reach()]]).map(({ level, cause }) => [level, cause]), [['problem', 'a room cannot page']]);
+  const count = (/** @type {string} */ text) => checkPaging(report({ details: [`1|paging|${text}`] }), [['#ops', reach('no phone')]]).length;
+  assert.equal(count('a room cannot page'), 2, 'a text without a code is shown');
+  learnCodes({ data: [['code', 'CANNOT_PAGE', 'a room cannot page'], ['code', 'CANNOT_PAGE', 'silent rooms: {}']] });
+  assert.deepEqual(['silent rooms: 1', 'silent rooms: 2'].map(count), [1, 2]);
   assert.deepEqual(checkPaging(failing, [['#ops', reach('#ops cannot page: no phone')]]).map(({ remedy }) => remedy), ['mend it']);
   assert.equal(checkPaging(report({}), [['#ops', reach()]])[0].cause, 'ready in #ops');
 });

@@ -104,6 +104,8 @@ pub enum DataLine<'a> {
     Qr { modules: &'a str },
     /// For `admin|setup`: a fact about the answering replica's host.
     Setup { what: &'a str, value: &'a str },
+    /// For `codes`: a text that has this code. `{}` stands for a number.
+    Code { code: &'a str, text: &'a str },
     /// For `heartbeat`: a watched job.
     Heartbeat { job: &'a str, timeout: &'a str, reported: Millis, is_up: bool },
     /// For `profile`: the display name, which may be empty.
@@ -189,6 +191,7 @@ lines! { extensible DataLine {
     "reach" Reach { name, methods: Commas, tested: Commas },
     "finding" Finding { level, cause, remedy },
     "qr" Qr { modules },
+    "code" Code { code, text: Rest },
     "setup" Setup { what, value: Rest },
     "heartbeat" Heartbeat { job, timeout, reported, is_up: Up },
     "profile|name" ProfileName { display_name: Rest },

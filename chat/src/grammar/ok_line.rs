@@ -148,6 +148,8 @@ pub enum OkLine<'a> {
     ProfileSet { setting: &'a str },
     /// Ends the list of group chats.
     Groups { count: u64 },
+    /// For `codes`: the number of lines.
+    Codes { count: u64 },
     /// Ends the accounts that have traits.
     Traits { count: u64 },
     /// Ends a page of the people who have never logged in.
@@ -259,6 +261,7 @@ lines! { extensible OkLine {
     "profile" Profile { count },
     "profile" ProfileSet { setting },
     "groups" Groups { count },
+    "codes" Codes { count },
     "traits" Traits { count },
     "admin|newcomers" AdminNewcomers { count, next_after },
     "link|accept" LinkAccepted { entered },

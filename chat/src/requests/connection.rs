@@ -1,4 +1,4 @@
-//! `status`, `ping`, `help` and `quit`: they concern the connection or the replica, and need no account.
+//! `status`, `ping`, `help`, `quit` and `codes`: they concern the connection or the replica.
 
 use super::arguments::{given, no_args};
 use super::{Op, OpKind, ReplyShape, Request};
@@ -42,4 +42,14 @@ pub(super) const QUIT: Op = Op {
     examples: &["quit"],
     reply: ReplyShape::FinalLine,
     read: |args| no_args(args, Request::Quit),
+};
+
+pub(super) const CODES: Op = Op {
+    name: "codes",
+    needs_login: true,
+    kind: |_| OpKind::Read,
+    help: "codes: a code for each text by which this replica gives a reason that a client may act on",
+    examples: &["codes"],
+    reply: ReplyShape::Pages(&["code"]),
+    read: |args| no_args(args, Request::Codes),
 };

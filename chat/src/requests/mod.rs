@@ -231,6 +231,8 @@ pub enum Request {
     Groups,
     /// `traits` (op 56): says what is special about these accounts. It becomes [`crate::PeopleQuery::Traits`].
     Traits(Vec<Name>),
+    /// `codes` (op 70): lists the texts of reasons with their codes.
+    Codes,
     /// `help`, which is answered with one line for each op: [`help_lines`].
     Help,
     /// `quit`, which closes the connection after the replies to earlier requests.
@@ -389,6 +391,7 @@ ops! {
     "67" SWAP: pager,
     "68" SCHEDULE: pager,
     "69" DEVICE: devices,
+    "70" CODES: connection,
     "help" HELP: connection,
     "quit" QUIT: connection,
 }

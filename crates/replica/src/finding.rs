@@ -4,6 +4,10 @@ use std::fmt;
 
 use chat::DataLine;
 
+/// What anybody may know about the problems that only members are shown. `{}` stands for the number.
+pub(crate) const ROOMS_CANNOT_PAGE: &str = "{} rooms cannot page";
+pub(crate) const ROOM_CANNOT_PAGE: &str = "a room cannot page";
+
 /// How serious a finding is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Level {

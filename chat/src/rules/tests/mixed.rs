@@ -199,6 +199,7 @@ impl Run {
             | Request::Links
             | Request::HostSetup
             | Request::Link(_)
+            | Request::Codes
             | Request::Help
             | Request::Device(_)
             | Request::Quit => return,

@@ -5,6 +5,7 @@ use chat::{Answer, Command, ErrCode, Key, KeyLogin, LineItem, Name, Outcome, Pri
 
 use super::barrier::{Deliver, Step};
 use super::core::SessionCore;
+use super::handlers::codes::codes;
 use super::handlers::tickets::hash;
 use super::handlers::{
     DeviceOwner, accept, accept_key, activity, blocked, calendar, cards, chats, contact, create, create_integration,
@@ -36,6 +37,7 @@ impl SessionCore {
             (Request::List { pattern, after }, _) => self.start_handler(|ctx| list(ctx, pattern, after)),
             (Request::Who { pattern }, _) => self.start_handler(|ctx| who(ctx, pattern)),
             (Request::Help, _) => self.start_handler(|ctx| help(ctx, bytes_max)),
+            (Request::Codes, _) => self.start_handler(codes),
             (Request::Status, _) => self.start_handler(status),
             (Request::Logout, Some(principal)) => self.start_handler(|ctx| logout(ctx, principal.name)),
             (Request::Passwd { new }, Some(principal)) => {

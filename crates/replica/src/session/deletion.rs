@@ -5,7 +5,7 @@ use chat::{Command, Done, NoteCode, Outcome, Principal, Reply, RetryCode};
 
 use super::barrier::{DeleteInProgress, Step};
 use super::core::SessionCore;
-use super::events::ACCOUNT_CHANGED;
+use super::handlers::codes::ACCOUNT_CHANGED;
 use super::messages::{RetryLater, SessionOp, SessionResponse, unknown};
 
 impl SessionCore {

@@ -7,14 +7,10 @@ use chat::{AccountId, ByeCode, ErrCode, NoteCode, Refusal, Reply};
 
 use super::barrier::Step;
 use super::core::{SessionCore, SessionPhase};
+use super::handlers::codes::{ACCOUNT_CHANGED, TICKET_REVOKED};
 use super::jobs::JobResult;
 use super::limits::DRAIN;
 use super::messages::{RetryLater, SessionResponse, SessionUpdate, Slot};
-
-/// The texts of `note|LOGGED_OUT`.
-pub(super) const ACCOUNT_CHANGED: &str =
-    "the account was deleted or suspended, or has another password; you are logged out";
-const TICKET_REVOKED: &str = "the ticket of this device was revoked; you are logged out";
 
 impl SessionCore {
     /// Sets the current time. Call this before any other input.

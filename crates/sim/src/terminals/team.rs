@@ -34,6 +34,7 @@ impl World {
                     format!("set|{group}|access|{access}"),
                     format!("notify|{group}|default"),
                     "groups".to_owned(),
+                    "codes".to_owned(),
                 ]
             }
             61.. if !self.link_tokens.is_empty() => {

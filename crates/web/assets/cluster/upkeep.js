@@ -3,6 +3,7 @@
 //
 // In the texts, commands and settings stand between backticks.
 
+import { codeOf } from '../connection/codes.js';
 import { formatAge } from '../oncall/wording.js';
 import { describeReplica, detailsOf } from './report.js';
 
@@ -82,9 +83,10 @@ export function checkCertificates(reports, now) {
 export function checkPaging(best, rooms) {
   const listed = rooms.flatMap(([name, reach]) => (reach?.isListed ? [{ name, findings: reach.findings ?? [] }] : []));
   const known = new Map(listed.flatMap(({ findings }) => findings).map((finding) => [finding.cause, finding]));
-  const failing = listed.filter(({ name, findings }) => findings.some(({ isProblem, cause }) => isProblem && cause.startsWith(`${name} cannot page`))).length;
-  const isExplained = (/** @type {string} */ cause) => known.has(cause) || Number(cause.replace(/^a /, '1 ').match(/^(\d+) rooms? cannot page$/)?.[1]) <= failing;
-  const others = [...detailsOf(best, 'paging'), ...detailsOf(best, 'paging_setup')].filter((cause) => !isExplained(cause));
+  const reported = [...detailsOf(best, 'paging'), ...detailsOf(best, 'paging_setup')];
+  const failing = listed.filter(({ findings }) => findings.some(({ isProblem, cause }) => isProblem && !reported.includes(cause))).length;
+  const countsOwnRooms = (/** @type {string} */ cause) => codeOf(cause) === 'CANNOT_PAGE' && Number(cause.match(/\d+/) ?? 1) <= failing;
+  const others = reported.filter((cause) => !known.has(cause) && !countsOwnRooms(cause));
   /** @type {Check[]} */
   const checks = [
     ...[...known.values()].map(({ isProblem, cause, remedy }) => /** @type {Check} */ ({ level: isProblem ? 'problem' : 'warning', cause, remedy })),

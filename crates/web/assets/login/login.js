@@ -1,6 +1,7 @@
 // @ts-check
 // The login of a conversation: with a password or a ticket, as the same account at each next replica, until a person signs out.
 
+import { codeOf } from '../connection/codes.js';
 import { addEndings, clear, ended, endings, isTicket } from './ending.js';
 import { SAVED_ON_CALL } from '../oncall/saved-copy.js';
 import { labelFor } from '../devices/devices.js';
@@ -127,10 +128,13 @@ export class Login {
   /** Handles `note|LOGGED_OUT`. @param {string} reason */
   onLoggedOut(reason) {
     if (this.renew()) return;
-    if (!reason.includes('revoked')) return this.out('You were signed out: the account has a new password, or was suspended or deleted.');
+    const code = codeOf(reason);
+    if (code === 'ACCOUNT_CHANGED') return this.out('You were signed out: the account has a new password, or was suspended or deleted.');
     const { keep, tab } = this.talk;
+    // A reason without a code may be a revocation, too.
     this.dropStoredLogin();
-    this.out(keep.get('name') === tab.get('of') ? 'This device was signed out. Sign in again.' : '');
+    const why = code === 'TICKET_REVOKED' ? 'This device was signed out. Sign in again.' : `You were signed out: ${reason}.`;
+    this.out(keep.get('name') === tab.get('of') ? why : '');
   }
 
   /** Another tab of this browser may have a newer ticket: it has set a new password. */

@@ -2,6 +2,7 @@
 // Fetches the title, the links and the details of incidents, and again whenever they may have changed. Pure.
 
 import { PAGER } from '../connection/wire.js';
+import { findIncidents } from '../text/notices.js';
 
 /** One request names at most this many incidents. */
 const IDS_MAX = 100;
@@ -63,7 +64,7 @@ export class Cards {
 
   /** Only a notice tells of a snooze across flaps. @param {Line} line */
   onMessage({ from, to, text }) {
-    if (from === PAGER && text.includes('snooze')) this.#invalidateRoom(to);
+    if (from === PAGER && findIncidents(text).length) this.#invalidateRoom(to);
   }
 
   /** @param {string} room @param {string} [sender] */

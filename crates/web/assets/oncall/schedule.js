@@ -68,10 +68,10 @@ export class Schedule {
   }
 
   /** Only a notice tells of some changes, such as the suspension of the person on call. @param {Line} line */
-  onMessage({ from, to, text }) {
+  onMessage({ from, to }) {
     if (from !== PAGER) return;
     this.checked.delete(to);
-    if (text.includes(' absent from ')) this.talk.absences.expire();
+    this.talk.absences.expire();
   }
 
   /** Whether an account is in the open room's rotation, or has an override there. @param {string} name */

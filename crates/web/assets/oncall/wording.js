@@ -1,6 +1,7 @@
 // @ts-check
 // How times, durations, shifts and the states of incidents are put into words. Pure.
 
+import { codeOf } from '../connection/codes.js';
 import { inside } from '../connection/wire.js';
 import { clock } from '../store/log.js';
 import { toPlainText } from '../text/text.js';
@@ -151,7 +152,7 @@ function describeResult({ name, outcome, reason }) {
 
 /** Says what to do about a failed page. @param {PageResult} result @param {string} me */
 function suggestRemedy({ name, outcome, reason }, me) {
-  const isForDevice = outcome === 'unreachable' || /push service|user key/.test(reason);
+  const isForDevice = outcome === 'unreachable' || codeOf(reason) === 'BAD_DEVICE';
   if (!isForDevice) return { remedy: 'Tell the operator, who finds the cause with “plainsong status” or in the log.', offersGuide: false };
   if (name === me || name === '@all') return { remedy: 'Only an open tab rings for now.', offersGuide: true };
   return { remedy: `Reach ${named(name)} in another way, and ask them to set up their phone.`, offersGuide: false };

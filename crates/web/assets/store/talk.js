@@ -2,6 +2,7 @@
 // One account's conversation with a replica. Lines in, lines out: it hands each line to the part that it concerns. Pure, and so are
 // its parts: they know neither the page nor sockets, and are told the time.
 
+import { learnCodes } from '../connection/codes.js';
 import { About } from './edits-and-reactions.js';
 import { Absences } from '../people/absences.js';
 import { Activity } from '../activity/activity.js';
@@ -135,6 +136,7 @@ export class Talk {
   /** What a login is followed by, without waiting for answers. */
   catchUp() {
     this.ask(['ack', 0]);
+    this.ask(['codes'], learnCodes);
     this.ask(['status'], ({ data }) => {
       this.shell.learned(data.filter(([word, , kind]) => word === 'door' && kind === 'web').map((door) => door[3]));
     });

@@ -7,7 +7,7 @@ use plainsong_consensus::{Index, ReplicaId};
 
 use super::condition;
 use super::peers::Peers;
-use crate::finding::Finding;
+use crate::finding::{Finding, ROOM_CANNOT_PAGE, ROOMS_CANNOT_PAGE};
 use crate::replica::context::Context;
 use crate::replica::disks::write_times::WriteTimes;
 use crate::replica::files::{FileStats, LOST_FILES_DETAIL};
@@ -192,8 +192,8 @@ impl HealthCheck<'_> {
         );
         match verdicts.iter().filter(|verdict| verdict.private.iter().any(Finding::is_problem)).count() {
             0 => {}
-            1 => details.push((PAGING_DETAIL, "a room cannot page".to_owned())),
-            count => details.push((PAGING_DETAIL, format!("{count} rooms cannot page"))),
+            1 => details.push((PAGING_DETAIL, ROOM_CANNOT_PAGE.to_owned())),
+            count => details.push((PAGING_DETAIL, ROOMS_CANNOT_PAGE.replace("{}", &count.to_string()))),
         }
         let warnings = verdicts
             .iter()

@@ -9,6 +9,7 @@
 
 mod activity;
 mod changes;
+pub(super) mod codes;
 mod contacts;
 pub(super) mod context;
 mod create;

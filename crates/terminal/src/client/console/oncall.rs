@@ -189,9 +189,6 @@ fn explain_refusal(request: &OnCallRequest, last: &FinalLine) -> String {
         (Verdict::Retry(Some(RetryCode::Upgrading)), _) => {
             format!("on-call paging works once every replica is upgraded: {}", server_error_text(last))
         }
-        (Verdict::Err(Some(ErrCode::BadRequest)), _) if server_error_text(last).starts_with("no such op") => {
-            "this replica runs an earlier release, which has no on-call paging".to_owned()
-        }
         (Verdict::Err(Some(ErrCode::NoSuchMessage)), OnCallRequest::Change { id, .. }) => {
             format!("there is no incident {id}; /incidents lists the unresolved ones")
         }

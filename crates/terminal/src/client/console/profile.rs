@@ -62,9 +62,6 @@ pub(super) fn explain_refusal(last: &FinalLine) -> String {
         Verdict::Retry(Some(RetryCode::Upgrading)) => {
             format!("this works once every replica is upgraded: {}", server_error_text(last))
         }
-        Verdict::Err(Some(ErrCode::BadRequest)) if server_error_text(last).starts_with("no such op") => {
-            "this replica runs an earlier release, which does not support that".to_owned()
-        }
         _ => refusal(last),
     }
 }

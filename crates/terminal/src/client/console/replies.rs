@@ -105,8 +105,7 @@ impl Console {
         }
         self.switch_account(None);
         let history_lines = if self.returned.is_some() { ", and /to then restores your text" } else { "" };
-        let why = why.trim_end_matches("; you are logged out");
-        self.print_notice(&format!("you are logged out: {why}. /login {name} logs in again{history_lines}"));
+        self.print_notice(&format!("{why}. /login {name} logs in again{history_lines}"));
     }
 
     /// Switches to another account, or to none. Resets the open chat, the unread counts and the ticket, which belong to the previous one.

@@ -64,7 +64,7 @@ pub fn groups(context: &mut AttackContext) -> anyhow::Result<()> {
     let requests =
         rooms.flat_map(|room| [format!("join|{room}"), format!("set|{room}|access|closed"), format!("send|{room}|hi")]);
     context.prepare(["create|eve".to_owned()].into_iter().chain(requests))?;
-    flood_logged_in(context, 60, "login|eve", &[pipelined("groups"), pipelined("notify\nchats|1000")])
+    flood_logged_in(context, 60, "login|eve", &[pipelined("groups"), pipelined("notify\ncodes\nchats|1000")])
 }
 
 /// Creates threads that the account `reader` can see. Returns the requests for a page of one, and for the counts of all.

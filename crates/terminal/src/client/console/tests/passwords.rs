@@ -169,7 +169,7 @@ fn a_password_that_is_typed_after_a_forced_logout_is_not_posted() {
     alice.types("half a sen");
     let text = "the password was changed; you are logged out".to_owned();
     let notice = alice.receives(&Event::Note(Remark { code: NoteCode::LoggedOut.to_string(), text }));
-    assert!(notice.contains("you are logged out: the password was changed. /login alice logs in again"), "{notice:?}");
+    assert!(notice.contains("the password was changed; you are logged out. /login alice logs in again"), "{notice:?}");
     assert!(notice.ends_with("[1]> "), "{notice:?}");
     assert_eq!(alice.types("geheim\r"), [""; 0]);
     alice.types("/login alice\r");

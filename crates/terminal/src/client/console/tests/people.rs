@@ -192,7 +192,7 @@ fn a_live_pin_is_announced_and_an_old_one_is_shown_below_its_message() {
 #[test]
 fn refusals_of_an_earlier_release_are_explained_only_for_typed_commands() {
     for (refusal, explanation) in [
-        (chat::Reply::Err { code: ErrCode::BadRequest.into(), text: "no such op: 'x'".into() }, "earlier release"),
+        (chat::Reply::Err { code: ErrCode::BadRequest.into(), text: "no such op: 'x'".into() }, "no such op"),
         (chat::Reply::retry(RetryCode::Upgrading, "missing: 3"), "once every replica is upgraded: missing: 3"),
     ] {
         let mut alice = TestUser::awaiting_profile();
