@@ -17,7 +17,18 @@ type ThreadSummary = { replies: number; newest: number; time: number; names: str
 type Chat = { name: string; newest: number; read: number; unread: number; topic: string; calls?: number };
 
 /** One's own line without an answer. Its id will be greater than `after`. It may reply to an `original`, in the panel of a `thread`. */
-type Unsent = { key: string; chat: string; text: string; after: number; time: number; error?: string; original?: number; thread?: number; isBegun?: boolean; isBroadcast?: boolean };
+type Unsent = {
+  key: string;
+  chat: string;
+  text: string;
+  after: number;
+  time: number;
+  error?: string;
+  original?: number;
+  thread?: number;
+  isBegun?: boolean;
+  isBroadcast?: boolean;
+};
 /**
  * A file that is to be sent to a chat, with a `text`. `body`: its bytes, once they were checked. `done`: the part that is sent, from
  * 0 to 1. `error`: why it is not sent. It was refused, or no replica has answered. `forms`: a photo as it was drawn again, and its original.
@@ -25,26 +36,68 @@ type Unsent = { key: string; chat: string; text: string; after: number; time: nu
  * `isInterrupted`: a failure has held it up. `pane`: the key of the pane that shows it. It may reply to an `original`.
  */
 type Upload = {
-  key: string; chat: string; file: File; name: string; text: string; done: number; body?: Blob; isSent?: boolean; isRefused?: boolean;
-  error?: string; stop?: () => void; forms?: { body: Blob; name: string }[];
-  earlierLines?: string[]; isSlow?: boolean; isInterrupted?: boolean; pane?: string; original?: number; isBroadcast?: boolean;
+  key: string;
+  chat: string;
+  file: File;
+  name: string;
+  text: string;
+  done: number;
+  body?: Blob;
+  isSent?: boolean;
+  isRefused?: boolean;
+  error?: string;
+  stop?: () => void;
+  forms?: { body: Blob; name: string }[];
+  earlierLines?: string[];
+  isSlow?: boolean;
+  isInterrupted?: boolean;
+  pane?: string;
+  original?: number;
+  isBroadcast?: boolean;
 };
 /** Some accounts that have reacted, and the number of `others`. */
 type Reaction = { kind: string; names: string[]; others: number };
 /** The file of a message. */
 type Attached = { bytes: number; type: string; name: string };
 /** What is known about a line. `fresh` is its next text, until a replica has answered. */
-type Known = { reactions: Reaction[]; file?: Attached; original?: number; isBroadcast?: boolean; isCall?: boolean; isEdited?: boolean; fresh?: string };
-/** A line. Or a note, a day or a separator: each has only some of these. */
-type Item = Line & Partial<Known> & {
-  key?: string; note?: string; day?: string; isNew?: boolean; begun?: number; state?: string; error?: string; isNext?: boolean;
-  isMine?: boolean; quoted?: Line | null; replies?: number; isRoot?: boolean; by?: string; names?: string[]; mentioned?: string[];
-  isIncident?: boolean; gist?: string; displayName?: string; isBot?: boolean; isPinned?: boolean; everyone?: string[];
-  /** For a message from `@pager`: the titles of the incidents that it names, by id. */
-  titles?: Texts;
-  /** `unseen` counts the new items in it. It `isUnread` if it has any reply that the person has not looked at. */
-  summary?: { root: number; names: string[]; time: number; unseen: number; isUnread: boolean };
+type Known = {
+  reactions: Reaction[];
+  file?: Attached;
+  original?: number;
+  isBroadcast?: boolean;
+  isCall?: boolean;
+  isEdited?: boolean;
+  fresh?: string;
 };
+/** A line. Or a note, a day or a separator: each has only some of these. */
+type Item = Line &
+  Partial<Known> & {
+    key?: string;
+    note?: string;
+    day?: string;
+    isNew?: boolean;
+    begun?: number;
+    state?: string;
+    error?: string;
+    isNext?: boolean;
+    isMine?: boolean;
+    quoted?: Line | null;
+    replies?: number;
+    isRoot?: boolean;
+    by?: string;
+    names?: string[];
+    mentioned?: string[];
+    isIncident?: boolean;
+    gist?: string;
+    displayName?: string;
+    isBot?: boolean;
+    isPinned?: boolean;
+    everyone?: string[];
+    /** For a message from `@pager`: the titles of the incidents that it names, by id. */
+    titles?: Texts;
+    /** `unseen` counts the new items in it. It `isUnread` if it has any reply that the person has not looked at. */
+    summary?: { root: number; names: string[]; time: number; unseen: number; isUnread: boolean };
+  };
 
 /** An event of an incident. One's own has no time from the server: it has that of the step before it, and `doneAt` by this device's clock. */
 type Step = { time: number; what: string; name: string; doneAt?: number; result?: PageResult };
@@ -54,11 +107,25 @@ type StepLabel = { label: string; isFailure: boolean };
 /** The result of a page on a card. It `offersGuide` if the reader needs to set up a phone. */
 type PageLabel = StepLabel & { result: PageResult; remedy: string; offersGuide: boolean };
 /** What `incidents|ids|cards` says about an incident. It has at least one alert, and the first gives it its title. */
-type Card = { from: string; triggeredAt: number; firing: number; traits: string[]; alerts: CardAlert[]; snooze?: { by: string; until: number } };
+type Card = {
+  from: string;
+  triggeredAt: number;
+  firing: number;
+  traits: string[];
+  alerts: CardAlert[];
+  snooze?: { by: string; until: number };
+};
 type CardAlert = { state: string; name: string; title: string; description: string; labels: [string, string][]; links: [string, string][] };
 /** `name` is the account that is being paged, or that has acknowledged or resolved it. `pending` is one's own request without a reply. */
 type Incident = {
-  id: number; room: string; state: string; name: string; text: string; steps: Step[]; hasAllSteps: boolean; pending: string;
+  id: number;
+  room: string;
+  state: string;
+  name: string;
+  text: string;
+  steps: Step[];
+  hasAllSteps: boolean;
+  pending: string;
   /** That of the last page. */
   result?: PageResult;
   /** When the acknowledgement expires, which may be `Infinity`. It is missing until it is asked for, and then 0 until it is known. */
@@ -79,10 +146,22 @@ type Absence = Shift & { id: string };
 type Outlook = { backups: Shift[]; absences: Absence[]; planned: Shift[] };
 /** A room's on-call settings as they were set, and the order and shifts that follow from them. */
 type RoomSchedule = {
-  names: string[]; shift: string; start: string; escalate: string; ackTimeout: string;
-  order: { name: string; hasPush: boolean }[]; overrides: Shift[]; shifts: Shift[]; nextChange: number;
-  maintenance?: { by: string; until: number }; hours: string; hold?: { reason: string; until: number };
-  heartbeats: JobHeartbeat[]; fetchedAt: number; outlook?: Outlook; reach?: import('./assets/phones/reach.js').Reach;
+  names: string[];
+  shift: string;
+  start: string;
+  escalate: string;
+  ackTimeout: string;
+  order: { name: string; hasPush: boolean }[];
+  overrides: Shift[];
+  shifts: Shift[];
+  nextChange: number;
+  maintenance?: { by: string; until: number };
+  hours: string;
+  hold?: { reason: string; until: number };
+  heartbeats: JobHeartbeat[];
+  fetchedAt: number;
+  outlook?: Outlook;
+  reach?: import('./assets/phones/reach.js').Reach;
 };
 type WeeklyPeriod = { days: string[]; from: string; until: string };
 type PagingHours = { periods: WeeklyPeriod[]; zone: string };
@@ -115,16 +194,30 @@ type Account = { op: string; name: string; secret: string; isNew: boolean; isUns
 type Reply = { data: string[][]; fields?: string[]; code?: string; reason?: string; isForNow?: boolean };
 type Done = (reply: Reply) => unknown;
 type Flight = {
-  fields: (string | number)[]; done: Done; key: string; due?: number; isAct?: boolean; isEntry?: boolean; isOnce?: boolean;
-  failsDuringUpgrade?: boolean; lost?: () => void;
+  fields: (string | number)[];
+  done: Done;
+  key: string;
+  due?: number;
+  isAct?: boolean;
+  isEntry?: boolean;
+  isOnce?: boolean;
+  failsDuringUpgrade?: boolean;
+  lost?: () => void;
   /** The log that the answer is for. */
   log?: Log;
 };
 
 /** The page, as the conversation sees it. `leave` is about this replica, `ended` about the login. */
 type Shell = {
-  write(line: string): void; changed(): void; leave(): void; learned(doors: string[]): void; served(): void;
-  ended(why: string): void; tell(line: Line): void; key(): string; pusher?: Pusher;
+  write(line: string): void;
+  changed(): void;
+  leave(): void;
+  learned(doors: string[]): void;
+  served(): void;
+  ended(why: string): void;
+  tell(line: Line): void;
+  key(): string;
+  pusher?: Pusher;
   /** Leaves a replica that cannot reach a leader, if another address is worth a try. Returns whether it did. */
   moveOn(): boolean;
   /** Sends requests on a connection of their own, and resolves with a reply for each. */
@@ -133,12 +226,22 @@ type Shell = {
   isSignUpClosed?: boolean;
 };
 /** The browser's part of Web Push. `subscribe` takes the key of the cluster, and gives the fields of the request `push`. */
-type Pusher = { isWanted(): boolean; subscribe(key: string): Promise<string[]>; unsubscribe(): unknown; storeLogin(login: WorkerLogin): void };
+type Pusher = {
+  isWanted(): boolean;
+  subscribe(key: string): Promise<string[]>;
+  unsubscribe(): unknown;
+  storeLogin(login: WorkerLogin): void;
+};
 
 /** What the parts of the page ask of the whole. `fail` tells a problem, `sent` shows the newest line. */
 type Acts = {
-  changed(): void; fail(problem: string): void; go(name: string, id?: number): void; sent(): void; signOut(): void;
-  showOnCall(room: string, names?: string[]): unknown; showOnCallView(tab: string, options?: OnCallOptions): void;
+  changed(): void;
+  fail(problem: string): void;
+  go(name: string, id?: number): void;
+  sent(): void;
+  signOut(): void;
+  showOnCall(room: string, names?: string[]): unknown;
+  showOnCallView(tab: string, options?: OnCallOptions): void;
   showThread(chat: string, id: number, reply?: number): void;
 };
 /** A slash command, which gets the text after its name. It resolves with the reason if it has failed. */
@@ -152,27 +255,48 @@ type RoomInfo = { name: string; members: number; isPrivate: boolean; topic: stri
 
 /** An element that the page has made: what is read of it is there. */
 type Row = {
-  firstChild: Row; lastChild: Row; children: HTMLCollectionOf<Row>; key?: string; value?: string; sign: string; item: Item;
+  firstChild: Row;
+  lastChild: Row;
+  children: HTMLCollectionOf<Row>;
+  key?: string;
+  value?: string;
+  sign: string;
+  item: Item;
   getElementsByClassName(name: string): HTMLCollectionOf<Row>;
 } & HTMLElement;
 type Field = HTMLInputElement | HTMLTextAreaElement;
 /** What a suggestion puts into its field, and its name, if that is another. */
 type Choice = [text: string, name?: string];
 /** The elements of the page by their ids. */
-type Page = { [id: string]: Row; problem: Row & { timer?: number } }
-  & { message: HTMLTextAreaElement; level: HTMLSelectElement; usual: HTMLSelectElement; manual: HTMLTemplateElement; more: HTMLDetailsElement }
-  & Record<'name' | 'password' | 'open' | 'query' | 'file' | 'broadcast', HTMLInputElement> & Record<'open' | 'message', { oninput(): void }>
-  & Record<'in' | 'up' | 'notify' | 'testpush' | 'asfile', HTMLButtonElement> & Record<'room' | 'account' | 'picture', HTMLDialogElement>
-  & Record<'sign' | 'say' | 'find' | 'seek', HTMLFormElement>;
+type Page = { [id: string]: Row; problem: Row & { timer?: number } } & {
+  message: HTMLTextAreaElement;
+  level: HTMLSelectElement;
+  usual: HTMLSelectElement;
+  manual: HTMLTemplateElement;
+  more: HTMLDetailsElement;
+} & Record<'name' | 'password' | 'open' | 'query' | 'file' | 'broadcast', HTMLInputElement> &
+  Record<'open' | 'message', { oninput(): void }> &
+  Record<'in' | 'up' | 'notify' | 'testpush' | 'asfile', HTMLButtonElement> &
+  Record<'room' | 'account' | 'picture', HTMLDialogElement> &
+  Record<'sign' | 'say' | 'find' | 'seek', HTMLFormElement>;
 
 /**
  * A text, or what an element is made of. A `mark`, such as a backtick, is not seen, but copied: no letter is left out. A `width` is
  * in letters, a `value` the number of an item, and `code` what the button of a block copies.
  */
-type Part = string | {
-  tag: 'a' | 'blockquote' | 'code' | 'em' | 'li' | 'ol' | 's' | 'span' | 'strong' | 'ul'; look?: string; link?: string; width?: number;
-  value?: number; title?: string; code?: string; dir?: string; inside: Part[];
-};
+type Part =
+  | string
+  | {
+      tag: 'a' | 'blockquote' | 'code' | 'em' | 'li' | 'ol' | 's' | 'span' | 'strong' | 'ul';
+      look?: string;
+      link?: string;
+      width?: number;
+      value?: number;
+      title?: string;
+      code?: string;
+      dir?: string;
+      inside: Part[];
+    };
 /** Lines, and what makes parts of them. Of a long block, `text` is only a part of the `whole`. */
 type Show = (text: string, whole?: string) => Part[];
 type Block = [text: string, show: Show];

@@ -23,7 +23,9 @@ function pair() {
 /** The row of a message. @param {Page} page @param {number} id */
 const row = (page, id) => page.shown().find((item) => item.id === id) ?? assert.fail('it is not shown');
 const reactions = (/** @type {Page} */ page, /** @type {number} */ id) =>
-  row(page, id).reactions?.map(({ kind, names, others }) => `${kind} ${names.join()} ${others}`).join('; ');
+  row(page, id)
+    .reactions?.map(({ kind, names, others }) => `${kind} ${names.join()} ${others}`)
+    .join('; ');
 
 test('reactions are counted once, live and in a history, and taken back', () => {
   const { fake, ann, bob, settle, says } = pair();
@@ -82,7 +84,8 @@ test('an edit replaces the text everywhere, and waits while there is no majority
   assert.ok(ann.talk.about.edit(id, 'the deploy'));
   assert.deepEqual([row(ann, id).text, row(ann, id).state], ['the deploy', 'sending']);
   settle();
-  for (const page of [ann, bob]) assert.deepEqual([row(page, id).text, row(page, id).isEdited, row(page, id).state], ['the deploy', true, undefined]);
+  for (const page of [ann, bob])
+    assert.deepEqual([row(page, id).text, row(page, id).isEdited, row(page, id).state], ['the deploy', true, undefined]);
   fake.hasQuorum = false;
   ann.talk.about.edit(id, 'the | deploy');
   ann.talk.tick((ann.now += 100));
@@ -148,7 +151,10 @@ test('which messages alert a person is the same on all devices, and what one bro
   const phone = Object.assign(new Page(fake, 'ann'), { keys: 1000 });
   phone.talk.login.sign('login', 'ann', 'secret');
   phone.settle();
-  assert.deepEqual([phone.talk.alerts.level('#ops'), phone.talk.alerts.level('bob'), phone.talk.alerts.level('#other')], ['nothing', 'all', 'mentioned']);
+  assert.deepEqual(
+    [phone.talk.alerts.level('#ops'), phone.talk.alerts.level('bob'), phone.talk.alerts.level('#other')],
+    ['nothing', 'all', 'mentioned'],
+  );
   says(bob, 'hello, @ann');
   assert.ok(ann.talk.chats.get('#ops')?.calls, 'a muted chat shows the mention');
   assert.deepEqual([ann.told, ann.talk.chats.unread()], [[], 0]);
@@ -243,7 +249,10 @@ test('at random: two people react and edit while connections break, and see the 
       const line = fake.said.find((one) => one.id === id) ?? assert.fail('it is gone');
       const there = [...(line.reactions ?? [])].map(([kind, names]) => `${kind} ${[...names].sort()}`).sort();
       for (const page of [ann, bob]) {
-        const seen = row(page, id).reactions?.map(({ kind, names, others }) => `${kind} ${[...names].sort()}${others || ''}`).sort() ?? [];
+        const seen =
+          row(page, id)
+            .reactions?.map(({ kind, names, others }) => `${kind} ${[...names].sort()}${others || ''}`)
+            .sort() ?? [];
         assert.deepEqual([seen, row(page, id).text], [there, line.text], `seed ${seed}, ${page.name}`);
       }
     }
@@ -298,7 +307,10 @@ test('what is erased or corrected leaves the storage, also if its chat is not op
     bob.talk.about.erase(ids[0]);
     bob.talk.about.edit(ids[1], 'it is secret');
     settle();
-    assert.deepEqual(ann.keep.get('last')['#ops'].map((/** @type {Line} */ { text }) => text), ['it is secret']);
+    assert.deepEqual(
+      ann.keep.get('last')['#ops'].map((/** @type {Line} */ { text }) => text),
+      ['it is secret'],
+    );
   }
 });
 

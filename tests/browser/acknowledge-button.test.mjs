@@ -7,9 +7,13 @@ import { test } from 'node:test';
 import { runInNewContext } from 'node:vm';
 
 const source = ['notifications/chat-notification.js', 'service-worker/acknowledge.js']
-  .map((path) => readFileSync(new URL(`../../crates/web/assets/${path}`, import.meta.url), 'utf8')).join('\n');
+  .map((path) => readFileSync(new URL(`../../crates/web/assets/${path}`, import.meta.url), 'utf8'))
+  .join('\n');
 
-for (const { count, left } of [{ count: 100, left: [] }, { count: 130, left: ['Acknowledged 100 of 130 incidents in #ops'] }]) {
+for (const { count, left } of [
+  { count: 100, left: [] },
+  { count: 130, left: ['Acknowledged 100 of 130 incidents in #ops'] },
+]) {
   test(`acknowledging a page for ${count} incidents ${left.length ? 'tells of the rest' : 'closes it'}`, async () => {
     const shown = new Map();
     const registration = {
@@ -27,6 +31,9 @@ for (const { count, left } of [{ count: 100, left: [] }, { count: 130, left: ['A
       readLogin: async () => ({ addresses: [] }),
       sendRequest: async () => 'ok|acknowledge|100',
     });
-    assert.deepEqual([...shown.values()].map(({ title }) => title), left);
+    assert.deepEqual(
+      [...shown.values()].map(({ title }) => title),
+      left,
+    );
   });
 }

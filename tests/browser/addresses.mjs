@@ -56,7 +56,10 @@ test('in the browser of these tests, a frame of another site has a storage of it
   await page.evaluate(() => (localStorage.some = 'thing'));
   await page.goto(`${fake.doors[0]}/style.css`);
   const attached = page.waitForEvent('framenavigated');
-  await page.evaluate((src) => document.body.append(Object.assign(document.createElement('iframe'), { src })), `${fake.doors[1]}/style.css`);
+  await page.evaluate(
+    (src) => document.body.append(Object.assign(document.createElement('iframe'), { src })),
+    `${fake.doors[1]}/style.css`,
+  );
   assert.equal(await (await attached).evaluate(() => localStorage.length), 0);
 });
 
@@ -89,7 +92,10 @@ test('hosts of one site are signed out without a window', async () => {
   await areSignedOut(page, all);
 });
 
-for (const [hosts, label] of /** @type {const} */ ([[['one.test', 'two.test'], WITH_WINDOW], [['chat.test', 'two.chat.test'], 'Sign out']])) {
+for (const [hosts, label] of /** @type {const} */ ([
+  [['one.test', 'two.test'], WITH_WINDOW],
+  [['chat.test', 'two.chat.test'], 'Sign out'],
+])) {
   test(`${hosts[1]} does not answer at Sign out: a button names it, and signs out there later`, async () => {
     const hand = new Hand(true);
     fake.doors = at(...hosts);
@@ -118,7 +124,10 @@ test('the window of Sign out does not visit a replica that is down', async () =>
   await signOut(hand, page, WITH_WINDOW);
   await page.locator('#away', { hasText: 'two.test' }).waitFor();
   await until('the window is closed', () => page.context().pages().length === 1);
-  assert.deepEqual(asked.filter((url) => url.includes('out.html')), []);
+  assert.deepEqual(
+    asked.filter((url) => url.includes('out.html')),
+    [],
+  );
 });
 
 test('a site that is not of the cluster signs nobody out', async () => {
@@ -154,7 +163,9 @@ async function behindProxy(hand) {
   const page = await visit(await hand.device({ serviceWorkers: 'allow' }), front);
   await hand.signIn(page, 'alice');
   await hand.open(page, '#ops');
-  await until('the worker has its copy', () => page.evaluate(async () => (await navigator.serviceWorker.ready).active?.state === 'activated'));
+  await until('the worker has its copy', () =>
+    page.evaluate(async () => (await navigator.serviceWorker.ready).active?.state === 'activated'),
+  );
   return page;
 }
 
@@ -180,7 +191,9 @@ test('a later visit does not wait for the network, and fetches a new release for
   };
   replicas.forEach((replica) => (replica.release = 'two'));
   assert.equal(await visitAgain(), 'one');
-  await until('the new release is stored', () => page.evaluate(async () => Boolean(await caches.match('/', { cacheName: 'plainsong two' }))));
+  await until('the new release is stored', () =>
+    page.evaluate(async () => Boolean(await caches.match('/', { cacheName: 'plainsong two' }))),
+  );
   replicas.forEach((replica) => (replica.hangs = true));
   assert.equal(await visitAgain(), 'two');
   await line(page, 'hello').waitFor();

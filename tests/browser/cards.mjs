@@ -53,22 +53,48 @@ async function look(page, state) {
 /** Runs Prometheus and Alertmanager on the series in `metrics`. Returns the address of the runbooks. @param {TestContext} t @param {string} key @param {Set<string>} metrics */
 async function startMonitoring(t, key, metrics) {
   const [site, manager, prometheus] = [await freePort(), await freePort(), await freePort()];
-  const server = createServer(({ url }, response) => response.setHeader('content-type', 'text/plain').end(url === '/metrics' ? [...metrics, ''].join('\n') : `Steps for ${url}`));
+  const server = createServer(({ url }, response) =>
+    response.setHeader('content-type', 'text/plain').end(url === '/metrics' ? [...metrics, ''].join('\n') : `Steps for ${url}`),
+  );
   await once(server.listen(site, '127.0.0.1'), 'listening');
   t.after(() => server.close().closeAllConnections());
   const runbooks = `http://127.0.0.1:${site}/runbooks`;
   const rules = [
-    ['DiskFilling', 'disk_used_percent{mountpoint=~"/|/var"} > 85', 'warning', 'Disk of {{ $labels.instance }} is filling up', '{{ $labels.mountpoint }} is {{ $value }} % full, and will run out of space within 24 hours.'],
-    ['DatabaseDown', 'pg_up{cluster="orders"} == 0', 'critical', 'PostgreSQL does not answer', 'The exporter cannot connect to the primary of the orders cluster. Checkout fails for all customers.'],
+    [
+      'DiskFilling',
+      'disk_used_percent{mountpoint=~"/|/var"} > 85',
+      'warning',
+      'Disk of {{ $labels.instance }} is filling up',
+      '{{ $labels.mountpoint }} is {{ $value }} % full, and will run out of space within 24 hours.',
+    ],
+    [
+      'DatabaseDown',
+      'pg_up{cluster="orders"} == 0',
+      'critical',
+      'PostgreSQL does not answer',
+      'The exporter cannot connect to the primary of the orders cluster. Checkout fails for all customers.',
+    ],
     ['HostDown', 'host_up == 0', 'error', 'No answer to pings', 'The host has been unreachable from all probes.'],
-  ].map(([alert, expr, severity, summary, description]) => ({ alert, expr, labels: { severity }, annotations: { summary, description, runbook_url: `${runbooks}/${alert}` } }));
+  ].map(([alert, expr, severity, summary, description]) => ({
+    alert,
+    expr,
+    labels: { severity },
+    annotations: { summary, description, runbook_url: `${runbooks}/${alert}` },
+  }));
   const ruleFile = join(cluster.folder, 'rules.yml');
   writeFileSync(ruleFile, JSON.stringify({ groups: [{ name: 'all', rules }] }));
-  const hooks = replicas.map(({ web }) => ({ url: `http://127.0.0.1:${web}/rooms/ops/incidents?alertmanager`, http_config: { authorization: { credentials: key } } }));
+  const hooks = replicas.map(({ web }) => ({
+    url: `http://127.0.0.1:${web}/rooms/ops/incidents?alertmanager`,
+    http_config: { authorization: { credentials: key } },
+  }));
   const routes = [{ matchers: ['alertname = DiskFilling'], group_by: ['...'] }];
   /** @param {string[]} command @param {number} port @param {object} config */
   async function run(command, port, config) {
-    const { stop } = await runServer([...command, '--config.file=config.yml', `--web.listen-address=127.0.0.1:${port}`, `--web.external-url=http://127.0.0.1:${port}`], JSON.stringify(config), `http://127.0.0.1:${port}/-/ready`);
+    const { stop } = await runServer(
+      [...command, '--config.file=config.yml', `--web.listen-address=127.0.0.1:${port}`, `--web.external-url=http://127.0.0.1:${port}`],
+      JSON.stringify(config),
+      `http://127.0.0.1:${port}/-/ready`,
+    );
     t.after(stop);
   }
   await run(['prometheus-alertmanager', '--storage.path=data', '--cluster.listen-address='], manager, {
@@ -88,7 +114,8 @@ test('one critical alert among 40 warnings leads the page and the banner, and a 
   const ann = await createAccount(t, 'ann', 'join|#ops', 'set|#ops|rotation|ann', 'maintenance|#ops|1h');
   const phone = new NtfyPhone(ntfy.url, (await ann.ok('contact|ntfy'))[1]);
   const key = `${(await ann.ok('integration|#ops|create|page|prometheus')).at(-1)}`;
-  const count = async (state = '') => (await ann.lines('incidents')).filter((line) => line.startsWith('incident|') && line.includes(`|#ops|${state}`)).length;
+  const count = async (state = '') =>
+    (await ann.lines('incidents')).filter((line) => line.startsWith('incident|') && line.includes(`|#ops|${state}`)).length;
   // With its own timestamp, a sample outlasts a scrape that times out on a busy machine.
   const sample = (/** @type {string} */ series) => `${series} ${Date.now()}`;
   const metrics = new Set(Array.from({ length: 40 }, (_, n) => sample(`disk_used_percent{instance="web${n + 1}",mountpoint="/var"} 91`)));
@@ -115,7 +142,10 @@ test('one critical alert among 40 warnings leads the page and the banner, and a 
     await look(page, 'list');
     await page.goBack();
   }
-  const [runbook] = await Promise.all([desk.context().waitForEvent('page'), desk.locator('.incident').getByRole('link', { name: 'Runbook' }).click()]);
+  const [runbook] = await Promise.all([
+    desk.context().waitForEvent('page'),
+    desk.locator('.incident').getByRole('link', { name: 'Runbook' }).click(),
+  ]);
   await runbook.getByText('Steps for /runbooks/DatabaseDown').waitFor();
   await runbook.close();
   await phone.tap(note);
@@ -153,14 +183,37 @@ test('the words of any sender stay text, only web addresses become buttons, and 
   const key = (await bob.ok('integration|#senders|create|page|monitor')).at(-1);
   const markup = '<img src=x onerror=alert(1)> a|b';
   const labels = { alertname: markup, [markup]: markup };
-  const links = [{ text: 'Runbook', href: 'javascript:alert(1)' }, { text: '<b>Logs</b>', href: 'https://logs.example/?a=1|2' }];
+  const links = [
+    { text: 'Runbook', href: 'javascript:alert(1)' },
+    { text: '<b>Logs</b>', href: 'https://logs.example/?a=1|2' },
+  ];
   const incidents = `rooms/senders/incidents?key=${key}`;
   for (const [path, body] of [
-    [`${incidents}&alertmanager`, { alerts: [{ status: 'firing', labels, annotations: { runbook_url: 'javascript:alert(1)' }, generatorURL: 'data:text/html,a' }] }],
-    ['v2/enqueue', { routing_key: key, event_action: 'trigger', payload: { summary: 'Queue is stuck', source: 'mq1', severity: 'error' }, links, client_url: 'https://mq.example/' }],
+    [
+      `${incidents}&alertmanager`,
+      { alerts: [{ status: 'firing', labels, annotations: { runbook_url: 'javascript:alert(1)' }, generatorURL: 'data:text/html,a' }] },
+    ],
+    [
+      'v2/enqueue',
+      {
+        routing_key: key,
+        event_action: 'trigger',
+        payload: { summary: 'Queue is stuck', source: 'mq1', severity: 'error' },
+        links,
+        client_url: 'https://mq.example/',
+      },
+    ],
     [`${incidents}&slack`, { attachments: [{ title: '[FIRING:1] SlowQueries', title_link: 'https://am.example/', text: 'p99 is *4 s*' }] }],
     [incidents, 'Backup failed\nSee the runbook: https://wiki.example/backup.'],
-  ]) assert.ok((await fetch(`http://127.0.0.1:${replicas[0].web}/${path}`, { method: 'POST', body: typeof body === 'string' ? body : JSON.stringify(body) })).ok);
+  ])
+    assert.ok(
+      (
+        await fetch(`http://127.0.0.1:${replicas[0].web}/${path}`, {
+          method: 'POST',
+          body: typeof body === 'string' ? body : JSON.stringify(body),
+        })
+      ).ok,
+    );
 
   const page = await enter('bob', '#senders');
   const cards = page.locator('#log .incident-card');
@@ -169,9 +222,17 @@ test('the words of any sender stay text, only web addresses become buttons, and 
   await button(cards.first(), 'Details').click();
   await cards.getByRole('list', { name: 'Labels' }).getByText(markup).waitFor();
   assert.equal(await cards.locator('img').count(), 0);
-  assert.deepEqual(await cards.locator('a:not([href^="#"], [href^="/"])').evaluateAll((all) => all.map((link) => `${link.textContent} ${link.getAttribute('href')}`)), [
-    'Source https://mq.example/', '<b>Logs</b> https://logs.example/?a=1|2', 'Source https://am.example/', 'Runbook https://wiki.example/backup',
-  ]);
+  assert.deepEqual(
+    await cards
+      .locator('a:not([href^="#"], [href^="/"])')
+      .evaluateAll((all) => all.map((link) => `${link.textContent} ${link.getAttribute('href')}`)),
+    [
+      'Source https://mq.example/',
+      '<b>Logs</b> https://logs.example/?a=1|2',
+      'Source https://am.example/',
+      'Runbook https://wiki.example/backup',
+    ],
+  );
   await look(page, 'senders');
 
   await cards.last().getByRole('button', { name: 'Hand over', disabled: false }).click();
@@ -186,7 +247,9 @@ test('the words of any sender stay text, only web addresses become buttons, and 
   await offer.waitFor();
   await look(page, 'question');
   await offer.click();
-  await until('the page has gone there', async () => (await bob.lines('incidents|#senders')).some((line) => /^incident\|.*the shop is down/.test(line)));
+  await until('the page has gone there', async () =>
+    (await bob.lines('incidents|#senders')).some((line) => /^incident\|.*the shop is down/.test(line)),
+  );
   assert.deepEqual(await bob.ok('incidents|#lunch'), ['0']);
 });
 

@@ -19,12 +19,16 @@ const ROUNDS = 11;
 const RATIO_MAX = 1.5;
 
 /** Runs in the page. Resolves with the time from a click until an element exists. @param {string[]} selectors @returns {Promise<number>} */
-const timeClick = ([button, goal]) => new Promise((resolve, reject) => {
-  const start = performance.now();
-  setTimeout(() => reject(new Error(`${goal} is not shown`)), 60_000);
-  new MutationObserver(() => document.querySelector(goal) && resolve(performance.now() - start)).observe(document.body, { childList: true, subtree: true });
-  /** @type {HTMLElement} */ (document.querySelector(button)).click();
-});
+const timeClick = ([button, goal]) =>
+  new Promise((resolve, reject) => {
+    const start = performance.now();
+    setTimeout(() => reject(new Error(`${goal} is not shown`)), 60_000);
+    new MutationObserver(() => document.querySelector(goal) && resolve(performance.now() - start)).observe(document.body, {
+      childList: true,
+      subtree: true,
+    });
+    /** @type {HTMLElement} */ (document.querySelector(button)).click();
+  });
 
 const browser = await launch();
 /** @type {(() => unknown)[]} */
@@ -62,7 +66,7 @@ async function prepare(size) {
     await page.goto(url);
     await page.locator('#rooms [value="#archive"]').waitFor();
     return {
-      'Activity': await page.evaluate(timeClick, ['#activityentry', '#olditems li']),
+      Activity: await page.evaluate(timeClick, ['#activityentry', '#olditems li']),
       'the room': await page.evaluate(timeClick, ['#rooms [value="#archive"]', '#log .replies .avatar']),
       'the request activity': await timeRequest('activity||50'),
       'the request toplevel': await timeRequest('toplevel|#archive||60'),

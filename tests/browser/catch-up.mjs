@@ -54,13 +54,21 @@ async function expectTexts(elements, ...texts) {
   assert.deepEqual(await elements.allTextContents(), texts);
 }
 
-const row = (/** @type {Page} */ page, /** @type {string} */ text) => page.locator('#log .line').filter({ has: page.locator('.text', { hasText: text }) });
+const row = (/** @type {Page} */ page, /** @type {string} */ text) =>
+  page.locator('#log .line').filter({ has: page.locator('.text', { hasText: text }) });
 const badge = (/** @type {Page} */ page, /** @type {string} */ room) => page.locator(`#rooms [value="${room}"] .count`);
 const newItems = (/** @type {Page} */ page) => page.locator('#items .fresh .excerpt');
 
 test('each answer and mention is found on either device, and a bystander is left alone', async (t) => {
-  const { clients: [ann, bob, cyd, dan], leader } = await createTeam(t, '#ops', 'ann', 'bob', 'cyd', 'dan');
-  const [deploy, lunch, broker] = [await ann.send('#ops', 'Can we deploy 4.2 today?'), await bob.send('#ops', 'Lunch at noon?'), await bob.send('#ops', 'The broker is slow again')];
+  const {
+    clients: [ann, bob, cyd, dan],
+    leader,
+  } = await createTeam(t, '#ops', 'ann', 'bob', 'cyd', 'dan');
+  const [deploy, lunch, broker] = [
+    await ann.send('#ops', 'Can we deploy 4.2 today?'),
+    await bob.send('#ops', 'Lunch at noon?'),
+    await bob.send('#ops', 'The broker is slow again'),
+  ];
   const roots = ['Can we deploy 4.2 today?', 'Lunch at noon?', 'The broker is slow again'];
   await dan.ok(`read|#ops|${broker.id}`);
   let laptop = await enter('ann', DESKTOP, leader);
@@ -100,7 +108,10 @@ test('each answer and mention is found on either device, and a bystander is left
   const context = laptop.context();
   await laptop.close();
   for (let count = 1; count <= 320; count++) {
-    await (count % 7 < 3 ? bob : cyd).send('#ops', count % 80 || count === 320 ? `Step ${count} of the migration is done` : `@ann please check step ${count}`);
+    await (count % 7 < 3 ? bob : cyd).send(
+      '#ops',
+      count % 80 || count === 320 ? `Step ${count} of the migration is done` : `@ann please check step ${count}`,
+    );
     if (count === 100) await order('kill', leader);
   }
   await expectTexts(badge(phone, '#ops'), '@ 4');
@@ -140,7 +151,9 @@ test('each answer and mention is found on either device, and a bystander is left
 });
 
 test('a reply is reached by its link and after its root is erased, and Activity drops what may not be read', async (t) => {
-  const { clients: [eve] } = await createTeam(t, '#db', 'eve', 'fay');
+  const {
+    clients: [eve],
+  } = await createTeam(t, '#db', 'eve', 'fay');
   const root = await eve.send('#db', '@fay the password is hunter2');
   const [first, second] = [await eve.post(`reply|${root.id}|first`), await eve.post(`reply|${root.id}|second`)];
   const page = await enter('fay');
@@ -175,7 +188,9 @@ test('code is typed and copied, a text file is read, and a room is completed', a
   assert.equal(await page.evaluate(() => navigator.clipboard.readText()), 'df -h #pl\nls');
   await expectTexts(page.locator('#log .text :is(s, a)'), '~no~', '#platform');
 
-  await page.locator('#file').setInputFiles({ name: 'build.log', mimeType: 'text/plain', buffer: Buffer.from('\ufeff<b>größe</b>\r\nok', 'utf16le') });
+  await page
+    .locator('#file')
+    .setInputFiles({ name: 'build.log', mimeType: 'text/plain', buffer: Buffer.from('\ufeff<b>größe</b>\r\nok', 'utf16le') });
   await box(page, 'Message').press('Enter');
   await button(page, 'View').click();
   await expectTexts(page.locator('dialog code'), '<b>größe</b>\nok');

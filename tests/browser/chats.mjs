@@ -22,7 +22,10 @@ testBoth('an erased password came back without a majority, and stayed', async (h
   await until('it is stored', async () => (await stored(page)).includes('hunter2'));
   await hand.open(page, '#other');
   await page.reload();
-  await page.getByRole('log').getByText(/^This is the beginning of .#other/).waitFor();
+  await page
+    .getByRole('log')
+    .getByText(/^This is the beginning of .#other/)
+    .waitFor();
   bob(`erase|${fake.said[1].id}`);
   await until('it is stored no more', async () => !(await stored(page)).includes('hunter2'));
   fake.hasQuorum = false;
@@ -75,20 +78,25 @@ testBoth('First unread put 6,000 lines into the page', async (hand) => {
   await seen(line(page, 'line 0'));
   /** The number of the first line in view. No line in the page is missing. */
   const place = async () => {
-    const rows = await log.evaluate((it) => [...it.querySelectorAll('.text')].map((text) =>
-      [Number(text.textContent.slice(5)), text.getBoundingClientRect().bottom - it.getBoundingClientRect().top]));
+    const rows = await log.evaluate((it) =>
+      [...it.querySelectorAll('.text')].map((text) => [
+        Number(text.textContent.slice(5)),
+        text.getBoundingClientRect().bottom - it.getBoundingClientRect().top,
+      ]),
+    );
     assert.ok(rows.length <= 300, `${rows.length} rows`);
     assert.ok(rows.every(([number], at) => number === rows[0][0] + at));
     return rows.find(([, bottom]) => bottom > 0)?.[0] ?? NaN;
   };
   /** Goes on by a screen at a time, without a jump. @param {1 | -1} way @param {number} goal */
-  const scroll = (way, goal) => until(`line ${goal} is passed`, async () => {
-    const before = await place();
-    await hand.scroll(page, way);
-    const after = await place();
-    assert.ok((after - before) * way >= 0 && (after - before) * way < 60, `from ${before} to ${after}`);
-    return (after - goal) * way > 0;
-  });
+  const scroll = (way, goal) =>
+    until(`line ${goal} is passed`, async () => {
+      const before = await place();
+      await hand.scroll(page, way);
+      const after = await place();
+      assert.ok((after - before) * way >= 0 && (after - before) * way < 60, `from ${before} to ${after}`);
+      return (after - goal) * way > 0;
+    });
   await scroll(1, 330);
   const before = await place();
   const title = await page.title();
@@ -132,7 +140,8 @@ testBoth('a thumb with and without U+FE0F were two reactions', async (hand) => {
   const page = await hand.guest('ann', ['#ops']);
   bob('join|#ops', 'send|#ops|lunch?');
   const { id } = fake.said[0];
-  const counts = (/** @type {string} */ wanted) => until(wanted, async () => (await page.locator('.kinds button').allInnerTexts()).join() === wanted);
+  const counts = (/** @type {string} */ wanted) =>
+    until(wanted, async () => (await page.locator('.kinds button').allInnerTexts()).join() === wanted);
   bob(`react|${id}|👍\ufe0f`);
   await counts('👍\ufe0f 1');
   await hand.use(page, 'lunch?', '👍');
@@ -147,7 +156,8 @@ testBoth('a thumb with and without U+FE0F were two reactions', async (hand) => {
 
 testBoth('cells from Excel did not line up', async (hand) => {
   const page = await hand.guest('ann', ['#ops']);
-  const table = 'Server\tState\tSince\nweb-frontend-production-01\tok\tMonday\ndb1\tfailed\tTuesday\nthe old mail server of Tokyo 東京\t\tFriday';
+  const table =
+    'Server\tState\tSince\nweb-frontend-production-01\tok\tMonday\ndb1\tfailed\tTuesday\nthe old mail server of Tokyo 東京\t\tFriday';
   await box(page, 'Message').fill(`${table}\n`);
   await hand.send(page);
   const code = page.locator('code.block');
@@ -165,7 +175,10 @@ testBoth('cells from Excel did not line up', async (hand) => {
     }
     return found;
   });
-  assert.deepEqual([lefts.ok, lefts.failed, lefts.Monday, lefts.Tuesday, lefts.Friday], [lefts.State, lefts.State, lefts.Since, lefts.Since, lefts.Since]);
+  assert.deepEqual(
+    [lefts.ok, lefts.failed, lefts.Monday, lefts.Tuesday, lefts.Friday],
+    [lefts.State, lefts.State, lefts.Since, lefts.Since, lefts.Since],
+  );
   assert.ok(lefts['東京'] < lefts.State && lefts.State < lefts.Since);
   assert.equal(await code.evaluate((it) => (getSelection()?.selectAllChildren(it), `${getSelection()}`)), table);
   assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));
@@ -177,7 +190,10 @@ testBoth('a new room appeared only after a reload, and a closed one was offered'
   await page.clock.install();
   bob('join|#ops', 'join|#release', 'send|#ops|see #release and #nowhere');
   Object.assign(fake.rooms.get('#release') ?? {}, { isClosed: true });
-  for (const [room, sentence] of [['#release', 'This room is private'], ['#nowhere', 'There is no']]) {
+  for (const [room, sentence] of [
+    ['#release', 'This room is private'],
+    ['#nowhere', 'There is no'],
+  ]) {
     await hand.press(page.getByRole('link', { name: room }));
     await page.getByRole('alert').getByText(sentence).waitFor();
   }

@@ -25,7 +25,8 @@ test('a language after a fence is not code, but a first line of code is', () => 
 test('a text file is read in its encoding, and other files are not shown', () => {
   const text = 'größe\r\n\x1b[31mcafé';
   const wide = () => Buffer.from(`\ufeff${text}`, 'utf16le');
-  for (const bytes of [Buffer.from(text), Buffer.from(`\ufeff${text}`), Buffer.from(text, 'latin1'), wide(), wide().swap16()]) assert.equal(decodeText(bytes), 'größe\ncafé');
+  for (const bytes of [Buffer.from(text), Buffer.from(`\ufeff${text}`), Buffer.from(text, 'latin1'), wide(), wide().swap16()])
+    assert.equal(decodeText(bytes), 'größe\ncafé');
   assert.equal(decodeText(Buffer.from(`${' '.repeat(SHOWN_BYTES - 2)}aé`).subarray(0, SHOWN_BYTES))?.trim(), 'a');
   assert.equal(decodeText(Buffer.from('\x7fELF\0\0')), undefined);
   assert.deepEqual(['Dockerfile', 'syslog.1', 'dump.tar.gz', 'Plan.PDF'].map(mayBeText), [true, true, false, false]);

@@ -13,11 +13,18 @@ import { launch } from './launch.mjs';
 
 test('invitations and reset links lead to the common name', async (context) => {
   const { cluster, addMember, end } = await startCluster(1, async (cluster) => {
-    const { folder, replicas: [{ web }] } = cluster;
+    const {
+      folder,
+      replicas: [{ web }],
+    } = cluster;
     const identity = await (await authority(folder, 'authority')).issue('IP:127.0.0.1,DNS:chat.test,DNS:host1.chat.test');
     for (const [name, text] of Object.entries(identity)) writeFileSync(join(folder, name), text, { mode: 0o600 });
     cluster.webUrlOf = () => `https://host1.chat.test:${web}`;
-    cluster.more = { cluster: 'chat.test', tls: { cert: 'cert', key: 'key' }, web: { origins: ['https://wiki.test', `https://chat.test:${web}`] } };
+    cluster.more = {
+      cluster: 'chat.test',
+      tls: { cert: 'cert', key: 'key' },
+      web: { origins: ['https://wiki.test', `https://chat.test:${web}`] },
+    };
   });
   context.after(end);
   const browser = await launch();

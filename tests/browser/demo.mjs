@@ -82,7 +82,9 @@ test('the link does not replace a login', async () => {
 test('the link does nothing at an address that is not of this machine', async () => {
   const page = await newPage();
   const { origin } = new URL(link);
-  await page.route('http://chat.test/**', async (route) => route.fulfill({ response: await route.fetch({ url: route.request().url().replace('http://chat.test', origin) }) }));
+  await page.route('http://chat.test/**', async (route) =>
+    route.fulfill({ response: await route.fetch({ url: route.request().url().replace('http://chat.test', origin) }) }),
+  );
   await page.goto(link.replace(origin, 'http://chat.test'));
   await page.waitForURL('http://chat.test/#ops');
   // The form is disabled while a login is on its way.

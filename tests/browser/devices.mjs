@@ -33,17 +33,23 @@ test('a lost laptop is signed out, and the last phone goes only after a warning'
   const rows = page.getByRole('list', { name: 'Devices' }).getByRole('listitem');
   const dialog = () => page.getByRole('dialog').last();
   /** @param {string} password @param {string} action */
-  const confirm = (password, action) => box(page, 'Your password').fill(password).then(() => button(dialog(), action).tap());
+  const confirm = (password, action) =>
+    box(page, 'Your password')
+      .fill(password)
+      .then(() => button(dialog(), action).tap());
 
   await page.locator('#me').tap();
   await look('settings');
   await button(page, 'Show devices').tap();
   await rows.getByText('Chrome on Android').waitFor();
-  assert.deepEqual((await rows.allInnerTexts()).map((text) => text.split(/\n+/)), [
-    ['Chrome on Android', 'This device', 'Rename'],
-    ['Firefox on Linux', 'Used in about the last hour', 'Sign out'],
-    ['Phone with ntfy', 'Not tested yet · gets pages', 'Remove'],
-  ]);
+  assert.deepEqual(
+    (await rows.allInnerTexts()).map((text) => text.split(/\n+/)),
+    [
+      ['Chrome on Android', 'This device', 'Rename'],
+      ['Firefox on Linux', 'Used in about the last hour', 'Sign out'],
+      ['Phone with ntfy', 'Not tested yet · gets pages', 'Remove'],
+    ],
+  );
   await look('list');
 
   await button(page, 'Rename Chrome on Android').tap();

@@ -70,7 +70,12 @@ export class Browser {
 
   /** Clicks an element. A redraw can replace it meanwhile, so this tries again. @param {string} selector */
   async click(selector, text = '') {
-    await until(`${selector} takes a click`, async () => (await this.see(selector, text)).click().then(() => true, () => false));
+    await until(`${selector} takes a click`, async () =>
+      (await this.see(selector, text)).click().then(
+        () => true,
+        () => false,
+      ),
+    );
   }
 
   /** @param {string} selector @param {string} text */
@@ -132,7 +137,9 @@ export async function startBrowser(test, preferences = {}) {
   const isFirefox = process.env.PLAINSONG_ENGINE === 'firefox';
   if (!isFirefox) {
     // Only the abstract socket belongs to the network namespace. A socket file could be that of another display.
-    const display = spawn('Xvfb', ['-displayfd', '1', '-nolisten', 'unix', '-screen', '0', '1280x900x24'], { stdio: ['ignore', 'pipe', 'ignore'] });
+    const display = spawn('Xvfb', ['-displayfd', '1', '-nolisten', 'unix', '-screen', '0', '1280x900x24'], {
+      stdio: ['ignore', 'pipe', 'ignore'],
+    });
     children.push(display);
     const [number] = await once(display.stdout, 'data');
     env.DISPLAY = `:${parseInt(number)}`;

@@ -14,7 +14,18 @@ test('plain HTTP is exposed at public addresses and names', () => {
 });
 
 test('plain HTTP is not exposed on this machine or in a private network', () => {
-  for (const host of ['localhost:8001', '127.0.0.1', '10.0.0.1', '172.16.0.1', '192.168.1.2', '100.100.1.1', '[::1]', '[fd00::1]', 'nas', 'chat.lan']) {
+  for (const host of [
+    'localhost:8001',
+    '127.0.0.1',
+    '10.0.0.1',
+    '172.16.0.1',
+    '192.168.1.2',
+    '100.100.1.1',
+    '[::1]',
+    '[fd00::1]',
+    'nas',
+    'chat.lan',
+  ]) {
     assert.ok(!isExposed(new URL(`http://${host}`)), host);
   }
 });

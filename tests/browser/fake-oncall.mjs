@@ -86,7 +86,12 @@ export class FakeOnCall {
     if (what === 'rotation') {
       if (values.length !== 1 && !/^\d{4}-\d\d-\d\dT\d\d:\d\d(:\d\d)?\[[\w/+-]+\]$/.test(start)) return 'err|BAD_REQUEST|not a start';
       if (values.length !== 1 && !parseDuration(shift)) return BAD_DURATION;
-      const refusal = value && value.split(',').map((name) => this.checkAccount(room, name)).find(Boolean);
+      const refusal =
+        value &&
+        value
+          .split(',')
+          .map((name) => this.checkAccount(room, name))
+          .find(Boolean);
       if (refusal) return refusal;
       this.settings(room).rotation = values;
     } else {
@@ -117,7 +122,12 @@ export class FakeOnCall {
   /** @type {Act} */
   oncall({ queue }, [room, at]) {
     const time = at ? Date.parse(at) : this.now();
-    const { rotation: [list = '', shift = '', start = ''], escalate, ack_timeout, overrides } = this.settings(room);
+    const {
+      rotation: [list = '', shift = '', start = ''],
+      escalate,
+      ack_timeout,
+      overrides,
+    } = this.settings(room);
     const names = list ? list.split(',') : [];
     const [first, length] = [Date.parse(start.replace(/\[.*/, 'Z')), parseDuration(shift)];
     const handoffs = length ? Math.max(0, Math.floor((time - first) / length)) : 0;
@@ -127,7 +137,8 @@ export class FakeOnCall {
     if (cover) order = [cover, ...[...order.slice(1), ...order.slice(0, 1)].filter((name) => name !== cover)];
     const changes = [length ? first + (handoffs + 1) * length : Infinity, ...coming.map(({ from, until }) => (from > time ? from : until))];
     const next = Math.min(...changes);
-    const subscriptions = (/** @type {string} */ name) => [...(this.fake.accounts.get(name)?.tickets ?? [])].filter((ticket) => this.fake.subscriptions.has(ticket));
+    const subscriptions = (/** @type {string} */ name) =>
+      [...(this.fake.accounts.get(name)?.tickets ?? [])].filter((ticket) => this.fake.subscriptions.has(ticket));
     queue.push(
       `rotation|${list}|${shift}|${start}|${escalate}|${ack_timeout}`,
       ...coming.map(({ name, from, until }) => `override|${name}|${printTime(from)}|${printTime(until)}`),
@@ -186,7 +197,9 @@ export class FakeOnCall {
   /** @type {Act} */
   list({ queue }, [only], { name: me }) {
     const texts = new Map(this.fake.said.map(({ id, text }) => [id, text]));
-    const listed = this.stored.filter(({ room, state }) => state !== 'resolved' && (only ? room === only : this.isMember(room, me))).slice(0, 1000);
+    const listed = this.stored
+      .filter(({ room, state }) => state !== 'resolved' && (only ? room === only : this.isMember(room, me)))
+      .slice(0, 1000);
     for (const { id, room, state, acknowledger, paged } of listed) {
       queue.push(`incident|${id}|${room}|${state}|${state === 'triggered' ? paged : acknowledger}|${texts.get(id)?.slice(0, 300)}`);
     }

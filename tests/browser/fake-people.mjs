@@ -57,7 +57,14 @@ export class FakePeople {
 
   /** @param {string} name */
   profileOf(name) {
-    const profile = this.profiles.get(name) ?? { displayName: '', isAdmin: false, isSuspended: false, pausedUntil: 0, quiet: '', resets: [] };
+    const profile = this.profiles.get(name) ?? {
+      displayName: '',
+      isAdmin: false,
+      isSuspended: false,
+      pausedUntil: 0,
+      quiet: '',
+      resets: [],
+    };
     this.profiles.set(name, profile);
     return profile;
   }
@@ -112,7 +119,8 @@ export class FakePeople {
       return `ok|profile|${4 + profile.resets.length}`;
     }
     const until = value ? Date.now() + parseDuration(value) || Date.parse(value) : 0;
-    if (what === 'name' && Buffer.byteLength(value) <= 128 && !/[@\u2028\u202a-\u202e\u2066-\u2069]/.test(value)) profile.displayName = value;
+    if (what === 'name' && Buffer.byteLength(value) <= 128 && !/[@\u2028\u202a-\u202e\u2066-\u2069]/.test(value))
+      profile.displayName = value;
     else if (what === 'pause' && until <= Date.now() + 366 * UNITS.d) profile.pausedUntil = until;
     else if (what === 'quiet' && /^(\d\d:\d\d-\d\d:\d\d\[.+\])?$/.test(value)) profile.quiet = value;
     else return BAD_REQUEST;
@@ -189,7 +197,11 @@ export class FakePeople {
     if (action === 'erase' || action === 'owner') return this.changeRoom(connection, action, args, me);
     const valid = [...this.links.values()].filter((link) => this.stateOf(link) === 'valid');
     if (action === 'links') {
-      connection.queue.push(...valid.map(({ id, kind, by, expires, uses, target }) => `link|${id}|${kind}|${by}|${printTime(expires)}|${uses}|${target.join(' ')}`));
+      connection.queue.push(
+        ...valid.map(
+          ({ id, kind, by, expires, uses, target }) => `link|${id}|${kind}|${by}|${printTime(expires)}|${uses}|${target.join(' ')}`,
+        ),
+      );
       return `ok|admin|links|${valid.length}`;
     }
     if (action === 'revoke') {

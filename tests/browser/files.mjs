@@ -31,15 +31,22 @@ const file = (name, bytes) => ({ name, mimeType: name.endsWith('.png') ? 'image/
 const picture = async (page, name = 'graph.png') => file(name, await page.screenshot({ clip: { x: 0, y: 0, width: 320, height: 200 } }));
 
 /** Pastes or drops files. @param {Page} page @param {'paste' | 'drop'} how @param {Given[]} files */
-const bring = (page, how, ...files) => page.evaluate(([kind, all]) => {
-  const data = new DataTransfer();
-  for (const { name, mimeType, text } of all) {
-    data.items.add(new File([Uint8Array.from(atob(text), (letter) => letter.charCodeAt(0))], name, { type: mimeType }));
-  }
-  const more = { bubbles: true, cancelable: true };
-  const event = kind === 'paste' ? new ClipboardEvent('paste', { clipboardData: data, ...more }) : new DragEvent('drop', { dataTransfer: data, ...more });
-  document.getElementById('message')?.dispatchEvent(event);
-}, /** @type {const} */ ([how, files.map(({ buffer, ...rest }) => ({ ...rest, text: buffer.toString('base64') }))]));
+const bring = (page, how, ...files) =>
+  page.evaluate(
+    ([kind, all]) => {
+      const data = new DataTransfer();
+      for (const { name, mimeType, text } of all) {
+        data.items.add(new File([Uint8Array.from(atob(text), (letter) => letter.charCodeAt(0))], name, { type: mimeType }));
+      }
+      const more = { bubbles: true, cancelable: true };
+      const event =
+        kind === 'paste'
+          ? new ClipboardEvent('paste', { clipboardData: data, ...more })
+          : new DragEvent('drop', { dataTransfer: data, ...more });
+      document.getElementById('message')?.dispatchEvent(event);
+    },
+    /** @type {const} */ ([how, files.map(({ buffer, ...rest }) => ({ ...rest, text: buffer.toString('base64') }))]),
+  );
 
 /** Chooses files by the button. @param {Page} page @param {Given[]} files */
 async function attach(page, ...files) {
@@ -53,7 +60,8 @@ const waiting = (page) => page.locator('#files li');
 /** @param {Page} page @param {string} name */
 const shown = (page, name) => page.getByRole('log').getByRole('img', { name, exact: true });
 /** @param {Page} page @param {string} name */
-const isLoaded = (page, name) => until(`${name} is there`, () => shown(page, name).evaluate((image) => /** @type {HTMLImageElement} */ (image).naturalWidth > 0));
+const isLoaded = (page, name) =>
+  until(`${name} is there`, () => shown(page, name).evaluate((image) => /** @type {HTMLImageElement} */ (image).naturalWidth > 0));
 const isTooWide = (/** @type {Page} */ page) => page.evaluate(() => document.documentElement.scrollWidth > innerWidth);
 
 /** What a click on *Save* saves. @param {Page} page @param {import('./stage.mjs').Locator} place */
@@ -68,7 +76,9 @@ test('a pasted picture waits for its text, and everybody sees both', async () =>
   const [page, bob] = [await guest('ann'), await guest('bob')];
   const { buffer } = await picture(page);
   await bring(page, 'paste', file('image.png', buffer));
-  await waiting(page).getByText(/^picture \d{4}-\d\d-\d\d \d\d\.\d\d\.png$/).waitFor();
+  await waiting(page)
+    .getByText(/^picture \d{4}-\d\d-\d\d \d\d\.\d\d\.png$/)
+    .waitFor();
   assert.equal(fake.said.length, 0);
   await page.keyboard.type('the disk fills');
   await page.keyboard.press('Enter');
@@ -89,7 +99,10 @@ test('files that are dropped or chosen go one after the other, and are saved as 
   const rows = page.getByRole('log').locator('.file');
   await until('all are there', async () => (await rows.count()) === 3);
   const names = ['a|b.txt', '<img src=x onerror=alert(1)>.txt', '.._.._c"d.html'];
-  assert.deepEqual(fake.said.map(({ text }) => text), names);
+  assert.deepEqual(
+    fake.said.map(({ text }) => text),
+    names,
+  );
   for (const name of names) assert.equal(await page.getByRole('log').getByText(name, { exact: true }).count(), 1, 'it is not shown twice');
   assert.equal(`${(await saved(page, rows.first())).bytes}`, 'one');
   assert.equal(`${(await saved(page, rows.last())).bytes}`, '<script>alert(3)</script>');
@@ -124,7 +137,8 @@ test('a folder is no file', async () => {
   const page = await guest('ann');
   const browser = await page.context().newCDPSession(page);
   const data = { items: [], files: [import.meta.dirname], dragOperationsMask: 1 };
-  for (const type of /** @type {const} */ (['dragEnter', 'dragOver', 'drop'])) await browser.send('Input.dispatchDragEvent', { type, x: 600, y: 300, data });
+  for (const type of /** @type {const} */ (['dragEnter', 'dragOver', 'drop']))
+    await browser.send('Input.dispatchDragEvent', { type, x: 600, y: 300, data });
   await page.getByRole('alert').getByText('is a folder').waitFor();
   assert.equal(await waiting(page).count(), 0);
 });
@@ -138,7 +152,10 @@ test('an upload says how far it is, stays in its chat, and can be cancelled', as
   await attach(page, file('large.txt', Buffer.alloc(10 * MIB)), file('next.txt', 'next'));
   await box(page, 'Message').fill('both logs');
   await button(page, 'Send').click();
-  await waiting(page).first().getByText(/^[1-9]\d? %$/).waitFor();
+  await waiting(page)
+    .first()
+    .getByText(/^[1-9]\d? %$/)
+    .waitFor();
   await open(page, '#other');
   assert.equal(await waiting(page).count(), 0);
   await say(page, 'meanwhile');
@@ -148,7 +165,10 @@ test('an upload says how far it is, stays in its chat, and can be cancelled', as
   await open(page, '#other');
   go();
   await until('the next one is sent', () => fake.said.length === 2);
-  assert.deepEqual(fake.said.map(({ to, text }) => `${to} ${text}`), ['#other meanwhile', '#ops next.txt']);
+  assert.deepEqual(
+    fake.said.map(({ to, text }) => `${to} ${text}`),
+    ['#other meanwhile', '#ops next.txt'],
+  );
 });
 
 test('a replica dies in the middle of an upload, which goes on at another one, and is stored once', async () => {
@@ -193,7 +213,10 @@ test('an upload that no replica takes says so, and is tried again under its key'
   await until('it was tried', async () => (await page.clock.runFor(1000), keys.size > 0));
   assert.equal(await button(page, 'Try again').count(), 0);
   await page.clock.runFor(70_000);
-  await until('it is given up', async () => (await page.clock.runFor(1000), await page.getByText('Not sent: No server answers.').isVisible()));
+  await until(
+    'it is given up',
+    async () => (await page.clock.runFor(1000), await page.getByText('Not sent: No server answers.').isVisible()),
+  );
   uploads.moved = ({ headers }) => keys.add(headers['idempotency-key']);
   await button(page, 'Try again').click();
   await until('it is sent', async () => (await page.clock.runFor(1000), fake.said.length === 1));
@@ -208,7 +231,9 @@ test('signing out ends an upload, after a question', async () => {
   uploads.moved = () => wait;
   await attach(page, file('large.txt', Buffer.alloc(10 * MIB)));
   await page.keyboard.press('Enter');
-  await waiting(page).getByText(/^[1-9]\d? %$/).waitFor();
+  await waiting(page)
+    .getByText(/^[1-9]\d? %$/)
+    .waitFor();
   await page.getByRole('button', { name: 'ann' }).last().click();
   await button(page, 'Sign out').click();
   await page.getByText('Some messages were not sent yet. They will be lost.').waitFor();
@@ -219,7 +244,10 @@ test('signing out ends an upload, after a question', async () => {
   await sign(page, 'Sign up', 'bob');
   await open(page, '#ops');
   await say(page, 'hello');
-  assert.deepEqual(fake.said.map(({ text }) => text), ['hello']);
+  assert.deepEqual(
+    fake.said.map(({ text }) => text),
+    ['hello'],
+  );
   assert.equal(await waiting(page).count(), 0);
 });
 
@@ -244,7 +272,8 @@ test('a picture does not move the chat, and is shown large by keys alone', async
   assert.equal(await place(), before);
   // Past the buttons of the newest message.
   await box(page, 'Message').press('Shift+Tab');
-  for (let at = 0; at < 12 && !(await page.evaluate(() => document.activeElement?.closest('.picture'))); at++) await page.keyboard.press('Shift+Tab');
+  for (let at = 0; at < 12 && !(await page.evaluate(() => document.activeElement?.closest('.picture'))); at++)
+    await page.keyboard.press('Shift+Tab');
   await page.keyboard.press('Enter');
   const large = page.getByRole('dialog', { name: 'graph.png' });
   await large.getByRole('img', { name: 'graph.png' }).waitFor();
@@ -284,7 +313,10 @@ test('a message with a file is answered, corrected and found', async () => {
   const long = 'word '.repeat(300).trim();
   await attach(page, file('log.txt', 'x'));
   await say(page, long);
-  assert.deepEqual(fake.said.slice(-2).map(({ text }) => text), ['log.txt', long]);
+  assert.deepEqual(
+    fake.said.slice(-2).map(({ text }) => text),
+    ['log.txt', long],
+  );
   await search(page, 'today');
   await page.getByRole('button', { name: /^ann in .#ops.* the disks of today/ }).waitFor();
 });
@@ -294,7 +326,9 @@ test('on a phone, a picture is sent by taps, and nothing is too wide', async () 
   await attach(phone, await picture(phone, `${'a long name '.repeat(12)}.png`), file('b'.repeat(90), 'x'));
   await waiting(phone).nth(1).waitFor();
   assert.ok(!(await isTooWide(phone)));
-  const small = await phone.locator('#say button:visible').evaluateAll((all) => all.filter((one) => one.getBoundingClientRect().height < 44).map((one) => one.outerHTML));
+  const small = await phone
+    .locator('#say button:visible')
+    .evaluateAll((all) => all.filter((one) => one.getBoundingClientRect().height < 44).map((one) => one.outerHTML));
   assert.deepEqual(small, []);
   await button(phone, 'Send').tap();
   const image = phone.getByRole('log').getByRole('img');

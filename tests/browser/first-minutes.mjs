@@ -34,7 +34,10 @@ after(async () => {
 
 /** Types a command into a terminal. @param {string} command */
 function typeIn(command) {
-  const child = spawn('setpriv', ['--pdeathsig', 'KILL', 'script', '--quiet', '--flush', '--command', `exec ${command}`, '/dev/null'], { cwd, env });
+  const child = spawn('setpriv', ['--pdeathsig', 'KILL', 'script', '--quiet', '--flush', '--command', `exec ${command}`, '/dev/null'], {
+    cwd,
+    env,
+  });
   const ended = once(child, 'close');
   const terminal = { shown: '', interrupt: () => (child.exitCode === null && child.stdin.write('\x03'), ended) };
   child.stdin.on('error', () => {});
@@ -85,12 +88,15 @@ async function look(page, state) {
 /** Reads a QR code from the pixels that the browser has drawn. @param {Page} page */
 async function scan(page) {
   const png = await page.getByRole('img', { name: 'QR code' }).screenshot();
-  const { data, width, height } = await page.evaluate(async (bytes) => {
-    const picture = await createImageBitmap(new Blob([new Uint8Array(bytes)]));
-    const canvas = /** @type {OffscreenCanvasRenderingContext2D} */ (new OffscreenCanvas(picture.width, picture.height).getContext('2d'));
-    canvas.drawImage(picture, 0, 0);
-    return { data: [...canvas.getImageData(0, 0, picture.width, picture.height).data], width: picture.width, height: picture.height };
-  }, [...png]);
+  const { data, width, height } = await page.evaluate(
+    async (bytes) => {
+      const picture = await createImageBitmap(new Blob([new Uint8Array(bytes)]));
+      const canvas = /** @type {OffscreenCanvasRenderingContext2D} */ (new OffscreenCanvas(picture.width, picture.height).getContext('2d'));
+      canvas.drawImage(picture, 0, 0);
+      return { data: [...canvas.getImageData(0, 0, picture.width, picture.height).data], width: picture.width, height: picture.height };
+    },
+    [...png],
+  );
   return /** @type {any} */ (jsQR)(new Uint8ClampedArray(data), width, height)?.data;
 }
 
@@ -101,7 +107,8 @@ function kill(id) {
 }
 
 test('from an empty directory to an acknowledged page, and through the loss of replicas', async () => {
-  const [, command] = readFileSync('../../README.md', 'utf8').match(/^cargo run -- (cluster)\b/m) ?? assert.fail('the README starts no cluster');
+  const [, command] =
+    readFileSync('../../README.md', 'utf8').match(/^cargo run -- (cluster)\b/m) ?? assert.fail('the README starts no cluster');
   const first = typeIn(`plainsong ${command}`);
   const findLink = () => first.shown.match(/http\S+#link=\S+(?=\s)/)?.[0];
   await until('the terminal has a link', findLink);
@@ -116,7 +123,12 @@ test('from an empty directory to an acknowledged page, and through the loss of r
   await submit(ann, 'Create link');
   const invitation = await dialog(ann).getByRole('textbox', { name: 'Link' }).inputValue();
   await press(ann, 'Done');
-  const bob = await openBrowser(`${findLink()}`, { viewport: { width: 360, height: 740 }, isMobile: true, hasTouch: true, colorScheme: 'dark' });
+  const bob = await openBrowser(`${findLink()}`, {
+    viewport: { width: 360, height: 740 },
+    isMobile: true,
+    hasTouch: true,
+    colorScheme: 'dark',
+  });
   await bob.getByText('This link has already been used.').waitFor();
   await bob.goto(invitation);
   await createAccount(bob, 'bob');
@@ -129,7 +141,10 @@ test('from an empty directory to an acknowledged page, and through the loss of r
   await until('the lines name that server', async () => (await boxed(ann, 'Lines for the config')).includes(ntfy.url));
   await look(ann, 'config');
   execSync(await boxed(ann, 'Command that creates the file'), { cwd, env, stdio: 'ignore' });
-  appendFileSync(await dialog(ann).locator('p:has-text("at the end of") code').innerText(), `${await boxed(ann, 'Lines for the config')}\n`);
+  appendFileSync(
+    await dialog(ann).locator('p:has-text("at the end of") code').innerText(),
+    `${await boxed(ann, 'Lines for the config')}\n`,
+  );
   const restart = await boxed(ann, 'Command that applies it');
   await first.interrupt();
   const second = typeIn(restart);

@@ -12,10 +12,13 @@ import { PASSWORD, box, button, fake, line, paint, replicas, script, search, sto
 /** @param {Page} page @param {string} name */
 const option = (page, name) => page.getByRole('listbox').getByRole('option', { name, exact: true });
 /** Waits until this row is marked, also for a screen reader. @param {Page} page @param {string} text */
-const marked = (page, text) => until(`${text} is marked`, () => page.evaluate((wanted) => {
-  const row = document.getElementById(`${document.activeElement?.getAttribute('aria-activedescendant')}`);
-  return row?.matches('.marked') && row.textContent.trim() === wanted;
-}, text));
+const marked = (page, text) =>
+  until(`${text} is marked`, () =>
+    page.evaluate((wanted) => {
+      const row = document.getElementById(`${document.activeElement?.getAttribute('aria-activedescendant')}`);
+      return row?.matches('.marked') && row.textContent.trim() === wanted;
+    }, text),
+  );
 /** @param {Page} page @param {string[]} keys */
 async function press(page, ...keys) {
   for (const key of keys) await page.keyboard.press(key);
@@ -208,14 +211,18 @@ testEach('the answers to an alert were not found after 50 lines', async (hand) =
 
 /** A JPEG with a note of its camera: the place, and that it was held upright. @param {Buffer} jpeg */
 function withExif(jpeg) {
-  const note = Buffer.concat([Buffer.from('Exif\0\0MM\0*\0\0\0\x08\0\x01\x01\x12\0\x03\0\0\0\x01\0\x06\0\0\0\0\0\0', 'latin1'), Buffer.from('GPS 48.1 11.5')]);
+  const note = Buffer.concat([
+    Buffer.from('Exif\0\0MM\0*\0\0\0\x08\0\x01\x01\x12\0\x03\0\0\0\x01\0\x06\0\0\0\0\0\0', 'latin1'),
+    Buffer.from('GPS 48.1 11.5'),
+  ]);
   return Buffer.concat([jpeg.subarray(0, 2), Buffer.from([0xff, 0xe1, 0, note.length + 2]), note, jpeg.subarray(2)]);
 }
 /** Waits for a picture, and gives its size. @param {import('./stage.mjs').Locator} image */
-const sides = (image) => image.evaluate(async (/** @type {HTMLImageElement} */ it) => {
-  if (!it.naturalWidth) await new Promise((loaded) => it.addEventListener('load', loaded));
-  return [it.naturalWidth, it.naturalHeight];
-});
+const sides = (image) =>
+  image.evaluate(async (/** @type {HTMLImageElement} */ it) => {
+    if (!it.naturalWidth) await new Promise((loaded) => it.addEventListener('load', loaded));
+    return [it.naturalWidth, it.naturalHeight];
+  });
 
 testEach('a photo was large, and told where it was taken', async (hand) => {
   fake.fileBytes = 3e6;
@@ -245,7 +252,10 @@ testEach('a photo was large, and told where it was taken', async (hand) => {
   assert.deepEqual(await sides(image('original.jpg')), [1500, 3000]);
 
   await hand.press(button(page, 'original.jpg'));
-  for (const [key, name, file, width] of [['ArrowLeft', 'Previous', 'small.jpg', 1024], ['ArrowRight', 'Next', 'original.jpg', 1500]]) {
+  for (const [key, name, file, width] of [
+    ['ArrowLeft', 'Previous', 'small.jpg', 1024],
+    ['ArrowRight', 'Next', 'original.jpg', 1500],
+  ]) {
     await (hand.isTouch ? button(page, `${name} picture`).tap() : press(page, `${key}`, `${key}`));
     assert.equal((await sides(page.getByRole('dialog', { name: `${file}` }).getByRole('img')))[0], width);
   }
@@ -288,7 +298,12 @@ testBoth('two strangers talk on an empty server, by its buttons alone', async (h
   const [ann, bob] = pages;
   await line(bob, 'I am ann').waitFor();
   await line(ann, 'I am bob').waitFor();
-  for (const [name, note] of [['cyd', 'cyd'], ['dan', 'cyd and dan'], ['eve', 'cyd, dan and eve'], ['fay', 'cyd, dan and 2 others']]) {
+  for (const [name, note] of [
+    ['cyd', 'cyd'],
+    ['dan', 'cyd and dan'],
+    ['eve', 'cyd, dan and eve'],
+    ['fay', 'cyd, dan and 2 others'],
+  ]) {
     script(name)('join|#general');
     await line(ann, `${note} joined`).waitFor();
   }

@@ -9,7 +9,6 @@ import { PASSWORD, PHONE, box, button, device, doors, line, script, until, visit
 /** @typedef {import('./stage.mjs').Page} Page */
 /** @typedef {import('./stage.mjs').Locator} Locator */
 
-
 export class Hand {
   /** @param {boolean} isTouch */
   constructor(isTouch) {
@@ -23,10 +22,12 @@ export class Hand {
   async press(target) {
     if (this.isTouch) return target.tap();
     // Unlike a tap, a key does not wait until its element is shown and enabled: it would go to whatever has the focus.
-    await until(`${target} has the focus`, () => target.evaluate((element) => {
-      element.focus();
-      return element === document.activeElement;
-    }));
+    await until(`${target} has the focus`, () =>
+      target.evaluate((element) => {
+        element.focus();
+        return element === document.activeElement;
+      }),
+    );
     await target.page().keyboard.press('Enter');
   }
 
@@ -100,7 +101,10 @@ export function testEach(name, run) {
 }
 
 /** Waits until a person sees it without scrolling. @param {Locator} target */
-export const seen = (target) => until(`${target} is in view`, () => target.evaluateAll(([it]) => {
-  const { left, top, height } = it?.getClientRects()[0] ?? {};
-  return Boolean(height) && it.contains(document.elementFromPoint(left + 4, top + height / 2));
-}));
+export const seen = (target) =>
+  until(`${target} is in view`, () =>
+    target.evaluateAll(([it]) => {
+      const { left, top, height } = it?.getClientRects()[0] ?? {};
+      return Boolean(height) && it.contains(document.elementFromPoint(left + 4, top + height / 2));
+    }),
+  );

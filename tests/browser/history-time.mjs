@@ -32,18 +32,19 @@ const QUIET = 3 * ROUND_TRIP;
  * Runs in the page. Resolves with the time from a click, or else from the start of the visit, to the first frame that has a text in view.
  * @param {{ list: string, text: string, button?: Element | null }} goal @returns {Promise<number>}
  */
-const timeUntilShown = ({ list, text, button }) => new Promise((resolve, reject) => {
-  const start = button ? performance.now() : 0;
-  const look = () => {
-    const row = [...document.querySelectorAll(`${list} .text`)].find((one) => one.textContent.includes(text));
-    const { left = 0, top = 0 } = row?.getBoundingClientRect() ?? {};
-    if (row?.contains(document.elementFromPoint(left + 4, top + 4))) setTimeout(() => resolve(performance.now() - start));
-    else if (performance.now() - start > 60_000) reject(new Error(`${text} is not shown`));
-    else requestAnimationFrame(look);
-  };
-  if (button instanceof HTMLElement) button.click();
-  requestAnimationFrame(look);
-});
+const timeUntilShown = ({ list, text, button }) =>
+  new Promise((resolve, reject) => {
+    const start = button ? performance.now() : 0;
+    const look = () => {
+      const row = [...document.querySelectorAll(`${list} .text`)].find((one) => one.textContent.includes(text));
+      const { left = 0, top = 0 } = row?.getBoundingClientRect() ?? {};
+      if (row?.contains(document.elementFromPoint(left + 4, top + 4))) setTimeout(() => resolve(performance.now() - start));
+      else if (performance.now() - start > 60_000) reject(new Error(`${text} is not shown`));
+      else requestAnimationFrame(look);
+    };
+    if (button instanceof HTMLElement) button.click();
+    requestAnimationFrame(look);
+  });
 
 /** @type {{ size: number, way: string, time: number, bytes: number }[]} */
 const results = [];
@@ -61,14 +62,19 @@ async function measureRoom(context, size, cleanups) {
   await ann.ok(`find|${tagOf(size - 1)}`);
   // A second handshake stands in for TLS 1.3.
   const shape = { port, delay: ROUND_TRIP / 2, setup: 2 * ROUND_TRIP };
-  const { up, down, disconnect } = await slowLine({ after: (close) => cleanups.push(close) }, `http://127.0.0.1:${cluster.replicas[0].web}`, shape);
+  const { up, down, disconnect } = await slowLine(
+    { after: (close) => cleanups.push(close) },
+    `http://127.0.0.1:${cluster.replicas[0].web}`,
+    shape,
+  );
   up.rate = down.rate = BYTES_PER_SECOND;
 
-  const settle = () => until('the link is quiet', async () => {
-    const before = up.bytes + down.bytes;
-    await sleep(QUIET);
-    return up.bytes + down.bytes === before && before;
-  });
+  const settle = () =>
+    until('the link is quiet', async () => {
+      const before = up.bytes + down.bytes;
+      await sleep(QUIET);
+      return up.bytes + down.bytes === before && before;
+    });
 
   /** @param {string} way @param {() => Promise<number>} open */
   async function measure(way, open) {
@@ -132,7 +138,9 @@ for (const way of new Set(results.map((result) => result.way))) {
     const own = results.filter((result) => result.way === way && result.size === size);
     const times = own.map(({ time }) => Math.round(time));
     const bytes = median(own.map((result) => result.bytes));
-    console.log(`  ${`${size}`.padStart(7)} messages: median ${median(times)} ms, slowest ${Math.max(...times)} ms, median traffic ${(bytes / 1000).toFixed(1)} KB`);
+    console.log(
+      `  ${`${size}`.padStart(7)} messages: median ${median(times)} ms, slowest ${Math.max(...times)} ms, median traffic ${(bytes / 1000).toFixed(1)} KB`,
+    );
     if (Math.max(...times) > TIME_MAX) misses.push(`${way} is too slow with ${size} messages`);
     traffic.push(bytes);
   }

@@ -43,7 +43,9 @@ async function addMember(context, name, room = '#archive') {
 async function enter(name, address, options) {
   const page = await visit(1, options);
   const fetched = new Set();
-  page.on('websocket', (socket) => socket.on('framereceived', ({ payload }) => `${payload}`.match(/^past\|\d+/gm)?.forEach((line) => fetched.add(line))));
+  page.on('websocket', (socket) =>
+    socket.on('framereceived', ({ payload }) => `${payload}`.match(/^past\|\d+/gm)?.forEach((line) => fetched.add(line))),
+  );
   await page.reload();
   await sign(page, 'Sign in', name);
   if (address) await page.goto(url(1) + address);
@@ -54,10 +56,13 @@ async function enter(name, address, options) {
 const row = (list, text) => list.locator('.line').filter({ has: list.page().locator('.text, .card-title', { hasText: text }) });
 
 /** Waits until a message is in view. @param {Locator} list @param {string} text */
-const see = (list, text) => until(`${text} is in view`, () => row(list, text).evaluateAll(([one]) => {
-  const { left = 0, top = 0, height = 0 } = one?.getBoundingClientRect() ?? {};
-  return one?.contains(document.elementFromPoint(left + 4, top + height / 2));
-}));
+const see = (list, text) =>
+  until(`${text} is in view`, () =>
+    row(list, text).evaluateAll(([one]) => {
+      const { left = 0, top = 0, height = 0 } = one?.getBoundingClientRect() ?? {};
+      return one?.contains(document.elementFromPoint(left + 4, top + height / 2));
+    }),
+  );
 
 /** @param {Locator} list @param {string} text */
 const topOf = async (list, text) => Number((await row(list, text).boundingBox())?.y);
@@ -69,7 +74,8 @@ async function assertStays(list, text, top) {
 }
 
 /** The numbers of the imported messages in a list. @param {Locator} list */
-const numbers = async (list) => (await list.locator('.text').allTextContents()).flatMap((text) => text.match(/(?<= n)\d{7}/g) ?? []).map(Number);
+const numbers = async (list) =>
+  (await list.locator('.text').allTextContents()).flatMap((text) => text.match(/(?<= n)\d{7}/g) ?? []).map(Number);
 
 /** Scrolls to the first or last row until a message is there. No row may jump or be missing. @param {Locator} list @param {0 | -1} edge @param {number} goal */
 async function scrollTo(list, edge, goal) {
@@ -86,7 +92,10 @@ async function scrollTo(list, edge, goal) {
     assert.ok(shown.length <= ROWS_MAX, `${shown.length} rows`);
     // The first one may be the root of a thread.
     const range = Array.from({ length: Number(shown.at(-1)) - shown[1] + 1 }, (_, at) => shown[1] + at);
-    assert.deepEqual(shown.slice(1), range.filter((number) => rootOf(number) === rootOf(shown[1])));
+    assert.deepEqual(
+      shown.slice(1),
+      range.filter((number) => rootOf(number) === rootOf(shown[1])),
+    );
   }
 }
 
@@ -98,12 +107,15 @@ async function write(field, text) {
 
 /** @param {Locator} list @param {string} text @param {string} action */
 async function use(list, text, action) {
-  await row(list, text).and(list.locator(':not(.sending)')).hover({ position: { x: 5, y: 15 } });
+  await row(list, text)
+    .and(list.locator(':not(.sending)'))
+    .hover({ position: { x: 5, y: 15 } });
   await button(row(list, text), action).click();
 }
 
 /** @param {Client} member */
-const countUnread = async (member, room = '#archive') => Number((await member.lines('chats')).find((line) => line.startsWith(`chat|${room}|`))?.split('|')[5]);
+const countUnread = async (member, room = '#archive') =>
+  Number((await member.lines('chats')).find((line) => line.startsWith(`chat|${room}|`))?.split('|')[5]);
 
 /** Does something while the pages have no network. @param {() => Promise<unknown>} act */
 async function whileCut(act) {
@@ -164,7 +176,8 @@ test('scrolling loads both directions without a jump, and finds the live end aga
 test('far back, changes arrive, new messages stay unread, and a lost connection moves nothing', async (context) => {
   const [cyd, dan] = [await addMember(context, 'cyd', '#busy'), await addMember(context, 'dan', '#busy')];
   // A request that has to be repeated loses its place, so the order of these messages is not known.
-  const flood = (/** @type {string} */ word, /** @type {number} */ count) => Promise.all(Array.from({ length: count }, (_, at) => dan.send('#busy', `${word} ${at}.`)));
+  const flood = (/** @type {string} */ word, /** @type {number} */ count) =>
+    Promise.all(Array.from({ length: count }, (_, at) => dan.send('#busy', `${word} ${at}.`)));
   await dan.send('#busy', 'line 0.');
   await flood('earlier', 146);
   /** @type {Record<number, { id: number }>} */
@@ -234,7 +247,10 @@ test('an imported thread has whole messages, their actions, files and a field of
   await thread.locator('img[src^=blob]').waitFor();
   await button(log, '6 replies').waitFor();
   await assertStays(log, tagOf(100), top);
-  assert.ok((await fay.lines('history|#archive')).some((line) => /^past\|.*\|my answer$/.test(line)), 'a reply is a message of the room');
+  assert.ok(
+    (await fay.lines('history|#archive')).some((line) => /^past\|.*\|my answer$/.test(line)),
+    'a reply is a message of the room',
+  );
 
   await whileCut(async () => {
     await write(field, 'written offline');
@@ -259,8 +275,8 @@ test('a long thread is paged, and opens at any of its replies', async (context) 
   const { page, log, thread } = await enter('gus', `#archive/${await findId(gus, '#archive', 300)}`);
   await button(log, '150 replies').click();
   await see(thread, tagOf(300));
-    await until('the first page is shown', async () => (await numbers(thread)).length > 1);
-assert.equal((await numbers(thread)).length, 61);
+  await until('the first page is shown', async () => (await numbers(thread)).length > 1);
+  assert.equal((await numbers(thread)).length, 61);
   await scrollTo(thread, -1, 2100);
   await write(page.locator('#thread-message'), 'the last word');
   await see(thread, 'the last word');
@@ -290,7 +306,11 @@ test('a direct thread goes on after its first message is deleted, and leaves wit
 test('a file replies only to a message of its own chat', async (context) => {
   const jon = await addMember(context, 'jon');
   const { id } = await jon.send('jon', 'a note');
-  for (const [reply, code] of [[id, 'NO_SUCH_ROOM'], [id + 1000, 'NO_SUCH_MESSAGE'], ['x', 'BAD_REQUEST']]) {
+  for (const [reply, code] of [
+    [id, 'NO_SUCH_ROOM'],
+    [id + 1000, 'NO_SUCH_MESSAGE'],
+    ['x', 'BAD_REQUEST'],
+  ]) {
     const headers = { authorization: `Basic ${btoa(`jon:${PASSWORD}`)}` };
     const answer = await fetch(`${url(1)}rooms/archive?file=a.txt&reply=${reply}`, { method: 'POST', headers, body: 'a' });
     assert.equal((await answer.text()).split('|')[1], code);
@@ -308,7 +328,10 @@ for (const [device, options] of Object.entries({ desk: {}, phone: PHONE })) {
     await button(log, 'Start a thread').waitFor();
     await until('the room is read', async () => (await countUnread(kim, room)) === 0);
     await button(log, 'Start a thread').click();
-    await page.locator('#thread').getByRole('heading', { name: `Incident ${id}` }).waitFor();
+    await page
+      .locator('#thread')
+      .getByRole('heading', { name: `Incident ${id}` })
+      .waitFor();
     await thread.locator('.incident-state[data-state=acknowledged]').waitFor();
     await lee.send(room, 'something else');
     await lee.post(`reply|${id}|It is the *debug* log:\u2028- turn it off\u2028- run \`logrotate\``);

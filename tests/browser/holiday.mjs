@@ -13,7 +13,12 @@ import { PASSWORD, box, button, open, replicas, sign, startReplicas, until, visi
 const DAY = 86_400_000;
 const TEAMS = [
   { device: 'desk', room: '#ops', names: ['anna', 'bob', 'carol'], options: {} },
-  { device: 'phone', room: '#shop', names: ['zoe', 'yuri', 'xena'], options: { viewport: { width: 360, height: 740 }, isMobile: true, hasTouch: true } },
+  {
+    device: 'phone',
+    room: '#shop',
+    names: ['zoe', 'yuri', 'xena'],
+    options: { viewport: { width: 360, height: 740 }, isMobile: true, hasTouch: true },
+  },
 ];
 /** The reader is nine hours ahead of UTC, which is the zone of the rotation, all year round. */
 const ZONE = 'Asia/Tokyo';
@@ -32,10 +37,17 @@ for (const { device, room, names, options } of TEAMS) {
     }
     const [owner] = clients;
     /** @param {Client} client @param {string} request @param {string} kind */
-    const fieldsOf = async (client, request, kind) => (await client.lines(request)).map((line) => line.split('|')).filter(([word]) => word === kind).map((fields) => fields.slice(1));
+    const fieldsOf = async (client, request, kind) =>
+      (await client.lines(request))
+        .map((line) => line.split('|'))
+        .filter(([word]) => word === kind)
+        .map((fields) => fields.slice(1));
     const shiftNames = async () => (await fieldsOf(owner, `shifts|${room}|5`, 'shift')).map(([name]) => name);
     /** Waits until a notice with this text is among a person's mentions. @param {Client} client @param {string} text */
-    const isTold = (client, text) => until(`the notice "${text}"`, async () => (await fieldsOf(client, 'activity', 'activity_message')).some((fields) => fields.join().includes(text)));
+    const isTold = (client, text) =>
+      until(`the notice "${text}"`, async () =>
+        (await fieldsOf(client, 'activity', 'activity_message')).some((fields) => fields.join().includes(text)),
+      );
     // The shifts begin three days ago, in four days, in eleven, and so on. The second one is mine.
     await owner.ok(`set|${room}|rotation|${third},${me},${second}|1w|${dayFromNow(-3)}T03:00[UTC]`);
     await owner.ok(`trigger|${room}|||Disk *3* is full`);
@@ -45,7 +57,10 @@ for (const { device, room, names, options } of TEAMS) {
     await open(page, room);
     /** @param {import('./real.mjs').Locator} target */
     const press = (target) => (device === 'phone' ? target.tap() : target.click());
-    const type = (/** @type {string} */ text) => box(page, 'Message').fill(text).then(() => press(button(page, 'Send')));
+    const type = (/** @type {string} */ text) =>
+      box(page, 'Message')
+        .fill(text)
+        .then(() => press(button(page, 'Send')));
     const dialog = () => page.getByRole('dialog').last();
     const lane = (/** @type {string} */ name) => page.locator('#oncallview').getByRole('list', { name, exact: true });
     let looks = 0;
@@ -55,13 +70,17 @@ for (const { device, room, names, options } of TEAMS) {
       for (const colorScheme of /** @type {const} */ (['dark', 'light'])) {
         await page.emulateMedia({ colorScheme });
         await page.locator(`html.${colorScheme}`).waitFor();
-        if (process.env.PLAINSONG_SHOTS) await page.screenshot({ path: `${process.env.PLAINSONG_SHOTS}/holiday-${device}-${looks}-${state}-${colorScheme}.png` });
+        if (process.env.PLAINSONG_SHOTS)
+          await page.screenshot({ path: `${process.env.PLAINSONG_SHOTS}/holiday-${device}-${looks}-${state}-${colorScheme}.png` });
         assert.deepEqual(await faults(page), [], `${state}, ${colorScheme}`);
       }
     }
 
     await page.getByRole('button', { name: new RegExp(`On call: ${third}, until .* 12:00 · Backup: ${me}`) }).waitFor();
-    await page.locator('#log').getByText(new RegExp(`${third} is now on call until \\w+ \\d+ \\w+( \\d+)? 12:00`)).waitFor();
+    await page
+      .locator('#log')
+      .getByText(new RegExp(`${third} is now on call until \\w+ \\d+ \\w+( \\d+)? 12:00`))
+      .waitFor();
     await type('/schedule');
     await page.locator('.whole').filter({ hasText: 'as backup' }).first().waitFor();
 
@@ -81,7 +100,10 @@ for (const { device, room, names, options } of TEAMS) {
     await press(button(page, 'Swap shifts'));
     for (const client of clients.slice(1)) await isTold(client, `${me} swapped shifts of ${third} and ${second}`);
     assert.deepEqual(await shiftNames(), [third, second, third, second, me]);
-    await until('the timeline shows the swap', async () => `${(await lane('On call').getByRole('button').allTextContents()).slice(0, 4)}` === `${[third, second, third, second]}`);
+    await until(
+      'the timeline shows the swap',
+      async () => `${(await lane('On call').getByRole('button').allTextContents()).slice(0, 4)}` === `${[third, second, third, second]}`,
+    );
     await page.getByRole('heading', { name: 'On call now' }).scrollIntoViewIfNeeded();
     await look('timeline');
 
@@ -90,7 +112,8 @@ for (const { device, room, names, options } of TEAMS) {
     const link = `${await dialog().getByText('?key=').textContent()}`;
     const summaries = [...(await (await fetch(link)).text()).matchAll(/^SUMMARY:(.*)\r$/gm)].map(([, summary]) => summary);
     assert.deepEqual([summaries[0], summaries.includes(`On call in ${room}`)], [`Backup in ${room}`, true]);
-    for (const other of [`users/${second}`, `rooms/${room.slice(1)}`]) assert.equal((await fetch(link.replace(`users/${me}`, other))).status, 401);
+    for (const other of [`users/${second}`, `rooms/${room.slice(1)}`])
+      assert.equal((await fetch(link.replace(`users/${me}`, other))).status, 401);
     await look('calendar');
     await press(button(dialog(), 'Remove my link'));
     await page.getByText('Your link does not work any more.').waitFor();
@@ -120,7 +143,11 @@ for (const { device, room, names, options } of TEAMS) {
     assert.match(await readFile(await download.path(), 'utf8'), new RegExp(`^"${third}","${room}",.*,1\r$`, 'm'));
 
     await page.goBack();
-    await page.locator('#log').getByRole('link', { name: /Disk 3 is full/ }).last().waitFor();
+    await page
+      .locator('#log')
+      .getByRole('link', { name: /Disk 3 is full/ })
+      .last()
+      .waitFor();
     await look('notices');
     await type('/hours mon-fri 9-5');
     await page.getByText('Do you mean 9-17?').waitFor();

@@ -16,7 +16,9 @@ const store = join(home, '.pki/nssdb');
 mkdirSync(store, { recursive: true });
 const pem = readFileSync(trusted, 'utf8');
 execFileSync('certutil', ['-d', `sql:${store}`, '-N', '--empty-password']);
-execFileSync('certutil', ['-d', `sql:${store}`, '-A', '-t', 'C,,', '-n', 'root', '-a'], { input: pem.slice(pem.lastIndexOf('-----BEGIN')) });
+execFileSync('certutil', ['-d', `sql:${store}`, '-A', '-t', 'C,,', '-n', 'root', '-a'], {
+  input: pem.slice(pem.lastIndexOf('-----BEGIN')),
+});
 
 const names = addresses.map((address, at) => `MAP host${at + 1}.chat.example ${address}`);
 const browser = await chromium.launch({

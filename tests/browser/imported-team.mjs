@@ -30,14 +30,22 @@ function write(name, text) {
   return path;
 }
 
-const post = (/** @type {string} */ user, /** @type {string} */ text, second = 0) => ({ type: 'message', user, text, ts: `${1_600_000_000 + second}.000100` });
+const post = (/** @type {string} */ user, /** @type {string} */ text, second = 0) => ({
+  type: 'message',
+  user,
+  text,
+  ts: `${1_600_000_000 + second}.000100`,
+});
 const EXPORT = {
   'users.json': [
     ...Object.entries(PEOPLE).map(([name, real_name]) => ({ id: name, name, real_name, profile: { real_name } })),
     { id: 'gone', name: 'gone', deleted: true },
     { id: 'jira', name: 'jira', is_bot: true },
   ],
-  'channels.json': [{ id: 'C1', name: 'general', members: [...Object.keys(PEOPLE), 'gone'] }, { id: 'C2', name: 'lunch', members: ['zed'] }],
+  'channels.json': [
+    { id: 'C1', name: 'general', members: [...Object.keys(PEOPLE), 'gone'] },
+    { id: 'C2', name: 'lunch', members: ['zed'] },
+  ],
   'mpims.json': [{ id: 'G1', name: 'mpdm-anna--bob--lw-1', members: ['anna', 'bob', 'lw'] }],
   'general/2020-09-13.json': [...Object.keys(PEOPLE), 'gone', 'jira'].map((name, at) => post(name, `hello from ${name}`, at)),
   'lunch/2020-09-13.json': [post('zed', 'pizza')],
@@ -56,7 +64,10 @@ for (const name of ['anna', 'bob']) await lines(1, `redeem|${await createToken(`
 /** Sends requests as an account, and returns the lines that came. None may be refused. @param {string} name @param {string[]} requests */
 async function send(name, ...requests) {
   const answers = await lines(1, `login|${name}|${PASSWORD}`, ...requests);
-  assert.deepEqual(answers.filter((answer) => /^(@\d+\|)?err\|/.test(answer)), []);
+  assert.deepEqual(
+    answers.filter((answer) => /^(@\d+\|)?err\|/.test(answer)),
+    [],
+  );
   return answers;
 }
 
@@ -86,19 +97,23 @@ async function follow(link, options) {
 }
 
 /** Waits for a text, without the characters that isolate names. @param {Page} page @param {string} text */
-const shows = (page, text) => until(`the page says: ${text}`, async () => (await page.locator('body').innerText()).replace(/[\u2068\u2069]/g, '').includes(text));
+const shows = (page, text) =>
+  until(`the page says: ${text}`, async () => (await page.locator('body').innerText()).replace(/[\u2068\u2069]/g, '').includes(text));
 /** @param {Page} page @param {string} list @param {string} name */
 const row = (page, list, name) => page.locator(`#${list} button[value="${name}"]`);
 
 /** Waits for a notification. @param {Page} page @param {string} text */
-const notified = (page, text) => until(`a notification says: ${text}`, async () => {
-  // It takes the client's lock, because Chromium forgets a notification that is listed while it is being shown.
-  const bodies = await page.evaluate(() => navigator.locks.request('plainsong-rung', async () => {
-    const worker = await navigator.serviceWorker.ready;
-    return (await worker.getNotifications()).map(({ body }) => body);
-  }));
-  return bodies.includes(text);
-});
+const notified = (page, text) =>
+  until(`a notification says: ${text}`, async () => {
+    // It takes the client's lock, because Chromium forgets a notification that is listed while it is being shown.
+    const bodies = await page.evaluate(() =>
+      navigator.locks.request('plainsong-rung', async () => {
+        const worker = await navigator.serviceWorker.ready;
+        return (await worker.getNotifications()).map(({ body }) => body);
+      }),
+    );
+    return bodies.includes(text);
+  });
 
 /** Checks that the present state is accessible and fits its screen. @param {Page} page @param {string} state */
 async function look(page, state) {
@@ -200,7 +215,9 @@ test('suspended accounts and programs are not offered, bots are marked, and avat
   for (const text of ['hello from jira', 'version 7 is live']) await message(text).getByText('BOT').waitFor();
   assert.equal(await message('hello from gone').getByText('BOT').count(), 0);
   await message('hello from bob').locator('.avatar[data-initials=RW]').waitFor();
-  const colours = await message('hello from').locator('.avatar').evaluateAll((all) => all.map((one) => getComputedStyle(one).backgroundColor));
+  const colours = await message('hello from')
+    .locator('.avatar')
+    .evaluateAll((all) => all.map((one) => getComputedStyle(one).backgroundColor));
   assert.equal(new Set(colours).size, 8);
   await look(page, 'room');
   await button(page, 'New message').click();
@@ -279,7 +296,7 @@ test('people are found without their special letters, and @here is offered besid
 test('on a phone, a notice stays below the header that an incident has pushed down', async () => {
   await send('root', 'join|#ops', 'trigger|#ops|||disk full');
   const page = await signIn('root', PHONE);
-    await open(page, '#ops');
+  await open(page, '#ops');
   await page.locator('#incidents').waitFor();
   await box(page, 'Message').fill('hello @nobody-of-this-name');
   await button(page, 'Send').click();

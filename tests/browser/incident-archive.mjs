@@ -19,7 +19,8 @@ const ALL_TIME = 'resolved|1970-01-01|9999-01-01';
 const fixture = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
 
 /** Returns the fields of the reply's lines that begin with `word`. @param {Client} client @param {string} request @param {string} word */
-const rows = async (client, request, word) => (await client.lines(request)).map((line) => line.split('|')).filter(([first]) => first === word);
+const rows = async (client, request, word) =>
+  (await client.lines(request)).map((line) => line.split('|')).filter(([first]) => first === word);
 
 test('every format of a monitor gives its severity', async (context) => {
   const { cluster, addMember, end } = await startCluster(1);
@@ -31,18 +32,29 @@ test('every format of a monitor gives its severity', async (context) => {
   listener.write(`create|bob|${PASSWORD}\njoin|#ops\n`);
   await until('bob has joined', () => heard.includes('ok|join'));
   const incidents = `/rooms/ops/incidents?as=anna&ticket=${ticket}`;
-  const alerts = [['firing', 'info'], ['resolved', 'critical'], ['firing', 'High']].map(([status, severity]) => ({ status, labels: { severity } }));
+  const alerts = [
+    ['firing', 'info'],
+    ['resolved', 'critical'],
+    ['firing', 'High'],
+  ].map(([status, severity]) => ({ status, labels: { severity } }));
   const posts = [
     [incidents, JSON.stringify({ receiver: 'ops', alerts })],
     [`${incidents}&slack`, readFileSync(fixture('senders/slack-alertmanager.json'), 'utf8')],
-    ['/v2/enqueue', JSON.stringify({ routing_key: `ops:anna:${ticket}`, event_action: 'trigger', payload: { summary: 'down', severity: 'warning' } })],
+    [
+      '/v2/enqueue',
+      JSON.stringify({ routing_key: `ops:anna:${ticket}`, event_action: 'trigger', payload: { summary: 'down', severity: 'warning' } }),
+    ],
     [`/ping/ops:anna:${ticket}/backup/fail?severity=low`, ''],
     [`${incidents}&severity=a%7Cb%0A`, 'odd'],
     [incidents, 'none'],
   ];
-  for (const [path, body] of posts) assert.ok((await fetch(`http://127.0.0.1:${cluster.replicas[0].web}${path}`, { method: 'POST', body })).ok, path);
+  for (const [path, body] of posts)
+    assert.ok((await fetch(`http://127.0.0.1:${cluster.replicas[0].web}${path}`, { method: 'POST', body })).ok, path);
   const listed = await rows(anna, 'incidents|#ops|details', 'incident_severity');
-  assert.deepEqual(listed.map(([, , word, rank]) => `${word} ${rank}`), ['high 3', 'page 4', 'warning 2', 'low 1', 'a-b 0']);
+  assert.deepEqual(
+    listed.map(([, , word, rank]) => `${word} ${rank}`),
+    ['high 3', 'page 4', 'warning 2', 'low 1', 'a-b 0'],
+  );
   await until('bob is told', () => listed.every(([, ...fields]) => heard.includes(`|severity|anna|${fields.join('|')}\n`)));
   listener.destroy();
 });
@@ -70,8 +82,18 @@ test('a long list and a long timeline outlast their account and a restore, until
   await anna.ok(`login|anna|${PASSWORD}`);
 
   const [, count, next] = await anna.ok(`incidents|#ops|${ALL_TIME}`);
-  const lastPage = async () => (await rows(anna, `incidents|#ops|resolved|1970-01-01|${next}`, 'incident_summary')).map((row) => [row[1], row[7], row[9]]);
-  assert.deepEqual([count, await lastPage()], ['500', [[ids[1], '', 'bob'], [ids[0], 'bob', 'bob']]]);
+  const lastPage = async () =>
+    (await rows(anna, `incidents|#ops|resolved|1970-01-01|${next}`, 'incident_summary')).map((row) => [row[1], row[7], row[9]]);
+  assert.deepEqual(
+    [count, await lastPage()],
+    [
+      '500',
+      [
+        [ids[1], '', 'bob'],
+        [ids[0], 'bob', 'bob'],
+      ],
+    ],
+  );
   const events = await rows(anna, `incidents|${ids[0]}|timeline`, 'incident_event');
   assert.equal(events.filter(([, , what]) => what === 'acknowledged').length, 30);
 
@@ -92,7 +114,16 @@ test('the incidents of release 0.5.0 appear with what is known of them', async (
   context.after(() => pia.close());
   await pia.ok('login|pia');
   const listed = await rows(pia, `incidents|#pager|${ALL_TIME}`, 'incident_summary');
-  assert.deepEqual(listed.map((row) => [row[7], row[9], row[10]]), [['', 'pia', 'heartbeat cleanup failed'], ['pia', 'pia', 'a test page']]);
+  assert.deepEqual(
+    listed.map((row) => [row[7], row[9], row[10]]),
+    [
+      ['', 'pia', 'heartbeat cleanup failed'],
+      ['pia', 'pia', 'a test page'],
+    ],
+  );
   const events = await rows(pia, `incidents|${listed[1][1]}|timeline`, 'incident_event');
-  assert.deepEqual(events.map(([, , what, name]) => `${what} ${name}`), ['triggered pia', 'paged sam', 'acknowledged pia', 'expired pia', 'resolved pia']);
+  assert.deepEqual(
+    events.map(([, , what, name]) => `${what} ${name}`),
+    ['triggered pia', 'paged sam', 'acknowledged pia', 'expired pia', 'resolved pia'],
+  );
 });

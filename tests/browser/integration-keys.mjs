@@ -38,7 +38,12 @@ async function start(t, size, prepare) {
 
   /** Sends a `POST`, or a `GET` if there is no body. @param {string} path @param {string} [body] @param {Record<string, string>} [headers] */
   async function http(path, body, headers) {
-    const response = await fetch(`http://127.0.0.1:${web}${path}`, { method: body ? 'POST' : 'GET', body, headers, signal: AbortSignal.timeout(WITHIN) });
+    const response = await fetch(`http://127.0.0.1:${web}${path}`, {
+      method: body ? 'POST' : 'GET',
+      body,
+      headers,
+      signal: AbortSignal.timeout(WITHIN),
+    });
     return { status: response.status, text: await response.text() };
   }
 
@@ -53,13 +58,16 @@ async function start(t, size, prepare) {
 }
 
 /** Returns the fields of the reply's lines that begin with `word`. @param {Client} client @param {string} request @param {string} word */
-const rows = async (client, request, word) => (await client.lines(request)).map((line) => line.split('|')).filter(([first]) => first === word);
+const rows = async (client, request, word) =>
+  (await client.lines(request)).map((line) => line.split('|')).filter(([first]) => first === word);
 /** @param {Client} client */
 const messages = async (client) => (await rows(client, 'history|#ops||1000', 'past')).map(([, , from, , , text]) => `${from}: ${text}`);
 /** @param {Client} client @param {string} text */
-const awaitNotice = (client, text) => until(text, async () => (await messages(client)).some((line) => line.startsWith('@pager: ') && line.includes(text)));
+const awaitNotice = (client, text) =>
+  until(text, async () => (await messages(client)).some((line) => line.startsWith('@pager: ') && line.includes(text)));
 /** @param {string} key @param {string} action */
-const event = (key, action, summary = 'disk') => JSON.stringify({ routing_key: key, event_action: action, dedup_key: 'db1', payload: { summary } });
+const event = (key, action, summary = 'disk') =>
+  JSON.stringify({ routing_key: key, event_action: action, dedup_key: 'db1', payload: { summary } });
 /** @param {string} name @param {string} secret */
 const basic = (name, secret) => ({ authorization: `Basic ${btoa(`${name}:${secret}`)}` });
 
@@ -122,7 +130,10 @@ test('each kind of key works at the routes of its purpose in its room, and nowhe
     }
   }
   for (const purpose of PURPOSES) assert.equal((await http('/rooms/ops', 'hello', basic('bot', keys[purpose]))).status, 401);
-  assert.deepEqual((await rows(ann, 'history|#dev', 'past')).filter(([, , from]) => from !== '@pager'), []);
+  assert.deepEqual(
+    (await rows(ann, 'history|#dev', 'past')).filter(([, , from]) => from !== '@pager'),
+    [],
+  );
 });
 
 /** Writes `text`, and returns what comes until that matches `end`, or the connection ends. @param {net.Socket} socket @param {string} text @param {RegExp} end */
@@ -135,7 +146,12 @@ async function converse(socket, text, end) {
 
 /** Does the same with a WebSocket, whose lines are short. @param {string} url @param {string} text @param {RegExp} end */
 async function converseByWebSocket(url, text, end) {
-  const headers = { connection: 'upgrade', upgrade: 'websocket', 'sec-websocket-version': '13', 'sec-websocket-key': btoa('0123456789abcdef') };
+  const headers = {
+    connection: 'upgrade',
+    upgrade: 'websocket',
+    'sec-websocket-version': '13',
+    'sec-websocket-key': btoa('0123456789abcdef'),
+  };
   const [, socket] = await once(get(url, { headers }), 'upgrade', { signal: AbortSignal.timeout(WITHIN) });
   // These are text frames whose mask is all zeros.
   for (const line of text.trim().split('\n')) socket.write(Buffer.from([0x81, 0x80 + line.length, 0, 0, 0, 0, ...Buffer.from(line)]));
@@ -145,7 +161,13 @@ async function converseByWebSocket(url, text, end) {
 /** Checks that a key opens nothing in the line protocol. @param {string} purpose @param {string} key @param {(text: string, end: RegExp) => Promise<string>} send */
 async function assertNoLogin(purpose, key, send) {
   const answer = await send(`login|${purpose}|${key}\nlogin|${purpose}\nkey|${purpose}|#ops|${key}\nhistory|#ops\nquit\n`, /ok\|quit/);
-  assert.deepEqual(answer.match(/(ok|err|retry)\|\w+/g), ['err|WRONG_PASSWORD', 'err|WRONG_PASSWORD', 'err|BAD_REQUEST', 'err|NOT_LOGGED_IN', 'ok|quit']);
+  assert.deepEqual(answer.match(/(ok|err|retry)\|\w+/g), [
+    'err|WRONG_PASSWORD',
+    'err|WRONG_PASSWORD',
+    'err|BAD_REQUEST',
+    'err|NOT_LOGGED_IN',
+    'ok|quit',
+  ]);
 }
 
 test('no key logs in at the plain port or by WebSocket', async (t) => {
@@ -175,7 +197,10 @@ test('no key works at the ports for TLS, IRC and redirects, and IRC shows what a
     assert.match(await converse(secure(ports.irc_port), `PASS ${key}\r\nNICK ${purpose}\r\nUSER x 0 * :x\r\n`, / (001|464) /), / 464 /);
     assert.match(await converse(net.connect(ports.http_port, '127.0.0.1'), post(key), /\r\n/), /^HTTP\/1.1 [34]/);
   }
-  assert.deepEqual((await rows(ann, 'integration|#ops', 'integration')).map((fields) => fields[6]), ['-', '-', '-']);
+  assert.deepEqual(
+    (await rows(ann, 'integration|#ops', 'integration')).map((fields) => fields[6]),
+    ['-', '-', '-'],
+  );
 
   const irc = secure(ports.irc_port);
   let heard = '';
@@ -208,7 +233,10 @@ test('the owner and admins in the room manage keys, and a repeat creates no seco
   const answer = await converse(net.connect(cluster.replicas[0].port, '127.0.0.1'), twice, /ok\|quit/);
   const [, first] = answer.match(/@k\|ok\|integration\|\d+\|(\w+)\n.*@k\|err\|KEY_REUSED\|/s) ?? assert.fail(answer);
   assert.equal((await http(`/rooms/ops?key=${first}`, 'hello')).status, 200);
-  assert.deepEqual((await rows(ann, 'integration|#ops', 'integration')).map((fields) => fields.slice(2, 5).join()), ['page,x,bob', 'post,once,ann']);
+  assert.deepEqual(
+    (await rows(ann, 'integration|#ops', 'integration')).map((fields) => fields.slice(2, 5).join()),
+    ['page,x,bob', 'post,once,ann'],
+  );
 });
 
 test('a key outlives its creator, and its replacement takes over its incidents', async (t) => {
@@ -220,7 +248,10 @@ test('a key outlives its creator, and its replacement takes over its incidents',
   await bob.ok(`integration|#ops|revoke|${old.id}`);
   const { key } = await create('page', 'monitor', '#ops', bob);
   await http('/v2/enqueue', event(key, 'trigger', 'worse'));
-  assert.deepEqual((await messages(bob)).filter((line) => !line.startsWith('@')), ['monitor: disk', 'monitor: worse']);
+  assert.deepEqual(
+    (await messages(bob)).filter((line) => !line.startsWith('@')),
+    ['monitor: disk', 'monitor: worse'],
+  );
   assert.deepEqual(await bob.ok('incidents|#ops'), ['1']);
   await http('/v2/enqueue', event(key, 'resolve'));
   assert.deepEqual(await bob.ok('incidents|#ops'), ['0']);
@@ -238,7 +269,10 @@ test('a key outlives its creator, and its replacement takes over its incidents',
   await cluster.run('account', 'close', 'monitor', '--erase', '--yes');
   assert.equal(await ping(), 401);
   await awaitNotice(bob, 'monitor was deleted, so its keys are revoked.');
-  assert.deepEqual((await messages(bob)).filter((line) => !line.startsWith('@')), []);
+  assert.deepEqual(
+    (await messages(bob)).filter((line) => !line.startsWith('@')),
+    [],
+  );
 });
 
 test('keys of one name in two rooms share nothing, and end with their room', async (t) => {
@@ -254,7 +288,10 @@ test('keys of one name in two rooms share nothing, and end with their room', asy
   const theirs = `/rooms/dev?key=${(await create('post', 'bot', '#dev', bob)).key}`;
   const headers = { 'idempotency-key': randomUUID() };
   for (const path of [theirs, neighbours, ours, ours]) assert.equal((await http(path, 'once', headers)).status, 200);
-  assert.deepEqual((await messages(ann)).filter((line) => line.endsWith('once')), ['ci: once', 'bot: once']);
+  assert.deepEqual(
+    (await messages(ann)).filter((line) => line.endsWith('once')),
+    ['ci: once', 'bot: once'],
+  );
 
   const flood = Promise.all(Array.from({ length: 50 }, () => http(theirs, 'flood')));
   assert.equal((await http(ours, 'calm')).status, 200);

@@ -38,14 +38,19 @@ async function serve(t, command, readyUrl) {
   t.after(() => child.kill('SIGKILL') && once(child, 'close'));
   await until(`${command} is ready`, () => {
     assert.equal(child.exitCode, null, command);
-    return fetch(readyUrl).then(({ ok }) => ok, () => false);
+    return fetch(readyUrl).then(
+      ({ ok }) => ok,
+      () => false,
+    );
   });
 }
 
 /** Returns the texts of the open recipe by their labels. @param {Page} page @returns {Promise<Record<string, string>>} */
 async function readRecipe(page) {
   await status(page, 'Waiting for the first request…').waitFor();
-  return Object.fromEntries(await page.locator('.recipe pre').evaluateAll((texts) => texts.map((text) => [text.ariaLabel, text.textContent])));
+  return Object.fromEntries(
+    await page.locator('.recipe pre').evaluateAll((texts) => texts.map((text) => [text.ariaLabel, text.textContent])),
+  );
 }
 
 /** Opens the integrations of a new room, whose name a shell and a URL must both escape. @param {string} name */
@@ -65,15 +70,18 @@ async function startRoom(name) {
     return recipe;
   }
   /** @param {string} request @param {string} word */
-  const rows = async (request, word) => (await lines(last, `login|${name}|${PASSWORD}`, `${request}|${room}`)).map((line) => line.split('|')).filter(([it]) => it === word);
+  const rows = async (request, word) =>
+    (await lines(last, `login|${name}|${PASSWORD}`, `${request}|${room}`)).map((line) => line.split('|')).filter(([it]) => it === word);
   const incidents = async () => (await rows('incidents', 'incident')).map((fields) => fields[5]);
-  const sentBy = async (/** @type {string} */ sender) => (await rows('history', 'past')).filter((fields) => fields[2] === sender).map((fields) => fields[5]);
+  const sentBy = async (/** @type {string} */ sender) =>
+    (await rows('history', 'past')).filter((fields) => fields[2] === sender).map((fields) => fields[5]);
   return { page, add, incidents, sentBy };
 }
 
 /** Checks that the present state is accessible and fits its screen. @param {Page} page @param {string} state */
 async function look(page, state) {
-  if (process.env.PLAINSONG_SHOTS) await page.screenshot({ path: `${process.env.PLAINSONG_SHOTS}/integrations-${page.viewportSize()?.width}-${state}.png` });
+  if (process.env.PLAINSONG_SHOTS)
+    await page.screenshot({ path: `${process.env.PLAINSONG_SHOTS}/integrations-${page.viewportSize()?.width}-${state}.png` });
   assert.deepEqual(await faults(page), [], state);
 }
 
@@ -120,13 +128,17 @@ test('a member is not offered integrations', async () => {
 });
 
 /** Returns a sender's firing and recovered body. @param {string} sender */
-const sample = (sender) => readFileSync(new URL(`../../crates/server/src/http/hooks/samples/${sender}.txt`, import.meta.url), 'utf8').trim().split('\n');
+const sample = (sender) =>
+  readFileSync(new URL(`../../crates/server/src/http/hooks/samples/${sender}.txt`, import.meta.url), 'utf8')
+    .trim()
+    .split('\n');
 
 /** Posts a body to every URL of a recipe. @param {Record<string, string>} recipe @param {string} body @param {Record<string, string>} [headers] */
 async function postToAll(recipe, body, headers) {
   const urls = Object.keys(recipe).filter((label) => /^URL( \d)?$/.test(label));
   assert.ok(urls.length);
-  for (const label of urls) assert.equal((await fetch(recipe[label], { method: 'POST', body, headers, signal: AbortSignal.timeout(WITHIN) })).status, 200);
+  for (const label of urls)
+    assert.equal((await fetch(recipe[label], { method: 'POST', body, headers, signal: AbortSignal.timeout(WITHIN) })).status, 200);
 }
 
 test('the recipe of a hosted monitor warns of its test button, and shows its first alert and its recovery', async () => {
@@ -158,29 +170,48 @@ test('the recipe of each hook opens an incident and resolves it', async () => {
     await postToAll(recipe, recovered);
     assert.deepEqual(await incidents(), [], recovered);
   }
-  for (const [kind, sender] of [['Amazon CloudWatch', 'sns'], ['Azure Monitor', 'azure'], ['Sentry', 'sentry'], ['Pingdom', 'pingdom'], ['UptimeRobot', 'uptimerobot']]) {
+  for (const [kind, sender] of [
+    ['Amazon CloudWatch', 'sns'],
+    ['Azure Monitor', 'azure'],
+    ['Sentry', 'sentry'],
+    ['Pingdom', 'pingdom'],
+    ['UptimeRobot', 'uptimerobot'],
+  ]) {
     await checkPair(await add(kind), sample(sender));
   }
   await checkPair(await add('Slack-style webhook', 'Pages whoever is on call'), sample('slack'));
 
   /** Fills in a template as its program would. @param {string} template @param {string} variable @param {string[]} states */
-  const fill = (template, variable, states) => states.map((state) => template.replace(variable, state).replace('$NAME_JSON', '"4711"').replace(/\$[A-Z_]+|\[[A-Z_]+\]/g, '4711'));
+  const fill = (template, variable, states) =>
+    states.map((state) =>
+      template
+        .replace(variable, state)
+        .replace('$NAME_JSON', '"4711"')
+        .replace(/\$[A-Z_]+|\[[A-Z_]+\]/g, '4711'),
+    );
   const datadog = await add('Datadog');
   await checkPair(datadog, fill(datadog.Payload, '$ALERT_TRANSITION', ['Triggered', 'Recovered']));
   const healthchecks = await add('Healthchecks');
   await checkPair(healthchecks, fill(healthchecks.Body, '$STATUS', ['down', 'up']));
   const json = await add('JSON webhook');
   await checkPair(json, fill(json.Body, 'alerting', ['alerting', 'ok']));
-  const [, address, template] = (await add('Gatus')).Configuration.match(/url: (\S+).*body: \|(.*)/s) ?? assert.fail('it has a URL and a body');
+  const [, address, template] =
+    (await add('Gatus')).Configuration.match(/url: (\S+).*body: \|(.*)/s) ?? assert.fail('it has a URL and a body');
   await checkPair({ URL: address }, fill(template, '[ALERT_TRIGGERED_OR_RESOLVED]', ['TRIGGERED', 'RESOLVED']));
 
   await postToAll(await add('GitHub, Gitea or Forgejo'), '{"repository":{"full_name":"a/b"}}', { 'x-github-event': 'ping' });
   assert.deepEqual(await sentBy('github'), ['a/b: the webhook is connected']);
   const zabbix = await add('Zabbix');
-  assert.equal((await post(zabbix.URL, { routing_key: zabbix.Token, event_action: 'trigger', payload: { summary: 'Problem' } })).status, 202);
+  assert.equal(
+    (await post(zabbix.URL, { routing_key: zabbix.Token, event_action: 'trigger', payload: { summary: 'Problem' } })).status,
+    202,
+  );
   const apprise = fileURLToPath(new URL('../../target/tmp/apprise', import.meta.url));
   await shell(`export PYTHONPATH='${apprise}' PATH='${apprise}/bin':"$PATH"; ${(await add('Apprise'))['Test command']}`);
-  assert.deepEqual((await incidents()).map((text) => text.split('\u2028')[0]), ['Problem', 'Backup failed']);
+  assert.deepEqual(
+    (await incidents()).map((text) => text.split('\u2028')[0]),
+    ['Problem', 'Backup failed'],
+  );
 });
 
 test('the recipes for curl, cron, Alertmanager and Grafana name a dead host, and get past it', async (t) => {
@@ -197,7 +228,10 @@ test('the recipes for curl, cron, Alertmanager and Grafana name a dead host, and
   const cron = await add('Cron job');
   const [, job] = cron['Crontab line'].match(/^0 3 \* \* \* ([^%\n]+)$/) ?? assert.fail('cron would not pass this to the shell');
   await shell(cron['First report']);
-  for (const [code, expected] of [[3, ['heartbeat cron-job failed: exit status 3']], [0, []]]) {
+  for (const [code, expected] of [
+    [3, ['heartbeat cron-job failed: exit status 3']],
+    [0, []],
+  ]) {
     writeFileSync(join(folder, 'your-command'), `#!/bin/sh\nexit ${code}\n`, { mode: 0o755 });
     await shell(job);
     assert.deepEqual(await incidents(), expected);
@@ -227,12 +261,23 @@ test('the recipes for Slack webhooks and Uptime Kuma deliver once through their 
   const address = `127.0.0.1:${await freePort()}`;
   const moved = (/** @type {string} */ text) => text.replace('127.0.0.1:8480', address);
   const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((kind) => `${kind}_temp_path nginx;`).join(' ');
-  writeFileSync(join(folder, 'nginx.conf'), `daemon off; master_process off; pid nginx.pid; events {} http { access_log off; ${paths} ${moved(slack['Proxy configuration'])} }`);
+  writeFileSync(
+    join(folder, 'nginx.conf'),
+    `daemon off; master_process off; pid nginx.pid; events {} http { access_log off; ${paths} ${moved(slack['Proxy configuration'])} }`,
+  );
   await serve(t, 'nginx -e stderr -p ./ -c nginx.conf', `http://${address}/health`);
   await order('pause', first);
-  const event = { routing_key: kuma['Integration Key'], event_action: 'trigger', dedup_key: 'Uptime Kuma/1', payload: { summary: 'shop is down' } };
+  const event = {
+    routing_key: kuma['Integration Key'],
+    event_action: 'trigger',
+    dedup_key: 'Uptime Kuma/1',
+    payload: { summary: 'shop is down' },
+  };
   const responses = await Promise.all([post(moved(slack['Proxy URL']), { text: 'proxied' }), post(moved(kuma['Proxy URL']), event)]);
-  assert.deepEqual(responses.map((response) => response.status), [200, 202]);
+  assert.deepEqual(
+    responses.map((response) => response.status),
+    [200, 202],
+  );
   await order('resume', first);
   await lines(first, `login|bob|${PASSWORD}`);
   assert.deepEqual([await sentBy('webhook'), await incidents()], [['direct', 'proxied'], ['shop is down']]);

@@ -16,11 +16,18 @@ export async function launch() {
   const sample = await chromium.launchServer({ executablePath, host: '127.0.0.1' });
   const off = sample.process().spawnargs.find((arg) => arg.startsWith('--disable-features=')) ?? '';
   await sample.kill();
-  const others = off.split('=')[1].split(',').filter((feature) => feature !== FEATURE).concat(ADDRESS_BAR_POPUPS);
+  const others = off
+    .split('=')[1]
+    .split(',')
+    .filter((feature) => feature !== FEATURE)
+    .concat(ADDRESS_BAR_POPUPS);
   return chromium.launch({
     executablePath,
     // Hosts of a network, which are sites of their own to a browser. No other name is found, so no push service is reached.
-    args: ['--host-resolver-rules=MAP *.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost', `--disable-features=${others}`],
+    args: [
+      '--host-resolver-rules=MAP *.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost',
+      `--disable-features=${others}`,
+    ],
     ignoreDefaultArgs: [...SWITCHES, off],
   });
 }

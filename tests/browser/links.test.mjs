@@ -26,7 +26,8 @@ function team() {
   fake.people.setAdmin('ann');
   ann.reload();
   ann.settle();
-  const invite = async (uses = 1) => (await ann.finish(createLink(ann.talk, ADMIN_PASSWORD, 'invite', ['7d', uses, '#ops']))).token ?? assert.fail();
+  const invite = async (uses = 1) =>
+    (await ann.finish(createLink(ann.talk, ADMIN_PASSWORD, 'invite', ['7d', uses, '#ops']))).token ?? assert.fail();
   /** @param {string} token @param {Shell['exchange']} send */
   const open = async (token, send = (requests) => exchange(fake, requests)) => {
     const redemption = new Redemption(send, token);
@@ -44,7 +45,10 @@ test('creating a link needs the password, and leaves neither it nor its privileg
   assert.equal(fake.people.links.size, 0);
   const token = await invite();
   assert.ok(ann.talk.isIn);
-  assert.deepEqual([...fake.connections].filter(({ me }) => me === 'ann').map(({ isByTicket }) => isByTicket), [true]);
+  assert.deepEqual(
+    [...fake.connections].filter(({ me }) => me === 'ann').map(({ isByTicket }) => isByTicket),
+    [true],
+  );
   assert.doesNotMatch(JSON.stringify([ann.keep, ann.tab, ann.talk.login.account]), new RegExp(`${ADMIN_PASSWORD}|${token}`));
 });
 
@@ -60,7 +64,10 @@ test('a link whose reply was lost is created again, and the first one is revoked
   await ann.finish(listLinks(ann.talk));
   await ann.finish(listLinks(ann.talk));
   assert.equal(fake.people.links.size, 3);
-  assert.deepEqual([...fake.people.links].filter(([, link]) => !link.isRevoked).map(([one]) => one), [earlier, token]);
+  assert.deepEqual(
+    [...fake.people.links].filter(([, link]) => !link.isRevoked).map(([one]) => one),
+    [earlier, token],
+  );
 });
 
 test('an invitation names its admin and rooms, and a refusal does not use it up', async () => {
@@ -68,7 +75,14 @@ test('an invitation names its admin and rooms, and a refusal does not use it up'
   const redemption = await open(`${tokenIn(`#link=${await invite()}`)}.`);
   assert.deepEqual(redemption.link, { kind: 'invite', by: 'ann', rooms: ['#ops'], name: '' });
   /** @type {[string, string, RegExp][]} */
-  const refused = [['bob', 'password', /is taken/], ['', 'password', /Choose an account name/], ['c d', 'password', /not allowed/], ['c’d', 'password', /curly/], ['cyd', ' ', /Choose a password/], ['cyd', 'ticket-1', /not allowed/]];
+  const refused = [
+    ['bob', 'password', /is taken/],
+    ['', 'password', /Choose an account name/],
+    ['c d', 'password', /not allowed/],
+    ['c’d', 'password', /curly/],
+    ['cyd', ' ', /Choose a password/],
+    ['cyd', 'ticket-1', /not allowed/],
+  ];
   for (const [name, password, problem] of refused) assert.match((await redemption.redeem(name, password)).problem, problem);
   assert.deepEqual(await redemption.redeem('@Cyd', 'long | enough'), { name: 'cyd', problem: '' });
   assert.deepEqual([fake.rooms.get('#ops')?.members, fake.accounts.get('cyd')?.password], [['ann', 'bob', 'cyd'], 'long | enough']);
@@ -83,9 +97,16 @@ test('used, expired, revoked and unknown links each say so', async () => {
   assert.match((await second.redeem('dan', 'password')).problem, /already been used/);
   Object.assign(fake.people.links.get(expired) ?? {}, { expires: Date.now() });
   const { links } = await ann.finish(listLinks(ann.talk));
-  assert.deepEqual(links.map(({ kind, by, usesLeft, target }) => [kind, by, usesLeft, target]), [['invite', 'ann', 1, '#ops']]);
+  assert.deepEqual(
+    links.map(({ kind, by, usesLeft, target }) => [kind, by, usesLeft, target]),
+    [['invite', 'ann', 1, '#ops']],
+  );
   assert.equal(await ann.finish(revokeLink(ann.talk, links[0].id)), '');
-  for (const [token, state] of [[used, 'has already been used'], [expired, 'has expired'], [revoked, 'has been revoked']]) {
+  for (const [token, state] of [
+    [used, 'has already been used'],
+    [expired, 'has expired'],
+    [revoked, 'has been revoked'],
+  ]) {
     assert.equal(plain((await open(token)).problem), `This invitation ${state}. Ask ann for a new one.`);
   }
   for (const token of [`link-${'0'.repeat(32)}`, used.slice(0, -1), '', 'a|b']) {
@@ -139,7 +160,10 @@ test('a reset ends the logins of the account, whose owner is told once and can l
   assert.match(`${bob.why}`, /signed out/);
   bob.talk.login.sign('login', 'bob', 'a fresh one');
   bob.settle();
-  assert.deepEqual(bob.talk.profile.unseenResets().map(({ by }) => by), ['ann']);
+  assert.deepEqual(
+    bob.talk.profile.unseenResets().map(({ by }) => by),
+    ['ann'],
+  );
   assert.deepEqual(bob.talk.profile.unseenResets(Date.now() + 31 * 86_400_000), []);
   bob.talk.profile.dismissResets();
   bob.reload();
@@ -152,7 +176,10 @@ test('an admin searches, suspends, erases and hands over, until the role is take
   const zoe = joined(fake, 'zoe', '#dev');
   await zoe.finish(zoe.talk.profile.setDisplayName('Zoë O’Brien'));
   fake.people.pageSize = 1;
-  assert.deepEqual((await ann.finish(listPeople(ann.talk, 'brien'))).people.map(({ name }) => name), ['zoe']);
+  assert.deepEqual(
+    (await ann.finish(listPeople(ann.talk, 'brien'))).people.map(({ name }) => name),
+    ['zoe'],
+  );
   assert.equal((await ann.finish(listPeople(ann.talk, ''))).next, 'ann');
 
   bob.talk.outbox.say('spam', bob.now);

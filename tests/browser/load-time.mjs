@@ -63,7 +63,11 @@ for (const { name, host, handshakes, hasWorker } of SETUPS) {
   const { cluster, addMember, end } = await startCluster(1, (cluster) => (cluster.webUrlOf = () => url));
   const cleanups = [end];
   const shape = { port, delay: ROUND_TRIP / 2, setup: handshakes * ROUND_TRIP };
-  const { up, down, disconnect } = await slowLine({ after: (close) => cleanups.push(async () => close()) }, `http://127.0.0.1:${cluster.replicas[0].web}`, shape);
+  const { up, down, disconnect } = await slowLine(
+    { after: (close) => cleanups.push(async () => close()) },
+    `http://127.0.0.1:${cluster.replicas[0].web}`,
+    shape,
+  );
   up.rate = down.rate = BYTES_PER_SECOND;
   const ann = await addMember('ann');
   for (let number = 1; number < 30; number++) await ann.send('#ops', `This is message ${number} of an ordinary day.`);
@@ -80,7 +84,9 @@ for (const { name, host, handshakes, hasWorker } of SETUPS) {
     await page.locator('#name').fill('ann');
     await page.locator('#password').fill(PASSWORD);
     await page.locator('#in').click();
-    await until('the chat is stored', () => page.evaluate((text) => localStorage['plainsong.ticket'] && localStorage['plainsong.last']?.includes(text), LAST_MESSAGE));
+    await until('the chat is stored', () =>
+      page.evaluate((text) => localStorage['plainsong.ticket'] && localStorage['plainsong.last']?.includes(text), LAST_MESSAGE),
+    );
     if (hasWorker) await page.evaluate(() => navigator.serviceWorker.ready);
     bytes = down.bytes - bytesBefore;
     await page.close();

@@ -146,7 +146,10 @@ test('a phone and a monitor are connected in the browser, and one tap acknowledg
   // A later incident that nobody acknowledges shows that the backup's turn for the first one has passed.
   await say(ann, '/page control');
   const control = await pushover.awaitMessage('control');
-  assert.deepEqual(pushover.messages.filter(({ fields }) => fields.priority === '2'), [trial, control]);
+  assert.deepEqual(
+    pushover.messages.filter(({ fields }) => fields.priority === '2'),
+    [trial, control],
+  );
   assert.deepEqual(pushover.faults, []);
 });
 

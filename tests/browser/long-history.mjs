@@ -26,7 +26,10 @@ export async function importHistory(cluster, name, count, rootOf) {
   const folder = mkdtempSync(join(cluster.folder, 'export-'));
   const write = (/** @type {string} */ path, /** @type {object} */ value) => writeFileSync(join(folder, path), JSON.stringify(value));
   const stampOf = (/** @type {number} */ number) => `${START + number * SECONDS_APART}.000000`;
-  write('users.json', [{ id: 'U0', name: 'olga' }, { id: 'U1', name: 'piet', deleted: true }]);
+  write('users.json', [
+    { id: 'U0', name: 'olga' },
+    { id: 'U1', name: 'piet', deleted: true },
+  ]);
   write('channels.json', [{ id: 'C0', name, created: START, creator: 'U0', members: ['U0', 'U1'] }]);
   mkdirSync(join(folder, name));
   const perDay = 86_400 / SECONDS_APART;
@@ -34,13 +37,21 @@ export async function importHistory(cluster, name, count, rootOf) {
     const messages = Array.from({ length: Math.min(perDay, count - first) }, (_, at) => {
       const number = first + at;
       const root = rootOf(number);
-      return { type: 'message', user: `U${Math.floor(number / 7) % 2}`, ts: stampOf(number), text: textOf(number), ...(root !== undefined && { thread_ts: stampOf(root) }) };
+      return {
+        type: 'message',
+        user: `U${Math.floor(number / 7) % 2}`,
+        ts: stampOf(number),
+        text: textOf(number),
+        ...(root !== undefined && { thread_ts: stampOf(root) }),
+      };
     });
     write(`${name}/${new Date(1000 * Number(stampOf(first))).toISOString().slice(0, 10)}.json`, messages);
   }
   // `cluster.run` would give up on a long import.
   const config = join(cluster.folder, 'config.yaml');
-  await promisify(execFile)(`${process.env.PLAINSONG}`, ['--config', config, 'import', folder, '--passwords', `${folder}.tsv`], { timeout: IMPORT_WITHIN });
+  await promisify(execFile)(`${process.env.PLAINSONG}`, ['--config', config, 'import', folder, '--passwords', `${folder}.tsv`], {
+    timeout: IMPORT_WITHIN,
+  });
 }
 
 /** Returns the id of an imported message. @param {import('../push/client.mjs').Client} member @param {string} room @param {number} number */

@@ -29,14 +29,19 @@ async function playWeek(client, name) {
   await client.ok(`create|${name}|${PASSWORD}`);
   await client.ok(`join|#${name}`);
   await client.ok(`set|#${name}|rotation|${name}`);
-  const post = { method: 'POST', headers: { authorization: `Basic ${btoa(`${name}:${PASSWORD}`)}` }, body: 'the site is <b>down</b> | eu1' };
+  const post = {
+    method: 'POST',
+    headers: { authorization: `Basic ${btoa(`${name}:${PASSWORD}`)}` },
+    body: 'the site is <b>down</b> | eu1',
+  };
   const response = await fetch(`http://127.0.0.1:${replicas[0].web}/rooms/${name}/incidents?severity=critical`, post);
   const [, , id] = (await response.text()).split('|');
   await until('it has paged', async () => (await client.ok(`incidents|${id}|timeline`))[1] === '2');
   await client.ok(`acknowledge|${id}`);
   await client.ok(`reply|${id}|restarting the *proxy*`);
   const storm = [];
-  for (let n = 0; n < 53; n++) storm.push((await client.ok(`trigger|#${name}|||${n < 40 ? `disk ${n} is full` : `FIRING HighLoad: load is ${n}`}`))[0]);
+  for (let n = 0; n < 53; n++)
+    storm.push((await client.ok(`trigger|#${name}|||${n < 40 ? `disk ${n} is full` : `FIRING HighLoad: load is ${n}`}`))[0]);
   await client.ok(`acknowledge|${storm.pop()}`);
   await client.ok(`resolve|${id},${storm}`);
   return id;
@@ -90,7 +95,7 @@ for (const [name, options] of Object.entries(DEVICES)) {
     await page.getByText('The servers cannot answer right now.').waitFor();
     proxies.forEach((proxy) => (proxy.isCut = false));
     const retry = button(page.locator('.look-back'), 'Try again');
-    await until('the list is back', async () => (await retry.isVisible() ? retry.click() : rows.count()));
+    await until('the list is back', async () => ((await retry.isVisible()) ? retry.click() : rows.count()));
     assert.equal(await page.locator('.past-bars > *').count(), 90);
 
     await page.getByLabel('Order of resolved incidents').selectOption('By severity');

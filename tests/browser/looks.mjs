@@ -41,12 +41,22 @@ async function tour(hand, colorScheme) {
 
   const [, , carol, dave, , , , heidi] = TEAM.map((name) => script(name));
   for (const name of TEAM.slice(1)) script(name)('join|#general');
-  dave('join|#lunch', 'join|#board', 'set|#board|access|closed', 'join|#board|alice', 'send|#board|agenda', 'send|alice|have you got a minute?');
+  dave(
+    'join|#lunch',
+    'join|#board',
+    'set|#board|access|closed',
+    'join|#board|alice',
+    'send|#board|agenda',
+    'send|alice|have you got a minute?',
+  );
   script('alice')('set|#general|topic|Runbooks: [wiki](https://wiki.example/ops)');
   script('grafana')('join|#general', 'send|#general|:rotating_light: db3: /var is full https://grafana.example/d/disks');
   const { id } = fake.said.at(-1) ?? assert.fail();
   carol(`react|${id}|👀`, `reply|${id}|that was me, @alice. ~~Today~~ *Now*:\u2028- turn debug off\u2028- rotate the log`);
-  heidi(`reply|${id}|${LONG}`, 'send|#general|Filesystem  Size  Used  Available  Mounted on\u2028/dev/sda1   100G   94G         6G  /var/lib/plainsong');
+  heidi(
+    `reply|${id}|${LONG}`,
+    'send|#general|Filesystem  Size  Used  Available  Mounted on\u2028/dev/sda1   100G   94G         6G  /var/lib/plainsong',
+  );
   await hand.press(button(page, '2 replies'));
   await look('thread', page.locator('#thread .line').first());
   await hand.press(button(page, 'Close the thread'));
@@ -71,9 +81,17 @@ async function tour(hand, colorScheme) {
   await close();
 
   const photo = await paint(page, 2400, 1500, 'image/jpeg');
-  fake.upload('#general', new URLSearchParams({ file: 'rack.jpg' }), Buffer.concat([photo], 2_200_000), fake.accounts.get('bob') ?? assert.fail());
+  fake.upload(
+    '#general',
+    new URLSearchParams({ file: 'rack.jpg' }),
+    Buffer.concat([photo], 2_200_000),
+    fake.accounts.get('bob') ?? assert.fail(),
+  );
   flush();
-  await page.locator('#file').setInputFiles([{ name: 'disk.jpg', mimeType: 'image/jpeg', buffer: photo }, { name: 'df.txt', mimeType: 'text/plain', buffer: photo.subarray(9) }]);
+  await page.locator('#file').setInputFiles([
+    { name: 'disk.jpg', mimeType: 'image/jpeg', buffer: photo },
+    { name: 'df.txt', mimeType: 'text/plain', buffer: photo.subarray(9) },
+  ]);
   await look('files', page.getByText('Send the original').first());
   await hand.send(page);
   await page.getByRole('log').getByText('df.txt').waitFor();
@@ -142,7 +160,9 @@ test('alice and heidi had one colour, buttons covered the end of a line, and hit
   for (const name of TEAM) script(name)('join|#ops', `send|#ops|${name} says: ${LONG}`);
   const page = await new Hand(false).guest('ivan', ['#ops']);
   await until('all are there', async () => (await page.locator('.who').count()) === TEAM.length);
-  const colours = await page.locator('.line .avatar').evaluateAll((avatars) => avatars.map((avatar) => getComputedStyle(avatar).backgroundColor));
+  const colours = await page
+    .locator('.line .avatar')
+    .evaluateAll((avatars) => avatars.map((avatar) => getComputedStyle(avatar).backgroundColor));
   assert.equal(new Set(colours).size, TEAM.length);
   for (const name of ['alice', 'heidi']) {
     const text = line(page, `${name} says: ${LONG}`);

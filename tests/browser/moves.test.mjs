@@ -65,7 +65,14 @@ test('a refused message moves the page without a note, and is stored once', () =
     fake.cutOff.set(DOORS[0], code);
     for (const text of ['one', 'two']) page.talk.outbox.say(text, page.now);
     run(2000);
-    assert.deepEqual([fake.said.map(({ text }) => text), page.texts()], [['one', 'two'], ['one', 'two']], code);
+    assert.deepEqual(
+      [fake.said.map(({ text }) => text), page.texts()],
+      [
+        ['one', 'two'],
+        ['one', 'two'],
+      ],
+      code,
+    );
   }
 });
 

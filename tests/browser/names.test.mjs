@@ -10,7 +10,9 @@ import { fold } from '../../crates/web/assets/people/names.js';
 import { initialsOf } from '../../crates/web/assets/views/avatar.js';
 
 test('names are folded as the server folds them', () => {
-  const cases = readFileSync(new URL('../../chat/src/types/searchable/cases.txt', import.meta.url), 'utf8').trim().split('\n');
+  const cases = readFileSync(new URL('../../chat/src/types/searchable/cases.txt', import.meta.url), 'utf8')
+    .trim()
+    .split('\n');
   for (const [name, typed] of cases.map((line) => line.split('|'))) assert.equal(fold(name), typed);
 });
 

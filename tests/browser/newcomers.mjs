@@ -26,7 +26,10 @@ testBoth('the New dialog says who can read a room, and a private one has a lock 
   await hand.press(button(page, 'New room'));
   const dialog = page.getByRole('dialog');
   await dialog.getByText('The room is public').waitFor();
-  for (const [name, reason] of [['taken', 'already exists'], ['Ann’s', 'curly apostrophe']]) {
+  for (const [name, reason] of [
+    ['taken', 'already exists'],
+    ['Ann’s', 'curly apostrophe'],
+  ]) {
     await box(page, 'Room name').fill(name);
     await hand.press(button(page, 'Create'));
     await told(page, reason);
@@ -58,7 +61,10 @@ test('a group chat of three takes one dialog, and the people of the server are l
   await page.keyboard.press('Enter');
   await page.keyboard.press('Enter');
   await page.getByPlaceholder('Message #ann-bob-cyd').waitFor();
-  assert.deepEqual([...fake.rooms.values()].map(({ members, isClosed }) => [members, isClosed]), [[['ann', 'bob', 'cyd'], true]]);
+  assert.deepEqual(
+    [...fake.rooms.values()].map(({ members, isClosed }) => [members, isClosed]),
+    [[['ann', 'bob', 'cyd'], true]],
+  );
   await button(page, 'New message').click();
   await page.getByRole('option', { name: 'dan' }).click();
   await button(page, 'Start chat').click();
@@ -122,7 +128,10 @@ test('Default for members shows what is set, whatever the owner has chosen for h
   const page = await desk.guest('ann', ['#ops']);
   await button(page, '1 online').click();
   await until('it is shown', async () => (await page.getByLabel('Default for members').inputValue()) === 'all');
-  assert.deepEqual([await page.getByLabel('Notify me about').inputValue(), fake.accounts.get('ann')?.levels.get('#ops')], ['nothing', 'nothing']);
+  assert.deepEqual(
+    [await page.getByLabel('Notify me about').inputValue(), fake.accounts.get('ann')?.levels.get('#ops')],
+    ['nothing', 'nothing'],
+  );
 });
 
 test('a long text can be sent as a file, and stays in the field if the server takes none', async () => {
@@ -148,7 +157,9 @@ test('messages stand at the bottom with whole names, marked bots and mentions, a
   const last = page.locator('.line').last();
   await until('both are highlighted', async () => (await last.locator('.mention').allInnerTexts()).join() === '@ann,@deploy-bot');
   assert.deepEqual(await page.locator('.line:has(.badge) .who').allInnerTexts(), ['deploy-bot']);
-  const cut = await page.locator('.who, .name').evaluateAll((all) => all.filter((name) => name.scrollWidth > name.clientWidth + 1).map((name) => name.textContent));
+  const cut = await page
+    .locator('.who, .name')
+    .evaluateAll((all) => all.filter((name) => name.scrollWidth > name.clientWidth + 1).map((name) => name.textContent));
   assert.deepEqual(cut, []);
   const [row, field] = [await last.boundingBox(), await box(page, 'Message').boundingBox()];
   assert.ok(row && field && field.y - row.y - row.height < 30, JSON.stringify([row, field]));

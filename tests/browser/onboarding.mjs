@@ -16,14 +16,18 @@ const RUNBOOK = 'Runbook: restart db3 first';
 const cluster = await startReplicas({ accounts: { signup: 'closed' } });
 
 /** Waits for a text in an alert, without the characters that isolate names. @param {Page} page @param {string} text */
-const told = (page, text) => until(`an alert says: ${text}`, async () => `${await page.getByRole('alert').allInnerTexts()}`.replace(/[\u2068\u2069]/g, '').includes(text));
+const told = (page, text) =>
+  until(`an alert says: ${text}`, async () =>
+    `${await page.getByRole('alert').allInnerTexts()}`.replace(/[\u2068\u2069]/g, '').includes(text),
+  );
 /** @param {Page} page */
 const dialog = (page) => page.getByRole('dialog').last();
 /** Closes all dialogs. A form on top of one stays open until its request is answered. @param {Page} page */
-const close = (page) => until('no dialog is open', async () => {
-  await page.keyboard.press('Escape');
-  return (await page.getByRole('dialog').count()) === 0;
-});
+const close = (page) =>
+  until('no dialog is open', async () => {
+    await page.keyboard.press('Escape');
+    return (await page.getByRole('dialog').count()) === 0;
+  });
 /** @param {Page} page */
 const stored = (page) => page.evaluate(() => JSON.stringify([localStorage, sessionStorage, location.href]));
 
@@ -103,7 +107,12 @@ test('a team of six is set up with one shell command, and works in the browser',
   });
 
   await step('four people join at different replicas', async () => {
-    for (const [at, [name, displayName]] of [['zoe', 'Zoë O’Brien'], ['bob', ''], ['cyd', 'Cyd Lee'], ['mal', 'ann']].entries()) {
+    for (const [at, [name, displayName]] of [
+      ['zoe', 'Zoë O’Brien'],
+      ['bob', ''],
+      ['cyd', 'Cyd Lee'],
+      ['mal', 'ann'],
+    ].entries()) {
       const page = (team[name] = await follow(1 + (at % 3), invitation, name === 'cyd' ? PHONE : {}));
       await page.getByText(/ann. invites you to .#general. and .#ops/).waitFor();
       await fillInvitation(page, name, displayName);
@@ -178,7 +187,10 @@ test('a team of six is set up with one shell command, and works in the browser',
     await ann.getByRole('tab', { name: 'Rooms' }).click();
     await button(ann, 'Hand over #design').click();
     await button(dialog(ann), 'Hand over').click();
-    await zoe.getByRole('log').getByText(/bob. owns the room now/).waitFor();
+    await zoe
+      .getByRole('log')
+      .getByText(/bob. owns the room now/)
+      .waitFor();
   });
 
   await step('a reset link signs the account out, and its owner is told who made it', async () => {
@@ -206,7 +218,10 @@ test('a team of six is set up with one shell command, and works in the browser',
     await zoe.getByText('Every day from 22:00 to 07:00').waitFor();
     await button(zoe, 'Turn off').click();
     await button(zoe, 'Until tomorrow').click();
-    await zoe.locator('#paused').getByText(/paused until (\w+ )?09:00/).waitFor();
+    await zoe
+      .locator('#paused')
+      .getByText(/paused until (\w+ )?09:00/)
+      .waitFor();
     await close(zoe);
     await open(ann, 'zoe');
     await ann.locator('#here').getByText('paused').waitFor();
@@ -247,7 +262,9 @@ test('a team of six is set up with one shell command, and works in the browser',
     await chat(cyd, '#ops').tap();
     await button(cyd, 'Pinned messages: 1').tap();
     await dialog(cyd).getByText(RUNBOOK).waitFor();
-    await dialog(cyd).getByText(/^Saved copy from .* \d\d:\d\d\. The servers are out of reach/).waitFor();
+    await dialog(cyd)
+      .getByText(/^Saved copy from .* \d\d:\d\d\. The servers are out of reach/)
+      .waitFor();
     await button(cyd, 'Close').tap();
     await button(cyd, 'Chats').tap();
     await cyd.locator('#me').tap();

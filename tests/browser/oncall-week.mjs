@@ -16,7 +16,12 @@ import { PASSWORD, box, button, open, order, replicas, sign, startReplicas, unti
 const DAY = 86_400_000;
 const TEAMS = [
   { device: 'desk', rooms: ['#ops', '#db'], names: ['anna', 'bob', 'carol', 'dave', 'grafana'], options: {} },
-  { device: 'phone', rooms: ['#shop', '#mail'], names: ['zoe', 'yuri', 'xena', 'will', 'kuma'], options: { viewport: { width: 360, height: 740 }, isMobile: true, hasTouch: true } },
+  {
+    device: 'phone',
+    rooms: ['#shop', '#mail'],
+    names: ['zoe', 'yuri', 'xena', 'will', 'kuma'],
+    options: { viewport: { width: 360, height: 740 }, isMobile: true, hasTouch: true },
+  },
 ];
 
 const cluster = await startReplicas({ oncall: { command: '/bin/true', rooms: TEAMS.flatMap(({ rooms }) => rooms) } });
@@ -52,7 +57,10 @@ async function gather({ device, rooms: [room, other], names, options }) {
     const client = await Client.connect(replicas[0].port);
     try {
       await client.ok(`login|${name}|${tickets[name]}`);
-      return (await client.lines(request)).map((line) => line.split('|')).filter(([word]) => word === kind).map((fields) => fields.slice(1));
+      return (await client.lines(request))
+        .map((line) => line.split('|'))
+        .filter(([word]) => word === kind)
+        .map((fields) => fields.slice(1));
     } finally {
       client.close();
     }
@@ -62,7 +70,9 @@ async function gather({ device, rooms: [room, other], names, options }) {
   async function alert(text, severity = 'critical', to = room) {
     const url = `http://127.0.0.1:${replicas[0].web}/rooms/${to.slice(1)}/incidents?severity=${severity}&dedup=${encodeURIComponent(text)}`;
     const headers = { authorization: `Basic ${btoa(`${monitor}:${tickets[monitor]}`)}` };
-    await until('the alert is taken', async () => (await (await fetch(url, { method: 'POST', headers, body: text })).text()).startsWith('ok|'));
+    await until('the alert is taken', async () =>
+      (await (await fetch(url, { method: 'POST', headers, body: text })).text()).startsWith('ok|'),
+    );
   }
 
   /** Checks that the present state is accessible and fits its screen. @param {string} state */
@@ -81,9 +91,24 @@ async function gather({ device, rooms: [room, other], names, options }) {
   const press = (target) => (device === 'phone' ? target.tap() : target.click());
   const showSidebar = async () => device === 'phone' && press(button(page, 'Chats'));
   return {
-    page, room, other, me, second, third, newcomer, monitor, send, alert, look, press, showSidebar,
+    page,
+    room,
+    other,
+    me,
+    second,
+    third,
+    newcomer,
+    monitor,
+    send,
+    alert,
+    look,
+    press,
+    showSidebar,
     openRoom: () => showSidebar().then(() => open(page, room)),
-    type: (/** @type {string} */ text) => box(page, 'Message').fill(text).then(() => press(button(page, 'Send'))),
+    type: (/** @type {string} */ text) =>
+      box(page, 'Message')
+        .fill(text)
+        .then(() => press(button(page, 'Send'))),
     shiftNames: async () => (await send(me, `shifts|${room}|4`, 'shift')).map(([name]) => name),
     unresolved: async () => (await send(me, 'incidents', 'incident')).map(([, , state, , text]) => `${text}: ${state}`),
   };
@@ -172,7 +197,10 @@ async function snoozeAndDiscuss({ page, me, send, look, press }) {
   await press(button(dialog(page), 'Snooze'));
   await page.getByText('Select all 2').waitFor();
   const ends = await send(me, 'incidents||details', 'incident_details');
-  assert.deepEqual(ends.map(([, end]) => Math.round((Date.parse(end) - Date.now()) / 600_000) * 10), [150, 150]);
+  assert.deepEqual(
+    ends.map(([, end]) => Math.round((Date.parse(end) - Date.now()) / 600_000) * 10),
+    [150, 150],
+  );
 
   await press(row(page, 'replica lag').locator('.row-head'));
   await row(page, 'replica lag').getByText(`page sent to ${me}`).waitFor();
@@ -208,7 +236,9 @@ async function clearStorm({ page, alert, look, press, unresolved }) {
   await page.reload();
   await button(page, '50 incidents').waitFor();
   await page.locator('#log').getByText('pod web-49 restarts').waitFor();
-  const [header, log] = await Promise.all(['#talk > header', '#log'].map(async (part) => (await page.locator(part).boundingBox()) ?? assert.fail(part)));
+  const [header, log] = await Promise.all(
+    ['#talk > header', '#log'].map(async (part) => (await page.locator(part).boundingBox()) ?? assert.fail(part)),
+  );
   assert.ok(header.y < 50 && log.y - header.y - header.height < 50, 'the incidents of others take one line');
   await look('line');
 
@@ -330,6 +360,17 @@ async function lookBackAndLeave({ page, look, press, type, openRoom, showSidebar
 for (const setup of TEAMS) {
   test(`${setup.device}: a week on call`, async () => {
     const team = await gather(setup);
-    for (const day of [addToRotation, swapAndCover, answerPages, snoozeAndDiscuss, handOver, clearStorm, holdPages, loseMajority, lookBackAndLeave]) await day(team);
+    for (const day of [
+      addToRotation,
+      swapAndCover,
+      answerPages,
+      snoozeAndDiscuss,
+      handOver,
+      clearStorm,
+      holdPages,
+      loseMajority,
+      lookBackAndLeave,
+    ])
+      await day(team);
   });
 }

@@ -40,7 +40,8 @@ async function enter(hand, name, address, colorScheme = 'light') {
 
 /** Checks that the present state is accessible and fits its screen. @param {Page} page @param {string} state */
 async function look(page, state) {
-  if (process.env.PLAINSONG_SHOTS) await page.screenshot({ path: `${process.env.PLAINSONG_SHOTS}/oncall-${page.viewportSize()?.width}-${state}.png` });
+  if (process.env.PLAINSONG_SHOTS)
+    await page.screenshot({ path: `${process.env.PLAINSONG_SHOTS}/oncall-${page.viewportSize()?.width}-${state}.png` });
   assert.deepEqual(await faults(page), [], state);
 }
 
@@ -50,7 +51,10 @@ async function type(page, text) {
   await box(page, 'Message').press('Control+Enter');
 }
 
-for (const [hand, colorScheme, where] of /** @type {const} */ ([[new Hand(false), 'light', 'at a desk'], [new Hand(true), 'dark', 'on a phone in the dark']])) {
+for (const [hand, colorScheme, where] of /** @type {const} */ ([
+  [new Hand(false), 'light', 'at a desk'],
+  [new Hand(true), 'dark', 'on a phone in the dark'],
+])) {
   test(`${where}, a link leads through the login to its incident, and one press acknowledges it`, async () => {
     script('anna')('join|#ops', 'join|#db', 'set|#ops|rotation|anna');
     const alerts = script('alerts');
@@ -66,7 +70,10 @@ for (const [hand, colorScheme, where] of /** @type {const} */ ([[new Hand(false)
     await look(page, 'paged');
     await hand.press(button(card(page, id), 'Acknowledge'));
     await page.getByRole('log').getByText('Acknowledged by you').waitFor();
-    assert.deepEqual([id, other].map((one) => fake.oncall.incidents.get(one)?.state), ['acknowledged', 'triggered']);
+    assert.deepEqual(
+      [id, other].map((one) => fake.oncall.incidents.get(one)?.state),
+      ['acknowledged', 'triggered'],
+    );
     await hand.press(button(card(page, id), 'Details'));
     await hand.press(button(card(page, id), '4 more steps'));
     await card(page, id).getByText('paged dave').waitFor();

@@ -8,7 +8,14 @@ import { setImmediate as promisesRun } from 'node:timers/promises';
 
 import '../../crates/web/assets/notifications/chat-notification.js';
 import { IncidentSelection } from '../../crates/web/assets/oncall/selection.js';
-import { describeAge, describeIncident, describeOnCall, describePages, describeState, formatTime } from '../../crates/web/assets/oncall/wording.js';
+import {
+  describeAge,
+  describeIncident,
+  describeOnCall,
+  describePages,
+  describeState,
+  formatTime,
+} from '../../crates/web/assets/oncall/wording.js';
 import { leave } from '../../crates/web/assets/store/left.js';
 import { Fake } from './fake.mjs';
 import { joined, numbers } from './pages.mjs';
@@ -40,7 +47,8 @@ async function settle(page, rounds = 2) {
 /** @template T @param {Page} page @param {Promise<T>} request */
 const finish = async (page, request) => (await settle(page), request);
 /** @param {Page} page */
-const shown = (page) => page.talk.incidents.open.sort((a, b) => a.id - b.id).map(({ state, name, text }) => `${text}: ${state} ${name}`.trim());
+const shown = (page) =>
+  page.talk.incidents.open.sort((a, b) => a.id - b.id).map(({ state, name, text }) => `${text}: ${state} ${name}`.trim());
 /** @param {Page} page @param {number} id */
 const steps = (page, id) => page.talk.incidents.get(id)?.steps.map(({ what, name }) => `${what} ${name}`);
 
@@ -72,8 +80,20 @@ test('an incident follows events and the replies to own requests, without furthe
     states.push(shown(ann).join().replace('a | b: ', ''));
   }
   assert.deepEqual(states, ['triggered ann', 'acknowledged ann', 'triggered', 'acknowledged bob', 'triggered', 'triggered bob', '']);
-  assert.deepEqual(sent.filter((line) => line.startsWith('incidents')), []);
-  const all = ['triggered bob', 'paged ann', 'acknowledged ann', 'expired ann', 'acknowledged bob', 'escalated ann', 'paged bob', 'resolved ann'];
+  assert.deepEqual(
+    sent.filter((line) => line.startsWith('incidents')),
+    [],
+  );
+  const all = [
+    'triggered bob',
+    'paged ann',
+    'acknowledged ann',
+    'expired ann',
+    'acknowledged bob',
+    'escalated ann',
+    'paged bob',
+    'resolved ann',
+  ];
   assert.deepEqual(steps(ann, id), all);
   ann.cut();
   await settle(ann);
@@ -87,7 +107,13 @@ test('a login lists the incidents of all rooms, without details if those are ref
   ann.reload();
   const sent = record(ann);
   ann.settle();
-  assert.deepEqual([sent.filter((line) => /^(incidents|oncall)/.test(line)), shown(ann)], [['incidents||details', 'incidents'], ['#a: triggered', '#b: triggered ann', '#c: triggered']]);
+  assert.deepEqual(
+    [sent.filter((line) => /^(incidents|oncall)/.test(line)), shown(ann)],
+    [
+      ['incidents||details', 'incidents'],
+      ['#a: triggered', '#b: triggered ann', '#c: triggered'],
+    ],
+  );
   ann.talk.incidents.fetchSteps(ann.talk.incidents.open.slice(1));
   ann.settle();
   assert.deepEqual([steps(ann, ids[1]), ann.talk.incidents.pages.size], [['triggered bob', 'paged ann'], 0]);
@@ -137,18 +163,25 @@ test('the result of a page changes the label but not the state, and an unknown o
     ann.talk.heard(`event|#ops|${new Date(++time).toISOString()}|${event}`, ann.now);
     assert.equal(describeState(incident, 'ann', time).label, label, event);
   }
-  assert.deepEqual(describePages(incident, 'ann', time).map(({ label, isFailure }) => [label.replace(/^.*?\d\d:\d\d /, ''), isFailure]), [
-    ['page to bob failed: a | b', true],
-    ['page sent to everyone: 1 of 2 members', false],
-    ['page to ann failed: no route (repeatedly)', true],
-  ]);
+  assert.deepEqual(
+    describePages(incident, 'ann', time).map(({ label, isFailure }) => [label.replace(/^.*?\d\d:\d\d /, ''), isFailure]),
+    [
+      ['page to bob failed: a | b', true],
+      ['page sent to everyone: 1 of 2 members', false],
+      ['page to ann failed: no route (repeatedly)', true],
+    ],
+  );
 });
 
 test('an overflow incident at the end of a list that was cut off resolves none of those before it', () => {
   const { incidents } = team().ann.talk;
   const unlisted = incidents.meet(2000, '#db');
   const ids = [...Array.from({ length: 1000 }, (_, at) => at + 1), 3000];
-  incidents.takeList('', ids.map((id) => ['incident', `${id}`, '#ops', 'triggered', '', 'disk full']), new Set());
+  incidents.takeList(
+    '',
+    ids.map((id) => ['incident', `${id}`, '#ops', 'triggered', '', 'disk full']),
+    new Set(),
+  );
   assert.deepEqual([unlisted.state, incidents.get(3000)?.state], ['triggered', 'triggered']);
 });
 
@@ -260,7 +293,14 @@ test('rows keep their places, and only what was shown can stay selected', () => 
   by(`resolve|${cache}`, `acknowledge|${pod}`);
   ann.settle();
   selection.update();
-  assert.deepEqual([selection.rows.map(({ id }) => id), selection.selectable, [...selection.selected]], [[disk, pod, cache, late], [disk, pod], [disk, pod]]);
+  assert.deepEqual(
+    [selection.rows.map(({ id }) => id), selection.selectable, [...selection.selected]],
+    [
+      [disk, pod, cache, late],
+      [disk, pod],
+      [disk, pod],
+    ],
+  );
   selection.filter = 'POD #ops';
   selection.refresh();
   assert.deepEqual([selection.selectable, [...selection.selected]], [[late, pod], [pod]]);
@@ -304,13 +344,19 @@ test('the list agrees with the server after any mix of requests, late replies, m
       for (let lines = pick(12); lines > 0 && ann.hear(); lines--) await promisesRun();
     }
     await settle(ann, 3);
-    const describe = (/** @type {number} */ id, /** @type {string} */ state, /** @type {string} */ name) => `${id} ${state} ${state === 'triggered' ? '' : name}`;
-    const wanted = oncall.stored.filter(({ state }) => state !== 'resolved').map(({ id, state, acknowledger }) => describe(id, state, acknowledger));
+    const describe = (/** @type {number} */ id, /** @type {string} */ state, /** @type {string} */ name) =>
+      `${id} ${state} ${state === 'triggered' ? '' : name}`;
+    const wanted = oncall.stored
+      .filter(({ state }) => state !== 'resolved')
+      .map(({ id, state, acknowledger }) => describe(id, state, acknowledger));
     assert.deepEqual(ann.talk.incidents.open.map(({ id, state, name }) => describe(id, state, name)).sort(), wanted.sort(), `seed ${seed}`);
   }
 });
 
-for (const [release, why] of /** @type {const} */ ([['old', /until it is upgraded/], ['upgrading', /until all servers are upgraded/]])) {
+for (const [release, why] of /** @type {const} */ ([
+  ['old', /until it is upgraded/],
+  ['upgrading', /until all servers are upgraded/],
+])) {
   test(`a replica that is ${release} causes no complaint, and a refused change says why and holds up nothing`, async () => {
     const { oncall, ann } = team();
     oncall.release = release;
@@ -348,7 +394,10 @@ test('the line says when another person takes over, and follows handoffs and ove
   assert.equal(await line(), 'On call: bob, until Mon 09:00 · Backup: ann');
   ann.talk.schedule.showPanel('#ops');
   await line();
-  assert.deepEqual(ann.talk.schedule.current?.shifts.map(({ name }) => name), ['bob', 'ann', 'bob', 'ann', 'bob', 'ann', 'bob', 'ann']);
+  assert.deepEqual(
+    ann.talk.schedule.current?.shifts.map(({ name }) => name),
+    ['bob', 'ann', 'bob', 'ann', 'bob', 'ann', 'bob', 'ann'],
+  );
   by('leave|#ops');
   assert.equal(await line(), 'On call: ann');
   assert.equal(formatTime(Date.parse('2027-03-29T07:00Z'), now), 'Mon 29 Mar 09:00');

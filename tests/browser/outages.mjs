@@ -54,7 +54,10 @@ test('a line stays after a file whose replica has died, and goes when that file 
   fake.isDown = false;
   await until('it has been tried for some seconds', () => tries > 6);
   assert.deepEqual(fake.said, []);
-  await page.locator('#files').getByRole('button', { name: /Cancel|Remove/ }).click();
+  await page
+    .locator('#files')
+    .getByRole('button', { name: /Cancel|Remove/ })
+    .click();
   assert.deepEqual(await stored(1), ['two']);
 });
 

@@ -21,7 +21,10 @@ await startReplicas({ oncall: { command, rooms: ['#desk', '#desk-test', '#phone'
 /** Sends requests as an account. None may be refused. @param {string} name @param {string[]} requests */
 async function send(name, ...requests) {
   const answers = await lines(1, `login|${name}|${PASSWORD}`, ...requests);
-  assert.deepEqual(answers.filter((answer) => /^(@\d+\|)?err\|/.test(answer)), []);
+  assert.deepEqual(
+    answers.filter((answer) => /^(@\d+\|)?err\|/.test(answer)),
+    [],
+  );
 }
 
 /** Waits until both the incident's card and the room's history show a text. @param {Page} page @param {string | RegExp} text */
@@ -37,7 +40,8 @@ async function expectOnce(page, text, selector) {
 
 /** Checks that the present state is accessible and fits its screen. @param {Page} page @param {string} state */
 async function look(page, state) {
-  if (process.env.PLAINSONG_SHOTS) await page.screenshot({ path: `${process.env.PLAINSONG_SHOTS}/results-${page.viewportSize()?.width}-${state}.png` });
+  if (process.env.PLAINSONG_SHOTS)
+    await page.screenshot({ path: `${process.env.PLAINSONG_SHOTS}/results-${page.viewportSize()?.width}-${state}.png` });
   assert.deepEqual(await faults(page), [], state);
 }
 
@@ -50,7 +54,9 @@ for (const [device, options] of Object.entries(DEVICES)) {
     const page = await visit(2, { timezoneId: 'UTC', ...options });
     /** @type {string[]} */
     const refusals = [];
-    page.on('websocket', (socket) => socket.on('framereceived', ({ payload }) => `${payload}`.startsWith('err|') && refusals.push(`${payload}`)));
+    page.on('websocket', (socket) =>
+      socket.on('framereceived', ({ payload }) => `${payload}`.startsWith('err|') && refusals.push(`${payload}`)),
+    );
     await sign(page, 'Sign in', anna);
     await open(page, room);
     /** @param {() => Promise<unknown>} check */

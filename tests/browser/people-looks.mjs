@@ -28,10 +28,14 @@ async function tour(hand, colorScheme) {
     await sign.waitFor();
     const name = `people-${hand.isTouch ? 'phone' : 'desk'}-${colorScheme}-${10 + count++}-${state}`;
     if (process.env.PLAINSONG_SHOTS) await page.screenshot({ path: `${process.env.PLAINSONG_SHOTS}/${name}.png` });
-    const cutOff = await page.locator('.line:not(.next) .handle, :not(.who) > .handle').evaluateAll((handles) => handles.filter((handle) => {
-      const [own, around] = [handle, handle.closest('button, li, .line, p, h2')].map((one) => one?.getBoundingClientRect().right ?? 0);
-      return own > Math.min(around, innerWidth) + 1;
-    }).map((handle) => `cut off: ${handle.textContent}`));
+    const cutOff = await page.locator('.line:not(.next) .handle, :not(.who) > .handle').evaluateAll((handles) =>
+      handles
+        .filter((handle) => {
+          const [own, around] = [handle, handle.closest('button, li, .line, p, h2')].map((one) => one?.getBoundingClientRect().right ?? 0);
+          return own > Math.min(around, innerWidth) + 1;
+        })
+        .map((handle) => `cut off: ${handle.textContent}`),
+    );
     found.push(...[...(await faults(page)), ...cutOff].map((fault) => `${state}: ${fault}`));
   };
   const close = () => page.keyboard.press('Escape');

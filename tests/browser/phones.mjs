@@ -23,13 +23,15 @@ test('a photo did not get out of a slow phone, and the chat lost its connection 
   const attempts = new Set();
   uploads.moved = (request) => attempts.add(request);
   // Each has a line of its own.
-  const people = await Promise.all([new Hand(true), new Hand(false)].map(async (hand, at) => {
-    const { up, address } = await slowLine(context, doors[0]);
-    const page = await hand.guest(`person${at}`, ['#ops'], address);
-    await page.locator('#file').setInputFiles({ name: `photo${at}.raw`, mimeType: 'text/plain', buffer: Buffer.alloc(PHOTO) });
-    await page.locator('#files li').waitFor();
-    return { hand, up, page };
-  }));
+  const people = await Promise.all(
+    [new Hand(true), new Hand(false)].map(async (hand, at) => {
+      const { up, address } = await slowLine(context, doors[0]);
+      const page = await hand.guest(`person${at}`, ['#ops'], address);
+      await page.locator('#file').setInputFiles({ name: `photo${at}.raw`, mimeType: 'text/plain', buffer: Buffer.alloc(PHOTO) });
+      await page.locator('#files li').waitFor();
+      return { hand, up, page };
+    }),
+  );
   const [dials, begin] = [fake.dials, Date.now()];
   for (const { hand, up, page } of people) {
     up.rate = UPLINK;
@@ -43,7 +45,10 @@ test('a photo did not get out of a slow phone, and the chat lost its connection 
   for (const { page } of people) await page.locator('#files li').waitFor({ state: 'detached', timeout: (4000 * PHOTO) / UPLINK });
   const seconds = (Date.now() - begin) / 1000;
   context.diagnostic(`${PHOTO} bytes in ${seconds} s`);
-  assert.deepEqual(fake.said.map(({ file }) => file?.body.length), [undefined, PHOTO, PHOTO]);
+  assert.deepEqual(
+    fake.said.map(({ file }) => file?.body.length),
+    [undefined, PHOTO, PHOTO],
+  );
   assert.deepEqual({ attempts: attempts.size, reconnects: fake.dials - dials }, { attempts: 2, reconnects: 0 });
   if (IS_FULL) assert.ok(seconds < 70);
 });
@@ -73,7 +78,9 @@ testBoth('pictures that were scrolled past blocked the one in view', async (hand
     return log.evaluate((it) => it.scrollTop === 0);
   });
   const begin = Date.now();
-  await until('it is loaded', () => log.getByRole('img', { name: '0.png', exact: true }).evaluate((it) => /** @type {HTMLImageElement} */ (it).naturalWidth));
+  await until('it is loaded', () =>
+    log.getByRole('img', { name: '0.png', exact: true }).evaluate((it) => /** @type {HTMLImageElement} */ (it).naturalWidth),
+  );
   context.diagnostic(`it is there after ${Date.now() - begin} ms`);
   assert.ok(open.size <= 8, `${open.size} requests were not given up`);
 });

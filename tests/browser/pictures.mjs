@@ -17,16 +17,20 @@ beforeEach(() => {
 });
 
 /** Returns a picture of random grey pixels, which compresses badly. With `alpha` 0, its upper half is transparent. @param {Page} page @param {{ width: number, height: number, type: string, alpha?: number }} shape */
-const paintNoise = async (page, shape) => Buffer.from(await page.evaluate(({ width, height, type, alpha = 255 }) => {
-  const image = new ImageData(width, height);
-  for (let at = 0; at < image.data.length; at += 4) {
-    image.data.fill(Math.random() * 256, at, at + 3);
-    image.data[at + 3] = at < image.data.length / 2 ? alpha : 255;
-  }
-  const canvas = Object.assign(document.createElement('canvas'), { width, height });
-  canvas.getContext('2d')?.putImageData(image, 0, 0);
-  return canvas.toDataURL(type, 0.95).split(',')[1];
-}, shape), 'base64');
+const paintNoise = async (page, shape) =>
+  Buffer.from(
+    await page.evaluate(({ width, height, type, alpha = 255 }) => {
+      const image = new ImageData(width, height);
+      for (let at = 0; at < image.data.length; at += 4) {
+        image.data.fill(Math.random() * 256, at, at + 3);
+        image.data[at + 3] = at < image.data.length / 2 ? alpha : 255;
+      }
+      const canvas = Object.assign(document.createElement('canvas'), { width, height });
+      canvas.getContext('2d')?.putImageData(image, 0, 0);
+      return canvas.toDataURL(type, 0.95).split(',')[1];
+    }, shape),
+    'base64',
+  );
 
 /** Sends a picture, and returns the stored bytes and the size that the chat loads without a click. @param {Page} page @param {string} mimeType @param {Buffer} buffer */
 async function send(page, mimeType, buffer) {

@@ -130,9 +130,15 @@ test('the copy ends up equal to the pins, whatever overtakes a reply or is lost'
     const any = () => ids[Math.floor(random() * ids.length)];
     fake.isLate = true;
     const steps = [
-      () => ids.push(pin(`text ${fake.id}`)), () => bob(`pin|${any()}`), () => bob(`unpin|${any()}`), () => bob(`edit|${any()}|edit ${random()}`),
-      () => random() < 0.3 && bob(`erase|${any()}`), () => random() < 0.1 && ann.dial(), () => ann.talk.show(random() < 0.5 ? '#ops' : '#lobby'),
-      () => ann.connection && (ann.connection.isBehind = random() < 0.1), () => ann.talk.pins.refresh('#ops'),
+      () => ids.push(pin(`text ${fake.id}`)),
+      () => bob(`pin|${any()}`),
+      () => bob(`unpin|${any()}`),
+      () => bob(`edit|${any()}|edit ${random()}`),
+      () => random() < 0.3 && bob(`erase|${any()}`),
+      () => random() < 0.1 && ann.dial(),
+      () => ann.talk.show(random() < 0.5 ? '#ops' : '#lobby'),
+      () => ann.connection && (ann.connection.isBehind = random() < 0.1),
+      () => ann.talk.pins.refresh('#ops'),
     ];
     for (let step = 0; step < 60; step++) {
       steps[Math.floor(random() * steps.length)]();
@@ -140,13 +146,21 @@ test('the copy ends up equal to the pins, whatever overtakes a reply or is lost'
       ann.talk.tick((ann.now += 100));
     }
     ann.settle();
-    assert.deepEqual(stored(ann), fake.people.pinnedIn('#ops').map(({ text }) => text), `seed ${seed}`);
+    assert.deepEqual(
+      stored(ann),
+      fake.people.pinnedIn('#ops').map(({ text }) => text),
+      `seed ${seed}`,
+    );
   }
 });
 
 test('copies leave room in the storage, and one that no longer fits is not kept out of date', () => {
   const keep = new Keep({});
-  const pins = (/** @type {number} */ length) => ({ lines: [{ id: 1, from: 'bob', to: '#a', time: 0, text: 'x'.repeat(length) }], savedAt: 1, topicBy: 'owner' });
+  const pins = (/** @type {number} */ length) => ({
+    lines: [{ id: 1, from: 'bob', to: '#a', time: 0, text: 'x'.repeat(length) }],
+    savedAt: 1,
+    topicBy: 'owner',
+  });
   for (const room of ['#a', '#b', '#c']) savePins(keep, room, pins(390_000));
   savePins(keep, '#d', pins(10));
   savePins(keep, '#d', pins(390_000));

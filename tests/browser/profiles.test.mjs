@@ -33,7 +33,9 @@ function pair() {
 test('typed text matches the beginning of either name, whatever its case and accents', () => {
   for (const typed of ['zob', 'zoe', 'ZOË', "o'b", 'o’bri', 'brien', 'zoe o']) assert.ok(matchesPerson('zob', "Zoë O'Brien", typed), typed);
   for (const typed of ['ob', 'rien', 'zoe b', '(', '.*']) assert.ok(!matchesPerson('zob', "Zoë O'Brien", typed), typed);
-  assert.ok(matchesPerson('lk', 'Łukasz Søndergård', 'sondergard') && matchesPerson('tt', '田中太郎', '太郎') && matchesPerson('józef', '', 'joz'));
+  assert.ok(
+    matchesPerson('lk', 'Łukasz Søndergård', 'sondergard') && matchesPerson('tt', '田中太郎', '太郎') && matchesPerson('józef', '', 'joz'),
+  );
 });
 
 test('a display name is cleaned, checked, and shown on the other devices of its owner', async () => {
@@ -89,10 +91,24 @@ test('suggestions find a display name on a later page, and put account names fir
 
 test('quiet hours follow their own time zone, across midnight and daylight saving time', () => {
   const night = parseQuietHours('22:00-07:00[Europe/Berlin]') ?? assert.fail();
-  const times = ['2027-01-10T20:59Z', '2027-01-10T21:00Z', '2027-01-10T23:10Z', '2027-01-11T05:59Z', '2027-01-11T06:00Z', '2027-07-10T20:00Z', '2027-07-11T05:00Z'];
-  assert.deepEqual(times.map((time) => isQuiet(night, Date.parse(time))), [false, true, true, true, false, true, false]);
+  const times = [
+    '2027-01-10T20:59Z',
+    '2027-01-10T21:00Z',
+    '2027-01-10T23:10Z',
+    '2027-01-11T05:59Z',
+    '2027-01-11T06:00Z',
+    '2027-07-10T20:00Z',
+    '2027-07-11T05:00Z',
+  ];
+  assert.deepEqual(
+    times.map((time) => isQuiet(night, Date.parse(time))),
+    [false, true, true, true, false, true, false],
+  );
   const lunch = { from: '12:00', until: '13:00', zone: 'Asia/Kolkata' };
-  assert.deepEqual(['06:29', '06:30', '07:30'].map((time) => isQuiet(lunch, Date.parse(`2027-01-10T${time}Z`))), [false, true, false]);
+  assert.deepEqual(
+    ['06:29', '06:30', '07:30'].map((time) => isQuiet(lunch, Date.parse(`2027-01-10T${time}Z`))),
+    [false, true, false],
+  );
   assert.ok(isQuiet({ ...lunch, zone: 'No/Where' }, new Date(2027, 0, 10, 12, 30).getTime()));
   assert.equal(tomorrowMorning(new Date(2026, 11, 31, 23, 50).getTime()), new Date(2027, 0, 1, 9).getTime());
 });

@@ -10,7 +10,24 @@ import net from 'node:net';
 import { after, test } from 'node:test';
 
 import { freePort } from '../push/cluster.mjs';
-import { PASSWORD, WITHIN, box, browser, button, line, lines, open, order, proxies, say, sign, startReplicas, status, until, url } from './real.mjs';
+import {
+  PASSWORD,
+  WITHIN,
+  box,
+  browser,
+  button,
+  line,
+  lines,
+  open,
+  order,
+  proxies,
+  say,
+  sign,
+  startReplicas,
+  status,
+  until,
+  url,
+} from './real.mjs';
 
 /** @typedef {import('playwright-core').Page} Page */
 /** @typedef {import('playwright-core').BrowserContext} Context */
@@ -28,11 +45,12 @@ after(() => service.close());
 function stubService(context, host = SERVICE) {
   const keys = { p256dh: createECDH('prime256v1').generateKeys().toString('base64url'), auth: randomBytes(16).toString('base64url') };
   return context.addInitScript(([host, keys]) => {
-    const stored = () => localStorage.key_ && {
-      options: { applicationServerKey: new Uint8Array(JSON.parse(localStorage.key_)).buffer },
-      toJSON: () => ({ keys, endpoint: `https://${host}/${keys.auth}/${localStorage.made}` }),
-      unsubscribe: async () => delete localStorage.key_,
-    };
+    const stored = () =>
+      localStorage.key_ && {
+        options: { applicationServerKey: new Uint8Array(JSON.parse(localStorage.key_)).buffer },
+        toJSON: () => ({ keys, endpoint: `https://${host}/${keys.auth}/${localStorage.made}` }),
+        unsubscribe: async () => delete localStorage.key_,
+      };
     Object.assign(window.PushManager?.prototype ?? {}, {
       getSubscription: async () => stored() || null,
       async subscribe(/** @type {{ applicationServerKey: Uint8Array }} */ { applicationServerKey }) {
@@ -73,7 +91,9 @@ class Device {
     for (const account of [name, `${name}-bot`]) await lines(2, `create|${account}|${PASSWORD}`, `join|${device.room}`);
     await device.page.goto(url(1));
     await sign(device.page, 'Sign in', name);
-    await until('the worker is active', () => device.page.evaluate(async () => (await navigator.serviceWorker.ready).active?.state === 'activated'));
+    await until('the worker is active', () =>
+      device.page.evaluate(async () => (await navigator.serviceWorker.ready).active?.state === 'activated'),
+    );
     await device.worker.evaluate(() => (navigator.setAppBadge = async (badge) => void Object.assign(self, { badge })));
     return device;
   }
@@ -119,7 +139,9 @@ class Device {
       });
     });
     const tools = await this.context.newCDPSession(this.page);
-    const found = new Promise((give) => tools.on('ServiceWorker.workerRegistrationUpdated', ({ registrations: [one] }) => one && give(one.registrationId)));
+    const found = new Promise((give) =>
+      tools.on('ServiceWorker.workerRegistrationUpdated', ({ registrations: [one] }) => one && give(one.registrationId)),
+    );
     await tools.send('ServiceWorker.enable');
     const data = typeof news === 'string' ? news : JSON.stringify(news);
     await tools.send('ServiceWorker.deliverPushMessage', { origin: new URL(url(1)).origin, registrationId: `${await found}`, data });
@@ -142,16 +164,21 @@ class Device {
 
   /** Taps a notification, or its button. Gives the addresses of the windows that the worker opens. @param {string} tag @returns {Promise<string[]>} */
   tap(tag, action = '') {
-    return this.worker.evaluate(async ([tag, action]) => {
-      const { clients, registration, Ring, NotificationEvent } = /** @type {any} */ (self);
-      /** @type {string[]} */
-      const opened = [];
-      // Only a real tap may open or focus a window.
-      clients.openWindow = async (/** @type {string} */ address) => opened.push(new URL(address, location.href).href);
-      const [notification] = await new Ring().inTurn(() => registration.getNotifications({ tag }));
-      await new Promise((waitUntil) => self.dispatchEvent(Object.assign(new NotificationEvent('notificationclick', { notification, action }), { waitUntil }))).catch(() => {});
-      return opened;
-    }, [tag, action]);
+    return this.worker.evaluate(
+      async ([tag, action]) => {
+        const { clients, registration, Ring, NotificationEvent } = /** @type {any} */ (self);
+        /** @type {string[]} */
+        const opened = [];
+        // Only a real tap may open or focus a window.
+        clients.openWindow = async (/** @type {string} */ address) => opened.push(new URL(address, location.href).href);
+        const [notification] = await new Ring().inTurn(() => registration.getNotifications({ tag }));
+        await new Promise((waitUntil) =>
+          self.dispatchEvent(Object.assign(new NotificationEvent('notificationclick', { notification, action }), { waitUntil })),
+        ).catch(() => {});
+        return opened;
+      },
+      [tag, action],
+    );
   }
 
   /** @param {number} count @param {{ evaluate(code: string): Promise<unknown> }} by */
@@ -199,7 +226,10 @@ for (const [name, why, more, prepare] of /** @type {[string, string, string, (co
   test(`${why}: a sentence says so, and the open page alerts`, async () => {
     const device = await Device.start(name, prepare);
     await device.openAccount();
-    await device.page.getByRole('dialog').getByText(NO_SERVICE + more).waitFor();
+    await device.page
+      .getByRole('dialog')
+      .getByText(NO_SERVICE + more)
+      .waitFor();
     assert.ok(await button(device.page, 'Send a test notification').isDisabled());
     await device.alert(name, '/notice :fire: *hello*');
     await device.shows(`${name}-bot: 🔥 hello!`);
@@ -231,23 +261,28 @@ test('the open page removes the text of a message that was taken back, and does 
 
 test('without an open page, the worker gives the cluster a subscription that the browser has replaced', async () => {
   const kay = await Device.start('kay');
-  await until('the worker has a login', () => kay.worker.evaluate(async () => (await (await caches.open('plainsong-login')).keys()).length));
+  await until('the worker has a login', () =>
+    kay.worker.evaluate(async () => (await (await caches.open('plainsong-login')).keys()).length),
+  );
   const ticket = await kay.page.evaluate(() => JSON.parse(localStorage['plainsong.ticket']));
   await kay.page.goto('about:blank');
   const testPush = async () => (await lines(2, `login|kay|${ticket}`, 'push|test')).join('\n');
   await lines(2, `login|kay|${ticket}`, 'push|end');
   assert.match(await testPush(), /err\|FORBIDDEN/);
   const keys = { p256dh: createECDH('prime256v1').generateKeys().toString('base64url'), auth: randomBytes(16).toString('base64url') };
-  const keyBytes = await kay.worker.evaluate(async (subscription) => {
-    const { registration, ExtendableEvent } = /** @type {any} */ (self);
-    let bytes = 0;
-    registration.pushManager.subscribe = async (/** @type {{ applicationServerKey: Uint8Array }} */ options) => {
-      bytes = options.applicationServerKey.length;
-      return { toJSON: () => subscription };
-    };
-    await new Promise((waitUntil) => self.dispatchEvent(Object.assign(new ExtendableEvent('pushsubscriptionchange'), { waitUntil })));
-    return bytes;
-  }, { keys, endpoint: `https://${SERVICE}/renewed` });
+  const keyBytes = await kay.worker.evaluate(
+    async (subscription) => {
+      const { registration, ExtendableEvent } = /** @type {any} */ (self);
+      let bytes = 0;
+      registration.pushManager.subscribe = async (/** @type {{ applicationServerKey: Uint8Array }} */ options) => {
+        bytes = options.applicationServerKey.length;
+        return { toJSON: () => subscription };
+      };
+      await new Promise((waitUntil) => self.dispatchEvent(Object.assign(new ExtendableEvent('pushsubscriptionchange'), { waitUntil })));
+      return bytes;
+    },
+    { keys, endpoint: `https://${SERVICE}/renewed` },
+  );
   assert.equal(keyBytes, 65);
   assert.match(await testPush(), /ok\|push\|refused/);
 });
@@ -282,7 +317,9 @@ test('the page and a push are one notification, which rings for each new message
   await until('it knows the addresses', () => other.evaluate(() => localStorage['plainsong.sites']));
   await other.locator('#me').click();
   await button(other, 'Sign out').click();
-  await until('all is gone', () => dee.page.evaluate(async () => !(await navigator.serviceWorker.getRegistration()) && !(await caches.keys()).length));
+  await until('all is gone', () =>
+    dee.page.evaluate(async () => !(await navigator.serviceWorker.getRegistration()) && !(await caches.keys()).length),
+  );
 });
 
 test('without an open page each push is shown, and the next push or the page closes what was read', async () => {
@@ -336,10 +373,12 @@ test('a tap opens the chat in the open page or in a new one, also when their rep
 test('an on-call page rings until it is acknowledged, by a tap and a click or by its button without a tab', async () => {
   const lee = await Device.start('lee');
   const { page } = lee;
-  await until('the worker knows the replicas', () => lee.worker.evaluate(async () => {
-    const [login] = await (await caches.open('plainsong-login')).matchAll();
-    return (await login?.json())?.addresses.length;
-  }));
+  await until('the worker knows the replicas', () =>
+    lee.worker.evaluate(async () => {
+      const [login] = await (await caches.open('plainsong-login')).matchAll();
+      return (await login?.json())?.addresses.length;
+    }),
+  );
   await open(page, '#lees');
   await say(page, '/oncall');
   await button(page, 'Set up a rotation').click();
@@ -401,7 +440,10 @@ test('the page can be installed and starts without a network, where a tap opens 
   const { errors, data = '' } = await tools.send('Page.getAppManifest');
   assert.deepEqual([errors, JSON.parse(data).display], [[], 'standalone']);
   const { installabilityErrors } = await tools.send('Page.getInstallabilityErrors');
-  assert.deepEqual(installabilityErrors.filter(({ errorId }) => errorId !== 'in-incognito'), []);
+  assert.deepEqual(
+    installabilityErrors.filter(({ errorId }) => errorId !== 'in-incognito'),
+    [],
+  );
   await page.goto('about:blank');
   const call = await gus.alert('#guss', 'wake up, @gus');
   await gus.deliver(call);
@@ -421,9 +463,14 @@ test('the page can be installed and starts without a network, where a tap opens 
 });
 
 test('an iPhone without push is told how to install the page', async () => {
-  const userAgent = 'Mozilla/5.0 (iPhone; CPU iPhone OS 18_0 like Mac OS X) AppleWebKit/605.1.15 (KHTML, like Gecko) Version/18.0 Mobile/15E148 Safari/604.1';
+  const userAgent =
+    'Mozilla/5.0 (iPhone; CPU iPhone OS 18_0 like Mac OS X) AppleWebKit/605.1.15 (KHTML, like Gecko) Version/18.0 Mobile/15E148 Safari/604.1';
   const phone = { userAgent, viewport: { width: 360, height: 640 }, isMobile: true, hasTouch: true };
-  const hal = await Device.start('hal', (context) => context.addInitScript('delete window.PushManager; delete window.Notification;'), phone);
+  const hal = await Device.start(
+    'hal',
+    (context) => context.addInitScript('delete window.PushManager; delete window.Notification;'),
+    phone,
+  );
   await hal.openAccount();
   await hal.page.getByText('Share, Add to Home Screen, and open it there.', { exact: true }).waitFor();
   assert.deepEqual(hal.pushes, []);

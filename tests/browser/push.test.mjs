@@ -71,7 +71,11 @@ test('a new password brings a new ticket, which is subscribed', async () => {
   await run(page);
   assert.notEqual(page.keep.get('ticket'), old);
   assert.equal(fake.subscriptions.get(page.keep.get('ticket')), FIRST);
-  assert.deepEqual(pusher.logins.map(({ ticket }) => ticket), [old, page.keep.get('ticket')], 'the worker gets the new ticket');
+  assert.deepEqual(
+    pusher.logins.map(({ ticket }) => ticket),
+    [old, page.keep.get('ticket')],
+    'the worker gets the new ticket',
+  );
 });
 
 test('a switch that is turned off without a connection ends the subscription at the next login, once', async () => {
@@ -161,7 +165,10 @@ test('a push service that the server refuses is named', async () => {
   };
   page.talk.push.turn(true);
   await run(page);
-  assert.equal(page.talk.push.problem, `${NO_SERVICE} (The server does not push to jmt17.google.com. Its operator can add that host to push.hosts.)`);
+  assert.equal(
+    page.talk.push.problem,
+    `${NO_SERVICE} (The server does not push to jmt17.google.com. Its operator can add that host to push.hosts.)`,
+  );
   assert.deepEqual([page.talk.push.isSubscribed, pusher.logins], [false, []]);
 });
 
@@ -217,11 +224,14 @@ test('a notification has its chat as tag, and leads to its message', () => {
 test('only a greater id rings again, and an older message does not replace a newer one', () => {
   const shown = Ring.noteOf(NEWS);
   const next = (/** @type {number} */ id) => Ring.noteOf({ ...NEWS, id, text: 'other' }, shown);
-  assert.deepEqual([53, 52, 51].map(next).map(({ body, renotify, silent }) => [body, renotify, silent]), [
-    ['other', true, false],
-    ['other', false, true],
-    ['disk 3 is full', false, true],
-  ]);
+  assert.deepEqual(
+    [53, 52, 51].map(next).map(({ body, renotify, silent }) => [body, renotify, silent]),
+    [
+      ['other', true, false],
+      ['other', false, true],
+      ['disk 3 is full', false, true],
+    ],
+  );
 });
 
 test('a repeat is silent after its notification was dismissed, but old ids do not silence a restored backup for long', () => {
@@ -232,12 +242,15 @@ test('a repeat is silent after its notification was dismissed, but old ids do no
 test('a message that was taken back replaces only itself, and never rings', () => {
   const unsent = { ...NEWS, text: '', unsent: true };
   const after = (/** @type {number} */ id) => Ring.noteOf(unsent, id ? Ring.noteOf({ ...NEWS, id }) : undefined);
-  assert.deepEqual([52, 0, 51, 53].map(after).map(({ body, renotify, silent }) => [body, renotify, silent]), [
-    ['This message was taken back.', false, true],
-    ['This message was taken back.', false, true],
-    ['disk 3 is full', false, true],
-    ['disk 3 is full', false, true],
-  ]);
+  assert.deepEqual(
+    [52, 0, 51, 53].map(after).map(({ body, renotify, silent }) => [body, renotify, silent]),
+    [
+      ['This message was taken back.', false, true],
+      ['This message was taken back.', false, true],
+      ['disk 3 is full', false, true],
+      ['disk 3 is full', false, true],
+    ],
+  );
 });
 
 test('a push that arrives after its message was taken back does not bring the text back', () => {
@@ -245,7 +258,10 @@ test('a push that arrives after its message was taken back does not bring the te
   assert.deepEqual([body, silent], ['This message was taken back.', true]);
 });
 
-for (const [browser, replacesByTag] of /** @type {const} */ ([['iOS', false], ['a browser that replaces by tag', true]])) {
+for (const [browser, replacesByTag] of /** @type {const} */ ([
+  ['iOS', false],
+  ['a browser that replaces by tag', true],
+])) {
   test(`${browser} is left with the newest notification of each chat, and each test rings`, async (context) => {
     const nothing = () => Promise.reject(new Error('no storage'));
     const globals = { caches: { match: nothing, open: nothing }, ...(globalThis.navigator ? {} : { navigator: {} }) };
@@ -266,9 +282,19 @@ for (const [browser, replacesByTag] of /** @type {const} */ ([['iOS', false], ['
     };
     const ring = new Ring();
     const trial = { chat: 'ann', id: 0, from: 'plainsong', text: 'test', count: 1, test: true };
-    const [direct, next] = [{ ...NEWS, chat: 'ann', text: 'direct' }, { ...NEWS, id: 53, text: 'next' }];
+    const [direct, next] = [
+      { ...NEWS, chat: 'ann', text: 'direct' },
+      { ...NEWS, id: 53, text: 'next' },
+    ];
     for (const news of [direct, NEWS, next, next, NEWS, trial, trial]) await ring.show(/** @type {any} */ (worker), news, true);
-    assert.deepEqual(shown.map(({ body, silent }) => [body, silent]), [['direct', false], ['next', true], ['test', false]]);
+    assert.deepEqual(
+      shown.map(({ body, silent }) => [body, silent]),
+      [
+        ['direct', false],
+        ['next', true],
+        ['test', false],
+      ],
+    );
   });
 }
 
@@ -277,11 +303,13 @@ function team() {
   const fake = new Fake();
   const [page, bob, phone] = [joined(fake, 'ann'), fake.connect(), fake.connect()];
   page.talk.show('');
-  const by = (/** @type {typeof bob} */ connection) => (/** @type {string[]} */ ...lines) => {
-    lines.forEach(connection.write);
-    page.settle();
-    return fake.said.slice(-lines.length).map(({ id }) => id);
-  };
+  const by =
+    (/** @type {typeof bob} */ connection) =>
+    (/** @type {string[]} */ ...lines) => {
+      lines.forEach(connection.write);
+      page.settle();
+      return fake.said.slice(-lines.length).map(({ id }) => id);
+    };
   by(bob)('create|bob|secret', 'join|#ops', 'join|#news');
   by(phone)('login|ann|secret', 'join|#news');
   return { page, bob: by(bob), phone: by(phone) };
@@ -351,7 +379,10 @@ test('a notification is settled by reading, erasing or leaving, and not while it
   const { chats } = page.talk;
   const [first, second, erased] = bob('send|#ops|@ann one', 'send|#ops|@ann two', 'send|#news|@ann oops');
   phone(`read|#ops|${first}`);
-  assert.deepEqual([chats.isSettled('#ops', first), chats.isSettled('#ops', second, true), chats.isSettled('#news', erased)], [true, false, false]);
+  assert.deepEqual(
+    [chats.isSettled('#ops', first), chats.isSettled('#ops', second, true), chats.isSettled('#news', erased)],
+    [true, false, false],
+  );
   bob(`erase|${erased}`);
   assert.deepEqual([chats.isSettled('#news', erased), chats.isSettled('#left', first)], [true, true]);
   assert.deepEqual([chats.isSettled('carol', erased + 1), chats.isSettled('carol', erased + 1, true)], [false, true]);

@@ -106,7 +106,10 @@ for (const open of ['#ops', 'bob']) {
     eraseAll(bob, [ids[0], ids[2]]);
     assert.match(connection.queue.join('\n'), /^note\|EVENTS_MISSED\|.*$/);
     ann.settle();
-    assert.deepEqual(ann.talk.logs.get('#ops')?.lines.flatMap(({ text }) => text ?? []), ['stays']);
+    assert.deepEqual(
+      ann.talk.logs.get('#ops')?.lines.flatMap(({ text }) => text ?? []),
+      ['stays'],
+    );
     assert.doesNotMatch(JSON.stringify(ann.keep), /secret \d/);
     assert.equal(ann.connection, connection);
   });

@@ -13,7 +13,9 @@ export class RunningDemo {
   text = '';
   /** How much of `text` was expected already. */
   #passed = 0;
-  #process = spawn('script', ['--quiet', '--flush', '--return', '--command', 'exec "$PLAINSONG" demo', '/dev/null'], { env: { ...process.env, SHELL: '/bin/sh' } });
+  #process = spawn('script', ['--quiet', '--flush', '--return', '--command', 'exec "$PLAINSONG" demo', '/dev/null'], {
+    env: { ...process.env, SHELL: '/bin/sh' },
+  });
   #ended = once(this.#process, 'close');
 
   constructor() {

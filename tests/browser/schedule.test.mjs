@@ -20,7 +20,10 @@ test('the times of a notice are those of its reader', () => {
 });
 
 test('on a Thursday, next Thursday has a date', () => {
-  assert.deepEqual(['2027-01-13T22:59Z', '2027-01-14T08:00Z'].map((time) => formatTime(Date.parse(time), THURSDAY)), ['Wed 23:59', 'Thu 14 Jan 09:00']);
+  assert.deepEqual(
+    ['2027-01-13T22:59Z', '2027-01-14T08:00Z'].map((time) => formatTime(Date.parse(time), THURSDAY)),
+    ['Wed 23:59', 'Thu 14 Jan 09:00'],
+  );
 });
 
 test('only the ids of incidents become links, and a title stays text', () => {
@@ -49,7 +52,18 @@ test('a person without a phone is told apart from one who has not tested it', ()
 
 test('a hold is left out of the time to acknowledge, but not of the time to resolve', () => {
   const answer = { name: 'ann', time: 10_000 };
-  const incident = { id: 1, room: '#ops', severity: '', rank: 0, time: 1000, alert: '', text: '', acknowledged: answer, resolved: answer, held: 7000 };
+  const incident = {
+    id: 1,
+    room: '#ops',
+    severity: '',
+    rank: 0,
+    time: 1000,
+    alert: '',
+    text: '',
+    acknowledged: answer,
+    resolved: answer,
+    held: 7000,
+  };
   assert.deepEqual([medianTimeUntil([incident], 'acknowledged'), medianTimeUntil([incident], 'resolved')], [2000, 9000]);
 });
 
@@ -57,5 +71,8 @@ test('no name becomes a formula in a spreadsheet', () => {
   const services = ['=1+1', '-a"b', 'x;@y', 'zoë'].map((name) => ({ name, room: '#ops', onCall: 5_400_000, backup: 0, pages: 2 }));
   const [head, ...rows] = toCsv(services, ['2027-01-01', '2027-01-31']).split('\r\n');
   assert.ok(head.startsWith('\ufeff"Person","Room",'));
-  assert.deepEqual(rows.map((row) => row.replace(',"#ops","2027-01-01","2027-01-31",1.5,0,2', '')), [`"'=1+1"`, `"'-a""b"`, `"x;'@y"`, '"zoë"', '']);
+  assert.deepEqual(
+    rows.map((row) => row.replace(',"#ops","2027-01-01","2027-01-31",1.5,0,2', '')),
+    [`"'=1+1"`, `"'-a""b"`, `"x;'@y"`, '"zoë"', ''],
+  );
 });

@@ -57,8 +57,16 @@ test('names in filters are translated to those that the server knows', () => {
   const { ann, write } = team();
   write('send|ann|hello');
   for (const [typed, filter] of [
-    ['from:@dev', 'from:dev'], ['From: Dev', 'from:dev'], ['from:me', 'from:ann'], ['from:@me', 'from:ann'],
-    ['in:ops', 'in:#ops'], ['in:#ops', 'in:#ops'], ['in:dev', 'in:dev'], ['in:@ops', 'in:ops'], ['with:bob', 'in:bob'], ['in:me', 'in:ann'],
+    ['from:@dev', 'from:dev'],
+    ['From: Dev', 'from:dev'],
+    ['from:me', 'from:ann'],
+    ['from:@me', 'from:ann'],
+    ['in:ops', 'in:#ops'],
+    ['in:#ops', 'in:#ops'],
+    ['in:dev', 'in:dev'],
+    ['in:@ops', 'in:ops'],
+    ['with:bob', 'in:bob'],
+    ['in:me', 'in:ann'],
   ]) {
     assert.deepEqual(translateQuery(ann.talk, typed, NOW).filters, [filter], typed);
   }
@@ -79,7 +87,8 @@ test('days begin at local midnight, and after: includes the day that it names', 
   ]) {
     assert.deepEqual(translateQuery(ann.talk, typed, NOW).filters, filters, typed);
   }
-  for (const typed of ['after:soon', 'on:2026-02-31', 'before:']) assert.match(translateQuery(ann.talk, typed, NOW).problem, /YYYY-MM-DD/, typed);
+  for (const typed of ['after:soon', 'on:2026-02-31', 'before:'])
+    assert.match(translateQuery(ann.talk, typed, NOW).problem, /YYYY-MM-DD/, typed);
 });
 
 test('a date alone searches all chats', () => {
@@ -92,7 +101,11 @@ test('a date alone searches all chats', () => {
 
 test('what is displayed as an emoji is found as one, and nothing else', () => {
   const { write, find } = team();
-  write(...['db1 🔥', 'db2 :fire:', 'a fire drill', '`:fire:`', ':+1:', ':thumbsup:', '1 disk', ':warning:', 'a[:100:2]'].map((text) => `send|#ops|${text}`));
+  write(
+    ...['db1 🔥', 'db2 :fire:', 'a fire drill', '`:fire:`', ':+1:', ':thumbsup:', '1 disk', ':warning:', 'a[:100:2]'].map(
+      (text) => `send|#ops|${text}`,
+    ),
+  );
   assert.deepEqual(find('🔥'), ['db2 :fire:', 'db1 🔥']);
   assert.deepEqual(find(':fire:'), find('🔥'));
   assert.deepEqual(find('🔥 db2'), ['db2 :fire:']);

@@ -12,7 +12,9 @@ import { joined } from './pages.mjs';
 
 process.env.TZ = 'Europe/Berlin';
 
-const rows = readFileSync(new URL('slash-commands.txt', import.meta.url), 'utf8').split('\n').filter((row) => row.startsWith('/'));
+const rows = readFileSync(new URL('slash-commands.txt', import.meta.url), 'utf8')
+  .split('\n')
+  .filter((row) => row.startsWith('/'));
 assert.ok(rows.length > 0);
 
 /** Opens #ops for a member of #db, and collects the requests from then on. */
@@ -58,10 +60,20 @@ for (const row of rows) {
 }
 
 // The terminal client first lists the room's incidents, so these cannot be rows of the table.
-for (const [command, wanted] of [['/ack', 'acknowledge|51'], ['/resolve all', 'resolve|51'], ['/ack #db 2h', 'acknowledge|52|2h'], ['/resolve #db all', 'resolve|52']]) {
+for (const [command, wanted] of [
+  ['/ack', 'acknowledge|51'],
+  ['/resolve all', 'resolve|51'],
+  ['/ack #db 2h', 'acknowledge|52|2h'],
+  ['/resolve #db all', 'resolve|52'],
+]) {
   test(`${command} acts on the seen incidents of one room`, () => {
     const { talk, sent } = openOps();
-    for (const one of [{ id: 51, room: '#ops' }, { id: 52, room: '#db' }, { id: 53, room: '#db' }]) talk.incidents.meet(one.id, one.room).text = 'down';
+    for (const one of [
+      { id: 51, room: '#ops' },
+      { id: 52, room: '#db' },
+      { id: 53, room: '#db' },
+    ])
+      talk.incidents.meet(one.id, one.room).text = 'down';
     talk.incidents.markSeen([51, 52]);
     runCommand(talk, /** @type {Acts} */ ({}), command);
     assert.deepEqual(sent, [wanted]);
@@ -72,7 +84,7 @@ test('outside a room, /page takes the name of one', async () => {
   const { talk, sent } = openOps();
   talk.open = 'bob';
   const acts = /** @type {Acts} */ ({ sent() {} });
-  assert.match(await runCommand(talk, acts, '/page down') ?? '', /only in a room/);
+  assert.match((await runCommand(talk, acts, '/page down')) ?? '', /only in a room/);
   runCommand(talk, acts, '/page #db @bob down');
   assert.deepEqual(sent, ['trigger|#db|bob||down']);
 });

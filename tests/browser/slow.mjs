@@ -34,11 +34,13 @@ class Queue {
           while (queued >= QUEUED) await own.shift();
           queued += packet.length;
           this.free = Math.max(this.free, performance.now()) + (1000 * packet.length) / this.rate;
-          own.push(Promise.all([own.at(-1), sleep(this.free + this.delay - performance.now())]).then(() => {
-            queued -= packet.length;
-            this.bytes += packet.length;
-            to.write(packet);
-          }));
+          own.push(
+            Promise.all([own.at(-1), sleep(this.free + this.delay - performance.now())]).then(() => {
+              queued -= packet.length;
+              this.bytes += packet.length;
+              to.write(packet);
+            }),
+          );
         }
       }
       await own.at(-1);

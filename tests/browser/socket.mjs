@@ -16,19 +16,22 @@ export function accept({ headers }, stream, heard) {
   stream.write(`HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: ${key}\r\n\r\n`);
   const close = () => stream.destroy();
   let bytes = Buffer.alloc(0);
-  stream.on('error', close).on('end', close).on('data', (more) => {
-    bytes = Buffer.concat([bytes, more]);
-    while (bytes.length >= 6 && !stream.destroyed) {
-      const isLong = (bytes[1] & 127) === 126;
-      const [length, start] = isLong ? [bytes.readUInt16BE(2), 8] : [bytes[1] & 127, 6];
-      if (bytes.length < start + length) return;
-      const [kind, mask] = [bytes[0] & 15, bytes.subarray(start - 4, start)];
-      const text = Buffer.from(bytes.subarray(start, start + length).map((byte, at) => byte ^ mask[at % 4])).toString();
-      bytes = bytes.subarray(start + length);
-      if (kind === TEXT) heard(text);
-      if (kind === CLOSE) close();
-    }
-  });
+  stream
+    .on('error', close)
+    .on('end', close)
+    .on('data', (more) => {
+      bytes = Buffer.concat([bytes, more]);
+      while (bytes.length >= 6 && !stream.destroyed) {
+        const isLong = (bytes[1] & 127) === 126;
+        const [length, start] = isLong ? [bytes.readUInt16BE(2), 8] : [bytes[1] & 127, 6];
+        if (bytes.length < start + length) return;
+        const [kind, mask] = [bytes[0] & 15, bytes.subarray(start - 4, start)];
+        const text = Buffer.from(bytes.subarray(start, start + length).map((byte, at) => byte ^ mask[at % 4])).toString();
+        bytes = bytes.subarray(start + length);
+        if (kind === TEXT) heard(text);
+        if (kind === CLOSE) close();
+      }
+    });
   /** @param {string} line */
   const send = (line) => {
     const text = Buffer.from(line);

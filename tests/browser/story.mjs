@@ -33,7 +33,9 @@ async function begin(context, size, preferences) {
 
 /** Downloads the file of the newest message that has one. @param {string} url @param {import('./engines.mjs').Browser} browser */
 async function downloadNewest(url, browser) {
-  const id = await until('the message is stored', () => browser.run('return JSON.parse(localStorage["plainsong.last"])["#ops"].at(-1)?.id'));
+  const id = await until('the message is stored', () =>
+    browser.run('return JSON.parse(localStorage["plainsong.last"])["#ops"].at(-1)?.id'),
+  );
   const answer = await fetch(`${url}/files/${id}`, { headers: { authorization: `Basic ${btoa(`bob:${PASSWORD}`)}` } });
   assert.equal(answer.status, 200);
   return Buffer.from(await answer.arrayBuffer());
@@ -62,7 +64,9 @@ test('one day: sign up, chat, picture, search, a thread, a killed replica, sign 
   await browser.see('#log [name=replies]', '2 replies');
 
   // The replica that has served the page dies in the middle of a sentence.
-  await until('the other addresses are known', () => browser.run('return localStorage["plainsong.sites"] && localStorage["plainsong.doors"]'));
+  await until('the other addresses are known', () =>
+    browser.run('return localStorage["plainsong.sites"] && localStorage["plainsong.doors"]'),
+  );
   await browser.run('return navigator.serviceWorker.ready.then(() => true)');
   await browser.type('#message', 'it was the');
   await cluster.kill(cluster.replicas[0]);
@@ -121,16 +125,20 @@ test('a copy of several messages has their texts, and no labels of buttons', { s
   assert.doesNotMatch(copy, /Show all|Reply|Edit|Delete|👍/);
 });
 
-test('with resistFingerprinting, a photo is sent with its own pixels and without its location', { skip: !IS_FIREFOX && 'only for Firefox' }, async (context) => {
-  const { browser, cluster, urls } = await begin(context, 1, { 'privacy.resistFingerprinting': true });
-  const photo = readFileSync(new URL('wide-photo.jpg', import.meta.url));
-  const note = Buffer.from('\xff\xe1\0\x1dExif\0\0MM\0*\0\0\0\x08\0\0GPS 48.1 11', 'latin1');
-  const path = join(cluster.folder, 'photo.jpg');
-  writeFileSync(path, Buffer.concat([photo.subarray(0, 2), note, photo.subarray(2)]));
-  await browser.sendPicture(path, 'photo.jpg');
-  assert.ok((await downloadNewest(urls[0], browser)).equals(photo));
-  await browser.assertNoErrors();
-});
+test(
+  'with resistFingerprinting, a photo is sent with its own pixels and without its location',
+  { skip: !IS_FIREFOX && 'only for Firefox' },
+  async (context) => {
+    const { browser, cluster, urls } = await begin(context, 1, { 'privacy.resistFingerprinting': true });
+    const photo = readFileSync(new URL('wide-photo.jpg', import.meta.url));
+    const note = Buffer.from('\xff\xe1\0\x1dExif\0\0MM\0*\0\0\0\x08\0\0GPS 48.1 11', 'latin1');
+    const path = join(cluster.folder, 'photo.jpg');
+    writeFileSync(path, Buffer.concat([photo.subarray(0, 2), note, photo.subarray(2)]));
+    await browser.sendPicture(path, 'photo.jpg');
+    assert.ok((await downloadNewest(urls[0], browser)).equals(photo));
+    await browser.assertNoErrors();
+  },
+);
 
 test('after a long outage of its only address, the client is back within seconds', FULL_ONLY, async (context) => {
   const { browser, cluster } = await begin(context, 1);

@@ -25,9 +25,15 @@ const seen = (part) => (typeof part === 'string' ? part : part.look?.startsWith(
 /** @param {Part[]} parts @returns {Made[]} */
 const elements = (parts) => parts.flatMap((part) => (typeof part === 'string' ? [] : [part, ...elements(part.inside)]));
 /** What is seen of all elements of a kind. @param {string} tag @param {string} text */
-const all = (tag, text) => elements(shown(text)).filter((part) => part.tag === tag).map(seen);
+const all = (tag, text) =>
+  elements(shown(text))
+    .filter((part) => part.tag === tag)
+    .map(seen);
 const links = (/** @type {string} */ text) => elements(shown(text)).flatMap(({ link }) => link ?? []);
-const blocks = (/** @type {string} */ text) => elements(shown(text)).filter(({ look }) => look === 'block').map(seen);
+const blocks = (/** @type {string} */ text) =>
+  elements(shown(text))
+    .filter(({ look }) => look === 'block')
+    .map(seen);
 
 const DF = 'Filesystem  Size  Used\n/dev/sda1   100G   94G\n';
 const TRACE = `Exception in thread "main" java.lang.IllegalStateException: no disk
@@ -71,7 +77,12 @@ test('the end of a long table or of long code is shown as its beginning', () => 
   const lines = Array.from({ length: 30 }, (_, at) => `line ${at + 1}`);
   const looks = (/** @type {string[]} */ text) => {
     const { first, last } = shape(text.join(BREAK));
-    return [first, last].map((parts) => elements(parts).filter(({ look }) => look === 'block').map(seen).join());
+    return [first, last].map((parts) =>
+      elements(parts)
+        .filter(({ look }) => look === 'block')
+        .map(seen)
+        .join(),
+    );
   };
   const [begin, end] = [lines.slice(0, 9).join('\n'), lines.slice(-4).join('\n')];
   assert.deepEqual(looks(['```', ...lines, '```']), [`${begin}\n`, `${end}\n`]);
@@ -85,7 +96,16 @@ test('bold and italic are what people mean by it', () => {
   assert.deepEqual(links('*https://a.example/x*'), ['https://a.example/x']);
   for (const text of [
     ...['a_b_c', '2*3*4', '2 * 3 * 4', '*.txt', '__init__', '_GNU_SOURCE_', 'rm *.o *.a', '**/*.js **/*.ts', '*/5 * * * *', '*-*-* 02:00'],
-    ...['f(*args, **kwargs)', 'Accept: */*', 'char *a, *b;', '* one\n* two', '*a\nb*', '/var/_a_/b', '`*a* _b_`', 'https://a.example/_a_/*b*'],
+    ...[
+      'f(*args, **kwargs)',
+      'Accept: */*',
+      'char *a, *b;',
+      '* one\n* two',
+      '*a\nb*',
+      '/var/_a_/b',
+      '`*a* _b_`',
+      'https://a.example/_a_/*b*',
+    ],
   ]) {
     assert.deepEqual([all('strong', text), all('em', text)], [[], []], text);
   }
@@ -98,9 +118,13 @@ test('lines behind > are a quote', () => {
 
 test('two or more lines behind a dash or a number are a list, and a diff is none', () => {
   assert.deepEqual(all('li', 'To do:\n- a *b*\n* c\nand\n3. d\n4) e'), ['a b\n', 'c\n', 'd\n', 'e']);
-  assert.deepEqual(elements(shown('3. d\n4) e')).flatMap(({ value }) => value || []), [3, 4]);
+  assert.deepEqual(
+    elements(shown('3. d\n4) e')).flatMap(({ value }) => value || []),
+    [3, 4],
+  );
   assert.deepEqual(all('li', '- a\n  - b\n  - c'), ['a\n', 'b\n', 'c']);
-  for (const text of ['- 5 degrees', '-a\n-b', '- old\n- older\n+ new', 'a:\n  - b\n  - c', '```\n- a\n- b\n```']) assert.deepEqual(all('li', text), [], text);
+  for (const text of ['- 5 degrees', '-a\n-b', '- old\n- older\n+ new', 'a:\n  - b\n  - c', '```\n- a\n- b\n```'])
+    assert.deepEqual(all('li', text), [], text);
 });
 
 test('text between two tildes on each side is struck', () => {
@@ -112,16 +136,32 @@ test('names of emoji are shown as emoji, but not in code, links and addresses', 
   const text = (/** @type {string} */ typed) => shown(typed).map(seen).join('');
   assert.equal(EMOJI.size, 300);
   assert.equal(text(':warning: *:fire::fire: db1* (:+1:) :white_check_mark:done :nothing:'), '⚠️ 🔥🔥 db1 (👍) ✅done :nothing:');
-  for (const typed of ['root:x:0:0', 'std::link::a', '12:100:3', 'a[:100:2]', 'a[:-1:]', 'a[0, :100:2]', 'http://a.example/:x:', 'a  :x:\nb  :x:']) assert.equal(text(typed), typed);
+  for (const typed of [
+    'root:x:0:0',
+    'std::link::a',
+    '12:100:3',
+    'a[:100:2]',
+    'a[:-1:]',
+    'a[0, :100:2]',
+    'http://a.example/:x:',
+    'a  :x:\nb  :x:',
+  ])
+    assert.equal(text(typed), typed);
   assert.equal(text('`:x:`'), ':x:');
   assert.equal(text('[:fire:] :100:'), '[🔥] 💯');
 });
 
 test('a whole name of an emoji is suggested first, and each emoji once', () => {
-  assert.deepEqual(findEmoji('star').slice(0, 2), [['⭐', ':star:'], ['🤩', ':star_struck:']]);
+  assert.deepEqual(findEmoji('star').slice(0, 2), [
+    ['⭐', ':star:'],
+    ['🤩', ':star_struck:'],
+  ]);
   assert.deepEqual(findEmoji('ok')[0], ['🆗', ':ok:']);
   assert.deepEqual(findEmoji('think'), [['🤔', ':thinking:']]);
-  assert.deepEqual(findEmoji('check').map(([emoji]) => emoji), ['🏁', '✅', '✔️', '☑️']);
+  assert.deepEqual(
+    findEmoji('check').map(([emoji]) => emoji),
+    ['🏁', '✅', '✔️', '☑️'],
+  );
   assert.deepEqual(findEmoji('pp'), []);
 });
 
@@ -140,13 +180,10 @@ test('links are http and https alone, and end where the sentence goes on', () =>
     'http://b.example/y',
   ]);
   assert.deepEqual(links('https://a.example/\u202egpj.exe'), ['https://a.example/']);
-  assert.deepEqual(links('[http://a.example/x] http://a.example/{id}, (http://a.example/a_(b)) 见 http://a.example/页。然后 https://a.example。'), [
-    'http://a.example/x',
-    'http://a.example/{id}',
-    'http://a.example/a_(b)',
-    'http://a.example/页',
-    'https://a.example',
-  ]);
+  assert.deepEqual(
+    links('[http://a.example/x] http://a.example/{id}, (http://a.example/a_(b)) 见 http://a.example/页。然后 https://a.example。'),
+    ['http://a.example/x', 'http://a.example/{id}', 'http://a.example/a_(b)', 'http://a.example/页', 'https://a.example'],
+  );
   const query = 'http://a.example/graph?g=up{job="node",x="1"}==0';
   assert.deepEqual(links(`see ${query}.`), [query]);
 });
@@ -155,14 +192,22 @@ test('a link with a text shows its host, and is no link if that is disguised', (
   const text = 'see [the *wiki* :fire:](https://a.example:8080/a_(b)?c), please';
   assert.deepEqual([links(text), flat(text)], [['https://a.example:8080/a_(b)?c'], 'see the *wiki* 🔥(a.example:8080), please']);
   assert.equal(flat('[good.example\u202e](https://evil.example)'), 'good.example(evil.example)');
-  for (const typed of ['[a](javascript:alert(1))', '[a](https://good.example@evil.example/)', '[a](https://g\u043eod.example/)', '`[a](https://a.example)`', 'f[a](b)']) {
+  for (const typed of [
+    '[a](javascript:alert(1))',
+    '[a](https://good.example@evil.example/)',
+    '[a](https://g\u043eod.example/)',
+    '`[a](https://a.example)`',
+    'f[a](b)',
+  ]) {
     assert.deepEqual(links(typed), [], typed);
   }
 });
 
 test('mentions of known names are highlighted, but not in code or links', () => {
-  const marked = (/** @type {string} */ text) => elements(highlightMentions(shown(text), ['ann', 'bob', '田中'], 'ann'))
-    .filter(({ look }) => look?.startsWith('mention')).map((part) => `${letters(part)} ${part.look}`);
+  const marked = (/** @type {string} */ text) =>
+    elements(highlightMentions(shown(text), ['ann', 'bob', '田中'], 'ann'))
+      .filter(({ look }) => look?.startsWith('mention'))
+      .map((part) => `${letters(part)} ${part.look}`);
   assert.deepEqual(marked('@Ann, *@bob*! 请@田中さん'), ['@Ann mention self', '@bob mention', '@田中 mention']);
   assert.deepEqual(marked('1. @bob\n2. @cyd'), ['@bob mention']);
   assert.deepEqual(marked('@annabel mail@ann `@ann` https://a.example/@ann'), []);
@@ -170,7 +215,10 @@ test('mentions of known names are highlighted, but not in code or links', () => 
 
 test('programs are recognized by their names, notices and alerts', () => {
   const isBot = (/** @type {string} */ from, text = 'hello') => isFromBot({ from, text });
-  assert.deepEqual(['deploy-bot', 'bot2', 'grafana', 'talbot', 'botha', 'cindy'].map((name) => isBot(name)), [true, true, true, false, false, false]);
+  assert.deepEqual(
+    ['deploy-bot', 'bot2', 'grafana', 'talbot', 'botha', 'cindy'].map((name) => isBot(name)),
+    [true, true, true, false, false, false],
+  );
   assert.deepEqual([isBot('backup', '/notice done'), isBot('am', 'FIRING DiskFull')], [true, true]);
 });
 
@@ -218,7 +266,10 @@ test('code that is longer than a message is code in each part', () => {
   const code = ['```', ...Array.from({ length: 600 }, (_, at) => `  line(${at});`.padEnd(20)), '```', 'and text'].join(BREAK);
   const found = pieces(code);
   assert.equal(found.length, 2);
-  assert.deepEqual(found.map((piece) => all('code', piece).length), [1, 1]);
+  assert.deepEqual(
+    found.map((piece) => all('code', piece).length),
+    [1, 1],
+  );
   assert.ok(found.every((piece) => new TextEncoder().encode(piece).length <= 8020));
 });
 
@@ -267,15 +318,52 @@ test('each text of the table that the server is tested with mentions the same ac
 test('names are suggested only where they would be mentions', () => {
   // `^` is the cursor.
   for (const [text, typed] of [
-    ['hi @an^', '@an'], ['请@an^看', '@an'], ['＠田^', '＠田'], ['@bob @an^ hi', '@an'],
-    ['@^', ''], ['@an ^', ''], ['root@an^', ''], ['@bob@an^', ''], ['`@an^`', ''], ['```\n@an^', ''], ['https://a.example/@an^', ''],
+    ['hi @an^', '@an'],
+    ['请@an^看', '@an'],
+    ['＠田^', '＠田'],
+    ['@bob @an^ hi', '@an'],
+    ['@^', ''],
+    ['@an ^', ''],
+    ['root@an^', ''],
+    ['@bob@an^', ''],
+    ['`@an^`', ''],
+    ['```\n@an^', ''],
+    ['https://a.example/@an^', ''],
   ]) {
     assert.equal(findTypedMention(text.replace('^', ''), text.indexOf('^')), typed, text);
   }
 });
 
 test('no letter is lost, so that a copy is what was typed', () => {
-  const words = ['*', '**', '_', '`', '```', '\n', '\n', '> ', '#', '  ', ' ', 'a', 'b.', '(', ')', 'www.a', 'http://a', '/', '#ops', 'FIRING ', '1', '\t', '- ', '1. ', '~~', '[a](http://a', '['];
+  const words = [
+    '*',
+    '**',
+    '_',
+    '`',
+    '```',
+    '\n',
+    '\n',
+    '> ',
+    '#',
+    '  ',
+    ' ',
+    'a',
+    'b.',
+    '(',
+    ')',
+    'www.a',
+    'http://a',
+    '/',
+    '#ops',
+    'FIRING ',
+    '1',
+    '\t',
+    '- ',
+    '1. ',
+    '~~',
+    '[a](http://a',
+    '[',
+  ];
   let seed = 1;
   const next = () => words[(seed = (seed * 48271) % 2147483647) % words.length];
   for (let round = 0; round < 5000; round++) {
@@ -285,8 +373,40 @@ test('no letter is lost, so that a copy is what was typed', () => {
 });
 
 test('8 KB of any sign take some milliseconds', () => {
-  const signs = ['*', '_', '#', '>', '`', '> ', '*a ', '_a ', '_a_', '`a', '*`', '*a`_', '#a ', '```', '(', 'http://a/)', '{', BREAK, '  a', '> \u2028', 'a\t', 'a\t\u2028',
-    '[', '[a](http://a', '[a](http://a/()', '~', '~~a ', ':', ':a:', ' ', '- \u2028', ' \u2028'];
+  const signs = [
+    '*',
+    '_',
+    '#',
+    '>',
+    '`',
+    '> ',
+    '*a ',
+    '_a ',
+    '_a_',
+    '`a',
+    '*`',
+    '*a`_',
+    '#a ',
+    '```',
+    '(',
+    'http://a/)',
+    '{',
+    BREAK,
+    '  a',
+    '> \u2028',
+    'a\t',
+    'a\t\u2028',
+    '[',
+    '[a](http://a',
+    '[a](http://a/()',
+    '~',
+    '~~a ',
+    ':',
+    ':a:',
+    ' ',
+    '- \u2028',
+    ' \u2028',
+  ];
   for (const text of signs.flatMap((sign) => [sign.repeat(8192 / sign.length), `http://a.example/${sign.repeat(8192 / sign.length)}x`])) {
     // The best of some: the machine may be busy.
     const times = Array.from({ length: 5 }, () => {

@@ -30,15 +30,20 @@ after(end);
 
 /** Without a certificate, and at a port of its own. @param {import('node:test').TestContext} context */
 async function startProxy(context) {
-  const [, site] = readFileSync(new URL('../../docs/hosting/proxy.md', import.meta.url), 'utf8').match(/```nginx\n(.*?)```/s) ?? assert.fail('no config');
-  const here = site.replace(/10\.0\.0\.(\d):8001/g, (_, id) => `127.0.0.1:${replicas[id - 1].web}`)
-    .replace('443 ssl', new URL(ADDRESS).host).replace('$host', '$http_host').replace(/ssl_certificate.*/g, '');
+  const [, site] =
+    readFileSync(new URL('../../docs/hosting/proxy.md', import.meta.url), 'utf8').match(/```nginx\n(.*?)```/s) ?? assert.fail('no config');
+  const here = site
+    .replace(/10\.0\.0\.(\d):8001/g, (_, id) => `127.0.0.1:${replicas[id - 1].web}`)
+    .replace('443 ssl', new URL(ADDRESS).host)
+    .replace('$host', '$http_host')
+    .replace(/ssl_certificate.*/g, '');
   const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((of) => `${of}_temp_path ${of};`).join(' ');
   const folder = mkdtempSync(join(tmpdir(), 'plainsong-nginx-'));
   writeFileSync(join(folder, 'nginx.conf'), `daemon off; master_process off; pid pid; events {} http { access_log off; ${paths}\n${here}}`);
   const nginx = spawn('nginx', ['-p', folder, '-c', 'nginx.conf', '-e', 'errors'], { stdio: 'ignore' });
   context.after(() => (nginx.kill('SIGKILL'), rmSync(folder, { recursive: true })));
-  for (const end = Date.now() + WITHIN; !(await fetch(ADDRESS, { method: 'HEAD' }).catch(() => null)); await sleep(50)) assert.ok(Date.now() < end, 'nginx is up');
+  for (const end = Date.now() + WITHIN; !(await fetch(ADDRESS, { method: 'HEAD' }).catch(() => null)); await sleep(50))
+    assert.ok(Date.now() < end, 'nginx is up');
 }
 
 test('an open page goes on, one that is loaded is whole, and drafts and unsent messages survive', async (context) => {
@@ -59,7 +64,8 @@ test('an open page goes on, one that is loaded is whole, and drafts and unsent m
     const device = await browser.newContext();
     device.setDefaultTimeout(WITHIN);
     device.on('weberror', (error) => assert.fail(`${error.error().stack}`));
-    if (canBeCut) await device.routeWebSocket(/lines$/, (socket) => (isCut ? socket.close() : sockets.push(socket, socket.connectToServer())));
+    if (canBeCut)
+      await device.routeWebSocket(/lines$/, (socket) => (isCut ? socket.close() : sockets.push(socket, socket.connectToServer())));
     const page = await device.newPage();
     await page.goto(ADDRESS);
     await page.locator('#name').fill(name);
@@ -79,7 +85,11 @@ test('an open page goes on, one that is loaded is whole, and drafts and unsent m
       await page.getByPlaceholder('Message #ops').press('Enter');
       for (const reader of pages) {
         const describeScreen = async () => `"${text}" is missing from this screen:\n${await reader.locator('body').innerText()}`;
-        await reader.getByRole('log').getByText(text, { exact: true }).waitFor().catch(async () => assert.fail(await describeScreen()));
+        await reader
+          .getByRole('log')
+          .getByText(text, { exact: true })
+          .waitFor()
+          .catch(async () => assert.fail(await describeScreen()));
       }
     }
   }
@@ -126,7 +136,9 @@ test('an open page goes on, one that is loaded is whole, and drafts and unsent m
   await writers.dee.goto('about:blank');
   writers.dee = await writers.dee.context().newPage();
   await writers.dee.goto(ADDRESS);
-  await until('the new release is stored', () => writers.dee.evaluate((cacheName) => caches.match('/', { cacheName }).then(Boolean), `plainsong ${release}`));
+  await until('the new release is stored', () =>
+    writers.dee.evaluate((cacheName) => caches.match('/', { cacheName }).then(Boolean), `plainsong ${release}`),
+  );
   await writers.dee.goto('about:blank');
   assert.equal((await writers.dee.goto(`${ADDRESS}#ops`))?.headers()['plainsong-release'], release);
   isCut = false;

@@ -124,7 +124,8 @@ describe('answers of the push service', { concurrency: true }, () => {
     '406 without Retry-After': status(406),
     '429 without Retry-After': status(429),
     '429 with a Retry-After that is no time': status(429, { 'Retry-After': 'soon' }),
-    'an endless row of 100 Continue': ({ response }) => response.socket?.write(`${'HTTP/1.1 100 Continue\r\n\r\n'.repeat(1000)}HTTP/1.1 201 OK\r\n\r\n`),
+    'an endless row of 100 Continue': ({ response }) =>
+      response.socket?.write(`${'HTTP/1.1 100 Continue\r\n\r\n'.repeat(1000)}HTTP/1.1 201 OK\r\n\r\n`),
     'a connection that ends without an answer': ({ response }) => response.destroy(),
   };
   for (const [what, answer] of Object.entries(failures)) {
@@ -202,7 +203,10 @@ describe('answers of the push service', { concurrency: true }, () => {
     });
   }
 
-  for (const [limit, whose, accounts, devices] of /** @type {const} */ ([[2, 'one account', 1, 5], [16, 'one host', 10, 2]])) {
+  for (const [limit, whose, accounts, devices] of /** @type {const} */ ([
+    [2, 'one account', 1, 5],
+    [16, 'one host', 10, 2],
+  ])) {
     it(`${whose}: at most ${limit} requests are open at a time, and the others follow`, async (test) => {
       const own = await ownStage(test);
       const alice = await own.account();

@@ -117,7 +117,13 @@ export class Cluster {
       const { id, port, internal, web } = replica;
       return { id, host: '127.0.0.1', port, internal_port: internal, web_port: web, web_url: this.webUrlOf(replica) };
     });
-    const settings = Object.entries({ secret: this.secret, replicas, push: this.push, ...(replicas.length > 1 && this.isPatient && PATIENT), ...this.more });
+    const settings = Object.entries({
+      secret: this.secret,
+      replicas,
+      push: this.push,
+      ...(replicas.length > 1 && this.isPatient && PATIENT),
+      ...this.more,
+    });
     writeFileSync(this.#config, settings.map(([name, value]) => `${name}: ${JSON.stringify(value)}\n`).join(''), { mode: 0o600 });
   }
 
@@ -127,7 +133,9 @@ export class Cluster {
     const env = { SSL_CERT_FILE: this.#authority, NO_COLOR: '1', ...this.env };
     for (const replica of replicas) {
       // With `--supervised`, a replica ends when its standard input does.
-      const child = spawn(replica.program ?? PROGRAM, ['--config', this.#config, 'server', '--id', `${replica.id}`, '--supervised'], { env });
+      const child = spawn(replica.program ?? PROGRAM, ['--config', this.#config, 'server', '--id', `${replica.id}`, '--supervised'], {
+        env,
+      });
       for (const output of [child.stdout, child.stderr]) output.setEncoding('utf8').on('data', (text) => (replica.log += text));
       replica.process = child;
     }
@@ -174,7 +182,10 @@ export class Cluster {
   async awaitVoters() {
     await until('all replicas vote', async () => {
       const client = await Client.connect(this.replicas[0].port);
-      const lines = await client.lines('status').catch(() => []).finally(() => client.close());
+      const lines = await client
+        .lines('status')
+        .catch(() => [])
+        .finally(() => client.close());
       return lines.filter((line) => /^replica\|\d+\|(leader|follower)\|[^|]+\|up\|/.test(line)).length === this.replicas.length;
     });
   }

@@ -99,7 +99,11 @@ describe('a change of the leader', { concurrency: true }, () => {
     }
     const pushes = devices.flatMap((device) => device.pushes.map(({ note }) => ({ device, id: note.id })));
     const strays = pushes.filter((push) => !due.some(({ device, id }) => device === push.device && id === push.id));
-    assert.deepEqual(strays.map(({ id }) => id), [], 'pushes about messages that do not alert');
+    assert.deepEqual(
+      strays.map(({ id }) => id),
+      [],
+      'pushes about messages that do not alert',
+    );
     assert.equal(witness.phone.pushes.length, witnessed, 'a push from before the first kill is repeated');
     const held = pushes.length - accepted.size;
     test.diagnostic(`${KILLS} kills, ${due.length} pushes due, none missed, ${held} held open, ${accepted.size - due.length} repeated`);

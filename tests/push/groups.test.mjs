@@ -16,7 +16,8 @@ describe('group chats', () => {
     const carol = await stage.account();
     const quietPhone = await stage.subscribe(carol);
     const room = `#${[alice.name, bob.name, carol.name].sort().join('-')}`;
-    for (const request of [`join|${room}`, `set|${room}|access|closed`, `join|${room}|${bob.name}`, `join|${room}|${carol.name}`]) await alice.ok(request);
+    for (const request of [`join|${room}`, `set|${room}|access|closed`, `join|${room}|${bob.name}`, `join|${room}|${carol.name}`])
+      await alice.ok(request);
     await carol.ok(`notify|${room}|mentioned`);
     const plain = await alice.send(room, 'lunch?');
     const { note, urgency } = await phone.next();

@@ -13,7 +13,11 @@ describe('the way to a push service', { concurrency: true }, () => {
     const services = { far: { name: 'far.localhost' }, forged: { name: 'forged.localhost', certified: 'DNS:far.localhost' } };
     const stage = await ownStage(test, { services, proxy: { exceptions: 'other.localhost,127.0.0.0/8' } });
     const { main, far, forged } = stage.services;
-    for (const [service, expected] of /** @type {const} */ ([[main, 'accepted'], [far, 'accepted'], [forged, 'refused']])) {
+    for (const [service, expected] of /** @type {const} */ ([
+      [main, 'accepted'],
+      [far, 'accepted'],
+      [forged, 'refused'],
+    ])) {
       assert.deepEqual(await (await stage.pair(service)).bob.ok('push|test'), [expected]);
     }
     assert.deepEqual(stage.proxy?.targets, [far.host, forged.host]);

@@ -27,7 +27,10 @@ const health = ({ replicas }) => fetch(`http://127.0.0.1:${replicas[0].web}/heal
 async function awaitProblem(cluster, cause) {
   const config = join(cluster.folder, 'config.yaml');
   await until(`status says ${cause}`, async () => cause.test((await command(config, ['status'])).text));
-  for (const args of [['status', '--check'], ['check-config', '--online']]) {
+  for (const args of [
+    ['status', '--check'],
+    ['check-config', '--online'],
+  ]) {
     const { code, text } = await command(config, args);
     assert.equal(code, 1, text);
     assert.match(text, cause);
@@ -141,7 +144,9 @@ describe('faults of ntfy', { concurrency: 3 }, () => {
     await anna.ok('set|#ops|escalate|1s');
     await reaches(await page('', 'old'), /quota is kept for new incidents/);
     const id = await page('', 'new');
-    await phone.tap(await until('the new incident rings', () => phone.pages.find(({ title, message }) => /2 incidents|new/.test(title + message))));
+    await phone.tap(
+      await until('the new incident rings', () => phone.pages.find(({ title, message }) => /2 incidents|new/.test(title + message))),
+    );
     await reaches(id, /acknowledged\|anna/);
   });
 });

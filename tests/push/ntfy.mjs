@@ -28,10 +28,14 @@ export async function runServer(command, config, readyUrl) {
   writeFileSync(join(cwd, 'config.yml'), config);
   const launch = () => spawn('setpriv', ['--pdeathsig', 'KILL', ...command], { cwd, env: { PATH: process.env.PATH }, stdio: 'ignore' });
   let child = launch();
-  const awaitReady = () => until(`${command[0]} is ready`, () => {
-    assert.equal(child.exitCode, null, `${command[0]} has ended, or is missing; run .ci/packages`);
-    return fetch(readyUrl).then(({ ok }) => ok, () => false);
-  });
+  const awaitReady = () =>
+    until(`${command[0]} is ready`, () => {
+      assert.equal(child.exitCode, null, `${command[0]} has ended, or is missing; run .ci/packages`);
+      return fetch(readyUrl).then(
+        ({ ok }) => ok,
+        () => false,
+      );
+    });
   await awaitReady();
   async function kill() {
     if (child.kill('SIGKILL')) await once(child, 'close');
@@ -63,10 +67,12 @@ export class NtfyPhone {
   constructor(server, topic) {
     this.topic = topic;
     get(`${server}/${topic}/json?since=all`, (input) => {
-      createInterface({ input }).on('error', () => {}).on('line', (line) => {
-        const note = JSON.parse(line);
-        if (note.event === 'message') this.notes.push(note);
-      });
+      createInterface({ input })
+        .on('error', () => {})
+        .on('line', (line) => {
+          const note = JSON.parse(line);
+          if (note.event === 'message') this.notes.push(note);
+        });
     }).on('error', () => {});
   }
 

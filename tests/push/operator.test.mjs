@@ -28,13 +28,18 @@ describe('operating', { concurrency: true }, () => {
       const { code, text } = await check(setting);
       assert.equal(code, 0, `${setting}: ${text}`);
     }
-    const remarks = { '': 'is missing', 'hosts: [], contact: "mailto:root@localhost"': 'is local', 'contact: "mailto:ops"': 'is malformed' };
+    const remarks = {
+      '': 'is missing',
+      'hosts: [], contact: "mailto:root@localhost"': 'is local',
+      'contact: "mailto:ops"': 'is malformed',
+    };
     for (const [setting, remark] of Object.entries(remarks)) {
       const { code, text } = await check(setting);
       assert.equal(code, 0, text);
       assert.match(text, new RegExp(`^warning: .push.contact.*${remark}`, 'm'));
     }
-    for (const setting of ['hosts: []', 'contact: "mailto:ops@example.org"']) assert.doesNotMatch((await check(setting)).text, /push\.contact/);
+    for (const setting of ['hosts: []', 'contact: "mailto:ops@example.org"'])
+      assert.doesNotMatch((await check(setting)).text, /push\.contact/);
     const hosts = ['*', '*:443', 'https://localhost', 'localhost:65536', ''].map((host) => `hosts: ["${host}"]`);
     for (const setting of [...hosts, 'after_seconds: 1', 'after_seconds: 3601', 'contact: ops', 'contact: "http://chat.example"']) {
       const { code, text } = await check(setting);
@@ -144,7 +149,11 @@ describe('operating', { concurrency: true }, () => {
     const [replica] = stage.cluster.replicas;
     const pairs = [await stage.pair(down), await stage.pair(down)];
     const start = replica.log.length;
-    const named = () => replica.log.slice(start).split('\n').filter((line) => /(?<!\.)localhost/.test(line));
+    const named = () =>
+      replica.log
+        .slice(start)
+        .split('\n')
+        .filter((line) => /(?<!\.)localhost/.test(line));
     const sent = await Promise.all(pairs.map(({ alice, bob }) => alice.send(bob.name, 'hello')));
     await until('two attempts for each account', async () => (await stage.cluster.outcomes()).failed >= 4);
     await stage.settle(0);

@@ -132,7 +132,10 @@ describe('a page among other pushes', { concurrency: true }, () => {
     await healthy.trigger();
     await page(healthy.phone);
     assert.equal(ordinary.closed, undefined, 'the ordinary push is still open');
-    assert.deepEqual(stuck.pushes.map(({ closed }) => closed), Array(32).fill(undefined));
+    assert.deepEqual(
+      stuck.pushes.map(({ closed }) => closed),
+      Array(32).fill(undefined),
+    );
 
     for (const device of devices) device.otherwise = accept;
     stuck.pushes.forEach(accept);

@@ -43,9 +43,16 @@ export async function startTeam(t, { replicas = 1, ntfySettings = {}, ntfyToken 
   await anna.ok('set|#ops|rotation|anna');
   await awaitLine(anna, 'history|#ops', /anna is now on call/);
   /** @param {string} id @param {RegExp} pattern */
-  const shows = async (id, pattern) => pattern.test((await anna.lines(`incidents|${id}|details`)).filter((line) => line.startsWith('incident')).join('\n'));
+  const shows = async (id, pattern) =>
+    pattern.test((await anna.lines(`incidents|${id}|details`)).filter((line) => line.startsWith('incident')).join('\n'));
   return {
-    ntfy, pushover, cluster, oncall, leader, anna, shows,
+    ntfy,
+    pushover,
+    cluster,
+    oncall,
+    leader,
+    anna,
+    shows,
     add: (/** @type {string} */ name) => addMember(name, home),
     addTopic: async (/** @type {Client} */ client) => new NtfyPhone(ntfy.url, (await client.ok('contact|ntfy'))[1]),
     /** Pages one person, and returns the id. @param {string} name @param {string} text */
@@ -56,7 +63,8 @@ export async function startTeam(t, { replicas = 1, ntfySettings = {}, ntfyToken 
 }
 
 /** @param {Client} client @param {string} request @param {RegExp} pattern */
-export const awaitLine = (client, request, pattern) => until(`${request} shows ${pattern}`, async () => (await client.lines(request)).some((line) => pattern.test(line)));
+export const awaitLine = (client, request, pattern) =>
+  until(`${request} shows ${pattern}`, async () => (await client.lines(request)).some((line) => pattern.test(line)));
 
 /** Tests a phone. Replies are read in order, so all earlier taps have then been handled. @param {Client} client @param {NtfyPhone} phone */
 export async function passTest(client, phone) {

@@ -24,7 +24,11 @@ describe('pages to phones', { concurrency: 3 }, () => {
     const [, link] = note.actions ?? [];
     assert.deepEqual([link.action, link.clear, link.url.endsWith(`/#ops/${id}`)], ['view', false, true]);
     const later = await page('', 'not in that page');
-    for (const [from, to] of /** @type {[RegExp, string][]} */ ([[/\d+~/, `${later}~`], [/~.*/, `~${'0'.repeat(32)}`], [/.*/, '|'.repeat(4000)]])) {
+    for (const [from, to] of /** @type {[RegExp, string][]} */ ([
+      [/\d+~/, `${later}~`],
+      [/~.*/, `~${'0'.repeat(32)}`],
+      [/.*/, '|'.repeat(4000)],
+    ])) {
       await phone.tap(note, (body) => body.replace(from, to));
     }
     await passTest(anna, phone);
@@ -87,7 +91,10 @@ describe('pages to phones', { concurrency: 3 }, () => {
     for (const person of [anna, bob]) await addTopic(person);
     await anna.ok(`contact|pushover|${pushover.addUser([429, {}])}`);
     await bob.ok(`contact|pushover|${pushover.addUser('hang')}`);
-    await reaches(await page('anna', 'a'), /accepted\|not by every method \(the Pushover message quota is exhausted; the command exited with status 7\)/);
+    await reaches(
+      await page('anna', 'a'),
+      /accepted\|not by every method \(the Pushover message quota is exhausted; the command exited with status 7\)/,
+    );
     await reaches(await page('bob', 'b'), /accepted\|not by every method \(Pushover did not answer;/);
     await add('cy');
     // This shortens the pause between two pages to one person.
@@ -129,7 +136,10 @@ describe('pages to phones', { concurrency: 3 }, () => {
     oncall.ntfy.url = oncall.pushover.url = `http://127.0.0.1:${await freePort()}`;
     await cluster.kill(leader, 'SIGTERM');
     await cluster.start(leader);
-    await until('it leads again', async () => !(await command(join(cluster.folder, 'config.yaml'), ['leader', '--to', `${leader.id}`])).code);
+    await until(
+      'it leads again',
+      async () => !(await command(join(cluster.folder, 'config.yaml'), ['leader', '--to', `${leader.id}`])).code,
+    );
     const ids = [await page('anna', 'first'), await page('bob', 'second')];
     await phone.tap(await phone.awaitNote('first'));
     const message = await pushover.awaitMessage('second');
@@ -174,15 +184,20 @@ describe('pages to phones', { concurrency: 3 }, () => {
     const device = await Client.connect(leader.port);
     t.after(() => device.close());
     await device.ok(`login|anna|${await anna.ok('ticket')}`);
-    for (const change of ['ntfy', `pushover|${newKey()}`, 'remove|ntfy', 'confirm|ntfy']) await device.refused('FORBIDDEN', `contact|${change}`);
-    for (const bad of [`ntfy|${ntfy.url}`, 'pushover', `pushover|${newKey()},${newKey()}`, 'test|sms']) await anna.refused('BAD_REQUEST', `contact|${bad}`);
+    for (const change of ['ntfy', `pushover|${newKey()}`, 'remove|ntfy', 'confirm|ntfy'])
+      await device.refused('FORBIDDEN', `contact|${change}`);
+    for (const bad of [`ntfy|${ntfy.url}`, 'pushover', `pushover|${newKey()},${newKey()}`, 'test|sms'])
+      await anna.refused('BAD_REQUEST', `contact|${bad}`);
     await awaitLine(device, 'contact', /^contact\|ntfy\|active\|\|$/);
     await anna.ok('join|#lunch');
     assert.deepEqual(await anna.ok('contact|#lunch'), ['#lunch', 'unlisted', 'ntfy,pushover']);
     await reaches((await anna.ok('trigger|#lunch|||soup'))[0], /unreachable/);
     await anna.ok(`passwd|new ${PASSWORD}`);
     await page('', 'disk');
-    assert.deepEqual((await phone.awaitNote('cannot acknowledge')).actions?.map(({ action }) => action), ['view']);
+    assert.deepEqual(
+      (await phone.awaitNote('cannot acknowledge')).actions?.map(({ action }) => action),
+      ['view'],
+    );
     assert.equal(phone.pages.length, 1);
     await anna.ok('contact|confirm|ntfy');
     await passTest(anna, phone);
@@ -201,7 +216,10 @@ describe('pages to phones', { concurrency: 3 }, () => {
     const bob = await add('bob');
     const phone = await addTopic(bob);
     await bob.ok(`contact|pushover|${pushover.addUser()}`);
-    for (const [request, text] of [['override|#ops|bob||8h', 'bob is now on call'], ['maintenance|#ops|2h', 'anna started maintenance']]) {
+    for (const [request, text] of [
+      ['override|#ops|bob||8h', 'bob is now on call'],
+      ['maintenance|#ops|2h', 'anna started maintenance'],
+    ]) {
       await anna.ok(request);
       assert.doesNotMatch((await phone.awaitNote(text)).message, /Warning/);
       assert.notEqual((await pushover.awaitMessage(text)).fields.priority, '2');
@@ -222,9 +240,11 @@ describe('pages to phones', { concurrency: 3 }, () => {
     await until('the tap stops the other phone', () => message.isCancelled);
 
     let all = leader.log;
-    for (const line of ['log --id 1', 'check-config --print', 'report', 'export --id 1 --room #ops']) all += await cluster.run(...line.split(' '));
+    for (const line of ['log --id 1', 'check-config --print', 'report', 'export --id 1 --room #ops'])
+      all += await cluster.run(...line.split(' '));
     assert.match(all, /add\|ntfy\|\w+\|\(hidden\)/);
     const { url = '', body = '' } = note.actions?.[0] ?? {};
-    for (const secret of [phone.topic, invalid, key, pushover.token, message.receipt, url.slice(-32), body.slice(-32)]) assert.ok(!all.includes(secret), secret);
+    for (const secret of [phone.topic, invalid, key, pushover.token, message.receipt, url.slice(-32), body.slice(-32)])
+      assert.ok(!all.includes(secret), secret);
   });
 });

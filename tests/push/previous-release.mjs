@@ -68,7 +68,12 @@ async function install({ cluster, run }, replica, program) {
   replica.program = program;
   await cluster.start(replica);
   await cluster.awaitVoters();
-  await until(`replica ${replica.id} leads`, () => run(program, 'leader', '--to', `${replica.id}`).then(() => true, () => false));
+  await until(`replica ${replica.id} leads`, () =>
+    run(program, 'leader', '--to', `${replica.id}`).then(
+      () => true,
+      () => false,
+    ),
+  );
 }
 
 /** Triggers an incident, and waits until both of anna's phones ring. @param {Team} team @param {string} room */
@@ -89,19 +94,35 @@ async function useReleasedFeatures({ open }, name, members) {
   const room = `#${name}`;
   await owner.ok(`join|${room}`);
   for (const member of members) await owner.ok(`join|${room}|${member}`);
-  for (const line of ['ticket', 'contact|ntfy', 'profile|name|Zoë', `notify|${room}|all`, `set|${room}|rotation|${name}`]) await owner.ok(line);
+  for (const line of ['ticket', 'contact|ntfy', 'profile|name|Zoë', `notify|${room}|all`, `set|${room}|rotation|${name}`])
+    await owner.ok(line);
   await owner.ok(`integration|${room}|create|page|monitor-${name}`);
   const [incident] = await owner.ok(`trigger|${room}|||the broker is down`);
   await awaitLine(owner, `history|${room}`, /page_result/);
   const { id: reply } = await owner.post(`reply|${incident}|do not restrat it`);
   const { id: typo } = await owner.send(room, 'wrong room');
   for (const line of [
-    `edit|${reply}|do not restart it`, `react|${reply}|👍`, `pin|${reply}`, `unsend|${typo}`, `acknowledge|${incident}|30m`, `resolve|${incident}`,
-    `heartbeat|${room}|backup|1h`, `override|${room}|${members[0]}||1h`, `maintenance|${room}|1h`, `set|${room}|topic|upgrades`,
-    `unfollow|${incident}`, `follow|${incident}`, `skim|${room}|${reply}`, `seen|${reply}`,
-    `swap|${room}|${name}|2090-01-01|2090-01-02|${members[0]}|2090-01-02|2090-01-03`, 'absence|2090-02-01|2090-02-08', 'schedule|key',
-    `maintenance|${room}|2090-03-01|1h`, 'device|label|Laptop',
-  ]) await owner.ok(line);
+    `edit|${reply}|do not restart it`,
+    `react|${reply}|👍`,
+    `pin|${reply}`,
+    `unsend|${typo}`,
+    `acknowledge|${incident}|30m`,
+    `resolve|${incident}`,
+    `heartbeat|${room}|backup|1h`,
+    `override|${room}|${members[0]}||1h`,
+    `maintenance|${room}|1h`,
+    `set|${room}|topic|upgrades`,
+    `unfollow|${incident}`,
+    `follow|${incident}`,
+    `skim|${room}|${reply}`,
+    `seen|${reply}`,
+    `swap|${room}|${name}|2090-01-01|2090-01-02|${members[0]}|2090-01-02|2090-01-03`,
+    'absence|2090-02-01|2090-02-08',
+    'schedule|key',
+    `maintenance|${room}|2090-03-01|1h`,
+    'device|label|Laptop',
+  ])
+    await owner.ok(line);
   const [flap] = await owner.ok(`trigger|${room}||link|the link flaps`);
   for (const line of [`escalate|${flap}|${name}`, `acknowledge|${flap}|1h|flaps`, `resolve|${flap}`]) await owner.ok(line);
   await awaitLine(owner, `history|${room}`, /@pager.*maintenance/is);
@@ -126,7 +147,11 @@ async function checkStatesAgree({ cluster, open, run }) {
 function dialogue(input, ...outputs) {
   let text = '';
   let askedAt = 0;
-  for (const output of outputs) output.setEncoding('utf8').on('data', (more) => (text += more)).on('error', () => {});
+  for (const output of outputs)
+    output
+      .setEncoding('utf8')
+      .on('data', (more) => (text += more))
+      .on('error', () => {});
   const shown = () => stripVTControlCharacters(text.slice(askedAt));
   /** @param {RegExp} pattern */
   const shows = (pattern) => until(`${pattern}`, () => pattern.test(shown())).catch(() => assert.fail(`${pattern} is not in:\n${shown()}`));
@@ -141,7 +166,13 @@ function dialogue(input, ...outputs) {
 
 /** Starts a program that finds the previous release on its path. @param {TestContext} t @param {Team} team @param {string[]} command */
 function startReleased(t, { cluster }, ...command) {
-  const env = { PATH: `${RELEASED_FOLDER}:${process.env.PATH}`, HOME: cluster.folder, TMPDIR: cluster.folder, TERM: 'xterm', PLAINSONG_PASSWORD: PASSWORD };
+  const env = {
+    PATH: `${RELEASED_FOLDER}:${process.env.PATH}`,
+    HOME: cluster.folder,
+    TMPDIR: cluster.folder,
+    TERM: 'xterm',
+    PLAINSONG_PASSWORD: PASSWORD,
+  };
   const child = spawn('setpriv', ['--pdeathsig', 'KILL', ...command], { cwd: cluster.folder, env, detached: true });
   t.after(() => child.exitCode === null && child.pid && process.kill(-child.pid, 'SIGKILL'));
   return dialogue(child.stdin, child.stdout, child.stderr);
@@ -198,14 +229,28 @@ describe('the previous release', { concurrency: 2 }, () => {
     startReleased(t, team, 'plainsong', 'irc', '--listen', `127.0.0.1:${port}`);
     startReleased(t, team, 'bot.sh', '#ops');
     startReleased(t, team, 'answering_bot', 'echo', `127.0.0.1:${team.cluster.replicas[0].port}`, '#ops');
-    const terminal = startReleased(t, team, 'script', '--quiet', '--command', 'stty cols 200 rows 50; exec plainsong client --login anna', '/dev/null');
+    const terminal = startReleased(
+      t,
+      team,
+      'script',
+      '--quiet',
+      '--command',
+      'stty cols 200 rows 50; exec plainsong client --login anna',
+      '/dev/null',
+    );
     const socket = await until('the gateway listens', () => {
       const attempt = connect(port, '127.0.0.1');
-      return once(attempt, 'connect').then(() => attempt, () => undefined);
+      return once(attempt, 'connect').then(
+        () => attempt,
+        () => undefined,
+      );
     });
     t.after(() => socket.destroy());
     const irc = dialogue(socket, socket);
-    await irc.ask(`CAP REQ :message-tags batch draft/chathistory\r\nPASS :bob:${PASSWORD}\r\nNICK bob\r\nUSER bob 0 * :bob\r\nCAP END\r\n`, /JOIN :?#ops/);
+    await irc.ask(
+      `CAP REQ :message-tags batch draft/chathistory\r\nPASS :bob:${PASSWORD}\r\nNICK bob\r\nUSER bob 0 * :bob\r\nCAP END\r\n`,
+      /JOIN :?#ops/,
+    );
     await terminal.shows(/anna/);
     const watcher = await team.open('login|anna');
     for (const bot of [/^member\|echo\|/, /^member\|oracle\|/]) await awaitLine(watcher, 'members|#ops', bot);
@@ -213,7 +258,18 @@ describe('the previous release', { concurrency: 2 }, () => {
     const { owner, room, incident } = await useReleasedFeatures(team, 'zoe', ['anna', 'bob', 'echo', 'oracle']);
     writeFileSync(join(team.cluster.folder, 'load.txt'), '0.5');
     writeFileSync(join(team.cluster.folder, 'password'), PASSWORD, { mode: 0o600 });
-    await team.run(TODAY, 'send', '--as', 'zoe', '--password-file', join(team.cluster.folder, 'password'), '--file', join(team.cluster.folder, 'load.txt'), room, 'see here');
+    await team.run(
+      TODAY,
+      'send',
+      '--as',
+      'zoe',
+      '--password-file',
+      join(team.cluster.folder, 'password'),
+      '--file',
+      join(team.cluster.folder, 'load.txt'),
+      room,
+      'see here',
+    );
     await owner.send(room, '@echo all clear');
     await owner.send(room, 'load');
     await irc.shows(/:echo!\S+ PRIVMSG #zoe :zoe, you said: @echo all clear/);

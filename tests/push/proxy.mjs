@@ -24,7 +24,10 @@ export class Proxy {
       if (!service) return client.end('HTTP/1.1 502 No\r\n\r\n');
       const upstream = connect(service.port, '127.0.0.1', () => client.write('HTTP/1.1 200 OK\r\n\r\n'));
       upstream.on('error', () => client.destroy());
-      return client.on('close', () => upstream.destroy()).pipe(upstream).pipe(client);
+      return client
+        .on('close', () => upstream.destroy())
+        .pipe(upstream)
+        .pipe(client);
     });
   }
 

@@ -81,7 +81,8 @@ export class Pushover {
   #answer(route, fields) {
     if (fields.token !== this.token) return [400, { token: 'invalid', errors: ['application token is invalid'] }];
     if (route === 'POST /1/messages.json') return this.#send(fields);
-    if (route === 'POST /1/users/validate.json') return this.users.has(fields.user) ? [200, { devices: ['phone'] }] : [400, { user: 'invalid' }];
+    if (route === 'POST /1/users/validate.json')
+      return this.users.has(fields.user) ? [200, { devices: ['phone'] }] : [400, { user: 'invalid' }];
     const [, tag] = route.match(/^POST \/1\/receipts\/cancel_by_tag\/([^/]+)\.json$/) ?? [];
     if (tag) {
       const tagged = this.messages.filter((message) => message.fields.tags?.split(',').includes(tag));
@@ -92,7 +93,14 @@ export class Pushover {
     if (!message) return this.#refuse(`unknown: ${route}`);
     if (Date.now() - (message.polls.at(-1) ?? 0) < PAUSE) return this.#refuse('a receipt is polled too often');
     message.polls.push(Date.now());
-    return [200, { acknowledged: Number(Boolean(message.acknowledgedBy)), acknowledged_by: message.acknowledgedBy, expired: Number(message.isCancelled) }];
+    return [
+      200,
+      {
+        acknowledged: Number(Boolean(message.acknowledgedBy)),
+        acknowledged_by: message.acknowledgedBy,
+        expired: Number(message.isCancelled),
+      },
+    ];
   }
 
   /** @param {Record<string, string>} fields @returns {Answer} */
@@ -100,10 +108,12 @@ export class Pushover {
     const answers = this.users.get(fields.user);
     if (!answers) return [400, { user: 'invalid', errors: [`user identifier ${fields.user} is not valid`] }];
     if (!fields.message?.trim()) return this.#refuse('the message is blank');
-    for (const [name, max] of Object.entries(LENGTHS_MAX)) if ([...(fields[name] ?? '')].length > max) return this.#refuse(`${name} is too long`);
+    for (const [name, max] of Object.entries(LENGTHS_MAX))
+      if ([...(fields[name] ?? '')].length > max) return this.#refuse(`${name} is too long`);
     const [retry, expire] = [fields.retry, fields.expire].map(Number);
     const isEmergency = fields.priority === '2';
-    if (isEmergency && !(retry >= 30 && expire > 0 && expire <= 10_800 && expire / retry <= 50)) return this.#refuse('retry or expire is invalid');
+    if (isEmergency && !(retry >= 30 && expire > 0 && expire <= 10_800 && expire / retry <= 50))
+      return this.#refuse('retry or expire is invalid');
     const planned = isEmergency ? answers.shift() : undefined;
     if (planned && planned !== 'hang') return planned;
     const receipt = newKey();

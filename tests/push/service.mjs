@@ -71,7 +71,10 @@ export class Device {
 
   /** Asserts that the pushes so far were about exactly these messages. @param {{ id: number }[]} messages */
   got(...messages) {
-    assert.deepEqual(this.pushes.map(({ note }) => note.id), messages.map(({ id }) => id));
+    assert.deepEqual(
+      this.pushes.map(({ note }) => note.id),
+      messages.map(({ id }) => id),
+    );
   }
 }
 
@@ -155,6 +158,7 @@ export class Service {
     await Promise.all(checks.map((check) => check().catch((error) => this.faults.add(`${error}`))));
     device.pushes.push(push);
     if (verdict.code === 201) (device.answers.shift() ?? device.otherwise)(push);
-    else response.writeHead(verdict.code, verdict.headers).end(typeof verdict.body === 'object' ? JSON.stringify(verdict.body) : verdict.body);
+    else
+      response.writeHead(verdict.code, verdict.headers).end(typeof verdict.body === 'object' ? JSON.stringify(verdict.body) : verdict.body);
   }
 }

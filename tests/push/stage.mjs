@@ -69,7 +69,15 @@ export class Stage {
   }
 
   /** @param {Options} options */
-  async start({ replicas = 1, afterSeconds = 2, contact = 'mailto:ops@chat.example', hosts = [], more = {}, services = {}, ...network } = {}) {
+  async start({
+    replicas = 1,
+    afterSeconds = 2,
+    contact = 'mailto:ops@chat.example',
+    hosts = [],
+    more = {},
+    services = {},
+    ...network
+  } = {}) {
     this.#folder = mkdtempSync(join(tmpdir(), 'plainsong-push-'));
     const trusted = await authority(this.#folder, 'trusted');
     for (const [role, options] of Object.entries({ main: /** @type {ServiceOptions} */ ({}), ...services })) {

@@ -45,7 +45,10 @@ describe('subscriptions', { concurrency: true }, () => {
     const [first, second] = await listed();
     assert.deepEqual([first[3], second[3]], ['pages', 'own pages']);
     await bob.ok(`device|remove|${second[1]}`);
-    assert.deepEqual((await listed()).map((fields) => fields[3]), ['pages last']);
+    assert.deepEqual(
+      (await listed()).map((fields) => fields[3]),
+      ['pages last'],
+    );
     await bob.refused('FORBIDDEN', `device|remove|${first[1]}`);
     await bob.ok(`device|remove|${first[1]}|anyway`);
     assert.deepEqual(await listed(), []);

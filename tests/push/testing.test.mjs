@@ -18,7 +18,10 @@ describe('a test notification', { concurrency: true }, () => {
       const [phone, laptop] = [await stage.subscribe(bob), await stage.subscribe(await stage.login(bob))];
       assert.deepEqual(await bob.ok('push|test'), ['accepted']);
       const expected = { chat: bob.name, id: 0, from: 'plainsong', text: 'This is a test notification.', count: 1, test: true };
-      assert.deepEqual(phone.pushes.map(({ note }) => note), [expected]);
+      assert.deepEqual(
+        phone.pushes.map(({ note }) => note),
+        [expected],
+      );
       laptop.got();
     });
   }

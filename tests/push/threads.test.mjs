@@ -7,7 +7,8 @@ import { after, before, describe, it } from 'node:test';
 import { Stage } from './stage.mjs';
 
 /** @param {import('./client.mjs').Client} client @param {string} request @param {string} word */
-const list = async (client, request, word) => (await client.lines(request)).filter((line) => line.startsWith(`${word}|`)).map((line) => line.split('|').slice(1));
+const list = async (client, request, word) =>
+  (await client.lines(request)).filter((line) => line.startsWith(`${word}|`)).map((line) => line.split('|').slice(1));
 
 describe('followers', { concurrency: true }, () => {
   const stage = new Stage();
@@ -39,7 +40,11 @@ describe('followers', { concurrency: true }, () => {
   for (const how of /** @type {const} */ (['muting', 'blocking', 'unfollowing', 'leaving'])) {
     it(`get no push after ${how}`, async () => {
       const { alice, bob, phone, room, root, reply } = await followed();
-      await bob.ok({ muting: `notify|${room}|nothing`, blocking: `block|${alice.name}`, unfollowing: `unfollow|${root}`, leaving: `leave|${room}` }[how]);
+      await bob.ok(
+        { muting: `notify|${room}|nothing`, blocking: `block|${alice.name}`, unfollowing: `unfollow|${root}`, leaving: `leave|${room}` }[
+          how
+        ],
+      );
       await reply();
       const control = await (await stage.account()).send(bob.name, 'control');
       const { note } = await phone.next();
@@ -51,13 +56,29 @@ describe('followers', { concurrency: true }, () => {
     const { alice, bob, room, root, reply } = await followed();
     const ids = [];
     for (let count = 0; count < 520; count++) ids.unshift(`${(await reply()).id}`);
-    assert.deepEqual((await list(bob, 'activity||300', 'activity')).map(([id]) => id), ids.slice(0, 300));
-    assert.deepEqual([await bob.ok('activity||300'), await bob.ok(`activity|${ids[299]}|300`)], [['300', ids[299], 'ready'], ['220', '', 'ready']]);
+    assert.deepEqual(
+      (await list(bob, 'activity||300', 'activity')).map(([id]) => id),
+      ids.slice(0, 300),
+    );
+    assert.deepEqual(
+      [await bob.ok('activity||300'), await bob.ok(`activity|${ids[299]}|300`)],
+      [
+        ['300', ids[299], 'ready'],
+        ['220', '', 'ready'],
+      ],
+    );
     await bob.ok(`seen|${ids[0]},${ids[2]}`);
-    assert.deepEqual((await list(bob, `activity|>${ids[4]}||new`, 'activity')).map(([id]) => id), [ids[1], ids[3]]);
+    assert.deepEqual(
+      (await list(bob, `activity|>${ids[4]}||new`, 'activity')).map(([id]) => id),
+      [ids[1], ids[3]],
+    );
 
     const broadcast = await alice.post(`broadcast|${root}|it is back`);
-    for (const position of ['', '>0']) assert.deepEqual((await list(bob, `toplevel|${room}|${position}`, 'past')).map(([id]) => Number(id)), [root, broadcast.id]);
+    for (const position of ['', '>0'])
+      assert.deepEqual(
+        (await list(bob, `toplevel|${room}|${position}`, 'past')).map(([id]) => Number(id)),
+        [root, broadcast.id],
+      );
     assert.deepEqual([(await list(bob, 'chats', 'chat'))[0][4], (await list(bob, 'chats|toplevel', 'chat'))[0][4]], ['522', '2']);
   });
 });

@@ -25,12 +25,24 @@ it('the mocks refuse or delay what the real services do', () => {
   const token = (/** @type {object} */ claims) => `vapid t=e30.${Buffer.from(JSON.stringify(claims)).toString('base64url')}.AA, k=AA`;
   const authorization = token({ sub: 'mailto:a@b.org' });
   const good = { bytes: 2800, topic: 'a'.repeat(32), ttl: '86400', urgency: 'high', authorization, at: 0, earlier: [] };
-  assert.deepEqual([mozilla, apple, google].map((vendor) => vendor({ ...good, ttl: undefined }).code), [400, 400, 400]);
-  assert.deepEqual([3015, 3016].map((bytes) => mozilla({ ...good, bytes }).code), [201, 413]);
+  assert.deepEqual(
+    [mozilla, apple, google].map((vendor) => vendor({ ...good, ttl: undefined }).code),
+    [400, 400, 400],
+  );
+  assert.deepEqual(
+    [3015, 3016].map((bytes) => mozilla({ ...good, bytes }).code),
+    [201, 413],
+  );
   const contacts = ['https://b.org', undefined, 'mailto:root@localhost', 'mailto: a@b.org'];
-  assert.deepEqual(contacts.map((sub) => apple({ ...good, authorization: token({ sub }) }).code), [201, 403, 403, 403]);
+  assert.deepEqual(
+    contacts.map((sub) => apple({ ...good, authorization: token({ sub }) }).code),
+    [201, 403, 403, 403],
+  );
   const changes = [{}, { urgency: 'normal' }, { earlier: Array(19).fill(good) }, { earlier: Array(20).fill(good) }];
-  assert.deepEqual(changes.map((change) => google({ ...good, ...change }).isDelayed), [false, true, false, true]);
+  assert.deepEqual(
+    changes.map((change) => google({ ...good, ...change }).isDelayed),
+    [false, true, false, true],
+  );
 });
 
 if (IS_ISOLATED) {
@@ -60,7 +72,10 @@ if (IS_ISOLATED) {
     for (const role of ['chrome', 'chromium']) {
       it(`${role} delays none of 25 pushes about routine lines, and gets no Topic`, async () => {
         const pushes = await pushInRooms(role, 25);
-        assert.deepEqual(pushes.map(({ verdict, topic }) => [verdict.isDelayed, topic]), Array(25).fill([false, undefined]));
+        assert.deepEqual(
+          pushes.map(({ verdict, topic }) => [verdict.isDelayed, topic]),
+          Array(25).fill([false, undefined]),
+        );
       });
     }
 
@@ -82,7 +97,12 @@ if (IS_ISOLATED) {
       assert.match(stage.cluster.replicas[0].log, /notify\.windows\.com answers with status 406: Throttled/);
     });
 
-    const reasons = { firefox: '401: {"errno":109}', safari: '400: {"reason":"VapidPk', chrome: '403: the VAPID', edge: '403: Not authorized' };
+    const reasons = {
+      firefox: '401: {"errno":109}',
+      safari: '400: {"reason":"VapidPk',
+      chrome: '403: the VAPID',
+      edge: '403: Not authorized',
+    };
     for (const [role, reason] of Object.entries(reasons)) {
       it(`${role} refuses another key, and the log has its reason`, async () => {
         const { bob, phone } = await stage.pair(stage.services[role]);

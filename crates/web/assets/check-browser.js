@@ -5,13 +5,20 @@
   function isSupported() {
     // An old engine throws here, as it does when it parses the web client's regexes.
     new RegExp('(?<!a)\\p{L}', 'u');
-    return 'timeout' in AbortSignal && 'showModal' in HTMLDialogElement.prototype && 'toSorted' in Array.prototype && 'role' in Element.prototype
-      && CSS.supports('selector(:has(a))') && CSS.supports('color', 'oklch(50% 0.1 0)');
+    return (
+      'timeout' in AbortSignal &&
+      'showModal' in HTMLDialogElement.prototype &&
+      'toSorted' in Array.prototype &&
+      'role' in Element.prototype &&
+      CSS.supports('selector(:has(a))') &&
+      CSS.supports('color', 'oklch(50% 0.1 0)')
+    );
   }
 
   try {
     if (isSupported()) return;
-  } catch (error) { // eslint-disable-line no-unused-vars -- ES5 requires the name.
+    // eslint-disable-next-line no-unused-vars -- ES5 requires the name.
+  } catch (error) {
     // A missing class means the same as a missing method.
   }
   /** @type {HTMLElement} */ (document.getElementById('unsupported')).removeAttribute('hidden');

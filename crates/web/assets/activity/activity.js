@@ -77,7 +77,17 @@ export class Activity {
       if (word === 'activity') {
         const [chat, kind, state] = fields;
         const to = chat.startsWith('#') ? chat : this.talk.me;
-        items.push({ id: Number(id), chat, to, isMention: kind === 'mention', wasNew: state === 'new', root: 0, from: '', time: 0, text: '' });
+        items.push({
+          id: Number(id),
+          chat,
+          to,
+          isMention: kind === 'mention',
+          wasNew: state === 'new',
+          root: 0,
+          from: '',
+          time: 0,
+          text: '',
+        });
       } else if (word === 'activity_message') {
         const [root, from, time, text] = fields;
         Object.assign(items[items.length - 1], { root: Number(root), from, time: Date.parse(time), text });
@@ -125,7 +135,10 @@ export class Activity {
 
   /** The ids of the new items in a thread, the oldest first. @param {number} root */
   inThread(root) {
-    return [...this.unseen.values()].filter((item) => item.root === root).map(({ id }) => id).sort((a, b) => a - b);
+    return [...this.unseen.values()]
+      .filter((item) => item.root === root)
+      .map(({ id }) => id)
+      .sort((a, b) => a - b);
   }
 
   /** The person has seen or dismissed these items. @param {number[]} ids */

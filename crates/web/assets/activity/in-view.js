@@ -11,8 +11,11 @@ const VISIBLE = 60;
 /** Returns the messages of a list that are in view. @param {HTMLElement} box */
 export function listInView(box) {
   const [top, bottom] = [box.scrollTop, box.scrollTop + box.clientHeight];
-  const isInView = (/** @type {Row} */ { offsetTop, offsetHeight }) => Math.min(bottom, offsetTop + offsetHeight) - Math.max(top, offsetTop) > Math.min(VISIBLE, offsetHeight / 2);
-  return all('.line', box).filter((row) => row.item?.id && isInView(row)).map((row) => row.item.id);
+  const isInView = (/** @type {Row} */ { offsetTop, offsetHeight }) =>
+    Math.min(bottom, offsetTop + offsetHeight) - Math.max(top, offsetTop) > Math.min(VISIBLE, offsetHeight / 2);
+  return all('.line', box)
+    .filter((row) => row.item?.id && isInView(row))
+    .map((row) => row.item.id);
 }
 
 /** Returns the function to call whenever the pane is drawn or scrolled. @param {Talk} talk @param {Pane} pane @param {() => void} changed */

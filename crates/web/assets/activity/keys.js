@@ -12,7 +12,8 @@ export function setUpCatchUpKeys(talk, acts, showActivity) {
     const { rooms, people } = arrange([...talk.chats.all.values()], talk.groups);
     const chats = isUpwards ? [...rooms, ...people].reverse() : [...rooms, ...people];
     const at = chats.findIndex(({ name }) => name === talk.open) + 1;
-    const isUnread = (/** @type {Chat} */ { name, unread }) => name !== talk.open && (talk.marks.marked[name] || (unread && talk.alerts.level(name) !== 'nothing'));
+    const isUnread = (/** @type {Chat} */ { name, unread }) =>
+      name !== talk.open && (talk.marks.marked[name] || (unread && talk.alerts.level(name) !== 'nothing'));
     const next = [...chats.slice(at), ...chats.slice(0, at)].find(isUnread);
     if (next) acts.go(next.name);
     else if (talk.activity.unseen.size) showActivity();
@@ -21,18 +22,23 @@ export function setUpCatchUpKeys(talk, acts, showActivity) {
 
   async function markAllRead() {
     const count = [...talk.alerts.personalCounts().values()].reduce((sum, one) => sum + one, 0);
-    if (count && !(await question('Mark all as read?', 'Mark all as read', [], `You have not seen ${counting(count, 'message')} for you.`))) return;
+    if (count && !(await question('Mark all as read?', 'Mark all as read', [], `You have not seen ${counting(count, 'message')} for you.`)))
+      return;
     talk.marks.markAllRead();
   }
 
-  addEventListener('keydown', (event) => {
-    const { key, altKey, shiftKey } = event;
-    // In a draft, these keys select paragraphs on a Mac.
-    const isStep = altKey && (key === 'ArrowUp' || key === 'ArrowDown') && !around(event, 'textarea:not(:placeholder-shown)');
-    if (!shiftKey || !(isStep || key === 'Escape') || !talk.me || all('dialog[open]').length) return;
-    event.preventDefault();
-    event.stopPropagation();
-    if (isStep) goToUnread(key === 'ArrowUp');
-    else markAllRead();
-  }, true);
+  addEventListener(
+    'keydown',
+    (event) => {
+      const { key, altKey, shiftKey } = event;
+      // In a draft, these keys select paragraphs on a Mac.
+      const isStep = altKey && (key === 'ArrowUp' || key === 'ArrowDown') && !around(event, 'textarea:not(:placeholder-shown)');
+      if (!shiftKey || !(isStep || key === 'Escape') || !talk.me || all('dialog[open]').length) return;
+      event.preventDefault();
+      event.stopPropagation();
+      if (isStep) goToUnread(key === 'ArrowUp');
+      else markAllRead();
+    },
+    true,
+  );
 }

@@ -24,12 +24,26 @@ export function setUpActivity(talk, acts) {
   function makeRow({ id, chat, from, root }) {
     const open = () => (root && talk.threads.folds(chat) ? acts.showThread(chat, root, id) : acts.go(chat, id));
     const head = el('span', { className: 'head' }, said('b', 'who', from), ' ', el('small', { className: 'place' }));
-    const item = el('button', { className: 'item', onclick: open }, avatar(from), head, ' ', said('small', 'subject', ''), ' ', said('span', 'excerpt', ''));
+    const item = el(
+      'button',
+      { className: 'item', onclick: open },
+      avatar(from),
+      head,
+      ' ',
+      said('small', 'subject', ''),
+      ' ',
+      said('span', 'excerpt', ''),
+    );
     const dismiss = () => {
       talk.activity.see([id]);
       item.focus();
     };
-    return el('li', {}, item, button(icon('check'), { className: 'icon', title: 'Mark as read', ariaLabel: 'Mark as read', onclick: dismiss }));
+    return el(
+      'li',
+      {},
+      item,
+      button(icon('check'), { className: 'icon', title: 'Mark as read', ariaLabel: 'Mark as read', onclick: dismiss }),
+    );
   }
 
   /** @param {Row} row @param {ActivityItem} item */
@@ -69,8 +83,18 @@ export function setUpActivity(talk, acts) {
     if (activity.next === Infinity) activity.fetchOlder();
     const items = [...(activity.listed?.values() ?? [])].map((item) => ({ key: `${item.id}`, ...item })).sort((a, b) => b.id - a.id);
     // An item that is dismissed keeps its place until the view is opened again.
-    sync($('newitems'), items.filter(({ wasNew }) => wasNew), makeRow, updateRow);
-    sync($('olditems'), items.filter(({ wasNew }) => !wasNew), makeRow, updateRow);
+    sync(
+      $('newitems'),
+      items.filter(({ wasNew }) => wasNew),
+      makeRow,
+      updateRow,
+    );
+    sync(
+      $('olditems'),
+      items.filter(({ wasNew }) => !wasNew),
+      makeRow,
+      updateRow,
+    );
     put($('activitystate'), isShown() ? describeState() : '');
     $('olderitems').hidden = !activity.next || activity.next === Infinity;
   }

@@ -34,10 +34,17 @@ function step(title, isDone, ...parts) {
 function openChecklist(talk, acts) {
   const summary = el('p', { className: 'hint', role: 'status' }, 'Loading…');
   const list = el('ol');
-  const hide = button('Remove from the sidebar', { className: 'quiet', onclick: () => (talk.keep.set(CHECKLIST_OWNER), dialog.close(), acts.changed()) });
+  const hide = button('Remove from the sidebar', {
+    className: 'quiet',
+    onclick: () => (talk.keep.set(CHECKLIST_OWNER), dialog.close(), acts.changed()),
+  });
   const dialog = showDialog('wide checklist', 'Get started', summary, list, hide);
   const roomName = textField('Room for alerts', { value: 'ops', autocapitalize: 'none', spellcheck: false, oninput: acts.changed });
-  const server = textField('ntfy server', { value: 'https://ntfy.sh', type: 'url', oninput: acts.changed }, 'The public one is free, and can read your pages. You can also run your own.');
+  const server = textField(
+    'ntfy server',
+    { value: 'https://ntfy.sh', type: 'url', oninput: acts.changed },
+    'The public one is free, and can read your pages. You can also run your own.',
+  );
   const configSteps = el('div');
   const testState = el('p', { role: 'status' });
   /** @type {import('./progress.js').Progress | undefined} */
@@ -94,7 +101,12 @@ function openChecklist(talk, acts) {
   function drawConfigSteps({ hasApp, isListed }) {
     const missing = { room: isListed ? '' : wantedRoom(), server: hasApp ? '' : server.input.value.trim() };
     const steps = setup ? listPagingSteps(setup, missing) : [];
-    drawParts(configSteps, steps.map((one) => part(one.label, one, () => el('div', {}, el('p', {}, ...drawCode(one.instruction)), copyBox(one.label, one.text)))));
+    drawParts(
+      configSteps,
+      steps.map((one) =>
+        part(one.label, one, () => el('div', {}, el('p', {}, ...drawCode(one.instruction)), copyBox(one.label, one.text))),
+      ),
+    );
   }
 
   /** @param {import('./progress.js').Progress} known */
@@ -103,19 +115,57 @@ function openChecklist(talk, acts) {
     const canRing = hasApp && isListed;
     const done = [hasPeople, Boolean(room), canRing && hasPhone, hasMonitor, wasAcknowledged];
     const next = done.indexOf(false);
-    const action = (/** @type {number} */ at, /** @type {string} */ label, /** @type {() => void} */ onclick) => button(label, { className: at === next ? 'main' : '', onclick });
+    const action = (/** @type {number} */ at, /** @type {string} */ label, /** @type {() => void} */ onclick) =>
+      button(label, { className: at === next ? 'main' : '', onclick });
     const needsRoom = () => hint('Set up a rotation first.');
-    const phoneParts = () => (canRing
-      ? [hint('An app wakes you even when your phone is silenced.'), action(2, 'Set up your phone', () => openPhoneGuide(talk))]
-      : [hint(`The config must first let ${room} ring phones. This step continues by itself once it does.`), hasApp ? '' : server.row, configSteps]);
+    const phoneParts = () =>
+      canRing
+        ? [hint('An app wakes you even when your phone is silenced.'), action(2, 'Set up your phone', () => openPhoneGuide(talk))]
+        : [
+            hint(`The config must first let ${room} ring phones. This step continues by itself once it does.`),
+            hasApp ? '' : server.row,
+            configSteps,
+          ];
     const makers = [
-      () => step('Invite people', done[0], hint('Send them a link with which they choose a name and a password.'), action(0, 'Create an invitation', invite)),
-      () => step('Set up a rotation', done[1],
-        hint(room ? `Alerts in ${room} page these people in turn. Add others to the room before you add them to its rotation.` : 'Alerts in a private room page its people in turn.'),
-        room ? '' : roomName.row, action(1, room ? 'Edit the rotation' : 'Choose who is on call', setUpRotation)),
+      () =>
+        step(
+          'Invite people',
+          done[0],
+          hint('Send them a link with which they choose a name and a password.'),
+          action(0, 'Create an invitation', invite),
+        ),
+      () =>
+        step(
+          'Set up a rotation',
+          done[1],
+          hint(
+            room
+              ? `Alerts in ${room} page these people in turn. Add others to the room before you add them to its rotation.`
+              : 'Alerts in a private room page its people in turn.',
+          ),
+          room ? '' : roomName.row,
+          action(1, room ? 'Edit the rotation' : 'Choose who is on call', setUpRotation),
+        ),
       () => step('Add a phone', done[2], ...(room ? phoneParts() : [needsRoom()])),
-      () => step('Connect a monitor', done[3], ...(room ? [hint('Your monitoring, or a script, opens incidents with a key.'), action(3, 'Add an integration', () => openAddIntegration(talk, room))] : [needsRoom()])),
-      () => step('Send a test page', done[4], ...(room ? [hint('It takes the path of a real alert, but pages only you.'), action(4, 'Page me', sendTestPage), testState] : [needsRoom()])),
+      () =>
+        step(
+          'Connect a monitor',
+          done[3],
+          ...(room
+            ? [
+                hint('Your monitoring, or a script, opens incidents with a key.'),
+                action(3, 'Add an integration', () => openAddIntegration(talk, room)),
+              ]
+            : [needsRoom()]),
+        ),
+      () =>
+        step(
+          'Send a test page',
+          done[4],
+          ...(room
+            ? [hint('It takes the path of a real alert, but pages only you.'), action(4, 'Page me', sendTestPage), testState]
+            : [needsRoom()]),
+        ),
     ];
     const count = done.filter(Boolean).length;
     put(summary, next < 0 ? 'All done. Your team can chat, and alerts reach a person.' : `${count} of ${done.length} steps are done.`);

@@ -30,13 +30,32 @@ const APPLYING = {
  * @param {HostSetup} setup @param {{ room: string, server: string }} missing @returns {ConfigStep[]}
  */
 export function listPagingSteps({ supervisor, file, hasOnCall, create, apply }, { room, server }) {
-  if (supervisor === 'demo') return [{ instruction: 'The demo contacts no outside service. To ring a phone, start a cluster that keeps its data.', label: 'Command that starts it', text: apply }];
+  if (supervisor === 'demo')
+    return [
+      {
+        instruction: 'The demo contacts no outside service. To ring a phone, start a cluster that keeps its data.',
+        label: 'Command that starts it',
+        text: apply,
+      },
+    ];
   // A JSON string is also a YAML string.
-  const lines = [!hasOnCall && 'oncall:', room && `  rooms: [${JSON.stringify(room)}]`, server && `  ntfy: { url: ${JSON.stringify(server)} }`];
+  const lines = [
+    !hasOnCall && 'oncall:',
+    room && `  rooms: [${JSON.stringify(room)}]`,
+    server && `  ntfy: { url: ${JSON.stringify(server)} }`,
+  ];
   const merging = room ? ' If it has `rooms` already, add the room to that list.' : '';
   const instruction = hasOnCall ? `Add this to the section \`oncall\` in \`${file}\`.${merging}` : `Add this at the end of \`${file}\`.`;
   return [
-    ...(create ? [{ instruction: 'Create a config file in the directory in which you started the cluster.', label: 'Command that creates the file', text: create }] : []),
+    ...(create
+      ? [
+          {
+            instruction: 'Create a config file in the directory in which you started the cluster.',
+            label: 'Command that creates the file',
+            text: create,
+          },
+        ]
+      : []),
     { instruction, label: 'Lines for the config', text: lines.filter(Boolean).join('\n') },
     { instruction: APPLYING[supervisor] ?? APPLYING.other, label: 'Command that applies it', text: apply },
   ];

@@ -10,7 +10,12 @@ import { button, counting, el, put } from '../views/dom.js';
 import { labelControl, showRequestForm, textField } from '../views/forms.js';
 import { createLink, createWelcomeLinks } from './links.js';
 
-const LIFETIMES = [['1h', '1 hour'], ['1d', '1 day'], ['7d', '7 days'], ['30d', '30 days']];
+const LIFETIMES = [
+  ['1h', '1 hour'],
+  ['1d', '1 day'],
+  ['7d', '7 days'],
+  ['30d', '30 days'],
+];
 const USES_MAX = 1000;
 const ROOMS_MAX = 20;
 
@@ -25,22 +30,35 @@ function showLink(title, note, link) {
   const copy = button(`Copy ${label.toLowerCase()}`, { className: 'main' });
   copy.onclick = async () => {
     // Only pages with HTTPS may copy.
-    const isCopied = await navigator.clipboard?.writeText(input.value).then(() => true, () => false);
+    const isCopied = await navigator.clipboard?.writeText(input.value).then(
+      () => true,
+      () => false,
+    );
     if (!isCopied) input.focus();
     put(status, isCopied ? `${label} copied.` : `Copy the selected ${label.toLowerCase()}.`);
   };
   const buttons = el('div', { className: 'buttons' }, button('Done', { onclick: () => dialog.close() }), copy);
-  const form = el('form', { onsubmit: () => false }, el('p', { className: 'hint' }, `${note} It is shown only now, so copy it.`), row, status, buttons);
+  const form = el(
+    'form',
+    { onsubmit: () => false },
+    el('p', { className: 'hint' }, `${note} It is shown only now, so copy it.`),
+    row,
+    status,
+    buttons,
+  );
   const dialog = showDialog('question', title, form);
   copy.focus();
 }
 
-const passwordField = () => textField('Your password', { type: 'password', autocomplete: 'current-password' }, 'Creating a link needs your password.');
+const passwordField = () =>
+  textField('Your password', { type: 'password', autocomplete: 'current-password' }, 'Creating a link needs your password.');
 
 /** Offers the rooms that the admin can see. @param {Talk} talk */
 function roomsField(talk) {
   const names = [...new Set([...talk.directory.rooms.keys(), ...talk.chats.listed])].filter((name) => name.startsWith('#')).sort();
-  const boxes = names.map((name) => el('input', { type: 'checkbox', value: name, checked: name === '#general' && !talk.directory.isPrivate(name) }));
+  const boxes = names.map((name) =>
+    el('input', { type: 'checkbox', value: name, checked: name === '#general' && !talk.directory.isPrivate(name) }),
+  );
   const labels = boxes.map((box) => {
     const label = el('span', { className: 'label' });
     drawChatLabel(label, talk, box.value);
@@ -62,13 +80,20 @@ export function askForInvitation(talk, created) {
     const chosen = rooms.read();
     const count = uses.input.valueAsNumber;
     if (chosen.length > ROOMS_MAX) return `Choose at most ${ROOMS_MAX} rooms.`;
-    const [{ token, problem }, address] = await Promise.all([createLink(talk, password.input.value, 'invite', [lifetime.value, count, ...chosen]), fetchCommonAddress()]);
+    const [{ token, problem }, address] = await Promise.all([
+      createLink(talk, password.input.value, 'invite', [lifetime.value, count, ...chosen]),
+      fetchCommonAddress(),
+    ]);
     password.input.value = '';
     if (!token) return problem;
     created();
     if (!dialog.open) return '';
     dialog.close();
-    showLink('Invitation link', `Anyone who has this link can join, until ${count === 1 ? 'one person has' : `${count} people have`} done so.`, addressOfLink(address, token));
+    showLink(
+      'Invitation link',
+      `Anyone who has this link can join, until ${count === 1 ? 'one person has' : `${count} people have`} done so.`,
+      addressOfLink(address, token),
+    );
     return '';
   });
 }
@@ -76,17 +101,28 @@ export function askForInvitation(talk, created) {
 /** @param {Talk} talk @param {string} name @param {() => void} created is called when the link exists */
 export function askForReset(talk, name, created) {
   const who = inside(name);
-  const warning = el('p', { className: 'caution' }, `Whoever opens this link gets the account ${who}, with its direct messages and private rooms. Give it only to its owner.`);
+  const warning = el(
+    'p',
+    { className: 'caution' },
+    `Whoever opens this link gets the account ${who}, with its direct messages and private rooms. Give it only to its owner.`,
+  );
   const note = el('p', { className: 'hint' }, `Using the link signs ${who} out on all devices, and ${who} sees that you made it.`);
   const password = passwordField();
   showRequestForm(`Reset the password of ${name}`, 'Create link', [warning, note, password.row], async (dialog) => {
-    const [{ token, problem }, address] = await Promise.all([createLink(talk, password.input.value, 'reset', [name]), fetchCommonAddress()]);
+    const [{ token, problem }, address] = await Promise.all([
+      createLink(talk, password.input.value, 'reset', [name]),
+      fetchCommonAddress(),
+    ]);
     password.input.value = '';
     if (!token) return problem;
     created();
     if (!dialog.open) return '';
     dialog.close();
-    showLink(`Reset link for ${name}`, `This link works once, within a day, and gives the account ${who} to whoever opens it.`, addressOfLink(address, token));
+    showLink(
+      `Reset link for ${name}`,
+      `This link works once, within a day, and gives the account ${who} to whoever opens it.`,
+      addressOfLink(address, token),
+    );
     return '';
   });
 }
@@ -94,11 +130,18 @@ export function askForReset(talk, name, created) {
 /** @param {Talk} talk @param {string[]} names @param {() => void} done is called when links exist */
 export function askForWelcome(talk, names, done) {
   const title = names.length > 1 ? 'Welcome links' : `Welcome link for ${names[0]}`;
-  const warning = el('p', { className: 'caution' }, 'Whoever opens a welcome link gets its account, with its direct messages and private rooms. Give it only to its owner.');
+  const warning = el(
+    'p',
+    { className: 'caution' },
+    'Whoever opens a welcome link gets its account, with its direct messages and private rooms. Give it only to its owner.',
+  );
   const note = el('p', { className: 'hint' }, 'A link works once, within 14 days, and replaces an earlier one for the same person.');
   const password = passwordField();
   showRequestForm(title, names.length > 1 ? 'Create links' : 'Create link', [warning, note, password.row], async (dialog) => {
-    const [{ created, problem }, address] = await Promise.all([createWelcomeLinks(talk, password.input.value, names), fetchCommonAddress()]);
+    const [{ created, problem }, address] = await Promise.all([
+      createWelcomeLinks(talk, password.input.value, names),
+      fetchCommonAddress(),
+    ]);
     password.input.value = '';
     if (!created.length) return problem;
     done();
@@ -107,7 +150,11 @@ export function askForWelcome(talk, names, done) {
     if (!talk.profile.isAdmin) return '';
     const lines = created.map(({ name, token }) => `${names.length > 1 ? `${name}\t` : ''}${addressOfLink(address, token)}`);
     const failure = problem && `${counting(names.length - created.length, 'link is', 'links are')} missing. ${problem} `;
-    showLink(title, names.length > 1 ? `${failure}Send each person only their own line of this list.` : `Send this link to ${inside(names[0])}.`, lines.join('\n'));
+    showLink(
+      title,
+      names.length > 1 ? `${failure}Send each person only their own line of this list.` : `Send this link to ${inside(names[0])}.`,
+      lines.join('\n'),
+    );
     return '';
   });
 }

@@ -44,6 +44,11 @@ export function makeLinksTab(talk, { changed, fail }) {
     return el('li', {}, el('div', {}, el('span', { className: 'name' }, title), el('small', {}, details)), buttons);
   }
 
-  const draw = () => sync(list, links.map((link) => ({ key: `${link.id} ${link.usesLeft}`, ...link })), makeRow);
+  const draw = () =>
+    sync(
+      list,
+      links.map((link) => ({ key: `${link.id} ${link.usesLeft}`, ...link })),
+      makeRow,
+    );
   return { element: el('div', {}, list, status), load, draw };
 }

@@ -20,7 +20,14 @@ const REFUSALS = {
 /** Fetches the valid links, the oldest first. @param {Talk} talk @returns {Promise<{ links: AdminLink[], problem: string }>} */
 export async function listLinks(talk) {
   const { data, problem } = await submit(talk, ['admin', 'links']);
-  const links = data.map(([, id, kind, by, expires, usesLeft, target = '']) => ({ id, kind, by, expires: Date.parse(expires), usesLeft: Number(usesLeft), target }));
+  const links = data.map(([, id, kind, by, expires, usesLeft, target = '']) => ({
+    id,
+    kind,
+    by,
+    expires: Date.parse(expires),
+    usesLeft: Number(usesLeft),
+    target,
+  }));
   return { links, problem };
 }
 
@@ -29,7 +36,8 @@ export const revokeLink = async (talk, id) => (await submit(talk, ['admin', 'rev
 
 /** Checks that links can be asked for now, and fetches the existing ones. @param {Talk} talk @param {string} password @returns {ReturnType<typeof listLinks>} */
 async function prepare(talk, password) {
-  if (!password || !isPassword(password) || isTicket(password)) return { links: [], problem: password ? WRONG_PASSWORD : 'Type your password.' };
+  if (!password || !isPassword(password) || isTicket(password))
+    return { links: [], problem: password ? WRONG_PASSWORD : 'Type your password.' };
   if (!talk.isIn || !talk.hasQuorum) return { links: [], problem: 'Links cannot be created while the servers are out of reach.' };
   return listLinks(talk);
 }
@@ -55,7 +63,12 @@ export async function createWelcomeLinks(talk, password, names) {
       else refusals.push(login.code ? login : reply);
     }
   }
-  if (refusals.some(({ code }) => code === 'UNKNOWN') && talk.me === me) revokeLostLinks(talk, 'welcome', [...created, ...before.links].map(({ id }) => id));
+  if (refusals.some(({ code }) => code === 'UNKNOWN') && talk.me === me)
+    revokeLostLinks(
+      talk,
+      'welcome',
+      [...created, ...before.links].map(({ id }) => id),
+    );
   return { created, problem: explain(refusals.at(-1) ?? { data: [] }, REFUSALS) };
 }
 
@@ -72,7 +85,10 @@ export async function createLink(talk, password, kind, args) {
   let reply = { code: 'UNKNOWN', data: [] };
   let unknownOutcomes = 0;
   while (reply.code === 'UNKNOWN' && unknownOutcomes < ATTEMPTS_MAX) {
-    const [login, created] = await talk.shell.exchange([['login', me, password], ['admin', kind, ...args]]);
+    const [login, created] = await talk.shell.exchange([
+      ['login', me, password],
+      ['admin', kind, ...args],
+    ]);
     reply = login.code ? login : created;
     if (reply.code === 'UNKNOWN') unknownOutcomes++;
   }

@@ -10,7 +10,9 @@ const MEMBER_PAGES_MAX = 100;
 
 /** Fetches the next people whose names contain a text. `next` is empty at the end of the list. @param {Talk} talk @param {string} typed */
 export async function listPeople(talk, typed, after = '') {
-  const text = asText(typed).trim().replace(/^[@>]+/, '');
+  const text = asText(typed)
+    .trim()
+    .replace(/^[@>]+/, '');
   let next = after;
   for (let page = 0; page < PEOPLE_PAGES_MAX; page++) {
     const { data, fields, problem } = await submit(talk, ['people', ...(next ? [`>${next}`] : []), text]);
@@ -70,7 +72,9 @@ export async function listMembers(talk, room) {
 
 /** Makes a member the owner of a room. @param {Talk} talk @param {string} room @param {string} name */
 export async function handOver(talk, room, name) {
-  const { problem } = await submit(talk, ['admin', 'owner', room, name], { NOT_A_MEMBER: `${inside(name)} is not in this room, or you can no longer see it.` });
+  const { problem } = await submit(talk, ['admin', 'owner', room, name], {
+    NOT_A_MEMBER: `${inside(name)} is not in this room, or you can no longer see it.`,
+  });
   talk.presence.look();
   return problem;
 }

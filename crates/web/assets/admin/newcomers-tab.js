@@ -37,13 +37,26 @@ export function makeNewcomersTab(talk, { changed }) {
     const { name, isAdmin } = person;
     const expires = expiries.get(name);
     const state = expires ? `Link valid until ${new Date(expires).toLocaleDateString('en-GB', { dateStyle: 'medium' })}` : 'No link yet';
-    const text = el('div', {}, drawName(said('span', 'name', ''), person), el('small', {}, isAdmin ? 'An admin gets a password from the operator' : state));
-    const create = button('Welcome link', { ariaLabel: `Welcome link for ${name}`, hidden: isAdmin, onclick: () => askForWelcome(talk, [name], load) });
+    const text = el(
+      'div',
+      {},
+      drawName(said('span', 'name', ''), person),
+      el('small', {}, isAdmin ? 'An admin gets a password from the operator' : state),
+    );
+    const create = button('Welcome link', {
+      ariaLabel: `Welcome link for ${name}`,
+      hidden: isAdmin,
+      onclick: () => askForWelcome(talk, [name], load),
+    });
     return el('li', {}, avatar(name), text, el('span', { className: 'buttons' }, create));
   }
 
   function draw() {
-    sync(list, people.map((person) => ({ key: `${person.name} ${expiries.get(person.name)}`, ...person })), makeRow);
+    sync(
+      list,
+      people.map((person) => ({ key: `${person.name} ${expiries.get(person.name)}`, ...person })),
+      makeRow,
+    );
     const count = withoutLink().length;
     forAll.hidden = count < 2;
     put(forAll, `Create ${count} welcome links`);

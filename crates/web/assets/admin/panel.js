@@ -18,7 +18,12 @@ export function setUpAdmin(talk, acts) {
   const checklist = setUpChecklist(talk, acts);
 
   $('admin').onclick = () => {
-    const tabs = { People: makePeopleTab(talk, acts), Links: makeLinksTab(talk, acts), Rooms: makeRoomsTab(talk, acts), Newcomers: makeNewcomersTab(talk, acts) };
+    const tabs = {
+      People: makePeopleTab(talk, acts),
+      Links: makeLinksTab(talk, acts),
+      Rooms: makeRoomsTab(talk, acts),
+      Newcomers: makeNewcomersTab(talk, acts),
+    };
     const pane = el('div', { role: 'tabpanel' });
     const buttons = Object.entries(tabs).map(([name, tab], at) => button(name, { role: 'tab', onclick: () => select(tab, buttons[at]) }));
     const tabList = el('div', { role: 'tablist', ariaLabel: 'Admin' }, ...buttons);
@@ -28,7 +33,13 @@ export function setUpAdmin(talk, acts) {
     };
     const invite = button('Invite people', { className: 'main', onclick: () => askForInvitation(talk, tabs.Links.load) });
     const start = button('Get started', { onclick: () => (dialog.close(), checklist.show()) });
-    const dialog = showDialog('admin wide', 'Admin', el('div', { className: 'setting' }, tabList, invite), pane, el('div', { className: 'buttons final' }, start));
+    const dialog = showDialog(
+      'admin wide',
+      'Admin',
+      el('div', { className: 'setting' }, tabList, invite),
+      pane,
+      el('div', { className: 'buttons final' }, start),
+    );
 
     /** @param {AdminTab} tab @param {HTMLButtonElement} chosen */
     function select(tab, chosen) {

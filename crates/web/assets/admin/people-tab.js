@@ -10,7 +10,14 @@ import { listPeople, setSuspended } from './moderation.js';
 
 /** @param {Talk} talk @param {Acts} acts @returns {AdminTab} */
 export function makePeopleTab(talk, { changed, fail }) {
-  const field = el('input', { type: 'search', ariaLabel: 'Search people', placeholder: 'Search people', autocomplete: 'off', autocapitalize: 'none', oninput: () => load() });
+  const field = el('input', {
+    type: 'search',
+    ariaLabel: 'Search people',
+    placeholder: 'Search people',
+    autocomplete: 'off',
+    autocapitalize: 'none',
+    oninput: () => load(),
+  });
   const list = el('ul', { className: 'entries', ariaLabel: 'People' });
   const status = el('p', { className: 'hint', role: 'status' }, 'Loading…');
   const more = button('Show more people', { hidden: true, onclick: () => load(next) });
@@ -42,7 +49,13 @@ export function makePeopleTab(talk, { changed, fail }) {
   function makeRow({ key: name }) {
     const reset = button('Reset password', { ariaLabel: `Reset password of ${name}`, onclick: () => askForReset(talk, name, changed) });
     const suspend = button('', { onclick: () => toggleSuspension(name) });
-    return el('li', {}, avatar(name), el('div', {}, said('span', 'name', ''), el('small')), el('span', { className: 'buttons' }, reset, suspend));
+    return el(
+      'li',
+      {},
+      avatar(name),
+      el('div', {}, said('span', 'name', ''), el('small')),
+      el('span', { className: 'buttons' }, reset, suspend),
+    );
   }
 
   /** @param {Row} row @param {{ key: string }} person */
@@ -51,7 +64,12 @@ export function makePeopleTab(talk, { changed, fail }) {
     const [reset, suspend] = buttons.children;
     drawName(text.firstChild, person);
     const kind = talk.traits.isBot(name) ? 'bot' : talk.traits.has(name, 'newcomer') && 'never signed in';
-    put(text.lastChild, [person.isAdmin && 'admin', kind, person.isSuspended && 'suspended', person.pausedUntil > Date.now() && 'paused'].filter(Boolean).join(' · '));
+    put(
+      text.lastChild,
+      [person.isAdmin && 'admin', kind, person.isSuspended && 'suspended', person.pausedUntil > Date.now() && 'paused']
+        .filter(Boolean)
+        .join(' · '),
+    );
     // Only the operator resets or suspends an admin.
     buttons.hidden = person.isAdmin;
     reset.hidden = person.isSuspended;
@@ -60,7 +78,12 @@ export function makePeopleTab(talk, { changed, fail }) {
   }
 
   function draw() {
-    sync(list, names.map((key) => ({ key })), makeRow, updateRow);
+    sync(
+      list,
+      names.map((key) => ({ key })),
+      makeRow,
+      updateRow,
+    );
     more.hidden = !next;
   }
   return { element: el('div', {}, field, list, status, more), load, draw };

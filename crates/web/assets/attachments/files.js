@@ -31,7 +31,10 @@ const LINE_WAIT = 2000;
 
 /** A name that the server takes, with the same extension. @param {string} name */
 export function fileName(name) {
-  const clean = unturned(name).replace(/[/\p{Cc}\p{Cs}\p{Zl}\p{Zp}]/gu, '_').trim() || 'file';
+  const clean =
+    unturned(name)
+      .replace(/[/\p{Cc}\p{Cs}\p{Zl}\p{Zp}]/gu, '_')
+      .trim() || 'file';
   const [end] = clean.match(/\.[^.]{1,16}$/u) ?? [''];
   const begin = clean.slice(0, clean.length - end.length);
   const room = new Uint8Array(NAME_BYTES - new TextEncoder().encode(end).length);
@@ -61,7 +64,8 @@ export function setUpFiles(talk, panes, tab, link, { fail }) {
   const isServed = () => talk.isIn && talk.hasQuorum;
   const focus = (/** @type {Pane} */ pane) => isTouch() || pane.part('message').focus();
   /** The pane for which files are pasted or dropped. */
-  const paneOf = (/** @type {Event} */ event) => panes[Number(event.composedPath().includes($('thread')) || (panes[1].isVisible && !panes[0].isVisible))];
+  const paneOf = (/** @type {Event} */ event) =>
+    panes[Number(event.composedPath().includes($('thread')) || (panes[1].isVisible && !panes[0].isVisible))];
   const pictures = setUpPictures(talk, load, save);
 
   // ---- requests
@@ -71,43 +75,44 @@ export function setUpFiles(talk, panes, tab, link, { fail }) {
    * @param {string} path @param {(part: number) => void} tell @param {() => unknown} isOver @param {Upload} [upload] @param {AbortSignal} [signal]
    * @returns {Promise<XMLHttpRequest>}
    */
-  const attempt = (path, tell, isOver, upload, signal) => new Promise((resolve) => {
-    const { door, dials } = link;
-    const http = new XMLHttpRequest();
-    let movedAt = Date.now();
-    let buffered = 0;
-    const watch = setInterval(() => {
-      // While the chat keeps its connection, the replica is there, and itself ends an upload that has stopped.
-      const patience = door === link.door ? SILENCE + (dials === link.dials ? buffered / SLOWEST : 0) : SILENCE_LEFT;
-      // A replica without a leader may still take bytes, but cannot store them.
-      const isInVain = talk.isIn && link.cutOff.has(door);
-      if (isOver() || isInVain || Date.now() - movedAt > patience) http.abort();
-    }, WATCH);
-    if (signal) signal.onabort = () => http.abort();
-    http.open(upload ? 'POST' : 'GET', door + path);
-    http.responseType = 'blob';
-    const login = new TextEncoder().encode(`${talk.me}:${talk.login.account?.secret}`);
-    http.setRequestHeader('Authorization', `Basic ${btoa(String.fromCharCode(...login))}`);
-    if (upload) {
-      http.setRequestHeader('Idempotency-Key', upload.key);
-      upload.stop = () => http.abort();
-      link.upload = door;
-    }
-    (upload ? http.upload : http).onprogress = ({ loaded: moved, total }) => {
-      movedAt = Date.now();
-      link.moved(door, performance.now());
-      if (upload) buffered = Math.min(moved, BUFFERED);
-      if (total) tell(moved / total);
-    };
-    http.onloadend = () => {
-      clearInterval(watch);
-      if (upload) link.upload = '';
-      // The question of the chat may be right behind it.
-      if (http.status || isOver()) link.moved(door, performance.now());
-      resolve(http);
-    };
-    http.send(upload?.body);
-  });
+  const attempt = (path, tell, isOver, upload, signal) =>
+    new Promise((resolve) => {
+      const { door, dials } = link;
+      const http = new XMLHttpRequest();
+      let movedAt = Date.now();
+      let buffered = 0;
+      const watch = setInterval(() => {
+        // While the chat keeps its connection, the replica is there, and itself ends an upload that has stopped.
+        const patience = door === link.door ? SILENCE + (dials === link.dials ? buffered / SLOWEST : 0) : SILENCE_LEFT;
+        // A replica without a leader may still take bytes, but cannot store them.
+        const isInVain = talk.isIn && link.cutOff.has(door);
+        if (isOver() || isInVain || Date.now() - movedAt > patience) http.abort();
+      }, WATCH);
+      if (signal) signal.onabort = () => http.abort();
+      http.open(upload ? 'POST' : 'GET', door + path);
+      http.responseType = 'blob';
+      const login = new TextEncoder().encode(`${talk.me}:${talk.login.account?.secret}`);
+      http.setRequestHeader('Authorization', `Basic ${btoa(String.fromCharCode(...login))}`);
+      if (upload) {
+        http.setRequestHeader('Idempotency-Key', upload.key);
+        upload.stop = () => http.abort();
+        link.upload = door;
+      }
+      (upload ? http.upload : http).onprogress = ({ loaded: moved, total }) => {
+        movedAt = Date.now();
+        link.moved(door, performance.now());
+        if (upload) buffered = Math.min(moved, BUFFERED);
+        if (total) tell(moved / total);
+      };
+      http.onloadend = () => {
+        clearInterval(watch);
+        if (upload) link.upload = '';
+        // The question of the chat may be right behind it.
+        if (http.status || isOver()) link.moved(door, performance.now());
+        resolve(http);
+      };
+      http.send(upload?.body);
+    });
 
   /**
    * Repeats a request until a replica answers it. Gives nothing if none does, or if the answer is not wanted any more.
@@ -235,10 +240,14 @@ export function setUpFiles(talk, panes, tab, link, { fail }) {
     const to = chat.startsWith('#') ? `rooms/${encodeURIComponent(chat.slice(1))}` : `users/${encodeURIComponent(chat)}`;
     const more = text && !isLong(text) ? `&text=${encodeURIComponent(text)}` : '';
     const reply = upload.original ? `&reply=${upload.original}${upload.isBroadcast ? '&broadcast' : ''}` : '';
-    const http = await ask(`/${to}?file=${encodeURIComponent(name)}${more}${reply}`, (part) => {
-      upload.done = part;
-      draw();
-    }, upload);
+    const http = await ask(
+      `/${to}?file=${encodeURIComponent(name)}${more}${reply}`,
+      (part) => {
+        upload.done = part;
+        draw();
+      },
+      upload,
+    );
     const [, code] = (await http?.response.text())?.split('|') ?? [];
     isBusy = false;
     if (!talk.uploads.includes(upload)) return pump();
@@ -252,7 +261,8 @@ export function setUpFiles(talk, panes, tab, link, { fail }) {
       // Nothing was stored: the next try is an upload of its own.
       if (http) Object.assign(upload, { isRefused: true, key: talk.shell.key() });
       if (code === 'NO_SUCH_MESSAGE') upload.original = undefined;
-      if (!panes.some((pane) => pane.key === upload.pane && pane.isVisible)) fail(`${inside(name)} was not sent to ${inside(chat)}. ${upload.error}`);
+      if (!panes.some((pane) => pane.key === upload.pane && pane.isVisible))
+        fail(`${inside(name)} was not sent to ${inside(chat)}. ${upload.error}`);
     }
     draw();
     pump();
@@ -298,10 +308,21 @@ export function setUpFiles(talk, panes, tab, link, { fail }) {
       pump();
     };
     const act = (/** @type {string} */ text, /** @type {() => void} */ deed) => button(text, { onclick: () => (deed(), focus(pane)) });
-    const choice = el('input', { type: 'checkbox', onchange: () => (Object.assign(upload, upload.forms?.[Number(choice.checked)]), draw()) });
+    const choice = el('input', {
+      type: 'checkbox',
+      onchange: () => (Object.assign(upload, upload.forms?.[Number(choice.checked)]), draw()),
+    });
     choice.checked = Boolean(upload.forms) && upload.body === upload.forms?.[1].body;
     const label = el('label', { title: 'It is larger, and may tell where it was taken' }, choice, ' Send the original');
-    return el('li', {}, ...preview, el('div', {}, said('span', '', ''), ' ', el('small')), label, act('Try again', again), act('Cancel', () => cancel(upload)));
+    return el(
+      'li',
+      {},
+      ...preview,
+      el('div', {}, said('span', '', ''), ' ', el('small')),
+      label,
+      act('Try again', again),
+      act('Cancel', () => cancel(upload)),
+    );
   }
 
   /** @param {Row} row @param {Upload} upload */
@@ -318,7 +339,13 @@ export function setUpFiles(talk, panes, tab, link, { fail }) {
   function draw() {
     // The browser asks before it leaves the page.
     window.onbeforeunload = talk.uploads.length ? (event) => event.preventDefault() : null;
-    for (const pane of panes) sync(pane.part('files'), talk.uploads.filter((upload) => upload.pane === pane.key), (upload) => makeRow(upload, pane), updateRow);
+    for (const pane of panes)
+      sync(
+        pane.part('files'),
+        talk.uploads.filter((upload) => upload.pane === pane.key),
+        (upload) => makeRow(upload, pane),
+        updateRow,
+      );
     pictures.tidy();
   }
 
@@ -338,7 +365,8 @@ export function setUpFiles(talk, panes, tab, link, { fail }) {
       if (typeof found === 'string') fail(found);
       else save(name, found);
     };
-    const viewer = !isPicture(type) && mayBeText(name) ? [button('View', { onclick: () => showTextFile(name, (signal) => load(id, signal)) }), ' '] : [];
+    const viewer =
+      !isPicture(type) && mayBeText(name) ? [button('View', { onclick: () => showTextFile(name, (signal) => load(id, signal)) }), ' '] : [];
     const row = [icon('file'), el('div', {}, said('span', '', name), ' ', el('small', {}, sizeOf(bytes))), ' ', ...viewer, saver];
     return isPicture(type) ? pictures.show(pane, id, { type, bytes, name }, sizeOf(bytes), row) : el('div', { className: 'file' }, ...row);
   }

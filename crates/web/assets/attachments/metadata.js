@@ -13,7 +13,8 @@ const ORIENTATION_TAG = 0x0112;
 /** The bits of a WebP file's VP8X chunk that announce Exif and XMP. */
 const WEBP_NOTE_FLAGS = 0x0c;
 
-const textAt = (/** @type {Bytes} */ bytes, /** @type {number} */ at, length = 4) => String.fromCharCode(...bytes.subarray(at, at + length));
+const textAt = (/** @type {Bytes} */ bytes, /** @type {number} */ at, length = 4) =>
+  String.fromCharCode(...bytes.subarray(at, at + length));
 const bytesOf = (/** @type {string} */ text) => Uint8Array.from(text, (letter) => letter.charCodeAt(0));
 const viewOf = (/** @type {Bytes} */ bytes) => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 
@@ -41,7 +42,8 @@ function stripJpeg(bytes) {
   const endsScan = (/** @type {number} */ at) => bytes[at] === 0xff && bytes[at + 1] !== 0 && (bytes[at + 1] & 0xf8) !== 0xd0;
   for (let at = 2; bytes[at] === 0xff;) {
     const marker = bytes[at + 1];
-    if (marker === END_OF_IMAGE) return { type: 'image/jpeg', parts: [...parts, bytes.subarray(at, at + 2)], isLossless: false, isAnimated: false };
+    if (marker === END_OF_IMAGE)
+      return { type: 'image/jpeg', parts: [...parts, bytes.subarray(at, at + 2)], isLossless: false, isAnimated: false };
     let end = at + 2 + viewOf(bytes).getUint16(at + 2);
     if (marker === START_OF_SCAN) while (end < bytes.length && !endsScan(end)) end++;
     const label = textAt(bytes, at + 4);
@@ -88,7 +90,11 @@ function stripWebp(bytes) {
     isAnimated ||= kind === 'ANIM';
     at += chunk.length;
   }
-  viewOf(head).setUint32(4, parts.reduce((sum, part) => sum + part.length, -8), true);
+  viewOf(head).setUint32(
+    4,
+    parts.reduce((sum, part) => sum + part.length, -8),
+    true,
+  );
   return { type: 'image/webp', parts, isLossless: true, isAnimated };
 }
 

@@ -105,13 +105,16 @@ export function setUpPictures(talk, load, save) {
     image.onload = () => image.classList.toggle('long', image.naturalHeight > TALL * image.naturalWidth);
     // The browser does not know the format, or the file is damaged.
     image.onerror = () => place.replaceChildren(...row);
-    new IntersectionObserver((seen) => {
-      if (seen.at(-1)?.isIntersecting) return fetchPicture();
-      // A slow line is for the pictures in view.
-      asked?.abort();
-      asked = undefined;
-      if (loaded.size > LOADED) loaded.get(place)?.();
-    }, { root: pane.part('log') }).observe(place);
+    new IntersectionObserver(
+      (seen) => {
+        if (seen.at(-1)?.isIntersecting) return fetchPicture();
+        // A slow line is for the pictures in view.
+        asked?.abort();
+        asked = undefined;
+        if (loaded.size > LOADED) loaded.get(place)?.();
+      },
+      { root: pane.part('log') },
+    ).observe(place);
     return place;
   }
 

@@ -34,7 +34,10 @@ export function findScale({ width, height }) {
  * @param {CanvasRenderingContext2D} pen
  */
 function isFaithful(pen) {
-  const isRight = [[200, 30, 90], [20, 180, 240]].every((colour) => {
+  const isRight = [
+    [200, 30, 90],
+    [20, 180, 240],
+  ].every((colour) => {
     pen.fillStyle = `rgb(${colour})`;
     pen.fillRect(0, 0, 1, 1);
     const { data } = pen.getImageData(0, 0, 1, 1);
@@ -105,7 +108,9 @@ export async function preparePicture(file, most) {
   const image = await createImageBitmap(file).catch(() => null);
   if (!image) return intact;
   const needsShrinking = !isLight || findScale(image) < 1;
-  const drawn = needsShrinking ? await shrink(image, stripped?.isLossless ?? /png|webp|bmp/.test(file.type), limit).catch(() => null) : null;
+  const drawn = needsShrinking
+    ? await shrink(image, stripped?.isLossless ?? /png|webp|bmp/.test(file.type), limit).catch(() => null)
+    : null;
   image.close();
   return drawn && (!intact || drawn.size < intact.size) ? drawn : intact;
 }

@@ -7,7 +7,8 @@ import { BREAK, asText } from '../connection/wire.js';
 export const SHOWN_BYTES = 512 * 1024;
 
 /** Text has too many extensions to list them, so these are the ones that are known not to be text. */
-const BINARY = /\.(?:7z|apk|avif?|bin|bmp|bz2|db|deb|dll|dmg|docx?|exe|gif|gz|heic|ico|iso|jar|jpe?g|m4a|mkv|mov|mp[34]|msi|od[pst]|ogg|pcap(?:ng)?|pdf|png|pptx?|rar|rpm|so|sqlite|tar|tgz|tiff?|wav|web[mp]|xlsx?|xz|zip|zst)$/i;
+const BINARY =
+  /\.(?:7z|apk|avif?|bin|bmp|bz2|db|deb|dll|dmg|docx?|exe|gif|gz|heic|ico|iso|jar|jpe?g|m4a|mkv|mov|mp[34]|msi|od[pst]|ogg|pcap(?:ng)?|pdf|png|pptx?|rar|rpm|so|sqlite|tar|tgz|tiff?|wav|web[mp]|xlsx?|xz|zip|zst)$/i;
 
 /** @param {string} name */
 export const mayBeText = (name) => !BINARY.test(name);

@@ -11,9 +11,17 @@ import { counting } from '../views/dom.js';
 export function parseReport({ data, fields }) {
   if (!fields) return undefined;
   const [by, leader, term, spare] = fields.slice(2).map(Number);
-  const siteOf = (/** @type {string} */ wanted) => data.find(([word, id, kind]) => word === 'door' && id === wanted && kind === 'web')?.[3] ?? '';
+  const siteOf = (/** @type {string} */ wanted) =>
+    data.find(([word, id, kind]) => word === 'door' && id === wanted && kind === 'web')?.[3] ?? '';
   const rows = data.filter(([word]) => word === 'replica');
-  const replicas = rows.map(([, id, role, address, state, , lag]) => ({ id: Number(id), role, address, site: siteOf(id), isUp: state === 'up', lag: Number(lag) }));
+  const replicas = rows.map(([, id, role, address, state, , lag]) => ({
+    id: Number(id),
+    role,
+    address,
+    site: siteOf(id),
+    isUp: state === 'up',
+    lag: Number(lag),
+  }));
   return { by, leader, term, spare, replicas: replicas.sort((a, b) => a.id - b.id), details: data.filter(([word]) => word === 'detail') };
 }
 
@@ -42,7 +50,8 @@ export function describeReplica({ id, isUp }, best, all) {
 }
 
 /** @param {number} spare */
-const describeSpare = (spare) => (spare > 0 ? `The cluster can survive ${counting(spare, 'more failure')}.` : 'If one more fails, chat and paging stop.');
+const describeSpare = (spare) =>
+  spare > 0 ? `The cluster can survive ${counting(spare, 'more failure')}.` : 'If one more fails, chat and paging stop.';
 
 /** Says whether the cluster serves, and how many failures it survives. @param {Report} report @returns {{ level: Level, text: string }} */
 export function describeCluster(report) {
@@ -52,7 +61,8 @@ export function describeCluster(report) {
   const count = `${up.length} of ${counting(voters.length, 'replica')} ${up.length === 1 ? 'is' : 'are'} up`;
   const stopped = 'Chat and paging have stopped, but nothing that was sent is lost.';
   if (up.length < needed) return { level: 'problem', text: `Only ${count}, and ${needed} are needed. ${stopped}` };
-  if (up.filter(({ id }) => !detailsOf(report, 'disk', id).includes('full')).length < needed) return { level: 'problem', text: `Too many disks are full. ${stopped}` };
+  if (up.filter(({ id }) => !detailsOf(report, 'disk', id).includes('full')).length < needed)
+    return { level: 'problem', text: `Too many disks are full. ${stopped}` };
   if (!report.leader) return { level: 'warning', text: `${count}, and they are electing a leader.` };
   return { level: report.spare > 0 && up.length === voters.length ? 'good' : 'warning', text: `${count}. ${describeSpare(report.spare)}` };
 }

@@ -26,7 +26,11 @@ export function checkReplicas(best, all, setup) {
     const { id } = replica;
     const { level, text } = describeReplica(replica, best, all);
     /** @type {Texts} */
-    const starts = { service: `\`systemctl restart plainsong@${id}\` on its host`, container: 'its container', demo: 'the key `r` in the demo’s terminal' };
+    const starts = {
+      service: `\`systemctl restart plainsong@${id}\` on its host`,
+      container: 'its container',
+      demo: 'the key `r` in the demo’s terminal',
+    };
     /** @type {Texts} */
     const remedies = {
       Down: `start it again with ${starts[setup?.supervisor ?? ''] ?? `\`plainsong server -i ${id}\``}, and it will catch up by itself`,
@@ -45,10 +49,23 @@ export function checkBackups(reports, setup, now) {
   const [newest] = ages.sort((a, b) => a.age - b.age);
   const command = `\`${setup?.backup ?? 'plainsong backup --help'}\``;
   const isService = setup?.supervisor === 'service';
-  if (!newest) return [{ level: 'warning', cause: 'no replica that answers has taken a backup', remedy: `on a host, run ${command}${isService ? '' : ' every day'}` }];
+  if (!newest)
+    return [
+      {
+        level: 'warning',
+        cause: 'no replica that answers has taken a backup',
+        remedy: `on a host, run ${command}${isService ? '' : ' every day'}`,
+      },
+    ];
   const cause = `the newest backup was taken ${formatAge(now - 1000 * newest.age, now)}, by replica ${newest.id}`;
   if (newest.age <= BACKUP_SECONDS_MAX) return [{ level: 'good', cause }];
-  return [{ level: 'problem', cause, remedy: isService ? `\`journalctl -u plainsong-backup@${newest.id}\` on its host says why` : `run ${command} every day` }];
+  return [
+    {
+      level: 'problem',
+      cause,
+      remedy: isService ? `\`journalctl -u plainsong-backup@${newest.id}\` on its host says why` : `run ${command} every day`,
+    },
+  ];
 }
 
 /** @param {Report[]} reports @param {number} now @returns {Check[]} */
@@ -69,11 +86,21 @@ export function checkCertificates(reports, now) {
     const notice = source === 'acme' ? Number(lifetime) / 3 : Math.min(NOTICE_SECONDS_MAX, Number(lifetime) / 4);
     if (Number(expires) - now / 1000 > notice) continue;
     const remedy = source === 'acme' ? `its renewal fails, and ${diagnosis}` : 'replace the files that `tls` names in its config';
-    problems.push({ level: 'problem', cause: `the certificate of replica ${report.by} is valid only until ${date(Number(expires))}`, remedy });
+    problems.push({
+      level: 'problem',
+      cause: `the certificate of replica ${report.by} is valid only until ${date(Number(expires))}`,
+      remedy,
+    });
   }
   if (problems.length) return problems;
   if (ends.length) return [{ level: 'good', cause: `all are valid until ${date(Math.min(...ends))} or later` }];
-  return [{ level: 'note', cause: 'the replicas have none, so connections are encrypted only if a proxy does it', remedy: '`plainsong init` sets up hosts with HTTPS' }];
+  return [
+    {
+      level: 'note',
+      cause: 'the replicas have none, so connections are encrypted only if a proxy does it',
+      remedy: '`plainsong init` sets up hosts with HTTPS',
+    },
+  ];
 }
 
 /**
@@ -89,10 +116,14 @@ export function checkPaging(best, rooms) {
   const others = reported.filter((cause) => !known.has(cause) && !countsOwnRooms(cause));
   /** @type {Check[]} */
   const checks = [
-    ...[...known.values()].map(({ isProblem, cause, remedy }) => /** @type {Check} */ ({ level: isProblem ? 'problem' : 'warning', cause, remedy })),
+    ...[...known.values()].map(
+      ({ isProblem, cause, remedy }) => /** @type {Check} */ ({ level: isProblem ? 'problem' : 'warning', cause, remedy }),
+    ),
     ...others.map((cause) => /** @type {Check} */ ({ level: 'problem', cause, remedy: '`plainsong status` on a host says what to do' })),
   ];
   if (checks.some(({ level }) => level === 'problem')) return checks;
   if (listed.length) return [{ level: 'good', cause: `ready in ${listed.map(({ name }) => name).join(', ')}` }, ...checks];
-  return [{ level: 'warning', cause: 'none of your rooms rings phones', remedy: '“Get started” in the admin panel shows how to set that up' }];
+  return [
+    { level: 'warning', cause: 'none of your rooms rings phones', remedy: '“Get started” in the admin panel shows how to set that up' },
+  ];
 }

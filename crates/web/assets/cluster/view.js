@@ -22,14 +22,27 @@ const ROLES = { leader: 'Leader', follower: 'Follower', candidate: 'Candidate', 
 /** @param {Check} check */
 function drawCheck({ level, cause, remedy }) {
   const sign = level === 'good' || level === 'note' ? icon(level === 'good' ? 'check' : 'help') : icon('warning', level);
-  return el('li', { className: `check-${level}` }, sign, el('p', {}, ...drawSentence(cause), ' ', remedy ? el('span', {}, ...drawSentence(remedy)) : ''));
+  return el(
+    'li',
+    { className: `check-${level}` },
+    sign,
+    el('p', {}, ...drawSentence(cause), ' ', remedy ? el('span', {}, ...drawSentence(remedy)) : ''),
+  );
 }
 
 /** @param {string} title @param {Check[]} checks */
-const checkPart = (title, checks) => part(title, checks, () => el('section', {}, el('h3', {}, title), el('ul', {}, ...checks.map(drawCheck))));
+const checkPart = (title, checks) =>
+  part(title, checks, () => el('section', {}, el('h3', {}, title), el('ul', {}, ...checks.map(drawCheck))));
 
 function makeRow() {
-  return el('tr', {}, el('th', { scope: 'row' }, el('b'), ' ', el('span', { className: 'badge' }), el('small')), el('td'), el('td'), el('td'));
+  return el(
+    'tr',
+    {},
+    el('th', { scope: 'row' }, el('b'), ' ', el('span', { className: 'badge' }), el('small')),
+    el('td'),
+    el('td'),
+    el('td'),
+  );
 }
 
 /** @param {Row} row @param {import('./report.js').Replica} replica @param {{ best: Report, all: Report[], used: number }} known */
@@ -77,7 +90,11 @@ export function openClusterView(talk, link, { history, usedId }) {
     /** @type {Check[]} */
     let paging = [{ level: 'note', cause: 'checking your rooms' }];
     if (describeCluster(best).level === 'problem') paging = [{ level: 'problem', cause: 'nobody is paged until the cluster serves again' }];
-    else if (talk.hasQuorum && joined.every((room) => rooms.get(room)?.reach)) paging = checkPaging(best, joined.map((room) => [room, rooms.get(room)?.reach]));
+    else if (talk.hasQuorum && joined.every((room) => rooms.get(room)?.reach))
+      paging = checkPaging(
+        best,
+        joined.map((room) => [room, rooms.get(room)?.reach]),
+      );
     return [
       ...(failures.length ? [checkPart('Replicas', failures)] : []),
       checkPart('Paging', paging),
@@ -93,14 +110,27 @@ export function openClusterView(talk, link, { history, usedId }) {
     const all = [...new Map([...probes.values()].flatMap(({ report }) => (report ? [[report.by, report]] : []))).values()];
     const best = chooseBest(all);
     const hasTried = [...probes.values()].every((probe) => probe.hasTried);
-    const silence = hasTried ? { level: 'problem', text: 'No replica answers this device. Check your network.' } : { level: 'note', text: 'Asking the replicas…' };
+    const silence = hasTried
+      ? { level: 'problem', text: 'No replica answers this device. Check your network.' }
+      : { level: 'note', text: 'Asking the replicas…' };
     const { level, text } = best ? describeCluster(best) : silence;
     summary.className = `summary-${level}`;
     put(summary, text);
     table.hidden = !best;
     if (best) history.learn(best, Date.now());
-    put(change, history.change ? `The leader changed at ${clock(history.change.time)}: replica ${history.change.to} took over from replica ${history.change.from}.` : '');
-    if (best) sync(rows, best.replicas.map((replica) => ({ key: `${replica.id}`, replica })), makeRow, (row, { replica }) => drawRow(row, replica, { best, all, used: usedId() }));
+    put(
+      change,
+      history.change
+        ? `The leader changed at ${clock(history.change.time)}: replica ${history.change.to} took over from replica ${history.change.from}.`
+        : '',
+    );
+    if (best)
+      sync(
+        rows,
+        best.replicas.map((replica) => ({ key: `${replica.id}`, replica })),
+        makeRow,
+        (row, { replica }) => drawRow(row, replica, { best, all, used: usedId() }),
+      );
     drawParts(upkeep, best && talk.profile.isAdmin ? listUpkeep(best, all) : []);
   }
   return { dialog, draw };

@@ -27,10 +27,14 @@ export function setUpClusterWatch(talk, { link }) {
 
   function ask() {
     [askedAt, askedDial] = [talk.now, link.dials];
-    talk.ask(['status'], (reply) => {
-      report = parseReport(reply);
-      if (report) history.learn(report, Date.now());
-    }, { isOnce: true });
+    talk.ask(
+      ['status'],
+      (reply) => {
+        report = parseReport(reply);
+        if (report) history.learn(report, Date.now());
+      },
+      { isOnce: true },
+    );
   }
 
   return function draw() {
@@ -45,6 +49,9 @@ export function setUpClusterWatch(talk, { link }) {
     if (view?.dialog.open) view.draw();
     else view = undefined;
     const { change } = history;
-    put($('leaderchange'), change && !view && Date.now() - change.time < CHANGE_SHOWN ? `Replica ${change.to} has taken over as leader.` : '');
+    put(
+      $('leaderchange'),
+      change && !view && Date.now() - change.time < CHANGE_SHOWN ? `Replica ${change.to} has taken over as leader.` : '',
+    );
   };
 }

@@ -4,7 +4,11 @@
 const PATIENCE = 5000;
 
 /** The headers with which this address serves the page now. None if it does not answer. */
-export const fetchHeaders = () => fetch('./', { method: 'HEAD', cache: 'no-store', signal: AbortSignal.timeout(PATIENCE) }).then(({ headers }) => headers, () => new Headers());
+export const fetchHeaders = () =>
+  fetch('./', { method: 'HEAD', cache: 'no-store', signal: AbortSignal.timeout(PATIENCE) }).then(
+    ({ headers }) => headers,
+    () => new Headers(),
+  );
 
 /** Resolves with the address to hand out to others, with a final slash: the one that leads to all hosts, or else this one. */
 export async function fetchCommonAddress() {
@@ -17,7 +21,11 @@ export async function fetchCommonAddress() {
  * answer, and so can tell it from a proxy's error page. Unlike `/health`, it also succeeds without a majority.
  * @param {string} address
  */
-export const isAnswering = (address) => fetch(`${address}/files`, { signal: AbortSignal.timeout(PATIENCE) }).then(({ status }) => status < 500, () => false);
+export const isAnswering = (address) =>
+  fetch(`${address}/files`, { signal: AbortSignal.timeout(PATIENCE) }).then(
+    ({ status }) => status < 500,
+    () => false,
+  );
 
 /** The policy of the page names them: those of the replicas, and `web.origins`. None if the replica does not answer. */
 export async function fetchSites() {
@@ -34,7 +42,10 @@ export function sharesStorage(site) {
   const { protocol, hostname } = new URL(site);
   if (protocol !== location.protocol || navigator.vendor.startsWith('Apple')) return false;
   if (hostname === location.hostname) return true;
-  const domain = hostname.split('.').filter((_, at, all) => `.${location.hostname}`.endsWith(`.${all.slice(at).join('.')}`)).join('.');
+  const domain = hostname
+    .split('.')
+    .filter((_, at, all) => `.${location.hostname}`.endsWith(`.${all.slice(at).join('.')}`))
+    .join('.');
   if (!domain.includes('.')) return false;
   // Only the browser knows that `a.co.uk` and `b.co.uk` are two sites: it takes no cookie for both.
   const cookie = `plainsong=1;domain=${domain};samesite=strict`;

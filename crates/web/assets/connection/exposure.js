@@ -2,7 +2,8 @@
 // Tells from its address how far away the server is, and so whether a password would cross the internet unencrypted.
 
 /** Addresses of this machine, of private networks, and of carriers and VPNs, as a URL writes them. */
-const PRIVATE_ADDRESS = /^(?:(?:0|10|127|169\.254|192\.168|172\.(?:1[6-9]|2\d|3[01])|100\.(?:6[4-9]|[7-9]\d|1[01]\d|12[0-7]))(?:\.\d+)+|\[(?:::1|f[cd]\w\w:.*|fe[89ab]\w:.*)\])$/;
+const PRIVATE_ADDRESS =
+  /^(?:(?:0|10|127|169\.254|192\.168|172\.(?:1[6-9]|2\d|3[01])|100\.(?:6[4-9]|[7-9]\d|1[01]\d|12[0-7]))(?:\.\d+)+|\[(?:::1|f[cd]\w\w:.*|fe[89ab]\w:.*)\])$/;
 /** Names without a dot, and names below the domains that do not exist on the internet. */
 const PRIVATE_NAME = /^[^.:]+$|\.(?:localhost|localdomain|local|internal|lan|home|home\.arpa|test)\.?$/;
 

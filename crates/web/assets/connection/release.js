@@ -18,11 +18,13 @@ export function watchRelease(talk, view) {
   // The query of the script's URL names the release, which lets the browser cache the table of emoji, too.
   const { search } = new URL(/** @type {HTMLScriptElement} */ (document.querySelector('script[type=module]')).src);
   // That table is the one file of its own release whose headers the page can see.
-  const release = fetch(`emoji.txt${search}`).then(async (answer) => {
-    if (answer.ok) learnEmoji(await answer.text());
-    view.emojiLoaded();
-    return answer.headers.get(RELEASE);
-  }).catch(() => null);
+  const release = fetch(`emoji.txt${search}`)
+    .then(async (answer) => {
+      if (answer.ok) learnEmoji(await answer.text());
+      view.emojiLoaded();
+      return answer.headers.get(RELEASE);
+    })
+    .catch(() => null);
   let timer = 0;
 
   return async function check() {

@@ -59,7 +59,13 @@ export class Requests {
    * @param {Fields} fields @param {Done} done @param {Partial<Flight>} more
    */
   act(fields, done = () => {}, more = {}) {
-    const flight = { fields, done: (/** @type {Reply} */ reply) => (done(reply), this.keepActs()), key: this.talk.shell.key(), isAct: true, ...more };
+    const flight = {
+      fields,
+      done: (/** @type {Reply} */ reply) => (done(reply), this.keepActs()),
+      key: this.talk.shell.key(),
+      isAct: true,
+      ...more,
+    };
     // Of two edits, the last one counts: none may overtake another.
     const before = this.later.filter((other) => other.isAct).map((other) => Number(other.due));
     if (this.talk.isIn && !before.length) this.ask(fields, done, flight);
@@ -70,7 +76,10 @@ export class Requests {
   /** Corrections and reactions that have no answer outlast a reload. */
   keepActs() {
     const acts = [...this.flights, ...this.later].filter(({ isAct, fields: [op] }) => isAct && SAID[`${op}`]);
-    this.talk.tab.set('acts', acts.map(({ fields, key }) => ({ fields, key })));
+    this.talk.tab.set(
+      'acts',
+      acts.map(({ fields, key }) => ({ fields, key })),
+    );
   }
 
   /** The page was loaded again. */
@@ -105,7 +114,8 @@ export class Requests {
       flight = { ...flight, fields: ['login', talk.login.account.name, talk.login.account.secret] };
     }
     // An upgrade can take days. A message that stays readable meanwhile must not seem to be taken back.
-    if (flight.isOnce || (code === 'UPGRADING' && (flight.failsDuringUpgrade || flight.fields[0] === 'unsend'))) flight.done({ code, data: [], isForNow: true });
+    if (flight.isOnce || (code === 'UPGRADING' && (flight.failsDuringUpgrade || flight.fields[0] === 'unsend')))
+      flight.done({ code, data: [], isForNow: true });
     else this.later.push({ ...flight, due: talk.now + AGAIN });
     if (code === 'NOT_LOGGED_IN' && talk.isIn) talk.login.enter();
     if (CUT_OFF.includes(code)) talk.cutOff(code);

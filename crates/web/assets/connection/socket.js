@@ -141,7 +141,11 @@ export class Connection {
     if (next === 'leave') this.leave();
     if (next === 'ping') {
       link.ping(now());
-      if (talk.requests.flights.length) fetch(`${link.door}/health`, { mode: 'no-cors' }).then(() => link.lives(), () => {});
+      if (talk.requests.flights.length)
+        fetch(`${link.door}/health`, { mode: 'no-cors' }).then(
+          () => link.lives(),
+          () => {},
+        );
       talk.ask(['ping']);
     }
     talk.tick(now());

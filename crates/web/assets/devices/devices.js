@@ -9,14 +9,30 @@ import { NEEDS_UPGRADE } from '../people/requests.js';
  * @typedef {{ id: string, label: string, used: string, isOwn: boolean, isPhone: boolean, getsPages: boolean, isLast: boolean }} Device
  */
 
-export const LAST_WAY_WARNING = 'None of your other devices gets pages. Without this one, a page cannot reach you until you set up another.';
+export const LAST_WAY_WARNING =
+  'None of your other devices gets pages. Without this one, a page cannot reach you until you set up another.';
 /** The server records the use of an open connection at least this often. */
 const USE_RECORDED_WITHIN = 80 * 60_000;
 
 /** A user agent also names the products that it resembles, so the first match counts. @type {[RegExp, string][]} */
-const BROWSERS = [[/Edg(e|A|iOS)?\//, 'Edge'], [/OPR\//, 'Opera'], [/SamsungBrowser\//, 'Samsung Internet'], [/Firefox\/|FxiOS\//, 'Firefox'], [/Chrome\/|CriOS\//, 'Chrome'], [/AppleWebKit\//, 'Safari']];
+const BROWSERS = [
+  [/Edg(e|A|iOS)?\//, 'Edge'],
+  [/OPR\//, 'Opera'],
+  [/SamsungBrowser\//, 'Samsung Internet'],
+  [/Firefox\/|FxiOS\//, 'Firefox'],
+  [/Chrome\/|CriOS\//, 'Chrome'],
+  [/AppleWebKit\//, 'Safari'],
+];
 /** @type {[RegExp, string][]} */
-const SYSTEMS = [[/iPhone/, 'iPhone'], [/iPad/, 'iPad'], [/Android/, 'Android'], [/CrOS/, 'ChromeOS'], [/Windows/, 'Windows'], [/Macintosh/, 'Mac'], [/Linux/, 'Linux']];
+const SYSTEMS = [
+  [/iPhone/, 'iPhone'],
+  [/iPad/, 'iPad'],
+  [/Android/, 'Android'],
+  [/CrOS/, 'ChromeOS'],
+  [/Windows/, 'Windows'],
+  [/Macintosh/, 'Mac'],
+  [/Linux/, 'Linux'],
+];
 
 /** Returns a label such as `Firefox on Linux`. @param {string} [userAgent] */
 export function labelFor(userAgent = '') {
@@ -27,7 +43,15 @@ export function labelFor(userAgent = '') {
 /** @param {string[]} fields @returns {Device} */
 function parseDevice([, id, used, list, ...label]) {
   const words = list.split(' ');
-  return { id, label: label.join('|'), used, isOwn: words.includes('own'), isPhone: words.includes('phone'), getsPages: words.includes('pages'), isLast: words.includes('last') };
+  return {
+    id,
+    label: label.join('|'),
+    used,
+    isOwn: words.includes('own'),
+    isPhone: words.includes('phone'),
+    getsPages: words.includes('pages'),
+    isLast: words.includes('last'),
+  };
 }
 
 /** Lists this device first, and then the others by their last use. @param {Talk} talk @returns {Promise<{ devices: Device[], problem: string }>} */

@@ -16,16 +16,28 @@ const NOT_LISTED = 'IRC clients that log in with your password are not listed. I
 /** @param {Talk} talk @param {Device} device @param {() => Promise<Device[] | undefined>} reload */
 function askToRemove(talk, device, reload) {
   const action = device.isPhone ? 'Remove' : 'Sign out';
-  const effect = device.isPhone ? 'This phone will get no more pages.' : 'It is disconnected at once, and gets no more messages or notifications. A monitor or bot that uses this login stops working.';
+  const effect = device.isPhone
+    ? 'This phone will get no more pages.'
+    : 'It is disconnected at once, and gets no more messages or notifications. A monitor or bot that uses this login stops working.';
   const parts = [el('p', {}, effect)];
   if (device.isLast) parts.push(el('p', { className: 'caution' }, LAST_WAY_WARNING));
   const password = textField('Your password', { type: 'password', autocomplete: 'current-password' });
-  showRequestForm(`${action} ${inside(nameOf(device))}?`, device.isLast ? `${action} anyway` : action, [...parts, password.row], async () => {
-    const { problem } = await requestWithPassword(talk, password.input.value, ['device', 'remove', device.id, ...(device.isLast ? ['anyway'] : [])]);
-    // An attempt whose answer was lost may have removed it.
-    const left = await reload();
-    return left?.every(({ id }) => id !== device.id) ? '' : problem;
-  });
+  showRequestForm(
+    `${action} ${inside(nameOf(device))}?`,
+    device.isLast ? `${action} anyway` : action,
+    [...parts, password.row],
+    async () => {
+      const { problem } = await requestWithPassword(talk, password.input.value, [
+        'device',
+        'remove',
+        device.id,
+        ...(device.isLast ? ['anyway'] : []),
+      ]);
+      // An attempt whose answer was lost may have removed it.
+      const left = await reload();
+      return left?.every(({ id }) => id !== device.id) ? '' : problem;
+    },
+  );
 }
 
 /** @param {Talk} talk @param {Device} device @param {() => Promise<unknown>} reload */
@@ -49,7 +61,12 @@ export async function openDevices(talk) {
     const { devices, problem } = await listDevices(talk);
     put(status, problem || NOT_LISTED);
     if (problem) return undefined;
-    sync(list, devices.map((device) => ({ key: device.id, device })), () => el('li', {}, el('div', { className: 'method' })), (item, { device }) => drawRow(item, device));
+    sync(
+      list,
+      devices.map((device) => ({ key: device.id, device })),
+      () => el('li', {}, el('div', { className: 'method' })),
+      (item, { device }) => drawRow(item, device),
+    );
     return devices;
   }
 
@@ -59,7 +76,10 @@ export async function openDevices(talk) {
     const label = device.isOwn ? 'Rename' : device.isPhone ? 'Remove' : 'Sign out';
     const onclick = () => (device.isOwn ? askForLabel : askToRemove)(talk, device, load);
     const facts = [describeUse(device, Date.now()), device.getsPages && 'gets pages'].filter(Boolean).join(' · ');
-    item.firstChild.replaceChildren(el('div', {}, el('b', { dir: 'auto' }, name), el('small', {}, facts)), button(label, { ariaLabel: `${label} ${name}`, onclick }));
+    item.firstChild.replaceChildren(
+      el('div', {}, el('b', { dir: 'auto' }, name), el('small', {}, facts)),
+      button(label, { ariaLabel: `${label} ${name}`, onclick }),
+    );
   }
 
   showDialog('wide devices', 'Your devices', list, status);

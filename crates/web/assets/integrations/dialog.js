@@ -38,7 +38,11 @@ function makeKindGroups(chosen) {
   const groups = new Set(Object.values(KINDS).map(({ group }) => group));
   return [...groups].map((group) => {
     const kinds = Object.entries(KINDS).filter(([, kind]) => kind.group === group);
-    return el('optgroup', { label: group }, ...kinds.map(([value, { label }]) => el('option', { value, selected: value === chosen }, label)));
+    return el(
+      'optgroup',
+      { label: group },
+      ...kinds.map(([value, { label }]) => el('option', { value, selected: value === chosen }, label)),
+    );
   });
 }
 
@@ -51,7 +55,11 @@ export function openAddIntegration(talk, room, chosen = 'alertmanager', closed =
   const purpose = el('select');
   const nameHint = 'It posts under this name. Give each installation or job its own. To replace a key, use the same name again.';
   const name = textField('Name', { required: true, autocapitalize: 'none', spellcheck: false }, nameHint);
-  const password = textField('Your password', { type: 'password', autocomplete: 'current-password' }, 'Creating a key needs your password.');
+  const password = textField(
+    'Your password',
+    { type: 'password', autocomplete: 'current-password' },
+    'Creating a key needs your password.',
+  );
   /** @type {string[]} */
   let usedNames = [];
 
@@ -123,7 +131,11 @@ export function openIntegrations(talk, room) {
   /** @param {Integration} key */
   function makeRow(key) {
     const day = new Date(key.created).toLocaleDateString('en-GB', { dateStyle: 'medium' });
-    const details = [`${PURPOSES[key.purpose] ?? key.purpose} · ${describeUse(key.used)}`, describeRecovery(key), `Key ${key.id}, created by ${inside(key.creator)} on ${day}`].filter(Boolean);
+    const details = [
+      `${PURPOSES[key.purpose] ?? key.purpose} · ${describeUse(key.used)}`,
+      describeRecovery(key),
+      `Key ${key.id}, created by ${inside(key.creator)} on ${day}`,
+    ].filter(Boolean);
     const revoking = button('Revoke', { className: 'bad', ariaLabel: `Revoke key ${key.id} of ${key.name}`, onclick: () => revoke(key) });
     return el('li', {}, el('div', {}, said('span', 'name', key.name), ...details.map((text) => el('small', {}, text))), revoking);
   }

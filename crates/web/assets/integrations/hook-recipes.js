@@ -19,7 +19,11 @@ const JSON_BODY = '{"alert_uid": "db1-disk", "state": "alerting", "title": "disk
  */
 function urlPerHost(sender, instruction, later = [], query = '') {
   return ({ hosts, key }) => {
-    const urls = hosts.map((host, at) => ({ instruction: at ? '' : instruction, label: `URL ${at + 1}`, text: `${host}/hooks/${sender}/${key}${query}` }));
+    const urls = hosts.map((host, at) => ({
+      instruction: at ? '' : instruction,
+      label: `URL ${at + 1}`,
+      text: `${host}/hooks/${sender}/${key}${query}`,
+    }));
     return [...urls, ...later];
   };
 }
@@ -31,9 +35,11 @@ const cloudWatch = urlPerHost('sns', 'Create an SNS topic, and an HTTPS subscrip
 const google = urlPerHost('google', 'In Cloud Monitoring, add a notification channel of type Webhook for each URL.', [
   { instruction: 'In each alerting policy, choose all of these channels, and turn on the notification for an incident’s closure.' },
 ]);
-const azure = urlPerHost('azure', 'In an action group, add an action of type Webhook for each URL. Enable the common alert schema in each.', [
-  { instruction: 'Add the action group to your alert rules, and let them resolve their alerts automatically.' },
-]);
+const azure = urlPerHost(
+  'azure',
+  'In an action group, add an action of type Webhook for each URL. Enable the common alert schema in each.',
+  [{ instruction: 'Add the action group to your alert rules, and let them resolve their alerts automatically.' }],
+);
 const sentry = urlPerHost('sentry', 'Create an internal integration for each URL.', [
   { instruction: 'In each, turn on “Alert Rule Action”, allow reading “Issue & Event”, and tick the webhook for “issue”.' },
   { instruction: 'Add all of them as actions to your alert rules.' },
@@ -46,15 +52,25 @@ const datadog = urlPerHost('json', 'In the Webhooks integration, add a webhook f
   { instruction: 'Give each this payload.', label: 'Payload', text: DATADOG_PAYLOAD },
   { instruction: 'Mention all of them in each monitor’s message, as in @webhook-plainsong-1, and outside any conditional block.' },
 ]);
-const healthchecks = urlPerHost('json', 'Add a Webhook integration for each URL. Use it for both down and up, with the method POST.', [
-  { instruction: 'Give both requests this body.', label: 'Body', text: HEALTHCHECKS_BODY },
-], '?ok=up');
+const healthchecks = urlPerHost(
+  'json',
+  'Add a Webhook integration for each URL. Use it for both down and up, with the method POST.',
+  [{ instruction: 'Give both requests this body.', label: 'Body', text: HEALTHCHECKS_BODY }],
+  '?ok=up',
+);
 const json = urlPerHost('json', 'Have the program post to each URL. The copies are joined.', [
   { instruction: 'Send this when an alert fires, and the same with "state": "ok" when it is over.', label: 'Body', text: JSON_BODY },
 ]);
-const github = urlPerHost('github', 'In the settings of the repository or its organization, add a webhook for each URL, and let it send all events.', [
-  { instruction: 'The room gets pull requests, issues and releases, and the pushes and failed runs of the default branch. For other branches, end each URL with ?branches=main,release/*' },
-]);
+const github = urlPerHost(
+  'github',
+  'In the settings of the repository or its organization, add a webhook for each URL, and let it send all events.',
+  [
+    {
+      instruction:
+        'The room gets pull requests, issues and releases, and the pushes and failed runs of the default branch. For other branches, end each URL with ?branches=main,release/*',
+    },
+  ],
+);
 
 /** @param {Setup} setup @returns {Step[]} */
 function gatus(setup) {
@@ -102,10 +118,24 @@ export const HOOK_KINDS = {
   azure: { label: 'Azure Monitor', group: 'Hosted services', name: 'azure', purposes, write: azure, test: 'Test' },
   datadog: { label: 'Datadog', group: 'Hosted services', name: 'datadog', purposes, write: datadog, test: 'Test Notifications' },
   github: { label: 'GitHub, Gitea or Forgejo', group: 'Hosted services', name: 'github', purposes: ['post'], write: github },
-  google: { label: 'Google Cloud Monitoring', group: 'Hosted services', name: 'google-cloud', purposes, write: google, test: 'Test connection' },
+  google: {
+    label: 'Google Cloud Monitoring',
+    group: 'Hosted services',
+    name: 'google-cloud',
+    purposes,
+    write: google,
+    test: 'Test connection',
+  },
   pingdom: { label: 'Pingdom', group: 'Hosted services', name: 'pingdom', purposes, write: pingdom, test: 'Test' },
   sentry: { label: 'Sentry', group: 'Hosted services', name: 'sentry', purposes, write: sentry, test: 'Send Test Notification' },
-  uptimerobot: { label: 'UptimeRobot', group: 'Hosted services', name: 'uptimerobot', purposes, write: uptimeRobot, test: 'Test Notification' },
+  uptimerobot: {
+    label: 'UptimeRobot',
+    group: 'Hosted services',
+    name: 'uptimerobot',
+    purposes,
+    write: uptimeRobot,
+    test: 'Test Notification',
+  },
   apprise: { label: 'Apprise', group: 'Other programs', name: 'apprise', purposes, write: apprise, lacksRecovery: true },
   json: { label: 'JSON webhook', group: 'Other programs', name: 'monitor', purposes, write: json },
 };

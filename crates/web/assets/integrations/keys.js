@@ -34,7 +34,8 @@ export async function listKeys(talk, room) {
   /** @type {Integration[]} */
   const keys = [];
   for (const [word, id, ...fields] of data) {
-    if (word === 'integration') keys.push({ id, purpose: fields[0], name: fields[1], creator: fields[2], created: parseTime(fields[3]), used: parseTime(fields[4]) });
+    if (word === 'integration')
+      keys.push({ id, purpose: fields[0], name: fields[1], creator: fields[2], created: parseTime(fields[3]), used: parseTime(fields[4]) });
     const key = keys.at(-1);
     if (word === 'reading' && key) key.readings = { first: fields[0], message: Number(fields[1]), recovered: parseTime(fields[2]) };
   }
@@ -63,7 +64,10 @@ export async function createKey(talk, password, room, purpose, name) {
   let mayHaveLostKey = false;
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
     if (attempt) await new Promise((resolve) => setTimeout(resolve, ATTEMPT_PAUSE));
-    const [login, created] = await talk.shell.exchange([['login', me, password], ['integration', room, 'create', purpose, name]]);
+    const [login, created] = await talk.shell.exchange([
+      ['login', me, password],
+      ['integration', room, 'create', purpose, name],
+    ]);
     reply = login.code ? login : created;
     mayHaveLostKey ||= reply.code === 'UNKNOWN';
     if (reply.code !== 'UNKNOWN' && reply.code !== 'UPGRADING') break;

@@ -18,7 +18,10 @@ export function copyBox(label, text) {
   const result = el('small', { role: 'status' });
   copy.onclick = async () => {
     // Only pages with HTTPS may copy.
-    const isCopied = await navigator.clipboard?.writeText(text).then(() => true, () => false);
+    const isCopied = await navigator.clipboard?.writeText(text).then(
+      () => true,
+      () => false,
+    );
     if (!isCopied) getSelection()?.selectAllChildren(code);
     put(result, isCopied ? 'Copied.' : 'Copy the selected text.');
   };
@@ -29,7 +32,10 @@ export function copyBox(label, text) {
 /** Fetches the beginning of a message, or nothing if it is gone. @param {Talk} talk @param {number} id */
 async function fetchTitle(talk, id) {
   const { data } = await submit(talk, ['thread', String(id), `>${id - 1}`, '1']);
-  const found = data.filter(([word]) => word === 'past').map(message).find((line) => line.id === id);
+  const found = data
+    .filter(([word]) => word === 'past')
+    .map(message)
+    .find((line) => line.id === id);
   if (!found) return '';
   const letters = [...found.text.split(BREAK)[0]];
   return inside(letters.slice(0, TITLE_LENGTH_MAX).join('') + (letters.length > TITLE_LENGTH_MAX ? '…' : ''));
@@ -42,7 +48,9 @@ function listWarnings(kind, { purpose, hosts }) {
     warnings.push('A hosted service must reach these URLs from the internet. They lack HTTPS, so anyone on the way could read the key.');
   }
   if (kind.test && purpose === 'page') {
-    warnings.push(`The program’s “${kind.test}” button pages whoever is on call, and can leave its incident open. Resolve that one yourself.`);
+    warnings.push(
+      `The program’s “${kind.test}” button pages whoever is on call, and can leave its incident open. Resolve that one yourself.`,
+    );
   }
   return warnings;
 }
@@ -52,7 +60,9 @@ function listWarnings(kind, { purpose, hosts }) {
  * @param {Talk} talk @param {import('./recipes.js').Kind} kind @param {import('./recipes.js').Setup} setup
  */
 export function showRecipe(talk, kind, setup) {
-  const steps = kind.write(setup).map(({ instruction, label = '', text }) => el('li', {}, instruction && el('p', {}, instruction), text ? copyBox(label, text) : ''));
+  const steps = kind
+    .write(setup)
+    .map(({ instruction, label = '', text }) => el('li', {}, instruction && el('p', {}, instruction), text ? copyBox(label, text) : ''));
   const arrival = el('p', { role: 'status' }, 'Waiting for the first request…');
   const reading = el('p', { role: 'status' });
   const recovery = el('p', { role: 'status' });

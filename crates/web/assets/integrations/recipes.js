@@ -39,9 +39,11 @@ function curlLoop(hosts, args) {
 /** @param {Setup} setup @returns {Step[]} */
 function alertmanager(setup) {
   const receiver = setup.purpose === 'page' ? 'oncall' : 'chat';
-  const entries = setup.hosts.map((host) => `
+  const entries = setup.hosts.map(
+    (host) => `
       - url: ${host}${alertPath(setup)}
-        http_config: { authorization: { credentials: '${setup.key}' } }`);
+        http_config: { authorization: { credentials: '${setup.key}' } }`,
+  );
   const text = `route:
   receiver: ${receiver}
   group_by: [alertname]
@@ -52,7 +54,11 @@ receivers:
     webhook_configs:${entries.join('')}`;
   const test = 'amtool --alertmanager.url=http://127.0.0.1:9093 alert add alertname=Test';
   return [
-    { instruction: 'Put this into alertmanager.yml, and reload Alertmanager. It posts to every host, and the copies are joined.', label: 'Configuration', text },
+    {
+      instruction: 'Put this into alertmanager.yml, and reload Alertmanager. It posts to every host, and the copies are joined.',
+      label: 'Configuration',
+      text,
+    },
     { instruction: 'To send a test alert, run this on its machine.', label: 'Test command', text: test },
   ];
 }
@@ -62,8 +68,14 @@ function grafana(setup) {
   const first = 'Create a contact point, and add an integration of type Webhook with this URL.';
   const further = 'Add another Webhook to the same contact point, for the next host.';
   return [
-    ...setup.hosts.map((host, at) => ({ instruction: at ? further : first, label: `URL ${at + 1}`, text: `${host}${alertPath(setup)}&key=${setup.key}` })),
-    { instruction: 'Leave “Disable resolved message” off. In the notification policy, set “Group wait” to 1s and “Group interval” to 10s.' },
+    ...setup.hosts.map((host, at) => ({
+      instruction: at ? further : first,
+      label: `URL ${at + 1}`,
+      text: `${host}${alertPath(setup)}&key=${setup.key}`,
+    })),
+    {
+      instruction: 'Leave “Disable resolved message” off. In the notification policy, set “Group wait” to 1s and “Group interval” to 10s.',
+    },
   ];
 }
 
@@ -77,8 +89,12 @@ function slackWebhook(setup, instruction = 'Enter this where the program asks fo
 /** @param {Setup} setup @returns {Step[]} */
 function uptimeKuma(setup) {
   if (setup.purpose === 'post') return slackWebhook(setup, 'Add a notification of type Slack, with this Webhook URL.');
-  const instruction = 'Add a notification of type PagerDuty. Set “Auto resolve or acknowledged” to “auto resolve”, and enter this Integration Key.';
-  return [{ instruction, label: 'Integration Key', text: setup.key }, ...singleUrl(setup, 'Enter this as the Integration URL.', '/v2/enqueue')];
+  const instruction =
+    'Add a notification of type PagerDuty. Set “Auto resolve or acknowledged” to “auto resolve”, and enter this Integration Key.';
+  return [
+    { instruction, label: 'Integration Key', text: setup.key },
+    ...singleUrl(setup, 'Enter this as the Integration URL.', '/v2/enqueue'),
+  ];
 }
 
 /** @param {Setup} setup @returns {Step[]} */
@@ -88,11 +104,18 @@ function cronJob({ hosts, key, name }) {
   const report = (/** @type {string} */ suffix) => curlLoop(hosts, `-o /dev/null "$host/ping/${key}/${job}${suffix}?timeout=25h"`);
   return [
     {
-      instruction: 'Add this line with crontab -e, and put your job in place of your-command. It pages if the job fails, or has not run for 25 hours.',
+      instruction:
+        'Add this line with crontab -e, and put your job in place of your-command. It pages if the job fails, or has not run for 25 hours.',
       label: 'Crontab line',
-      text: `0 3 * * * your-command; result=$?; ${report('/$result').map((line) => line.trim()).join(' ')}`,
+      text: `0 3 * * * your-command; result=$?; ${report('/$result')
+        .map((line) => line.trim())
+        .join(' ')}`,
     },
-    { instruction: 'Run this once now, because nothing watches a job before its first report.', label: 'First report', text: report('').join('\n') },
+    {
+      instruction: 'Run this once now, because nothing watches a job before its first report.',
+      label: 'First report',
+      text: report('').join('\n'),
+    },
   ];
 }
 
@@ -106,14 +129,24 @@ function curl({ hosts, room, key, purpose }) {
   const trigger = curlLoop(hosts, `-d 'disk 3 is full' "$host${roomPath(room)}/incidents?dedup=db1&key=${key}"`);
   const resolve = curlLoop(hosts, `-d '{"routing_key":"${key}","event_action":"resolve","dedup_key":"db1"}' "$host/v2/enqueue"`);
   return [
-    { instruction: 'This pages whoever is on call. All alerts with the same dedup, here db1, make one incident.', label: 'Command', text: trigger.join('\n') },
+    {
+      instruction: 'This pages whoever is on call. All alerts with the same dedup, here db1, make one incident.',
+      label: 'Command',
+      text: trigger.join('\n'),
+    },
     { instruction: 'This resolves the incident when the problem is over.', label: 'Resolve command', text: resolve.join('\n') },
   ];
 }
 
 /** @param {Setup} setup @returns {Step[]} */
 function calendar({ common, room, key }) {
-  return [{ instruction: 'Subscribe to this URL in your calendar app. It shows who is on call.', label: 'URL', text: `${common}${roomPath(room)}/oncall.ics?key=${key}` }];
+  return [
+    {
+      instruction: 'Subscribe to this URL in your calendar app. It shows who is on call.',
+      label: 'URL',
+      text: `${common}${roomPath(room)}/oncall.ics?key=${key}`,
+    },
+  ];
 }
 
 /** @type {Record<string, Kind>} */
@@ -123,7 +156,14 @@ export const KINDS = {
   kuma: { label: 'Uptime Kuma', group: 'Monitors', name: 'uptime-kuma', purposes: ['page', 'post'], write: uptimeKuma, test: 'Test' },
   ...HOOK_KINDS,
   cron: { label: 'Cron job', group: 'Other programs', name: 'cron-job', purposes: ['page'], write: cronJob, lacksRecovery: true },
-  slack: { label: 'Slack-style webhook', group: 'Other programs', name: 'webhook', purposes: ['post', 'page'], write: slackWebhook, test: 'Test' },
+  slack: {
+    label: 'Slack-style webhook',
+    group: 'Other programs',
+    name: 'webhook',
+    purposes: ['post', 'page'],
+    write: slackWebhook,
+    test: 'Test',
+  },
   curl: { label: 'curl', group: 'Other programs', name: 'script', purposes: ['page', 'post'], write: curl },
   calendar: { label: 'Calendar', group: 'Other programs', name: 'calendar', purposes: ['calendar'], write: calendar },
 };

@@ -32,7 +32,8 @@ ${locations.join('\n')}
 export function singleUrl({ hosts, common }, instruction, path) {
   const direct = { instruction, label: 'URL', text: common + path };
   if (hosts.length === 1) return [direct];
-  const why = 'With that URL, a notification can be lost while a host is down. To prevent that, run nginx next to the program, with this in /etc/nginx/conf.d/plainsong.conf.';
+  const why =
+    'With that URL, a notification can be lost while a host is down. To prevent that, run nginx next to the program, with this in /etc/nginx/conf.d/plainsong.conf.';
   return [
     direct,
     { instruction: why, label: 'Proxy configuration', text: failoverProxy(hosts) },

@@ -31,8 +31,10 @@ const forgetToken = () => withStorage((storage) => storage.removeItem(STORED_TOK
 /** Says who has made a link, and what it does. @param {NonNullable<Redemption['link']>} link */
 function describeLink({ kind, by, rooms, name }) {
   if (kind === 'admin') return 'This account can invite your team, and a short checklist then helps you to set up paging.';
-  if (kind === 'reset') return `The admin ${inside(by)} made this link for the account ${inside(name)}. A new password signs the account out on all devices.`;
-  if (kind === 'welcome') return `The admin ${inside(by)} made this link for your account ${inside(name)}. Choose a password, and you will find your rooms and messages.`;
+  if (kind === 'reset')
+    return `The admin ${inside(by)} made this link for the account ${inside(name)}. A new password signs the account out on all devices.`;
+  if (kind === 'welcome')
+    return `The admin ${inside(by)} made this link for your account ${inside(name)}. Choose a password, and you will find your rooms and messages.`;
   return `${inside(by)} invites you to ${rooms.length ? ROOM_LIST.format(rooms.map(inside)) : 'this team'}.`;
 }
 
@@ -70,7 +72,8 @@ export function setUpLinkPage(talk, connection, { changed, signOut }) {
     const first = rooms.find((room) => talk.chats.get(room));
     const missed = rooms.filter((room) => !talk.chats.get(room));
     if (first) location.hash = addressOf(first);
-    if (missed.length) talk.fail(`You could not join ${ROOM_LIST.format(missed.map(inside))}. You were removed from there, or a limit has been reached.`);
+    if (missed.length)
+      talk.fail(`You could not join ${ROOM_LIST.format(missed.map(inside))}. You were removed from there, or a limit has been reached.`);
     offer.makeTo(talk.me);
   }
 
@@ -121,7 +124,11 @@ export function setUpLinkPage(talk, connection, { changed, signOut }) {
     } else {
       if (!canRetry) forgetToken();
       const retry = canRetry ? button('Try again', { className: 'main', onclick: () => check(redemption) }) : '';
-      content.replaceChildren(el('h1', {}, canRetry ? 'Please try again' : 'This link does not work'), el('p', { role: 'alert' }, problem), retry);
+      content.replaceChildren(
+        el('h1', {}, canRetry ? 'Please try again' : 'This link does not work'),
+        el('p', { role: 'alert' }, problem),
+        retry,
+      );
     }
     changed();
   }
@@ -130,8 +137,16 @@ export function setUpLinkPage(talk, connection, { changed, signOut }) {
   function makeForm(redemption, link) {
     const hasAccount = !createsAccount(link.kind);
     const nameHint = hasAccount ? '' : 'You sign in with it, and others mention you by it. It has no spaces, and cannot be changed.';
-    const name = textField('Account name', { value: link.name, readOnly: hasAccount, autocomplete: 'username', autocapitalize: 'none', spellcheck: false, maxLength: 64 }, nameHint);
-    const display = textField('Display name (optional)', { autocomplete: 'name', dir: 'auto' }, 'Such as your full name. You can change it later.');
+    const name = textField(
+      'Account name',
+      { value: link.name, readOnly: hasAccount, autocomplete: 'username', autocapitalize: 'none', spellcheck: false, maxLength: 64 },
+      nameHint,
+    );
+    const display = textField(
+      'Display name (optional)',
+      { autocomplete: 'name', dir: 'auto' },
+      'Such as your full name. You can change it later.',
+    );
     const password = textField(hasAccount ? 'New password' : 'Password', { type: 'password', autocomplete: 'new-password' }, PASSWORD_HINT);
     const warning = isExposed(location) ? el('p', { className: 'error', role: 'alert' }, `${$('exposed').textContent}`) : '';
     const error = el('p', { className: 'error', role: 'alert' });
@@ -187,7 +202,12 @@ export function setUpLinkPage(talk, connection, { changed, signOut }) {
     if (!page.isConnected) document.body.append(page);
     const me = talk.login.account?.name;
     const losesLogin = me && current.link && current.link.name !== me;
-    put(signedIn, losesLogin ? `You are signed in as ${inside(me)}. ${createsAccount(current.link?.kind) ? 'Creating another account' : 'Using this link'} signs that account out in this browser.` : '');
+    put(
+      signedIn,
+      losesLogin
+        ? `You are signed in as ${inside(me)}. ${createsAccount(current.link?.kind) ? 'Creating another account' : 'Using this link'} signs that account out in this browser.`
+        : '',
+    );
     join.hidden = !me || !hasRooms();
     put(join, `Join as ${me}`);
     content.querySelector('form button')?.classList.toggle('main', join.hidden);

@@ -7,7 +7,13 @@ import { $, button, el } from '../views/dom.js';
 /** The offer stands, also across reloads, until it is answered. @param {Talk} talk @param {() => void} changed */
 export function setUpNotificationOffer(talk, changed) {
   const accept = button('Turn on notifications', { className: 'main' });
-  const banner = el('section', { id: 'notifyoffer', ariaLabel: 'Notifications' }, el('span', {}, 'Get notified of direct messages and mentions.'), accept, button('Not now', { onclick: end }));
+  const banner = el(
+    'section',
+    { id: 'notifyoffer', ariaLabel: 'Notifications' },
+    el('span', {}, 'Get notified of direct messages and mentions.'),
+    accept,
+    button('Not now', { onclick: end }),
+  );
 
   function end() {
     talk.keep.set('offerTo');

@@ -49,10 +49,16 @@ export class Redemption {
     const [reply] = TOKEN.test(this.token) ? await this.exchange([['link', this.token]]) : [{ code: 'FORBIDDEN', data: [] }];
     const [, , kind, state, by, , target = ''] = reply.fields ?? [];
     const isInvitation = kind === 'invite';
-    this.link = state === 'valid' ? { kind, by, rooms: isInvitation ? target.split(' ').filter(Boolean) : [], name: isInvitation ? '' : target } : null;
+    this.link =
+      state === 'valid'
+        ? { kind, by, rooms: isInvitation ? target.split(' ').filter(Boolean) : [], name: isInvitation ? '' : target }
+        : null;
     this.canRetry = Boolean(reply.isForNow) || reply.code === 'BAD_REQUEST';
     this.problem = explain(reply, { FORBIDDEN: UNKNOWN_LINK, BAD_REQUEST: NEEDS_UPGRADE });
-    const remedy = kind === 'admin' ? 'If your team has no admin yet, the command “plainsong account first-admin” prints a new one.' : `Ask ${inside(by)} for a new one.`;
+    const remedy =
+      kind === 'admin'
+        ? 'If your team has no admin yet, the command “plainsong account first-admin” prints a new one.'
+        : `Ask ${inside(by)} for a new one.`;
     if (!reply.code && !this.link) this.problem = `This ${KINDS[kind] ?? 'link'} ${STATES[state] ?? 'is not valid'}. ${remedy}`;
   }
 
@@ -90,10 +96,11 @@ export class Redemption {
   /** Explains a refused `redeem`. Someone else may have used the link since it was described. @param {Reply} reply */
   async explainFailure(reply) {
     if (reply.code === 'FORBIDDEN') await this.describe();
-    const NAME_TAKEN = this.link?.kind === 'admin'
-      ? 'This account name is taken. If it is yours, the command “plainsong account admin NAME” makes it an admin.'
-      : 'This account name is taken. If it is yours, sign in below. If your history was imported and you have no password yet, '
-        + `ask ${inside(this.link?.by ?? 'an admin')} for a welcome link, because a new account would not have your messages.`;
+    const NAME_TAKEN =
+      this.link?.kind === 'admin'
+        ? 'This account name is taken. If it is yours, the command “plainsong account admin NAME” makes it an admin.'
+        : 'This account name is taken. If it is yours, sign in below. If your history was imported and you have no password yet, ' +
+          `ask ${inside(this.link?.by ?? 'an admin')} for a welcome link, because a new account would not have your messages.`;
     return this.problem || explain(reply, { BAD_NAME: explainRefusal('BAD_NAME', reply.reason), NAME_TAKEN });
   }
 }

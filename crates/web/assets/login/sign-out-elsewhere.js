@@ -67,7 +67,10 @@ export function setUpAway(talk, link, changed) {
 
   function signOut() {
     // The content security policy lets the page ask only replicas, and not the sites of `web.origins`.
-    visit(far(), far().filter((site) => link.doors.includes(site)));
+    visit(
+      far(),
+      far().filter((site) => link.doors.includes(site)),
+    );
     for (const [site, isNear] of sites) {
       if (!isNear) continue;
       const frame = el('iframe', { src: `${site}/out.html`, hidden: true });

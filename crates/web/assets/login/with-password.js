@@ -9,7 +9,10 @@ import { isTicket } from './ending.js';
 const ATTEMPTS_MAX = 3;
 const ATTEMPT_PAUSE = 1000;
 /** @type {Texts} */
-export const PASSWORD_REFUSALS = { WRONG_PASSWORD: 'Your password is wrong.', SLOW_DOWN: 'There were too many attempts. Wait a moment, and try again.' };
+export const PASSWORD_REFUSALS = {
+  WRONG_PASSWORD: 'Your password is wrong.',
+  SLOW_DOWN: 'There were too many attempts. Wait a moment, and try again.',
+};
 
 /**
  * Sends a request on a connection of its own, which logs in with the password. The request must be safe to repeat.

@@ -20,7 +20,8 @@ export async function review(talk, acts, typed) {
   const { room, rest, problem } = splitRoom(talk, typed);
   const period = parsePeriod(rest);
   if (problem) return problem;
-  if (!(period.days >= 1 && period.days <= DAYS_MAX)) return 'Type a period of at most a year, such as /review 30d or /review #ops 2027-01-04 2027-01-10.';
+  if (!(period.days >= 1 && period.days <= DAYS_MAX))
+    return 'Type a period of at most a year, such as /review 30d or /review #ops 2027-01-04 2027-01-10.';
   acts.showOnCallView('Look back', { room: room || talk.open, ...period });
   return '';
 }

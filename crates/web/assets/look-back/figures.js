@@ -34,10 +34,13 @@ export function countPerDay(incidents, days) {
 /** Leaves out the incidents that never got that far. A hold does not count towards an acknowledgement. @param {Summary[]} incidents @param {'acknowledged' | 'resolved'} state */
 export function medianTimeUntil(incidents, state) {
   const start = (/** @type {Summary} */ { time, held = 0 }) => time + (state === 'acknowledged' ? held : 0);
-  const waits = incidents.flatMap((incident) => (incident[state] ? [Math.max(0, incident[state].time - start(incident))] : [])).sort((a, b) => a - b);
+  const waits = incidents
+    .flatMap((incident) => (incident[state] ? [Math.max(0, incident[state].time - start(incident))] : []))
+    .sort((a, b) => a - b);
   const middle = (waits.length - 1) / 2;
   return waits.length ? (waits[Math.floor(middle)] + waits[Math.ceil(middle)]) / 2 : undefined;
 }
 
 /** @param {Summary[]} incidents */
-export const frequentAlerts = (incidents) => [...countEach(incidents.map(({ alert }) => alert))].sort((a, b) => b[1] - a[1]).slice(0, FREQUENT_ALERTS_MAX);
+export const frequentAlerts = (incidents) =>
+  [...countEach(incidents.map(({ alert }) => alert))].sort((a, b) => b[1] - a[1]).slice(0, FREQUENT_ALERTS_MAX);

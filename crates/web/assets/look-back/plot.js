@@ -19,7 +19,9 @@ export function plot(days) {
     return el('div', { role: 'img', ariaLabel: title, title }, isLabelled || day === peak?.day ? `${count}` : '', bar);
   });
   const marked = isLabelled ? days : [days[0], days[days.length >> 1], days[days.length - 1]];
-  const labels = marked.map(({ day }) => el('span', {}, isLabelled ? new Date(day).toLocaleDateString('en-GB', { weekday: 'short' }) : formatDay(day)));
+  const labels = marked.map(({ day }) =>
+    el('span', {}, isLabelled ? new Date(day).toLocaleDateString('en-GB', { weekday: 'short' }) : formatDay(day)),
+  );
   const axis = el('div', { className: 'past-axis', ariaHidden: 'true' }, ...labels);
   return el('div', { className: isLabelled ? 'past-plot labelled' : 'past-plot' }, el('div', { className: 'past-bars' }, ...bars), axis);
 }

@@ -69,7 +69,9 @@ function parseSummary([, id, room, severity, rank, time, acknowledged, acknowled
 /** @param {string[][]} data @returns {Summary[]} */
 function parseSummaries(data) {
   const held = new Map(linesOf(data, 'incident_held').map(([, id, millis]) => [Number(id), Number(millis)]));
-  return linesOf(data, 'incident_summary').map(parseSummary).map((summary) => (held.has(summary.id) ? { ...summary, held: held.get(summary.id) } : summary));
+  return linesOf(data, 'incident_summary')
+    .map(parseSummary)
+    .map((summary) => (held.has(summary.id) ? { ...summary, held: held.get(summary.id) } : summary));
 }
 
 /**
@@ -128,9 +130,13 @@ export async function readTimeline(talk, id) {
   const { fields, data } = await ask(talk, ['incidents', id, 'timeline']);
   const [incident] = parseSummaries(data);
   /** @type {Entry[]} */
-  const entries = linesOf(data, 'incident_event').map(([, time, what, name, outcome, ...reason]) => (
-    { time: Date.parse(time), what, name, outcome, reason: reason.join('|') }
-  ));
+  const entries = linesOf(data, 'incident_event').map(([, time, what, name, outcome, ...reason]) => ({
+    time: Date.parse(time),
+    what,
+    name,
+    outcome,
+    reason: reason.join('|'),
+  }));
   let next = '>0';
   for (let asked = 0; next && asked < REPLIES_MAX; asked += REPLIES_PER_REQUEST) {
     const thread = await ask(talk, ['thread', id, next, REPLIES_PER_REQUEST]);

@@ -25,7 +25,13 @@ function entryRow(entry, start) {
 
 /** A page without HTTPS has no clipboard, so it shows the text for copying by hand. @param {string} value @param {HTMLElement} result */
 async function copy(value, result) {
-  if (await navigator.clipboard?.writeText(value).then(() => true, () => false)) return result.replaceChildren('Copied.');
+  if (
+    await navigator.clipboard?.writeText(value).then(
+      () => true,
+      () => false,
+    )
+  )
+    return result.replaceChildren('Copied.');
   const field = el('textarea', { value, readOnly: true, rows: 8, ariaLabel: 'Markdown' });
   result.replaceChildren('The browser did not allow that. Copy the text from here.', field);
   field.focus();
@@ -61,10 +67,12 @@ export function openTimeline(talk, acts, id) {
     content.replaceChildren(el('p', { className: 'hint' }, 'Loading…'));
     try {
       const timeline = await readTimeline(talk, id);
-      content.replaceChildren(...timelineParts(timeline, () => {
-        dialog.close();
-        acts.showThread(timeline.incident.room, id);
-      }));
+      content.replaceChildren(
+        ...timelineParts(timeline, () => {
+          dialog.close();
+          acts.showThread(timeline.incident.room, id);
+        }),
+      );
     } catch (error) {
       content.replaceChildren(readFailure(error, load));
     }

@@ -36,7 +36,9 @@ function figures(incidents) {
 
 /** @param {Summary[]} incidents @param {number[]} days */
 function charts(incidents, days) {
-  const alerts = frequentAlerts(incidents).map(([alert, count]) => el('li', {}, said('span', '', summarise(alert)), ' ', el('b', {}, `${count}`)));
+  const alerts = frequentAlerts(incidents).map(([alert, count]) =>
+    el('li', {}, said('span', '', summarise(alert)), ' ', el('b', {}, `${count}`)),
+  );
   const perDay = el('div', {}, el('h4', {}, 'Incidents per day'), plot(countPerDay(incidents, days)));
   const frequent = el('div', {}, el('h4', {}, 'Most frequent alerts'), el('ul', { ariaLabel: 'Most frequent alerts' }, ...alerts));
   return el('div', { className: 'past-charts' }, perDay, frequent);
@@ -54,7 +56,12 @@ function incidentRow(incident, open) {
 /** @param {Summary[]} incidents @param {(id: number) => void} open */
 function incidentList(incidents, open) {
   const rows = el('ul', { className: 'past-list', ariaLabel: 'Resolved incidents' });
-  const order = el('select', { ariaLabel: 'Order of resolved incidents' }, option('Newest first', 'time'), option('By severity', 'severity'));
+  const order = el(
+    'select',
+    { ariaLabel: 'Order of resolved incidents' },
+    option('Newest first', 'time'),
+    option('By severity', 'severity'),
+  );
   const more = button('Show more');
   function addRows() {
     const sorted = order.value === 'severity' ? [...incidents].sort((a, b) => b.rank - a.rank) : incidents;
@@ -86,7 +93,11 @@ export function setUpLookBack(talk, acts) {
   let dialog;
 
   const room = el('select', { ariaLabel: 'Room', onchange: () => load(back) });
-  const length = el('select', { ariaLabel: 'Period', onchange: () => load(0) }, ...PERIOD_DAYS.map((days) => option(`${days} days`, `${days}`)));
+  const length = el(
+    'select',
+    { ariaLabel: 'Period', onchange: () => load(0) },
+    ...PERIOD_DAYS.map((days) => option(`${days} days`, `${days}`)),
+  );
   const later = button('Later', { onclick: () => back && load(back - 1) });
   const dates = el('b', { ariaLive: 'polite' });
   const content = el('div', { className: 'past-content' });
@@ -113,12 +124,19 @@ export function setUpLookBack(talk, acts) {
     content.replaceChildren(el('p', { className: 'hint' }, 'Loading…'));
     try {
       const chosen = room.value ? [room.value] : rooms;
-      const [{ incidents, isCut }, services] = await Promise.all([readResolved(talk, chosen, period, isWanted), readServices(talk, chosen, period, isWanted)]);
+      const [{ incidents, isCut }, services] = await Promise.all([
+        readResolved(talk, chosen, period, isWanted),
+        readServices(talk, chosen, period, isWanted),
+      ]);
       if (!isWanted()) return;
       const table = services.length ? serviceTable(services, period) : '';
-      if (incidents.length) content.replaceChildren(figures(incidents), charts(incidents, period.days), table, incidentList(incidents, open));
+      if (incidents.length)
+        content.replaceChildren(figures(incidents), charts(incidents, period.days), table, incidentList(incidents, open));
       else content.replaceChildren(el('p', { className: 'hint' }, 'No resolved incidents in this period.'), table);
-      if (isCut) content.prepend(el('p', { className: 'past-gap' }, 'There are too many incidents to count them all. Choose a shorter period, or one room.'));
+      if (isCut)
+        content.prepend(
+          el('p', { className: 'past-gap' }, 'There are too many incidents to count them all. Choose a shorter period, or one room.'),
+        );
     } catch (error) {
       if (isWanted()) content.replaceChildren(readFailure(error, () => load(back)));
     }

@@ -12,7 +12,12 @@ export function formatWait(millis) {
   const counts = [seconds / 86_400, (seconds / 3600) % 24, (seconds / 60) % 60, seconds % 60].map(Math.floor);
   const parts = ['d', 'h', 'min', 's'].map((unit, at) => (counts[at] ? `${counts[at]} ${unit}` : ''));
   const first = parts.findIndex(Boolean);
-  return parts.slice(first, first + 2).join(' ').trim() || '0 s';
+  return (
+    parts
+      .slice(first, first + 2)
+      .join(' ')
+      .trim() || '0 s'
+  );
 }
 
 /** @param {number} time @param {Intl.DateTimeFormatOptions} [more] */
@@ -22,7 +27,9 @@ export const formatDay = (time, more) => new Date(time).toLocaleDateString('en-G
 export function describeAnswers({ time, acknowledged, resolved, held = 0 }) {
   const hold = held ? ` and a hold of ${formatWait(held)}` : '';
   return [
-    acknowledged ? `Acknowledged by ${acknowledged.name} after ${formatWait(acknowledged.time - time - held)}${hold}` : 'No acknowledgement recorded',
+    acknowledged
+      ? `Acknowledged by ${acknowledged.name} after ${formatWait(acknowledged.time - time - held)}${hold}`
+      : 'No acknowledgement recorded',
     resolved ? `Resolved by ${resolved.name} after ${formatWait(resolved.time - time)}` : 'Not resolved yet',
   ];
 }

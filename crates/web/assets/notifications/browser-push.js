@@ -41,19 +41,27 @@ export async function subscribe(key) {
     worker.update().catch(() => {});
     await old?.unsubscribe();
   }
-  const { keys = {}, endpoint } = ((isSame && old) || (await pushManager.subscribe({ userVisibleOnly: true, applicationServerKey }))).toJSON();
+  const { keys = {}, endpoint } = (
+    (isSame && old) ||
+    (await pushManager.subscribe({ userVisibleOnly: true, applicationServerKey }))
+  ).toJSON();
   return [keys.p256dh, keys.auth, `${endpoint}`];
 }
 
 /** Ends the subscription at the push service. That needs no replica. */
 export function unsubscribe() {
   window.caches?.delete(Ring.LOGIN_CACHE).catch(() => {});
-  return findWorker().then(async (worker) => (await worker?.pushManager.getSubscription())?.unsubscribe()).catch(() => {});
+  return findWorker()
+    .then(async (worker) => (await worker?.pushManager.getSubscription())?.unsubscribe())
+    .catch(() => {});
 }
 
 /** Stores the login with which the worker sends requests while no page is open. @param {WorkerLogin} login */
 export function storeLogin(login) {
-  window.caches?.open(Ring.LOGIN_CACHE).then((cache) => cache.put(Ring.LOGIN_CACHE, new Response(JSON.stringify(login)))).catch(() => {});
+  window.caches
+    ?.open(Ring.LOGIN_CACHE)
+    .then((cache) => cache.put(Ring.LOGIN_CACHE, new Response(JSON.stringify(login))))
+    .catch(() => {});
 }
 
 /** The number on the icon of the installed page. @param {number} count */

@@ -102,11 +102,14 @@ class Ring {
     const isRoom = chat.startsWith('#');
     const isTakenBack = Ring.idOf(shown) === id && shown?.body === Ring.TAKEN_BACK;
     const keepsShown = unsent ? Ring.idOf(shown) !== id : Ring.idOf(shown) > id || isTakenBack;
-    const { title, body, data } = shown && keepsShown ? shown : {
-      title: `${from}${isRoom ? ` in ${chat}` : ''}${count > 1 ? ` (${count})` : ''}`,
-      body: unsent ? Ring.TAKEN_BACK : text,
-      data: Ring.addressOf({ chat, id, from, text, count }),
-    };
+    const { title, body, data } =
+      shown && keepsShown
+        ? shown
+        : {
+            title: `${from}${isRoom ? ` in ${chat}` : ''}${count > 1 ? ` (${count})` : ''}`,
+            body: unsent ? Ring.TAKEN_BACK : text,
+            data: Ring.addressOf({ chat, id, from, text, count }),
+          };
     return { title, body, data, tag: chat, renotify: rings, silent: !rings };
   }
 
@@ -117,7 +120,9 @@ class Ring {
    */
   static async closeReplaced(worker, { tag, title, body, data }) {
     const listed = (await worker.getNotifications()).filter((other) => other.tag === tag);
-    const newest = listed.findLast((other) => other.title === title && other.body === body && JSON.stringify(other.data) === JSON.stringify(data));
+    const newest = listed.findLast(
+      (other) => other.title === title && other.body === body && JSON.stringify(other.data) === JSON.stringify(data),
+    );
     for (const other of listed) if (other !== newest) other.close();
   }
 
@@ -144,7 +149,12 @@ class Ring {
   /** Says that a page has more incidents than its button has acknowledged. @param {ServiceWorkerRegistration} worker @param {News} page */
   showRestOfPage(worker, page) {
     const title = `Acknowledged ${Ring.incidentsOf(page).length} of ${page.count} incidents in ${page.chat}`;
-    return this.showNoteOfPage(worker, { ...Ring.noteOfPage(page), title, body: 'The rest will page again. Tap to open the room.', actions: [] });
+    return this.showNoteOfPage(worker, {
+      ...Ring.noteOfPage(page),
+      title,
+      body: 'The rest will page again. Tap to open the room.',
+      actions: [],
+    });
   }
 
   /** @param {ServiceWorkerRegistration} worker @param {ReturnType<typeof Ring.noteOfPage>} note */
@@ -158,7 +168,14 @@ class Ring {
 
   /** @param {ServiceWorkerRegistration} worker @param {string} body */
   showTestPage(worker, body) {
-    const note = { body, tag: Ring.TEST_PAGE_TAG, actions: [{ action: Ring.ACKNOWLEDGE, title: 'Acknowledge' }], renotify: true, requireInteraction: true, silent: false };
+    const note = {
+      body,
+      tag: Ring.TEST_PAGE_TAG,
+      actions: [{ action: Ring.ACKNOWLEDGE, title: 'Acknowledge' }],
+      renotify: true,
+      requireInteraction: true,
+      silent: false,
+    };
     return this.inTurn(() => worker.showNotification('Test page from Plainsong', note));
   }
 
@@ -181,9 +198,15 @@ class Ring {
       const { chat, id, chats } = news;
       const url = `${worker.scope}?${encodeURIComponent(chat)}`;
       // A storage that is full or forbidden must not cost the notification.
-      const rung = await caches.match(url, { cacheName: Ring.CACHE }).then((found) => found?.json()).catch(() => {});
+      const rung = await caches
+        .match(url, { cacheName: Ring.CACHE })
+        .then((found) => found?.json())
+        .catch(() => {});
       const all = await worker.getNotifications();
-      const shown = all.filter(({ tag }) => tag === chat).sort((a, b) => Ring.idOf(a) - Ring.idOf(b)).at(-1);
+      const shown = all
+        .filter(({ tag }) => tag === chat)
+        .sort((a, b) => Ring.idOf(a) - Ring.idOf(b))
+        .at(-1);
       const note = Ring.noteOf(news, shown, rung, Date.now());
       if (note.renotify || isPush || (news.unsent && Ring.idOf(shown) === id)) {
         await worker.showNotification(note.title, note);
@@ -191,7 +214,10 @@ class Ring {
       }
       for (const other of all) if (chats && ![chat, ...chats].includes(other.tag) && !Ring.pageOf(other)) other.close();
       if (!note.renotify || news.test) return;
-      await caches.open(Ring.CACHE).then((cache) => cache.put(url, new Response(JSON.stringify({ id, time: Date.now() })))).catch(() => {});
+      await caches
+        .open(Ring.CACHE)
+        .then((cache) => cache.put(url, new Response(JSON.stringify({ id, time: Date.now() }))))
+        .catch(() => {});
     });
   }
 }

@@ -62,9 +62,13 @@ export class Push {
     if (!this.talk.isIn) return report('There is no connection to the server. Try again.');
     report('Sending a test notification…', true);
     const lost = () => report('The connection was lost during the test. Try again.');
-    this.talk.ask(['push', 'test'], ({ code, fields }) => {
-      report(TEST_RESULTS[code ?? `${fields?.[2]}`] ?? 'The server cannot send a test notification now. Try again.');
-    }, { isOnce: true, lost });
+    this.talk.ask(
+      ['push', 'test'],
+      ({ code, fields }) => {
+        report(TEST_RESULTS[code ?? `${fields?.[2]}`] ?? 'The server cannot send a test notification now. Try again.');
+      },
+      { isOnce: true, lost },
+    );
   }
 
   tick() {

@@ -17,7 +17,10 @@ export class Alarm {
   unlock() {
     if (this.context || !window.AudioContext) return;
     const context = (this.context = new AudioContext());
-    context.resume().then(() => (this.playing ? undefined : context.suspend())).catch(() => {});
+    context
+      .resume()
+      .then(() => (this.playing ? undefined : context.suspend()))
+      .catch(() => {});
   }
 
   play() {

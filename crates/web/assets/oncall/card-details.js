@@ -11,9 +11,12 @@ const STATE_WORDS = { new: 'New', resolved: 'Recovered' };
 
 /** @param {HTMLElement} parent @param {CardAlert['links']} links */
 export function drawLinks(parent, links) {
-  sync(parent, links.map(([name, href]) => ({ key: `${name} ${href}`, name, href })), ({ name, href }) => (
-    el('a', { href, title: href, target: '_blank', rel: 'noopener noreferrer' }, icon('link'), said('span', '', unturned(name)))
-  ));
+  sync(
+    parent,
+    links.map(([name, href]) => ({ key: `${name} ${href}`, name, href })),
+    ({ name, href }) =>
+      el('a', { href, title: href, target: '_blank', rel: 'noopener noreferrer' }, icon('link'), said('span', '', unturned(name))),
+  );
   return parent;
 }
 
@@ -42,14 +45,19 @@ function makeAlerts({ alerts, firing, traits }, text) {
   const hasMarkup = traits.includes('text');
   if (hasMarkup && text && !first.labels.length) return makeMessage(text);
   const unlisted = firing - alerts.filter(({ state }) => state !== 'resolved').length;
-  return el('div', {},
+  return el(
+    'div',
+    {},
     ...listParts(first, hasMarkup),
     ...others.map(makeOtherAlert),
     unlisted > 0 ? el('p', { className: 'card-other' }, `and ${unlisted} more`) : '',
-    text && folded('Original message', () => [makeMessage(text)]));
+    text && folded('Original message', () => [makeMessage(text)]),
+  );
 }
 
 /** @param {HTMLElement} parent @param {Incident} incident @param {string} text the whole message, or an empty text */
 export function drawAlerts(parent, { card, text: beginning }, text) {
-  sync(parent, [{ key: JSON.stringify([card?.alerts, card?.firing, text]) }], () => (card ? makeAlerts(card, text) : makeMessage(text || beginning)));
+  sync(parent, [{ key: JSON.stringify([card?.alerts, card?.firing, text]) }], () =>
+    card ? makeAlerts(card, text) : makeMessage(text || beginning),
+  );
 }

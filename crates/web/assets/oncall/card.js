@@ -36,7 +36,12 @@ function describeFirstAlert({ card, text }) {
  * @param {Talk} talk @param {Acts} acts @param {Incident} incident
  * @param {{ isLocked?: boolean, isUnfolded?: boolean, act?: (action: string) => unknown }} options
  */
-export function makeCard(talk, acts, incident, { isLocked = false, isUnfolded = false, act = (action) => actOnIncidents(talk, acts, action, [incident.id]) } = {}) {
+export function makeCard(
+  talk,
+  acts,
+  incident,
+  { isLocked = false, isUnfolded = false, act = (action) => actOnIncidents(talk, acts, action, [incident.id]) } = {},
+) {
   const { id, room } = incident;
   const badges = makeBadges(talk, incident);
   const title = Object.assign(said('b', 'cause', ''), { id: `card-${++cardCount}` });
@@ -53,13 +58,21 @@ export function makeCard(talk, acts, incident, { isLocked = false, isUnfolded = 
   const alerts = el('div');
   const steps = makeSteps(incident);
   const details = el('div', { className: 'card-details' }, alerts, steps.element);
-  const element = el('div', { className: 'incident-card', tabIndex: -1 },
+  const element = el(
+    'div',
+    { className: 'incident-card', tabIndex: -1 },
     el('p', { className: 'card-title' }, badges.severity, ' ', title),
     description,
     el('p', { className: 'card-facts' }, badges.state, ' ', age, ' ', address),
     snooze,
     pages,
-    el('div', { className: 'card-actions' }, el('div', { className: 'buttons' }, ...answers, links), el('div', { className: 'card-more' }, ...others, fold)));
+    el(
+      'div',
+      { className: 'card-actions' },
+      el('div', { className: 'buttons' }, ...answers, links),
+      el('div', { className: 'card-more' }, ...others, fold),
+    ),
+  );
   /** What the last drawing depended on. */
   let drawn = '';
 
@@ -78,7 +91,10 @@ export function makeCard(talk, acts, incident, { isLocked = false, isUnfolded = 
   function drawButtons(now) {
     const { card, state } = incident;
     const snoozed = Number(card?.snooze?.until) > now ? card?.snooze : undefined;
-    put(snooze, snoozed ? `${named(snoozed.by)} has snoozed this alert until ${formatShortTime(snoozed.until, now)}, even if it fires again.` : '');
+    put(
+      snooze,
+      snoozed ? `${named(snoozed.by)} has snoozed this alert until ${formatShortTime(snoozed.until, now)}, even if it fires again.` : '',
+    );
     const focused = [...answers, ...others].find((one) => one === document.activeElement);
     for (const one of [...answers, ...others]) {
       if (one.name === 'unsnooze') one.hidden = !snoozed;
@@ -97,7 +113,16 @@ export function makeCard(talk, acts, incident, { isLocked = false, isUnfolded = 
     const now = Date.now();
     incidents.cards.want(incident);
     if (isUnfolded) incidents.fetchSteps([incident]);
-    const sign = [incidents.version, schedule.version, incidents.isCurrent, hasQuorum, Math.floor(now / 60_000), isLocked, isUnfolded, showsPages].join();
+    const sign = [
+      incidents.version,
+      schedule.version,
+      incidents.isCurrent,
+      hasQuorum,
+      Math.floor(now / 60_000),
+      isLocked,
+      isUnfolded,
+      showsPages,
+    ].join();
     if (sign === drawn) return;
     drawn = sign;
     Object.assign(element.dataset, { state, rank: severity?.rank ?? 0 });
@@ -105,9 +130,17 @@ export function makeCard(talk, acts, incident, { isLocked = false, isUnfolded = 
     put(description, isUnfolded || state === 'resolved' ? '' : describeFirstAlert(incident));
     badges.draw(false);
     const triggeredAt = card?.triggeredAt ?? incident.steps[0]?.time;
-    put(age, [triggeredAt && formatAge(triggeredAt, now), card && card.firing > 1 && counting(card.firing, 'alert')].filter(Boolean).join(' · '));
-    const labels = showsPages && state !== 'resolved' ? describePages(incident, me, now).filter(({ isFailure }) => isFailure || !isUnfolded) : [];
-    sync(pages, labels.map((page) => ({ ...page, key: `${page.label} ${page.remedy}` })), (page) => makePageRow(talk, page));
+    put(
+      age,
+      [triggeredAt && formatAge(triggeredAt, now), card && card.firing > 1 && counting(card.firing, 'alert')].filter(Boolean).join(' · '),
+    );
+    const labels =
+      showsPages && state !== 'resolved' ? describePages(incident, me, now).filter(({ isFailure }) => isFailure || !isUnfolded) : [];
+    sync(
+      pages,
+      labels.map((page) => ({ ...page, key: `${page.label} ${page.remedy}` })),
+      (page) => makePageRow(talk, page),
+    );
     drawButtons(now);
     fold.ariaExpanded = `${isUnfolded}`;
     if (!isUnfolded) return details.remove();

@@ -67,7 +67,12 @@ async function actOnSeen(talk, acts, op, room, duration) {
   if (ids.length) warnIfOffline(talk, acts);
   const { problem, count } = await talk.incidents.act(op, ids, Date.now(), duration);
   const rest = matching.length > ids.length ? ` That leaves ${matching.length - ids.length} that you had not seen: type /incidents.` : '';
-  if (!problem) acts.fail(matching.length ? `You ${op}d ${countIncidents(count)}.${rest}` : `No incident in ${inside(room)} is ${op === 'resolve' ? 'unresolved' : 'triggered'}.`);
+  if (!problem)
+    acts.fail(
+      matching.length
+        ? `You ${op}d ${countIncidents(count)}.${rest}`
+        : `No incident in ${inside(room)} is ${op === 'resolve' ? 'unresolved' : 'triggered'}.`,
+    );
   return problem;
 }
 
@@ -83,7 +88,11 @@ async function actOnNamed(talk, acts, op, words, duration) {
 /** `/ack id… duration flaps` or `/ack id… off flaps` @param {Talk} talk @param {Acts} acts @param {string[]} ids @param {string} typed */
 async function snoozeFlaps(talk, acts, ids, typed) {
   if (parseDuration(typed)) return actOnIds(talk, acts, 'acknowledge', ids, parseDuration(typed), 'flaps');
-  if (/^off$/i.test(typed) && ids.length && ids.every((id) => ID.test(id))) return endSnooze(talk, ids.map((id) => Number(id.replace('#', ''))));
+  if (/^off$/i.test(typed) && ids.length && ids.every((id) => ID.test(id)))
+    return endSnooze(
+      talk,
+      ids.map((id) => Number(id.replace('#', ''))),
+    );
   return 'Type an id and a duration, such as /ack 52 4h flaps, or /ack 52 off flaps.';
 }
 
@@ -152,20 +161,31 @@ export async function showIncidents(talk, acts, typed) {
 
 /** @param {Talk} talk @param {Acts} acts @param {string} room @param {string} name */
 async function coverCurrentShift(talk, acts, room, name) {
-  const { problem, shifts: [shift] } = await fetchShifts(talk, room, 1);
+  const {
+    problem,
+    shifts: [shift],
+  } = await fetchShifts(talk, room, 1);
   if (problem || shift.until === Infinity) return problem || 'The current shift has no end, so type a duration.';
-  return changeSchedule(talk, acts, ['override', room, ...coverFields(name, shift, Infinity)], `${inside(name)} is on call until ${formatTime(shift.until, Date.now())}.`, name);
+  return changeSchedule(
+    talk,
+    acts,
+    ['override', room, ...coverFields(name, shift, Infinity)],
+    `${inside(name)} is on call until ${formatTime(shift.until, Date.now())}.`,
+    name,
+  );
 }
 
 /** `/override [#room] name off | shift | [from] until` */
 export const override = inRoom(async (talk, acts, room, typed) => {
   const [who = '', ...times] = splitWords(typed);
   const name = asAccount(who);
-  if (name && /^off$/i.test(times.join())) return changeSchedule(talk, acts, ['override', room, name], `The overrides of ${inside(name)} are removed.`, name);
+  if (name && /^off$/i.test(times.join()))
+    return changeSchedule(talk, acts, ['override', room, name], `The overrides of ${inside(name)} are removed.`, name);
   if (name && /^shift$/i.test(times.join())) return coverCurrentShift(talk, acts, room, name);
   const end = times.pop() ?? '';
   const [from, duration, until] = [parseTime(times.join()), parseDuration(end), parseTime(end)];
-  if (!name || !(duration || until) || (times.length && !from)) return 'Type a name and a duration, such as /override bob 8h, /override bob shift or /override bob 2027-01-12T22:00 8h.';
+  if (!name || !(duration || until) || (times.length && !from))
+    return 'Type a name and a duration, such as /override bob 8h, /override bob shift or /override bob 2027-01-12T22:00 8h.';
   const confirmation = `${inside(name)} is on call ${from && `from ${from} `}${duration ? `for ${formatDuration(duration)}` : `until ${until}`}.`;
   return changeSchedule(talk, acts, ['override', room, name, from, duration || until], confirmation, name);
 });
@@ -182,8 +202,14 @@ export const rotation = inRoom(async (talk, acts, room, typed) => {
 async function planMaintenance(talk, acts, room, [start, end, more]) {
   const [from, isCancelled] = [parseTime(start), /^(off|0)$/i.test(end)];
   const until = isCancelled ? '0' : parseDuration(end) || parseTime(end);
-  if (!from || !until || more) return 'Type a start and a duration, such as /maintenance 2027-01-12T22:00 2h. With off as the duration, that is cancelled.';
-  return changeSchedule(talk, acts, ['maintenance', room, from, until], `That maintenance in ${inside(room)} is ${isCancelled ? 'cancelled' : 'planned'}.`);
+  if (!from || !until || more)
+    return 'Type a start and a duration, such as /maintenance 2027-01-12T22:00 2h. With off as the duration, that is cancelled.';
+  return changeSchedule(
+    talk,
+    acts,
+    ['maintenance', room, from, until],
+    `That maintenance in ${inside(room)} is ${isCancelled ? 'cancelled' : 'planned'}.`,
+  );
 }
 
 /** `/absence [[from] until | off id]` @type {Command} */
@@ -193,7 +219,8 @@ export async function absence(talk, acts, typed) {
   if (/^off \d+$/i.test(words.join(' '))) return changeSchedule(talk, acts, ['absence', 'remove', words[1]], 'That absence is removed.');
   const end = words.pop() ?? '';
   const [from, until] = [parseTime(words.join()), parseDuration(end) || parseLastDay(end)];
-  if (!until || (words.length && !from)) return 'Type the first and the last day, such as /absence 2027-02-01 2027-02-07, or a duration, such as /absence 3d.';
+  if (!until || (words.length && !from))
+    return 'Type the first and the last day, such as /absence 2027-02-01 2027-02-07, or a duration, such as /absence 3d.';
   return changeSchedule(talk, acts, ['absence', from, until], 'You come last in every on-call order during that time.');
 }
 

@@ -25,7 +25,12 @@ export const pair = (...fields) => el('div', { className: 'pair' }, ...fields);
 /** Offers common durations, and a field for any other. `special` names values that are not durations. @param {string} label @param {string[]} common @param {string} value @param {Texts} [special] */
 export function durationField(label, common, value, special = {}) {
   const select = choice([...common, value, OTHER], value, (one) => (one === OTHER ? 'Other…' : (special[one] ?? formatDuration(one))));
-  const other = el('input', { ariaLabel: `${label}, other duration`, placeholder: 'Such as 45m, 1h30m or 3d', autocapitalize: 'none', hidden: true });
+  const other = el('input', {
+    ariaLabel: `${label}, other duration`,
+    placeholder: 'Such as 45m, 1h30m or 3d',
+    autocapitalize: 'none',
+    hidden: true,
+  });
   other.oninput = () => other.setCustomValidity(parseDuration(other.value) ? '' : 'Type a duration such as 45m, 1h30m or 3d.');
   select.addEventListener('change', () => {
     other.required = select.value === OTHER;

@@ -11,21 +11,33 @@ import { capitalise, toLocalInput } from './wording.js';
 const DAY = 86_400_000;
 const OFFICE_HOURS = { days: WEEKDAYS.slice(0, 5), from: '09:00', until: '17:00' };
 const WEEKEND = { days: WEEKDAYS.slice(5), from: '00:00', until: '24:00' };
-const EFFECT = 'Incidents still open and resolve, and those that are still triggered page together afterwards. A page to a named person always gets through.';
+const EFFECT =
+  'Incidents still open and resolve, and those that are still triggered page together afterwards. A page to a named person always gets through.';
 
 /** @param {Talk} talk @param {string} room @param {boolean} isRunning */
 export function editMaintenance(talk, room, isRunning) {
   const duration = durationField('From now, hold pages for', ['30m', '1h', '2h', '4h', '8h'], '1h');
   const parts = [hint(`Nobody is paged during maintenance, and the person on call is told so. ${EFFECT}`), duration.element];
-  showSavingForm(`Maintenance in ${room}`, isRunning ? 'Save' : 'Start', parts, () => talk.schedule.change(['maintenance', room, duration.read()]));
+  showSavingForm(`Maintenance in ${room}`, isRunning ? 'Save' : 'Start', parts, () =>
+    talk.schedule.change(['maintenance', room, duration.read()]),
+  );
 }
 
 /** @param {Talk} talk @param {string} room */
 export function planMaintenance(talk, room) {
-  const from = textField('Begins', { type: 'datetime-local', required: true, value: toLocalInput(new Date(Date.now() + DAY).setMinutes(0, 0, 0)) }, 'In the time zone of this device.');
+  const from = textField(
+    'Begins',
+    { type: 'datetime-local', required: true, value: toLocalInput(new Date(Date.now() + DAY).setMinutes(0, 0, 0)) },
+    'In the time zone of this device.',
+  );
   const duration = durationField('Holds pages for', ['30m', '1h', '2h', '4h', '8h'], '1h');
-  const parts = [hint(`Nobody is paged during maintenance, and the person on call is told when it begins. ${EFFECT}`), pair(from.row, duration.element)];
-  showSavingForm(`Plan maintenance in ${room}`, 'Plan', parts, () => talk.schedule.change(['maintenance', room, new Date(from.input.value).toISOString(), duration.read()]));
+  const parts = [
+    hint(`Nobody is paged during maintenance, and the person on call is told when it begins. ${EFFECT}`),
+    pair(from.row, duration.element),
+  ];
+  showSavingForm(`Plan maintenance in ${room}`, 'Plan', parts, () =>
+    talk.schedule.change(['maintenance', room, new Date(from.input.value).toISOString(), duration.read()]),
+  );
 }
 
 /** The fields of one period of paging hours. @param {WeeklyPeriod} period @param {() => void} [remove] */
@@ -34,10 +46,13 @@ function periodFields(period, remove) {
   const labels = boxes.map((box) => el('label', {}, box, capitalise(box.value)));
   const from = textField('From', { type: 'time', required: true, value: period.from });
   const until = textField('Until', { type: 'time', required: true, value: period.until.replace('24:', '00:') });
-  const element = el('div', { className: 'period' },
+  const element = el(
+    'div',
+    { className: 'period' },
     el('fieldset', {}, el('legend', {}, 'Days'), el('div', { className: 'choices weekdays' }, ...labels)),
     pair(from.row, until.row),
-    remove ? button('Remove this period', { className: 'bad quiet', onclick: remove }) : '');
+    remove ? button('Remove this period', { className: 'bad quiet', onclick: remove }) : '',
+  );
   const days = () => boxes.filter(({ checked }) => checked).map(({ value }) => value);
   return { element, read: () => ({ days: days(), from: from.input.value, until: until.input.value.replace('00:00', '24:00') }) };
 }

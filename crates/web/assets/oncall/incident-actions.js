@@ -12,7 +12,14 @@ import { secondsIn } from './typed.js';
 const FLAPS_SECONDS_MAX = 86_400;
 
 /** @type {Texts} */
-const LABELS = { acknowledge: 'Acknowledge', snooze: 'Snooze', unsnooze: 'End snooze', escalate: 'Escalate', handover: 'Hand over', resolve: 'Resolve' };
+const LABELS = {
+  acknowledge: 'Acknowledge',
+  snooze: 'Snooze',
+  unsnooze: 'End snooze',
+  escalate: 'Escalate',
+  handover: 'Hand over',
+  resolve: 'Resolve',
+};
 
 /** @param {(action: string) => unknown} run @param {string[]} actions */
 export function makeActionButtons(run, actions) {
@@ -23,20 +30,25 @@ export function makeActionButtons(run, actions) {
 }
 
 /** Shows a form, and resolves with what `read` returns, or with nothing after *Cancel*. @template T @param {string} title @param {string} action @param {Node[]} parts @param {() => T} read @returns {Promise<T | undefined>} */
-const ask = (title, action, parts, read) => new Promise((resolve) => {
-  const { dialog, form } = showForm(title, action, parts);
-  form.onsubmit = (event) => {
-    event.preventDefault();
-    resolve(read());
-    dialog.close();
-  };
-  dialog.addEventListener('close', () => resolve(undefined));
-});
+const ask = (title, action, parts, read) =>
+  new Promise((resolve) => {
+    const { dialog, form } = showForm(title, action, parts);
+    form.onsubmit = (event) => {
+      event.preventDefault();
+      resolve(read());
+      dialog.close();
+    };
+    dialog.addEventListener('close', () => resolve(undefined));
+  });
 
 /** Resolves with the fields that follow the ids. @param {Incident[]} incidents */
 function askForSnooze(incidents) {
   const duration = durationField('Snooze for', ['15m', '30m', '1h', '4h', '8h', '1d'], '4h');
-  const note = el('p', { className: 'hint' }, 'Paging stops, and starts again after this time for whatever is still unresolved. A new alert in the same group pages earlier.');
+  const note = el(
+    'p',
+    { className: 'hint' },
+    'Paging stops, and starts again after this time for whatever is still unresolved. A new alert in the same group pages earlier.',
+  );
   const isResolved = incidents.every(({ state }) => state === 'resolved');
   const flaps = el('input', { type: 'checkbox', checked: isResolved, required: isResolved });
   const hidden = !incidents.some(({ card }) => card?.traits.includes('recurs'));
@@ -44,7 +56,10 @@ function askForSnooze(incidents) {
   flaps.onchange = duration.element.oninput = () => {
     flaps.setCustomValidity(flaps.checked && secondsIn(duration.read()) > FLAPS_SECONDS_MAX ? 'This works for at most 24 hours.' : '');
   };
-  return ask(`Snooze ${counting(incidents.length, 'incident')}`, 'Snooze', [note, duration.element, option], () => [duration.read(), flaps.checked ? 'flaps' : '']);
+  return ask(`Snooze ${counting(incidents.length, 'incident')}`, 'Snooze', [note, duration.element, option], () => [
+    duration.read(),
+    flaps.checked ? 'flaps' : '',
+  ]);
 }
 
 /** @param {Talk} talk @param {Acts} acts @param {Incident} incident */
@@ -52,8 +67,14 @@ async function askForPerson(talk, acts, { room }) {
   const { members, problem } = await fetchMembers(talk, room);
   const names = members.filter((name) => name !== talk.me && !talk.traits.isBot(name));
   if (problem || !names.length) return acts.fail(problem || 'Nobody else is in this room.');
-  const person = choice(names, names[0], (name) => (talk.people.get(name).displayName ? `${talk.people.get(name).displayName} (${name})` : name));
-  const note = el('p', { className: 'hint' }, 'This person is paged now. An alert that they do not answer goes back to whoever is on call.');
+  const person = choice(names, names[0], (name) =>
+    talk.people.get(name).displayName ? `${talk.people.get(name).displayName} (${name})` : name,
+  );
+  const note = el(
+    'p',
+    { className: 'hint' },
+    'This person is paged now. An alert that they do not answer goes back to whoever is on call.',
+  );
   return ask('Hand over this incident', 'Hand over', [note, labelControl('Hand to', person)], () => [person.value]);
 }
 
@@ -76,9 +97,16 @@ export async function endSnooze(talk, ids) {
  * @param {Talk} talk @param {Acts} acts @param {string} action @param {number[]} ids
  */
 export async function actOnIncidents(talk, acts, action, ids) {
-  const [op, ...more] = (await prepare(talk, acts, action, ids.flatMap((id) => talk.incidents.get(id) ?? []))) || [];
+  const [op, ...more] =
+    (await prepare(
+      talk,
+      acts,
+      action,
+      ids.flatMap((id) => talk.incidents.get(id) ?? []),
+    )) || [];
   if (!op) return false;
-  const { problem, count } = op === 'unsnooze' ? { problem: await endSnooze(talk, ids), count: 0 } : await talk.incidents.act(op, ids, Date.now(), ...more);
+  const { problem, count } =
+    op === 'unsnooze' ? { problem: await endSnooze(talk, ids), count: 0 } : await talk.incidents.act(op, ids, Date.now(), ...more);
   if (problem) acts.fail(problem);
   else if (more[1] && !count) acts.fail('Nothing was snoozed. Use the newest incident of this alert.');
   return !problem;

@@ -32,17 +32,29 @@ export function makeIncidentList(talk, acts, links) {
   /** @type {WeakMap<HTMLElement, () => void>} */
   const rowDrawers = new WeakMap();
 
-  const filter = el('input', { type: 'search', ariaLabel: 'Filter incidents', placeholder: 'Filter', autocapitalize: 'none', oninput: refresh });
-  const order = Object.assign(choice(Object.keys(ORDERS), selection.order, (name) => ORDERS[name]), { ariaLabel: 'Sort incidents' });
+  const filter = el('input', {
+    type: 'search',
+    ariaLabel: 'Filter incidents',
+    placeholder: 'Filter',
+    autocapitalize: 'none',
+    oninput: refresh,
+  });
+  const order = Object.assign(
+    choice(Object.keys(ORDERS), selection.order, (name) => ORDERS[name]),
+    { ariaLabel: 'Sort incidents' },
+  );
   const selectAll = el('input', { type: 'checkbox', ariaLabel: 'Select all' });
   const count = el('span', { role: 'status' });
   const arrivals = button('', { className: 'arrivals' });
   const buttons = makeActionButtons((action) => act(action, [...selection.selected]), ['acknowledge', 'snooze', 'resolve']);
   buttons[0].classList.add('main');
-  const controls = el('div', { className: 'list-controls' },
+  const controls = el(
+    'div',
+    { className: 'list-controls' },
     el('div', { className: 'list-filter' }, filter, order),
     el('div', { className: 'list-count' }, el('label', {}, el('span', { className: 'tick' }, selectAll), count), arrivals),
-    el('div', { className: 'buttons', role: 'group', ariaLabel: 'Selected incidents' }, ...buttons));
+    el('div', { className: 'buttons', role: 'group', ariaLabel: 'Selected incidents' }, ...buttons),
+  );
   const list = el('ul', { id: 'incidentlist' });
   const empty = el('p', { className: 'empty' });
   const more = button('Show more incidents', { id: 'moreincidents' });
@@ -130,7 +142,12 @@ export function makeIncidentList(talk, acts, links) {
     selection.update();
     const { rows, selectable, selected, arrived } = selection;
     const hadFocus = frame.parentElement?.contains(document.activeElement);
-    sync(list, rows.map((incident) => ({ key: `${incident.id}`, incident })), makeRow, (row) => rowDrawers.get(row)?.());
+    sync(
+      list,
+      rows.map((incident) => ({ key: `${incident.id}`, incident })),
+      makeRow,
+      (row) => rowDrawers.get(row)?.(),
+    );
     incidents.markSeen(selectable);
     controls.hidden = !rows.length && !filter.value;
     selectAll.disabled = !selectable.length && !selected.size;
@@ -147,7 +164,14 @@ export function makeIncidentList(talk, acts, links) {
 
   function draw() {
     if (isListed !== incidents.cards.isLoaded) return refresh();
-    const sign = [incidents.version, talk.schedule.version, incidents.isCurrent, incidents.isSupported, talk.hasQuorum, new Date().getMinutes()].join();
+    const sign = [
+      incidents.version,
+      talk.schedule.version,
+      incidents.isCurrent,
+      incidents.isSupported,
+      talk.hasQuorum,
+      new Date().getMinutes(),
+    ].join();
     if (sign !== drawn) drawRows();
     drawn = sign;
     if (unfoldedCard?.element.isConnected) unfoldedCard.draw();

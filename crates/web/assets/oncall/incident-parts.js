@@ -14,7 +14,10 @@ function listSteps(steps, wantsAll) {
   const hidden = wantsAll || steps.length <= STEPS_SHOWN + 2 ? 0 : steps.length - 1 - STEPS_SHOWN;
   const kept = steps.toSpliced(1, hidden);
   const times = kept.map(({ time, doneAt }) => doneAt ?? time);
-  const rows = kept.map((step, at) => ({ label: `${formatShortTime(times[at], now, times[at - 1])} ${describeStep(step)}`, isFailure: isFailure(step.result) }));
+  const rows = kept.map((step, at) => ({
+    label: `${formatShortTime(times[at], now, times[at - 1])} ${describeStep(step)}`,
+    isFailure: isFailure(step.result),
+  }));
   if (hidden) rows.splice(1, 0, { label: `${hidden} more steps`, isFailure: false });
   return rows.map((row, at) => ({ ...row, key: `${at} ${row.label}`, isGap: hidden > 0 && at === 1 }));
 }
@@ -33,7 +36,9 @@ export function makeSteps(incident) {
   function draw(results = omitted) {
     omitted = results;
     const steps = incident.steps.filter(({ result }) => !omitted.includes(result));
-    sync(element, listSteps(mergeResults(steps), wantsAll), (row) => (row.isGap ? el('li', {}, button(row.label, { onclick: showAll })) : stepRow(row)));
+    sync(element, listSteps(mergeResults(steps), wantsAll), (row) =>
+      row.isGap ? el('li', {}, button(row.label, { onclick: showAll })) : stepRow(row),
+    );
   }
   return { element, draw };
 }

@@ -211,7 +211,12 @@ export class Incidents {
   /** A reply is complete. The held events about its messages are past ones, and the others are live. @param {string[][]} data */
   onReply(data) {
     if (!this.held.length) return;
-    const texts = new Map(data.filter(([word]) => word === 'past').map(message).map(({ id, text }) => [id, text]));
+    const texts = new Map(
+      data
+        .filter(([word]) => word === 'past')
+        .map(message)
+        .map(({ id, text }) => [id, text]),
+    );
     /** @type {Map<Incident, Step[]>} */
     const histories = new Map();
     for (const event of this.held.splice(0)) {
@@ -254,7 +259,8 @@ export class Incidents {
     const before = incident.steps;
     // An event that happens while its history is asked for comes twice.
     const isKnown = (/** @type {Step} */ step, /** @type {number} */ at) =>
-      !step.doneAt && [...before, ...steps.slice(0, at)].some(({ time, what, name }) => time === step.time && what === step.what && name === step.name);
+      !step.doneAt &&
+      [...before, ...steps.slice(0, at)].some(({ time, what, name }) => time === step.time && what === step.what && name === step.name);
     const [first, ...later] = [...before, ...steps.filter((step, at) => !isKnown(step, at))].sort((a, b) => a.time - b.time);
     incident.steps = [first, ...later.slice(-STEPS_MAX)];
     this.version++;
@@ -424,8 +430,10 @@ function stepOf([, , time, what, name, value]) {
 /** Parses the `incident_details` lines of a reply, by the ids of their incidents. @param {string[][]} data */
 function readDetails(data) {
   const lines = data.filter(([word]) => word === 'incident_details');
-  return new Map(lines.map(([, id, until, name, outcome, reason]) => {
-    const expiresAt = until === '-' ? Infinity : Date.parse(until) || 0;
-    return [Number(id), { expiresAt, result: outcome ? { name, outcome, reason } : undefined }];
-  }));
+  return new Map(
+    lines.map(([, id, until, name, outcome, reason]) => {
+      const expiresAt = until === '-' ? Infinity : Date.parse(until) || 0;
+      return [Number(id), { expiresAt, result: outcome ? { name, outcome, reason } : undefined }];
+    }),
+  );
 }

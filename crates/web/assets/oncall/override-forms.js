@@ -21,7 +21,11 @@ export async function addOverride(talk, acts, room) {
   const until = el('input', { type: 'datetime-local', required: true, value: toLocalInput(Date.now() + 8 * HOUR) });
   const zone = zoneChoice();
   const now = from.value;
-  const parts = [labelControl('Who is on call', who), pair(labelControl('From', from), labelControl('Until', until)), labelControl('Time zone', zone)];
+  const parts = [
+    labelControl('Who is on call', who),
+    pair(labelControl('From', from), labelControl('Until', until)),
+    labelControl('Time zone', zone),
+  ];
   showSavingForm('Add an override', 'Add', [hint('This person is paged first during this period.'), ...parts], async () => {
     if (until.value <= from.value) return 'The override must end after it starts.';
     const isLocal = zone.value === deviceZone();
@@ -45,11 +49,19 @@ export async function coverShift(talk, acts, room, shift) {
   const returned = () => (swap.value ? shifts[Number(swap.value)] : undefined);
 
   const about = hint(`${shift.name ? named(shift.name) : 'Nobody'} in ${named(room)}: ${describePeriod(shift, Date.now())}`);
-  const { submit } = showSavingForm('Cover or swap a shift', 'Cover shift', [about, labelControl('Covered by', who), swapField, warning], async () => {
-    const [name, other] = [who.value, returned()];
-    const covered = coverFields(name, shift, Date.now());
-    return talk.schedule.change(other ? ['swap', room, ...covered, ...coverFields(shift.name, other, Date.now())] : ['override', room, ...covered], name);
-  });
+  const { submit } = showSavingForm(
+    'Cover or swap a shift',
+    'Cover shift',
+    [about, labelControl('Covered by', who), swapField, warning],
+    async () => {
+      const [name, other] = [who.value, returned()];
+      const covered = coverFields(name, shift, Date.now());
+      return talk.schedule.change(
+        other ? ['swap', room, ...covered, ...coverFields(shift.name, other, Date.now())] : ['override', room, ...covered],
+        name,
+      );
+    },
+  );
 
   function drawOutcome() {
     const isNow = (/** @type {Shift | undefined} */ one) => one && one.from <= Date.now();
@@ -59,7 +71,9 @@ export async function coverShift(talk, acts, room, shift) {
   }
 
   function drawSwaps() {
-    const options = shifts.flatMap((one, at) => (one.name === who.value && one.until < Infinity ? el('option', { value: `${at}` }, describePeriod(one, Date.now())) : []));
+    const options = shifts.flatMap((one, at) =>
+      one.name === who.value && one.until < Infinity ? el('option', { value: `${at}` }, describePeriod(one, Date.now())) : [],
+    );
     swap.replaceChildren(el('option', { value: '' }, 'No shift'), ...options);
     swapField.hidden = !options.length || !shift.name;
     drawOutcome();

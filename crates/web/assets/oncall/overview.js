@@ -34,7 +34,10 @@ function chooseRoom(talk, acts) {
   const rooms = talk.schedule.joined.sort();
   if (!rooms.length) return acts.fail('Each schedule belongs to a room, so create or join one first.');
   const room = choice(rooms, rooms[0]);
-  const { dialog, form } = showForm('Set up a room', 'Continue', [hint('Each room has its own rotation, monitors and heartbeats.'), labelControl('Room', room)]);
+  const { dialog, form } = showForm('Set up a room', 'Continue', [
+    hint('Each room has its own rotation, monitors and heartbeats.'),
+    labelControl('Room', room),
+  ]);
   form.onsubmit = (event) => {
     event.preventDefault();
     dialog.close();
@@ -44,17 +47,26 @@ function chooseRoom(talk, acts) {
 
 /** @param {Talk} talk @param {Acts} acts @param {number} now */
 function ownShiftsPart(talk, acts, now) {
-  const own = talk.schedule.inUse.flatMap(([room, schedule]) => [remainingShifts(schedule, now), remainingBackups(schedule, now)].flatMap((all, place) => {
-    const shifts = all.filter(({ name }) => name === talk.me).slice(0, OWN_SHIFTS_SHOWN);
-    return shifts.map((shift) => ({ room, shift, isBackup: place === 1, period: describePeriod(shift, now) }));
-  })).sort((a, b) => a.shift.from - b.shift.from);
-  const note = own.length ? 'Choose a shift to hand it over or to swap it. As the backup, you are paged if the person on call does not answer.' : describeNone(talk, 'You have no shifts coming up.');
+  const own = talk.schedule.inUse
+    .flatMap(([room, schedule]) =>
+      [remainingShifts(schedule, now), remainingBackups(schedule, now)].flatMap((all, place) => {
+        const shifts = all.filter(({ name }) => name === talk.me).slice(0, OWN_SHIFTS_SHOWN);
+        return shifts.map((shift) => ({ room, shift, isBackup: place === 1, period: describePeriod(shift, now) }));
+      }),
+    )
+    .sort((a, b) => a.shift.from - b.shift.from);
+  const note = own.length
+    ? 'Choose a shift to hand it over or to swap it. As the backup, you are paged if the person on call does not answer.'
+    : describeNone(talk, 'You have no shifts coming up.');
   return part('own', [own.map(({ room, isBackup, period }) => [room, isBackup, period]), note], () => {
     const rows = own.map(({ room, shift, isBackup, period }) => {
       const subject = el('span', { className: 'label' }, said('b', 'name', room), isBackup ? ' as backup' : '');
       return buttonRow(subject, period, () => (isBackup ? acts.showOnCall(room) : coverShift(talk, acts, room, shift)));
     });
-    const buttons = [button('Set up your phone', { onclick: () => openPhoneGuide(talk) }), button('Add to my calendar', { onclick: () => showOwnCalendar(talk) })];
+    const buttons = [
+      button('Set up your phone', { onclick: () => openPhoneGuide(talk) }),
+      button('Add to my calendar', { onclick: () => showOwnCalendar(talk) }),
+    ];
     return section('My shifts', '', hint(note), rowList(rows), el('div', { className: 'buttons' }, ...buttons));
   });
 }
@@ -64,9 +76,18 @@ function absencesPart(talk, acts, absences, now) {
   const periods = absences.map((absence) => ({ id: absence.id, period: describePeriod(absence, now) }));
   return part('absences', periods, () => {
     const remove = async (/** @type {string} */ id) => acts.fail(await talk.schedule.change(['absence', 'remove', id]));
-    const rows = periods.map(({ id, period }) => row(el('span', {}, period), '', removeButton(`Remove the absence ${period}`, () => remove(id))));
-    return section('My absences', button('Add absence', { onclick: () => addAbsence(talk) }),
-      rows.length ? rowList(rows) : hint('During a holiday, you come last in the on-call order of all your rooms.'));
+    const rows = periods.map(({ id, period }) =>
+      row(
+        el('span', {}, period),
+        '',
+        removeButton(`Remove the absence ${period}`, () => remove(id)),
+      ),
+    );
+    return section(
+      'My absences',
+      button('Add absence', { onclick: () => addAbsence(talk) }),
+      rows.length ? rowList(rows) : hint('During a holiday, you come last in the on-call order of all your rooms.'),
+    );
   });
 }
 
@@ -76,7 +97,13 @@ function roomsPart(talk, acts, now) {
     const { name, until, next, backup } = currentDuty(schedule, now);
     const end = until === Infinity ? '' : `until ${formatTime(until, now)}${next && `, then ${named(next)}`}`;
     const detail = [end, backup && `Backup: ${named(backup)}`].filter(Boolean).join(' · ');
-    return { room, name, displayName: name && talk.people.get(name).displayName, detail, caution: [describeHold(schedule, now), warnAboutPeople(schedule.reach)].filter(Boolean).join(' ') };
+    return {
+      room,
+      name,
+      displayName: name && talk.people.get(name).displayName,
+      detail,
+      caution: [describeHold(schedule, now), warnAboutPeople(schedule.reach)].filter(Boolean).join(' '),
+    };
   });
   const note = rooms.length ? '' : describeNone(talk, 'None of your rooms has a rotation yet.');
   return part('rooms', [rooms, note], () => {
@@ -105,11 +132,14 @@ export function makeScheduleTab(talk, acts) {
 }
 
 /** @param {Talk} talk @param {Acts} acts */
-export const makeHeartbeatTab = (talk, acts) => makeTab(() => {
-  const rooms = talk.schedule.inUse.filter(([, { heartbeats }]) => heartbeats.length);
-  const note = `A heartbeat opens an incident when a scheduled job stops reporting. ${rooms.length ? '' : describeNone(talk, 'Your rooms have none yet.')}`;
-  return [
-    ...rooms.map(([room, { heartbeats }]) => part(room, [heartbeats, new Date().getDate()], () => section(room, '', heartbeatList(talk, acts, room, heartbeats)))),
-    part('about', note, () => section('Watch a job', button('Set up a room', { onclick: () => chooseRoom(talk, acts) }), hint(note))),
-  ];
-});
+export const makeHeartbeatTab = (talk, acts) =>
+  makeTab(() => {
+    const rooms = talk.schedule.inUse.filter(([, { heartbeats }]) => heartbeats.length);
+    const note = `A heartbeat opens an incident when a scheduled job stops reporting. ${rooms.length ? '' : describeNone(talk, 'Your rooms have none yet.')}`;
+    return [
+      ...rooms.map(([room, { heartbeats }]) =>
+        part(room, [heartbeats, new Date().getDate()], () => section(room, '', heartbeatList(talk, acts, room, heartbeats))),
+      ),
+      part('about', note, () => section('Watch a job', button('Set up a room', { onclick: () => chooseRoom(talk, acts) }), hint(note))),
+    ];
+  });

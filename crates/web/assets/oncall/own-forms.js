@@ -20,11 +20,18 @@ const dayInput = (days) => toLocalInput(new Date().setHours(12 + 24 * days, 0, 0
 function describeCovers(talk, covers) {
   if (!covers.length) return [hint('You have no shifts on these days.')];
   const uncovered = covers.filter(({ name }) => name === talk.me);
-  const rows = [...uncovered, ...covers.filter(({ name }) => name !== talk.me)].slice(0, COVERS_SHOWN).map((cover) => (
-    row(el('span', { className: 'label' }, said('b', 'name', cover.room), ' ', person(talk, cover.name)), describePeriod(cover, Date.now()))
-  ));
+  const rows = [...uncovered, ...covers.filter(({ name }) => name !== talk.me)]
+    .slice(0, COVERS_SHOWN)
+    .map((cover) =>
+      row(
+        el('span', { className: 'label' }, said('b', 'name', cover.room), ' ', person(talk, cover.name)),
+        describePeriod(cover, Date.now()),
+      ),
+    );
   return [
-    uncovered.length ? el('p', { className: 'caution' }, 'You stay on call where nobody else can cover. Ask somebody to add an override afterwards.') : '',
+    uncovered.length
+      ? el('p', { className: 'caution' }, 'You stay on call where nobody else can cover. Ask somebody to add an override afterwards.')
+      : '',
     rowList(rows),
     covers.length > COVERS_SHOWN ? hint(`And ${covers.length - COVERS_SHOWN} more.`) : '',
   ];
@@ -57,7 +64,9 @@ export function addAbsence(talk) {
     drawPreview();
   };
   last.input.oninput = drawPreview;
-  const about = hint('On these days, you come last in the on-call order of all your rooms. The next person takes your shifts, and is told.');
+  const about = hint(
+    'On these days, you come last in the on-call order of all your rooms. The next person takes your shifts, and is told.',
+  );
   showSavingForm('Add an absence', 'Add', [about, pair(first.row, last.row), preview], async () => {
     const period = readPeriod();
     return period ? talk.schedule.change(['absence', ...period]) : 'The last day must not be before the first.';
@@ -86,8 +95,22 @@ export function showOwnCalendar(talk) {
   }
 
   show(feed);
-  showDialog('oncall', 'Your duties in your calendar',
-    hint('Subscribe to this address with your name and password. It has your shifts and your times as backup in all rooms.'), link,
+  showDialog(
+    'oncall',
+    'Your duties in your calendar',
+    hint('Subscribe to this address with your name and password. It has your shifts and your times as backup in all rooms.'),
+    link,
     hint('A calendar that cannot log in needs a link. A new link replaces the old one, and a new password ends it.'),
-    el('section', {}, el('div', { className: 'buttons' }, button('Create a link', { onclick: createLink }), button('Remove my link', { onclick: removeLink })), status));
+    el(
+      'section',
+      {},
+      el(
+        'div',
+        { className: 'buttons' },
+        button('Create a link', { onclick: createLink }),
+        button('Remove my link', { onclick: removeLink }),
+      ),
+      status,
+    ),
+  );
 }

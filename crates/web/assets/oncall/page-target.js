@@ -13,7 +13,9 @@ const ANSWER_WITHIN = 2000;
 /** Resolves with an empty text if nobody is on call, and with nothing if that is not known. @param {Talk} talk @param {string} room */
 async function findOnCall(talk, room) {
   /** @type {Reply | undefined} */
-  const reply = talk.hasQuorum ? await Promise.race([query(talk, ['oncall', room]), new Promise((resolve) => setTimeout(resolve, ANSWER_WITHIN))]) : undefined;
+  const reply = talk.hasQuorum
+    ? await Promise.race([query(talk, ['oncall', room]), new Promise((resolve) => setTimeout(resolve, ANSWER_WITHIN))])
+    : undefined;
   if (reply && !reply.code) return reply.data.find(([word]) => word === 'oncall')?.[1] ?? '';
   return knownOnCall(talk, room);
 }
@@ -28,17 +30,26 @@ export function knownOnCall(talk, room) {
 export async function chooseRoomToPage(talk, room) {
   if ((await findOnCall(talk, room)) !== '') return room;
   const others = talk.schedule.joined.filter((other) => other !== room).sort();
-  const names = await Promise.all(others.map((other) => (talk.schedule.checked.has(other) ? knownOnCall(talk, other) : undefined) ?? findOnCall(talk, other)));
+  const names = await Promise.all(
+    others.map((other) => (talk.schedule.checked.has(other) ? knownOnCall(talk, other) : undefined) ?? findOnCall(talk, other)),
+  );
   return new Promise((resolve) => {
     const choose = (/** @type {string} */ chosen) => {
       resolve(chosen);
       dialog.close();
       return false;
     };
-    const offers = others.flatMap((other, at) => (names[at] ? button(`Page ${inside(names[at])} in ${inside(other)}`, { className: 'main', onclick: () => choose(other) }) : []));
-    const advice = offers.length ? 'These people are on call:' : 'None of your rooms has anybody on call. To page one member, type /page @name text.';
+    const offers = others.flatMap((other, at) =>
+      names[at] ? button(`Page ${inside(names[at])} in ${inside(other)}`, { className: 'main', onclick: () => choose(other) }) : [],
+    );
+    const advice = offers.length
+      ? 'These people are on call:'
+      : 'None of your rooms has anybody on call. To page one member, type /page @name text.';
     const note = el('p', { className: 'hint' }, `A page here goes to all members, and may ring no phone. ${advice}`);
-    const { dialog, form, cancel, submit } = showForm(`Nobody is on call in ${inside(room)}`, 'Page everyone here', [note, el('div', { className: 'offers' }, ...offers)]);
+    const { dialog, form, cancel, submit } = showForm(`Nobody is on call in ${inside(room)}`, 'Page everyone here', [
+      note,
+      el('div', { className: 'offers' }, ...offers),
+    ]);
     submit.classList.toggle('main', !offers.length);
     form.onsubmit = () => choose(room);
     dialog.addEventListener('close', () => resolve(''));

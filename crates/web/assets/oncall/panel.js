@@ -15,7 +15,17 @@ import { buttonRow, drawParts, heartbeatList, hint, part, person, removeButton, 
 import { hasShifts, remainingShifts } from './shifts.js';
 import { setUpTimelines } from './timeline.js';
 import { findingParts } from './verdicts.js';
-import { describeAbsence, describeAge, describeHold, describeHours, describePeriod, formatDuration, formatShortTime, named, splitStart } from './wording.js';
+import {
+  describeAbsence,
+  describeAge,
+  describeHold,
+  describeHours,
+  describePeriod,
+  formatDuration,
+  formatShortTime,
+  named,
+  splitStart,
+} from './wording.js';
 
 /** The panel shows this many shifts, until all are asked for. */
 const SHIFTS_SHOWN = 5;
@@ -64,37 +74,60 @@ function openPanel(talk, acts, room) {
       return row(person(talk, name), detail, ...warnings.map((warning) => (warning ? el('small', { className: 'warning' }, warning) : '')));
     });
     const caution = warnAboutRoom(reach);
-    return section('Paging order', '',
+    return section(
+      'Paging order',
+      '',
       order.length ? el('ol', { className: 'rows' }, ...rows) : hint('Nobody is on call, so an incident pages everyone in this room.'),
       caution && hint(caution),
-      reach?.isListed && reach.services.includes('command') ? hint('Pages also run the operator’s command, which may reach people in other ways.') : '',
-      group(button('Set up your phone', { onclick: () => openPhoneGuide(talk) }), button('Test page', { onclick: sendTestPage })));
+      reach?.isListed && reach.services.includes('command')
+        ? hint('Pages also run the operator’s command, which may reach people in other ways.')
+        : '',
+      group(button('Set up your phone', { onclick: () => openPhoneGuide(talk) }), button('Test page', { onclick: sendTestPage })),
+    );
   }
 
   /** @param {RoomSchedule} schedule */
   function makeSettings({ names, shift, start, escalate, ackTimeout }) {
-    const action = button(names.length ? 'Edit rotation' : 'Set up a rotation', { className: names.length ? '' : 'main', onclick: () => editRotation(talk, acts, room) });
+    const action = button(names.length ? 'Edit rotation' : 'Set up a rotation', {
+      className: names.length ? '' : 'main',
+      onclick: () => editRotation(talk, acts, room),
+    });
     const { local, zone } = splitStart(start);
     const facts = [
       // The stored order is not today's, and would mislead.
       ['People', names.toSorted().map(inside).join(', ') || 'None'],
-      ...(shift ? [['Shift length', formatDuration(shift)], ['First shift', `${local.replace('T', ' ')}, ${zone}`]] : []),
+      ...(shift
+        ? [
+            ['Shift length', formatDuration(shift)],
+            ['First shift', `${local.replace('T', ' ')}, ${zone}`],
+          ]
+        : []),
       ['Next page after', formatDuration(escalate)],
       ['Acknowledgement lasts', ackTimeout === '0' ? 'until resolved' : formatDuration(ackTimeout)],
     ];
-    return section('Rotation', owner === talk.me ? action : '',
+    return section(
+      'Rotation',
+      owner === talk.me ? action : '',
       el('dl', {}, ...facts.flatMap(([term, value]) => [el('dt', {}, term), el('dd', {}, value)])),
-      owner && owner !== talk.me ? hint(`Only the owner of the room, ${inside(owner)}, can change these and the paging hours.`) : '');
+      owner && owner !== talk.me ? hint(`Only the owner of the room, ${inside(owner)}, can change these and the paging hours.`) : '',
+    );
   }
 
   /** @param {Shift[]} shifts */
   function makeShifts(shifts) {
-    const rows = shifts.slice(0, shiftLimit).map((shift) => buttonRow(person(talk, shift.name), describePeriod(shift, Date.now()), () => coverShift(talk, acts, room, shift)));
+    const rows = shifts
+      .slice(0, shiftLimit)
+      .map((shift) => buttonRow(person(talk, shift.name), describePeriod(shift, Date.now()), () => coverShift(talk, acts, room, shift)));
     const showAll = () => {
       shiftLimit = Infinity;
       acts.changed();
     };
-    return section('Shifts', shifts.length > shiftLimit ? button('Show more', { onclick: showAll }) : '', hint('Choose a shift to cover or swap it.'), rowList(rows));
+    return section(
+      'Shifts',
+      shifts.length > shiftLimit ? button('Show more', { onclick: showAll }) : '',
+      hint('Choose a shift to cover or swap it.'),
+      rowList(rows),
+    );
   }
 
   /** @param {RoomSchedule} schedule */
@@ -102,34 +135,60 @@ function openPanel(talk, acts, room) {
     /** The server removes all overrides of an account at once. @param {string} name */
     async function remove(name) {
       const count = overrides.filter((override) => override.name === name).length;
-      const isSure = count < 2 || (await confirmLoss(`Remove all ${count} overrides of ${name}?`, 'Remove', 'The overrides of a person can only be removed together.'));
+      const isSure =
+        count < 2 ||
+        (await confirmLoss(
+          `Remove all ${count} overrides of ${name}?`,
+          'Remove',
+          'The overrides of a person can only be removed together.',
+        ));
       if (isSure) change(['override', room, name]);
     }
-    const rows = overrides.map((one) => row(person(talk, one.name), describePeriod(one, Date.now()), removeButton(`Remove the override of ${one.name}`, () => remove(one.name))));
-    return section('Overrides', button('Add override', { onclick: () => addOverride(talk, acts, room) }),
-      rows.length ? rowList(rows) : hint('An override puts somebody on call for a while, for example to cover a night.'));
+    const rows = overrides.map((one) =>
+      row(
+        person(talk, one.name),
+        describePeriod(one, Date.now()),
+        removeButton(`Remove the override of ${one.name}`, () => remove(one.name)),
+      ),
+    );
+    return section(
+      'Overrides',
+      button('Add override', { onclick: () => addOverride(talk, acts, room) }),
+      rows.length ? rowList(rows) : hint('An override puts somebody on call for a while, for example to cover a night.'),
+    );
   }
 
   /** @param {RoomSchedule} schedule */
   function makeMaintenance({ maintenance, outlook }) {
     const onclick = () => editMaintenance(talk, room, Boolean(maintenance));
     const end = button('End', { ariaLabel: 'End maintenance', onclick: () => change(['maintenance', room, 0]) });
-    const actions = maintenance ? [button('Change', { ariaLabel: 'Change maintenance', onclick }), end] : [button('Start', { ariaLabel: 'Start maintenance', onclick })];
+    const actions = maintenance
+      ? [button('Change', { ariaLabel: 'Change maintenance', onclick }), end]
+      : [button('Start', { ariaLabel: 'Start maintenance', onclick })];
     const plan = outlook ? group(button('Plan maintenance', { onclick: () => planMaintenance(talk, room) })) : '';
     const rows = (outlook?.planned ?? []).map((one) => {
       const period = describePeriod(one, Date.now());
       const cancel = () => change(['maintenance', room, new Date(one.from).toISOString(), 0]);
       return row(el('span', {}, period), `by ${named(one.name)}`, removeButton(`Remove the maintenance ${period}`, cancel));
     });
-    const about = maintenance ? `Set by ${named(maintenance.by)}, until ${formatShortTime(maintenance.until, Date.now())}.` : 'Holds pages back during planned work.';
+    const about = maintenance
+      ? `Set by ${named(maintenance.by)}, until ${formatShortTime(maintenance.until, Date.now())}.`
+      : 'Holds pages back during planned work.';
     return section('Maintenance', group(...actions), hint(about), rowList(rows), plan);
   }
 
   /** @param {RoomSchedule} schedule */
   function makeHours({ hours }) {
-    const edit = button(hours ? 'Edit' : 'Set', { ariaLabel: `${hours ? 'Edit' : 'Set'} paging hours`, onclick: () => editHours(talk, room, hours) });
+    const edit = button(hours ? 'Edit' : 'Set', {
+      ariaLabel: `${hours ? 'Edit' : 'Set'} paging hours`,
+      onclick: () => editHours(talk, room, hours),
+    });
     const remove = hours && button('Remove', { ariaLabel: 'Remove paging hours', onclick: () => change(['set', room, 'hours', '']) });
-    return section('Paging hours', owner === talk.me ? group(edit, remove) : '', hint(hours ? describeHours(hours) : 'Incidents page around the clock.'));
+    return section(
+      'Paging hours',
+      owner === talk.me ? group(edit, remove) : '',
+      hint(hours ? describeHours(hours) : 'Incidents page around the clock.'),
+    );
   }
 
   /** @param {string} label @param {string} [kind] */
@@ -138,19 +197,32 @@ function openPanel(talk, acts, room) {
   function makeMonitors() {
     const about = 'Alertmanager, Grafana, Uptime Kuma or a script can page this room.';
     if (!mayAddKeys()) return section('Monitors', '', hint(`${about} Its owner or an admin connects them.`));
-    return section('Monitors', '', hint(about), group(integrationButton('Add an integration'), button('Show keys', { onclick: () => openIntegrations(talk, room) })));
+    return section(
+      'Monitors',
+      '',
+      hint(about),
+      group(integrationButton('Add an integration'), button('Show keys', { onclick: () => openIntegrations(talk, room) })),
+    );
   }
 
   /** @param {RoomSchedule} schedule */
   function makeHeartbeats({ heartbeats }) {
-    return section('Heartbeats', integrationButton('Watch a job', 'cron'),
-      hint('A heartbeat opens an incident when a scheduled job stops reporting.'), heartbeatList(talk, acts, room, heartbeats));
+    return section(
+      'Heartbeats',
+      integrationButton('Watch a job', 'cron'),
+      hint('A heartbeat opens an incident when a scheduled job stops reporting.'),
+      heartbeatList(talk, acts, room, heartbeats),
+    );
   }
 
   function makeCalendar() {
     const feed = `${location.origin}/rooms/${encodeURIComponent(room.slice(1))}/oncall.ics`;
-    return section('Calendar', integrationButton('Create a link', 'calendar'),
-      hint('Subscribe to this address with your name and password. A calendar that cannot log in needs a link from the room’s owner.'), address(feed));
+    return section(
+      'Calendar',
+      integrationButton('Create a link', 'calendar'),
+      hint('Subscribe to this address with your name and password. A calendar that cannot log in needs a link from the room’s owner.'),
+      address(feed),
+    );
   }
 
   /** @param {number} now */
@@ -165,7 +237,10 @@ function openPanel(talk, acts, room) {
     const shifts = remainingShifts(schedule, now);
     const displayNames = [...order, ...overrides].map(({ name }) => talk.people.get(name).displayName);
     const periods = (/** @type {Shift[]} */ list) => list.map((one) => [one.name, one.until, describePeriod(one, now)]);
-    const cautions = [isCurrent ? '' : `This is the schedule as of ${describeAge(talk.savedOnCall.currentAt, now)}.`, describeHold(schedule, now)];
+    const cautions = [
+      isCurrent ? '' : `This is the schedule as of ${describeAge(talk.savedOnCall.currentAt, now)}.`,
+      describeHold(schedule, now),
+    ];
     const settings = part('settings', [names, shift, start, escalate, ackTimeout, owner], () => makeSettings(schedule));
     return [
       ...findingParts([schedule]),

@@ -15,7 +15,8 @@ const UPGRADING = 'This is not available until all servers are upgraded.';
  */
 export function change(talk, request, account = '', key = talk.shell.key()) {
   return new Promise((resolve) => {
-    const done = (/** @type {Reply} */ { code, reason, fields = [] }) => resolve({ problem: code ? explain(talk, code, reason, account) : '', code, fields });
+    const done = (/** @type {Reply} */ { code, reason, fields = [] }) =>
+      resolve({ problem: code ? explain(talk, code, reason, account) : '', code, fields });
     talk.act(request, done, { key, failsDuringUpgrade: true });
   });
 }
@@ -37,13 +38,17 @@ export async function changeIncidents(talk, { fields, key }) {
 }
 
 /** @param {{ problem: string, count: number }[]} results */
-export const sumUp = (results) => ({ problem: results.find(({ problem }) => problem)?.problem ?? '', count: results.reduce((sum, { count }) => sum + count, 0) });
+export const sumUp = (results) => ({
+  problem: results.find(({ problem }) => problem)?.problem ?? '',
+  count: results.reduce((sum, { count }) => sum + count, 0),
+});
 
 /** Sends a read, which fails if the connection is lost. @param {Talk} talk @param {Fields} request @returns {Promise<Reply & { problem: string }>} */
 export function query(talk, request) {
   return new Promise((resolve) => {
     const lost = () => resolve({ code: 'UNREACHABLE', problem: NO_CONNECTION, data: [] });
-    const done = (/** @type {Reply} */ reply) => resolve({ ...reply, problem: reply.code ? explain(talk, reply.code, reply.reason, '') : '' });
+    const done = (/** @type {Reply} */ reply) =>
+      resolve({ ...reply, problem: reply.code ? explain(talk, reply.code, reply.reason, '') : '' });
     if (talk.isIn) talk.ask(request, done, { lost, failsDuringUpgrade: true });
     else lost();
   });

@@ -13,10 +13,12 @@ const RECENT = 5000;
 
 /** Returns the titles of the known incidents that a notice names. @param {Talk} talk @param {string} notice @returns {Texts} */
 function listTitles({ incidents }, notice) {
-  return Object.fromEntries(findIncidents(notice).map((id) => {
-    const incident = incidents.get(Number(id));
-    return [id, incident?.text ? titleOf(incident) : ''];
-  }));
+  return Object.fromEntries(
+    findIncidents(notice).map((id) => {
+      const incident = incidents.get(Number(id));
+      return [id, incident?.text ? titleOf(incident) : ''];
+    }),
+  );
 }
 
 /** `bannerId` returns the incident in the banner. @param {Talk} talk @param {Acts} acts @param {Pane} pane @param {() => number} bannerId */
@@ -34,7 +36,12 @@ export function setUpRoomCards(talk, acts, pane, bannerId) {
       return items.filter((item) => {
         if (!item.text) return true;
         if (isAfterGap) item.isNext = false;
-        isAfterGap = item.from === PAGER && item.id !== linkedId && !item.replies && !item.text.includes(BREAK) && Number(item.text.match(FAILURE_NOTICE)?.[1]) === previousId;
+        isAfterGap =
+          item.from === PAGER &&
+          item.id !== linkedId &&
+          !item.replies &&
+          !item.text.includes(BREAK) &&
+          Number(item.text.match(FAILURE_NOTICE)?.[1]) === previousId;
         previousId = item.id;
         return !isAfterGap;
       });

@@ -14,7 +14,8 @@ import { describeHandover, describePeriod, named, splitStart, toLocalInput } fro
 /** The preview has one round and one more shift, within these limits. */
 const PREVIEW_MIN = 4;
 const PREVIEW_MAX = 12;
-const NO_PREVIEW = 'This server cannot preview shifts until it is upgraded. The list has the order of the first shift, and saving may change who is on call now.';
+const NO_PREVIEW =
+  'This server cannot preview shifts until it is upgraded. The list has the order of the first shift, and saving may change who is on call now.';
 
 /** A list of people that can be reordered, and a choice of those to add. @param {string[]} names is changed in place @param {string[]} members @param {() => void} changed */
 function orderField(names, members, changed) {
@@ -44,17 +45,29 @@ function orderField(names, members, changed) {
   function makeRow({ key }) {
     const tool = (/** @type {string} */ sign, /** @type {string} */ label, /** @type {() => void} */ onclick) =>
       button(icon(sign), { className: 'icon', ariaLabel: label, title: label, onclick });
-    const tools = [tool('up', `Move ${key} up`, () => move(key, -1)), tool('down', `Move ${key} down`, () => move(key, 1)), tool('close', `Remove ${key}`, () => remove(key))];
+    const tools = [
+      tool('up', `Move ${key} up`, () => move(key, -1)),
+      tool('down', `Move ${key} down`, () => move(key, 1)),
+      tool('close', `Remove ${key}`, () => remove(key)),
+    ];
     return el('li', {}, avatar(key), said('span', 'name', key), ...tools);
   }
 
   function draw() {
-    sync(list, names.map((key) => ({ key })), makeRow, (row, { key }) => {
-      row.children[2].ariaDisabled = `${key === names[0]}`;
-      row.children[3].ariaDisabled = `${key === names.at(-1)}`;
-    });
+    sync(
+      list,
+      names.map((key) => ({ key })),
+      makeRow,
+      (row, { key }) => {
+        row.children[2].ariaDisabled = `${key === names[0]}`;
+        row.children[3].ariaDisabled = `${key === names.at(-1)}`;
+      },
+    );
     const others = members.filter((name) => !names.includes(name));
-    add.replaceChildren(el('option', { value: '' }, others.length ? 'Add a person…' : 'All members are in the rotation'), ...others.map((name) => el('option', { value: name }, name)));
+    add.replaceChildren(
+      el('option', { value: '' }, others.length ? 'Add a person…' : 'All members are in the rotation'),
+      ...others.map((name) => el('option', { value: name }, name)),
+    );
   }
 
   add.onchange = () => {
@@ -62,18 +75,29 @@ function orderField(names, members, changed) {
     draw();
   };
   draw();
-  const note = hint('This is today’s order: the first person has the current shift, and then moves to the end. An incident pages them from top to bottom.');
+  const note = hint(
+    'This is today’s order: the first person has the current shift, and then moves to the end. An incident pages them from top to bottom.',
+  );
   return el('div', { className: 'field' }, note, list, add);
 }
 
 /** Asks what an unsaved rotation would change. Without one, it tells the shifts as they are. @param {Talk} talk @param {string} room @param {string[]} [unsaved] */
 async function fetchPreview(talk, room, unsaved) {
   const count = Math.min(Math.max((unsaved?.[0].split(',').length ?? 0) + 1, PREVIEW_MIN), PREVIEW_MAX);
-  const [before, after = before] = await Promise.all([fetchShifts(talk, room, count), unsaved?.[0] ? fetchShifts(talk, room, count, unsaved) : undefined]);
+  const [before, after = before] = await Promise.all([
+    fetchShifts(talk, room, count),
+    unsaved?.[0] ? fetchShifts(talk, room, count, unsaved) : undefined,
+  ]);
   const problem = before.problem || after.problem;
   if (problem) return { ...after, problem, verdict: problem, isHandover: false };
   if (unsaved && !unsaved[0]) {
-    return { problem, rotation: unsaved, shifts: [], verdict: 'Without a rotation, an incident pages everyone in this room, unless somebody has an override.', isHandover: before.turns.length > 0 };
+    return {
+      problem,
+      rotation: unsaved,
+      shifts: [],
+      verdict: 'Without a rotation, an incident pages everyone in this room, unless somebody has an override.',
+      isHandover: before.turns.length > 0,
+    };
   }
   return { ...after, ...describeHandover(before.shifts[0], after.shifts[0], Date.now()) };
 }
@@ -81,8 +105,14 @@ async function fetchPreview(talk, room, unsaved) {
 /** The fields for the length and the start of the shifts. @param {RoomSchedule} schedule */
 function timingFields(schedule) {
   const before = splitStart(schedule.start);
-  const shift = durationField('Shift length', ['12h', '1d', '1w', '2w', ''], schedule.names.length ? schedule.shift : '1w', { '': 'No shifts (fixed order)' });
-  const start = el('input', { type: 'datetime-local', required: true, defaultValue: before.local || toLocalInput(new Date().setHours(9, 0, 0, 0)) });
+  const shift = durationField('Shift length', ['12h', '1d', '1w', '2w', ''], schedule.names.length ? schedule.shift : '1w', {
+    '': 'No shifts (fixed order)',
+  });
+  const start = el('input', {
+    type: 'datetime-local',
+    required: true,
+    defaultValue: before.local || toLocalInput(new Date().setHours(9, 0, 0, 0)),
+  });
   const zone = zoneChoice(before.zone || undefined);
   const timing = pair(labelControl('First shift starts', start), labelControl('Time zone', zone));
   const showTiming = () => (timing.hidden = start.disabled = !shift.select.value);
@@ -99,7 +129,9 @@ function timingFields(schedule) {
 function showRotationForm(talk, room, schedule, { names, members, turns }) {
   const timing = timingFields(schedule);
   const escalate = durationField('Page the next person after', ['1m', '2m', '5m', '10m', '15m', '30m'], schedule.escalate);
-  const ackTimeout = durationField('An acknowledgement lasts', ['30m', '1h', '4h', '1d', '0'], schedule.ackTimeout, { 0: 'Until resolved' });
+  const ackTimeout = durationField('An acknowledgement lasts', ['30m', '1h', '4h', '1d', '0'], schedule.ackTimeout, {
+    0: 'Until resolved',
+  });
   const verdict = el('p', { role: 'status', className: turns ? '' : 'caution' }, turns ? '' : NO_PREVIEW);
   const shifts = rowList([]);
   const fieldsOf = (/** @type {string[]} */ order) => [order.join(), ...(order.length ? timing.read() : [])];
@@ -127,7 +159,8 @@ function showRotationForm(talk, room, schedule, { names, members, turns }) {
     const shown = verdict.textContent;
     const result = await preview();
     if (result?.problem) return result.problem;
-    if (result?.isHandover && result.verdict !== shown) return 'Not saved yet, because this changes who is on call now. Check the preview, and save again.';
+    if (result?.isHandover && result.verdict !== shown)
+      return 'Not saved yet, because this changes who is on call now. Check the preview, and save again.';
     const problem = await talk.schedule.change(['set', room, 'rotation', ...(result?.rotation ?? unsaved)]);
     if (!problem) saved.rotation = unsaved.join('|');
     return problem;
@@ -142,7 +175,8 @@ function showRotationForm(talk, room, schedule, { names, members, turns }) {
 
   const outcome = el('div', { className: 'shift-preview', role: 'group', ariaLabel: 'Preview' }, el('h3', {}, 'Preview'), shifts, verdict);
   const parts = [orderField(names, members, preview), ...timing.elements, pair(escalate.element, ackTimeout.element), outcome];
-  const save = async () => (await saveRotation()) || (await saveSetting('escalate', escalate.read())) || saveSetting('ack_timeout', ackTimeout.read());
+  const save = async () =>
+    (await saveRotation()) || (await saveSetting('escalate', escalate.read())) || saveSetting('ack_timeout', ackTimeout.read());
   const { form, submit } = showSavingForm(`Rotation of ${room}`, 'Save', parts, save);
   form.onchange = preview;
   preview();
@@ -150,7 +184,11 @@ function showRotationForm(talk, room, schedule, { names, members, turns }) {
 
 /** `proposed` replaces today's order in the form. @param {Talk} talk @param {Acts} acts @param {string} room @param {string[]} proposed */
 export async function editRotation(talk, acts, room, proposed = []) {
-  const [today, schedule, { members, owner, problem }] = await Promise.all([fetchShifts(talk, room, 1), fetchSchedule(talk, room, Date.now()), fetchMembers(talk, room)]);
+  const [today, schedule, { members, owner, problem }] = await Promise.all([
+    fetchShifts(talk, room, 1),
+    fetchSchedule(talk, room, Date.now()),
+    fetchMembers(talk, room),
+  ]);
   if (problem || !schedule) return acts.fail(problem || NO_CONNECTION);
   if (owner !== talk.me) return acts.fail(`Only the owner of the room, ${named(owner)}, can change its rotation.`);
   const turns = today.code ? undefined : today.turns;

@@ -57,9 +57,17 @@ export class SavedOnCall {
     this.savedVersion = incidents.version + schedule.version;
     // Another tab may still have a connection.
     if (!incidents.isCurrent && keep.get(SAVED_ON_CALL)?.currentAt > this.currentAt) return;
-    const open = incidents.open.slice(-INCIDENTS_MAX).map(({ id, room, state, name, text, severity, result, expiresAt, card }) => (
-      { id, room, state, name, text: text.slice(0, LETTERS_MAX), severity, result, expiresAt, card: card && abridge(card) }
-    ));
+    const open = incidents.open.slice(-INCIDENTS_MAX).map(({ id, room, state, name, text, severity, result, expiresAt, card }) => ({
+      id,
+      room,
+      state,
+      name,
+      text: text.slice(0, LETTERS_MAX),
+      severity,
+      result,
+      expiresAt,
+      card: card && abridge(card),
+    }));
     const rooms = schedule.inUse.slice(0, ROOMS_MAX);
     // If the new copy does not fit, the old one must not stay: it may have an erased text.
     keep.set(SAVED_ON_CALL);

@@ -151,7 +151,13 @@ export class Schedule {
     ]);
     this.isFetching = false;
     const known = this.rooms.get(room);
-    if (schedule) this.rooms.set(room, { ...schedule, heartbeats: heartbeats ?? known?.heartbeats ?? [], reach: reach ?? known?.reach, outlook: outlook ?? known?.outlook });
+    if (schedule)
+      this.rooms.set(room, {
+        ...schedule,
+        heartbeats: heartbeats ?? known?.heartbeats ?? [],
+        reach: reach ?? known?.reach,
+        outlook: outlook ?? known?.outlook,
+      });
     this.version++;
     talk.shell.changed();
   }

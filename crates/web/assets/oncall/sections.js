@@ -17,7 +17,8 @@ export const row = (subject, detail, ...more) => el('li', {}, el('div', {}, subj
 /** @param {string} label @param {() => void} onclick */
 export const removeButton = (label, onclick) => button('Remove', { className: 'bad quiet', ariaLabel: label, onclick });
 /** @param {string} title @param {Node | string} action @param {(Node | string)[]} content */
-export const section = (title, action, ...content) => el('section', {}, el('div', { className: 'setting' }, el('h3', {}, title), action), ...content);
+export const section = (title, action, ...content) =>
+  el('section', {}, el('div', { className: 'setting' }, el('h3', {}, title), action), ...content);
 
 /** @param {Talk} talk @param {string} name */
 export function person(talk, name) {
@@ -27,7 +28,11 @@ export function person(talk, name) {
 
 /** A row that is one button. @param {Node} subject @param {string} detail @param {() => void} onclick @param {(Node | string)[]} more */
 export function buttonRow(subject, detail, onclick, ...more) {
-  const control = button(el('span', {}, subject, ' ', el('small', {}, detail), ' ', ...more), { className: 'whole', ariaHasPopup: 'dialog', onclick });
+  const control = button(el('span', {}, subject, ' ', el('small', {}, detail), ' ', ...more), {
+    className: 'whole',
+    ariaHasPopup: 'dialog',
+    onclick,
+  });
   control.append(icon('next'));
   return el('li', {}, control);
 }
@@ -37,14 +42,23 @@ export function heartbeatList(talk, acts, room, heartbeats) {
   /** @param {string} name */
   async function remove(name) {
     const note = 'Nobody will be paged if this job stops. Its next report creates the heartbeat again.';
-    if (await confirmLoss(`Remove the heartbeat ${name}?`, 'Remove', note)) acts.fail(await talk.schedule.change(['heartbeat', room, name, 0]));
+    if (await confirmLoss(`Remove the heartbeat ${name}?`, 'Remove', note))
+      acts.fail(await talk.schedule.change(['heartbeat', room, name, 0]));
   }
-  return rowList(heartbeats.toSorted((a, b) => Number(b.isDown) - Number(a.isDown)).map(({ name, timeout, reportedAt, isDown }) => {
-    const state = incidentState(isDown ? { state: 'triggered', label: 'down' } : { state: 'resolved', label: 'up' });
-    const report = reportedAt ? `last report ${formatShortTime(reportedAt, Date.now())}` : 'no report yet';
-    const subject = el('span', { className: 'label' }, state, ' ', said('span', 'name', name));
-    return row(subject, `${report}, timeout ${formatDuration(timeout)}`, removeButton(`Remove the heartbeat ${name}`, () => remove(name)));
-  }));
+  return rowList(
+    heartbeats
+      .toSorted((a, b) => Number(b.isDown) - Number(a.isDown))
+      .map(({ name, timeout, reportedAt, isDown }) => {
+        const state = incidentState(isDown ? { state: 'triggered', label: 'down' } : { state: 'resolved', label: 'up' });
+        const report = reportedAt ? `last report ${formatShortTime(reportedAt, Date.now())}` : 'no report yet';
+        const subject = el('span', { className: 'label' }, state, ' ', said('span', 'name', name));
+        return row(
+          subject,
+          `${report}, timeout ${formatDuration(timeout)}`,
+          removeButton(`Remove the heartbeat ${name}`, () => remove(name)),
+        );
+      }),
+  );
 }
 
 /** Describes a section that is built again only if its data has changed. @param {string} name @param {unknown} data @param {() => HTMLElement} make */
@@ -57,5 +71,7 @@ export function drawParts(parent, parts) {
   sync(parent, parts, ({ make }) => make());
   if (focused < 0 || parent.contains(document.activeElement)) return;
   const buttons = [...(parent.children[focused]?.querySelectorAll('button') ?? [])];
-  (buttons.find(({ ariaLabel }) => label && ariaLabel === label) ?? buttons[0] ?? parent.querySelector('button'))?.focus({ preventScroll: true });
+  (buttons.find(({ ariaLabel }) => label && ariaLabel === label) ?? buttons[0] ?? parent.querySelector('button'))?.focus({
+    preventScroll: true,
+  });
 }

@@ -34,9 +34,11 @@ export class IncidentSelection {
 
   get matching() {
     const words = this.filter.toLowerCase().split(/\s+/).filter(Boolean);
-    return this.incidents.open.filter(({ id, room, state, severity, text, card }) => (
-      words.every((word) => `${id} ${room} ${state} ${severity?.word ?? ''} ${text} ${card?.alerts[0].title ?? ''}`.toLowerCase().includes(word))
-    ));
+    return this.incidents.open.filter(({ id, room, state, severity, text, card }) =>
+      words.every((word) =>
+        `${id} ${room} ${state} ${severity?.word ?? ''} ${text} ${card?.alerts[0].title ?? ''}`.toLowerCase().includes(word),
+      ),
+    );
   }
 
   /** The incidents that are drawn. */
@@ -46,7 +48,10 @@ export class IncidentSelection {
 
   /** The ids that *Select all* takes. */
   get selectable() {
-    return this.rows.filter(isOpen).map(({ id }) => id).filter((id) => !this.arrived.has(id));
+    return this.rows
+      .filter(isOpen)
+      .map(({ id }) => id)
+      .filter((id) => !this.arrived.has(id));
   }
 
   /** @param {Incident} a @param {Incident} b */
@@ -54,7 +59,9 @@ export class IncidentSelection {
     const first = (/** @type {(incident: Incident) => number | boolean} */ score) => Number(score(b)) - Number(score(a));
     if (this.order === 'severity') return first(({ severity }) => severity?.rank ?? 0) || b.id - a.id;
     if (this.order !== 'state') return this.order === 'oldest' ? a.id - b.id : b.id - a.id;
-    return first(({ state }) => state === 'triggered') || compareUrgency(a, b) || first((one) => this.incidents.isPagingMe(one)) || a.id - b.id;
+    return (
+      first(({ state }) => state === 'triggered') || compareUrgency(a, b) || first((one) => this.incidents.isPagingMe(one)) || a.id - b.id
+    );
   }
 
   /** Sorts all matching incidents into the list. Whatever is no longer drawn is no longer selected. */

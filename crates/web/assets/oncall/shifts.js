@@ -25,7 +25,12 @@ function parseSchedule({ data, fields = [] }, now) {
   const [[maintenance], [hours], [hold]] = ['maintenance', 'hours', 'hold'].map((kind) => linesOf(data, kind));
   const order = linesOf(data, 'oncall').map(([, name, subscriptions]) => ({ name, hasPush: subscriptions !== '0' }));
   return {
-    names: splitNames(names), shift, start, escalate, ackTimeout, order,
+    names: splitNames(names),
+    shift,
+    start,
+    escalate,
+    ackTimeout,
+    order,
     overrides: linesOf(data, 'override').map(parseShift),
     shifts: [{ name: order[0]?.name ?? '', from: 0, until: parseEnd(fields[3]) }],
     maintenance: maintenance && { by: maintenance[1], until: parseEnd(maintenance[2]) },
@@ -52,7 +57,7 @@ export async function fetchShifts(talk, room, count, unsaved = []) {
 /** Asks who is on call at the end of each shift. @param {Talk} talk @param {string} room @param {Shift} first */
 async function followShifts(talk, room, first) {
   const shifts = [first];
-  for (let last = first; last.until < Infinity && shifts.length < FOLLOWED_MAX; ) {
+  for (let last = first; last.until < Infinity && shifts.length < FOLLOWED_MAX;) {
     const reply = await query(talk, ['oncall', room, new Date(last.until).toISOString()]);
     if (reply.code) break;
     last = { ...parseSchedule(reply, 0).shifts[0], from: last.until };
@@ -72,7 +77,9 @@ export async function fetchSchedule(talk, room, now, isShown = false) {
   if (!hasShifts(schedule)) return schedule;
   const wanted = Math.min(SHIFTS_MIN + 2 * (schedule.names.length + schedule.overrides.length), SHIFTS_MAX);
   const { code, shifts } = await fetchShifts(talk, room, isShown ? SHIFTS_MAX : wanted);
-  schedule.shifts = code ? await followShifts(talk, room, schedule.shifts[0]) : shifts.filter(({ from }, at) => at < wanted || from < now + OUTLOOK);
+  schedule.shifts = code
+    ? await followShifts(talk, room, schedule.shifts[0])
+    : shifts.filter(({ from }, at) => at < wanted || from < now + OUTLOOK);
   return talk.isIn ? schedule : undefined;
 }
 
@@ -90,7 +97,11 @@ export async function fetchOutlook(talk, room) {
     if (last?.name === next.name) last.until = next.until;
     else backups.push(next);
   }
-  return { backups: backups.filter(({ name }) => name), absences: linesOf(data, 'absence').map(parseAbsence), planned: linesOf(data, 'planned').map(parseShift) };
+  return {
+    backups: backups.filter(({ name }) => name),
+    absences: linesOf(data, 'absence').map(parseAbsence),
+    planned: linesOf(data, 'planned').map(parseShift),
+  };
 }
 
 /** Fetches the account's own absences, or resolves with nothing. @param {Talk} talk */
@@ -108,14 +119,18 @@ export async function previewAbsence(talk, period) {
 /** @param {Talk} talk @param {string} room @returns {Promise<JobHeartbeat[] | undefined>} */
 export async function fetchHeartbeats(talk, room) {
   const { code, data } = await query(talk, ['heartbeat', room]);
-  return code ? undefined : data.map(([, name, timeout, time, state]) => ({ name, timeout, reportedAt: Date.parse(time) || 0, isDown: state === 'down' }));
+  return code
+    ? undefined
+    : data.map(([, name, timeout, time, state]) => ({ name, timeout, reportedAt: Date.parse(time) || 0, isDown: state === 'down' }));
 }
 
 /** @param {RoomSchedule} [schedule] */
 export const hasShifts = (schedule) => Boolean(schedule?.names.length || schedule?.overrides.length);
 
 /** Whether anything about on-call is set up in a room. @param {RoomSchedule} [schedule] */
-export const isInUse = (schedule) => hasShifts(schedule) || Boolean(schedule?.heartbeats.length || schedule?.hours || schedule?.maintenance || schedule?.outlook?.planned.length);
+export const isInUse = (schedule) =>
+  hasShifts(schedule) ||
+  Boolean(schedule?.heartbeats.length || schedule?.hours || schedule?.maintenance || schedule?.outlook?.planned.length);
 
 /**
  * Whether a period has ended since the schedule was fetched. If it seemed over even then, the clock of this device is ahead.
@@ -139,12 +154,22 @@ export function currentDuty(schedule, now) {
   const next = shifts.find((shift) => shift.name !== name);
   const isAlone = schedule.order.length < 2 && !schedule.overrides.length;
   // A saved copy can be older than the shift.
-  const backup = schedule.order[0]?.name === name ? schedule.order[1]?.name : remainingBackups(schedule, now).find(({ from }) => from <= now)?.name;
-  return { name, backup: backup ?? '', until: next?.from ?? (isAlone ? Infinity : shifts.at(-1)?.until ?? Infinity), next: next?.name ?? '' };
+  const backup =
+    schedule.order[0]?.name === name ? schedule.order[1]?.name : remainingBackups(schedule, now).find(({ from }) => from <= now)?.name;
+  return {
+    name,
+    backup: backup ?? '',
+    until: next?.from ?? (isAlone ? Infinity : (shifts.at(-1)?.until ?? Infinity)),
+    next: next?.name ?? '',
+  };
 }
 
 /**
  * The fields that give a shift to an account. They name the end, because a shift across a change of the clock has another length.
  * @param {string} name @param {Shift} shift @param {number} now
  */
-export const coverFields = (name, { from, until }, now) => [name, from > now ? new Date(from).toISOString() : '', new Date(until).toISOString()];
+export const coverFields = (name, { from, until }, now) => [
+  name,
+  from > now ? new Date(from).toISOString() : '',
+  new Date(until).toISOString(),
+];

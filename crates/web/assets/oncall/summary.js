@@ -21,9 +21,16 @@ function drawLine({ schedule, incidents, open: chat }, now, bannerId) {
   // The other failures are on their cards.
   const failed = open.filter((incident) => isPagingFailed(incident) && incident.room !== chat && incident.id !== bannerId).length;
   $('openincidents').hidden = !open.length;
-  put($('openincidents').firstChild, open.length ? `${counting(open.length, 'incident')}${failed ? `, ${counting(failed, 'failed page')}` : ''}` : '');
+  put(
+    $('openincidents').firstChild,
+    open.length ? `${counting(open.length, 'incident')}${failed ? `, ${counting(failed, 'failed page')}` : ''}` : '',
+  );
   put($('oncallentry').lastChild, `${open.length || ''}`);
-  for (const id of ['openincidents', 'oncallentry']) $(id).classList.toggle('urgent', open.some(({ state }) => state === 'triggered'));
+  for (const id of ['openincidents', 'oncallentry'])
+    $(id).classList.toggle(
+      'urgent',
+      open.some(({ state }) => state === 'triggered'),
+    );
   $('oncallentry').hidden = !incidents.isSupported;
   $('oncallrow').hidden = !chat.startsWith('#') || !incidents.isSupported;
   put($('openoncall'), line ? 'Show schedule' : 'Set up on-call');
@@ -43,7 +50,9 @@ function listWarnings({ hasQuorum, incidents, schedule, savedOnCall }, now) {
   return [
     hasQuorum ? 'Paging may have stopped: no server answers.' : 'Paging has stopped.',
     ...(savedOnCall.currentAt ? [`Incidents and schedules are as of ${describeAge(savedOnCall.currentAt, now)}.`] : []),
-    ...pages.map(({ fields: [, room, , , text] }) => `Your page in ${inside(`${room}`)} is waiting to be sent: ${inside(summarise(`${text}`))}`),
+    ...pages.map(
+      ({ fields: [, room, , , text] }) => `Your page in ${inside(`${room}`)} is waiting to be sent: ${inside(summarise(`${text}`))}`,
+    ),
   ];
 }
 
@@ -55,5 +64,9 @@ export function drawSummary(talk, isOffline, bannerId) {
   const warnings = isOffline || !talk.hasQuorum ? listWarnings(talk, now) : [];
   $('pagingstate').hidden = !warnings.length;
   // Only the first is announced, because the age changes every minute.
-  sync($('pagingstate'), warnings.map((text, at) => ({ key: `${at} ${text}`, text, at })), ({ text, at }) => el('p', { role: at ? null : 'alert' }, text));
+  sync(
+    $('pagingstate'),
+    warnings.map((text, at) => ({ key: `${at} ${text}`, text, at })),
+    ({ text, at }) => el('p', { role: at ? null : 'alert' }, text),
+  );
 }

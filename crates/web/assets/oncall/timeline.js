@@ -27,7 +27,8 @@ function chooseSpan({ shift }, page, now) {
 
 /** @template {HTMLElement} T @param {T} element @param {Span} span @param {number} from @param {number} until */
 function place(element, span, from, until) {
-  const percent = (/** @type {number} */ time) => (100 * (Math.min(Math.max(time, span.from), span.until) - span.from)) / (span.until - span.from);
+  const percent = (/** @type {number} */ time) =>
+    (100 * (Math.min(Math.max(time, span.from), span.until) - span.from)) / (span.until - span.from);
   Object.assign(element.style, { left: `${percent(from)}%`, width: `${percent(until) - percent(from)}%` });
   return element;
 }
@@ -36,7 +37,10 @@ function place(element, span, from, until) {
 function makeAxis(span) {
   const cells = span.days.map((day, at) => {
     const date = new Date(day);
-    const label = at % span.labelEvery ? '' : date.toLocaleDateString('en-GB', span.labelEvery < 7 ? { weekday: 'short', day: 'numeric' } : { day: 'numeric', month: 'short' });
+    const label =
+      at % span.labelEvery
+        ? ''
+        : date.toLocaleDateString('en-GB', span.labelEvery < 7 ? { weekday: 'short', day: 'numeric' } : { day: 'numeric', month: 'short' });
     const className = [date.getDay() % 6 === 0 && 'weekend', label && 'labelled'].filter(Boolean).join(' ');
     return place(el('div', { className }, el('span', {}, label)), span, day, span.days[at + 1] ?? span.until);
   });
@@ -52,11 +56,18 @@ function makeLane(talk, span, { title, look, periods, choose }, now) {
     const who = look === 'maintenance' ? 'Maintenance' : period.name ? named(period.name) : 'Nobody';
     const label = `${who}: ${describePeriod(period, now)}`;
     const text = el('span', {}, who);
-    const bar = choose ? button(text, { ariaLabel: label, ariaHasPopup: 'dialog', onclick: () => choose(period) }) : el('div', { role: 'img', ariaLabel: label }, text);
+    const bar = choose
+      ? button(text, { ariaLabel: label, ariaHasPopup: 'dialog', onclick: () => choose(period) })
+      : el('div', { role: 'img', ariaLabel: label }, text);
     const className = look !== 'maintenance' && period.name === talk.me ? 'mine' : '';
     return place(el('li', { className, title: label }, bar), span, period.from, period.until);
   });
-  return el('div', { className: `timeline-lane ${look}` }, el('small', { ariaHidden: 'true' }, title), el('ol', { ariaLabel: title }, ...bars));
+  return el(
+    'div',
+    { className: `timeline-lane ${look}` },
+    el('small', { ariaHidden: 'true' }, title),
+    el('ol', { ariaLabel: title }, ...bars),
+  );
 }
 
 /** Lists the rows that have something within a span. Each absent person has a row. @param {RoomSchedule} schedule @param {Span} span @param {number} now */
@@ -66,10 +77,17 @@ function listLanes(schedule, span, now) {
   const lanes = [
     { title: 'On call', look: 'on-duty', periods: remainingShifts(schedule, now) },
     { title: 'Backup', look: 'backup', periods: remainingBackups(schedule, now) },
-    ...[...new Set(absences.map(({ name }) => name))].map((name) => ({ title: 'Absent', look: 'absent', periods: absences.filter((one) => one.name === name) })),
+    ...[...new Set(absences.map(({ name }) => name))].map((name) => ({
+      title: 'Absent',
+      look: 'absent',
+      periods: absences.filter((one) => one.name === name),
+    })),
     { title: 'Pages held', look: 'maintenance', periods: [...running, ...planned] },
   ];
-  const inSpan = lanes.map((lane) => ({ ...lane, periods: lane.periods.filter(({ from, until }) => from < span.until && until > span.from) }));
+  const inSpan = lanes.map((lane) => ({
+    ...lane,
+    periods: lane.periods.filter(({ from, until }) => from < span.until && until > span.from),
+  }));
   return inSpan.filter(({ periods }) => periods.length);
 }
 
@@ -84,14 +102,15 @@ export function setUpTimelines(talk, acts) {
     const span = chooseSpan(schedule, page, now);
     const lanes = listLanes(schedule, span, now);
     const hasLater = span.until < Math.min(now + OUTLOOK - (span.until - span.from), schedule.shifts.at(-1)?.until ?? 0);
-    const turn = (/** @type {string} */ label, /** @type {number} */ step, /** @type {boolean} */ isPossible) => button(label, {
-      ariaLabel: `${label} in ${room}`,
-      ariaDisabled: `${!isPossible}`,
-      onclick() {
-        if (isPossible) pages.set(room, page + step);
-        acts.changed();
-      },
-    });
+    const turn = (/** @type {string} */ label, /** @type {number} */ step, /** @type {boolean} */ isPossible) =>
+      button(label, {
+        ariaLabel: `${label} in ${room}`,
+        ariaDisabled: `${!isPossible}`,
+        onclick() {
+          if (isPossible) pages.set(room, page + step);
+          acts.changed();
+        },
+      });
     // The start of a period in progress can be the time of its request.
     const shown = lanes.map(({ look, periods }) => [look, periods.map(({ name, from, until }) => [name, from > now && from, until])]);
     return part(`timeline ${room}`, [shown, span, hasLater, new Date(now).getHours()], () => {
@@ -99,7 +118,10 @@ export function setUpTimelines(talk, acts) {
       const rows = lanes.map((lane) => makeLane(talk, span, lane.look === 'on-duty' ? { ...lane, choose } : lane, now));
       const axis = makeAxis(span);
       if (page === 0) axis.append(place(el('i', { className: 'now' }), span, now, now));
-      return wrap(el('div', { className: 'buttons' }, turn('Earlier', -1, page > 0), turn('Later', 1, hasLater)), el('div', { className: 'timeline' }, axis, ...rows));
+      return wrap(
+        el('div', { className: 'buttons' }, turn('Earlier', -1, page > 0), turn('Later', 1, hasLater)),
+        el('div', { className: 'timeline' }, axis, ...rows),
+      );
     });
   };
 }

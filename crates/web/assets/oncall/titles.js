@@ -27,7 +27,8 @@ export function titleOf({ text, card }) {
 const isFromPerson = ({ card }) => Boolean(card?.traits.includes('person'));
 
 /** Pages by people come first, and then the most severe. @param {Incident} a @param {Incident} b */
-export const compareUrgency = (a, b) => Number(isFromPerson(b)) - Number(isFromPerson(a)) || (b.severity?.rank ?? 0) - (a.severity?.rank ?? 0);
+export const compareUrgency = (a, b) =>
+  Number(isFromPerson(b)) - Number(isFromPerson(a)) || (b.severity?.rank ?? 0) - (a.severity?.rank ?? 0);
 
 /** @param {Incident[]} incidents */
 export const sortByUrgency = (incidents) => incidents.toSorted((a, b) => compareUrgency(a, b) || a.id - b.id);

@@ -16,7 +16,12 @@ export const deviceZone = () => Intl.DateTimeFormat().resolvedOptions().timeZone
 
 /** @param {string} typed a duration */
 export function secondsIn(typed) {
-  const counts = typed.replace(/(?<=[a-z])\s+/gi, '').trim().match(DURATION)?.slice(1) ?? [];
+  const counts =
+    typed
+      .replace(/(?<=[a-z])\s+/gi, '')
+      .trim()
+      .match(DURATION)
+      ?.slice(1) ?? [];
   return counts.reduce((sum, count, at) => sum + Number(count ?? 0) * UNITS[at][1], 0);
 }
 
@@ -38,7 +43,10 @@ const findDay = (typed) => DAY_NAMES.findIndex((name) => typed.length >= 3 && na
 
 /** Lists the days of `mon,wed,fri-sun`, or none if one is unknown. @param {string} typed */
 function listDays(typed) {
-  const ranges = typed.toLowerCase().split(',').map((range) => range.split('-').map(findDay));
+  const ranges = typed
+    .toLowerCase()
+    .split(',')
+    .map((range) => range.split('-').map(findDay));
   if (ranges.some((range) => range.length > 2 || range.includes(-1))) return [];
   return WEEKDAYS.filter((_, day) => ranges.some(([first, last = first]) => (day - first + 7) % 7 <= (last - first + 7) % 7));
 }
@@ -66,7 +74,9 @@ export function splitHours(typed) {
 export function askAboutAfternoon(typed) {
   const periods = [...typed.matchAll(/(?<![\d:])((\d\d?)(?::\d\d)?)-([1-9])(:\d\d)?(?![\d:])/g)];
   const [, from, , until, minutes = ''] = periods.find(([, , first, last]) => Number(last) < Number(first) && Number(first) <= 12) ?? [];
-  return from ? `Do you mean ${from}-${Number(until) + 12}${minutes}? For a period that ends the next morning, type ${from}-0${until}${minutes}.` : '';
+  return from
+    ? `Do you mean ${from}-${Number(until) + 12}${minutes}? For a period that ends the next morning, type ${from}-0${until}${minutes}.`
+    : '';
 }
 
 /** Like `parseTime`, but a date means the end of that day. @param {string} typed */
@@ -77,9 +87,13 @@ export function parseLastDay(typed) {
 
 /** Prints days with a range for each run of them. @param {string[]} days */
 export function printDays(days) {
-  const runs = WEEKDAYS.map((day) => (days.includes(day) ? day : ' ')).join('').split(' ').filter(Boolean);
+  const runs = WEEKDAYS.map((day) => (days.includes(day) ? day : ' '))
+    .join('')
+    .split(' ')
+    .filter(Boolean);
   return runs.map((run) => (run.length > 3 ? `${run.slice(0, 3)}-${run.slice(-3)}` : run)).join();
 }
 
 /** @param {PagingHours} hours */
-export const printHours = ({ periods, zone }) => `${periods.map(({ days, from, until }) => `${printDays(days)} ${from}-${until}`).join('; ')}[${zone}]`;
+export const printHours = ({ periods, zone }) =>
+  `${periods.map(({ days, from, until }) => `${printDays(days)} ${from}-${until}`).join('; ')}[${zone}]`;

@@ -14,7 +14,13 @@ export const drawSentence = (text) => drawCode(`${text.replace(/^(?!ntfy)[a-z]/,
 
 /** @param {Finding} finding */
 function drawFinding({ isProblem, cause, remedy }) {
-  return el('p', { className: isProblem ? 'caution problem' : 'caution' }, el('b', {}, ...drawSentence(cause)), ' ', ...drawSentence(remedy));
+  return el(
+    'p',
+    { className: isProblem ? 'caution problem' : 'caution' },
+    el('b', {}, ...drawSentence(cause)),
+    ' ',
+    ...drawSentence(remedy),
+  );
 }
 
 /** Returns a part for each finding of these rooms. One that concerns all rooms is shown once. @param {Iterable<RoomSchedule>} schedules @param {(finding: Finding) => boolean} [isWanted] */

@@ -15,9 +15,16 @@ function makeLookBackTab(talk, lookBack) {
   /** @param {OnCallOptions} options */
   function open(options) {
     isListed = talk.chats.isListed;
-    lookBack.show([...new Set([...talk.chats.all.keys(), ...talk.schedule.rooms.keys()])].filter((name) => name.startsWith('#')).sort(), options);
+    lookBack.show(
+      [...new Set([...talk.chats.all.keys(), ...talk.schedule.rooms.keys()])].filter((name) => name.startsWith('#')).sort(),
+      options,
+    );
   }
-  return { element: el('div', { className: 'scroller padded' }, lookBack.element), open, draw: () => isListed === talk.chats.isListed || open(history.state.onCall) };
+  return {
+    element: el('div', { className: 'scroller padded' }, lookBack.element),
+    open,
+    draw: () => isListed === talk.chats.isListed || open(history.state.onCall),
+  };
 }
 
 /** `discuss` opens the thread of an incident. @param {Talk} talk @param {Acts} acts @param {(incident: Incident) => void} discuss */
@@ -50,7 +57,9 @@ export function setUpOnCallView(talk, acts, discuss) {
       Heartbeats: makeHeartbeatTab(talk, acts),
       'Look back': makeLookBackTab(talk, lookBack),
     };
-    $('oncalltabs').replaceChildren(...Object.keys(made).map((name) => button(name, { role: 'tab', value: name, onclick: () => show(name) })));
+    $('oncalltabs').replaceChildren(
+      ...Object.keys(made).map((name) => button(name, { role: 'tab', value: name, onclick: () => show(name) })),
+    );
     return made;
   }
 
@@ -71,12 +80,16 @@ export function setUpOnCallView(talk, acts, discuss) {
       drawn = tabs[name];
       $('oncallpane').ariaLabel = name;
       $('oncallpane').replaceChildren(el('h2', { className: 'unseen' }, name), verdicts, drawn.element);
-      for (const tab of all('#oncalltabs button')) Object.assign(tab, { ariaSelected: `${tab.value === name}`, tabIndex: tab.value === name ? 0 : -1 });
+      for (const tab of all('#oncalltabs button'))
+        Object.assign(tab, { ariaSelected: `${tab.value === name}`, tabIndex: tab.value === name ? 0 : -1 });
       if (wantsFocus) all('#oncalltabs [aria-selected=true]')[0].focus();
       wantsFocus = false;
       drawn.open?.(history.state.onCall);
     }
-    drawParts(verdicts, findingParts(talk.schedule.rooms.values(), ({ isProblem }) => isProblem || name === 'Schedule'));
+    drawParts(
+      verdicts,
+      findingParts(talk.schedule.rooms.values(), ({ isProblem }) => isProblem || name === 'Schedule'),
+    );
     drawn.draw();
   }
 

@@ -52,7 +52,10 @@ export function splitStart(start) {
 /** The line above a room's messages. It is empty if nobody is on call. @param {RoomSchedule | undefined} schedule @param {number} now */
 export function describeOnCall(schedule, now) {
   const { name = '', until = Infinity, backup = '' } = schedule ? currentDuty(schedule, now) : {};
-  return name && `On call: ${named(name)}${until === Infinity ? '' : `, until ${formatTime(until, now)}`}${backup && ` · Backup: ${named(backup)}`}`;
+  return (
+    name &&
+    `On call: ${named(name)}${until === Infinity ? '' : `, until ${formatTime(until, now)}`}${backup && ` · Backup: ${named(backup)}`}`
+  );
 }
 
 /** @param {number} until the end of an absence in progress, or 0 @param {number} now */
@@ -108,16 +111,20 @@ export const capitalise = (text) => text.replace(/\b[a-z]/g, (letter) => letter.
 export function describeHours(setting) {
   const hours = splitHours(setting);
   if (!hours) return setting;
-  const periods = hours.periods.map(({ days, from, until }) => `${capitalise(printDays(days)).replaceAll('-', '–').replaceAll(',', ', ')} from ${from} to ${until}`);
+  const periods = hours.periods.map(
+    ({ days, from, until }) => `${capitalise(printDays(days)).replaceAll('-', '–').replaceAll(',', ', ')} from ${from} to ${until}`,
+  );
   return `${periods.join(', and ')} (${hours.zone})`;
 }
 
 /** Says what a new rotation does to the shift in progress. @param {Shift} before @param {Shift} after @param {number} now */
 export function describeHandover(before, after, now) {
   const who = after.name ? named(after.name) : 'Nobody';
-  if (before.name && before.name !== after.name) return { isHandover: true, verdict: `${who} takes over from ${named(before.name)} as soon as you save.` };
+  if (before.name && before.name !== after.name)
+    return { isHandover: true, verdict: `${who} takes over from ${named(before.name)} as soon as you save.` };
   const end = after.until === Infinity ? '' : ` until ${formatTime(after.until, now)}`;
-  const moved = before.name && before.until !== after.until && before.until < Infinity ? `, instead of until ${formatTime(before.until, now)}` : '';
+  const moved =
+    before.name && before.until !== after.until && before.until < Infinity ? `, instead of until ${formatTime(before.until, now)}` : '';
   return { isHandover: false, verdict: `${who} ${before.name ? 'stays' : 'will be'} on call${end}${moved}.` };
 }
 
@@ -162,9 +169,16 @@ function suggestRemedy({ name, outcome, reason }, me) {
 export function describePages({ steps, state, result: listed }, me, now) {
   const latest = new Map(groupResults(steps).map(({ last, count }) => [last.name, { ...last, count }]));
   if (listed && !latest.size) latest.set(listed.name, { time: 0, what: '', name: listed.name, result: listed, count: 1 });
-  return [...latest.values()].sort((a, b) => a.time - b.time).flatMap(({ time, result, count }) => {
-    if (!result || (state !== 'triggered' && !isFailure(result) && !result.reason)) return [];
-    const label = `${time ? `${formatShortTime(time, now, steps[0].time)} ` : ''}${describeResult(result)}${count > 1 ? ' (repeatedly)' : ''}`;
-    return { label, result, isFailure: isFailure(result), ...(isFailure(result) ? suggestRemedy(result, me) : { remedy: '', offersGuide: false }) };
-  });
+  return [...latest.values()]
+    .sort((a, b) => a.time - b.time)
+    .flatMap(({ time, result, count }) => {
+      if (!result || (state !== 'triggered' && !isFailure(result) && !result.reason)) return [];
+      const label = `${time ? `${formatShortTime(time, now, steps[0].time)} ` : ''}${describeResult(result)}${count > 1 ? ' (repeatedly)' : ''}`;
+      return {
+        label,
+        result,
+        isFailure: isFailure(result),
+        ...(isFailure(result) ? suggestRemedy(result, me) : { remedy: '', offersGuide: false }),
+      };
+    });
 }

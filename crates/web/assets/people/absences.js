@@ -38,15 +38,19 @@ export class Absences {
     if (this.#isAsking || !this.#wanted.size || !talk.chats.isListed || talk.log?.asked) return;
     const names = [...this.#wanted].slice(0, BATCH);
     this.#isAsking = true;
-    talk.ask(['absence', 'of', ...names], ({ data }) => {
-      this.#isAsking = false;
-      const ends = new Map(data.map(([, , name, , until]) => [name, Date.parse(until)]));
-      for (const name of names) {
-        this.#wanted.delete(name);
-        this.#cache.delete(name);
-        this.#cache.set(name, { until: ends.get(name) ?? 0, fetchedAt: talk.now });
-      }
-      for (const name of [...this.#cache.keys()].slice(0, -CACHED_MAX)) this.#cache.delete(name);
-    }, { lost: () => (this.#isAsking = false) });
+    talk.ask(
+      ['absence', 'of', ...names],
+      ({ data }) => {
+        this.#isAsking = false;
+        const ends = new Map(data.map(([, , name, , until]) => [name, Date.parse(until)]));
+        for (const name of names) {
+          this.#wanted.delete(name);
+          this.#cache.delete(name);
+          this.#cache.set(name, { until: ends.get(name) ?? 0, fetchedAt: talk.now });
+        }
+        for (const name of [...this.#cache.keys()].slice(0, -CACHED_MAX)) this.#cache.delete(name);
+      },
+      { lost: () => (this.#isAsking = false) },
+    );
   }
 }

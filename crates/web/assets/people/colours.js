@@ -5,8 +5,14 @@ import { hashOf } from '../connection/wire.js';
 
 const HUES = 8;
 /** Each hue comes in these tones: its lightness and chroma, a turn of the hue, and the colour of the initials. */
-const TONES = [{ shade: '.53 .16', turn: 25, ink: '#fff' }, { shade: '.83 .12', turn: 5, ink: '#1a1a1a' }, { shade: '.39 .1', turn: 47, ink: '#fff' }];
-const PALETTE = TONES.flatMap(({ shade, turn, ink }) => Array.from({ length: HUES }, (_, at) => ({ ground: `oklch(${shade} ${turn + (at * 360) / HUES})`, ink })));
+const TONES = [
+  { shade: '.53 .16', turn: 25, ink: '#fff' },
+  { shade: '.83 .12', turn: 5, ink: '#1a1a1a' },
+  { shade: '.39 .1', turn: 47, ink: '#fff' },
+];
+const PALETTE = TONES.flatMap(({ shade, turn, ink }) =>
+  Array.from({ length: HUES }, (_, at) => ({ ground: `oklch(${shade} ${turn + (at * 360) / HUES})`, ink })),
+);
 /** This step reaches every colour, and leads to another hue and tone. */
 const STEP = 11;
 

@@ -14,7 +14,9 @@ export async function resume(talk, acts) {
 /** `/pause 2h`, `/pause tomorrow` or `/pause off` @type {Command} */
 export async function pause(talk, acts, typed) {
   if (/^off$/i.test(typed)) return resume(talk, acts, '');
-  const until = /^(until )?tomorrow$/i.test(typed) ? new Date(tomorrowMorning(Date.now())).toISOString() : parseDuration(typed) || parseTime(typed);
+  const until = /^(until )?tomorrow$/i.test(typed)
+    ? new Date(tomorrowMorning(Date.now())).toISOString()
+    : parseDuration(typed) || parseTime(typed);
   if (!until) return 'Type /pause 1h30m, /pause tomorrow or /pause off.';
   const problem = await talk.profile.pause(until);
   if (!problem) acts.fail(`${describePause(talk.profile, Date.now()) || 'Notifications paused'}. On-call pages still get through.`);
@@ -27,6 +29,7 @@ export async function quiet(talk, acts, typed) {
   const hours = parsed && { ...parsed.periods[0], zone: parsed.zone };
   if (!hours && !/^off$/i.test(typed)) return 'Type /quiet 22-7, /quiet 22:30-7 Europe/Berlin or /quiet off.';
   const problem = await talk.profile.setQuietHours(hours ? { ...hours, until: hours.until.replace('24:', '00:') } : null);
-  if (!problem) acts.fail(hours ? `Your quiet hours are from ${hours.from} to ${hours.until} (${hours.zone}).` : 'Your quiet hours are off.');
+  if (!problem)
+    acts.fail(hours ? `Your quiet hours are from ${hours.from} to ${hours.until} (${hours.zone}).` : 'Your quiet hours are off.');
   return problem;
 }

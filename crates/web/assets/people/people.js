@@ -40,7 +40,8 @@ export class People {
 
   /** Loads the display names that the browser has stored. */
   restore() {
-    for (const [name, displayName] of this.talk.keep.get('people', [])) this.cache.set(name, { person: unknownPerson(name, displayName), fetchedAt: -Infinity });
+    for (const [name, displayName] of this.talk.keep.get('people', []))
+      this.cache.set(name, { person: unknownPerson(name, displayName), fetchedAt: -Infinity });
   }
 
   /** Returns what is known of an account, and schedules a lookup if that is missing or old. @param {string} name */
@@ -84,10 +85,14 @@ export class People {
     if (this.isAsking || !this.wanted.size || !talk.profile.isSupported || !talk.chats.isListed || talk.log?.asked) return;
     const names = [...this.wanted].slice(0, BATCH);
     this.isAsking = true;
-    talk.ask(['whois', ...names], (reply) => {
-      this.isAsking = false;
-      this.onLookup(names, reply);
-    }, { failsDuringUpgrade: true, lost: () => (this.isAsking = false) });
+    talk.ask(
+      ['whois', ...names],
+      (reply) => {
+        this.isAsking = false;
+        this.onLookup(names, reply);
+      },
+      { failsDuringUpgrade: true, lost: () => (this.isAsking = false) },
+    );
   }
 
   /** Looks up these accounts now, and resolves when they are in the cache. @param {string[]} names */
@@ -132,10 +137,14 @@ export class People {
     const text = asText(typed);
     if (!talk.profile.isSupported || !text || text.startsWith('>')) return;
     const askFrom = (/** @type {string} */ after, /** @type {number} */ pagesLeft) => {
-      talk.ask(['people', ...(after ? [`>${after}`] : []), text], ({ data, fields }) => {
-        if (data.length) found(this.learn(data).map(({ name }) => name));
-        if (fields?.[3] && data.length < BATCH && pagesLeft > 1) askFrom(fields[3], pagesLeft - 1);
-      }, { isOnce: true });
+      talk.ask(
+        ['people', ...(after ? [`>${after}`] : []), text],
+        ({ data, fields }) => {
+          if (data.length) found(this.learn(data).map(({ name }) => name));
+          if (fields?.[3] && data.length < BATCH && pagesLeft > 1) askFrom(fields[3], pagesLeft - 1);
+        },
+        { isOnce: true },
+      );
     };
     askFrom('', SEARCH_PAGES_MAX);
   }

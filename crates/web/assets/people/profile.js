@@ -28,11 +28,15 @@ export class Profile {
   /** Fetches the profile. @param {() => void} [done] is also called if no reply comes */
   fetch(done) {
     const { talk } = this;
-    talk.ask(['profile'], ({ code, data }) => {
-      this.isSupported = code !== 'BAD_REQUEST';
-      if (!code) this.learn(data);
-      done?.();
-    }, { failsDuringUpgrade: true, lost: done });
+    talk.ask(
+      ['profile'],
+      ({ code, data }) => {
+        this.isSupported = code !== 'BAD_REQUEST';
+        if (!code) this.learn(data);
+        done?.();
+      },
+      { failsDuringUpgrade: true, lost: done },
+    );
   }
 
   /** Stores the reply to `profile`. @param {string[][]} data */

@@ -55,4 +55,5 @@ export function describeEnd(until, now) {
 }
 
 /** Says until when a person is paused, or returns an empty string. @param {{ pausedUntil: number }} person @param {number} now */
-export const describePause = ({ pausedUntil }, now) => (pausedUntil > now ? `Notifications paused until ${describeEnd(pausedUntil, now)}` : '');
+export const describePause = ({ pausedUntil }, now) =>
+  pausedUntil > now ? `Notifications paused until ${describeEnd(pausedUntil, now)}` : '';

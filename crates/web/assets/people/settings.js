@@ -11,7 +11,9 @@ const ownZone = () => Intl.DateTimeFormat().resolvedOptions().timeZone;
 /** Says who reset the password, and when. @param {{ by: string, time: number }} reset */
 function describeReset({ by, time }) {
   const when = new Date(time).toLocaleString('en-GB', { dateStyle: 'long', timeStyle: 'short' });
-  return by === '@operator' ? `The operator reset your password on ${when}.` : `Your password was reset on ${when}, with a link from the admin ${inside(by)}.`;
+  return by === '@operator'
+    ? `The operator reset your password on ${when}.`
+    : `Your password was reset on ${when}, with a link from the admin ${inside(by)}.`;
 }
 
 /** Words the banner about new resets, which has room for only the newest. @param {{ by: string, time: number }[]} resets */
@@ -35,7 +37,9 @@ function describeOwnPause(profile, now) {
 function askForDisplayName(talk) {
   const { row, input } = textField('Display name', { value: talk.profile.displayName, autocomplete: 'name', dir: 'auto' });
   const note = `Others see it next to your account name, ${inside(`@${talk.me}`)}, which stays the same. Leave it empty to show only that.`;
-  showRequestForm('Edit your display name', 'Save', [el('p', { className: 'hint' }, note), row], () => talk.profile.setDisplayName(input.value));
+  showRequestForm('Edit your display name', 'Save', [el('p', { className: 'hint' }, note), row], () =>
+    talk.profile.setDisplayName(input.value),
+  );
   input.select();
 }
 
@@ -90,6 +94,8 @@ export function setUpProfileSettings(talk, { changed, fail }) {
     put($('quietstate'), quietHours ? `Every day from ${quietHours.from} to ${quietHours.until} (${quietHours.zone})` : 'Off');
     $('endquiet').hidden = !quietHours;
     $('resetrow').hidden = !profile.resets.length;
-    sync($('resets'), profile.resets.map((reset) => ({ key: describeReset(reset) })).reverse(), ({ key }) => el('li', { className: 'hint' }, key));
+    sync($('resets'), profile.resets.map((reset) => ({ key: describeReset(reset) })).reverse(), ({ key }) =>
+      el('li', { className: 'hint' }, key),
+    );
   };
 }

@@ -46,17 +46,21 @@ export class Traits {
     if (this.isAsking || !this.wanted.size || !this.isSupported || !talk.chats.isListed || talk.log?.asked) return;
     const names = [...this.wanted].slice(0, BATCH);
     this.isAsking = true;
-    talk.ask(['traits', ...names], ({ code, data }) => {
-      this.isAsking = false;
-      this.isSupported = code !== 'BAD_REQUEST';
-      if (!this.isSupported) return;
-      const found = new Map(data.map(([, name, words]) => [name, words.split(' ')]));
-      for (const name of names) {
-        this.wanted.delete(name);
-        this.cache.delete(name);
-        this.cache.set(name, { words: found.get(name) ?? [], fetchedAt: talk.now });
-      }
-      for (const name of [...this.cache.keys()].slice(0, -CACHED_MAX)) this.cache.delete(name);
-    }, { lost: () => (this.isAsking = false) });
+    talk.ask(
+      ['traits', ...names],
+      ({ code, data }) => {
+        this.isAsking = false;
+        this.isSupported = code !== 'BAD_REQUEST';
+        if (!this.isSupported) return;
+        const found = new Map(data.map(([, name, words]) => [name, words.split(' ')]));
+        for (const name of names) {
+          this.wanted.delete(name);
+          this.cache.delete(name);
+          this.cache.set(name, { words: found.get(name) ?? [], fetchedAt: talk.now });
+        }
+        for (const name of [...this.cache.keys()].slice(0, -CACHED_MAX)) this.cache.delete(name);
+      },
+      { lost: () => (this.isAsking = false) },
+    );
   }
 }

@@ -12,7 +12,8 @@ const SUITS = {
   pushover: 'Wakes a silenced iPhone or Android phone.',
   push: 'Need no app, but do not wake a silenced phone.',
 };
-const NO_SERVICES = 'This server has no app for paging yet. Ask the operator to set oncall.ntfy or oncall.pushover. Admins find the steps under “Get started”.';
+const NO_SERVICES =
+  'This server has no app for paging yet. Ask the operator to set oncall.ntfy or oncall.pushover. Admins find the steps under “Get started”.';
 
 /** @param {Talk} talk */
 export function openPhoneGuide(talk) {
@@ -27,8 +28,15 @@ export function openPhoneGuide(talk) {
     put(status, problem || (services.size ? '' : NO_SERVICES));
     if (problem) return;
     services.set('push', '');
-    const methods = Object.keys(SUITS).filter((method) => services.has(method) || contacts.has(method)).map((key) => ({ key }));
-    sync(list, methods, () => el('li', {}, el('div', { className: 'method' })), (item, { key }) => drawRow(item, key, services.get(key), contacts.get(key)));
+    const methods = Object.keys(SUITS)
+      .filter((method) => services.has(method) || contacts.has(method))
+      .map((key) => ({ key }));
+    sync(
+      list,
+      methods,
+      () => el('li', {}, el('div', { className: 'method' })),
+      (item, { key }) => drawRow(item, key, services.get(key), contacts.get(key)),
+    );
   }
 
   function onChange() {
@@ -57,15 +65,25 @@ export function openPhoneGuide(talk) {
       }
       return button(label, { ariaLabel: `${label} ${name}`, onclick });
     }
-    const next = contact?.state === 'unconfirmed' ? action('Confirm', makeConfirmation) : action(isActive ? 'Test' : 'Set up', (guide) => makeSteps(guide, isActive));
+    const next =
+      contact?.state === 'unconfirmed'
+        ? action('Confirm', makeConfirmation)
+        : action(isActive ? 'Test' : 'Set up', (guide) => makeSteps(guide, isActive));
     const isServed = server !== undefined;
     const className = isServed && isActive && contact.tested ? 'tested' : contact ? 'untested' : '';
     const state = el('small', { className }, isServed ? describeContact(contact) : 'The operator has turned this service off');
-    item.firstChild.replaceChildren(el('div', {}, el('b', {}, name), el('small', {}, SUITS[method]), state),
-      isServed ? next : '', contact && method !== 'push' ? action('Remove', makeRemoval) : '');
+    item.firstChild.replaceChildren(
+      el('div', {}, el('b', {}, name), el('small', {}, SUITS[method]), state),
+      isServed ? next : '',
+      contact && method !== 'push' ? action('Remove', makeRemoval) : '',
+    );
   }
 
-  const about = el('p', { className: 'hint' }, 'A page goes to all of your methods at once. One tap on its notification acknowledges the incident.');
+  const about = el(
+    'p',
+    { className: 'hint' },
+    'A page goes to all of your methods at once. One tap on its notification acknowledges the incident.',
+  );
   showDialog('wide phone-guide', 'Set up your phone', about, list, status);
   load();
 }

@@ -9,7 +9,9 @@ const QUIET_ZONE = 4;
 export function drawQrCode(rows, label) {
   const svg = document.createElementNS(SVG, 'svg');
   const size = rows.length + 2 * QUIET_ZONE;
-  const runs = rows.flatMap((row, y) => [...row.matchAll(/1+/g)].map(({ index, 0: { length } }) => `M${index} ${y}h${length}v1h-${length}z`));
+  const runs = rows.flatMap((row, y) =>
+    [...row.matchAll(/1+/g)].map(({ index, 0: { length } }) => `M${index} ${y}h${length}v1h-${length}z`),
+  );
   svg.setAttribute('viewBox', `${-QUIET_ZONE} ${-QUIET_ZONE} ${size} ${size}`);
   svg.setAttribute('role', 'img');
   svg.setAttribute('aria-label', label);

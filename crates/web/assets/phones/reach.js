@@ -15,7 +15,9 @@ const splitList = (field = '') => (field ? field.split(',') : []);
 /** Resolves with nothing if the server does not say. @param {Talk} talk @param {string} room @returns {Promise<Reach | undefined>} */
 export async function fetchReach(talk, room) {
   const { fields, data } = await query(talk, ['contact', room]);
-  const people = data.filter(([word]) => word === 'reach').map(([, name, methods, tested]) => ({ name, methods: splitList(methods), tested: splitList(tested) }));
+  const people = data
+    .filter(([word]) => word === 'reach')
+    .map(([, name, methods, tested]) => ({ name, methods: splitList(methods), tested: splitList(tested) }));
   const isListed = fields?.[3] === 'listed';
   return fields && { isListed, services: splitList(fields[4]), people, findings: isListed ? await fetchFindings(talk, room) : [] };
 }

@@ -56,27 +56,44 @@ function passwordForm(action, parts, send) {
 /** @param {Guide} guide @param {boolean} exists */
 function topicStep({ talk, onChange }, exists) {
   let hasTopic = exists;
-  return step('Subscribe to your topic', passwordForm(exists ? 'Show my topic' : 'Create my topic', [], async (password) => {
-    const { problem } = hasTopic ? { problem: '' } : await askWithPassword(talk, password, 'ntfy');
-    if (problem) return problem;
-    hasTopic = true;
-    onChange();
-    const listed = parseContacts(await askWithPassword(talk, password));
-    const topic = listed.contacts.get('ntfy')?.address;
-    if (!topic) return listed.problem || 'Your topic was removed meanwhile. Close this, and set it up again.';
-    // A replica before release 0.7.0 makes no code.
-    const { data, fields } = await askWithPassword(talk, password, 'qr');
-    const code = fields && el('div', { className: 'scan' },
-      drawQrCode(data.filter(([word]) => word === 'qr').map(([, row]) => row), 'QR code of your topic'),
-      el('p', {}, 'On Android, scan this code with the camera. If you are reading this on the phone, ', el('a', { href: fields.slice(3).join('|') }, 'open it in the app'), '.'));
-    return [
-      code ?? el('span'),
-      el('p', {}, `${code ? 'On an iPhone, tap + in the app' : 'In the app, tap +'}, and enter this topic and server.`),
-      copyBox('Topic', topic),
-      copyBox('Server', listed.services.get('ntfy') ?? ''),
-      el('p', { className: 'hint' }, 'Keep the topic secret. Whoever knows it can read and acknowledge your pages.'),
-    ];
-  }));
+  return step(
+    'Subscribe to your topic',
+    passwordForm(exists ? 'Show my topic' : 'Create my topic', [], async (password) => {
+      const { problem } = hasTopic ? { problem: '' } : await askWithPassword(talk, password, 'ntfy');
+      if (problem) return problem;
+      hasTopic = true;
+      onChange();
+      const listed = parseContacts(await askWithPassword(talk, password));
+      const topic = listed.contacts.get('ntfy')?.address;
+      if (!topic) return listed.problem || 'Your topic was removed meanwhile. Close this, and set it up again.';
+      // A replica before release 0.7.0 makes no code.
+      const { data, fields } = await askWithPassword(talk, password, 'qr');
+      const code =
+        fields &&
+        el(
+          'div',
+          { className: 'scan' },
+          drawQrCode(
+            data.filter(([word]) => word === 'qr').map(([, row]) => row),
+            'QR code of your topic',
+          ),
+          el(
+            'p',
+            {},
+            'On Android, scan this code with the camera. If you are reading this on the phone, ',
+            el('a', { href: fields.slice(3).join('|') }, 'open it in the app'),
+            '.',
+          ),
+        );
+      return [
+        code ?? el('span'),
+        el('p', {}, `${code ? 'On an iPhone, tap + in the app' : 'In the app, tap +'}, and enter this topic and server.`),
+        copyBox('Topic', topic),
+        copyBox('Server', listed.services.get('ntfy') ?? ''),
+        el('p', { className: 'hint' }, 'Keep the topic secret. Whoever knows it can read and acknowledge your pages.'),
+      ];
+    }),
+  );
 }
 
 /** @param {Guide} guide @returns {HTMLFormElement} */
@@ -145,20 +162,28 @@ const foldButton = (label, { onDone }) => el('div', { className: 'buttons' }, bu
 /** @param {Guide} guide @param {boolean} exists whether the account has such a phone */
 export function makeSteps(guide, exists) {
   const { method } = guide;
-  const steps = method === 'push' ? [
-    step('Turn on notifications', el('p', {}, 'Click your name below the list of chats. On an iPhone, first add this page to the Home Screen.')),
-  ] : [
-    step('Install the app', el('p', {}, ADVICE[method].app)),
-    method === 'ntfy' ? topicStep(guide, exists) : step('Enter your user key', exists ? savedKey(guide) : keyForm(guide)),
-    step('Get past silent mode', el('ul', {}, ...ADVICE[method].settings.map((text) => el('li', {}, text)))),
-  ];
+  const steps =
+    method === 'push'
+      ? [
+          step(
+            'Turn on notifications',
+            el('p', {}, 'Click your name below the list of chats. On an iPhone, first add this page to the Home Screen.'),
+          ),
+        ]
+      : [
+          step('Install the app', el('p', {}, ADVICE[method].app)),
+          method === 'ntfy' ? topicStep(guide, exists) : step('Enter your user key', exists ? savedKey(guide) : keyForm(guide)),
+          step('Get past silent mode', el('ul', {}, ...ADVICE[method].settings.map((text) => el('li', {}, text)))),
+        ];
   return [el('ol', {}, ...steps, testStep(guide)), foldButton('Done', guide)];
 }
 
 /** @param {Guide} guide */
 export function makeRemoval(guide) {
   const warning = el('p', { className: 'caution', role: 'alert' });
-  listDevices(guide.talk).then(({ devices }) => put(warning, devices.some(({ id, isLast }) => id === guide.method && isLast) ? LAST_WAY_WARNING : ''));
+  listDevices(guide.talk).then(({ devices }) =>
+    put(warning, devices.some(({ id, isLast }) => id === guide.method && isLast) ? LAST_WAY_WARNING : ''),
+  );
   const form = passwordForm('Remove', [el('p', {}, 'This phone will get no more pages.'), warning], async (password) => {
     const { problem } = await askWithPassword(guide.talk, password, 'remove', guide.method);
     if (!problem) guide.onDone();

@@ -41,7 +41,12 @@ export function setUpPins(talk, { fail, go }) {
 
   /** @param {Row} row @param {Line} line */
   function updateRow({ firstChild: message, lastChild: buttons }, line) {
-    updateItem(message, { ...line, displayName: talk.people.get(line.from).displayName, isBot: talk.traits.isBot(line.from) }, talk.me, () => el('span'));
+    updateItem(
+      message,
+      { ...line, displayName: talk.people.get(line.from).displayName, isBot: talk.traits.isBot(line.from) },
+      talk.me,
+      () => el('span'),
+    );
     put(message.getElementsByTagName('time')[0], formatTime(line.time));
     buttons.lastChild.hidden = !talk.pins.isCurrent(line.to);
   }
@@ -55,7 +60,11 @@ export function setUpPins(talk, { fail, go }) {
     const why = isDown ? 'The servers are out of reach, so it may be out of date.' : 'Checking for changes…';
     put(notice, hasCopy && !pins.isCurrent(room) ? `Saved copy from ${formatTime(pins.savedAt(room))}. ${why}` : '');
     sync(list, lines.map((line) => ({ key: `${line.id}`, ...line })).reverse(), makeRow, updateRow);
-    if (hasCopy || pins.isCurrent(room)) put(empty, lines.length ? '' : 'Nothing is pinned here. Choose Pin on a message to keep it in reach, even when the servers are down.');
+    if (hasCopy || pins.isCurrent(room))
+      put(
+        empty,
+        lines.length ? '' : 'Nothing is pinned here. Choose Pin on a message to keep it in reach, even when the servers are down.',
+      );
     else put(empty, isDown ? 'The servers are out of reach, and this device has no saved copy of these pins.' : 'Loading…');
   }
 

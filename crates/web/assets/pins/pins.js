@@ -108,7 +108,8 @@ export class Pins {
   /** Fetches the next room: the open one, those with changes, those that had pins, and then the others. Messages come first. */
   tick() {
     const { talk } = this;
-    if (this.fetching || !talk.profile.isSupported || !talk.hasQuorum || !talk.chats.isListed || talk.chats.isListing || talk.log?.asked) return;
+    if (this.fetching || !talk.profile.isSupported || !talk.hasQuorum || !talk.chats.isListed || talk.chats.isListing || talk.log?.asked)
+      return;
     const unchecked = this.listUnchecked();
     const first = unchecked.includes(talk.open) ? talk.open : [...this.urgent].find((room) => talk.chats.listed.has(room));
     if (first) return this.fetch(first);
@@ -134,10 +135,14 @@ export class Pins {
     this.fetching = fetching;
     this.fetchedAt = talk.now;
     this.urgent.delete(room);
-    talk.ask(['pins', room], (reply) => {
-      this.fetching = null;
-      if (talk.chats.listed.has(room)) this.onFetched(fetching, reply);
-    }, { failsDuringUpgrade: true, lost: () => (this.fetching = null) });
+    talk.ask(
+      ['pins', room],
+      (reply) => {
+        this.fetching = null;
+        if (talk.chats.listed.has(room)) this.onFetched(fetching, reply);
+      },
+      { failsDuringUpgrade: true, lost: () => (this.fetching = null) },
+    );
   }
 
   /** Stores the reply to `pins`. Events may have overtaken it. @param {PinFetch} fetched @param {Reply} reply */
@@ -146,7 +151,9 @@ export class Pins {
     this.checked.add(room);
     if (code) return;
     const fetched = data.map(message);
-    const lines = fetched.filter(({ id }) => !unpinned.has(id) && !this.talk.logs.erased.includes(id)).map((line) => ({ ...line, text: edited.get(line.id) ?? line.text }));
+    const lines = fetched
+      .filter(({ id }) => !unpinned.has(id) && !this.talk.logs.erased.includes(id))
+      .map((line) => ({ ...line, text: edited.get(line.id) ?? line.text }));
     this.rooms.set(room, { lines, savedAt: Date.now(), topicBy: topicBy ?? fields?.[4] ?? 'owner' });
     this.save(room);
     if ([...pinned].some((id) => !this.has(room, id))) this.urgent.add(room);
@@ -198,7 +205,9 @@ export class Pins {
 
   /** Pins a message or removes its pin, and resolves with the reason if that has failed. @param {string} room @param {number} id @param {boolean} isPinned */
   async setPinned(room, id, isPinned) {
-    const { problem } = await submit(this.talk, [isPinned ? 'pin' : 'unpin', id], { TOO_MANY: 'This room has too many pins. Unpin a message first.' });
+    const { problem } = await submit(this.talk, [isPinned ? 'pin' : 'unpin', id], {
+      TOO_MANY: 'This room has too many pins. Unpin a message first.',
+    });
     if (!problem && !isPinned) this.onUnpinned(room, id);
     this.refresh(room);
     return problem;

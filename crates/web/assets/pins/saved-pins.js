@@ -8,7 +8,11 @@ const CURRENT_AT = 'pinsCurrentAt';
 const CHARACTERS_MAX = 1_200_000;
 
 /** Lists the rooms that have a copy. @param {Keep} keep */
-export const listSavedRooms = (keep) => keep.names().filter((name) => name.startsWith(PREFIX)).map((name) => name.slice(PREFIX.length));
+export const listSavedRooms = (keep) =>
+  keep
+    .names()
+    .filter((name) => name.startsWith(PREFIX))
+    .map((name) => name.slice(PREFIX.length));
 
 /** @param {Keep} keep @param {string} room @returns {RoomPins | undefined} */
 export const loadPins = (keep, room) => keep.get(PREFIX + room);

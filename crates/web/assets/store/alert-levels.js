@@ -121,7 +121,9 @@ export class Alerts {
   /** How many unread messages of each chat alert. A push counts the same way. */
   counts() {
     const items = this.itemCounts();
-    const chats = [...this.talk.chats.all.values()].filter(({ name, unread }) => (unread || items.has(name)) && this.level(name) !== 'nothing');
+    const chats = [...this.talk.chats.all.values()].filter(
+      ({ name, unread }) => (unread || items.has(name)) && this.level(name) !== 'nothing',
+    );
     return new Map(chats.map(({ name, unread }) => [name, Math.max(this.level(name) === 'all' ? unread : 0, items.get(name) ?? 0)]));
   }
 

@@ -38,9 +38,13 @@ export class Blocks {
     this.waiting.push(decide);
     if (this.waiting.length > 1) return;
     const decideAll = () => this.waiting.splice(0).forEach((waiting) => waiting());
-    this.talk.ask(['block'], ({ code, data }) => {
-      if (!code) this.learn(data);
-      decideAll();
-    }, { isOnce: true, lost: decideAll });
+    this.talk.ask(
+      ['block'],
+      ({ code, data }) => {
+        if (!code) this.learn(data);
+        decideAll();
+      },
+      { isOnce: true, lost: decideAll },
+    );
   }
 }

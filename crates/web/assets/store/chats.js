@@ -131,7 +131,10 @@ export class Chats {
       const fresh = new Map(
         data.map(([, name, newest, , read, unread, topic]) => {
           const calls = known.get(name)?.calls ?? 0;
-          return [name, { name, newest: Number(newest), read: Number(read), unread: Number(unread), topic, calls: calls > Number(read) ? calls : 0 }];
+          return [
+            name,
+            { name, newest: Number(newest), read: Number(read), unread: Number(unread), topic, calls: calls > Number(read) ? calls : 0 },
+          ];
         }),
       );
       // A list that moves is hard to hit: those that were there stay where they are.

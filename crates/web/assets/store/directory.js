@@ -54,7 +54,9 @@ export class Directory {
   /** Whether an account of this name is known to exist. @param {string} name */
   hasAccount(name) {
     const { me, chats, presence } = this.talk;
-    return name === me || this.people.has(name) || chats.all.has(name) || Boolean(presence.here?.people.some((member) => member.name === name));
+    return (
+      name === me || this.people.has(name) || chats.all.has(name) || Boolean(presence.here?.people.some((member) => member.name === name))
+    );
   }
 
   /** The names that mention all members of the open chat. Replicas of earlier releases know only `all`. */
@@ -62,7 +64,8 @@ export class Directory {
     const { open, presence, profile, traits } = this.talk;
     if (!open.startsWith('#')) return [];
     // A member with such a name keeps its mentions only if the account is older than the alias.
-    const isTaken = (/** @type {string} */ name) => presence.here?.people.some((member) => member.name === name) && !traits.has(name, 'alias');
+    const isTaken = (/** @type {string} */ name) =>
+      presence.here?.people.some((member) => member.name === name) && !traits.has(name, 'alias');
     return EVERYONE.filter((name) => name === 'all' || (profile.isSupported && !isTaken(name)));
   }
 
@@ -81,13 +84,22 @@ export class Directory {
   fetchRooms(done, before = []) {
     this.requested = new Set(this.talk.chats.all.keys());
     const after = before.length ? [`>${before.at(-1)?.[1]}`, ''] : [];
-    this.talk.ask(['rooms', ...after], ({ code, data, fields }) => {
-      if (code) return;
-      const lines = [...before, ...data];
-      if (data.length && Number(fields?.[3]) > data.length) return this.fetchRooms(done, lines);
-      this.rooms = new Map(lines.map(([, name, members, access, topic]) => [name, { name, members: Number(members), isPrivate: access === 'closed', topic }]));
-      done();
-    }, { lost: () => this.requested.clear() });
+    this.talk.ask(
+      ['rooms', ...after],
+      ({ code, data, fields }) => {
+        if (code) return;
+        const lines = [...before, ...data];
+        if (data.length && Number(fields?.[3]) > data.length) return this.fetchRooms(done, lines);
+        this.rooms = new Map(
+          lines.map(([, name, members, access, topic]) => [
+            name,
+            { name, members: Number(members), isPrivate: access === 'closed', topic },
+          ]),
+        );
+        done();
+      },
+      { lost: () => this.requested.clear() },
+    );
   }
 
   /** Fetches the accounts, and asks which of those in the sidebar are online. @param {() => void} [done] */

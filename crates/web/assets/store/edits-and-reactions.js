@@ -35,7 +35,11 @@ export class About {
   /** Adds a reaction of this person, spelled as others have spelled it, or takes it back. @param {number} id @param {string} kind */
   react(id, kind) {
     const { logs, me } = this.talk;
-    const same = logs.holding(id)?.about.get(id)?.reactions.filter((one) => plain(one.kind) === plain(kind) && one.names.length + one.others) ?? [];
+    const same =
+      logs
+        .holding(id)
+        ?.about.get(id)
+        ?.reactions.filter((one) => plain(one.kind) === plain(kind) && one.names.length + one.others) ?? [];
     const own = same.filter(({ names }) => names.includes(me));
     own.forEach((one) => this.change(id, one.kind, 'unreact', 'react'));
     if (!own.length) this.change(id, same[0]?.kind ?? kind, 'react', 'unreact');

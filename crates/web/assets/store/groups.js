@@ -9,7 +9,8 @@ const CUT_BYTES_MIN = 57;
 const STORED_MAX = 200;
 
 /** Whether the name alone allows a chat to be a group chat. @param {string} name */
-export const mayBeGroup = (name) => name.startsWith('#') && (name.split('-').length > 2 || new TextEncoder().encode(name).length >= CUT_BYTES_MIN);
+export const mayBeGroup = (name) =>
+  name.startsWith('#') && (name.split('-').length > 2 || new TextEncoder().encode(name).length >= CUT_BYTES_MIN);
 
 export class Groups {
   /** @type {Map<string, Group>} */
@@ -45,7 +46,8 @@ export class Groups {
 
   /** Returns the group chat with exactly these other people, if there is one. @param {string[]} people */
   find(people) {
-    const fits = (/** @type {Group} */ { members, others }) => members === people.length + 1 && people.every((name) => others.includes(name));
+    const fits = (/** @type {Group} */ { members, others }) =>
+      members === people.length + 1 && people.every((name) => others.includes(name));
     return [...this.all].find(([room, group]) => this.talk.chats.get(room) && fits(group))?.[0];
   }
 
@@ -61,10 +63,16 @@ export class Groups {
     this.isStale = false;
     if (!this.all.size && ![...talk.chats.all.keys()].some(mayBeGroup)) return;
     this.isAsking = true;
-    talk.ask(['groups'], ({ data }) => {
-      this.isAsking = false;
-      this.all = new Map(data.map(([, room, members, others]) => [room, { members: Number(members), others: others.split(' ').filter(Boolean) }]));
-      if (talk.keep.get('name') === talk.me) talk.keep.set('groups', data.length ? [...this.all].slice(-STORED_MAX) : undefined);
-    }, { lost: () => (this.isAsking = false) });
+    talk.ask(
+      ['groups'],
+      ({ data }) => {
+        this.isAsking = false;
+        this.all = new Map(
+          data.map(([, room, members, others]) => [room, { members: Number(members), others: others.split(' ').filter(Boolean) }]),
+        );
+        if (talk.keep.get('name') === talk.me) talk.keep.set('groups', data.length ? [...this.all].slice(-STORED_MAX) : undefined);
+      },
+      { lost: () => (this.isAsking = false) },
+    );
   }
 }

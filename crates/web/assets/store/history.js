@@ -207,7 +207,11 @@ export class Logs {
     const known = log.newest;
     const count = Math.min(log.root ? THREAD_PAGE_MAX : GAP, log.isLive ? Infinity : log.lines.length + 1);
     this.fetchPage(log, `>${from - 1}`, count, (lines, next) => {
-      log.fill(lines.filter(({ id }) => id <= log.to), from, next || known);
+      log.fill(
+        lines.filter(({ id }) => id <= log.to),
+        from,
+        next || known,
+      );
       if (!next || next >= log.to) return;
       if (most > count) return this.fetchAgain(log, next + 1, most - count);
       log.to = next;
@@ -289,36 +293,40 @@ export class Logs {
     const name = log.chat;
     log.asked++;
     const op = log.root ? 'thread' : talk.threads.folds(name) ? 'toplevel' : 'history';
-    talk.ask([op, log.root || name, position, count], ({ data, code, fields = [] }) => {
-      log.asked = Math.max(0, log.asked - 1);
-      if (!this.list(name).includes(log)) return;
-      if (code === 'BAD_REQUEST' && op === 'toplevel') {
-        talk.threads.isSupported = false;
-        return this.fetchPage(log, position, count, done);
-      }
-      if (code === 'NOT_A_MEMBER') talk.chats.stayOutside(name);
-      if (code === 'NO_SUCH_ROOM') talk.chats.gone(name, name === talk.open ? sentence(code) : '');
-      if (code) return log.root && talk.threads.onRefused(log, code);
-      const lines = data.map(message);
-      if (!log.renew(lines)) this.checkNext(name);
-      if (log.root) {
-        log.root = Number(fields[2]);
-        talk.threads.problem = '';
-        done(lines, Number(fields[4]));
-      } else if (op === 'toplevel') {
-        done(lines, Number(fields[3]));
-      } else {
-        done(lines, lines.length < count ? 0 : lines[`${position}`.startsWith('>') ? count - 1 : 0].id);
-      }
-      const newest = lines.at(-1)?.id ?? 0;
-      for (const line of log.overtaking) if (line.id > newest && !log.find(line.id)) log.offer(line);
-      log.amend(this.erased);
-      talk.chats.newest = Math.max(talk.chats.newest, log.newest);
-      if (log.asked) return;
-      log.overtaking = [];
-      if (log === this.get(name) && !this.unchecked.has(name)) save(talk.keep, name, copyOf(log));
-      this.fetchOriginals(log);
-    }, { log });
+    talk.ask(
+      [op, log.root || name, position, count],
+      ({ data, code, fields = [] }) => {
+        log.asked = Math.max(0, log.asked - 1);
+        if (!this.list(name).includes(log)) return;
+        if (code === 'BAD_REQUEST' && op === 'toplevel') {
+          talk.threads.isSupported = false;
+          return this.fetchPage(log, position, count, done);
+        }
+        if (code === 'NOT_A_MEMBER') talk.chats.stayOutside(name);
+        if (code === 'NO_SUCH_ROOM') talk.chats.gone(name, name === talk.open ? sentence(code) : '');
+        if (code) return log.root && talk.threads.onRefused(log, code);
+        const lines = data.map(message);
+        if (!log.renew(lines)) this.checkNext(name);
+        if (log.root) {
+          log.root = Number(fields[2]);
+          talk.threads.problem = '';
+          done(lines, Number(fields[4]));
+        } else if (op === 'toplevel') {
+          done(lines, Number(fields[3]));
+        } else {
+          done(lines, lines.length < count ? 0 : lines[`${position}`.startsWith('>') ? count - 1 : 0].id);
+        }
+        const newest = lines.at(-1)?.id ?? 0;
+        for (const line of log.overtaking) if (line.id > newest && !log.find(line.id)) log.offer(line);
+        log.amend(this.erased);
+        talk.chats.newest = Math.max(talk.chats.newest, log.newest);
+        if (log.asked) return;
+        log.overtaking = [];
+        if (log === this.get(name) && !this.unchecked.has(name)) save(talk.keep, name, copyOf(log));
+        this.fetchOriginals(log);
+      },
+      { log },
+    );
   }
 
   /** Forgets the lines of a long log that are far from the one in view, unless some are being fetched. @param {Log} log @param {number} [inView] */

@@ -76,25 +76,34 @@ export class MessageSearch {
     // Of two `before:`, the server takes the last.
     const words = [...this.query.filters, series.words, series.isBegun ? `before:${series.before}` : ''].join(' ').trim();
     this.isAsking = true;
-    this.talk.ask(['find', words], ({ code, data }) => {
-      this.isAsking = false;
-      this.requestsLeft--;
-      if (code) this.problem = this.explain(code, words);
-      const lines = data.map(message);
-      for (const line of lines) {
-        if (!series.hasNames || this.showsEmoji(line)) this.found.set(line.id, line);
-      }
-      series.isBegun = true;
-      if (lines.length < PAGE) this.series = this.series.filter((one) => one !== series);
-      else series.before = lines[0].id;
-      if (!code && !this.series.length && !this.found.size) this.checkPeople();
-      this.fetchNext();
-    }, { lost: () => (this.isAsking = false) });
+    this.talk.ask(
+      ['find', words],
+      ({ code, data }) => {
+        this.isAsking = false;
+        this.requestsLeft--;
+        if (code) this.problem = this.explain(code, words);
+        const lines = data.map(message);
+        for (const line of lines) {
+          if (!series.hasNames || this.showsEmoji(line)) this.found.set(line.id, line);
+        }
+        series.isBegun = true;
+        if (lines.length < PAGE) this.series = this.series.filter((one) => one !== series);
+        else series.before = lines[0].id;
+        if (!code && !this.series.length && !this.found.size) this.checkPeople();
+        this.fetchNext();
+      },
+      { lost: () => (this.isAsking = false) },
+    );
   }
 
   /** Explains why the server has refused these words. @param {string} code @param {string} words */
   explain(code, words) {
-    const chat = inside(words.split(' ').findLast((word) => word.startsWith('in:'))?.slice(3) ?? '');
+    const chat = inside(
+      words
+        .split(' ')
+        .findLast((word) => word.startsWith('in:'))
+        ?.slice(3) ?? '',
+    );
     return sentence(code, {
       ...REFUSALS,
       NOT_A_MEMBER: `You are not in ${chat}. Join it to search it.`,

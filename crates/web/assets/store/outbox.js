@@ -46,7 +46,9 @@ export class Outbox {
     const isSecret = mayHoldPassword(text);
     if (isSecret || command || isTooLong(text)) {
       this.unknown = command;
-      const unknown = command ? `Unknown command: ${command}. Type /help for the commands, or begin with // to send this as a message.` : sentence('TOO_LONG');
+      const unknown = command
+        ? `Unknown command: ${command}. Type /help for the commands, or begin with // to send this as a message.`
+        : sentence('TOO_LONG');
       talk.problem = `Not sent. ${isSecret ? 'This looks like a command with a password, and others would read it.' : unknown}`;
       talk.shell.changed();
       return '';
@@ -59,7 +61,16 @@ export class Outbox {
   /** Sends a text to a chat, in parts if it is long. @param {string} text @param {string} chat @param {number} time @param {number} [original] @param {number} [thread] */
   queue(text, chat, time, original, thread, isBroadcast = false) {
     for (const piece of pieces(text)) {
-      this.lines.push({ key: this.talk.shell.key(), chat, text: piece, after: this.talk.chats.newest, time, original, thread, ...(isBroadcast && { isBroadcast }) });
+      this.lines.push({
+        key: this.talk.shell.key(),
+        chat,
+        text: piece,
+        after: this.talk.chats.newest,
+        time,
+        original,
+        thread,
+        ...(isBroadcast && { isBroadcast }),
+      });
       if (!thread) original = undefined;
     }
     this.store();
@@ -119,7 +130,8 @@ export class Outbox {
     this.sending = null;
     if (code) {
       line.error = sentence(code, BLOCKED);
-      if (line.isBroadcast && (code === 'UPGRADING' || code === 'BAD_REQUEST')) Object.assign(line, { isBroadcast: false, error: NO_BROADCAST });
+      if (line.isBroadcast && (code === 'UPGRADING' || code === 'BAD_REQUEST'))
+        Object.assign(line, { isBroadcast: false, error: NO_BROADCAST });
       else if (code === 'NO_SUCH_MESSAGE' || code === 'BAD_REQUEST') line.original = undefined;
       // Refused for good, so nothing was stored: the next try is a line of its own.
       line.key = talk.shell.key();

@@ -43,7 +43,9 @@ export class Presence {
     const name = talk.open;
     this.lookAt = talk.now;
     if (!talk.isIn) return;
-    const people = [...new Set([name, ...talk.chats.all.keys(), ...talk.directory.withoutChat])].filter((chat) => chat && !chat.startsWith('#'));
+    const people = [...new Set([name, ...talk.chats.all.keys(), ...talk.directory.withoutChat])].filter(
+      (chat) => chat && !chat.startsWith('#'),
+    );
     const online = new Set();
     while (people.length) {
       const asked = people.splice(0, 1);

@@ -125,12 +125,16 @@ export class Marks {
   /** Unlike `read`, `skim` leaves the items of the activity new. @param {'read' | 'skim'} op @param {string} name @param {number} read */
   send(op, name, read) {
     const { talk } = this;
-    talk.ask([op, name, read], ({ code }) => {
-      if (op === 'skim' && (code === 'BAD_REQUEST' || code === 'UPGRADING')) return this.send('read', name, read);
-      // A list of chats that was asked for before has brought the old mark back.
-      const chat = talk.chats.get(name);
-      if (chat && chat.read < read) talk.chats.wasRead(chat, read);
-    }, { failsDuringUpgrade: true });
+    talk.ask(
+      [op, name, read],
+      ({ code }) => {
+        if (op === 'skim' && (code === 'BAD_REQUEST' || code === 'UPGRADING')) return this.send('read', name, read);
+        // A list of chats that was asked for before has brought the old mark back.
+        const chat = talk.chats.get(name);
+        if (chat && chat.read < read) talk.chats.wasRead(chat, read);
+      },
+      { failsDuringUpgrade: true },
+    );
   }
 
   /** Chats that were marked as unread, and from which message on. @returns {Record<string, number>} */

@@ -10,7 +10,8 @@ export const saved = (keep) => keep.get('last', {});
 
 /** What is stored of a chat. Only its folded replies have their `original`. @param {Log} log @returns {Item[]} */
 export function copyOf(log) {
-  const copy = (/** @type {Item[]} */ lines) => lines.slice(-LINES).map(({ id, from, to, time, text }) => ({ id, from, to, time, text: text.slice(0, LETTERS) }));
+  const copy = (/** @type {Item[]} */ lines) =>
+    lines.slice(-LINES).map(({ id, from, to, time, text }) => ({ id, from, to, time, text: text.slice(0, LETTERS) }));
   const replies = copy(log.folded).map((reply) => ({ ...reply, original: log.about.get(reply.id)?.original }));
   return [...copy(log.lines.filter((line) => line.from)), ...replies.filter(({ original }) => original)];
 }

@@ -29,13 +29,15 @@ export async function checkAccounts(talk, names) {
 
 /** Adds people to a room. Returns why some were not added, if so. @param {Talk} talk @param {string} room @param {string[]} names */
 export async function addPeople(talk, room, names) {
-  const problems = await Promise.all(names.map(async (name) => {
-    const unknown = `No account is called ${inside(name)}.`;
-    if (!asName(name)) return unknown;
-    const { code } = await request(talk, ['join', room, name]);
-    const FORBIDDEN = `${inside(name)} has left this room, or has blocked you. Another member can add them.`;
-    return code ? sentence(code, { FORBIDDEN, NO_SUCH_USER: unknown, BAD_NAME: unknown }) : '';
-  }));
+  const problems = await Promise.all(
+    names.map(async (name) => {
+      const unknown = `No account is called ${inside(name)}.`;
+      if (!asName(name)) return unknown;
+      const { code } = await request(talk, ['join', room, name]);
+      const FORBIDDEN = `${inside(name)} has left this room, or has blocked you. Another member can add them.`;
+      return code ? sentence(code, { FORBIDDEN, NO_SUCH_USER: unknown, BAD_NAME: unknown }) : '';
+    }),
+  );
   talk.groups.onMembers(room);
   talk.presence.look();
   return problems.filter(Boolean).join(' ');
@@ -82,7 +84,9 @@ export async function createRoom(talk, wanted, isPrivate, people) {
   }
   const isAsWanted = !isPrivate || (await makePrivate(talk, name));
   talk.directory.setAccess(name, isPrivate && isAsWanted ? 'closed' : 'open');
-  const problem = isAsWanted ? await addPeople(talk, name, people) : `${inside(name)} could not be made private, so it is public and nobody was added.`;
+  const problem = isAsWanted
+    ? await addPeople(talk, name, people)
+    : `${inside(name)} could not be made private, so it is public and nobody was added.`;
   await new Promise((resolve) => talk.chats.list(() => resolve(name)));
   return { name, problem };
 }

@@ -7,7 +7,8 @@ import { foldName } from '../text/mentions.js';
 import { plain } from './log.js';
 
 /** A filter, a phrase in the quotation marks that the server knows, or a word. */
-const TOKEN = /(?<filter>from|in|with|after|since|before|on|during):\s*(?<value>\S*)|["“”„«»「」](?<phrase>[^"“”„«»「」]*)["“”„«»「」]?(?<star>\*?)|\S+/giu;
+const TOKEN =
+  /(?<filter>from|in|with|after|since|before|on|during):\s*(?<value>\S*)|["“”„«»「」](?<phrase>[^"“”„«»「」]*)["“”„«»「」]?(?<star>\*?)|\S+/giu;
 /** A word that looks like a filter, such as `has:link`, and not like a URL or a path. */
 const FILTER_LIKE = /^\p{L}{2,}:(?=[^/\\:])/u;
 /** A word that may be the beginning of a longer one: *disk* also finds *disks*. */
@@ -93,7 +94,8 @@ export function translateQuery(talk, typed, now) {
   const text = plain(withEmoji(terms.join(' '))) + (PREFIX.test(terms.at(-1) ?? '') ? '*' : '');
   const emoji = [...(text.match(PICTOGRAPH) ?? [])];
   const words = [...(text.match(/[\p{L}\p{N}]+/gu) ?? []), ...emoji];
-  if (!words.length && !filters.length && !/\p{Regional_Indicator}/u.test(text)) problem ||= 'Type a word to search for. Punctuation is ignored.';
+  if (!words.length && !filters.length && !/\p{Regional_Indicator}/u.test(text))
+    problem ||= 'Type a word to search for. Punctuation is ignored.';
   const isNarrow = Boolean(text) || filters.some((filter) => /^(from|in):/.test(filter));
   const unknownFilters = [...new Set(terms.flatMap((term) => withEmoji(term).match(FILTER_LIKE)?.[0] ?? []))];
   return { filters, unknownFilters, spellings: listSpellings(text), emoji, words, isNarrow, problem };

@@ -51,7 +51,9 @@ export class Search {
   /** Says why a room cannot be joined, if that is so. @param {string} room @param {(refusal: string) => void} done */
   canJoin(room, done) {
     // Only members see those of a closed room.
-    this.talk.act(['members', room], ({ code }) => done(code ? sentence(code, { NOT_A_MEMBER: CLOSED, NO_SUCH_ROOM: `There is no ${inside(room)}.` }) : ''));
+    this.talk.act(['members', room], ({ code }) =>
+      done(code ? sentence(code, { NOT_A_MEMBER: CLOSED, NO_SUCH_ROOM: `There is no ${inside(room)}.` }) : ''),
+    );
   }
 
   /**
@@ -65,7 +67,9 @@ export class Search {
     const found = new Set(near);
     const tell = (/** @type {string[]} */ names) => {
       names.forEach((name) => found.add(name));
-      const matching = [...found].filter((name) => (name !== talk.me || name === small) && talk.people.matches(name, small) && talk.directory.isReachable(name));
+      const matching = [...found].filter(
+        (name) => (name !== talk.me || name === small) && talk.people.matches(name, small) && talk.directory.isReachable(name),
+      );
       // Anyone can choose any display name, so those who have the typed account name come first.
       done(matching.sort((a, b) => Number(b.startsWith(small)) - Number(a.startsWith(small))));
     };
@@ -109,7 +113,9 @@ export class Search {
     if (now.every((names) => old.some((other) => `${other}` === `${names}`))) return;
     this.resolveMentions([...old, ...now], (pick) => {
       const alerted = [this.talk.me, ...pick(old)];
-      const added = pick(now).filter((name) => !alerted.includes(name)).map((name) => inside(`@${name}`));
+      const added = pick(now)
+        .filter((name) => !alerted.includes(name))
+        .map((name) => inside(`@${name}`));
       if (added.length) this.talk.fail(`Saved, but an edit notifies no one. To notify ${added.join(', ')}, send a new message.`);
     });
   }
@@ -120,13 +126,16 @@ export class Search {
     if (room !== talk.open) return;
     const mentions = findMentions(text);
     this.resolveMentions(mentions, (pick) => {
-      const known = pick(mentions).filter((name) => !talk.directory.everyone.includes(name) && !talk.presence.here?.people.some((person) => person.name === name));
+      const known = pick(mentions).filter(
+        (name) => !talk.directory.everyone.includes(name) && !talk.presence.here?.people.some((person) => person.name === name),
+      );
       // Some may have joined a moment ago.
-      if (known.length) talk.ask(['members', room], ({ fields, data: members }) => {
-        const missing = known.filter((name) => !members.some(([, member]) => member === name));
-        if (!missing.length || members.length < Number(fields?.[4])) return;
-        talk.fail(describeOutsiders(missing, room));
-      });
+      if (known.length)
+        talk.ask(['members', room], ({ fields, data: members }) => {
+          const missing = known.filter((name) => !members.some(([, member]) => member === name));
+          if (!missing.length || members.length < Number(fields?.[4])) return;
+          talk.fail(describeOutsiders(missing, room));
+        });
     });
   }
 }

@@ -8,7 +8,8 @@ import { findMentions } from '../text/mentions.js';
 const NAMES_MAX = 5;
 
 /** @param {string[]} names */
-const listNames = (names) => names.slice(0, NAMES_MAX).map(inside).join(', ') + (names.length > NAMES_MAX ? ` and ${names.length - NAMES_MAX} more` : '');
+const listNames = (names) =>
+  names.slice(0, NAMES_MAX).map(inside).join(', ') + (names.length > NAMES_MAX ? ` and ${names.length - NAMES_MAX} more` : '');
 
 /** Says that people cannot read a message, because they are not in its chat. @param {string[]} names @param {string} chat */
 export function describeOutsiders(names, chat) {
@@ -23,12 +24,17 @@ export function warnAboutMentions(talk, { id, to, text }) {
   // Replicas of earlier releases cannot tell, but the members of a room show who is outside it.
   const checkMembers = () => to.startsWith('#') && talk.search.checkCalls(to, text);
   if (!talk.profile.isSupported) return checkMembers();
-  talk.ask(['mentions', id], ({ code, data }) => {
-    if (code === 'BAD_REQUEST' || code === 'UPGRADING') return checkMembers();
-    const [unknown, outside] = ['unknown', 'outside'].map((kind) => data.filter((line) => line[2] === kind).map(([, name]) => name));
-    const warnings = [];
-    if (unknown.length) warnings.push(`Sent, but ${listNames(unknown.map((name) => `@${name}`))} ${unknown.length > 1 ? 'match' : 'matches'} no one.`);
-    if (outside.length) warnings.push(describeOutsiders(outside, to));
-    if (warnings.length) talk.fail(warnings.join(' '));
-  }, { failsDuringUpgrade: true });
+  talk.ask(
+    ['mentions', id],
+    ({ code, data }) => {
+      if (code === 'BAD_REQUEST' || code === 'UPGRADING') return checkMembers();
+      const [unknown, outside] = ['unknown', 'outside'].map((kind) => data.filter((line) => line[2] === kind).map(([, name]) => name));
+      const warnings = [];
+      if (unknown.length)
+        warnings.push(`Sent, but ${listNames(unknown.map((name) => `@${name}`))} ${unknown.length > 1 ? 'match' : 'matches'} no one.`);
+      if (outside.length) warnings.push(describeOutsiders(outside, to));
+      if (warnings.length) talk.fail(warnings.join(' '));
+    },
+    { failsDuringUpgrade: true },
+  );
 }

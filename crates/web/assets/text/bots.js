@@ -4,7 +4,8 @@
 import { isNotice } from './text.js';
 
 /** A name with the word `bot`, or that of a well-known program. Surnames such as Talbot do not match. */
-const BOT_NAME = /(?:^|[._-])(?:bot|slackbot|dependabot|webhook)(?:$|[\d._-])|^(?:alertmanager|alerts?|ci|cron|github|gitlab|grafana|monitoring|prometheus)\d*$/;
+const BOT_NAME =
+  /(?:^|[._-])(?:bot|slackbot|dependabot|webhook)(?:$|[\d._-])|^(?:alertmanager|alerts?|ci|cron|github|gitlab|grafana|monitoring|prometheus)\d*$/;
 /** How the webhook for Alertmanager begins its messages. */
 const ALERT = /^(?:FIRING|RESOLVED) /;
 

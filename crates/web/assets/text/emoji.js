@@ -13,11 +13,14 @@ export function learnEmoji(list) {
 }
 
 /** Whether the name at `start` to `end` is a number in a slice such as `a[:100:2]`. The server has the same rule. @param {string} text @param {number} start @param {number} end */
-const isSlice = (text, start, end) => /^:[+-]?\d+:$/.test(text.slice(start, end)) && (text[start - 1] === '[' || /\d/.test(text.charAt(end)));
+const isSlice = (text, start, end) =>
+  /^:[+-]?\d+:$/.test(text.slice(start, end)) && (text[start - 1] === '[' || /\d/.test(text.charAt(end)));
 
 /** A text with emoji in place of their names. @param {string} text */
-export const withEmoji = (text) => text.replace(NAMES, (names, first) => names.replace(/:(.+?):/g, (all, name, at) =>
-  (isSlice(text, first + at, first + at + all.length) ? all : EMOJI.get(name) ?? all)));
+export const withEmoji = (text) =>
+  text.replace(NAMES, (names, first) =>
+    names.replace(/:(.+?):/g, (all, name, at) => (isSlice(text, first + at, first + at + all.length) ? all : (EMOJI.get(name) ?? all))),
+  );
 
 /**
  * Emoji whose names begin so, each once: a whole name first, and last those in which only a later word does.
@@ -25,5 +28,7 @@ export const withEmoji = (text) => text.replace(NAMES, (names, first) => names.r
  */
 export function findEmoji(begun) {
   const names = [`:${begun}:`, `:${begun}`, `_${begun}`].flatMap((part) => [...EMOJI].filter(([name]) => `:${name}:`.includes(part)));
-  return names.filter(([, emoji], at) => names.findIndex((other) => other[1] === emoji) === at).map(([name, emoji]) => [emoji, `:${name}:`]);
+  return names
+    .filter(([, emoji], at) => names.findIndex((other) => other[1] === emoji) === at)
+    .map(([name, emoji]) => [emoji, `:${name}:`]);
 }

@@ -3,7 +3,8 @@
 
 /** A single word after the opening fence. */
 const FIRST_WORD = /^```([a-z][\w+#-]{0,19}) *\n(?!```|$)/i;
-const COMMON_LANGUAGES = /^(?:(?:ba|z)?sh|shell|console|c|cpp|c\+\+|css|diff|go|html|java|js|javascript|json|py|python|ruby|rust|sql|text|toml|ts|typescript|xml|ya?ml)$/i;
+const COMMON_LANGUAGES =
+  /^(?:(?:ba|z)?sh|shell|console|c|cpp|c\+\+|css|diff|go|html|java|js|javascript|json|py|python|ruby|rust|sql|text|toml|ts|typescript|xml|ya?ml)$/i;
 
 /** Whether a text ends inside a block. @param {string} text */
 export const endsInCode = (text) => (text.match(/`{3,}/g)?.length ?? 0) % 2 === 1;
@@ -16,5 +17,11 @@ export const endsInCode = (text) => (text.match(/`{3,}/g)?.length ?? 0) % 2 === 
 export function readBlock(block) {
   const [, word = ''] = block.match(FIRST_WORD) ?? [];
   const language = COMMON_LANGUAGES.test(word) || /\n```\n?$/.test(block) ? word : '';
-  return { language, code: block.slice(3 + language.length).replace(/^ *\n/, '').replace(/\n?```\n?$/, '') };
+  return {
+    language,
+    code: block
+      .slice(3 + language.length)
+      .replace(/^ *\n/, '')
+      .replace(/\n?```\n?$/, ''),
+  };
 }

@@ -8,7 +8,10 @@ import { withEmoji } from './emoji.js';
 const IN_URL = String.raw`[^\s()<>"\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]`;
 
 /** Finds such a link. Its address may contain pairs of parentheses. */
-export const LABELLED_LINK = new RegExp(String.raw`\[(?<label>[^\s\[\]][^\[\]\n]{0,199})\]\((?<url>https?:\/\/${IN_URL}+(?:\(${IN_URL}*\)${IN_URL}*)*)\)`, 'u');
+export const LABELLED_LINK = new RegExp(
+  String.raw`\[(?<label>[^\s\[\]][^\[\]\n]{0,199})\]\((?<url>https?:\/\/${IN_URL}+(?:\(${IN_URL}*\)${IN_URL}*)*)\)`,
+  'u',
+);
 
 /** Text that is not displayed, but copied. @param {string} text @returns {Part} */
 const hidden = (text) => ({ tag: 'span', look: 'mark', inside: [text] });

@@ -12,7 +12,8 @@ const TYPED_MAX = 96;
 export const EVERYONE = ['all', 'here', 'channel', 'everyone'];
 
 /** The scripts that put no spaces around names: Thai, Lao, Tibetan, Burmese, Khmer, Chinese, Japanese and Korean. */
-const UNSPACED = /[\u0e00-\u109f\u1100-\u11ff\u1780-\u17ff\u3005-\u3007\u3040-\u31ff\u3400-\u9fff\uac00-\ud7ff\uf900-\ufaff\uff66-\uffdc\u{20000}-\u{3ffff}]/u;
+const UNSPACED =
+  /[\u0e00-\u109f\u1100-\u11ff\u1780-\u17ff\u3005-\u3007\u3040-\u31ff\u3400-\u9fff\uac00-\ud7ff\uf900-\ufaff\uff66-\uffdc\u{20000}-\u{3ffff}]/u;
 const CJK_PUNCTUATION = '\u3001-\u3004\u3008-\u301f！（），：；？｡､';
 const LETTER = /(?![_·・･]|\ufe0e|\ufe0f)\p{XIDC}/u;
 const SPACED_LETTER = `(?!${UNSPACED.source})${LETTER.source}`;
@@ -33,7 +34,9 @@ const NEW_LETTER = /(?![\u1160-\u11ff])[\p{XIDS}\d０-９]/u;
 /** Spells a typed name as the server stores it. @param {string} typed */
 export function foldName(typed) {
   const narrow = typed.replace(/[\uff00-\uffef]/g, (letter) => letter.normalize('NFKC'));
-  return Array.from(narrow, (letter) => letter.toLowerCase()).join('').normalize('NFC');
+  return Array.from(narrow, (letter) => letter.toLowerCase())
+    .join('')
+    .normalize('NFC');
 }
 
 /** Finds the at signs outside of code and web addresses. Each match has the word after its sign. @param {string} text */

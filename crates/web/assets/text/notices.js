@@ -15,7 +15,9 @@ export function withLocalTimes(text, now = Date.now()) {
     const date = new Date(`${day}T${minute}Z`);
     const year = date.getFullYear() === new Date(now).getFullYear() ? undefined : 'numeric';
     const part = (/** @type {Intl.DateTimeFormatOptions} */ options) => date.toLocaleString('en-GB', options);
-    return Number.isNaN(date.getTime()) ? all : `${part({ weekday: 'short' })} ${part({ day: 'numeric', month: 'short', year })} ${part({ hour: '2-digit', minute: '2-digit' })}`;
+    return Number.isNaN(date.getTime())
+      ? all
+      : `${part({ weekday: 'short' })} ${part({ day: 'numeric', month: 'short', year })} ${part({ hour: '2-digit', minute: '2-digit' })}`;
   });
 }
 
@@ -30,5 +32,7 @@ export function linkIncidents(parts, room, titles) {
     const title = letters.length > TITLE_LETTERS_MAX ? `${letters.slice(0, TITLE_LETTERS_MAX).join('')}…` : letters.join('');
     return { tag: 'a', link: addressOf(room, Number(id)), inside: [title ? `${id} “${inside(title)}”` : id] };
   }
-  return parts.flatMap((part) => (typeof part === 'string' ? part.split(INCIDENT).map((piece, at) => (at % 2 ? link(piece) : piece)) : part));
+  return parts.flatMap((part) =>
+    typeof part === 'string' ? part.split(INCIDENT).map((piece, at) => (at % 2 ? link(piece) : piece)) : part,
+  );
 }

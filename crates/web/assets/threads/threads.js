@@ -85,10 +85,20 @@ export class Threads {
 
   /** @param {number} root @param {boolean} follows */
   setFollowing(root, follows) {
-    this.talk.act([follows ? 'follow' : 'unfollow', root], ({ code }) => {
-      if (code) this.talk.fail(sentence(code, { UPGRADING: 'Threads can be followed once all servers are upgraded.', TOO_MANY: 'This thread cannot have more followers.' }));
-      this.counted.delete(root);
-    }, { failsDuringUpgrade: true });
+    this.talk.act(
+      [follows ? 'follow' : 'unfollow', root],
+      ({ code }) => {
+        if (code)
+          this.talk.fail(
+            sentence(code, {
+              UPGRADING: 'Threads can be followed once all servers are upgraded.',
+              TOO_MANY: 'This thread cannot have more followers.',
+            }),
+          );
+        this.counted.delete(root);
+      },
+      { failsDuringUpgrade: true },
+    );
   }
 
   /** Fills a thread with what the chat has of it, while no replica can send it. @param {Log} log */
@@ -130,7 +140,8 @@ export class Threads {
 
   /** If an erased message had replies, one of those takes its place in the room. @param {string} chat @param {number[]} ids */
   onErased(chat, ids) {
-    const hadNone = (/** @type {number} */ id) => this.counted.has(id) && !this.isCounting && !this.answered.size && !this.summaries.get(id)?.replies;
+    const hadNone = (/** @type {number} */ id) =>
+      this.counted.has(id) && !this.isCounting && !this.answered.size && !this.summaries.get(id)?.replies;
     if (this.folds(chat) && this.talk.logs.get(chat) && !ids.every(hadNone)) this.talk.logs.checkNext(chat);
   }
 
@@ -156,7 +167,10 @@ export class Threads {
       if (!summary) continue;
       row.replies = summary.replies || undefined;
       if (!folds || !row.replies) continue;
-      const isUnread = summary.names[0] !== me && summary.newest > Math.max(marks.readBefore ?? Infinity, this.shown.get(root) ?? 0) && !activity.seen.has(summary.newest);
+      const isUnread =
+        summary.names[0] !== me &&
+        summary.newest > Math.max(marks.readBefore ?? Infinity, this.shown.get(root) ?? 0) &&
+        !activity.seen.has(summary.newest);
       row.summary = { root, names: summary.names, time: summary.time, unseen: activity.inThread(root).length, isUnread };
     }
     this.fetchSummaries(roots, folds);
@@ -171,18 +185,27 @@ export class Threads {
     this.answered.clear();
     for (const id of ids) this.counted.add(id);
     this.isCounting = true;
-    this.talk.ask(['threads', ids.join(','), ...(withDetails ? ['details'] : [])], ({ code, data }) => {
-      this.isCounting = false;
-      // With a replica of an earlier release, the replies that are loaded are counted.
-      if (code) return withDetails && !this.isSupported && this.recount();
-      for (const id of ids) this.summaries.delete(id);
-      for (const [word, root, ...fields] of data) {
-        if (word === 'thread') this.summaries.set(Number(root), { replies: Number(fields[0]), newest: 0, time: 0, names: [] });
-        if (word !== 'thread_details') continue;
-        const [state, newest, time, names] = fields;
-        const details = { isFollowing: state === 'following', newest: Number(newest), time: Date.parse(time), names: names.split(' ').filter(Boolean) };
-        Object.assign(this.summaries.get(Number(root)) ?? {}, details);
-      }
-    }, { lost: () => (this.isCounting = false) });
+    this.talk.ask(
+      ['threads', ids.join(','), ...(withDetails ? ['details'] : [])],
+      ({ code, data }) => {
+        this.isCounting = false;
+        // With a replica of an earlier release, the replies that are loaded are counted.
+        if (code) return withDetails && !this.isSupported && this.recount();
+        for (const id of ids) this.summaries.delete(id);
+        for (const [word, root, ...fields] of data) {
+          if (word === 'thread') this.summaries.set(Number(root), { replies: Number(fields[0]), newest: 0, time: 0, names: [] });
+          if (word !== 'thread_details') continue;
+          const [state, newest, time, names] = fields;
+          const details = {
+            isFollowing: state === 'following',
+            newest: Number(newest),
+            time: Date.parse(time),
+            names: names.split(' ').filter(Boolean),
+          };
+          Object.assign(this.summaries.get(Number(root)) ?? {}, details);
+        }
+      },
+      { lost: () => (this.isCounting = false) },
+    );
   }
 }

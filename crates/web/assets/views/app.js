@@ -54,7 +54,16 @@ export function setUpApp(talk, connection, changed) {
   const { go } = router;
   const notes = new Notes(talk, router.follow);
   /** @type {Acts} */
-  const acts = { changed, fail, go, sent, signOut, showThread, showOnCall: (...all) => onCall.panel.show(...all), showOnCallView: (...all) => onCall.view.show(...all) };
+  const acts = {
+    changed,
+    fail,
+    go,
+    sent,
+    signOut,
+    showThread,
+    showOnCall: (...all) => onCall.panel.show(...all),
+    showOnCallView: (...all) => onCall.view.show(...all),
+  };
   const onCall = setUpOnCall(talk, connection, acts, (pages) => canNotify(keep) && notes.showPage(pages));
   const drawCluster = setUpClusterWatch(talk, connection);
   const activity = setUpActivity(talk, acts);
@@ -67,8 +76,21 @@ export function setUpApp(talk, connection, changed) {
   const [chatPane, threadPane] = [new Pane(talk, false), new Pane(talk, true)];
   const files = setUpFiles(talk, [chatPane, threadPane], tab, link, acts);
   const message = setUpMessage(talk, chatPane, tab, acts, files, erase);
-  const rows = setUpRows(talk, chatPane, changed, (item) => files.show(chatPane, item), setUpRoomCards(talk, acts, chatPane, onCall.card.shownId), router.seekElsewhere);
-  const threadRows = setUpRows(talk, threadPane, changed, (item) => files.show(threadPane, item), setUpRoomCards(talk, acts, threadPane, onCall.card.shownId));
+  const rows = setUpRows(
+    talk,
+    chatPane,
+    changed,
+    (item) => files.show(chatPane, item),
+    setUpRoomCards(talk, acts, chatPane, onCall.card.shownId),
+    router.seekElsewhere,
+  );
+  const threadRows = setUpRows(
+    talk,
+    threadPane,
+    changed,
+    (item) => files.show(threadPane, item),
+    setUpRoomCards(talk, acts, threadPane, onCall.card.shownId),
+  );
   const threadMessage = setUpMessage(talk, threadPane, tab, { ...acts, sent: sentInThread }, files, erase);
   const drawThread = setUpThreadPanel(talk, () => router.goToThread());
   const away = setUpAway(talk, link, changed);
@@ -217,7 +239,11 @@ export function setUpApp(talk, connection, changed) {
 
   /** Deletes another person's message from a room after a question. @param {Line} line */
   async function moderate({ id, from }) {
-    const isSure = await confirmLoss(`Delete this message of ${from} for everyone?`, 'Delete', 'You do this as an admin, and the server records it under your name. It cannot be undone.');
+    const isSure = await confirmLoss(
+      `Delete this message of ${from} for everyone?`,
+      'Delete',
+      'You do this as an admin, and the server records it under your name. It cannot be undone.',
+    );
     if (isSure) fail(await eraseAsAdmin(talk, id));
   }
 
@@ -237,14 +263,22 @@ export function setUpApp(talk, connection, changed) {
     link: async ({ id }) => {
       history.replaceState(history.state, '', addressOf(talk.open, id));
       // Only pages with HTTPS may copy.
-      const isCopied = await navigator.clipboard?.writeText(location.href).then(() => true, () => false);
+      const isCopied = await navigator.clipboard?.writeText(location.href).then(
+        () => true,
+        () => false,
+      );
       fail(isCopied ? 'Link copied.' : 'Copy the link to this message from the address bar.');
     },
     quote: (item, id) => (talk.threads.folds(talk.open) ? router.goToThread(item.id ?? Number(id)) : go(talk.open, Number(id))),
     who: ({ from }) => find(from),
   };
   const moveTools = setUpTools(chatPane, deeds);
-  const moveThreadTools = setUpTools(threadPane, { ...deeds, reply: threadMessage.answer, edit: threadMessage.correct, quote: (item, id) => router.goToThread(Number(id)) });
+  const moveThreadTools = setUpTools(threadPane, {
+    ...deeds,
+    reply: threadMessage.answer,
+    edit: threadMessage.correct,
+    quote: (item, id) => router.goToThread(Number(id)),
+  });
 
   /** A room in a text opens. It is joined only after a question. @param {Event} event */
   function followLink(event) {
@@ -267,7 +301,8 @@ export function setUpApp(talk, connection, changed) {
   function offer(room, id) {
     talk.search.canJoin(room, async (refusal) => {
       if (refusal) fail(refusal);
-      else if (await question(`Join ${room}?`, 'Join', [], 'It is a public room. Its members will see that you have joined.')) talk.search.find(room, (name, problem) => (name ? go(name, id) : fail(`${problem}`)));
+      else if (await question(`Join ${room}?`, 'Join', [], 'It is a public room. Its members will see that you have joined.'))
+        talk.search.find(room, (name, problem) => (name ? go(name, id) : fail(`${problem}`)));
     });
   }
 
@@ -323,7 +358,9 @@ export function setUpApp(talk, connection, changed) {
     $('newer').hidden = !isNewer;
   }
 
-  all('h1 img, #nothing img').forEach((image) => image.setAttribute('src', /** @type {HTMLLinkElement} */ (document.querySelector('[rel=icon]')).href));
+  all('h1 img, #nothing img').forEach((image) =>
+    image.setAttribute('src', /** @type {HTMLLinkElement} */ (document.querySelector('[rel=icon]')).href),
+  );
   const restore = remember(document.body);
   return { draw, tell, ended, emojiLoaded, showNewer, learnAddresses: away.learn };
 }

@@ -17,7 +17,10 @@ let team;
 /** Returns the first letter of a name, and that of its last word: `anna.kim` gives `AK`. @param {string} name */
 export function initialsOf(name) {
   const [first, ...others] = (name.replace(REMARK, '') || name).match(/\p{L}[\p{L}\p{M}'’]*|\p{N}+/gu) ?? [name];
-  return [first, ...others.slice(-1)].map((word) => [...word][0]).join('').toUpperCase();
+  return [first, ...others.slice(-1)]
+    .map((word) => [...word][0])
+    .join('')
+    .toUpperCase();
 }
 
 /** The style sheet draws the initials, so that they are neither copied nor read aloud. @param {string} name */

@@ -39,7 +39,9 @@ export function drawChatHeader(talk) {
 export function describeAccess(talk, room) {
   if (talk.groups.has(room)) return `Only its members can read this group chat. Other clients show it as the room ${inside(room)}.`;
   if (!talk.directory.rooms.has(room)) return '';
-  return talk.directory.isPrivate(room) ? 'This room is private: only its members can find and read it.' : 'This room is public: anyone on this server can join and read it.';
+  return talk.directory.isPrivate(room)
+    ? 'This room is private: only its members can find and read it.'
+    : 'This room is public: anyone on this server can join and read it.';
 }
 
 /** Creates the row before the first message of the open chat. @param {Talk} talk */
@@ -47,6 +49,11 @@ export function makeChatIntro(talk) {
   const { open } = talk;
   const title = talk.groups.title(open);
   const subject = title.startsWith('#') ? inside(title) : `your chat with ${inside(title)}`;
-  const text = el('div', {}, el('p', { className: 'lead' }, `This is the beginning of ${subject}.`), el('p', {}, describeAccess(talk, open)));
+  const text = el(
+    'div',
+    {},
+    el('p', { className: 'lead' }, `This is the beginning of ${subject}.`),
+    el('p', {}, describeAccess(talk, open)),
+  );
   return el('div', { className: 'top' }, el('span', { className: 'emblem', ariaHidden: 'true' }, chatIcon(talk, open)), text);
 }

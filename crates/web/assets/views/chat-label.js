@@ -21,7 +21,13 @@ export function drawChatLabel(element, talk, name) {
   const person = name.startsWith('#') ? undefined : talk.people.get(name);
   const others = talk.groups.others(name).map((other) => talk.people.get(other));
   const isBot = person && talk.traits.isBot(name);
-  const shown = JSON.stringify([talk.groups.title(name), [person, ...others].map((one) => one?.displayName), talk.directory.isPrivate(name), talk.groups.has(name), isBot]);
+  const shown = JSON.stringify([
+    talk.groups.title(name),
+    [person, ...others].map((one) => one?.displayName),
+    talk.directory.isPrivate(name),
+    talk.groups.has(name),
+    isBot,
+  ]);
   if (element.dataset.shown === shown) return;
   element.dataset.shown = shown;
   const text = el('span', others.length ? { className: 'name group' } : { className: 'name', dir: 'auto' });

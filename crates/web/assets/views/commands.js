@@ -3,7 +3,20 @@
 
 import { inside } from '../connection/wire.js';
 import { review, timeline } from '../look-back/commands.js';
-import { absence, acknowledge, escalate, hours, maintenance, override, page, resolve, rotation, showIncidents, showOnCall, showSchedules } from '../oncall/commands.js';
+import {
+  absence,
+  acknowledge,
+  escalate,
+  hours,
+  maintenance,
+  override,
+  page,
+  resolve,
+  rotation,
+  showIncidents,
+  showOnCall,
+  showSchedules,
+} from '../oncall/commands.js';
 import { pause, quiet, resume } from '../people/commands.js';
 import { addPeople, setTopic } from '../store/rooms.js';
 import { help } from './dialogs.js';

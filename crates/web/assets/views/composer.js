@@ -34,7 +34,9 @@ function findWord(text, cursor) {
 /** The rooms whose names begin so, the person's own first. @param {Talk} talk @param {string} begun @returns {Choice[]} */
 function findRooms({ chats, directory, groups }, begun) {
   const names = [...new Set([...chats.all.keys(), ...directory.rooms.keys()])];
-  return names.filter((name) => name.startsWith(begun) && !groups.has(name)).map((name) => [name, (chats.get(name) ?? directory.rooms.get(name))?.topic]);
+  return names
+    .filter((name) => name.startsWith(begun) && !groups.has(name))
+    .map((name) => [name, (chats.get(name) ?? directory.rooms.get(name))?.topic]);
 }
 
 /** Whether Enter sends. A keyboard on the screen has no other key for a new line. */
@@ -78,7 +80,12 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
       if (chat) fill();
     }
     const task = edit ?? reply;
-    const text = task && talk.logs.list(talk.open).map((log) => log.find(task.id)).find(Boolean)?.text;
+    const text =
+      task &&
+      talk.logs
+        .list(talk.open)
+        .map((log) => log.find(task.id))
+        .find(Boolean)?.text;
     pane.part('task').hidden = !task;
     put(pane.part('task').firstChild, task ? `${edit ? 'Editing' : `Reply to ${reply?.from}`}${text ? `: ${flat(text)}` : ''}` : '');
     pane.part('task').lastChild.ariaLabel = `Cancel the ${edit ? 'edit' : 'reply'}`;
@@ -135,11 +142,12 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
     if (!edit) acts.sent();
     end();
   };
-  pane.part('emoji').onclick = () => pickEmoji('Insert an emoji', pane.part('emoji'), (emoji) => {
-    message.setRangeText(emoji, message.selectionStart, message.selectionEnd, 'end');
-    message.focus();
-    message.dispatchEvent(new Event('input'));
-  });
+  pane.part('emoji').onclick = () =>
+    pickEmoji('Insert an emoji', pane.part('emoji'), (emoji) => {
+      message.setRangeText(emoji, message.selectionStart, message.selectionEnd, 'end');
+      message.focus();
+      message.dispatchEvent(new Event('input'));
+    });
   pane.part('task').lastChild.onclick = () => end();
   // The keyboard of a phone stays open.
   pane.part('send').onpointerdown = (event) => event.preventDefault();

@@ -7,7 +7,13 @@ const CONFIRMATION = 2000;
 
 /** Resolves with whether the text is on the clipboard. @param {string} text */
 async function copy(text) {
-  if (await navigator.clipboard?.writeText(text).then(() => true, () => false)) return true;
+  if (
+    await navigator.clipboard?.writeText(text).then(
+      () => true,
+      () => false,
+    )
+  )
+    return true;
   // A page without HTTPS has only this older way.
   const fill = (/** @type {ClipboardEvent} */ event) => {
     event.clipboardData?.setData('text/plain', text);

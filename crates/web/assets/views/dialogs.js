@@ -48,19 +48,20 @@ export function showForm(title, action, parts) {
  * Asks for some values. Resolves with them, or with nothing.
  * @param {string} title @param {string} action @param {Texts[]} fields @returns {Promise<string[] | void>}
  */
-export const question = (title, action, fields = [], note = '', isDestructive = false) => new Promise((resolve) => {
-  const labels = fields.map(({ label, ...more }) => el('label', {}, label, el('input', { autocomplete: 'off', ...more })));
-  const { dialog, form, cancel, submit } = showForm(title, action, [el('p', { className: 'hint' }, note), ...labels]);
-  const inputs = [...form.querySelectorAll('input')];
-  submit.classList.toggle('bad', isDestructive);
-  form.onsubmit = () => {
-    resolve(inputs.map(({ value }) => value));
-    dialog.close();
-    return false;
-  };
-  dialog.addEventListener('close', () => resolve());
-  (inputs[0] ?? cancel).focus();
-});
+export const question = (title, action, fields = [], note = '', isDestructive = false) =>
+  new Promise((resolve) => {
+    const labels = fields.map(({ label, ...more }) => el('label', {}, label, el('input', { autocomplete: 'off', ...more })));
+    const { dialog, form, cancel, submit } = showForm(title, action, [el('p', { className: 'hint' }, note), ...labels]);
+    const inputs = [...form.querySelectorAll('input')];
+    submit.classList.toggle('bad', isDestructive);
+    form.onsubmit = () => {
+      resolve(inputs.map(({ value }) => value));
+      dialog.close();
+      return false;
+    };
+    dialog.addEventListener('close', () => resolve());
+    (inputs[0] ?? cancel).focus();
+  });
 
 /** Asks before something is lost, with a red button. @param {string} title @param {string} action @param {string} note */
 export const confirmLoss = (title, action, note) => question(title, action, [], note, true);

@@ -24,7 +24,8 @@ export function setUpTools(pane, deeds) {
     const text = new Range();
     const [first] = all('.body > *', row);
     text.selectNodeContents(first);
-    const isClear = !row.matches('.next') || first.matches('.picture') || text.getBoundingClientRect().right < tools.getBoundingClientRect().left;
+    const isClear =
+      !row.matches('.next') || first.matches('.picture') || text.getBoundingClientRect().right < tools.getBoundingClientRect().left;
     const hasRoom = row.offsetTop - box.scrollTop > tools.offsetHeight;
     if (isClear) tools.dataset.side = hasRoom ? 'edge' : '';
     else tools.dataset.side = hasRoom ? 'above' : 'below';
@@ -75,7 +76,8 @@ export function setUpTools(pane, deeds) {
   function rest() {
     const row = tools.closest('.line');
     if (!row?.isConnected) tools.className = '';
-    if (!row?.isConnected || !(tools.className || row.matches(':hover, :focus-within') || all('dialog[open]')[0])) all(LINE, box).at(-1)?.append(tools);
+    if (!row?.isConnected || !(tools.className || row.matches(':hover, :focus-within') || all('dialog[open]')[0]))
+      all(LINE, box).at(-1)?.append(tools);
     labelPin();
   }
   pane.part('message').addEventListener('focus', rest);

@@ -30,7 +30,7 @@ export function setUpRows(talk, pane, changed, showFile, cards, onMissing) {
   /** Whether the log was live when it was drawn. A scroll event can come between an answer and its rows. */
   let wasLive = true;
   /** The message that is to come into view, or the unread line. @type {number | 'new' | undefined} */
-  let wanted;  /** Whether the unread line is wanted only because the chat was opened. */
+  let wanted; /** Whether the unread line is wanted only because the chat was opened. */
   let isOpening = false;
 
   /** Whether the chat has an unread line, and which one has been in view. */
@@ -49,19 +49,21 @@ export function setUpRows(talk, pane, changed, showFile, cards, onMissing) {
       paneKey = pane.key;
       box.replaceChildren();
       isPinned = true;
-            isOpening = !pane.isThread && Boolean(paneKey) && !wanted;
+      isOpening = !pane.isThread && Boolean(paneKey) && !wanted;
       if (isOpening) wanted = 'new';
-
     }
     if (!paneKey) return;
     if (!pane.isThread) box.ariaLabel = open;
     followWidth();
     if (wanted === 'new' && (talk.marks.mark === Infinity || !talk.hasQuorum)) wanted = undefined;
-        isOpening &&= wanted === 'new';
+    isOpening &&= wanted === 'new';
     // The warning that the name belongs to a new account matters more than the old account's unread messages.
     if (isOpening && pane.log?.isUnmet(me)) [wanted, isOpening] = [undefined, false];
-const goalId = wanted === 'new' ? talk.marks.mark : wanted;
-    const goal = wanted && (pane.isThread ? pane.log?.from : wanted === 'new' ? talk.logs.reachUnread() : talk.logs.reach(goalId)) ? wanted : undefined;
+    const goalId = wanted === 'new' ? talk.marks.mark : wanted;
+    const goal =
+      wanted && (pane.isThread ? pane.log?.from : wanted === 'new' ? talk.logs.reachUnread() : talk.logs.reach(goalId))
+        ? wanted
+        : undefined;
     if (!wanted) adjustLog();
     const { log = new Log() } = pane;
     box.ariaBusy = String(log.asked > 0 || log.from === undefined || wanted !== goal);
@@ -96,7 +98,12 @@ const goalId = wanted === 'new' ? talk.marks.mark : wanted;
       item.isPinned = talk.pins.has(open, item.id);
     }
     cards.annotate(shown);
-    sync(box, shown, (item) => (item.key === intro ? makeChatIntro(talk) : makeItem(item, open)), (node, item) => updateItem(node, item, me, showFile, cards.draw(node, item)));
+    sync(
+      box,
+      shown,
+      (item) => (item.key === intro ? makeChatIntro(talk) : makeItem(item, open)),
+      (node, item) => updateItem(node, item, me, showFile, cards.draw(node, item)),
+    );
     talk.incidents.cards.fetch();
     const row = goalAt < 0 ? null : box.children[goalAt - from];
     if (goal) [wanted, readingFrom] = [undefined, ''];

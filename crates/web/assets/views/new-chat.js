@@ -10,7 +10,9 @@ import { makePeoplePicker } from './people-picker.js';
 /** Says who will be able to read the new chat. @param {string} room @param {boolean} isPrivate @param {string[]} people */
 function describe(room, isPrivate, people) {
   if (!room && people.length === 1) return `Only you and ${inside(people[0])} can read this chat.`;
-  return isPrivate ? 'Only the people who are added can find and read it.' : 'The room is public: anyone on this server can join and read it.';
+  return isPrivate
+    ? 'Only the people who are added can find and read it.'
+    : 'The room is public: anyone on this server can join and read it.';
 }
 
 /**
@@ -18,7 +20,13 @@ function describe(room, isPrivate, people) {
  * @param {{ name?: string, isMessage?: boolean }} start the name of the room, or whether the dialog begins with the people
  */
 export function showNewChat(talk, { fail, go }, { name = '', isMessage = false }) {
-  const field = el('input', { id: 'newname', value: name.replace(/^#/, ''), placeholder: 'For example, book-club', autocomplete: 'off', autocapitalize: 'none' });
+  const field = el('input', {
+    id: 'newname',
+    value: name.replace(/^#/, ''),
+    placeholder: 'For example, book-club',
+    autocomplete: 'off',
+    autocapitalize: 'none',
+  });
   const privacy = el('input', { id: 'private', type: 'checkbox', role: 'switch' });
   const effect = el('p', { id: 'effect', className: 'hint', ariaLive: 'polite' });
   const error = el('p', { className: 'error', role: 'alert' });

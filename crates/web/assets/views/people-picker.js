@@ -15,7 +15,11 @@ const OFFERED_MAX = 50;
 const SEPARATOR = /[\s,;]+/;
 
 /** Splits typed names, and spells them as the server does. @param {string} typed */
-export const splitNames = (typed) => asText(typed).split(SEPARATOR).map((name) => foldName(name).replace(/^@/, '')).filter(Boolean);
+export const splitNames = (typed) =>
+  asText(typed)
+    .split(SEPARATOR)
+    .map((name) => foldName(name).replace(/^@/, ''))
+    .filter(Boolean);
 
 /**
  * `names` returns the chosen people, including a name that is typed but not yet a chip.
@@ -34,7 +38,7 @@ export function makePeoplePicker(talk, excluded, changed) {
   const known = () => [...new Set([...talk.directory.people, ...matches])];
   /** Whether the field has several words that begin a display name. A space then does not end a name. */
   const isFullName = () => /\S\s/.test(field.value) && known().some((name) => matchesDisplayName(talk.people.peek(name), field.value));
-  const typed = () => (isFullName() ? foldName(field.value.trim()) : splitNames(field.value)[0] ?? '');
+  const typed = () => (isFullName() ? foldName(field.value.trim()) : (splitNames(field.value)[0] ?? ''));
   const rows = () => all('p', list);
   const { mark } = steer(field, rows, () => (typed() ? rows()[0] : undefined));
 
@@ -68,11 +72,23 @@ export function makePeoplePicker(talk, excluded, changed) {
     const isOffered = (/** @type {string} */ name) => isMatch(name) && name !== talk.me && !chosen.has(name) && !excluded.includes(name);
     const rank = (/** @type {string} */ name) => (name === word ? 0 : name.startsWith(word) ? 1 : 2);
     const offered = [];
-    for (const name of known().filter(isOffered).sort((a, b) => rank(a) - rank(b))) {
+    for (const name of known()
+      .filter(isOffered)
+      .sort((a, b) => rank(a) - rank(b))) {
       if (offered.length < OFFERED_MAX && talk.directory.isReachable(name)) offered.push(name);
     }
-    sync(chips, [...chosen].map((key) => ({ key })), makeChip, updateName);
-    sync(list, offered.map((key) => ({ key })), ({ key }) => el('p', { role: 'option', onclick: () => choose([key]) }, avatar(key), said('span', '', key)), updateName);
+    sync(
+      chips,
+      [...chosen].map((key) => ({ key })),
+      makeChip,
+      updateName,
+    );
+    sync(
+      list,
+      offered.map((key) => ({ key })),
+      ({ key }) => el('p', { role: 'option', onclick: () => choose([key]) }, avatar(key), said('span', '', key)),
+      updateName,
+    );
     list.hidden = !offered.length;
     put(empty, offered.length ? '' : word ? 'Nobody else has this name.' : 'There is nobody else to add.');
     mark();
@@ -94,7 +110,7 @@ export function makePeoplePicker(talk, excluded, changed) {
   }
 
   // Some input methods put spaces into a word while it is composed.
-  field.oninput = (event) => /** @type {InputEvent} */ (event).isComposing && /\s\S/.test(field.value) || onInput();
+  field.oninput = (event) => /** @type {InputEvent} */ (event.isComposing && /\s\S/.test(field.value)) || onInput();
   onKey(field, ({ key }) => {
     const last = [...chosen].at(-1);
     if (key === 'Backspace' && !field.value && last) remove(last);
@@ -111,8 +127,13 @@ export function makePeoplePicker(talk, excluded, changed) {
     });
   }
 
-  const element = el('div', { className: 'picker' },
-    el('label', { htmlFor: field.id }, 'People'), el('div', { className: 'entry' }, chips, field), el('div', { className: 'offers' }, list, empty));
+  const element = el(
+    'div',
+    { className: 'picker' },
+    el('label', { htmlFor: field.id }, 'People'),
+    el('div', { className: 'entry' }, chips, field),
+    el('div', { className: 'offers' }, list, empty),
+  );
   const names = () => [...new Set([...chosen, ...splitNames(field.value)])].filter((name) => name !== talk.me);
   return { element, field, names, draw };
 }

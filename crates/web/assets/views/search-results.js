@@ -70,8 +70,18 @@ export function setUpSearch(talk, { changed, go }) {
     const chat = chatOf(line, talk.me);
     const title = talk.groups.title(chat);
     const place = title.startsWith('#') ? `in ${inside(chat)}` : `${title === chat ? 'to' : 'with'} ${inside(talk.groups.title(line.to))}`;
-    const head = el('span', { className: 'head' }, said('b', 'who', line.from), ' ', el('small', {}, `${place} · ${shortDay(line.time)}, ${clock(line.time)}`));
-    return el('li', {}, el('button', { onclick: () => go(chat, line.id) }, avatar(line.from), head, ' ', excerpt(line.text, search?.query.words ?? [])));
+    const head = el(
+      'span',
+      { className: 'head' },
+      said('b', 'who', line.from),
+      ' ',
+      el('small', {}, `${place} · ${shortDay(line.time)}, ${clock(line.time)}`),
+    );
+    return el(
+      'li',
+      {},
+      el('button', { onclick: () => go(chat, line.id) }, avatar(line.from), head, ' ', excerpt(line.text, search?.query.words ?? [])),
+    );
   }
 
   function draw() {
@@ -79,7 +89,12 @@ export function setUpSearch(talk, { changed, go }) {
     $('results').hidden = !isShown();
     if (!search) return;
     const { hits, isLoading, hasMore } = search;
-    sync($('hits'), hits.map((line) => ({ key: `${line.id}`, ...line })), makeHit, (row, { from }) => drawName(row.getElementsByClassName('who')[0], talk.people.get(from)));
+    sync(
+      $('hits'),
+      hits.map((line) => ({ key: `${line.id}`, ...line })),
+      makeHit,
+      (row, { from }) => drawName(row.getElementsByClassName('who')[0], talk.people.get(from)),
+    );
     if (!isShown()) return;
     search.fetchNext();
     put($('found'), summarize(search));

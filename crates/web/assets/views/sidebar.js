@@ -57,13 +57,17 @@ export function setUpSide(talk, acts, search) {
     const typed = field.value;
     // What is typed before the answer comes is the next name.
     if (document.activeElement === field) field.select();
-    talk.search.find(name, (found, problem) => {
-      if (problem) return fail(problem);
-      // An answer that comes late must not leave the chat that was opened meanwhile.
-      if (own !== finds) return;
-      if (field.value === typed) clear();
-      go(found);
-    }, missing && (() => own === finds && field.value === typed && missing()));
+    talk.search.find(
+      name,
+      (found, problem) => {
+        if (problem) return fail(problem);
+        // An answer that comes late must not leave the chat that was opened meanwhile.
+        if (own !== finds) return;
+        if (field.value === typed) clear();
+        go(found);
+      },
+      missing && (() => own === finds && field.value === typed && missing()),
+    );
   }
 
   /** Takes the row that is marked. */
@@ -154,7 +158,8 @@ export function setUpSide(talk, acts, search) {
   };
 
   /** @param {Named} chat */
-  const makeRow = ({ name }) => el('li', {}, el('button', { value: name }, el('span', { className: 'label' }), ' ', el('span', { className: 'count' })));
+  const makeRow = ({ name }) =>
+    el('li', {}, el('button', { value: name }, el('span', { className: 'label' }), ' ', el('span', { className: 'count' })));
 
   /** @param {Row} row @param {Counted} chat @param {Record<string, number>} marked the chats that were marked as unread */
   function updateRow({ firstChild: button }, chat, marked) {
@@ -164,8 +169,9 @@ export function setUpSide(talk, acts, search) {
     const unread = sign + counted(forMe || chat.unread) || (marked[name] ? '•' : '');
     const isMuted = talk.alerts.level(name) === 'nothing';
     const isOnline = talk.presence.online.has(name);
-    for (const [look, isOn] of Object.entries({ unread, urgent: forMe, online: isOnline, muted: isMuted })) button.classList.toggle(look, Boolean(isOn));
-    button.title = isOnline ? 'online' : talk.directory.rooms.get(name)?.topic ?? '';
+    for (const [look, isOn] of Object.entries({ unread, urgent: forMe, online: isOnline, muted: isMuted }))
+      button.classList.toggle(look, Boolean(isOn));
+    button.title = isOnline ? 'online' : (talk.directory.rooms.get(name)?.topic ?? '');
     button.ariaCurrent = name === talk.open ? 'true' : null;
     drawChatLabel(button.firstChild, talk, name);
     put(button.lastChild, unread);
@@ -174,18 +180,26 @@ export function setUpSide(talk, acts, search) {
   /** @param {string} id @param {(Named & Partial<Counted>)[]} chats */
   function drawList(id, chats) {
     const { marked } = talk.marks;
-    sync($(id), chats.map((chat) => ({ key: chat.name, unread: 0, ...chat })), makeRow, (row, chat) => updateRow(row, chat, marked));
+    sync(
+      $(id),
+      chats.map((chat) => ({ key: chat.name, unread: 0, ...chat })),
+      makeRow,
+      (row, chat) => updateRow(row, chat, marked),
+    );
   }
 
   /** Lists what matches the text in the field, the best match first. @param {string} typed */
   function listMatches(typed) {
     const small = typed.toLowerCase();
-    const isLike = (/** @type {Named} */ { name }) => fold(name).includes(fold(small)) || [name, ...talk.groups.others(name)].some((one) => talk.people.matches(one, small));
+    const isLike = (/** @type {Named} */ { name }) =>
+      fold(name).includes(fold(small)) || [name, ...talk.groups.others(name)].some((one) => talk.people.matches(one, small));
     const rank = (/** @type {Named} */ { name }) => name.length + (name.replace('#', '').startsWith(small.replace('#', '')) ? 0 : 100);
     const best = (/** @type {Named[]} */ all) => all.filter(isLike).sort((a, b) => rank(a) - rank(b));
     const chats = [...talk.chats.all.values()];
     const like = best(chats);
-    const accounts = [...new Set([...people, ...talk.directory.withoutChat])].filter((name) => !talk.chats.get(name) && talk.directory.isReachable(name));
+    const accounts = [...new Set([...people, ...talk.directory.withoutChat])].filter(
+      (name) => !talk.chats.get(name) && talk.directory.isReachable(name),
+    );
     return {
       rooms: like.slice(0, BEST),
       others: best([...accounts.map((name) => ({ name })), ...talk.directory.joinable]),

@@ -43,11 +43,15 @@ export function steer(field, rows, best = () => rows()[0], columns = 1) {
 
 /** A key that `use` has used does nothing else. @param {HTMLElement} field @param {(event: KeyboardEvent) => unknown} use */
 export function onKey(field, use) {
-  field.addEventListener('keydown', (event) => {
-    if (isComposing(event) || event.shiftKey || event.ctrlKey || event.metaKey || !use(event)) return;
-    event.preventDefault();
-    event.stopImmediatePropagation();
-  }, true);
+  field.addEventListener(
+    'keydown',
+    (event) => {
+      if (isComposing(event) || event.shiftKey || event.ctrlKey || event.metaKey || !use(event)) return;
+      event.preventDefault();
+      event.stopImmediatePropagation();
+    },
+    true,
+  );
 }
 
 /**
@@ -56,7 +60,14 @@ export function onKey(field, use) {
  */
 export function listChoices(field, take, columns) {
   // A tap leaves the focus in the field.
-  const list = el('div', { className: 'hints', role: 'listbox', ariaLabel: 'Suggestions', hidden: true, tabIndex: 0, onmousedown: () => false });
+  const list = el('div', {
+    className: 'hints',
+    role: 'listbox',
+    ariaLabel: 'Suggestions',
+    hidden: true,
+    tabIndex: 0,
+    onmousedown: () => false,
+  });
   const { mark } = steer(field, () => all('p', list), undefined, columns);
   field.after(list);
   onKey(field, ({ key }) => {
@@ -69,11 +80,22 @@ export function listChoices(field, take, columns) {
   return (/** @type {Choice[]} */ choices, typed = '') => {
     list.hidden = !choices.length;
     // A row keeps its mark when more choices come.
-    sync(list, choices.map(([key, name = '']) => ({ key, name })), ({ key }) =>
-      el('p', { role: 'option', className: key === typed ? 'whole' : '', onclick: () => take(key) }, key, ' ', el('small', { dir: 'auto' })), (row, { name }) => {
-      row.title = name;
-      put(row.lastChild, name);
-    });
+    sync(
+      list,
+      choices.map(([key, name = '']) => ({ key, name })),
+      ({ key }) =>
+        el(
+          'p',
+          { role: 'option', className: key === typed ? 'whole' : '', onclick: () => take(key) },
+          key,
+          ' ',
+          el('small', { dir: 'auto' }),
+        ),
+      (row, { name }) => {
+        row.title = name;
+        put(row.lastChild, name);
+      },
+    );
     mark();
   };
 }

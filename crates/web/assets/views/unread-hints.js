@@ -24,7 +24,11 @@ export function setUpUnreadHints() {
     const unread = $('open').value ? [] : all('.unread:not(.muted), .urgent', lists);
     const middle = (/** @type {Row} */ row) => row.offsetTop + row.offsetHeight / 2 - lists.scrollTop;
     drawHint($('above'), unread.filter((row) => middle(row) < 0).reverse(), '↑');
-    drawHint($('below'), unread.filter((row) => middle(row) > lists.clientHeight), '↓');
+    drawHint(
+      $('below'),
+      unread.filter((row) => middle(row) > lists.clientHeight),
+      '↓',
+    );
   }
 
   lists.onscroll = draw;
