@@ -231,7 +231,7 @@ impl LineClient {
                 "note" if data.is_empty() => self.notes.push_back(line),
                 "event" if data.is_empty() => self.events.push_back(line),
                 "bye" => return Err(DrillError::Bye(line)),
-                kind if is_data_line(kind) => data.push(line),
+                kind if rest.contains('|') && is_data_line(kind) => data.push(line),
                 _ => return Err(DrillError::Protocol { what: "a line inside a reply", line }),
             }
         }
