@@ -167,6 +167,9 @@ features! {
     Devices = 17,
     /// A search by time allows for an imported reply that is older than its root.
     EarlyReplies = 17,
+
+    /// The tables that hold every [`crate::Row`].
+    Rows = 18,
 }
 
 #[cfg(test)]

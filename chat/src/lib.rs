@@ -48,7 +48,8 @@ pub mod prelude {
         AccountStorage, ActivityItemStorage, ActivityStorage, AlertStorage, ChoiceStorage, ContactStorage, FactStorage,
         ImportStorage, InboxStorage, IncidentArchiveStorage, IntegrationStorage, KeyStorage, LinkStorage,
         MailboxStorage, MemberStorage, MessageStorage, PagingRecordStorage, PagingStorage, ProfileStorage,
-        RetentionStorage, RoomStorage, ScheduleStorage, StorageBase, SubscriptionStorage, ThreadStorage, TicketStorage,
+        RetentionStorage, RoomStorage, RowStorage, ScheduleStorage, StorageBase, SubscriptionStorage, ThreadStorage,
+        TicketStorage,
     };
 }
 
@@ -125,6 +126,7 @@ pub use storage::activity::{ActivityRecord, ActivityStorage};
 pub use storage::activity_items::{ActivityItemStorage, ItemCause, ItemRecord};
 pub use storage::base::StorageBase;
 pub use storage::choices::ChoiceStorage;
+pub use storage::encoding::Encoding;
 pub use storage::facts::FactStorage;
 pub use storage::imports::ImportStorage;
 pub use storage::inboxes::InboxStorage;
@@ -138,6 +140,7 @@ pub use storage::names::{AccountNames, NameChanges, NamesSnapshot, NetNameChange
 pub use storage::profiles::ProfileStorage;
 pub use storage::retention::{AgreedTime, Delivery, RetentionStorage};
 pub use storage::rooms::RoomStorage;
+pub use storage::rows::{Row, RowOwner, RowStorage};
 pub use storage::subscriptions::{Subscribed, SubscriptionStorage};
 pub use storage::threads::{ThreadRecord, ThreadStorage};
 pub use storage::tickets::TicketStorage;

@@ -8,6 +8,7 @@ pub(super) mod activity;
 pub(super) mod activity_items;
 pub(super) mod base;
 pub(super) mod choices;
+pub(super) mod encoding;
 pub(super) mod facts;
 pub(super) mod imports;
 pub(super) mod inboxes;
@@ -21,6 +22,7 @@ pub(super) mod names;
 pub(super) mod profiles;
 pub(super) mod retention;
 pub(super) mod rooms;
+pub(super) mod rows;
 pub(super) mod subscriptions;
 pub(super) mod threads;
 pub(super) mod tickets;
@@ -44,6 +46,7 @@ use messages::MessageStorage;
 use profiles::ProfileStorage;
 use retention::RetentionStorage;
 use rooms::RoomStorage;
+use rows::RowStorage;
 use subscriptions::SubscriptionStorage;
 use threads::ThreadStorage;
 use tickets::TicketStorage;
@@ -78,6 +81,7 @@ pub trait Storage:
     + ProfileStorage
     + RetentionStorage
     + RoomStorage
+    + RowStorage
     + ScheduleStorage
     + SubscriptionStorage
     + ThreadStorage

@@ -70,6 +70,7 @@ impl AccountStorage for MapStorage {
         self.drop_orphans(gone.into_iter().flat_map(|mailbox| mailbox.messages.into_keys()));
         self.read_marks.retain(|(reader, _), _| *reader != account.id);
         self.choices.forget_account(account.id);
+        self.rows.remove(&account.id.into());
         self.activity.forget(account.id);
         self.phones.contacts.remove(&account.id);
         self.profiles.remove(&account.id);

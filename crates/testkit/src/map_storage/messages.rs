@@ -64,6 +64,7 @@ impl MapStorage {
                 self.facts.forget(id);
                 self.archives.remove(&id);
                 self.alerts.remove(&id);
+                self.rows.remove(&id.into());
             }
         }
     }

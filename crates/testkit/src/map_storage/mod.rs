@@ -22,6 +22,7 @@ mod paging;
 mod profiles;
 mod retention;
 mod rooms;
+mod rows;
 mod schedules;
 mod subscriptions;
 mod threads;
@@ -31,8 +32,8 @@ use std::collections::BTreeMap;
 use std::convert::Infallible;
 
 use chat::{
-    AccountId, Integration, IntegrationId, KeyReadings, Link, LinkId, MessageId, Name, Profile, Room, Storage,
-    StorageBase, ThreadRecord,
+    AccountId, Integration, IntegrationId, KeyReadings, Link, LinkId, MessageId, Name, Profile, Room, RowOwner,
+    Storage, StorageBase, ThreadRecord,
 };
 
 /// The result of an operation on maps, which cannot fail.
@@ -67,6 +68,7 @@ pub struct MapStorage {
     key_readings: BTreeMap<IntegrationId, KeyReadings>,
     links: BTreeMap<LinkId, Link>,
     retention: retention::Retention,
+    rows: BTreeMap<RowOwner, rows::OwnedRows>,
     schedules: schedules::Schedules,
     subscriptions: subscriptions::Subscriptions,
     /// By room and root.

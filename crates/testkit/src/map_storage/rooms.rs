@@ -58,6 +58,7 @@ impl RoomStorage for MapStorage {
         self.integrations.retain(|_, key| key.room != room.id);
         self.key_readings.retain(|id, _| self.integrations.contains_key(id));
         self.paging.forget_room(room.id);
+        self.rows.remove(&room.id.into());
         self.schedules.forget(room.id);
         self.threads.retain(|(of, _), _| *of != room.id);
         self.items.seen_marks.retain(|(of, _), _| *of != room.id);

@@ -33,6 +33,7 @@ mod paging_records;
 mod profiles;
 mod retention;
 mod rooms;
+mod rows;
 mod schedules;
 mod subscriptions;
 mod threads;

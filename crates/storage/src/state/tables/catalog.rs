@@ -311,6 +311,13 @@ tables! {
     SEEN_MARKS<3, 0> = table("seen_marks", "room, account", &[Purged("room")])
         .since(Feature::Followers)
         .columns("room, account, up_to");
+    /// These two hold every [`chat::Row`]. `kind` is the name of its table.
+    ACCOUNT_ROWS<2, 3> = table("account_rows", "account, kind, key", &[Purged("account")])
+        .since(Feature::Rows)
+        .columns("account, version, kind, key, value");
+    INCIDENT_ROWS<2, 3> = table("incident_rows", "message, kind, key", &[WithIncident])
+        .since(Feature::Rows)
+        .columns("message, version, kind, key, value");
     CONVERSATIONS<0, 0> = table("conversations", "account, name_id, first", &[Purged("account")])
         .compared_as(Comparison::Conversations);
     META<0, 0> = table("meta", "one", &[ByRules])

@@ -269,4 +269,14 @@ const MIGRATIONS: &[(Feature, &str)] = &[
             account INTEGER NOT NULL, at INTEGER NOT NULL, used INTEGER NOT NULL, label TEXT NOT NULL, crc INTEGER NOT NULL,
             PRIMARY KEY (account, at)) STRICT, WITHOUT ROWID;",
     ),
+    (
+        Feature::Rows,
+        "CREATE TABLE account_rows (
+            account INTEGER NOT NULL, kind TEXT NOT NULL, key TEXT NOT NULL, version INTEGER NOT NULL, value TEXT NOT NULL,
+            crc INTEGER NOT NULL, PRIMARY KEY (account, kind, key)) STRICT, WITHOUT ROWID;
+        CREATE INDEX recent_rows ON account_rows (account, kind, version);
+        CREATE TABLE incident_rows (
+            message INTEGER NOT NULL, kind TEXT NOT NULL, key TEXT NOT NULL, version INTEGER NOT NULL, value TEXT NOT NULL,
+            crc INTEGER NOT NULL, PRIMARY KEY (message, kind, key)) STRICT, WITHOUT ROWID;",
+    ),
 ];

@@ -147,3 +147,44 @@ fn a_surplus_row_in_any_table_is_a_difference() {
         assert_eq!(difference.map(|difference| difference.table), Some(table.name));
     }
 }
+
+#[test]
+fn both_storages_keep_the_rows_of_any_table_apart() {
+    use chat::{Encoding, Row};
+
+    struct Counter<const IS_OTHER: bool>(u64);
+    impl<const IS_OTHER: bool> Encoding for Counter<IS_OTHER> {
+        fn encode(&self, out: &mut String) {
+            self.0.encode(out);
+        }
+        fn decode(rest: &mut &str) -> Option<Self> {
+            u64::decode(rest).map(Self)
+        }
+    }
+    impl<const IS_OTHER: bool> Row for Counter<IS_OTHER> {
+        const TABLE: &'static str = if IS_OTHER { "other" } else { "counter" };
+        type Owner = AccountId;
+        type Key = u64;
+    }
+    fn check<S: RowStorage>(mut storage: S) -> Result<(), S::Error> {
+        let [ann, bob] = [1, 2].map(AccountId);
+        storage.set_row(bob, &2, 1, &Counter::<false>(0))?;
+        storage.set_row(ann, &2, 1, &Counter::<true>(0))?;
+        for (version, key) in (2..).zip([1, 2, 3, 4, 1]) {
+            storage.set_row(ann, &key, version, &Counter::<false>(version))?;
+        }
+        storage.trim_rows::<Counter<false>>(ann, 3)?;
+        storage.remove_row::<Counter<false>>(ann, &4)?;
+        for (owner, key, value) in
+            [(ann, 1, Some(6)), (ann, 2, None), (ann, 3, Some(4)), (ann, 4, None), (bob, 2, Some(0))]
+        {
+            assert_eq!(storage.row::<Counter<false>>(owner, &key)?.map(|row| row.0), value);
+        }
+        assert!(storage.row::<Counter<true>>(ann, &2)?.is_some());
+        Ok(())
+    }
+    let mut map = plainsong_testkit::MapStorage::new();
+    map.set_format(NEWEST_FORMAT);
+    let Ok(()) = check(map);
+    check(state_in(NEWEST_FORMAT)).expect("SQLite works");
+}
