@@ -35,8 +35,9 @@
 use std::fmt::{self, Write};
 
 use super::fields::read_account;
+use super::frozen;
 use super::incidents::steps::{self, PageReport, incident_at};
-use super::incidents::{alert_groups, snoozes};
+use super::incidents::{snoozes, tracking};
 use super::intake::job_heartbeats;
 use super::schedule::handoffs::{self, Handoff};
 use super::schedule::holds;
@@ -230,9 +231,11 @@ impl LeaderEntry {
             LeaderRecord::Planned(since) => holds::begin_planned(storage, entry, &room, *since)?,
             LeaderRecord::Hold(version, hold) => holds::change(storage, entry, room.id, *version, *hold)?,
             LeaderRecord::Paged(account, steps) => {
-                steps::end_without_result(storage, entry, &room, paging, Some(*account), steps)?
+                frozen::bundling::end_without_result(storage, entry, &room, paging, Some(*account), steps)?
             }
-            LeaderRecord::Skipped(steps) => steps::end_without_result(storage, entry, &room, paging, None, steps)?,
+            LeaderRecord::Skipped(steps) => {
+                frozen::bundling::end_without_result(storage, entry, &room, paging, None, steps)?
+            }
             LeaderRecord::AckExpired(steps) => expire_acknowledgements(storage, entry, &room, steps)?,
             LeaderRecord::Missed(name, version) => job_heartbeats::miss(storage, entry, room, name, *version)?,
             LeaderRecord::RestartTimers => restart_timers(storage, entry, room.id, paging)?,
@@ -287,7 +290,7 @@ fn expire_acknowledgements<S: Storage>(
         let Some(mut incident) = incident_at(storage, room, *step)? else { continue };
         let Some(account) = incident.acknowledged_by else { continue };
         entry.restart_paging(storage, &mut incident)?;
-        alert_groups::end_silence(storage, incident.id, entry.time)?;
+        tracking::end_silence(storage, incident.id, entry.time)?;
         entry.record_incident_event(storage, room, incident.id, IncidentEvent::Expired, account)?;
     }
     entry.announce_timer(room.id, 0);

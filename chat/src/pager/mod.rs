@@ -47,6 +47,7 @@ mod arguments;
 pub(crate) mod chat_changes;
 mod due_work;
 mod fields;
+mod frozen;
 mod health;
 mod incidents;
 mod intake;
@@ -66,6 +67,7 @@ pub use arguments::{
     ShiftsRequest, Until,
 };
 pub use due_work::DueWork;
+pub use frozen::arrivals::{AlertArrivals, HookHistory, ResolveCopy};
 pub use health::problems::PagingProblem;
 pub use health::readiness::{PagedPerson, PagedPhone, RoomReadiness, Team};
 pub use health::removal_impact::{ImpactKind, ImpactSearch, PagingImpact, PagingImpacts, PlannedRemoval};
@@ -78,7 +80,7 @@ pub use incidents::incident::{Incident, IncidentEvent, JobHeartbeat, Step, Timer
 pub use incidents::look_back::LookBackAnswer;
 pub use incidents::steps::PageReport;
 pub use intake::alert::{Alert, AlertIdentity, AlertLink, AlertList, shorten};
-pub use intake::arrival::{AlertArrivals, Arrival, HookHistory, ResolveCopy};
+pub use intake::arrival::Arrival;
 pub use intake::monitors::MonitorRequest;
 pub use intake::severity::Severity;
 pub use leader_entries::{LeaderEntry, LeaderRecord};

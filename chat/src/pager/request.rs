@@ -12,8 +12,8 @@ use std::fmt::{self, Write};
 
 use super::arguments::{AlertText, IncidentSelector, JobAction, PagingSetting, Period, Until};
 use super::fields::{NO_INCIDENT, OrEmpty, TOO_SHORT, optional, read_room};
+use super::frozen::arrival_order::{self, Timing};
 use super::incidents::lifecycle;
-use super::intake::arrival_order::{self, Timing};
 use super::intake::job_heartbeats;
 use super::schedule::rotations;
 use crate::grammar::number;

@@ -1,9 +1,10 @@
 //! The rules of `trigger`, `acknowledge`, `escalate` and `resolve`.
 
 use super::events::{named_member, register_room};
-use super::{alert_groups, archives, records};
+use super::{archives, records, tracking};
 use crate::limits::{INCIDENTS_DURING_HOLD_MAX, INCIDENTS_MAX};
 use crate::pager::arguments::{AlertText, IncidentSelector};
+use crate::pager::frozen;
 use crate::pager::notices::register_monitor;
 use crate::requests::choices::has_blocked;
 use crate::requests::integrations::access::{PAGING, room_for};
@@ -107,8 +108,8 @@ pub(crate) fn overflow<S: Storage>(
         entry.record_incident_event(storage, &room, incident.id, IncidentEvent::Escalated, me.id)?;
         entry.announce_timer(room.id, 0);
     }
-    alert_groups::end_silence(storage, incident.id, entry.time)?;
-    alert_groups::update(storage, incident.id, |tracking| tracking.grown = entry.index)?;
+    tracking::end_silence(storage, incident.id, entry.time)?;
+    tracking::update(storage, incident.id, |tracking| tracking.grown = entry.index)?;
     Ok((incident.id, repeat(storage, entry, me, room, incident, &alert)?))
 }
 
@@ -284,7 +285,7 @@ pub(crate) fn escalate<S: Storage>(
     incident.timer = Some(entry.timer(0));
     incident.steps = 0;
     storage.set_incident(&incident)?;
-    alert_groups::end_silence(storage, id, entry.time)?;
+    tracking::end_silence(storage, id, entry.time)?;
     entry.record_incident_event(storage, &room, id, IncidentEvent::Escalated, me.id)?;
     entry.announce_timer(room.id, 0);
     Ok(Outcome::Counted(1))
@@ -306,15 +307,7 @@ pub(crate) fn resolve<S: Storage>(
             }
             entry.resolve_incident(storage, &room, incident, me.id)?;
         }
-        // The sender says that the alert has ended, so its next notification is not a copy, even if it is identical.
-        if let IncidentSelector::Dedup(_, dedup) = which
-            && let Some(mut record) =
-                storage.latest_incident_record(room.id, records::alert_id(me.id, dedup.as_str()))?
-            && !record.seen.triggers.is_empty()
-        {
-            record.seen.triggers.clear();
-            storage.set_incident_record(&record)?;
-        }
+        frozen::copies::forget_triggers(storage, room.id, me, which)?;
     }
     Ok(Outcome::Counted(count))
 }
@@ -338,7 +331,7 @@ impl ApplyContext<'_> {
         records::answer(storage, &incident)?;
         followers::add_responder(storage, room.id, incident.id, by)?;
         self.record_incident_event(storage, room, incident.id, IncidentEvent::Acknowledged, by)?;
-        alert_groups::limit_acknowledgement(storage, self, room, &mut incident, seen)
+        frozen::alert_groups::limit_acknowledgement(storage, self, room, &mut incident, seen)
     }
 
     /// Resolves an incident in the name of the account `by`.

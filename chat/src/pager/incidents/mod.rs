@@ -1,6 +1,5 @@
 //! An incident from its trigger to its end: its steps, the answers of people, and what they see of it.
 
-pub(super) mod alert_groups;
 pub(super) mod answers;
 pub(super) mod archives;
 pub(super) mod cards;
@@ -14,3 +13,4 @@ pub(super) mod ops;
 pub(super) mod records;
 pub(super) mod snoozes;
 pub(super) mod steps;
+pub(super) mod tracking;

@@ -4,10 +4,9 @@ use std::fmt::Write as _;
 
 use crate::fnv::Fnv1a;
 use crate::limits::{RESOLVED_RECORDS_MAX, ROUND_ACCOUNTS_MAX};
+use crate::pager::frozen;
 use crate::rules::context::ApplyContext;
-use crate::{
-    AccountId, AlertId, AlertTracking, Feature, Flapping, Incident, IncidentRecord, MessageId, Millis, Storage,
-};
+use crate::{AccountId, AlertId, Feature, Flapping, Incident, IncidentRecord, MessageId, Millis, Storage};
 
 /// An alert escalates across its incidents from this many unanswered ones in a row.
 const FLAPPING_INCIDENTS: u64 = 3;
@@ -68,7 +67,7 @@ pub(crate) fn open<S: Storage>(storage: &mut S, incident: &mut Incident, now: Mi
         && let Some(previous) = storage.latest_incident_record(incident.room, alert)?
     {
         if !record.is_named {
-            inherit_snooze(storage, previous.id, incident.id, now)?;
+            frozen::snoozes::inherit(storage, previous.id, incident.id, now)?;
         }
         record.seen.resolves = previous.seen.resolves;
         if previous.resolved.is_some_and(|time| now.0.abs_diff(time.0) < QUIET_MILLIS) {
@@ -83,21 +82,6 @@ pub(crate) fn open<S: Storage>(storage: &mut S, incident: &mut Incident, now: Mi
         incident.round = record.flapping.resume(escalate.millis(), now);
     }
     storage.set_incident_record(&record)
-}
-
-/// Passes a snooze on to the next incident, with the alerts that it is meant for.
-fn inherit_snooze<S: Storage>(
-    storage: &mut S,
-    previous: MessageId,
-    id: MessageId,
-    now: Millis,
-) -> Result<(), S::Error> {
-    let AlertTracking { snooze, unlisted, .. } = storage.alert_tracking(previous)?;
-    if snooze.is_some_and(|snooze| now < snooze.until) {
-        storage.set_alert_tracking(id, &AlertTracking { snooze, unlisted, ..AlertTracking::default() })?;
-        storage.set_known_alerts(id, &storage.known_alerts(previous)?)?;
-    }
-    Ok(())
 }
 
 /// Records that somebody has reacted to an incident, which ends its flapping.

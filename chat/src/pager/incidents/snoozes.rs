@@ -7,13 +7,32 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::steps::incident_at;
-use super::{alert_groups, records};
+use super::{records, tracking};
 use crate::limits::SNOOZE_MILLIS_MAX;
-use crate::pager::intake::arrival_order;
+use crate::pager::frozen::{self, arrival_order};
 use crate::rules::context::ApplyContext;
 use crate::{
-    AccountId, MessageId, Millis, Principal, Room, Snooze, Step, Storage, TimeSpan, comma_separated, notice_time,
+    AccountId, Incident, MessageId, Millis, Principal, Room, Snooze, Step, Storage, TimeSpan, comma_separated,
+    notice_time,
 };
+
+/// An incident that a member has named.
+pub(crate) struct Target {
+    pub room: Room,
+    pub id: MessageId,
+    /// The newest incident with its key.
+    pub latest: MessageId,
+    /// Whether it has a key.
+    pub recurs: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum SnoozeResult {
+    Unchanged,
+    /// The incident was acknowledged, but no later one will be.
+    Acknowledged,
+    Changed,
+}
 
 /// Starts a snooze for the alerts of these incidents, which may be resolved, or ends it. Returns how many it has changed.
 pub(crate) fn set<S: Storage>(
@@ -28,24 +47,14 @@ pub(crate) fn set<S: Storage>(
     let mut changed = BTreeSet::new();
     let mut announced = BTreeMap::<AccountId, Vec<MessageId>>::new();
     for id in ids {
-        let Some((room, latest, recurs)) = latest_incident(storage, me.id, *id)? else { continue };
-        let tracking = storage.alert_tracking(latest)?;
-        let applies = if snooze.is_some() {
-            latest == *id || has_no_other_alerts(storage, latest, *id)?
-        } else {
-            tracking.snooze.is_some()
-        };
-        if !applies || !changed.insert(latest) {
+        let Some(target) = find_target(storage, me.id, *id)? else { continue };
+        if changed.contains(&target.latest) {
             continue;
         }
-        if let Some((incident, timer)) = storage.incident(latest)?.zip(timer) {
-            entry.acknowledge_incident(storage, &room, incident, me.id, Some(timer), None)?;
-            entry.announce_timer(room.id, timer.millis);
-        }
-        // A pending alert has yet to page.
-        if recurs && !tracking.is_pending {
-            alert_groups::update(storage, latest, |tracking| tracking.snooze = snooze)?;
-            announced.entry(room.id).or_default().push(*id);
+        let result = frozen::snoozes::set(storage, entry, &target, snooze)?;
+        changed.extend((result != SnoozeResult::Unchanged).then_some(target.latest));
+        if result == SnoozeResult::Changed {
+            announced.entry(target.room.id).or_default().push(*id);
         }
     }
     for (room, ids) in announced {
@@ -66,12 +75,7 @@ pub(crate) fn set<S: Storage>(
     Ok(changed.len() as u64)
 }
 
-/// Returns the room of a member's incident, the newest incident with its key, and whether it has a key.
-fn latest_incident<S: Storage>(
-    storage: &S,
-    member: AccountId,
-    id: MessageId,
-) -> Result<Option<(Room, MessageId, bool)>, S::Error> {
+fn find_target<S: Storage>(storage: &S, member: AccountId, id: MessageId) -> Result<Option<Target>, S::Error> {
     let record = match storage.incident(id)? {
         Some(incident) => Some(records::of(storage, &incident)?),
         None => storage.incident_record(id)?.filter(|record| record.alert.is_some()),
@@ -84,12 +88,7 @@ fn latest_incident<S: Storage>(
     if storage.member(record.room, member)?.is_none() || storage.message_in_mailbox(record.room, latest)?.is_none() {
         return Ok(None);
     }
-    Ok(storage.room(record.room)?.map(|room| (room, latest, record.alert.is_some())))
-}
-
-fn has_no_other_alerts<S: Storage>(storage: &S, later: MessageId, seen: MessageId) -> Result<bool, S::Error> {
-    let seen = BTreeSet::from_iter(storage.known_alerts(seen)?);
-    Ok(storage.known_alerts(later)?.iter().all(|identity| seen.contains(identity)))
+    Ok(storage.room(record.room)?.map(|room| Target { room, id, latest, recurs: record.alert.is_some() }))
 }
 
 /// Acknowledges the incidents of these steps for the rest of their snoozes. One whose snooze does not hold any more stays due.
@@ -112,9 +111,25 @@ pub(crate) fn acknowledge_flaps<S: Storage>(
             entry.acknowledge_incident(storage, room, incident, by, Some(entry.timer(left)), None)?;
             arrival_order::resolve_if_over(storage, entry, room, &record)?;
         } else {
-            alert_groups::update(storage, incident.id, |tracking| tracking.snooze = None)?;
+            tracking::update(storage, incident.id, |tracking| tracking.snooze = None)?;
         }
     }
     entry.announce_timer(room.id, 0);
     Ok(())
+}
+
+impl ApplyContext<'_> {
+    /// Acknowledges an incident until a snooze ends.
+    pub(in crate::pager) fn acknowledge_for<S: Storage>(
+        &mut self,
+        storage: &mut S,
+        room: &Room,
+        incident: Incident,
+        snooze: Snooze,
+    ) -> Result<(), S::Error> {
+        let timer = self.timer(snooze.until.0.saturating_sub(self.time.0));
+        self.acknowledge_incident(storage, room, incident, snooze.by, Some(timer), None)?;
+        self.announce_timer(room.id, timer.millis);
+        Ok(())
+    }
 }

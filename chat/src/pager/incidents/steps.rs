@@ -1,8 +1,8 @@
 //! The rules that end the steps of incidents, record the results of their pages, and start the following steps.
 
 use super::records::{self, advance_round};
-use crate::limits::{INCIDENT_STEPS_MAX, RECENT_PAGES_MAX};
-use crate::pager::intake::arrival_order;
+use crate::limits::INCIDENT_STEPS_MAX;
+use crate::pager::frozen::{self, arrival_order};
 use crate::pager::schedule::duty_records;
 use crate::rules::context::ApplyContext;
 use crate::{
@@ -47,28 +47,8 @@ pub(crate) fn incident_at<S: Storage>(storage: &S, room: &Room, step: Step) -> R
     Ok(incident.filter(|incident| incident.room == room.id && incident.version == step.version))
 }
 
-fn triggered_at<S: Storage>(storage: &S, room: &Room, step: Step) -> Result<Option<Incident>, S::Error> {
+pub(crate) fn triggered_at<S: Storage>(storage: &S, room: &Room, step: Step) -> Result<Option<Incident>, S::Error> {
     Ok(incident_at(storage, room, step)?.filter(|incident| incident.acknowledged_by.is_none()))
-}
-
-/// Ends steps that have paged an account, or nobody, as entries before format 16 do.
-pub(crate) fn end_without_result<S: Storage>(
-    storage: &mut S,
-    entry: &mut ApplyContext<'_>,
-    room: &Room,
-    paging: RoomPaging,
-    paged: Option<AccountId>,
-    steps: &[Step],
-) -> Result<(), S::Error> {
-    for step in steps {
-        let Some(incident) = triggered_at(storage, room, *step)? else { continue };
-        if let Some(account) = paged {
-            entry.record_incident_event(storage, room, incident.id, IncidentEvent::Paged, account)?;
-        }
-        let timer = entry.timer(paging.escalate.millis());
-        begin_next_step(storage, entry, room, incident, paged, timer)?;
-    }
-    start_bundling(storage, entry, room, paging, paged)
 }
 
 /// Ends steps with the result of their page.
@@ -103,7 +83,7 @@ pub(crate) fn end<S: Storage>(
     if let Some(account) = report.paged().filter(|account| has_counted && *account != room.id) {
         duty_records::record_page(storage, room.id, entry.time, &paging, account)?;
     }
-    start_bundling(storage, entry, room, paging, report.paged())
+    frozen::bundling::start_bundling(storage, entry, room, paging, report.paged())
 }
 
 fn end_step<S: Storage>(
@@ -229,7 +209,7 @@ pub(crate) fn record_retry<S: Storage>(
     Ok(())
 }
 
-fn begin_next_step<S: Storage>(
+pub(crate) fn begin_next_step<S: Storage>(
     storage: &mut S,
     entry: &mut ApplyContext<'_>,
     room: &Room,
@@ -255,25 +235,6 @@ fn begin_next_step<S: Storage>(
         entry.tell_room(storage, room.id, line, room.owner)?;
     }
     Ok(())
-}
-
-/// Starts the pause before the room pages this account again, and has the leader look at the room's new timers.
-fn start_bundling<S: Storage>(
-    storage: &mut S,
-    entry: &mut ApplyContext<'_>,
-    room: &Room,
-    mut paging: RoomPaging,
-    paged: Option<AccountId>,
-) -> Result<(), S::Error> {
-    entry.announce_timer(room.id, 0);
-    let Some(paged) = paged else { return Ok(()) };
-    let bundling = paging.bundling_millis();
-    paging.recent_pages.retain(|(account, time)| *account != paged && time.0.abs_diff(entry.time.0) < bundling);
-    if paging.recent_pages.len() >= RECENT_PAGES_MAX {
-        paging.recent_pages.remove(0);
-    }
-    paging.recent_pages.push((paged, entry.time));
-    storage.set_room_paging(room.id, &paging)
 }
 
 /// Hands incidents whose named person cannot be paged to the rotation.

@@ -1,10 +1,15 @@
-//! When a monitor's request reached the cluster, and what the state remembers of that for each alert.
+//! When a monitor's request reached the cluster. All formats since 17 date and compare arrivals in this way.
 
 use std::fmt;
 
+use crate::Millis;
 use crate::grammar::number;
 use crate::limits::MESSAGE_ID_MAX;
-use crate::{AccountId, AlertId, MessageId, Millis};
+
+/// The error of the difference of two arrivals. Each is measured in ticks of a kernel, which take up to 10 ms.
+pub(crate) const PRECISION_MILLIS: i64 = 20;
+/// A request is late if its entry is this much newer than its arrival. The leader's clock may be two seconds off.
+pub(crate) const LATE_MILLIS: u64 = 2_500;
 
 /// When a request reached the host of a replica. That can be long before its entry, if the replica or the cluster has stalled.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -50,71 +55,46 @@ impl fmt::Display for Arrival {
     }
 }
 
-/// What a sender has last said about an alert. For a job, a failure counts as a trigger, and a report as a resolve.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct AlertArrivals {
-    /// The room of the alert.
-    pub room: AccountId,
-    /// The alert.
-    pub alert: AlertId,
-    /// The index of the entry that last changed this.
-    pub version: u64,
-    /// The newest trigger. It has a receiver, and is late, only if that holds for all triggers of its incident.
-    pub trigger: Option<Arrival>,
-    /// A hash of that trigger's text, below 2^63.
-    pub text_hash: u64,
-    /// The newest resolve, even if it has matched no incident.
-    pub resolve: Option<Arrival>,
-    /// When the alert ended according to that resolve, by the monitor's clock.
-    pub ended: Option<Millis>,
-    /// Whether the newest request is a trigger.
-    pub is_firing: bool,
-    /// The incident whose resolve has overtaken its trigger, and which therefore ends with its first page.
-    pub ends_after_page: Option<MessageId>,
-    /// What hooks have said about it.
-    pub hook: HookHistory,
-}
+impl Arrival {
+    pub(crate) fn has_same_receiver(self, other: Self) -> bool {
+        self.receiver != 0 && self.receiver == other.receiver
+    }
 
-/// What the notifications of a hook have said about an alert.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct HookHistory {
-    /// The time of the newest trigger, by the sender's clock.
-    pub began: Option<Millis>,
-    /// The time of the newest resolve, by the sender's clock.
-    pub ended: Option<Millis>,
-    /// When that resolve was logged.
-    pub logged: Millis,
-    /// Whether that resolve has ended an outage whose trigger has not arrived.
-    pub lacks_trigger: bool,
-    /// The recent resolves, the oldest first.
-    pub resolves: Vec<ResolveCopy>,
-}
-
-/// One delivery of a resolve.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ResolveCopy {
-    /// The fingerprint of the notification.
-    pub fingerprint: u64,
-    /// The [`Arrival::receiver`].
-    pub receiver: u64,
-    /// When it was logged.
-    pub logged: Millis,
-}
-
-impl AlertArrivals {
-    /// Describes an alert about which nothing is known.
-    pub fn new(room: AccountId, alert: AlertId) -> Self {
-        Self {
-            room,
-            alert,
-            version: 0,
-            trigger: None,
-            text_hash: 0,
-            resolve: None,
-            ended: None,
-            is_firing: false,
-            ends_after_page: None,
-            hook: HookHistory::default(),
+    /// Returns whether this came first: at the same receiver, or else by more than `margin` milliseconds.
+    pub(crate) fn precedes(self, other: Self, margin: i64) -> bool {
+        if self.has_same_receiver(other) {
+            self.position < other.position
+        } else {
+            self.latest.0.saturating_add_signed(margin) < other.earliest.0
         }
     }
+
+    /// Combines the arrivals of two triggers of one incident.
+    pub(crate) fn merge(self, other: Self) -> Self {
+        Self {
+            receiver: if self.has_same_receiver(other) { self.receiver } else { 0 },
+            position: self.position.max(other.position),
+            earliest: self.earliest.max(other.earliest),
+            latest: self.latest.max(other.latest),
+            is_late: self.is_late && other.is_late,
+            is_abandoned: false,
+        }
+    }
+}
+
+/// Adds what the time of the entry shows. A request of the line protocol counts as arriving at that time.
+pub(crate) fn as_of_entry(arrival: Option<Arrival>, time: Millis) -> Arrival {
+    let Some(arrival) = arrival else { return Arrival { earliest: time, latest: time, ..Arrival::default() } };
+    let limit = Millis(time.0.saturating_add(LATE_MILLIS));
+    Arrival {
+        earliest: arrival.earliest.min(limit),
+        latest: arrival.latest.min(limit),
+        is_late: arrival.is_late || arrival.latest.0 + LATE_MILLIS < time.0,
+        ..arrival
+    }
+}
+
+/// Returns whether `time` is further ahead of `now` than two clocks may differ.
+pub(crate) fn is_in_future(time: Millis, now: Millis) -> bool {
+    time.0 > now.0.saturating_add(LATE_MILLIS)
 }

@@ -2,8 +2,6 @@
 
 pub(super) mod alert;
 pub(super) mod arrival;
-pub(super) mod arrival_order;
-pub(super) mod hook_order;
 pub(super) mod job_heartbeats;
 pub(super) mod monitors;
 pub(super) mod ops;

@@ -13,28 +13,22 @@
 
 use std::fmt::{self, Write};
 
-use super::arrival_order::{self, Timing};
 use crate::grammar::number;
-use crate::limits::{MESSAGE_ID_MAX, SEEN_NOTIFICATIONS_MAX};
-use crate::pager::arguments::{IncidentSelector, JobAction};
+use crate::limits::MESSAGE_ID_MAX;
+use crate::pager::arguments::JobAction;
 use crate::pager::fields::{OrEmpty, optional};
-use crate::pager::incidents::{alert_groups, records};
 use crate::pager::notices;
 use crate::pager::request::PagingRequest;
 use crate::requests::integrations::access::{PAGING, room_for};
 use crate::rules::context::{ApplyContext, OrRefused};
 use crate::rules::rule::Rule;
 use crate::{
-    AccountId, AlertList, Arrival, Dedup, ErrCode, Feature, Incident, IncidentRecord, Millis, Name, OkLine, Outcome,
-    Principal, Quota, Refusal, Severity, Storage, TimeSpan, split_field,
+    AccountId, AlertList, Arrival, ErrCode, Feature, Incident, Millis, Name, OkLine, Outcome, Principal, Quota,
+    Refusal, Severity, Storage, TimeSpan, split_field,
 };
 
 /// The op of a [`MonitorRequest`].
 pub(crate) const MONITOR: &str = "monitor";
-/// For how long a repeated notification counts as a copy, and not as a reminder.
-const COPY_MILLIS: u64 = 60 * 60 * 1_000;
-/// For how long copies are still ignored after a person has resolved the incident.
-const RESOLVED_COPY_MILLIS: u64 = 2 * 60 * 1_000;
 
 /// A request of a monitor. Before format 16, only the inner request is logged.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -46,16 +40,16 @@ pub struct MonitorRequest {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct MonitorDetails {
     /// A number that is equal for all copies of a notification.
-    fingerprint: Option<u64>,
+    pub fingerprint: Option<u64>,
     /// When the newest alert began or, in a resolve, ended, by the monitor's clock.
-    time: Option<Millis>,
+    pub time: Option<Millis>,
     /// The timeout that a job's failure gives to its heartbeat.
-    timeout: Option<TimeSpan>,
-    /// Whether [`super::hook_order`] applies. Alertmanager cannot use that, because an alert that fires again can keep its time.
-    pub(crate) is_hook: bool,
-    severity: Option<Severity>,
-    arrival: Option<Arrival>,
-    alerts: Option<AlertList>,
+    pub timeout: Option<TimeSpan>,
+    /// Whether [`crate::pager::frozen::hook_order`] applies. Alertmanager cannot use that, because an alert that fires again can keep its time.
+    pub is_hook: bool,
+    pub severity: Option<Severity>,
+    pub arrival: Option<Arrival>,
+    pub alerts: Option<AlertList>,
 }
 
 impl MonitorDetails {
@@ -87,6 +81,39 @@ impl MonitorDetails {
         };
         Some((details, request))
     }
+
+    /// Gives the timeout of a job's failure to its heartbeat.
+    pub(crate) fn set_timeout<S: Storage>(
+        &self,
+        storage: &mut S,
+        entry: &ApplyContext<'_>,
+        room: AccountId,
+        request: &PagingRequest,
+    ) -> Result<(), S::Error> {
+        // A failure must page even if its timeout is too short, so that is not a reason to refuse it.
+        if let PagingRequest::Heartbeat { name, action: JobAction::Fail(_), .. } = request
+            && let Some(timeout) = self.timeout.as_ref().filter(|timeout| entry.allows_duration(timeout))
+            && let Some(mut heartbeat) = storage.job_heartbeat(room, name)?
+        {
+            heartbeat.timeout = timeout.clone();
+            storage.set_job_heartbeat(&heartbeat)?;
+        }
+        Ok(())
+    }
+
+    /// Returns whether this alert has joined an overflow incident that is still paging for a more severe one.
+    pub(crate) fn is_outranked<S: Storage>(
+        &self,
+        storage: &S,
+        entry: &ApplyContext<'_>,
+        incident: &Incident,
+    ) -> Result<bool, S::Error> {
+        let rank = |severity: &Option<Severity>| severity.as_ref().map(Severity::rank);
+        Ok(storage.has_feature(Feature::Alerts)
+            && incident.version != entry.index
+            && storage.paging_condition(incident.room)?.overflow == Some(incident.id)
+            && rank(&self.severity) < rank(&storage.incident_archive(incident.id)?.severity))
+    }
 }
 
 impl MonitorRequest {
@@ -102,156 +129,6 @@ impl MonitorRequest {
             Feature::IncidentRecords
         }
     }
-
-    fn perform<S: Storage>(
-        &self,
-        storage: &mut S,
-        me: &Principal,
-        entry: &mut ApplyContext<'_>,
-        room: AccountId,
-    ) -> OrRefused<Outcome, S> {
-        let outcome = match (&*self.request, self.details.fingerprint) {
-            (PagingRequest::Trigger { dedup: Some(dedup), .. }, Some(fingerprint)) => {
-                self.trigger(storage, me, entry, (room, dedup), fingerprint)?
-            }
-            (PagingRequest::Resolve(IncidentSelector::Dedup(_, dedup)), Some(fingerprint)) if !self.details.is_hook => {
-                self.resolve(storage, me, entry, (room, dedup), fingerprint)?
-            }
-            _ => self.apply_with_details(storage, me, entry, room)?,
-        };
-        // A failure must page even if its timeout is too short, so that is not a reason to refuse it.
-        if let PagingRequest::Heartbeat { name, action: JobAction::Fail(_), .. } = &*self.request
-            && let Some(timeout) = self.details.timeout.as_ref().filter(|timeout| entry.allows_duration(timeout))
-            && let Some(mut heartbeat) = storage.job_heartbeat(room, name)?
-        {
-            heartbeat.timeout = timeout.clone();
-            storage.set_job_heartbeat(&heartbeat)?;
-        }
-        Ok(outcome)
-    }
-
-    /// Applies the inner request, and gives the severity and the alerts to the incident that it has opened or repeated.
-    fn apply_with_details<S: Storage>(
-        &self,
-        storage: &mut S,
-        me: &Principal,
-        entry: &mut ApplyContext<'_>,
-        room: AccountId,
-    ) -> OrRefused<Outcome, S> {
-        let outcome = self.request.perform(storage, me, entry)?;
-        let MonitorDetails { severity, alerts, time, .. } = &self.details;
-        if severity.is_none() && alerts.is_none() {
-            return Ok(outcome);
-        }
-        let incident = match (&outcome, &*self.request) {
-            (Outcome::Triggered { id, .. }, _) => Some(*id),
-            (_, PagingRequest::Heartbeat { name, .. }) => {
-                storage.job_heartbeat(room, name)?.and_then(|job| job.incident)
-            }
-            _ => None,
-        };
-        let incident = incident.map_or(Ok(None), |id| storage.incident(id))?;
-        let Some((incident, room)) = incident.zip(storage.room(room)?) else { return Ok(outcome) };
-        if self.is_outranked(storage, entry, &incident)? {
-            return Ok(outcome);
-        }
-        if let Some(severity) = severity {
-            entry.set_severity(storage, &room.name, &me.name, incident.id, severity)?;
-        }
-        if let Some(alerts) = alerts.as_ref().filter(|_| storage.has_feature(Feature::Alerts)) {
-            alert_groups::receive(storage, entry, &room, incident, alerts, *time)?;
-        }
-        Ok(outcome)
-    }
-
-    /// Returns whether this alert has joined an overflow incident that is still paging for a more severe one.
-    fn is_outranked<S: Storage>(
-        &self,
-        storage: &S,
-        entry: &ApplyContext<'_>,
-        incident: &Incident,
-    ) -> Result<bool, S::Error> {
-        let rank = |severity: &Option<Severity>| severity.as_ref().map(Severity::rank);
-        Ok(storage.has_feature(Feature::Alerts)
-            && incident.version != entry.index
-            && storage.paging_condition(incident.room)?.overflow == Some(incident.id)
-            && rank(&self.details.severity) < rank(&storage.incident_archive(incident.id)?.severity))
-    }
-
-    /// Applies a firing notification, unless it is a copy. That gets the reply of the original.
-    fn trigger<S: Storage>(
-        &self,
-        storage: &mut S,
-        me: &Principal,
-        entry: &mut ApplyContext<'_>,
-        (room, dedup): (AccountId, &Dedup),
-        fingerprint: u64,
-    ) -> OrRefused<Outcome, S> {
-        let age = |time: Millis| entry.time.0.abs_diff(time.0);
-        if let Some(record) = latest_record(storage, room, me, dedup)?
-            && record.resolved.is_none_or(|time| age(time) < RESOLVED_COPY_MILLIS)
-            && let Some(&(_, time, result)) =
-                record.seen.triggers.iter().find(|(seen, time, _)| *seen == fingerprint && age(*time) < COPY_MILLIS)
-        {
-            return Ok(Outcome::Triggered { id: record.id, result, time });
-        }
-        let outcome = self.apply_with_details(storage, me, entry, room)?;
-        if let Outcome::Triggered { result, time, .. } = outcome
-            && let Some(incident) = storage.incident_with_dedup(room, me.id, dedup)?
-        {
-            records::update(storage, &incident, |record| {
-                remember(&mut record.seen.triggers, (fingerprint, time, result));
-                record.seen.newest = record.seen.newest.max(self.details.time.unwrap_or_default());
-            })?;
-        }
-        Ok(outcome)
-    }
-
-    /// Applies a resolve, unless it is a repeat or belongs to an earlier outage.
-    fn resolve<S: Storage>(
-        &self,
-        storage: &mut S,
-        me: &Principal,
-        entry: &mut ApplyContext<'_>,
-        (room, dedup): (AccountId, &Dedup),
-        fingerprint: u64,
-    ) -> OrRefused<Outcome, S> {
-        if let Some(mut record) = latest_record(storage, room, me, dedup)? {
-            let ended = self.details.time;
-            // A monitor that sends no times resolves every outage with the same notification.
-            let is_repeat = record.seen.resolves.iter().any(|(seen, time)| {
-                *seen == fingerprint && (ended.is_some() || entry.time.0.abs_diff(time.0) < COPY_MILLIS)
-            });
-            let is_outdated = is_repeat || ended.is_some_and(|ended| ended < record.seen.newest);
-            if !is_outdated {
-                remember(&mut record.seen.resolves, (fingerprint, entry.time));
-                record.seen.newest = record.seen.newest.max(ended.unwrap_or_default());
-                storage.set_incident_record(&record)?;
-            } else if record.resolved.is_none() {
-                return Ok(Outcome::Counted(0));
-            }
-        }
-        self.request.perform(storage, me, entry)
-    }
-}
-
-fn latest_record<S: Storage>(
-    storage: &S,
-    room: AccountId,
-    me: &Principal,
-    dedup: &Dedup,
-) -> Result<Option<IncidentRecord>, S::Error> {
-    match storage.incident_with_dedup(room, me.id, dedup)? {
-        Some(incident) => records::of(storage, &incident).map(Some),
-        None => storage.latest_incident_record(room, records::alert_id(me.id, dedup.as_str())),
-    }
-}
-
-fn remember<T>(seen: &mut Vec<T>, notification: T) {
-    if seen.len() >= SEEN_NOTIFICATIONS_MAX {
-        seen.remove(0);
-    }
-    seen.push(notification);
 }
 
 impl Rule for Box<MonitorRequest> {
@@ -294,11 +171,7 @@ impl Rule for Box<MonitorRequest> {
         };
         let room = room_for(storage, me.id, room, PAGING)?.id;
         self.request.check_duration::<S>(entry)?;
-        let hook = self.details.is_hook.then_some(self.details.fingerprint.unwrap_or_default());
-        let timing = Timing { arrival: self.details.arrival, monitor_time: self.details.time, hook };
-        let outcome = arrival_order::apply(storage, me, entry, &self.request, timing, |storage, entry| {
-            self.perform(storage, me, entry, room)
-        })?;
+        let outcome = self.apply_before_format_18(storage, me, entry, room)?;
         notices::register_monitor(storage, room, me.id)?;
         Ok(outcome)
     }

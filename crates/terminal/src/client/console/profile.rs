@@ -3,7 +3,7 @@
 
 use std::time::Instant;
 
-use chat::{ErrCode, Millis, RetryCode};
+use chat::{Millis, RetryCode};
 use plainsong_client::{FinalLine, Profile, Reply, Verdict};
 
 use super::{Console, PendingRequest};

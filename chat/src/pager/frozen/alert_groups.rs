@@ -3,40 +3,15 @@
 //! An alert that its incident has never contained *interrupts* the acknowledgement. That happens at most once in each `escalate`. A further
 //! new alert is *pending*: the acknowledgement then expires when that time is over.
 
-use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use super::records;
-use crate::limits::{KNOWN_ALERTS_MAX, STORED_ALERTS_BYTES_MAX, STORED_ALERTS_MAX};
+use crate::limits::KNOWN_ALERTS_MAX;
+use crate::pager::incidents::records;
+use crate::pager::incidents::tracking::store_alerts;
 use crate::rules::context::ApplyContext;
 use crate::{
-    Alert, AlertIdentity, AlertList, AlertTracking, Feature, Incident, IncidentEvent, MessageId, Millis, Room, Storage,
+    Alert, AlertIdentity, AlertList, AlertTracking, Incident, IncidentEvent, MessageId, Millis, Room, Storage,
 };
-
-/// The number of new alerts that are marked as such.
-const NEWS_MAX: usize = STORED_ALERTS_MAX - 1;
-
-/// Changes the tracking of an incident, if the format has any.
-pub(crate) fn update<S: Storage>(
-    storage: &mut S,
-    id: MessageId,
-    change: impl FnOnce(&mut AlertTracking),
-) -> Result<(), S::Error> {
-    let before = storage.alert_tracking(id)?;
-    let mut after = before.clone();
-    change(&mut after);
-    if after != before && storage.has_feature(Feature::Alerts) {
-        storage.set_alert_tracking(id, &after)
-    } else {
-        Ok(())
-    }
-}
-
-impl AlertTracking {
-    pub(crate) fn is_new(&self, alert: &Alert) -> bool {
-        alert.identity.is_some_and(|identity| self.news.contains(&identity))
-    }
-}
 
 /// Takes the alerts of a trigger that has just opened or repeated an incident. The newest of them `began` then, by the monitor's clock.
 pub(crate) fn receive<S: Storage>(
@@ -62,17 +37,7 @@ pub(crate) fn receive<S: Storage>(
         (news, has_grown)
     };
     tracking.unlisted = tracking.unlisted.max(list.unlisted);
-    tracking.news.splice(..0, news);
-    tracking.news.truncate(NEWS_MAX);
-
-    // A late copy of an earlier notification must not take the new alert out of the page that it has caused.
-    let awaits_page = tracking.is_pending || incident.acknowledged_by.is_none() && incident.steps == 0;
-    if !awaits_page || tracking.news.is_empty() || list.alerts.iter().any(|alert| tracking.is_new(alert)) {
-        if let Some(earlier) = tracking.latest.replace(incident.last_message).filter(|earlier| *earlier != id) {
-            storage.set_alerts(earlier, &AlertList::default())?;
-        }
-        storage.set_alerts(incident.last_message, &select_stored(list, &tracking))?;
-    }
+    store_alerts(storage, &incident, &mut tracking, list, news)?;
     if has_grown {
         tracking.grown = entry.index;
         interrupt(storage, entry, room, &mut incident, &mut tracking)?;
@@ -120,24 +85,6 @@ fn guess_news<S: Storage>(
     Ok(list.firing().filter(is_new).filter_map(|alert| alert.identity).collect())
 }
 
-/// Chooses the alerts to keep: the most severe one, the new ones, and then the others by severity.
-fn select_stored(list: &AlertList, tracking: &AlertTracking) -> AlertList {
-    let mut sorted = Vec::from_iter(list.alerts.iter().filter(|alert| !alert.title.is_empty()));
-    sorted.sort_by_key(|alert| (alert.is_resolved, Reverse(alert.rank())));
-    if let [_, others @ ..] = &mut sorted[..] {
-        others.sort_by_key(|alert| !tracking.is_new(alert));
-    }
-    let mut stored = AlertList::default();
-    let mut bytes = 0;
-    for alert in sorted.into_iter().take(STORED_ALERTS_MAX).cloned() {
-        let alert = if bytes > STORED_ALERTS_BYTES_MAX { alert.without_details() } else { alert };
-        bytes += alert.to_string().len();
-        stored.alerts.push(alert);
-    }
-    stored.unlisted = list.firing_count() - stored.firing_count();
-    stored
-}
-
 /// Makes an incident page for a new alert, now or as soon as it may. The caller stores `tracking`.
 fn interrupt<S: Storage>(
     storage: &mut S,
@@ -176,7 +123,7 @@ fn interrupt<S: Storage>(
 }
 
 /// Limits a new acknowledgement to the alerts that had arrived by the entry `seen`. It does not put off a pending alert either.
-pub(super) fn limit_acknowledgement<S: Storage>(
+pub(crate) fn limit_acknowledgement<S: Storage>(
     storage: &mut S,
     entry: &mut ApplyContext<'_>,
     room: &Room,
@@ -190,14 +137,4 @@ pub(super) fn limit_acknowledgement<S: Storage>(
         return Ok(());
     }
     storage.set_alert_tracking(incident.id, &tracking)
-}
-
-/// Records that an incident pages again, so that it is not snoozed, and no alert is pending.
-pub(crate) fn end_silence<S: Storage>(storage: &mut S, id: MessageId, now: Millis) -> Result<(), S::Error> {
-    update(storage, id, |tracking| {
-        tracking.snooze = None;
-        if std::mem::take(&mut tracking.is_pending) {
-            tracking.interrupted = Some(now);
-        }
-    })
 }

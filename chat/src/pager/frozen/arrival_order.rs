@@ -15,6 +15,7 @@ use super::hook_order::Order;
 use crate::limits::ORDERED_ALERTS_MAX;
 use crate::pager::arguments::{AlertText, IncidentSelector, JobAction};
 use crate::pager::incidents::records::{alert_id, hash_text};
+use crate::pager::intake::arrival::{PRECISION_MILLIS, as_of_entry, is_in_future};
 use crate::pager::request::PagingRequest;
 use crate::requests::integrations::access::{PAGING, room_for};
 use crate::rules::context::{ApplyContext, OrRefused};
@@ -22,11 +23,6 @@ use crate::{
     AlertArrivals, AlertId, Arrival, Dedup, Feature, Incident, IncidentRecord, JobName, MessageId, Millis, Outcome,
     Principal, ResolveCopy, Room, Storage, TriggerResult,
 };
-
-/// The error of the difference of two arrivals. Each is measured in ticks of a kernel, which take up to 10 ms.
-const PRECISION_MILLIS: i64 = 20;
-/// A request is late if its entry is this much newer than its arrival. The leader's clock may be two seconds off.
-const LATE_MILLIS: u64 = 2_500;
 
 /// What the web port knows about the time of a request.
 #[derive(Clone, Copy, Default)]
@@ -122,45 +118,6 @@ pub(crate) fn resolve_if_over<S: Storage>(
         entry.resolve_incident(storage, room, &incident, incident.sender)?;
     }
     Ok(())
-}
-
-/// Adds what the time of the entry shows. A request of the line protocol counts as arriving at that time.
-fn as_of_entry(arrival: Option<Arrival>, time: Millis) -> Arrival {
-    let Some(arrival) = arrival else { return Arrival { earliest: time, latest: time, ..Arrival::default() } };
-    let limit = Millis(time.0.saturating_add(LATE_MILLIS));
-    Arrival {
-        earliest: arrival.earliest.min(limit),
-        latest: arrival.latest.min(limit),
-        is_late: arrival.is_late || arrival.latest.0 + LATE_MILLIS < time.0,
-        ..arrival
-    }
-}
-
-impl Arrival {
-    fn has_same_receiver(self, other: Self) -> bool {
-        self.receiver != 0 && self.receiver == other.receiver
-    }
-
-    /// Returns whether this came first: at the same receiver, or else by more than `margin` milliseconds.
-    fn precedes(self, other: Self, margin: i64) -> bool {
-        if self.has_same_receiver(other) {
-            self.position < other.position
-        } else {
-            self.latest.0.saturating_add_signed(margin) < other.earliest.0
-        }
-    }
-
-    /// Combines the arrivals of two triggers of one incident.
-    fn merge(self, other: Self) -> Self {
-        Self {
-            receiver: if self.has_same_receiver(other) { self.receiver } else { 0 },
-            position: self.position.max(other.position),
-            earliest: self.earliest.max(other.earliest),
-            latest: self.latest.max(other.latest),
-            is_late: self.is_late && other.is_late,
-            is_abandoned: false,
-        }
-    }
 }
 
 impl Subject<'_> {
@@ -375,9 +332,4 @@ impl Statement<'_> {
             (Subject::Key(_), None) => Outcome::Counted(0),
         })
     }
-}
-
-/// Returns whether a stored arrival shows that the clocks were set back.
-fn is_in_future(time: Millis, now: Millis) -> bool {
-    time.0 > now.0.saturating_add(LATE_MILLIS)
 }

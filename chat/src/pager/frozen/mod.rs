@@ -1,0 +1,9 @@
+//! The rules that log entries before format 18 keep. **Do not change their effect**, and do not read them to learn today's pager.
+
+pub(super) mod alert_groups;
+pub(super) mod arrival_order;
+pub(super) mod arrivals;
+pub(super) mod bundling;
+pub(super) mod copies;
+mod hook_order;
+pub(super) mod snoozes;
