@@ -170,6 +170,8 @@ features! {
 
     /// The tables that hold every [`crate::Row`].
     Rows = 18,
+    /// Three rules decide what pages: which notifications count, what an answer covers, and what a pause holds back.
+    ThreeRules = 18,
 }
 
 #[cfg(test)]

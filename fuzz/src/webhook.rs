@@ -194,7 +194,7 @@ impl Post<'_> {
             let change = notification.change(purpose, &room, text_bytes);
             if let Some(change) = &change {
                 assert!(matches!(
-                    self.parse_request(&change.line(&self.key, None)),
+                    self.parse_request(&change.line(&self.key, true, None, format_of(Feature::ThreeRules))),
                     Request::Change(Change::Monitor(_))
                 ));
                 assert!(matches!(

@@ -38,6 +38,7 @@ mod oncall;
 mod oncall_http;
 mod oncall_notifications;
 mod oncall_relay;
+mod oncall_rules;
 mod oncall_stalls;
 mod oncall_upgrade;
 mod outages;

@@ -59,14 +59,15 @@ fn an_alert_that_fires_again_after_its_resolve_pages_again() {
 }
 
 #[test]
-fn a_repeated_resolve_closes_nothing_but_ends_the_window_after_a_persons_resolve() {
+fn a_repeated_resolve_counts_and_ends_the_window_after_a_persons_resolve() {
     let cluster = shared();
     let mut team = Team::new(&cluster, "am-person");
     let mut send = sender(&cluster, "am-person", team.login());
     triggered(&send(&firing("am-0", 0)), "new");
     assert_eq!(send(&resolved("am-0", 0)), closed(1));
+    triggered(&send(&firing("am-0", 0)), "new");
+    assert_eq!(send(&resolved("am-0", 0)), closed(1));
     let second = send(&firing("am-0", 0));
-    assert_eq!(send(&resolved("am-0", 0)), closed(0));
     team.owner.expect(&format!("@r|resolve|{}", triggered(&second, "new")), "@r|ok|resolve|1");
     assert_eq!(send(&firing("am-0", 0)), second);
     assert_eq!(team.incidents(), [""; 0]);

@@ -64,6 +64,8 @@ pub enum DataLine<'a> {
     },
     /// For `cards`: the alert's last snooze across flaps, which may have run out.
     CardSnooze { by: &'a str, until: Millis },
+    /// For `cards`: a page is due, for `only`, or else for the first in the on-call order whom the round has not paged.
+    CardDue { only: &'a str, round: Vec<&'a str> },
     /// For `cards`: an alert. The lines up to the next alert belong to it.
     Alert { state: &'a str, severity: &'a str, name: &'a str, title: &'a str },
     /// For `cards`: the description of an alert.
@@ -176,6 +178,7 @@ lines! { extensible DataLine {
     "incident_severity" IncidentSeverity { id, word, rank },
     "card" Card { id, room, from, triggered, severity, rank, firing, traits: Spaces },
     "card_snooze" CardSnooze { by, until },
+    "card_due" CardDue { only, round: Spaces },
     "alert" Alert { state, severity, name, title: Rest },
     "alert_description" AlertDescription { text: Rest },
     "alert_label" AlertLabel { name, value: Rest },

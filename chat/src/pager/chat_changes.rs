@@ -1,5 +1,6 @@
 //! What the pager does when the chat changes. These are the only functions of the pager that other rules call.
 
+use super::departures;
 use super::incidents::events::register_room;
 use super::notices::Loss;
 use crate::rules::context::ApplyContext;
@@ -21,6 +22,7 @@ pub fn before_leave<S: Storage>(
     member: &RoomMember,
 ) -> Result<(), S::Error> {
     entry.report_loss_in(storage, room, member, Loss::Membership)?;
+    departures::record(storage, entry, room, member)?;
     entry.review_duty_of(storage, room, member.account)
 }
 
@@ -37,7 +39,11 @@ pub fn after_suspension<S: Storage>(
     entry: &mut ApplyContext<'_>,
     account: AccountId,
 ) -> Result<(), S::Error> {
-    entry.report_loss(storage, account, Loss::Access)
+    for (room, member) in storage.rooms_of(account, usize::MAX)? {
+        entry.report_loss_in(storage, room, &member, Loss::Access)?;
+        departures::record(storage, entry, room, &member)?;
+    }
+    Ok(())
 }
 
 pub fn before_resumption<S: Storage>(

@@ -1,11 +1,17 @@
 //! Reads the timers of a room that are due, for the leader.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use super::departures;
+use super::incidents::cards::Card;
+use super::incidents::pauses;
 use super::phones::due_notices::{self, DueNotice};
 use super::schedule::room_schedule::{Schedule, add_names, everyone, schedule};
 use super::schedule::rosters::is_available;
-use crate::{AccountId, Duty, Feature, Incident, JobName, MessageId, Millis, Name, Roster, Storage, Text, Timer};
+use crate::{
+    AccountId, BundlingPause, Duty, Feature, Incident, JobName, MessageId, Millis, Name, Roster, Storage, Text, Timer,
+    Urgency,
+};
 
 /// The timers of a room that are due, and what the leader needs to act on them.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -19,7 +25,13 @@ pub struct DueWork {
     /// The incidents whose next step is due, or whose acknowledgement has ended, oldest first.
     pub incidents: Vec<Incident>,
     /// The incidents whose step follows a failed page, and must not wait long for bundling.
-    pub urgent: BTreeSet<MessageId>,
+    pub after_failure: BTreeSet<MessageId>,
+    /// The urgency of each incident whose step is due. It is empty before format 18.
+    pub urgencies: BTreeMap<MessageId, Urgency>,
+    /// The pauses after the room's recent pages.
+    pub pauses: Vec<BundlingPause>,
+    /// Whether a member has departed whose acknowledgements may still be in force.
+    pub has_departures: bool,
     /// The incidents that have inherited a snooze.
     pub snoozed: BTreeSet<MessageId>,
     /// Whether the last page of any incident has failed, due or not.
@@ -63,13 +75,16 @@ pub(super) fn due_work<S: Storage>(storage: &S, room: AccountId, now: Millis) ->
         }
     }
     let condition = storage.paging_condition(room.id)?;
-    let mut urgent = BTreeSet::new();
+    let mut after_failure = BTreeSet::new();
     for incident in incidents.iter().filter(|incident| incident.timer.is_some_and(|timer| timer.millis == 0)) {
-        let may_clear_failure = incident.only.is_some() && condition.failure.is_some();
-        if may_clear_failure
-            || incident.steps > 0 && storage.incident_record(incident.id)?.is_some_and(|record| record.failures > 0)
-        {
-            urgent.insert(incident.id);
+        if incident.steps > 0 && storage.incident_record(incident.id)?.is_some_and(|record| record.failures > 0) {
+            after_failure.insert(incident.id);
+        }
+    }
+    let mut urgencies = BTreeMap::new();
+    if storage.has_feature(Feature::ThreeRules) {
+        for incident in incidents.iter().filter(|incident| incident.acknowledged_by.is_none()) {
+            urgencies.insert(incident.id, Card::of(storage, incident, condition.overflow)?.urgency());
         }
     }
     let mut snoozed = BTreeSet::new();
@@ -88,10 +103,13 @@ pub(super) fn due_work<S: Storage>(storage: &S, room: AccountId, now: Millis) ->
     add_names(storage, &mut schedule.names, announced.iter().flat_map(|roster| roster.available.iter().copied()))?;
     let mut work = DueWork {
         room: room.name,
+        urgencies,
+        pauses: pauses::read(storage, room.id, &schedule.paging)?,
+        has_departures: departures::is_withdrawal_due(storage, room.id)?,
         schedule,
         everyone,
         incidents,
-        urgent,
+        after_failure,
         snoozed,
         unforwarded,
         untold,

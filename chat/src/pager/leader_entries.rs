@@ -29,24 +29,31 @@
 //! |planned|7|1799000               the maintenance that was planned for this time begins
 //! ```
 //!
+//! Format 18 adds:
+//!
+//! ```text
+//! |page-result|7|12|accepted|listed|||critical|52:52     the page's urgency precedes its steps
+//! |withdraw|7                      ends the acknowledgements of members who have left or been suspended
+//! ```
+//!
 //! Each names the version of what it ends. So an entry has no effect if it is logged twice, by a leader that was replaced, or after a
 //! member has acknowledged or a job has reported.
 
 use std::fmt::{self, Write};
 
 use super::fields::read_account;
-use super::frozen;
 use super::incidents::steps::{self, PageReport, incident_at};
-use super::incidents::{snoozes, tracking};
+use super::incidents::{pauses, snoozes, tracking};
 use super::intake::job_heartbeats;
 use super::schedule::handoffs::{self, Handoff};
 use super::schedule::holds;
+use super::{departures, frozen};
 use crate::grammar::number;
 use crate::limits::{INCIDENTS_MAX, MENTIONS_MAX, STEPS_PER_ENTRY_MAX};
 use crate::rules::context::{ApplyContext, OrRefused};
 use crate::{
     AccountId, Feature, Hold, HoldReason, IncidentEvent, JobName, MessageId, Millis, Outcome, PageResult, Room,
-    RoomPaging, Step, Storage, split_field,
+    RoomPaging, Step, Storage, Urgency, split_field,
 };
 
 const LISTED: &str = "listed";
@@ -84,6 +91,8 @@ pub enum LeaderRecord {
     Snoozed(Vec<Step>),
     /// The room's pending notice is posted.
     Notice,
+    /// The acknowledgements of members who have left or been suspended expire.
+    Withdraw,
     /// Another account is on call.
     Handoff(Handoff),
     /// This notice was sent to the phone of the person on call.
@@ -106,6 +115,9 @@ impl LeaderEntry {
     /// Returns the feature that this entry belongs to.
     pub fn feature(&self) -> Feature {
         match self.record {
+            LeaderRecord::PageResult(PageReport { urgency: Some(_), .. }, _) | LeaderRecord::Withdraw => {
+                Feature::ThreeRules
+            }
             LeaderRecord::PageResult(..) | LeaderRecord::Reroute(_) => Feature::PageResults,
             LeaderRecord::Retried(..) => Feature::PageRetries,
             LeaderRecord::Snoozed(_) => Feature::Answers,
@@ -138,6 +150,7 @@ impl LeaderEntry {
                 LeaderRecord::Missed(JobName::new(name).ok()?, number::parse(version)?)
             }
             "restart-timers" if room == args => LeaderRecord::RestartTimers,
+            "withdraw" if room == args => LeaderRecord::Withdraw,
             "page-result" => read_result(rest)?,
             "retried" => {
                 let (account, rest) = split_field(rest)?;
@@ -167,11 +180,12 @@ impl LeaderEntry {
             LeaderRecord::AckExpired(steps) => (format!("ack-expired|{room}"), steps),
             LeaderRecord::Missed(name, version) => return write!(out, "{}|{room}|{name}|{version}", Self::MISSED),
             LeaderRecord::RestartTimers => return write!(out, "restart-timers|{room}"),
-            LeaderRecord::PageResult(PageReport { account, result, is_listed, is_online, order }, steps) => {
+            LeaderRecord::PageResult(PageReport { account, result, is_listed, is_online, order, urgency }, steps) => {
+                let urgency = urgency.map(|urgency| format!("|{urgency}")).unwrap_or_default();
                 let listed = if *is_listed { LISTED } else { "" };
                 let online = if *is_online { ONLINE } else { "" };
                 let order: Vec<String> = order.iter().map(ToString::to_string).collect();
-                (format!("page-result|{room}|{account}|{result}|{listed}|{online}|{}", order.join(",")), steps)
+                (format!("page-result|{room}|{account}|{result}|{listed}|{online}|{}{urgency}", order.join(",")), steps)
             }
             LeaderRecord::Retried(account, result, steps) => (format!("retried|{room}|{account}|{result}"), steps),
             LeaderRecord::Snoozed(steps) => (format!("snoozed|{room}"), steps),
@@ -180,6 +194,7 @@ impl LeaderEntry {
                 let op = if handoff.news.is_some() { Self::ANNOUNCE } else { Self::HANDOFF };
                 return write!(out, "{op}|{room}|{handoff}");
             }
+            LeaderRecord::Withdraw => return write!(out, "withdraw|{room}"),
             LeaderRecord::Told(notice) => return write!(out, "told|{room}|{notice}"),
             LeaderRecord::Planned(since) => return write!(out, "planned|{room}|{}", since.0),
             LeaderRecord::Forwarded(notice) => return write!(out, "forwarded|{room}|{notice}"),
@@ -209,7 +224,7 @@ impl LeaderEntry {
             | LeaderRecord::Told(_)
             | LeaderRecord::Planned(_)
             | LeaderRecord::Hold(_, Some(_)) => 1,
-            LeaderRecord::RestartTimers | LeaderRecord::Hold(_, None) => INCIDENTS_MAX,
+            LeaderRecord::RestartTimers | LeaderRecord::Withdraw | LeaderRecord::Hold(_, None) => INCIDENTS_MAX,
         }
     }
 
@@ -225,6 +240,7 @@ impl LeaderEntry {
             LeaderRecord::Reroute(steps) => steps::reroute(storage, entry, &room, steps)?,
             LeaderRecord::Snoozed(steps) => snoozes::acknowledge_flaps(storage, entry, &room, steps)?,
             LeaderRecord::Notice => entry.post_notice(storage, room, Vec::new(), None, &[])?,
+            LeaderRecord::Withdraw => departures::withdraw_acknowledgements(storage, entry, room.id)?,
             LeaderRecord::Handoff(handoff) => handoff.apply(storage, entry, room)?,
             LeaderRecord::Forwarded(notice) => handoffs::record_forwarded(storage, room.id, *notice)?,
             LeaderRecord::Told(notice) => handoffs::record_told(storage, room.id, *notice)?,
@@ -252,10 +268,14 @@ fn read_steps(steps: &str) -> Option<Vec<Step>> {
     steps.split(',').map(read).collect::<Option<Vec<_>>>().filter(|steps| steps.len() <= STEPS_PER_ENTRY_MAX)
 }
 
-/// Reads `account|result|listed|online|order|steps`.
+/// Reads `account|result|listed|online|order[|urgency]|steps`.
 fn read_result(fields: &str) -> Option<LeaderRecord> {
-    let [account, result, listed, online, order, steps] = fields.split('|').collect::<Vec<_>>()[..] else {
+    let [account, result, listed, online, order, rest] = fields.splitn(6, '|').collect::<Vec<_>>()[..] else {
         return None;
+    };
+    let (urgency, steps) = match split_field(rest) {
+        Some((word, steps)) => (Some(Urgency::from_token(word)?), steps),
+        None => (None, rest),
     };
     let flag = |field: &str, word| (field.is_empty() || field == word).then_some(field == word);
     let report = PageReport {
@@ -264,6 +284,7 @@ fn read_result(fields: &str) -> Option<LeaderRecord> {
         is_listed: flag(listed, LISTED)?,
         is_online: flag(online, ONLINE)?,
         order: order.split_terminator(',').map(read_account).collect::<Option<_>>()?,
+        urgency,
     };
     Some(LeaderRecord::PageResult(report, read_steps(steps)?))
 }
@@ -317,6 +338,7 @@ fn restart_timers<S: Storage>(
             storage.set_job_heartbeat(&heartbeat)?;
         }
     }
+    pauses::restart(storage, entry, room)?;
     for (_, time) in &mut paging.recent_pages {
         *time = now.min(*time);
     }

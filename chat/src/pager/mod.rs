@@ -11,6 +11,14 @@
 //!                       resolved (from both states)
 //! ```
 //!
+//! # Three rules decide what pages
+//!
+//! 1. Every outage that still lasts pages, and a recovery ends only what began before it: [`intake::outages`].
+//! 2. An answer covers what was firing when it was given, at that severity: [`incidents::coverage`].
+//! 3. What is more urgent than a person's last page rings at once: [`incidents::pauses`].
+//!
+//! Each is a function without a storage. Log entries before format 18 keep the rules in [`frozen`].
+//!
 //! # The subjects
 //!
 //! [`intake`] decides what a *notification* does. A monitor sends each one to several hosts and repeats it, and a stalled host passes it on
@@ -45,6 +53,7 @@
 
 mod arguments;
 pub(crate) mod chat_changes;
+mod departures;
 mod due_work;
 mod fields;
 mod frozen;
@@ -72,16 +81,19 @@ pub use health::problems::PagingProblem;
 pub use health::readiness::{PagedPerson, PagedPhone, RoomReadiness, Team};
 pub use health::removal_impact::{ImpactKind, ImpactSearch, PagingImpact, PagingImpacts, PlannedRemoval};
 pub use incidents::answers::IncidentAnswer;
+pub use incidents::coverage::{Addition, Coverage, ECHO_WAIT_MILLIS, Firing, FlapSnooze, Observation};
 pub use incidents::history::{
     AlertId, AlertTracking, Flapping, IncidentArchive, IncidentPosition, IncidentRecord, PagingCondition,
     PendingNotice, SeenNotifications, Snooze,
 };
 pub use incidents::incident::{Incident, IncidentEvent, JobHeartbeat, Step, Timer, TriggerResult};
 pub use incidents::look_back::LookBackAnswer;
+pub use incidents::pauses::{BundlingPause, SHORT_PAUSE_MILLIS, Urgency};
 pub use incidents::steps::PageReport;
 pub use intake::alert::{Alert, AlertIdentity, AlertLink, AlertList, shorten};
 pub use intake::arrival::Arrival;
 pub use intake::monitors::MonitorRequest;
+pub use intake::outages::{Decision, KeyHistory, Latest, Notification, Novelty, Original, Says, SenderKind, Statement};
 pub use intake::severity::Severity;
 pub use leader_entries::{LeaderEntry, LeaderRecord};
 pub use phones::confirmation::ConfirmedPage;

@@ -14,7 +14,8 @@ use super::arguments::{AlertText, IncidentSelector, JobAction, PagingSetting, Pe
 use super::fields::{NO_INCIDENT, OrEmpty, TOO_SHORT, optional, read_room};
 use super::frozen::arrival_order::{self, Timing};
 use super::incidents::lifecycle;
-use super::intake::job_heartbeats;
+use super::intake::monitors::MonitorDetails;
+use super::intake::{job_heartbeats, notifications};
 use super::schedule::rotations;
 use crate::grammar::number;
 use crate::limits::{
@@ -27,8 +28,8 @@ use crate::rules::command::parse_ids;
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::rules::rule::Rule;
 use crate::{
-    Change, Dedup, Done, ErrCode, JobName, LocalStart, Mentions, MessageId, Millis, Name, OkLine, Outcome, Principal,
-    Quota, Refusal, Request, RoomPaging, Shifts, Storage, Text, TimeSpan, split_field,
+    Change, Dedup, Done, ErrCode, Feature, JobName, LocalStart, Mentions, MessageId, Millis, Name, OkLine, Outcome,
+    Principal, Quota, Refusal, Request, RoomPaging, Shifts, Storage, Text, TimeSpan, split_field,
 };
 
 /// A request that changes the on-call state of a room.
@@ -252,6 +253,9 @@ impl Rule for Box<PagingRequest> {
         entry: &mut ApplyContext<'_>,
     ) -> OrRefused<Outcome, S> {
         self.check_duration::<S>(entry)?;
+        if storage.has_feature(Feature::ThreeRules) {
+            return notifications::apply(storage, entry, me, self, &MonitorDetails::default());
+        }
         arrival_order::apply(storage, me, entry, self, Timing::default(), |storage, entry| {
             self.perform(storage, me, entry)
         })

@@ -5,6 +5,7 @@ mod answers;
 mod arrival_order;
 mod copies;
 mod duty;
+mod histories;
 mod hooks;
 mod integrations;
 mod look_back;
@@ -12,6 +13,8 @@ mod notices;
 mod phones;
 mod results;
 mod schedules;
+mod story;
+mod three_rules;
 
 use proptest::prelude::*;
 

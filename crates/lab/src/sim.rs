@@ -15,7 +15,7 @@ use std::thread;
 use std::time::Instant;
 
 use clap::Parser;
-use plainsong_sim::{ON_CALL_FROM, SECOND, Summary, Trace, Violation, add, replay_command, run};
+use plainsong_sim::{ON_CALL_FROM, SECOND, Summary, Trace, Violation, add, excessive_excuses, replay_command, run};
 
 /// The number of seeds between two lines of progress.
 const PROGRESS_INTERVAL: u64 = 1_000;
@@ -94,5 +94,9 @@ fn run_many(&Args { from, seeds, jobs, on_call, .. }: &Args) -> ExitCode {
         }
     }
     println!("{seeds} seeds, {failed} failed: {sum:?}");
-    if failed == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+    let excuses = excessive_excuses(&sum);
+    for excuse in &excuses {
+        println!("{excuse}");
+    }
+    if failed == 0 && excuses.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }

@@ -71,6 +71,11 @@ impl World {
                     Event::Post { host, life, mail: Box::new(ReplicaEvent::AwayCommandEnded(waiting.account, end)) },
                 );
             }
+            Action::ExplainPage(reason) => {
+                self.note(|| format!("host {host} decides {reason:?}"));
+                let pager = self.pager(host);
+                self.checkers.paging.check_reason(&self.checkers.model, self.now, pager, &reason);
+            }
             Action::Phone(action) => self.run_phone_action(host, life, *action),
             Action::RequestWatchdog => self.on_watchdog_requested(host),
             Action::RunPageCommand(page) => self.run_page_command(host, life, &page),

@@ -72,7 +72,7 @@ mod trace;
 mod upgrades;
 mod world;
 
-pub use run::{Summary, add, run};
+pub use run::{Summary, add, excessive_excuses, run};
 pub use scenario::ON_CALL_FROM;
 pub use seeds::{Violation, replay_command};
 pub use trace::Trace;

@@ -300,3 +300,16 @@ impl World {
         }
     }
 }
+
+/// Describes each kind of check of which many runs together have excused more than a twentieth.
+pub fn excessive_excuses(sum: &Summary) -> Vec<String> {
+    /// A few runs can have this many by chance.
+    const TOLERATED: u64 = 20;
+    let describe = |(name, excused): (&String, &u64)| {
+        let kind = name.strip_prefix("oncall_excused_")?;
+        let checked = sum.get(&format!("oncall_checked_{kind}")).copied().unwrap_or(0);
+        (*excused > TOLERATED + (checked + excused) / 20)
+            .then(|| format!("{excused} checks of {kind} were excused, and {checked} made"))
+    };
+    sum.iter().filter_map(describe).collect()
+}

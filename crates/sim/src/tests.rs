@@ -8,7 +8,7 @@
 use plainsong_consensus::Mode;
 
 use crate::faults::Fault;
-use crate::run::{Summary, add, run, run_scenario};
+use crate::run::{Summary, add, excessive_excuses, run, run_scenario};
 use crate::scenario::{FORGET_FROM, ON_CALL_FROM, PRIMARY_BACKUP_FROM, Scenario, TEAM_INTERVAL};
 use crate::seeds::{capture_panics, regression_seeds, replay_command, try_seed};
 use crate::sites::Sites;
@@ -49,6 +49,7 @@ fn run_all(seeds: impl Iterator<Item = u64>) -> Summary {
             }
         }
     }
+    failed.extend(excessive_excuses(&all));
     // The failures are printed, because the panic hook hides the message of the assertion.
     for text in failed.iter() {
         println!("{text}");

@@ -15,7 +15,12 @@ const INSTALLED_WITHIN: u64 = 300 * MS;
 const NEWER: Formats = Formats { needs, ..Formats::RELEASED };
 
 fn needs(command: &Command) -> Format {
-    Format(u64::from(matches!(command, Command::Erase { .. }))).max((Formats::RELEASED.needs)(command))
+    match command {
+        Command::Erase { .. } => Format(1),
+        // The model does not know the frozen rules for these.
+        Command::Change { change: chat::Change::Monitor(_) | chat::Change::Answer(_), .. } => Format(18),
+        _ => (Formats::RELEASED.needs)(command),
+    }
 }
 
 impl World {

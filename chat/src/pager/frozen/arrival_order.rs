@@ -104,22 +104,6 @@ pub(crate) fn apply<S: Storage>(
     Ok(outcome)
 }
 
-/// Resolves an incident that has just paged, if its sender had resolved it before it was opened.
-pub(crate) fn resolve_if_over<S: Storage>(
-    storage: &mut S,
-    entry: &mut ApplyContext<'_>,
-    room: &Room,
-    record: &IncidentRecord,
-) -> Result<(), S::Error> {
-    if let Some(alert) = record.alert
-        && storage.alert_arrivals(room.id, alert)?.is_some_and(|known| known.ends_after_page == Some(record.id))
-        && let Some(incident) = storage.incident(record.id)?
-    {
-        entry.resolve_incident(storage, room, &incident, incident.sender)?;
-    }
-    Ok(())
-}
-
 impl Subject<'_> {
     fn alert_id(self, me: &Principal, room: &Room) -> AlertId {
         match self {

@@ -7,3 +7,4 @@ pub(super) mod bundling;
 pub(super) mod copies;
 mod hook_order;
 pub(super) mod snoozes;
+pub(super) mod upgrade;

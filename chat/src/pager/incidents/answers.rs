@@ -9,7 +9,7 @@
 use std::fmt::{self, Write};
 
 use super::events::named_member;
-use super::{lifecycle, records, snoozes, tracking};
+use super::{lifecycle, records, snoozes};
 use crate::grammar::number;
 use crate::limits::{INCIDENT_IDS_MAX, MENTIONS_MAX, MESSAGE_ID_MAX, SNOOZE_MILLIS_MAX};
 use crate::pager::arguments::IncidentSelector;
@@ -56,7 +56,7 @@ fn hand_over<S: Storage>(
     let Some(mut incident) = storage.incident(id)? else { return Ok(0) };
     // This also stores the record, which says whether the trigger has named a person.
     records::answer(storage, &incident)?;
-    tracking::end_silence(storage, id, entry.time)?;
+    snoozes::end_all(storage, entry, &incident)?;
     incident.only = Some(account);
     incident.is_escalation_pending = false;
     entry.restart_paging(storage, &mut incident)?;

@@ -2,9 +2,11 @@
 
 use bytes::BytesMut;
 
+use super::snoozes;
 use crate::pager::notices::is_program;
 use crate::{
     AccountId, Alert, AlertList, AlertTracking, DataLine, Incident, IncidentEvent, MessageId, Name, Severity, Storage,
+    Urgency,
 };
 
 /// What is known about an incident without reading its texts.
@@ -17,6 +19,8 @@ pub(crate) struct Card {
     /// The message that describes the incident now.
     current: MessageId,
     is_overflow: bool,
+    /// Whether it pages only the member who has triggered it.
+    is_for_sender: bool,
 }
 
 /// The alerts of a card, of which there is at least one. The first gives the card its title.
@@ -40,6 +44,7 @@ impl Card {
             current: tracking.latest.unwrap_or(id),
             tracking,
             is_overflow: false,
+            is_for_sender: false,
         })
     }
 
@@ -47,6 +52,7 @@ impl Card {
     pub fn of<S: Storage>(storage: &S, incident: &Incident, overflow: Option<MessageId>) -> Result<Self, S::Error> {
         let Incident { id, room, sender, .. } = *incident;
         let mut card = Self::of_resolved(storage, room, id)?;
+        card.is_for_sender = incident.only == Some(sender);
         card.is_overflow = overflow == Some(id);
         // A page is needed for the newest alert that has overflowed, unless an unanswered one is more severe.
         if card.is_overflow
@@ -60,6 +66,14 @@ impl Card {
             || card.severity.is_some();
         card.is_from_person = !is_alert && !card.is_overflow && !is_program(storage, room, sender)?;
         Ok(card)
+    }
+
+    pub fn urgency(&self) -> Urgency {
+        match (self.is_from_person, self.is_for_sender) {
+            (true, true) => Urgency::Test,
+            (true, false) => Urgency::Person,
+            (false, _) => Urgency::of_alert(self.severity.as_ref()),
+        }
     }
 
     pub fn rank(&self) -> u64 {
@@ -105,8 +119,9 @@ fn write<S: Storage>(storage: &S, account: AccountId, id: MessageId, out: &mut B
         return Ok(false);
     }
     let Some(message) = storage.message_in_mailbox(room, id)? else { return Ok(false) };
-    let card = match storage.incident(id)? {
-        Some(incident) => Card::of(storage, &incident, storage.paging_condition(room)?.overflow)?,
+    let incident = storage.incident(id)?;
+    let card = match &incident {
+        Some(incident) => Card::of(storage, incident, storage.paging_condition(room)?.overflow)?,
         None if storage.facts(id)?.first_event(IncidentEvent::Triggered).is_some() => {
             Card::of_resolved(storage, room, id)?
         }
@@ -127,15 +142,30 @@ fn write<S: Storage>(storage: &S, account: AccountId, id: MessageId, out: &mut B
     }
     .write(out);
     if let Some(latest) = key.map_or(Ok(None), |key| storage.latest_incident_record(room, key))?
-        && let Some(snooze) = storage.alert_tracking(latest.id)?.snooze
+        && let Some(snooze) = snoozes::of_incident(storage, room, id, latest.id)?
     {
         let name = storage.name_of(snooze.by)?;
         DataLine::CardSnooze { by: name.as_ref().map_or("", Name::as_str), until: snooze.until }.write(out);
+    }
+    if let Some(incident) = incident.filter(|one| one.last_paged.is_some() || card.tracking.snooze.is_none()) {
+        write_due_step(storage, &incident, out)?;
     }
     for alert in &list.alerts {
         write_alert(alert, card.tracking.is_new(alert), out);
     }
     Ok(true)
+}
+
+fn write_due_step<S: Storage>(storage: &S, incident: &Incident, out: &mut BytesMut) -> Result<(), S::Error> {
+    let is_due = incident.acknowledged_by.is_none() && incident.timer.is_some_and(|timer| timer.millis == 0);
+    if !is_due || incident.can_be_held() && storage.duty(incident.room)?.hold.is_some() {
+        return Ok(());
+    }
+    let only = incident.only.map_or(Ok(None), |account| storage.name_of(account))?;
+    let round = incident.round.iter().map(|account| storage.name_of(*account)).collect::<Result<Vec<_>, _>>()?;
+    let round = round.iter().flatten().map(Name::as_str).collect();
+    DataLine::CardDue { only: only.as_ref().map_or("", Name::as_str), round }.write(out);
+    Ok(())
 }
 
 fn write_alert(alert: &Alert, is_new: bool, out: &mut BytesMut) {

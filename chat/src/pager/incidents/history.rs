@@ -99,7 +99,7 @@ pub struct AlertTracking {
     pub interrupted: Option<Millis>,
     /// Whether a new alert is waiting to end the acknowledgement.
     pub is_pending: bool,
-    /// The snooze, which passes on to the next incident with the same key. It may have run out.
+    /// The snooze across flaps that covers the incident. It may have run out.
     pub snooze: Option<Snooze>,
 }
 

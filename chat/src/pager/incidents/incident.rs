@@ -62,6 +62,11 @@ pub struct Incident {
 }
 
 impl Incident {
+    /// Returns whether its first page waits, because its trigger may be an [echo](crate::Novelty::Echo).
+    pub fn is_echo(&self) -> bool {
+        self.steps == 0 && self.acknowledged_by.is_none() && self.timer.is_some_and(|timer| timer.millis > 0)
+    }
+
     /// Identifies what the incident is waiting for: its next step, or the expiry of its acknowledgement.
     pub fn step(&self) -> Step {
         Step { incident: self.id, version: self.version }

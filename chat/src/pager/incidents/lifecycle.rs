@@ -1,7 +1,7 @@
 //! The rules of `trigger`, `acknowledge`, `escalate` and `resolve`.
 
 use super::events::{named_member, register_room};
-use super::{archives, records, tracking};
+use super::{archives, interruptions, records, snoozes, tracking};
 use crate::limits::{INCIDENTS_DURING_HOLD_MAX, INCIDENTS_MAX};
 use crate::pager::arguments::{AlertText, IncidentSelector};
 use crate::pager::frozen;
@@ -285,7 +285,7 @@ pub(crate) fn escalate<S: Storage>(
     incident.timer = Some(entry.timer(0));
     incident.steps = 0;
     storage.set_incident(&incident)?;
-    tracking::end_silence(storage, id, entry.time)?;
+    snoozes::end_all(storage, entry, &incident)?;
     entry.record_incident_event(storage, &room, id, IncidentEvent::Escalated, me.id)?;
     entry.announce_timer(room.id, 0);
     Ok(Outcome::Counted(1))
@@ -331,7 +331,11 @@ impl ApplyContext<'_> {
         records::answer(storage, &incident)?;
         followers::add_responder(storage, room.id, incident.id, by)?;
         self.record_incident_event(storage, room, incident.id, IncidentEvent::Acknowledged, by)?;
-        frozen::alert_groups::limit_acknowledgement(storage, self, room, &mut incident, seen)
+        if storage.has_feature(Feature::ThreeRules) {
+            interruptions::on_acknowledged(storage, self, room, incident, seen)
+        } else {
+            frozen::alert_groups::limit_acknowledgement(storage, self, room, &mut incident, seen)
+        }
     }
 
     /// Resolves an incident in the name of the account `by`.

@@ -96,6 +96,7 @@ pub(crate) const INCIDENTS: Op = Op {
         "incident_event",
         "card",
         "card_snooze",
+        "card_due",
         "alert",
         "alert_description",
         "alert_label",

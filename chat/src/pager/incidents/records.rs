@@ -2,9 +2,9 @@
 
 use std::fmt::Write as _;
 
+use super::snoozes;
 use crate::fnv::Fnv1a;
 use crate::limits::{RESOLVED_RECORDS_MAX, ROUND_ACCOUNTS_MAX};
-use crate::pager::frozen;
 use crate::rules::context::ApplyContext;
 use crate::{AccountId, AlertId, Feature, Flapping, Incident, IncidentRecord, MessageId, Millis, Storage};
 
@@ -63,12 +63,16 @@ pub(crate) fn open<S: Storage>(storage: &mut S, incident: &mut Incident, now: Mi
         return Ok(());
     }
     let mut record = new_record(incident);
-    if let Some(alert) = record.alert
-        && let Some(previous) = storage.latest_incident_record(incident.room, alert)?
-    {
-        if !record.is_named {
-            frozen::snoozes::inherit(storage, previous.id, incident.id, now)?;
-        }
+    let previous = record.alert.map_or(Ok(None), |alert| storage.latest_incident_record(incident.room, alert))?;
+    if record.alert.is_some() {
+        snoozes::inherit(
+            storage,
+            previous.as_ref().filter(|_| !record.is_named).map(|previous| previous.id),
+            incident,
+            now,
+        )?;
+    }
+    if let Some(previous) = previous {
         record.seen.resolves = previous.seen.resolves;
         if previous.resolved.is_some_and(|time| now.0.abs_diff(time.0) < QUIET_MILLIS) {
             record.seen.newest = previous.seen.newest;
@@ -154,6 +158,8 @@ pub(super) fn close<S: Storage>(storage: &mut S, incident: &Incident, now: Milli
     }
     update(storage, incident, |record| {
         record.resolved = Some(now);
+        // An echo is no flap.
+        record.flapping.unanswered = record.flapping.unanswered.saturating_sub(incident.is_echo().into());
         record.has_failed_round = false;
         record.flapping.round.clone_from(&incident.round);
     })?;

@@ -1,19 +1,21 @@
 //! Snoozes an alert across its flaps.
 //!
-//! Each new incident inherits the snooze from the previous one with its key. The leader then logs an acknowledgement in place of its page,
+//! Each new incident inherits the snoozes from the previous one with its key. The leader then logs an acknowledgement in place of its page,
 //! so every client shows who has silenced it, and until when. That is an entry of its own, so released clients see an ordinary incident and
 //! then an ordinary acknowledgement. A snooze that is lost or in doubt pages.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::interruptions::read_coverage;
 use super::steps::incident_at;
 use super::{records, tracking};
 use crate::limits::SNOOZE_MILLIS_MAX;
-use crate::pager::frozen::{self, arrival_order};
+use crate::pager::frozen;
+use crate::pager::intake::notifications::resolve_if_over;
 use crate::rules::context::ApplyContext;
 use crate::{
-    AccountId, Incident, MessageId, Millis, Principal, Room, Snooze, Step, Storage, TimeSpan, comma_separated,
-    notice_time,
+    AccountId, Coverage, Feature, FlapSnooze, Incident, MessageId, Millis, Principal, Room, Snooze, Step, Storage,
+    TimeSpan, comma_separated, notice_time,
 };
 
 /// An incident that a member has named.
@@ -48,10 +50,13 @@ pub(crate) fn set<S: Storage>(
     let mut announced = BTreeMap::<AccountId, Vec<MessageId>>::new();
     for id in ids {
         let Some(target) = find_target(storage, me.id, *id)? else { continue };
-        if changed.contains(&target.latest) {
+        let result = if storage.has_feature(Feature::ThreeRules) {
+            change(storage, entry, &target, snooze)?
+        } else if changed.contains(&target.latest) {
             continue;
-        }
-        let result = frozen::snoozes::set(storage, entry, &target, snooze)?;
+        } else {
+            frozen::snoozes::set(storage, entry, &target, snooze)?
+        };
         changed.extend((result != SnoozeResult::Unchanged).then_some(target.latest));
         if result == SnoozeResult::Changed {
             announced.entry(target.room.id).or_default().push(*id);
@@ -73,6 +78,83 @@ pub(crate) fn set<S: Storage>(
         entry.tell_of_change(storage, room, line, on_call)?;
     }
     Ok(changed.len() as u64)
+}
+
+/// Adds a snooze for what the named incident has, or ends all snoozes of its key.
+fn change<S: Storage>(
+    storage: &mut S,
+    entry: &mut ApplyContext<'_>,
+    &Target { ref room, id, latest, recurs }: &Target,
+    snooze: Option<Snooze>,
+) -> Result<SnoozeResult, S::Error> {
+    let mut coverage = read_coverage(storage, room.id, latest)?;
+    match snooze {
+        Some(snooze) => {
+            let firing =
+                if id == latest { coverage.firing.clone() } else { read_coverage(storage, room.id, id)?.firing };
+            coverage.add_snooze(FlapSnooze { snooze, index: entry.index, firing });
+        }
+        None if coverage.snoozes.is_empty() => return Ok(SnoozeResult::Unchanged),
+        None => coverage.snoozes.clear(),
+    }
+    let covering = coverage.snooze_for(&coverage.firing, entry.time);
+    if let Some((snooze, covering)) = snooze.zip(covering)
+        && let Some(incident) = storage.incident(latest)?
+        && incident.version != entry.index
+    {
+        entry.acknowledge_for(storage, room, incident, Snooze { until: snooze.until.min(covering.until), ..snooze })?;
+    }
+    if !recurs {
+        return Ok(SnoozeResult::Acknowledged);
+    }
+    tracking::update(storage, latest, |tracking| tracking.snooze = covering)?;
+    storage.set_row(latest, &(), entry.index, &coverage)?;
+    Ok(SnoozeResult::Changed)
+}
+
+/// Gives a new incident with a key the snoozes of the `previous` one. Its alerts, which follow, can still show that none covers it.
+pub(super) fn inherit<S: Storage>(
+    storage: &mut S,
+    previous: Option<MessageId>,
+    incident: &Incident,
+    now: Millis,
+) -> Result<(), S::Error> {
+    let id = incident.id;
+    if !storage.has_feature(Feature::ThreeRules) {
+        return previous.map_or(Ok(()), |previous| frozen::snoozes::inherit(storage, previous, id, now));
+    }
+    let previous = previous.map(|previous| read_coverage(storage, incident.room, previous)).transpose()?;
+    let coverage = Coverage { observed: id.0, ..previous.unwrap_or_default().inherited(now) };
+    if let Some(snooze) = coverage.snooze_for(&coverage.firing, now) {
+        tracking::update(storage, id, |tracking| tracking.snooze = Some(snooze))?;
+    }
+    storage.set_row(id, &(), id.0, &coverage)
+}
+
+/// Ends the snoozes of an incident that a person wants to page.
+pub(super) fn end_all<S: Storage>(
+    storage: &mut S,
+    entry: &ApplyContext<'_>,
+    incident: &Incident,
+) -> Result<(), S::Error> {
+    if let Some(coverage) = storage.row::<Coverage>(incident.id, &())?.filter(|coverage| !coverage.snoozes.is_empty()) {
+        storage.set_row(incident.id, &(), entry.index, &Coverage { snoozes: Vec::new(), ..coverage })?;
+    }
+    tracking::end_silence(storage, incident.id, entry.time)
+}
+
+/// Returns the snooze that covers the flaps of an incident, whose key has the `latest` one. It may have run out.
+pub(super) fn of_incident<S: Storage>(
+    storage: &S,
+    room: AccountId,
+    id: MessageId,
+    latest: MessageId,
+) -> Result<Option<Snooze>, S::Error> {
+    let coverage = read_coverage(storage, room, latest)?;
+    if id == latest || coverage.snoozes.is_empty() {
+        return Ok(coverage.snooze_for(&coverage.firing, Millis(0)));
+    }
+    Ok(coverage.snooze_for(&read_coverage(storage, room, id)?.firing, Millis(0)))
 }
 
 fn find_target<S: Storage>(storage: &S, member: AccountId, id: MessageId) -> Result<Option<Target>, S::Error> {
@@ -109,7 +191,7 @@ pub(crate) fn acknowledge_flaps<S: Storage>(
         {
             let record = records::of(storage, &incident)?;
             entry.acknowledge_incident(storage, room, incident, by, Some(entry.timer(left)), None)?;
-            arrival_order::resolve_if_over(storage, entry, room, &record)?;
+            resolve_if_over(storage, entry, room, &record)?;
         } else {
             tracking::update(storage, incident.id, |tracking| tracking.snooze = None)?;
         }

@@ -1,13 +1,15 @@
 //! The rules that end the steps of incidents, record the results of their pages, and start the following steps.
 
+use super::pauses;
 use super::records::{self, advance_round};
 use crate::limits::INCIDENT_STEPS_MAX;
-use crate::pager::frozen::{self, arrival_order};
+use crate::pager::frozen;
+use crate::pager::intake::notifications::resolve_if_over;
 use crate::pager::schedule::duty_records;
 use crate::rules::context::ApplyContext;
 use crate::{
-    AccountId, Incident, IncidentEvent, IncidentRecord, PageResult, PagingCondition, Room, RoomPaging, Step, Storage,
-    Timer,
+    AccountId, BundlingPause, Incident, IncidentEvent, IncidentRecord, PageResult, PagingCondition, Room, RoomPaging,
+    Step, Storage, Timer, Urgency,
 };
 
 /// What the leader knows about a page that has ended.
@@ -23,6 +25,8 @@ pub struct PageReport {
     pub is_online: bool,
     /// The on-call order when the page began. It is left out if the page was accepted.
     pub order: Vec<AccountId>,
+    /// How urgent the page was. Entries before format 18 do not say.
+    pub urgency: Option<Urgency>,
 }
 
 impl PageReport {
@@ -69,7 +73,7 @@ pub(crate) fn end<S: Storage>(
             None => record_late_result(storage, entry, room, report, *step)?,
         };
         if let Some(record) = record.as_ref().filter(|_| is_accepted || !report.is_listed) {
-            arrival_order::resolve_if_over(storage, entry, room, record)?;
+            resolve_if_over(storage, entry, room, record)?;
         }
         has_counted |= record.is_some();
         // Any member can page somebody who has no phone, which says nothing about the room.
@@ -83,7 +87,11 @@ pub(crate) fn end<S: Storage>(
     if let Some(account) = report.paged().filter(|account| has_counted && *account != room.id) {
         duty_records::record_page(storage, room.id, entry.time, &paging, account)?;
     }
-    frozen::bundling::start_bundling(storage, entry, room, paging, report.paged())
+    let Some(urgency) = report.urgency else {
+        return frozen::bundling::start_bundling(storage, entry, room, paging, report.paged());
+    };
+    let pause = BundlingPause { account: report.account, since: entry.time, urgency, has_failed: !is_accepted };
+    pauses::start(storage, entry, room.id, &paging, pause)
 }
 
 fn end_step<S: Storage>(
@@ -173,7 +181,7 @@ pub(crate) fn record_retry<S: Storage>(
     (account, result): (AccountId, PageResult),
     steps: &[Step],
 ) -> Result<(), S::Error> {
-    let report = PageReport { account, result, is_listed: true, is_online: false, order: Vec::new() };
+    let report = PageReport { account, result, is_listed: true, is_online: false, order: Vec::new(), urgency: None };
     let mut has_counted = false;
     for step in steps {
         let Some(mut incident) = triggered_at(storage, room, *step)? else {
@@ -199,7 +207,7 @@ pub(crate) fn record_retry<S: Storage>(
         incident.timer = Some(entry.timer(paging.escalate.millis()));
         incident.version = entry.index;
         storage.set_incident(&incident)?;
-        arrival_order::resolve_if_over(storage, entry, room, &record)?;
+        resolve_if_over(storage, entry, room, &record)?;
     }
     if has_counted {
         let condition = storage.paging_condition(room.id)?;

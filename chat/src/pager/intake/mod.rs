@@ -4,5 +4,7 @@ pub(super) mod alert;
 pub(super) mod arrival;
 pub(super) mod job_heartbeats;
 pub(super) mod monitors;
+pub(super) mod notifications;
 pub(super) mod ops;
+pub(super) mod outages;
 pub(super) mod severity;

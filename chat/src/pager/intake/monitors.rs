@@ -6,13 +6,12 @@
 //! monitor||||arrival=7.90.1500.1500.1.0|38|#ops|db1             and so does an `Arrival`
 //! monitor||||alerts=19:firing=→title=down→|35|#ops||db1||down   and an `AlertList`, after its length
 //! monitor|7301|1798513200000||hook|38|#ops|db1                  a hook's time is that of a change of state
+//! monitor|7301|||hook|keyed|38|#ops|db1                         the flags `new` and `keyed` follow it
 //! ```
-//!
-//! A monitor sends each notification to several replicas, and repeats it. The state recognises the copies, because only the state knows
-//! whether the alert was resolved in between. In doubt, a trigger pages again, and a resolve closes nothing.
 
 use std::fmt::{self, Write};
 
+use super::notifications;
 use crate::grammar::number;
 use crate::limits::MESSAGE_ID_MAX;
 use crate::pager::arguments::JobAction;
@@ -23,8 +22,8 @@ use crate::requests::integrations::access::{PAGING, room_for};
 use crate::rules::context::{ApplyContext, OrRefused};
 use crate::rules::rule::Rule;
 use crate::{
-    AccountId, AlertList, Arrival, ErrCode, Feature, Incident, Millis, Name, OkLine, Outcome, Principal, Quota,
-    Refusal, Severity, Storage, TimeSpan, split_field,
+    AccountId, AlertList, Arrival, ErrCode, Feature, Incident, Millis, Name, Novelty, Observation, OkLine, Outcome,
+    Principal, Quota, Refusal, Severity, Storage, TimeSpan, split_field,
 };
 
 /// The op of a [`MonitorRequest`].
@@ -37,7 +36,7 @@ pub struct MonitorRequest {
     pub(crate) request: Box<PagingRequest>,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct MonitorDetails {
     /// A number that is equal for all copies of a notification.
     pub fingerprint: Option<u64>,
@@ -45,21 +44,35 @@ pub(crate) struct MonitorDetails {
     pub time: Option<Millis>,
     /// The timeout that a job's failure gives to its heartbeat.
     pub timeout: Option<TimeSpan>,
-    /// Whether [`crate::pager::frozen::hook_order`] applies. Alertmanager cannot use that, because an alert that fires again can keep its time.
+    /// Whether the time is that of a change of state.
     pub is_hook: bool,
+    /// Whether the sender says that the alert was well just before.
+    pub is_new: bool,
+    /// Whether the request came with an `Idempotency-Key`.
+    pub has_own_key: bool,
     pub severity: Option<Severity>,
     pub arrival: Option<Arrival>,
     pub alerts: Option<AlertList>,
 }
 
+fn split_flag<'a>(fields: &'a str, flag: &str) -> (bool, &'a str) {
+    fields.strip_prefix(flag).map_or((false, fields), |rest| (true, rest))
+}
+
 impl MonitorDetails {
+    pub(crate) fn observation(&self, novelty: Novelty, is_copy: bool) -> Observation<'_> {
+        Observation { alerts: self.alerts.as_ref(), severity: self.severity.as_ref(), novelty, is_copy }
+    }
+
     /// Parses the fields after the op. Returns them with the request that follows.
     pub(crate) fn split(args: &str) -> Option<(Self, &str)> {
         let storable = |digits: &str| number::parse(digits).filter(|number| *number <= MESSAGE_ID_MAX);
         let (fingerprint, args) = split_field(args)?;
         let (time, args) = split_field(args)?;
         let (timeout, request) = split_field(args)?;
-        let (is_hook, request) = request.strip_prefix("hook|").map_or((false, request), |rest| (true, rest));
+        let (is_hook, request) = split_flag(request, "hook|");
+        let (is_new, request) = split_flag(request, "new|");
+        let (has_own_key, request) = split_flag(request, "keyed|");
         let (severity, request) = request.strip_prefix("severity=").map_or(Some(("", request)), split_field)?;
         let (arrival, request) = request.strip_prefix("arrival=").map_or(Some(("", request)), split_field)?;
         let (alerts, request) = match request.strip_prefix("alerts=") {
@@ -75,6 +88,8 @@ impl MonitorDetails {
             time: optional(time, storable)?.map(Millis),
             timeout: optional(timeout, TimeSpan::parse)?,
             is_hook,
+            is_new,
+            has_own_key,
             severity: optional(severity, Severity::parse)?,
             arrival: optional(arrival, Arrival::parse)?,
             alerts,
@@ -119,7 +134,9 @@ impl MonitorDetails {
 impl MonitorRequest {
     /// Returns the feature that the log needs for this request.
     pub fn feature(&self) -> Feature {
-        if self.details.is_hook {
+        if self.details.is_new || self.details.has_own_key {
+            Feature::ThreeRules
+        } else if self.details.is_hook {
             Feature::HookOrder
         } else if self.details.alerts.is_some() {
             Feature::Alerts
@@ -139,10 +156,13 @@ impl Rule for Box<MonitorRequest> {
     }
 
     fn write(&self, out: &mut impl Write) -> fmt::Result {
-        let MonitorDetails { fingerprint, time, timeout, is_hook, severity, arrival, alerts } = &self.details;
+        let MonitorDetails { fingerprint, time, timeout, is_hook, is_new, has_own_key, severity, arrival, alerts } =
+            &self.details;
         write!(out, "{MONITOR}|{}|{}|{}|", OrEmpty(fingerprint), OrEmpty(&time.map(|time| time.0)), OrEmpty(timeout))?;
-        if *is_hook {
-            out.write_str("hook|")?;
+        for (is_set, flag) in [(is_hook, "hook|"), (is_new, "new|"), (has_own_key, "keyed|")] {
+            if *is_set {
+                out.write_str(flag)?;
+            }
         }
         if let Some(severity) = severity {
             write!(out, "severity={severity}|")?;
@@ -171,7 +191,11 @@ impl Rule for Box<MonitorRequest> {
         };
         let room = room_for(storage, me.id, room, PAGING)?.id;
         self.request.check_duration::<S>(entry)?;
-        let outcome = self.apply_before_format_18(storage, me, entry, room)?;
+        let outcome = if storage.has_feature(Feature::ThreeRules) {
+            notifications::apply(storage, entry, me, &self.request, &self.details)?
+        } else {
+            self.apply_before_format_18(storage, me, entry, room)?
+        };
         notices::register_monitor(storage, room, me.id)?;
         Ok(outcome)
     }

@@ -5,7 +5,7 @@ use std::fmt;
 use crate::grammar::control::has_control;
 use crate::limits::SEVERITY_BYTES_MAX;
 
-/// The sender's own word for how serious an alert is. It is only shown, because senders disagree: some call an outage a `warning`.
+/// The sender's own word for how serious an alert is. None keeps an alert from paging, because some senders call an outage a `warning`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Severity(Box<str>);
 

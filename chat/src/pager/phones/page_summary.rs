@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use crate::pager::incidents::cards::{Card, CardAlerts};
-use crate::{AccountId, AlertList, Incident, MessageId, Severity, Storage, shorten};
+use crate::{AccountId, AlertList, Incident, MessageId, Severity, Storage, Urgency, shorten};
 
 /// The maximum length of a title in the list.
 const LINE_TITLE_BYTES_MAX: usize = 120;
@@ -23,12 +23,14 @@ pub struct PageSummary {
     pub lead: MessageId,
     /// The alerts of that incident.
     pub alerts: AlertList,
-    /// The listed incidents: pages by people, then the most severe, and then the oldest.
+    /// The listed incidents: pages by people, then the most urgent, and then the oldest.
     pub lines: Vec<PageLine>,
     /// How many other incidents have each severity. `None` stands for all further ones.
     pub counted: Vec<(Option<Severity>, usize)>,
     /// The index of the newest entry that has made an incident due, or brought it a new alert.
     pub as_of: u64,
+    /// The urgency of the most urgent incident.
+    pub urgency: Urgency,
 }
 
 /// The incidents of a page that have the same alert name and severity.
@@ -81,7 +83,8 @@ pub(crate) fn read<S: Storage>(storage: &S, room: AccountId, incidents: &[Incide
         summary.as_of = summary.as_of.max(incident.version).max(card.tracking.grown);
         cards.push(card);
     }
-    cards.sort_by_key(|card| (!card.is_from_person, Reverse(card.rank()), card.id));
+    summary.urgency = cards.iter().map(Card::urgency).max().unwrap_or_default();
+    cards.sort_by_key(|card| (!card.is_from_person, Reverse(card.urgency()), card.id));
     let (pages, alerts) = cards.split_at(cards.partition_point(|card| card.is_from_person));
     // A script that passes for a person must leave room for the alerts.
     let mut unlisted =

@@ -17,7 +17,8 @@ use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::rules::rule::Rule;
 use crate::{
     AccountId, Done, Duty, Effect, ErrCode, EventKind, Feature, Hold, HoldReason, Incident, Maintenance, Millis, Name,
-    OkLine, Outcome, PagingHours, Principal, Quota, Refusal, Room, Storage, TimeSpan, notice_time, split_field,
+    OkLine, Outcome, PagingHours, Principal, Quota, Refusal, Room, RoomMember, Storage, TimeSpan, notice_time,
+    split_field,
 };
 
 const HOUR_MILLIS: u64 = 60 * 60 * 1_000;
@@ -260,8 +261,10 @@ pub(crate) fn begin_planned<S: Storage>(
     let Some(position) = duty.planned.iter().position(|planned| planned.since == since) else { return Ok(()) };
     let Maintenance { by, until, .. } = duty.planned.remove(position);
     let now = duty.time_at(entry.time).max(since);
+    // Its member may have departed before the upgrade.
+    let is_void = storage.has_feature(Feature::ThreeRules) && !super::rosters::is_available(storage, room.id, by)?;
     // It must not shorten maintenance that is in progress, and it may have passed while the cluster was down.
-    if until > duty.maintenance_at(now).map_or(now, |running| running.until) {
+    if !is_void && until > duty.maintenance_at(now).map_or(now, |running| running.until) {
         let line = match with_maintenance(duty.clone(), room, Maintenance { by, since: now, until }) {
             Some(started) => {
                 duty = started;
@@ -275,6 +278,32 @@ pub(crate) fn begin_planned<S: Storage>(
     }
     entry.announce_timer(room.id, 0);
     store(storage, entry, room.id, duty, now)
+}
+
+/// Ends the maintenance that a departing member has started, and cancels what they have planned.
+pub(crate) fn end_maintenance_of<S: Storage>(
+    storage: &mut S,
+    entry: &mut ApplyContext<'_>,
+    room: AccountId,
+    member: &RoomMember,
+) -> Result<(), S::Error> {
+    let mut duty = storage.duty(room)?;
+    let is_theirs = |maintenance: &Maintenance| maintenance.by == member.account;
+    if !duty.maintenance.iter().chain(&duty.planned).any(is_theirs) {
+        return Ok(());
+    }
+    let now = duty.time_at(entry.time);
+    duty.planned.retain(|planned| !is_theirs(planned));
+    if duty.maintenance.as_ref().is_some_and(is_theirs) {
+        end_maintenance(&mut duty, now);
+        expire_hold(&mut duty, HoldReason::Maintenance, now);
+    }
+    let line = format!(
+        "The maintenance that {} had started or planned is cancelled, because they have left or are suspended.",
+        member.name
+    );
+    entry.tell_of_change(storage, room, line, duty.on_call)?;
+    store(storage, entry, room, duty, now)
 }
 
 fn end_maintenance(duty: &mut Duty, now: Millis) {

@@ -96,6 +96,7 @@ fn announce<S: Storage>(
 fn retime_steps<S: Storage>(storage: &mut S, room: AccountId, millis: u64) -> Result<(), S::Error> {
     for mut incident in storage.incidents(room)? {
         if incident.acknowledged_by.is_none()
+            && !incident.is_echo()
             && let Some(timer) = &mut incident.timer
             && ![0, millis].contains(&timer.millis)
         {

@@ -103,8 +103,7 @@ pub struct RoomPaging {
     pub ack_timeout: Option<TimeSpan>,
     /// The overrides, in the order of their creation. Some that have ended are kept, to show who was on call in the past.
     pub overrides: Vec<Override>,
-    /// The accounts that were paged recently, each with the time at which that was logged. An account is not paged
-    /// again until `bundling_millis` after that time.
+    /// The accounts that were paged last before format 18, each with the time at which that was logged.
     pub recent_pages: Vec<(AccountId, Millis)>,
 }
 

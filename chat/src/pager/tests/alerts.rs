@@ -1,11 +1,9 @@
-//! The alerts beside incidents: cards, the content of pages, and new alerts in an acknowledged group.
-//!
-//! Holds: A new alert in an acknowledged group pages within `escalate`.
+//! The alerts beside incidents: cards, the content of pages, and new alerts in an acknowledged group in format 17.
 
 use super::*;
 use crate::{Alert, AlertIdentity, AlertList, PageSummary};
 
-pub(super) fn newest() -> World {
+pub(super) fn in_format_17() -> World {
     let mut world = rotation();
     world.state.set_format(Feature::Alerts.format());
     world
@@ -67,7 +65,7 @@ impl World {
 
 #[test]
 fn a_page_lists_people_and_the_most_severe_first_and_counts_the_rest() {
-    let mut world = newest();
+    let mut world = in_format_17();
     for host in 0..38 {
         world.fire("DiskFilling", "warning", &format!("d{host}"), &[host]);
         world.fire(&format!("Rule{host}"), if host < 30 { "warning" } else { "info" }, &format!("r{host}"), &[host]);
@@ -91,7 +89,7 @@ fn a_page_lists_people_and_the_most_severe_first_and_counts_the_rest() {
 
 #[test]
 fn a_new_alert_ends_the_acknowledgement_once_in_each_escalate() {
-    let mut world = newest();
+    let mut world = in_format_17();
     let id = world.hosts_down(&[1, 2]);
     let snooze = format!("acknowledge|{id}|8h");
     world.request("ann", &snooze);
@@ -127,7 +125,7 @@ fn a_new_alert_ends_the_acknowledgement_once_in_each_escalate() {
 #[test]
 fn a_new_alert_is_found_in_a_large_group() {
     for (known, is_named) in [(300, true), (1_100, false)] {
-        let mut world = newest();
+        let mut world = in_format_17();
         let id = world.hosts_down(&Vec::from_iter(0..known));
         world.request("ann", &format!("acknowledge|{id}"));
         world.hosts_down(&Vec::from_iter(0..known));
@@ -152,7 +150,7 @@ fn a_group_from_before_the_upgrade_pages_only_for_an_alert_that_its_text_lacks()
 
 #[test]
 fn a_tap_does_not_silence_an_alert_that_came_after_its_page() {
-    let mut world = newest();
+    let mut world = in_format_17();
     world.change_phone("add");
     let id = world.hosts_down(&[1]);
     world.hosts_down(&[1, 2]);
@@ -170,7 +168,7 @@ fn a_tap_does_not_silence_an_alert_that_came_after_its_page() {
 
 #[test]
 fn alerts_are_for_members_and_go_with_their_message() {
-    let mut world = newest();
+    let mut world = in_format_17();
     let id = world.hosts_down(&[1]);
     world.hosts_down(&[2]);
     let reply = world.index;
@@ -185,7 +183,7 @@ fn alerts_are_for_members_and_go_with_their_message() {
 
 #[test]
 fn a_critical_alert_leads_even_from_the_overflow() {
-    let mut world = newest();
+    let mut world = in_format_17();
     for host in 0..=INCIDENTS_MAX as u64 {
         world.fire("DiskFilling", "warning", &format!("d{host}"), &[host]);
     }

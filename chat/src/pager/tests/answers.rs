@@ -1,6 +1,6 @@
 //! Taps on large pages, late answers, snoozes across flaps, and handing an incident over.
 
-use super::alerts::newest;
+use super::alerts::in_format_17;
 use super::*;
 use crate::{PageRecord, PhoneEntry, PhonePage};
 
@@ -16,7 +16,7 @@ impl World {
 
 #[test]
 fn a_tap_on_a_large_page_needs_its_record() {
-    let mut world = newest();
+    let mut world = in_format_17();
     world.change_phone("add");
     let mut ids = Vec::from_iter((0..41).map(|_| world.open("trigger|#ops|||disk")));
     let between = ids.remove(20);
@@ -31,7 +31,7 @@ fn a_tap_on_a_large_page_needs_its_record() {
 
 #[test]
 fn a_tap_is_used_up_even_if_it_had_no_effect() {
-    let mut world = newest();
+    let mut world = in_format_17();
     world.change_phone("add");
     let id = world.hosts_down(&[1]);
     let page = world.phone_page(&[id]);
@@ -43,7 +43,7 @@ fn a_tap_is_used_up_even_if_it_had_no_effect() {
 
 #[test]
 fn a_late_answer_takes_back_the_round_of_the_next_flap_without_acknowledging_it() {
-    let mut world = newest();
+    let mut world = in_format_17();
     let mut previous = 0;
     for _ in 0..2 {
         previous = world.flap_with(&[1]);
@@ -68,7 +68,7 @@ fn a_snooze_acknowledges_later_flaps_until_something_ends_it() {
         |world, _| _ = world.say("operator|@k|suspend|cy"),
     ];
     for (at, end) in endings.iter().enumerate() {
-        let mut world = newest();
+        let mut world = in_format_17();
         let first = world.hosts_down(&[1]);
         world.request("bob", "resolve|#ops|k");
         assert_eq!(world.say(&format!("cy#5|36|{first}|4h|flaps")), "ok|counted|1");
@@ -89,7 +89,7 @@ fn a_snooze_acknowledges_later_flaps_until_something_ends_it() {
 
 #[test]
 fn a_snooze_covers_no_other_alert_and_no_more_than_a_day() {
-    let mut world = newest();
+    let mut world = in_format_17();
     let first = world.hosts_down(&[1]);
     let snooze = format!("acknowledge|{first}|1d|flaps");
     world.request("ann", &snooze);
@@ -103,7 +103,7 @@ fn a_snooze_covers_no_other_alert_and_no_more_than_a_day() {
 #[test]
 fn an_alert_that_was_handed_over_returns_to_the_order_but_a_personal_page_does_not() {
     for (name, afterwards) in [("", None), ("ann", Some(AccountId(5)))] {
-        let mut world = newest();
+        let mut world = in_format_17();
         let id = world.open(&format!("trigger|#ops|{name}||disk"));
         world.request("ann", &format!("acknowledge|{id}"));
         assert_eq!(world.request("ann", &format!("escalate|{id}|cy")), "ok|counted|1");

@@ -11,9 +11,12 @@ const FAIL: &str = "heartbeat|#ops|backup|fail";
 const REPORT: &str = "heartbeat|#ops|backup|1m";
 const PAIRS: [[&str; 2]; 2] = [[TRIGGER, RESOLVE], [FAIL, REPORT]];
 
-fn ordered() -> World {
+/// These cases end alike under the frozen rules and under today's.
+const RULES: [Feature; 2] = [Feature::ArrivalOrder, Feature::ThreeRules];
+
+fn ordered(rules: Feature) -> World {
     let mut world = rotation();
-    world.state.set_format(Feature::ArrivalOrder.format());
+    world.state.set_format(rules.format());
     world
 }
 
@@ -24,7 +27,9 @@ impl World {
         let time = self.now();
         self.wait(1);
         let arrival = Arrival { receiver, position: time.0, earliest: time, latest: time, is_late: true, is_abandoned };
-        format!("monitor||||arrival={arrival}|{request}")
+        // Each request goes to one host, so none is a copy.
+        let keyed = if self.state.has_feature(Feature::ThreeRules) { "keyed|" } else { "" };
+        format!("monitor||||{keyed}arrival={arrival}|{request}")
     }
 
     fn now(&mut self) -> Millis {
@@ -48,15 +53,18 @@ impl World {
 
 #[test]
 fn the_request_that_arrived_last_decides_in_whatever_order_they_are_applied() {
-    let orders = (0..256).map(|digits| [0, 2, 4, 6].map(|shift| digits >> shift & 3));
-    for order in orders.filter(|order: &[usize; 4]| (0..4).all(|at| order.contains(&at))) {
-        for (pair, kinds) in PAIRS.into_iter().flat_map(|pair| (0..16).map(move |kinds| (pair, kinds))) {
-            for (receivers, is_abandoned) in [(1, true), (3, false)] {
-                let mut world = ordered();
-                let requests = [0, 1, 2, 3].map(|at| pair[kinds >> at & 1]);
-                let lines = [0, 1, 2, 3].map(|at| world.stall(1 + at as u64 % receivers, is_abandoned, requests[at]));
-                let unresolved = world.after(&order.map(|at| &*lines[at]));
-                assert_eq!(unresolved, u64::from(requests[3] == pair[0]), "{requests:?} in the order {order:?}");
+    for rules in RULES {
+        let orders = (0..256).map(|digits| [0, 2, 4, 6].map(|shift| digits >> shift & 3));
+        for order in orders.filter(|order: &[usize; 4]| (0..4).all(|at| order.contains(&at))) {
+            for (pair, kinds) in PAIRS.into_iter().flat_map(|pair| (0..16).map(move |kinds| (pair, kinds))) {
+                for (receivers, is_abandoned) in [(1, true), (3, false)] {
+                    let mut world = ordered(rules);
+                    let requests = [0, 1, 2, 3].map(|at| pair[kinds >> at & 1]);
+                    let lines =
+                        [0, 1, 2, 3].map(|at| world.stall(1 + at as u64 % receivers, is_abandoned, requests[at]));
+                    let unresolved = world.after(&order.map(|at| &*lines[at]));
+                    assert_eq!(unresolved, u64::from(requests[3] == pair[0]), "{requests:?} in the order {order:?}");
+                }
             }
         }
     }
@@ -64,99 +72,115 @@ fn the_request_that_arrived_last_decides_in_whatever_order_they_are_applied() {
 
 #[test]
 fn a_late_trigger_revives_nothing_and_a_late_resolve_closes_nothing_newer() {
-    for [trigger, resolve] in PAIRS {
-        let mut world = ordered();
-        let late = world.stall(1, true, trigger);
-        assert_eq!(world.after(&[trigger, resolve, &late]), 0);
-        assert_eq!(world.effects, []);
-        world.after(&[trigger]);
-        let late = world.stall(1, false, resolve);
-        assert_eq!(world.after(&[trigger, &late]), 1);
+    for rules in RULES {
+        for [trigger, resolve] in PAIRS {
+            let mut world = ordered(rules);
+            let late = world.stall(1, true, trigger);
+            assert_eq!(world.after(&[trigger, resolve, &late]), 0);
+            assert_eq!(world.effects, []);
+            world.after(&[trigger]);
+            let late = world.stall(1, false, resolve);
+            assert_eq!(world.after(&[trigger, &late]), 1);
+        }
     }
 }
 
 #[test]
 fn an_earlier_incident_is_closed_only_for_a_sender_that_still_waits() {
-    for is_abandoned in [false, true] {
-        let mut world = ordered();
-        world.open(TRIGGER);
-        let late = world.stall(1, is_abandoned, RESOLVE);
-        assert_eq!(world.after(&[&late]), u64::from(is_abandoned));
+    for rules in RULES {
+        for is_abandoned in [false, true] {
+            let mut world = ordered(rules);
+            world.open(TRIGGER);
+            let late = world.stall(1, is_abandoned, RESOLVE);
+            assert_eq!(world.after(&[&late]), u64::from(is_abandoned));
+        }
     }
 }
 
 #[test]
 fn an_unseen_alert_whose_resolve_came_first_pages_once_unless_it_fires_again() {
-    for ([trigger, resolve], fires_again) in PAIRS.into_iter().flat_map(|pair| [(pair, false), (pair, true)]) {
-        let mut world = ordered();
-        world.after(&[trigger, resolve]);
-        let late = world.stall(1, true, trigger);
-        assert_eq!(world.after(&[resolve, &late]), 1);
-        let id = world.index;
-        world.log_result(id, "1|exited:1|listed|");
-        if fires_again {
-            world.after(&[trigger]);
+    for rules in RULES {
+        for ([trigger, resolve], fires_again) in PAIRS.into_iter().flat_map(|pair| [(pair, false), (pair, true)]) {
+            let mut world = ordered(rules);
+            world.after(&[trigger, resolve]);
+            let late = world.stall(1, true, trigger);
+            assert_eq!(world.after(&[resolve, &late]), 1);
+            let id = world.index;
+            world.log_result(id, "1|exited:1|listed|");
+            if fires_again {
+                world.after(&[trigger]);
+            }
+            world.log_result(id, "2|accepted|listed|");
+            assert_eq!(world.unresolved(), u64::from(fires_again));
         }
-        world.log_result(id, "2|accepted|listed|");
-        assert_eq!(world.unresolved(), u64::from(fires_again));
     }
 }
 
 #[test]
 fn in_doubt_a_trigger_pages_and_a_resolve_closes_nothing() {
-    let mut world = ordered();
-    world.after(&[TRIGGER, RESOLVE]);
-    world.wait(1);
-    let vague = format!("monitor||||arrival=0.0.0.{}.1.0", world.now().0);
-    let id = world.open(&format!("{vague}|{TRIGGER}"));
-    world.log_result(id, "1|accepted|listed|");
-    assert_eq!(world.after(&[&format!("{vague}|{RESOLVE}")]), 1);
+    for rules in RULES {
+        let mut world = ordered(rules);
+        world.after(&[TRIGGER, RESOLVE]);
+        world.wait(1);
+        let vague = format!("monitor||||arrival=0.0.0.{}.1.0", world.now().0);
+        let id = world.open(&format!("{vague}|{TRIGGER}"));
+        world.log_result(id, "1|accepted|listed|");
+        assert_eq!(world.after(&[&format!("{vague}|{RESOLVE}")]), 1);
+    }
 }
 
 #[test]
 fn a_request_that_stalls_after_it_was_submitted_is_late_too() {
-    let mut world = ordered();
-    let relayed = world.stall(1, false, TRIGGER).replace(".1.0|", ".0.0|");
-    world.after(&[TRIGGER, RESOLVE]);
-    world.wait(2);
-    assert_eq!(world.after(&[&relayed]), 0);
+    for rules in RULES {
+        let mut world = ordered(rules);
+        let relayed = world.stall(1, false, TRIGGER).replace(".1.0|", ".0.0|");
+        world.after(&[TRIGGER, RESOLVE]);
+        world.wait(2);
+        assert_eq!(world.after(&[&relayed]), 0);
+    }
 }
 
 #[test]
 fn a_late_request_changes_no_newer_text_and_acknowledges_no_newer_incident() {
-    let mut world = ordered();
-    let late = [TRIGGER, "acknowledge|#ops|k"].map(|request| world.stall(1, false, request));
-    let id = world.open("trigger|#ops||k|worse");
-    let before = world.incident(id);
-    world.after(&[&late[0], &late[1]]);
-    assert_eq!(world.incident(id), before);
+    for rules in RULES {
+        let mut world = ordered(rules);
+        let late = [TRIGGER, "acknowledge|#ops|k"].map(|request| world.stall(1, false, request));
+        let id = world.open("trigger|#ops||k|worse");
+        let before = world.incident(id);
+        world.after(&[&late[0], &late[1]]);
+        assert_eq!(world.incident(id), before);
+    }
 }
 
 #[test]
 fn a_persons_resolve_outdates_only_a_copy() {
-    let mut world = ordered();
-    let id = world.open(TRIGGER);
-    let [copy, news] = [TRIGGER, "trigger|#ops||k|worse"].map(|request| world.stall(1, true, request));
-    assert_eq!([world.after(&[&format!("resolve|{id}"), &copy]), world.after(&[&news])], [0, 1]);
+    for rules in RULES {
+        let mut world = ordered(rules);
+        let id = world.open(TRIGGER);
+        let [copy, news] = [TRIGGER, "trigger|#ops||k|worse"].map(|request| world.stall(1, true, request));
+        assert_eq!([world.after(&[&format!("resolve|{id}"), &copy]), world.after(&[&news])], [0, 1]);
+    }
 }
 
 #[test]
 fn a_late_report_counts_from_its_arrival() {
-    let mut world = ordered();
-    let [older, newer] = [REPORT; 2].map(|request| world.stall(1, true, request));
-    world.wait(30);
-    world.after(&[&newer, &older]);
-    assert_eq!(world.reported("backup"), world.reported("clock"));
-    let version = world.index - 1;
-    let expired = world.stall(1, false, REPORT);
-    world.wait(60);
-    world.say(&format!("|missed|3|backup|{version}"));
-    assert_eq!(world.after(&[&expired]), 1);
+    for rules in RULES {
+        let mut world = ordered(rules);
+        let [older, newer] = [REPORT; 2].map(|request| world.stall(1, true, request));
+        world.wait(30);
+        world.after(&[&newer, &older]);
+        assert_eq!(world.reported("backup"), world.reported("clock"));
+        let version = world.index - 1;
+        let expired = world.stall(1, false, REPORT);
+        world.wait(60);
+        world.say(&format!("|missed|3|backup|{version}"));
+        assert_eq!(world.after(&[&expired]), 1);
+    }
 }
 
 #[test]
 fn format_16_records_no_arrival() {
-    for (mut world, is_recorded) in [(rotation(), false), (ordered(), true)] {
+    for (mut world, is_recorded) in [(rotation(), false), (ordered(Feature::ArrivalOrder), true)] {
         let id = world.open(TRIGGER);
         let Ok(record) = world.state.incident_record(MessageId(id));
         let alert: AlertId = record.and_then(|record| record.alert).expect("it has a key");

@@ -20,6 +20,7 @@ use crate::replica::notifications::away::AwayCommandResult;
 use crate::replica::notifications::pushes::{OutgoingPush, PushEnd, Subscriber};
 use crate::replica::paging::channels::calls::{PhoneAction, PhoneEvent};
 use crate::replica::paging::page::{Page, PageId, PagePush};
+use crate::replica::paging::reasons::PageReason;
 use crate::session::delivery::backlog::Backlog;
 use crate::session::messages::{SessionId, SessionRequest, SessionUpdate};
 use crate::wire::forget::FreeSpace;
@@ -150,6 +151,8 @@ pub enum Action {
     PushPage(Box<PagePush>),
     /// A job for the thread that calls ntfy and Pushover.
     Phone(Box<PhoneAction>),
+    /// Log why a page is sent, delayed or skipped.
+    ExplainPage(Box<PageReason>),
     /// Request `oncall.watchdog_url`.
     RequestWatchdog,
     /// Archive these entries, because compaction is about to remove them from the log. Also apply them to the base state, which is the copy

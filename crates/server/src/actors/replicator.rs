@@ -140,6 +140,7 @@ impl Replicator {
             }
             Action::Push(push) => action_targets.pusher.as_ref().expect("pushes need hosts").begin(push),
             Action::RunPageCommand(page) => action_targets.paging_command.as_ref().expect("it is set").begin(page),
+            Action::ExplainPage(reason) => log::debug!("paging: {reason:?}"),
             Action::Phone(action) => action_targets.phones.as_ref().expect("a service is set").perform(*action),
             Action::RequestWatchdog => action_targets.watchdog.as_ref().expect("the URL is set").request(),
             Action::PushPage(push) => action_targets.pusher.as_ref().expect("pushes need hosts").begin_page(push),

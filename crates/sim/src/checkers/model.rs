@@ -21,6 +21,7 @@ mod links;
 mod listings;
 mod look_back;
 mod notices;
+mod notifications;
 mod operator;
 mod paging;
 mod people;
@@ -309,6 +310,7 @@ impl Model {
             self.rooms.exact_retention_since.get_or_insert(id);
         }
         self.paging.has_answers |= entry.body.allows().is_some_and(|format| format >= Format(17));
+        self.paging.has_three_rules |= entry.body.allows().is_some_and(|format| format >= Format(18));
         self.paging.has_results |= entry.body.allows().is_some_and(|format| format >= Format(16));
         self.rooms.has_safeguards = self.paging.has_results;
         self.paging.results_since =
@@ -490,7 +492,7 @@ impl Model {
             }
             Some(("monitor", args)) => self.monitor_request(entry, id, args),
             Some((op @ ("20" | "34" | "35" | "36" | "37" | "38" | "40" | "57" | "66" | "67" | "68"), args)) => {
-                self.paging_request(entry, id, op, args)
+                self.ordered_request(entry, id, op, args, &notifications::Details::default())
             }
             Some(("8", ids)) => self.erase(index, id, key, ids, effect),
             Some(("13", hash)) => {

@@ -19,13 +19,14 @@
 mod attempts;
 mod duty;
 mod phones;
+mod reasons;
 mod results;
 mod retries;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-use chat::{ConfirmedPage, ContactMethod, Effect, Fact, PageResult, Subscription, SubscriptionId};
+use chat::{ConfirmedPage, ContactMethod, Effect, Fact, PageResult, Subscription, SubscriptionId, Urgency};
 use plainsong_consensus::{Boot, Index, Member, Term};
 use plainsong_replica::replica::paging::{Page, PageId};
 
@@ -44,8 +45,6 @@ const COMMANDS_MAX: usize = 8;
 const TURN_DELAY_MAX: Time = 10 * MS;
 /// By how many milliseconds the clocks can go back before a leader notices.
 const CLOCK_TOLERANCE: u64 = 500;
-/// The longest pause for bundling after a failed page, in milliseconds.
-const URGENT_PAUSE_MAX: u64 = 10_000;
 /// How long a step may be due, in addition to two pauses for bundling, before the watchdog must learn of it.
 const OVERDUE_AFTER: Time = 60 * SECOND;
 /// How long a leader waits for the answer of a replica that it cannot reach.
@@ -98,8 +97,7 @@ pub struct SentPage {
     incidents: Vec<u64>,
     pub count: usize,
     pub began: Time,
-    /// How long it can have waited for a connection before it began.
-    waited_max: Time,
+    urgency: Urgency,
     /// The newest committed id when the page began.
     committed: u64,
     /// The id since which the step was awaited, if the step was over or held when the page began.
@@ -144,8 +142,7 @@ pub struct Paging {
     pub has_pushes: bool,
     /// Whether the `oncall` section has a command.
     pub has_command: bool,
-    /// Whether ntfy has told any replica that its quota is used up.
-    pub has_had_low_quota: bool,
+    reasons: reasons::Reasons,
     phones: phones::Phones,
     /// All processes, by their origin.
     pagers: BTreeMap<String, Pager>,
@@ -159,7 +156,6 @@ pub struct Paging {
     pub attempts: Vec<Attempt>,
     attempt_runs: Vec<AttemptRun>,
     pub untried: Vec<Untried>,
-    rooms_with_failures: BTreeSet<u64>,
     /// How often each notable case has occurred.
     pub counts: Summary,
 }
@@ -169,6 +165,7 @@ impl Paging {
     pub fn record_turn(&mut self, now: Time, host: usize, clock_error: i64) {
         self.turns.resize(self.turns.len().max(host + 1), 0);
         self.turns[host] = now;
+        self.reasons.record_clock(now, host, clock_error);
         let (lowest, highest) = self.clock_errors.unwrap_or((clock_error, clock_error));
         self.clock_errors = Some((lowest.min(clock_error), highest.max(clock_error)));
     }
@@ -228,7 +225,7 @@ impl Paging {
         incidents.find_map(|incident| {
             let step = incident.steps.last().filter(|step| step.stopped_by().is_none() && step.named.is_none())?;
             let escalate = model.paging.roster(incident.room).escalate;
-            let wait = u64::from(step.waits) * escalate + escalate * 2 / 5 + (latest - earliest);
+            let wait = step.wait(escalate) + escalate * 2 / 5 + (latest - earliest);
             (self.commits[&step.since].at + wait * MS + OVERDUE_AFTER < time).then_some(incident.id)
         })
     }
@@ -301,15 +298,19 @@ impl Paging {
             match ended.into_iter().min_by_key(|(_, page)| page.incident != id) {
                 Some((at, page)) => {
                     ensure!(NoSkips, were_busy(&page.missing), "{id} is logged, and {page:?} is incomplete");
+                    self.count_check("channels", !page.missing.is_empty());
                     self.pages[at].logged.push(id);
                 }
                 // Without a command, a phone and a subscription, a page has no effect that can be seen.
-                None => ensure!(
-                    NoSkips,
-                    (!is_served || were_busy(&self.channels_for(model, account, step)))
-                        && running.iter().all(|(_, page)| page.incident != id),
-                    "{id} logs {step:?}, and no page to {account} has ended; these are running: {running:?}"
-                ),
+                None => {
+                    ensure!(
+                        NoSkips,
+                        (!is_served || were_busy(&self.channels_for(model, account, step)))
+                            && running.iter().all(|(_, page)| page.incident != id),
+                        "{id} logs {step:?}, and no page to {account} has ended; these are running: {running:?}"
+                    );
+                    self.count_check("channels", is_served && !self.channels_for(model, account, step).is_empty());
+                }
             }
         }
         self.count(match target {
@@ -335,7 +336,6 @@ impl Paging {
         if self.find_page(pager, page.id).is_none() {
             let mut sent = self.check_new_page(model, now, (pager, term), page, subscriptions);
             if self.was_busy(pager, channel, now.saturating_sub(HANDLED_MAX)) {
-                sent.waited_max = if channel == Channel::Command { 0 } else { CONNECTION_WAIT_MAX };
                 // A page that has waited for a connection knows nothing of the devices that were added meanwhile.
                 let confirmed = self.committed_before(now.saturating_sub(CONNECTION_WAIT_MAX));
                 sent.missing.retain(|other| match other {
@@ -428,7 +428,7 @@ impl Paging {
             incidents: page.incidents.iter().map(|id| id.0).collect(),
             count: page.count,
             began: now,
-            waited_max: 0,
+            urgency: page.summary.urgency,
             committed: self.commits.last_key_value().map_or(0, |(id, _)| *id),
             late_for: None,
             missing: Vec::new(),
@@ -554,16 +554,8 @@ impl Paging {
     /// Checks that a leader pauses between two pages of a room to an account, and counts no more incidents than can be waiting.
     fn check_bundling(&mut self, model: &Model, sent: &SentPage) {
         let previous = self.previous_page((sent.pager, sent.id), sent.room, sent.account);
-        if let Some(previous) = previous.filter(|previous| previous.term == sent.term) {
-            // The pause is measured with the cluster's clock, which may have jumped forward. A jump back ends the pause.
-            let (earliest, latest) = self.clocks_at(sent.began);
-            let pause = model.paging.shortest_escalate(sent.room, previous.committed, u64::MAX) / 5;
-            let pause = if self.rooms_with_failures.contains(&sent.room) { pause.min(URGENT_PAUSE_MAX) } else { pause };
-            let jump = latest - earliest;
-            let pause = if jump > CLOCK_TOLERANCE { 0 } else { pause.saturating_sub(jump) * MS };
-            // A page can end at another replica while it still waits for a connection here.
-            let pause = pause.saturating_sub(previous.waited_max);
-            ensure!(Bundling, sent.began >= previous.began + pause, "{sent:?} follows {previous:?} within {pause} us");
+        if let Some(previous) = previous.filter(|previous| previous.term == sent.term).cloned() {
+            self.check_pause(model, &previous, sent);
         }
         if sent.count > 1 {
             let is_waiting = |incident: &&Incident| {

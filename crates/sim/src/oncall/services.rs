@@ -168,7 +168,6 @@ impl World {
             }
         }
         if answer == Err(ServiceFailure::InvalidToken) {
-            self.checkers.paging.record_failed_login(self.pager(host), method);
             for (_, notification) in self.services.concerned_by(&call) {
                 notification.was_refused = true;
             }
@@ -196,7 +195,6 @@ impl World {
             Call::ReadQuota => {
                 let is_exhausted = !self.faults_stopped
                     && self.services.state(host, ContactMethod::Ntfy) == ServiceState::Fails(ServiceFailure::Quota);
-                self.checkers.paging.has_had_low_quota |= is_exhausted;
                 return Ok(CallAnswer::Quota {
                     limit: NTFY_MESSAGES,
                     remaining: if is_exhausted { 0 } else { NTFY_MESSAGES },
@@ -234,6 +232,9 @@ impl World {
         }
         let pager = self.pager(host);
         self.checkers.paging.record_answer(self.now, pager, method);
+        if method == ContactMethod::Ntfy {
+            self.checkers.paging.record_ntfy_answer(self.now, pager, &answer);
+        }
         if let Some(page) = page {
             let outcome =
                 answer.as_ref().map_or_else(|failure| PageResult::Service(method, *failure), |_| PageResult::Accepted);

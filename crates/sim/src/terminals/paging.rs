@@ -94,9 +94,11 @@ impl World {
         let model = &self.checkers.model;
         let time = (self.now / SECOND).saturating_sub(self.rng.u64(..2));
         let list = format!("firing={}\ttitle=down\t", time % 4);
-        let alerts = if model.paging.has_answers { format!("alerts={}:{list}|", list.len()) } else { String::new() };
-        let is_hook = model.paging.has_answers && self.sessions.is_multiple_of(3);
-        let (hook, dedup) = if is_hook { ("hook|", "h0") } else { ("", "d0") };
+        let alerts =
+            if model.paging.has_three_rules { format!("alerts={}:{list}|", list.len()) } else { String::new() };
+        let is_hook = model.paging.has_three_rules && self.sessions.is_multiple_of(3);
+        let (hook, dedup) =
+            if is_hook { (if time % 4 == 1 { "hook|new|" } else { "hook|" }, "h0") } else { ("", "d0") };
         vec![match (account, self.rng.u8(..30)) {
             (_, 0) => "quit".to_owned(),
             (None, _) if model.living().any(|(living, _)| living == name) => format!("login|{name}|{PASSWORD}"),

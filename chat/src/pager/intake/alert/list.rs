@@ -54,6 +54,13 @@ impl AlertList {
         self.alerts.iter().filter(|alert| !alert.is_resolved)
     }
 
+    /// Returns a number that is equal for lists with the same firing alerts, in any order.
+    pub fn hash_of_firing(&self) -> u64 {
+        self.firing()
+            .filter_map(|alert| alert.identity)
+            .fold(self.unlisted, |sum, identity| sum.wrapping_add(identity.0))
+    }
+
     /// Returns the number of firing alerts, listed or not.
     pub fn firing_count(&self) -> u64 {
         self.firing().count() as u64 + self.unlisted

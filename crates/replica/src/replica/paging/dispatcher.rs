@@ -5,14 +5,20 @@
 //!  begin: a slot is taken  ->  a majority confirms the steps  ->  its channels run  ->  all have ended: it is logged
 //! ```
 
+use std::cmp::Reverse;
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use chat::{AccountId, ContactMethod, DueWork, LeaderEntry, Millis, PageReport, PageResult, Step, SubscriptionId};
+use chat::{
+    AccountId, BundlingPause, ContactMethod, DueWork, LeaderEntry, MessageId, Millis, PageReport, PageResult,
+    SHORT_PAUSE_MILLIS, Step, SubscriptionId, Urgency,
+};
 use plainsong_consensus::Term;
 
 use super::page::{PageCounts, PageId};
 use super::plan::{Plan, is_in_future, step_records};
+use super::reasons::PageReason;
 use crate::wire::paging::{Channel, PageRequest};
 
 /// The maximum number of pages in flight. Half are reserved for the rooms in `oncall.rooms`, so that other rooms cannot delay
@@ -20,8 +26,6 @@ use crate::wire::paging::{Channel, PageRequest};
 pub const PAGES_MAX: usize = 128;
 /// The maximum number of pages in flight for one room.
 const ROOM_PAGES_MAX: usize = 16;
-/// The longest pause for bundling, in milliseconds, before a step that follows a failed page.
-const URGENT_PAUSE_MILLIS: u64 = 10_000;
 
 /// Tracks the pages in flight, limits their number, and bundles incidents into them.
 #[derive(Debug, Default)]
@@ -88,6 +92,7 @@ impl OpenPage {
                 is_listed,
                 is_online: false,
                 order: Vec::new(),
+                urgency: None,
             },
             request,
             escalate,
@@ -116,8 +121,10 @@ impl OpenPage {
         !self.awaited_pushes.is_empty() || !self.phones.methods.is_empty()
     }
 
-    /// Drops the steps that were held or ended before the page was confirmed, so that they are not logged as paged.
-    pub fn keep_confirmed(&mut self, confirmed: &[Step]) {
+    /// Drops the steps that were held or ended before the page was confirmed, so that they are not logged as paged. The
+    /// others have this `urgency`.
+    pub fn keep_confirmed(&mut self, confirmed: &[Step], urgency: Urgency) {
+        self.report.urgency = self.report.urgency.map(|_| urgency);
         let confirmed = BTreeSet::from_iter(confirmed);
         self.steps.retain(|step| confirmed.contains(step));
         self.has_broadcast_steps = confirmed.len() > self.steps.len();
@@ -132,14 +139,33 @@ struct Broadcast {
     waiting: BTreeSet<AccountId>,
     /// The number of pages in flight.
     open: usize,
-    /// When the page of each account ended. The state learns of these pages only at the end.
-    ended: BTreeMap<AccountId, Millis>,
+    /// The pause after the page of each account. The state learns of these pages only at the end.
+    ended: BTreeMap<AccountId, BundlingPause>,
     results: BTreeMap<AccountId, PageResult>,
+    /// The lowest urgency among the pages that have ended.
+    urgency: Option<Urgency>,
     /// Whether the room counts as one of `oncall.rooms`.
     is_listed: bool,
 }
 
+/// A step for `@all` that is no longer due passes no pause.
+fn urgency_of(work: &DueWork, incident: MessageId) -> Urgency {
+    work.urgencies.get(&incident).copied().unwrap_or(Urgency::Info)
+}
+
 impl Broadcast {
+    /// Starts over with further steps if they are more urgent, so that they do not wait for the pause of the last member.
+    fn join_if_more_urgent(&mut self, new: Self, work: &DueWork) {
+        if self.open == 0
+            && new.steps.iter().any(|step| self.urgency.is_some_and(|own| own < urgency_of(work, step.incident)))
+        {
+            self.steps.extend(new.steps);
+            self.waiting = new.waiting;
+            self.results.clear();
+            self.urgency = None;
+        }
+    }
+
     /// Starts over if the room's listing has changed, by an upgrade or by a peer's config. The pages so far have used other channels.
     fn set_listed(&mut self, is_listed: bool) {
         if std::mem::replace(&mut self.is_listed, is_listed) != is_listed {
@@ -170,6 +196,7 @@ pub(super) struct Dispatch {
     pub paused_until: Option<Millis>,
     /// Whether a page must wait because the limit on concurrent pages, which the room shares with others, is reached.
     pub needs_slot: bool,
+    pub reasons: Vec<PageReason>,
 }
 
 /// How a page has ended.
@@ -223,7 +250,7 @@ impl Dispatcher {
     }
 
     /// Begins a page for each account in `plan`, but at most `slots`. An account that this room is paging, or has paged recently, must
-    /// wait, so that its incidents are bundled into one later page.
+    /// wait unless an incident is more urgent, so that its incidents are bundled into one later page.
     pub fn begin_pages(
         &mut self,
         room: AccountId,
@@ -241,9 +268,13 @@ impl Dispatcher {
                 open: 0,
                 ended: BTreeMap::new(),
                 results: BTreeMap::new(),
+                urgency: None,
                 is_listed,
             };
-            self.broadcasts.entry(room).or_insert(new);
+            match self.broadcasts.entry(room) {
+                Entry::Vacant(vacant) => _ = vacant.insert(new),
+                Entry::Occupied(begun) => begun.into_mut().join_if_more_urgent(new, work),
+            }
         }
         if let Some(broadcast) = self.broadcasts.get_mut(&room) {
             broadcast.set_listed(is_listed);
@@ -256,23 +287,27 @@ impl Dispatcher {
             if self.pages_of(room).filter(|page| page.has_slot()).count() >= ROOM_PAGES_MAX {
                 break;
             }
-            if self.pages_of(room).any(|page| page.request.account == account) {
-                continue;
-            }
-            let is_urgent =
-                plan.steps.get(&account).into_iter().flatten().any(|step| work.urgent.contains(&step.incident));
-            if let Some(until) = self.paused_until(room, work, account, is_urgent, now) {
+            let mut steps = plan.steps.remove(&account).unwrap_or_default();
+            let for_all = self.broadcasts.get(&room).filter(|broadcast| broadcast.waiting.contains(&account));
+            let due = steps.iter().chain(for_all.into_iter().flat_map(|broadcast| &broadcast.steps));
+            let Some((incident, wait)) = self.first_to_ring(room, work, account, due, now) else { continue };
+            if let Some((until, pause)) = wait {
                 dispatch.paused_until = Some(dispatch.paused_until.map_or(until, |other| other.min(until)));
+                dispatch.reasons.push(PageReason::Paused { room, account, incident, pause, until, now });
                 continue;
             }
             if dispatch.pages.len() >= slots {
                 dispatch.needs_slot = true;
                 break;
             }
-            let steps = plan.steps.remove(&account).unwrap_or_default();
+            // A test takes nothing along, or repeated tests would undo the bundling.
+            let urgency = urgency_of(work, incident);
+            let is_test = urgency == Urgency::Test && steps.iter().any(|step| step.incident == incident);
+            steps.retain(|step| !is_test || urgency_of(work, step.incident) == Urgency::Test);
             let mut request = PageRequest { room, room_name: work.room.clone(), account, steps: steps.clone() };
             let mut is_in_broadcast = false;
             if let Some(broadcast) = self.broadcasts.get_mut(&room)
+                && !is_test
                 && broadcast.waiting.remove(&account)
             {
                 is_in_broadcast = true;
@@ -288,6 +323,9 @@ impl Dispatcher {
             };
             page.report.order.clone_from(&plan.order);
             let id = self.next_id();
+            page.report.urgency =
+                request.steps.iter().filter_map(|step| work.urgencies.get(&step.incident)).max().copied();
+            dispatch.reasons.push(PageReason::Due { id, room, account, incident, urgency, now });
             self.pages.insert(id, page);
             dispatch.pages.push((id, request));
         }
@@ -338,7 +376,10 @@ impl Dispatcher {
             broadcast.open -= 1;
             match end {
                 PageEnd::Sent if page.has_broadcast_steps => {
-                    broadcast.ended.insert(account, now);
+                    let urgency = page.report.urgency.unwrap_or(Urgency::Person);
+                    broadcast.urgency = broadcast.urgency.into_iter().chain(page.report.urgency).min();
+                    let has_failed = !page.report.result.is_accepted();
+                    broadcast.ended.insert(account, BundlingPause { account, since: now, urgency, has_failed });
                     if page.report.is_listed == broadcast.is_listed {
                         broadcast.results.insert(account, page.report.result);
                     } else {
@@ -358,6 +399,7 @@ impl Dispatcher {
                         is_listed: broadcast.is_listed,
                         is_online: false,
                         order: Vec::new(),
+                        urgency: broadcast.urgency,
                     };
                     records.extend(step_records(&report, &broadcast.steps, page.records_results));
                 }
@@ -372,26 +414,35 @@ impl Dispatcher {
         self.broadcasts.retain(|room, broadcast| broadcast.open > 0 || only.is_some_and(|only| only != *room));
     }
 
-    fn pages_of(&self, room: AccountId) -> impl Iterator<Item = &OpenPage> {
-        self.pages.values().filter(move |page| page.request.room == room && page.retry.is_none())
-    }
-
-    /// Returns when the room may page the account again, or `None` if it may now.
-    fn paused_until(
+    /// Returns the most urgent of the `due` incidents that may ring now, or else the one that waits least, with the end of its pause.
+    /// Returns `None` if all wait for a page in flight.
+    fn first_to_ring<'a>(
         &self,
         room: AccountId,
         work: &DueWork,
         account: AccountId,
-        is_urgent: bool,
+        due: impl Iterator<Item = &'a Step>,
         now: Millis,
-    ) -> Option<Millis> {
-        let paging = &work.schedule.paging;
-        let logged =
-            paging.recent_pages.iter().filter(|(paged, _)| [account, room].contains(paged)).map(|(_, time)| time);
+    ) -> Option<(MessageId, Option<(Millis, BundlingPause)>)> {
+        let in_flight = self.pages_of(room).filter(|page| page.request.account == account);
+        let in_flight = Vec::from_iter(in_flight.map(|page| page.report.urgency.unwrap_or(Urgency::Person)));
+        let logged = work.pauses.iter().filter(|pause| [account, room].contains(&pause.account));
         let not_yet_logged = self.broadcasts.get(&room).and_then(|broadcast| broadcast.ended.get(&account));
-        let last = logged.chain(not_yet_logged).filter(|time| !is_in_future(**time, now)).max()?;
-        let pause =
-            if is_urgent { paging.bundling_millis().min(URGENT_PAUSE_MILLIS) } else { paging.bundling_millis() };
-        Some(Millis(last.0.saturating_add(pause))).filter(|until| *until > now)
+        let pauses = Vec::from_iter(logged.chain(not_yet_logged).filter(|pause| !is_in_future(pause.since, now)));
+        let full = work.schedule.paging.bundling_millis();
+        let wait_of = |id: MessageId| {
+            let millis = if work.after_failure.contains(&id) { full.min(SHORT_PAUSE_MILLIS) } else { full };
+            let ends =
+                pauses.iter().filter_map(|pause| Some((pause.holds_until(urgency_of(work, id), millis)?, **pause)));
+            ends.filter(|(until, _)| *until > now).max_by_key(|(until, _)| *until)
+        };
+        due.map(|step| step.incident)
+            .filter(|id| !in_flight.iter().any(|page| page.holds(urgency_of(work, *id))))
+            .map(|id| (id, wait_of(id)))
+            .min_by_key(|(id, wait)| (wait.map(|(until, _)| until), Reverse(urgency_of(work, *id))))
+    }
+
+    fn pages_of(&self, room: AccountId) -> impl Iterator<Item = &OpenPage> {
+        self.pages.values().filter(move |page| page.request.room == room && page.retry.is_none())
     }
 }

@@ -23,6 +23,7 @@ mod last_poll;
 mod notice_budget;
 pub(super) mod page;
 mod plan;
+pub(super) mod reasons;
 mod retries;
 mod retry_plan;
 mod sending;
@@ -43,6 +44,7 @@ use chat::{
 use plainsong_consensus::Term;
 
 use crate::machine::format_of;
+use crate::replica::events::Action;
 use crate::replica::fair_use::user::User;
 use crate::replica::tasks::{Consistency, LeaderTask, TaskReply};
 use crate::wire::paging::{Channel, PageRequest};
@@ -58,6 +60,7 @@ use lane::Lane;
 use notice_budget::NoticeBudget;
 pub use page::{Page, PageCounts, PageId, PagePush};
 use plan::{CLOCK_TOLERANCE_MILLIS, Plan, is_in_future};
+pub use reasons::PageReason;
 use retry_plan::{Retries, RetryKey};
 use standby::Standby;
 
@@ -282,6 +285,9 @@ impl Pager {
         let lane = &mut leading.lanes[usize::from(is_listed)];
         let slots = lane.take_turn(room, self.dispatcher.free_slots(is_listed));
         let dispatch = self.dispatcher.begin_pages(room, work, plan, is_listed, slots, now);
+        for reason in dispatch.reasons {
+            cx.act(Action::ExplainPage(Box::new(reason)));
+        }
         if dispatch.needs_slot {
             lane.wait_for_slot(room);
         }
@@ -330,9 +336,9 @@ impl LeaderTask for Pager {
             let now = now(cx);
             if leading.has_rooms {
                 // A new format needs all replicas, and the next alert may well be about one of them.
-                let newest = Feature::ArrivalOrder;
-                let is_known = cx.voters_without(format_of(newest)).is_empty();
-                cx.require_feature(if is_known { newest } else { Feature::PageResults });
+                let is_known = |feature: &Feature| cx.voters_without(format_of(*feature)).is_empty();
+                let newest = [Feature::ThreeRules, Feature::ArrivalOrder].into_iter().find(is_known);
+                cx.require_feature(newest.unwrap_or(Feature::PageResults));
             }
             let (then_at, then) = std::mem::replace(&mut leading.last_tick, (cx.now.at, now));
             let elapsed = u64::try_from(cx.now.at.duration_since(then_at).as_millis()).unwrap_or(u64::MAX);

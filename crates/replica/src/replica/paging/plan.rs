@@ -48,10 +48,17 @@ impl Plan {
         plan.records.extend(in_entries(&expired).map(LeaderRecord::AckExpired));
         plan.records.extend(in_entries(&snoozed).map(LeaderRecord::Snoozed));
         plan.records.extend(in_entries(&rerouted).map(LeaderRecord::Reroute));
-        let nobody =
-            PageReport { account: room, result: PageResult::Nobody, is_listed, is_online: false, order: Vec::new() };
+        let nobody = PageReport {
+            account: room,
+            result: PageResult::Nobody,
+            is_listed,
+            is_online: false,
+            order: Vec::new(),
+            urgency: None,
+        };
         plan.records.extend(step_records(&nobody, &skipped, work.records_results));
         plan.records.extend(work.missed.iter().map(|(name, version)| LeaderRecord::Missed(name.clone(), *version)));
+        plan.records.extend(work.has_departures.then_some(LeaderRecord::Withdraw));
         plan.records.extend(work.has_notice.then_some(LeaderRecord::Notice));
         Self { order, ..plan }
     }

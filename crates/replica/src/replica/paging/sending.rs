@@ -40,7 +40,7 @@ impl Pager {
     /// Starts all channels and pushes of a page that a majority has confirmed.
     pub(super) fn send_page(&mut self, cx: &mut Cx<'_>, id: PageId, confirmed: ConfirmedPage) {
         let Some(open) = self.dispatcher.page(id) else { return };
-        open.keep_confirmed(&confirmed.steps);
+        open.keep_confirmed(&confirmed.steps, confirmed.summary.urgency);
         open.report.is_online = cx.is_online(&confirmed.account);
         let request = open.request.clone();
         let page =
@@ -135,7 +135,7 @@ impl Pager {
         let id = page.id;
         if let Some(PagingAnswer::ConfirmPage(Some(confirmed))) = answer {
             if let Some(open) = self.dispatcher.page(id).filter(|open| !open.report.result.is_accepted()) {
-                open.keep_confirmed(&confirmed.steps);
+                open.keep_confirmed(&confirmed.steps, confirmed.summary.urgency);
             }
             cx.act(Action::RunPageCommand(Arc::new(new_page(id, &page.request, &confirmed, page.escalate))));
         } else {

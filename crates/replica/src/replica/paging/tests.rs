@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use chat::{Incident, LeaderRecord, MessageId, Name, PageResult, RoomPaging, Schedule, Step};
+use chat::{BundlingPause, Incident, LeaderRecord, MessageId, Name, PageResult, RoomPaging, Schedule, Step, Urgency};
 
 use super::dispatcher::Dispatch;
 use super::*;
@@ -48,7 +48,10 @@ fn work(members: u64, rotation: &[u64], incidents: Vec<Incident>) -> DueWork {
         everyone: accounts(1..=members),
         incidents,
         snoozed: BTreeSet::new(),
-        urgent: BTreeSet::new(),
+        after_failure: BTreeSet::new(),
+        urgencies: BTreeMap::new(),
+        pauses: Vec::new(),
+        has_departures: false,
         has_failures: false,
         has_notice: false,
         unforwarded: None,
@@ -96,7 +99,8 @@ fn a_step_pages_the_first_account_that_its_round_has_not_paged() {
 #[test]
 fn an_account_is_paged_again_only_after_the_bundling_pause_unless_the_clocks_were_set_back() {
     let mut work = work(2, &[1, 2], vec![incident(10, None, &[]), incident(11, None, &[])]);
-    work.schedule.paging.recent_pages = vec![(AccountId(1), NOW)];
+    work.pauses =
+        vec![BundlingPause { account: AccountId(1), since: NOW, urgency: Urgency::Person, has_failed: false }];
     let at = |now: u64| begin(&mut Dispatcher::default(), ROOM, &work, false, Millis(now));
     let early = at(NOW.0 + BUNDLING - 1);
     assert_eq!((early.pages, early.paused_until), (Vec::new(), Some(Millis(NOW.0 + BUNDLING))));
@@ -140,8 +144,9 @@ fn a_step_for_all_fails_only_if_it_reaches_nobody() {
 #[test]
 fn a_step_after_a_failed_page_waits_at_most_ten_seconds_for_bundling() {
     let mut work = work(2, &[1, 2], vec![incident(10, None, &[1])]);
-    work.schedule.paging.recent_pages = vec![(AccountId(2), NOW)];
-    work.urgent.insert(MessageId(10));
+    work.pauses =
+        vec![BundlingPause { account: AccountId(2), since: NOW, urgency: Urgency::Person, has_failed: false }];
+    work.after_failure.insert(MessageId(10));
     assert_eq!(begin(&mut Dispatcher::default(), ROOM, &work, true, NOW).paused_until, Some(Millis(NOW.0 + 10_000)));
 }
 

@@ -124,9 +124,11 @@ impl Delivery<'_> {
 
     async fn change_incident(&mut self, change: &IncidentChange, origin: RequestOrigin) -> Result<String, String> {
         let Self { posting, session, own_key, .. } = self;
+        let is_own_key = own_key.is_some();
         let key = own_key.take().unwrap_or_else(random_key);
         let arrival = posting.arrival(session, origin).await;
-        let mut answer = posting.submit(session, &change.line(&key, arrival), true).await;
+        let line = change.line(&key, is_own_key, arrival, posting.progress(session).format);
+        let mut answer = posting.submit(session, &line, true).await;
         // During an upgrade, the replica that serves may be too old for the prefix.
         if has_code(&answer, ErrCode::BadRequest) && posting.progress(session).format < format_of(Feature::HookOrder) {
             answer = posting.submit(session, &change.plain_line(&key), true).await;

@@ -35,7 +35,7 @@ pub(super) async fn enqueue(
     request: Request<Incoming>,
 ) -> Response<Bytes> {
     let (head, mut body) = request.into_parts();
-    match process_event(listener, origin, &mut body).await {
+    match process_event(listener, origin, head.headers.contains_key("idempotency-key"), &mut body).await {
         Ok(event) => event.success(),
         Err(refused) => {
             discard_body(body, &head.headers, refused.status);
@@ -48,6 +48,7 @@ pub(super) async fn enqueue(
 async fn process_event(
     listener: &HttpListener,
     origin: RequestOrigin,
+    has_own_key: bool,
     body: &mut Incoming,
 ) -> Result<Event, RefusedPost> {
     let config = listener.session_factory.limits().session;
@@ -64,7 +65,8 @@ async fn process_event(
         let event = state.parse(posting.user(), body, move |body| Event::parse(body, text_bytes, &random)).await?;
         Ok((posting, session, key.room, event))
     });
-    let (mut posting, mut session, room, event) = reading.await?;
+    let (mut posting, mut session, room, mut event) = reading.await?;
+    event.has_own_key = has_own_key;
     let room = posting.routed_room(room);
     let arrival = posting.arrival(&session, origin).await;
     let request = event.request(&random_key(), &room, arrival, posting.progress(&session).format);

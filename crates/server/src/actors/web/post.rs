@@ -70,7 +70,7 @@ pub(super) async fn send(
         let has_key = own_key.is_some();
         let read = move |body: &[u8]| {
             let mut content = posts::post_content(body, form, text_bytes_max(line_bytes))?;
-            content.severity = content.severity.or(severity);
+            content.severity = content.severity.or(severity).or_else(|| posts::implied_severity(body, content.form));
             let submission = Submission::new(kind, to, content, dedup.as_deref(), line_bytes, format);
             // Accounts have keys of their own, and so chains of their own.
             let first =

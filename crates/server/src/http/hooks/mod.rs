@@ -87,7 +87,8 @@ impl Hook {
             }
         };
         if notification.alert.severity.is_none() && !self.query.contains("severity=/") {
-            notification.alert.severity = PostParameters::parse(Some(&self.query)).severity;
+            notification.alert.severity =
+                PostParameters::parse(Some(&self.query)).severity.or(notification.implied_severity.take());
         }
         Ok(notification)
     }

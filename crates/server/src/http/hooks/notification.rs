@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use chat::requests::numbers::SEND;
-use chat::{Alert, AlertList, Arrival, Dedup, Key, KeyPurpose, Millis, Name, Reading};
+use chat::{Alert, AlertList, Arrival, Dedup, Key, KeyPurpose, Millis, Name, Reading, Severity};
+use plainsong_consensus::Format;
 
 use crate::http::posts::dedup::fit_dedup;
 use crate::http::posts::layout::{fit_parts, join_lines};
@@ -23,6 +24,8 @@ pub struct Notification {
     pub(super) id: Option<String>,
     /// When the state of the alert changed, by the sender's clock.
     pub(super) time: Option<Millis>,
+    /// Whether the alert was well just before.
+    pub(super) is_new: bool,
     /// Is equal for all copies. Bodies are not, because they name their subscription.
     pub(super) fingerprint: Fingerprint,
     /// Whether the fingerprint differs for each event, even if the text is the same.
@@ -34,6 +37,8 @@ pub struct Notification {
     /// The parts of the text, each of which is valid in a message.
     pub(super) parts: Vec<String>,
     pub(super) alert: Alert,
+    /// The severity if neither the body nor the URL names one.
+    pub(super) implied_severity: Option<Severity>,
 }
 
 /// A `trigger` or a `resolve`.
@@ -45,8 +50,12 @@ pub struct IncidentChange {
 
 impl IncidentChange {
     /// Returns the request line.
-    pub fn line(&self, key: &Key, arrival: Option<Arrival>) -> String {
-        format!("@{key}|{}|{}", MonitorPrefix { arrival, ..self.prefix.clone() }, self.request)
+    pub fn line(&self, key: &Key, is_own_key: bool, arrival: Option<Arrival>, format: Format) -> String {
+        format!(
+            "@{key}|{}|{}",
+            MonitorPrefix { arrival, ..self.prefix.clone() }.with_flags(is_own_key, format),
+            self.request
+        )
     }
 
     /// Returns the request line for a replica of release 0.6.0 or earlier.
@@ -62,6 +71,8 @@ impl Notification {
             reading,
             id: None,
             time: None,
+            is_new: false,
+            implied_severity: None,
             fingerprint: Fingerprint::of([reading.as_str(), &text]),
             is_unique: false,
             shows_state: false,
@@ -82,6 +93,7 @@ impl Notification {
             fingerprint: Some(self.fingerprint),
             time: self.time,
             is_hook: true,
+            is_new: self.is_new,
             ..MonitorPrefix::default()
         };
         match self.reading {

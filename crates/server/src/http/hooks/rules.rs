@@ -53,6 +53,8 @@ pub struct Rule<'a> {
     pub firing: &'a [&'a str],
     /// The states that resolve the alert.
     pub resolved: &'a [&'a str],
+    /// The place of the state before this change. If that is a resolved one, the outage is new.
+    pub previous_state: &'a str,
     pub times: Times<'a>,
     /// Places that differ between two notifications with the same text, but not between their copies.
     pub occurrence: &'a [&'a str],
@@ -82,6 +84,7 @@ pub const ALERT: Rule = Rule {
     state: "",
     firing: &[],
     resolved: &[],
+    previous_state: "",
     times: Times::None,
     occurrence: &[],
     heading: "",
@@ -136,6 +139,11 @@ impl Rule<'_> {
             reading: if is_resolved { Reading::Recovery } else { self.reading },
             id: (!id.is_empty()).then(|| format!("{sender}:{}{id}", self.id_prefix)),
             time,
+            implied_severity: None,
+            is_new: self
+                .resolved
+                .iter()
+                .any(|word| !word.is_empty() && Condition::Is(self.previous_state, word).holds(body)),
             fingerprint: Fingerprint::of(identifying),
             is_unique: !occurrence.is_empty(),
             shows_state: !state.is_empty(),

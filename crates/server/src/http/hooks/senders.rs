@@ -5,12 +5,13 @@
 
 use std::collections::BTreeMap;
 
-use chat::Reading;
+use chat::{Reading, Severity};
 use serde_json::{Value, json};
 
 use super::notification::Notification;
 use super::rules::Condition::{Has, HasNoItems, Is};
 use super::rules::{self, ALERT, Rule, Times};
+use super::values::text_at;
 
 /// A kind of program that can call a hook.
 pub struct HookSender {
@@ -58,6 +59,7 @@ const CLOUDWATCH: Rule = Rule {
     state: "/Alarm/NewStateValue",
     firing: &["ALARM"],
     resolved: &["OK"],
+    previous_state: "/Alarm/OldStateValue",
     times: Times::Change("/Alarm/StateChangeTime"),
     title: &["/Alarm/AlarmName", "/Subject"],
     description: &["/Alarm/AlarmDescription", "/Alarm/NewStateReason"],
@@ -206,6 +208,7 @@ const PINGDOM: &[Rule] = &[Rule {
     state: "/current_state",
     firing: &["DOWN", "FAILING"],
     resolved: &["UP", "SUCCESS"],
+    previous_state: "/previous_state",
     times: Times::Change("/state_changed_timestamp"),
     title: &["/check_name"],
     description: &["/description", "/long_description", "/custom_message"],
@@ -273,5 +276,21 @@ pub fn read_custom(query: &str, body: &Value) -> Result<Notification, String> {
     };
     // Apprise has a type in place of a state, and no id.
     let is_success = [Has("/version"), Is("/type", "success"), Is(alert.state, "")];
-    rules::apply("json", &[Rule { when: &is_success, reading: Reading::Message, ..alert }, alert], body)
+    let mut notification =
+        rules::apply("json", &[Rule { when: &is_success, reading: Reading::Message, ..alert }, alert], body)?;
+    notification.alert.severity = severity_in_datadog(&text_at(body, alert.state), notification.alert.severity);
+    Ok(notification)
+}
+
+/// A Datadog monitor has one priority for both of its thresholds, so its state must set them apart. Other senders spell their states
+/// differently.
+fn severity_in_datadog(state: &str, priority: Option<Severity>) -> Option<Severity> {
+    match (state.trim_start_matches("Re-"), priority.as_ref().map_or(0, Severity::rank)) {
+        ("Warn", 0 | 3..) => Severity::new("warning"),
+        ("Triggered", 0) => Severity::new("critical"),
+        ("Triggered", 1 | 2) => Severity::new("error"),
+        // This reminder does not say which threshold it is about.
+        ("Renotify", _) => None,
+        _ => priority,
+    }
 }

@@ -9,6 +9,7 @@ use serde_json::Value;
 
 use super::notification::Notification;
 use super::values::text_at;
+use crate::http::posts::colors::{Hue, severity_of_colors};
 use crate::http::posts::layout::clean;
 use crate::http::posts::monitor::Fingerprint;
 use crate::http::posts::slack;
@@ -26,7 +27,7 @@ pub fn read(body: &str) -> Result<Notification, String> {
         return Err("it has no text".to_owned());
     }
     let attachments = payload["attachments"].as_array().map_or(&[][..], Vec::as_slice);
-    let is_resolved = !attachments.is_empty() && attachments.iter().all(|one| is_green(&text_at(one, "/color")));
+    let is_resolved = !attachments.is_empty() && attachments.iter().all(|one| Hue::of(one) == Some(Hue::Green));
     let only = if let [only] = attachments { only } else { &Value::Null };
     let gatus = gatus_check(only);
 
@@ -44,20 +45,10 @@ pub fn read(body: &str) -> Result<Notification, String> {
     Ok(Notification {
         id: Some(format!("slack:{id}")),
         posts_recovery: true,
+        implied_severity: severity_of_colors(&payload),
         alert,
         ..Notification::of_text(reading, text)
     })
-}
-
-fn is_green(color: &str) -> bool {
-    let digits = color.trim_start_matches('#');
-    let [_, red, green, blue] = match (u32::from_str_radix(digits, 16), digits.len()) {
-        (Ok(rgb), 6) => rgb.to_be_bytes().map(u32::from),
-        (Ok(rgb), 3) => [0, rgb >> 8, rgb >> 4 & 15, rgb & 15],
-        _ => return color.eq_ignore_ascii_case("good") || color.eq_ignore_ascii_case("green"),
-    };
-    // The margin keeps out yellow, grey and turquoise.
-    4 * green > 5 * red.max(blue)
 }
 
 /// Gatus names the endpoint in bold, and quotes the description that tells its alerts apart.

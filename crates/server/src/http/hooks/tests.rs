@@ -111,10 +111,10 @@ fn an_alert_has_a_title_in_plain_words_a_severity_and_links() {
         ("pingdom", "Login 4711/high/"),
         ("uptimerobot", "Blog 4711//"),
         ("json", "Load on web-4711//Source"),
-        ("slack", "Mirror 4711 is DOWN//"),
-        ("slack-gatus", "An alert for web/4711 fires after 3 failures://"),
-        ("slack-healthchecks", "“export 4711” is DOWN.//Source"),
-        ("slack-netdata", "web1 needs attention, ram_4711//netdata.example"),
+        ("slack", "Mirror 4711 is DOWN/critical/"),
+        ("slack-gatus", "An alert for web/4711 fires after 3 failures:/critical/"),
+        ("slack-healthchecks", "“export 4711” is DOWN./critical/Source"),
+        ("slack-netdata", "web1 needs attention, ram_4711/warning/netdata.example"),
     ] {
         let [Notification { alert, .. }, _] = Sample::named(name).read();
         let severity = alert.severity.map(|word| word.to_string()).unwrap_or_default();

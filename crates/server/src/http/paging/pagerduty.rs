@@ -45,6 +45,8 @@ pub struct Event {
     dedup: Dedup,
     /// The `dedup_key` as the caller sent it, or the generated one.
     dedup_key: Value,
+    /// Whether it came with an `Idempotency-Key`.
+    pub has_own_key: bool,
 }
 
 #[derive(Debug)]
@@ -98,7 +100,7 @@ impl Event {
         };
         let dedup =
             dedup.ok_or_else(|| Refusal::new(ErrCode::BadRequest, "acknowledge and resolve need a dedup_key"))?;
-        Ok(Self { action, dedup, dedup_key })
+        Ok(Self { action, dedup, dedup_key, has_own_key: false })
     }
 
     /// Returns the request that carries out the event in `room`. `format` is the newest one that the log has enabled.
@@ -118,7 +120,7 @@ impl Event {
             }
             Action::Acknowledge if arrival.is_some() => format!("@{key}|{prefix}|acknowledge|{room}|{dedup}"),
             Action::Acknowledge => format!("@{key}|acknowledge|{room}|{dedup}"),
-            Action::Resolve => format!("@{key}|{prefix}|resolve|{room}|{dedup}"),
+            Action::Resolve => format!("@{key}|{}|resolve|{room}|{dedup}", prefix.with_flags(self.has_own_key, format)),
         }
     }
 

@@ -5,6 +5,7 @@
 
 pub mod alerts;
 pub mod arrival;
+pub mod colors;
 pub mod dedup;
 pub mod failover;
 mod grafana;
@@ -45,7 +46,7 @@ pub struct PostContent {
     /// The sender's severity, which only an incident keeps.
     pub severity: Option<Severity>,
     /// The format that the request has declared.
-    form: BodyFormat,
+    pub form: BodyFormat,
 }
 
 impl PostContent {
@@ -77,6 +78,14 @@ pub fn post_content(body: &[u8], form: BodyFormat, text_bytes: usize) -> Result<
         BodyFormat::Text | BodyFormat::Alertmanager => (text::read(body)?, None, None),
     };
     Ok(PostContent { text: Text::new(&text::shortened(&text))?, alert_group, severity, form })
+}
+
+/// Returns the severity of a body if neither it nor its URL names one.
+pub fn implied_severity(body: &[u8], form: BodyFormat) -> Option<Severity> {
+    if form != BodyFormat::Slack {
+        return None;
+    }
+    colors::severity_of_colors(&slack::parse_payload(&json_bytes(body).ok()?).ok()?)
 }
 
 /// Prepares a body for a JSON parser. Programs on Windows write JSON with a byte order mark, in UTF-8 or UTF-16.

@@ -1,9 +1,11 @@
-//! The prefix `monitor|FINGERPRINT|TIME|TIMEOUT|[hook|][severity=WORD|][arrival=WORD|][alerts=BYTES:LIST|]`, which marks a request as a
+//! The prefix `monitor|FINGERPRINT|TIME|TIMEOUT|[FLAG|…][severity=WORD|][arrival=WORD|][alerts=BYTES:LIST|]`, which marks a request as a
 //! monitor's, and adds what the line protocol cannot say.
 
 use std::fmt;
 
-use chat::{AlertIdentity, AlertList, Arrival, Millis, Severity, TimeSpan};
+use chat::{AlertIdentity, AlertList, Arrival, Feature, Millis, Severity, TimeSpan};
+use plainsong_consensus::Format;
+use plainsong_replica::machine::format_of;
 use sha2::{Digest as _, Sha256};
 
 /// A hash below 2^63 by which copies of a notification are recognized. It is stored, so every release must compute the same one.
@@ -52,6 +54,10 @@ pub struct MonitorPrefix {
     pub timeout: Option<TimeSpan>,
     /// Whether the request comes from a hook, so that its time is that of a change of state, and its text mentions nobody.
     pub is_hook: bool,
+    /// Whether the sender says that the alert was well just before.
+    pub is_new: bool,
+    /// Whether a recovery came with an `Idempotency-Key`.
+    pub has_own_key: bool,
     /// The severity of a trigger, or of a job's failure.
     pub severity: Option<Severity>,
     /// When the request arrived, if the log can record that.
@@ -62,19 +68,28 @@ pub struct MonitorPrefix {
 
 impl MonitorPrefix {
     /// The maximum length of a trigger's prefix, whose two numbers have up to 19 digits.
-    pub const BYTES_MAX: usize = "monitor||||hook|severity=|arrival=|alerts=99999:|".len()
+    pub const BYTES_MAX: usize = "monitor||||hook|new|keyed|severity=|arrival=|alerts=99999:|".len()
         + chat::limits::ALERT_LIST_BYTES_MAX
         + Arrival::BYTES_MAX
         + 2 * 19
         + chat::limits::SEVERITY_BYTES_MAX;
+
+    /// Adds whether the request has a key of its own, and keeps only the flags that `format` can record.
+    #[must_use]
+    pub fn with_flags(self, has_own_key: bool, format: Format) -> Self {
+        let has_flags = format >= format_of(Feature::ThreeRules);
+        Self { is_new: self.is_new && has_flags, has_own_key: has_own_key && has_flags, ..self }
+    }
 }
 
 impl fmt::Display for MonitorPrefix {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let time = self.time.map(|time| time.0);
         write!(f, "monitor|{}|{}|{}", or_empty(self.fingerprint), or_empty(time), or_empty(self.timeout.as_ref()))?;
-        if self.is_hook {
-            f.write_str("|hook")?;
+        for (is_set, flag) in [(self.is_hook, "|hook"), (self.is_new, "|new"), (self.has_own_key, "|keyed")] {
+            if is_set {
+                f.write_str(flag)?;
+            }
         }
         self.severity.iter().try_for_each(|severity| write!(f, "|severity={severity}"))?;
         self.arrival.iter().try_for_each(|arrival| write!(f, "|arrival={arrival}"))?;

@@ -111,11 +111,10 @@ impl Submission {
         MonitorPrefix {
             fingerprint: group.map(|group| group.fingerprint),
             time: group.and_then(|group| group.time),
-            timeout: None,
-            is_hook: false,
             arrival: self.arrival,
             alerts: self.alerts.clone(),
             severity: self.content.severity.clone().filter(|_| matches!(self.action, Action::Trigger(_))),
+            ..MonitorPrefix::default()
         }
     }
 
@@ -172,7 +171,11 @@ impl Submission {
                 let mut lines = self.send_lines(key).split_off(1);
                 let key = if self.recognized_group().is_some() && !is_own_key { fresh } else { key };
                 let key = key_of(&[&key.as_str(), &"resolve", &id]);
-                lines.push(format!("@{key}|{}|resolve|{}|{dedup}", self.prefix(), self.to));
+                lines.push(format!(
+                    "@{key}|{}|resolve|{}|{dedup}",
+                    self.prefix().with_flags(is_own_key, self.format),
+                    self.to
+                ));
                 lines
             }
             Action::Trigger(_) => {

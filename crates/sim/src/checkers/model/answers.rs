@@ -1,9 +1,14 @@
-//! What format 17 adds to the answering of incidents: new alerts in a group, late answers, snoozes across flaps, and handing over.
+//! What interrupts an answer, and the answers besides an acknowledgement: late ones, snoozes across flaps, and handing over.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use chat::{
+    AccountId, Addition, Coverage, ECHO_WAIT_MILLIS, Firing, FlapSnooze, Millis, Novelty, Observation, Snooze, Timer,
+};
+
 use super::alerts::{FLAPPING_FROM, Flapping};
 use super::calendar::format_minute;
+use super::incidents::Acknowledgement;
 use super::paging::Applying;
 use super::roster::parse_duration;
 use super::{Expected, Model, NEVER, OrRefused, number};
@@ -11,8 +16,7 @@ use super::{Expected, Model, NEVER, OrRefused, number};
 /// The alerts of an incident.
 #[derive(Clone, Debug, Default)]
 pub struct Group {
-    /// The alerts that it has contained.
-    known: BTreeSet<u64>,
+    pub coverage: Coverage,
     /// The id of the last entry that brought a new alert.
     pub grown: u64,
     /// When a new alert last ended an acknowledgement.
@@ -24,11 +28,15 @@ pub struct Group {
     pub unsnoozed_step: Option<u64>,
 }
 
+fn covering_snooze(coverage: &Coverage, time: u64) -> Option<(u64, u64)> {
+    coverage.snooze_for(&coverage.firing, Millis(time)).map(|snooze| (snooze.by.0, snooze.until.0))
+}
+
 impl Group {
     /// Returns the group with which the next incident of the same key begins.
     pub fn inherited(&self, time: u64) -> Self {
-        let snooze = self.snooze.filter(|(_, until)| time < *until);
-        Self { snooze, known: snooze.map(|_| self.known.clone()).unwrap_or_default(), ..Self::default() }
+        let coverage = self.coverage.clone().inherited(Millis(time));
+        Self { snooze: covering_snooze(&coverage, time), coverage, ..Self::default() }
     }
 
     pub fn end_silence(&mut self, time: u64) {
@@ -40,58 +48,132 @@ impl Group {
 }
 
 impl Model {
-    /// Takes the alerts of a monitor's trigger, as the log has them.
-    pub(super) fn receive_alerts(&mut self, entry: Applying, id: u64, list: &str) {
-        let firing =
-            BTreeSet::from_iter(list.split('\t').filter_map(|field| field.strip_prefix("firing=")).map(number));
-        let incident = self.incident_mut(id);
-        let can_grow =
-            std::mem::replace(&mut incident.has_alerts, true) || id == entry.id && incident.group.snooze.is_some();
-        let known = &mut incident.group.known;
-        let has_grown = can_grow && !firing.is_subset(known);
-        known.extend(firing);
-        if has_grown {
-            incident.group.grown = entry.id;
-            self.interrupt(entry, id);
+    /// Takes the severity and the alerts of a monitor's trigger.
+    pub(super) fn observe(&mut self, entry: Applying, id: u64, seen: Observation) {
+        if seen.alerts.is_none() && seen.severity.is_none() && !seen.is_copy {
+            return;
+        }
+        let limit = self.rest_of_limit(entry, id);
+        let super::Incident { group, acknowledgement, severity, steps, .. } = self.incident_mut(id);
+        let before = group.coverage.firing.clone();
+        let (addition, _) =
+            group.coverage.observe(seen, acknowledgement.map(|one| one.since), entry.id, Millis(entry.time));
+        if let Some(word) = seen.severity.filter(|_| !seen.is_copy || group.coverage.firing != before) {
+            word.as_str().clone_into(severity.change(entry.id));
+        }
+        match (addition, acknowledgement) {
+            _ if id == entry.id => match covering_snooze(&group.coverage, entry.time) {
+                None => {
+                    steps[0].is_echo = seen.novelty == Novelty::Echo;
+                    steps[0].waits = steps[0].is_echo;
+                    self.leave_snooze(entry, id);
+                }
+                snooze => group.snooze = snooze,
+            },
+            (Addition::Nothing, _) | (Addition::EchoEnded, None) => {}
+            (Addition::Snoozed(Snooze { by, until }), _) => {
+                group.snooze = group.snooze.map(|own| std::cmp::min_by_key(own, (by.0, until.0), |(_, until)| *until));
+                self.expire_within(entry, id, until.0 - entry.time);
+            }
+            (Addition::Echo, Some(answer)) => {
+                if !std::mem::replace(&mut group.is_pending, true) {
+                    group.coverage.before_echo =
+                        Some(Some(Timer { since: Millis(answer.stamp), millis: answer.duration }));
+                }
+                self.expire_within(entry, id, limit.max(ECHO_WAIT_MILLIS));
+            }
+            (Addition::Echo, None) => group.snooze = None,
+            (Addition::EchoEnded, Some(answer)) => {
+                let timer = group.coverage.before_echo.take().flatten().expect("an echo has shortened it");
+                (answer.stamp, answer.duration) = (timer.since.0, timer.millis);
+                group.is_pending = false;
+            }
+            (Addition::New | Addition::Worse, _) => {
+                group.grown = entry.id;
+                self.interrupt(entry, id, addition == Addition::Worse);
+            }
         }
     }
 
     /// Ends or shortens a new acknowledgement if its person cannot have seen all alerts, which they have up to the id `seen`.
     pub(super) fn limit_acknowledgement(&mut self, entry: Applying, id: u64, seen: u64) {
-        let group = &self.incident_mut(id).group;
-        if group.is_pending || seen < group.grown {
-            self.interrupt(entry, id);
+        let group = &mut self.incident_mut(id).group;
+        if std::mem::take(&mut group.is_pending) && seen != NEVER || seen < group.grown {
+            let is_worse = seen < group.coverage.worsened;
+            self.interrupt(entry, id, is_worse);
         }
     }
 
-    fn interrupt(&mut self, entry: Applying, id: u64) {
-        let super::Incident { room, sender, .. } = self.paging.incidents[&id];
-        let was_snoozed = self.incident_mut(id).group.snooze.take().is_some_and(|(_, until)| entry.time < until);
-        if was_snoozed {
-            self.tell_room(
-                entry,
-                room,
-                format!("Incident {id} has a new alert, so its snooze across flaps has ended."),
-            );
-        }
-        let escalate = self.paging.roster(room).escalate;
+    fn leave_snooze(&mut self, entry: Applying, id: u64) {
         let incident = self.incident_mut(id);
-        let wait = incident.group.interrupted.map_or(0, |time| escalate.saturating_sub(entry.time.abs_diff(time)));
-        if incident.awaited_step().is_some() {
-            incident.group.interrupted = was_snoozed.then_some(entry.time).or(incident.group.interrupted);
-        } else if let Some(acknowledgement) = incident.acknowledgement.as_mut().filter(|_| wait > 0) {
-            if acknowledgement.duration == 0 || entry.time + wait < acknowledgement.stamp + acknowledgement.duration {
-                acknowledgement.stamp = entry.time;
-                acknowledgement.duration = wait;
+        if incident.group.snooze.take().is_some_and(|(_, until)| entry.time < until) {
+            if incident.acknowledgement.is_none() {
+                incident.group.interrupted = Some(entry.time);
             }
+            let room = incident.room;
+            let line = format!(
+                "Incident {id} has a new alert or a higher severity, which its snooze across flaps does not cover."
+            );
+            self.tell_room(entry, room, line);
+        }
+    }
+
+    fn rest_of_limit(&self, entry: Applying, id: u64) -> u64 {
+        let incident = &self.paging.incidents[&id];
+        let escalate = self.paging.roster(incident.room).escalate;
+        incident.group.interrupted.map_or(0, |time| escalate.saturating_sub(entry.time.abs_diff(time)))
+    }
+
+    fn expire_within(&mut self, entry: Applying, id: u64, wait: u64) {
+        if let Some(answer) = &mut self.incident_mut(id).acknowledgement
+            && (answer.duration == 0 || entry.time + wait < answer.stamp + answer.duration)
+        {
+            (answer.stamp, answer.duration) = (entry.time, wait);
+        }
+    }
+
+    fn interrupt(&mut self, entry: Applying, id: u64, is_worse: bool) {
+        self.leave_snooze(entry, id);
+        let wait = if is_worse { 0 } else { self.rest_of_limit(entry, id) };
+        let incident = self.incident_mut(id);
+        if let Some(step) = incident.awaited_step() {
+            step.waits &= !step.is_echo;
+        } else if incident.acknowledgement.is_some() && wait > 0 {
             incident.group.is_pending = true;
+            self.expire_within(entry, id, wait);
             self.count("pending_alerts");
         } else {
             incident.group.is_pending = false;
             incident.group.interrupted = Some(entry.time);
             incident.restart(entry.id, entry.time);
+            let sender = incident.sender;
             self.record_event(entry, "escalated", sender, id);
             self.count("interrupted_acknowledgements");
+        }
+    }
+
+    /// Ends the snoozes and the maintenance of a member who leaves or is suspended.
+    pub(super) fn depart(&mut self, entry: Applying, room: u64, account: u64) {
+        self.paging.departures.insert((room, account), entry.id);
+        for incident in self.paging.incidents.values_mut().filter(|incident| incident.room == room) {
+            incident.group.coverage.snoozes.retain(|one| one.snooze.by.0 != account);
+        }
+        self.end_maintenance_of(entry, room, account);
+    }
+
+    pub(super) fn departure_after(&self, room: u64, account: u64, id: u64) -> Option<u64> {
+        self.paging.departures.get(&(room, account)).copied().filter(|at| *at > id)
+    }
+
+    pub(super) fn withdraw(&mut self, entry: Applying, room: u64) {
+        let answers =
+            Vec::from_iter(self.paging.unresolved(room).filter_map(|one| Some((one.id, one.acknowledgement?))));
+        for (id, answer) in answers {
+            if self.departure_after(room, answer.by, answer.since).is_some() {
+                self.incident_mut(id).acknowledgement =
+                    Some(Acknowledgement { since: entry.id, stamp: entry.time, duration: 1, ..answer });
+                self.count("withdrawn_acknowledgements");
+            }
         }
     }
 
@@ -117,7 +199,9 @@ impl Model {
         let has_paged_one = incident.steps_in_a_row == 1 && incident.last_paged.is_some() && waits;
         if flaps >= FLAPPING_FROM && !incident.is_escalated && (is_unpaged || has_paged_one) {
             incident.round = Vec::from_iter(incident.last_paged);
-            incident.begin_step(entry.id, entry.time, waits);
+            let echo = incident.awaited_step().filter(|step| step.is_echo).map(|step| step.stamp);
+            incident.begin_step(entry.id, echo.unwrap_or(entry.time), waits);
+            incident.awaited_step().expect("it has begun").is_echo = echo.is_some();
         }
     }
 
@@ -132,20 +216,33 @@ impl Model {
             let Some(named) = self.paging.incident(id).filter(is_known) else { continue };
             let latest =
                 named.alert.as_ref().and_then(|alert| self.latest_incident(named.room, alert)).unwrap_or(named).clone();
-            let applies = if duration > 0 {
-                latest.group.known.is_subset(&named.group.known)
-            } else {
-                latest.group.snooze.is_some()
-            };
             let is_member = self.rooms.member_ids(latest.room).any(|member| member == me);
-            if !(applies && is_member && self.rooms.has_message(latest.id) && changed.insert(latest.id)) {
+            if !is_member
+                || !self.rooms.has_message(latest.id)
+                || duration == 0 && latest.group.coverage.snoozes.is_empty()
+            {
                 continue;
             }
-            if duration > 0 && latest.resolved == NEVER {
-                self.acknowledge(entry, me, latest.id, Some(duration), NEVER);
+            changed.insert(latest.id);
+            let mut coverage = latest.group.coverage;
+            if duration == 0 {
+                coverage.snoozes.clear();
+            } else {
+                let snooze = Snooze { by: AccountId(me), until: Millis(entry.time + duration) };
+                let firing =
+                    if self.rooms.has_message(id) { named.group.coverage.firing.clone() } else { Firing::default() };
+                coverage.add_snooze(FlapSnooze { snooze, index: entry.id, firing });
             }
-            if latest.alert.is_some() && !latest.group.is_pending {
-                self.incident_mut(latest.id).group.snooze = (duration > 0).then_some((me, entry.time + duration));
+            let covering = covering_snooze(&coverage, entry.time);
+            if let Some((_, until)) =
+                covering.filter(|_| latest.resolved == NEVER && latest.last_acknowledged != entry.id)
+            {
+                self.acknowledge(entry, me, latest.id, Some(duration.min(until - entry.time)), NEVER);
+            }
+            if latest.alert.is_some() {
+                let group = &mut self.incident_mut(latest.id).group;
+                group.snooze = covering;
+                group.coverage = coverage;
                 announced.entry(latest.room).or_default().push(id.to_string());
             }
         }
@@ -193,6 +290,7 @@ impl Model {
             incident.is_handed_over |= incident.named.replace(account).is_none();
             incident.is_escalated = false;
             incident.group.end_silence(entry.time);
+            incident.group.coverage.snoozes.clear();
             incident.restart(entry.id, entry.time);
             self.record_event(entry, "escalated", me, id);
             self.count("handed_incidents");

@@ -166,6 +166,23 @@ impl Model {
         }
     }
 
+    pub(super) fn end_maintenance_of(&mut self, entry: Applying, room: u64, account: u64) {
+        let mut duty = self.duty(room);
+        let now = duty.time_at(entry.time);
+        let had_plans = duty.planned.extract_if(.., |one| one.by == account).count() > 0;
+        if duty.maintenance.is_some_and(|one| one.by == account) {
+            duty.end_maintenance(now);
+        } else if !had_plans {
+            return;
+        }
+        *self.duty_mut(entry, room) = Duty { hold_version: entry.id, changed: now, ..duty };
+        let name = self.name_of(account);
+        let line = format!(
+            "The maintenance that {name} had started or planned is cancelled, because they have left or are suspended."
+        );
+        self.tell_of_change(entry, room, line);
+    }
+
     pub(super) fn set_maintenance(&mut self, entry: Applying, me: u64, fields: &[&str]) -> OrRefused<Expected> {
         let room = self.room_of_member(me, fields[0])?;
         let mut duty = self.duty(room);

@@ -4,7 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-use super::alerts::{HookTimes, Record};
+use chat::{ECHO_WAIT_MILLIS, KeyHistory};
+
+use super::alerts::Record;
 use super::answers::Group;
 use super::duty::Duty;
 use super::notices::Notice;
@@ -43,6 +45,8 @@ pub struct Step {
     pub stamp: u64,
     /// Whether the step is due only after `escalate`, and not at once.
     pub waits: bool,
+    /// Whether it waits for the end of an echo instead.
+    pub is_echo: bool,
     /// Whether the page before it has failed.
     pub follows_failure: bool,
     /// The only account that it may page.
@@ -52,6 +56,15 @@ pub struct Step {
 }
 
 impl Step {
+    /// Returns how long after its stamp the step is due.
+    pub fn wait(&self, escalate: u64) -> u64 {
+        match (self.waits, self.is_echo) {
+            (false, _) => 0,
+            (true, true) => ECHO_WAIT_MILLIS,
+            (true, false) => escalate,
+        }
+    }
+
     /// Returns whether the step was logged or is not needed any more.
     pub fn is_over(&self) -> bool {
         self.until != NEVER
@@ -90,8 +103,6 @@ pub struct Incident {
     pub last_paged: Option<Target>,
     /// Whether `named` holds only until that account has been paged.
     pub is_handed_over: bool,
-    /// Whether a monitor has named its alerts.
-    pub has_alerts: bool,
     pub group: Group,
     pub acknowledgement: Option<Acknowledgement>,
     /// The id of the entry that last acknowledged it, or 0.
@@ -128,6 +139,7 @@ impl Incident {
             held: NEVER,
             stamp,
             waits,
+            is_echo: false,
             follows_failure: self.steps_in_a_row > 0 && self.record.as_ref().is_some_and(|record| record.failures > 0),
             named: self.named,
             round: self.round.clone(),
@@ -227,6 +239,8 @@ pub struct Incidents {
     pub has_results: bool,
     /// Whether it has allowed format 17.
     pub has_answers: bool,
+    /// Whether it has allowed format 18.
+    pub has_three_rules: bool,
     pub(super) results_since: Option<u64>,
     /// The ids of the overflow incidents.
     pub overflows: BTreeSet<u64>,
@@ -238,8 +252,10 @@ pub struct Incidents {
     pub(super) notices: BTreeMap<u64, Notice>,
     /// The rooms and the accounts that send them alerts, each with whether the room was told of a lost ticket.
     pub(super) monitors: BTreeMap<(u64, u64), bool>,
-    /// The times in the notifications of hooks, by room and sender. Each uses one deduplication key.
-    pub(super) hooks: BTreeMap<(u64, u64), HookTimes>,
+    /// The history of each key, by room, sender and key.
+    pub(super) keys: BTreeMap<(u64, (u64, String)), KeyHistory>,
+    /// The id with which each account last left a room or was suspended, by room and account.
+    pub(super) departures: BTreeMap<(u64, u64), u64>,
     /// The listed rooms whose last page has failed.
     pub(super) failed_rooms: BTreeSet<u64>,
     /// The problems, by the id from which they apply.
@@ -287,6 +303,13 @@ impl Incidents {
         changes.map(|at| self.roster_at(room, at).escalate).fold(self.roster_at(room, from).escalate, u64::min)
     }
 
+    pub fn longest_escalate(&self, room: u64, from: u64) -> u64 {
+        self.roster_changes(room)
+            .filter(|at| *at > from)
+            .map(|at| self.roster_at(room, at).escalate)
+            .fold(self.roster_at(room, from).escalate, u64::max)
+    }
+
     /// Returns the events that the entries with the ids from `first` to `last` have caused.
     pub fn events_between(&self, first: u64, last: u64) -> impl Iterator<Item = &(u64, String)> {
         let start = self.events.partition_point(|(id, _)| *id < first);
@@ -302,7 +325,11 @@ impl Incidents {
 impl Model {
     /// Returns the earliest time at which a step can have been due.
     pub fn earliest_due(&self, incident: &Incident, step: &Step) -> u64 {
-        if step.waits { step.stamp + self.paging.shortest_escalate(incident.room, step.since, step.until) } else { 0 }
+        if step.waits {
+            step.stamp + step.wait(self.paging.shortest_escalate(incident.room, step.since, step.until))
+        } else {
+            0
+        }
     }
 
     /// Returns the settings and the available members that a room has had while a step was awaited.
@@ -345,8 +372,13 @@ impl Model {
             if let Some(step) = incident.steps.last().filter(|step| step.stopped_by().is_none()) {
                 let escalate = self.paging.roster(incident.room).escalate;
                 // A step for `@all` that is due at once can still wait for two pauses of bundling.
-                let duration = if step.waits { escalate } else { escalate * 2 / 5 };
+                let duration = if step.waits { step.wait(escalate) } else { escalate * 2 / 5 };
                 timers.push(Timer { purpose: format!("a step of {}", incident.id), since: step.since, duration });
+            }
+            if let Some(one) = incident.acknowledgement
+                && let Some(since) = self.departure_after(incident.room, one.by, one.since)
+            {
+                timers.push(Timer { purpose: format!("the withdrawal of {}", incident.id), since, duration: 0 });
             }
             if let Some(Acknowledgement { since, duration: duration @ 1.., .. }) = incident.acknowledgement {
                 timers.push(Timer { purpose: format!("the acknowledgement of {}", incident.id), since, duration });

@@ -92,6 +92,13 @@ impl Model {
         if !self.paging.rosters.contains_key(&room) || !self.rooms.member_ids(room).any(|member| member == account) {
             return;
         }
+        self.tell_of_loss(entry, room, account, loss);
+        if self.paging.has_three_rules && matches!(loss, Loss::Membership | Loss::Access) {
+            self.depart(entry, room, account);
+        }
+    }
+
+    fn tell_of_loss(&mut self, entry: Applying, room: u64, account: u64, loss: Loss) {
         let name = self.name_of(account).to_owned();
         let roster = self.paging.roster(room);
         let is_scheduled = roster.rotation.contains(&account)

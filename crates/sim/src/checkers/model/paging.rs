@@ -13,7 +13,7 @@ pub const OVERFLOW: &str = "Overflow (too many unresolved incidents): ";
 /// The timeout of a heartbeat whose first report names none, in milliseconds.
 const TIMEOUT_DEFAULT: u64 = 25 * 60 * 60 * 1_000;
 /// The first words of the entries that the leader's pager writes.
-pub const LEADER_ENTRIES: [&str; 16] = [
+pub const LEADER_ENTRIES: [&str; 17] = [
     "announce",
     "told",
     "planned",
@@ -24,6 +24,7 @@ pub const LEADER_ENTRIES: [&str; 16] = [
     "hold",
     "page-result",
     "reroute",
+    "withdraw",
     "notice",
     "paged",
     "skipped",
@@ -86,9 +87,6 @@ impl Model {
                 }
                 for id in fields[0].split(',').filter_map(|id| id.parse().ok()).filter(|_| op == "36") {
                     self.answer_late(entry, me, id);
-                }
-                if let ("38", Some(room)) = (op, self.rooms.living(fields[0])) {
-                    self.forget_triggers(room, me, fields[1]);
                 }
                 Expected::Counted(ids.len() as u64)
             }),
@@ -311,8 +309,9 @@ impl Model {
         incident.acknowledgement = None;
         incident.steps_in_a_row = 0;
         incident.group.end_silence(entry.time);
+        incident.group.coverage.snoozes.clear();
         // A step that is already due still pages its account, and the escalation applies to the following one.
-        match incident.awaited_step().filter(|step| !step.waits || step.stamp + escalate <= entry.time) {
+        match incident.awaited_step().filter(|step| !step.waits || step.stamp + step.wait(escalate) <= entry.time) {
             Some(step) => {
                 step.waits = false;
                 incident.is_escalated = true;
@@ -330,12 +329,14 @@ impl Model {
 
     fn close_incident(&mut self, entry: Applying, id: u64) {
         let incident = self.incident_mut(id);
+        let was_echo = incident.awaited_step().is_some_and(|step| step.is_echo && step.waits);
         incident.end_step(entry.id);
         incident.resolved = entry.id;
         let round = incident.round.clone();
         if let Some(record) = self.record_of(id) {
             record.resolved_at = Some(entry.time);
             record.flapping.round = round;
+            record.flapping.incidents = record.flapping.incidents.saturating_sub(was_echo.into());
         }
         if let Some(heartbeat) = self.paging.heartbeats.values_mut().find(|one| one.incident == Some(id)) {
             *heartbeat = JobHeartbeat { since: entry.id, stamp: entry.time, incident: None, ..*heartbeat };
@@ -425,6 +426,7 @@ impl Model {
                 timers().for_each(|step| self.log_retry(entry, step, target, &report));
             }
             "missed" => self.miss_heartbeat(entry, (room, fields[2].to_owned()), number(fields[3])),
+            "withdraw" => self.withdraw(entry, room),
             "restart-timers" => self.restart_timers(entry, room),
             "ack-expired" => timers().for_each(|(id, since)| self.expire_acknowledgement(entry, id, since)),
             "skipped" => timers().for_each(|step| self.log_step(entry, step, Target::Nobody, None)),

@@ -2,7 +2,7 @@
 //!
 //! Holds: A tap on a phone acknowledges only what its page listed or counted, and at most once, even if the leader has changed.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use chat::{ContactMethod, PageResult, ServiceFailure};
 
@@ -20,8 +20,6 @@ pub struct Phones {
     pub commands_full_at: BTreeMap<String, Time>,
     /// The commands that have just ended.
     pub ended_commands: Vec<(Pager, Time)>,
-    /// The processes whose token ntfy has refused.
-    pub failed_logins: BTreeSet<String>,
     taps: Vec<Tap>,
 }
 
@@ -60,13 +58,9 @@ impl Paging {
         );
     }
 
-    pub fn record_failed_login(&mut self, pager: Pager, method: ContactMethod) {
-        self.phones.failed_logins.extend((method == ContactMethod::Ntfy).then(|| pager.origin()));
-    }
-
     /// Returns whether a page can have failed without a call since a time: for lack of a connection, or to spare ntfy's limits.
     pub(super) fn may_have_skipped(&self, pager: Pager, channel: Channel, since: Time) -> bool {
-        let spares_ntfy = self.has_had_low_quota || self.phones.failed_logins.contains(&pager.origin());
+        let spares_ntfy = self.reasons.has_skipped(Some(pager), None, since);
         self.was_busy(pager, channel, since) || channel == Channel::Phone(ContactMethod::Ntfy) && spares_ntfy
     }
 

@@ -7,7 +7,7 @@
 
 use std::collections::BTreeSet;
 
-use chat::PageResult;
+use chat::{PageResult, ServiceFailure};
 use plainsong_replica::wire::paging::AttemptEnd;
 
 use super::attempts::{ATTEMPTS_MAX, Attempt, channel_of};
@@ -51,9 +51,9 @@ impl Paging {
         let step = &incident.steps[logged.step];
         let claim = Claim { pager: self.pagers[&logged.origin], incident, step, report, is_late: logged.is_late };
         self.check_listing(model, &claim);
-        if !report.is_accepted() {
-            self.rooms_with_failures.insert(incident.room);
-        }
+        let since = self.commits[&step.since].at;
+        let [has_spared_logins, has_spared_quota] = [ServiceFailure::InvalidToken, ServiceFailure::Reserved]
+            .map(|cause| self.reasons.has_skipped(None, Some(cause), since));
         let (possible, certain) = match logged.target {
             Target::Account(account) => (BTreeSet::from([account]), vec![account]),
             Target::All if logged.is_late || step.held < step.until => {
@@ -78,8 +78,8 @@ impl Paging {
             // An accepted page waits neither for a slow service, nor to learn whether its replica is being stopped.
             [_, "no-answer"] | ["killed"] if report.is_accepted() => report.is_listed,
             [method, "no-answer"] if self.may_have_waited(method, step) => report.is_listed,
-            ["ntfy", "invalid-token"] => !self.phones.failed_logins.is_empty(),
-            ["ntfy", "reserved" | "quota"] if self.has_had_low_quota => true,
+            ["ntfy", "invalid-token"] if has_spared_logins => true,
+            ["ntfy", "reserved" | "quota"] if has_spared_quota => true,
             ["no-command"] | [_, "not-set-up"] => report.is_listed && !claim.pager.is_configured,
             ["no-device"] => !report.is_listed && !certain.iter().any(has_device),
             _ => outcomes
@@ -104,7 +104,7 @@ impl Paging {
                 for channel in self.channels_for(model, account, step) {
                     let is_final = match channel {
                         Channel::Phone(chat::ContactMethod::Pushover) => was_refused,
-                        Channel::Phone(_) => self.has_had_low_quota,
+                        Channel::Phone(_) => has_spared_quota,
                         Channel::Command | Channel::Push(_) => false,
                     };
                     if !is_final {

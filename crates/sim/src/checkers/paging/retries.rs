@@ -32,7 +32,7 @@ impl Paging {
         let previous =
             self.retries.iter().filter(is_same).rfind(|one| one.term == term && one.outcome(channel).is_some());
         let checked = previous.map_or(0, |one| one.committed);
-        let has_failed_here = self.may_have_skipped(pager, channel, 0)
+        let has_failed_here = self.may_have_skipped(pager, channel, self.commits[&incident.id].at)
             || self
                 .pages
                 .iter()

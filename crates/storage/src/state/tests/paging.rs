@@ -90,6 +90,7 @@ fn random_leader_entry(rng: &mut Rng, model: &MapMachine) -> Option<LeaderEntry>
                 [PageResult::Accepted, PageResult::Exited(3), PageResult::NoDevice, PageResult::Nobody][rng.usize(..4)];
             let order = (2..rng.u64(2..6)).map(AccountId).collect();
             let report = PageReport {
+                urgency: Some(chat::Urgency::Warning),
                 account: AccountId(rng.u64(2..5)),
                 result,
                 is_listed: rng.bool(),

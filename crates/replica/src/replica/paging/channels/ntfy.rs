@@ -14,7 +14,9 @@ use super::calls::{Button, Call, CallId, CallResult, Content, PhoneAction};
 use super::queue::{CallQueue, Priority};
 use super::service::{EndedPages, Requester, act, state_at_leader, write};
 use super::signer::Signer;
+use crate::replica::events::Action;
 use crate::replica::paging::context::{Cx, now};
+use crate::replica::paging::reasons::PageReason;
 use crate::wire::paging::ServiceState;
 use quota::Quota;
 use replies::{Replies, Role};
@@ -86,7 +88,7 @@ impl Ntfy {
     /// The rate limit holds no page back, because the server may have a higher one.
     pub(super) fn ring(
         &mut self,
-        cx: &Cx<'_>,
+        cx: &mut Cx<'_>,
         requester: Requester,
         signer: &Signer,
         to: &Contact,
@@ -101,7 +103,8 @@ impl Ntfy {
             }
             _ => (!self.has_spare_request(at)).then_some(ServiceFailure::RateLimit),
         };
-        if refusal.is_some() {
+        if let Some(failure) = refusal {
+            cx.act(Action::ExplainPage(Box::new(PageReason::SparesNtfy(failure))));
             return self.ended.push((requester, refusal));
         }
         let priority = if content == Content::Test { Priority::Other } else { Priority::Page };

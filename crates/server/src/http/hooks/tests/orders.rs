@@ -67,9 +67,9 @@ impl<'a> Run<'a> {
         run
     }
 
-    /// Each index stands for a second.
+    /// Each index stands for a second. No sample lies in the future.
     fn now(&self) -> Millis {
-        Millis(1_800_000_000_000 + 1_000 * self.index)
+        Millis(1_800_200_000_000 + 1_000 * self.index)
     }
 
     fn apply(&mut self, command: &Command) -> Outcome {
@@ -93,7 +93,12 @@ impl<'a> Run<'a> {
         let time = if is_late { self.sent[at] } else { self.now() };
         let arrival =
             Arrival { receiver: host, position: time.0, earliest: time, latest: time, is_late, is_abandoned: is_late };
-        let line = self.story.changes[at].line(&Key::new("k").expect("a key"), Some(arrival));
+        let line = self.story.changes[at].line(
+            &Key::new("k").expect("a key"),
+            false,
+            Some(arrival),
+            plainsong_consensus::Format(NEWEST_FORMAT),
+        );
         let Some(Ok(Request::Change(change))) = requests::parse_from_monitor(&line, true).map(|parsed| parsed.request)
         else {
             panic!("{line}")
@@ -179,7 +184,9 @@ proptest! {
                 run.deliver(waiting.remove(next));
             }
             prop_assert!(waiting.is_empty());
-            if !run.hides_second_outage() {
+            if run.hides_second_outage() {
+                prop_assert!(run.opened > 0, "the first outage has an incident");
+            } else {
                 run.check();
             }
         }

@@ -1,0 +1,231 @@
+//! Carries out what [rule 1](super::outages) decides about a request.
+
+use super::arrival::as_of_entry;
+use super::monitors::MonitorDetails;
+use super::outages::{Decision, KeyHistory, Latest, Notification, Novelty, Original, Says, SenderKind, Statement};
+use crate::limits::ORDERED_ALERTS_MAX;
+use crate::pager::frozen;
+use crate::pager::incidents::interruptions;
+use crate::pager::incidents::records::{alert_id, hash_text};
+use crate::requests::integrations::access::{PAGING, room_for};
+use crate::rules::context::{ApplyContext, OrRefused};
+use crate::{
+    AccountId, AlertId, AlertList, Dedup, Incident, IncidentRecord, IncidentSelector, JobAction, JobHeartbeat, JobName,
+    MessageId, Millis, Outcome, PagingRequest, Principal, Room, Storage, TriggerResult,
+};
+
+/// A request, with what the web port knows about it.
+struct Intake<'a> {
+    me: &'a Principal,
+    room: Room,
+    request: &'a PagingRequest,
+    details: &'a MonitorDetails,
+    subject: Option<Subject<'a>>,
+}
+
+#[derive(Clone, Copy)]
+enum Subject<'a> {
+    Key(&'a Dedup),
+    Job(&'a JobName),
+}
+
+/// Applies any request. Only those about a deduplication key or a job can be outdated.
+pub(crate) fn apply<S: Storage>(
+    storage: &mut S,
+    entry: &mut ApplyContext<'_>,
+    me: &Principal,
+    request: &PagingRequest,
+    details: &MonitorDetails,
+) -> OrRefused<Outcome, S> {
+    let (room, subject) = match request {
+        PagingRequest::Trigger { room, dedup, .. } => (room, dedup.as_ref().map(Subject::Key)),
+        PagingRequest::Resolve(IncidentSelector::Dedup(room, dedup))
+        | PagingRequest::Acknowledge { which: IncidentSelector::Dedup(room, dedup), .. } => {
+            (room, Some(Subject::Key(dedup)))
+        }
+        PagingRequest::Heartbeat { room, name, .. } => (room, Some(Subject::Job(name))),
+        _ => return request.perform(storage, me, entry),
+    };
+    let intake = Intake { me, room: room_for(storage, me.id, room, PAGING)?, request, details, subject };
+    match subject {
+        Some(Subject::Key(dedup)) => intake.apply(storage, entry, alert_id(me.id, dedup.as_str())),
+        Some(Subject::Job(name)) => intake.apply(storage, entry, alert_id(intake.room.id, name.as_str())),
+        None => intake.fire(storage, entry, Novelty::Ordinary),
+    }
+}
+
+/// Resolves an incident that has just paged, if it was opened by a [`Decision::PageOnce`].
+pub(crate) fn resolve_if_over<S: Storage>(
+    storage: &mut S,
+    entry: &mut ApplyContext<'_>,
+    room: &Room,
+    record: &IncidentRecord,
+) -> Result<(), S::Error> {
+    if let Some(key) = record.alert
+        && read_history(storage, room.id, key)?.0.ends_after_page == Some(record.id)
+        && let Some(incident) = storage.incident(record.id)?
+    {
+        entry.resolve_incident(storage, room, &incident, incident.sender)?;
+    }
+    Ok(())
+}
+
+/// Returns the history of a key, and whether it has a row.
+fn read_history<S: Storage>(storage: &S, room: AccountId, key: AlertId) -> Result<(KeyHistory, bool), S::Error> {
+    match storage.row(room, &key)? {
+        Some(history) => Ok((history, true)),
+        None => Ok((frozen::upgrade::key_history(storage, room, key)?, false)),
+    }
+}
+
+impl Intake<'_> {
+    fn apply<S: Storage>(&self, storage: &mut S, entry: &mut ApplyContext<'_>, key: AlertId) -> OrRefused<Outcome, S> {
+        let room = self.room.id;
+        let open = self.open_incident(storage)?;
+        let (id, latest) = match &open {
+            Some(incident) => (incident.id, Latest::Open),
+            None => match storage.latest_incident_record(room, key)? {
+                Some(IncidentRecord { id, resolved: Some(at), .. }) => (id, Latest::Resolved(at)),
+                _ => (MessageId(0), Latest::None),
+            },
+        };
+        let notification = self.notification(storage, entry.time)?;
+        let (history, has_row) = read_history(storage, room, key)?;
+        let (decision, mut history) = history.decide(notification, latest);
+        let outcome = match decision {
+            Decision::Ignore => match self.request {
+                PagingRequest::Trigger { .. } => {
+                    Outcome::Triggered { id, result: TriggerResult::Same, time: entry.time }
+                }
+                PagingRequest::Heartbeat { .. } => Outcome::Counted(storage.job_heartbeats_count(room)?),
+                _ => Outcome::Counted(0),
+            },
+            Decision::Fire(novelty) => {
+                let outcome = self.fire(storage, entry, novelty)?;
+                if let Outcome::Triggered { result, .. } = outcome
+                    && self.open_incident(storage)?.is_some()
+                {
+                    history.remember_reply(&notification, result);
+                }
+                outcome
+            }
+            Decision::Copy(novelty, Original { result, time, .. }) => {
+                if let Some(incident) = open {
+                    interruptions::receive(
+                        storage,
+                        entry,
+                        &self.room,
+                        &self.me.name,
+                        incident,
+                        self.details.observation(novelty, true),
+                    )?;
+                }
+                Outcome::Triggered { id, result, time }
+            }
+            Decision::Record | Decision::PageOnce => {
+                let outcome = self.fire(storage, entry, Novelty::Ordinary)?;
+                if let Some(incident) = self.open_incident(storage)? {
+                    if decision == Decision::PageOnce && storage.duty(room)?.hold.is_none() {
+                        history.ends_after_page = Some(incident.id);
+                    } else {
+                        entry.resolve_incident(storage, &self.room, &incident, self.me.id)?;
+                    }
+                }
+                outcome
+            }
+            Decision::Accept => self.accept(storage, entry, &notification)?,
+        };
+        storage.set_row(room, &key, entry.index, &history)?;
+        if !has_row {
+            storage.trim_rows::<KeyHistory>(room, ORDERED_ALERTS_MAX)?;
+        }
+        Ok(outcome)
+    }
+
+    fn notification<S: Storage>(&self, storage: &S, logged: Millis) -> Result<Notification, S::Error> {
+        let details = self.details;
+        let (says, text) = match self.request {
+            PagingRequest::Trigger { alert, .. } | PagingRequest::Heartbeat { action: JobAction::Fail(alert), .. } => {
+                (if details.is_new { Says::Began } else { Says::Firing }, alert.text.as_str())
+            }
+            PagingRequest::Acknowledge { .. } => (Says::Acknowledged, ""),
+            _ => (Says::Recovered, ""),
+        };
+        let sender = match (self.subject, details.fingerprint) {
+            (Some(Subject::Job(_)), _) => SenderKind::Job,
+            (_, None) => SenderKind::Plain,
+            _ if details.is_hook => SenderKind::Hook,
+            _ => SenderKind::Group,
+        };
+        let arrival = as_of_entry(details.arrival, logged);
+        let statement = Statement {
+            fingerprint: details.fingerprint.unwrap_or_else(|| hash_text(text)),
+            alerts: details.alerts.as_ref().map_or(0, AlertList::hash_of_firing),
+            time: details.time,
+            arrival,
+        };
+        let has_expired = arrival.is_late
+            && self.heartbeat(storage)?.is_some_and(|job| arrival.latest.0 + job.timeout.millis() <= logged.0);
+        Ok(Notification { sender, says, statement, has_own_key: details.has_own_key, has_expired, logged })
+    }
+
+    /// Opens or joins an incident, and gives it the severity and the alerts.
+    fn fire<S: Storage>(
+        &self,
+        storage: &mut S,
+        entry: &mut ApplyContext<'_>,
+        novelty: Novelty,
+    ) -> OrRefused<Outcome, S> {
+        let outcome = self.request.perform(storage, self.me, entry)?;
+        self.details.set_timeout(storage, entry, self.room.id, self.request)?;
+        let incident = match outcome {
+            _ if self.details.severity.is_none() && self.details.alerts.is_none() => None,
+            Outcome::Triggered { id, .. } => storage.incident(id)?,
+            _ => self.open_incident(storage)?,
+        };
+        if let Some(incident) = incident
+            && !self.details.is_outranked(storage, entry, &incident)?
+        {
+            interruptions::receive(
+                storage,
+                entry,
+                &self.room,
+                &self.me.name,
+                incident,
+                self.details.observation(novelty, false),
+            )?;
+        }
+        Ok(outcome)
+    }
+
+    /// The timeout of a job's late report counts from its arrival, because the job may have died since.
+    fn accept<S: Storage>(
+        &self,
+        storage: &mut S,
+        entry: &mut ApplyContext<'_>,
+        notification: &Notification,
+    ) -> OrRefused<Outcome, S> {
+        let outcome = self.request.perform(storage, self.me, entry)?;
+        let arrival = notification.statement.arrival;
+        if arrival.is_late
+            && let Some(heartbeat) = self.heartbeat(storage)?
+        {
+            let reported = arrival.latest.min(entry.time);
+            storage.set_job_heartbeat(&JobHeartbeat { reported, since: reported, ..heartbeat })?;
+            entry.announce_timer(self.room.id, 0);
+        }
+        Ok(outcome)
+    }
+
+    fn heartbeat<S: Storage>(&self, storage: &S) -> Result<Option<JobHeartbeat>, S::Error> {
+        let Some(Subject::Job(name)) = self.subject else { return Ok(None) };
+        storage.job_heartbeat(self.room.id, name)
+    }
+
+    fn open_incident<S: Storage>(&self, storage: &S) -> Result<Option<Incident>, S::Error> {
+        match self.subject {
+            Some(Subject::Key(dedup)) => storage.incident_with_dedup(self.room.id, self.me.id, dedup),
+            _ => self.heartbeat(storage)?.and_then(|job| job.incident).map_or(Ok(None), |id| storage.incident(id)),
+        }
+    }
+}

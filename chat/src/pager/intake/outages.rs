@@ -1,0 +1,400 @@
+//! Rule 1: **every outage that still lasts pages, and a recovery ends only what began before it.**
+//!
+//! [`KeyHistory::decide`] is the whole rule, for every sender. Two notifications are compared by their sender's times. Where those do not
+//! tell, the one that is logged later is newer, unless it is [late](Arrival::is_late): then their arrivals are compared. In doubt, a
+//! trigger pages, and a recovery closes nothing.
+
+use std::cmp::Ordering;
+
+use super::arrival::{LATE_MILLIS, PRECISION_MILLIS, is_in_future};
+use crate::limits::{RESOLVE_COPIES_MAX, SEEN_NOTIFICATIONS_MAX};
+use crate::storage::encoding::encode_fields;
+use crate::{AccountId, AlertId, Arrival, Encoding, MessageId, Millis, Row, TriggerResult};
+
+/// For how long a repeated trigger is a copy, and a recovery's time outdates triggers. That bounds the harm of a clock that is set back.
+const MEMORY_MILLIS: u64 = 60 * 60 * 1_000;
+/// How far the hosts that receive a notification, and the peers that send it, are expected to lag behind each other.
+const LAG_MILLIS: u64 = 2 * 60 * 1_000;
+
+/// How a sender dates and repeats its notifications.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SenderKind {
+    /// Alertmanager or Grafana. An alert that fires again can keep its time, and each peer can repeat what another has sent.
+    Group,
+    /// A hosted monitor. Its time, if it gives one, is that of a change of state.
+    Hook,
+    /// Anything else with a deduplication key. It gives no times.
+    Plain,
+    /// A job, whose failure is a trigger, and whose report is a recovery.
+    Job,
+}
+
+/// What a notification says about its alert.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Says {
+    /// It fires.
+    Firing,
+    /// It fires, and was well just before.
+    Began,
+    /// It has recovered.
+    Recovered,
+    /// Somebody has acknowledged it in the monitor.
+    Acknowledged,
+}
+
+/// The part of a notification that is remembered.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Statement {
+    /// A number that is equal for all its copies.
+    pub fingerprint: u64,
+    /// A hash of the identities of its firing alerts.
+    pub alerts: u64,
+    /// When the newest of its alerts began or ended, by the sender's clock.
+    pub time: Option<Millis>,
+    /// When and where it reached the cluster.
+    pub arrival: Arrival,
+}
+
+/// A request about one deduplication key or job.
+#[derive(Clone, Copy, Debug)]
+pub struct Notification {
+    /// Who sends it.
+    pub sender: SenderKind,
+    /// What it says.
+    pub says: Says,
+    /// What identifies and dates it.
+    pub statement: Statement,
+    /// Whether it came with an `Idempotency-Key`, which shows that it goes to one host only.
+    pub has_own_key: bool,
+    /// Whether it is a job's report that has waited for longer than the job may stay silent.
+    pub has_expired: bool,
+    /// The time of its log entry.
+    pub logged: Millis,
+}
+
+/// The state of a key's newest incident.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Latest {
+    /// None is known.
+    None,
+    /// It is unresolved.
+    Open,
+    /// Its sender or a person resolved it at this time.
+    Resolved(Millis),
+}
+
+/// What a notification does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Decision {
+    /// Nothing, because it is outdated.
+    Ignore,
+    /// It opens an incident, or joins the open one.
+    Fire(Novelty),
+    /// It stores no text, and gets the reply of its original.
+    Copy(Novelty, Original),
+    /// Its outage is over, but has had no incident. It opens one that is resolved at once.
+    Record,
+    /// The same, but only a stall has kept it from paging. Its incident ends with its first page.
+    PageOnce,
+    /// It resolves or acknowledges the open incident, if there is one.
+    Accept,
+}
+
+/// How a trigger relates to earlier ones.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Novelty {
+    /// Nothing special is known.
+    Ordinary,
+    /// An outage has begun since the previous trigger.
+    NewOutage,
+    /// It has the alerts and the time of an earlier one. If those have recovered, it may come from a peer that has yet to learn of that.
+    Echo,
+}
+
+/// A trigger that has taken effect, with its reply.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Original {
+    /// Its [`Statement::fingerprint`].
+    pub fingerprint: u64,
+    /// The time of its log entry.
+    pub time: Millis,
+    /// What it has stored.
+    pub result: TriggerResult,
+}
+
+/// What a sender has said about one key.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct KeyHistory {
+    /// The last trigger of the newest incident, with the newest time and arrival among all of them.
+    pub(crate) trigger: Option<Statement>,
+    /// The newest recovery.
+    pub(crate) recovery: Option<Statement>,
+    /// Whether no recovery has ended that trigger.
+    pub(crate) is_firing: bool,
+    /// Whether that recovery has ended an outage whose trigger has not arrived.
+    pub(crate) lacks_trigger: bool,
+    /// Whether one incident has had triggers through several hosts. Until then, a plain sender may choose any one host for each request.
+    pub(crate) uses_several_hosts: bool,
+    /// The latest distinct triggers that have a time.
+    pub(crate) triggers: Vec<Statement>,
+    /// The latest recoveries, each once for every copy.
+    pub(crate) recoveries: Vec<Statement>,
+    /// The latest triggers of the current outage.
+    pub(crate) originals: Vec<Original>,
+    /// The incident of a [`Decision::PageOnce`].
+    pub(crate) ends_after_page: Option<MessageId>,
+}
+
+impl KeyHistory {
+    /// Returns what a notification does, and the history after it.
+    pub fn decide(mut self, notification: Notification, latest: Latest) -> (Decision, Self) {
+        let new = self.correct_times(notification, latest);
+        let decision = match new.says {
+            Says::Firing | Says::Began => self.on_trigger(&new, latest),
+            Says::Recovered => self.on_recovery(&new, latest == Latest::Open),
+            Says::Acknowledged if self.arrived_after_trigger(&new) => Decision::Accept,
+            Says::Acknowledged => Decision::Ignore,
+        };
+        (decision, self)
+    }
+
+    /// Keeps the reply to a [`Decision::Fire`] for its copies, if its sender makes any.
+    pub fn remember_reply(&mut self, trigger: &Notification, result: TriggerResult) {
+        if matches!(trigger.sender, SenderKind::Group | SenderKind::Hook) {
+            let original = Original { fingerprint: trigger.statement.fingerprint, time: trigger.logged, result };
+            push(&mut self.originals, original);
+        }
+    }
+
+    /// Deals with a sender's wrong clock. A time that lay in the future counts as its arrival, once the sender gives one that does not.
+    fn correct_times(&mut self, mut new: Notification, latest: Latest) -> Notification {
+        let now = new.statement.arrival.latest;
+        if let Some(recovery) =
+            self.recovery.as_mut().filter(|old| latest != Latest::Open && !old.is_within(MEMORY_MILLIS, now))
+        {
+            recovery.time = None;
+        }
+        let is_copy = |old: &Statement| old.fingerprint == new.statement.fingerprint;
+        if let Some(original) = self.recoveries.iter().find(|old| new.says == Says::Recovered && is_copy(old)) {
+            new.statement.time = original.time;
+        } else if new.statement.time.is_some() && !new.statement.is_ahead_of(now) && !self.triggers.iter().any(is_copy)
+        {
+            // A delayed notification from a fast clock looks right too, so a trigger keeps a time that has come meanwhile.
+            let trigger = self.trigger.iter_mut().filter(|trigger| trigger.is_ahead_of(now));
+            for old in trigger.chain(&mut self.recovery).chain(&mut self.recoveries) {
+                if old.is_ahead_of(old.arrival.latest) {
+                    // Many senders round their times down to a second.
+                    old.time = Some(Millis(old.arrival.earliest.0.saturating_sub(LATE_MILLIS)));
+                }
+            }
+        }
+        new
+    }
+
+    fn on_trigger(&mut self, new: &Notification, latest: Latest) -> Decision {
+        let said = new.statement;
+        let is_repeat = self.trigger.is_some_and(|old| old.fingerprint == said.fingerprint);
+        let ended_by = self.recovery.filter(|recovery| new.precedes(recovery, is_repeat));
+        let has_had_incident = match (latest, ended_by) {
+            (Latest::None, _) => false,
+            (Latest::Open, _) => ended_by.is_some() || self.trigger.is_some_and(|old| new.precedes(&old, false)),
+            (Latest::Resolved(_), Some(recovery)) if new.compare_times(&recovery).is_some() => {
+                !self.lacks_trigger || said.time <= self.trigger.and_then(|old| old.time)
+            }
+            (Latest::Resolved(at), Some(_)) => said.arrival.earliest.0 <= at.0.saturating_add_signed(PRECISION_MILLIS),
+            // A person has resolved the incident while this copy was waiting.
+            (Latest::Resolved(at), None) => {
+                is_repeat && self.is_firing && said.arrival.is_late && said.arrival.latest < at && at <= new.logged
+            }
+        };
+        if has_had_incident {
+            return Decision::Ignore;
+        }
+        let decision = match (ended_by, self.original_of(new, latest)) {
+            (Some(recovery), _) if new.compare_times(&recovery).is_some() || recovery.arrival.is_late => {
+                Decision::Record
+            }
+            (Some(_), _) => Decision::PageOnce,
+            (None, Some(original)) => Decision::Copy(self.novelty_of(new, latest), original),
+            (None, None) => Decision::Fire(self.novelty_of(new, latest)),
+        };
+        self.record_trigger(said, latest == Latest::Open || matches!(decision, Decision::Copy(..)));
+        self.is_firing = ended_by.is_none();
+        decision
+    }
+
+    /// After a person's resolve, copies are ignored only while they can still be on their way.
+    fn original_of(&self, new: &Notification, latest: Latest) -> Option<Original> {
+        let age = |time: Millis| new.logged.0.abs_diff(time.0);
+        let is_current = latest == Latest::Open || matches!(latest, Latest::Resolved(at) if age(at) < LAG_MILLIS);
+        let is_original =
+            |old: &Original| old.fingerprint == new.statement.fingerprint && age(old.time) < MEMORY_MILLIS;
+        self.originals.iter().copied().find(is_original).filter(|_| is_current)
+    }
+
+    fn novelty_of(&self, new: &Notification, latest: Latest) -> Novelty {
+        let said = new.statement;
+        let is_group = new.sender == SenderKind::Group;
+        let is_known = self.triggers.iter().any(|old| (old.alerts, old.time) == (said.alerts, said.time));
+        let has_just_recovered =
+            !self.is_firing && self.recovery.is_some_and(|old| old.is_within(LAG_MILLIS, said.arrival.latest));
+        let is_newest = self.trigger.is_some_and(|old| new.compare_times(&old) == Some(Ordering::Greater));
+        if is_group && is_known && (latest == Latest::Open || has_just_recovered) {
+            Novelty::Echo
+        } else if is_newest && (is_group || new.says == Says::Began) {
+            Novelty::NewOutage
+        } else {
+            Novelty::Ordinary
+        }
+    }
+
+    fn record_trigger(&mut self, said: Statement, has_same_incident: bool) {
+        if !has_same_incident {
+            self.trigger = None;
+            self.originals.clear();
+        }
+        self.uses_several_hosts |= self.trigger.is_some_and(|old| old.arrival.receiver != said.arrival.receiver);
+        let merge = |old: Statement| Statement {
+            time: old.time.max(said.time),
+            arrival: old.arrival.merge(said.arrival),
+            ..said
+        };
+        self.trigger = Some(self.trigger.map_or(said, merge));
+        self.lacks_trigger = false;
+        self.ends_after_page = None;
+        if said.time.is_some() {
+            self.triggers.retain(|old| old.fingerprint != said.fingerprint);
+            push(&mut self.triggers, said);
+        }
+    }
+
+    fn on_recovery(&mut self, new: &Notification, is_open: bool) -> Decision {
+        let said = new.statement;
+        let is_copy = self.count_recovery(new);
+        // A host that lags behind the others has opened the incident with its own copy of the trigger.
+        let is_own = self.trigger.is_some_and(|trigger| trigger.arrival.has_same_receiver(said.arrival));
+        let ends_outage = match self.trigger.and_then(|trigger| new.compare_times(&trigger)) {
+            Some(order) => order.is_gt(),
+            None => (!is_copy || is_own) && self.arrived_after_trigger(new) && !new.has_expired,
+        };
+        let is_newest = !is_copy && !self.recovery.is_some_and(|old| new.precedes(&old, false));
+        if said.time > self.recovery.and_then(|old| old.time) {
+            self.lacks_trigger = !self.is_firing && !is_open;
+        }
+        if is_newest || is_open && ends_outage && self.is_firing {
+            self.recovery = Some(said);
+        }
+        if ends_outage || !is_open {
+            self.is_firing = false;
+            self.originals.clear();
+        }
+        let counts = if is_open { ends_outage } else { is_newest };
+        if counts { Decision::Accept } else { Decision::Ignore }
+    }
+
+    /// Remembers a recovery. Returns whether it is a copy, because another host has lately received it more often. A trigger is never
+    /// dismissed for that, because it may be the only report of a new outage.
+    fn count_recovery(&mut self, new: &Notification) -> bool {
+        let mut said = new.statement;
+        let is_equal =
+            |old: &&Statement| old.fingerprint == said.fingerprint && old.is_within(LAG_MILLIS, said.arrival.latest);
+        let at_host = |host| self.recoveries.iter().filter(is_equal).filter(move |old| old.arrival.receiver == host);
+        let received = at_host(said.arrival.receiver).count();
+        let original = self.recoveries.iter().find_map(|old| at_host(old.arrival.receiver).nth(received)).copied();
+        // A copy is forgotten together with its original, or the hosts' counts would drift apart.
+        said.arrival.latest = original.unwrap_or(said).arrival.latest;
+        if said.time.is_some() || new.may_have_copies() {
+            self.recoveries.push(said);
+        }
+        if self.recoveries.len() > RESOLVE_COPIES_MAX {
+            let oldest = self.recoveries[0].arrival.latest;
+            self.recoveries.retain(|old| old.arrival.latest != oldest);
+        }
+        original.is_some() && new.may_have_copies() && (self.uses_several_hosts || new.sender != SenderKind::Plain)
+    }
+
+    /// A sender that has given up takes its request for lost, and need not take it back. So that then counts only for an incident which
+    /// has come through the same stall.
+    fn arrived_after_trigger(&self, new: &Notification) -> bool {
+        let arrival = new.statement.arrival;
+        match self.trigger.map(|trigger| trigger.arrival) {
+            _ if !arrival.is_late => true,
+            // The incident of a missed heartbeat has no trigger.
+            None => new.sender == SenderKind::Job && !arrival.is_abandoned,
+            Some(trigger) => {
+                let shares_stall = self.is_firing && trigger.is_late && trigger.has_same_receiver(arrival);
+                trigger.precedes(arrival, PRECISION_MILLIS) && (shares_stall || !arrival.is_abandoned)
+            }
+        }
+    }
+}
+
+impl Notification {
+    /// Compares it with `old` by the sender's times, if they tell.
+    fn compare_times(&self, old: &Statement) -> Option<Ordering> {
+        let order = self.statement.time?.cmp(&old.time?);
+        // A group can fire again with its old time, so its times only ever speak for an outage.
+        let speaks_for_outage = order.is_lt() == (self.says == Says::Recovered);
+        (order.is_ne() && (self.sender == SenderKind::Hook || speaks_for_outage)).then_some(order)
+    }
+
+    /// Returns whether it was sent before `old`. If it repeats the last trigger, the doubt is against it: no alert fires again, unchanged,
+    /// within a few milliseconds of its recovery.
+    fn precedes(&self, old: &Statement, is_repeat: bool) -> bool {
+        if let Some(order) = self.compare_times(old) {
+            return order.is_lt();
+        }
+        let mut arrival = self.statement.arrival;
+        if is_repeat && self.statement.time.and(old.time).is_some() {
+            arrival.latest = arrival.earliest;
+        }
+        let margin = if is_repeat { -PRECISION_MILLIS } else { PRECISION_MILLIS };
+        arrival.is_late && arrival.precedes(old.arrival, margin) && !is_in_future(old.arrival.earliest, self.logged)
+    }
+
+    /// Returns whether this recovery may be another host's copy. A group's dated recovery counts however often it comes.
+    fn may_have_copies(&self) -> bool {
+        let is_exempt =
+            self.sender == SenderKind::Job || self.sender == SenderKind::Group && self.statement.time.is_some();
+        !is_exempt && !self.has_own_key && self.statement.arrival.receiver != 0
+    }
+}
+
+impl Statement {
+    fn is_ahead_of(&self, now: Millis) -> bool {
+        self.time.is_some_and(|time| is_in_future(time, now))
+    }
+
+    fn is_within(&self, millis: u64, now: Millis) -> bool {
+        self.arrival.latest.0.abs_diff(now.0) < millis
+    }
+}
+
+fn push<T>(latest: &mut Vec<T>, item: T) {
+    latest.push(item);
+    latest.drain(..latest.len().saturating_sub(SEEN_NOTIFICATIONS_MAX));
+}
+
+impl Row for KeyHistory {
+    const TABLE: &'static str = "key";
+    type Owner = AccountId;
+    type Key = AlertId;
+}
+
+encode_fields! {
+    AlertId { owner, hash }
+    Arrival { receiver, position, earliest, latest, is_late, is_abandoned }
+    Statement { fingerprint, alerts, time, arrival }
+    Original { fingerprint, time, result }
+    KeyHistory { trigger, recovery, is_firing, lacks_trigger, uses_several_hosts, triggers, recoveries, originals, ends_after_page }
+}
+
+impl Encoding for TriggerResult {
+    fn encode(&self, out: &mut String) {
+        (*self as u64).encode(out);
+    }
+
+    fn decode(rest: &mut &str) -> Option<Self> {
+        [Self::New, Self::Changed, Self::Same].get(usize::try_from(u64::decode(rest)?).ok()?).copied()
+    }
+}
