@@ -114,6 +114,7 @@ type Card = {
   traits: string[];
   alerts: CardAlert[];
   snooze?: { by: string; until: number };
+  due?: { only: string; round: string[] };
 };
 type CardAlert = { state: string; name: string; title: string; description: string; labels: [string, string][]; links: [string, string][] };
 /** `name` is the account that is being paged, or that has acknowledged or resolved it. `pending` is one's own request without a reply. */

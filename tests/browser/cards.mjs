@@ -21,7 +21,7 @@ import { PASSWORD, box, button, open, replicas, sign, startReplicas, until, visi
 const PHONE = { viewport: { width: 360, height: 740 }, isMobile: true, hasTouch: true };
 
 const ntfy = await startNtfy();
-const cluster = await startReplicas({ oncall: { rooms: ['#ops'], min_seconds: 1, ntfy: { url: ntfy.url } } });
+const cluster = await startReplicas({ oncall: { rooms: ['#ops', '#pauses'], min_seconds: 1, ntfy: { url: ntfy.url } } });
 after(() => ntfy.stop());
 
 /** @param {TestContext} t @param {string} name @param {string[]} requests */
@@ -265,4 +265,25 @@ test('a newcomer’s test page says its failure once, with the remedy', async (t
   await page.getByText('hello').waitFor();
   assert.deepEqual((await page.locator('body').innerText()).match(/failed|could not|no way to reach|repeatedly/g), ['no way to reach']);
   await look(page, 'failure');
+});
+
+test('a more urgent alert rings during a pause, and the banner counts those that wait for its end', async (t) => {
+  const eve = await createAccount(t, 'eve', 'join|#pauses', 'set|#pauses|rotation|eve', 'set|#pauses|escalate|1h');
+  await createAccount(t, 'finn', 'join|#pauses');
+  const phone = new NtfyPhone(ntfy.url, (await eve.ok('contact|ntfy'))[1]);
+  const key = (await eve.ok('integration|#pauses|create|page|watcher')).at(-1);
+  const alert = (/** @type {string} */ body, severity = '') =>
+    fetch(`http://127.0.0.1:${replicas[0].web}/rooms/pauses/incidents?key=${key}&severity=${severity}`, { method: 'POST', body });
+  const [onCall, other] = [await enter('eve', '#pauses'), await enter('finn', '#pauses')];
+  await alert('DiskFilling', 'warning');
+  await phone.awaitNote('DiskFilling');
+  await alert('SiteDown');
+  await phone.awaitNote('SiteDown');
+  await alert('QueueGrowing', 'warning');
+  await onCall.getByText('3 incidents need you').waitFor();
+  await onCall.locator('.incident').getByText('SiteDown').waitFor();
+  assert.match((await eve.lines('incidents')).join(), /\|triggered\|\|QueueGrowing/, 'it has paged nobody yet');
+  await other.locator('#log').getByText('QueueGrowing').waitFor();
+  assert.ok(await other.locator('#incidents').isHidden());
+  await Promise.all([onCall, other].map((page) => page.context().close()));
 });

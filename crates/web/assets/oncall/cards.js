@@ -52,7 +52,11 @@ export class Cards {
     const incidents = this.#incidents;
     const [id, rest] = value.split('|');
     const repeated = what === 'replied' && incidents.unresolved.get(Number(rest));
-    if (CHANGING_EVENTS.includes(what)) this.invalidate(incidents.get(Number(id)));
+    const incident = incidents.get(Number(id));
+    if (CHANGING_EVENTS.includes(what)) this.invalidate(incident);
+    if (what === 'paged' || what === 'acknowledged') delete incident?.card?.due;
+    // A card that is on its way may have been read before the page.
+    if (what === 'paged' && this.#isFetching) this.invalidate(incident);
     // A card can show the words of a reply.
     if (what === 'erased') this.#invalidateRoom(room);
     if (what === 'edited' && rest !== undefined) this.#invalidateRoom(room, by);
@@ -116,6 +120,7 @@ export function parseCards(data) {
       cards.set(Number(id), { card, severity: severity ? { word: severity, rank: Number(rank) } : undefined });
     }
     if (word === 'card_snooze' && card) card.snooze = { by: fields[0], until: Date.parse(fields[1]) };
+    if (word === 'card_due' && card) card.due = { only: fields[0], round: fields[1].split(' ') };
     if (word === 'alert') card?.alerts.push({ state: fields[0], name: fields[2], title: rest(3), description: '', labels: [], links: [] });
     if (word === 'alert_description' && alert) alert.description = rest(0);
     if (word === 'alert_label') alert?.labels.push([fields[0], rest(1)]);

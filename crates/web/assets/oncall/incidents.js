@@ -7,6 +7,7 @@
 import { asText, message, pieces, sentence } from '../connection/wire.js';
 import { Cards } from './cards.js';
 import { change, changeIncidents, sumUp } from './requests.js';
+import { currentHold } from './shifts.js';
 
 const EVENTS = ['triggered', 'paged', 'page_result', 'acknowledged', 'escalated', 'resolved', 'expired'];
 /** The replies to these requests contain past events, in the same form as live ones. */
@@ -85,6 +86,17 @@ export class Incidents {
   /** Whether the last page of a triggered incident went to this account. @param {Incident} [incident] */
   isPagingMe(incident) {
     return incident?.state === 'triggered' && [this.talk.me, '@all'].includes(incident.name);
+  }
+
+  /** Whether an incident pages this account, or will as soon as a bundling pause ends. @param {Incident} incident @param {number} now */
+  isDueForMe(incident, now) {
+    if (this.isPagingMe(incident)) return true;
+    const { me, schedule } = this.talk;
+    const due = incident.state === 'triggered' && incident.card?.due;
+    const room = schedule.rooms.get(incident.room);
+    if (!due || !room || (!due.only && currentHold(room, now))) return false;
+    const order = room.order.map(({ name }) => name);
+    return me === (due.only || order.find((name) => !due.round.includes(name)) || order[0] || me);
   }
 
   /** Events may have been missed, so all incidents are listed again. */

@@ -37,7 +37,7 @@ export function setUpPageCard(talk, acts, notify) {
       incidents.pages.clear();
       setTimeout(() => ring(ids), SOUND_DELAY);
     }
-    const pages = sortByUrgency(incidents.open.filter((incident) => incidents.isPagingMe(incident)));
+    const pages = sortByUrgency(incidents.open.filter((incident) => incidents.isDueForMe(incident, Date.now())));
     isPagingMe = pages.length > 0;
     if (!isPagingMe) {
       alarm.stop();

@@ -8,6 +8,8 @@ import { summarise } from './wording.js';
 const NOTIFICATION = /^(FIRING|RESOLVED) /;
 /** The banner names this many kinds of other incidents. */
 const GROUPS_SHOWN = 3;
+/** An alert without a known severity ranks just above a warning. */
+const UNRATED_RANK = 2.5;
 
 /** Makes a title of a text's first line, where no card is known. @param {string} text */
 export function titleOfText(text) {
@@ -28,7 +30,7 @@ const isFromPerson = ({ card }) => Boolean(card?.traits.includes('person'));
 
 /** Pages by people come first, and then the most severe. @param {Incident} a @param {Incident} b */
 export const compareUrgency = (a, b) =>
-  Number(isFromPerson(b)) - Number(isFromPerson(a)) || (b.severity?.rank ?? 0) - (a.severity?.rank ?? 0);
+  Number(isFromPerson(b)) - Number(isFromPerson(a)) || (b.severity?.rank || UNRATED_RANK) - (a.severity?.rank || UNRATED_RANK);
 
 /** @param {Incident[]} incidents */
 export const sortByUrgency = (incidents) => incidents.toSorted((a, b) => compareUrgency(a, b) || a.id - b.id);
