@@ -1,8 +1,8 @@
-//! Sends alerts through a real Alertmanager, three replicas and a real ntfy to a simulated phone, while replicas and ntfy are killed and
+//! Sends alerts through real Alertmanagers, three replicas and a real ntfy to a simulated phone, while replicas and ntfy are killed and
 //! frozen. [`tally`] defines what is counted.
 //!
 //! Each alert fires until its page has been acknowledged, and a while longer. Some fire again soon after their resolve. Half use the
-//! manual's recipe for webhooks, and half that for PagerDuty's templates.
+//! manual's recipe for webhooks, with three peers. The others use that for PagerDuty's templates, which is for a single Alertmanager.
 
 mod faults;
 mod monitor;
@@ -43,6 +43,7 @@ pub struct Args {
 }
 
 const REPLICAS: u16 = 3;
+const PEERS: u16 = 3;
 /// Every second room gets its alerts as PagerDuty events.
 const ROOMS: [&str; 4] = ["hook1", "event1", "hook2", "event2"];
 const ROTATION: [&str; 2] = ["anna", "bob"];
@@ -64,9 +65,11 @@ pub fn run(args: &Args) -> anyhow::Result<()> {
     let mut cluster =
         Cluster::start_on(&binary()?, &options, &Host::loopback(REPLICAS), |cluster| cluster.add_ports("web_port"))?;
     let (topics, keys) = create_team(&cluster)?;
-    let alertmanager = Program::alertmanager(&args.alertmanager, &cluster, &keys)?;
+    let peers = Program::alertmanagers(PEERS, &args.alertmanager, &cluster, &keys)?;
+    let single = Program::alertmanagers(1, &args.alertmanager, &cluster, &keys)?;
+    let alertmanagers = [&peers, &single].map(|programs| programs.iter().map(|program| program.address).collect());
 
-    let monitor = monitor::Monitor::new(alertmanager.address, cluster.addresses(&cluster.ids()), rng.fork());
+    let monitor = monitor::Monitor::new(alertmanagers, cluster.addresses(&cluster.ids()), rng.fork());
     let phone = phone::Phone::new(ntfy.address, &topics, rng.fork());
     let is_over = AtomicBool::new(false);
     let (outages, alerts, pages) = thread::scope(|scope| {

@@ -16,11 +16,11 @@ const INTERVAL: Duration = Duration::from_millis(500);
 /// An alert that is not acknowledged ends after this many milliseconds.
 const FIRING_MILLIS_MAX: u64 = 180_000;
 /// The milliseconds after the last end in which Alertmanager delivers what is left.
-const SETTLE_MILLIS: u64 = 25_000;
+const SETTLE_MILLIS: u64 = 90_000;
 
 /// One time that a rule fires. Its number is its position among all, and is in its summary.
 pub struct Alert {
-    rule: usize,
+    pub rule: usize,
     pub fired: u64,
     pub ended: Option<u64>,
     end_due: Option<u64>,
@@ -28,7 +28,8 @@ pub struct Alert {
 }
 
 pub struct Monitor {
-    alertmanager: SocketAddr,
+    /// The peers for the even and for the odd rules.
+    alertmanagers: [Vec<SocketAddr>; 2],
     /// The first has answered last.
     replicas: Vec<SocketAddr>,
     rng: Rng,
@@ -43,8 +44,8 @@ pub fn number_in(text: &str) -> Option<usize> {
 }
 
 impl Monitor {
-    pub fn new(alertmanager: SocketAddr, replicas: Vec<SocketAddr>, rng: Rng) -> Self {
-        Self { alertmanager, replicas, rng, alerts: Vec::new(), quiet_rules: Vec::new() }
+    pub fn new(alertmanagers: [Vec<SocketAddr>; 2], replicas: Vec<SocketAddr>, rng: Rng) -> Self {
+        Self { alertmanagers, replicas, rng, alerts: Vec::new(), quiet_rules: Vec::new() }
     }
 
     /// Fires `count` alerts evenly over `length`, and returns when all have ended.
@@ -77,10 +78,11 @@ impl Monitor {
         let listed = LineClient::visit(self.replicas[0], ROTATION[0], REQUEST_MAX)
             .and_then(|mut client| client.request_ok("incidents"));
         let Ok(listed) = listed else { return self.replicas.rotate_left(1) };
-        let states = listed.data.iter().filter_map(|line| Some((number_in(line)?, line.split('|').nth(3)?)));
+        let states =
+            listed.data.iter().filter_map(|line| Some((self.alerts[number_in(line)?].rule, line.split('|').nth(3)?)));
         let states = BTreeMap::from_iter(states);
-        for (number, alert) in self.alerts.iter_mut().enumerate() {
-            match states.get(&number) {
+        for alert in &mut self.alerts {
+            match states.get(&alert.rule) {
                 Some(&"acknowledged") if alert.end_due.is_none() => {
                     alert.end_due = Some(now() + self.rng.u64(..20_000))
                 }
@@ -101,8 +103,10 @@ impl Monitor {
             "startsAt": Millis(fired).to_string(),
             "endsAt": ended.map(|time| Millis(time).to_string()),
         }]);
-        let post = || request(self.alertmanager, "POST /api/v2/alerts", &body.to_string()).ok();
-        wait_until("Alertmanager takes an alert", ANSWER_WAIT, post)?;
+        for peer in &self.alertmanagers[rule % 2] {
+            let post = || request(*peer, "POST /api/v2/alerts", &body.to_string()).ok();
+            wait_until("Alertmanager takes an alert", ANSWER_WAIT, post)?;
+        }
         Ok(())
     }
 }

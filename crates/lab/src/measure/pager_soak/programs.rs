@@ -5,6 +5,7 @@ use std::io::{Read as _, Write as _};
 use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
+use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
 use drill::{Cluster, free_ports, wait_until};
@@ -13,6 +14,8 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use super::{ANSWER_WAIT, REQUEST_MAX, ROOMS};
+
+const SETTLE_MAX: Duration = Duration::from_secs(60);
 
 /// A server that ends when this is dropped, or this process ends.
 pub struct Program {
@@ -37,8 +40,8 @@ impl Program {
         ntfy.start_with(&config)
     }
 
-    /// Starts Alertmanager with the manual's recipes. `keys` are those of [`ROOMS`].
-    pub fn alertmanager(path: &Path, cluster: &Cluster, keys: &[String]) -> anyhow::Result<Self> {
+    /// Starts `count` peers of Alertmanager with the manual's recipes. `keys` are those of [`ROOMS`].
+    pub fn alertmanagers(count: u16, path: &Path, cluster: &Cluster, keys: &[String]) -> anyhow::Result<Vec<Self>> {
         let hosts = || cluster.ids().into_iter().filter_map(|id| cluster.port(id, "web_port"));
         let mut receivers = Vec::new();
         for (room, key) in ROOMS.iter().zip(keys) {
@@ -54,10 +57,26 @@ impl Program {
         }
         let routes = ROOMS.map(|room| json!({ "matchers": [format!("room = {room}")], "receiver": room }));
         let route = json!({ "receiver": ROOMS[0], "group_by": ["alertname"], "group_wait": "1s", "group_interval": "10s", "routes": routes });
-        let mut program = Self::prepare(path, "GET /-/ready")?;
-        program.command.args(["--cluster.listen-address=", &format!("--web.listen-address={}", program.address)]);
-        program.command.arg("--storage.path").arg(program.folder.path()).arg("--config.file");
-        program.start_with(&json!({ "global": { "resolve_timeout": "1h" }, "route": route, "receivers": receivers }))
+        let config = json!({ "global": { "resolve_timeout": "1h" }, "route": route, "receivers": receivers });
+        let ports = free_ports(count.into())?;
+        let mut peers = Vec::new();
+        for port in &ports {
+            let mut program = Self::prepare(path, "GET /-/ready")?;
+            program.command.arg(format!("--web.listen-address={}", program.address));
+            program.command.arg(format!("--cluster.listen-address=127.0.0.1:{port}"));
+            program.command.arg(format!("--cluster.peer=127.0.0.1:{}", ports[0]));
+            program.command.arg("--storage.path").arg(program.folder.path()).arg("--config.file");
+            peers.push(program.start_with(&config)?);
+        }
+        let all_joined = || peers.iter().all(|peer| peer.count_peers() == Some(ports.len())).then_some(());
+        wait_until("the peers of Alertmanager know each other", SETTLE_MAX, all_joined)?;
+        Ok(peers)
+    }
+
+    /// Returns the size of an Alertmanager's cluster, once that has settled.
+    fn count_peers(&self) -> Option<usize> {
+        let status: Value = serde_json::from_str(&request(self.address, "GET /api/v2/status", "").ok()?).ok()?;
+        status["cluster"]["peers"].as_array().map(Vec::len).filter(|_| status["cluster"]["status"] == "ready")
     }
 
     fn prepare(path: &Path, probe: &'static str) -> anyhow::Result<Self> {

@@ -4,9 +4,12 @@
 //! |---|---|
 //! | `lost` | that no page covered |
 //! | `late` | whose page did not come within 15 s plus the bundling pause, while a majority and ntfy were there |
-//! | `revived` | that has a second incident, or one that is unresolved at the end |
+//! | `revived` | that has an echo which rang while its rule was quiet, or an incident that is unresolved at the end |
 //! | `false_resolves` | whose incident was resolved while it fired |
 //! | `lost_taps` | whose tap did not count within 15 s, while a majority and ntfy were there |
+//!
+//! An *echo* is a further incident of an alert, which a late peer has caused. If the rule fires again meanwhile, Alertmanager takes the echo
+//! for its notification, and the page may come a minute later. The number of echoes is printed too, and is no failure.
 
 use std::fmt;
 use std::ops::Range;
@@ -22,14 +25,22 @@ use super::{ANSWER_WAIT, ESCALATE, ROOMS, ROTATION};
 use crate::times::Times;
 
 const RECOVERY_MAX: Duration = Duration::from_secs(15);
+const ECHO_WAIT: Duration = Duration::from_secs(60);
 const NAMES: [&str; 5] = ["lost", "late", "revived", "false_resolves", "lost_taps"];
 
 #[derive(Debug)]
 pub struct Incident {
     id: MessageId,
     alert: usize,
+    triggered: Option<u64>,
     acknowledged: Option<u64>,
     resolved: Option<u64>,
+}
+
+impl Incident {
+    fn overlaps(&self, alert: &Alert) -> bool {
+        self.triggered <= alert.ended && self.resolved.is_none_or(|time| time > alert.fired)
+    }
 }
 
 pub struct Tally {
@@ -37,6 +48,7 @@ pub struct Tally {
     counts: [usize; NAMES.len()],
     /// How long each alert has waited for its page, as `late` measures it.
     waits: Times,
+    echoes: usize,
 }
 
 impl Tally {
@@ -50,7 +62,7 @@ impl fmt::Display for Tally {
         for (name, count) in NAMES.iter().zip(self.counts) {
             write!(f, "{name}={count}|")?;
         }
-        write!(f, "{}", self.waits)
+        write!(f, "echoes={}|{}", self.echoes, self.waits)
     }
 }
 
@@ -70,9 +82,9 @@ pub fn read_incidents(cluster: &Cluster) -> anyhow::Result<Vec<Incident>> {
     let mut incidents = Vec::new();
     for line in lines {
         let fields = Vec::from_iter(line.split('|'));
-        let [acknowledged, resolved] = [6, 8].map(|at| Millis::parse(fields[at]).map(|time| time.0));
+        let [triggered, acknowledged, resolved] = [5, 6, 8].map(|at| Millis::parse(fields[at]).map(|time| time.0));
         let alert = number_in(&line).with_context(|| format!("no alert has caused {line}"))?;
-        incidents.push(Incident { id: MessageId(fields[1].parse()?), alert, acknowledged, resolved });
+        incidents.push(Incident { id: MessageId(fields[1].parse()?), alert, triggered, acknowledged, resolved });
     }
     incidents.sort_by_key(|incident| incident.id);
     Ok(incidents)
@@ -80,24 +92,37 @@ pub fn read_incidents(cluster: &Cluster) -> anyhow::Result<Vec<Incident>> {
 
 /// Counts the failures, and prints each.
 pub fn count(alerts: &[Alert], incidents: &[Incident], pages: &[Page], outages: &[Range<u64>]) -> Tally {
-    let mut tally = Tally { counts: Default::default(), waits: Times(Vec::new()) };
+    let mut tally = Tally { counts: Default::default(), waits: Times(Vec::new()), echoes: 0 };
     for (number, alert) in alerts.iter().enumerate() {
-        let own = Vec::from_iter(incidents.iter().filter(|incident| incident.alert == number));
-        let pages = || pages.iter().filter(|page| own.iter().any(|incident| page.covers(incident.id)));
+        let of_rule = || incidents.iter().filter(|incident| alerts[incident.alert].rule == alert.rule);
+        let (own, echoes): (Vec<_>, Vec<_>) = of_rule()
+            .filter(|incident| incident.alert == number || incident.overlaps(alert))
+            .partition(|incident| incident.overlaps(alert));
+        let rang_in_vain = |echo: &&Incident| {
+            pages.iter().any(|page| page.covers(echo.id))
+                && !alerts.iter().any(|other| other.rule == alert.rule && echo.overlaps(other))
+        };
+        let echo_wait = if own.iter().any(|incident| incident.alert != number) { ECHO_WAIT } else { Duration::ZERO };
+        let last = own.last();
+        let pages = || pages.iter().filter(|page| last.is_some_and(|incident| page.covers(incident.id)));
         let wait = pages().next().map(|page| longest_without(outages, alert.fired..page.arrived));
+        let acknowledged = last.and_then(|incident| incident.acknowledged);
         let is_tap_lost =
-            |tapped| own[0].acknowledged.is_none_or(|time| longest_without(outages, tapped..time) > RECOVERY_MAX);
+            |tapped| acknowledged.is_none_or(|time| longest_without(outages, tapped..time) > RECOVERY_MAX);
         let failures = [
             wait.is_none(),
-            wait.is_some_and(|wait| wait > RECOVERY_MAX + ESCALATE / 5),
-            own.len() > 1 || own.iter().any(|incident| incident.resolved.is_none()),
-            own.iter().any(|incident| incident.resolved.is_some() && incident.resolved < alert.ended),
+            wait.is_some_and(|wait| wait > RECOVERY_MAX + ESCALATE / 5 + echo_wait),
+            echoes.iter().any(rang_in_vain) || own.iter().chain(&echoes).any(|incident| incident.resolved.is_none()),
+            own.iter().any(|incident| {
+                incident.alert == number && incident.resolved.is_some() && incident.resolved < alert.ended
+            }),
             pages().filter_map(|page| page.tapped).min().is_some_and(is_tap_lost),
         ];
+        tally.echoes += echoes.len();
         for kind in (0..NAMES.len()).filter(|kind| failures[*kind]) {
             tally.counts[kind] += 1;
             println!(
-                "{}: alert {number}, which fired at {} and waited {wait:?}: {own:?}",
+                "{}: alert {number}, which fired at {} and waited {wait:?}: {own:?}, {echoes:?}",
                 NAMES[kind],
                 Millis(alert.fired)
             );
