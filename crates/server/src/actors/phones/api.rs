@@ -111,17 +111,24 @@ impl Api<'_> {
 
 /// Interprets the answer to a call. None of its text is kept, because a service may quote the request.
 pub(super) fn read_answer(call: &Call, status: StatusCode, body: &[u8]) -> Result<CallAnswer, ServiceFailure> {
-    match (call, status) {
-        (Call::ReadTopic { .. }, StatusCode::OK) if matches!(body.trim_ascii_start(), [] | [b'{', ..]) => {
-            return Ok(CallAnswer::Done);
-        }
-        // The token is valid, or there is none.
-        (Call::ReadTopic { .. } | Call::ReadQuota, StatusCode::FORBIDDEN) => return Err(ServiceFailure::Refused),
-        _ => {}
+    if matches!(call, Call::ReadTopic { .. })
+        && status == StatusCode::OK
+        && matches!(body.trim_ascii_start(), [] | [b'{', ..])
+    {
+        return Ok(CallAnswer::Done);
     }
     let body: Value = serde_json::from_slice(body).unwrap_or_default();
-    if status.is_client_error() || status.is_success() && body["status"] == 0 {
-        return Err(refusal(call.method(), status, &body));
+    // A proxy answers with a client error too, for example while the service restarts.
+    let is_own_error = if call.method() == ContactMethod::Ntfy {
+        body["code"].as_u64().is_some_and(|code| code / 100 == u64::from(status.as_u16()))
+    } else {
+        body["status"] == 0
+    };
+    if is_own_error && !status.is_server_error() {
+        return Err(refusal(call, status, &body));
+    }
+    if status == StatusCode::TOO_MANY_REQUESTS {
+        return Err(ServiceFailure::RateLimit);
     }
     // A proxy or a wrong URL can answer 200 with a page of its own.
     let is_from_service = if call.method() == ContactMethod::Ntfy { body.is_object() } else { body["status"] == 1 };
@@ -148,11 +155,13 @@ pub(super) fn read_answer(call: &Call, status: StatusCode, body: &[u8]) -> Resul
     }
 }
 
-fn refusal(method: ContactMethod, status: StatusCode, body: &Value) -> ServiceFailure {
+fn refusal(call: &Call, status: StatusCode, body: &Value) -> ServiceFailure {
     let blames = |field: &str| {
         body.get(field).is_some() || body["errors"][0].as_str().is_some_and(|error| error.contains(field))
     };
-    match (method, status.as_u16()) {
+    match (call.method(), status.as_u16()) {
+        // The token is valid, or there is none.
+        (_, 403) if matches!(call, Call::ReadTopic { .. } | Call::ReadQuota) => ServiceFailure::Refused,
         (ContactMethod::Ntfy, 429) if body["code"] == NTFY_LOCKED_OUT => ServiceFailure::InvalidToken,
         (ContactMethod::Ntfy, 429) if body["code"] != NTFY_DAILY_QUOTA => ServiceFailure::RateLimit,
         (_, 429) => ServiceFailure::Quota,
@@ -182,18 +191,22 @@ mod tests {
         let poll = Call::ReadTopic { topic: ServiceId::default(), seconds: 1 };
         for (call, status, body, failure) in [
             (&poll, 200, "<html>", Broken),
-            (&poll, 401, "", InvalidToken),
-            (&poll, 403, "", Refused),
+            (&poll, 401, r#"{"code":40101}"#, InvalidToken),
+            (&poll, 403, r#"{"code":40301}"#, Refused),
             (&poll, 429, r#"{"code":42909}"#, InvalidToken),
             (&ntfy, 429, r#"{"code":42908}"#, Quota),
             (&ntfy, 429, r#"{"code":42901}"#, RateLimit),
-            (&ntfy, 403, "", InvalidToken),
+            (&ntfy, 403, r#"{"code":40301}"#, InvalidToken),
             (&ntfy, 200, "<html>", Broken),
             (&ntfy, 301, "{}", Broken),
-            (&pushover, 429, "", Quota),
+            (&pushover, 429, r#"{"status":0}"#, Quota),
+            (&pushover, 429, "", RateLimit),
+            (&pushover, 403, "<html>", Broken),
+            (&ntfy, 404, "404 page not found", Broken),
+            (&ntfy, 404, r#"{"code":404}"#, Broken),
             (&pushover, 400, r#"{"user":"invalid","status":0}"#, InvalidKey),
             (&pushover, 400, r#"{"token":"invalid","status":0}"#, InvalidToken),
-            (&pushover, 404, "[]", Refused),
+            (&pushover, 404, r#"{"status":0}"#, Refused),
             (&pushover, 200, r#"{"status":1,"receipt":"a","info":"no active devices to send to"}"#, InvalidKey),
             (&pushover, 200, r#"{"status":1,"receipt":"../a|b"}"#, Broken),
             (&pushover, 500, r#"{"status":0}"#, Broken),

@@ -147,3 +147,15 @@ fn every_replica_reports_a_watchdog_that_refuses_its_url() {
         world.assert_status(expected);
     }
 }
+
+#[test]
+#[ignore = "slow"]
+fn probes_go_on_slowly_after_pushover_has_refused_one() {
+    let mut world = start_with_all_phones(9, Pushover, false);
+    world.set_service_everywhere(Pushover, Fails(Refused));
+    world.run_for(2 * MINUTE);
+    assert_eq!(world.verdict(), "problem");
+    world.set_service_everywhere(Pushover, Works);
+    world.run_for(4 * MINUTE);
+    world.assert_status(&[]);
+}

@@ -1,7 +1,7 @@
 //! The channel of Pushover. It also *probes* the service, by validating one user key after the other, which sends no message.
 //!
-//! Pushover blocks addresses that repeat a request which it has refused. So a refused probe is followed by another only when the token or
-//! the key has changed, or a page has been accepted.
+//! Pushover blocks addresses that repeat a request which it has refused. So a refused token is probed only rarely, and a refused key not
+//! at all.
 
 mod receipts;
 
@@ -28,6 +28,7 @@ pub(super) const CONNECTIONS_MAX: usize = 2;
 const PROBE_INTERVAL: Duration = Duration::from_secs(30);
 /// The interval while the service fails.
 const FAILING_PROBE_INTERVAL: Duration = Duration::from_secs(10);
+const REFUSED_PROBE_INTERVAL: Duration = Duration::from_secs(5 * 60);
 /// The maximum number of invalid user keys that are remembered.
 const INVALID_KEYS_MAX: usize = 1_000;
 
@@ -39,8 +40,6 @@ pub(super) struct Pushover {
     receipts: Receipts,
     next_probe: Option<Instant>,
     is_probing: bool,
-    /// Whether Pushover has refused the present token.
-    is_refused: bool,
     probes: usize,
     /// The [`Contact::proven_at`] of the phones whose key Pushover has refused.
     invalid_keys: BTreeSet<u64>,
@@ -64,7 +63,6 @@ impl Default for Pushover {
             receipts: Receipts::default(),
             next_probe: None,
             is_probing: false,
-            is_refused: false,
             probes: 0,
             invalid_keys: BTreeSet::new(),
         }
@@ -124,9 +122,8 @@ impl Pushover {
         };
         if !cx.is_active_leader() && !stands_in {
             self.state = ServiceState::Unknown;
-            self.is_refused = false;
             self.next_probe = Some(at + FAILING_PROBE_INTERVAL);
-        } else if *self.next_probe.get_or_insert(at + PROBE_INTERVAL) <= at && !self.is_probing && !self.is_refused {
+        } else if *self.next_probe.get_or_insert(at + PROBE_INTERVAL) <= at && !self.is_probing {
             self.next_probe = Some(at + PROBE_INTERVAL);
             read(cx, PhoneTag::PushoverUsers, ContactQuery::PushoverUsers(cx.paging_setups.rooms()));
         }
@@ -151,7 +148,6 @@ impl Pushover {
     }
 
     pub fn on_token_changed(&mut self, now: Instant) {
-        self.is_refused = false;
         self.next_probe = Some(now);
     }
 
@@ -162,7 +158,7 @@ impl Pushover {
         match (&purpose, answer.as_ref().err().copied()) {
             (Purpose::Ring(.., phone) | Purpose::Probe(phone), failure @ (None | Some(ServiceFailure::InvalidKey))) => {
                 self.state = ServiceState::Works;
-                self.is_refused = false;
+                self.next_probe = self.next_probe.min(Some(at + PROBE_INTERVAL));
                 self.invalid_keys.remove(phone);
                 self.invalid_keys.extend(failure.map(|_| *phone));
                 if self.invalid_keys.len() > INVALID_KEYS_MAX {
@@ -171,8 +167,7 @@ impl Pushover {
             }
             (Purpose::Probe(_), Some(failure)) | (_, Some(failure @ ServiceFailure::InvalidToken)) => {
                 self.state = ServiceState::Fails(failure);
-                self.is_refused = failure.is_refusal();
-                self.next_probe = soon;
+                self.next_probe = if failure.is_refusal() { Some(at + REFUSED_PROBE_INTERVAL) } else { soon };
             }
             (_, Some(failure)) if !failure.is_refusal() => self.next_probe = self.next_probe.or(soon).min(soon),
             _ => {}
