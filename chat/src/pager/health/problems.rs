@@ -45,7 +45,9 @@ pub(crate) fn find<S: Storage>(
     if let Some((result, time)) = storage.paging_condition(room)?.failure {
         problems.push(PagingProblem::LastPageFailed(name.clone(), result, time));
     }
-    if let Some(incident) = storage.incident_with_failed_round(room)? {
+    if let Some(incident) = storage.incident_with_failed_round(room)?
+        && storage.duty(room)?.hold.is_none()
+    {
         problems.push(PagingProblem::RoundFailed(name.clone(), incident));
     }
     if has_overdue_timer(storage, room, now)? {

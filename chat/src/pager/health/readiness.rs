@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::problems::{self, PagingProblem};
+use crate::limits::INCIDENTS_MAX;
 use crate::pager::schedule::room_schedule::{Schedule, everyone, schedule};
 use crate::{AccountId, ContactMethod, Incident, Millis, Name, Storage};
 
@@ -26,6 +27,8 @@ pub struct Team {
     pub people: BTreeMap<AccountId, PagedPerson>,
     /// The incident that has paged them most often without an answer, unless pages are held.
     pub most_paged: Option<Incident>,
+    /// Whether an incident whose last page has failed is unanswered, and not held.
+    pub has_open_failure: bool,
 }
 
 /// A person whom a room pages.
@@ -69,6 +72,12 @@ pub(crate) fn read<S: Storage>(storage: &S, name: &Name, now: Millis) -> Result<
         people.insert(account, PagedPerson { name, phones });
     }
     let most_paged = if schedule.duty.hold.is_some() { None } else { storage.most_paged_incident(room)? };
+    let has_open_failure =
+        most_paged.is_some() && storage.failed_incidents(room, INCIDENTS_MAX)?.iter().any(|record| !record.is_named);
     let problems = problems::find(storage, room, name, now)?;
-    Ok(RoomReadiness { name: name.clone(), problems, team: Some(Team { schedule, people, most_paged }) })
+    Ok(RoomReadiness {
+        name: name.clone(),
+        problems,
+        team: Some(Team { schedule, people, most_paged, has_open_failure }),
+    })
 }

@@ -107,7 +107,18 @@ impl Judge<'_> {
             .extend(team.most_paged.as_ref().and_then(|incident| unanswered(&verdict.room, incident, order.len())));
         let can_page = people.iter().any(|(_, person)| self.can_wake(person));
         let can_page_all = can_page && (order.is_empty() || people.iter().all(|(_, person)| self.can_wake(person)));
-        verdict.public.extend(problems.iter().map(|problem| self.judge_failure(problem, can_page_all)));
+        let has_phone = people.iter().any(|(_, person)| self.has_working_phone(person));
+        let is_past = |result, time| match result {
+            PageResult::NoPhone | PageResult::Nobody | PageResult::NoCommand => {
+                can_page_all || can_page && !team.has_open_failure
+            }
+            // These concern one person, so the next alert passes on to somebody else.
+            PageResult::NoContact | PageResult::Service(_, ServiceFailure::InvalidKey) => {
+                has_phone && !team.has_open_failure
+            }
+            _ => self.is_repaired(result, time),
+        };
+        verdict.public.extend(problems.iter().map(|problem| Self::judge_failure(problem, is_past)));
     }
 
     fn examine_phones(&self, verdict: &mut Verdict, people: &[(AccountId, &PagedPerson)]) {
@@ -150,7 +161,11 @@ impl Judge<'_> {
     /// Only the command knows whom it can reach, so it counts for everybody.
     fn can_wake(&self, person: &PagedPerson) -> bool {
         self.channels.contains(&Channel::Command) && !self.health.outages.contains_key(&Channel::Command)
-            || self.phones(person).any(|phone| self.obstacle(phone).is_none())
+            || self.has_working_phone(person)
+    }
+
+    fn has_working_phone(&self, person: &PagedPerson) -> bool {
+        self.phones(person).any(|phone| self.obstacle(phone).is_none())
     }
 
     fn phones(&self, person: &PagedPerson) -> impl Iterator<Item = PagedPhone> {
@@ -168,10 +183,10 @@ impl Judge<'_> {
         }
     }
 
-    fn judge_failure(&self, problem: &PagingProblem, can_page_all: bool) -> Finding {
+    fn judge_failure(problem: &PagingProblem, is_past: impl Fn(PageResult, Millis) -> bool) -> Finding {
         let (level, remedy) = match problem {
-            PagingProblem::LastPageFailed(_, result, time) if self.is_repaired(*result, *time, can_page_all) => {
-                (Level::Warning, "the cause is gone, and the next page that succeeds clears this")
+            PagingProblem::LastPageFailed(_, result, time) if is_past(*result, *time) => {
+                (Level::Warning, "the cause stops no alert now, and the next page that succeeds clears this")
             }
             PagingProblem::LastPageFailed(..) => {
                 (Level::Problem, "the replicas' logs have the details, and a successful test page clears this")
@@ -187,12 +202,11 @@ impl Judge<'_> {
     }
 
     /// Returns whether the cause of a page's failure at `time` is known to be gone.
-    fn is_repaired(&self, result: PageResult, time: Millis, can_page_all: bool) -> bool {
+    fn is_repaired(&self, result: PageResult, time: Millis) -> bool {
         match result {
-            PageResult::NoPhone | PageResult::Nobody | PageResult::NoCommand => can_page_all,
             // No probe can tell.
             PageResult::Service(ContactMethod::Pushover, ServiceFailure::Quota)
-            | PageResult::Service(_, ServiceFailure::InvalidKey | ServiceFailure::Refused) => false,
+            | PageResult::Service(_, ServiceFailure::Refused) => false,
             // Only repeats are held back.
             PageResult::Service(_, ServiceFailure::Reserved) => true,
             PageResult::Service(method, failure) => {

@@ -263,7 +263,9 @@ impl Model {
         let mut problems: BTreeSet<Problem> =
             self.paging.failed_rooms.iter().map(|room| Problem::LastPageFailed(name(*room))).collect();
         for incident in self.paging.incidents.values().filter(|incident| incident.resolved == NEVER) {
-            if incident.record.as_ref().is_some_and(|record| record.has_failed_round) {
+            if incident.record.as_ref().is_some_and(|record| record.has_failed_round)
+                && self.duty(incident.room).hold.is_none()
+            {
                 problems.insert(Problem::RoundFailed(name(incident.room)));
             }
         }

@@ -159,3 +159,27 @@ fn probes_go_on_slowly_after_pushover_has_refused_one() {
     world.run_for(4 * MINUTE);
     world.assert_status(&[]);
 }
+
+#[test]
+fn a_step_to_a_backup_without_a_phone_is_a_problem_only_while_its_incident_pages() {
+    for answer in ["resolve|ID", "acknowledge|ID", "maintenance|#ops|1h"] {
+        let mut world = start_with_phones(10, &[Ntfy], false);
+        let id = world.page_phones();
+        world.request(&format!("escalate|{id}"));
+        world.await_results(3, MINUTE);
+        world.assert_status(&["the last page"]);
+        world.request(&answer.replace("ID", &id.to_string()));
+        world.assert_status(&[]);
+    }
+}
+
+#[test]
+fn a_failed_round_does_not_silence_the_watchdog_during_a_hold() {
+    let mut world = start_with_phones(11, &[], false);
+    world.request("set|#ops|rotation|bob");
+    world.trigger();
+    world.await_results(1, MINUTE);
+    assert!(!world.observe_watchdog());
+    world.request("maintenance|#ops|1h");
+    assert!(world.observe_watchdog());
+}
