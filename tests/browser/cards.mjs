@@ -275,6 +275,7 @@ test('a more urgent alert rings during a pause, and the banner counts those that
   const alert = (/** @type {string} */ body, severity = '') =>
     fetch(`http://127.0.0.1:${replicas[0].web}/rooms/pauses/incidents?key=${key}&severity=${severity}`, { method: 'POST', body });
   const [onCall, other] = [await enter('eve', '#pauses'), await enter('finn', '#pauses')];
+  await onCall.locator('#oncallline').getByText('No phone tested').waitFor();
   await alert('DiskFilling', 'warning');
   await phone.awaitNote('DiskFilling');
   await alert('SiteDown');

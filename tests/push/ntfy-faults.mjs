@@ -99,7 +99,8 @@ describe('faults of ntfy', { concurrency: 3 }, () => {
     cluster.more = { oncall, tls: { ca: own.file } };
     const again = await restart(t, cluster);
     await again.ok('trigger|#ops|||disk');
-    await phone.awaitNote('disk');
+    await awaitLine(again, 'contact|#ops|verdict', /warning.*no phone has ever answered/);
+    await phone.tap(await phone.awaitNote('disk'));
     await awaitReady(cluster, again);
   });
 
@@ -107,6 +108,7 @@ describe('faults of ntfy', { concurrency: 3 }, () => {
     const options = closedNtfy();
     const { anna, cluster, addTopic, page, reaches } = await startTeam(t, options);
     const phone = await addTopic(anna);
+    await passTest(anna, phone);
     await awaitReady(cluster, anna);
     const file = join(cluster.folder, 'ntfy-token');
     writeFileSync(file, `tk_${newKey().slice(1)}`);

@@ -49,6 +49,8 @@ pub struct PagedPhone {
     pub proven_at: u64,
     /// Whether it listens at an ntfy server that is not in use any more.
     pub is_left_behind: bool,
+    /// Whether it has ever acknowledged a page.
+    pub is_tested: bool,
 }
 
 pub(crate) fn read<S: Storage>(storage: &S, name: &Name, now: Millis) -> Result<RoomReadiness, S::Error> {
@@ -67,6 +69,7 @@ pub(crate) fn read<S: Storage>(storage: &S, name: &Name, now: Millis) -> Result<
                 method: phone.method,
                 proven_at: phone.proven_at(),
                 is_left_behind: servers.has_left_behind(phone),
+                is_tested: phone.tested.is_some(),
             });
         }
         people.insert(account, PagedPerson { name, phones });

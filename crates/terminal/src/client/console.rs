@@ -129,6 +129,8 @@ enum PendingRequest {
     Devices,
     /// A form of `/phone`.
     Phone,
+    /// The list of phones, before `/phone ntfy` replaces a topic.
+    NewTopic,
     /// The request that follows `/oncall`, for who has a tested method.
     Reach,
     /// A request that reads or changes the account's own settings.
@@ -162,6 +164,8 @@ enum OpenPrompt {
     Again { request: String, password: String },
     /// Asks whether to send `request`.
     Confirm { request: String, question: String },
+    /// Whether to replace a tested ntfy topic.
+    ReplaceTopic,
     /// Asks to which room a page should go.
     PageTarget(UnsentPage),
 }
@@ -222,6 +226,10 @@ pub(super) struct Console {
     next_results: Option<Search>,
     /// The date and time at the latest keystroke or event. It decides what `yesterday` means, and whether a pause has ended.
     wall_clock: Timestamp,
+}
+
+fn is_yes(answer: &str) -> bool {
+    ["y", "yes"].contains(&answer.trim().to_lowercase().as_str())
 }
 
 impl Console {
@@ -529,7 +537,9 @@ impl Console {
                 self.submit(format!("{request}|{password}"), now)
             }
             OpenPrompt::Again { .. } => self.print_notice("the passwords do not match; nothing was changed, try again"),
-            OpenPrompt::Confirm { request, .. } if ["y", "yes"].contains(&answer.trim().to_lowercase().as_str()) => {
+            OpenPrompt::ReplaceTopic if is_yes(&answer) => self.request_topic(now),
+            OpenPrompt::ReplaceTopic => self.print_notice("you keep your topic, which /phone shows"),
+            OpenPrompt::Confirm { request, .. } if is_yes(&answer) => {
                 self.submit(request, now);
             }
             OpenPrompt::PageTarget(page) => self.answer_page_target(page, answer, now),
@@ -639,6 +649,9 @@ impl Console {
             Some(OpenPrompt::NewPassword { .. }) => "New password: ".to_owned(),
             Some(OpenPrompt::Again { .. }) => "Repeat the password: ".to_owned(),
             Some(OpenPrompt::PageTarget(page)) => page.prompt(),
+            Some(OpenPrompt::ReplaceTopic) => {
+                "Replace your tested topic? Your phone gets no pages until it subscribes again. [y/N] ".to_owned()
+            }
             Some(OpenPrompt::Confirm { question, .. }) => format!("{question} [y/N] "),
             None => {
                 let replica = self.outages.replica().map_or("-".to_owned(), |id| id.to_string());

@@ -2,7 +2,7 @@
 // The schedules and job heartbeats of the account's rooms, and when each is fetched. Pure.
 
 import { PAGER } from '../connection/wire.js';
-import { fetchReach } from '../phones/reach.js';
+import { fetchReach, hasNoTestedPhone } from '../phones/reach.js';
 import { change } from './requests.js';
 import { fetchAbsences, fetchHeartbeats, fetchOutlook, fetchSchedule, hasShifts, isInUse } from './shifts.js';
 
@@ -133,7 +133,7 @@ export class Schedule {
     const due = wanted.find((room) => room.startsWith('#') && talk.chats.get(room) && isDue(room));
     if (due || !isRested) return due;
     const listed = [...this.rooms].filter(([, { reach }]) => reach?.isListed).map(([room]) => room);
-    const shown = panelRoom ? [panelRoom] : isViewOpen ? [...inUse, ...listed] : [];
+    const shown = panelRoom ? [panelRoom] : isViewOpen ? [...inUse, ...listed] : hasNoTestedPhone(this.current?.reach) ? [talk.open] : [];
     return shown.sort((a, b) => ageOf(b) - ageOf(a)).find((room) => ageOf(room) >= SHOWN_FRESH);
   }
 
@@ -149,13 +149,15 @@ export class Schedule {
       isShown ? fetchReach(talk, room) : undefined,
       isShown ? fetchOutlook(talk, room) : undefined,
     ]);
+    // The bar above the open room needs it too.
+    const newReach = reach ?? (room === talk.open && schedule?.order.length ? await fetchReach(talk, room) : undefined);
     this.isFetching = false;
     const known = this.rooms.get(room);
     if (schedule)
       this.rooms.set(room, {
         ...schedule,
         heartbeats: heartbeats ?? known?.heartbeats ?? [],
-        reach: reach ?? known?.reach,
+        reach: newReach ?? known?.reach,
         outlook: outlook ?? known?.outlook,
       });
     this.version++;

@@ -2,6 +2,7 @@
 // On-call at a glance: the line above a chat, the count in the sidebar, and the warning during an outage.
 
 import { inside } from '../connection/wire.js';
+import { hasNoTestedPhone } from '../phones/reach.js';
 import { $, counting, el, put, sync } from '../views/dom.js';
 import { isPagingFailed } from './page-results.js';
 import { currentDuty, currentHold } from './shifts.js';
@@ -12,9 +13,10 @@ function drawLine({ schedule, incidents, open: chat }, now, bannerId) {
   const { open } = incidents;
   const hold = currentHold(schedule.current, now);
   const held = hold && `Pages held${hold.until === Infinity ? '' : ` until ${formatShortTime(hold.until, now)}`}`;
-  const line = [held, describeOnCall(schedule.current, now)].filter(Boolean).join(' · ');
+  const untested = hasNoTestedPhone(schedule.current?.reach) && 'No phone tested';
+  const line = [held, untested, describeOnCall(schedule.current, now)].filter(Boolean).join(' · ');
   $('oncallline').hidden = !line && !open.length;
-  $('oncallline').classList.toggle('held', Boolean(hold));
+  $('oncallline').classList.toggle('held', Boolean(hold || untested));
   $('oncall').hidden = !line;
   put($('oncall').lastChild, line);
 

@@ -50,6 +50,13 @@ export function describeGap({ isListed, services, people }, name) {
   return ringsPhones ? 'No phone' : 'No device';
 }
 
+/** Whether a room relies on phones of which none has ever answered a page. @param {Reach} [reach] */
+export function hasNoTestedPhone(reach) {
+  const people = reach?.isListed ? reach.people : [];
+  const isPhone = (/** @type {string} */ method) => method !== 'push';
+  return people.some(({ methods }) => methods?.some(isPhone)) && !people.some(({ tested }) => tested.some(isPhone));
+}
+
 /** Names those in the schedule who lack something, if there are any. @param {Reach} [reach] */
 export function warnAboutPeople(reach) {
   /** @type {Map<string, string[]>} */

@@ -146,6 +146,14 @@ impl Judge<'_> {
             let (cause, remedy) = obstacle.describe(&list_names(people));
             verdict.add(if is_cause { Level::Problem } else { Level::Warning }, &cause, &remedy);
         }
+        let phones = Vec::from_iter(people.iter().flat_map(|(_, person)| self.phones(person)));
+        if can_page && !phones.is_empty() && !phones.iter().any(|phone| phone.is_tested) {
+            verdict.add(
+                Level::Warning,
+                "no phone has ever answered a page",
+                "have everybody on call send a test page, and acknowledge it",
+            );
+        }
         for &method in ContactMethod::ALL.iter().filter(|method| self.channels.contains(&Channel::Phone(**method))) {
             let failures = || self.health.failures.iter().filter(|(service, ..)| *service == method);
             if let Some(&(.., failure)) = failures().next()

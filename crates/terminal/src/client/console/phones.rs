@@ -6,7 +6,7 @@ use chat::{ContactState, DataLine, OkLine};
 use plainsong_client::Reply;
 
 use super::profile::explain_refusal;
-use super::{Console, PendingRequest};
+use super::{Console, OpenPrompt, PendingRequest};
 
 const USAGE: &str =
     "/phone ntfy or /phone pushover KEY adds a phone; then use /phone test|confirm|remove ntfy|pushover";
@@ -15,7 +15,7 @@ impl Console {
     pub(super) fn run_phone_command(&mut self, rest: &str, now: Instant) {
         let line = match rest.split_whitespace().collect::<Vec<_>>()[..] {
             [] => "contact".to_owned(),
-            ["ntfy"] => "contact|ntfy".to_owned(),
+            ["ntfy"] => return self.submit_as("contact".to_owned(), PendingRequest::NewTopic, now),
             ["pushover", key] => format!("contact|pushover|{key}"),
             [action @ ("test" | "confirm" | "remove"), method @ ("ntfy" | "pushover")] => {
                 format!("contact|{action}|{method}")
@@ -23,6 +23,26 @@ impl Console {
             _ => return self.print_notice(&format!("usage: {USAGE}")),
         };
         self.submit_as(line, PendingRequest::Phone, now);
+    }
+
+    /// Creates a topic, but asks first if the `listed` phones have a tested one.
+    pub(super) fn confirm_new_topic(&mut self, listed: &Reply, now: Instant) {
+        if listed.final_line.ok_line().is_none() {
+            self.on_phone_reply(listed);
+        } else if !listed
+            .data_lines()
+            .any(|line| matches!(line, DataLine::Contact { method: "ntfy", tested: Some(_), .. }))
+        {
+            self.request_topic(now);
+        } else if self.question.is_none() {
+            self.question = Some(OpenPrompt::ReplaceTopic);
+        } else {
+            self.print_notice("you have a tested topic; repeat /phone ntfy to replace it");
+        }
+    }
+
+    pub(super) fn request_topic(&mut self, now: Instant) {
+        self.submit_as("contact|ntfy".to_owned(), PendingRequest::Phone, now);
     }
 
     pub(super) fn on_phone_reply(&mut self, reply: &Reply) {

@@ -242,6 +242,7 @@ impl Console {
             (PendingRequest::LookBack(request), _) => self.on_look_back_reply(request, reply, now),
             (PendingRequest::Expiries(wanted), _) => self.print_expiries(&wanted, reply),
             (PendingRequest::Devices, _) => self.on_devices_reply(reply),
+            (PendingRequest::NewTopic, _) => self.confirm_new_topic(reply, now),
             (PendingRequest::Phone, _) => self.on_phone_reply(reply),
             (PendingRequest::Reach, _) => self.on_reach_reply(reply, now),
             (PendingRequest::Integration, _) => self.on_integration_reply(reply),

@@ -226,7 +226,6 @@ fn a_phone_is_added_and_tested_and_its_key_stays_out_of_the_history() {
     let mut alice = TestUser::logged_in();
     for (line, request, result, shown) in [
         ("/phone", "contact", "contact|0", "you have no phone"),
-        ("/phone ntfy", "contact|ntfy", "contact|ntfy|plainsong-1", "secret topic plainsong-1"),
         ("/phone pushover uKey", "contact|pushover|uKey", "contact|pushover", "your key is saved"),
         ("/phone test ntfy", "contact|test|ntfy", "contact|test|ntfy|failed|no quota", "failed: no quota"),
         ("/phone remove ntfy", "contact|remove|ntfy", "contact|remove|ntfy", "no more pages through ntfy"),
@@ -263,5 +262,20 @@ fn a_page_to_a_room_without_a_rotation_offers_those_with_one() {
             alice.receives_reply(&["oncall|bob|0"], Done::Later("oncall|#ops|-")).contains("1  #ops: bob is on call")
         );
         assert_eq!(alice.types(&format!("{answer}\r")), sent);
+    }
+}
+
+#[test]
+fn only_a_tested_topic_needs_a_confirmation_to_be_replaced() {
+    let time = "2027-01-02T10:00:00.000Z";
+    for (tested, answer, is_replaced) in [("", "", true), (time, "y\r", true), (time, "\r", false)] {
+        let mut alice = TestUser::logged_in();
+        assert_eq!(alice.types("/phone ntfy\r"), ["contact"]);
+        alice.receives_reply(&[&format!("contact|ntfy|active|{tested}|plainsong-1")], Done::Later("contact|1"));
+        assert_eq!(alice.types(answer), Vec::from_iter(is_replaced.then_some("contact|ntfy")));
+        assert!(
+            !is_replaced
+                || alice.is_answered(Done::Later("contact|ntfy|plainsong-2")).contains("secret topic plainsong-2")
+        );
     }
 }
