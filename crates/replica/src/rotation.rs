@@ -118,9 +118,15 @@ impl<'a> Rotation<'a> {
 
     /// Returns the accounts that an incident pages at the time `at`, first to last.
     pub fn order(&self, at: Millis) -> Vec<AccountId> {
+        self.order_with_fallback(at, None)
+    }
+
+    /// Returns that order, followed by `fallback` if it consists only of the overrides of people who have since become absent.
+    pub fn order_with_fallback(&self, at: Millis, fallback: Option<AccountId>) -> Vec<AccountId> {
         let mut order = self.accounts.to_vec();
         order.rotate_left(self.turn(at));
         order.retain(|account| self.available.contains(account));
+        let has_rotation = !order.is_empty();
         let mut in_force = None;
         for one in self.overrides.iter().rev() {
             if !(one.from..one.until).contains(&at) || !self.available.contains(&one.account) {
@@ -147,6 +153,7 @@ impl<'a> Rotation<'a> {
         let is_absent = |account: &AccountId| in_force != Some(*account) && self.newest_absence(*account, at).is_some();
         let (absent, mut present): (Vec<_>, Vec<_>) = order.into_iter().partition(is_absent);
         present.extend(absent);
+        present.extend(fallback.filter(|_| !has_rotation && in_force.is_none() && !present.is_empty()));
         present
     }
 

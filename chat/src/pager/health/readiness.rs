@@ -21,6 +21,8 @@ pub struct RoomReadiness {
 /// The people whom a room pages.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Team {
+    /// The id of the room.
+    pub room: AccountId,
     /// The room's schedule.
     pub schedule: Schedule,
     /// The available people of the schedule. Without a rotation, also those whom `@all` pages.
@@ -81,6 +83,6 @@ pub(crate) fn read<S: Storage>(storage: &S, name: &Name, now: Millis) -> Result<
     Ok(RoomReadiness {
         name: name.clone(),
         problems,
-        team: Some(Team { schedule, people, most_paged, has_open_failure }),
+        team: Some(Team { room, schedule, people, most_paged, has_open_failure }),
     })
 }

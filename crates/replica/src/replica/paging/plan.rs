@@ -18,21 +18,21 @@ pub(super) struct Plan {
     pub steps_for_all: Vec<Step>,
     /// The log entries that need no page, such as those for expired acknowledgements and missed job heartbeats.
     pub records: Vec<LeaderRecord>,
-    /// The on-call order of this moment.
+    /// The on-call order of this moment. The id of the room stands for `@all`.
     pub order: Vec<AccountId>,
 }
 
 impl Plan {
     /// Plans the work of a room, except for the steps in `begun`, whose pages are on their way.
     pub fn new(room: AccountId, work: &DueWork, begun: &BTreeSet<Step>, is_listed: bool, now: Millis) -> Self {
-        let order = Rotation::new(&work.schedule).order(work.schedule.duty.time_at(now));
+        let order = Rotation::new(&work.schedule).order_with_fallback(work.schedule.duty.time_at(now), Some(room));
         let mut plan = Self::default();
         let mut expired = Vec::new();
         let mut rerouted = Vec::new();
         let mut skipped = Vec::new();
         let mut snoozed = Vec::new();
         for incident in work.incidents.iter().filter(|incident| !begun.contains(&incident.step())) {
-            let steps = match next_account(incident, &order) {
+            let steps = match next_account(incident, &order).filter(|account| *account != room) {
                 _ if incident.acknowledged_by.is_some() => &mut expired,
                 _ if work.snoozed.contains(&incident.id) => &mut snoozed,
                 Some(account) if work.schedule.available.contains(&account) => plan.steps.entry(account).or_default(),

@@ -88,9 +88,10 @@ impl Verdict {
 
 impl Judge<'_> {
     fn examine(&self, verdict: &mut Verdict, team: &Team, problems: &[PagingProblem]) {
-        let order = Rotation::new(&team.schedule).order(team.schedule.duty.time_at(self.now));
+        let order =
+            Rotation::new(&team.schedule).order_with_fallback(team.schedule.duty.time_at(self.now), Some(team.room));
         let mut people = Vec::from_iter(team.people.iter().map(|(account, person)| (*account, person)));
-        people.retain(|(account, _)| order.is_empty() || order.contains(account));
+        people.retain(|(account, _)| order.is_empty() || order.contains(account) || order.contains(&team.room));
         if self.channels.is_empty() {
             verdict.add(
                 Level::Problem,

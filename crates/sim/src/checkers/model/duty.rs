@@ -130,7 +130,7 @@ impl Model {
     /// Returns whether the present schedule has this account, or nobody, on call at one of these times.
     pub fn can_be_on_call(&self, room: u64, account: Option<u64>, times: &RangeInclusive<u64>) -> bool {
         let members = self.rooms.available_throughout(room, NEVER - 1, NEVER);
-        self.paging.roster(room).orders(times, &members).iter().any(|order| order.first().copied() == account)
+        self.paging.roster(room).orders(times, &members, None).iter().any(|order| order.first().copied() == account)
     }
 
     /// Returns whether the present schedule has this backup behind this account at one of these times.
@@ -138,7 +138,7 @@ impl Model {
         let members = self.rooms.available_throughout(room, NEVER - 1, NEVER);
         self.paging
             .roster(room)
-            .orders(times, &members)
+            .orders(times, &members, None)
             .iter()
             .any(|order| [0, 1].map(|place| order.get(place).copied()) == pair)
     }

@@ -24,6 +24,13 @@ pub enum Target {
     Nobody,
 }
 
+impl Target {
+    /// The id of the room stands for `@all`.
+    pub fn of(account: u64, room: u64) -> Self {
+        if account == room { Self::All } else { Self::Account(account) }
+    }
+}
+
 /// Adds a target to a round, or begins the next round with it if it has had its turn.
 pub fn advance_round(round: &mut Vec<Target>, target: Target) {
     if round.contains(&target) {
@@ -345,7 +352,9 @@ impl Model {
 
     /// Returns the on-call orders that a step can have found at these times.
     pub fn possible_orders(&self, room: u64, step: &Step, times: RangeInclusive<u64>) -> BTreeSet<Vec<u64>> {
-        self.schedules_during(room, step).flat_map(|(roster, members)| roster.orders(&times, &members)).collect()
+        self.schedules_during(room, step)
+            .flat_map(|(roster, members)| roster.orders(&times, &members, Some(room)))
+            .collect()
     }
 
     /// Returns whom a step had to page at any of these times.
@@ -356,8 +365,8 @@ impl Model {
                 targets.insert(if members.contains(&named) { Target::Account(named) } else { Target::Nobody });
                 continue;
             }
-            for order in roster.orders(&times, &members) {
-                let mut order = order.into_iter().map(Target::Account);
+            for order in roster.orders(&times, &members, Some(incident.room)) {
+                let mut order = order.into_iter().map(|account| Target::of(account, incident.room));
                 let next = order.clone().find(|account| !step.round.contains(account)).or(order.next());
                 targets.insert(next.unwrap_or(if members.is_empty() { Target::Nobody } else { Target::All }));
             }

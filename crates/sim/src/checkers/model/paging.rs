@@ -421,7 +421,7 @@ impl Model {
             "snoozed" => timers().for_each(|(id, since)| self.acknowledge_flap(entry, id, since)),
             "reroute" => timers().for_each(|(id, since)| self.reroute(entry, id, since)),
             "retried" => {
-                let target = if number(fields[2]) == room { Target::All } else { Target::Account(number(fields[2])) };
+                let target = Target::of(number(fields[2]), room);
                 let report = Report::parse(&[fields[3], "listed", "", ""]);
                 timers().for_each(|step| self.log_retry(entry, step, target, &report));
             }

@@ -96,12 +96,18 @@ impl Roster {
 
     /// Returns the on-call order at a time.
     pub fn order_at(&self, time: u64, members: &[u64]) -> Vec<u64> {
+        self.paging_order_at(time, members, None)
+    }
+
+    /// `all` follows if the order has nothing but the overrides of absent people.
+    fn paging_order_at(&self, time: u64, members: &[u64], all: Option<u64>) -> Vec<u64> {
         let mut order = self.rotation.clone();
         order.rotate_left(self.turn_at(time));
         order.retain(|account| members.contains(account));
         let applies = |one: &&Period| (one.from..one.until).contains(&time) && members.contains(&one.account);
         let is_absent_since =
             |account, id| self.absences.iter().filter(applies).any(|one| one.account == account && one.id > id);
+        let has_rotation = !order.is_empty();
         let mut first = None;
         for one in self.overrides.iter().rev().filter(applies) {
             if !is_absent_since(one.account, one.id) {
@@ -117,6 +123,7 @@ impl Roster {
             order.extend(replaced);
         }
         order.sort_by_key(|account| first != Some(*account) && is_absent_since(*account, 0));
+        order.extend(all.filter(|_| !has_rotation && first.is_none() && !order.is_empty()));
         order
     }
 
@@ -128,7 +135,7 @@ impl Roster {
     }
 
     /// Returns every on-call order that is in force at one of these times.
-    pub fn orders(&self, times: &RangeInclusive<u64>, members: &[u64]) -> BTreeSet<Vec<u64>> {
+    pub fn orders(&self, times: &RangeInclusive<u64>, members: &[u64], all: Option<u64>) -> BTreeSet<Vec<u64>> {
         let edges = self.overrides.iter().chain(&self.absences).flat_map(|one| [one.from, one.until]);
         let mut moments: Vec<u64> = edges.chain([*times.start()]).filter(|time| times.contains(time)).collect();
         if let Some(shifts) = &self.shifts {
@@ -138,7 +145,11 @@ impl Roster {
                 moments.extend((1..=self.rotation.len() as u64).map(|more| shifts.start_of(handoffs + more)));
             }
         }
-        moments.into_iter().filter(|time| times.contains(time)).map(|time| self.order_at(time, members)).collect()
+        moments
+            .into_iter()
+            .filter(|time| times.contains(time))
+            .map(|time| self.paging_order_at(time, members, all))
+            .collect()
     }
 }
 

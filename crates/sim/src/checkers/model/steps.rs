@@ -186,7 +186,7 @@ impl Model {
         };
         let mut round = BTreeSet::from_iter(incident.round.iter().copied());
         let is_first_round = round.insert(target) && incident.steps_in_a_row < round.len() as u64;
-        let has_next = report.order.iter().any(|account| !round.contains(&Target::Account(*account)));
+        let has_next = report.order.iter().any(|account| !round.contains(&Target::of(*account, incident.room)));
         has_failed && is_first_round && has_next && incident.named.is_none()
     }
 

@@ -187,3 +187,14 @@ fn planned_maintenance_begins_under_another_leader_and_ends_with_one_page() {
     assert_on_time(world.await_page(1, MINUTE), MOMENT + 6 * SECOND);
     assert_eq!((world.page_sizes(), world.notices_with("Planned maintenance has begun").len()), (vec![2], 1));
 }
+
+#[test]
+fn everybody_follows_an_absent_persons_override_in_a_room_without_a_rotation() {
+    let mut world = start_cluster(1, scenario(), &TEAM);
+    for request in ["set|#ops|escalate|5s", "override|#ops|anna||1h", "absence||1h"] {
+        world.request(request);
+    }
+    world.trigger();
+    world.await_events("paged", 3, MINUTE);
+    assert_eq!(world.names_in_events("paged"), ["anna", "@all", "anna"]);
+}
