@@ -2,9 +2,10 @@
 
 use super::departures;
 use super::incidents::events::register_room;
+use super::incidents::retention;
 use super::notices::Loss;
 use crate::rules::context::ApplyContext;
-use crate::{AccountId, Contact, ContactState, MessageId, Name, Room, RoomMember, ServiceId, Storage};
+use crate::{AccountId, Contact, ContactState, Delivery, MessageId, Name, Room, RoomMember, ServiceId, Storage};
 
 pub fn after_join<S: Storage>(
     storage: &mut S,
@@ -94,6 +95,15 @@ pub fn after_last_subscription<S: Storage>(
     account: AccountId,
 ) -> Result<(), S::Error> {
     entry.report_loss(storage, account, Loss::Device)
+}
+
+/// Returns whether a room's message must stay for now, although its retention has passed.
+pub fn defers_expiry<S: Storage>(
+    storage: &mut S,
+    entry: &ApplyContext<'_>,
+    delivery: &Delivery,
+) -> Result<bool, S::Error> {
+    retention::defer(storage, entry.index, delivery)
 }
 
 pub fn before_message_removal<S: Storage>(

@@ -198,6 +198,9 @@ fn expire_room_message<S: Storage>(
     storage.remove_delivery(delivery.at, delivery.n)?;
     let id = delivery.range.to;
     let Some(message) = storage.message_in_mailbox(room.id, id)? else { return Ok(0) };
+    if chat_changes::defers_expiry(storage, entry, delivery)? {
+        return Ok(0);
+    }
     chat_changes::before_message_removal(storage, entry, &room, &[id], &message.from)?;
     remove_from_room(storage, room, &[id])?;
     Ok(1)

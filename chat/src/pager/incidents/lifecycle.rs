@@ -1,7 +1,7 @@
 //! The rules of `trigger`, `acknowledge`, `escalate` and `resolve`.
 
 use super::events::{named_member, register_room};
-use super::{archives, interruptions, records, snoozes, tracking};
+use super::{archives, interruptions, records, retention, snoozes, tracking};
 use crate::limits::{INCIDENTS_DURING_HOLD_MAX, INCIDENTS_MAX};
 use crate::pager::arguments::{AlertText, IncidentSelector};
 use crate::pager::frozen;
@@ -382,6 +382,7 @@ impl ApplyContext<'_> {
             storage.set_job_heartbeat(&heartbeat)?;
             self.announce_timer(incident.room, heartbeat.timeout.millis());
         }
+        retention::resume(storage, incident)?;
         records::close(storage, incident, self.time)?;
         storage.remove_incident(incident.id)
     }

@@ -120,6 +120,8 @@ pub struct Incident {
     pub steps_in_a_row: u64,
     /// Whether someone escalated while a step was due, so that the following one is due at once too.
     pub is_escalated: bool,
+    /// Whether the retention waits for it to be resolved.
+    pub has_expired: bool,
     /// The id of the entry that resolved it.
     pub resolved: u64,
 }

@@ -324,6 +324,9 @@ impl Model {
 
     pub(super) fn resolve(&mut self, entry: Applying, by: u64, id: u64) {
         self.record_event(entry, "resolved", by, id);
+        if let Incident { room, has_expired: true, .. } = self.paging.incidents[&id] {
+            self.deliveries.insert(self.deliveries.partition_point(|delivery| delivery.0 < id), (id, room, id, id));
+        }
         self.close_incident(entry, id);
     }
 

@@ -59,7 +59,15 @@ impl Model {
                 continue;
             };
             if self.rooms.is_room(account) {
-                gone += u64::from(self.rooms.expire(index, to));
+                match self
+                    .paging
+                    .incidents
+                    .get_mut(&to)
+                    .filter(|one| one.resolved == NEVER && self.paging.has_three_rules)
+                {
+                    Some(incident) => incident.has_expired = true,
+                    None => gone += u64::from(self.rooms.expire(index, to)),
+                }
                 left -= 1;
                 continue;
             }
