@@ -9,8 +9,8 @@ use super::phones::due_notices::{self, DueNotice};
 use super::schedule::room_schedule::{Schedule, add_names, everyone, schedule};
 use super::schedule::rosters::is_available;
 use crate::{
-    AccountId, BundlingPause, Duty, Feature, Incident, JobName, MessageId, Millis, Name, Roster, Storage, Text, Timer,
-    Urgency,
+    AccountId, BundlingPause, Duty, Feature, Incident, JobHeartbeat, MessageId, Millis, Name, Roster, Storage, Text,
+    Timer, Urgency,
 };
 
 /// The timers of a room that are due, and what the leader needs to act on them.
@@ -48,8 +48,8 @@ pub struct DueWork {
     pub announces_changes: bool,
     /// Whether the state has log format 16.
     pub records_results: bool,
-    /// The name and the `JobHeartbeat::version` of each job heartbeat whose job has not reported in time.
-    pub missed: Vec<(JobName, u64)>,
+    /// The job heartbeats whose jobs have not reported in time.
+    pub missed: Vec<JobHeartbeat>,
     /// The earliest deadline among the room's timers that are not due yet, or `None` if there are none.
     pub next_due: Option<Millis>,
     /// The latest start among the room's timers that are not due yet. If it is in the future, the clocks were set back.
@@ -124,7 +124,7 @@ pub(super) fn due_work<S: Storage>(storage: &S, room: AccountId, now: Millis) ->
     };
     for heartbeat in storage.job_heartbeats(room.id)? {
         match heartbeat.timer() {
-            Some(timer) if timer.due() <= now => work.missed.push((heartbeat.name, heartbeat.version)),
+            Some(timer) if timer.due() <= now => work.missed.push(heartbeat),
             Some(timer) => work.add_pending(timer),
             None => {}
         }

@@ -34,6 +34,7 @@
 //! ```text
 //! |page-result|7|12|accepted|listed|||critical|52:52     the page's urgency precedes its steps
 //! |withdraw|7                      ends the acknowledgements of members who have left or been suspended
+//! |grace|7|backup|80               this timeout has passed while no report could be stored
 //! ```
 //!
 //! Each names the version of what it ends. So an entry has no effect if it is logged twice, by a leader that was replaced, or after a
@@ -103,6 +104,8 @@ pub enum LeaderRecord {
     Planned(Millis),
     /// The room has this hold now, or none. The number is the [`crate::Duty::hold_version`] that the leader has read.
     Hold(u64, Option<Hold>),
+    /// This job heartbeat has run out while the cluster had no majority, and gets more time.
+    Grace(JobName, u64),
 }
 
 impl LeaderEntry {
@@ -115,9 +118,9 @@ impl LeaderEntry {
     /// Returns the feature that this entry belongs to.
     pub fn feature(&self) -> Feature {
         match self.record {
-            LeaderRecord::PageResult(PageReport { urgency: Some(_), .. }, _) | LeaderRecord::Withdraw => {
-                Feature::ThreeRules
-            }
+            LeaderRecord::PageResult(PageReport { urgency: Some(_), .. }, _)
+            | LeaderRecord::Withdraw
+            | LeaderRecord::Grace(..) => Feature::ThreeRules,
             LeaderRecord::PageResult(..) | LeaderRecord::Reroute(_) => Feature::PageResults,
             LeaderRecord::Retried(..) => Feature::PageRetries,
             LeaderRecord::Snoozed(_) => Feature::Answers,
@@ -151,6 +154,10 @@ impl LeaderEntry {
             }
             "restart-timers" if room == args => LeaderRecord::RestartTimers,
             "withdraw" if room == args => LeaderRecord::Withdraw,
+            "grace" => {
+                let (name, version) = split_field(rest)?;
+                LeaderRecord::Grace(JobName::new(name).ok()?, number::parse(version)?)
+            }
             "page-result" => read_result(rest)?,
             "retried" => {
                 let (account, rest) = split_field(rest)?;
@@ -195,6 +202,7 @@ impl LeaderEntry {
                 return write!(out, "{op}|{room}|{handoff}");
             }
             LeaderRecord::Withdraw => return write!(out, "withdraw|{room}"),
+            LeaderRecord::Grace(name, version) => return write!(out, "grace|{room}|{name}|{version}"),
             LeaderRecord::Told(notice) => return write!(out, "told|{room}|{notice}"),
             LeaderRecord::Planned(since) => return write!(out, "planned|{room}|{}", since.0),
             LeaderRecord::Forwarded(notice) => return write!(out, "forwarded|{room}|{notice}"),
@@ -223,6 +231,7 @@ impl LeaderEntry {
             | LeaderRecord::Forwarded(_)
             | LeaderRecord::Told(_)
             | LeaderRecord::Planned(_)
+            | LeaderRecord::Grace(..)
             | LeaderRecord::Hold(_, Some(_)) => 1,
             LeaderRecord::RestartTimers | LeaderRecord::Withdraw | LeaderRecord::Hold(_, None) => INCIDENTS_MAX,
         }
@@ -254,6 +263,7 @@ impl LeaderEntry {
             }
             LeaderRecord::AckExpired(steps) => expire_acknowledgements(storage, entry, &room, steps)?,
             LeaderRecord::Missed(name, version) => job_heartbeats::miss(storage, entry, room, name, *version)?,
+            LeaderRecord::Grace(name, version) => job_heartbeats::grant_grace(storage, entry, &room, name, *version)?,
             LeaderRecord::RestartTimers => restart_timers(storage, entry, room.id, paging)?,
         }
         Ok(Outcome::Noted)

@@ -8,12 +8,14 @@ use crate::pager::notices::register_monitor;
 use crate::requests::integrations::access::{PAGING, has_key, room_for};
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::{
-    ErrCode, Feature, Incident, JobHeartbeat, JobName, Mentions, Name, Outcome, Principal, Room, Storage, Text,
+    ErrCode, Feature, Incident, JobHeartbeat, JobName, Mentions, Millis, Name, Outcome, Principal, Room, Storage, Text,
     TimeSpan,
 };
 
 /// The timeout of a heartbeat whose first report names none. It gives a daily job an hour of slack.
 const DEFAULT_TIMEOUT: &str = "25h";
+/// The longest time in which an overdue job can still report after an outage of the cluster.
+const GRACE_MILLIS: u64 = 5 * 60 * 1_000;
 
 /// Returns the room of a `heartbeat` request, and the heartbeat if it exists. Refuses if the room would exceed a limit.
 pub(crate) fn check<S: Storage>(
@@ -138,6 +140,25 @@ pub(crate) fn miss<S: Storage>(
     let alert =
         AlertText { text: Text::from_stored(&format!("heartbeat {name} missed")), mentions: Mentions::default() };
     open_incident(storage, entry, &sender, room, heartbeat, &alert)
+}
+
+/// Postpones the deadline of a heartbeat, unless it was restarted since `version` or is already down.
+pub(crate) fn grant_grace<S: Storage>(
+    storage: &mut S,
+    entry: &mut ApplyContext<'_>,
+    room: &Room,
+    name: &JobName,
+    version: u64,
+) -> Result<(), S::Error> {
+    let is_running = |heartbeat: &JobHeartbeat| heartbeat.version == version && heartbeat.incident.is_none();
+    let Some(heartbeat) = storage.job_heartbeat(room.id, name)?.filter(is_running) else { return Ok(()) };
+    let spent = heartbeat.timeout.millis().saturating_sub(GRACE_MILLIS);
+    entry.announce_timer(room.id, 0);
+    storage.set_job_heartbeat(&JobHeartbeat {
+        since: Millis(entry.time.0.saturating_sub(spent)),
+        version: entry.index,
+        ..heartbeat
+    })
 }
 
 fn open_incident<S: Storage>(

@@ -17,6 +17,7 @@ mod context;
 mod dispatcher;
 mod duty;
 mod failover;
+mod grace;
 mod journal;
 mod lane;
 mod last_poll;
@@ -55,6 +56,7 @@ use context::{Tag, now};
 pub use dispatcher::PAGES_MAX;
 use dispatcher::{AwaitedPoll, Dispatcher, PageEnd};
 use failover::Failovers;
+use grace::LastOutage;
 use journal::Journal;
 use lane::Lane;
 use notice_budget::NoticeBudget;
@@ -83,6 +85,7 @@ pub(crate) struct Pager {
     journal: Journal,
     failovers: Failovers,
     standby: Standby,
+    last_outage: LastOutage,
     awaited_polls: Vec<AwaitedPoll>,
     pub channels: Channels,
     is_busy: bool,
@@ -157,6 +160,7 @@ impl Pager {
 
     /// Starts afresh in each term that this replica leads.
     fn follow_leadership(&mut self, cx: &Cx<'_>) {
+        self.last_outage.update(cx);
         let term = (cx.is_active_leader() && cx.formats.allows(Feature::Paging)).then(|| cx.node.status().term);
         if term == self.leading.as_ref().map(|leading| leading.term) {
             return;
@@ -279,6 +283,7 @@ impl Pager {
             leading.listed_rooms.insert(room);
         }
         let mut plan = Plan::new(room, work, &self.dispatcher.begun_steps(room), is_listed, now);
+        plan.records.extend(work.missed.iter().map(|job| self.last_outage.judge(cx, job)));
         for record in plan.records.drain(..) {
             self.journal.push(LeaderEntry { room, record }, is_listed);
         }

@@ -16,7 +16,7 @@ pub(super) struct Plan {
     pub steps: BTreeMap<AccountId, Vec<Step>>,
     /// The steps that page `@all`, because nobody is on call.
     pub steps_for_all: Vec<Step>,
-    /// The log entries that need no page, such as those for expired acknowledgements and missed job heartbeats.
+    /// The log entries that need no page, such as those for expired acknowledgements.
     pub records: Vec<LeaderRecord>,
     /// The on-call order of this moment. The id of the room stands for `@all`.
     pub order: Vec<AccountId>,
@@ -57,7 +57,6 @@ impl Plan {
             urgency: None,
         };
         plan.records.extend(step_records(&nobody, &skipped, work.records_results));
-        plan.records.extend(work.missed.iter().map(|(name, version)| LeaderRecord::Missed(name.clone(), *version)));
         plan.records.extend(work.has_departures.then_some(LeaderRecord::Withdraw));
         plan.records.extend(work.has_notice.then_some(LeaderRecord::Notice));
         Self { order, ..plan }

@@ -13,7 +13,8 @@ pub const OVERFLOW: &str = "Overflow (too many unresolved incidents): ";
 /// The timeout of a heartbeat whose first report names none, in milliseconds.
 const TIMEOUT_DEFAULT: u64 = 25 * 60 * 60 * 1_000;
 /// The first words of the entries that the leader's pager writes.
-pub const LEADER_ENTRIES: [&str; 17] = [
+pub const LEADER_ENTRIES: [&str; 18] = [
+    "grace",
     "announce",
     "told",
     "planned",
@@ -429,6 +430,13 @@ impl Model {
                 timers().for_each(|step| self.log_retry(entry, step, target, &report));
             }
             "missed" => self.miss_heartbeat(entry, (room, fields[2].to_owned()), number(fields[3])),
+            "grace" => {
+                let heartbeat = self.paging.heartbeats.get_mut(&(room, fields[2].to_owned()));
+                if let Some(one) = heartbeat.filter(|one| one.since == number(fields[3]) && one.incident.is_none()) {
+                    one.since = entry.id;
+                    one.stamp = entry.time - one.timeout.saturating_sub(5 * 60 * 1_000);
+                }
+            }
             "withdraw" => self.withdraw(entry, room),
             "restart-timers" => self.restart_timers(entry, room),
             "ack-expired" => timers().for_each(|(id, since)| self.expire_acknowledgement(entry, id, since)),

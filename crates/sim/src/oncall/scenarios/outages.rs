@@ -227,3 +227,20 @@ fn maintenance_silences_pushover_unless_the_page_names_a_person() {
         assert_eq!(world.is_ringing(), !name.is_empty());
     }
 }
+
+#[test]
+#[ignore = "slow"]
+fn an_overdue_job_gets_more_time_after_an_outage_of_the_cluster_but_not_after_a_short_one() {
+    for (timeout, outage, hosts, grace) in [(20, 70, 2, 20), (310, 320, 3, 300), (20, 30, 2, 0)] {
+        let mut world = start_team(1, scenario());
+        world.request(&format!("heartbeat|#ops|backup|{timeout}s"));
+        world.run_for(SECOND);
+        for host in 0..hosts {
+            world.restart(host, outage * SECOND);
+        }
+        let due = world.now + (outage + grace) * SECOND;
+        world.run_until(due);
+        assert!(!world.names_in_events("triggered").contains(&"anna"));
+        world.await_condition(5 * SECOND, |world| world.names_in_events("triggered").contains(&"anna"));
+    }
+}
