@@ -140,6 +140,21 @@ describe('faults of ntfy', { concurrency: 3 }, () => {
     await awaitReady(cluster, again);
   });
 
+  it('a config that has lost its `oncall` section is noticed, until the room is retired', async (t) => {
+    const { anna, cluster, addTopic } = await startTeam(t);
+    await passTest(anna, await addTopic(anna));
+    await awaitReady(cluster, anna);
+    cluster.more = {};
+    const again = await restart(t, cluster);
+    await awaitLine(again, 'contact|#ops|verdict', /warning.*no longer in `oncall.rooms`/);
+    assert.equal((await health(cluster)).status, 200);
+    await again.ok('trigger|#ops|||disk');
+    await awaitProblem(cluster, /#ops cannot page: it is no longer in `oncall.rooms`/);
+    await again.ok('set|#ops|rotation|');
+    await until('it is retired', async () => (await again.ok('contact|#ops|verdict'))[2] === 'unlisted');
+    assert.equal((await health(cluster)).status, 200);
+  });
+
   it('an unanswered incident leaves some of the quota to a new one', async (t) => {
     const { anna, addTopic, page, reaches } = await startTeam(t, { ntfySettings: { 'visitor-message-daily-limit': 10 } });
     const phone = await addTopic(anna);

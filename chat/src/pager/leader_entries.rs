@@ -35,6 +35,7 @@
 //! |page-result|7|12|accepted|listed|||critical|52:52     the page's urgency precedes its steps
 //! |withdraw|7                      ends the acknowledgements of members who have left or been suspended
 //! |grace|7|backup|80               this timeout has passed while no report could be stored
+//! |listed|7                        the room is in `oncall.rooms`
 //! ```
 //!
 //! Each names the version of what it ends. So an entry has no effect if it is logged twice, by a leader that was replaced, or after a
@@ -43,6 +44,7 @@
 use std::fmt::{self, Write};
 
 use super::fields::read_account;
+use super::health::listed_rooms;
 use super::incidents::steps::{self, PageReport, incident_at};
 use super::incidents::{pauses, snoozes, tracking};
 use super::intake::job_heartbeats;
@@ -104,6 +106,8 @@ pub enum LeaderRecord {
     Planned(Millis),
     /// The room has this hold now, or none. The number is the [`crate::Duty::hold_version`] that the leader has read.
     Hold(u64, Option<Hold>),
+    /// The room is in `oncall.rooms`.
+    Listed,
     /// This job heartbeat has run out while the cluster had no majority, and gets more time.
     Grace(JobName, u64),
 }
@@ -120,6 +124,7 @@ impl LeaderEntry {
         match self.record {
             LeaderRecord::PageResult(PageReport { urgency: Some(_), .. }, _)
             | LeaderRecord::Withdraw
+            | LeaderRecord::Listed
             | LeaderRecord::Grace(..) => Feature::ThreeRules,
             LeaderRecord::PageResult(..) | LeaderRecord::Reroute(_) => Feature::PageResults,
             LeaderRecord::Retried(..) => Feature::PageRetries,
@@ -158,6 +163,7 @@ impl LeaderEntry {
                 let (name, version) = split_field(rest)?;
                 LeaderRecord::Grace(JobName::new(name).ok()?, number::parse(version)?)
             }
+            "listed" if room == args => LeaderRecord::Listed,
             "page-result" => read_result(rest)?,
             "retried" => {
                 let (account, rest) = split_field(rest)?;
@@ -203,6 +209,7 @@ impl LeaderEntry {
             }
             LeaderRecord::Withdraw => return write!(out, "withdraw|{room}"),
             LeaderRecord::Grace(name, version) => return write!(out, "grace|{room}|{name}|{version}"),
+            LeaderRecord::Listed => return write!(out, "listed|{room}"),
             LeaderRecord::Told(notice) => return write!(out, "told|{room}|{notice}"),
             LeaderRecord::Planned(since) => return write!(out, "planned|{room}|{}", since.0),
             LeaderRecord::Forwarded(notice) => return write!(out, "forwarded|{room}|{notice}"),
@@ -232,6 +239,7 @@ impl LeaderEntry {
             | LeaderRecord::Told(_)
             | LeaderRecord::Planned(_)
             | LeaderRecord::Grace(..)
+            | LeaderRecord::Listed
             | LeaderRecord::Hold(_, Some(_)) => 1,
             LeaderRecord::RestartTimers | LeaderRecord::Withdraw | LeaderRecord::Hold(_, None) => INCIDENTS_MAX,
         }
@@ -239,7 +247,10 @@ impl LeaderEntry {
 
     pub(crate) fn apply<S: Storage>(&self, storage: &mut S, entry: &mut ApplyContext<'_>) -> OrRefused<Outcome, S> {
         let Some(room) = storage.room(self.room)? else { return Ok(Outcome::Noted) };
-        let Some(paging) = storage.room_paging(room.id)? else { return Ok(Outcome::Noted) };
+        let may_be_first = matches!(self.record, LeaderRecord::Listed);
+        let Some(paging) = storage.room_paging(room.id)?.or_else(|| may_be_first.then(RoomPaging::default)) else {
+            return Ok(Outcome::Noted);
+        };
         match &self.record {
             _ if !storage.has_feature(self.feature()) => {}
             LeaderRecord::PageResult(report, steps) => steps::end(storage, entry, &room, paging, report, steps)?,
@@ -264,6 +275,7 @@ impl LeaderEntry {
             LeaderRecord::AckExpired(steps) => expire_acknowledgements(storage, entry, &room, steps)?,
             LeaderRecord::Missed(name, version) => job_heartbeats::miss(storage, entry, room, name, *version)?,
             LeaderRecord::Grace(name, version) => job_heartbeats::grant_grace(storage, entry, &room, name, *version)?,
+            LeaderRecord::Listed => listed_rooms::add(storage, entry.index, room.id)?,
             LeaderRecord::RestartTimers => restart_timers(storage, entry, room.id, paging)?,
         }
         Ok(Outcome::Noted)

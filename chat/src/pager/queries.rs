@@ -98,7 +98,7 @@ pub enum PagingAnswer {
     ConfirmPage(Option<Box<ConfirmedPage>>),
     /// The incidents to retry, or `None` if the room does not exist any more.
     Unreached(Option<Box<Unreached>>),
-    /// The rooms of the query, and the descriptions of the holds.
+    /// The rooms of the query followed by those that the config has lost, and the descriptions of the holds.
     Readiness(Vec<RoomReadiness>, Vec<String>),
 }
 
@@ -132,7 +132,7 @@ pub(crate) fn answer<S: Storage>(storage: &S, query: &PagingQuery) -> OrRefused<
             PagingAnswer::LookBack(look_back::answer(storage, *account, wanted, *limit, *bytes_max)?)
         }
         PagingQuery::Readiness { rooms, now } => PagingAnswer::Readiness(
-            rooms.iter().map(|name| readiness::read(storage, name, *now)).collect::<Result<_, _>>()?,
+            readiness::read_all(storage, rooms, *now)?,
             problems::describe_holds(storage, rooms)?,
         ),
         PagingQuery::JobHeartbeats { account, room } => {

@@ -4,6 +4,9 @@ use super::base::StorageBase;
 use super::encoding::Encoding;
 use crate::{AccountId, MessageId};
 
+/// The owner of the rows that concern the whole cluster. No account has this id.
+pub(crate) const CLUSTER: AccountId = AccountId(0);
+
 /// What a row belongs to, and is erased with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum RowOwner {

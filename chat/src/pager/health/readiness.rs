@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use super::listed_rooms::{self, ListedRooms};
 use super::problems::{self, PagingProblem};
 use crate::limits::INCIDENTS_MAX;
 use crate::pager::schedule::room_schedule::{Schedule, everyone, schedule};
-use crate::{AccountId, ContactMethod, Incident, Millis, Name, Storage};
+use crate::{AccountId, ContactMethod, Incident, IntegrationFilter, KeyPurpose, Millis, Name, Storage};
 
 /// One listed room.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -31,6 +32,10 @@ pub struct Team {
     pub most_paged: Option<Incident>,
     /// Whether an incident whose last page has failed is unanswered, and not held.
     pub has_open_failure: bool,
+    /// Whether the state knows that the room is or was listed.
+    pub was_listed: bool,
+    /// Whether its last alert has reached nobody while it was not listed.
+    pub has_failed_unlisted: bool,
 }
 
 /// A person whom a room pages.
@@ -55,7 +60,25 @@ pub struct PagedPhone {
     pub is_tested: bool,
 }
 
-pub(crate) fn read<S: Storage>(storage: &S, name: &Name, now: Millis) -> Result<RoomReadiness, S::Error> {
+/// Reads the `listed` rooms. They are followed by those that were listed once, and still have a rotation with phones, or a page key.
+pub(crate) fn read_all<S: Storage>(storage: &S, listed: &[Name], now: Millis) -> Result<Vec<RoomReadiness>, S::Error> {
+    let known = listed_rooms::read(storage)?;
+    let mut rooms = listed.iter().map(|name| read(storage, &known, name, now)).collect::<Result<Vec<_>, _>>()?;
+    for &id in &known.all {
+        let Some(room) = storage.room(id)?.filter(|room| !listed.contains(&room.name)) else { continue };
+        let dropped = read(storage, &known, &room.name, now)?;
+        let has_phones =
+            |team: &Team| team.schedule.has_rotation() && team.people.values().any(|person| !person.phones.is_empty());
+        let has_key =
+            storage.integrations(IntegrationFilter::Room(id))?.iter().any(|key| key.purpose == KeyPurpose::Page);
+        if has_key || dropped.team.as_ref().is_some_and(has_phones) {
+            rooms.push(RoomReadiness { problems: Vec::new(), ..dropped });
+        }
+    }
+    Ok(rooms)
+}
+
+fn read<S: Storage>(storage: &S, known: &ListedRooms, name: &Name, now: Millis) -> Result<RoomReadiness, S::Error> {
     let Some(room) = storage.account_id(name)? else {
         return Ok(RoomReadiness { name: name.clone(), problems: Vec::new(), team: None });
     };
@@ -83,6 +106,14 @@ pub(crate) fn read<S: Storage>(storage: &S, name: &Name, now: Millis) -> Result<
     Ok(RoomReadiness {
         name: name.clone(),
         problems,
-        team: Some(Team { room, schedule, people, most_paged, has_open_failure }),
+        team: Some(Team {
+            room,
+            schedule,
+            people,
+            most_paged,
+            has_open_failure,
+            was_listed: known.all.contains(&room),
+            has_failed_unlisted: known.failed.contains(&room),
+        }),
     })
 }

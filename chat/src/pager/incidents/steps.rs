@@ -4,6 +4,7 @@ use super::pauses;
 use super::records::{self, advance_round};
 use crate::limits::INCIDENT_STEPS_MAX;
 use crate::pager::frozen;
+use crate::pager::health::listed_rooms;
 use crate::pager::intake::notifications::resolve_if_over;
 use crate::pager::schedule::duty_records;
 use crate::rules::context::ApplyContext;
@@ -83,6 +84,8 @@ pub(crate) fn end<S: Storage>(
         let mut condition = storage.paging_condition(room.id)?;
         condition.failure = (!is_accepted).then_some((report.result, entry.time));
         storage.set_paging_condition(room.id, &condition)?;
+    } else if changes_condition {
+        listed_rooms::record_page(storage, entry.index, room.id, is_accepted)?;
     }
     if let Some(account) = report.paged().filter(|account| has_counted && *account != room.id) {
         duty_records::record_page(storage, room.id, entry.time, &paging, account)?;

@@ -19,7 +19,7 @@ export async function fetchReach(talk, room) {
     .filter(([word]) => word === 'reach')
     .map(([, name, methods, tested]) => ({ name, methods: splitList(methods), tested: splitList(tested) }));
   const isListed = fields?.[3] === 'listed';
-  return fields && { isListed, services: splitList(fields[4]), people, findings: isListed ? await fetchFindings(talk, room) : [] };
+  return fields && { isListed, services: splitList(fields[4]), people, findings: await fetchFindings(talk, room) };
 }
 
 /** A replica before release 0.7.0 has none. @param {Talk} talk @param {string} room @returns {Promise<Finding[]>} */

@@ -59,6 +59,11 @@ impl Verdict {
         let mut verdict =
             Self { room: room.name.clone(), private: Vec::new(), public: Vec::new(), unreachable: BTreeMap::new() };
         match &room.team {
+            Some(team) if !cx.paging_setups.is_listed(&room.name) => verdict.add(
+                if team.has_failed_unlisted { Level::Problem } else { Level::Warning },
+                "it is no longer in `oncall.rooms`, so no phone rings",
+                "list it again, or retire it by removing its rotation and revoking its page keys",
+            ),
             Some(team) => judge.examine(&mut verdict, team, &room.problems),
             None if room.name.as_str().contains(',') => verdict.add(
                 Level::Problem,

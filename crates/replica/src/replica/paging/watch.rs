@@ -5,8 +5,8 @@
 use std::time::{Duration, Instant};
 
 use chat::{
-    Answer, Effect, EventKind, Feature, Millis, Name, PagingAnswer, PagingProblem, PagingQuery, Query, RoomReadiness,
-    ServiceFailure,
+    Answer, Command, Effect, EventKind, Feature, LeaderEntry, LeaderRecord, Millis, Name, PagingAnswer, PagingProblem,
+    PagingQuery, Query, RoomReadiness, ServiceFailure,
 };
 
 use super::verdict::{Verdict, cluster_findings};
@@ -43,6 +43,7 @@ pub(crate) struct PagingWatch {
     /// Until then, no read for `status` is needed unless a room is listed or held.
     idle_until: Instant,
     is_withholding: bool,
+    is_writing: bool,
 }
 
 #[derive(Debug)]
@@ -50,6 +51,7 @@ pub(crate) enum Purpose {
     Status,
     /// The read began at this time.
     Watchdog(Instant),
+    Write,
 }
 
 impl PagingWatch {
@@ -64,6 +66,7 @@ impl PagingWatch {
             watchdog_due: Some(now),
             idle_until: now,
             is_withholding: false,
+            is_writing: false,
         }
     }
 
@@ -84,8 +87,10 @@ impl PagingWatch {
     /// Returns the findings for one listed room or for all, with the problems first.
     pub fn findings(&self, cx: &Context, room: Option<&Name>) -> Vec<Finding> {
         let verdicts = self.verdicts.iter().filter(|verdict| room.is_none_or(|room| verdict.room == *room));
-        let mut findings =
-            Vec::from_iter(verdicts.flat_map(Verdict::findings).cloned().chain(cluster_findings(cx, cx.now.at)));
+        let mut findings = Vec::from_iter(verdicts.flat_map(Verdict::findings).cloned());
+        if room.is_none_or(|room| cx.paging_setups.is_listed(room)) {
+            findings.extend(cluster_findings(cx, cx.now.at));
+        }
         findings.sort_by_key(|finding| finding.level);
         findings
     }
@@ -103,6 +108,19 @@ impl PagingWatch {
         self.verdicts = rooms.iter().map(|room| Verdict::of(cx, room)).collect();
         for verdict in self.verdicts.iter_mut().filter(|_| !is_informed) {
             verdict.private.clear();
+        }
+    }
+
+    /// Logs that a room is listed. That also enables format 18 early, which a replica that is lost later would prevent.
+    fn record_listed(&mut self, cx: &mut TaskContext<'_, Purpose>, rooms: &[RoomReadiness]) {
+        let mut teams = rooms.iter().filter(|room| self.rooms.contains(&room.name)).flat_map(|room| &room.team);
+        if let Some(team) = teams.find(|team| !team.was_listed || team.has_failed_unlisted)
+            && !self.is_writing
+            && cx.is_active_leader()
+            && cx.require_feature(Feature::ThreeRules)
+        {
+            self.is_writing = true;
+            cx.write(Purpose::Write, &Command::Paging(LeaderEntry { room: team.room, record: LeaderRecord::Listed }));
         }
     }
 
@@ -146,12 +164,12 @@ impl LeaderTask for PagingWatch {
     fn tick(&mut self, cx: &mut TaskContext<'_, Purpose>) {
         let now = cx.now.at;
         self.rooms = cx.paging_setups.rooms();
-        if self.rooms.is_empty() {
-            self.verdicts.clear();
-        }
+
         self.watchdog_failure.take_if(|_| !cx.is_leader());
         let may_have_holds = !self.holds.is_empty() || cx.formats.allows(Feature::Duties) && self.idle_until <= now;
-        if (may_have_holds || !self.rooms.is_empty()) && self.status_due.take_if(|due| *due <= now).is_some() {
+        if (may_have_holds || !self.rooms.is_empty() || !self.verdicts.is_empty())
+            && self.status_due.take_if(|due| *due <= now).is_some()
+        {
             self.idle_until = now + IDLE_INTERVAL;
             self.read(cx, Purpose::Status, Consistency::Local);
         }
@@ -168,15 +186,17 @@ impl LeaderTask for PagingWatch {
         match purpose {
             Purpose::Status => self.status_due = again,
             Purpose::Watchdog(_) => self.watchdog_due = again,
+            Purpose::Write => self.is_writing = false,
         }
         let TaskReply::Answer(Answer::Paging(PagingAnswer::Readiness(rooms, holds)), _) = reply else { return };
         match purpose {
             Purpose::Status => {
                 self.judge(cx, &rooms);
                 self.holds = holds;
+                self.record_listed(cx, &rooms);
             }
             Purpose::Watchdog(began) if cx.is_active_leader() => self.request_watchdog(cx, began, &rooms),
-            Purpose::Watchdog(_) => {}
+            Purpose::Watchdog(_) | Purpose::Write => {}
         }
         self.read_news(cx);
     }

@@ -154,9 +154,6 @@ async fn read_reach(
 
 async fn verdict(ctx: HandlerContext, me: &Principal, services: &PagingServices, room: Name) -> HandlerResult {
     read_reach(&ctx, me, &room).await?;
-    if !services.rooms.contains(&room) {
-        return Ok(ctx.done(OkLine::Verdict { room: room.as_str(), verdict: "unlisted" }));
-    }
     let SessionResponse::PagingVerdict(findings) = ctx.ask(SessionOp::PagingVerdict(room.clone())).await? else {
         return Err(unknown());
     };
@@ -165,7 +162,8 @@ async fn verdict(ctx: HandlerContext, me: &Principal, services: &PagingServices,
         finding.line().write(&mut lines);
     }
     ctx.print_in_pieces(lines.into()).await?;
-    let verdict = findings.first().map_or("ready", |worst| worst.level.as_str());
+    let without_findings = if services.rooms.contains(&room) { "ready" } else { "unlisted" };
+    let verdict = findings.first().map_or(without_findings, |worst| worst.level.as_str());
     Ok(ctx.done(OkLine::Verdict { room: room.as_str(), verdict }))
 }
 

@@ -13,7 +13,8 @@ pub const OVERFLOW: &str = "Overflow (too many unresolved incidents): ";
 /// The timeout of a heartbeat whose first report names none, in milliseconds.
 const TIMEOUT_DEFAULT: u64 = 25 * 60 * 60 * 1_000;
 /// The first words of the entries that the leader's pager writes.
-pub const LEADER_ENTRIES: [&str; 18] = [
+pub const LEADER_ENTRIES: [&str; 19] = [
+    "listed",
     "grace",
     "announce",
     "told",
@@ -437,6 +438,7 @@ impl Model {
                     one.stamp = entry.time - one.timeout.saturating_sub(5 * 60 * 1_000);
                 }
             }
+            "listed" => {}
             "withdraw" => self.withdraw(entry, room),
             "restart-timers" => self.restart_timers(entry, room),
             "ack-expired" => timers().for_each(|(id, since)| self.expire_acknowledgement(entry, id, since)),

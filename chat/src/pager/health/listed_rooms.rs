@@ -1,0 +1,52 @@
+//! Remembers which rooms have been in `oncall.rooms`, so that a cluster notices when its config has lost them.
+
+use crate::storage::encoding::encode_fields;
+use crate::storage::rows::CLUSTER;
+use crate::{AccountId, Row, Storage};
+
+#[derive(Default)]
+pub(super) struct ListedRooms {
+    pub all: Vec<AccountId>,
+    /// Those whose last alert has reached nobody since they were dropped from the list.
+    pub failed: Vec<AccountId>,
+}
+
+impl Row for ListedRooms {
+    const TABLE: &'static str = "listed";
+    type Owner = AccountId;
+    type Key = ();
+}
+
+encode_fields! { ListedRooms { all, failed } }
+
+pub(super) fn read<S: Storage>(storage: &S) -> Result<ListedRooms, S::Error> {
+    Ok(storage.row(CLUSTER, &())?.unwrap_or_default())
+}
+
+/// Records that a room is listed, and forgets the rooms that have ended.
+pub(crate) fn add<S: Storage>(storage: &mut S, index: u64, room: AccountId) -> Result<(), S::Error> {
+    let ListedRooms { all: before, mut failed } = read(storage)?;
+    let mut all = Vec::new();
+    for other in before.into_iter().filter(|other| *other != room) {
+        all.extend(storage.room(other)?.map(|_| other));
+    }
+    failed.retain(|other| all.contains(other));
+    all.push(room);
+    storage.set_row(CLUSTER, &(), index, &ListedRooms { all, failed })
+}
+
+/// Records the result of a page in a room that is not listed now.
+pub(crate) fn record_page<S: Storage>(
+    storage: &mut S,
+    index: u64,
+    room: AccountId,
+    is_accepted: bool,
+) -> Result<(), S::Error> {
+    let mut rooms = read(storage)?;
+    if !rooms.all.contains(&room) {
+        return Ok(());
+    }
+    rooms.failed.retain(|other| *other != room);
+    rooms.failed.extend((!is_accepted).then_some(room));
+    storage.set_row(CLUSTER, &(), index, &rooms)
+}
