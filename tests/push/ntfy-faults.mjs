@@ -55,6 +55,26 @@ async function restart(t, cluster) {
 }
 
 describe('faults of ntfy', { concurrency: 3 }, () => {
+  it('the cluster pages once about its killed leader, whose return resolves that, and not about restarts', async (t) => {
+    const { anna, cluster, leader, addTopic } = await startTeam(t, { replicas: 3 });
+    const phone = await addTopic(anna);
+    const other = cluster.replicas.findLast((replica) => replica !== leader) ?? leader;
+    await cluster.kill(other, 'SIGTERM');
+    await cluster.start(other);
+    await cluster.awaitVoters();
+    await cluster.kill(leader);
+    const killed = Date.now();
+    await until('most of the delay has passed', () => phone.pages.length || Date.now() > killed + 50_000);
+    assert.deepEqual(phone.pages, []);
+    const { title } = await until('the phone rings', () => phone.pages[0]);
+    assert.match(`${title}`, new RegExp(`replica ${leader.id} is out of service`));
+    const id = (await anna.lines('incidents')).find((line) => line.startsWith('incident|'))?.split('|')[1];
+    assert.match((await anna.lines(`incidents|${id}|cards`)).join(), new RegExp(`@pager.*critical.*restart plainsong@${leader.id}`, 's'));
+    await cluster.start(leader);
+    await awaitLine(anna, `incidents|${id}|timeline`, /\|resolved\|@pager/);
+    assert.equal(phone.pages.length, 1);
+  });
+
   it('a restart delays a page only briefly, and the person on call gets it', async (t) => {
     const { anna, ntfy, add, addTopic, page, reaches } = await startTeam(t, { replicas: 3 });
     const topics = [await addTopic(anna), await addTopic(await add('bob'))].map(({ topic }) => topic);

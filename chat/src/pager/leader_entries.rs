@@ -36,6 +36,7 @@
 //! |withdraw|7                      ends the acknowledgements of members who have left or been suspended
 //! |grace|7|backup|80               this timeout has passed while no report could be stored
 //! |listed|7                        the room is in `oncall.rooms`
+//! |cluster|7|90|at-risk|text       the fields of a `ClusterReport`
 //! ```
 //!
 //! Each names the version of what it ends. So an entry has no effect if it is logged twice, by a leader that was replaced, or after a
@@ -44,6 +45,7 @@
 use std::fmt::{self, Write};
 
 use super::fields::read_account;
+use super::health::cluster_reports::ClusterReport;
 use super::health::listed_rooms;
 use super::incidents::steps::{self, PageReport, incident_at};
 use super::incidents::{pauses, snoozes, tracking};
@@ -106,6 +108,8 @@ pub enum LeaderRecord {
     Planned(Millis),
     /// The room has this hold now, or none. The number is the [`crate::Duty::hold_version`] that the leader has read.
     Hold(u64, Option<Hold>),
+    /// The cluster has lost replicas, or has them back.
+    Cluster(ClusterReport),
     /// The room is in `oncall.rooms`.
     Listed,
     /// This job heartbeat has run out while the cluster had no majority, and gets more time.
@@ -118,12 +122,14 @@ impl LeaderEntry {
     pub(crate) const NOTICE: &'static str = "notice";
     pub(crate) const HANDOFF: &'static str = "handoff";
     pub(crate) const ANNOUNCE: &'static str = "announce";
+    pub(crate) const CLUSTER: &'static str = "cluster";
 
     /// Returns the feature that this entry belongs to.
     pub fn feature(&self) -> Feature {
         match self.record {
             LeaderRecord::PageResult(PageReport { urgency: Some(_), .. }, _)
             | LeaderRecord::Withdraw
+            | LeaderRecord::Cluster(_)
             | LeaderRecord::Listed
             | LeaderRecord::Grace(..) => Feature::ThreeRules,
             LeaderRecord::PageResult(..) | LeaderRecord::Reroute(_) => Feature::PageResults,
@@ -164,6 +170,7 @@ impl LeaderEntry {
                 LeaderRecord::Grace(JobName::new(name).ok()?, number::parse(version)?)
             }
             "listed" if room == args => LeaderRecord::Listed,
+            Self::CLUSTER => LeaderRecord::Cluster(ClusterReport::read(rest)?),
             "page-result" => read_result(rest)?,
             "retried" => {
                 let (account, rest) = split_field(rest)?;
@@ -210,6 +217,7 @@ impl LeaderEntry {
             LeaderRecord::Withdraw => return write!(out, "withdraw|{room}"),
             LeaderRecord::Grace(name, version) => return write!(out, "grace|{room}|{name}|{version}"),
             LeaderRecord::Listed => return write!(out, "listed|{room}"),
+            LeaderRecord::Cluster(report) => return write!(out, "{}|{room}|{report}", Self::CLUSTER),
             LeaderRecord::Told(notice) => return write!(out, "told|{room}|{notice}"),
             LeaderRecord::Planned(since) => return write!(out, "planned|{room}|{}", since.0),
             LeaderRecord::Forwarded(notice) => return write!(out, "forwarded|{room}|{notice}"),
@@ -240,6 +248,7 @@ impl LeaderEntry {
             | LeaderRecord::Planned(_)
             | LeaderRecord::Grace(..)
             | LeaderRecord::Listed
+            | LeaderRecord::Cluster(_)
             | LeaderRecord::Hold(_, Some(_)) => 1,
             LeaderRecord::RestartTimers | LeaderRecord::Withdraw | LeaderRecord::Hold(_, None) => INCIDENTS_MAX,
         }
@@ -247,7 +256,7 @@ impl LeaderEntry {
 
     pub(crate) fn apply<S: Storage>(&self, storage: &mut S, entry: &mut ApplyContext<'_>) -> OrRefused<Outcome, S> {
         let Some(room) = storage.room(self.room)? else { return Ok(Outcome::Noted) };
-        let may_be_first = matches!(self.record, LeaderRecord::Listed);
+        let may_be_first = matches!(self.record, LeaderRecord::Listed | LeaderRecord::Cluster(_));
         let Some(paging) = storage.room_paging(room.id)?.or_else(|| may_be_first.then(RoomPaging::default)) else {
             return Ok(Outcome::Noted);
         };
@@ -276,6 +285,7 @@ impl LeaderEntry {
             LeaderRecord::Missed(name, version) => job_heartbeats::miss(storage, entry, room, name, *version)?,
             LeaderRecord::Grace(name, version) => job_heartbeats::grant_grace(storage, entry, &room, name, *version)?,
             LeaderRecord::Listed => listed_rooms::add(storage, entry.index, room.id)?,
+            LeaderRecord::Cluster(report) => report.apply(storage, entry, room)?,
             LeaderRecord::RestartTimers => restart_timers(storage, entry, room.id, paging)?,
         }
         Ok(Outcome::Noted)

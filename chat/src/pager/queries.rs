@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::due_work::{DueWork, due_work};
+use super::health::cluster_reports::{self, ReportedState};
 use super::health::problems;
 use super::health::readiness::{self, RoomReadiness};
 use super::incidents::events::named_member;
@@ -51,6 +52,8 @@ pub enum PagingQuery {
     Unreached { room: AccountId, method: ContactMethod },
     /// For the verdicts: reads whether `rooms` can page at the time `now`.
     Readiness { rooms: Vec<Name>, now: Millis },
+    /// For the leader: reads what this room has been told about lost replicas.
+    Reported(Name),
 }
 
 impl PagingQuery {
@@ -68,7 +71,8 @@ impl PagingQuery {
             | Self::DueWork { .. }
             | Self::ConfirmPage { .. }
             | Self::Unreached { .. }
-            | Self::Readiness { .. } => "paging",
+            | Self::Readiness { .. }
+            | Self::Reported(_) => "paging",
         }
     }
 }
@@ -100,6 +104,8 @@ pub enum PagingAnswer {
     Unreached(Option<Box<Unreached>>),
     /// The rooms of the query followed by those that the config has lost, and the descriptions of the holds.
     Readiness(Vec<RoomReadiness>, Vec<String>),
+    /// What the room has been told, or `None` if it does not exist.
+    Reported(Option<Box<ReportedState>>),
 }
 
 pub(crate) fn answer<S: Storage>(storage: &S, query: &PagingQuery) -> OrRefused<PagingAnswer, S> {
@@ -135,6 +141,9 @@ pub(crate) fn answer<S: Storage>(storage: &S, query: &PagingQuery) -> OrRefused<
             readiness::read_all(storage, rooms, *now)?,
             problems::describe_holds(storage, rooms)?,
         ),
+        PagingQuery::Reported(room) => {
+            PagingAnswer::Reported(cluster_reports::read_state(storage, room)?.map(Box::new))
+        }
         PagingQuery::JobHeartbeats { account, room } => {
             PagingAnswer::JobHeartbeats(storage.job_heartbeats(room_id(account, room, PAGING)?)?)
         }

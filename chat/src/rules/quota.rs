@@ -91,7 +91,15 @@ impl Quota {
             Some((true, JOIN, _)) => Self { account_rooms, room_members, rooms, ..Self::NONE },
             Some(
                 (true, TRIGGER, _)
-                | (false, LeaderEntry::MISSED | LeaderEntry::NOTICE | LeaderEntry::HANDOFF | LeaderEntry::ANNOUNCE, _),
+                | (
+                    false,
+                    LeaderEntry::MISSED
+                    | LeaderEntry::NOTICE
+                    | LeaderEntry::HANDOFF
+                    | LeaderEntry::ANNOUNCE
+                    | LeaderEntry::CLUSTER,
+                    _,
+                ),
             ) => Self { retention, ..Self::NONE },
             Some((true, OVERRIDE | SWAP | MAINTENANCE | ACKNOWLEDGE | HEARTBEAT | MONITOR, _)) => {
                 Self { retention, paging_min_seconds, ..Self::NONE }

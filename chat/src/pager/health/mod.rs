@@ -1,5 +1,6 @@
 //! What the state says about whether a room can page, now or after an operator's change.
 
+pub(super) mod cluster_reports;
 pub(super) mod listed_rooms;
 pub(super) mod problems;
 pub(super) mod readiness;

@@ -53,6 +53,8 @@ pub struct ReplicaSettings {
     pub paging: PagingSetup,
     /// How often the leader requests `oncall.watchdog_url`, or `None` if that is not set.
     pub watchdog: Option<Duration>,
+    /// The room in which lost replicas are reported, if any.
+    pub cluster_room: Option<chat::Name>,
     /// The log formats that this build can read.
     pub formats: machine::Formats,
     /// The newest log format that is allowed by the entries which the state has applied.

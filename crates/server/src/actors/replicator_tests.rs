@@ -72,6 +72,7 @@ fn prepare(dir: &Path) -> Prepared {
         push: None,
         paging: Default::default(),
         watchdog: None,
+        cluster_room: None,
         formats: Formats::RELEASED,
         allowed: Format(0),
     };

@@ -41,6 +41,10 @@ pub struct OnCallConfig {
     pub pushover: Option<ServiceConfig>,
     /// The rooms that the command and the services page for, as the file spells them.
     pub rooms: Vec<String>,
+    /// The room in which lost replicas are reported, or an empty text for none. It is printed only if it is set, because release 0.7.0
+    /// refuses this key.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cluster_room: Option<String>,
     /// The shortest duration that an on-call request may specify, in seconds.
     pub min_seconds: u64,
     /// The URL that the leader requests while paging works, or an empty text for none.
@@ -79,6 +83,7 @@ impl Default for OnCallConfig {
             ntfy: None,
             pushover: None,
             rooms: Vec::new(),
+            cluster_room: None,
             command_as_written: PathBuf::new(),
             min_seconds: 60,
             watchdog_url: Secret::default(),
@@ -89,6 +94,11 @@ impl Default for OnCallConfig {
 }
 
 impl OnCallConfig {
+    /// Returns the room in which lost replicas are reported.
+    pub(crate) fn cluster_room_name(&self) -> Option<Name> {
+        Name::fold_room(self.cluster_room.as_ref().or(self.rooms.first())?).ok()
+    }
+
     /// Returns the program to run for pages, if one is set.
     #[must_use]
     pub fn program(&self) -> Option<&Path> {
@@ -160,6 +170,7 @@ impl OnCallConfig {
             ntfy: _,
             pushover: _,
             rooms: _,
+            cluster_room,
         } = self;
         let mut rooms = self.room_names();
         rooms.sort_unstable();
@@ -170,6 +181,7 @@ impl OnCallConfig {
             chat::comma_separated(&rooms),
             watchdog_url.trim()
         );
+        all.extend(cluster_room.iter().map(|room| format!("\ncluster_room {room}")));
         let services = self.services();
         for PhoneService { method, url, token_file } in &services {
             all += &format!("\n{method} {url} {}", token_file.is_some());
@@ -229,6 +241,12 @@ impl OnCallConfig {
             let paths = [&format!("oncall.rooms.{position}"), "oncall.rooms"];
             found.push(Violation::new(&paths, format!("`oncall.rooms` has {room:?}"), advice));
         }
+        if let Some(room) = self.cluster_room.as_ref().filter(|room| !room.is_empty())
+            && self.cluster_room_name().is_none_or(|name| !self.room_names().contains(&name))
+        {
+            let advice = "name one of `oncall.rooms`, because no other room rings phones, or write \"\" to turn it off";
+            found.push(Violation::new(&["oncall.cluster_room"], format!("`oncall.cluster_room` is {room:?}"), advice));
+        }
         if !(1..=MIN_SECONDS_MAX).contains(&self.min_seconds) {
             let what = format!("`oncall.min_seconds` is {}", self.min_seconds);
             let advice = format!("write 1 to {MIN_SECONDS_MAX} (366 days), or leave it out for the default");
@@ -271,6 +289,23 @@ mod tests {
         let without_command = section("{ rooms: ['#ops'] }");
         assert!(!without_command.setup().has_command);
         assert!(without_command.warning().is_some_and(|warning| warning.contains("count as failed")));
+    }
+
+    #[test]
+    fn the_cluster_room_is_the_first_listed_one_unless_another_or_none_is_named() {
+        for (more, expected, violations) in [
+            ("", Some("#ops"), 0),
+            ("cluster_room: '#DB'", Some("#db"), 0),
+            ("cluster_room: ''", None, 0),
+            ("cluster_room: db", None, 1),
+        ] {
+            let config: OnCallConfig =
+                serde_yaml::from_str(&format!("{{ rooms: ['#ops', '#db'], {more} }}")).expect("it is YAML");
+            assert_eq!(
+                (config.cluster_room_name(), config.violations().len()),
+                (expected.map(Name::from_stored), violations)
+            );
+        }
     }
 
     #[test]

@@ -5,6 +5,7 @@ mod copies;
 mod duty;
 mod floods;
 mod keys;
+mod lost_replicas;
 mod outages;
 mod phones;
 mod verdicts;

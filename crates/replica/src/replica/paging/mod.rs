@@ -21,6 +21,7 @@ mod grace;
 mod journal;
 mod lane;
 mod last_poll;
+pub(super) mod lost_replicas;
 mod notice_budget;
 pub(super) mod page;
 mod plan;

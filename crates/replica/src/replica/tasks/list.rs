@@ -12,6 +12,7 @@ use crate::replica::maintenance::expiry::Expiry;
 use crate::replica::maintenance::safeguards::SafeguardSearch;
 use crate::replica::notifications::Notifier;
 use crate::replica::paging::Pager;
+use crate::replica::paging::lost_replicas::LostReplicas;
 use crate::replica::paging::watch::PagingWatch;
 use crate::replica::requests::{Requests, TaskRequest};
 use crate::replica::settings::ReplicaSettings;
@@ -23,6 +24,7 @@ pub(crate) struct LeaderTasks {
     pub notifier: TaskRunner<Notifier>,
     pub pager: TaskRunner<Pager>,
     pub paging_watch: TaskRunner<PagingWatch>,
+    pub lost_replicas: TaskRunner<LostReplicas>,
     pub forget_schedule: TaskRunner<ForgetSchedule>,
     pub safeguards: TaskRunner<SafeguardSearch>,
 }
@@ -34,17 +36,19 @@ impl LeaderTasks {
             notifier: TaskRunner::new(Notifier::new(settings.away, settings.push, now)),
             pager: TaskRunner::new(Pager::default()),
             paging_watch: TaskRunner::new(PagingWatch::new(now)),
+            lost_replicas: TaskRunner::new(LostReplicas::new(now)),
             forget_schedule: TaskRunner::new(ForgetSchedule::new(&settings.forgetting)),
             safeguards: TaskRunner::new(SafeguardSearch::default()),
         }
     }
 
-    fn all(&mut self) -> [&mut dyn AnyTask; 6] {
+    fn all(&mut self) -> [&mut dyn AnyTask; 7] {
         [
             &mut self.expiry,
             &mut self.notifier,
             &mut self.pager,
             &mut self.paging_watch,
+            &mut self.lost_replicas,
             &mut self.forget_schedule,
             &mut self.safeguards,
         ]

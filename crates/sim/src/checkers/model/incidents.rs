@@ -265,6 +265,8 @@ pub struct Incidents {
     pub(super) keys: BTreeMap<(u64, (u64, String)), KeyHistory>,
     /// The id with which each account last left a room or was suspended, by room and account.
     pub(super) departures: BTreeMap<(u64, u64), u64>,
+    /// The id of the last report about lost replicas in each room.
+    pub(super) cluster_reports: BTreeMap<u64, u64>,
     /// The listed rooms whose last page has failed.
     pub(super) failed_rooms: BTreeSet<u64>,
     /// The problems, by the id from which they apply.

@@ -1,5 +1,7 @@
 //! Interprets the on-call requests in the log, and the entries in which a leader records that a timer has ended.
 
+use chat::{Novelty, Observation, Severity};
+
 use super::calendar::format_minute;
 use super::incidents::{Acknowledgement, Incident, JobHeartbeat, Target, Transition};
 use super::roster::{Period, Roster, Shifts, parse_duration};
@@ -13,7 +15,8 @@ pub const OVERFLOW: &str = "Overflow (too many unresolved incidents): ";
 /// The timeout of a heartbeat whose first report names none, in milliseconds.
 const TIMEOUT_DEFAULT: u64 = 25 * 60 * 60 * 1_000;
 /// The first words of the entries that the leader's pager writes.
-pub const LEADER_ENTRIES: [&str; 19] = [
+pub const LEADER_ENTRIES: [&str; 20] = [
+    "cluster",
     "listed",
     "grace",
     "announce",
@@ -439,6 +442,7 @@ impl Model {
                 }
             }
             "listed" => {}
+            "cluster" => self.report_cluster(entry, room, number(fields[2]), fields[3], fields[4]),
             "withdraw" => self.withdraw(entry, room),
             "restart-timers" => self.restart_timers(entry, room),
             "ack-expired" => timers().for_each(|(id, since)| self.expire_acknowledgement(entry, id, since)),
@@ -454,6 +458,38 @@ impl Model {
             }
         }
         Expected::Noted
+    }
+
+    fn report_cluster(&mut self, entry: Applying, room: u64, version: u64, redundancy: &str, text: &str) {
+        const DEDUP: &str = "lost-replica";
+        if self.paging.cluster_reports.get(&room).copied().unwrap_or_default() != version {
+            return;
+        }
+        self.paging.cluster_reports.insert(room, entry.id);
+        self.paging.rosters.entry(room).or_default();
+        if redundancy == "reduced" {
+            return text.split('\u{2028}').for_each(|line| self.tell_room(entry, room, line.to_owned()));
+        }
+        let sender = self.pager_account(entry);
+        match (redundancy, self.find_by_dedup(room, sender, DEDUP)) {
+            ("restored", open) => open.into_iter().for_each(|id| self.resolve(entry, sender, id)),
+            (_, Some(id)) => _ = self.repeat_trigger(entry, sender, id, text),
+            (_, None) => {
+                let alert = Some((sender, DEDUP.to_owned()));
+                self.open_incident(entry, Incident { room, sender, alert, ..Incident::default() }, text);
+                let severity = Severity::new("critical");
+                self.observe(
+                    entry,
+                    entry.id,
+                    Observation {
+                        alerts: None,
+                        severity: severity.as_ref(),
+                        novelty: Novelty::Ordinary,
+                        is_copy: false,
+                    },
+                );
+            }
+        }
     }
 
     fn expire_acknowledgement(&mut self, entry: Applying, id: u64, since: u64) {

@@ -300,7 +300,8 @@ impl Cluster {
         up.len() >= needed && up.len() - full < needed
     }
 
-    fn is_full(&self, id: ReplicaId) -> bool {
+    /// Returns whether the disk of a replica was last reported to be full.
+    pub fn is_full(&self, id: ReplicaId) -> bool {
         if id == self.me.id { self.disks.is_full } else { self.reports.get(&id).is_some_and(|report| report.full) }
     }
 

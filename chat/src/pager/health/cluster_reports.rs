@@ -1,0 +1,170 @@
+//! The incident and the notices with which `@pager` reports the cluster's own lost replicas.
+
+use std::fmt;
+
+use crate::grammar::code::tokens;
+use crate::grammar::number;
+use crate::pager::arguments::AlertText;
+use crate::pager::incidents::events::register_room;
+use crate::pager::incidents::interruptions;
+use crate::pager::incidents::lifecycle::{self, Origin, TriggerPlan};
+use crate::pager::incidents::records::alert_id;
+use crate::rules::context::{ApplyContext, OrRefused};
+use crate::storage::encoding::encode_fields;
+use crate::{
+    AccountId, Alert, AlertList, Dedup, Incident, IncidentRecord, Mentions, Millis, Name, Novelty, Observation, Room,
+    Row, Severity, Storage, Text, split_field,
+};
+
+const DEDUP: &str = "lost-replica";
+
+tokens! {
+    /// How well the cluster would take the next failure.
+    Redundancy {
+        /// It would stop. That is an incident.
+        AtRisk = "at-risk",
+        /// It would survive, although a replica is lost. That is a notice.
+        Reduced = "reduced",
+        /// It would survive again. That resolves the incident.
+        Restored = "restored",
+    }
+}
+
+/// What the leader has found to differ from the [`ReportedState`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ClusterReport {
+    /// The [`ReportedState::version`] that it has read.
+    pub version: u64,
+    /// What the entry does.
+    pub redundancy: Redundancy,
+    /// A title, and a line with the remedy for each replica.
+    pub text: Text,
+}
+
+/// What a room has been told about the cluster.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ReportedState {
+    /// The id of the room.
+    pub room: AccountId,
+    /// The index of the last report, or 0.
+    pub version: u64,
+    /// The newest text of the unresolved incident, if there is one.
+    pub open: Option<String>,
+    /// When the last incident was resolved.
+    pub resolved: Option<Millis>,
+    /// The time of the last notice.
+    pub noticed: Option<Millis>,
+}
+
+#[derive(Default)]
+struct LastReport {
+    version: u64,
+    noticed: Option<Millis>,
+}
+
+impl Row for LastReport {
+    const TABLE: &'static str = "cluster";
+    type Owner = AccountId;
+    type Key = ();
+}
+
+encode_fields! { LastReport { version, noticed } }
+
+/// Returns `None` if the room does not exist.
+pub(crate) fn read_state<S: Storage>(storage: &S, name: &Name) -> Result<Option<ReportedState>, S::Error> {
+    let Some(room) = storage.account_id(name)? else { return Ok(None) };
+    let LastReport { version, noticed } = storage.row(room, &())?.unwrap_or_default();
+    let message = open_incident(storage, room)?.map(|incident| storage.message_in_mailbox(room, incident.last_message));
+    let open = message.transpose()?.map(|message| message.map(|message| message.text.to_string()).unwrap_or_default());
+    let resolved = latest_record(storage, room)?.and_then(|record| record.resolved);
+    Ok(Some(ReportedState { room, version, open, resolved, noticed }))
+}
+
+fn latest_record<S: Storage>(storage: &S, room: AccountId) -> Result<Option<IncidentRecord>, S::Error> {
+    storage
+        .first_account_named(&Name::pager())?
+        .map_or(Ok(None), |pager| storage.latest_incident_record(room, alert_id(pager, DEDUP)))
+}
+
+fn open_incident<S: Storage>(storage: &S, room: AccountId) -> Result<Option<Incident>, S::Error> {
+    latest_record(storage, room)?.map_or(Ok(None), |record| storage.incident(record.id))
+}
+
+impl ClusterReport {
+    pub(crate) fn read(fields: &str) -> Option<Self> {
+        let (version, rest) = split_field(fields)?;
+        let (word, text) = split_field(rest)?;
+        Some(Self {
+            version: number::parse(version)?,
+            redundancy: Redundancy::from_token(word)?,
+            text: Text::new(text).ok()?,
+        })
+    }
+
+    pub(crate) fn apply<S: Storage>(
+        &self,
+        storage: &mut S,
+        entry: &mut ApplyContext<'_>,
+        room: Room,
+    ) -> OrRefused<(), S> {
+        let last: LastReport = storage.row(room.id, &())?.unwrap_or_default();
+        if last.version != self.version {
+            return Ok(());
+        }
+        let noticed = if self.redundancy == Redundancy::Reduced { Some(entry.time) } else { last.noticed };
+        storage.set_row(room.id, &(), entry.index, &LastReport { version: entry.index, noticed })?;
+        register_room(storage, room.id)?;
+        match (self.redundancy, open_incident(storage, room.id)?) {
+            (Redundancy::AtRisk, open) => self.trigger(storage, entry, &room, open)?,
+            (Redundancy::Reduced, _) => {
+                let person = storage.duty(room.id)?.on_call.or(room.owner);
+                for line in self.text.as_str().split('\u{2028}') {
+                    entry.tell_room(storage, room.id, line.to_owned(), person)?;
+                }
+            }
+            (Redundancy::Restored, Some(incident)) => {
+                entry.resolve_incident(storage, &room, &incident, incident.sender)?
+            }
+            (Redundancy::Restored, None) => {}
+        }
+        Ok(())
+    }
+
+    /// The limit of unresolved incidents does not apply, because nothing could resolve an overflow incident.
+    fn trigger<S: Storage>(
+        &self,
+        storage: &mut S,
+        entry: &mut ApplyContext<'_>,
+        room: &Room,
+        open: Option<Incident>,
+    ) -> OrRefused<(), S> {
+        let pager = entry.pager(storage)?;
+        let plan = match open {
+            Some(incident) => TriggerPlan::Repeat(room.clone(), Box::new(incident)),
+            None => TriggerPlan::Open(room.clone(), Origin { dedup: Dedup::new(DEDUP).ok(), ..Origin::default() }),
+        };
+        lifecycle::trigger(
+            storage,
+            entry,
+            &pager,
+            plan,
+            &AlertText { text: self.text.clone(), mentions: Mentions::default() },
+        )?;
+        let Some(incident) = open_incident(storage, room.id)? else { return Ok(()) };
+        let alerts = AlertList::new([Alert::from_text(self.text.as_str())], 0);
+        let severity = Severity::new("critical");
+        let seen = Observation {
+            alerts: Some(&alerts),
+            severity: severity.as_ref(),
+            novelty: Novelty::Ordinary,
+            is_copy: false,
+        };
+        Ok(interruptions::receive(storage, entry, room, &pager.name, incident, seen)?)
+    }
+}
+
+impl fmt::Display for ClusterReport {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}|{}|{}", self.version, self.redundancy, self.text)
+    }
+}
