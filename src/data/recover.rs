@@ -6,12 +6,12 @@
 //! `consensus::founding::refounding` decides the changes to the log, and explains them. They are written in one transaction, so after a
 //! crash the replica is either unchanged or fully recovered.
 
-mod links;
 mod others;
+mod revived;
 
 use std::path::Path;
 
-use chat::{Millis, comma_separated};
+use chat::{Command, Feature, LeaderEntry, Millis, comma_separated};
 use clap::Args;
 use plainsong_command::output::{self, confirm};
 use plainsong_command::{Failure, block_on, load};
@@ -50,10 +50,18 @@ pub fn run(args: &RecoverArgs, config: &Path) -> Result<(), Failure> {
         refound(&opened.recovered, now.0, ClusterId(random)).map_err(|error| cannot_proceed(error.to_string()))?;
     let notice = ask_others(&opened.recovered, of_cluster(args, config, &owner.cluster)?.as_ref(), &args.lost)?;
     output::print_stderr(&(first_step(&args.lost) + &notice + &warning(&opened.recovered, &owner.cluster)));
-    if links::exist(&opened)? {
+    let mut commands = Vec::new();
+    if revived::has_links(&opened)? {
         output::print_stderr("All invitations and reset links will be revoked. Admins can create new ones.");
-        links::append_revocation(&mut batch, &opened.recovered, ClusterId(random), now);
+        commands.push((Feature::Safeguards, Command::RevokeLinks));
     }
+    if revived::has_paging(&opened)? {
+        output::print_stderr(
+            "All maintenance that has begun, and all snoozes, will end. Set those that you still need again.",
+        );
+        commands.push((Feature::ThreeRules, Command::Paging(LeaderEntry::RECOVERED)));
+    }
+    revived::append(&mut batch, &opened.recovered, ClusterId(random), now, &commands);
     output::print_stderr(
         "Tickets and integration keys that were revoked in lost entries will work again. Revoke them once more.",
     );

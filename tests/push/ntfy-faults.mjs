@@ -175,6 +175,19 @@ describe('faults of ntfy', { concurrency: 3 }, () => {
     assert.equal((await health(cluster)).status, 200);
   });
 
+  it('a recovery ends maintenance and snoozes, and says so', async (t) => {
+    const { anna, cluster, leader, addTopic, page } = await startTeam(t);
+    const phone = await addTopic(anna);
+    await anna.ok('maintenance|#ops|1h');
+    await anna.ok(`acknowledge|${await page('', 'disk')}|8h`);
+    await cluster.kill(leader);
+    const { text } = await command(join(cluster.folder, 'config.yaml'), ['recover', '-i', '1', '--force', '--yes']);
+    assert.match(text, /maintenance .* snoozes, will end/);
+    assert.deepEqual(phone.pages, []);
+    await cluster.start(leader);
+    await until('the phone rings', () => phone.pages[0]);
+  });
+
   it('an unanswered incident leaves some of the quota to a new one', async (t) => {
     const { anna, addTopic, page, reaches } = await startTeam(t, { ntfySettings: { 'visitor-message-daily-limit': 10 } });
     const phone = await addTopic(anna);

@@ -37,6 +37,7 @@
 //! |grace|7|backup|80               this timeout has passed while no report could be stored
 //! |listed|7                        the room is in `oncall.rooms`
 //! |cluster|7|90|at-risk|text       the fields of a `ClusterReport`
+//! |recovered|0                     `plainsong recover` ends the maintenance and the snoozes of all rooms
 //! ```
 //!
 //! Each names the version of what it ends. So an entry has no effect if it is logged twice, by a leader that was replaced, or after a
@@ -52,10 +53,11 @@ use super::incidents::{pauses, snoozes, tracking};
 use super::intake::job_heartbeats;
 use super::schedule::handoffs::{self, Handoff};
 use super::schedule::holds;
-use super::{departures, frozen};
+use super::{departures, frozen, recovery};
 use crate::grammar::number;
 use crate::limits::{INCIDENTS_MAX, MENTIONS_MAX, STEPS_PER_ENTRY_MAX};
 use crate::rules::context::{ApplyContext, OrRefused};
+use crate::storage::rows::CLUSTER;
 use crate::{
     AccountId, Feature, Hold, HoldReason, IncidentEvent, JobName, MessageId, Millis, Outcome, PageResult, Room,
     RoomPaging, Step, Storage, Urgency, split_field,
@@ -108,6 +110,8 @@ pub enum LeaderRecord {
     Planned(Millis),
     /// The room has this hold now, or none. The number is the [`crate::Duty::hold_version`] that the leader has read.
     Hold(u64, Option<Hold>),
+    /// The cluster was recovered from older data. This concerns all rooms.
+    Recovered,
     /// The cluster has lost replicas, or has them back.
     Cluster(ClusterReport),
     /// The room is in `oncall.rooms`.
@@ -117,6 +121,9 @@ pub enum LeaderRecord {
 }
 
 impl LeaderEntry {
+    /// The entry that `plainsong recover` appends.
+    pub const RECOVERED: Self = Self { room: CLUSTER, record: LeaderRecord::Recovered };
+
     /// The ops of the entries that store a message.
     pub(crate) const MISSED: &'static str = "missed";
     pub(crate) const NOTICE: &'static str = "notice";
@@ -129,6 +136,7 @@ impl LeaderEntry {
         match self.record {
             LeaderRecord::PageResult(PageReport { urgency: Some(_), .. }, _)
             | LeaderRecord::Withdraw
+            | LeaderRecord::Recovered
             | LeaderRecord::Cluster(_)
             | LeaderRecord::Listed
             | LeaderRecord::Grace(..) => Feature::ThreeRules,
@@ -171,6 +179,7 @@ impl LeaderEntry {
             }
             "listed" if room == args => LeaderRecord::Listed,
             Self::CLUSTER => LeaderRecord::Cluster(ClusterReport::read(rest)?),
+            "recovered" if room == args => LeaderRecord::Recovered,
             "page-result" => read_result(rest)?,
             "retried" => {
                 let (account, rest) = split_field(rest)?;
@@ -218,6 +227,7 @@ impl LeaderEntry {
             LeaderRecord::Grace(name, version) => return write!(out, "grace|{room}|{name}|{version}"),
             LeaderRecord::Listed => return write!(out, "listed|{room}"),
             LeaderRecord::Cluster(report) => return write!(out, "{}|{room}|{report}", Self::CLUSTER),
+            LeaderRecord::Recovered => return write!(out, "recovered|{room}"),
             LeaderRecord::Told(notice) => return write!(out, "told|{room}|{notice}"),
             LeaderRecord::Planned(since) => return write!(out, "planned|{room}|{}", since.0),
             LeaderRecord::Forwarded(notice) => return write!(out, "forwarded|{room}|{notice}"),
@@ -250,11 +260,17 @@ impl LeaderEntry {
             | LeaderRecord::Listed
             | LeaderRecord::Cluster(_)
             | LeaderRecord::Hold(_, Some(_)) => 1,
-            LeaderRecord::RestartTimers | LeaderRecord::Withdraw | LeaderRecord::Hold(_, None) => INCIDENTS_MAX,
+            LeaderRecord::RestartTimers
+            | LeaderRecord::Withdraw
+            | LeaderRecord::Recovered
+            | LeaderRecord::Hold(_, None) => INCIDENTS_MAX,
         }
     }
 
     pub(crate) fn apply<S: Storage>(&self, storage: &mut S, entry: &mut ApplyContext<'_>) -> OrRefused<Outcome, S> {
+        if *self == Self::RECOVERED && storage.has_feature(self.feature()) {
+            recovery::end_silences(storage, entry)?;
+        }
         let Some(room) = storage.room(self.room)? else { return Ok(Outcome::Noted) };
         let may_be_first = matches!(self.record, LeaderRecord::Listed | LeaderRecord::Cluster(_));
         let Some(paging) = storage.room_paging(room.id)?.or_else(|| may_be_first.then(RoomPaging::default)) else {
@@ -286,6 +302,7 @@ impl LeaderEntry {
             LeaderRecord::Grace(name, version) => job_heartbeats::grant_grace(storage, entry, &room, name, *version)?,
             LeaderRecord::Listed => listed_rooms::add(storage, entry.index, room.id)?,
             LeaderRecord::Cluster(report) => report.apply(storage, entry, room)?,
+            LeaderRecord::Recovered => {}
             LeaderRecord::RestartTimers => restart_timers(storage, entry, room.id, paging)?,
         }
         Ok(Outcome::Noted)

@@ -64,6 +64,7 @@ mod leader_entries;
 mod notices;
 mod phones;
 mod queries;
+mod recovery;
 mod request;
 mod schedule;
 mod storage;

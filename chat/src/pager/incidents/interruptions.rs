@@ -5,7 +5,7 @@
 
 use super::coverage::{Addition, Coverage, ECHO_WAIT_MILLIS, Observation};
 use super::tracking::{self, store_alerts};
-use crate::pager::{departures, frozen};
+use crate::pager::{departures, frozen, recovery};
 use crate::rules::context::ApplyContext;
 use crate::{
     AccountId, AlertIdentity, AlertTracking, Incident, IncidentEvent, MessageId, Name, Novelty, Room, Storage,
@@ -16,7 +16,7 @@ pub(crate) fn read_coverage<S: Storage>(storage: &S, room: AccountId, id: Messag
     let mut coverage = storage.row(id, &())?.map_or_else(|| frozen::upgrade::coverage(storage, id), Ok)?;
     for one in std::mem::take(&mut coverage.snoozes) {
         if !departures::has_departed_since(storage, room, one.snooze.by, one.index)? {
-            coverage.snoozes.push(one);
+            coverage.snoozes.push(recovery::cut_short(storage, one)?);
         }
     }
     Ok(coverage)

@@ -306,6 +306,25 @@ pub(crate) fn end_maintenance_of<S: Storage>(
     store(storage, entry, room, duty, now)
 }
 
+/// Ends the maintenance of a recovered room, and the plans whose time has come.
+pub(crate) fn end_begun_maintenance<S: Storage>(
+    storage: &mut S,
+    entry: &mut ApplyContext<'_>,
+    room: AccountId,
+) -> Result<(), S::Error> {
+    let mut duty = storage.duty(room)?;
+    let now = duty.time_at(entry.time);
+    if duty.maintenance.is_none() && duty.planned.iter().all(|planned| planned.since > now) {
+        return Ok(());
+    }
+    duty.planned.retain(|planned| planned.since > now);
+    end_maintenance(&mut duty, now);
+    expire_hold(&mut duty, HoldReason::Maintenance, now);
+    let line = "Maintenance is cancelled, because the cluster was recovered from older data.".to_owned();
+    entry.tell_of_change(storage, room, line, duty.on_call)?;
+    store(storage, entry, room, duty, now)
+}
+
 fn end_maintenance(duty: &mut Duty, now: Millis) {
     if let Some(Maintenance { since, until, .. }) = duty.maintenance.take() {
         let end = until.min(now);

@@ -138,3 +138,17 @@ fn what_is_more_urgent_than_the_last_page_rings_at_once() {
         assert_eq!(until.map_or(0, |until| until.0 - pauses[0].since.0), seconds * 1_000, "{first}, {second}");
     }
 }
+
+#[test]
+fn a_recovered_cluster_has_no_snoozes_and_no_maintenance() {
+    for steps in [
+        "fire, ack, |recovered|0, pages",
+        "fire, cy#5|36|ID, |recovered|0, quiet",
+        "fire, flaps, ok, |recovered|0, fire, pages, flaps, ok, fire, quiet",
+        "cy#5|57|#ops|1h, |recovered|0",
+    ] {
+        let mut story = Story::new(Plain, Feature::ThreeRules);
+        story.play(steps);
+        assert_eq!(story.work().schedule.duty.maintenance, None);
+    }
+}
