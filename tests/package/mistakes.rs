@@ -54,6 +54,10 @@ fn apply_from_an_older_copy(site: &Site<'_>) {
     );
     assert!(!laptop.run(APPLY).contains("hush"));
 
+    let misspelt = laptop.check(&format!("sed -i 's/#ops/#opps/' config.yaml; {APPLY}"), 1, "#opps cannot page");
+    assert!(!misspelt.contains("done: these"), "{misspelt}");
+    laptop.check(&format!("sed -i 's/#opps/#ops/' config.yaml; {APPLY}"), 0, "done: these");
+
     let applied = files(site);
     laptop.run("cd ../older; sed -i 's/connections_per_address: 2000/connections_per_address: 3000/' config.yaml");
     for command in ["apply", "apply --dry-run", "setup -i 2", "host add 203.0.113.3", "host replace 203.0.113.3"] {

@@ -8,6 +8,9 @@ use chat::DataLine;
 pub(crate) const ROOMS_CANNOT_PAGE: &str = "{} rooms cannot page";
 pub(crate) const ROOM_CANNOT_PAGE: &str = "a room cannot page";
 
+/// Marks the warning about a failed probe, which becomes a problem if it lasts on all replicas.
+pub const SEEN_BY: &str = "seen by replica";
+
 /// How serious a finding is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Level {

@@ -17,6 +17,7 @@ use super::bundle::Bundle;
 use super::deploy::Deployment;
 use super::local::Step;
 use super::options::{RolloutArgs, load_cluster};
+use super::paging::{self, VerdictBefore};
 use super::review::{self, Review};
 use super::target::Target;
 use super::watch::{offer_first_admin, query, wait_for};
@@ -106,7 +107,9 @@ pub(super) fn apply(
     }
     if !args.yes && !args.force {
         review.confirm_removals(&targets)?;
+        paging::confirm_removal(&targets, config)?;
     }
+    let verdict = VerdictBefore::read(&targets, &reports, config)?;
     edits.write(file)?;
     if is_elsewhere(&targets) && via::choose(file, None).is_none() {
         // If the first installation stops, the commands that look for the cause need it already.
@@ -136,6 +139,9 @@ pub(super) fn apply(
     let ids = Vec::from_iter(targets.iter().map(Target::id));
     let current = await_files(file, config, &ids)?;
     backups::take_unproven(&targets, &reports, &current)?;
+    if let Some(before) = verdict {
+        before.compare(file, config)?;
+    }
     output::print(&format!("done: these replicas vote, and run with this config: {}\n", comma_separated(ids)))?;
     if !args.skip.is_empty() {
         let skipped = comma_separated(&args.skip);

@@ -33,6 +33,7 @@ pub mod install;
 mod local;
 mod merge;
 mod options;
+mod paging;
 mod plan;
 mod preflight;
 pub(super) mod record;

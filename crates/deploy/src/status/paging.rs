@@ -59,7 +59,7 @@ async fn ask(config: &Config, report: &Report) -> Option<Vec<Finding>> {
     }
 }
 
-pub(super) fn line(finding: &Finding) -> String {
+pub(crate) fn line(finding: &Finding) -> String {
     format!("{}: {}\n", if finding.is_problem() { "paging" } else { "warning" }, output::column(&finding.to_string()))
 }
 

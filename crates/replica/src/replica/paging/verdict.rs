@@ -10,7 +10,7 @@ use chat::{
     RoomReadiness, ServiceFailure, Team, comma_separated,
 };
 
-use crate::finding::{Finding, Level};
+use crate::finding::{Finding, Level, SEEN_BY};
 use crate::replica::cluster::paging_health::PagingHealth;
 use crate::replica::context::Context;
 use crate::rotation::Rotation;
@@ -167,7 +167,7 @@ impl Judge<'_> {
             {
                 let (cause, remedy) = describe_failure(method, failure);
                 let replicas = comma_separated(failures().map(|(_, id, _)| id));
-                verdict.add(Level::Warning, &format!("{cause} (seen by replica {replicas})"), &remedy);
+                verdict.add(Level::Warning, &format!("{cause} ({SEEN_BY} {replicas})"), &remedy);
             }
         }
     }
