@@ -4,10 +4,13 @@
 // Holds: A listed room that cannot page fails the checks within two minutes, before any alert needs it.
 
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 import { PASSWORD } from '../browser/cluster.mjs';
 import { authority } from './certificates.mjs';
@@ -186,6 +189,31 @@ describe('faults of ntfy', { concurrency: 3 }, () => {
     assert.deepEqual(phone.pages, []);
     await cluster.start(leader);
     await until('the phone rings', () => phone.pages[0]);
+  });
+
+  it("the manual's recipe for a URL pages only when no site gets through", async (t) => {
+    const { anna, cluster, ntfy, addTopic } = await startTeam(t, { replicas: 3 });
+    const phone = await addTopic(anna);
+    const key = `${(await anna.ok('integration|#ops|create|page|sites')).at(-1)}`;
+    const manual = readFileSync(new URL('../../docs/integrations/jobs.md', import.meta.url), 'utf8');
+    const recipe = `${manual.match(/curl .*shop\.example.*/)}`.replace('PAGE_KEY', key).replace('=3m', '=10s');
+    /** Runs the recipe at each site, of which only one gets through. @param {number} [working] */
+    async function runCron(working) {
+      for (const { id, web } of cluster.replicas) {
+        const url = `${ntfy.url}/v1/${id === working ? 'health' : 'missing'}`;
+        await once(
+          spawn('sh', ['-c', recipe.replace('https://shop.example/', url).replace('https://chat.example', `http://127.0.0.1:${web}`)]),
+          'exit',
+        );
+      }
+      await sleep(500);
+    }
+    const end = Date.now() + 12_000;
+    await until('a timeout has passed', () => runCron(2).then(() => Date.now() > end));
+    assert.deepEqual(phone.pages, []);
+    await until('the phone rings', () => runCron().then(() => phone.pages[0]));
+    await runCron(3);
+    await awaitLine(anna, 'heartbeat|#ops', /shop.*\|up/);
   });
 
   it('an unanswered incident leaves some of the quota to a new one', async (t) => {
