@@ -32,7 +32,7 @@ impl World {
         for (method, state) in SERVICES.into_iter().zip(states) {
             self.set_service_everywhere(method, state);
         }
-        self.await_verdicts("no page can succeed", |causes| !causes.is_empty());
+        self.await_verdicts("no page can succeed", |_, _, causes| !causes.is_empty());
         self.services.is_outage_staged = false;
         for method in SERVICES {
             self.set_service_everywhere(method, Works);
@@ -40,15 +40,39 @@ impl World {
         let needs_people = |cause: &String| {
             ["does not exist", "nobody", "no phone", "user key"].iter().any(|part| cause.contains(part))
         };
-        self.await_verdicts("the services work", |causes| causes.iter().all(needs_people));
+        self.await_verdicts("the services work", |world, room, causes| {
+            let (surely, possibly) = world.would_ring(room);
+            if causes.is_empty() { possibly } else { !surely && causes.iter().all(needs_people) }
+        });
         let page =
             self.services.notifications[notified..].iter().find(|one| matches!(one.content, Content::Page { .. }));
         ensure!(Status, page.is_none(), "a probe has sent {page:?}");
         self.checkers.paging.count("staged_outages");
     }
 
+    /// Returns whether, by the model, an alert would surely ring a phone, and whether it possibly would. Overrides depend on the clocks,
+    /// and a Pushover key may be invalid.
+    fn would_ring(&self, room: &str) -> (bool, bool) {
+        let model = &self.checkers.model;
+        let Some(room) = model.rooms.living(room) else { return (false, false) };
+        let newest = self.checkers.paging.committed_before(Time::MAX);
+        let roster = model.paging.roster(room);
+        let members = model.rooms.available_throughout(room, newest, newest + 1);
+        let pages_all = !roster.rotation.iter().any(|account| members.contains(account));
+        let (mut surely, mut possibly) = (false, false);
+        for account in members {
+            let [has_ntfy, has_pushover] =
+                ["ntfy", "pushover"].map(|method| model.has_phone_since(account, method, newest));
+            let is_in_rotation = roster.rotation.contains(&account);
+            let has_override = roster.overrides.iter().any(|one| one.account == account);
+            surely |= has_ntfy && (is_in_rotation || pages_all && roster.overrides.is_empty());
+            possibly |= (has_ntfy || has_pushover) && (is_in_rotation || pages_all || has_override);
+        }
+        (surely, possibly)
+    }
+
     /// Runs until `is_right` accepts the reasons why a room cannot page, for each listed room at each voter.
-    fn await_verdicts(&mut self, truth: &str, is_right: impl Fn(&[String]) -> bool) {
+    fn await_verdicts(&mut self, truth: &str, is_right: impl Fn(&Self, &str, &[String]) -> bool) {
         let deadline = self.now + VERDICT_MAX;
         for (host, room) in (0..self.scenario.hosts).flat_map(|host| COMMAND_ROOMS.map(|room| (host, room))) {
             while self.hosts[host].replica.as_ref().is_some_and(|process| process.node().voters().contains(&process.me))
@@ -57,7 +81,7 @@ impl World {
                     self.paging_findings(host, Some(room)).into_iter().filter(|finding| finding.is_problem());
                 let causes =
                     Vec::from_iter(problems.map(|finding| finding.cause).filter(|cause| cause.contains("cannot page")));
-                if is_right(&causes) {
+                if is_right(self, room, &causes) {
                     break;
                 }
                 ensure!(Status, self.now < deadline, "{truth}, and host {host} says of {room}: {causes:?}");
