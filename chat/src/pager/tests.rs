@@ -290,7 +290,21 @@ fn timers_that_start_in_the_future_are_restarted() {
 }
 
 #[test]
-fn the_retention_resolves_an_incident_whose_message_it_removes() {
+fn the_retention_keeps_an_incident_until_it_is_resolved() {
+    let mut world = team();
+    world.state.set_format(Feature::ThreeRules.format());
+    let quota = Quota { retention: Some(60), ..Quota::NONE };
+    let [trigger, resolve] = ["ann#1|35|#ops||||disk", "ann#1|38|5"].map(|line| Command::parse(line).expect(line));
+    let expire = |upto: u64| Command::Expire(AgreedTime { time: Millis(upto * 60_000), upto });
+    for (index, command) in (5..).zip([trigger, expire(5), expire(6), resolve, expire(6)]) {
+        let Ok(_) = apply(&mut world.state, index, time_of(index), false, &quota, &command, &mut Vec::new());
+        let Ok(message) = world.state.message_in_mailbox(ROOM, MessageId(5));
+        assert_eq!((world.unresolved(), message.is_some()), ((index < 8).into(), index < 9));
+    }
+}
+
+#[test]
+fn before_format_18_the_retention_resolves_an_incident_whose_message_it_removes() {
     let mut world = team();
     let quota = Quota { retention: Some(60), ..Quota::NONE };
     let mut effects = Vec::new();

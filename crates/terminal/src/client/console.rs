@@ -537,9 +537,9 @@ impl Console {
                 self.submit(format!("{request}|{password}"), now)
             }
             OpenPrompt::Again { .. } => self.print_notice("the passwords do not match; nothing was changed, try again"),
-            OpenPrompt::ReplaceTopic if is_yes(&answer) => self.request_topic(now),
+            OpenPrompt::ReplaceTopic if is_yes(answer) => self.request_topic(now),
             OpenPrompt::ReplaceTopic => self.print_notice("you keep your topic, which /phone shows"),
-            OpenPrompt::Confirm { request, .. } if is_yes(&answer) => {
+            OpenPrompt::Confirm { request, .. } if is_yes(answer) => {
                 self.submit(request, now);
             }
             OpenPrompt::PageTarget(page) => self.answer_page_target(page, answer, now),

@@ -37,7 +37,7 @@ fn the_verdict_follows_each_kind_of_outage_and_its_repair() {
 fn a_blip_one_replicas_route_and_one_of_two_methods_are_only_warnings() {
     let mut world = start_with_all_phones(2, Ntfy, false);
     world.page_phones();
-    world.tap_newest();
+    world.tap(0);
     let observe = |world: &mut World, seconds: u64| {
         let words = Vec::from_iter((0..seconds * 2 / 3).map(|_| world.verdict()));
         assert!(!words.iter().any(|word| word == "problem"));
