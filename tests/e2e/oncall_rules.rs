@@ -47,16 +47,20 @@ fn an_alert_that_gets_worse_or_begins_again_interrupts_and_a_reminder_does_not()
 
 #[test]
 #[ignore = "slow"]
-fn each_recovery_through_a_failover_proxy_counts() {
+fn each_recovery_through_a_failover_proxy_or_from_alertmanager_counts() {
     let cluster = shared();
     let mut team = Team::new(&cluster, "proxied");
     let key = team.create_page_key("proxied-monitor");
     let hook = ["alerting", "ok"].map(|state| json!({ "alert_uid": "disk", "state": state }));
     let events = ["trigger", "resolve"].map(|action| event(action, "error"));
-    for (path, [firing, ok]) in [(format!("/hooks/json/{key}"), hook), ("/v2/enqueue".to_owned(), events)] {
+    for (path, [firing, ok], header) in [
+        (format!("/hooks/json/{key}"), &hook, "Idempotency-Key: request-"),
+        ("/v2/enqueue".to_owned(), &events, "Idempotency-Key: request-"),
+        ("/v2/enqueue".to_owned(), &events, "User-Agent: Alertmanager/"),
+    ] {
         let requests = [(&firing, 1, 1), (&firing, 2, 1), (&ok, 2, 0), (&firing, 1, 1), (&ok, 3, 0)];
         for (at, (body, host, unresolved)) in requests.into_iter().enumerate() {
-            let header = format!("Idempotency-Key: request-{at}\r\n");
+            let header = format!("{header}{at}\r\n");
             post(web(&cluster, host), &path, &header, body.to_string().replace("KEY", &key));
             assert_eq!(team.incidents().len(), unresolved, "request {at} to {path}");
         }

@@ -64,7 +64,7 @@ pub struct Notification {
     pub says: Says,
     /// What identifies and dates it.
     pub statement: Statement,
-    /// Whether it came with an `Idempotency-Key`, which shows that it goes to one host only.
+    /// Whether it cannot be a copy that a newer trigger has overtaken, as an `Idempotency-Key` shows.
     pub has_own_key: bool,
     /// Whether it is a job's report that has waited for longer than the job may stay silent.
     pub has_expired: bool,
@@ -236,10 +236,13 @@ impl KeyHistory {
         let said = new.statement;
         let is_group = new.sender == SenderKind::Group;
         let is_known = self.triggers.iter().any(|old| (old.alerts, old.time) == (said.alerts, said.time));
-        let has_just_recovered =
-            !self.is_firing && self.recovery.is_some_and(|old| old.is_within(LAG_MILLIS, said.arrival.latest));
+        let recovery = self.recovery.filter(|old| !self.is_firing && old.is_within(LAG_MILLIS, said.arrival.latest));
+        // If an outage begins during an echo, the first peer reports only its end.
+        let is_over = said.time.is_some()
+            && recovery.is_some_and(|old| said.time < old.time)
+            && self.trigger.is_some_and(|old| old.alerts == said.alerts);
         let is_newest = self.trigger.is_some_and(|old| new.compare_times(&old) == Some(Ordering::Greater));
-        if is_group && is_known && (latest == Latest::Open || has_just_recovered) {
+        if is_group && (is_over || is_known && (latest == Latest::Open || recovery.is_some())) {
             Novelty::Echo
         } else if is_newest && (is_group || new.says == Says::Began) {
             Novelty::NewOutage

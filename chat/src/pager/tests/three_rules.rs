@@ -30,6 +30,7 @@ fn every_outage_that_lasts_pages_and_a_recovery_ends_only_what_began_before_it()
         (Group, "wait 60, fire A @10, ok @20, fire A @10, fire A B @30, pages"),
         (Group, "wait 60, fire A @10, ok @20, fire A @30, pages, ok @20, pages"),
         (Group, "wait 60, fire A @10, ok @20, wait 120, fire A @10, pages"),
+        (Group, "wait 60, fire A @10, ok @30, fire A @20, waits"),
         (Group, "fire A @0, resolve, fire A @0 h2, none, wait 120, fire A @0, pages"),
     ];
     for (sender, steps) in cases {

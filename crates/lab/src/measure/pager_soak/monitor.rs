@@ -18,6 +18,10 @@ const FIRING_MILLIS_MAX: u64 = 180_000;
 /// The milliseconds after the last end in which Alertmanager delivers what is left.
 const SETTLE_MILLIS: u64 = 90_000;
 
+/// The shortest time for which a rule fires again at the peers. Otherwise a late peer's recovery of the earlier alert can be the last
+/// thing that Alertmanager sends about it, a limit that the guarantees name.
+const REFIRING_MILLIS_MIN: u64 = 80_000;
+
 /// One time that a rule fires. Its number is its position among all, and is in its summary.
 pub struct Alert {
     pub rule: usize,
@@ -81,10 +85,11 @@ impl Monitor {
         let states =
             listed.data.iter().filter_map(|line| Some((self.alerts[number_in(line)?].rule, line.split('|').nth(3)?)));
         let states = BTreeMap::from_iter(states);
-        for alert in &mut self.alerts {
+        for (number, alert) in self.alerts.iter_mut().enumerate() {
             match states.get(&alert.rule) {
                 Some(&"acknowledged") if alert.end_due.is_none() => {
-                    alert.end_due = Some(now() + self.rng.u64(..20_000))
+                    let shortest = if alert.rule != number && alert.rule % 2 == 0 { REFIRING_MILLIS_MIN } else { 0 };
+                    alert.end_due = Some(now().max(alert.fired + shortest) + self.rng.u64(..20_000));
                 }
                 None if alert.ended.is_some() && !alert.is_resolved => {
                     alert.is_resolved = true;

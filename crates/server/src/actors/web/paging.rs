@@ -35,7 +35,7 @@ pub(super) async fn enqueue(
     request: Request<Incoming>,
 ) -> Response<Bytes> {
     let (head, mut body) = request.into_parts();
-    match process_event(listener, origin, head.headers.contains_key("idempotency-key"), &mut body).await {
+    match process_event(listener, origin, pagerduty::is_in_order(&head.headers), &mut body).await {
         Ok(event) => event.success(),
         Err(refused) => {
             discard_body(body, &head.headers, refused.status);

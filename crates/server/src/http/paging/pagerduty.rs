@@ -19,7 +19,7 @@ use chat::{
     Alert, AlertLink, AlertList, Arrival, Dedup, ErrCode, Feature, Key, Name, Reading, Refusal, Reply, RetryCode,
     Severity,
 };
-use hyper::header::{CONTENT_TYPE, HeaderValue};
+use hyper::header::{CONTENT_TYPE, HeaderMap, HeaderValue, USER_AGENT};
 use hyper::{Response, StatusCode};
 use plainsong_consensus::Format;
 use plainsong_replica::machine::format_of;
@@ -45,7 +45,7 @@ pub struct Event {
     dedup: Dedup,
     /// The `dedup_key` as the caller sent it, or the generated one.
     dedup_key: Value,
-    /// Whether it came with an `Idempotency-Key`.
+    /// Whether its request [`is_in_order`].
     pub has_own_key: bool,
 }
 
@@ -65,6 +65,13 @@ pub fn routing_key(body: &[u8]) -> Result<RoutingKey, Refusal> {
     }
     let Addressed { routing_key } = parse_json(body)?;
     RoutingKey::parse(&routing_key.ok_or_else(|| Refusal::new(ErrCode::BadRequest, "the event has no routing_key"))?)
+}
+
+/// Returns whether an event cannot be a copy that a newer one has overtaken. With an `Idempotency-Key`, it goes to one host only.
+/// Alertmanager and Grafana finish with all hosts before they send a group's next event.
+pub fn is_in_order(headers: &HeaderMap) -> bool {
+    let agent = headers.get(USER_AGENT).and_then(|agent| agent.to_str().ok()).unwrap_or_default();
+    headers.contains_key("idempotency-key") || agent.starts_with("Alertmanager/") || agent.starts_with("Grafana")
 }
 
 fn parse_json<T: DeserializeOwned>(body: &[u8]) -> Result<T, Refusal> {
