@@ -110,7 +110,7 @@ export function makePeoplePicker(talk, excluded, changed) {
   }
 
   // Some input methods put spaces into a word while it is composed.
-  field.oninput = (event) => /** @type {InputEvent} */ (event.isComposing && /\s\S/.test(field.value)) || onInput();
+  field.oninput = (event) => (event instanceof InputEvent && event.isComposing && /\s\S/.test(field.value)) || onInput();
   onKey(field, ({ key }) => {
     const last = [...chosen].at(-1);
     if (key === 'Backspace' && !field.value && last) remove(last);
