@@ -83,6 +83,7 @@ impl TypedRequest {
             self.line.strip_prefix('@').and_then(|keyed| keyed.split_once('|')).map_or(&self.line[..], |it| it.1);
         let line = line.strip_prefix("monitor|").and_then(|rest| rest.splitn(4, '|').last()).unwrap_or(line);
         let line = line.strip_prefix("hook|").unwrap_or(line);
+        let line = line.strip_prefix("new|").unwrap_or(line);
         let line = line.strip_prefix("severity=").and_then(|rest| rest.split_once('|')).map_or(line, |(_, rest)| rest);
         let line = line.strip_prefix("alerts=").and_then(|rest| rest.split_once('|')).map_or(line, |(_, rest)| rest);
         line.splitn(3, '|').collect()

@@ -400,8 +400,13 @@ impl Paging {
         };
         let is_overflow = model.paging.overflows.contains(&incident.id);
         let messages = if is_overflow { &incident.messages } else { &incident.messages[..1] };
+        // Only the reports of lost replicas are long enough to be cut.
+        let is_cut_from = |id| {
+            page.from.as_str() == PAGER
+                && model.rooms.message(id).is_some_and(|message| message.text.starts_with(&*page.text))
+        };
         let is_right = model.rooms.name(incident.room) == page.room.as_str()
-            && messages.iter().any(|id| model.has_had_text(*id, &page.text));
+            && messages.iter().any(|id| model.has_had_text(*id, &page.text) || is_cut_from(*id));
         ensure!(Incidents, is_right, "{page:?} does not describe {incident:?}");
         let shown = page
             .summary
@@ -522,8 +527,7 @@ impl Paging {
         // A read that begins after the step is over or held must see that.
         let last_turn = |commit: &Commit| commit.turns.get(pager.host).copied().unwrap_or(0);
         let checked = step.stopped_by().map_or(now, |id| last_turn(&self.commits[&id]));
-        let previous = self.previous_page((pager, page), incident.room, account);
-        if previous.is_some_and(|previous| previous.began > checked)
+        if self.reasons.decided_at(pager, page) > Some(checked)
             || model.earliest_due(incident, step) > self.clocks_at(checked).1
             || model.was_always_held(incident.room, step, &self.times_of(step, now))
         {

@@ -285,6 +285,8 @@ fn at_most_one_page_follows_an_acknowledgement_that_races_with_its_check() {
         let (id, _) = world.take_first_step();
         // A slow state widens the gap between the majority's confirmation and the page.
         world.scenario.apply_max = 200 * MS;
+        // The page must outlast the acknowledgement, which is slow too.
+        world.scenario.on_call.as_mut().expect("the world has paging").delivery_time = SECOND..SECOND + 1;
         (world, id)
     };
     let second_page = start().0.await_page(2, ESCALATE + SECOND);

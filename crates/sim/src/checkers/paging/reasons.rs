@@ -53,6 +53,11 @@ struct NtfyLimits {
 }
 
 impl Reasons {
+    /// Returns when a process has decided on a page. That can be long before it gets a connection.
+    pub fn decided_at(&self, pager: Pager, page: PageId) -> Option<Time> {
+        self.due.get(&(pager.origin(), page)).map(|due| due.at)
+    }
+
     pub fn record_clock(&mut self, now: Time, host: usize, error: i64) {
         if self.clock_errors.insert(host, error).is_some_and(|before| before.abs_diff(error) > 1) {
             self.clock_changed_at = Some(now);

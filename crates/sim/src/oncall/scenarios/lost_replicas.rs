@@ -10,7 +10,7 @@ fn a_lost_replica_pages_once_returns_after_a_persons_resolve_and_resolves_when_i
         let lost = world.follower();
         let back = world.now + 150 * SECOND;
         match fault {
-            "killed" => world.restart(lost, 150 * SECOND),
+            "killed" => world.crash(lost),
             "frozen" => world.pause(lost, back),
             _ => world.cut(back, |from, to| from == lost || to == lost),
         }
@@ -21,6 +21,10 @@ fn a_lost_replica_pages_once_returns_after_a_persons_resolve_and_resolves_when_i
             world.run_for(59 * SECOND);
             assert_eq!(world.names_in_events("triggered").len(), pages, "{fault}");
             world.await_events("paged", pages + 1, 5 * SECOND);
+        }
+        world.run_until(back);
+        if fault == "killed" {
+            world.start(lost);
         }
         assert!(world.await_events("resolved", 2, MINUTE) > back);
         assert_eq!((world.paged_names(), world.names_in_events("resolved")), (vec!["anna"; 2], vec!["anna", "@pager"]));
@@ -33,8 +37,10 @@ fn one_of_five_is_a_notice_even_during_restarts_and_two_are_an_incident() {
     let mut world = start_slow_team(2, Scenario { hosts: 5, ..scenario() });
     world.crash(0);
     for host in 1..5 {
-        world.restart(host, 20 * SECOND);
-        world.run_for(30 * SECOND);
+        world.crash(host);
+        world.run_for(20 * SECOND);
+        world.start(host);
+        world.run_for(10 * SECOND);
     }
     assert_eq!((world.notices_with("replica 1 is out of service").len(), world.paged_names().len()), (1, 0));
     world.crash(1);

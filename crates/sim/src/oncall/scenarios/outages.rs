@@ -235,11 +235,10 @@ fn an_overdue_job_gets_more_time_after_an_outage_of_the_cluster_but_not_after_a_
         let mut world = start_team(1, scenario());
         world.request(&format!("heartbeat|#ops|backup|{timeout}s"));
         world.run_for(SECOND);
-        for host in 0..hosts {
-            world.restart(host, outage * SECOND);
-        }
-        let due = world.now + (outage + grace) * SECOND;
-        world.run_until(due);
+        (0..hosts).for_each(|host| world.crash(host));
+        world.run_for(outage * SECOND);
+        (0..hosts).for_each(|host| world.start(host));
+        world.run_for(grace * SECOND);
         assert!(!world.names_in_events("triggered").contains(&"anna"));
         world.await_condition(5 * SECOND, |world| world.names_in_events("triggered").contains(&"anna"));
     }
