@@ -268,13 +268,13 @@ test('a newcomer’s test page says its failure once, with the remedy', async (t
 });
 
 test('a more urgent alert rings during a pause, and the banner counts those that wait for its end', async (t) => {
-  const eve = await createAccount(t, 'eve', 'join|#pauses', 'set|#pauses|rotation|eve', 'set|#pauses|escalate|1h');
+  const gail = await createAccount(t, 'gail', 'join|#pauses', 'set|#pauses|rotation|gail', 'set|#pauses|escalate|1h');
   await createAccount(t, 'finn', 'join|#pauses');
-  const phone = new NtfyPhone(ntfy.url, (await eve.ok('contact|ntfy'))[1]);
-  const key = (await eve.ok('integration|#pauses|create|page|watcher')).at(-1);
+  const phone = new NtfyPhone(ntfy.url, (await gail.ok('contact|ntfy'))[1]);
+  const key = (await gail.ok('integration|#pauses|create|page|watcher')).at(-1);
   const alert = (/** @type {string} */ body, severity = '') =>
     fetch(`http://127.0.0.1:${replicas[0].web}/rooms/pauses/incidents?key=${key}&severity=${severity}`, { method: 'POST', body });
-  const [onCall, other] = [await enter('eve', '#pauses'), await enter('finn', '#pauses')];
+  const [onCall, other] = [await enter('gail', '#pauses'), await enter('finn', '#pauses')];
   await onCall.locator('#oncallline').getByText('No phone tested').waitFor();
   await alert('DiskFilling', 'warning');
   await phone.awaitNote('DiskFilling');
@@ -283,7 +283,7 @@ test('a more urgent alert rings during a pause, and the banner counts those that
   await alert('QueueGrowing', 'warning');
   await onCall.getByText('3 incidents need you').waitFor();
   await onCall.locator('.incident').getByText('SiteDown').waitFor();
-  assert.match((await eve.lines('incidents')).join(), /\|triggered\|\|QueueGrowing/, 'it has paged nobody yet');
+  assert.match((await gail.lines('incidents')).join(), /\|triggered\|\|QueueGrowing/, 'it has paged nobody yet');
   await other.locator('#log').getByText('QueueGrowing').waitFor();
   assert.ok(await other.locator('#incidents').isHidden());
   await Promise.all([onCall, other].map((page) => page.context().close()));

@@ -149,19 +149,28 @@ export class Schedule {
       isShown ? fetchReach(talk, room) : undefined,
       isShown ? fetchOutlook(talk, room) : undefined,
     ]);
-    // The bar above the open room needs it too.
-    const newReach = reach ?? (room === talk.open && schedule?.order.length ? await fetchReach(talk, room) : undefined);
     this.isFetching = false;
     const known = this.rooms.get(room);
     if (schedule)
       this.rooms.set(room, {
         ...schedule,
         heartbeats: heartbeats ?? known?.heartbeats ?? [],
-        reach: newReach ?? known?.reach,
+        reach: reach ?? known?.reach,
         outlook: outlook ?? known?.outlook,
       });
     this.version++;
     talk.shell.changed();
+    if (!isShown && room === talk.open && schedule?.order.length) this.updateReach(room);
+  }
+
+  /** The bar above the open room warns of untested phones, but its schedule must not wait for that. @param {string} room */
+  async updateReach(room) {
+    const reach = await fetchReach(this.talk, room);
+    const known = this.rooms.get(room);
+    if (!reach || !known) return;
+    this.rooms.set(room, { ...known, reach });
+    this.version++;
+    this.talk.shell.changed();
   }
 
   /** Sends a change of the schedule or of a heartbeat. Returns why it was refused, if it was. @param {Fields} request @param {string} [account] */
