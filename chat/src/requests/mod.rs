@@ -13,7 +13,7 @@
 //! assert_eq!(to.as_str(), "alice");
 //! ```
 //!
-//! The rules and the queries check the state. A state change that needs nothing but its idempotency key implements [`change::Rule`].
+//! The rules and the queries check the state. A state change that needs nothing but its idempotency key implements `Rule`.
 
 use std::fmt;
 use std::num::NonZeroU32;

@@ -1,8 +1,8 @@
 //! `plainsong upgrade`: restarts the replicas one at a time, while the cluster keeps serving.
 //!
 //! It uses only requests that any client may send, so it works with all releases and without the secret. [`plan`] makes the decisions,
-//! [`view`] assesses the cluster's health, [`links`] watches the replicas, and [`command`] runs the shell command. This module connects
-//! them.
+//! [`view`] assesses the cluster's health, [`links`] watches the replicas, and [`plainsong_command::shell`] runs the shell command.
+//! This module connects them.
 
 mod links;
 mod plan;
