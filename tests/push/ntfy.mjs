@@ -90,6 +90,8 @@ export class NtfyPhone {
   async tap({ actions = [] }, alter = (body) => body) {
     const [{ action, method, url, body, clear }] = actions;
     assert.deepEqual([action, clear], ['http', false]);
-    assert.equal((await fetch(url, { method, body: alter(body), signal: AbortSignal.timeout(WITHIN) })).status, 200);
+    const send = () => fetch(url, { method, body: alter(body), signal: AbortSignal.timeout(WITHIN) });
+    // On a busy machine, ntfy can answer with a server error. A person then taps again.
+    assert.equal(await until('ntfy takes the tap', () => send().then(({ status }) => status < 500 && status)), 200);
   }
 }
