@@ -155,6 +155,7 @@ test('one critical alert among 40 warnings leads the page and the banner, and a 
   metrics.clear();
   metrics.add(sample('pg_up{instance="db1",cluster="orders"} 1')).add(sample('host_up{instance="test7"} 0'));
   await phone.awaitNote('test7');
+  await desk.locator('.incident').getByText('No answer to pings (test7)').waitFor();
   await desk.locator('.incident').getByRole('button', { name: 'Snooze', exact: true, disabled: false }).click();
   await desk.getByLabel('Also if it resolves').check();
   await look(desk, 'snooze');

@@ -123,8 +123,8 @@ describe('faults of ntfy', { concurrency: 3 }, () => {
     const again = await restart(t, cluster);
     await again.ok('trigger|#ops|||disk');
     await awaitLine(again, 'contact|#ops|verdict', /warning.*no phone has ever answered/);
-    await phone.tap(await phone.awaitNote('disk'));
-    await awaitReady(cluster, again);
+    await phone.awaitNote('disk');
+    await until('the check passes', async () => (await health(cluster)).ok);
   });
 
   it('a refused token is named before any page, and a new one delivers the page that has failed', async (t) => {
