@@ -47,7 +47,7 @@ function askForSnooze(incidents) {
   const note = el(
     'p',
     { className: 'hint' },
-    'Paging stops, and starts again after this time for whatever is still unresolved. A new alert in the same group pages earlier.',
+    'Paging stops, and starts again after this time for whatever is still unresolved. A new alert or a higher severity pages earlier.',
   );
   const isResolved = incidents.every(({ state }) => state === 'resolved');
   const flaps = el('input', { type: 'checkbox', checked: isResolved, required: isResolved });
