@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `lost` | that no page covered |
 //! | `late` | whose page did not come within 15 s plus the bundling pause, while a majority and ntfy were there |
-//! | `revived` | that has an echo which rang while its rule was quiet, or an incident that is unresolved at the end |
+//! | `revived` | that has an echo which rang, unless an outage delayed its end, or an incident that is unresolved at the end |
 //! | `false_resolves` | whose incident was resolved while it fired |
 //! | `lost_taps` | whose tap did not count within 15 s, while a majority and ntfy were there |
 //!
@@ -38,6 +38,13 @@ pub struct Incident {
 }
 
 impl Incident {
+    /// Returns whether an echo had to ring, because it was still open after a wait in which an outage may have refused its recovery.
+    fn has_outlasted_outage(&self, outages: &[Range<u64>]) -> bool {
+        let began = self.triggered.unwrap_or_default();
+        let due = began + chat::ECHO_WAIT_MILLIS;
+        self.resolved > Some(due) && outages.iter().any(|outage| outage.start < due && began < outage.end)
+    }
+
     fn overlaps(&self, alert: &Alert) -> bool {
         self.triggered <= alert.ended && self.resolved.is_none_or(|time| time > alert.fired)
     }
@@ -100,6 +107,7 @@ pub fn count(alerts: &[Alert], incidents: &[Incident], pages: &[Page], outages: 
             .partition(|incident| incident.overlaps(alert));
         let rang_in_vain = |echo: &&Incident| {
             pages.iter().any(|page| page.covers(echo.id))
+                && !echo.has_outlasted_outage(outages)
                 && !alerts.iter().any(|other| other.rule == alert.rule && echo.overlaps(other))
         };
         let echo_wait = if own.iter().any(|incident| incident.alert != number) { ECHO_WAIT } else { Duration::ZERO };
