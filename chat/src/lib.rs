@@ -134,7 +134,7 @@ pub use storage::integrations::{IntegrationFilter, IntegrationStorage};
 pub use storage::keys::{IdempotencyRecord, KeyStorage, OPERATOR};
 pub use storage::links::LinkStorage;
 pub use storage::mailboxes::{HistoryPage, HistoryPosition, MailboxItem, MailboxStorage, Received};
-pub use storage::members::MemberStorage;
+pub use storage::members::{MemberStorage, UnreadKind, UnreadTally};
 pub use storage::messages::{Envelope, MessageStorage};
 pub use storage::names::{AccountNames, NameChanges, NamesSnapshot, NetNameChanges};
 pub use storage::profiles::ProfileStorage;

@@ -14,7 +14,7 @@ use crate::{
     Account, AccountId, AccountOverview, ChatSummary, ContactAnswer, Devices, ErrCode, File, FileHash, IdRange, Level,
     LevelSummary, MemberSummary, MessageId, Name, NamedIntegration, NamesSnapshot, Outcome, PagingAnswer,
     PagingImpacts, Principal, PushKey, ReadMark, Room, RoomOverview, SearchScope, Subscription, SubscriptionId,
-    TicketId,
+    TicketId, UnreadTally,
 };
 #[cfg(doc)]
 use crate::{Query, predict_outcome};
@@ -126,6 +126,8 @@ pub enum Answer {
     Unpushed(Option<Box<Unpushed>>),
     /// A page for [`Query::Members`], with the owner first and the others by name, and the number of all members.
     Members { members: Vec<MemberSummary>, all: u64 },
+    /// For [`Query::UnreadCounts`]: the `counts` of the first rooms, and the tally that is `begun` for the next one.
+    UnreadCounts { counts: Vec<u64>, begun: Option<UnreadTally> },
     /// The chats for [`Query::Chats`], the most recently active first.
     Chats(Vec<ChatSummary>),
     /// The answer to [`Query::Read`]: how far the account has read the chat, and the greater of that id and the requested one. The

@@ -12,7 +12,7 @@ use crate::requests::rooms::membership::room_and_membership;
 use crate::rules::context::{OrRefused, Refused};
 use crate::{
     AccountId, Answer, ChatSummary, ErrCode, HistoryPosition, MailboxItem, MessageId, Name, Principal, ReadMark, Room,
-    Storage,
+    Storage, UnreadKind, UnreadTally,
 };
 
 /// Lists an account's chats, the most recently active first: its rooms, and the partners of its newest or unread direct messages. With
@@ -50,7 +50,7 @@ pub(super) fn chats<S: Storage>(
     for (newest, chat) in chats {
         let (mailbox, name, read, unread, topic) = match chat {
             ListedChat::Room(room, read) => {
-                let unread = if room.newest > read { unread(storage, room.id, mine, read)? } else { 0 };
+                let unread = if room.newest > read { unread(storage, &room, me.id, mine, read)? } else { 0 };
                 (room.id, Some(room.name), read, unread, room.topic)
             }
             ListedChat::Person(other, DirectChatTally { read, unread, .. }) => {
@@ -147,7 +147,19 @@ fn unread_of<S: Storage>(
 }
 
 /// Counts the messages from others after the read mark `read`, among the newest `UNREAD_MAX` of a room.
-fn unread<S: Storage>(storage: &S, room: AccountId, mine: Option<AccountId>, read: MessageId) -> Result<u64, S::Error> {
+fn unread<S: Storage>(
+    storage: &S,
+    room: &Room,
+    account: AccountId,
+    mine: Option<AccountId>,
+    read: MessageId,
+) -> Result<u64, S::Error> {
+    let Room { id: room, newest: up_to, .. } = *room;
+    if let Some(tally) = storage.cached_tally(room, account, UnreadKind::Newest)
+        && (tally.read, tally.up_to) == (read, up_to)
+    {
+        return Ok(tally.count);
+    }
     let quiet = QuietMessages::of(storage, room)?;
     let mut seen = 0;
     let mut unread = 0;
@@ -157,6 +169,7 @@ fn unread<S: Storage>(storage: &S, room: AccountId, mine: Option<AccountId>, rea
         unread += u64::from(is_newer && Some(entry.other) != mine && !quiet.contains(room, entry.id));
         is_newer && seen < UNREAD_MAX
     })?;
+    storage.cache_tally(room, account, UnreadKind::Newest, UnreadTally { read, up_to, count: unread });
     Ok(unread)
 }
 

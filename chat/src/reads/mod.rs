@@ -92,9 +92,7 @@ fn answer_or_refuse<S: Storage>(storage: &S, query: &Query) -> OrRefused<Answer,
         Query::ReplyCounts { account, ids, with_details } => {
             threads::reply_counts(storage, *account, ids, *with_details)?
         }
-        Query::TopLevel { account, room, page, limit, only_unread } => {
-            top_level::top_level(storage, *account, room, *page, *limit, *only_unread)?
-        }
+        Query::TopLevel { account, room, page, limit } => top_level::top_level(storage, *account, room, *page, *limit)?,
         Query::Activity(query) => Answer::Activity(activity::activity(storage, query)?),
         Query::Partner { account, id, key } => {
             Answer::Partner(metadata::partner(storage, *account, *id, key.as_ref())?)
@@ -149,6 +147,7 @@ fn answer_or_refuse<S: Storage>(storage: &S, query: &Query) -> OrRefused<Answer,
         Query::Chats { principal, after, limit } => {
             Answer::Chats(chats::chats(storage, principal, after.as_ref(), *limit)?)
         }
+        Query::UnreadCounts { account, rooms, begun } => top_level::count_unread(storage, *account, rooms, *begun)?,
         Query::Read { account, chat, up_to } => chats::read(storage, *account, chat, *up_to)?,
         Query::AckStep { account, shown, to, limit } => undelivered::ack_step(storage, *account, shown, *to, *limit)?,
         Query::Feed { account, after, limit, bytes_max } => {

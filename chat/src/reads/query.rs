@@ -11,7 +11,7 @@ use super::unpushed::PushProgress;
 use crate::{
     AccountId, ActivityRecord, Command, ContactQuery, FileHash, HistoryPage, HistoryPosition, ImpactSearch,
     IntegrationQuery, Key, MessageId, Name, PagingQuery, PasswordFingerprint, Principal, Quota, SearchQuery,
-    ShownRanges, SubscriptionId, TicketHash,
+    ShownRanges, SubscriptionId, TicketHash, UnreadTally,
 };
 
 /// A read-only query of the accounts, rooms and messages that a replica has built by applying the log.
@@ -138,10 +138,12 @@ pub enum Query {
     Thread { account: AccountId, id: MessageId, page: HistoryPage<MessageId>, limit: usize },
     /// The number of replies in the threads of these messages.
     ReplyCounts { account: AccountId, ids: Vec<MessageId>, with_details: bool },
-    /// Selects a part of a page of a room's top-level messages, or of the unread ones among them.
-    TopLevel { account: AccountId, room: Name, page: HistoryPage<MessageId>, limit: usize, only_unread: bool },
+    /// Selects a part of a page of a room's top-level messages.
+    TopLevel { account: AccountId, room: Name, page: HistoryPage<MessageId>, limit: usize },
     /// Finds the mentions and replies that concern an account.
     Activity(ActivityQuery),
+    /// Counts the unread top-level messages of some rooms. `begun` is from the previous answer.
+    UnreadCounts { account: AccountId, rooms: Vec<Name>, begun: Option<UnreadTally> },
     /// The first half of `read`: finds how far the account has read the chat.
     Read { account: AccountId, chat: Name, up_to: HistoryPosition },
     /// For an `ack` of many messages, which is applied in batches: finds where the next batch towards the id `to` ends. One batch covers at
@@ -185,6 +187,7 @@ impl Query {
             Query::Contacts(_) => "contact",
             Query::Devices(_) => "device",
             Query::People(query) => query.name(),
+            Query::UnreadCounts { .. } => "chats",
             Query::Read { .. } => "read",
             Query::AckStep { .. } => "ack",
         }

@@ -1,7 +1,27 @@
 //! The storage of the present and former members of rooms.
 
 use super::base::StorageBase;
-use crate::{AccountId, Departure, MemberRecord, Name, RoomMember};
+use crate::{AccountId, Departure, MemberRecord, MessageId, Name, RoomMember};
+
+/// Which messages of a room count as unread.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum UnreadKind {
+    /// Those of others among the newest [`UNREAD_MAX`](crate::limits::UNREAD_MAX).
+    Newest,
+    /// Those of others that do not stay in a thread.
+    TopLevel,
+}
+
+/// A count of a member's unread messages.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct UnreadTally {
+    /// The read mark for which it holds.
+    pub read: MessageId,
+    /// The newest message that was examined.
+    pub up_to: MessageId,
+    /// The number of unread messages up to there.
+    pub count: u64,
+}
 
 /// Stores the present and former members of rooms.
 pub trait MemberStorage: StorageBase {
@@ -41,6 +61,14 @@ pub trait MemberStorage: StorageBase {
 
     /// Removes a member from a room, together with the record of how far it has read.
     fn remove_member(&mut self, room: AccountId, member: &RoomMember) -> Result<(), Self::Error>;
+
+    /// Returns the tally that was last cached, unless a message of the room has been removed since. A storage need not cache any.
+    fn cached_tally(&self, _room: AccountId, _account: AccountId, _kind: UnreadKind) -> Option<UnreadTally> {
+        None
+    }
+
+    /// Offers a tally for [`Self::cached_tally`].
+    fn cache_tally(&self, _room: AccountId, _account: AccountId, _kind: UnreadKind, _tally: UnreadTally) {}
 
     /// Returns whether this record of an account leaving a room is stored. Requires log format 1.
     fn has_departure(&self, departure: &Departure) -> Result<bool, Self::Error>;

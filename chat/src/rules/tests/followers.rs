@@ -48,7 +48,7 @@ fn items(world: &World, account: u64) -> Vec<String> {
 fn top_level(world: &World) -> Vec<u64> {
     let room = Name::from_stored("#ops");
     let page = HistoryPage::Before(MessageId::MAX);
-    let query = Query::TopLevel { account: AccountId(DAN), room, page, limit: 50, only_unread: false };
+    let query = Query::TopLevel { account: AccountId(DAN), room, page, limit: 50 };
     let Ok(Answer::TopLevel { ids, .. }) = crate::answer(&world.state, &query) else { panic!("no page") };
     ids.iter().map(|id| id.0).collect()
 }

@@ -148,7 +148,7 @@ impl Run {
                 return self.read_all(me, Query::Thread { account, id, page, limit: LIMIT });
             }
             Request::TopLevel { room, page, .. } => {
-                return self.read_all(me, Query::TopLevel { account, room, page, limit: LIMIT, only_unread: false });
+                return self.read_all(me, Query::TopLevel { account, room, page, limit: LIMIT });
             }
             Request::Activity(wanted) => {
                 return self.read_all(me, Query::Activity(crate::ActivityQuery { account, room: None, wanted }));

@@ -49,6 +49,7 @@ use recent::import_cache::ImportCache;
 use recent::inbox_counts::InboxCountCache;
 use recent::membership_cache::MembershipCache;
 use recent::memtable::{FlushLimits, Memtable, SharedMemtable};
+use recent::room_cache::RoomCache;
 use recent::write_buffer::WriteBuffer;
 
 pub use compare::Difference;
@@ -81,6 +82,7 @@ pub struct StateStore {
     facts_cache: RefCell<FactsCache>,
     import_cache: RefCell<ImportCache>,
     memberships: RefCell<MembershipCache>,
+    room_cache: RefCell<RoomCache>,
     memtable: SharedMemtable,
     feed: search_index::Feed,
     /// The names that were created or deleted since the last commit, which readers of the file do not see yet.
@@ -158,6 +160,7 @@ impl StateStore {
             facts_cache: RefCell::default(),
             import_cache: RefCell::default(),
             memberships: RefCell::default(),
+            room_cache: RefCell::default(),
             feed: search_index::Feed::default(),
             conn,
             owner,
@@ -234,6 +237,7 @@ impl StateStore {
         }
         self.facts_cache.take();
         self.memberships.take();
+        self.room_cache.take();
         db::shrink_cache(&self.conn, CACHE_KIB)
     }
 
@@ -275,6 +279,7 @@ impl StateStore {
         self.facts_cache = RefCell::default();
         self.import_cache = RefCell::default();
         self.memberships = RefCell::default();
+        self.room_cache = RefCell::default();
         let pace = self.memtable.read().pace;
         let memtable = Memtable::load(&self.conn, self.progress.flushed, pace)?;
         *self.memtable.write() = memtable;

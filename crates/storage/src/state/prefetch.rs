@@ -87,8 +87,8 @@ impl Prefetcher {
         let known = self.store.take().filter(|(_, at)| *at == changed).map(|(store, _)| store);
         let store = known.map_or_else(|| self.open(), Ok)?;
         chat::answer(&store, query)?;
-        let (accounts, inbox_counts, facts_cache, memberships) = Default::default();
-        let store = StateStore { accounts, inbox_counts, facts_cache, memberships, ..store };
+        let (accounts, inbox_counts, facts_cache, memberships, room_cache) = Default::default();
+        let store = StateStore { accounts, inbox_counts, facts_cache, memberships, room_cache, ..store };
         self.store = Some((store, changed));
         Ok(())
     }

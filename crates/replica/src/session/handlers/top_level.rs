@@ -1,7 +1,8 @@
 //! Handlers for `toplevel`, and for the form of `chats` that counts only top-level messages as unread.
 
-use chat::limits::UNREAD_MAX;
-use chat::{AccountId, Answer, ChatSummary, HistoryPage, MessageId, Name, OkLine, Query, Reply};
+use std::collections::VecDeque;
+
+use chat::{AccountId, Answer, ChatSummary, HistoryPage, Name, OkLine, Query, Reply};
 
 use super::context::{HandlerContext, HandlerResult};
 use super::history::print;
@@ -12,6 +13,7 @@ use crate::session::messages::SessionOp;
 const QUERIES_MAX: usize = 50;
 /// The most queries of one `chats` for all of its rooms.
 const COUNTING_QUERIES_MAX: usize = 200;
+const ROOMS_PER_QUERY: usize = 100;
 
 /// Handles `toplevel`: prints a page of a room like one of `history`.
 pub async fn top_level(
@@ -26,8 +28,7 @@ pub async fn top_level(
     let mut queries = 0;
     let (mailbox, next) = loop {
         let read = if queries == 0 { SessionOp::Read } else { SessionOp::ReadLocal };
-        let query =
-            Query::TopLevel { account, room: room.clone(), page, limit: limit - found.len(), only_unread: false };
+        let query = Query::TopLevel { account, room: room.clone(), page, limit: limit - found.len() };
         let (mailbox, ids, next) = match ctx.answer(read(query)).await? {
             Answer::TopLevel { room, ids, next } => (room, ids, next),
             other => return Err(refused(&other)),
@@ -61,28 +62,21 @@ pub(super) async fn recount_unread(
     ctx.holds(
         chats.iter().map(|chat| size_of_val(chat) + chat.topic.as_ref().map_or(0, |topic| topic.as_str().len())).sum(),
     );
-    let mut queries_left = COUNTING_QUERIES_MAX;
-    for chat in chats.iter_mut().filter(|chat| chat.name.is_room() && chat.unread > 0) {
-        let mut before = MessageId(chat.newest.map_or(0, |(id, _)| id.0 + 1));
-        let mut unread = 0;
-        for _ in 0..queries_left.min(QUERIES_MAX) {
-            queries_left -= 1;
-            let limit = (UNREAD_MAX - unread) as usize;
-            let query = Query::TopLevel {
-                account,
-                room: chat.name.clone(),
-                page: HistoryPage::Before(before),
-                limit,
-                only_unread: true,
-            };
-            // The account may have left the room meanwhile.
-            let Answer::TopLevel { ids, next, .. } = ctx.answer(SessionOp::ReadLocal(query)).await? else { break };
-            unread += ids.len() as u64;
-            let Some(next) = next.filter(|_| unread < UNREAD_MAX) else {
-                chat.unread = unread;
-                break;
-            };
-            before = next;
+    let mut unread = VecDeque::from_iter(chats.iter_mut().filter(|chat| chat.name.is_room() && chat.unread > 0));
+    let mut unfinished = None;
+    for _ in 0..COUNTING_QUERIES_MAX {
+        let rooms = Vec::from_iter(unread.iter().take(ROOMS_PER_QUERY).map(|chat| chat.name.clone()));
+        if rooms.is_empty() {
+            break;
+        }
+        match ctx.answer(SessionOp::ReadLocal(Query::UnreadCounts { account, rooms, begun: unfinished })).await? {
+            Answer::UnreadCounts { counts, begun } => {
+                for (chat, count) in unread.drain(..counts.len()).zip(counts) {
+                    chat.unread = count;
+                }
+                unfinished = begun;
+            }
+            other => return Err(refused(&other)),
         }
     }
     Ok(())

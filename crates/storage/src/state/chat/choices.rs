@@ -1,6 +1,6 @@
 //! Stores in SQLite the blocks and notification levels that accounts have chosen.
 
-use chat::{AccountId, Choice, ChoiceStorage, Feature, Level, StorageBase as _};
+use chat::{AccountId, Choice, ChoiceStorage, Feature, Level, RoomStorage as _, StorageBase as _};
 use rusqlite::Params;
 
 use crate::db;
@@ -40,6 +40,11 @@ impl ChoiceStorage for StateStore {
     }
 
     fn choices_about(&self, account: AccountId, about: AccountId) -> Result<Vec<Choice>, StorageError> {
+        if account == about
+            && let Some(settings) = self.room_cache.borrow().get(about).and_then(|room| room.settings.clone())
+        {
+            return Ok(settings);
+        }
         if let Some(living) = self.accounts.borrow_mut().by_id(&self.conn, account)? {
             if living.chosen_about.is_none() {
                 let which = "WHERE account = ?1 ORDER BY about LIMIT ?2";
@@ -52,7 +57,11 @@ impl ChoiceStorage for StateStore {
         }
         let which = "WHERE account = ?1 AND about = ?2 ORDER BY kind";
         let found = self.choices_where(which, [Num::bound(account.0), Num::bound(about.0)])?;
-        Ok(found.into_iter().map(|(.., choice)| choice).collect())
+        let choices = Vec::from_iter(found.into_iter().map(|(.., choice)| choice));
+        if account == about && self.room(about)?.is_some() {
+            self.room_cache.borrow_mut().reserve(about).settings = Some(choices.clone());
+        }
+        Ok(choices)
     }
 
     fn accounts_with_level(&self, room: AccountId) -> Result<Vec<AccountId>, StorageError> {
@@ -68,6 +77,7 @@ impl ChoiceStorage for StateStore {
         exists: bool,
     ) -> Result<(), StorageError> {
         self.assert_open();
+        self.room_cache.get_mut().forget(account);
         let [kind, value] = kind_and_value(choice);
         if exists {
             if let Some(living) = self.accounts.borrow_mut().by_id(&self.conn, account)? {

@@ -1,6 +1,6 @@
 //! Stores in SQLite the present and former members of rooms.
 
-use chat::{AccountId, Departure, MemberRecord, MemberStorage, Name, RoomMember};
+use chat::{AccountId, Departure, MemberRecord, MemberStorage, Name, RoomMember, UnreadKind, UnreadTally};
 use rusqlite::{Params, params};
 
 use crate::db;
@@ -15,6 +15,14 @@ fn departure_key(departure: &Departure) -> [Num; 3] {
 }
 
 impl MemberStorage for StateStore {
+    fn cached_tally(&self, room: AccountId, account: AccountId, kind: UnreadKind) -> Option<UnreadTally> {
+        self.room_cache.borrow().get(room)?.tallies.get(&(account, kind)).copied()
+    }
+
+    fn cache_tally(&self, room: AccountId, account: AccountId, kind: UnreadKind, tally: UnreadTally) {
+        self.room_cache.borrow_mut().reserve(room).tallies.insert((account, kind), tally);
+    }
+
     fn member(&self, room: AccountId, account: AccountId) -> Result<Option<RoomMember>, StorageError> {
         let within = params![Num::bound(room.0), Num::bound(account.0)];
         Ok(self.members_of(room, "WHERE room = ?1 AND account = ?2", within)?.pop())

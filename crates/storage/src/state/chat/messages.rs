@@ -76,6 +76,7 @@ impl MessageStorage for StateStore {
         self.assert_open();
         self.buffer.get_mut().empty(&self.conn)?;
         let mut message = self.message(account, id)?;
+        self.room_cache.get_mut().forget(account);
         let other = message.other(account);
         let erased = self.memtable.write().erase(account, id);
         match erased {
@@ -93,6 +94,7 @@ impl MessageStorage for StateStore {
     fn erase_room_messages(&mut self, room: AccountId, ids: &[MessageId]) -> Result<(), StorageError> {
         self.assert_open();
         self.buffer.get_mut().empty(&self.conn)?;
+        self.room_cache.get_mut().forget(room);
         let mut memtable = self.memtable.write();
         let flushed: Vec<u64> = ids.iter().filter(|id| memtable.erase(room, **id).is_none()).map(|id| id.0).collect();
         drop(memtable);

@@ -49,6 +49,7 @@ impl RoomStorage for StateStore {
     fn remove_room(&mut self, room: &Room) -> Result<(), StorageError> {
         self.mark_deleted(&Account { id: room.id, name: room.name.clone(), password: None })?;
         self.memberships.take();
+        self.room_cache.get_mut().forget(room.id);
         self.delete_rows_of_room(room.id)
     }
 }

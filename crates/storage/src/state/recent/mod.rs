@@ -7,4 +7,5 @@ pub(super) mod import_cache;
 pub(super) mod inbox_counts;
 pub(super) mod membership_cache;
 pub(super) mod memtable;
+pub(super) mod room_cache;
 pub(super) mod write_buffer;
