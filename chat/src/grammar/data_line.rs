@@ -136,6 +136,8 @@ pub enum DataLine<'a> {
     ActivityMessage { id: MessageId, root: Option<MessageId>, from: &'a str, time: Millis, text: &'a str },
     /// For `activity`: follows the message of a reply, with the beginning of its thread's root, unless that is gone.
     ActivityRoot { id: MessageId, from: &'a str, text: &'a str },
+    /// For `unread`: a chat that is marked as unread from this message on.
+    Unread { chat: &'a str, from: MessageId },
     /// For `groups`: a group chat, with the first of its other members.
     Group { room: &'a str, members: u64, others: Vec<&'a str> },
     /// For `traits`: what is special about an account.
@@ -207,7 +209,8 @@ lines! { extensible DataLine {
     "activity" Activity { id, chat, is_mention: Mention, is_new: New },
     "activity_message" ActivityMessage { id, root: OrEmpty, from, time, text: Rest },
     "activity_root" ActivityRoot { id, from, text: Rest },
-    "group" Group { room, members, others: Spaces },
+    "unread" Unread { chat, from },
+        "group" Group { room, members, others: Spaces },
     "traits" Traits { name, words: Spaces },
     "unmatched" Unmatched { name, has_account: Outside },
     "integration" Integration { id, purpose, name, creator, created, used: OrDash },

@@ -50,6 +50,10 @@ pub enum OkLine<'a> {
     Skim { room: &'a str, up_to: MessageId },
     /// A page of `count` top-level messages was printed. `next` is the position of the next page, if there may be one.
     TopLevel { count: u64, next: Option<MessageId> },
+    /// Ends the list of unread marks.
+    UnreadMarks { count: u64 },
+    /// An unread mark was set or removed.
+    Unread,
     /// Ends the results of a search.
     Find { count: u64 },
     /// Ends the unmatched mentions of a message.
@@ -212,7 +216,9 @@ lines! { extensible OkLine {
     "seen" Seen {},
     "skim" Skim { room, up_to },
     "toplevel" TopLevel { count, next: OrEmpty },
-    "find" Find { count },
+    "unread" UnreadMarks { count },
+        "unread" Unread {},
+        "find" Find { count },
     "mentions" Mentions { count },
     "notify" RoomLevels { room, own, default },
     "notify" Notify { chat, level },

@@ -128,6 +128,8 @@ pub enum Answer {
     Members { members: Vec<MemberSummary>, all: u64 },
     /// For [`Query::UnreadCounts`]: the `counts` of the first rooms, and the tally that is `begun` for the next one.
     UnreadCounts { counts: Vec<u64>, begun: Option<UnreadTally> },
+    /// For [`Query::UnreadMarks`]: each chat with its first unread message.
+    UnreadMarks(Vec<(Name, MessageId)>),
     /// The chats for [`Query::Chats`], the most recently active first.
     Chats(Vec<ChatSummary>),
     /// The answer to [`Query::Read`]: how far the account has read the chat, and the greater of that id and the requested one. The

@@ -35,6 +35,7 @@ mod undelivered;
 pub(super) mod unpushed;
 
 use crate::requests::names::NameCollector;
+use crate::requests::unread_marks;
 use crate::rules::context::{OrRefused, catch_refusal};
 use crate::rules::operator;
 use crate::{Answer, ErrCode, HistoryPage, PasswordHash, Query, Storage, Subscribed, pager, predict_outcome};
@@ -148,6 +149,7 @@ fn answer_or_refuse<S: Storage>(storage: &S, query: &Query) -> OrRefused<Answer,
             Answer::Chats(chats::chats(storage, principal, after.as_ref(), *limit)?)
         }
         Query::UnreadCounts { account, rooms, begun } => top_level::count_unread(storage, *account, rooms, *begun)?,
+        Query::UnreadMarks(account) => Answer::UnreadMarks(unread_marks::list(storage, *account)?),
         Query::Read { account, chat, up_to } => chats::read(storage, *account, chat, *up_to)?,
         Query::AckStep { account, shown, to, limit } => undelivered::ack_step(storage, *account, shown, *to, *limit)?,
         Query::Feed { account, after, limit, bytes_max } => {

@@ -144,6 +144,8 @@ pub enum Query {
     Activity(ActivityQuery),
     /// Counts the unread top-level messages of some rooms. `begun` is from the previous answer.
     UnreadCounts { account: AccountId, rooms: Vec<Name>, begun: Option<UnreadTally> },
+    /// Lists the chats that this account has marked as unread.
+    UnreadMarks(AccountId),
     /// The first half of `read`: finds how far the account has read the chat.
     Read { account: AccountId, chat: Name, up_to: HistoryPosition },
     /// For an `ack` of many messages, which is applied in batches: finds where the next batch towards the id `to` ends. One batch covers at
@@ -188,6 +190,7 @@ impl Query {
             Query::Devices(_) => "device",
             Query::People(query) => query.name(),
             Query::UnreadCounts { .. } => "chats",
+            Query::UnreadMarks(_) => "unread",
             Query::Read { .. } => "read",
             Query::AckStep { .. } => "ack",
         }

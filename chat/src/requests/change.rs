@@ -17,6 +17,7 @@ use super::rooms::changes::RoomRequest;
 use super::threads::followers::FollowRequest;
 use super::tickets::devices::LabelChange;
 use super::tickets::push::PushChange;
+use super::unread_marks::UnreadRequest;
 use crate::rules::context::{ApplyContext, OrRefused};
 use crate::rules::rule::Rule;
 use crate::{
@@ -102,6 +103,8 @@ changes! {
     Profile(ProfileChange),
     /// The pinning of a message, or the removal of its pin.
     Pin(PinRequest),
+    /// A change to the chats that the account has marked as unread.
+    Unread(UnreadRequest),
     /// A change to whether the account follows a thread.
     Follow(FollowRequest),
     /// A change to what the account has seen.

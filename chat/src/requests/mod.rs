@@ -56,6 +56,7 @@ mod settings;
 pub(crate) mod successors;
 pub(crate) mod threads;
 pub(crate) mod tickets;
+pub(crate) mod unread_marks;
 pub(crate) mod visible;
 
 /// The result of parsing one line from a client.
@@ -233,6 +234,8 @@ pub enum Request {
     Traits(Vec<Name>),
     /// `codes` (op 70): lists the texts of reasons with their codes.
     Codes,
+    /// `unread` (op 71) without arguments. It becomes [`crate::Query::UnreadMarks`].
+    UnreadMarks,
     /// `help`, which is answered with one line for each op: [`help_lines`].
     Help,
     /// `quit`, which closes the connection after the replies to earlier requests.
@@ -392,6 +395,7 @@ ops! {
     "68" SCHEDULE: pager,
     "69" DEVICE: devices,
     "70" CODES: connection,
+    "71" UNREAD: unread_marks,
     "help" HELP: connection,
     "quit" QUIT: connection,
 }

@@ -197,6 +197,8 @@ tokens! {
         TopicBy = "topic_by",
         /// The account's own profile has changed. The event's `value` names the setting.
         Profile = "profile",
+        /// The account has marked the chat as unread from the message `value` on, or `value` is `off`.
+        Unread = "unread",
     }
 }
 

@@ -144,7 +144,7 @@ fn kind(body: &Body, command: Option<&Command>) -> EntryKind {
             Command::Ack { .. } => EntryKind::Ack,
             Command::Change { change: Change::Room(_) | Change::Integration(_), .. } => EntryKind::Room,
             Command::Change {
-                change: Change::Message(_) | Change::Pin(_) | Change::Follow(_) | Change::Seen(_),
+                change: Change::Message(_) | Change::Pin(_) | Change::Follow(_) | Change::Seen(_) | Change::Unread(_),
                 ..
             } => EntryKind::Message,
             Command::Change { change: Change::Choice(_) | Change::PruneBlocks(_) | Change::Profile(_), .. } => {

@@ -200,6 +200,7 @@ impl Run {
             | Request::HostSetup
             | Request::Link(_)
             | Request::Codes
+            | Request::UnreadMarks
             | Request::Help
             | Request::Device(_)
             | Request::Quit => return,

@@ -109,6 +109,7 @@ fn feature_of_change(change: &Change) -> Option<Feature> {
         Change::NewLink(_) => Feature::Links,
         Change::Acceptance(_) => Feature::Welcomes,
         Change::Profile(_) | Change::Admin(_) => Feature::Profiles,
+        Change::Unread(_) => Feature::UnreadMarks,
         Change::Pin(_) => Feature::Pins,
         Change::Follow(_) | Change::Seen(_) => Feature::Followers,
     })

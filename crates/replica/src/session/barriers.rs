@@ -12,7 +12,7 @@ use super::handlers::{
     create_link, describe_link, device, file, find, groups, handle_change, help, history, host_setup, incidents,
     job_heartbeats, levels, list, list_integrations, list_links, login, logout, look_back, members, mentions,
     newcomers, oncall, own_calendar, passwd, people, pins, profile, push, read, redeem, reply, revoke, room_levels,
-    rooms, schedule, shifts, skim, status, thread, threads, ticket, top_level, traits, who, whois,
+    rooms, schedule, shifts, skim, status, thread, threads, ticket, top_level, traits, unread_marks, who, whois,
 };
 use super::jobs::JobResult;
 use super::messages::{FileRequest, RetryLater, SessionResponse, unknown};
@@ -103,6 +103,7 @@ impl SessionCore {
                 self.start_handler(|ctx| reply(ctx, principal, key, id, text, is_broadcast))
             }
             (Request::Find(wanted), Some(principal)) => self.start_handler(|ctx| find(ctx, principal, wanted)),
+            (Request::UnreadMarks, Some(Principal { id, .. })) => self.start_handler(|ctx| unread_marks(ctx, id)),
             (Request::Levels, Some(principal)) => self.start_handler(|ctx| levels(ctx, principal)),
             (Request::RoomLevels(room), Some(Principal { id, .. })) => {
                 self.start_handler(|ctx| room_levels(ctx, id, room))

@@ -1,10 +1,10 @@
-//! Handlers for `activity` and `skim`.
+//! Handlers for `activity`, `skim` and `unread`.
 
 use bytes::BytesMut;
 use chat::limits::ACTIVITY_ITEMS_MAX;
 use chat::{
-    AccountId, ActivityPage, ActivityQuery, ActivityRequest, Answer, Change, HistoryPosition, IdRange, MessageId, Name,
-    OkLine, Principal, Query, ReadMark, Reply, SeenChange,
+    AccountId, ActivityPage, ActivityQuery, ActivityRequest, Answer, Change, DataLine, HistoryPosition, IdRange,
+    MessageId, Name, OkLine, Principal, Query, ReadMark, Reply, SeenChange,
 };
 
 use super::changes::handle_change;
@@ -91,4 +91,17 @@ async fn may_pass_new_item(ctx: &HandlerContext, mark: ReadMark) -> Result<bool,
         }
     }
     Ok(true)
+}
+
+/// Handles `unread` without arguments.
+pub async fn unread_marks(ctx: HandlerContext, account: AccountId) -> HandlerResult {
+    ctx.needs_login();
+    let marks = match ctx.read(Query::UnreadMarks(account)).await? {
+        Answer::UnreadMarks(marks) => marks,
+        other => return Err(refused(&other)),
+    };
+    for (chat, from) in &marks {
+        ctx.print_data(&DataLine::Unread { chat: chat.as_str(), from: *from });
+    }
+    Ok(ctx.done(OkLine::UnreadMarks { count: marks.len() as u64 }))
 }

@@ -36,7 +36,7 @@ mod threads;
 pub(super) mod tickets;
 mod top_level;
 
-pub(super) use activity::{activity, skim};
+pub(super) use activity::{activity, skim, unread_marks};
 pub(super) use changes::{blocked, handle_change, levels, reply, room_levels};
 pub(super) use contacts::contact;
 pub(super) use create::{create, passwd};
