@@ -103,6 +103,7 @@ pub use requests::pins::PinRequest;
 pub use requests::profiles::ProfileChange;
 pub use requests::pruning::PruneBlocks;
 pub use requests::rooms::MemberSummary;
+pub use requests::rooms::archive::ArchiveRequest;
 pub use requests::rooms::changes::RoomRequest;
 pub use requests::rooms::groups::may_be_group;
 pub use requests::threads::followers::FollowRequest;

@@ -19,7 +19,8 @@
 
 use crate::limits::{KEYS_PER_ACCOUNT_MAX, OPERATOR_KEYS_MAX};
 use crate::requests::change::Change;
-use crate::requests::integrations::access::{POSTING, room_for, room_of_program};
+use crate::requests::integrations::access::room_of_program;
+use crate::requests::rooms::messages::room_for_message;
 use crate::requests::{accounts, message_changes, messages, tickets};
 use crate::{
     Account, AccountId, Command, Effect, ErrCode, Feature, IdempotencyRecord, MessageId, Millis, OPERATOR, Outcome,
@@ -186,7 +187,7 @@ fn check<S: Storage>(storage: &S, quota: &Quota, command: &Command) -> OrRefused
         Command::Redeem(redemption) => redemption.check(storage, quota).map(drop),
         Command::Send { principal, to, text, context, .. } => {
             let to = match to.is_room() {
-                true => room_for(storage, principal.id, to, POSTING)?.id,
+                true => room_for_message(storage, principal.id, to)?.id,
                 false => messages::recipient(storage, principal.id, to, text, quota)?,
             };
             context.facts(storage, principal, to).map(drop)

@@ -138,6 +138,8 @@ pub enum DataLine<'a> {
     ActivityRoot { id: MessageId, from: &'a str, text: &'a str },
     /// For `unread`: a chat that is marked as unread from this message on.
     Unread { chat: &'a str, from: MessageId },
+    /// For `archive`: an archived room.
+    Archived { room: &'a str },
     /// For `groups`: a group chat, with the first of its other members.
     Group { room: &'a str, members: u64, others: Vec<&'a str> },
     /// For `traits`: what is special about an account.
@@ -210,6 +212,7 @@ lines! { extensible DataLine {
     "activity_message" ActivityMessage { id, root: OrEmpty, from, time, text: Rest },
     "activity_root" ActivityRoot { id, from, text: Rest },
     "unread" Unread { chat, from },
+        "archived" Archived { room },
         "group" Group { room, members, others: Spaces },
     "traits" Traits { name, words: Spaces },
     "unmatched" Unmatched { name, has_account: Outside },

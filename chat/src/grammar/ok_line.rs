@@ -54,6 +54,12 @@ pub enum OkLine<'a> {
     UnreadMarks { count: u64 },
     /// An unread mark was set or removed.
     Unread,
+    /// Ends a page of archived rooms. Unless it is the last, the next one begins after the name.
+    ArchivedRooms { count: u64, next_after: Option<&'a str> },
+    /// The room is archived.
+    Archive { room: &'a str },
+    /// The room is not archived.
+    Unarchive { room: &'a str },
     /// Ends the results of a search.
     Find { count: u64 },
     /// Ends the unmatched mentions of a message.
@@ -218,6 +224,9 @@ lines! { extensible OkLine {
     "toplevel" TopLevel { count, next: OrEmpty },
     "unread" UnreadMarks { count },
         "unread" Unread {},
+        "archive" ArchivedRooms { count, next_after },
+        "archive" Archive { room },
+        "unarchive" Unarchive { room },
         "find" Find { count },
     "mentions" Mentions { count },
     "notify" RoomLevels { room, own, default },

@@ -146,6 +146,8 @@ pub enum Query {
     UnreadCounts { account: AccountId, rooms: Vec<Name>, begun: Option<UnreadTally> },
     /// Lists the chats that this account has marked as unread.
     UnreadMarks(AccountId),
+    /// Like [`Query::Rooms`], but lists only those that are archived.
+    ArchivedRooms { account: AccountId, after: Option<Name>, limit: usize },
     /// The first half of `read`: finds how far the account has read the chat.
     Read { account: AccountId, chat: Name, up_to: HistoryPosition },
     /// For an `ack` of many messages, which is applied in batches: finds where the next batch towards the id `to` ends. One batch covers at
@@ -191,6 +193,7 @@ impl Query {
             Query::People(query) => query.name(),
             Query::UnreadCounts { .. } => "chats",
             Query::UnreadMarks(_) => "unread",
+            Query::ArchivedRooms { .. } => "archive",
             Query::Read { .. } => "read",
             Query::AckStep { .. } => "ack",
         }

@@ -1,5 +1,6 @@
 //! Answers `rooms` and `members`.
 
+use crate::requests::rooms::archive::is_archived;
 use crate::requests::rooms::membership::room;
 use crate::rules::context::{OrRefused, Refused};
 use crate::{AccountId, Answer, ErrCode, MemberSummary, Name, Room, RoomMember, Storage};
@@ -25,6 +26,23 @@ pub(super) fn rooms<S: Storage>(
         }
     }
     Ok((shown, next))
+}
+
+/// Like [`rooms`], but returns only the archived ones.
+pub(super) fn archived<S: Storage>(
+    storage: &S,
+    account: AccountId,
+    after: Option<&Name>,
+    limit: usize,
+) -> Result<Answer, S::Error> {
+    let (all, next) = rooms(storage, account, after, limit)?;
+    let mut rooms = Vec::new();
+    for room in all {
+        if is_archived(storage, room.id)? {
+            rooms.push(room);
+        }
+    }
+    Ok(Answer::Rooms { rooms, next })
 }
 
 /// Answers `members` with a page of the room's members, the owner first, and their total number.

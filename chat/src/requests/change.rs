@@ -13,6 +13,7 @@ use super::message_changes::MessageRequest;
 use super::pins::PinRequest;
 use super::profiles::ProfileChange;
 use super::pruning::PruneBlocks;
+use super::rooms::archive::ArchiveRequest;
 use super::rooms::changes::RoomRequest;
 use super::threads::followers::FollowRequest;
 use super::tickets::devices::LabelChange;
@@ -105,6 +106,8 @@ changes! {
     Pin(PinRequest),
     /// A change to the chats that the account has marked as unread.
     Unread(UnreadRequest),
+    /// The archiving or reopening of a room.
+    Archive(ArchiveRequest),
     /// A change to whether the account follows a thread.
     Follow(FollowRequest),
     /// A change to what the account has seen.

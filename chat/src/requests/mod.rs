@@ -31,6 +31,7 @@ use arguments::BadArguments;
 use change::Change;
 use find::SearchQuery;
 use integrations::changes::IntegrationChange;
+use rooms::archive;
 use tickets::devices::{self, DeviceRequest};
 use tickets::push::{self, PushRequest};
 
@@ -236,6 +237,8 @@ pub enum Request {
     Codes,
     /// `unread` (op 71) without arguments. It becomes [`crate::Query::UnreadMarks`].
     UnreadMarks,
+    /// `archive` (op 72) without a room. It becomes [`crate::Query::ArchivedRooms`].
+    ArchivedRooms { after: Option<Name> },
     /// `help`, which is answered with one line for each op: [`help_lines`].
     Help,
     /// `quit`, which closes the connection after the replies to earlier requests.
@@ -396,6 +399,8 @@ ops! {
     "69" DEVICE: devices,
     "70" CODES: connection,
     "71" UNREAD: unread_marks,
+    "72" ARCHIVE: archive,
+    "73" UNARCHIVE: archive,
     "help" HELP: connection,
     "quit" QUIT: connection,
 }

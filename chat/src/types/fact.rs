@@ -218,4 +218,6 @@ pub enum Choice {
     Offered,
     /// All members of the room may set its topic. This is stored as a setting of the room about itself, too.
     MembersSetTopic,
+    /// The room is archived, which is another such setting.
+    Archived,
 }

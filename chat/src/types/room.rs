@@ -197,6 +197,10 @@ tokens! {
         TopicBy = "topic_by",
         /// The account's own profile has changed. The event's `value` names the setting.
         Profile = "profile",
+        /// `by` archived the room.
+        Archived = "archived",
+        /// `by` reopened the room.
+        Unarchived = "unarchived",
         /// The account has marked the chat as unread from the message `value` on, or `value` is `off`.
         Unread = "unread",
     }

@@ -142,7 +142,9 @@ fn kind(body: &Body, command: Option<&Command>) -> EntryKind {
             | Command::FirstAdminLink(_)
             | Command::Import(_) => EntryKind::Operator,
             Command::Ack { .. } => EntryKind::Ack,
-            Command::Change { change: Change::Room(_) | Change::Integration(_), .. } => EntryKind::Room,
+            Command::Change { change: Change::Room(_) | Change::Integration(_) | Change::Archive(_), .. } => {
+                EntryKind::Room
+            }
             Command::Change {
                 change: Change::Message(_) | Change::Pin(_) | Change::Follow(_) | Change::Seen(_) | Change::Unread(_),
                 ..

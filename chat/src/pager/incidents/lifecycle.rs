@@ -149,6 +149,7 @@ pub(crate) fn open<S: Storage>(
     archives::open(storage, id)?;
     records::open(storage, &mut incident, entry.time)?;
     storage.set_incident(&incident)?;
+    entry.set_archived(storage, &me.name, &room, false)?;
     entry.store_room_message(storage, me, room, &alert.text, facts)?;
     entry.announce_timer(incident.room, 0);
     Ok(id)

@@ -167,7 +167,7 @@ pub(crate) fn can_see<S: Storage>(storage: &S, admin: AccountId, room: &Room) ->
 }
 
 /// Returns the room with this name, and refuses with `NO_SUCH_ROOM` if the admin cannot see it.
-fn visible_room<S: Storage>(storage: &S, admin: AccountId, name: &Name) -> OrRefused<Room, S> {
+pub(crate) fn visible_room<S: Storage>(storage: &S, admin: AccountId, name: &Name) -> OrRefused<Room, S> {
     let room = room(storage, name)?;
     if can_see(storage, admin, &room)? { Ok(room) } else { Err(Refused(ErrCode::NoSuchRoom)) }
 }

@@ -1,14 +1,22 @@
 //! The rules of the messages in a room: posting and erasing them.
 
+use super::archive::is_archived;
 use crate::limits::EVENT_IDS_MAX;
 use crate::pager::chat_changes;
 use crate::requests::integrations::access::{POSTING, room_for};
 use crate::requests::threads::followers::erase_with_records;
-use crate::rules::context::{ApplyContext, OrRefused};
+use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::{
-    AccountId, Effect, EventKind, Fact, Feature, HistoryPage, IdRange, Message, MessageExtras, MessageId, Name,
-    Outcome, Principal, Room, Storage, Text,
+    AccountId, Effect, ErrCode, EventKind, Fact, Feature, HistoryPage, IdRange, Message, MessageExtras, MessageId,
+    Name, Outcome, Principal, Room, Storage, Text,
 };
+
+/// Returns the room with this name, if it takes a message from the account.
+#[inline]
+pub(crate) fn room_for_message<S: Storage>(storage: &S, account: AccountId, name: &Name) -> OrRefused<Room, S> {
+    let room = room_for(storage, account, name, POSTING)?;
+    if is_archived(storage, room.id)? { Err(Refused(ErrCode::Forbidden)) } else { Ok(room) }
+}
 
 impl ApplyContext<'_> {
     /// Stores a message in a room, and pushes it to the members.
@@ -20,7 +28,7 @@ impl ApplyContext<'_> {
         text: &Text,
         context: &MessageExtras,
     ) -> OrRefused<Outcome, S> {
-        let room = room_for(storage, me.id, to, POSTING)?;
+        let room = room_for_message(storage, me.id, to)?;
         let mut facts = context.facts(storage, me, room.id)?;
         self.add_reply(storage, me, &room, context, &mut facts)?;
         self.store_room_message(storage, me, room, text, facts)?;

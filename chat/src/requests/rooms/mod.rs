@@ -12,6 +12,7 @@ use crate::{
 };
 
 pub(crate) mod abandoned;
+pub(crate) mod archive;
 pub(crate) mod changes;
 pub(crate) mod groups;
 pub(crate) mod membership;

@@ -101,6 +101,12 @@ impl Run {
             }
             Request::Erase { ids } => Command::Erase { principal, key, ids },
             Request::Ack { id } => Command::Ack { principal, key, id, ranges: vec![IdRange::new(MessageId(0), id)] },
+            // A replica refuses these before their format.
+            Request::Change(Change::Unread(_) | Change::Archive(_))
+                if !self.world.state.has_feature(Feature::UnreadMarks) =>
+            {
+                return;
+            }
             Request::Change(change) => Command::Change { principal, key, change },
             Request::CreateLink(request) => {
                 let password_fingerprint = PasswordFingerprint::of(Some(&password));
@@ -200,6 +206,7 @@ impl Run {
             | Request::HostSetup
             | Request::Link(_)
             | Request::Codes
+            | Request::ArchivedRooms { .. }
             | Request::UnreadMarks
             | Request::Help
             | Request::Device(_)

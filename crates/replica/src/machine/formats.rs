@@ -110,6 +110,7 @@ fn feature_of_change(change: &Change) -> Option<Feature> {
         Change::Acceptance(_) => Feature::Welcomes,
         Change::Profile(_) | Change::Admin(_) => Feature::Profiles,
         Change::Unread(_) => Feature::UnreadMarks,
+        Change::Archive(_) => Feature::ArchivedRooms,
         Change::Pin(_) => Feature::Pins,
         Change::Follow(_) | Change::Seen(_) => Feature::Followers,
     })

@@ -8,11 +8,12 @@ use super::core::SessionCore;
 use super::handlers::codes::codes;
 use super::handlers::tickets::hash;
 use super::handlers::{
-    DeviceOwner, accept, accept_key, activity, blocked, calendar, cards, chats, contact, create, create_integration,
-    create_link, describe_link, device, file, find, groups, handle_change, help, history, host_setup, incidents,
-    job_heartbeats, levels, list, list_integrations, list_links, login, logout, look_back, members, mentions,
-    newcomers, oncall, own_calendar, passwd, people, pins, profile, push, read, redeem, reply, revoke, room_levels,
-    rooms, schedule, shifts, skim, status, thread, threads, ticket, top_level, traits, unread_marks, who, whois,
+    DeviceOwner, accept, accept_key, activity, archived_rooms, blocked, calendar, cards, chats, contact, create,
+    create_integration, create_link, describe_link, device, file, find, groups, handle_change, help, history,
+    host_setup, incidents, job_heartbeats, levels, list, list_integrations, list_links, login, logout, look_back,
+    members, mentions, newcomers, oncall, own_calendar, passwd, people, pins, profile, push, read, redeem, reply,
+    revoke, room_levels, rooms, schedule, shifts, skim, status, thread, threads, ticket, top_level, traits,
+    unread_marks, who, whois,
 };
 use super::jobs::JobResult;
 use super::messages::{FileRequest, RetryLater, SessionResponse, unknown};
@@ -104,6 +105,9 @@ impl SessionCore {
             }
             (Request::Find(wanted), Some(principal)) => self.start_handler(|ctx| find(ctx, principal, wanted)),
             (Request::UnreadMarks, Some(Principal { id, .. })) => self.start_handler(|ctx| unread_marks(ctx, id)),
+            (Request::ArchivedRooms { after }, Some(Principal { id, .. })) => {
+                self.start_handler(|ctx| archived_rooms(ctx, id, after))
+            }
             (Request::Levels, Some(principal)) => self.start_handler(|ctx| levels(ctx, principal)),
             (Request::RoomLevels(room), Some(Principal { id, .. })) => {
                 self.start_handler(|ctx| room_levels(ctx, id, room))

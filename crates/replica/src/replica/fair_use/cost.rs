@@ -67,6 +67,7 @@ fn estimate_change(change: &Change) -> usize {
         | Change::Hold(_)
         | Change::Profile(_)
         | Change::Pin(_)
+        | Change::Archive(_)
         | Change::Unread(_)
         | Change::Follow(_)
         | Change::Integration(_)

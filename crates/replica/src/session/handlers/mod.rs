@@ -51,7 +51,7 @@ pub(super) use look_back::look_back;
 pub(super) use names::{list, who};
 pub(super) use paging::{calendar, cards, incidents, job_heartbeats, oncall};
 pub(super) use people::{groups, mentions, newcomers, people, profile, traits, whois};
-pub(super) use rooms::{chats, members, read, rooms};
+pub(super) use rooms::{archived_rooms, chats, members, read, rooms};
 pub(super) use schedule::{own_calendar, schedule};
 pub(super) use shifts::shifts;
 pub(super) use status::status;

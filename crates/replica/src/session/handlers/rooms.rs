@@ -1,8 +1,8 @@
 //! Handlers for `rooms` and `members`, which list rooms and their members, and for `chats` and `read`, which track what is unread.
 
 use chat::{
-    AccountId, Answer, ChatSummary, Done, HistoryPosition, MemberSummary, Name, Outcome, Pattern, Query, ReadMark,
-    Reply, Room,
+    AccountId, Answer, ChatSummary, DataLine, Done, HistoryPosition, MemberSummary, Name, OkLine, Outcome, Pattern,
+    Query, ReadMark, Reply, Room,
 };
 
 use super::context::{HandlerContext, HandlerOutcome, HandlerResult};
@@ -12,6 +12,9 @@ use super::top_level::recount_unread;
 use crate::session::limits::ROOMS_PER_PAGE;
 use crate::session::messages::{SessionOp, SessionResponse};
 use crate::session::search::{Search, SearchResult};
+
+/// The most rooms in one reply to `archive`.
+const ARCHIVED_ROOMS_MAX: usize = 100;
 
 pub async fn members(ctx: HandlerContext, account: AccountId, room: Name, after: Option<Name>) -> HandlerResult {
     match ctx.read(Query::Members { account, room: room.clone(), after, limit: ctx.config.list }).await? {
@@ -53,6 +56,32 @@ pub async fn rooms(
         }
         next = SessionOp::ReadLocal(Query::Rooms { account, after, limit: ROOMS_PER_PAGE });
     }
+}
+
+/// Handles `archive` without a room.
+pub async fn archived_rooms(ctx: HandlerContext, account: AccountId, mut after: Option<Name>) -> HandlerResult {
+    ctx.needs_login();
+    let mut found = Vec::new();
+    let mut read: fn(Query) -> SessionOp = SessionOp::Read;
+    let is_cut = loop {
+        match ctx.answer(read(Query::ArchivedRooms { account, after, limit: ROOMS_PER_PAGE })).await? {
+            Answer::Rooms { rooms, next } => {
+                found.extend(rooms.into_iter().map(|room| room.name));
+                after = next;
+            }
+            other => return Err(refused(&other)),
+        }
+        if after.is_none() || found.len() > ARCHIVED_ROOMS_MAX {
+            break found.len() > ARCHIVED_ROOMS_MAX;
+        }
+        read = SessionOp::ReadLocal;
+    };
+    found.truncate(ARCHIVED_ROOMS_MAX);
+    for room in &found {
+        ctx.print_data(&DataLine::Archived { room: room.as_str() });
+    }
+    let next_after = found.last().filter(|_| is_cut).map(Name::as_str);
+    Ok(ctx.done(OkLine::ArchivedRooms { count: found.len() as u64, next_after }))
 }
 
 pub async fn chats(ctx: HandlerContext, account: AccountId, query: Query, counts_top_level: bool) -> HandlerResult {

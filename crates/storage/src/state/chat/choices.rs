@@ -18,6 +18,7 @@ const BLOCKED: u64 = 2;
 const OFFERED: u64 = 3;
 
 const MEMBERS_SET_TOPIC: u64 = 4;
+const ARCHIVED: u64 = 5;
 
 const LEVELS: [Level; 3] = [Level::All, Level::Mentioned, Level::Nothing];
 
@@ -28,6 +29,7 @@ fn kind_and_value(choice: Choice) -> [u64; 2] {
     match choice {
         Choice::Level(level) => [LEVEL, level as u64],
         Choice::Blocked => [BLOCKED, 0],
+        Choice::Archived => [ARCHIVED, 0],
         Choice::Offered => [OFFERED, 0],
         Choice::MembersSetTopic => [MEMBERS_SET_TOPIC, 0],
     }
@@ -100,6 +102,7 @@ impl StateStore {
         let read = |[account, about, kind, value]: [u64; 4], []: [&str; 0]| {
             let choice = match kind {
                 BLOCKED => Choice::Blocked,
+                ARCHIVED => Choice::Archived,
                 OFFERED => Choice::Offered,
                 MEMBERS_SET_TOPIC => Choice::MembersSetTopic,
                 _ => Choice::Level(*LEVELS.get(usize::try_from(value).ok()?)?),
