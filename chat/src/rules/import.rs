@@ -15,9 +15,9 @@ use crate::limits::{IMPORT_CLEAN_IDS_MAX, QUIET_RANGES_MAX, UNREAD_MAX};
 use crate::requests::threads::followers::add_quiet_reply;
 use crate::types::room::access_word;
 use crate::{
-    Account, AccountId, ActivityRecord, Departure, Effect, ErrCode, EventKind, Fact, Feature, HistoryPage, IdRange,
-    ImportId, ImportRecord, ImportStep, ImportTrace, ImportedMessage, MessageId, Millis, Name, Outcome, PasswordHash,
-    Principal, Profile, Room, Storage,
+    Account, AccountId, ActivityRecord, Choice, Departure, Effect, ErrCode, EventKind, Fact, Feature, HistoryPage,
+    IdRange, ImportId, ImportRecord, ImportStep, ImportTrace, ImportedMessage, MessageId, Millis, Name, Outcome,
+    PasswordHash, Principal, Profile, Room, Storage,
 };
 
 /// The key under which an import that leaves traces remembers the index of its first entry. No name contains a `>`.
@@ -86,7 +86,7 @@ pub(crate) fn apply<S: Storage>(
             };
             storage.set_imported_id(import, name.as_str(), id.0)?;
         }
-        ImportStep::Room { name, topic } => {
+        ImportStep::Room { name, topic, is_archived } => {
             if storage.account_id(name)?.is_some() {
                 return Err(Refused(ErrCode::NameTaken));
             }
@@ -102,6 +102,9 @@ pub(crate) fn apply<S: Storage>(
                 oldest: MessageId(0),
             })?;
             storage.set_imported_id(import, name.as_str(), entry.index)?;
+            if *is_archived {
+                storage.set_choice(AccountId(entry.index), AccountId(entry.index), Choice::Archived, true)?;
+            }
         }
         ImportStep::Message(message) => {
             store_message(storage, import, message, entry)?;
@@ -213,6 +216,9 @@ fn store_message<S: Storage>(
         && let Some(original) = storage.imported_id(import, &thread_key(thread))?
     {
         storage.set_fact(id, &Fact::Replied(MessageId(original)), true)?;
+        if message.is_broadcast {
+            storage.set_fact(id, &Fact::Broadcast, true)?;
+        }
         add_quiet_reply(storage, to, MessageId(original), from, &[])?;
     }
     if let Some(thread) = message.thread {

@@ -19,6 +19,8 @@
 //! identify|bob|<origin>|<id, if an earlier import created it>      followed by `|bot` for a bot
 //! thread|<thread>|#ops|<id of its first message>
 //! ```
+//!
+//! Log format 18 adds `archived-room` and `broadcast`, which have the fields of `room` and `message`.
 
 use std::fmt;
 
@@ -103,7 +105,7 @@ pub enum ImportStep {
         password: PasswordHash,
     },
     /// Creates a private room without members.
-    Room { name: Name, topic: Option<Text> },
+    Room { name: Name, topic: Option<Text>, is_archived: bool },
     /// Stores a message as delivered and read.
     Message(Box<ImportedMessage>),
     /// Adds the reaction of the account `by` to the last imported message, whose recipient is `to`.
@@ -130,6 +132,8 @@ pub struct ImportedMessage {
     pub thread: Option<u64>,
     /// The `thread` number of the message to which this one replies.
     pub replies_to: Option<u64>,
+    /// Whether this reply is also meant for the whole room.
+    pub is_broadcast: bool,
     /// When the message was last edited.
     pub edited: Option<Millis>,
     /// The attached file.
@@ -213,11 +217,15 @@ impl ImportStep {
                     password: PasswordHash::new(password).filter(|hash| !hash.is_suspended())?,
                 }
             }
-            "room" => {
+            "room" | "archived-room" => {
                 let [name, topic] = fields(args).filter(|[_, topic]| topic.len() <= TOPIC_BYTES_MAX)?;
-                Self::Room { name: room(name)?, topic: optional(topic, |topic| Text::new(topic).ok())? }
+                Self::Room {
+                    name: room(name)?,
+                    topic: optional(topic, |topic| Text::new(topic).ok())?,
+                    is_archived: kind != "room",
+                }
             }
-            "message" => Self::Message(Box::new(ImportedMessage::parse(args)?)),
+            "message" | "broadcast" => Self::Message(Box::new(ImportedMessage::parse(args, kind == "broadcast")?)),
             "react" => {
                 let [by, to, reaction] = fields(args)?;
                 let reaction = Reaction::new(reaction).ok()?;
@@ -288,10 +296,15 @@ impl fmt::Display for ImportStep {
                 }
                 f.write_str(password.as_str())
             }
-            Self::Room { name, topic } => write!(f, "room|{name}|{}", OrEmpty(topic)),
+            Self::Room { name, topic, is_archived } => {
+                let kind = if *is_archived { "archived-room" } else { "room" };
+                write!(f, "{kind}|{name}|{}", OrEmpty(topic))
+            }
             Self::Message(message) => {
-                let ImportedMessage { from, to, time, thread, replies_to, edited, file, text } = &**message;
-                write!(f, "message|{from}|{to}|{time}|{}|{}|", OrEmpty(thread), OrEmpty(replies_to))?;
+                let ImportedMessage { from, to, time, thread, replies_to, is_broadcast, edited, file, text } =
+                    &**message;
+                let kind = if *is_broadcast { "broadcast" } else { "message" };
+                write!(f, "{kind}|{from}|{to}|{time}|{}|{}|", OrEmpty(thread), OrEmpty(replies_to))?;
                 write!(f, "{}|{}|{text}", OrEmpty(edited), OrEmpty(file))
             }
             Self::React { by, to, reaction } => write!(f, "react|{by}|{to}|{reaction}"),
@@ -303,7 +316,7 @@ impl fmt::Display for ImportStep {
 }
 
 impl ImportedMessage {
-    fn parse(printed: &str) -> Option<Self> {
+    fn parse(printed: &str, is_broadcast: bool) -> Option<Self> {
         let [from, to, time, thread, replies_to, edited, file, text] = fields(printed)?;
         Some(Self {
             from: Name::from_log(from).ok()?,
@@ -311,6 +324,7 @@ impl ImportedMessage {
             time: Millis::parse(time)?,
             thread: optional(thread, number::parse)?,
             replies_to: optional(replies_to, number::parse)?,
+            is_broadcast,
             edited: optional(edited, Millis::parse)?,
             file: optional(file, File::parse)?,
             text: Text::new(text).ok()?,

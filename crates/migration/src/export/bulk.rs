@@ -103,6 +103,10 @@ where
                 "type": if room.open { "O" } else { "P" },
                 "header": header,
             });
+            if self.survey.state.choices_about(room.id, room.id)?.contains(&Choice::Archived) {
+                // The state does not keep when that happened.
+                channel["deleted_at"] = 1.into();
+            }
             let owner = room.owner.filter(|owner| self.survey.includes(*owner)).map(|owner| self.user(owner));
             let name = exported.original.as_ref().map(|name| name.as_str());
             add_own(&mut channel, [("name", name.into()), ("owner", owner.into()), ("text", exact.into())]);

@@ -79,6 +79,8 @@ struct Channel {
     r#type: Scalar,
     header: Scalar,
     purpose: Scalar,
+    /// When the channel was archived, or 0.
+    deleted_at: Scalar,
     plainsong: Own,
 }
 
@@ -272,6 +274,9 @@ impl LineReader<'_> {
         }
         chat.owner = owner;
         chat.is_listed = true;
+        if channel.deleted_at.scaled(0).is_some_and(|time| time > 0) {
+            self.team.archived.insert(id);
+        }
     }
 
     fn add_user(&mut self, user: &User, is_bot: bool) {

@@ -209,7 +209,7 @@ impl<'a> Planner<'a> {
             return Ok(());
         }
         let RosterBuilder { team, names, .. } = self.roster;
-        let Spooled { chat, mut thread, replies_to, post, .. } = message;
+        let Spooled { chat, micros, mut thread, replies_to, post, .. } = message;
         let (files, paths, missing) = self.read_files(&post.files)?;
         let text = messages::text_of(&post.body, team, names);
         let text_bytes = usize::try_from(self.settings.text_bytes).unwrap_or(usize::MAX);
@@ -227,6 +227,7 @@ impl<'a> Planner<'a> {
         if let Some(newest) = self.newest_imported.in_chat(&from, &to).filter(|newest| self.reached < *newest) {
             self.report.add_out_of_order(&from, &to, time, newest);
         }
+        let is_broadcast = replies_to.is_some() && to.is_room() && team.broadcasts.contains(&(chat, micros));
         let mut paths = paths.into_iter();
         for (at, Part { text, file, has_original_text }) in parts.into_iter().enumerate() {
             self.report.messages += 1;
@@ -237,8 +238,17 @@ impl<'a> Planner<'a> {
             }
             let edited = post.edited.map(Millis).filter(|_| has_original_text || at == 0);
             let thread = thread.take();
-            let part =
-                ImportedMessage { from: from.clone(), to: to.clone(), time, thread, replies_to, edited, file, text };
+            let part = ImportedMessage {
+                from: from.clone(),
+                to: to.clone(),
+                time,
+                thread,
+                replies_to,
+                is_broadcast,
+                edited,
+                file,
+                text,
+            };
             self.write(&ImportStep::Message(Box::new(part)))?;
             if at == 0 {
                 self.add_reactions(&post.reactions, &to)?;

@@ -33,12 +33,11 @@ impl Plan {
             display_name: account.display_name.clone(),
             password: PasswordHash::unmatchable(),
         }));
-        head.extend(
-            self.rooms
-                .iter()
-                .filter(|room| room.is_new)
-                .map(|room| ImportStep::Room { name: room.name.clone(), topic: room.topic.clone() }),
-        );
+        head.extend(self.rooms.iter().filter(|room| room.is_new).map(|room| ImportStep::Room {
+            name: room.name.clone(),
+            topic: room.topic.clone(),
+            is_archived: room.is_archived,
+        }));
         head.extend(self.identities.iter().cloned());
 
         let parse = |line: io::Result<String>| {

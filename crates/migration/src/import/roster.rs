@@ -30,6 +30,7 @@ pub struct PlannedAccount {
 pub(super) struct PlannedRoom {
     pub name: Name,
     pub is_new: bool,
+    pub is_archived: bool,
     pub topic: Option<Text>,
     /// Whether the import opens it.
     pub is_open: bool,
@@ -125,7 +126,14 @@ impl<'a> RosterBuilder<'a> {
             let Some(assigned) = names.of(party) else { continue };
             let is_open = team.chats[id].kind == ChatKind::Public;
             let members = self.members[id].iter().map(|member| self.name_of(*member)).collect();
-            let mut room = PlannedRoom { name: assigned.name.clone(), is_new: false, topic: None, is_open, members };
+            let mut room = PlannedRoom {
+                name: assigned.name.clone(),
+                is_new: false,
+                is_archived: team.archived.contains(&id),
+                topic: None,
+                is_open,
+                members,
+            };
             if let Some(holder) = known.holders.get(&party) {
                 if !is_open && self.used.contains(&party) {
                     checker.check_readers(assigned, holder, &room.members);

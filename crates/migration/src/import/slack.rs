@@ -51,6 +51,7 @@ struct Channel {
     id: Scalar,
     name: Scalar,
     creator: Scalar,
+    is_archived: Scalar,
     members: List<Scalar>,
     topic: Value,
     purpose: Value,
@@ -236,6 +237,7 @@ fn add_chat(team: &mut Team, channel: &Channel, kind: ChatKind) -> ChatId {
         chat.topic = Body::Slack { text, rich: None, is_action: false };
         chat.members = members;
         chat.is_listed = true;
+        team.archived.extend(channel.is_archived.is_set().then_some(id));
         id
     };
     team.chats[id].admins.extend(creator);
@@ -316,6 +318,9 @@ impl ChatReader<'_> {
             }
         }
         let parent = micros_of(&message.thread_ts).filter(|parent| *parent != micros);
+        if &*message.subtype == "thread_broadcast" {
+            self.team.broadcasts.insert((self.chat, micros));
+        }
         let parent_author = message.parent_user_id.given().and_then(|key| self.team.find_person(key));
         Ok((Place { chat: self.chat, key: micros, parent, parent_author, micros, rank: 0 }, post))
     }

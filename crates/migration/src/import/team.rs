@@ -28,6 +28,12 @@ pub(super) struct Team {
     pub has_ids: bool,
     /// The people whom the export lists as users or bots, in its order.
     pub listed: Vec<PersonId>,
+    /// The archived channels. Like the next field, they are not hashed, so that an import of release 0.7.0 can be continued.
+    #[serde(skip)]
+    pub archived: BTreeSet<ChatId>,
+    /// The replies that were also sent to their channel, each with its time in microseconds.
+    #[serde(skip)]
+    pub broadcasts: BTreeSet<(ChatId, u64)>,
     /// How many things of each kind are not imported.
     #[serde(skip)]
     pub left_out: BTreeMap<String, u64>,

@@ -58,11 +58,13 @@ fn required_feature(command: &Command) -> Option<Feature> {
         Command::Forget => Feature::Forget,
         Command::RevokeLinks => Feature::Safeguards,
         Command::FirstAdminLink(_) => Feature::FirstAdmin,
-        Command::Import(record) if matches!(record.step, ImportStep::Account { display_name: Some(_), .. }) => {
-            Feature::Profiles
-        }
-        Command::Import(record) if record.step.needs_traces() => Feature::ImportTraces,
-        Command::Import(_) => Feature::Import,
+        Command::Import(record) => match &record.step {
+            ImportStep::Account { display_name: Some(_), .. } => Feature::Profiles,
+            ImportStep::Room { is_archived: true, .. } => Feature::ArchivedRooms,
+            ImportStep::Message(message) if message.is_broadcast => Feature::ImportedBroadcasts,
+            step if step.needs_traces() => Feature::ImportTraces,
+            _ => Feature::Import,
+        },
         Command::Redeem(_) => Feature::Links,
         Command::Paging(entry) => entry.feature(),
         Command::Phone(entry) => entry.feature(),

@@ -310,3 +310,35 @@ fn the_name_of_a_group_chat_keeps_people_with_cyrillic_names() {
     ];
     assert_eq!(import(&files, SETTINGS).0.rooms, ["#анна-борис-вера closed [анна борис вера]"]);
 }
+
+#[test]
+fn an_archived_channel_and_a_broadcast_are_kept_and_leave_the_records_their_numbers() {
+    let [before, after] = [("", false), ("thread_broadcast", true)].map(|(subtype, is_archived)| {
+        let mut files = with_messages(&json!([
+                    { "ts": "1", "user": "U1", "text": "root" },
+                    { "ts": "2", "user": "U2", "thread_ts": "1", "text": "folded" },
+                    { "ts": "3", "user": "U2", "thread_ts": "1", "text": "for all", "subtype": subtype },
+        ]));
+        files.push(json_file(
+            "channels.json",
+            &json!([{ "name": "ops", "members": ["U1"], "is_archived": is_archived }]),
+        ));
+        plan(unpacked(&files).path(), SETTINGS, &[]).expect("a plan")
+    });
+    assert_eq!((before.id, before.record_count()), (after.id, after.record_count()));
+    let mut state = apply(&after);
+    state.set_format(chat::NEWEST_FORMAT);
+    let Ok(Some(account)) = state.account_id(&chat::Name::from_stored("anna")) else { panic!("no account") };
+    let Ok(chat::Answer::Rooms { mut rooms, .. }) =
+        chat::answer(&state, &chat::Query::ArchivedRooms { account, after: None, limit: 9 })
+    else {
+        panic!("no rooms")
+    };
+    let query = chat::Query::TopLevel {
+        account,
+        room: rooms.remove(0).name,
+        page: chat::HistoryPage::After(chat::MessageId(0)),
+        limit: 9,
+    };
+    assert!(matches!(chat::answer(&state, &query), Ok(chat::Answer::TopLevel { ids, .. }) if ids.len() == 2));
+}
