@@ -172,6 +172,8 @@ features! {
     Rows = 18,
     /// Three rules decide what pages: which notifications count, what an answer covers, and what a pause holds back.
     ThreeRules = 18,
+    /// Replicas pass typing notices to each other.
+    Typing = 18,
     /// An imported reply can be a broadcast.
     ImportedBroadcasts = 18,
     /// A room can be archived.

@@ -85,6 +85,7 @@ fn check_invariants(line: &PeerLine) {
         | PeerLine::Release(_)
         | PeerLine::StandIn(_)
         | PeerLine::Forget(_)
+        | PeerLine::Typing(_)
         | PeerLine::Paging(_) => {}
         PeerLine::Fetch(fetch) => assert!(fetch.offset <= NUMBER_MAX),
         PeerLine::File(FileLine::Fetch { offset, .. } | FileLine::Part { offset, .. }) => {

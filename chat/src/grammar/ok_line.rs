@@ -60,6 +60,8 @@ pub enum OkLine<'a> {
     Archive { room: &'a str },
     /// The room is not archived.
     Unarchive { room: &'a str },
+    /// Answers every form of `typing`.
+    Typing,
     /// Ends the results of a search.
     Find { count: u64 },
     /// Ends the unmatched mentions of a message.
@@ -227,6 +229,7 @@ lines! { extensible OkLine {
         "archive" ArchivedRooms { count, next_after },
         "archive" Archive { room },
         "unarchive" Unarchive { room },
+        "typing" Typing {},
         "find" Find { count },
     "mentions" Mentions { count },
     "notify" RoomLevels { room, own, default },
@@ -445,7 +448,7 @@ mod tests {
     #[test]
     fn other_results_stay_as_done_has_them() {
         assert_eq!(OkLine::parse("ok|set|#ops"), Some(OkLine::Basic(Done::Set { room: "#ops" })));
-        for text in ["typing|3", "pinned|7", "pin", "pin|x", ""] {
+        for text in ["waving|3", "pinned|7", "pin", "pin|x", ""] {
             assert_eq!(OkLine::from(Done::Later(text)), OkLine::Basic(Done::Later(text)));
         }
         assert_eq!(OkLine::parse("err|BAD_REQUEST|pin|7"), None);

@@ -11,10 +11,10 @@ use super::people::PeopleAnswer;
 use super::threads::ThreadSummary;
 use super::unpushed::Unpushed;
 use crate::{
-    Account, AccountId, AccountOverview, ChatSummary, ContactAnswer, Devices, ErrCode, File, FileHash, IdRange, Level,
-    LevelSummary, MemberSummary, MessageId, Name, NamedIntegration, NamesSnapshot, Outcome, PagingAnswer,
-    PagingImpacts, Principal, PushKey, ReadMark, Room, RoomOverview, SearchScope, Subscription, SubscriptionId,
-    TicketId, UnreadTally,
+    Account, AccountId, AccountOverview, Audience, ChatSummary, ContactAnswer, Devices, ErrCode, File, FileHash,
+    IdRange, Level, LevelSummary, MemberSummary, MessageId, Name, NamedIntegration, NamesSnapshot, Outcome,
+    PagingAnswer, PagingImpacts, Principal, PushKey, ReadMark, Room, RoomOverview, SearchScope, Subscription,
+    SubscriptionId, TicketId, UnreadTally,
 };
 #[cfg(doc)]
 use crate::{Query, predict_outcome};
@@ -130,6 +130,8 @@ pub enum Answer {
     UnreadCounts { counts: Vec<u64>, begun: Option<UnreadTally> },
     /// For [`Query::UnreadMarks`]: each chat with its first unread message.
     UnreadMarks(Vec<(Name, MessageId)>),
+    /// For [`Query::Audience`]. `None` stands for nobody.
+    Audience(Option<Audience>),
     /// The chats for [`Query::Chats`], the most recently active first.
     Chats(Vec<ChatSummary>),
     /// The answer to [`Query::Read`]: how far the account has read the chat, and the greater of that id and the requested one. The

@@ -35,7 +35,7 @@ mod undelivered;
 pub(super) mod unpushed;
 
 use crate::requests::names::NameCollector;
-use crate::requests::unread_marks;
+use crate::requests::{typing, unread_marks};
 use crate::rules::context::{OrRefused, catch_refusal};
 use crate::rules::operator;
 use crate::{Answer, ErrCode, HistoryPage, PasswordHash, Query, Storage, Subscribed, pager, predict_outcome};
@@ -151,6 +151,7 @@ fn answer_or_refuse<S: Storage>(storage: &S, query: &Query) -> OrRefused<Answer,
         Query::UnreadCounts { account, rooms, begun } => top_level::count_unread(storage, *account, rooms, *begun)?,
         Query::UnreadMarks(account) => Answer::UnreadMarks(unread_marks::list(storage, *account)?),
         Query::ArchivedRooms { account, after, limit } => rooms::archived(storage, *account, after.as_ref(), *limit)?,
+        Query::Audience(account, chat) => Answer::Audience(typing::audience(storage, *account, chat)?),
         Query::Read { account, chat, up_to } => chats::read(storage, *account, chat, *up_to)?,
         Query::AckStep { account, shown, to, limit } => undelivered::ack_step(storage, *account, shown, *to, *limit)?,
         Query::Feed { account, after, limit, bytes_max } => {

@@ -148,6 +148,8 @@ pub enum Query {
     UnreadMarks(AccountId),
     /// Like [`Query::Rooms`], but lists only those that are archived.
     ArchivedRooms { account: AccountId, after: Option<Name>, limit: usize },
+    /// Finds who may see that this account types in this chat.
+    Audience(AccountId, Name),
     /// The first half of `read`: finds how far the account has read the chat.
     Read { account: AccountId, chat: Name, up_to: HistoryPosition },
     /// For an `ack` of many messages, which is applied in batches: finds where the next batch towards the id `to` ends. One batch covers at
@@ -194,6 +196,7 @@ impl Query {
             Query::UnreadCounts { .. } => "chats",
             Query::UnreadMarks(_) => "unread",
             Query::ArchivedRooms { .. } => "archive",
+            Query::Audience(..) => "typing",
             Query::Read { .. } => "read",
             Query::AckStep { .. } => "ack",
         }

@@ -57,6 +57,7 @@ mod settings;
 pub(crate) mod successors;
 pub(crate) mod threads;
 pub(crate) mod tickets;
+pub(crate) mod typing;
 pub(crate) mod unread_marks;
 pub(crate) mod visible;
 
@@ -239,6 +240,10 @@ pub enum Request {
     UnreadMarks,
     /// `archive` (op 72) without a room. It becomes [`crate::Query::ArchivedRooms`].
     ArchivedRooms { after: Option<Name> },
+    /// `typing|on` or `typing|off` (op 74).
+    WatchTyping(bool),
+    /// `typing|active` or `typing|done` (op 74). It becomes [`crate::Query::Audience`], and then a [`crate::TypingNotice`].
+    Typing { chat: Name, root: Option<MessageId>, is_active: bool },
     /// `help`, which is answered with one line for each op: [`help_lines`].
     Help,
     /// `quit`, which closes the connection after the replies to earlier requests.
@@ -401,6 +406,7 @@ ops! {
     "71" UNREAD: unread_marks,
     "72" ARCHIVE: archive,
     "73" UNARCHIVE: archive,
+    "74" TYPING: typing,
     "help" HELP: connection,
     "quit" QUIT: connection,
 }

@@ -15,6 +15,9 @@ pub trait ChoiceStorage: StorageBase {
     /// Returns the accounts that have chosen a notification level for the room. Requires log format 2.
     fn accounts_with_level(&self, room: AccountId) -> Result<Vec<AccountId>, Self::Error>;
 
+    /// Returns the other account of up to `limit` blocks by this one or of it, in any order.
+    fn blocks_with(&self, account: AccountId, limit: usize) -> Result<Vec<AccountId>, Self::Error>;
+
     /// Stores a block or a notification level, or removes it if `exists` is false. There is at most one level for each chat. Both are
     /// deleted with their account, and with the room that they are about. Requires log format 2.
     fn set_choice(

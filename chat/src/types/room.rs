@@ -197,6 +197,8 @@ tokens! {
         TopicBy = "topic_by",
         /// The account's own profile has changed. The event's `value` names the setting.
         Profile = "profile",
+        /// `by` is typing. `value` is `active` or `done`, and then the root of the thread, if any.
+        Typing = "typing",
         /// `by` archived the room.
         Archived = "archived",
         /// `by` reopened the room.

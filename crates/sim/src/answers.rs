@@ -37,6 +37,7 @@ impl World {
                 self.disconnect_if_drained(client);
             }
             SessionUpdate::Push { kind: PushKind::Seen | PushKind::Own | PushKind::Event, .. }
+            | SessionUpdate::Typing(..)
             | SessionUpdate::EventsMissed(_) => {}
             SessionUpdate::Push { account, id, line, kind: PushKind::Received } => {
                 let is_logged_in = self.clients[client].principal.as_ref().is_some_and(|s| s.id == account);

@@ -109,6 +109,7 @@ impl Replica {
             SessionOp::TestPhone(_) => SessionResponse::PhoneTested(chat::PageResult::Accepted),
             SessionOp::PagingVerdict(_) => SessionResponse::PagingVerdict(Vec::new()),
             SessionOp::PagingServices => SessionResponse::PagingServices(Box::default()),
+            SessionOp::WatchTyping(_) | SessionOp::Typing(_) => SessionResponse::Outcome(chat::Outcome::Noted),
             SessionOp::Time => SessionResponse::Time(chat::Millis(0)),
             SessionOp::Status => SessionResponse::Status(Arc::new(ClusterStatus {
                 replicas: vec![ReplicaStatus {
@@ -257,6 +258,7 @@ pub fn word(what: &SessionOp) -> &'static str {
         SessionOp::TestPhone(_) => "test phone",
         SessionOp::PagingVerdict(_) => "paging verdict",
         SessionOp::PagingServices => "paging services",
+        SessionOp::WatchTyping(_) | SessionOp::Typing(_) => "typing",
         SessionOp::Time => "time",
         SessionOp::Status => "status",
         SessionOp::Who { .. } => "who",

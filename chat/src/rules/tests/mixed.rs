@@ -206,6 +206,8 @@ impl Run {
             | Request::HostSetup
             | Request::Link(_)
             | Request::Codes
+            | Request::WatchTyping(_)
+            | Request::Typing { .. }
             | Request::ArchivedRooms { .. }
             | Request::UnreadMarks
             | Request::Help

@@ -12,8 +12,8 @@ use super::handlers::{
     create_integration, create_link, describe_link, device, file, find, groups, handle_change, help, history,
     host_setup, incidents, job_heartbeats, levels, list, list_integrations, list_links, login, logout, look_back,
     members, mentions, newcomers, oncall, own_calendar, passwd, people, pins, profile, push, read, redeem, reply,
-    revoke, room_levels, rooms, schedule, shifts, skim, status, thread, threads, ticket, top_level, traits,
-    unread_marks, who, whois,
+    revoke, room_levels, rooms, schedule, shifts, skim, status, thread, threads, ticket, top_level, traits, typing,
+    unread_marks, watch_typing, who, whois,
 };
 use super::jobs::JobResult;
 use super::messages::{FileRequest, RetryLater, SessionResponse, unknown};
@@ -107,6 +107,10 @@ impl SessionCore {
             (Request::UnreadMarks, Some(Principal { id, .. })) => self.start_handler(|ctx| unread_marks(ctx, id)),
             (Request::ArchivedRooms { after }, Some(Principal { id, .. })) => {
                 self.start_handler(|ctx| archived_rooms(ctx, id, after))
+            }
+            (Request::WatchTyping(is_on), Some(_)) => self.start_handler(|ctx| watch_typing(ctx, is_on)),
+            (Request::Typing { chat, root, is_active }, Some(principal)) => {
+                self.start_handler(|ctx| typing(ctx, principal, chat, root, is_active))
             }
             (Request::Levels, Some(principal)) => self.start_handler(|ctx| levels(ctx, principal)),
             (Request::RoomLevels(room), Some(Principal { id, .. })) => {

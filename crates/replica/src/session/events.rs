@@ -107,6 +107,7 @@ impl SessionCore {
             SessionUpdate::Push { account, id, line, kind } => self.push(account, id, &line, kind),
             SessionUpdate::Missed { account, to } => self.missed(account, to.take()),
             SessionUpdate::EventsMissed(account) => self.miss_events(account),
+            SessionUpdate::Typing(account, line) => self.show_typing(account, &line),
             SessionUpdate::LoggedOut(account) => self.logged_out(account, ACCOUNT_CHANGED),
             SessionUpdate::TicketRevoked(account) => self.logged_out(account, TICKET_REVOKED),
             SessionUpdate::Note(code, text) => self.note(code, text),

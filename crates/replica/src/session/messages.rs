@@ -9,7 +9,7 @@ use bytes::Bytes;
 use chat::{
     AccountId, Answer, ByeCode, Command, Contact, ContactMethod, Credential, ErrCode, File, FileHash, IdRange, Key,
     MessageId, Name, NoteCode, Outcome, PageResult, PhoneKey, PhonePage, PushKey, Query, ReadMark, Reply, RetryCode,
-    Subscription, Text, split_field,
+    Subscription, Text, TypingNotice, split_field,
 };
 
 use crate::session::delivery::backlog::Missed;
@@ -79,6 +79,10 @@ pub enum SessionOp {
         after: Option<Name>,
         limit: usize,
     },
+    /// Sets whether the session gets typing notices.
+    WatchTyping(bool),
+    /// Passes a typing notice on.
+    Typing(Box<TypingNotice>),
 }
 
 /// The recipient of a Web Push test notification.
@@ -214,6 +218,8 @@ pub enum SessionUpdate {
     },
     /// Events for this account were skipped because the session is busy.
     EventsMissed(AccountId),
+    /// The line of a typing notice for this account.
+    Typing(AccountId, Bytes),
     /// The session is logged out of this account, because the account was deleted or an operator set another password.
     LoggedOut(AccountId),
     /// The session is logged out of this account, because its ticket was revoked.

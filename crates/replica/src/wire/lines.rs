@@ -1,7 +1,7 @@
 //! The messages between replicas, and their keywords and fields on the wire.
 
 use bytes::{BufMut as _, Bytes, BytesMut};
-use chat::{FileHash, Name};
+use chat::{AccountId, Audience, FileHash, Name, TypingNotice};
 use plainsong_consensus::{
     Base, ChangeRefusal, ChangeVerdict, Checkpoint, Format, Frame, Index, Member, MemberChange, ReplicaId, Run,
     Snapshot, ViewFrame,
@@ -55,6 +55,8 @@ pub enum PeerLine {
     /// A message about forgetting.
     Forget(ForgetLine),
     Paging(Box<PagingLine>),
+    /// It is sent only to replicas that read format 18.
+    Typing(Box<TypingNotice>),
 }
 
 /// One replica's report on its connections to the other replicas.
@@ -169,6 +171,7 @@ variants!(PeerLine {
     "standin" StandIn(original),
     "forget" Forget(line),
     "paging" Paging(line),
+    "typing" Typing(notice),
     else Frame
 });
 
@@ -240,6 +243,11 @@ variants!(ChangeRefusal {
     "quorum" WouldLoseQuorum { voters, alive, needed },
 });
 
+variants!(Audience {
+    "partner" Partner(account),
+    "room" Room(room, except),
+});
+
 records! {
     Base { index, term, time, digest: hex }
     Checkpoint { index, digest: hex }
@@ -250,6 +258,7 @@ records! {
     ReplicaReport { id, up, votes, full, applied, checkpoint }
     Run { boot, nonce: hex }
     Snapshot { base, bytes, checksum: hex, cluster, named }
+    TypingNotice { by, is_active, root, audience }
 }
 
 /// Implements `PeerField` for lists that take the rest of the line.
@@ -273,7 +282,7 @@ macro_rules! trailing_lists {
     )*};
 }
 
-trailing_lists!(PeerLink, ReplicaReport);
+trailing_lists!(AccountId, PeerLink, ReplicaReport);
 
 /// Names are cut into lines of a bounded length.
 impl PeerField for Presence {

@@ -56,6 +56,15 @@ impl ChoiceStorage for MapStorage {
         Ok(self.choices.accounts_with_level(room).collect())
     }
 
+    fn blocks_with(&self, account: AccountId, limit: usize) -> MapResult<Vec<AccountId>> {
+        let blocks = self
+            .choices
+            .0
+            .iter()
+            .filter(|&&(of, about, choice)| choice == Choice::Blocked && [of, about].contains(&account));
+        Ok(blocks.map(|&(of, about, _)| if of == account { about } else { of }).take(limit).collect())
+    }
+
     fn set_choice(&mut self, account: AccountId, about: AccountId, choice: Choice, exists: bool) -> MapResult<()> {
         self.choices.set(account, about, choice, exists);
         Ok(())

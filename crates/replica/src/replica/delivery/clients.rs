@@ -12,6 +12,7 @@ use super::outage::OutageNotes;
 use super::presence::Online;
 use super::receipts::Receipts;
 use super::registry::Registry;
+use super::typing::TypingRelay;
 use crate::machine::format_of;
 use crate::replica::context::Context;
 use crate::replica::events::Action;
@@ -36,6 +37,7 @@ pub(crate) struct Clients {
     pub registry: Registry,
     pub receipts: Receipts,
     pub online: Online,
+    pub typing: TypingRelay,
     pub metrics: RequestMetrics,
     logins: Logins<AccountId>,
     ticket_uses: Logins<TicketId>,

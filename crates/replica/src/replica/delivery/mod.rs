@@ -12,5 +12,6 @@ pub(super) mod registry;
 #[cfg(test)]
 pub(super) mod registry_rooms_tests;
 pub(super) mod roster;
+mod typing;
 
 pub(crate) use clients::Clients;

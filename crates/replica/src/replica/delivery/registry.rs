@@ -15,7 +15,9 @@ use std::collections::{BTreeSet, VecDeque};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use chat::{AccountId, ByeCode, ConversationEvent, Effect, Fact, MessageId, Name, Outcome, ReadMark, TicketId};
+use chat::{
+    AccountId, Audience, ByeCode, ConversationEvent, Effect, Fact, MessageId, Name, Outcome, ReadMark, TicketId,
+};
 use foldhash::HashMap;
 
 use super::fanout::{FANOUT_CONNECTIONS_MIN, FanoutScheduler, Push, WaveContent};
@@ -65,6 +67,7 @@ struct SessionEntry {
     missed: Option<Missed>,
     /// Whether the session was told that it is missing events, and has been sent none since.
     misses_events: bool,
+    watches_typing: bool,
     /// The last read mark that the session requested.
     read: Option<ReadMark>,
     updates: Vec<SessionUpdate>,
@@ -104,6 +107,7 @@ impl Registry {
             tickets: HeldTickets::default(),
             missed: None,
             misses_events: false,
+            watches_typing: false,
             read: None,
             updates: Vec::new(),
             writes: 0,
@@ -264,6 +268,41 @@ impl Registry {
         if let Some(entry) = self.sessions.get_mut(&session) {
             entry.read = Some(mark);
         }
+    }
+
+    pub fn watch_typing(&mut self, session: SessionId, is_on: bool) {
+        if let Some(entry) = self.sessions.get_mut(&session) {
+            entry.watches_typing = is_on;
+        }
+    }
+
+    /// Queues a typing notice for the sessions that have asked for those. Visits up to `limit` sessions, and returns how many.
+    pub fn push_typing(&mut self, audience: &Audience, line: &Bytes, limit: usize) -> usize {
+        let accounts = match audience {
+            Audience::Partner(partner) => vec![*partner],
+            Audience::Room(room, _) if self.roster.count(room) as usize > limit => return 0,
+            Audience::Room(room, except) => {
+                self.roster.members(room).into_iter().filter(|member| !except.contains(member)).collect()
+            }
+        };
+        let mut visited = 0;
+        for account in accounts {
+            for session in self.by_account.get(&account).into_iter().flatten().take(limit - visited) {
+                visited += 1;
+                if let Some(entry) = self.sessions.get_mut(session)
+                    && entry.watches_typing
+                    && !entry.backlog.is_long()
+                {
+                    entry.notify(
+                        *session,
+                        SessionUpdate::Typing(account, line.clone()),
+                        Urgency::Gradually,
+                        &mut self.due,
+                    );
+                }
+            }
+        }
+        visited
     }
 
     /// Queues an update for every session, in the order in which they were opened.

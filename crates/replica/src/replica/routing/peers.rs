@@ -82,6 +82,9 @@ impl Replica {
             }
             PeerLine::Paging(line) => self.on_paging_line(from.id, *line),
             PeerLine::Presence(presence) => self.clients.online.on_peer_update(from.id, presence),
+            PeerLine::Typing(notice) => {
+                self.clients.typing.deliver(cx, &mut self.clients.registry, &notice);
+            }
             PeerLine::Report(reports) => peers::on_reports(cx, reports),
             PeerLine::StandIn(original) => self.leadership.placement.on_request(original, now),
             // The heartbeat thread handles these.

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use chat::{Change, Command, Millis, Query};
+use chat::{Change, Command, Millis, Outcome, Query};
 
 use crate::replica::Replica;
 use crate::replica::delivery::receipts::{ReceiptBatch, ReceiptRequest};
@@ -76,6 +76,14 @@ impl Replica {
             SessionOp::PagingVerdict(room) => {
                 let findings = self.paging_findings(Some(&room));
                 self.clients.answer(session, slot, Ok(SessionResponse::PagingVerdict(findings)));
+            }
+            SessionOp::WatchTyping(is_on) => {
+                clients.registry.watch_typing(session, is_on);
+                clients.answer(session, slot, Ok(SessionResponse::Outcome(Outcome::Noted)));
+            }
+            SessionOp::Typing(notice) => {
+                clients.typing.announce(cx, &mut clients.registry, &notice);
+                clients.answer(session, slot, Ok(SessionResponse::Outcome(Outcome::Noted)));
             }
             SessionOp::Leave => {
                 clients.log_out(cx, session);

@@ -74,6 +74,14 @@ impl SessionCore {
         }
     }
 
+    /// Shows a typing notice if the connection is idle, so that it never takes the room of a message.
+    pub(super) fn show_typing(&mut self, account: AccountId, line: &[u8]) {
+        let is_idle = !self.mailbox.is_behind() && !self.is_printing() && !self.owes_reply() && self.output.is_taken();
+        if self.account() == Some(account) && is_idle && self.memory.may_push(&self.held(), line.len()) {
+            self.output.bytes.extend_from_slice(line);
+        }
+    }
+
     /// Tells the client that it has missed events. Events are not stored, so a connection that is behind loses them.
     pub(super) fn miss_events(&mut self, account: AccountId) {
         if self.principal.as_ref().is_some_and(|principal| principal.id == account) {

@@ -35,6 +35,7 @@ mod status;
 mod threads;
 pub(super) mod tickets;
 mod top_level;
+mod typing;
 
 pub(super) use activity::{activity, skim, unread_marks};
 pub(super) use changes::{blocked, handle_change, levels, reply, room_levels};
@@ -59,3 +60,4 @@ pub(super) use threads::{thread, threads};
 pub(super) use tickets::devices::{DeviceOwner, device};
 pub(super) use tickets::{push::push, revoke, ticket};
 pub(super) use top_level::top_level;
+pub(super) use typing::{typing, watch_typing};

@@ -71,6 +71,12 @@ impl ChoiceStorage for StateStore {
         Ok(found.into_iter().map(|(account, ..)| account).collect())
     }
 
+    fn blocks_with(&self, account: AccountId, limit: usize) -> Result<Vec<AccountId>, StorageError> {
+        let which = "WHERE (account = ?1 OR about = ?1) AND kind = 2 LIMIT ?2";
+        let found = self.choices_where(which, [account.0, limit as u64].map(Num::bound))?;
+        Ok(found.into_iter().map(|(of, about, _)| if of == account { about } else { of }).collect())
+    }
+
     fn set_choice(
         &mut self,
         account: AccountId,
