@@ -28,7 +28,7 @@ const HOW_TO_REGISTER: &str = "to create an account, sign up in the web client, 
 const SUPPORTED: [&str; 2] = [
     "CASEMAPPING=ascii CHANTYPES=# PREFIX=(ov)@+ CHANMODES=b,,,int MODES=1 NICKLEN=64 CHANNELLEN=65 TOPICLEN=300",
     "UTF8ONLY WHOX MONITOR=100 CHATHISTORY=1000 MSGREFTYPES=msgid,timestamp \
-     CLIENTTAGDENY=*,-reply,-draft/reply,-draft/react,-draft/unreact \
+     CLIENTTAGDENY=*,-reply,-draft/reply,-draft/react,-draft/unreact,-typing \
      TARGMAX=JOIN:,PART:,PRIVMSG:4,NOTICE:4,TAGMSG:4,KICK:1,NAMES:1,WHOIS:1",
 ];
 

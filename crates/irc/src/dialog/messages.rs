@@ -64,7 +64,7 @@ impl Dialog {
                 }
                 (chat, text) => {
                     let done = match chat {
-                        Ok(chat) if command == "TAGMSG" => self.react(&chat, original, line).await,
+                        Ok(chat) if command == "TAGMSG" => self.handle_tags(&chat, original, line).await,
                         Ok(chat) if command == "NOTICE" => {
                             self.store_notice(&chat, original, text.unwrap_or_default()).await
                         }
@@ -163,8 +163,11 @@ impl Dialog {
         Ok(())
     }
 
-    /// Handles the reaction tags of a `TAGMSG` for the message `original`. All other tags are ignored.
-    async fn react(&mut self, chat: &Name, original: Option<&str>, line: &IrcLine) -> ReplyResult<()> {
+    /// Handles the tags of a `TAGMSG`: typing, and reactions to the message `original`. All other tags are ignored.
+    async fn handle_tags(&mut self, chat: &Name, original: Option<&str>, line: &IrcLine) -> ReplyResult<()> {
+        if let Some(value) = line.tag("+typing") {
+            self.announce_typing(chat, value).await;
+        }
         for (tag, request) in [("+draft/unreact", "unreact"), ("+draft/react", "react")] {
             let Some((msgid, reaction)) = original.zip(line.tag(tag)) else { continue };
             let Some(Message { id, .. }) = self.message_in(chat, msgid).await? else {

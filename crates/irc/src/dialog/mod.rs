@@ -23,6 +23,7 @@ mod render;
 mod rooms;
 mod schedule;
 mod storms;
+mod typing;
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, VecDeque};
@@ -130,6 +131,8 @@ pub(crate) struct Dialog {
     web: Option<String>,
     /// Whether the present command has made a request.
     has_asked: bool,
+    /// Whether the present replica was asked for typing notices.
+    watches_typing: bool,
 
     /// The rooms as the client knows them.
     rooms: BTreeMap<String, JoinedRoom>,
@@ -167,6 +170,7 @@ impl Dialog {
             has_password: false,
             web: None,
             has_asked: false,
+            watches_typing: false,
             rooms: BTreeMap::new(),
             is_stale: false,
             last_acknowledged: None,
@@ -196,6 +200,9 @@ impl Dialog {
                 }
                 self.pushes_ahead = self.exchange.borrow().pushes.len();
                 self.show_pushes().await;
+                if !self.watches_typing && self.has(Caps::TAGS) {
+                    Box::pin(self.watch_typing()).await;
+                }
                 if self.next_timer_at(self.now()).is_some_and(|at| at <= self.now()) {
                     Box::pin(self.run_timers()).await;
                 }

@@ -26,6 +26,7 @@ impl Dialog {
         let count = self.pushes_ahead;
         let has_reconnected = std::mem::take(&mut self.exchange.borrow_mut().pushes.has_reconnected);
         if has_reconnected {
+            self.watches_typing = false;
             Box::pin(self.find_web_address()).await;
         }
         for _ in 0..count {
@@ -200,6 +201,7 @@ impl Dialog {
             "access" => self.access_changed(chat, author, value == "closed"),
             "topic_by" => self.topic_lock_changed(chat, author, value != "members"),
             "profile" => self.gateway_state.borrow_mut().display_names.forget(chat),
+            "typing" => self.show_typing(event),
             // IRC has no pins.
             "pinned" | "unpinned" => {}
             "read" => self.read_moved(chat, MessageId(value.parse().unwrap_or(0))).await,
