@@ -156,8 +156,7 @@ export class Chats {
         if (isAll && talk.open.startsWith('#')) this.stayOutside(talk.open);
         else this.meet(talk.open);
       }
-      talk.marks.mark ??= talk.marks.unseen();
-      talk.marks.readBefore ??= this.get(talk.open)?.read;
+      talk.marks.onListed();
       talk.presence.lookAgain();
       const answered = this.awaited.splice(0, waiting);
       if (this.isStale) this.list();

@@ -6,16 +6,24 @@ import { COUNTED_MAX } from './order.js';
 /** `read` is sent at most so often. */
 const READ_EVERY = 1000;
 
-export class Marks {
+/** What is known from the opening of a chat until it is left. Nothing of it holds for the next chat. */
+class Visit {
   /** The *New* line stands behind this id. `Infinity`: there is none. Unknown until the chats are listed. @type {number | undefined} */
   mark;
-  /** The read mark of the open chat when it was opened. A later reply makes its thread look new. @type {number | undefined} */
+  /** The read mark when the chat was opened. A later reply makes its thread look new. @type {number | undefined} */
   readBefore;
+  /** The newest line that was in view. The replica may not know it yet. */
+  seen = 0;
+  /** The `mark` whose line has been reached, and the one from which the person reads or skips downwards. */
+  reached = NaN;
+  readingFrom = NaN;
+}
+
+export class Marks {
+  visit = new Visit();
   /** The chat whose read mark is to be sent. @type {Chat | null} */
   toRead = null;
   readAt = 0;
-  /** The newest line of the open chat that was in view. The replica may not know it yet. */
-  seen = 0;
   /** What came while the page was asleep or without a connection is not counted yet. */
   isBehind = false;
 
@@ -24,15 +32,43 @@ export class Marks {
     this.talk = talk;
   }
 
+  get mark() {
+    return this.visit.mark;
+  }
+
+  set mark(id) {
+    this.visit.mark = id;
+  }
+
   /** Another chat is open. */
   open() {
-    const { open, chats, keep } = this.talk;
-    const { [open]: marked, ...others } = this.marked;
-    this.mark = chats.isListed ? this.unseen() : undefined;
-    this.seen = 0;
-    this.readBefore = chats.isListed ? chats.get(open)?.read : undefined;
-    if (marked) this.mark = marked - 1;
-    keep.set('marked', others);
+    this.visit = new Visit();
+    if (this.talk.chats.isListed) this.onListed();
+    this.returnToMark();
+  }
+
+  /** The counts of the chats are known. */
+  onListed() {
+    this.visit.mark ??= this.unseen();
+    this.visit.readBefore ??= this.talk.chats.get(this.talk.open)?.read;
+  }
+
+  /** Puts the *New* line where the person has marked the open chat as unread, and removes that mark. */
+  returnToMark() {
+    const { [this.talk.open]: marked, ...others } = this.marked;
+    if (!marked) return;
+    this.mark = Math.min(marked - 1, this.unseen());
+    this.talk.keep.set('marked', others);
+  }
+
+  /** Whether the open chat has no unread message before this one. @param {number} id */
+  isReadBefore(id) {
+    const { chats, log, me, open } = this.talk;
+    const { read = 0, unread = 0 } = chats.get(open) ?? {};
+    return (
+      !unread ||
+      Boolean(log?.covers(read + 1) && !log.lines.some((line) => line.from && line.from !== me && line.id > read && line.id < id))
+    );
   }
 
   tick() {
@@ -63,7 +99,7 @@ export class Marks {
   advance(chat, read, unread) {
     Object.assign(chat, { read, unread, calls: Number(chat.calls) > read ? chat.calls : 0 });
     this.toRead = chat;
-    this.seen = read;
+    this.visit.seen = read;
     this.talk.shell.changed();
   }
 
@@ -88,7 +124,7 @@ export class Marks {
   /** Up to where the open chat was read, if there is more. */
   unseen() {
     const chat = this.talk.chats.get(this.talk.open);
-    return chat?.unread && chat.newest > this.seen ? Math.max(chat.read, this.seen) : Infinity;
+    return chat?.unread && chat.newest > this.visit.seen ? Math.max(chat.read, this.visit.seen) : Infinity;
   }
 
   /** The newest lines are not in view, or the window has no focus. */

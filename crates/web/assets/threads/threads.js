@@ -169,7 +169,7 @@ export class Threads {
       if (!folds || !row.replies) continue;
       const isUnread =
         summary.names[0] !== me &&
-        summary.newest > Math.max(marks.readBefore ?? Infinity, this.shown.get(root) ?? 0) &&
+        summary.newest > Math.max(marks.visit.readBefore ?? Infinity, this.shown.get(root) ?? 0) &&
         !activity.seen.has(summary.newest);
       row.summary = { root, names: summary.names, time: summary.time, unseen: activity.inThread(root).length, isUnread };
     }

@@ -209,7 +209,7 @@ export function setUpApp(talk, connection, changed) {
     $('broadcast').checked = false;
     threadRows.pin();
   }
-  $('down').onclick = () => {
+  $('down').onclick = $('skipunread').onclick = () => {
     sent();
     if (!isTouch()) $('message').focus();
   };

@@ -33,11 +33,8 @@ export function setUpRows(talk, pane, changed, showFile, cards, onMissing) {
   let wanted; /** Whether the unread line is wanted only because the chat was opened. */
   let isOpening = false;
 
-  /** Whether the chat has an unread line, and which one has been in view. */
+  /** Whether the chat has an unread line. */
   let hasNew = false;
-  let seenNew = '';
-  /** The unread line from which the person is reading downwards. A jump ends that. */
-  let readingFrom = '';
   /** The row that was last sought or clicked. @type {Row | null} */
   let chosen = null;
   /** Where the reader was when the list had this width. @type {{ row?: Row, offset: number, width: number }} */
@@ -106,7 +103,8 @@ export function setUpRows(talk, pane, changed, showFile, cards, onMissing) {
     );
     talk.incidents.cards.fetch();
     const row = goalAt < 0 ? null : box.children[goalAt - from];
-    if (goal) [wanted, readingFrom] = [undefined, ''];
+    if (goal) wanted = undefined;
+    if (goal && !pane.isThread) talk.marks.visit.readingFrom = NaN;
     if (row) {
       isPinned = false;
       chosen = row;
@@ -167,14 +165,21 @@ export function setUpRows(talk, pane, changed, showFile, cards, onMissing) {
   const showsNewest = () => isPinned && !wanted && pane.isVisible;
 
   function followReadMark() {
-    const [mark] = box.getElementsByClassName('new');
-    const sign = `${talk.open} ${talk.marks.mark}`;
-    if (mark?.offsetTop >= box.scrollTop - 1 && pane.isVisible) seenNew = sign;
-    pane.part('unread').hidden = !hasNew || seenNew === sign;
-    if (showsNewest() && document.hasFocus()) talk.marks.see();
-    else talk.marks.miss();
-    if (mark?.offsetTop >= box.scrollTop - 1 && mark.offsetTop < box.scrollTop + box.clientHeight && isWatched()) readingFrom = sign;
-    if (readingFrom === sign && !isPinned && isWatched()) talk.marks.seeUpTo(listInView(box).at(-1) ?? 0);
+    const { marks } = talk;
+    const { visit } = marks;
+    const [line] = box.getElementsByClassName('new');
+    if (line?.offsetTop >= box.scrollTop - 1 && pane.isVisible) {
+      visit.reached = Number(visit.mark);
+      if (line.offsetTop < box.scrollTop + box.clientHeight && isWatched()) visit.readingFrom = visit.reached;
+    }
+    const isReading = visit.readingFrom === visit.mark;
+    // A link can lead to the end of the chat, past messages that were never in view.
+    const hasGap = showsNewest() && hasNew && !isReading && !marks.isReadBefore(listInView(box)[0] ?? Infinity);
+    pane.part('unread').hidden = !hasGap && (!hasNew || visit.reached === visit.mark);
+    pane.part('skipunread').hidden = !hasGap;
+    if (showsNewest() && document.hasFocus() && !hasGap) marks.see();
+    else marks.miss();
+    if (isReading && !isPinned && isWatched()) marks.seeUpTo(listInView(box).at(-1) ?? 0);
   }
 
   function scrolled() {
@@ -215,9 +220,10 @@ export function setUpRows(talk, pane, changed, showFile, cards, onMissing) {
       if (goal || wanted !== 'new') wanted = goal;
       changed();
     },
-    /** Shows the newest line. */
+    /** Shows the newest line, because the person wants to skip to it. */
     pin() {
       [isPinned, wanted] = [true, undefined];
+      if (!pane.isThread) talk.marks.visit.readingFrom = Number(talk.marks.mark);
       // At once, because a scroll event would find that the end is not in view.
       draw();
       changed();
