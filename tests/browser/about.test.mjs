@@ -173,14 +173,14 @@ test('a chat that is marked as unread stays so until it is opened again', () => 
   ann.talk.marks.see();
   settle();
   ann.talk.marks.markUnread(id);
-  assert.deepEqual([news(), ann.talk.marks.marked], [['two'], { '#ops': id }]);
+  assert.deepEqual([news(), Object.fromEntries(ann.talk.unreadMarks.all)], [['two'], { '#ops': id }]);
   ann.talk.show('');
   ann.reload();
   settle();
-  assert.deepEqual(ann.talk.marks.marked, { '#ops': id });
+  assert.deepEqual(Object.fromEntries(ann.talk.unreadMarks.all), { '#ops': id });
   ann.talk.show('#ops');
   settle();
-  assert.deepEqual([news(), ann.talk.marks.marked], [['two'], {}]);
+  assert.deepEqual([news(), Object.fromEntries(ann.talk.unreadMarks.all)], [['two'], {}]);
   ann.talk.show('');
   ann.talk.show('#ops');
   settle();

@@ -13,7 +13,7 @@ export function setUpCatchUpKeys(talk, acts, showActivity) {
     const chats = isUpwards ? [...rooms, ...people].reverse() : [...rooms, ...people];
     const at = chats.findIndex(({ name }) => name === talk.open) + 1;
     const isUnread = (/** @type {Chat} */ { name, unread }) =>
-      name !== talk.open && (talk.marks.marked[name] || (unread && talk.alerts.level(name) !== 'nothing'));
+      name !== talk.open && (talk.unreadMarks.all.has(name) || (unread && talk.alerts.level(name) !== 'nothing'));
     const next = [...chats.slice(at), ...chats.slice(0, at)].find(isUnread);
     if (next) acts.go(next.name);
     else if (talk.activity.unseen.size) showActivity();

@@ -55,10 +55,11 @@ export class Marks {
 
   /** Puts the *New* line where the person has marked the open chat as unread, and removes that mark. */
   returnToMark() {
-    const { [this.talk.open]: marked, ...others } = this.marked;
+    const { open, unreadMarks } = this.talk;
+    const marked = unreadMarks.all.get(open);
     if (!marked) return;
     this.mark = Math.min(marked - 1, this.unseen());
-    this.talk.keep.set('marked', others);
+    unreadMarks.set(open);
   }
 
   /** Whether the open chat has no unread message before this one. @param {number} id */
@@ -117,7 +118,7 @@ export class Marks {
         talk.activity.forget(own);
       });
     }
-    talk.keep.set('marked');
+    for (const chat of talk.unreadMarks.all.keys()) talk.unreadMarks.set(chat);
     talk.shell.changed();
   }
 
@@ -173,15 +174,10 @@ export class Marks {
     );
   }
 
-  /** Chats that were marked as unread, and from which message on. @returns {Record<string, number>} */
-  get marked() {
-    return this.talk.keep.get('marked', {});
-  }
-
   /** The open chat counts as unread from this message on, until it is opened again. @param {number} id */
   markUnread(id) {
     const { talk } = this;
-    talk.keep.set('marked', { ...this.marked, [talk.open]: id });
+    talk.unreadMarks.set(talk.open, id);
     this.mark = id - 1;
     talk.shell.changed();
   }

@@ -2,6 +2,7 @@
 // One account's conversation with a replica. Lines in, lines out: it hands each line to the part that it concerns. Pure, and so are
 // its parts: they know neither the page nor sockets, and are told the time.
 
+import { UnreadMarks } from './unread-marks.js';
 import { learnCodes } from '../connection/codes.js';
 import { About } from './edits-and-reactions.js';
 import { Absences } from '../people/absences.js';
@@ -45,6 +46,7 @@ export class Talk {
   threads = new Threads(this);
   activity = new Activity(this);
   marks = new Marks(this);
+unreadMarks = new UnreadMarks(this);
   presence = new Presence(this);
   alerts = new Alerts(this);
   blocks = new Blocks(this);
@@ -142,7 +144,8 @@ export class Talk {
     });
     this.login.fetchTicket();
     this.outbox.pump();
-    this.marks.resume();
+    this.unreadMarks.fetch();
+this.marks.resume();
     this.activity.sendSeen();
     this.activity.check();
     this.incidents.refresh();
@@ -175,6 +178,7 @@ export class Talk {
     if (code === 'QUORUM_BACK') this.hasQuorum = true;
     if (code === 'LOGGED_OUT') this.login.onLoggedOut(reason);
     if (code === 'EVENTS_MISSED') {
+this.unreadMarks.fetch();
       this.chats.list();
       this.activity.check();
       this.incidents.refresh();
@@ -248,7 +252,8 @@ export class Talk {
     this.threads.onEvent(event);
     if (this.activity.onEvent(event)) return;
     if (this.about.learned(event) || this.incidents.onEvent(event) || this.pins.onEvent(event)) return;
-    if (what === 'profile') return this.profile.fetch();
+    if (what === 'unread') return this.unreadMarks.learn(name, Number(value));
+if (what === 'profile') return this.profile.fetch();
     this.schedule.onEvent(event);
     const chat = this.chats.get(name);
     const logs = this.logs.list(name).filter((log) => !log.root);

@@ -161,12 +161,12 @@ export function setUpSide(talk, acts, search) {
   const makeRow = ({ name }) =>
     el('li', {}, el('button', { value: name }, el('span', { className: 'label' }), ' ', el('span', { className: 'count' })));
 
-  /** @param {Row} row @param {Counted} chat @param {Record<string, number>} marked the chats that were marked as unread */
+  /** @param {Row} row @param {Counted} chat @param {Map<string, number>} marked the chats that were marked as unread */
   function updateRow({ firstChild: button }, chat, marked) {
     const { name } = chat;
     const forMe = personal.get(name) ?? 0;
     const sign = forMe && name.startsWith('#') && !talk.groups.has(name) ? '@ ' : '';
-    const unread = sign + counted(forMe || chat.unread) || (marked[name] ? '•' : '');
+    const unread = sign + counted(forMe || chat.unread) || (marked.has(name) ? '•' : '');
     const isMuted = talk.alerts.level(name) === 'nothing';
     const isOnline = talk.presence.online.has(name);
     for (const [look, isOn] of Object.entries({ unread, urgent: forMe, online: isOnline, muted: isMuted }))
@@ -179,7 +179,7 @@ export function setUpSide(talk, acts, search) {
 
   /** @param {string} id @param {(Named & Partial<Counted>)[]} chats */
   function drawList(id, chats) {
-    const { marked } = talk.marks;
+    const marked = talk.unreadMarks.all;
     sync(
       $(id),
       chats.map((chat) => ({ key: chat.name, unread: 0, ...chat })),
