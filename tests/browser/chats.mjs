@@ -49,14 +49,14 @@ testBoth('with 210 unread chats, nobody saw what a search had found, nor people'
   script('ann')(...rooms.map((room) => `join|${room}`));
   bob(...rooms.flatMap((room) => [`join|${room}`, `send|${room}|news`]), 'send|#team-7|the team has a disk');
   const page = await hand.guest('ann', []);
-  await button(page, '#team-0 1').scrollIntoViewIfNeeded();
+  await button(page, '#team-0 •').scrollIntoViewIfNeeded();
   // No chat matches, or all do.
   for (const typed of ['teres', 'te']) {
     await box(page, 'Open').fill(typed);
     await seen(button(page, 'teresa'));
   }
   await box(page, 'Open').fill('team-20');
-  await seen(button(page, '#team-20 1'));
+  await seen(button(page, '#team-20 •'));
   const hit = page.getByRole('button', { name: 'the team has a disk' });
   for (const typed of ['disk', 'team']) {
     await search(page, typed);
@@ -80,7 +80,7 @@ testBoth('First unread put 6,000 lines into the page', async (hand) => {
   const place = async () => {
     const rows = await log.evaluate((it) =>
       [...it.querySelectorAll('.text')].map((text) => [
-        Number(text.textContent.slice(5)),
+        Number.parseInt(text.textContent.slice(5), 10),
         text.getBoundingClientRect().bottom - it.getBoundingClientRect().top,
       ]),
     );
@@ -100,12 +100,12 @@ testBoth('First unread put 6,000 lines into the page', async (hand) => {
   await scroll(1, 330);
   const before = await place();
   const title = await page.title();
-  bob('send|#ops|line 6000');
+  bob('send|#ops|line 6000, @ann');
   await until('it is counted', async () => (await page.title()) !== title);
   assert.equal(await place(), before);
   await scroll(-1, 60);
   await hand.press(button(page, '↓ Newest'));
-  await seen(line(page, 'line 6000'));
+  await seen(line(page, 'line 6000, @ann'));
   await place();
 });
 

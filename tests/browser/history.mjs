@@ -196,7 +196,7 @@ test('far back, changes arrive, new messages stay unread, and a lost connection 
   await button(log, '👀 1 reaction: dan').waitFor();
   await see(log, 'corrected');
   assert.equal(await row(log, 'a late answer').count(), 0);
-  assert.match(await page.title(), /^\(400\)/);
+  assert.match(await page.title(), /^•/);
   assert.equal(await countUnread(cyd, '#busy'), 402);
 
   fetched.clear();
@@ -341,7 +341,7 @@ for (const [device, options] of Object.entries({ desk: {}, phone: PHONE })) {
     await look(page, device);
     if (options === PHONE) {
       assert.equal((await thread.boundingBox())?.width, PHONE.viewport?.width);
-      assert.match(await page.title(), /^\(\d\)/);
+      assert.match(await page.title(), /^•/);
     }
     await page.goBack();
     await thread.waitFor({ state: 'hidden' });

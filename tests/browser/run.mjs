@@ -104,13 +104,13 @@ test('unread lines are counted, and begin under a line of their own', async () =
   const erin = await guest(2, 'erin', '#news');
   await say(erin, 'first');
   await say(erin, 'second');
-  await chat(dave, '#news 2').waitFor();
-  await until('the title counts', async () => (await dave.title()).startsWith('(2)'));
+  await chat(dave, '#news •').waitFor();
+  await until('the title counts', async () => (await dave.title()).startsWith('•'));
   await chat(dave, '#news').click();
   await dave.getByRole('separator', { name: 'New' }).waitFor();
   const texts = (await dave.getByRole('log').innerText()).split('\n').map((text) => text.trim());
   assert.ok(texts.indexOf('New') < texts.indexOf('first'), texts.join());
-  await until('they are read', async () => !(await dave.title()).startsWith('('));
+  await until('they are read', async () => !(await dave.title()).startsWith('•'));
   await until('other devices learn it', async () => {
     const answer = await lines(3, `login|dave|${PASSWORD}`, 'chats');
     return answer.some((text) => /^chat\|#news\|.*\|0\|$/.test(text));

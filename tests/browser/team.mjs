@@ -185,7 +185,7 @@ test('going back to a busy room froze the page, and the first unread line was no
   await line(page, 'seen').waitFor();
   await open(page, '#quiet');
   write(Array.from({ length: 3000 }, (_, at) => `line ${at}`));
-  await page.getByRole('navigation').getByText('999+').waitFor();
+  await page.getByRole('navigation').getByText('•').waitFor();
   await open(page, '#ops');
   await line(page, 'line 0').waitFor();
   assert.ok((await rows(page)) <= 160, `${await rows(page)} rows`);
@@ -279,7 +279,7 @@ test('a call in the last of many rooms changed nothing in view, and most people 
   await button(page, '↓ Unread for you').click();
   await seen(button(page, '#room149 @ 1'));
   await button(page, '↑ More unread').click();
-  await seen(button(page, '#room100 1'));
+  await seen(button(page, '#room100 •'));
   assert.deepEqual(await names(), before, 'the list has not moved');
 });
 

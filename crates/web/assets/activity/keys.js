@@ -21,7 +21,7 @@ export function setUpCatchUpKeys(talk, acts, showActivity) {
   }
 
   async function markAllRead() {
-    const count = [...talk.alerts.personalCounts().values()].reduce((sum, one) => sum + one, 0);
+    const count = talk.alerts.badge;
     if (count && !(await question('Mark all as read?', 'Mark all as read', [], `You have not seen ${counting(count, 'message')} for you.`)))
       return;
     talk.marks.markAllRead();

@@ -102,32 +102,24 @@ export class Alerts {
     return new Map([...[...this.unreadMentions()].filter(([name]) => !threads.folds(name)), ...activity.counts()]);
   }
 
-  /** The number of messages in each chat that are meant for this person: its items, or all of a direct or a group chat. */
-  personalCounts() {
-    const counts = this.itemCounts();
-    for (const { name, unread, calls } of this.talk.chats.all.values()) {
-      const isPersonal = name.startsWith('#') ? this.talk.groups.has(name) && this.level(name) === 'all' : this.level(name) !== 'nothing';
-      // Replicas of early releases do not count mentions.
-      const least = isPersonal ? unread : Math.min(unread, calls ? 1 : 0);
-      if (least) counts.set(name, Math.max(least, counts.get(name) ?? 0));
-    }
-    return counts;
-  }
-
   get isMentioned() {
     return this.unreadMentions().size > 0;
   }
 
-  /** How many unread messages of each chat alert. A push counts the same way. */
-  counts() {
+  /** How many unread messages of each chat alert. A push counts the same way. The sidebar also shows mentions in muted rooms. */
+  counts(withMuted = false) {
     const items = this.itemCounts();
-    const chats = [...this.talk.chats.all.values()].filter(
-      ({ name, unread }) => (unread || items.has(name)) && this.level(name) !== 'nothing',
-    );
-    return new Map(chats.map(({ name, unread }) => [name, Math.max(this.level(name) === 'all' ? unread : 0, items.get(name) ?? 0)]));
+    /** @type {Map<string, number>} */
+    const counts = new Map();
+    for (const { name, unread, calls } of this.talk.chats.all.values()) {
+      // Replicas of early releases do not count mentions.
+      const count = Math.max(this.level(name) === 'all' ? unread : Math.min(unread, calls ? 1 : 0), items.get(name) ?? 0);
+      if (count && (withMuted || this.level(name) !== 'nothing')) counts.set(name, count);
+    }
+    return counts;
   }
 
-  /** The number for the icon of the page. */
+  /** The number for the title of the tab and the icon of the app. */
   get badge() {
     return [...this.counts().values()].reduce((sum, count) => sum + count, 0);
   }

@@ -169,6 +169,7 @@ export class Chats {
     const { muted } = this.talk.alerts;
     const counted = [...this.all.values()].filter(({ name }) => !muted.includes(name) && !(others && name === this.talk.open));
     const items = this.talk.activity.counts();
-    return counted.reduce((sum, chat) => sum + Math.max(chat.unread, items.get(chat.name) ?? 0), 0);
+    const marked = this.talk.unreadMarks.all;
+    return counted.reduce((sum, chat) => sum + Math.max(chat.unread, items.get(chat.name) ?? 0, Number(marked.has(chat.name))), 0);
   }
 }

@@ -20,3 +20,6 @@ export function arrange(chats, groups) {
 
 /** A count as it is shown. @param {number} count */
 export const counted = (count) => (count > COUNTED_MAX ? `${COUNTED_MAX}+` : `${count || ''}`);
+
+/** A badge: the number of messages that alert, or a dot for any other unread ones. @param {number} count @param {unknown} hasOthers */
+export const formatBadge = (count, hasOthers) => counted(count) || (hasOthers ? '•' : '');

@@ -1,6 +1,7 @@
 // @ts-check
 // The whole interface: sets up the other views, draws them, and handles the keys and buttons that belong to none of them.
 
+import { formatBadge } from '../store/order.js';
 import { setUpCatchUpKeys } from '../activity/keys.js';
 import { setUpActivity } from '../activity/view.js';
 import { eraseAsAdmin } from '../admin/moderation.js';
@@ -114,8 +115,8 @@ export function setUpApp(talk, connection, changed) {
     files.draw();
     away.draw();
     notes.tidy();
-    const unread = isApp ? talk.chats.unread() : 0;
-    document.title = `${onCall.card.isPagingMe() ? '🚨 ' : ''}${unread ? `(${unread}) ` : ''}${isApp && talk.open ? `${talk.groups.title(talk.open)} · ` : ''}Plainsong`;
+    const unread = isApp ? formatBadge(talk.alerts.badge, talk.chats.unread()) : '';
+    document.title = `${onCall.card.isPagingMe() ? '🚨 ' : ''}${unread ? `${unread.replace(/\d+\+?/, '($&)')} ` : ''}${isApp && talk.open ? `${talk.groups.title(talk.open)} · ` : ''}Plainsong`;
   }
 
   /** The login was accepted. */

@@ -3,7 +3,7 @@
 
 import { asName } from '../connection/wire.js';
 import { fold } from '../people/names.js';
-import { arrange, counted } from '../store/order.js';
+import { arrange, formatBadge } from '../store/order.js';
 import { drawChatLabel } from './chat-label.js';
 import { $, around, el, put, sync, visible } from './dom.js';
 import { showNewChat } from './new-chat.js';
@@ -165,8 +165,8 @@ export function setUpSide(talk, acts, search) {
   function updateRow({ firstChild: button }, chat, marked) {
     const { name } = chat;
     const forMe = personal.get(name) ?? 0;
-    const sign = forMe && name.startsWith('#') && !talk.groups.has(name) ? '@ ' : '';
-    const unread = sign + counted(forMe || chat.unread) || (marked.has(name) ? '•' : '');
+    const sign = forMe && name.startsWith('#') && talk.alerts.level(name) !== 'all' ? '@ ' : '';
+    const unread = sign + formatBadge(forMe, chat.unread || marked.has(name));
     const isMuted = talk.alerts.level(name) === 'nothing';
     const isOnline = talk.presence.online.has(name);
     for (const [look, isOn] of Object.entries({ unread, urgent: forMe, online: isOnline, muted: isMuted }))
@@ -218,7 +218,7 @@ export function setUpSide(talk, acts, search) {
 
   function draw() {
     const typed = typedIn();
-    personal = talk.alerts.personalCounts();
+    personal = talk.alerts.counts(true);
     const lists = typed ? listMatches(typed) : listAll();
     $('side').classList.toggle('filtering', Boolean(typed));
     for (const [id, chats] of Object.entries(lists)) drawList(id, chats);
@@ -237,7 +237,7 @@ export function setUpSide(talk, acts, search) {
     $('general').hidden = talk.chats.all.has(GENERAL) || (hasRooms && !talk.directory.rooms.has(GENERAL));
     const elsewhere = [...personal].reduce((sum, [name, count]) => sum + (name === talk.open ? 0 : count), 0);
     $('waiting').classList.toggle('urgent', elsewhere > 0);
-    put($('waiting'), counted(elsewhere || talk.chats.unread(true)));
+    put($('waiting'), formatBadge(elsewhere, talk.chats.unread(true)));
     if (talk.me) drawChatLabel($('me').firstChild, talk, talk.me);
     drawUnreadHints();
     refresh();
