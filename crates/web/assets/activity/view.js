@@ -1,7 +1,7 @@
 // @ts-check
-// The *Activity* view in the main pane. It has an entry in the browser's history, so *Back* returns to it from an item.
+// The *Activity* view in the main pane. Its address is `#/activity`.
 
-import { PAGER, addressOf, inside } from '../connection/wire.js';
+import { PAGER, addressOf, inside, viewIn } from '../connection/wire.js';
 import { drawName } from '../people/person-name.js';
 import { clock, shortDay } from '../store/log.js';
 import { counted } from '../store/order.js';
@@ -13,10 +13,10 @@ import { icon } from '../views/icons.js';
 
 /** @param {Talk} talk @param {Acts} acts */
 export function setUpActivity(talk, acts) {
-  const isShown = () => Boolean(!talk.open && history.state?.isActivity);
+  const isShown = () => !talk.open && viewIn(location.hash)[0] === 'activity';
 
   function show() {
-    if (!isShown()) history.pushState({ of: talk.me, isActivity: true }, '', addressOf(''));
+    if (!isShown()) history.pushState({ of: talk.me }, '', '#/activity');
     talk.show('');
   }
 

@@ -71,6 +71,7 @@ export function addressOf(name, id = 0) {
 
 /** @param {string} address */
 export function nameIn(address) {
+  if (viewIn(address).length) return '';
   try {
     const name = decodeURIComponent(address.slice(1).replace(/\/\d*$/, ''));
     return asName(name.startsWith('@') ? name.slice(1) : name && `#${name}`);
@@ -79,8 +80,11 @@ export function nameIn(address) {
   }
 }
 
+/** The parts of the address of a view that is no chat, such as `#/oncall/schedule`. @param {string} address */
+export const viewIn = (address) => (address.startsWith('#/') ? address.slice(2).split('/') : []);
+
 /** The message to which an address leads, if it names one. @param {string} address */
-export const messageIn = (address) => Number(address.match(/\/(\d+)$/)?.[1]) || undefined;
+export const messageIn = (address) => Number(address.match(/^(?!#\/).*\/(\d+)$/)?.[1]) || undefined;
 
 /** A number below `limit` that is always the same for a name. @param {string} name @param {number} limit */
 export const hashOf = (name, limit) => [...name].reduce((sum, letter) => (sum * 31 + Number(letter.codePointAt(0))) % limit, 0);

@@ -1,13 +1,19 @@
 // @ts-check
-// The on-call view in the main pane, with its tabs. It has an entry in the browser's history, so *Back* and a reload return to it.
+// The on-call view in the main pane, with its tabs. Each has an address, which can name a room: `#/oncall/schedule/ops`.
 
-import { addressOf } from '../connection/wire.js';
+import { addressOf, nameIn, viewIn } from '../connection/wire.js';
 import { setUpLookBack } from '../look-back/view.js';
 import { $, all, button, el } from '../views/dom.js';
 import { makeIncidentList } from './incident-list.js';
 import { makeHeartbeatTab, makeScheduleTab } from './overview.js';
 import { drawParts } from './sections.js';
 import { findingParts } from './verdicts.js';
+
+const TABS = ['Incidents', 'Schedule', 'Heartbeats', 'Look back'];
+const slugOf = (/** @type {string} */ tab) => tab.toLowerCase().replace(' ', '-');
+
+/** @returns {OnCallOptions} */
+const readOptions = () => ({ room: nameIn(`#${viewIn(location.hash)[2] ?? ''}`) || undefined, ...history.state?.onCall });
 
 /** A room can have had incidents without any schedule, so it covers all rooms. @param {Talk} talk @param {ReturnType<typeof setUpLookBack>} lookBack @returns {OnCallTab} */
 function makeLookBackTab(talk, lookBack) {
@@ -23,7 +29,7 @@ function makeLookBackTab(talk, lookBack) {
   return {
     element: el('div', { className: 'scroller padded' }, lookBack.element),
     open,
-    draw: () => isListed === talk.chats.isListed || open(history.state.onCall),
+    draw: () => isListed === talk.chats.isListed || open(readOptions()),
   };
 }
 
@@ -38,11 +44,18 @@ export function setUpOnCallView(talk, acts, discuss) {
   const verdicts = el('div', { className: 'verdicts', role: 'status', tabIndex: 0, ariaLabel: 'Faults of paging' });
 
   /** The name of the tab that is shown, or an empty text. @returns {string} */
-  const shownTab = () => (!talk.open && history.state?.onCall?.tab) || '';
+  function shownTab() {
+    const [view, slug] = viewIn(location.hash);
+    return talk.open || view !== 'oncall' ? '' : (TABS.find((tab) => slugOf(tab) === slug) ?? TABS[0]);
+  }
 
   /** @type {Acts['showOnCallView']} */
   function show(tab, options = {}) {
-    history[shownTab() ? 'replaceState' : 'pushState']({ of: talk.me, onCall: { tab, ...options } }, '', addressOf(''));
+    history[shownTab() ? 'replaceState' : 'pushState'](
+      { of: talk.me, onCall: options },
+      '',
+      `#/oncall/${slugOf(tab)}${options.room ? addressOf(options.room).replace('#', '/') : ''}`,
+    );
     [drawn, wantsFocus] = [undefined, true];
     // With the chat already closed, the router keeps this entry of the history.
     talk.show('');
@@ -75,7 +88,7 @@ export function setUpOnCallView(talk, acts, discuss) {
       return;
     }
     tabs ??= makeTabs();
-    if (!tabs[name]) return show('Incidents');
+
     if (drawn !== tabs[name]) {
       drawn = tabs[name];
       $('oncallpane').ariaLabel = name;
@@ -84,7 +97,7 @@ export function setUpOnCallView(talk, acts, discuss) {
         Object.assign(tab, { ariaSelected: `${tab.value === name}`, tabIndex: tab.value === name ? 0 : -1 });
       if (wantsFocus) all('#oncalltabs [aria-selected=true]')[0].focus();
       wantsFocus = false;
-      drawn.open?.(history.state.onCall);
+      drawn.open?.(readOptions());
     }
     drawParts(
       verdicts,

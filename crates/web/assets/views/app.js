@@ -287,9 +287,10 @@ export function setUpApp(talk, connection, changed) {
     const [page, chat] = href.split('#');
     if (chat?.includes('/') && [...link.doors, ...keep.get('sites', [])].includes(page.replace(/\/$/, ''))) {
       event.preventDefault();
+      if (chat.startsWith('/')) return location.assign(`#${chat}`);
       return go(nameIn(`#${chat}`), messageIn(chat));
     }
-    const target = around(event, '[href^="#"]');
+    const target = around(event, '[href^="#"]:not([href^="#/"])');
     const room = asName(`${target?.textContent}`);
     if (!target || talk.chats.all.has(room)) return;
     event.preventDefault();

@@ -2,7 +2,7 @@
 // Keeps the open chat and the page's address in step, so that links, *Back* and a reload work. The open thread is part of
 // the browser's history entry, and not of the address.
 
-import { addressOf, messageIn, nameIn, sentence } from '../connection/wire.js';
+import { addressOf, messageIn, nameIn, sentence, viewIn } from '../connection/wire.js';
 
 /**
  * `seek` and `seekInThread` scroll to a message, and `opened` is told of each chat that is opened.
@@ -80,6 +80,7 @@ export function setUpRouter(talk, view) {
       view.opened(name);
     }
     if (history.state?.thread !== threadId || !talk.threads.log) showThread(history.state?.thread);
+    talk.shell.changed();
   }
 
   /** After a login, returns to the chat that was open when the account's last login in this tab ended. */
@@ -93,8 +94,9 @@ export function setUpRouter(talk, view) {
   /** Makes the address name the open chat, which may have been deleted. *Back* must not lead the next account to it. */
   function updateAddress() {
     const isThere = nameIn(location.hash) === talk.open;
-    const id = isThere ? messageIn(location.hash) : 0;
-    if (!isThere || history.state?.of !== talk.me) history.replaceState({ of: talk.me }, '', addressOf(talk.open, id));
+    const isView = isThere && viewIn(location.hash).length > 0;
+    const address = isView ? location.hash : addressOf(talk.open, isThere ? messageIn(location.hash) : 0);
+    if (!isThere || history.state?.of !== talk.me) history.replaceState({ of: talk.me }, '', address);
   }
 
   addEventListener('popstate', travel);
