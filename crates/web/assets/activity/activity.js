@@ -8,7 +8,7 @@ const SEEN_MAX = 100;
 /** The search for new items ends after so many answers. */
 const ANSWERS_MAX = 5;
 /** The number of items that the view fetches at a time. */
-const PAGE = 50;
+const PAGE = 100;
 /** So many seen items are remembered, because an answer that is on its way may still call them new. */
 const REMEMBERED_MAX = 2000;
 
@@ -108,16 +108,17 @@ export class Activity {
     this.listed = undefined;
   }
 
-  /** Fetches the next page of the view. */
+  /** Fetches the next page of the view. Returns whether it has asked for one. */
   fetchOlder() {
     const { talk, listed, next } = this;
-    if (!listed || !next || this.isPaging || !talk.isIn) return;
+    if (!listed || !next || this.isPaging || !talk.isIn) return false;
     this.isPaging = true;
     talk.ask(['activity', next === Infinity ? '' : next, PAGE], ({ data, fields = [] }) => {
       if (listed !== this.listed) return;
       Object.assign(this, { isPaging: false, next: Number(fields[3] ?? 0) });
       for (const item of this.readItems(data)) if (!listed.has(item.id)) listed.set(item.id, item);
     });
+    return true;
   }
 
   /** @param {ActivityItem} item */

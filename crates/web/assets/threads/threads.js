@@ -83,6 +83,24 @@ export class Threads {
     talk.ask(['threads', id], ({ data }) => open === talk.open && done(Number(data[0]?.[1] ?? 0)));
   }
 
+  /** Up to where the replies of a thread in the open chat do not look new. @param {number} root */
+  readUpTo(root) {
+    return Math.max(this.talk.marks.visit.readBefore ?? Infinity, this.shown.get(root) ?? 0);
+  }
+
+  /** Finds a thread's first new reply, if it has one. @param {number} root @param {boolean | undefined} isUnread @param {(id?: number) => void} done */
+  findFirstNew(root, isUnread, done) {
+    const { talk } = this;
+    const { visit } = talk.marks;
+    const [item] = talk.activity.inThread(root);
+    if (item || !isUnread || talk.state !== 'connected') return done(item);
+    talk.ask(
+      ['thread', root, `>${this.readUpTo(root)}`, 1],
+      ({ data }) => visit === talk.marks.visit && done(Number(data[0]?.[1]) || undefined),
+      { isOnce: true },
+    );
+  }
+
   /** @param {number} root @param {boolean} follows */
   setFollowing(root, follows) {
     this.talk.act(
@@ -153,7 +171,7 @@ export class Threads {
 
   /** Adds to the rows of the open chat what is known about their threads. @param {Log} log @param {Item[]} rows */
   annotate(log, rows) {
-    const { activity, marks, me } = this.talk;
+    const { activity, me } = this.talk;
     const folds = this.folds(log.chat);
     // Such a log has all replies to its lines.
     if (log.isLive && !folds) return;
@@ -167,10 +185,7 @@ export class Threads {
       if (!summary) continue;
       row.replies = summary.replies || undefined;
       if (!folds || !row.replies) continue;
-      const isUnread =
-        summary.names[0] !== me &&
-        summary.newest > Math.max(marks.visit.readBefore ?? Infinity, this.shown.get(root) ?? 0) &&
-        !activity.seen.has(summary.newest);
+      const isUnread = summary.names[0] !== me && summary.newest > this.readUpTo(root) && !activity.seen.has(summary.newest);
       row.summary = { root, names: summary.names, time: summary.time, unseen: activity.inThread(root).length, isUnread };
     }
     this.fetchSummaries(roots, folds);

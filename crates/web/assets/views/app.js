@@ -256,8 +256,9 @@ export function setUpApp(talk, connection, changed) {
     again: (item, key) => talk.outbox.again(key),
     react: ({ id }, kind) => talk.about.react(id, kind),
     more: ({ id }) => pickEmoji('Add a reaction', all('#tools [name=more]')[0], (kind) => talk.about.react(id, kind)),
-    replies: ({ id, summary }) => router.goToThread(talk.activity.inThread(summary?.root ?? id)[0] ?? id),
-    thread: ({ id }) => router.goToThread(id),
+    replies: ({ id, summary }) =>
+      talk.threads.findFirstNew(summary?.root ?? id, summary?.isUnread, (first) => router.goToThread(first ?? id)),
+    thread: (item, value) => deeds.replies(item, value),
     reply: message.answer,
     edit: message.correct,
     unread: ({ id }) => talk.marks.markUnread(id),

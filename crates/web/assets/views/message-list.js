@@ -92,6 +92,8 @@ export function setUpRows(talk, pane, changed, showFile, cards, onMissing) {
     for (const item of shown) {
       if (item.from) Object.assign(item, { displayName: talk.people.get(item.from).displayName, isBot: talk.traits.isBot(item.from) });
       item.everyone = item.mentioned?.filter((name) => everyone.includes(name));
+      // The server also counts a reply as a mention of the original's author.
+      if (log.about.get(item.id)?.original) item.isCall &&= item.mentioned?.some((name) => name === me || everyone.includes(name));
       item.isPinned = talk.pins.has(open, item.id);
     }
     cards.annotate(shown);
