@@ -12,7 +12,7 @@ export const CUT_OFF = ['NO_LEADER', 'NO_QUORUM'];
 /** What an answer to these says to others. @type {Record<string, string>} */
 const SAID = { edit: 'edited', react: 'reacted', unreact: 'unreacted' };
 /** A replica answers these without a majority. */
-const LOCAL = ['ack', 'ping', 'status', 'who'];
+const LOCAL = ['ack', 'ping', 'status', 'typing', 'who'];
 
 export class Requests {
   /** Those that were written, in their order. @type {Flight[]} */

@@ -2,6 +2,7 @@
 // One account's conversation with a replica. Lines in, lines out: it hands each line to the part that it concerns. Pure, and so are
 // its parts: they know neither the page nor sockets, and are told the time.
 
+import { Typing } from './typing.js';
 import { UnreadMarks } from './unread-marks.js';
 import { learnCodes } from '../connection/codes.js';
 import { About } from './edits-and-reactions.js';
@@ -48,6 +49,7 @@ export class Talk {
   marks = new Marks(this);
 unreadMarks = new UnreadMarks(this);
   presence = new Presence(this);
+typing = new Typing(this);
   alerts = new Alerts(this);
   blocks = new Blocks(this);
   push = new Push(this);
@@ -153,7 +155,8 @@ this.marks.resume();
     this.logs.check();
     this.profile.fetch();
     this.pins.check();
-    this.traits.isSupported = true;
+    this.typing.subscribe();
+this.traits.isSupported = true;
     this.search.askForPeople?.();
     this.deliver();
   }
@@ -203,6 +206,7 @@ this.unreadMarks.fetch();
   tick(now) {
     this.now = now;
     this.requests.tick();
+this.typing.tick();
     this.logs.remember();
     if (this.isUp && !this.hasQuorum && now - this.lostAt >= QUORUM_WAIT) return this.shell.leave();
     if (!this.isIn) return;
@@ -222,7 +226,7 @@ this.unreadMarks.fetch();
 
   /** How long `tick` has nothing to do. */
   wait() {
-    const isBusy = this.requests.later.length || this.marks.toRead || this.logs.unchecked.size || this.toAck > this.acked || !this.hasQuorum;
+    const isBusy = this.requests.later.length || this.marks.toRead || this.typing.others.length || this.logs.unchecked.size || this.toAck > this.acked || !this.hasQuorum;
     return isBusy || (this.isIn && this.pins.isBusy) ? TICK_BUSY : TICK_IDLE;
   }
 
@@ -238,7 +242,8 @@ this.unreadMarks.fetch();
     if (this.chats.isListing) this.chats.since.push(line);
     this.logs.add(chatOf(line, this.me), line);
     this.chats.count(line);
-    this.incidents.onMessage(line);
+    this.typing.onMessage(line);
+this.incidents.onMessage(line);
     this.incidents.cards.onMessage(line);
     this.schedule.onMessage(line);
     if (line.to === this.me) this.toAck = Math.max(this.toAck, line.id);
@@ -248,7 +253,8 @@ this.unreadMarks.fetch();
   /** @param {string[]} event */
   happened(event) {
     const [, name, time, what, by, value] = event;
-    this.incidents.cards.onEvent(event);
+    if (what === 'typing') return this.typing.onEvent(event);
+this.incidents.cards.onEvent(event);
     this.threads.onEvent(event);
     if (this.activity.onEvent(event)) return;
     if (this.about.learned(event) || this.incidents.onEvent(event) || this.pins.onEvent(event)) return;

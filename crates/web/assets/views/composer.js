@@ -79,6 +79,7 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
       [reply, edit] = [tab.get(`reply ${chat}`), tab.get(`edit ${chat}`)];
       if (chat) fill();
     }
+    put(pane.part('typing'), talk.typing.describe(chat));
     const task = edit ?? reply;
     const text =
       task &&
@@ -151,7 +152,9 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
   pane.part('task').lastChild.onclick = () => end();
   // The keyboard of a phone stays open.
   pane.part('send').onpointerdown = (event) => event.preventDefault();
-  message.oninput = () => {
+  message.oninput = (event) => {
+    // A draft that is restored has not been typed just now, and a command is not a message.
+    if (!edit && (event?.isTrusted || !message.value)) talk.typing.announce(chat, /^[^/]/.test(message.value), Date.now());
     const text = mayHoldPassword(message.value) ? '' : message.value;
     if (edit) edit.text = text;
     else tab.set(`draft ${chat}`, text);

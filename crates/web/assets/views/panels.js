@@ -145,6 +145,10 @@ export function setUpPanels(talk, acts) {
     account.close();
     openDevices(talk);
   };
+  $('showtyping').onclick = () => {
+    talk.typing.toggle();
+    changed();
+  };
   $('testpush').onclick = () => talk.push.sendTest();
   $('out').onclick = async () => {
     account.close();
@@ -155,6 +159,7 @@ export function setUpPanels(talk, acts) {
   function drawAccount() {
     const isThere = 'Notification' in window && isSecureContext;
     drawChatLabel($('accountname'), talk, talk.me);
+    $('showtyping').ariaPressed = `${talk.typing.isOn}`;
     $('notify').disabled = !isThere;
     $('notify').ariaPressed = `${canNotify(talk.keep)}`;
     $('testpush').hidden = !canNotify(talk.keep);

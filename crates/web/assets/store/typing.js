@@ -1,0 +1,69 @@
+// @ts-check
+// Who is typing. A *place* is the name of a chat, followed for a thread by a space and its root. Pure.
+
+import { chatOf, inside } from '../connection/wire.js';
+
+/** A notice is repeated after this time, and ends after twice as long, as in IRC. */
+const REPEAT = 3000;
+
+export class Typing {
+  /** @type {{ place: string, name: string, until: number }[]} */
+  others = [];
+  /** The last notice that this tab has sent. */
+  own = { place: '', time: 0 };
+  isSupported = false;
+
+  /** @param {Talk} talk */
+  constructor(talk) {
+    this.talk = talk;
+  }
+
+  get isOn() {
+    return !this.talk.keep.get('hidesTyping');
+  }
+
+  toggle() {
+    this.talk.keep.set('hidesTyping', this.isOn || undefined);
+    if (this.talk.isIn) this.subscribe();
+  }
+
+  subscribe() {
+    this.talk.ask(['typing', this.isOn ? 'on' : 'off'], ({ code }) => (this.isSupported = !code));
+  }
+
+  /** The person has changed a draft. @param {string} place @param {boolean} isActive @param {number} now */
+  announce(place, isActive, now) {
+    const age = place === this.own.place ? now - this.own.time : Infinity;
+    if (!this.isOn || !this.isSupported || !this.talk.isIn || (isActive ? age < REPEAT : age > 2 * REPEAT)) return;
+    this.own = { place, time: isActive ? now : 0 };
+    this.talk.ask(['typing', isActive ? 'active' : 'done', ...place.split(' ')], undefined, { isOnce: true });
+  }
+
+  /** @param {string[]} event */
+  onEvent([, chat, , , name, value]) {
+    const [state, root] = value.split('|');
+    const place = root ? `${chat} ${root}` : chat;
+    const known = this.others.find((other) => other.name === name);
+    const notice = { place, name, until: state === 'active' ? this.talk.now + 2 * REPEAT : 0 };
+    if (known) Object.assign(known, notice);
+    else this.others.push(notice);
+  }
+
+  /** @param {Line} line */
+  onMessage(line) {
+    this.others = this.others.filter(({ place, name }) => name !== line.from || place.split(' ')[0] !== chatOf(line, this.talk.me));
+  }
+
+  tick() {
+    const before = this.others.length;
+    this.others = this.others.filter(({ until }) => until > this.talk.now);
+    if (this.others.length < before) this.talk.shell.changed();
+  }
+
+  /** @param {string} place */
+  describe(place) {
+    const names = this.others.filter((other) => other.place === place && other.until).map(({ name }) => inside(name));
+    if (!names.length || !this.isOn) return '';
+    return `${names.length > 2 ? 'Several people' : names.join(' and ')} ${names.length > 1 ? 'are' : 'is'} typing…`;
+  }
+}
