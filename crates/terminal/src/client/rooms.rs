@@ -47,6 +47,8 @@ pub(super) fn describe_event(what: &str, by: &str, value: &str, me: &str) -> Opt
         ("removed", _) => format!("{by} removed {about}"),
         ("topic", "") => format!("{by} removed the topic"),
         ("topic", topic) => format!("{by} set the topic: {topic}"),
+        ("archived", _) => format!("{by} archived the room"),
+        ("unarchived", _) => format!("{by} reopened the room"),
         ("topic_by", "members") => format!("{by} let all members set the topic"),
         ("topic_by", _) => format!("{by} let only the owner set the topic"),
         ("access", "closed") => format!("{by} made the room private: only members can add people"),

@@ -143,7 +143,10 @@ export class Chats {
       this.since.forEach((line) => this.count(line));
       this.all.forEach((chat) => (this.newest = Math.max(this.newest, chat.newest)));
       const hasNewRoom = data.some(([, name]) => name.startsWith('#') && !this.listed.has(name));
-      if (this.isListed && hasNewRoom) talk.incidents.list();
+      if (this.isListed && hasNewRoom) {
+        talk.incidents.list();
+        talk.directory.fetchArchived();
+      }
       this.listed = new Set(fresh.keys());
       if (!this.isListed) Object.assign(talk.alerts, { floor: this.newest, covered: this.listed });
       // A room that was joined may have a default of its own.
@@ -164,10 +167,10 @@ export class Chats {
     });
   }
 
-  /** Unread lines in all chats but muted ones, and the open one if `others`. */
+  /** Unread lines in all chats but muted and archived ones, and the open one if `others`. */
   unread(others = false) {
-    const { muted } = this.talk.alerts;
-    const counted = [...this.all.values()].filter(({ name }) => !muted.includes(name) && !(others && name === this.talk.open));
+    const silent = new Set([...this.talk.alerts.muted, ...this.talk.directory.archived]);
+    const counted = [...this.all.values()].filter(({ name }) => !silent.has(name) && !(others && name === this.talk.open));
     const items = this.talk.activity.counts();
     const marked = this.talk.unreadMarks.all;
     return counted.reduce((sum, chat) => sum + Math.max(chat.unread, items.get(chat.name) ?? 0, Number(marked.has(chat.name))), 0);

@@ -1,6 +1,7 @@
 // @ts-check
 // The rooms and accounts of the server that this account can see. No event announces a new one, so they are fetched from time to time. Pure.
 
+import { sentence } from '../connection/wire.js';
 import { EVERYONE } from '../text/mentions.js';
 import { mayBeGroup } from './groups.js';
 
@@ -14,6 +15,9 @@ export class Directory {
   people = new Set();
   /** This account's rooms at the time of the last request for rooms. @type {Set<string>} */
   requested = new Set();
+  /** @type {Set<string>} */
+  archived = new Set();
+  canArchive = false;
 
   /** @param {Talk} talk */
   constructor(talk) {
@@ -99,6 +103,29 @@ export class Directory {
         done();
       },
       { lost: () => this.requested.clear() },
+    );
+  }
+
+  /** Fetches the archived rooms, page by page. @param {string[]} before those of the earlier pages */
+  fetchArchived(before = []) {
+    this.talk.ask(['archive', ...before.slice(-1).map((name) => `>${name}`)], ({ code, data, fields }) => {
+      const names = [...before, ...data.map(([, name]) => name)];
+      if (fields?.[3]) return this.fetchArchived(names);
+      this.archived = new Set(names);
+      this.canArchive = !code;
+    });
+  }
+
+  /** Archives or reopens a room. @param {string} room @param {boolean} archives */
+  setArchived(room, archives) {
+    const refusals = {
+      BAD_REQUEST: 'This room pages. To archive it, first resolve its incidents, and remove its rotation, heartbeats and paging keys.',
+      UPGRADING: 'Rooms can be archived once all servers are upgraded.',
+    };
+    this.talk.act(
+      [archives ? 'archive' : 'unarchive', room],
+      ({ code }) => (code ? this.talk.fail(sentence(code, refusals)) : this.fetchArchived()),
+      { failsDuringUpgrade: true },
     );
   }
 

@@ -147,6 +147,7 @@ typing = new Typing(this);
     this.login.fetchTicket();
     this.outbox.pump();
     this.unreadMarks.fetch();
+this.directory.fetchArchived();
 this.marks.resume();
     this.activity.sendSeen();
     this.activity.check();
@@ -182,6 +183,7 @@ this.traits.isSupported = true;
     if (code === 'LOGGED_OUT') this.login.onLoggedOut(reason);
     if (code === 'EVENTS_MISSED') {
 this.unreadMarks.fetch();
+this.directory.fetchArchived();
       this.chats.list();
       this.activity.check();
       this.incidents.refresh();
@@ -282,7 +284,9 @@ if (what === 'profile') return this.profile.fetch();
       return this.chats.gone(name, why[what]);
     }
     if (what === 'topic' && chat) chat.topic = value;
-    if (what === 'access') this.directory.setAccess(name, value);
+    if (what === 'archived') this.directory.archived.add(name);
+if (what === 'unarchived') this.directory.archived.delete(name);
+if (what === 'access') this.directory.setAccess(name, value);
     const [who, whom] = [inside(by), inside(value)];
     /** @type {Texts} */
     const said = {
@@ -290,7 +294,9 @@ if (what === 'profile') return this.profile.fetch();
       removed: `${who} removed ${whom}`,
       topic: value ? `${who} set the topic: ${whom}` : `${who} removed the topic`,
       access: `${who} made the room ${value === 'closed' ? 'private' : 'public'}`,
-      owner: `${whom} owns the room now`,
+      archived: `${who} archived the room`,
+unarchived: `${who} reopened the room`,
+owner: `${whom} owns the room now`,
     };
     for (const log of logs.filter(({ isLive }) => isLive)) {
       if (what === 'joined') log.joined(value || by, value && by, Date.parse(time));

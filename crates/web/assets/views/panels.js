@@ -95,6 +95,14 @@ export function setUpPanels(talk, acts) {
     const isSure = !warnings.length || (await confirmLoss(`Leave ${name}?`, 'Leave', warnings.join(' ')));
     if (isSure) act(['leave', name], () => talk.chats.gone(name), { FORBIDDEN: 'You are the last member of this private room. Delete it instead.' });
   };
+  $('archive').onclick = async () => {
+    const name = talk.open;
+    const note = 'It takes no new messages, and leaves the sidebar. It can still be read and searched, and you can reopen it.';
+    if (!(await question(`Archive ${name}?`, 'Archive', [], note))) return;
+    room.close();
+    talk.directory.setArchived(name, true);
+  };
+  $('reopen').onclick = () => talk.directory.setArchived(talk.open, false);
   $('end').onclick = async () => {
     const name = talk.open;
     const isSure = await confirmLoss(`Delete ${name}?`, 'Delete room', 'All of its messages and files are deleted for everyone. This cannot be undone.');
@@ -174,6 +182,13 @@ export function setUpPanels(talk, acts) {
   }
 
   function draw() {
+    const isArchived = talk.directory.archived.has(talk.open);
+    const isOwner = talk.presence.here?.people.some((person) => person.isOwner && person.name === talk.me);
+    const mayArchive = talk.open.startsWith('#') && talk.directory.canArchive && (isOwner || talk.profile.isAdmin);
+    $('say').hidden = $('thread-say').hidden = isArchived;
+    $('archived').hidden = !isArchived;
+    $('archive').hidden = isArchived || !mayArchive;
+    $('reopen').hidden = !mayArchive;
     if (account.open) drawAccount();
     drawProfile();
     if (isAwaited && talk.push.problem) {

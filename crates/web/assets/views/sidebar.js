@@ -99,6 +99,7 @@ export function setUpSide(talk, acts, search) {
     const isDue = (/** @type {number} */ at, /** @type {number} */ fresh) => !at || (isInView && Date.now() - at > fresh);
     if (talk.directory.lacksRoom || isDue(roomsFetchedAt, ROOMS_FRESH * (1 + talk.directory.rooms.size / ROOMS_A_PAGE))) fetchRooms();
     if (isDue(peopleFetchedAt, PEOPLE_FRESH)) {
+      if (peopleFetchedAt) talk.directory.fetchArchived();
       peopleFetchedAt = Date.now();
       talk.directory.fetchPeople();
     }
@@ -213,7 +214,14 @@ export function setUpSide(talk, acts, search) {
   function listAll() {
     // A suspended account must not show up until its state has arrived.
     const everyone = talk.directory.withoutChat.filter((name) => talk.people.isKnown(name)).map((name) => ({ name }));
-    return { ...arrange([...talk.chats.all.values()], talk.groups), others: talk.directory.joinable, everyone, rest: [] };
+    const marked = talk.unreadMarks.all;
+    const isListed = (/** @type {Named} */ { name }) => !talk.directory.archived.has(name) || personal.has(name) || marked.has(name);
+    return {
+      ...arrange([...talk.chats.all.values()].filter(isListed), talk.groups),
+      others: talk.directory.joinable.filter(isListed),
+      everyone,
+      rest: [],
+    };
   }
 
   function draw() {
