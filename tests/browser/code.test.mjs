@@ -6,7 +6,7 @@ import { test } from 'node:test';
 
 import { SHOWN_BYTES, decodeText, mayBeText } from '../../crates/web/assets/attachments/text-files.js';
 import { readBlock } from '../../crates/web/assets/text/fences.js';
-import { flat } from '../../crates/web/assets/text/text.js';
+import { flat, shape } from '../../crates/web/assets/text/text.js';
 
 test('a language after a fence is not code, but a first line of code is', () => {
   for (const [block, language, code] of [

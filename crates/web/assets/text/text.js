@@ -28,11 +28,11 @@ const NUMBER = /^#(?:\d+|(?=.*\d)[\da-f]{6})$/i;
 const PLACE = /^https?:\/\/((?:[\p{L}\p{M}\p{N}._-]+|\[[\da-f:.]+\])(?::\d+)?)(?:[/?#]|$)/iu;
 
 /** A full stop or a bracket behind a link belongs to the sentence, unless the bracket was opened inside. @param {string} link */
-function ending(link) {
+function ending(link, isBold = false) {
   if (/[a-z\d/]$/i.test(link)) return link;
   const spare = Object.fromEntries(['()', '[]', '{}'].map(([open, close]) => [close, link.split(close).length - link.split(open).length]));
   let end = link.length;
-  while (/[.,;:!?'*\u2019\u201d\u3001-\u3011\uff01\uff08-\uff0c\uff1a-\uff1f]/.test(link[end - 1]) || spare[link[end - 1]]-- > 0) end--;
+  while ((isBold && link[end - 1] === '*') || /[.,;:!?'\u2019\u201d\u3001-\u3011\uff01\uff08-\uff0c\uff1a-\uff1f]/.test(link[end - 1]) || spare[link[end - 1]]-- > 0) end--;
   return link.slice(0, end);
 }
 
@@ -73,7 +73,7 @@ export function parts(text, pattern = PART) {
     else if (label) continue;
     else if (/^[A-Z]+$/.test(all)) part = { tag: 'strong', look: all.toLowerCase(), inside: [all] };
     else {
-      shown = ending(all);
+      shown = ending(all, /(?<![\p{L}\p{N}])\*(?! )[^*\n]*$/u.test(text.slice(at, index)));
       const link = target(shown);
       if (!link) continue;
       part = { tag: 'a', link, inside: [shown] };
