@@ -16,11 +16,24 @@ export function learnEmoji(list) {
 const isSlice = (text, start, end) =>
   /^:[+-]?\d+:$/.test(text.slice(start, end)) && (text[start - 1] === '[' || /\d/.test(text.charAt(end)));
 
+/** An emoji that Slack's name of a skin tone follows. */
+const TONE = /(\p{Emoji_Modifier_Base})\ufe0f?((?:\u200d.\ufe0f?)*):skin-tone-([2-6]):/gu;
+const COUNTRIES = new Intl.DisplayNames('en', { type: 'region', fallback: 'none' });
+
+/** Returns the emoji of the list, or the flag for a name such as `flag-de`. @param {string} name */
+function findNamed(name) {
+  const country = name.match(/^flag[-_](?!zz)([a-z]{2})$/)?.[1].toUpperCase();
+  if (!country || !COUNTRIES.of(country)) return EMOJI.get(name);
+  return String.fromCodePoint(...[...country].map((letter) => 0x1f1a5 + letter.charCodeAt(0)));
+}
+
 /** A text with emoji in place of their names. @param {string} text */
 export const withEmoji = (text) =>
-  text.replace(NAMES, (names, first) =>
-    names.replace(/:(.+?):/g, (all, name, at) => (isSlice(text, first + at, first + at + all.length) ? all : (EMOJI.get(name) ?? all))),
-  );
+  text
+    .replace(NAMES, (names, first) =>
+      names.replace(/:(.+?):/g, (all, name, at) => (isSlice(text, first + at, first + at + all.length) ? all : (findNamed(name) ?? all))),
+    )
+    .replace(TONE, (_, emoji, rest, tone) => emoji + String.fromCodePoint(0x1f3f9 + Number(tone)) + rest);
 
 /**
  * Emoji whose names begin so, each once: a whole name first, and last those in which only a later word does.
