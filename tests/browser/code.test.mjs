@@ -28,6 +28,10 @@ test('a text file is read in its encoding, and other files are not shown', () =>
   for (const bytes of [Buffer.from(text), Buffer.from(`\ufeff${text}`), Buffer.from(text, 'latin1'), wide(), wide().swap16()])
     assert.equal(decodeText(bytes), 'größe\ncafé');
   assert.equal(decodeText(Buffer.from(`${' '.repeat(SHOWN_BYTES - 2)}aé`).subarray(0, SHOWN_BYTES))?.trim(), 'a');
+  assert.equal(decodeText(Buffer.from(`before\n${'\0'.repeat(4095)}after`)), 'before\nafter');
+  assert.equal(decodeText(Buffer.from('Größe: 5\r\n', 'utf16le')), 'Größe: 5');
+  assert.equal(decodeText(Buffer.from('cef8e8e1eae020e1e0e7fb', 'hex')), 'Ошибка базы');
+  assert.equal(decodeText(Buffer.from('a3f3649f', 'hex'), 'windows-1250'), 'Łódź');
   assert.equal(decodeText(Buffer.from('\x7fELF\0\0')), undefined);
   assert.deepEqual(['Dockerfile', 'syslog.1', 'dump.tar.gz', 'Plan.PDF'].map(mayBeText), [true, true, false, false]);
 });

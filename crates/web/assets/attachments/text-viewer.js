@@ -4,7 +4,7 @@
 import { copyButton } from '../views/copy-button.js';
 import { showDialog } from '../views/dialogs.js';
 import { el, put } from '../views/dom.js';
-import { SHOWN_BYTES, decodeText } from './text-files.js';
+import { ENCODINGS, SHOWN_BYTES, decodeText, guessEncoding } from './text-files.js';
 
 /** `load` resolves with the file, or with why there is none. @param {string} name @param {(signal: AbortSignal) => Promise<Blob | string>} load */
 export async function showTextFile(name, load) {
@@ -14,10 +14,24 @@ export async function showTextFile(name, load) {
   dialog.addEventListener('close', () => loading.abort());
   const file = await load(loading.signal);
   if (typeof file === 'string') return put(state, file);
-  const text = decodeText(new Uint8Array(await file.slice(0, SHOWN_BYTES).arrayBuffer()));
-  if (text === undefined) return put(state, 'This file is not text. Save it, and open it with another program.');
+  const bytes = new Uint8Array(await file.slice(0, SHOWN_BYTES).arrayBuffer());
+  if (decodeText(bytes) === undefined) return put(state, 'This file is not text. Save it, and open it with another program.');
   const isWhole = file.size <= SHOWN_BYTES;
   put(state, isWhole ? '' : `These are the first ${SHOWN_BYTES / 1024} KB. Save the file to read all of it.`);
-  if (isWhole) dialog.querySelector('.close')?.before(copyButton(text, 'Copy the text'));
-  dialog.append(el('code', { className: 'block', tabIndex: 0 }, text));
+  const code = el('code', { className: 'block', tabIndex: 0 });
+  const copy = el('span', { hidden: !isWhole });
+  const encoding = el(
+    'select',
+    { ariaLabel: 'Encoding', onchange: draw },
+    ...Object.entries(ENCODINGS).map(([label, value]) => new Option(label, value)),
+  );
+  function draw() {
+    const text = decodeText(bytes, encoding.value) ?? 'The file is not text in this encoding.';
+    put(code, text);
+    copy.replaceChildren(copyButton(text, 'Copy the text'));
+  }
+  encoding.value = guessEncoding(bytes);
+  draw();
+  dialog.querySelector('.close')?.before(copy);
+  dialog.append(encoding, code);
 }
