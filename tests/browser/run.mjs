@@ -447,8 +447,7 @@ test('everything works by keyboard alone', async () => {
   assert.equal(await box(page, 'Message').inputValue(), 'one\ntwo', 'to correct it');
   await page.keyboard.press('Control+a');
   await page.keyboard.press('Delete');
-  await page.keyboard.press('Shift+Tab');
-  await page.keyboard.press('Enter');
+  for (const key of ['Shift+Tab', ...Array(6).fill('ArrowRight'), 'Enter']) await page.keyboard.press(key);
   await page.getByText('Delete this message for everyone?').waitFor();
   await page.keyboard.press('Tab');
   await page.keyboard.press('Enter');

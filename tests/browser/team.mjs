@@ -342,7 +342,7 @@ test('messages got reactions, replies and corrections, by keys alone', async () 
   await say(bob, 'who has the key?');
   await line(page, 'who has the key?').waitFor();
   await box(page, 'Message').press('Shift+Tab');
-  for (const key of [...Array(7).fill('ArrowLeft'), 'Enter']) await page.keyboard.press(key);
+  for (const key of [...Array(3).fill('ArrowLeft'), 'Enter']) await page.keyboard.press(key);
   await bob.getByTitle('ann', { exact: true }).getByText('✅ 1').click();
   const both = page.getByRole('log').getByRole('button', { name: '✅ 2' });
   await both.waitFor();
@@ -407,7 +407,7 @@ test('the first and the last unread line were lost on a phone, and by keys', asy
   writer('dave', '#ops')(['five']);
   await line(page, 'five').waitFor();
   await box(page, 'Message').press('Shift+Tab');
-  await page.keyboard.press('Enter');
+  for (const key of [...Array(4).fill('ArrowRight'), 'Enter']) await page.keyboard.press(key);
   await open(page, '#other');
   await page.getByRole('navigation').getByRole('button', { name: '#ops •' }).waitFor();
 });

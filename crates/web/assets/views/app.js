@@ -21,7 +21,7 @@ import { drawAvatars } from './avatar.js';
 import { drawChatHeader } from './chat-header.js';
 import { setUpMessage } from './composer.js';
 import { confirmLoss, help, pickEmoji, question } from './dialogs.js';
-import { $, all, around, isTouch, remember } from './dom.js';
+import { $, all, around, isTouch, remember, visible } from './dom.js';
 import { addIcons } from './icons.js';
 import { setUpTools } from './message-actions.js';
 import { setUpRows } from './message-list.js';
@@ -329,6 +329,7 @@ export function setUpApp(talk, connection, changed) {
     event.preventDefault();
     help();
   });
+  $('skip').onclick = () => (visible('#message')[0] ?? visible('#app > main button')[0])?.focus();
   $('help').onclick = help;
   $('reload').onclick = () => location.reload();
   addEventListener('visibilitychange', () => {

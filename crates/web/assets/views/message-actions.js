@@ -69,7 +69,7 @@ export function setUpTools(pane, deeds) {
     if (!next) return key === 'ArrowDown' && pane.part('message').focus();
     next.append(tools);
     const there = visible('button', tools);
-    (there.includes(button) ? button : there.at(-1))?.focus();
+    (there.includes(button) ? button : there[0])?.focus();
   };
 
   /** Shift+Tab goes to the newest line, unless another one is in use, perhaps by a dialog. */
@@ -81,5 +81,11 @@ export function setUpTools(pane, deeds) {
     labelPin();
   }
   pane.part('message').addEventListener('focus', rest);
+  // The buttons are one stop of the Tab key, and the arrows lead to the others.
+  pane.part('message').addEventListener('keydown', ({ key }) => {
+    if (key !== 'Tab') return;
+    const [stop] = visible('.named', tools);
+    for (const button of all('button', tools)) button.tabIndex = button === stop ? 0 : -1;
+  });
   return rest;
 }
