@@ -1,5 +1,5 @@
 // @ts-check
-// Draws a person's name. A display name never appears without the account name, and the two cannot reorder each other.
+// Draws a person's name. A display name never appears without the account name, unless it spells it, and the two cannot reorder each other.
 
 /** @param {string} className @param {string} text */
 const isolate = (className, text) => Object.assign(document.createElement('bdi'), { className, textContent: text });
@@ -16,6 +16,8 @@ export function drawName(element, { name, displayName }) {
     return element;
   }
   const handle = Object.assign(isolate('handle', '@'), { dir: 'ltr' });
+  const words = displayName.toLowerCase().split(' ');
+  handle.classList.toggle('repeated', name === words[0] || name === words.join('.'));
   handle.append(isolate('', name));
   element.replaceChildren(isolate('display', displayName), ' ', handle);
   return element;
