@@ -470,6 +470,10 @@ impl Model {
             Some((op @ ("59" | "60"), message)) => self.set_following(index, id, message, op == "59")?,
             Some(("62", ids)) => self.mark_seen(index, id, ids),
             Some(("63", args)) => self.skim(index, id, args)?,
+            Some(("71", args)) => {
+                self.room_of_member(id, args.split('|').next().expect("a room")).map(|_| Expected::Noted)?
+            }
+            Some((op @ ("72" | "73"), room)) => self.set_archived(id, room, op == "72")?,
             Some(("32", message)) => self.unsend(index, id, message),
             Some(("21", room)) => self.rooms.end(index, self.owned_room(id, room)?),
             Some(("28", args)) => self.set_level(id, args)?,

@@ -54,6 +54,7 @@ pub struct RoomMessage {
 /// The model of all rooms, with their memberships and messages.
 #[derive(Debug, Default)]
 pub struct Rooms {
+    pub is_archived: BTreeMap<u64, bool>,
     rooms: BTreeMap<u64, Room>,
     memberships: Vec<Membership>,
     messages: Vec<RoomMessage>,
@@ -333,6 +334,9 @@ impl Rooms {
         let Some(room) = self.living(name) else { return Expected::Refused("NO_SUCH_ROOM") };
         if self.membership_mut(room, from).is_none() && self.pager != Some(from) && !has_key {
             return Expected::Refused("NOT_A_MEMBER");
+        }
+        if self.is_archived.get(&room) == Some(&true) {
+            return Expected::Refused("FORBIDDEN");
         }
         self.store_message(id, from, room, text);
         Expected::Sent { id, online: true }

@@ -35,6 +35,15 @@ impl World {
                     format!("notify|{group}|default"),
                     "groups".to_owned(),
                     "codes".to_owned(),
+                    "typing|on".to_owned(),
+                    format!("typing|active|{group}"),
+                    format!("unread|{group}|{}", if access == "open" { "off" } else { "7" }),
+                    "unread".to_owned(),
+                    // No request pages this room.
+                    "join|#attic".to_owned(),
+                    format!("{}|#attic", if access == "open" { "unarchive" } else { "archive" }),
+                    format!("send|#attic|x{n}"),
+                    "archive".to_owned(),
                 ]
             }
             61.. if !self.link_tokens.is_empty() => {

@@ -34,6 +34,16 @@ impl Model {
         if self.is_admin(account) { Err("FORBIDDEN") } else { Ok(account) }
     }
 
+    pub(super) fn set_archived(&mut self, me: u64, name: &str, archives: bool) -> OrRefused<Expected> {
+        let room = self.rooms.living(name).ok_or("NO_SUCH_ROOM")?;
+        if self.rooms.owner(room) != Some(me) && !self.is_admin(me) {
+            return Err("FORBIDDEN");
+        }
+        self.visible_room(me, name)?;
+        self.rooms.is_archived.insert(room, archives);
+        Ok(Expected::Noted)
+    }
+
     pub(super) fn visible_room(&self, admin: u64, name: &str) -> OrRefused<u64> {
         self.rooms.living(name).filter(|room| self.rooms.can_see(admin, *room, NEVER - 1)).ok_or("NO_SUCH_ROOM")
     }
