@@ -180,6 +180,7 @@ pub const ATTACKS: &[Attack] = &[
     beside_alerts("threads", threads::threads),
     beside_alerts("followers", threads::followers),
     beside_alerts("activity", threads::activity),
+    beside_alerts("typing", threads::typing),
     beside_alerts("top-level", threads::top_level),
     Attack { bounds: &[("held_kib_each", AtMost(HELD_KIB_MAX))], ..plain("deaf-threads", threads::deaf_threads) },
     beside_alerts("groups", threads::groups),

@@ -46,6 +46,15 @@ pub fn activity(context: &mut AttackContext) -> anyhow::Result<()> {
     flood_logged_in(context, 60, "login|reader", &requests.map(pipelined))
 }
 
+/// Types without a pause in a room whose members all listen.
+pub fn typing(context: &mut AttackContext) -> anyhow::Result<()> {
+    context.prepare((0..FOLLOWERS).flat_map(|n| [format!("create|typist{n}"), "join|#typists".to_owned()]))?;
+    let notices = pipelined("typing|on\ntyping|active|#typists\ntyping|done|typist0");
+    Swarm { at: context.at.clients.clone(), connections: FOLLOWERS, reads: true }.attack(context, |n, round| {
+        Next::Send(if round == 0 { once(&format!("login|typist{n}")) } else { notices.clone() })
+    })
+}
+
 /// Opens and counts a room that ends with 20,000 unread replies.
 pub fn top_level(context: &mut AttackContext) -> anyhow::Result<()> {
     let [_, counts] = create_threads(context)?;
@@ -64,7 +73,8 @@ pub fn groups(context: &mut AttackContext) -> anyhow::Result<()> {
     let requests =
         rooms.flat_map(|room| [format!("join|{room}"), format!("set|{room}|access|closed"), format!("send|{room}|hi")]);
     context.prepare(["create|eve".to_owned()].into_iter().chain(requests))?;
-    flood_logged_in(context, 60, "login|eve", &[pipelined("groups"), pipelined("notify\ncodes\nchats|1000")])
+    let archives = "join|#old\narchive|#old\narchive\nunarchive|#old\nunread|#old|7\nunread";
+    flood_logged_in(context, 60, "login|eve", &["groups", "notify\ncodes\nchats|1000", archives].map(pipelined))
 }
 
 /// Creates threads that the account `reader` can see. Returns the requests for a page of one, and for the counts of all.
