@@ -162,9 +162,9 @@ test('a reply is reached by its link and after its root is erased, and Activity 
   await button(page, 'Unfollow').click();
   await button(page, 'Follow').waitFor();
   await page.locator('#activityentry').click();
-  await expectTexts(page.locator('#items .excerpt'), 'second', 'first', '@fay the password is hunter2');
+  await expectTexts(page.locator('#items .excerpt'), 'second', '@fay the password is hunter2');
   await eve.ok(`erase|${root.id}`);
-  await expectTexts(page.locator('#items .subject'), 'a deleted message', 'a deleted message');
+  await expectTexts(page.locator('#items .subject'), 'a deleted message');
   await chat(page, '#db').click();
   await button(row(page, 'first'), '2 replies').click();
   await expectTexts(page.locator('#thread-log .text'), 'first', 'second');
@@ -200,4 +200,128 @@ test('code is typed and copied, a text file is read, and a room is completed', a
   const [picker, opener] = [await page.getByRole('dialog').boundingBox(), await page.locator('#emoji').boundingBox()];
   assert.ok(picker && opener && picker.height < 300 && Math.abs(picker.y + picker.height - opener.y) < 20);
   await look(page, 'code');
+});
+
+test('after a day of traffic, what concerns the person is on the first screen', async (t) => {
+  const rooms = ['#api', '#design', '#general', '#infra', '#random'];
+  const {
+    clients: [hal, ida, jon],
+  } = await createTeam(t, rooms[0], 'hal', 'ida', 'jon');
+  for (const room of rooms) for (const client of [hal, ida, jon]) await client.ok(`join|${room}`);
+  await ida.ok('profile|name|Ida Berg');
+  await ida.send('#design', '@hal please review the contract');
+  await jon.send('#infra', '@hal can we restart db1?');
+  await ida.send('hal', 'Lunch tomorrow?');
+  for (let thread = 0; thread < 10; thread++) {
+    const room = rooms[thread % rooms.length];
+    const root = await (thread % 3 ? jon : hal).send(room, `What about proposal ${thread}?`);
+    for (let count = 1; count <= (thread === 9 ? 40 : 3); count++)
+      await (count % 2 ? ida : jon).post(`reply|${root.id}|Thought ${count} on proposal ${thread}`);
+    for (let count = 0; count < 20; count++) await jon.send(room, `Note ${count}`);
+  }
+  const [phone, laptop] = [await enter('hal', PHONE), await enter('hal')];
+  for (const page of [phone, laptop]) {
+    await expectTexts(page.locator('#rooms .count, #people .count'), '@ 3', '@ 4', '•', '@ 4', '@ 40', '1');
+    assert.equal(await page.title(), '(52) Plainsong');
+    await look(page, 'day');
+    await page.goto(`${url(1)}#/activity`);
+    await page.reload();
+    await expectTexts(
+      newItems(page),
+      '@hal can we restart db1?',
+      '@hal please review the contract',
+      'Thought 40 on proposal 9',
+      ...[6, 3, 0].map((thread) => `Thought 3 on proposal ${thread}`),
+    );
+    assert.ok(Number((await newItems(page).nth(2).boundingBox())?.y) < 600);
+    await look(page, 'day-activity');
+  }
+  await button(phone, 'Mentions').click();
+  await expectTexts(newItems(phone), '@hal can we restart db1?', '@hal please review the contract');
+  await laptop.getByText('40 new replies').click();
+  await until(
+    'the first new reply is in view',
+    async () => Number((await laptop.getByText('Thought 1 on proposal 9').boundingBox())?.y) > 0,
+  );
+  assert.equal(await laptop.locator('#thread-log .call').count(), 0);
+});
+
+test('in random visits on two devices, nothing becomes read that was not on a screen', async (t) => {
+  const {
+    clients: [kim, lee],
+  } = await createTeam(t, '#one', 'kim', 'lee');
+  for (const client of [kim, lee]) await client.ok('join|#two');
+  const pages = [await enter('kim'), await enter('kim', PHONE, 2)];
+  /** @type {Record<string, number[]>} */
+  const sent = { '#one': [], '#two': [], lee: [] };
+  const shown = new Set();
+  let seed = 7;
+  const draw = (/** @type {number} */ limit) => (seed = (seed * 48_271) % 2_147_483_647) % limit;
+  for (let round = 0; round < 12; round++) {
+    for (const [name, ids] of Object.entries(sent))
+      for (let count = name === 'lee' ? 1 : [0, 2, 45][draw(3)]; count >= 0; count--)
+        ids.push((await lee.send(name === 'lee' ? 'kim' : name, `line ${count}`)).id);
+    const page = pages[draw(2)];
+    for (let visit = 0; visit < 3; visit++) {
+      const name = Object.keys(sent)[draw(3)];
+      await page.goto(new URL(`${name === 'lee' ? '#@lee' : name}${draw(3) ? '' : `/${sent[name].at(-1)}`}`, page.url()).href);
+      await page.locator(`#log[aria-label="${name}"][aria-busy=false] .line`).first().waitFor();
+      const inView = await page.locator('#log').evaluate(async (log) => {
+        await new Promise((resolve) => setTimeout(() => requestAnimationFrame(resolve)));
+        const rows = /** @type {any[]} */ ([...log.querySelectorAll('.line')]);
+        return rows
+          .filter((one) => one.offsetTop + one.offsetHeight > log.scrollTop && one.offsetTop < log.scrollTop + log.clientHeight)
+          .map((one) => one.item?.id);
+      });
+      for (const id of inView) shown.add(id);
+    }
+    await page.goto(new URL('#/activity', page.url()).href);
+    await page.getByText('Nothing yet.').waitFor();
+    for (const [, name, , , read] of (await kim.lines('chats')).map((line) => line.split('|')).filter(([word]) => word === 'chat')) {
+      assert.deepEqual(
+        sent[name].filter((id) => id <= Number(read) && !shown.has(id)),
+        [],
+        `${name} in round ${round}`,
+      );
+      assert.ok(round < 11 || Number(read) >= sent[name][0], `nothing of ${name} is read`);
+    }
+  }
+});
+
+test('typing, an unread mark and an archived room reach the other replicas', async (t) => {
+  const {
+    clients: [, ned],
+  } = await createTeam(t, '#old', 'max', 'ned');
+  await ned.send('#old', 'Please review the contract');
+  const [laptop, phone, other] = [await enter('max'), await enter('max', PHONE, 2), await enter('ned', DESKTOP, 3)];
+  for (const page of [laptop, other]) await open(page, '#old');
+  await expectTexts(badge(phone, '#old'), '');
+  await until('ned is typing', async () => {
+    await box(other, 'Message').press('a');
+    return /ned.? is typing/.test(await laptop.locator('#typing').innerText());
+  });
+  await look(laptop, 'typing');
+  await box(other, 'Message').clear();
+  await expectTexts(laptop.locator('#typing'), '');
+
+  await box(laptop, 'Message').press('Shift+Tab');
+  assert.equal(await laptop.locator(':focus').getAttribute('aria-label'), 'Thread');
+  await button(laptop, 'Mark unread').click();
+  await expectTexts(badge(phone, '#old'), '•');
+  await phone.reload();
+  await expectTexts(badge(phone, '#old'), '•');
+  await chat(phone, '#old').click();
+  await phone.getByRole('separator', { name: 'New' }).waitFor();
+  await expectTexts(badge(laptop, '#old'), '');
+
+  await laptop.locator('#title').click();
+  await button(laptop, 'Archive room').click();
+  await button(laptop, 'Archive').click();
+  await other.getByText('This room is archived.').waitFor();
+  await expectTexts(other.locator('#rooms li'));
+  await ned.refused('FORBIDDEN', 'send|#old|anyone?');
+  await look(laptop, 'archived');
+  await button(laptop, 'Reopen room').click();
+  await chat(other, '#old').waitFor();
+  await ned.send('#old', 'Back again');
 });

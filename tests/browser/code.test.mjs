@@ -5,6 +5,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { SHOWN_BYTES, decodeText, mayBeText } from '../../crates/web/assets/attachments/text-files.js';
+import { learnEmoji, withEmoji } from '../../crates/web/assets/text/emoji.js';
 import { readBlock } from '../../crates/web/assets/text/fences.js';
 import { flat, shape } from '../../crates/web/assets/text/text.js';
 
@@ -34,4 +35,19 @@ test('a text file is read in its encoding, and other files are not shown', () =>
   assert.equal(decodeText(Buffer.from('a3f3649f', 'hex'), 'windows-1250'), 'Łódź');
   assert.equal(decodeText(Buffer.from('\x7fELF\0\0')), undefined);
   assert.deepEqual(['Dockerfile', 'syslog.1', 'dump.tar.gz', 'Plan.PDF'].map(mayBeText), [true, true, false, false]);
+});
+
+test('a link keeps its final star, unless that ends bold text', () => {
+  for (const [text, link] of [
+    ['https://a.example/?q=*', 'https://a.example/?q=*'],
+    ['<https://a.example/app-*>', 'https://a.example/app-*'],
+    ['2 * 3: https://a.example/*.', 'https://a.example/*'],
+    ['*see https://a.example/x*', 'https://a.example/x'],
+  ])
+    assert.equal(JSON.stringify(shape(text).all()).match(/"link":"(.*?)"/)?.[1], link);
+});
+
+test('skin tones and flags are shown as emoji', () => {
+  learnEmoji('+1 👍');
+  assert.equal(withEmoji(':+1::skin-tone-4: 👋:skin-tone-2: :flag-de: :flag-qq:'), '👍🏽 👋🏻 🇩🇪 :flag-qq:');
 });

@@ -7,6 +7,7 @@ use crate::prelude::*;
 use crate::{Fact, ReadMark};
 
 mod accounts;
+mod archive;
 mod away;
 mod erasure;
 mod find;
@@ -23,6 +24,7 @@ mod people;
 mod rooms;
 mod safeguards;
 mod threads;
+mod unread_and_typing;
 use crate::{HistoryPage, IdRange, Key, MapStorage, Name, Password, PasswordHash, Principal};
 
 /// A state and the next index: says commands as lines, as the log would hold them.

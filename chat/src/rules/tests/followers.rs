@@ -12,7 +12,7 @@ const OPS: AccountId = AccountId(5);
 const NOTHING: [&str; 0] = [];
 
 /// Returns a state with four members of `#ops`. The next entry is 9.
-fn team(format: u64) -> World {
+pub(super) fn team(format: u64) -> World {
     let mut world = World::default();
     world.state.set_format(format);
     say_all(
@@ -29,7 +29,7 @@ fn thread() -> World {
     world
 }
 
-fn say_all(world: &mut World, lines: &[&str]) {
+pub(super) fn say_all(world: &mut World, lines: &[&str]) {
     for line in lines {
         assert!(world.say(line).starts_with("ok|"), "{line}");
     }

@@ -140,3 +140,20 @@ fn a_refused_parameter_with_a_space_is_not_repeated_as_two_parameters() {
     rig.send("JOIN :#two words");
     assert!(rig.lines()[0].starts_with(":chat.irc 403 alice * :"));
 }
+
+#[test]
+fn typing_passes_in_both_directions() {
+    let mut rig = Rig::alice("message-tags");
+    rig.send("@+typing=active TAGMSG #ops");
+    rig.answers("typing|active|#ops", "ok|typing");
+    for (event, state, target) in
+        [("#ops|TIME|typing|bob|active|7", "active", "#ops"), ("bob|TIME|typing|bob|done", "done", "alice")]
+    {
+        rig.pushes(&format!("event|{event}"));
+        let line = rig.lines().concat();
+        assert!(
+            line.contains(&format!("+typing={state} :bob")) && line.ends_with(&format!("TAGMSG {target}")),
+            "{line}"
+        );
+    }
+}

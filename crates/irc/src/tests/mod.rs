@@ -64,7 +64,7 @@ impl Rig {
         rig
     }
 
-    /// Gives the translator turns until it waits for something else than the client or the counting request.
+    /// Gives the translator turns until it waits for something else than the client, the counting request or `typing|on`.
     fn run(&mut self) {
         let exchange = Rc::clone(self.translator.exchange());
         loop {
@@ -80,8 +80,7 @@ impl Rig {
             self.output += str::from_utf8(&state.output.unsent()[..taken]).expect("only UTF-8 is sent");
             state.output.consume(taken);
             drop(state);
-            let counts =
-                |action: &mut DriverAction| matches!(action, DriverAction::Ask(line, _) if line == COUNTING_REQUEST);
+            let counts = |action: &mut DriverAction| matches!(action, DriverAction::Ask(line, _) if line == COUNTING_REQUEST || line == "typing|on");
             if self.actions.pop_back_if(counts).is_some() {
                 self.counted += 1;
                 let final_line = FinalLine::new(chat::Done::Ping { text: "" });

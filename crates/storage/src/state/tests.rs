@@ -233,6 +233,7 @@ fn compare(model: &MapMachine, state: &StateStore) {
         for after in [None, Some(name("bob")), Some(name(ROOMS[0]))] {
             same(Query::Chats { principal: principal.clone(), after, limit: 1_000 });
         }
+        same(Query::UnreadCounts { account: account.id, rooms: ROOMS.map(name).into(), begun: None });
         same(Query::Rooms { account: account.id, after: Some(name("#a")), limit: 9 });
         for room in ROOMS {
             let account = account.id;
