@@ -140,6 +140,17 @@ pub enum DataLine<'a> {
     Unread { chat: &'a str, from: MessageId },
     /// For `archive`: an archived room.
     Archived { room: &'a str },
+    /// For `schedule` with `entries`: an override, one half of a swap, or an absence.
+    Entry {
+        id: u64,
+        kind: &'a str,
+        name: &'a str,
+        from: Millis,
+        until: Millis,
+        author: &'a str,
+        replaced: &'a str,
+        state: &'a str,
+    },
     /// For `groups`: a group chat, with the first of its other members.
     Group { room: &'a str, members: u64, others: Vec<&'a str> },
     /// For `traits`: what is special about an account.
@@ -213,6 +224,7 @@ lines! { extensible DataLine {
     "activity_root" ActivityRoot { id, from, text: Rest },
     "unread" Unread { chat, from },
         "archived" Archived { room },
+        "entry" Entry { id, kind, name, from, until, author, replaced, state },
         "group" Group { room, members, others: Spaces },
     "traits" Traits { name, words: Spaces },
     "unmatched" Unmatched { name, has_account: Outside },

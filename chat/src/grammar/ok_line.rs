@@ -98,6 +98,8 @@ pub enum OkLine<'a> {
     SchedulePast { count: u64, next: Option<Millis> },
     /// The account has this new key for its calendar. It is empty if the key was removed.
     ScheduleKey { key: &'a str },
+    /// An override or a swap was removed.
+    EntryRemoved,
     /// The absence with this id was added.
     Absence { id: u64 },
     /// An absence was removed.
@@ -246,7 +248,8 @@ lines! { extensible OkLine {
     "shifts" Shifts { room, count },
     "swap" Swap { room },
     "schedule|past" SchedulePast { count, next: OrEmpty },
-    "schedule|key" ScheduleKey { key },
+    "schedule|removed" EntryRemoved {},
+        "schedule|key" ScheduleKey { key },
     "schedule" Schedule { room, count },
     "absence|removed" AbsenceRemoved {},
     "absence|list" Absences { count },

@@ -113,6 +113,7 @@ pub use queries::{PagingAnswer, PagingQuery};
 pub use request::PagingRequest;
 pub use schedule::absences::ScheduleChange;
 pub use schedule::duty::{Announced, Duty, Hold, HoldReason, Maintenance, PersonalNotice};
+pub use schedule::entries::{EntryOrigin, ScheduleEntries};
 pub use schedule::handoffs::{Handoff, PagingWay, ScheduleNews};
 pub use schedule::holds::{HoldChange, HoldRequest};
 pub use schedule::hours::{PagingHours, WeeklyPeriod};

@@ -1,4 +1,4 @@
-//! The stored form of a [`crate::Row`]: decimal numbers, each followed by a space. A list begins with its length.
+//! The stored form of a [`crate::Row`]: decimal numbers or words, each followed by a space. A list begins with its length.
 
 use crate::{AccountId, MessageId, Millis};
 

@@ -15,6 +15,8 @@ const HOUR_MILLIS: i64 = 60 * 60 * 1_000;
 const OFFSET_CHANGE_HOURS_MAX: usize = 52;
 /// One list of periods passes over at most this many starts and ends of absences that do not change who is on call.
 const IGNORED_EDGES_MAX: usize = 200;
+/// An override is compared with two rotations at so many of their handoffs.
+const COMPARED_TURNS_MAX: usize = 16;
 
 /// The time from one handoff, or start or end of an override, to the next. An absence begins or ends one if it changes who is on call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -43,13 +45,13 @@ pub struct Stretch {
 /// The on-call order of one room over time.
 #[derive(Debug)]
 pub struct Rotation<'a> {
-    accounts: &'a [AccountId],
+    /// The turns that the overrides and absences change.
+    pub turns: Turns<'a>,
     overrides: &'a [Override],
     available: &'a BTreeSet<AccountId>,
     absences: &'a BTreeMap<AccountId, Vec<Absence>>,
     /// The starts and ends of those absences, in ascending order.
     absence_edges: Vec<Millis>,
-    handoffs: Option<Handoffs>,
 }
 
 impl<'a> Rotation<'a> {
@@ -72,13 +74,12 @@ impl<'a> Rotation<'a> {
     ) -> Self {
         let mut absence_edges = Vec::from_iter(absences.values().flatten().flat_map(|one| [one.from, one.until]));
         absence_edges.sort_unstable();
-        Self { accounts, overrides, available, absences, absence_edges, handoffs: shifts.map(Handoffs::new) }
+        Self { turns: Turns::new(accounts, shifts), overrides, available, absences, absence_edges }
     }
 
     /// Returns the position in the rotation of the account whose shift includes the time `at`.
     pub fn turn(&self, at: Millis) -> usize {
-        let handoffs = self.handoffs.as_ref().map_or(0, |handoffs| handoffs.count_until(at));
-        handoffs.checked_rem(self.accounts.len() as i64).unwrap_or(0) as usize
+        self.turns.position(at)
     }
 
     /// Returns the stretch that includes the time `at`, and those after it. With shifts, they never end.
@@ -123,7 +124,7 @@ impl<'a> Rotation<'a> {
 
     /// Returns that order, followed by `fallback` if it consists only of the overrides of people who have since become absent.
     pub fn order_with_fallback(&self, at: Millis, fallback: Option<AccountId>) -> Vec<AccountId> {
-        let mut order = self.accounts.to_vec();
+        let mut order = self.turns.accounts.to_vec();
         order.rotate_left(self.turn(at));
         order.retain(|account| self.available.contains(account));
         let has_rotation = !order.is_empty();
@@ -165,7 +166,7 @@ impl<'a> Rotation<'a> {
 
     /// Returns the first handoff after `at`, or the first start or end of an override.
     fn next_shift_change(&self, at: Millis) -> Option<Millis> {
-        let handoff = self.handoffs.as_ref().map(|handoffs| handoffs.time_of(handoffs.count_until(at) + 1));
+        let handoff = self.turns.next_handoff(at);
         self.override_changes().chain(handoff).filter(|time| *time > at).min()
     }
 
@@ -185,7 +186,7 @@ impl<'a> Rotation<'a> {
 
     /// Returns the last handoff, start of an override or end of an override up to `at`.
     fn last_shift_change(&self, at: Millis) -> Option<Millis> {
-        let handoff = self.handoffs.as_ref().map(|handoffs| handoffs.time_of(handoffs.count_until(at)));
+        let handoff = self.turns.handoffs.as_ref().map(|handoffs| handoffs.time_of(handoffs.count_until(at)));
         self.override_changes().chain(handoff).filter(|time| *time <= at).max()
     }
 
@@ -195,6 +196,43 @@ impl<'a> Rotation<'a> {
 
     fn absence_edges_until(&self, at: Millis) -> &[Millis] {
         &self.absence_edges[..self.absence_edges.partition_point(|edge| *edge <= at)]
+    }
+}
+
+/// Whose turn it is by a rotation alone, without overrides and absences.
+#[derive(Debug)]
+pub struct Turns<'a> {
+    accounts: &'a [AccountId],
+    handoffs: Option<Handoffs>,
+}
+
+impl<'a> Turns<'a> {
+    /// Without `shifts`, it is always the turn of the first account.
+    pub fn new(accounts: &'a [AccountId], shifts: Option<&Shifts>) -> Self {
+        Self { accounts, handoffs: shifts.map(Handoffs::new) }
+    }
+
+    fn position(&self, at: Millis) -> usize {
+        let handoffs = self.handoffs.as_ref().map_or(0, |handoffs| handoffs.count_until(at));
+        handoffs.checked_rem(self.accounts.len() as i64).unwrap_or(0) as usize
+    }
+
+    /// Returns `None` if the rotation is empty.
+    pub fn account(&self, at: Millis) -> Option<AccountId> {
+        self.accounts.get(self.position(at)).copied()
+    }
+
+    fn next_handoff(&self, at: Millis) -> Option<Millis> {
+        self.handoffs.as_ref().map(|handoffs| handoffs.time_of(handoffs.count_until(at) + 1))
+    }
+
+    /// Returns whether the rest of an override takes the time of other people than it did with the `earlier` turns.
+    pub fn outdates(&self, one: &Override, earlier: &Turns<'_>, now: Millis) -> bool {
+        let next = |at: &Millis| self.next_handoff(*at).into_iter().chain(earlier.next_handoff(*at)).min();
+        let mut times = std::iter::successors(Some(one.from.max(now)), next)
+            .take(COMPARED_TURNS_MAX)
+            .take_while(|at| *at < one.until);
+        times.any(|at| self.account(at).zip(earlier.account(at)).is_some_and(|(present, former)| present != former))
     }
 }
 

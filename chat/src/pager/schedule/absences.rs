@@ -4,6 +4,7 @@
 //! 66|2027-02-01T00:00:00.000Z|1w          adds an absence; without a start, it begins with its entry
 //! 66|remove|52                            removes the absence that entry 52 has added
 //! 67|#ops|bob||8h|cy|2027-02-01T…|8h      adds two overrides
+//! 68|#ops|remove|53                       removes the override or the swap 53
 //! 68|key|<SHA-256 of the key>             sets the key, or removes it if the hash is empty
 //! ```
 
@@ -36,6 +37,18 @@ pub enum ScheduleChange {
     Swap(Name, [(Name, Period); 2]),
     /// Sets the key of the account's calendar to that with this hash, or removes it.
     FeedKey(Option<TicketHash>),
+    /// Removes the room's override or swap with this id.
+    RemoveEntry(Name, u64),
+}
+
+impl ScheduleChange {
+    /// Returns the feature without which the change cannot enter the log.
+    pub fn feature(&self) -> Feature {
+        match self {
+            Self::RemoveEntry(..) => Feature::ScheduleEntries,
+            _ => Feature::Schedules,
+        }
+    }
 }
 
 fn add_absence<S: Storage>(
@@ -100,6 +113,7 @@ impl Rule for Box<ScheduleChange> {
                 let shifts = [shift(first, first_from, first_until)?, shift(second, second_from, second_until)?];
                 ScheduleChange::Swap(read_room(room)?, shifts)
             }
+            (SCHEDULE, &[room, "remove", id]) => ScheduleChange::RemoveEntry(read_room(room)?, number::parse(id)?),
             (SCHEDULE, &["key", hash]) => ScheduleChange::FeedKey(optional(hash, TicketHash::parse)?),
             _ => return None,
         }))
@@ -113,6 +127,7 @@ impl Rule for Box<ScheduleChange> {
                 write!(out, "{SWAP}|{room}")?;
                 shifts.iter().try_for_each(|(name, period)| write!(out, "|{name}|{period}"))
             }
+            ScheduleChange::RemoveEntry(room, id) => write!(out, "{SCHEDULE}|{room}|remove|{id}"),
             ScheduleChange::FeedKey(hash) => write!(out, "{SCHEDULE}|key|{}", OrEmpty(hash)),
         }
     }
@@ -122,6 +137,7 @@ impl Rule for Box<ScheduleChange> {
         match &**self {
             ScheduleChange::AddAbsence(_) | ScheduleChange::FeedKey(_) => Ok(()),
             ScheduleChange::RemoveAbsence(id) => without_absence(storage, me, *id).map(drop),
+            ScheduleChange::RemoveEntry(room, id) => rotations::without_entry(storage, me, room, *id).map(drop),
             ScheduleChange::Swap(room, shifts) => shifts.iter().try_for_each(|(name, period)| {
                 rotations::check_override(storage, me, room, name, Some(period)).map(drop)
             }),
@@ -145,6 +161,7 @@ impl Rule for Box<ScheduleChange> {
             }
             ScheduleChange::Swap(_, shifts) if shifts.iter().any(is_too_short) => Err(Refused(ErrCode::BadRequest)),
             ScheduleChange::Swap(room, shifts) => rotations::swap(storage, entry, me, room, shifts),
+            ScheduleChange::RemoveEntry(room, id) => rotations::remove_entry(storage, entry, me, room, *id),
             ScheduleChange::FeedKey(hash) => {
                 let password = storage.account(&me.name)?.and_then(|account| account.password);
                 let password_fingerprint = PasswordFingerprint::of(password.as_ref());
@@ -175,6 +192,9 @@ impl Rule for Box<ScheduleChange> {
             (ErrCode::TooMany, ScheduleChange::Swap(..)) => {
                 format!("a room has at most {OVERRIDES_MAX} overrides; remove some with override|#room|name")
             }
+            (ErrCode::BadRequest, ScheduleChange::RemoveEntry(room, _)) => {
+                format!("no override or swap has this id; 'schedule|{room}|entries' lists them")
+            }
             (_, ScheduleChange::Swap(room, _)) => return Refusal::about(code, room.as_str()),
             _ => return Refusal::of(code),
         };
@@ -186,19 +206,24 @@ impl Rule for Box<ScheduleChange> {
             (ScheduleChange::AddAbsence(_), Outcome::Counted(id)) => Some(OkLine::Absence { id: *id }),
             (ScheduleChange::RemoveAbsence(_), Outcome::Noted) => Some(OkLine::AbsenceRemoved),
             (ScheduleChange::Swap(room, _), Outcome::RoomSet) => Some(OkLine::Swap { room: room.as_str() }),
+            (ScheduleChange::RemoveEntry(..), Outcome::RoomSet) => Some(OkLine::EntryRemoved),
             (ScheduleChange::FeedKey(None), Outcome::Noted) => Some(OkLine::ScheduleKey { key: "" }),
             _ => None,
         }
     }
 
     fn concerns(&self, name: &Name) -> bool {
-        matches!(&**self, ScheduleChange::Swap(room, shifts) if room == name || shifts.iter().any(|(named, _)| named == name))
+        match &**self {
+            ScheduleChange::Swap(room, shifts) => room == name || shifts.iter().any(|(named, _)| named == name),
+            ScheduleChange::RemoveEntry(named, _) => named == name,
+            _ => false,
+        }
     }
 
     fn rows(&self) -> u32 {
         match &**self {
             ScheduleChange::AddAbsence(_) | ScheduleChange::RemoveAbsence(_) => ABSENCE_ROWS,
-            ScheduleChange::Swap(..) => ROTATION_NAMES_MAX as u32,
+            ScheduleChange::Swap(..) | ScheduleChange::RemoveEntry(..) => ROTATION_NAMES_MAX as u32,
             ScheduleChange::FeedKey(_) => 1,
         }
     }

@@ -3,6 +3,7 @@
 pub(super) mod absences;
 pub(super) mod duty;
 pub(super) mod duty_records;
+pub(crate) mod entries;
 pub(super) mod handoffs;
 pub(super) mod holds;
 pub(super) mod hours;

@@ -30,6 +30,8 @@ pub enum ScheduleRequest {
     Preview(Period),
     /// Lists the coming duties of a room.
     Room(Name),
+    /// Lists the entries of a room's schedule, as they are or as they would be with this rotation.
+    Entries(Name, Option<DraftRotation>),
     /// Lists the account's coming duties in all its rooms.
     Own,
     /// Lists the recorded duties of a room in a period.
@@ -90,17 +92,33 @@ pub(crate) const SCHEDULE: Op = Op {
     kind: |args| match args {
         "key" => OpKind::Unkeyed,
         "key|remove" => OpKind::Keyed,
+        _ if args.split('|').nth(1) == Some("remove") => OpKind::Keyed,
         _ => OpKind::Read,
     },
     help: "schedule|#room: who will be on call, and the backup; schedule: your duties in all rooms; \
-           schedule|#room|past|from|until: who was; schedule|key[|remove]: a key for your calendar",
-    examples: &["schedule|#ops", "schedule|#ops|past|1970-01-01|2100-01-01"],
-    reply: ReplyShape::Pages(&["duty", "own_duty", "planned", "pages", "absence"]),
-    read: |args| match (args, fields(args)?) {
+           schedule|#room|past|from|until: who was; schedule|key[|remove]: a key for your calendar; \
+           schedule|#room|entries: its overrides, swaps and absences; schedule|#room|remove|id: removes an override or a swap",
+    examples: &[
+        "schedule|#ops",
+        "schedule|#ops|entries|bob",
+        "schedule|#ops|remove|7",
+        "schedule|#ops|past|1970-01-01|2100-01-01",
+    ],
+    reply: ReplyShape::Pages(&["duty", "own_duty", "planned", "pages", "absence", "entry"]),
+    read: parse_schedule,
+};
+
+fn parse_schedule(args: &str) -> Result<Request, BadArguments> {
+    if let [room, "entries", draft @ ..] = &args.splitn(3, '|').collect::<Vec<_>>()[..] {
+        let draft = draft.first().copied().map(parse_rotation).transpose()?;
+        return Ok(request(ScheduleRequest::Entries(parse_room(room)?, draft)));
+    }
+    match (args, fields(args)?) {
         ("", _) => Ok(request(ScheduleRequest::Own)),
         ("key", _) => Ok(request(ScheduleRequest::NewKey)),
         ("key|remove", _) => Ok(change(ScheduleChange::FeedKey(None))),
         (_, [room, "", "", ""]) => Ok(request(ScheduleRequest::Room(parse_room(room)?))),
+        (_, [room, "remove", digits, ""]) => Ok(change(ScheduleChange::RemoveEntry(parse_room(room)?, id(digits)?.0))),
         (_, [room, "past", from, until]) => {
             let from = parse_time(required(from, "start of the period")?)?;
             let until = parse_time(required(until, "end of the period")?)?;
@@ -109,9 +127,9 @@ pub(crate) const SCHEDULE: Op = Op {
             }
             Ok(request(ScheduleRequest::Past(parse_room(room)?, from..until)))
         }
-        (_, [_, other, ..]) => Err(BadArguments::invalid(other, "the word past")),
-    },
-};
+        (_, [_, other, ..]) => Err(BadArguments::invalid(other, "the word past, entries or remove")),
+    }
+}
 
 fn request(request: ScheduleRequest) -> Request {
     Request::Schedule(Box::new(request))

@@ -5,7 +5,9 @@ use std::ops::Range;
 
 use bytes::{Bytes, BytesMut};
 
+use super::entries::{self, ScheduleEntries};
 use crate::limits::{OWN_SCHEDULES_MAX, SHIFTS_MAX};
+use crate::pager::arguments::DraftRotation;
 use crate::requests::rooms::membership::room_and_membership;
 use crate::rules::context::OrRefused;
 use crate::{
@@ -25,6 +27,8 @@ pub enum DutyQuery {
     Rooms(AccountId, Millis),
     /// For a member: prints the recorded duties and pages of a room, from the start of a period on.
     Past(AccountId, Name, Range<Millis>),
+    /// For a member: reads a room's entries that end after this time, perhaps with another rotation.
+    Entries(AccountId, Name, Option<Box<DraftRotation>>, Millis),
     /// Checks that this is the hash of the key for the calendar of the account with this name.
     FeedKey(Name, TicketHash),
 }
@@ -38,6 +42,8 @@ pub enum DutyAnswer {
     Rooms(Vec<Name>),
     /// The lines, the number of duties in them, and the start of the rest of the period, if they do not cover all of it.
     Past(Bytes, u64, Option<Millis>),
+    /// The entries.
+    Entries(Box<ScheduleEntries>),
     /// The account, if the key is valid.
     FeedKey(Option<Principal>),
 }
@@ -67,6 +73,9 @@ pub(crate) fn answer<S: Storage>(storage: &S, query: &DutyQuery) -> OrRefused<Du
         }
         DutyQuery::Past(account, room, period) => {
             past(storage, room_and_membership(storage, *account, room)?.0.id, period.clone())?
+        }
+        DutyQuery::Entries(account, room, draft, now) => {
+            DutyAnswer::Entries(Box::new(entries::read(storage, *account, room, draft.as_deref(), *now)?))
         }
         DutyQuery::FeedKey(name, hash) => {
             let Some(account) = storage.account(name)? else { return Ok(DutyAnswer::FeedKey(None)) };

@@ -1,5 +1,6 @@
 //! The rules of a room's on-call settings and overrides.
 
+use super::entries::update_origins;
 use crate::limits::OVERRIDES_MAX;
 use crate::pager::arguments::{PagingSetting, Period};
 use crate::pager::incidents::events::named_member;
@@ -171,6 +172,36 @@ pub(crate) fn swap<S: Storage>(
     Ok(store(storage, entry, me, &room, &paging)?)
 }
 
+/// Returns the room and its settings without the entry `id`, and the names of that entry's people.
+pub(crate) fn without_entry<S: Storage>(
+    storage: &S,
+    me: &Principal,
+    room: &Name,
+    id: u64,
+) -> OrRefused<(Room, RoomPaging, Vec<String>), S> {
+    let (room, _) = room_and_membership(storage, me.id, room)?;
+    let mut paging = storage.room_paging(room.id)?.unwrap_or_default();
+    let mut names = Vec::new();
+    for removed in paging.overrides.extract_if(.., |one| one.entry_id() == id) {
+        names.push(storage.name_of(removed.account)?.map(|name| name.to_string()).unwrap_or_default());
+    }
+    if names.is_empty() { Err(Refused(ErrCode::BadRequest)) } else { Ok((room, paging, names)) }
+}
+
+/// Removes one override, or both of a swap.
+pub(crate) fn remove_entry<S: Storage>(
+    storage: &mut S,
+    entry: &mut ApplyContext<'_>,
+    me: &Principal,
+    room: &Name,
+    id: u64,
+) -> OrRefused<Outcome, S> {
+    let (room, paging, names) = without_entry(storage, me, room, id)?;
+    let kind = if names.len() > 1 { "a swap" } else { "an override" };
+    announce(storage, entry, me, room.id, &format!("removed {kind} of {}", names.join(" and ")))?;
+    Ok(store(storage, entry, me, &room, &paging)?)
+}
+
 /// Adds an override to `paging`, which the caller stores.
 fn add_override<S: Storage>(
     storage: &S,
@@ -223,6 +254,7 @@ fn store<S: Storage>(
     room: &Room,
     paging: &RoomPaging,
 ) -> Result<Outcome, S::Error> {
+    update_origins(storage, entry.index, me.id, room.id, paging)?;
     storage.set_room_paging(room.id, paging)?;
     entry.effects.push(Effect::Event(entry.event(&room.name, EventKind::OnCall, &me.name, "")));
     // A step that waits for bundling may now be for another account.

@@ -104,7 +104,7 @@ fn feature_of_change(change: &Change) -> Option<Feature> {
         Change::Monitor(request) => request.feature(),
         Change::Answer(_) => Feature::Answers,
         Change::Hold(request) => request.feature(),
-        Change::Schedule(_) => Feature::Schedules,
+        Change::Schedule(change) => change.feature(),
         Change::Contact(_) => Feature::Phones,
         Change::Label(_) => Feature::Devices,
         Change::NewLink(link) if matches!(link.request, LinkRequest::Welcome(_)) => Feature::Welcomes,
@@ -133,10 +133,11 @@ fn wanted_feature(command: &Command) -> Option<Feature> {
         },
         Command::Change { change: Change::Paging(request), .. } => match **request {
             PagingRequest::Set { setting: PagingSetting::Rotation { .. }, .. } | PagingRequest::Override { .. } => {
-                Feature::Schedules
+                Feature::ScheduleEntries
             }
             _ => Feature::PageResults,
         },
+        Command::Change { change: Change::Schedule(_), .. } => Feature::ScheduleEntries,
         Command::Send { to, context, .. } if context.replies_to.is_some() && to.is_room() => Feature::Followers,
         Command::Send { context, .. } if context.mentions.has_alias_of_all() => Feature::AliasesOfAll,
         Command::Create { name, .. } | Command::Operator { name, change: AccountChange::Create(_), .. }

@@ -162,7 +162,9 @@ impl World {
         let from = if self.rng.bool() { "" } else { &later };
         let duration = self.draw_duration(6);
         let change = match self.rng.u8(..12) {
-            0..5 => format!("absence|{from}|{duration}"),
+            0..3 => format!("absence|{from}|{duration}"),
+            3 => format!("absence|for|{}|{from}|{duration}", names[0]),
+            4 => format!("schedule|{room}|remove|{}", self.checkers.model.newest_entry(room).unwrap_or(1)),
             5 => format!("absence|remove|{}", self.checkers.model.absence_ids(account).pop().unwrap_or(1)),
             6..8 => format!("swap|{room}|{}|{from}|{duration}|{}|{later}|9s", names[0], names[names.len() - 1]),
             8 | 9 => format!("maintenance|{room}|{later}|{}", self.draw_duration(3)),
@@ -170,6 +172,7 @@ impl World {
             _ => self.pick(&["schedule|key", "schedule|key|remove"]).to_owned(),
         };
         let read = match self.rng.u8(..6) {
+            0 if from.is_empty() => format!("schedule|{room}|entries"),
             0 => "absence".to_owned(),
             1 => format!("absence|of|{}", names.join("|")),
             2 => format!("absence|preview|{from}|1h"),

@@ -1,5 +1,7 @@
 //! The handlers for `absence` and `schedule`, except for the forms that are plain changes, and for a person's own calendar.
 
+mod entries;
+
 use std::ops::Range;
 
 use bytes::BytesMut;
@@ -31,6 +33,10 @@ pub async fn schedule(ctx: HandlerContext, me: Principal, request: Box<ScheduleR
         ScheduleRequest::AbsencesOf(names) => Box::pin(absences(ctx, names, now, false)).await,
         ScheduleRequest::Preview(period) => Box::pin(preview(ctx, me.id, period, now)).await,
         ScheduleRequest::Room(room) => Box::pin(room_duties(ctx, me.id, room, now)).await,
+        ScheduleRequest::Entries(room, draft) => {
+            let query = DutyQuery::Entries(me.id, room.clone(), draft.map(Box::new), now);
+            Box::pin(list_entries(ctx, query, room, now)).await
+        }
         ScheduleRequest::Own => Box::pin(own_duties(ctx, me.id, now)).await,
         ScheduleRequest::Past(room, period) => {
             Box::pin(past(ctx, me.id, room, period.start..period.end.min(now))).await
@@ -83,6 +89,15 @@ async fn room_duties(ctx: HandlerContext, account: AccountId, room: Name, now: M
     Ok(ctx.done(OkLine::Schedule { room: room.as_str(), count }))
 }
 
+async fn list_entries(ctx: HandlerContext, query: DutyQuery, room: Name, now: Millis) -> HandlerResult {
+    let (lines, count) = match ask(&ctx, query).await? {
+        DutyAnswer::Entries(entries) => entries::entry_lines(&entries, now),
+        other => return Err(unexpected_answer(&other)),
+    };
+    ctx.print_in_pieces(lines.into()).await?;
+    Ok(ctx.done(OkLine::Schedule { room: room.as_str(), count }))
+}
+
 /// Returns the stretch in progress, and those that begin within the horizon.
 fn coming_stretches(schedule: &Schedule, now: Millis) -> Vec<Stretch> {
     let now = schedule.duty.time_at(now);
@@ -98,12 +113,7 @@ fn duty_lines(schedule: &Schedule, now: Millis) -> (BytesMut, u64) {
     for &Stretch { on_call, backup, from, until } in &stretches {
         DataLine::Duty { on_call: name(on_call), backup: name(backup), from, until }.write(&mut lines);
     }
-    let scheduled = schedule.absences.iter().filter(|(account, _)| schedule.paging.schedules(**account, now));
-    let mut absences =
-        Vec::from_iter(scheduled.flat_map(|(account, all)| all.iter().map(|absence| (*account, *absence))));
-    absences.retain(|(_, absence)| absence.until > now);
-    absences.sort_by_key(|(_, absence)| absence.from);
-    for (account, absence) in absences.into_iter().take(SHIFTS_MAX) {
+    for (account, absence) in schedule.coming_absences(now) {
         write_absence(name(Some(account)), absence, &mut lines);
     }
     for planned in &schedule.duty.planned {

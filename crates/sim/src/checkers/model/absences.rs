@@ -55,6 +55,26 @@ impl Model {
         Ok(outcome)
     }
 
+    /// Returns the id of the newest override or swap of a room.
+    pub fn newest_entry(&self, room: &str) -> Option<u64> {
+        Some(self.paging.roster(self.rooms.living(room)?).overrides.last()?.id).filter(|id| *id > 0)
+    }
+
+    pub(super) fn remove_entry(&mut self, entry: Applying, me: u64, room: &str, id: u64) -> OrRefused<Expected> {
+        let room = self.room_of_member(me, room)?;
+        let mut roster = self.paging.roster(room).clone();
+        let deed = match Vec::from_iter(
+            roster.overrides.extract_if(.., |one| one.id == id).map(|one| self.name_of(one.account)),
+        )[..]
+        {
+            [name] => format!("removed an override of {name}"),
+            [first, second] => format!("removed a swap of {first} and {second}"),
+            _ => return Err("BAD_REQUEST"),
+        };
+        self.announce_schedule(entry, room, me, &deed);
+        Ok(self.store_roster(entry, room, roster))
+    }
+
     pub(super) fn swap(&mut self, entry: Applying, me: u64, fields: &[&str]) -> OrRefused<Expected> {
         let room = self.room_of_member(me, fields[0])?;
         let mut added = Vec::new();

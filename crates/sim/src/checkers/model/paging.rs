@@ -66,6 +66,7 @@ impl Model {
             "35" => self.trigger(entry, me, &fields),
             "66" => self.change_absences(entry, me, &fields),
             "67" => self.swap(entry, me, &fields),
+            "68" if fields[1] == "remove" => self.remove_entry(entry, me, fields[0], number(fields[2])),
             "68" => Ok(Expected::Noted),
             "57" if fields.len() > 2 => self.plan_maintenance(entry, me, &fields),
             "57" => self.set_maintenance(entry, me, &fields),

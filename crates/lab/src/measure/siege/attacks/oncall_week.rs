@@ -29,7 +29,7 @@ pub fn handoffs(context: &mut AttackContext) -> anyhow::Result<()> {
 pub fn schedules(context: &mut AttackContext) -> anyhow::Result<()> {
     create_full_rotations(context)?;
     let chunks = [
-        pipelined("schedule|#r0"),
+        pipelined("schedule|#r0\nschedule|#r0|entries\nschedule|#r0|remove|7"),
         pipelined("schedule"),
         pipelined("absence|preview||366d"),
         pipelined("schedule|#r0|past|2000-01-01|2100-01-01"),
