@@ -3,6 +3,7 @@
 //! ```text
 //! 66|2027-02-01T00:00:00.000Z|1w          adds an absence; without a start, it begins with its entry
 //! 66|remove|52                            removes the absence that entry 52 has added
+//! 66|for|bob||3d                          either of those for another account, by an admin
 //! 67|#ops|bob||8h|cy|2027-02-01T…|8h      adds two overrides
 //! 68|#ops|remove|53                       removes the override or the swap 53
 //! 68|key|<SHA-256 of the key>             sets the key, or removes it if the hash is empty
@@ -10,11 +11,14 @@
 
 use std::fmt::{self, Write};
 
+use super::entries::EntryOrigin;
+use super::rosters::scheduled_rooms;
 use super::rotations;
 use crate::grammar::number;
 use crate::limits::{ABSENCES_MAX, OVERRIDES_MAX, PAGING_DURATION_MILLIS_MAX, ROTATION_NAMES_MAX};
 use crate::pager::arguments::{Period, Until};
 use crate::pager::fields::{OrEmpty, TOO_SHORT, optional, read_room};
+use crate::requests::admin::require_admin;
 use crate::requests::numbers::{ABSENCE, SCHEDULE, SWAP};
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::rules::rule::Rule;
@@ -29,10 +33,10 @@ const ABSENCE_ROWS: u32 = 1_000;
 /// A change that `absence`, `swap` or `schedule` asks for.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ScheduleChange {
-    /// Adds an absence of the account. The outcome is [`Outcome::Counted`] with its id.
-    AddAbsence(Period),
-    /// Removes the account's absence with this id.
-    RemoveAbsence(u64),
+    /// Adds an absence of the account, or for an admin of the named one. The outcome is [`Outcome::Counted`] with its id.
+    AddAbsence(Option<Name>, Period),
+    /// Removes such an absence by its id.
+    RemoveAbsence(Option<Name>, u64),
     /// Adds an override for each of these two members of the room.
     Swap(Name, [(Name, Period); 2]),
     /// Sets the key of the account's calendar to that with this hash, or removes it.
@@ -45,28 +49,50 @@ impl ScheduleChange {
     /// Returns the feature without which the change cannot enter the log.
     pub fn feature(&self) -> Feature {
         match self {
-            Self::RemoveEntry(..) => Feature::ScheduleEntries,
+            Self::RemoveEntry(..) | Self::AddAbsence(Some(_), _) | Self::RemoveAbsence(Some(_), _) => {
+                Feature::ScheduleEntries
+            }
             _ => Feature::Schedules,
         }
     }
+}
+
+/// Returns the account whose absences `me` wants to change or preview. Only an admin may name one, because an absence covers all rooms.
+pub(super) fn absentee<S: Storage>(storage: &S, me: &Principal, name: Option<&Name>) -> OrRefused<Principal, S> {
+    let Some(name) = name.filter(|name| **name != me.name) else { return Ok(me.clone()) };
+    require_admin(storage, me.id)?;
+    Ok(Principal { id: storage.account_id(name)?.ok_or(Refused(ErrCode::NoSuchUser))?, name: name.clone() })
 }
 
 fn add_absence<S: Storage>(
     storage: &mut S,
     entry: &mut ApplyContext<'_>,
     me: &Principal,
+    who: &Principal,
     period: &Period,
 ) -> OrRefused<Outcome, S> {
+    // Only its rooms can tell a person of it.
+    if who != me && scheduled_rooms(storage, who.id, entry.time)?.is_empty() {
+        return Err(Refused(ErrCode::NotAMember));
+    }
     let period = period.at(entry.time).filter(|period| period.end.0 - period.start.0 <= PAGING_DURATION_MILLIS_MAX);
     let period = period.ok_or(Refused(ErrCode::BadRequest))?;
-    let mut absences = storage.absences(me.id)?;
+    let mut absences = storage.absences(who.id)?;
     if absences.len() >= ABSENCES_MAX {
         let ended = absences.iter().position(|absence| absence.until <= entry.time);
         absences.remove(ended.ok_or(Refused(ErrCode::TooMany))?);
     }
     let absence = Absence { id: entry.index, from: period.start, until: period.end };
     absences.push(absence);
-    store_absences(storage, entry, me, &absences, "is absent", absence)?;
+    store_absences(storage, entry, me, who, &absences, "is absent", absence)?;
+    if who != me {
+        storage.set_row(
+            who.id,
+            &absence.id,
+            entry.index,
+            &EntryOrigin { author: Some(me.id), ..EntryOrigin::default() },
+        )?;
+    }
     Ok(Outcome::Counted(absence.id))
 }
 
@@ -83,21 +109,29 @@ fn store_absences<S: Storage>(
     storage: &mut S,
     entry: &mut ApplyContext<'_>,
     me: &Principal,
+    who: &Principal,
     absences: &[Absence],
     verb: &str,
     changed: Absence,
 ) -> Result<(), S::Error> {
-    let line = format!("{} {verb} from {} until {}.", me.name, notice_time(changed.from), notice_time(changed.until));
-    for (room, _) in storage.rooms_of(me.id, usize::MAX)? {
+    let author = if who == me { String::new() } else { format!(", as entered by {}", me.name) };
+    let line =
+        format!("{} {verb} from {} until {}{author}.", who.name, notice_time(changed.from), notice_time(changed.until));
+    for (room, _) in storage.rooms_of(who.id, usize::MAX)? {
         let Some(paging) = storage.room_paging(room)? else { continue };
-        if paging.schedules(me.id, entry.time) {
-            entry.tell_of_change(storage, room, line.clone(), None)?;
+        if paging.schedules(who.id, entry.time) {
+            entry.tell_of_change(storage, room, line.clone(), (who != me).then_some(who.id))?;
         }
-        if paging.accounts().any(|account| account == me.id) {
+        if paging.accounts().any(|account| account == who.id) {
             entry.review_duty(storage, room)?;
         }
     }
-    storage.set_absences(me.id, absences)
+    if storage.has_feature(Feature::ScheduleEntries) {
+        for gone in storage.absences(who.id)?.iter().filter(|old| !absences.contains(old)) {
+            storage.remove_row::<EntryOrigin>(who.id, &gone.id)?;
+        }
+    }
+    storage.set_absences(who.id, absences)
 }
 
 impl Rule for Box<ScheduleChange> {
@@ -107,8 +141,14 @@ impl Rule for Box<ScheduleChange> {
         }
         let shift = |name, from, until| Some((Name::from_log(name).ok()?, Period::read(from, until)?));
         Some(Box::new(match (op, &args.split('|').collect::<Vec<_>>()[..]) {
-            (ABSENCE, &["remove", id]) => ScheduleChange::RemoveAbsence(number::parse(id)?),
-            (ABSENCE, &[from, until]) => ScheduleChange::AddAbsence(Period::read(from, until)?),
+            (ABSENCE, &["remove", id]) => ScheduleChange::RemoveAbsence(None, number::parse(id)?),
+            (ABSENCE, &[from, until]) => ScheduleChange::AddAbsence(None, Period::read(from, until)?),
+            (ABSENCE, &["for", name, "remove", id]) => {
+                ScheduleChange::RemoveAbsence(Some(Name::from_log(name).ok()?), number::parse(id)?)
+            }
+            (ABSENCE, &["for", name, from, until]) => {
+                ScheduleChange::AddAbsence(Some(Name::from_log(name).ok()?), Period::read(from, until)?)
+            }
             (SWAP, &[room, first, first_from, first_until, second, second_from, second_until]) => {
                 let shifts = [shift(first, first_from, first_until)?, shift(second, second_from, second_until)?];
                 ScheduleChange::Swap(read_room(room)?, shifts)
@@ -121,8 +161,10 @@ impl Rule for Box<ScheduleChange> {
 
     fn write(&self, out: &mut impl Write) -> fmt::Result {
         match &**self {
-            ScheduleChange::AddAbsence(period) => write!(out, "{ABSENCE}|{period}"),
-            ScheduleChange::RemoveAbsence(id) => write!(out, "{ABSENCE}|remove|{id}"),
+            ScheduleChange::AddAbsence(None, period) => write!(out, "{ABSENCE}|{period}"),
+            ScheduleChange::RemoveAbsence(None, id) => write!(out, "{ABSENCE}|remove|{id}"),
+            ScheduleChange::AddAbsence(Some(name), period) => write!(out, "{ABSENCE}|for|{name}|{period}"),
+            ScheduleChange::RemoveAbsence(Some(name), id) => write!(out, "{ABSENCE}|for|{name}|remove|{id}"),
             ScheduleChange::Swap(room, shifts) => {
                 write!(out, "{SWAP}|{room}")?;
                 shifts.iter().try_for_each(|(name, period)| write!(out, "|{name}|{period}"))
@@ -135,8 +177,11 @@ impl Rule for Box<ScheduleChange> {
     /// This does not check the periods, which depend on the leader's stamps.
     fn check<S: Storage>(&self, storage: &S, _: &Quota, me: &Principal) -> OrRefused<(), S> {
         match &**self {
-            ScheduleChange::AddAbsence(_) | ScheduleChange::FeedKey(_) => Ok(()),
-            ScheduleChange::RemoveAbsence(id) => without_absence(storage, me, *id).map(drop),
+            ScheduleChange::FeedKey(_) => Ok(()),
+            ScheduleChange::AddAbsence(name, _) => absentee(storage, me, name.as_ref()).map(drop),
+            ScheduleChange::RemoveAbsence(name, id) => {
+                without_absence(storage, &absentee(storage, me, name.as_ref())?, *id).map(drop)
+            }
             ScheduleChange::RemoveEntry(room, id) => rotations::without_entry(storage, me, room, *id).map(drop),
             ScheduleChange::Swap(room, shifts) => shifts.iter().try_for_each(|(name, period)| {
                 rotations::check_override(storage, me, room, name, Some(period)).map(drop)
@@ -153,10 +198,13 @@ impl Rule for Box<ScheduleChange> {
         let is_too_short = |(_, period): &(Name, Period)| matches!(&period.until, Until::After(length) if !entry.allows_duration(length));
         match &**self {
             _ if !storage.has_feature(Feature::Schedules) => Err(Refused(ErrCode::BadRequest)),
-            ScheduleChange::AddAbsence(period) => add_absence(storage, entry, me, period),
-            ScheduleChange::RemoveAbsence(id) => {
-                let (absences, removed) = without_absence(storage, me, *id)?;
-                store_absences(storage, entry, me, &absences, "is no longer absent", removed)?;
+            ScheduleChange::AddAbsence(name, period) => {
+                add_absence(storage, entry, me, &absentee(storage, me, name.as_ref())?, period)
+            }
+            ScheduleChange::RemoveAbsence(name, id) => {
+                let who = absentee(storage, me, name.as_ref())?;
+                let (absences, removed) = without_absence(storage, &who, *id)?;
+                store_absences(storage, entry, me, &who, &absences, "is no longer absent", removed)?;
                 Ok(Outcome::Noted)
             }
             ScheduleChange::Swap(_, shifts) if shifts.iter().any(is_too_short) => Err(Refused(ErrCode::BadRequest)),
@@ -173,13 +221,20 @@ impl Rule for Box<ScheduleChange> {
 
     fn refusal(&self, code: ErrCode) -> Refusal {
         let text = match (code, &**self) {
-            (ErrCode::BadRequest, ScheduleChange::AddAbsence(_)) => {
+            (ErrCode::BadRequest, ScheduleChange::AddAbsence(..)) => {
                 "the absence would end in the past, or last longer than 366 days".to_owned()
             }
-            (ErrCode::TooMany, ScheduleChange::AddAbsence(_)) => {
+            (ErrCode::TooMany, ScheduleChange::AddAbsence(..)) => {
                 format!("an account has at most {ABSENCES_MAX} absences that have not ended; 'absence' lists yours")
             }
-            (ErrCode::BadRequest, ScheduleChange::RemoveAbsence(_)) => {
+            (ErrCode::Forbidden, ScheduleChange::AddAbsence(..) | ScheduleChange::RemoveAbsence(..)) => {
+                "an absence covers all rooms, so only an admin can change another's; add an override instead".to_owned()
+            }
+            (ErrCode::NotAMember, ScheduleChange::AddAbsence(Some(name), _)) => format!("{name} is in no schedule"),
+            (ErrCode::BadRequest, ScheduleChange::RemoveAbsence(Some(name), _)) => {
+                format!("{name} has no absence with this id")
+            }
+            (ErrCode::BadRequest, ScheduleChange::RemoveAbsence(..)) => {
                 "you have no absence with this id; 'absence' lists yours".to_owned()
             }
             (ErrCode::BadRequest, ScheduleChange::Swap(..)) => format!("a shift would end in the past, or {TOO_SHORT}"),
@@ -203,8 +258,8 @@ impl Rule for Box<ScheduleChange> {
 
     fn answer(&self, outcome: &Outcome) -> Option<OkLine<'_>> {
         match (&**self, outcome) {
-            (ScheduleChange::AddAbsence(_), Outcome::Counted(id)) => Some(OkLine::Absence { id: *id }),
-            (ScheduleChange::RemoveAbsence(_), Outcome::Noted) => Some(OkLine::AbsenceRemoved),
+            (ScheduleChange::AddAbsence(..), Outcome::Counted(id)) => Some(OkLine::Absence { id: *id }),
+            (ScheduleChange::RemoveAbsence(..), Outcome::Noted) => Some(OkLine::AbsenceRemoved),
             (ScheduleChange::Swap(room, _), Outcome::RoomSet) => Some(OkLine::Swap { room: room.as_str() }),
             (ScheduleChange::RemoveEntry(..), Outcome::RoomSet) => Some(OkLine::EntryRemoved),
             (ScheduleChange::FeedKey(None), Outcome::Noted) => Some(OkLine::ScheduleKey { key: "" }),
@@ -215,14 +270,16 @@ impl Rule for Box<ScheduleChange> {
     fn concerns(&self, name: &Name) -> bool {
         match &**self {
             ScheduleChange::Swap(room, shifts) => room == name || shifts.iter().any(|(named, _)| named == name),
-            ScheduleChange::RemoveEntry(named, _) => named == name,
+            ScheduleChange::RemoveEntry(named, _)
+            | ScheduleChange::AddAbsence(Some(named), _)
+            | ScheduleChange::RemoveAbsence(Some(named), _) => named == name,
             _ => false,
         }
     }
 
     fn rows(&self) -> u32 {
         match &**self {
-            ScheduleChange::AddAbsence(_) | ScheduleChange::RemoveAbsence(_) => ABSENCE_ROWS,
+            ScheduleChange::AddAbsence(..) | ScheduleChange::RemoveAbsence(..) => ABSENCE_ROWS,
             ScheduleChange::Swap(..) | ScheduleChange::RemoveEntry(..) => ROTATION_NAMES_MAX as u32,
             ScheduleChange::FeedKey(_) => 1,
         }

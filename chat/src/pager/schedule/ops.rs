@@ -9,7 +9,7 @@ use crate::limits::{ROTATION_NAMES_MAX, SHIFTS_DEFAULT, SHIFTS_MAX};
 use crate::pager::arguments::{DraftRotation, PagingSetting, Period, ShiftsRequest};
 use crate::pager::fields::{fields, parse_period, parse_room, parse_time};
 use crate::pager::request::PagingRequest;
-use crate::requests::arguments::{BadArguments, given, id, required};
+use crate::requests::arguments::{BadArguments, given, id, pair, required};
 use crate::requests::profiles::account_names;
 use crate::requests::{Op, OpKind, ReplyShape, Request};
 use crate::{
@@ -27,7 +27,7 @@ pub enum ScheduleRequest {
     /// Lists the absences of these accounts that are in progress.
     AbsencesOf(Vec<Name>),
     /// Lists who would cover the account's shifts during an absence.
-    Preview(Period),
+    Preview(Option<Name>, Period),
     /// Lists the coming duties of a room.
     Room(Name),
     /// Lists the entries of a room's schedule, as they are or as they would be with this rotation.
@@ -45,24 +45,33 @@ pub(crate) const ABSENCE: Op = Op {
     needs_login: true,
     kind: |args| match split_field(args).unwrap_or((args, "")) {
         ("preview" | "of", _) => OpKind::Read,
+        ("for", rest) if rest.split('|').nth(1) == Some("preview") => OpKind::Read,
         _ if args.is_empty() => OpKind::Read,
         _ => OpKind::Keyed,
     },
     help: "absence|[from]|until: puts you last in every on-call order; absence: lists yours; absence|remove|id: ends one; \
-           absence|preview|[from]|until: who would cover; absence|of|name…: who is absent now",
-    examples: &["absence||1h", "absence|remove|7", "absence|preview||1h", "absence|of|bob"],
+           absence|preview|[from]|until: who would cover; absence|of|name…: who is absent now; \
+           absence|for|name|…: an admin adds, previews or removes one for another person",
+    examples: &["absence||1h", "absence|for|bob||1h", "absence|remove|7", "absence|preview||1h", "absence|of|bob"],
     reply: ReplyShape::Pages(&["absence", "cover"]),
     read: |args| {
         let period = |args| -> Result<Period, BadArguments> {
             let [from, until] = fields(args)?;
             Ok(parse_period(from, until, "an absence", ABSENCE_FORM)?)
         };
+        let (name, args) = match split_field(args).unwrap_or((args, "")) {
+            _ if args.is_empty() => return Ok(request(ScheduleRequest::OwnAbsences)),
+            ("of", names) => return Ok(request(ScheduleRequest::AbsencesOf(account_names(names)?))),
+            ("for", rest) => {
+                let (name, rest) = pair(rest, "name", "period")?;
+                (Some(Name::fold(name)?), rest)
+            }
+            _ => (None, args),
+        };
         Ok(match split_field(args).unwrap_or((args, "")) {
-            _ if args.is_empty() => request(ScheduleRequest::OwnAbsences),
-            ("of", names) => request(ScheduleRequest::AbsencesOf(account_names(names)?)),
-            ("preview", args) => request(ScheduleRequest::Preview(period(args)?)),
-            ("remove", digits) => change(ScheduleChange::RemoveAbsence(id(digits)?.0)),
-            _ => change(ScheduleChange::AddAbsence(period(args)?)),
+            ("preview", args) => request(ScheduleRequest::Preview(name, period(args)?)),
+            ("remove", digits) => change(ScheduleChange::RemoveAbsence(name, id(digits)?.0)),
+            _ => change(ScheduleChange::AddAbsence(name, period(args)?)),
         })
     },
 };

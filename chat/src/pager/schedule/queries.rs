@@ -5,8 +5,10 @@ use std::ops::Range;
 
 use bytes::{Bytes, BytesMut};
 
+use super::absences::absentee;
 use super::entries::{self, ScheduleEntries};
-use crate::limits::{OWN_SCHEDULES_MAX, SHIFTS_MAX};
+use super::rosters::scheduled_rooms;
+use crate::limits::SHIFTS_MAX;
 use crate::pager::arguments::DraftRotation;
 use crate::requests::rooms::membership::room_and_membership;
 use crate::rules::context::OrRefused;
@@ -23,8 +25,8 @@ const COUNTED_PAGES_MAX: usize = 1_000;
 pub enum DutyQuery {
     /// Lists the absences of the accounts with these names.
     Absences(Vec<Name>),
-    /// Lists the rooms in which an account is in the rotation, or has an override that ends after this time.
-    Rooms(AccountId, Millis),
+    /// Lists the rooms in which an account, or for an admin the named one, is scheduled after this time.
+    Rooms(Principal, Option<Name>, Millis),
     /// For a member: prints the recorded duties and pages of a room, from the start of a period on.
     Past(AccountId, Name, Range<Millis>),
     /// For a member: reads a room's entries that end after this time, perhaps with another rotation.
@@ -38,8 +40,8 @@ pub enum DutyQuery {
 pub enum DutyAnswer {
     /// The absences, also some that have ended. Those of one account are in the order of their starts.
     Absences(Vec<(Name, Absence)>),
-    /// The names of the rooms.
-    Rooms(Vec<Name>),
+    /// The account, and the names of its rooms.
+    Rooms(AccountId, Vec<Name>),
     /// The lines, the number of duties in them, and the start of the rest of the period, if they do not cover all of it.
     Past(Bytes, u64, Option<Millis>),
     /// The entries.
@@ -60,16 +62,9 @@ pub(crate) fn answer<S: Storage>(storage: &S, query: &DutyQuery) -> OrRefused<Du
             }
             DutyAnswer::Absences(found)
         }
-        DutyQuery::Rooms(account, now) => {
-            let mut rooms = Vec::new();
-            for (room, _) in storage.rooms_of(*account, usize::MAX)? {
-                if rooms.len() < OWN_SCHEDULES_MAX
-                    && storage.room_paging(room)?.is_some_and(|paging| paging.schedules(*account, *now))
-                {
-                    rooms.extend(storage.name_of(room)?);
-                }
-            }
-            DutyAnswer::Rooms(rooms)
+        DutyQuery::Rooms(me, name, now) => {
+            let account = absentee(storage, me, name.as_ref())?.id;
+            DutyAnswer::Rooms(account, scheduled_rooms(storage, account, *now)?)
         }
         DutyQuery::Past(account, room, period) => {
             past(storage, room_and_membership(storage, *account, room)?.0.id, period.clone())?

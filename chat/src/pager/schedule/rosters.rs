@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::{AccountId, RoomPaging, Roster, Storage};
+use crate::limits::OWN_SCHEDULES_MAX;
+use crate::{AccountId, Millis, Name, RoomPaging, Roster, Storage};
 
 /// Returns whether an account is a member of the room, and is not suspended.
 pub(crate) fn is_available<S: Storage>(storage: &S, room: AccountId, account: AccountId) -> Result<bool, S::Error> {
@@ -33,4 +34,17 @@ pub(crate) fn read<S: Storage>(storage: &S, room: AccountId, paging: &RoomPaging
 pub(super) fn record_as_announced<S: Storage>(storage: &mut S, room: AccountId) -> Result<(), S::Error> {
     let roster = read(storage, room, &storage.room_paging(room)?.unwrap_or_default())?;
     storage.set_announced_roster(room, &roster)
+}
+
+/// Returns the first rooms in which an account is in the rotation, or has an override that ends after `now`.
+pub(super) fn scheduled_rooms<S: Storage>(storage: &S, account: AccountId, now: Millis) -> Result<Vec<Name>, S::Error> {
+    let mut rooms = Vec::new();
+    for (room, _) in storage.rooms_of(account, usize::MAX)? {
+        if rooms.len() < OWN_SCHEDULES_MAX
+            && storage.room_paging(room)?.is_some_and(|paging| paging.schedules(account, now))
+        {
+            rooms.extend(storage.name_of(room)?);
+        }
+    }
+    Ok(rooms)
 }

@@ -183,3 +183,23 @@ fn the_key_of_a_calendar_works_only_while_its_account_is_unchanged() {
         assert!(!is_valid(&world, "bob"), "{ending}");
     }
 }
+
+#[test]
+fn only_an_admin_enters_an_absence_for_another_person_who_is_mentioned() {
+    let mut world = rotation();
+    world.state.set_format(NEWEST_FORMAT);
+    let request = "absence|for|bob|2100-01-01|3d";
+    assert!(world.request("ann", request).starts_with("err|FORBIDDEN"));
+    let Ok(()) = world.state.set_profile(AccountId(1), &Profile { is_admin: true, ..Profile::default() });
+    world.request("ann", request);
+    let id = world.index;
+    assert_eq!(
+        world.notice(),
+        "bob is absent from 2100-01-01 00:00 UTC until 2100-01-04 00:00 UTC, as entered by ann."
+    );
+    assert!(
+        matches!(&world.effects[..], [Effect::MessagePosted { facts, .. }] if facts[..] == [Fact::Mentioned(AccountId(2))])
+    );
+    assert!(world.request("bob", &format!("absence|remove|{id}")).starts_with("ok|"));
+    assert_eq!(world.state.row::<EntryOrigin>(AccountId(2), &id), Ok(None));
+}

@@ -31,13 +31,13 @@ pub async fn schedule(ctx: HandlerContext, me: Principal, request: Box<ScheduleR
     match *request {
         ScheduleRequest::OwnAbsences => Box::pin(absences(ctx, vec![me.name], now, true)).await,
         ScheduleRequest::AbsencesOf(names) => Box::pin(absences(ctx, names, now, false)).await,
-        ScheduleRequest::Preview(period) => Box::pin(preview(ctx, me.id, period, now)).await,
+        ScheduleRequest::Preview(name, period) => Box::pin(preview(ctx, me, name, period, now)).await,
         ScheduleRequest::Room(room) => Box::pin(room_duties(ctx, me.id, room, now)).await,
         ScheduleRequest::Entries(room, draft) => {
             let query = DutyQuery::Entries(me.id, room.clone(), draft.map(Box::new), now);
             Box::pin(list_entries(ctx, query, room, now)).await
         }
-        ScheduleRequest::Own => Box::pin(own_duties(ctx, me.id, now)).await,
+        ScheduleRequest::Own => Box::pin(own_duties(ctx, me, now)).await,
         ScheduleRequest::Past(room, period) => {
             Box::pin(past(ctx, me.id, room, period.start..period.end.min(now))).await
         }
@@ -122,15 +122,17 @@ fn duty_lines(schedule: &Schedule, now: Millis) -> (BytesMut, u64) {
     (lines, stretches.len() as u64)
 }
 
-/// Prints the lines that `describe` returns for each room in whose schedule the account is, and returns their number.
+/// Prints the lines that `describe` returns for each room that schedules `name`, or else the account, and returns their number.
 async fn for_each_room(
     ctx: &HandlerContext,
-    account: AccountId,
+    me: Principal,
+    name: Option<Name>,
     now: Millis,
-    describe: impl Fn(&Name, Schedule) -> (BytesMut, u64),
+    describe: impl Fn(&Name, Schedule, AccountId) -> (BytesMut, u64),
 ) -> Result<u64, Reply<'static>> {
-    let rooms = match ask(ctx, DutyQuery::Rooms(account, now)).await? {
-        DutyAnswer::Rooms(rooms) => rooms,
+    let account = me.id;
+    let (scheduled, rooms) = match ask(ctx, DutyQuery::Rooms(me, name, now)).await? {
+        DutyAnswer::Rooms(scheduled, rooms) => (scheduled, rooms),
         other => return Err(unexpected_answer(&other)),
     };
     ctx.holds(size_of_val(&*rooms));
@@ -138,9 +140,9 @@ async fn for_each_room(
     for room in rooms {
         ctx.room().await?;
         let query = Query::Paging(PagingQuery::Schedule { account, room: room.clone() });
-        // The account may have left the room meanwhile.
+        // Only a member may read a schedule.
         let (lines, count) = match ctx.answer(SessionOp::ReadLocal(query)).await? {
-            Answer::Paging(PagingAnswer::Schedule(schedule, _)) => describe(&room, *schedule),
+            Answer::Paging(PagingAnswer::Schedule(schedule, _)) => describe(&room, *schedule, scheduled),
             _ => continue,
         };
         ctx.print_in_pieces(lines.into()).await?;
@@ -152,9 +154,10 @@ async fn for_each_room(
     Ok(total)
 }
 
-async fn own_duties(ctx: HandlerContext, account: AccountId, now: Millis) -> HandlerResult {
+async fn own_duties(ctx: HandlerContext, me: Principal, now: Millis) -> HandlerResult {
     let count =
-        for_each_room(&ctx, account, now, |room, schedule| own_duty_lines(&schedule, room, account, now)).await?;
+        for_each_room(&ctx, me, None, now, |room, schedule, account| own_duty_lines(&schedule, room, account, now))
+            .await?;
     Ok(ctx.done(OkLine::Schedule { room: "", count }))
 }
 
@@ -173,11 +176,12 @@ fn own_duty_lines(schedule: &Schedule, room: &Name, account: AccountId, now: Mil
     (lines, count)
 }
 
-async fn preview(ctx: HandlerContext, account: AccountId, period: Period, now: Millis) -> HandlerResult {
+async fn preview(ctx: HandlerContext, me: Principal, name: Option<Name>, period: Period, now: Millis) -> HandlerResult {
     let period = period.at(now).ok_or(Refusal::new(ErrCode::BadRequest, "the absence would end in the past"))?;
     let absence = Absence { id: u64::MAX, from: period.start.max(now), until: period.end };
     let count =
-        for_each_room(&ctx, account, now, |room, schedule| cover_lines(&schedule, room, account, absence)).await?;
+        for_each_room(&ctx, me, name, now, |room, schedule, account| cover_lines(&schedule, room, account, absence))
+            .await?;
     Ok(ctx.done(OkLine::AbsencePreview { count }))
 }
 

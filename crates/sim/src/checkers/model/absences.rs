@@ -18,7 +18,32 @@ impl Model {
         self.paging.absences.iter().filter(|one| one.account == account).map(|one| one.id).collect()
     }
 
-    pub(super) fn change_absences(&mut self, entry: Applying, me: u64, fields: &[&str]) -> OrRefused<Expected> {
+    fn is_scheduled(&self, entry: Applying, room: u64, account: u64) -> bool {
+        let roster = self.paging.roster(room);
+        let is_member = !self.rooms.has_ended(room) && self.rooms.member_ids(room).any(|member| member == account);
+        let has_override = roster.overrides.iter().any(|one| one.account == account && one.until > entry.time);
+        is_member && (roster.rotation.contains(&account) || has_override)
+    }
+
+    /// Returns the account for which `author` may add an absence.
+    fn absentee(&self, entry: Applying, author: u64, name: &str) -> OrRefused<u64> {
+        if name == self.name_of(author) {
+            return Ok(author);
+        }
+        if !self.is_admin(author) {
+            return Err("FORBIDDEN");
+        }
+        let account = self.living_account(name)?;
+        let is_scheduled = self.paging.rosters.keys().any(|room| self.is_scheduled(entry, *room, account));
+        if is_scheduled { Ok(account) } else { Err("NOT_A_MEMBER") }
+    }
+
+    pub(super) fn change_absences(&mut self, entry: Applying, author: u64, fields: &[&str]) -> OrRefused<Expected> {
+        let (me, fields) = match fields {
+            ["for", name, rest @ ..] => (self.absentee(entry, author, name)?, rest),
+            _ => (author, fields),
+        };
+        let by = if me == author { String::new() } else { format!(", as entered by {}", self.name_of(author)) };
         let is_full = self.absence_ids(me).len() >= ABSENCES_MAX;
         let all = &mut self.paging.absences;
         let (changed, verb, outcome) = if fields[0] == "remove" {
@@ -34,7 +59,7 @@ impl Model {
             (added, "is absent", Expected::Counted(entry.id))
         };
         let line = format!(
-            "{} {verb} from {} until {}.",
+            "{} {verb} from {} until {}{by}.",
             self.name_of(me),
             format_minute(changed.from),
             format_minute(changed.until)
@@ -42,8 +67,7 @@ impl Model {
         for room in Vec::from_iter(self.paging.rosters.keys().copied()) {
             let roster = self.paging.roster(room).clone();
             let is_member = !self.rooms.has_ended(room) && self.rooms.member_ids(room).any(|member| member == me);
-            let has_override = roster.overrides.iter().any(|one| one.account == me && one.until > entry.time);
-            if is_member && (roster.rotation.contains(&me) || has_override) {
+            if self.is_scheduled(entry, room, me) {
                 self.tell_of_change(entry, room, line.clone());
                 self.count("absences");
             }

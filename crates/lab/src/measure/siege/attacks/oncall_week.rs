@@ -34,7 +34,7 @@ pub fn schedules(context: &mut AttackContext) -> anyhow::Result<()> {
         pipelined("absence|preview||366d"),
         pipelined("schedule|#r0|past|2000-01-01|2100-01-01"),
         pipelined("absence|of|eve"),
-        pipelined("absence||1m"),
+        pipelined("absence||1m\nabsence|for|eve||1m"),
         pipelined("swap|#r1|eve||1h|eve|2099-01-01|1h"),
         pipelined("maintenance|#r1|2099-01-01|1h"),
         pipelined("schedule|key"),
