@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use chat::limits::MENTIONS_MAX;
-use chat::{AccountId, Millis, Name, Roster, Schedule, ScheduleNews, Text, comma_separated, notice_time};
+use chat::{AccountId, Millis, Name, Override, Roster, Schedule, ScheduleNews, Text, comma_separated, notice_time};
 
 use crate::rotation::Rotation;
 
@@ -11,9 +11,11 @@ use crate::rotation::Rotation;
 pub(crate) const HORIZON_MILLIS: u64 = 90 * 24 * 60 * 60 * 1_000;
 /// A comparison looks at this many moments at most.
 const STEPS_MAX: usize = 400;
-/// An announcement describes this many changed periods, and names this many accounts of an order.
-const LINES_MAX: usize = 4;
+/// An announcement describes this many changed periods, and names this many accounts or entries.
+const COVERS_MAX: usize = 2;
 const NAMES_MAX: usize = 8;
+/// So many periods are searched for a person's next shift.
+const NEXT_SHIFTS_MAX: usize = 32;
 
 /// A period in which another account is on call than before.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -82,33 +84,99 @@ pub(crate) fn find_news(schedule: &Schedule, announced: Option<&Roster>, now: Mi
     let order = rotation.order(now);
     let mut news = ScheduleNews { backup: order.get(1).copied(), ..ScheduleNews::default() };
     let Some(before) = announced else { return news };
-    let name = |account: &AccountId| schedule.names.get(account).map_or("", Name::as_str);
-    let mut lines = Vec::new();
-    if has_other_turns(before, schedule) && schedule.paging.shifts.is_some() && order.len() > 1 {
-        let more =
-            if order.len() > NAMES_MAX { format!(" and {} more", order.len() - NAMES_MAX) } else { String::new() };
-        lines.push(format!("Today's order is {}{more}.", comma_separated(order.iter().take(NAMES_MAX).map(name))));
-    }
-    let covers = find_covers(&Rotation::of_roster(before), &rotation, changed_windows(before, schedule, now));
-    for account in covers.iter().flat_map(|cover| [cover.on_call, cover.replaced]).flatten() {
+    let earlier = Rotation::of_roster(before);
+    let covers = find_covers(&earlier, &rotation, changed_windows(before, schedule, now));
+    // Somebody else may have entered a person's absence.
+    let absent = before
+        .available
+        .intersection(&schedule.available)
+        .filter(|account| before.absences.get(account) != schedule.absences.get(account));
+    for account in covers.iter().flat_map(|cover| [cover.on_call, cover.replaced]).flatten().chain(absent.copied()) {
         if !news.concerned.contains(&account) && news.concerned.len() < MENTIONS_MAX {
             news.concerned.push(account);
         }
     }
-    // The handoff in the same message describes a change that takes effect at once, and the removal of a rotation says it all.
-    let is_removal = has_other_turns(before, schedule) && schedule.paging.rotation.is_empty();
-    let mut later = covers.iter().filter(|cover| cover.from > now && !is_removal);
-    for Cover { on_call, replaced, from, until } in later.by_ref().take(LINES_MAX) {
-        let end = until.map_or_else(|| "on".to_owned(), |until| format!("until {}", notice_time(until)));
-        let instead = replaced.map(|replaced| format!(", in place of {}", name(&replaced))).unwrap_or_default();
-        lines.push(format!(
-            "{} is on call from {} {end}{instead}.",
-            on_call.as_ref().map_or("Nobody", name),
-            notice_time(*from)
-        ));
+    // The handoff in the same message describes a change that takes effect at once.
+    let mut lines = Vec::new();
+    if has_other_turns(before, schedule) {
+        let has_same_duty =
+            order.first().copied() == schedule.duty.on_call && news.backup == schedule.duty.announced.backup;
+        if has_same_duty && schedule.paging.shifts.is_some() && order.len() > 1 {
+            lines.push(format!(
+                "Today's order is {}.",
+                list_some(order.iter().map(|account| name_in(schedule, *account).to_owned()).collect())
+            ));
+        }
+        let is_outdated =
+            |one: &Override| before.overrides.contains(one) && rotation.turns.outdates(one, &earlier.turns, now);
+        lines.extend(describe_outdated(schedule, is_outdated));
+    } else {
+        lines.extend(describe_covers(schedule, &covers[covers.partition_point(|cover| cover.from <= now)..]));
     }
-    lines.extend(later.next().map(|_| "Later shifts change too.".to_owned()));
     ScheduleNews { text: Text::new(&lines.join("\u{2028}")).ok(), ..news }
+}
+
+fn name_in(schedule: &Schedule, account: AccountId) -> &str {
+    schedule.names.get(&account).map_or("", Name::as_str)
+}
+
+fn list_some(items: Vec<String>) -> String {
+    let listed = comma_separated(items.iter().take(NAMES_MAX));
+    if items.len() > NAMES_MAX { format!("{listed} and {} more", items.len() - NAMES_MAX) } else { listed }
+}
+
+fn describe_outdated(schedule: &Schedule, is_outdated: impl Fn(&Override) -> bool) -> Option<String> {
+    let entries = schedule.paging.overrides.chunk_by(|one, next| one.entry_id() == next.entry_id());
+    let outdated = Vec::from_iter(entries.filter(|halves| halves.iter().any(&is_outdated)).map(|halves| {
+        let names = Vec::from_iter(halves.iter().map(|one| name_in(schedule, one.account))).join(" and ");
+        format!(
+            "the {} of {names} from {}",
+            if halves.len() > 1 { "swap" } else { "override" },
+            notice_time(halves[0].from)
+        )
+    }));
+    (!outdated.is_empty())
+        .then(|| format!("Warning: the shifts have moved, so {} may be out of date.", list_some(outdated)))
+}
+
+/// Describes the first of these periods in one sentence.
+fn describe_covers(schedule: &Schedule, covers: &[Cover]) -> Option<String> {
+    let mut clauses = Vec::from_iter(covers.iter().take(COVERS_MAX).map(|Cover { on_call, replaced, from, until }| {
+        let end = until.map_or_else(|| "on".to_owned(), |until| format!("until {}", notice_time(until)));
+        let instead =
+            replaced.map(|replaced| format!(", in place of {}", name_in(schedule, replaced))).unwrap_or_default();
+        let name = on_call.map_or("Nobody", |account| name_in(schedule, account));
+        format!("{name} is on call from {} {end}{instead}", notice_time(*from))
+    }));
+    clauses.extend((covers.len() > COVERS_MAX).then(|| "later shifts change too".to_owned()));
+    (!clauses.is_empty()).then(|| format!("{}.", clauses.join("; ")))
+}
+
+/// Returns what a notice means for one account: its first line, the clauses that name the account, and its next shift. The person on
+/// call gets all that is not about the later shifts of others.
+pub(crate) fn personalise(notice: &str, schedule: &Schedule, account: AccountId, now: Millis) -> String {
+    let name = name_in(schedule, account);
+    let is_named = |text: &&str| text.split(' ').any(|word| word.trim_end_matches([',', '.']) == name);
+    let is_on_call = schedule.duty.on_call == Some(account);
+    let mut lines = Vec::new();
+    let mut names_shift = is_on_call;
+    for (at, line) in notice.split('\u{2028}').enumerate() {
+        if line.contains(" is on call from ") {
+            for clause in line.trim_end_matches('.').split("; ").filter(is_named) {
+                lines.push(format!("{clause}."));
+                names_shift = true;
+            }
+        } else if at == 0 || is_on_call || is_named(&line) {
+            lines.push(line.to_owned());
+        }
+    }
+    if !names_shift
+        && let Some(next) =
+            Rotation::new(schedule).periods(now).take(NEXT_SHIFTS_MAX).find(|period| period.account == Some(account))
+    {
+        lines.push(format!("Your next shift begins {}.", notice_time(next.from)));
+    }
+    lines.join("\u{2028}")
 }
 
 #[cfg(test)]
@@ -161,15 +229,13 @@ mod tests {
             }
         });
         assert_eq!(concerned, [3, 2]);
-        let expected = [
-            "cy is on call from 2027-01-11 09:00 UTC until 2027-01-18 09:00 UTC, in place of bob.",
-            "bob is on call from 2027-12-20 09:00 UTC until 2027-12-27 09:00 UTC, in place of cy.",
-        ];
+        let expected = ["cy is on call from 2027-01-11 09:00 UTC until 2027-01-18 09:00 UTC, in place of bob; \
+             bob is on call from 2027-12-20 09:00 UTC until 2027-12-27 09:00 UTC, in place of cy."];
         assert_eq!(lines, expected);
     }
 
     #[test]
-    fn an_absence_concerns_only_those_whose_shifts_it_changes() {
+    fn an_absence_concerns_its_person_and_those_whose_shifts_it_changes() {
         let absent = |account| {
             let absence = Absence { id: 9, from: time("2027-01-12"), until: time("2027-01-14") };
             news_of(|schedule| schedule.absences = [(AccountId(account), vec![absence])].into())
@@ -181,7 +247,7 @@ mod tests {
                 vec!["cy is on call from 2027-01-12 00:00 UTC until 2027-01-14 00:00 UTC, in place of bob.".to_owned()]
             )
         );
-        assert_eq!(absent(1), (vec![], vec![]));
+        assert_eq!(absent(1), (vec![1], vec![]));
     }
 
     #[test]
@@ -193,14 +259,23 @@ mod tests {
     #[test]
     fn a_new_rotation_is_announced_in_todays_order() {
         let (concerned, lines) = news_of(|schedule| {
+            schedule.duty.on_call = Some(AccountId(1));
+            schedule.duty.announced.backup = Some(AccountId(2));
             schedule.paging.rotation = [4, 1, 2, 3].map(AccountId).into();
             schedule.paging.shifts.as_mut().expect("shifts").start =
                 LocalStart::parse("2026-12-28T09:00[UTC]").expect("a start");
         });
-        assert_eq!(
-            (lines[0].as_str(), lines[5].as_str()),
-            ("Today's order is ann, bob, cy, dan.", "Later shifts change too.")
-        );
+        assert_eq!(lines, ["Today's order is ann, bob, cy, dan."]);
         assert_eq!(concerned, [4, 1, 2, 3]);
+    }
+
+    #[test]
+    fn a_phone_gets_the_part_of_a_notice_that_concerns_its_owner() {
+        let notice = "ann has changed the schedule.\u{2028}bob is on call from Monday until Tuesday; dan is on call from Tuesday until Friday.";
+        let for_account =
+            |id| personalise(notice, &weekly(), AccountId(id), time("2027-01-05")).replace('\u{2028}', " ");
+        assert_eq!(for_account(2), "ann has changed the schedule. bob is on call from Monday until Tuesday.");
+        assert_eq!(for_account(3), "ann has changed the schedule. Your next shift begins 2027-01-18 09:00 UTC.");
+        assert_eq!(for_account(4), "ann has changed the schedule. dan is on call from Tuesday until Friday.");
     }
 }

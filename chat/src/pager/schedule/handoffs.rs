@@ -51,6 +51,7 @@ pub struct ScheduleNews {
 
 /// The beginning of the line in which a handoff lists the unresolved incidents.
 pub(crate) const OPEN_INCIDENTS: &str = "Open incidents: ";
+const NO_INCIDENTS: &str = "No open incidents.";
 
 tokens! {
     /// A way to page people that the operator has set up.
@@ -118,6 +119,7 @@ impl Handoff {
         let is_handoff = duty.on_call != self.account && self.version != 0;
         let mut lines = Vec::new();
         let mut concerned = Vec::new();
+        let is_brief = storage.has_feature(Feature::ScheduleEntries);
         let mut next = Duty {
             on_call: self.account,
             handoff_version: entry.index,
@@ -129,6 +131,7 @@ impl Handoff {
         }
         if is_handoff {
             lines = self.describe(storage, room.id, &duty)?;
+            lines.retain(|line| !is_brief || line != NO_INCIDENTS);
             lines.extend(self.warning.as_ref().map(|warning| format!("Warning: {warning}.")));
         }
         if let Some(news) = &self.news {
@@ -137,10 +140,13 @@ impl Handoff {
             if let Some(backup) = news.backup.filter(|_| is_handoff || has_new_backup)
                 && let Some(name) = storage.name_of(backup)?
             {
-                lines.insert(
-                    lines.len().min(1),
-                    format!("{name} is the backup{}.", if is_handoff { "" } else { " now" }),
-                );
+                if !is_handoff {
+                    lines.push(format!("{name} is the backup now."));
+                } else if is_brief {
+                    lines[0] = format!("{}, and {name} is the backup.", lines[0].trim_end_matches('.'));
+                } else {
+                    lines.insert(1, format!("{name} is the backup."));
+                }
                 concerned.insert(0, backup);
             }
             lines.splice(..0, news.text.iter().map(ToString::to_string));
@@ -201,7 +207,7 @@ fn describe_incidents<S: Storage>(storage: &S, room: AccountId) -> Result<String
         listed.push(format!("{id} ({})", if is_acknowledged { "acknowledged" } else { "triggered" }));
     }
     Ok(match storage.incidents_count(room)?.saturating_sub(listed.len() as u64) {
-        _ if listed.is_empty() => "No open incidents.".to_owned(),
+        _ if listed.is_empty() => NO_INCIDENTS.to_owned(),
         0 => format!("{OPEN_INCIDENTS}{}.", listed.join(", ")),
         more => format!("{OPEN_INCIDENTS}{}, and {more} more.", listed.join(", ")),
     })

@@ -36,3 +36,9 @@ export function linkIncidents(parts, room, titles) {
     typeof part === 'string' ? part.split(INCIDENT).map((piece, at) => (at % 2 ? link(piece) : piece)) : part,
   );
 }
+
+/** Returns the link that follows a notice about the schedule. @param {string} text @param {string} room @returns {Part[]} */
+export function linkSchedule(text, room) {
+  if (!/ (?:on call|rotation|overrides?|swap(?:ped)?|absent|backup)\b/.test(text)) return [];
+  return [' ', { tag: 'a', link: addressOf(room).replace('#', '#/oncall/schedule/'), inside: ['See the schedule'] }];
+}

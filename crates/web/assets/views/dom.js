@@ -8,7 +8,7 @@ import { drawName } from '../people/person-name.js';
 import { isFromBot } from '../text/bots.js';
 import { highlightMentions } from '../text/mention-highlights.js';
 import { withEmoji } from '../text/emoji.js';
-import { linkIncidents, withLocalTimes } from '../text/notices.js';
+import { linkIncidents, linkSchedule, withLocalTimes } from '../text/notices.js';
 import { clock, shortDay } from '../store/log.js';
 import { flat, isAction, isNotice, shape } from '../text/text.js';
 import { PAGER, inside } from '../connection/wire.js';
@@ -118,6 +118,7 @@ function body(item, me) {
   const text = said('div', 'text', '');
   const place = isAction(item.text) ? said('span', '', '') : text;
   place.append(...show(first));
+  if (isFromPager && !last.length) place.append(...linkSchedule(item.text, item.to).map(made));
   if (place !== text) text.append(said('b', '', item.from), ' ', place);
   if (!last.length && !isTall) return [text];
   text.classList.toggle('tall', isTall);
@@ -214,7 +215,7 @@ export function updateItem(node, item, me, showFile, card) {
   const { id, state, isNext, isMine, isCall, text, time, error, isEdited, original, quoted, file, reactions = [], replies, gist } = item;
   const sign = JSON.stringify([id, state, isNext, isCall, time, error, text, isEdited, quoted, file, reactions, replies, item.summary, item.isRoot, item.mentioned, item.isIncident, gist, item.everyone, item.displayName, item.isBot, item.isPinned, item.titles]);
   if (node.sign === sign && (!card || card.parentNode)) return;
-  const look = ['line', state, isNext && 'next', isMine && 'mine', isCall && 'call', isAction(text) && 'action', isNotice(text) && 'notice', isEdited && 'edited'];
+  const look = ['line', state, isNext && 'next', isMine && 'mine', isCall && item.from !== PAGER && 'call', isAction(text) && 'action', isNotice(text) && 'notice', isEdited && 'edited'];
   if (item.isRoot) look.push('root');
   if (item.from === PAGER) look.push('system');
   const [content] = node.getElementsByClassName('body');

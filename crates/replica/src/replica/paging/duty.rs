@@ -12,7 +12,7 @@ use crate::holds::{hold_at, next_change};
 use crate::replica::fair_use::user::User;
 use crate::replica::tasks::Consistency;
 use crate::rotation::Rotation;
-use crate::schedule_changes::find_news;
+use crate::schedule_changes::{find_news, personalise};
 use crate::time_zones::{find_zone, signed, to_local};
 use crate::wire::paging::Channel;
 
@@ -94,7 +94,8 @@ impl Pager {
                 self.wake_room(room, later);
                 return None;
             }
-            self.channels.notify(cx, account, &work.room, for_phone(&work.schedule, text));
+            let text = personalise(text.as_str(), &work.schedule, account, now(cx));
+            self.channels.notify(cx, account, &work.room, for_phone(&work.schedule, &text));
         }
         Some(LeaderRecord::Forwarded(duty.notice))
     }
@@ -109,7 +110,8 @@ impl Pager {
                 return None;
             }
             for account in &notice.accounts {
-                self.channels.notify(cx, *account, &work.room, for_phone(&work.schedule, text));
+                let text = personalise(text.as_str(), &work.schedule, *account, now(cx));
+                self.channels.notify(cx, *account, &work.room, for_phone(&work.schedule, &text));
             }
         }
         Some(LeaderRecord::Told(notice.id))
@@ -117,13 +119,13 @@ impl Pager {
 }
 
 /// Words a notice for a phone. Its reader's time zone is not known, so the times are in that of the rotation.
-fn for_phone(schedule: &Schedule, notice: &Text) -> String {
+fn for_phone(schedule: &Schedule, notice: &str) -> String {
     let name = zone_of(schedule);
     let print = |time: Millis| match find_zone(name).zip(jiff::Timestamp::from_millisecond(signed(time)).ok()) {
         Some((zone, time)) => format!("{} {name}", zone.to_datetime(time).strftime("%a %-d %b %H:%M")),
         None => chat::notice_time(time),
     };
-    end_of(&convert_notice_times(notice.as_str(), print))
+    end_of(&convert_notice_times(notice, print))
 }
 
 fn zone_of(schedule: &Schedule) -> &str {
@@ -236,9 +238,9 @@ mod tests {
 
     #[test]
     fn a_phone_gets_the_times_of_a_notice_in_the_zone_of_the_rotation() {
-        let notice = Text::from_stored("bob is now on call until 2027-11-01 08:00 UTC.\u{2028}cy is the backup.");
+        let notice = "bob is now on call until 2027-11-01 08:00 UTC.\u{2028}cy is the backup.";
         assert_eq!(
-            for_phone(&weekly(Duty::default()), &notice),
+            for_phone(&weekly(Duty::default()), notice),
             "bob is now on call until Mon 1 Nov 09:00 Europe/Berlin.\ncy is the backup."
         );
     }

@@ -323,12 +323,16 @@ impl Model {
         }
         let mut lines = if is_same { Vec::new() } else { self.describe_handoff(room, &before, account, fields) };
         match backup.map(|backup| self.name_of(backup)) {
+            Some(name) if !is_same && self.paging.has_three_rules => {
+                lines[0] = format!("{}, and {name} is the backup.", lines[0].trim_end_matches('.'))
+            }
             Some(name) if !is_same => lines.insert(1, format!("{name} is the backup.")),
             Some(name) if before.is_announced && before.backup != backup => {
                 lines.push(format!("{name} is the backup now."))
             }
             _ => {}
         }
+        lines.retain(|line| !self.paging.has_three_rules || line != "No open incidents.");
         lines.splice(..0, news.get(2).filter(|text| !text.is_empty()).map(|text| (*text).to_owned()));
         self.post_notice(entry, room, lines);
     }

@@ -121,7 +121,7 @@ fn a_handoff_keeps_its_local_time_after_a_shift_of_23_or_25_hours() {
         assert_on_time(world.await_notice("taking over", MINUTE), MOMENT);
         world.replace_leader();
         world.take_first_step();
-        let told = format!("bob is now on call until {next} UTC, taking over from anna.");
+        let told = format!("bob is now on call until {next} UTC, taking over from anna, and carol is the backup.");
         assert_eq!((world.notices_with("taking over"), world.paged_names()), (vec![told.as_str()], vec!["bob"]));
     }
 }
