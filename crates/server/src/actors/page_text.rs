@@ -20,6 +20,8 @@ const DESCRIPTION_BYTES_MAX: usize = 300;
 /// The number of a group's other alerts that are named, and the length of each.
 const OTHER_ALERTS_MAX: usize = 3;
 const OTHER_TITLE_BYTES_MAX: usize = 70;
+const LABELS_MAX: usize = 3;
+const LABEL_BYTES_MAX: usize = 70;
 
 #[derive(Debug, Default)]
 pub(super) struct PageText {
@@ -41,6 +43,7 @@ impl PageText {
             lines.push(with_severity(first, &title));
             let description = plain(first, &alert.description).replace(LINE_SEPARATOR, "\n");
             lines.extend(Some(shorten(description.trim(), DESCRIPTION_BYTES_MAX)).filter(|text| !text.is_empty()));
+            lines.extend(describe_labels(&alert.labels, &lines.concat()));
             let named = Vec::from_iter(others.iter().filter(|other| !other.is_resolved).take(OTHER_ALERTS_MAX));
             lines.extend(named.iter().map(|other| format!("Also: {}", shorten(&other.title, OTHER_TITLE_BYTES_MAX))));
             let alerts = if first.firing > 1 { format!(", with {} alerts", first.firing) } else { String::new() };
@@ -70,6 +73,14 @@ fn describe(line: &PageLine) -> String {
         (1, firing) => format!("{} (1 of {firing} alerts)", plain(line, &line.title)),
         (count, _) => format!("{count} × {}", plain(line, &line.name)),
     }
+}
+
+/// Lists the first labels whose values are not `shown` yet, because many senders name what is affected only there.
+fn describe_labels(labels: &[(String, String)], shown: &str) -> Option<String> {
+    let new = labels.iter().filter(|(_, value)| !shown.contains(value) && !value.contains("://"));
+    let listed =
+        Vec::from_iter(new.take(LABELS_MAX).map(|(name, value)| shorten(&format!("{name}: {value}"), LABEL_BYTES_MAX)));
+    (!listed.is_empty()).then(|| listed.join(", "))
 }
 
 fn with_severity(line: &PageLine, words: &str) -> String {
