@@ -143,6 +143,8 @@ type WaitingAction = { fields: Fields; key: string; time?: number };
 type Shift = { name: string; from: number; until: number };
 /** An absence of `name`. For planned maintenance, which is a `Shift`, `name` has planned it. */
 type Absence = Shift & { id: string };
+/** An `override`, a `swap` or an `absence`. Only a swap has two periods. */
+type ScheduleEntry = { id: string; kind: string; author: string; isOutdated: boolean; periods: (Shift & { replaced?: string })[] };
 /** What `schedule` adds to a room's shifts. Each of the `backups` is unbroken. */
 type Outlook = { backups: Shift[]; absences: Absence[]; planned: Shift[] };
 /** A room's on-call settings as they were set, and the order and shifts that follow from them. */
@@ -162,6 +164,7 @@ type RoomSchedule = {
   heartbeats: JobHeartbeat[];
   fetchedAt: number;
   outlook?: Outlook;
+  entries?: ScheduleEntry[];
   reach?: import('./assets/phones/reach.js').Reach;
 };
 type WeeklyPeriod = { days: string[]; from: string; until: string };

@@ -1,9 +1,9 @@
 // @ts-check
-// Joins everything that on-call draws: the card of a page, the summary, the view, and a room's panel.
+// Joins everything that on-call draws: the card of a page, the summary and the view.
 
 import { $, all } from '../views/dom.js';
 import { setUpPageCard } from './page-card.js';
-import { setUpPanel } from './panel.js';
+import { editRotation } from './rotation-form.js';
 import { drawSummary } from './summary.js';
 import { setUpOnCallView } from './view.js';
 
@@ -21,7 +21,7 @@ function listMessagesInView() {
 /** `notify` shows a system notification for a page. @param {Talk} talk @param {Connection} connection @param {Acts} acts @param {(pages: Incident[]) => void} notify */
 export function setUpOnCall(talk, connection, acts, notify) {
   const card = setUpPageCard(talk, acts, notify);
-  const panel = setUpPanel(talk, acts);
+
   const view = setUpOnCallView(talk, acts, ({ room, id }) => {
     acts.showThread(room, id);
     // On a phone, the card would leave little room for the discussion.
@@ -32,23 +32,25 @@ export function setUpOnCall(talk, connection, acts, notify) {
     card.draw(view.shownTab() === 'Incidents');
     talk.incidents.cards.fetch();
     view.draw();
-    panel.draw();
     talk.schedule.update(Date.now());
     talk.incidents.fetchExpiries();
     talk.savedOnCall.update(Date.now());
     drawSummary(talk, connection.isOffline, card.shownId());
   }
 
+  /** With `names`, it opens the rotation's form with that order instead. @type {Acts['showOnCall']} */
+  const showRoom = (room, names) => (names ? editRotation(talk, acts, room, names) : view.show('Schedule', { room }));
+
   function forget() {
     card.forget();
     view.forget();
   }
 
-  $('oncall').onclick = () => panel.show(talk.open);
+  $('oncall').onclick = () => showRoom(talk.open);
   $('openincidents').onclick = () => view.show('Incidents');
   $('openoncall').onclick = () => {
     $('room').close();
-    panel.show(talk.open);
+    showRoom(talk.open);
   };
   // A command without ids applies to what was shown when the person began to type it.
   $('message').addEventListener('beforeinput', () => {
@@ -56,5 +58,5 @@ export function setUpOnCall(talk, connection, acts, notify) {
   });
   setInterval(() => talk.incidents.version && acts.changed(), AGES_EVERY);
   addEventListener('pagehide', () => talk.savedOnCall.save(Date.now()));
-  return { draw, forget, card, panel, view };
+  return { draw, forget, card, showRoom, view };
 }

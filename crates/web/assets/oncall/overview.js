@@ -6,6 +6,7 @@ import { warnAboutPeople } from '../phones/reach.js';
 import { showForm } from '../views/dialogs.js';
 import { button, el, said } from '../views/dom.js';
 import { labelControl } from '../views/forms.js';
+import { entriesPart, listEntries } from './entries.js';
 import { choice } from './fields.js';
 import { coverShift } from './override-forms.js';
 import { addAbsence, showOwnCalendar } from './own-forms.js';
@@ -29,7 +30,7 @@ function describeNone({ schedule, chats, hasQuorum }, text) {
   return hasQuorum ? 'Loading…' : 'This is not known until the servers answer.';
 }
 
-/** Opens the panel of a room that the person chooses. @param {Talk} talk @param {Acts} acts */
+/** Opens the page of a room that the person chooses. @param {Talk} talk @param {Acts} acts */
 function chooseRoom(talk, acts) {
   const rooms = talk.schedule.joined.sort();
   if (!rooms.length) return acts.fail('Each schedule belongs to a room, so create or join one first.');
@@ -124,7 +125,10 @@ export function makeScheduleTab(talk, acts) {
     const scheduled = inUse.filter(([, schedule]) => hasShifts(schedule));
     return [
       roomsPart(talk, acts, now),
-      ...scheduled.map(([room, schedule]) => timelinePart(room, schedule, now, (buttons, chart) => section(room, buttons, chart))),
+      ...scheduled.flatMap(([room, schedule]) => [
+        timelinePart(room, schedule, now, (buttons, chart) => section(room, buttons, chart)),
+        ...(listEntries(schedule).length ? [entriesPart(talk, acts, room, schedule, `Overrides and absences in ${room}`)] : []),
+      ]),
       ownShiftsPart(talk, acts, now),
       ...(absences ? [absencesPart(talk, acts, absences, now)] : []),
     ];

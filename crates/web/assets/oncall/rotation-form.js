@@ -8,8 +8,8 @@ import { icon } from '../views/icons.js';
 import { durationField, pair, showSavingForm, zoneChoice } from './fields.js';
 import { NO_CONNECTION, fetchMembers } from './requests.js';
 import { hint, person, row, rowList } from './sections.js';
-import { fetchSchedule, fetchShifts } from './shifts.js';
-import { describeHandover, describePeriod, named, splitStart, toLocalInput } from './wording.js';
+import { fetchEntries, fetchSchedule, fetchShifts } from './shifts.js';
+import { describeEntry, describeHandover, describePeriod, named, splitStart, toLocalInput } from './wording.js';
 
 /** The preview has one round and one more shift, within these limits. */
 const PREVIEW_MIN = 4;
@@ -134,6 +134,7 @@ function showRotationForm(talk, room, schedule, { names, members, turns }) {
   });
   const verdict = el('p', { role: 'status', className: turns ? '' : 'caution' }, turns ? '' : NO_PREVIEW);
   const shifts = rowList([]);
+  const outdated = el('p', { className: 'caution', ariaLive: 'polite' });
   const fieldsOf = (/** @type {string[]} */ order) => [order.join(), ...(order.length ? timing.read() : [])];
   /** Each setting as the form had it when it agreed with the server. @type {Texts} */
   const saved = { rotation: fieldsOf(turns ?? schedule.names).join('|'), escalate: schedule.escalate, ack_timeout: schedule.ackTimeout };
@@ -144,7 +145,14 @@ function showRotationForm(talk, room, schedule, { names, members, turns }) {
     if (!turns || !timing.isComplete()) return undefined;
     const own = ++previews;
     const result = await fetchPreview(talk, room, readUnsaved());
+    const entries = (await fetchEntries(talk, room, result.rotation))?.filter(({ isOutdated }) => isOutdated) ?? [];
     if (own !== previews) return result;
+    const list = entries.map((entry) => describeEntry(entry, Date.now())).join(', ');
+    put(
+      outdated,
+      list &&
+        `Out of date with this rotation: ${list}. Each keeps its times, and so takes another person’s shift. Remove it under Schedule, and enter it again.`,
+    );
     put(verdict, result.verdict);
     verdict.classList.toggle('caution', result.isHandover || Boolean(result.problem));
     shifts.replaceChildren(...result.shifts.map((shift) => row(person(talk, shift.name), describePeriod(shift, Date.now()))));
@@ -157,10 +165,13 @@ function showRotationForm(talk, room, schedule, { names, members, turns }) {
     if (!unsaved) return '';
     // A shift may have ended while the form was open.
     const shown = verdict.textContent;
+    const warned = outdated.textContent;
     const result = await preview();
     if (result?.problem) return result.problem;
     if (result?.isHandover && result.verdict !== shown)
       return 'Not saved yet, because this changes who is on call now. Check the preview, and save again.';
+    if (outdated.textContent && outdated.textContent !== warned)
+      return 'Not saved yet, because this outdates an entry. Check the preview, and save again.';
     const problem = await talk.schedule.change(['set', room, 'rotation', ...(result?.rotation ?? unsaved)]);
     if (!problem) saved.rotation = unsaved.join('|');
     return problem;
@@ -173,7 +184,14 @@ function showRotationForm(talk, room, schedule, { names, members, turns }) {
     return problem;
   }
 
-  const outcome = el('div', { className: 'shift-preview', role: 'group', ariaLabel: 'Preview' }, el('h3', {}, 'Preview'), shifts, verdict);
+  const outcome = el(
+    'div',
+    { className: 'shift-preview', role: 'group', ariaLabel: 'Preview' },
+    el('h3', {}, 'Preview'),
+    shifts,
+    verdict,
+    outdated,
+  );
   const parts = [orderField(names, members, preview), ...timing.elements, pair(escalate.element, ackTimeout.element), outcome];
   const save = async () =>
     (await saveRotation()) || (await saveSetting('escalate', escalate.read())) || saveSetting('ack_timeout', ackTimeout.read());

@@ -4,7 +4,7 @@
 import { PAGER } from '../connection/wire.js';
 import { fetchReach, hasNoTestedPhone } from '../phones/reach.js';
 import { change } from './requests.js';
-import { fetchAbsences, fetchHeartbeats, fetchOutlook, fetchSchedule, hasShifts, isInUse } from './shifts.js';
+import { fetchAbsences, fetchEntries, fetchHeartbeats, fetchOutlook, fetchSchedule, hasShifts, isInUse } from './shifts.js';
 
 /** If this device's clock is ahead, the next change is asked for again, less often the longer it seems overdue. */
 const ASK_AGAIN_MIN = 2000;
@@ -21,8 +21,8 @@ export class Schedule {
   rooms = new Map();
   /** When each room was asked for, by the wall clock. A room that may have changed since is missing. @type {Map<string, number>} */
   checked = new Map();
-  /** The room whose panel is open. */
-  panelRoom = '';
+  /** The room whose own page is open. */
+  shownRoom = '';
   /** The names of the open views that show all rooms. @type {Set<string>} */
   views = new Set();
   /** The account's own absences, if the replica has listed them. @type {Absence[] | undefined} */
@@ -79,9 +79,10 @@ export class Schedule {
     return Boolean(this.current?.names.includes(name) || this.current?.overrides.some((override) => override.name === name));
   }
 
-  /** @param {string} room is empty when the panel closes */
-  showPanel(room) {
-    this.panelRoom = room;
+  /** @param {string} room is empty unless the page of a room is open */
+  showRoom(room) {
+    if (room === this.shownRoom) return;
+    this.shownRoom = room;
     this.checked.delete(room);
   }
 
@@ -121,7 +122,7 @@ export class Schedule {
 
   /** @param {number} now */
   chooseRoom(now) {
-    const { talk, panelRoom, isViewOpen } = this;
+    const { talk, shownRoom, isViewOpen } = this;
     const ageOf = (/** @type {string} */ room) => Math.abs(now - (this.checked.get(room) ?? Infinity));
     const isDue = (/** @type {string} */ room) => {
       const overdue = now - (this.rooms.get(room)?.nextChange ?? Infinity);
@@ -129,11 +130,11 @@ export class Schedule {
     };
     const inUse = this.inUse.map(([room]) => room);
     const isRested = Math.abs(now - this.fetchedAt) >= BACKGROUND_PAUSE;
-    const wanted = [panelRoom, talk.open, ...inUse, ...(isViewOpen || isRested ? this.joined : [])];
+    const wanted = [shownRoom, talk.open, ...inUse, ...(isViewOpen || isRested ? this.joined : [])];
     const due = wanted.find((room) => room.startsWith('#') && talk.chats.get(room) && isDue(room));
     if (due || !isRested) return due;
     const listed = [...this.rooms].filter(([, { reach }]) => reach?.isListed).map(([room]) => room);
-    const shown = panelRoom ? [panelRoom] : isViewOpen ? [...inUse, ...listed] : hasNoTestedPhone(this.current?.reach) ? [talk.open] : [];
+    const shown = shownRoom ? [shownRoom] : isViewOpen ? [...inUse, ...listed] : hasNoTestedPhone(this.current?.reach) ? [talk.open] : [];
     return shown.sort((a, b) => ageOf(b) - ageOf(a)).find((room) => ageOf(room) >= SHOWN_FRESH);
   }
 
@@ -142,12 +143,13 @@ export class Schedule {
     const { talk } = this;
     Object.assign(this, { isFetching: true, fetchedAt: now });
     this.checked.set(room, now);
-    const isShown = this.isViewOpen || room === this.panelRoom;
-    const [schedule, heartbeats, reach, outlook] = await Promise.all([
+    const isShown = this.isViewOpen || room === this.shownRoom;
+    const [schedule, heartbeats, reach, outlook, entries] = await Promise.all([
       fetchSchedule(talk, room, now, isShown),
       isShown ? fetchHeartbeats(talk, room) : undefined,
       isShown ? fetchReach(talk, room) : undefined,
       isShown ? fetchOutlook(talk, room) : undefined,
+      isShown ? fetchEntries(talk, room) : undefined,
     ]);
     this.isFetching = false;
     const known = this.rooms.get(room);
@@ -157,6 +159,7 @@ export class Schedule {
         heartbeats: heartbeats ?? known?.heartbeats ?? [],
         reach: reach ?? known?.reach,
         outlook: outlook ?? known?.outlook,
+        entries: entries ?? known?.entries,
       });
     this.version++;
     talk.shell.changed();

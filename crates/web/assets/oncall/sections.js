@@ -1,5 +1,5 @@
 // @ts-check
-// The building blocks of the schedule's panel and tabs.
+// The building blocks of the schedule's pages.
 
 import { drawName } from '../people/person-name.js';
 import { avatar } from '../views/avatar.js';
@@ -30,7 +30,7 @@ export function person(talk, name) {
 export function buttonRow(subject, detail, onclick, ...more) {
   const control = button(el('span', {}, subject, ' ', el('small', {}, detail), ' ', ...more), {
     className: 'whole',
-    ariaHasPopup: 'dialog',
+
     onclick,
   });
   control.append(icon('next'));

@@ -104,6 +104,18 @@ export async function fetchOutlook(talk, room) {
   };
 }
 
+/** Fetches a room's entries, as they are or with an `unsaved` rotation, or resolves with nothing. @param {Talk} talk @param {string} room @param {string[]} unsaved */
+export async function fetchEntries(talk, room, unsaved = []) {
+  const { code, data } = await query(talk, ['schedule', room, 'entries', ...unsaved]);
+  /** @type {ScheduleEntry[]} */
+  const entries = [];
+  for (const [, id, kind, name, from, until, author, replaced, state] of data) {
+    if (entries.at(-1)?.id !== id) entries.push({ id, kind, author, isOutdated: state === 'outdated', periods: [] });
+    entries.at(-1)?.periods.push({ ...parseShift(['', name, from, until]), replaced });
+  }
+  return code ? undefined : entries.sort((a, b) => a.periods[0].from - b.periods[0].from);
+}
+
 /** Fetches the account's own absences, or resolves with nothing. @param {Talk} talk */
 export async function fetchAbsences(talk) {
   const { code, data } = await query(talk, ['absence']);

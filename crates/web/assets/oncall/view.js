@@ -6,6 +6,7 @@ import { setUpLookBack } from '../look-back/view.js';
 import { $, all, button, el } from '../views/dom.js';
 import { makeIncidentList } from './incident-list.js';
 import { makeHeartbeatTab, makeScheduleTab } from './overview.js';
+import { makeRoomSchedule } from './room-schedule.js';
 import { drawParts } from './sections.js';
 import { findingParts } from './verdicts.js';
 
@@ -40,6 +41,7 @@ export function setUpOnCallView(talk, acts, discuss) {
   let tabs;
   /** @type {OnCallTab | undefined} */
   let drawn;
+  let drawnAddress = '';
   let wantsFocus = false;
   const verdicts = el('div', { className: 'verdicts', role: 'status', tabIndex: 0, ariaLabel: 'Faults of paging' });
 
@@ -51,7 +53,7 @@ export function setUpOnCallView(talk, acts, discuss) {
 
   /** @type {Acts['showOnCallView']} */
   function show(tab, options = {}) {
-    history[shownTab() ? 'replaceState' : 'pushState'](
+    history[shownTab() && !options.room ? 'replaceState' : 'pushState'](
       { of: talk.me, onCall: options },
       '',
       `#/oncall/${slugOf(tab)}${options.room ? addressOf(options.room).replace('#', '/') : ''}`,
@@ -81,6 +83,8 @@ export function setUpOnCallView(talk, acts, discuss) {
     $('oncallview').hidden = !name;
     $('oncallentry').ariaCurrent = name ? 'true' : null;
     document.body.classList.toggle('on-call', Boolean(name));
+    const room = (name === 'Schedule' && readOptions().room) || '';
+    talk.schedule.showRoom(room);
     talk.schedule.showAll('on call', Boolean(name));
     if (!name) {
       drawn = undefined;
@@ -89,8 +93,9 @@ export function setUpOnCallView(talk, acts, discuss) {
     }
     tabs ??= makeTabs();
 
-    if (drawn !== tabs[name]) {
-      drawn = tabs[name];
+    if (!drawn || drawnAddress !== location.hash) {
+      drawnAddress = location.hash;
+      drawn = room ? /** @type {OnCallTab} */ (makeRoomSchedule(talk, acts, room)) : tabs[name];
       $('oncallpane').ariaLabel = name;
       $('oncallpane').replaceChildren(el('h2', { className: 'unseen' }, name), verdicts, drawn.element);
       for (const tab of all('#oncalltabs button'))
@@ -101,7 +106,10 @@ export function setUpOnCallView(talk, acts, discuss) {
     }
     drawParts(
       verdicts,
-      findingParts(talk.schedule.rooms.values(), ({ isProblem }) => isProblem || name === 'Schedule'),
+      findingParts(
+        [...talk.schedule.rooms].flatMap(([other, schedule]) => (room && other !== room ? [] : schedule)),
+        ({ isProblem }) => isProblem || name === 'Schedule',
+      ),
     );
     drawn.draw();
   }

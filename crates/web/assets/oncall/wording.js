@@ -67,6 +67,10 @@ export function describePeriod({ from, until }, now) {
   return until === Infinity ? `From ${from <= now ? 'now' : start} on` : `${start} – ${formatTime(until, now, true)}`;
 }
 
+/** @param {ScheduleEntry} entry @param {number} now */
+export const describeEntry = ({ kind, periods }, now) =>
+  `the ${kind} of ${periods.map(({ name }) => named(name)).join(' and ')} (${describePeriod(periods[0], now)})`;
+
 /** Returns the label of an incident, and the `state` that gives it its colour. @param {Incident} incident @param {string} me @param {number} now */
 export function describeState(incident, me, now) {
   const { state, name, result, expiresAt } = incident;

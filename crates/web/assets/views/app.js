@@ -62,7 +62,7 @@ export function setUpApp(talk, connection, changed) {
     sent,
     signOut,
     showThread,
-    showOnCall: (...all) => onCall.panel.show(...all),
+    showOnCall: (...all) => onCall.showRoom(...all),
     showOnCallView: (...all) => onCall.view.show(...all),
   };
   const onCall = setUpOnCall(talk, connection, acts, (pages) => canNotify(keep) && notes.showPage(pages));

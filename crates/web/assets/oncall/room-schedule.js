@@ -1,20 +1,19 @@
 // @ts-check
-// The panel with one room's shifts, holds, settings and heartbeats.
+// One room's page of the tab *Schedule*: its shifts, holds and settings.
 
-import { inside } from '../connection/wire.js';
+import { inside, sentence } from '../connection/wire.js';
 import { openAddIntegration, openIntegrations } from '../integrations/dialog.js';
 import { openPhoneGuide } from '../phones/guide.js';
 import { describeGap, describeTested, warnAboutRoom } from '../phones/reach.js';
-import { confirmLoss, showDialog } from '../views/dialogs.js';
 import { button, el } from '../views/dom.js';
+import { entriesPart } from './entries.js';
 import { editHours, editMaintenance, planMaintenance } from './hold-forms.js';
-import { addOverride, coverShift } from './override-forms.js';
+import { coverShift } from './override-forms.js';
 import { NO_CONNECTION, UNSUPPORTED, fetchMembers } from './requests.js';
 import { editRotation } from './rotation-form.js';
-import { buttonRow, drawParts, heartbeatList, hint, part, person, removeButton, row, rowList, section } from './sections.js';
+import { buttonRow, drawParts, hint, part, person, removeButton, row, rowList, section } from './sections.js';
 import { hasShifts, remainingShifts } from './shifts.js';
 import { setUpTimelines } from './timeline.js';
-import { findingParts } from './verdicts.js';
 import {
   describeAbsence,
   describeAge,
@@ -27,7 +26,7 @@ import {
   splitStart,
 } from './wording.js';
 
-/** The panel shows this many shifts, until all are asked for. */
+/** The page shows this many shifts, until all are asked for. */
 const SHIFTS_SHOWN = 5;
 
 /** @param {string} text */
@@ -36,10 +35,10 @@ const address = (text) => el('code', { className: 'address' }, text);
 const group = (...buttons) => el('div', { className: 'buttons' }, ...buttons);
 
 /** @param {Talk} talk @param {Acts} acts @param {string} room */
-function openPanel(talk, acts, room) {
-  const body = el('div', { className: 'room-schedule' });
+export function makeRoomSchedule(talk, acts, room) {
+  const body = el('div', { className: 'room-schedule scroller cards', role: 'region', ariaLabel: `On call in ${room}` });
   const timelinePart = setUpTimelines(talk, acts);
-  const dialog = showDialog('oncall', `On call in ${room}`, body);
+
   let owner = '';
   let isOwnerAsked = false;
   let shiftLimit = SHIFTS_SHOWN;
@@ -55,11 +54,9 @@ function openPanel(talk, acts, room) {
   }
 
   async function sendTestPage() {
-    const { open } = talk;
-    dialog.close();
     const { problem, id } = await talk.incidents.trigger(room, talk.me, `Test page for ${talk.me}. No action is needed.`);
     if (problem) acts.fail(problem);
-    else if (open === talk.open) acts.go(room, id);
+    else if (body.isConnected) acts.go(room, id);
   }
 
   /** @param {RoomSchedule} schedule */
@@ -131,34 +128,6 @@ function openPanel(talk, acts, room) {
   }
 
   /** @param {RoomSchedule} schedule */
-  function makeOverrides({ overrides }) {
-    /** The server removes all overrides of an account at once. @param {string} name */
-    async function remove(name) {
-      const count = overrides.filter((override) => override.name === name).length;
-      const isSure =
-        count < 2 ||
-        (await confirmLoss(
-          `Remove all ${count} overrides of ${name}?`,
-          'Remove',
-          'The overrides of a person can only be removed together.',
-        ));
-      if (isSure) change(['override', room, name]);
-    }
-    const rows = overrides.map((one) =>
-      row(
-        person(talk, one.name),
-        describePeriod(one, Date.now()),
-        removeButton(`Remove the override of ${one.name}`, () => remove(one.name)),
-      ),
-    );
-    return section(
-      'Overrides',
-      button('Add override', { onclick: () => addOverride(talk, acts, room) }),
-      rows.length ? rowList(rows) : hint('An override puts somebody on call for a while, for example to cover a night.'),
-    );
-  }
-
-  /** @param {RoomSchedule} schedule */
   function makeMaintenance({ maintenance, outlook }) {
     const onclick = () => editMaintenance(talk, room, Boolean(maintenance));
     const end = button('End', { ariaLabel: 'End maintenance', onclick: () => change(['maintenance', room, 0]) });
@@ -201,17 +170,11 @@ function openPanel(talk, acts, room) {
       'Monitors',
       '',
       hint(about),
-      group(integrationButton('Add an integration'), button('Show keys', { onclick: () => openIntegrations(talk, room) })),
-    );
-  }
-
-  /** @param {RoomSchedule} schedule */
-  function makeHeartbeats({ heartbeats }) {
-    return section(
-      'Heartbeats',
-      integrationButton('Watch a job', 'cron'),
-      hint('A heartbeat opens an incident when a scheduled job stops reporting.'),
-      heartbeatList(talk, acts, room, heartbeats),
+      group(
+        integrationButton('Add an integration'),
+        integrationButton('Watch a job', 'cron'),
+        button('Show keys', { onclick: () => openIntegrations(talk, room) }),
+      ),
     );
   }
 
@@ -230,7 +193,14 @@ function openPanel(talk, acts, room) {
     const schedule = talk.schedule.rooms.get(room);
     const { isSupported, isCurrent } = talk.incidents;
     if (!isSupported || !schedule) {
-      const text = !isSupported ? UNSUPPORTED : talk.isIn && talk.hasQuorum ? 'Loading…' : NO_CONNECTION;
+      const isOutside = talk.chats.isListed && !talk.chats.get(room);
+      const text = isOutside
+        ? sentence('NOT_A_MEMBER')
+        : !isSupported
+          ? UNSUPPORTED
+          : talk.isIn && talk.hasQuorum
+            ? 'Loading…'
+            : NO_CONNECTION;
       return [part('notice', text, () => hint(text))];
     }
     const { order, overrides, names, shift, start, escalate, ackTimeout } = schedule;
@@ -243,18 +213,16 @@ function openPanel(talk, acts, room) {
     ];
     const settings = part('settings', [names, shift, start, escalate, ackTimeout, owner], () => makeSettings(schedule));
     return [
-      ...findingParts([schedule]),
       ...cautions.filter(Boolean).map((text) => part('caution', text, () => el('p', { className: 'caution' }, text))),
       ...(names.length ? [] : [settings]),
       ...(hasShifts(schedule) ? [timelinePart(room, schedule, now, (buttons, chart) => section('Timeline', buttons, chart))] : []),
+      entriesPart(talk, acts, room, schedule, 'Overrides and absences'),
       ...(hasShifts(schedule) ? [part('shifts', [periods(shifts), displayNames, shiftLimit], () => makeShifts(shifts))] : []),
       part('order', [order, displayNames, schedule.reach, schedule.outlook?.absences], () => makeOrder(schedule)),
-      part('overrides', [periods(overrides), displayNames], () => makeOverrides(schedule)),
       part('maintenance', [schedule.maintenance, schedule.outlook?.planned], () => makeMaintenance(schedule)),
       part('hours', [schedule.hours, owner], () => makeHours(schedule)),
       ...(names.length ? [settings] : []),
       part('monitors', mayAddKeys(), makeMonitors),
-      part('heartbeats', [schedule.heartbeats, mayAddKeys()], () => makeHeartbeats(schedule)),
       ...(hasShifts(schedule) ? [part('calendar', mayAddKeys(), makeCalendar)] : []),
     ];
   }
@@ -262,32 +230,10 @@ function openPanel(talk, acts, room) {
   function draw() {
     if (!talk.isIn || !talk.hasQuorum) isOwnerAsked = false;
     else if (!isOwnerAsked) fetchOwner();
-    drawParts(body, listParts(Date.now()));
+    const heading = part('heading', '', () =>
+      el('div', { className: 'setting' }, el('h2', {}, room), el('a', { href: '#/oncall/schedule' }, 'All rooms')),
+    );
+    drawParts(body, [heading, ...listParts(Date.now())]);
   }
-  return { dialog, room, draw, openedIn: talk.open };
-}
-
-/** @param {Talk} talk @param {Acts} acts */
-export function setUpPanel(talk, acts) {
-  /** @type {ReturnType<typeof openPanel> | undefined} */
-  let panel;
-
-  /** With `names`, it opens the rotation's form with that order instead. @type {Acts['showOnCall']} */
-  function show(room, names) {
-    if (names) return editRotation(talk, acts, room, names);
-    panel?.dialog.close();
-    panel = openPanel(talk, acts, room);
-    talk.schedule.showPanel(room);
-    acts.changed();
-  }
-
-  function draw() {
-    if (!panel) return;
-    const hasLeft = talk.chats.isListed && !talk.chats.get(panel.room);
-    if (panel.dialog.open && panel.openedIn === talk.open && !hasLeft) return panel.draw();
-    panel.dialog.close();
-    panel = undefined;
-    talk.schedule.showPanel('');
-  }
-  return { draw, show };
+  return { element: body, draw };
 }
