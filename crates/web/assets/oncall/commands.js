@@ -4,7 +4,9 @@
 
 import { asName, asText, inside } from '../connection/wire.js';
 import { foldName } from '../text/mentions.js';
+import { question } from '../views/dialogs.js';
 import { endSnooze } from './incident-actions.js';
+import { addOverride } from './override-forms.js';
 import { chooseRoomToPage, knownOnCall } from './page-target.js';
 import { UNSUPPORTED } from './requests.js';
 import { coverFields, fetchShifts } from './shifts.js';
@@ -212,15 +214,30 @@ async function planMaintenance(talk, acts, room, [start, end, more]) {
   );
 }
 
-/** `/absence [[from] until | off id]` @type {Command} */
+/** @param {Talk} talk @param {Acts} acts @param {string} name */
+async function offerOverride(talk, acts, name) {
+  const rooms = talk.schedule.inUse.filter(([, { order }]) => order.some((one) => one.name === name)).map(([room]) => room);
+  const room = rooms.includes(talk.open) ? talk.open : rooms[0];
+  const why = `An absence covers all rooms, so only ${inside(name)} or an admin can enter it.`;
+  if (!room) return `${why} You can add an override with /override.`;
+  if (await question('Add an override instead?', 'Add override', [], `${why} An override puts somebody else on call in ${inside(room)}.`))
+    addOverride(talk, acts, room);
+  return '';
+}
+
+/** `/absence [[name] [from] until | off id]` @type {Command} */
 export async function absence(talk, acts, typed) {
   const words = splitWords(typed);
   if (!words.length) return showSchedules(talk, acts, '');
   if (/^off \d+$/i.test(words.join(' '))) return changeSchedule(talk, acts, ['absence', 'remove', words[1]], 'That absence is removed.');
+  const name = words.length > 1 && !/^\d/.test(words[0]) ? asAccount(words.shift() ?? '') : talk.me;
   const end = words.pop() ?? '';
   const [from, until] = [parseTime(words.join()), parseDuration(end) || parseLastDay(end)];
-  if (!until || (words.length && !from))
+  if (!name || !until || (words.length && !from))
     return 'Type the first and the last day, such as /absence 2027-02-01 2027-02-07, or a duration, such as /absence 3d.';
+  if (name !== talk.me && !talk.profile.isAdmin) return offerOverride(talk, acts, name);
+  if (name !== talk.me)
+    return changeSchedule(talk, acts, ['absence', 'for', name, from, until], `${inside(name)} is absent during that time, and is told.`);
   return changeSchedule(talk, acts, ['absence', from, until], 'You come last in every on-call order during that time.');
 }
 

@@ -6,7 +6,7 @@ import { labelControl } from '../views/forms.js';
 import { choice, pair, showSavingForm, zoneChoice } from './fields.js';
 import { fetchMembers } from './requests.js';
 import { hint } from './sections.js';
-import { coverFields, remainingShifts } from './shifts.js';
+import { coverFields, findDoubleShift, remainingShifts } from './shifts.js';
 import { deviceZone } from './typed.js';
 import { describePeriod, named, toLocalInput } from './wording.js';
 
@@ -34,22 +34,22 @@ export async function addOverride(talk, acts, room) {
   });
 }
 
-/** Gives a shift to another person, and perhaps takes one of theirs in return. @param {Talk} talk @param {Acts} acts @param {string} room @param {Shift} shift */
-export async function coverShift(talk, acts, room, shift) {
+/** Gives a shift to another person, and perhaps takes one of theirs in return. Resolves with its dialog. @param {Talk} talk @param {Acts} acts @param {string} room @param {Shift} shift @param {Shift} [proposed] */
+export async function coverShift(talk, acts, room, shift, proposed) {
   const schedule = talk.schedule.rooms.get(room);
-  if (!schedule || shift.until === Infinity) return addOverride(talk, acts, room);
+  if (!schedule || shift.until === Infinity) return void addOverride(talk, acts, room);
   const { members, problem } = await fetchMembers(talk, room);
   const others = [talk.me, ...schedule.names, ...members].filter((name) => name !== shift.name && members.includes(name));
-  if (!others.length) return acts.fail(problem || 'Nobody else is in this room.');
+  if (!others.length) return void acts.fail(problem || 'Nobody else is in this room.');
   const shifts = remainingShifts(schedule, Date.now());
-  const who = choice(others, others[0]);
+  const who = choice(others, proposed?.name ?? others[0]);
   const swap = el('select');
   const swapField = labelControl(`In return, ${named(shift.name)} takes`, swap);
   const warning = el('p', { className: 'caution', role: 'status' });
   const returned = () => (swap.value ? shifts[Number(swap.value)] : undefined);
 
   const about = hint(`${shift.name ? named(shift.name) : 'Nobody'} in ${named(room)}: ${describePeriod(shift, Date.now())}`);
-  const { submit } = showSavingForm(
+  const { dialog, submit } = showSavingForm(
     'Cover or swap a shift',
     'Cover shift',
     [about, labelControl('Covered by', who), swapField, warning],
@@ -66,13 +66,24 @@ export async function coverShift(talk, acts, room, shift) {
   function drawOutcome() {
     const isNow = (/** @type {Shift | undefined} */ one) => one && one.from <= Date.now();
     const successor = isNow(shift) ? who.value : isNow(returned()) ? shift.name : '';
-    put(warning, successor && `${named(successor)} goes on call at once.`);
+    const isDouble = findDoubleShift(
+      shifts.filter((one) => one !== returned()),
+      { ...shift, name: who.value },
+    );
+    put(
+      warning,
+      [successor && `${named(successor)} goes on call at once.`, isDouble && `${named(who.value)} gets two shifts in a row.`]
+        .filter(Boolean)
+        .join(' '),
+    );
     put(submit, returned() ? 'Swap shifts' : 'Cover shift');
   }
 
   function drawSwaps() {
     const options = shifts.flatMap((one, at) =>
-      one.name === who.value && one.until < Infinity ? el('option', { value: `${at}` }, describePeriod(one, Date.now())) : [],
+      one.name === who.value && one.until < Infinity
+        ? el('option', { value: `${at}`, selected: one.from === proposed?.from }, describePeriod(one, Date.now()))
+        : [],
     );
     swap.replaceChildren(el('option', { value: '' }, 'No shift'), ...options);
     swapField.hidden = !options.length || !shift.name;
@@ -81,4 +92,5 @@ export async function coverShift(talk, acts, room, shift) {
   who.onchange = drawSwaps;
   swap.onchange = drawOutcome;
   drawSwaps();
+  return dialog;
 }

@@ -86,7 +86,7 @@ function absencesPart(talk, acts, absences, now) {
     );
     return section(
       'My absences',
-      button('Add absence', { onclick: () => addAbsence(talk) }),
+      button('Add absence', { onclick: () => addAbsence(talk, acts) }),
       rows.length ? rowList(rows) : hint('During a holiday, you come last in the on-call order of all your rooms.'),
     );
   });

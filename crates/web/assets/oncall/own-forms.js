@@ -4,23 +4,24 @@
 import { copyButton } from '../views/copy-button.js';
 import { showDialog } from '../views/dialogs.js';
 import { button, el, put, said } from '../views/dom.js';
-import { textField } from '../views/forms.js';
-import { pair, showSavingForm } from './fields.js';
+import { labelControl, textField } from '../views/forms.js';
+import { choice, pair, showSavingForm } from './fields.js';
+import { coverShift } from './override-forms.js';
 import { change, query } from './requests.js';
 import { hint, person, row, rowList } from './sections.js';
-import { previewAbsence } from './shifts.js';
-import { describePeriod, toLocalInput } from './wording.js';
+import { findDoubleShift, previewAbsence } from './shifts.js';
+import { describePeriod, named, toLocalInput } from './wording.js';
 
 const COVERS_SHOWN = 8;
 
 /** Returns the value of a `date` field for the day that is so many after today. @param {number} days */
 const dayInput = (days) => toLocalInput(new Date().setHours(12 + 24 * days, 0, 0, 0)).slice(0, 10);
 
-/** @param {Talk} talk @param {(Shift & { room: string })[]} covers */
-function describeCovers(talk, covers) {
-  if (!covers.length) return [hint('You have no shifts on these days.')];
-  const uncovered = covers.filter(({ name }) => name === talk.me);
-  const rows = [...uncovered, ...covers.filter(({ name }) => name !== talk.me)]
+/** @param {Talk} talk @param {(Shift & { room: string })[]} covers @param {string} absent */
+function describeCovers(talk, covers, absent) {
+  if (!covers.length) return [hint(`${absent === talk.me ? 'You have' : `${named(absent)} has`} no shifts on these days.`)];
+  const uncovered = covers.filter(({ name }) => name === absent);
+  const rows = [...uncovered, ...covers.filter(({ name }) => name !== absent)]
     .slice(0, COVERS_SHOWN)
     .map((cover) =>
       row(
@@ -30,15 +31,31 @@ function describeCovers(talk, covers) {
     );
   return [
     uncovered.length
-      ? el('p', { className: 'caution' }, 'You stay on call where nobody else can cover. Ask somebody to add an override afterwards.')
+      ? el(
+          'p',
+          { className: 'caution' },
+          `${absent === talk.me ? 'You stay' : `${named(absent)} stays`} on call where nobody else can cover. Ask somebody to add an override afterwards.`,
+        )
       : '',
     rowList(rows),
     covers.length > COVERS_SHOWN ? hint(`And ${covers.length - COVERS_SHOWN} more.`) : '',
   ];
 }
 
-/** @param {Talk} talk */
-export function addAbsence(talk) {
+/** Warns if a cover gives somebody two shifts in a row, and offers a swap. @param {Talk} talk @param {Acts} acts @param {Shift & { room: string }} cover @param {string} absent @param {() => void} swapped */
+function warnOfDoubleShift(talk, acts, cover, absent, swapped) {
+  const double = cover.name !== absent && findDoubleShift(talk.schedule.rooms.get(cover.room)?.shifts ?? [], cover);
+  if (!double) return [];
+  const swap = button('Swap instead', {
+    onclick: async () => (await coverShift(talk, acts, cover.room, double.covered, double.own))?.addEventListener('close', swapped),
+  });
+  return el('p', { className: 'caution' }, `${named(cover.name)} gets two shifts in a row in ${named(cover.room)}. `, swap);
+}
+
+/** @param {Talk} talk @param {Acts} acts */
+export function addAbsence(talk, acts) {
+  const who = choice([talk.me, ...talk.schedule.inUse.flatMap(([, { names }]) => names).sort()], talk.me);
+  const request = () => ['absence', ...(who.value === talk.me ? [] : ['for', who.value])];
   const first = textField('First day', { type: 'date', required: true, min: dayInput(0), value: dayInput(1) });
   const last = textField('Last day', { type: 'date', required: true, min: dayInput(0), value: dayInput(7) });
   const covers = el('div', { role: 'status' });
@@ -55,22 +72,29 @@ export function addAbsence(talk) {
   async function drawPreview() {
     const [period, number] = [readPeriod(), ++previews];
     if (!period) return covers.replaceChildren(hint('Choose the first and the last day.'));
-    const reply = await previewAbsence(talk, period);
-    if (number === previews) covers.replaceChildren(...(reply.problem ? [hint(reply.problem)] : describeCovers(talk, reply.covers)));
+    const reply = await previewAbsence(talk, request(), period);
+    const doubles = reply.covers.slice(0, COVERS_SHOWN).flatMap((cover) => warnOfDoubleShift(talk, acts, cover, who.value, drawPreview));
+    if (number === previews)
+      covers.replaceChildren(...(reply.problem ? [hint(reply.problem)] : describeCovers(talk, reply.covers, who.value)), ...doubles);
   }
 
   first.input.oninput = () => {
     if (last.input.value < first.input.value) last.input.value = first.input.value;
     drawPreview();
   };
-  last.input.oninput = drawPreview;
+  last.input.oninput = who.onchange = drawPreview;
   const about = hint(
-    'On these days, you come last in the on-call order of all your rooms. The next person takes your shifts, and is told.',
+    'On these days, the absent person comes last in the on-call order of all their rooms. The next person takes their shifts, and is told.',
   );
-  showSavingForm('Add an absence', 'Add', [about, pair(first.row, last.row), preview], async () => {
-    const period = readPeriod();
-    return period ? talk.schedule.change(['absence', ...period]) : 'The last day must not be before the first.';
-  });
+  showSavingForm(
+    'Add an absence',
+    'Add',
+    [about, ...(talk.profile.isAdmin ? [labelControl('Who is absent', who)] : []), pair(first.row, last.row), preview],
+    async () => {
+      const period = readPeriod();
+      return period ? talk.schedule.change([...request(), ...period]) : 'The last day must not be before the first.';
+    },
+  );
   drawPreview();
 }
 

@@ -122,9 +122,9 @@ export async function fetchAbsences(talk) {
   return code ? undefined : data.map(parseAbsence);
 }
 
-/** Asks who would take the account's shifts during an absence. @param {Talk} talk @param {string[]} period */
-export async function previewAbsence(talk, period) {
-  const { problem, data } = await query(talk, ['absence', 'preview', ...period]);
+/** Asks who would take a person's shifts during an absence. @param {Talk} talk @param {string[]} request @param {string[]} period */
+export async function previewAbsence(talk, request, period) {
+  const { problem, data } = await query(talk, [...request, 'preview', ...period]);
   return { problem, covers: data.map(([, room, ...fields]) => ({ room, ...parseShift(['', ...fields]) })) };
 }
 
@@ -185,3 +185,10 @@ export const coverFields = (name, { from, until }, now) => [
   from > now ? new Date(from).toISOString() : '',
   new Date(until).toISOString(),
 ];
+
+/** Finds the shift that is `covered`, if its stand-in has their `own` directly before or after that time. @param {Shift[]} shifts @param {Shift} cover */
+export function findDoubleShift(shifts, { name, from, until }) {
+  const own = shifts.find((shift) => shift.name === name && (shift.from === until || shift.until === from));
+  const covered = shifts.find((shift) => shift.from <= from && from < shift.until);
+  return own && covered && { own, covered };
+}
