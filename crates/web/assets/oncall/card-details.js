@@ -9,13 +9,23 @@ import { icon } from '../views/icons.js';
 /** @type {Texts} */
 const STATE_WORDS = { new: 'New', resolved: 'Recovered' };
 
+/** The host as the browser reads it, because the sender chooses the name of a link. @param {string} href */
+const hostOf = (href) => el('a', { href }).host;
+
 /** @param {HTMLElement} parent @param {CardAlert['links']} links */
 export function drawLinks(parent, links) {
   sync(
     parent,
     links.map(([name, href]) => ({ key: `${name} ${href}`, name, href })),
     ({ name, href }) =>
-      el('a', { href, title: href, target: '_blank', rel: 'noopener noreferrer' }, icon('link'), said('span', '', unturned(name))),
+      el(
+        'a',
+        { href, title: href, target: '_blank', rel: 'noopener noreferrer' },
+        icon('link'),
+        hostOf(href) === name ? '' : said('span', '', unturned(name)),
+        ' ',
+        el('small', { dir: 'ltr' }, hostOf(href)),
+      ),
   );
   return parent;
 }

@@ -14,6 +14,9 @@ import { describePages, formatAge, formatShortTime, named, summarise } from './w
 /** A card that has just appeared ignores its buttons this long, because a tap was meant for whatever was there before. */
 const LOCKED_FOR = 1000;
 
+/** The one action that a card offers in each state. The others are under *More*. @type {Texts} */
+const NEXT_ACTIONS = { triggered: 'acknowledge', acknowledged: 'resolve' };
+
 /** Counts the cards, for the ids of their titles. */
 let cardCount = 0;
 
@@ -34,30 +37,42 @@ function describeFirstAlert({ card, text }) {
 /**
  * `act` carries out the action of a button.
  * @param {Talk} talk @param {Acts} acts @param {Incident} incident
- * @param {{ isLocked?: boolean, isUnfolded?: boolean, act?: (action: string) => unknown }} options
+ * @param {{ isLinked?: boolean, isLocked?: boolean, isUnfolded?: boolean, act?: (action: string) => unknown }} options
  */
 export function makeCard(
   talk,
   acts,
   incident,
-  { isLocked = false, isUnfolded = false, act = (action) => actOnIncidents(talk, acts, action, [incident.id]) } = {},
+  { isLinked = false, isLocked = false, isUnfolded = false, act = (action) => actOnIncidents(talk, acts, action, [incident.id]) } = {},
 ) {
   const { id, room } = incident;
   const badges = makeBadges(talk, incident);
-  const title = Object.assign(said('b', 'cause', ''), { id: `card-${++cardCount}` });
+  const title = Object.assign(
+    said(isLinked ? 'a' : 'b', 'cause', ''),
+    { id: `card-${++cardCount}` },
+    isLinked && { href: addressOf(room, id) },
+  );
   const description = said('p', 'card-description', '');
   const age = el('span');
-  const address = el('a', { href: addressOf(room, id) }, `Incident ${id} in ${inside(room)}`);
+  const address = el('span', {}, `Incident ${id} in ${inside(room)}`);
   const pages = el('ol', { className: 'incident-pages', ariaLabel: 'Pages' });
   const snooze = el('p', { className: 'card-snooze' });
   const answers = makeActionButtons(act, ['acknowledge', 'resolve']);
-  const others = makeActionButtons(act, ['snooze', 'unsnooze', 'escalate', 'handover']);
+  const others = makeActionButtons(act, ['acknowledge', 'resolve', 'snooze', 'unsnooze', 'escalate', 'handover']);
   for (const one of [...answers, ...others]) one.setAttribute('aria-describedby', title.id);
   const links = el('span', { className: 'card-links' });
-  const fold = el('button', { type: 'button', className: 'card-fold' }, 'Details', icon('down'));
+  const fold = el('button', { type: 'button', className: 'card-fold' }, 'More', icon('down'));
+  const otherLinks = el('p', { className: 'card-links' });
   const alerts = el('div');
   const steps = makeSteps(incident);
-  const details = el('div', { className: 'card-details' }, alerts, steps.element);
+  const details = el(
+    'div',
+    { className: 'card-details' },
+    el('div', { className: 'card-more', role: 'group', ariaLabel: 'More actions' }, ...others),
+    otherLinks,
+    alerts,
+    steps.element,
+  );
   const element = el(
     'div',
     { className: 'incident-card', tabIndex: -1 },
@@ -66,12 +81,7 @@ export function makeCard(
     el('p', { className: 'card-facts' }, badges.state, ' ', age, ' ', address),
     snooze,
     pages,
-    el(
-      'div',
-      { className: 'card-actions' },
-      el('div', { className: 'buttons' }, ...answers, links),
-      el('div', { className: 'card-more' }, ...others, fold),
-    ),
+    el('div', { className: 'card-actions' }, ...answers, links, fold),
   );
   /** What the last drawing depended on. */
   let drawn = '';
@@ -80,12 +90,14 @@ export function makeCard(
     isUnfolded = !isUnfolded;
     acts.changed();
   };
-  if (isLocked) {
+  function lock() {
+    isLocked = true;
     setTimeout(() => {
       isLocked = false;
       acts.changed();
     }, LOCKED_FOR);
   }
+  if (isLocked) lock();
 
   /** @param {number} now */
   function drawButtons(now) {
@@ -99,11 +111,18 @@ export function makeCard(
     for (const one of [...answers, ...others]) {
       if (one.name === 'unsnooze') one.hidden = !snoozed;
       else if (one.name === 'snooze') one.hidden = Boolean(snoozed) || (state === 'resolved' && !card?.traits.includes('recurs'));
-      else one.hidden = state === 'resolved';
+      else if (answers.includes(one)) one.hidden = one.name !== NEXT_ACTIONS[state];
+      else one.hidden = state === 'resolved' || one.name === NEXT_ACTIONS[state];
     }
     if (focused?.hidden) element.focus({ preventScroll: true });
     drawActionButtons([...answers, ...others], incident, isLocked);
-    drawLinks(links, card?.alerts[0].links ?? []);
+    const all = card?.alerts[0].links ?? [];
+    const runbook = all.filter(([name]) => /runbook/i.test(name) && state !== 'resolved').slice(0, 1);
+    drawLinks(links, runbook);
+    drawLinks(
+      otherLinks,
+      all.filter((link) => link !== runbook[0]),
+    );
   }
 
   /** Only one card on the screen `showsPages`, so that a failure is said once. `text` is the whole message, if that is at hand. */
@@ -113,6 +132,8 @@ export function makeCard(
     const now = Date.now();
     incidents.cards.want(incident);
     if (isUnfolded) incidents.fetchSteps([incident]);
+    // A second tap on *Acknowledge* must not hit *Resolve*, which takes its place.
+    if (element.dataset.state === 'triggered' && state === 'acknowledged') lock();
     const sign = [
       incidents.version,
       schedule.version,

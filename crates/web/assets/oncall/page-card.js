@@ -2,7 +2,7 @@
 // The banner above the chats for an incident that pages this account or that the address names, and the sound of a page.
 
 import { inside } from '../connection/wire.js';
-import { $, counting, put } from '../views/dom.js';
+import { $, counting, isNarrow, put } from '../views/dom.js';
 import { Alarm } from './alarm.js';
 import { makeCard } from './card.js';
 import { compareUrgency, listGroups, sortByUrgency } from './titles.js';
@@ -26,7 +26,9 @@ export function setUpPageCard(talk, acts, notify) {
     const linked = talk.incidents.open.find(({ id }) => id === linkedId);
     const isShown = linked === card?.incident;
     if (linked?.state === 'triggered' && (isSeeking || isShown)) return linked;
-    return pages.find((page) => page === card?.incident && compareUrgency(page, pages[0]) <= 0) ?? pages[0] ?? linked;
+    return (
+      pages.find((page) => page === card?.incident && compareUrgency(page, pages[0]) <= 0) ?? pages[0] ?? (isNarrow() ? undefined : linked)
+    );
   }
 
   /** @param {boolean} isListShown whether the list of all incidents is shown, which a card would push down */
@@ -47,7 +49,7 @@ export function setUpPageCard(talk, acts, notify) {
     const hadFocus = $('incidents').contains(document.activeElement);
     $('incidents').hidden = !incident;
     if (incident !== card?.incident) {
-      card = incident && makeCard(talk, acts, incident, { isLocked: !isSeeking || incident.id !== linkedId });
+      card = incident && makeCard(talk, acts, incident, { isLinked: true, isLocked: !isSeeking || incident.id !== linkedId });
       card?.element.classList.add('incident');
       $('incidentframe').replaceChildren(card?.element ?? '');
       // The focus does not go to the next incident's button, where a repeated key would act on it.
@@ -55,9 +57,11 @@ export function setUpPageCard(talk, acts, notify) {
     }
     if (!card) return put($('otherincidents'), '');
     if (card.incident.id === linkedId) isSeeking = false;
-    card.draw();
+    card.draw(!isNarrow());
     incidents.fetchSteps([card.incident]);
-    const others = listGroups(pages.filter((page) => page !== incident));
+    const rest = pages.filter((page) => page !== incident);
+    put($('morepages'), rest.length ? `+${rest.length} more` : '');
+    const others = listGroups(rest);
     put($('otherincidents'), others.length ? `Also: ${others.map(inside).join(' · ')}` : '');
     $('incidents').classList.toggle('urgent', isPagingMe);
     put($('incidentcount').lastChild, isPagingMe ? `${counting(pages.length, 'incident needs', 'incidents need')} you` : 'Incident');

@@ -3,6 +3,7 @@
 
 import { BREAK, PAGER } from '../connection/wire.js';
 import { findIncidents } from '../text/notices.js';
+import { isNarrow } from '../views/dom.js';
 import { makeCard } from './card.js';
 import { summariseNotification, titleOf } from './titles.js';
 
@@ -68,7 +69,7 @@ export function setUpRoomCards(talk, acts, pane, bannerId) {
       const known = cards.get(row);
       const card = known?.incident === incident ? known : makeCard(talk, acts, incident, { isLocked: Date.now() - time < RECENT });
       cards.set(row, card);
-      card.draw(id !== bannerId() && (pane.isThread || id !== talk.threads.log?.root), text);
+      card.draw((id !== bannerId() || isNarrow()) && (pane.isThread || id !== talk.threads.log?.root), text);
       return card.element;
     },
   };

@@ -22,6 +22,9 @@ export const all = (selector, root = document) => /** @type {Row[]} */ ([...root
 /** The element of an event, or one around it. @param {Event} event @param {string} selector */
 export const around = ({ target }, selector) => /** @type {Row & HTMLButtonElement | null} */ (/** @type {Element} */ (target).closest(selector));
 
+/** Whether one pane fills the window, as in `style.css`. */
+export const isNarrow = () => matchMedia('(max-width: 700px)').matches;
+
 export const isTouch = () => matchMedia('(pointer: coarse)').matches;
 
 /** Safari ends a composition before the key that accepts it, which has this code. @param {KeyboardEvent} event */
