@@ -1,8 +1,10 @@
 // @ts-check
 // The dialog with the timeline of one incident.
 
+import { summariseNotification } from '../oncall/titles.js';
+import { makeTitles } from './titles.js';
 import { BREAK } from '../connection/wire.js';
-import { button, el, said } from '../views/dom.js';
+import { button, el, folded, said } from '../views/dom.js';
 import { icon } from '../views/icons.js';
 import { readFailure, severityLabel } from './parts.js';
 import { readTimeline } from './reads.js';
@@ -18,7 +20,7 @@ function entryRow(entry, start) {
   const date = new Date(entry.time);
   const day = date.toDateString() === new Date(start).toDateString() ? '' : `${formatDay(entry.time)} `;
   const row = el('li', {}, el('time', { dateTime: date.toISOString() }, day + date.toLocaleTimeString('en-GB')));
-  row.append(el('div', {}, el('span', {}, describeEntry(entry)), entry.text ? quote(entry.text) : ''));
+  row.append(el('div', {}, el('span', {}, describeEntry(entry)), entry.text ? quote(summariseNotification(entry.text) || entry.text) : ''));
   row.dataset.what = entry.outcome && entry.outcome !== 'accepted' ? 'failed' : entry.what;
   return row;
 }
@@ -38,15 +40,16 @@ async function copy(value, result) {
   field.select();
 }
 
-/** @param {Timeline} timeline @param {() => void} discuss */
-function timelineParts(timeline, discuss) {
+/** @param {Talk} talk @param {Timeline} timeline @param {() => void} discuss */
+function timelineParts(talk, timeline, discuss) {
   const { incident, entries } = timeline;
   const result = el('div', { className: 'hint', role: 'status' });
   const copyButton = button('Copy as Markdown', { className: 'main', onclick: () => copy(toMarkdown(timeline), result) });
   const day = formatDay(incident.time, { weekday: 'long', year: 'numeric' });
   return [
     el('p', { className: 'hint' }, severityLabel(incident), el('bdi', {}, incident.room), ` · ${day}`),
-    quote(incident.text),
+    el('h3', {}, ...makeTitles(talk, [incident])),
+    folded('Original message', () => [quote(incident.text)]),
     el('ul', {}, ...describeAnswers(incident).map((answer) => el('li', {}, answer))),
     el('div', {}, el('div', { className: 'buttons' }, copyButton, button('Discuss', { onclick: discuss })), result),
     ...describeGaps(timeline).map((gap) => el('p', { className: 'past-gap' }, gap)),
@@ -68,7 +71,7 @@ export function openTimeline(talk, acts, id) {
     try {
       const timeline = await readTimeline(talk, id);
       content.replaceChildren(
-        ...timelineParts(timeline, () => {
+        ...timelineParts(talk, timeline, () => {
           dialog.close();
           acts.showThread(timeline.incident.room, id);
         }),

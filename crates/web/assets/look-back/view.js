@@ -1,7 +1,7 @@
 // @ts-check
 // The look back: the resolved incidents of a period, with their figures.
 
-import { titleOfText } from '../oncall/titles.js';
+import { makeTitles } from './titles.js';
 import { summarise } from '../oncall/wording.js';
 import { clock } from '../store/log.js';
 import { button, counting, el, said } from '../views/dom.js';
@@ -44,17 +44,17 @@ function charts(incidents, days) {
   return el('div', { className: 'past-charts' }, perDay, frequent);
 }
 
-/** @param {Summary} incident @param {(id: number) => void} open */
-function incidentRow(incident, open) {
-  const { id, room, time, text } = incident;
+/** @param {Summary} incident @param {Node} title @param {(id: number) => void} open */
+function incidentRow(incident, title, open) {
+  const { id, room, time } = incident;
   const details = [`${formatDay(time, { weekday: 'short' })} ${clock(time)}`, ...describeAnswers(incident)].join(' · ');
-  const row = button(el('span', {}, severityLabel(incident), el('bdi', {}, titleOfText(text))), { onclick: () => open(id) });
+  const row = button(el('span', {}, severityLabel(incident), title), { onclick: () => open(id) });
   row.append(el('small', {}, el('bdi', {}, room), ` · ${details}`));
   return el('li', {}, row);
 }
 
-/** @param {Summary[]} incidents @param {(id: number) => void} open */
-function incidentList(incidents, open) {
+/** @param {Talk} talk @param {Summary[]} incidents @param {(id: number) => void} open */
+function incidentList(talk, incidents, open) {
   const rows = el('ul', { className: 'past-list', ariaLabel: 'Resolved incidents' });
   const order = el(
     'select',
@@ -65,7 +65,8 @@ function incidentList(incidents, open) {
   const more = button('Show more');
   function addRows() {
     const sorted = order.value === 'severity' ? [...incidents].sort((a, b) => b.rank - a.rank) : incidents;
-    const added = sorted.slice(rows.children.length, rows.children.length + ROWS_STEP).map((incident) => incidentRow(incident, open));
+    const next = sorted.slice(rows.children.length, rows.children.length + ROWS_STEP);
+    const added = makeTitles(talk, next).map((title, at) => incidentRow(next[at], title, open));
     rows.append(...added);
     more.hidden = rows.children.length === incidents.length;
     return added;
@@ -131,7 +132,7 @@ export function setUpLookBack(talk, acts) {
       if (!isWanted()) return;
       const table = services.length ? serviceTable(services, period) : '';
       if (incidents.length)
-        content.replaceChildren(figures(incidents), charts(incidents, period.days), table, incidentList(incidents, open));
+        content.replaceChildren(figures(incidents), charts(incidents, period.days), table, incidentList(talk, incidents, open));
       else content.replaceChildren(el('p', { className: 'hint' }, 'No resolved incidents in this period.'), table);
       if (isCut)
         content.prepend(

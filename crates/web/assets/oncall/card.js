@@ -3,7 +3,7 @@
 
 import { BREAK, addressOf, inside } from '../connection/wire.js';
 import { openPhoneGuide } from '../phones/guide.js';
-import { button, counting, el, put, said, stepRow, sync } from '../views/dom.js';
+import { button, el, put, said, stepRow, sync } from '../views/dom.js';
 import { icon } from '../views/icons.js';
 import { drawAlerts, drawLinks } from './card-details.js';
 import { actOnIncidents, makeActionButtons } from './incident-actions.js';
@@ -151,10 +151,7 @@ export function makeCard(
     put(description, isUnfolded || state === 'resolved' ? '' : describeFirstAlert(incident));
     badges.draw(false);
     const triggeredAt = card?.triggeredAt ?? incident.steps[0]?.time;
-    put(
-      age,
-      [triggeredAt && formatAge(triggeredAt, now), card && card.firing > 1 && counting(card.firing, 'alert')].filter(Boolean).join(' · '),
-    );
+    put(age, triggeredAt ? formatAge(triggeredAt, now) : '');
     const labels =
       showsPages && state !== 'resolved' ? describePages(incident, me, now).filter(({ isFailure }) => isFailure || !isUnfolded) : [];
     sync(

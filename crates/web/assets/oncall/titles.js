@@ -18,11 +18,11 @@ export function titleOfText(text) {
   return first.replace(NOTIFICATION, '').split(/; | \(\w+=| runbook: | https?:\/\/\S*(?:$| runbook: | http)/)[0];
 }
 
-/** @param {Pick<Incident, 'text' | 'card'>} incident */
+/** The title of an incident in every view, with the number of its alerts as a page has it. @param {Pick<Incident, 'text' | 'card'>} incident */
 export function titleOf({ text, card }) {
   if (!card) return titleOfText(text);
   const [{ title }] = card.alerts;
-  return card.traits.includes('text') ? summarise(title) : title;
+  return `${card.traits.includes('text') ? summarise(title) : title}${card.firing > 1 ? ` (1 of ${card.firing} alerts)` : ''}`;
 }
 
 /** @param {Incident} incident */
