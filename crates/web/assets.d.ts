@@ -88,6 +88,9 @@ type Item = Line &
     names?: string[];
     mentioned?: string[];
     isIncident?: boolean;
+    isStorm?: boolean;
+    /** All messages for which its row stands, if there are several. */
+    ids?: number[];
     gist?: string;
     displayName?: string;
     isBot?: boolean;
@@ -265,6 +268,7 @@ type Row = {
   key?: string;
   value?: string;
   sign: string;
+  ids?: number[];
   item: Item;
   getElementsByClassName(name: string): HTMLCollectionOf<Row>;
 } & HTMLElement;

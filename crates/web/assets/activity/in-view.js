@@ -8,14 +8,14 @@ const DWELL = 500;
 /** So many pixels of a row must be in view, or else half of it. */
 const VISIBLE = 60;
 
-/** Returns the messages of a list that are in view. @param {HTMLElement} box */
-export function listInView(box) {
+/** Returns the messages of a list that are in view, perhaps with those that are folded into their rows. @param {HTMLElement} box */
+export function listInView(box, withFolded = false) {
   const [top, bottom] = [box.scrollTop, box.scrollTop + box.clientHeight];
   const isInView = (/** @type {Row} */ { offsetTop, offsetHeight }) =>
     Math.min(bottom, offsetTop + offsetHeight) - Math.max(top, offsetTop) > Math.min(VISIBLE, offsetHeight / 2);
   return all('.line', box)
     .filter((row) => row.item?.id && isInView(row))
-    .map((row) => row.item.id);
+    .flatMap((row) => (withFolded && row.ids) || row.item.id);
 }
 
 /** Returns the function to call whenever the pane is drawn or scrolled. @param {Talk} talk @param {Pane} pane @param {() => void} changed */
@@ -27,7 +27,7 @@ export function watchItems(talk, pane, changed) {
   return function look(isWatched, isAtEnd) {
     const { unseen } = talk.activity;
     const now = performance.now();
-    const ids = isWatched && unseen.size ? listInView(pane.part('log')).filter((id) => unseen.has(id)) : [];
+    const ids = isWatched && unseen.size ? listInView(pane.part('log'), true).filter((id) => unseen.has(id)) : [];
     // A timer can be a little early.
     if (ids.some((id) => !since.has(id))) setTimeout(changed, 1.1 * DWELL);
     since = new Map(ids.map((id) => [id, since.get(id) ?? now]));

@@ -13,6 +13,8 @@ const NEAR = 40;
 const AHEAD = 600;
 /** So many rows are in the page at the end of a chat. Elsewhere, so many on each side of the first one in view. */
 const ROWS = 150;
+/** The rows of a storm hold many lines. A log with few rows is not shortened, and fetches no more beyond this length. */
+const FOLDED_LINES_MAX = 5000;
 
 /**
  * `onMissing` is told of a message that was sought in vain.
@@ -66,7 +68,10 @@ export function setUpRows(talk, pane, changed, showFile, cards, onMissing) {
     box.ariaBusy = String(log.asked > 0 || log.from === undefined || wanted !== goal);
     // The newest lines would only flash, and delay those that are sought.
     if (wanted && !box.firstChild && talk.logs.sought?.asked) return;
-    const items = cards.withoutRepeats(view(log, pane.unsent, me, pane.isThread ? undefined : talk.marks.mark, Date.now()), goalId);
+    const items = cards.withoutRepeats(
+      view(log, pane.unsent, me, pane.isThread ? undefined : talk.marks.mark, Date.now()),
+      wanted === 'new' ? undefined : goalId,
+    );
     const intro = `top ${talk.groups.title(open)} ${describeAccess(talk, open)}`;
     if (log.isWhole && !pane.isThread) items.unshift(/** @type {Item} */ ({ key: intro }));
     hasNew = items.some(({ isNew }) => isNew) || !talk.logs.isReached(log);
@@ -123,6 +128,7 @@ export function setUpRows(talk, pane, changed, showFile, cards, onMissing) {
   function adjustLog() {
     const { log } = pane;
     if (!log) return;
+    if ((!isPinned || log.isLive) && box.children.length < ROWS && box.querySelector('.storm')) return;
     if (!isPinned || log.isLive) talk.logs.shorten(log, findAnchor()?.item.id);
     else if (pane.isThread) talk.threads.open(log.root, true);
     else talk.logs.setWindow();
@@ -194,6 +200,7 @@ export function setUpRows(talk, pane, changed, showFile, cards, onMissing) {
       changed();
     }
     if (!box.clientHeight || wanted || !pane.log) return;
+    if (pane.log.lines.length > FOLDED_LINES_MAX) return;
     if (box.scrollTop < AHEAD && !hasAbove) talk.logs.older(pane.log);
     if (below() < AHEAD && !hasBelow) talk.logs.newer(pane.log);
   }
