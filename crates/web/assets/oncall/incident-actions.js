@@ -1,6 +1,7 @@
 // @ts-check
 // The buttons that act on incidents, with the questions that some of them ask first.
 
+import { describeGap, fetchReach } from '../phones/reach.js';
 import { confirmLoss, showForm } from '../views/dialogs.js';
 import { button, counting, el } from '../views/dom.js';
 import { labelControl } from '../views/forms.js';
@@ -51,7 +52,7 @@ function askForSnooze(incidents) {
   );
   const isResolved = incidents.every(({ state }) => state === 'resolved');
   const flaps = el('input', { type: 'checkbox', checked: isResolved, required: isResolved });
-  const hidden = !incidents.some(({ card }) => card?.traits.includes('recurs'));
+  const hidden = !incidents.some(({ card }) => !card || card.traits.includes('recurs'));
   const option = el('label', { className: 'flaps', hidden }, flaps, 'Also if it resolves and fires again. The room is told.');
   flaps.onchange = duration.element.oninput = () => {
     flaps.setCustomValidity(flaps.checked && secondsIn(duration.read()) > FLAPS_SECONDS_MAX ? 'This works for at most 24 hours.' : '');
@@ -64,12 +65,14 @@ function askForSnooze(incidents) {
 
 /** @param {Talk} talk @param {Acts} acts @param {Incident} incident */
 async function askForPerson(talk, acts, { room }) {
-  const { members, problem } = await fetchMembers(talk, room);
+  const [{ members, problem }, reach] = await Promise.all([fetchMembers(talk, room), fetchReach(talk, room)]);
   const names = members.filter((name) => name !== talk.me && !talk.traits.isBot(name));
   if (problem || !names.length) return acts.fail(problem || 'Nobody else is in this room.');
-  const person = choice(names, names[0], (name) =>
-    talk.people.get(name).displayName ? `${talk.people.get(name).displayName} (${name})` : name,
-  );
+  const person = choice(names, names[0], (name) => {
+    const { displayName } = talk.people.get(name);
+    const gap = reach && (reach.people.some((one) => one.name === name) ? describeGap(reach, name) : 'No phone known');
+    return `${displayName ? `${displayName} (${name})` : name}${gap ? ` · ${gap}` : ''}`;
+  });
   const note = el(
     'p',
     { className: 'hint' },
