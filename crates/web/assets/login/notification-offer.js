@@ -15,6 +15,9 @@ export function setUpNotificationOffer(talk, changed) {
     button('Not now', { onclick: end }),
   );
 
+  /** The first login of a new account clears the browser's storage, so its offer is stored afterwards. */
+  let awaited = '';
+
   function end() {
     talk.keep.set('offerTo');
     changed();
@@ -28,9 +31,13 @@ export function setUpNotificationOffer(talk, changed) {
 
   /** @param {boolean} isCovered whether something else takes the place of the chats */
   function draw(isCovered) {
-    const isWanted = !isCovered && talk.open && talk.keep.get('offerTo') === talk.me;
+    if (talk.isIn && awaited === talk.me) {
+      talk.keep.set('offerTo', awaited);
+      awaited = '';
+    }
+    const isWanted = !isCovered && $('incidents').hidden && talk.open && talk.keep.get('offerTo') === talk.me;
     if (!isWanted || !isSecureContext || !(needsInstalling() || window.Notification?.permission === 'default')) banner.remove();
     else if (!banner.isConnected) $('app').before(banner);
   }
-  return { draw, makeTo: (/** @type {string} */ name) => talk.keep.set('offerTo', name) };
+  return { draw, makeTo: (/** @type {string} */ name) => (awaited = name) };
 }

@@ -1,6 +1,7 @@
 // @ts-check
 // Joins everything that on-call draws: the card of a page, the summary and the view.
 
+import { setUpPhoneReminder } from '../phones/reminder.js';
 import { $, all } from '../views/dom.js';
 import { setUpPageCard } from './page-card.js';
 import { editRotation } from './rotation-form.js';
@@ -22,6 +23,7 @@ function listMessagesInView() {
 export function setUpOnCall(talk, connection, acts, notify) {
   const card = setUpPageCard(talk, acts, notify);
 
+  const drawReminder = setUpPhoneReminder(talk, acts);
   const view = setUpOnCallView(talk, acts, ({ room, id }) => {
     acts.showThread(room, id);
     // On a phone, the card would leave little room for the discussion.
@@ -32,6 +34,7 @@ export function setUpOnCall(talk, connection, acts, notify) {
     card.draw(view.shownTab() === 'Incidents');
     talk.incidents.cards.fetch();
     view.draw();
+    drawReminder();
     talk.schedule.update(Date.now());
     talk.incidents.fetchExpiries();
     talk.savedOnCall.update(Date.now());

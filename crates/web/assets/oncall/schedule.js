@@ -2,7 +2,7 @@
 // The schedules and job heartbeats of the account's rooms, and when each is fetched. Pure.
 
 import { PAGER } from '../connection/wire.js';
-import { fetchReach, hasNoTestedPhone } from '../phones/reach.js';
+import { fetchReach, hasNoTestedPhone, lacksPhone } from '../phones/reach.js';
 import { change } from './requests.js';
 import { fetchAbsences, fetchEntries, fetchHeartbeats, fetchOutlook, fetchSchedule, hasShifts, isInUse } from './shifts.js';
 
@@ -135,6 +135,7 @@ export class Schedule {
     if (due || !isRested) return due;
     const listed = [...this.rooms].filter(([, { reach }]) => reach?.isListed).map(([room]) => room);
     const shown = shownRoom ? [shownRoom] : isViewOpen ? [...inUse, ...listed] : hasNoTestedPhone(this.current?.reach) ? [talk.open] : [];
+    shown.push(...inUse.filter((room) => lacksPhone(this.rooms.get(room)?.reach, talk.me)));
     return shown.sort((a, b) => ageOf(b) - ageOf(a)).find((room) => ageOf(room) >= SHOWN_FRESH);
   }
 
@@ -163,7 +164,7 @@ export class Schedule {
       });
     this.version++;
     talk.shell.changed();
-    if (!isShown && room === talk.open && schedule?.order.length) this.updateReach(room);
+    if (!isShown && schedule?.order.some(({ name }) => room === talk.open || name === talk.me)) this.updateReach(room);
   }
 
   /** The bar above the open room warns of untested phones, but its schedule must not wait for that. @param {string} room */

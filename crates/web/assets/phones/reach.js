@@ -67,3 +67,7 @@ export function warnAboutPeople(reach) {
   }
   return [...lacking].map(([gap, names]) => `${gap}: ${names.join(', ')}.`).join(' ');
 }
+
+/** Whether a room would ring the phone of a person who has none. @param {Reach | undefined} reach @param {string} name */
+export const lacksPhone = (reach, name) =>
+  Boolean(reach?.people.some((one) => one.name === name && one.methods) && describeGap(reach, name) === 'No phone');
