@@ -169,7 +169,8 @@ test('from an empty directory to an acknowledged page, and through the loss of r
   await phone.tap(await phone.awaitNote('Test page'));
   await sees(ann, 'All done.');
   await look(ann, 'done');
-  await press(ann, 'Remove from the sidebar');
+  await press(ann, 'Close');
+  await ann.locator('#getstarted').waitFor({ state: 'hidden' });
   assert.doesNotMatch(second.shown, /#link=|no accounts/);
 
   await button(ann, 'Cluster').click();

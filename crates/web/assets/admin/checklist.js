@@ -23,6 +23,10 @@ import { fetchProgress } from './progress.js';
 export const CHECKLIST_OWNER = 'checklistOf';
 const REFRESH_EVERY = 1500;
 const GENERAL = '#general';
+/** The invitation is for so many people, unless the admin changes that. */
+const TEAM_SIZE = 10;
+/** The account that has done all steps is stored under this key. */
+const FINISHED_BY = 'checklistDoneBy';
 
 /** @param {string} title @param {boolean} isDone @param {(Node | string)[]} parts */
 function step(title, isDone, ...parts) {
@@ -66,19 +70,24 @@ function openChecklist(talk, acts) {
     acts.changed();
   }
 
+  /** Creates the room for alerts, unless it exists. Resolves with its name, or with an empty one after a failure. */
+  async function ensureRoom() {
+    const room = wantedRoom();
+    // Every member of this room can wake people.
+    const problem = room ? !joinedRoom() && (await createRoom(talk, room, true, [])).problem : sentence('BAD_NAME');
+    if (problem) acts.fail(problem);
+    return problem ? '' : room;
+  }
+
   async function invite() {
-    // People who are invited to no room would each be alone.
-    if (!talk.schedule.joined.length) await request(talk, ['join', GENERAL]);
-    talk.chats.list(() => askForInvitation(talk, acts.changed));
+    if (!talk.schedule.joined.some((room) => room !== wantedRoom())) await request(talk, ['join', GENERAL]);
+    const room = await ensureRoom();
+    if (room) talk.chats.list(() => askForInvitation(talk, acts.changed, [room], TEAM_SIZE));
   }
 
   async function setUpRotation() {
-    const room = wantedRoom();
-    if (!room) return acts.fail(sentence('BAD_NAME'));
-    // Every member of this room can wake people.
-    const { problem } = joinedRoom() ? { problem: '' } : await createRoom(talk, room, true, []);
-    if (problem) acts.fail(problem);
-    else editRotation(talk, acts, room);
+    const room = await ensureRoom();
+    if (room) editRotation(talk, acts, room);
   }
 
   async function sendTestPage() {
@@ -131,7 +140,8 @@ function openChecklist(talk, acts) {
         step(
           'Invite people',
           done[0],
-          hint('Send them a link with which they choose a name and a password.'),
+          hint('One link lets your team choose their names, and join the private room that alerts will page.'),
+          room ? '' : roomName.row,
           action(0, 'Create an invitation', invite),
         ),
       () =>
@@ -140,10 +150,10 @@ function openChecklist(talk, acts) {
           done[1],
           hint(
             room
-              ? `Alerts in ${room} page these people in turn. Add others to the room before you add them to its rotation.`
-              : 'Alerts in a private room page its people in turn.',
+              ? `Alerts in ${room} page these people in turn. Add the others once they have joined.`
+              : 'Alerts page its people in turn. You can name those who have joined, and add others later.',
           ),
-          room ? '' : roomName.row,
+
           action(1, room ? 'Edit the rotation' : 'Choose who is on call', setUpRotation),
         ),
       () => step('Add a phone', done[2], ...(room ? phoneParts() : [needsRoom()])),
@@ -153,7 +163,7 @@ function openChecklist(talk, acts) {
           done[3],
           ...(room
             ? [
-                hint('Your monitoring, or a script, opens incidents with a key.'),
+                hint('Your monitoring, or a script, opens incidents with a key. This step is done when its first request arrives.'),
                 action(3, 'Add an integration', () => openAddIntegration(talk, room)),
               ]
             : [needsRoom()]),
@@ -167,6 +177,10 @@ function openChecklist(talk, acts) {
             : [needsRoom()]),
         ),
     ];
+    if (next < 0) {
+      talk.keep.set(CHECKLIST_OWNER);
+      talk.keep.set(FINISHED_BY, talk.me);
+    }
     const count = done.filter(Boolean).length;
     put(summary, next < 0 ? 'All done. Your team can chat, and alerts reach a person.' : `${count} of ${done.length} steps are done.`);
     return makers.map((make, at) => part(`${at}`, [done[at], at === next, room, at === 2 && [hasApp, isListed]], make));
@@ -198,7 +212,7 @@ export function setUpChecklist(talk, acts) {
     const { isAdmin } = talk.profile;
     const isOwn = isAdmin && talk.keep.get(CHECKLIST_OWNER) === talk.me;
     $('getstarted').hidden = !isOwn;
-    $('welcomestart').hidden = !isAdmin || isOwn;
+    $('welcomestart').hidden = !isAdmin || isOwn || talk.keep.get(FINISHED_BY) === talk.me;
     // The first admin has just been created.
     if (isOwn && talk.tab.get(CHECKLIST_OWNER) !== talk.me && talk.chats.isListed) {
       talk.tab.set(CHECKLIST_OWNER, talk.me);

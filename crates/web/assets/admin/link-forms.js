@@ -53,11 +53,15 @@ function showLink(title, note, link) {
 const passwordField = () =>
   textField('Your password', { type: 'password', autocomplete: 'current-password' }, 'Creating a link needs your password.');
 
-/** Offers the rooms that the admin can see. @param {Talk} talk */
-function roomsField(talk) {
+/** Offers the rooms that the admin can see. @param {Talk} talk @param {string[]} chosen */
+function roomsField(talk, chosen) {
   const names = [...new Set([...talk.directory.rooms.keys(), ...talk.chats.listed])].filter((name) => name.startsWith('#')).sort();
   const boxes = names.map((name) =>
-    el('input', { type: 'checkbox', value: name, checked: name === '#general' && !talk.directory.isPrivate(name) }),
+    el('input', {
+      type: 'checkbox',
+      value: name,
+      checked: chosen.includes(name) || (name === '#general' && !talk.directory.isPrivate(name)),
+    }),
   );
   const labels = boxes.map((box) => {
     const label = el('span', { className: 'label' });
@@ -69,11 +73,11 @@ function roomsField(talk) {
   return { row, read: () => boxes.filter((box) => box.checked).map((box) => box.value) };
 }
 
-/** @param {Talk} talk @param {() => void} created is called when the link exists */
-export function askForInvitation(talk, created) {
+/** @param {Talk} talk @param {() => void} created is called when the link exists @param {string[]} proposed rooms */
+export function askForInvitation(talk, created, proposed = [], people = 1) {
   const lifetime = el('select', {}, ...LIFETIMES.map(([value, text]) => el('option', { value, selected: value === '7d' }, text)));
-  const uses = textField('Number of people', { type: 'number', value: '1', min: '1', max: `${USES_MAX}`, required: true });
-  const rooms = roomsField(talk);
+  const uses = textField('Number of people', { type: 'number', value: `${people}`, min: '1', max: `${USES_MAX}`, required: true });
+  const rooms = roomsField(talk, proposed);
   const password = passwordField();
   const parts = [el('div', { className: 'pair' }, labelControl('Expires after', lifetime), uses.row), rooms.row, password.row];
   showRequestForm('Invite people', 'Create link', parts, async (dialog) => {

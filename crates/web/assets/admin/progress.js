@@ -51,7 +51,7 @@ export async function fetchProgress(talk, room, before) {
     hasApp: services.size > 0,
     isListed: reach?.fields?.[3] === 'listed',
     hasPhone: [...services.keys()].some((method) => contacts.get(method)?.state === 'active'),
-    hasMonitor: Boolean(keys?.keys.some(({ purpose }) => purpose === 'page')),
+    hasMonitor: Boolean(keys?.keys.some(({ purpose, used }) => purpose === 'page' && used)),
     wasAcknowledged,
   };
 }
