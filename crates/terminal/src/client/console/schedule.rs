@@ -54,7 +54,7 @@ fn usage(command: &str) -> String {
         "/schedule" => "/schedule lists your own duties, and /schedule #ROOM those of a room",
         "/absence" => {
             "/absence 2027-02-01 2027-02-07 puts you last in every on-call order on these days, and /absence 3d from now on; \
-             /absence lists yours, and /absence off ID removes one"
+             an admin can put a name first; /absence lists yours, and /absence off ID removes one"
         }
         "/hours" => {
             "/hours mon-fri 9-17 [ZONE] holds pages back at all other times, and /hours off removes that; semicolons separate \
@@ -103,6 +103,13 @@ fn translate(command: &str, room: &str, rest: &str, zone: &TimeZone) -> Translat
         ("/absence", []) => Ok(("absence".to_owned(), Step::Show)),
         ("/absence", ["off", id]) if id.parse::<u64>().is_ok() => {
             change(format!("absence|remove|{id}"), "removed that absence".to_owned())
+        }
+        ("/absence", [name, period @ ..])
+            if !period.is_empty() && !name.starts_with(|char: char| char.is_ascii_digit()) =>
+        {
+            let name = account_name(name)?;
+            let period = parse_absence(period, zone).ok_or_else(|| usage(command))?;
+            change(format!("absence|for|{name}|{period}"), format!("added the absence of {name}, who is told"))
         }
         ("/absence", period) => {
             let period = parse_absence(period, zone).ok_or_else(|| usage(command))?;
