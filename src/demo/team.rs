@@ -1,11 +1,14 @@
 //! The demo's sample team: its accounts, its conversation, its rotation, and the monitor that fires alerts.
 
+use std::io;
 use std::process::Stdio;
 use std::time::Duration;
 
-use chat::{Done, Hex, MessageId};
+use chat::{Done, Hex, MessageId, OkLine, Reply};
 use jiff::Timestamp;
 use plainsong_client::{Client, ClientOptions, Event, Events, FinalLine, Verdict};
+use plainsong_command::access::Servers;
+use plainsong_command::access::web::{AttemptOutcome, WebClient, at_any_replica};
 use plainsong_command::{Exit, Failure};
 use tokio::process::Command;
 
@@ -18,13 +21,17 @@ pub(super) const ROOM: &str = "#ops";
 /// The time after which an unanswered page goes to the next person.
 pub(super) const ESCALATE: Duration = Duration::from_secs(60);
 
-/// The alerts that are fired in turn. The first line of each is its title.
-const ALERTS: [&str; 4] = [
-    "The database db1 does not answer\u{2028}Three health checks in a row have timed out.",
-    "The disk of web2 is 97% full\u{2028}At this rate, it is full in 40 minutes.",
-    "Checkout fails for 12% of the requests\u{2028}The payment service answers with status 502.",
-    "The nightly backup has failed\u{2028}The backup host has refused the connection.",
+/// The severities and texts of the alerts that are fired in turn. The first line of a text is its title.
+const ALERTS: [(&str, &str); 4] = [
+    (
+        "critical",
+        "The database db1 does not answer\nThree health checks in a row have timed out.\nRunbook: https://wiki.example/db1",
+    ),
+    ("warning", "The disk of web2 is 97% full\nAt this rate, it is full in 40 minutes."),
+    ("critical", "Checkout fails for 12% of the requests\nThe payment service answers with status 502."),
+    ("warning", "The nightly backup has failed\nThe backup host has refused the connection."),
 ];
+const MONITOR: &str = "monitor";
 
 /// The clients wait out any outage that the user causes.
 const GIVE_UP: Duration = Duration::from_secs(365 * 24 * 60 * 60);
@@ -35,7 +42,7 @@ const COMMAND_ATTEMPTS_MAX: usize = 5;
 pub(super) struct Team {
     password: String,
     ticket: String,
-    monitor: Client,
+    servers: Servers,
     /// They stay connected, so that they are shown as online.
     _colleagues: [Client; 2],
 }
@@ -44,19 +51,23 @@ impl Team {
     /// Creates the accounts and their content in a new cluster.
     pub(super) async fn create(site: &Site) -> Result<Self, Failure> {
         let mut random = [0; PASSWORD_BYTES];
-        getrandom::fill(&mut random).map_err(std::io::Error::other)?;
+        getrandom::fill(&mut random).map_err(io::Error::other)?;
         let password = Hex(&random).to_string();
         let sign_up = |name| sign_up(site, name, &password);
         // Events that nobody reads must be dropped.
         let ((anna, events), (bob, _), (carol, _), (monitor, _)) =
-            tokio::try_join!(sign_up(USER), sign_up("bob"), sign_up("carol"), sign_up("monitor"))?;
+            tokio::try_join!(sign_up(USER), sign_up("bob"), sign_up("carol"), sign_up(MONITOR))?;
         make_admin(site).await?;
         create_rooms(&anna).await?;
-        await_announcement(events).await;
         converse(&anna, &bob, &carol).await?;
+        set_rotation(&anna, events).await?;
+        let hint =
+            "In the demo's terminal, press `k` to kill the leader and `a` to fire an alert. You still get the page.";
+        post(&carol, &format!("send|{ROOM}|{hint}")).await?;
         let ticket = request(&anna, "ticket").await?.to_string().split_off("ok|ticket|".len());
         anna.close().await;
-        Ok(Self { password, ticket, monitor, _colleagues: [bob, carol] })
+        monitor.close().await;
+        Ok(Self { password, ticket, servers: Servers::of_config(&site.config_file)?, _colleagues: [bob, carol] })
     }
 
     /// Returns the password of all accounts.
@@ -71,10 +82,21 @@ impl Team {
 
     /// Fires an alert, of which `number` came before. Returns the id of its incident, or why it was refused.
     pub(super) async fn fire_alert(&self, number: usize) -> Result<MessageId, String> {
-        let key = format!("alert-{number}");
-        let answer = self.monitor.trigger(ROOM, None, Some(&key), ALERTS[number % ALERTS.len()]).await;
-        let answer = answer.map_err(|error| error.to_string())?;
-        answer.triggered().map(|incident| incident.id).ok_or_else(|| answer.to_string())
+        let attempt = async |url: &str| self.post_alert(url, number).await;
+        at_any_replica(&self.servers, GIVE_UP, attempt).await.map_err(|failure| failure.to_string())
+    }
+
+    /// Only an alert over HTTP can have a severity.
+    async fn post_alert(&self, url: &str, number: usize) -> io::Result<AttemptOutcome<MessageId>> {
+        let (severity, text) = ALERTS[number % ALERTS.len()];
+        let path = format!("/rooms/{}/incidents?severity={severity}&dedup=alert-{number}", &ROOM[1..]);
+        let mut web = WebClient::connect(url, &self.servers).await?;
+        let answer = web.post_text(web.request(&path, MONITOR, &self.password), text).await?;
+        if let Some(OkLine::Trigger { id, .. }) = OkLine::parse(&answer) {
+            return Ok(AttemptOutcome::Done(id));
+        }
+        let is_refused = matches!(Reply::parse(&answer), Some(Reply::Err { .. }));
+        Ok(if is_refused { AttemptOutcome::Refused(answer) } else { AttemptOutcome::Later(answer) })
     }
 }
 
@@ -103,7 +125,6 @@ async fn make_admin(site: &Site) -> Result<(), Failure> {
 }
 
 async fn create_rooms(anna: &Client) -> Result<(), Failure> {
-    let start = Timestamp::now().strftime("%Y-%m-%dT%H:00[UTC]");
     for line in [
         "join|#general".to_owned(),
         "join|#general|bob".to_owned(),
@@ -113,18 +134,22 @@ async fn create_rooms(anna: &Client) -> Result<(), Failure> {
         format!("set|{ROOM}|topic|Deployments and alerts"),
         format!("join|{ROOM}|bob"),
         format!("join|{ROOM}|carol"),
-        format!("join|{ROOM}|monitor"),
+        format!("join|{ROOM}|{MONITOR}"),
         format!("set|{ROOM}|escalate|{}s", ESCALATE.as_secs()),
-        format!("set|{ROOM}|rotation|{USER},bob,carol|1w|{start}"),
     ] {
         request(anna, &line).await?;
     }
     Ok(())
 }
 
-/// Waits for the room's first message, in which the pager announces the rotation, so that it does not interrupt the conversation.
-async fn await_announcement(mut events: Events) {
-    while events.next().await.is_some_and(|event| !matches!(event, Event::Message(_))) {}
+/// Returns once the pager has announced the rotation, so that the messages of each demo are in the same order.
+async fn set_rotation(anna: &Client, mut events: Events) -> Result<(), Failure> {
+    let start = Timestamp::now().strftime("%Y-%m-%dT%H:00[UTC]");
+    request(anna, &format!("set|{ROOM}|rotation|{USER},bob,carol|1w|{start}")).await?;
+    while events.next().await.is_some_and(|event| !matches!(event, Event::Message(message) if message.from == "@pager"))
+    {
+    }
+    Ok(())
 }
 
 async fn converse(anna: &Client, bob: &Client, carol: &Client) -> Result<(), Failure> {
@@ -136,8 +161,6 @@ async fn converse(anna: &Client, bob: &Client, carol: &Client) -> Result<(), Fai
     request(bob, &format!("react|{answer}|👍")).await?;
     let done = post(bob, &format!("send|{ROOM}|Release 4.2 is live.")).await?;
     request(carol, &format!("react|{done}|🎉")).await?;
-    let hint = "In the demo's terminal, press `k` to kill the leader and `a` to fire an alert. You still get the page.";
-    post(carol, &format!("send|{ROOM}|{hint}")).await?;
     Ok(())
 }
 

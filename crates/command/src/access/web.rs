@@ -1,4 +1,4 @@
-//! An HTTP client for the replicas' web ports, which transfers the files attached to messages.
+//! An HTTP client for the replicas' web ports, for what the line protocol cannot carry, such as files.
 
 use std::io;
 use std::time::Duration;
@@ -9,10 +9,11 @@ use chat::{Done, Reply, ServerLine};
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use http_body_util::combinators::UnsyncBoxBody;
+use http_body_util::{BodyExt as _, Full};
 use hyper::client::conn::http1::{SendRequest, handshake};
 use hyper::header::{AUTHORIZATION, HOST};
 use hyper::http::request::Builder;
-use hyper::{Request, Uri};
+use hyper::{Method, Request, Uri};
 use hyper_util::rt::TokioIo;
 use plainsong_client::{Connection, Resolver};
 use tokio::time::{Instant, sleep, timeout};
@@ -111,6 +112,15 @@ impl WebClient {
     pub fn request(&self, path: &str, account: &str, secret: &str) -> Builder {
         let login = Base64::encode_string(format!("{account}:{secret}").as_bytes());
         Request::builder().uri(path).header(HOST, &self.host).header(AUTHORIZATION, format!("Basic {login}"))
+    }
+
+    /// Posts a text, and returns the body of the response.
+    pub async fn post_text(&mut self, request: Builder, text: &'static str) -> io::Result<String> {
+        let body = Full::from(text).map_err(|never| match never {}).boxed_unsync();
+        let request = request.method(Method::POST).body(body).map_err(io::Error::other)?;
+        let response = self.sender.send_request(request).await.map_err(io::Error::other)?;
+        let body = response.into_body().collect().await.map_err(io::Error::other)?.to_bytes();
+        Ok(String::from_utf8_lossy(&body).trim_end().to_owned())
     }
 }
 
