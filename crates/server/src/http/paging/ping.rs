@@ -50,7 +50,8 @@ impl Signal {
         if FAILURE_WORDS.iter().any(|word| status.eq_ignore_ascii_case(word)) {
             return Some(Self::Failure(None));
         }
-        Self::parse(status).filter(|signal| matches!(signal, Self::Failure(_)))
+        // Scripts pass on the status of an HTTP request here.
+        Self::parse(status).filter(|signal| matches!(signal, Self::Failure(_)) && status != "200")
     }
 }
 
@@ -268,6 +269,9 @@ mod tests {
             ("/0?status=DOWN", "/fail"),
             ("?status=down&status=up", "/fail"),
             ("?status=3", "/3"),
+            ("?status=200", ""),
+            ("?status=255", "/255"),
+            ("/200?status=200", "/200"),
             ("?status=up&msg=OK&ping=", ""),
             ("?status=0", ""),
             ("?status=start", ""),
