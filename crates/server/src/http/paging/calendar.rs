@@ -14,6 +14,18 @@ const DAY_MILLIS: u64 = 24 * 60 * 60 * 1_000;
 /// For how many more days a period without an end is shown. An event without an end would have no duration at all.
 const ENDLESS_DAYS: u64 = 90;
 
+/// A calendar needs at least one component, and nobody sees this one.
+const UTC_ZONE: [&str; 8] = [
+    "BEGIN:VTIMEZONE",
+    "TZID:UTC",
+    "BEGIN:STANDARD",
+    "DTSTART:19700101T000000",
+    "TZOFFSETFROM:+0000",
+    "TZOFFSETTO:+0000",
+    "END:STANDARD",
+    "END:VTIMEZONE",
+];
+
 /// One event of a calendar.
 struct Period {
     /// Together with its end, this identifies the event.
@@ -63,6 +75,11 @@ pub fn response(owner: &Name, cluster_id: &str, lines: &[String], now: Millis) -
     calendar.line("X-PUBLISHED-TTL:PT1H");
     for period in lines.iter().filter_map(|line| Period::parse(line, owner)) {
         calendar.event(xxh3_64(format!("{cluster_id}{}", period.series).as_bytes()), &period, now);
+    }
+    if !calendar.0.ends_with("END:VEVENT\r\n") {
+        for line in UTC_ZONE {
+            calendar.line(line);
+        }
     }
     calendar.line("END:VCALENDAR");
     let mut response = Response::new(Bytes::from(calendar.0));
@@ -187,5 +204,11 @@ mod tests {
         assert!(calendar.split("\r\n").all(|line| line.len() <= LINE_BYTES_MAX), "{calendar}");
         let summary = format!("a\\;b\\,c\\\\n{} on call in {room}", "é".repeat(28));
         assert_eq!(values(&calendar.replace("\r\n ", ""), "SUMMARY"), [summary]);
+    }
+
+    #[test]
+    fn a_calendar_without_shifts_has_a_component() {
+        let body = response(&Name::from_stored("ann"), "c", &[], Millis(0)).into_body();
+        assert!(body.ends_with(b"END:VTIMEZONE\r\nEND:VCALENDAR\r\n"));
     }
 }
