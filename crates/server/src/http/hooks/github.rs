@@ -18,7 +18,7 @@ use crate::text::LINE_SEPARATOR;
 /// The length of a title, or of the first line of a commit's message.
 const TITLE_BYTES_MAX: usize = 200;
 /// The places that tell an event from an earlier one with the same line. The header `X-GitHub-Delivery` differs between copies.
-const OCCURRENCE: [&str; 8] = [
+const OCCURRENCE: [&str; 9] = [
     "/before",
     "/after",
     "/pull_request/updated_at",
@@ -27,6 +27,7 @@ const OCCURRENCE: [&str; 8] = [
     "/review/content",
     "/release/id",
     "/workflow_run/run_attempt",
+    "/run/stopped",
 ];
 /// How the title of a draft begins in Gitea and Forgejo.
 const DRAFT_PREFIXES: [&str; 2] = ["WIP:", "[WIP]"];
@@ -56,7 +57,7 @@ pub fn read(kind: &str, query: &str, text: &str) -> Result<Notification, String>
     let event = Event { body: &body, branches: text_at(&merge_fields(query, ""), "/branches") };
     let Some(Line { what, title, link }) = event.describe(kind) else { return Ok(Notification::ignored()) };
 
-    let place = first_text(&body, &["/repository/full_name", "/organization/login"]);
+    let place = first_text(&body, &["/repository/full_name", "/run/repository/full_name", "/organization/login"]);
     let title = shorten(title.split(LINE_SEPARATOR).next().unwrap_or_default(), TITLE_BYTES_MAX);
     let words = Vec::from_iter([place, what, title].into_iter().filter(|part| !part.is_empty())).join(": ");
     let line = format!("{words} {link}").trim_end().replace(LINE_SEPARATOR, " ");
@@ -94,6 +95,7 @@ impl Event<'_> {
             ("issues", action @ ("opened" | "closed")) => Some(self.describe_item("issue", action)),
             ("release", "published") if !self.is_true("/release/draft") => Some(self.describe_release()),
             ("workflow_run", "completed") => self.describe_failed_run(),
+            ("action_run_failure", _) => self.describe_forgejo_run(),
             ("ping", _) => Some(Line {
                 what: "the webhook is connected".to_owned(),
                 title: String::new(),
@@ -175,10 +177,22 @@ impl Event<'_> {
         })
     }
 
+    /// Forgejo sends this event for every run that has not succeeded.
+    fn describe_forgejo_run(&self) -> Option<Line> {
+        let field = |name| self.text(&format!("/run/{name}"));
+        let branch = field("prettyref");
+        let has_failed = !["cancelled", "skipped"].contains(&field("status").as_str());
+        (has_failed && !self.is_true("/run/is_fork_pull_request") && self.is_watched(&branch)).then(|| Line {
+            what: format!("the workflow {} failed on {branch}", field("workflow_id")),
+            title: field("title"),
+            link: field("html_url"),
+        })
+    }
+
     /// Returns whether the parameter `branches` lists this one, or whether it is the default branch if there is no such parameter.
     fn is_watched(&self, branch: &str) -> bool {
         if self.branches.is_empty() {
-            return branch == self.text("/repository/default_branch");
+            return branch == first_text(self.body, &["/repository/default_branch", "/run/repository/default_branch"]);
         }
         let matches =
             |listed: &str| listed.strip_suffix('*').map_or(listed == branch, |start| branch.starts_with(start));
@@ -287,5 +301,20 @@ mod tests {
         assert_eq!(first, copy);
         assert_ne!(first.fingerprint, later.fingerprint);
         assert!(read("", "", "{}").is_err() && read("push", "", "payload=x").is_err());
+    }
+
+    #[test]
+    fn a_failed_run_of_forgejo_is_posted() {
+        let run = |status, branch| {
+            let repository = json!({ "full_name": "a/b", "default_branch": "main" });
+            let run =
+                json!({ "status": status, "prettyref": branch, "workflow_id": "ci.yml", "repository": repository });
+            read("action_run_failure", "", &json!({ "action": "failure", "run": run }).to_string())
+                .expect("it is read")
+                .parts
+                .concat()
+        };
+        assert_eq!(run("failure", "main"), "a/b: the workflow ci.yml failed on main");
+        assert_eq!(run("cancelled", "main") + &run("failure", "#12"), "");
     }
 }
