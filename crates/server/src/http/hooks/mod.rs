@@ -4,6 +4,7 @@
 //! |---|---|
 //! | [`senders`] | where each monitor puts an alert's id, state, time and text |
 //! | [`rules`] | how such a description is applied to a body |
+//! | [`repair`] | what invalid JSON was meant to be |
 //! | [`values`] | how a JSON value is read as a text or a time |
 //! | [`slack`] | whether a message in Slack's format is a recovery, and of which check |
 //! | [`github`] | which events of GitHub, Gitea and Forgejo are posted, and in which words |
@@ -12,6 +13,7 @@
 
 mod github;
 pub mod notification;
+mod repair;
 mod rules;
 mod senders;
 mod slack;
@@ -74,7 +76,8 @@ impl Hook {
         let decoded = json_bytes(body).unwrap_or(body.into());
         // A byte in an older encoding must not cost the whole alert.
         let text = String::from_utf8_lossy(&decoded);
-        let mut notification = match self.read_text(&text) {
+        let read = self.read_text(&text).or_else(|why| self.read_text(&repair::repair(&text).ok_or(why)?));
+        let mut notification = match read {
             Ok(notification) => notification,
             Err(why) if purpose == KeyPurpose::Page => {
                 self.unreadable(&why, if text.trim().is_empty() { &self.query } else { &text })
@@ -105,6 +108,9 @@ impl Hook {
             Dialect::Json(rules) => rules::apply(name, rules, &json()?),
             Dialect::Sns(rules) => rules::apply(name, rules, &senders::unwrap_sns(json()?)),
             Dialect::Form(rules) => rules::apply(name, rules, &values::merge_fields(&self.query, text)),
+            Dialect::Custom if values::is_form(text) => {
+                senders::read_custom(&self.query, &values::merge_fields("", text))
+            }
             Dialect::Custom => senders::read_custom(&self.query, &json()?),
             Dialect::Slack => slack::read(text),
             Dialect::GitHub => github::read(&self.event, &self.query, text),

@@ -203,6 +203,7 @@ fn alerts_without_an_id_share_no_incident_and_resolve_none() {
     };
     let [first, second] = ["a", "b"].map(|title| change(&apprise(title, "failure")).expect("it pages"));
     assert_ne!(first[1], second[1]);
+    assert_eq!(read("json", "version=1.0&title=a&message=K%C3%B6ln%0ABonn&type=failure"), apprise("a", "failure"));
     assert_eq!(messages(&apprise("a", "failure"), KeyPurpose::Post), "a\nKöln\nBonn");
     for calm in [apprise("a", "success"), read("json", r#"{"title":"a","state":"ok"}"#)] {
         assert!(change(&calm).is_none() && !messages(&calm, KeyPurpose::Page).is_empty());

@@ -37,6 +37,12 @@ pub fn parse_time(text: &str) -> Option<Millis> {
     TIMES.contains(&millis).then_some(Millis(millis as u64))
 }
 
+/// Returns whether a body begins like a form.
+pub fn is_form(body: &str) -> bool {
+    body.split_once('=')
+        .is_some_and(|(name, _)| name.chars().all(|char| char.is_alphanumeric() || "_-.".contains(char)))
+}
+
 /// Collects the fields of a query, and of a body that is a form or a JSON object. Those of the body take precedence.
 pub fn merge_fields(query: &str, body: &str) -> Value {
     let form = |text: &str| {

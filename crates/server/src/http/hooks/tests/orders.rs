@@ -152,7 +152,8 @@ impl<'a> Run<'a> {
 fn explore_all(length: usize) {
     for sample in Sample::all() {
         let story = Story::new(&sample, length);
-        let is_untimed = sample.sender() == "slack" || ["sentry-issue", "json-untimed"].contains(&&*sample.name);
+        let is_untimed =
+            sample.sender() == "slack" || ["sentry-", "json-"].iter().any(|kind| sample.name.starts_with(kind));
         assert_eq!(story.has_times, !is_untimed, "{}", sample.name);
         assert!(Run::new(&story).explore(&story.deliveries()) > length);
     }
