@@ -99,6 +99,7 @@ pub fn route(method: &Method, path: &str) -> Result<Route, NoRoute> {
             (Route::Calendar(Name::fold_known_room(&decoded(room))), "GET, HEAD")
         }
         ["", "ping", _, ..] => (Route::Ping, "GET, HEAD, POST"),
+        ["", "hooks", sender, ..] if sender.eq_ignore_ascii_case("uptimerobot") => (Route::Hook, "GET, POST"),
         ["", "hooks", _, ..] => (Route::Hook, "POST"),
         _ if is_enqueue(path) => (Route::Enqueue, "POST"),
         ["", "users", user, "oncall.ics" | "oncall.ics/"] => (Route::Calendar(Name::fold(&decoded(user))), "GET, HEAD"),
@@ -158,6 +159,7 @@ mod tests {
             ("/rooms/Caf%C3%A9/incidents", Route::Incidents(room.clone()), "POST"),
             ("/rooms/caf%C3%A9/oncall.ics", Route::Calendar(room), "GET, HEAD"),
             ("/hooks/sns/1f", Route::Hook, "POST"),
+            ("/hooks/uptimerobot/1f", Route::Hook, "GET, POST"),
             ("/v2/enqueue", Route::Enqueue, "POST"),
             ("/ping/ops:cron:ticket-1f/backup/0", Route::Ping, "GET, HEAD, POST"),
         ] {

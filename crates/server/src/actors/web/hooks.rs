@@ -46,6 +46,7 @@ pub(super) async fn receive(
     let mut format = BodyFormat::Text;
     let serving = async {
         let (hook, key) = Hook::parse(head.uri.path(), head.uri.query(), &head.headers)?;
+        hook.check_method(&head.method, &head.headers)?;
         format = hook.response_format();
         // A hosted service may send this header in a form of its own, which must not cost its alert.
         let own_key = idempotency_key(&head.headers).unwrap_or_default();

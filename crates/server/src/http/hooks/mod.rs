@@ -23,9 +23,10 @@ mod unreadable;
 mod values;
 
 use chat::{ErrCode, KeyPurpose, Refusal};
-use hyper::HeaderMap;
+use hyper::{HeaderMap, Method};
 use serde_json::Value;
 
+use super::paging::previews::refuse_preview;
 use super::paging::routing_key::RoutingKey;
 use super::posts::json_bytes;
 use super::posts::query::{BodyFormat, PostParameters};
@@ -56,6 +57,15 @@ impl Hook {
         let event = headers.get("x-github-event").and_then(|event| event.to_str().ok()).unwrap_or_default().to_owned();
         let hook = Self { sender, secret: secret.to_owned(), query: query.unwrap_or_default().to_owned(), event };
         Ok((hook, RoutingKey::parse(secret)?))
+    }
+
+    /// Refuses a `GET` that no monitor has sent: a link preview, or a person who opens the bare URL.
+    pub fn check_method(&self, method: &Method, headers: &HeaderMap) -> Result<(), Refusal> {
+        refuse_preview(method, headers)?;
+        if method == Method::GET && !self.query.contains("monitor") && !self.query.contains("alert") {
+            return Err(Refusal::new(ErrCode::BadRequest, "a GET needs the monitor's default variables in its query"));
+        }
+        Ok(())
     }
 
     /// Returns the purposes that a key may have, the likeliest first. An account acts like a key of the first one.

@@ -277,3 +277,14 @@ fn a_bad_path_is_refused_without_being_quoted() {
     }
     assert!(Hook::parse(&format!("/hooks/SNS/{KEY}/"), None, &HeaderMap::new()).is_ok());
 }
+
+#[test]
+fn neither_a_preview_nor_a_visit_is_an_alert() {
+    let get = |target, agent: &str| {
+        let headers = HeaderMap::from_iter([(hyper::header::USER_AGENT, agent.parse().expect("a header"))]);
+        hook(target).check_method(&Method::GET, &headers).map_err(|refusal| refusal.code)
+    };
+    assert_eq!(get("uptimerobot?monitorID=1&alertType=2", "UptimeRobot/2.0"), Ok(()));
+    assert_eq!(get("uptimerobot?monitorID=1&alertType=2", "Slackbot 1.0"), Err(ErrCode::Forbidden));
+    assert_eq!(get("uptimerobot?severity=high", "Mozilla/5.0"), Err(ErrCode::BadRequest));
+}

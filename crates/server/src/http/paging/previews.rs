@@ -52,7 +52,7 @@ pub fn refuse_preview(method: &Method, headers: &HeaderMap) -> Result<(), Refusa
     };
     let is_prefetch = PURPOSE_HEADERS.iter().any(|header| has_any(header, &PURPOSES));
     if method != Method::POST && (is_prefetch || has_any(USER_AGENT.as_str(), &PREVIEW_AGENTS)) {
-        let why = "a link preview or a prefetch does not count as a ping; if this is a job, use POST";
+        let why = "a link preview or a prefetch does not count as a ping or an alert; if this is one, use POST";
         return Err(Refusal::new(ErrCode::Forbidden, why));
     }
     Ok(())
