@@ -117,7 +117,10 @@ fn a_body_that_cannot_be_read_or_received_pages_and_says_so() {
     triggered(&post(web(&cluster, 1), &path, "", " ".repeat(2 << 20)), "new");
     let texts = texts_of(&mut team, "hook-azure");
     assert!(texts.iter().all(|text| text.starts_with("A request from Azure Monitor could not be read\n")), "{texts:?}");
-    assert!(texts[0].ends_with("\n<p>down</p>") && texts[1].contains("it is too long"), "{texts:?}");
+    assert!(
+        texts[0].contains("\n<p>down</p>\nEnable the common alert schema") && texts[1].contains("it is too long"),
+        "{texts:?}"
+    );
     assert_eq!(team.incidents().len(), 2);
 }
 

@@ -10,7 +10,9 @@
 //! | [`github`] | which events of GitHub, Gitea and Forgejo are posted, and in which words |
 //! | [`notification`] | which requests carry out what was read |
 //! | [`unreadable`] | what is shown of a body that is not in its sender's format |
+//! | [`fields`] | which fields of an unknown body say the most |
 
+mod fields;
 mod github;
 pub mod notification;
 mod repair;
@@ -115,8 +117,7 @@ impl Hook {
         let json = || serde_json::from_str::<Value>(text).map_err(|error| format!("it is not JSON ({error})"));
         let name = self.sender.name;
         match self.sender.dialect {
-            Dialect::Json(rules) => rules::apply(name, rules, &json()?),
-            Dialect::Sns(rules) => rules::apply(name, rules, &senders::unwrap_sns(json()?)),
+            Dialect::Json(prepare, rules) => rules::apply(name, rules, &prepare(json()?)),
             Dialect::Form(rules) => rules::apply(name, rules, &values::merge_fields(&self.query, text)),
             Dialect::Custom if values::is_form(text) => {
                 senders::read_custom(&self.query, &values::merge_fields("", text))

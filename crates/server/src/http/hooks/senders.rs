@@ -4,6 +4,7 @@
 //! become deduplication keys, so those of a released sender must not change.
 
 use std::collections::BTreeMap;
+use std::convert::identity;
 
 use chat::{Reading, Severity};
 use serde_json::{Value, json};
@@ -20,15 +21,15 @@ pub struct HookSender {
     /// What people call it.
     pub label: &'static str,
     pub dialect: Dialect,
+    /// The setting that is probably wrong if a body cannot be read.
+    pub remedy: &'static str,
 }
 
 /// How the requests of a sender are read.
 #[derive(Clone, Copy)]
 pub enum Dialect {
-    /// The body is JSON.
-    Json(&'static [Rule<'static>]),
-    /// The body is an envelope of Amazon SNS, which [`unwrap_sns`] prepares for the rules.
-    Sns(&'static [Rule<'static>]),
+    /// The body is JSON, which the function prepares for the rules.
+    Json(fn(Value) -> Value, &'static [Rule<'static>]),
     /// The fields are in the query, in a form, or in a JSON object.
     Form(&'static [Rule<'static>]),
     /// The body is JSON, and the query may say where its fields are.
@@ -41,15 +42,50 @@ pub enum Dialect {
 
 /// All senders.
 pub const SENDERS: &[HookSender] = &[
-    HookSender { name: "sns", label: "Amazon SNS", dialect: Dialect::Sns(SNS) },
-    HookSender { name: "google", label: "Google Cloud Monitoring", dialect: Dialect::Json(GOOGLE) },
-    HookSender { name: "azure", label: "Azure Monitor", dialect: Dialect::Json(AZURE) },
-    HookSender { name: "sentry", label: "Sentry", dialect: Dialect::Json(SENTRY) },
-    HookSender { name: "pingdom", label: "Pingdom", dialect: Dialect::Json(PINGDOM) },
-    HookSender { name: "uptimerobot", label: "UptimeRobot", dialect: Dialect::Form(UPTIMEROBOT) },
-    HookSender { name: "slack", label: "a Slack-style webhook", dialect: Dialect::Slack },
-    HookSender { name: "json", label: "a JSON webhook", dialect: Dialect::Custom },
-    HookSender { name: "github", label: "GitHub", dialect: Dialect::GitHub },
+    HookSender {
+        name: "sns",
+        label: "Amazon SNS",
+        dialect: Dialect::Json(unwrap_sns, SNS),
+        remedy: "Turn off raw message delivery in the subscription.",
+    },
+    HookSender {
+        name: "google",
+        label: "Google Cloud Monitoring",
+        dialect: Dialect::Json(identity, GOOGLE),
+        remedy: "Use a notification channel of type Webhook.",
+    },
+    HookSender {
+        name: "azure",
+        label: "Azure Monitor",
+        dialect: Dialect::Json(identity, AZURE),
+        remedy: "Enable the common alert schema in the action.",
+    },
+    HookSender {
+        name: "sentry",
+        label: "Sentry",
+        dialect: Dialect::Json(identity, SENTRY),
+        remedy: "Use an internal integration with Alert Rule Action.",
+    },
+    HookSender {
+        name: "pingdom",
+        label: "Pingdom",
+        dialect: Dialect::Json(identity, PINGDOM),
+        remedy: "Use an integration of type Webhook.",
+    },
+    HookSender {
+        name: "uptimerobot",
+        label: "UptimeRobot",
+        dialect: Dialect::Form(UPTIMEROBOT),
+        remedy: "Have the webhook send its default variables.",
+    },
+    HookSender { name: "slack", label: "a Slack-style webhook", dialect: Dialect::Slack, remedy: "" },
+    HookSender {
+        name: "json",
+        label: "a JSON webhook",
+        dialect: Dialect::Custom,
+        remedy: "Name its fields in the URL, as in ?id=/check/id&title=/check/name&state=status&ok=up.",
+    },
+    HookSender { name: "github", label: "GitHub", dialect: Dialect::GitHub, remedy: "" },
 ];
 
 const CLOUDWATCH: Rule = Rule {

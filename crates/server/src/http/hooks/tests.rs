@@ -288,3 +288,16 @@ fn neither_a_preview_nor_a_visit_is_an_alert() {
     assert_eq!(get("uptimerobot?monitorID=1&alertType=2", "Slackbot 1.0"), Err(ErrCode::Forbidden));
     assert_eq!(get("uptimerobot?severity=high", "Mozilla/5.0"), Err(ErrCode::BadRequest));
 }
+
+#[test]
+fn an_unknown_body_shows_its_telling_fields_and_the_remedy() {
+    let body = json!({ "a_id": 1, "auth": { "token": "t" }, "data": { "error": "no route", "RuleName": "vpn" }, "state": { "value": "ok" } });
+    let [op, _, text] = change(&read("azure", &body.to_string())).expect("it pages");
+    assert_eq!(op, "trigger");
+    assert!(
+        text.contains("read\nrule name: vpn\nstate: ok\nerror: no route\na id: 1\nEnable the common alert schema"),
+        "{text}"
+    );
+    let misdirected = read("azure", &Sample::named("google").bodies[1]);
+    assert!(misdirected.reading == Reading::Unreadable && misdirected.alert.description.contains("/hooks/google/"));
+}
