@@ -3,14 +3,18 @@
 //! To add a monitor, write its rules, list it in [`SENDERS`], and put a firing and a recovered body into `samples/NAME.txt`. The ids
 //! become deduplication keys, so those of a released sender must not change.
 
+mod azure;
+mod sentry;
+mod sns;
+
 use std::collections::BTreeMap;
 use std::convert::identity;
 
 use chat::{Reading, Severity};
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::notification::Notification;
-use super::rules::Condition::{Has, HasNoItems, Is};
+use super::rules::Condition::{Has, Is};
 use super::rules::{self, ALERT, Rule, Times};
 use super::values::text_at;
 
@@ -45,7 +49,7 @@ pub const SENDERS: &[HookSender] = &[
     HookSender {
         name: "sns",
         label: "Amazon SNS",
-        dialect: Dialect::Json(unwrap_sns, SNS),
+        dialect: Dialect::Json(sns::prepare, sns::RULES),
         remedy: "Turn off raw message delivery in the subscription.",
     },
     HookSender {
@@ -57,13 +61,13 @@ pub const SENDERS: &[HookSender] = &[
     HookSender {
         name: "azure",
         label: "Azure Monitor",
-        dialect: Dialect::Json(identity, AZURE),
+        dialect: Dialect::Json(identity, azure::RULES),
         remedy: "Enable the common alert schema in the action.",
     },
     HookSender {
         name: "sentry",
         label: "Sentry",
-        dialect: Dialect::Json(identity, SENTRY),
+        dialect: Dialect::Json(identity, sentry::RULES),
         remedy: "Use an internal integration with Alert Rule Action.",
     },
     HookSender {
@@ -88,64 +92,6 @@ pub const SENDERS: &[HookSender] = &[
     HookSender { name: "github", label: "GitHub", dialect: Dialect::GitHub, remedy: "" },
 ];
 
-const CLOUDWATCH: Rule = Rule {
-    when: &[Has("/Alarm/AlarmArn")],
-    // An alarm over several time series notifies for each of them.
-    id: &["/Alarm/AlarmArn", "/Alarm/AlarmContributorId"],
-    state: "/Alarm/NewStateValue",
-    firing: &["ALARM"],
-    resolved: &["OK"],
-    previous_state: "/Alarm/OldStateValue",
-    times: Times::Change("/Alarm/StateChangeTime"),
-    title: &["/Alarm/AlarmName", "/Subject"],
-    description: &["/Alarm/AlarmDescription", "/Alarm/NewStateReason"],
-    notes: &[(HasNoItems("/Alarm/OKActions"), "This alarm has no action for the state OK, so no recovery will come.")],
-    labels: &[
-        ("", "/Alarm/AlarmContributorAttributes"),
-        ("", "/Alarm/Trigger/Dimensions"),
-        ("region", "/Alarm/Region"),
-        ("account", "/Alarm/AWSAccountId"),
-    ],
-    ..ALERT
-};
-
-/// No rule shows `UnsubscribeURL` or a subscription's ARN, with which anyone could end the subscription.
-const SNS: &[Rule] = &[
-    Rule {
-        when: &[Is("/Type", "SubscriptionConfirmation"), Has("/SubscribeURL")],
-        reading: Reading::Confirmation,
-        heading: "Amazon SNS sends nothing to this subscription until you open its link.",
-        labels: &[("topic", "/TopicArn")],
-        link: "/SubscribeURL",
-        occurrence: &["/MessageId"],
-        ..ALERT
-    },
-    Rule {
-        when: &[Is("/Type", "UnsubscribeConfirmation")],
-        reading: Reading::Message,
-        heading: "A subscription at Amazon SNS has ended, so its alarms no longer arrive. To restore it, open its link.",
-        labels: &[("topic", "/TopicArn")],
-        link: "/SubscribeURL",
-        occurrence: &["/MessageId"],
-        ..ALERT
-    },
-    CLOUDWATCH,
-    Rule {
-        when: &[Has("/Alarm/AlarmName"), Has("/Alarm/NewStateValue")],
-        id: &["/Alarm/AWSAccountId", "/Alarm/Region", "/Alarm/AlarmName"],
-        ..CLOUDWATCH
-    },
-    Rule {
-        when: &[Is("/Type", "Notification")],
-        id: &["/MessageId"],
-        occurrence: &["/MessageId"],
-        title: &["/Subject", "/Alarm/detail-type"],
-        description: &["/Message"],
-        labels: &[("topic", "/TopicArn")],
-        ..ALERT
-    },
-];
-
 const GOOGLE: &[Rule] = &[Rule {
     when: &[Has("/incident/incident_id")],
     id: &["/incident/incident_id"],
@@ -161,82 +107,6 @@ const GOOGLE: &[Rule] = &[Rule {
     link: "/incident/url",
     ..ALERT
 }];
-
-/// This is Azure's common alert schema.
-const AZURE: &[Rule] = &[Rule {
-    when: &[Has("/data/essentials/alertId")],
-    id: &["/data/essentials/alertId"],
-    state: "/data/essentials/monitorCondition",
-    firing: &["Fired"],
-    resolved: &["Resolved"],
-    times: Times::Outage { began: "/data/essentials/firedDateTime", ended: "/data/essentials/resolvedDateTime" },
-    title: &["/data/essentials/alertRule"],
-    subject: &["/data/essentials/configurationItems"],
-    description: &["/data/essentials/description"],
-    labels: &[
-        ("metric", "/data/alertContext/condition/allOf/0/metricName"),
-        ("value", "/data/alertContext/condition/allOf/0/metricValue"),
-        ("threshold", "/data/alertContext/condition/allOf/0/threshold"),
-        ("", "/data/alertContext/condition/allOf/0/dimensions"),
-    ],
-    severity: "/data/essentials/severity",
-    link: "/data/essentials/investigationLink",
-    ..ALERT
-}];
-
-/// The fields tell the resources apart, so the header `Sentry-Hook-Resource` is not needed. The time of an issue's event comes from the
-/// device that had the error, and so orders nothing.
-const SENTRY: &[Rule] = &[
-    Rule {
-        when: &[Has("/data/metric_alert/id")],
-        id_prefix: "metric/",
-        id: &["/data/metric_alert/id"],
-        state: "/action",
-        firing: &["critical", "warning"],
-        resolved: &["resolved"],
-        times: Times::Outage { began: "/data/metric_alert/date_started", ended: "/data/metric_alert/date_closed" },
-        title: &["/data/metric_alert/title", "/data/metric_alert/alert_rule/name", "/data/description_title"],
-        description: &["/data/description_text"],
-        labels: &[("project", "/data/metric_alert/projects")],
-        severity: "/action",
-        link: "/data/web_url",
-        ..ALERT
-    },
-    Rule {
-        when: &[Has("/data/event/issue_id")],
-        id: &["/data/event/issue_id"],
-        state: "/action",
-        firing: &["triggered"],
-        occurrence: &["/data/event/event_id"],
-        title: &["/data/event/title"],
-        description: &["/data/event/culprit"],
-        labels: &[("rule", "/data/triggered_rule")],
-        severity: "/data/event/level",
-        link: "/data/event/web_url",
-        ..ALERT
-    },
-    Rule {
-        when: &[Has("/data/issue/id"), Is("/action", "resolved")],
-        id: &["/data/issue/id"],
-        state: "/action",
-        resolved: &["resolved"],
-        occurrence: &["/data/issue/lastSeen"],
-        title: &["/data/issue/title"],
-        link: "/data/issue/web_url",
-        ..ALERT
-    },
-    // Somebody has set up an alert rule for this, so it must not be ignored. Without a title, it is unreadable.
-    Rule {
-        when: &[Is("/action", "triggered")],
-        id: &["/data/issue/id"],
-        title: &["/data/issue/title", "/data/event/title"],
-        link: "/data/issue/web_url",
-        ..ALERT
-    },
-    Rule { when: &[Is("/action", "critical")], title: &["/data/description_title"], ..ALERT },
-    Rule { when: &[Is("/action", "warning")], title: &["/data/description_title"], ..ALERT },
-    Rule { when: &[Has("/action"), Has("/data")], reading: Reading::Ignored, ..ALERT },
-];
 
 const PINGDOM: &[Rule] = &[Rule {
     when: &[Has("/check_id")],
@@ -278,15 +148,6 @@ const UPTIMEROBOT: &[Rule] = &[
     },
     UPTIMEROBOT_MONITOR,
 ];
-
-/// Adds the object `Alarm` to an envelope of SNS, whose `Message` is JSON inside a string. A raw message has no envelope.
-pub fn unwrap_sns(mut body: Value) -> Value {
-    let Some(message) = body["Message"].as_str() else {
-        return if body["AlarmName"].is_string() { json!({ "Alarm": body }) } else { body };
-    };
-    body["Alarm"] = serde_json::from_str(message).unwrap_or_default();
-    body
-}
 
 /// Reads the body of the sender `json`. Its fields have the names of Grafana OnCall's formatted webhook, unless the query names others.
 pub fn read_custom(query: &str, body: &Value) -> Result<Notification, String> {

@@ -1,0 +1,60 @@
+//! Sentry.
+
+use chat::Reading;
+
+use crate::http::hooks::rules::Condition::{Has, Is};
+use crate::http::hooks::rules::{ALERT, Rule, Times};
+
+/// The fields tell the resources apart, so the header `Sentry-Hook-Resource` is not needed. The time of an issue's event comes from the
+/// device that had the error, and so orders nothing.
+pub const RULES: &[Rule] = &[
+    Rule {
+        when: &[Has("/data/metric_alert/id")],
+        id_prefix: "metric/",
+        id: &["/data/metric_alert/id"],
+        state: "/action",
+        firing: &["critical", "warning"],
+        resolved: &["resolved"],
+        times: Times::Outage { began: "/data/metric_alert/date_started", ended: "/data/metric_alert/date_closed" },
+        title: &["/data/metric_alert/title", "/data/metric_alert/alert_rule/name", "/data/description_title"],
+        description: &["/data/description_text"],
+        labels: &[("project", "/data/metric_alert/projects")],
+        severity: "/action",
+        link: "/data/web_url",
+        ..ALERT
+    },
+    Rule {
+        when: &[Has("/data/event/issue_id")],
+        id: &["/data/event/issue_id"],
+        state: "/action",
+        firing: &["triggered"],
+        occurrence: &["/data/event/event_id"],
+        title: &["/data/event/title"],
+        description: &["/data/event/culprit"],
+        labels: &[("rule", "/data/triggered_rule")],
+        severity: "/data/event/level",
+        link: "/data/event/web_url",
+        ..ALERT
+    },
+    Rule {
+        when: &[Has("/data/issue/id"), Is("/action", "resolved")],
+        id: &["/data/issue/id"],
+        state: "/action",
+        resolved: &["resolved"],
+        occurrence: &["/data/issue/lastSeen"],
+        title: &["/data/issue/title"],
+        link: "/data/issue/web_url",
+        ..ALERT
+    },
+    // Somebody has set up an alert rule for this, so it must not be ignored. Without a title, it is unreadable.
+    Rule {
+        when: &[Is("/action", "triggered")],
+        id: &["/data/issue/id"],
+        title: &["/data/issue/title", "/data/event/title"],
+        link: "/data/issue/web_url",
+        ..ALERT
+    },
+    Rule { when: &[Is("/action", "critical")], title: &["/data/description_title"], ..ALERT },
+    Rule { when: &[Is("/action", "warning")], title: &["/data/description_title"], ..ALERT },
+    Rule { when: &[Has("/action"), Has("/data")], reading: Reading::Ignored, ..ALERT },
+];
