@@ -21,6 +21,8 @@ pub enum Condition<'a> {
     Has(&'a str),
     /// The place has this word.
     Is(&'a str, &'a str),
+    /// The text at the place begins with one of these.
+    Begins(&'a str, &'a [&'a str]),
     /// The place has a list without items.
     HasNoItems(&'a str),
 }
@@ -108,6 +110,7 @@ impl Condition<'_> {
         match self {
             Self::Has(place) => !text_at(body, place).is_empty(),
             Self::Is(place, word) => text_at(body, place).eq_ignore_ascii_case(word),
+            Self::Begins(place, starts) => starts.iter().any(|start| text_at(body, place).starts_with(start)),
             Self::HasNoItems(place) => body.pointer(place).and_then(Value::as_array).is_some_and(Vec::is_empty),
         }
     }
@@ -122,7 +125,7 @@ impl Rule<'_> {
         let id = texts(self.id).join("/").trim_end_matches('/').to_owned();
         let state = text_at(body, self.state);
         let is_among = |words: &[&str]| !state.is_empty() && words.iter().any(|word| word.eq_ignore_ascii_case(&state));
-        let is_resolved = is_among(self.resolved);
+        let is_resolved = self.reading == Reading::Recovery || is_among(self.resolved);
 
         let mut alert = self.read_alert(body, &id)?;
         if !state.is_empty() && !is_resolved && !is_among(self.firing) {
