@@ -5,6 +5,7 @@
 use chat::{Alert, AlertLink, Millis, Reading, Severity};
 use serde_json::Value;
 
+use super::fields::telling_fields;
 use super::notification::Notification;
 use super::values::{first_text, parse_time, text_at};
 use crate::http::posts::layout::{clean, join_lines, shown};
@@ -68,6 +69,8 @@ pub struct Rule<'a> {
     pub subject: &'a [&'a str],
     /// The places of the description's paragraphs.
     pub description: &'a [&'a str],
+    /// The place of an object of unknown layout, whose most telling fields follow them.
+    pub details: &'a str,
     /// Sentences that follow the description if their condition holds.
     pub notes: &'a [(Condition<'a>, &'a str)],
     /// Names with their places. A place without a name has labels of its own.
@@ -93,6 +96,7 @@ pub const ALERT: Rule = Rule {
     title: &[],
     subject: &[],
     description: &[],
+    details: "",
     notes: &[],
     labels: &[],
     severity: "",
@@ -160,7 +164,10 @@ impl Rule<'_> {
     fn read_alert(&self, body: &Value, id: &str) -> Option<Alert> {
         let notes =
             self.notes.iter().filter(|(condition, _)| condition.holds(body)).map(|(_, note)| (*note).to_owned());
-        let mut description = join_lines(self.description.iter().map(|place| text_at(body, place)).chain(notes));
+        let details =
+            body.pointer(self.details).filter(|_| !self.details.is_empty()).map(telling_fields).unwrap_or_default();
+        let mut description =
+            join_lines(self.description.iter().map(|place| text_at(body, place)).chain(details).chain(notes));
         let mut name = format!("{}{}", self.heading, first_text(body, self.title)).replace(LINE_SEPARATOR, " ");
         if name.is_empty() {
             let (first, rest) = description.split_once(LINE_SEPARATOR).unwrap_or((&description, ""));

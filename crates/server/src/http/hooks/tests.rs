@@ -301,3 +301,15 @@ fn an_unknown_body_shows_its_telling_fields_and_the_remedy() {
     let misdirected = read("azure", &Sample::named("google").bodies[1]);
     assert!(misdirected.reading == Reading::Unreadable && misdirected.alert.description.contains("/hooks/google/"));
 }
+
+#[test]
+fn any_event_of_aws_names_its_cause() {
+    let detail =
+        json!({ "attempt": 2, "jobId": "7", "jobName": "export", "status": "FAILED", "statusReason": "Out of memory" });
+    let event = json!({ "detail-type": "Batch Job State Change", "detail": detail });
+    let wrap = |message: &Value| json!({ "Type": "Notification", "MessageId": "7", "Message": message.to_string() });
+    for body in [wrap(&detail), wrap(&event), event] {
+        let [_, _, text] = change(&read("sns", &body.to_string())).expect("it pages");
+        assert!(text.contains("job name: export\nstatus: FAILED\nstatus reason: Out of memory\n"), "{text}");
+    }
+}

@@ -7,23 +7,47 @@ use crate::http::hooks::rules::Condition::{Has, HasNoItems, Is};
 use crate::http::hooks::rules::{ALERT, Rule, Times};
 
 const CLOUDWATCH: Rule = Rule {
-    when: &[Has("/Alarm/AlarmArn")],
+    when: &[Has("/Content/AlarmArn")],
     // An alarm over several time series notifies for each of them.
-    id: &["/Alarm/AlarmArn", "/Alarm/AlarmContributorId"],
-    state: "/Alarm/NewStateValue",
+    id: &["/Content/AlarmArn", "/Content/AlarmContributorId"],
+    state: "/Content/NewStateValue",
     firing: &["ALARM"],
     resolved: &["OK"],
-    previous_state: "/Alarm/OldStateValue",
-    times: Times::Change("/Alarm/StateChangeTime"),
-    title: &["/Alarm/AlarmName", "/Subject"],
-    description: &["/Alarm/AlarmDescription", "/Alarm/NewStateReason"],
-    notes: &[(HasNoItems("/Alarm/OKActions"), "This alarm has no action for the state OK, so no recovery will come.")],
+    previous_state: "/Content/OldStateValue",
+    times: Times::Change("/Content/StateChangeTime"),
+    title: &["/Content/AlarmName", "/Subject"],
+    description: &["/Content/AlarmDescription", "/Content/NewStateReason"],
+    notes: &[(
+        HasNoItems("/Content/OKActions"),
+        "This alarm has no action for the state OK, so no recovery will come.",
+    )],
     labels: &[
-        ("", "/Alarm/AlarmContributorAttributes"),
-        ("", "/Alarm/Trigger/Dimensions"),
-        ("region", "/Alarm/Region"),
-        ("account", "/Alarm/AWSAccountId"),
+        ("", "/Content/AlarmContributorAttributes"),
+        ("", "/Content/Trigger/Dimensions"),
+        ("region", "/Content/Region"),
+        ("account", "/Content/AWSAccountId"),
     ],
+    ..ALERT
+};
+
+const NOTIFICATION: Rule = Rule {
+    when: &[Is("/Type", "Notification")],
+    id: &["/MessageId"],
+    occurrence: &["/MessageId"],
+    title: &["/Subject"],
+    description: &["/Message"],
+    labels: &[("topic", "/TopicArn")],
+    ..ALERT
+};
+
+/// Any event of EventBridge.
+const EVENT: Rule = Rule {
+    when: &[Has("/Content/detail-type")],
+    id: &["/MessageId"],
+    occurrence: &["/MessageId", "/Content/id"],
+    title: &["/Subject", "/Content/detail-type"],
+    details: "/Content/detail",
+    labels: &[("resources", "/Content/resources"), ("region", "/Content/region"), ("account", "/Content/account")],
     ..ALERT
 };
 
@@ -49,26 +73,57 @@ pub const RULES: &[Rule] = &[
     },
     CLOUDWATCH,
     Rule {
-        when: &[Has("/Alarm/AlarmName"), Has("/Alarm/NewStateValue")],
-        id: &["/Alarm/AWSAccountId", "/Alarm/Region", "/Alarm/AlarmName"],
+        when: &[Has("/Content/AlarmName"), Has("/Content/NewStateValue")],
+        id: &["/Content/AWSAccountId", "/Content/Region", "/Content/AlarmName"],
+        ..CLOUDWATCH
+    },
+    // An alarm through EventBridge has the same id as a direct one.
+    Rule {
+        when: &[Has("/Content/detail/alarmName"), Has("/Content/detail/state/value"), Has("/Content/resources/0")],
+        id: &["/Content/resources/0", "/Content/detail/alarmContributor/id"],
+        state: "/Content/detail/state/value",
+        previous_state: "/Content/detail/previousState/value",
+        times: Times::Change("/Content/detail/state/timestamp"),
+        title: &["/Content/detail/alarmName"],
+        description: &["/Content/detail/configuration/description", "/Content/detail/state/reason"],
+        labels: &[
+            ("", "/Content/detail/alarmContributor/attributes"),
+            ("", "/Content/detail/configuration/metrics/0/metricStat/metric/dimensions"),
+            ("region", "/Content/region"),
+            ("account", "/Content/account"),
+        ],
         ..CLOUDWATCH
     },
     Rule {
-        when: &[Is("/Type", "Notification")],
-        id: &["/MessageId"],
-        occurrence: &["/MessageId"],
-        title: &["/Subject", "/Alarm/detail-type"],
-        description: &["/Message"],
-        labels: &[("topic", "/TopicArn")],
+        when: &[Is("/Content/source", "aws.health"), Has("/Content/detail/eventArn")],
+        id: &["/Content/detail/eventArn", "/Content/detail/affectedAccount"],
+        state: "/Content/detail/statusCode",
+        firing: &["open"],
+        resolved: &["closed"],
+        times: Times::Change("/Content/time"),
+        title: &["/Content/detail/eventTypeCode", "/Content/detail-type"],
+        description: &["/Content/detail/eventDescription/0/latestDescription"],
+        labels: EVENT.labels,
         ..ALERT
     },
+    EVENT,
+    Rule {
+        when: &[Is("/Type", "Notification"), Has("/Content")],
+        description: &[],
+        details: "/Content",
+        ..NOTIFICATION
+    },
+    NOTIFICATION,
 ];
 
-/// Adds the object `Alarm` to an envelope of SNS, whose `Message` is JSON inside a string. A raw message has no envelope.
+/// Adds the object `Content` to an envelope, if its `Message` is JSON inside a string. A raw message has no envelope.
 pub fn prepare(mut body: Value) -> Value {
-    let Some(message) = body["Message"].as_str() else {
-        return if body["AlarmName"].is_string() { json!({ "Alarm": body }) } else { body };
-    };
-    body["Alarm"] = serde_json::from_str(message).unwrap_or_default();
+    if !body["Message"].is_string() && !body["Type"].is_string() {
+        return json!({ "Content": body });
+    }
+    body["Content"] = body["Message"]
+        .as_str()
+        .and_then(|message| serde_json::from_str(message).ok())
+        .map_or(Value::Null, Value::Object);
     body
 }
