@@ -76,6 +76,8 @@ pub struct Rule<'a> {
     /// Names with their places. A place without a name has labels of its own.
     pub labels: &'a [(&'a str, &'a str)],
     pub severity: &'a str,
+    /// The words for a severity that is a number, from 0 on.
+    pub numbered_severities: &'a [&'a str],
     /// The place of the alert's address.
     pub link: &'a str,
 }
@@ -100,6 +102,7 @@ pub const ALERT: Rule = Rule {
     notes: &[],
     labels: &[],
     severity: "",
+    numbered_severities: &[],
     link: "",
 };
 
@@ -180,13 +183,22 @@ impl Rule<'_> {
         let subject = first_text(body, self.subject).replace(LINE_SEPARATOR, " ");
         let mut links = Vec::from_iter(AlertLink::new(AlertLink::SOURCE, &text_at(body, self.link)));
         links.extend(AlertLink::find_all(&description));
+        let severity = text_at(body, self.severity);
+        let numbered = severity.parse().ok().and_then(|number: usize| self.numbered_severities.get(number));
+        let mut labels = Vec::new();
+        for label in self.labels.iter().flat_map(|(name, place)| read_labels(body, name, place)) {
+            if !labels.contains(&label) {
+                labels.push(label);
+            }
+        }
         Some(Alert {
             title: if name.contains(&subject) { name.clone() } else { format!("{name} ({subject})") },
             name,
             // Google has a word for the lack of one.
-            severity: Severity::new(&text_at(body, self.severity)).filter(|word| word.as_str() != "no-severity"),
+            severity: Severity::new(numbered.copied().unwrap_or(&severity))
+                .filter(|word| word.as_str() != "no-severity"),
             description,
-            labels: self.labels.iter().flat_map(|(name, place)| read_labels(body, name, place)).collect(),
+            labels,
             links,
             ..Alert::default()
         })

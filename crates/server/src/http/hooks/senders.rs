@@ -61,7 +61,7 @@ pub const SENDERS: &[HookSender] = &[
     HookSender {
         name: "azure",
         label: "Azure Monitor",
-        dialect: Dialect::Json(identity, azure::RULES),
+        dialect: Dialect::Json(azure::prepare, azure::RULES),
         remedy: "Enable the common alert schema in the action.",
     },
     HookSender {

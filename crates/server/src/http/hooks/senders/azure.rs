@@ -1,26 +1,108 @@
-//! Azure Monitor.
+//! Azure Monitor, in its common alert schema and in the older ones.
+//!
+//! Each update of a health event is a new alert, which is always `Fired` and `Sev4`. So those rules read the event inside it.
 
-use crate::http::hooks::rules::Condition::Has;
+use chat::Reading;
+use serde_json::{Value, json};
+
+use crate::http::hooks::rules::Condition::{Has, Is};
 use crate::http::hooks::rules::{ALERT, Rule, Times};
 
-/// This is Azure's common alert schema.
-pub const RULES: &[Rule] = &[Rule {
-    when: &[Has("/data/essentials/alertId")],
-    id: &["/data/essentials/alertId"],
-    state: "/data/essentials/monitorCondition",
+const COMMON: Rule = Rule {
+    when: &[Has("/essentials/alertId")],
+    id: &["/essentials/alertId"],
+    state: "/essentials/monitorCondition",
     firing: &["Fired"],
     resolved: &["Resolved"],
-    times: Times::Outage { began: "/data/essentials/firedDateTime", ended: "/data/essentials/resolvedDateTime" },
-    title: &["/data/essentials/alertRule"],
-    subject: &["/data/essentials/configurationItems"],
-    description: &["/data/essentials/description"],
+    times: Times::Outage { began: "/essentials/firedDateTime", ended: "/essentials/resolvedDateTime" },
+    title: &["/essentials/alertRule"],
+    subject: &["/essentials/configurationItems"],
+    description: &["/context/annotations/summary", "/essentials/description", "/context/annotations/description"],
+    // A page shows only the first ones.
     labels: &[
-        ("metric", "/data/alertContext/condition/allOf/0/metricName"),
-        ("value", "/data/alertContext/condition/allOf/0/metricValue"),
-        ("threshold", "/data/alertContext/condition/allOf/0/threshold"),
-        ("", "/data/alertContext/condition/allOf/0/dimensions"),
+        ("", "/context/condition/allOf/0/dimensions"),
+        ("instance", "/context/labels/instance"),
+        ("pod", "/context/labels/pod"),
+        ("namespace", "/context/labels/namespace"),
+        ("", "/context/labels"),
+        ("metric", "/context/condition/allOf/0/metricName"),
+        ("value", "/context/condition/allOf/0/metricValue"),
+        ("threshold", "/context/condition/allOf/0/threshold"),
     ],
-    severity: "/data/essentials/severity",
-    link: "/data/essentials/investigationLink",
+    severity: "/essentials/severity",
+    link: "/essentials/investigationLink",
     ..ALERT
-}];
+};
+
+const RESOURCE_HEALTH: Rule = Rule {
+    when: &[Has("/context/properties/currentHealthStatus")],
+    id_prefix: "health/",
+    id: &["/essentials/alertTargetIDs", "/essentials/configurationItems", "/context/resourceId"],
+    state: "/context/properties/currentHealthStatus",
+    firing: &["Unavailable"],
+    resolved: &["Available"],
+    times: Times::Change("/time"),
+    title: &["/context/properties/title", "/essentials/alertRule"],
+    subject: &["/essentials/configurationItems", "/resource"],
+    description: &["/context/properties/details", "/essentials/description"],
+    labels: &[("rule", "/essentials/alertRule"), ("cause", "/context/properties/cause")],
+    severity: "/context/level",
+    numbered_severities: &["", "critical", "error", "warning", "info"],
+    ..COMMON
+};
+
+const SERVICE_HEALTH: Rule = Rule {
+    when: &[Has("/context/properties/trackingId"), Has("/context/properties/title")],
+    id: &["/context/properties/trackingId"],
+    state: "/context/properties/stage",
+    firing: &["Active"],
+    resolved: &["Resolved", "RCA", "Complete", "Canceled"],
+    subject: &["/context/properties/service"],
+    labels: &[
+        ("region", "/context/properties/region"),
+        ("type", "/context/properties/incidentType"),
+        ("tracking id", "/context/properties/trackingId"),
+    ],
+    ..RESOURCE_HEALTH
+};
+
+pub const RULES: &[Rule] = &[
+    RESOURCE_HEALTH,
+    Rule {
+        when: &[Has("/context/properties/trackingId"), Is("/context/status", "Resolved")],
+        reading: Reading::Recovery,
+        state: "/context/status",
+        ..SERVICE_HEALTH
+    },
+    SERVICE_HEALTH,
+    COMMON,
+    // In the older schemas of metrics, the id is that of the rule, which may watch many time series.
+    Rule {
+        when: &[Has("/context/id"), Has("/status")],
+        id: &["/context/id", "/context/resourceId", "/context/resourceName", "/context/condition/allOf/0/dimensions"],
+        state: "/status",
+        firing: &["Activated"],
+        resolved: &["Deactivated", "Resolved"],
+        times: Times::Change("/context/timestamp"),
+        title: &["/context/name"],
+        subject: &["/context/resourceName"],
+        description: &["/context/description"],
+        severity: "/context/severity",
+        numbered_severities: &["sev0", "sev1", "sev2", "sev3", "sev4"],
+        link: "/context/portalLink",
+        ..COMMON
+    },
+];
+
+/// Moves the parts of all schemas to the same places.
+pub fn prepare(body: Value) -> Value {
+    let data = body.get("data").unwrap_or(&body);
+    let essentials = &data["essentials"];
+    let context = data.get("alertContext").or(data.pointer("/context/activityLog")).unwrap_or(&data["context"]);
+    let time = context.get("eventTimestamp").unwrap_or(&essentials["firedDateTime"]);
+    let resource = context["resourceId"]
+        .as_str()
+        .or(essentials["alertTargetIDs"][0].as_str())
+        .and_then(|id| id.rsplit('/').next());
+    json!({ "essentials": essentials, "context": context, "status": data["status"], "time": time, "resource": resource })
+}
