@@ -1,7 +1,7 @@
 //! Reads the alerts of monitors that speak only Slack's format, which has neither an id nor a state.
 //!
-//! A message is a recovery if all its attachments are green. Two checks must never get one id, because the recovery of one would close the
-//! incident of the other. So the id is the whole text without its word for the state, except for the monitors whose layout is known.
+//! A message is a recovery if all its attachments are green, or Uptime Kuma says so. Two checks must never get one id, because the recovery
+//! of one would close the incident of the other. So the id is the whole text without its word for the state, unless the layout is known.
 
 use chat::limits::LINE_BYTES_DEFAULT;
 use chat::{Reading, shorten};
@@ -27,17 +27,21 @@ pub fn read(body: &str) -> Result<Notification, String> {
         return Err("it has no text".to_owned());
     }
     let attachments = payload["attachments"].as_array().map_or(&[][..], Vec::as_slice);
-    let is_resolved = !attachments.is_empty() && attachments.iter().all(|one| Hue::of(one) == Some(Hue::Green));
+    let is_green = !attachments.is_empty() && attachments.iter().all(|one| Hue::of(one) == Some(Hue::Green));
     let only = if let [only] = attachments { only } else { &Value::Null };
     let gatus = gatus_check(only);
 
     let plain = without_markup("", &shorten(&text, LINE_BYTES_DEFAULT));
-    // Gatus gives all alerts the same title.
+    let own_text = payload["text"].as_str().unwrap_or_default();
+    let kuma = KumaReport::find(own_text).filter(|report| is_green || !report.is_up || attachments.is_empty());
+    let is_resolved = kuma.map_or(is_green, |report| report.is_up);
+    // Gatus and Uptime Kuma give all alerts the same title.
     let after_title = plain.split_once('\n').filter(|_| gatus.is_some()).map(|(_, rest)| rest);
-    let mut alert = slack::read_alert(after_title.unwrap_or(&plain));
+    let mut alert = slack::read_alert(after_title.or(kuma.map(|report| report.text)).unwrap_or(&plain));
     alert.severity = slack::severity(&payload);
 
     let check = gatus.or_else(|| healthchecks_check(only)).or_else(|| netdata_check(only));
+    let check = check.or(kuma.map(|report| format!("kuma {}", report.monitor)));
     let check =
         check.unwrap_or_else(|| without_state(&text, if is_resolved { &RESOLVED_WORDS } else { &FIRING_WORDS }));
     let id = Fingerprint::of([text_at(&payload, "/username"), check]);
@@ -49,6 +53,25 @@ pub fn read(body: &str) -> Result<Notification, String> {
         alert,
         ..Notification::of_text(reading, text)
     })
+}
+
+/// Uptime Kuma writes `[monitor] [✅ Up] details`, and by default has no colour.
+#[derive(Clone, Copy)]
+struct KumaReport<'a> {
+    monitor: &'a str,
+    is_up: bool,
+    /// The message from that line on.
+    text: &'a str,
+}
+
+impl<'a> KumaReport<'a> {
+    fn find(message: &'a str) -> Option<Self> {
+        // The details of an outage may quote anything.
+        let down = message.find("] [🔴 Down]");
+        let end = down.or_else(|| message.find("] [✅ Up]"))?;
+        let start = message[..end].rfind('\n').map_or(0, |at| at + 1);
+        Some(Self { monitor: &message[start..end], is_up: down.is_none(), text: &message[start..] })
+    }
 }
 
 /// Gatus names the endpoint in bold, and quotes the description that tells its alerts apart.

@@ -160,6 +160,21 @@ fn explore_all(length: usize) {
 }
 
 #[test]
+fn each_outage_has_one_incident_that_names_its_subject_and_no_recovery_pages() {
+    for sample in Sample::all() {
+        let story = Story::new(&sample, 2);
+        let mut run = Run::new(&story);
+        for delivery @ (at, _) in story.deliveries() {
+            run.deliver(delivery);
+            assert_eq!((run.opened, run.state.incidents_count(ROOM)), (1, Ok(u64::from(at == 0))), "{}", sample.name);
+        }
+        let [Notification { alert, .. }, _] = sample.read();
+        let page = format!("{} {:?}", alert.title, alert.labels.first());
+        assert!(page.contains("4711") && !(page + &alert.description).contains('{'), "{}: {alert:?}", sample.name);
+    }
+}
+
+#[test]
 fn an_outage_ends_in_every_order_of_its_copies() {
     explore_all(1);
     explore_all(2);
