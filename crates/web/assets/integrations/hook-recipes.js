@@ -55,7 +55,10 @@ const datadog = urlPerHost('json', 'In the Webhooks integration, add a webhook f
 const healthchecks = urlPerHost(
   'json',
   'Add a Webhook integration for each URL. Use it for both down and up, with the method POST.',
-  [{ instruction: 'Give both requests this body.', label: 'Body', text: HEALTHCHECKS_BODY }],
+  [
+    { instruction: 'Give both requests this body.', label: 'Body', text: HEALTHCHECKS_BODY },
+    { instruction: 'Healthchecks calls the URLs in turn, so a host that does not answer can delay an alert by 90 seconds.' },
+  ],
   '?ok=up',
 );
 const json = urlPerHost('json', 'Have the program post to each URL. The copies are joined.', [
@@ -91,7 +94,8 @@ function zabbix(setup) {
   return [
     { instruction: 'Clone the media type PagerDuty, and set its parameter “token” to this.', label: 'Token', text: setup.key },
     ...singleUrl(setup, 'In its script, replace the URL of PagerDuty with this one.', '/v2/enqueue'),
-    { instruction: 'Give a user this media type, and notify that user of problems and recoveries.' },
+    { instruction: 'Enable the media type, and set the global macro {$ZABBIX.URL} to the address of your Zabbix.' },
+    { instruction: 'Give a user this media type, with any text in “Send to”, and notify that user of problems and recoveries.' },
   ];
 }
 
