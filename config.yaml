@@ -173,6 +173,14 @@ accounts:
   # - `members`: only clients that are logged in can use `list` and `who`, and a failed login does not reveal whether the account exists.
   names: everyone
 
+# Lets people sign in through your company's OpenID Connect provider. Invitations and welcome links then work only through it.
+# Release 0.7 and earlier refuse this section.
+# login:
+#   name: Google
+#   issuer: https://accounts.google.com
+#   client_id: 1234.apps.googleusercontent.com
+#   client_secret_file: login-secret
+
 # A program that notifies users who are away. The leader runs `command` when a user has neither read nor written anything for
 # `after_minutes`, and a direct message or a mention has been waiting for that long. It runs only once until the user returns. Its arguments
 # are the account's name, the number of messages, and each of their senders. Chats with the notification level `nothing` are ignored. Up to

@@ -381,6 +381,9 @@ pub const INVITATION_MILLIS_MAX: u64 = 30 * RESET_LINK_MILLIS;
 /// The lifetime of a link that resets a password: one day.
 pub const RESET_LINK_MILLIS: u64 = 24 * 60 * 60 * 1_000;
 
+/// For how long the pass of a company login counts as the account's password.
+pub const PASS_MILLIS: u64 = 10 * 60 * 1_000;
+
 /// How long the link for the first admin is valid, in milliseconds.
 pub const FIRST_ADMIN_LINK_MILLIS: u64 = 60 * 60 * 1_000;
 

@@ -19,11 +19,12 @@
 
 use crate::limits::{KEYS_PER_ACCOUNT_MAX, OPERATOR_KEYS_MAX};
 use crate::requests::change::Change;
+use crate::requests::company::links::is_linked;
 use crate::requests::integrations::access::room_of_program;
 use crate::requests::rooms::messages::room_for_message;
 use crate::requests::{accounts, message_changes, messages, tickets};
 use crate::{
-    Account, AccountId, Command, Effect, ErrCode, Feature, IdempotencyRecord, MessageId, Millis, OPERATOR, Outcome,
+    Account, AccountId, Command, Effect, ErrCode, IdempotencyRecord, MessageId, Millis, OPERATOR, Outcome,
     PasswordFingerprint, Quota, Storage,
 };
 use context::{ApplyContext, OrRefused, Refused, catch_refusal};
@@ -89,15 +90,12 @@ fn execute<S: Storage>(storage: &mut S, command: &Command, entry: &mut ApplyCont
         }
         Command::Erase { principal, ids, .. } => messages::erase(storage, principal, ids, entry)?,
         Command::Change { principal, change, .. } => change.apply(storage, principal, entry)?,
+        Command::Company(company) => company.apply(storage, entry)?,
+        Command::Passwd { principal, .. } if is_linked(storage, principal.id)? => {
+            return Err(Refused(ErrCode::Forbidden));
+        }
         Command::Passwd { principal, password, .. } => {
-            entry.effects.push(Effect::PasswordChanged { at: MessageId(index), account: principal.id });
-            if storage.has_feature(Feature::Safeguards) {
-                // Whoever knew the old password could have created links with it.
-                entry.revoke_links_of(storage, principal.id)?;
-            } else {
-                entry.revoke_resets_of(storage, principal.id)?;
-            }
-            accounts::set_password(storage, entry, principal.id, password)?
+            accounts::change_own_password(storage, entry, principal.id, password)?
         }
         Command::Ticket { principal, ticket, ends: false, .. } => {
             tickets::create(storage, entry, principal.id, ticket)?
@@ -184,6 +182,7 @@ pub fn predict_outcome<S: Storage>(storage: &S, quota: &Quota, command: &Command
 fn check<S: Storage>(storage: &S, quota: &Quota, command: &Command) -> OrRefused<(), S> {
     match command {
         Command::Create { name, .. } => accounts::may_sign_up(storage, name, quota),
+        Command::Company(company) => company.check(storage, quota),
         Command::Redeem(redemption) => redemption.check(storage, quota).map(drop),
         Command::Send { principal, to, text, context, .. } => {
             let to = match to.is_room() {

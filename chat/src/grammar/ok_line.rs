@@ -62,6 +62,12 @@ pub enum OkLine<'a> {
     Unarchive { room: &'a str },
     /// Answers every form of `typing`.
     Typing,
+    /// The provider's page, with the client's id in its query.
+    CompanyStart { url: &'a str },
+    /// A company login has succeeded.
+    CompanyPass { name: &'a str, pass: &'a str },
+    /// All devices of a linked account are signed out.
+    CompanySignOut,
     /// Ends the results of a search.
     Find { count: u64 },
     /// Ends the unmatched mentions of a message.
@@ -227,12 +233,15 @@ lines! { extensible OkLine {
     "skim" Skim { room, up_to },
     "toplevel" TopLevel { count, next: OrEmpty },
     "unread" UnreadMarks { count },
-        "unread" Unread {},
-        "archive" ArchivedRooms { count, next_after },
-        "archive" Archive { room },
-        "unarchive" Unarchive { room },
-        "typing" Typing {},
-        "find" Find { count },
+    "unread" Unread {},
+    "archive" ArchivedRooms { count, next_after },
+    "archive" Archive { room },
+    "unarchive" Unarchive { room },
+    "typing" Typing {},
+    "company|start" CompanyStart { url },
+    "company|pass" CompanyPass { name, pass },
+    "company|signout" CompanySignOut {},
+    "find" Find { count },
     "mentions" Mentions { count },
     "notify" RoomLevels { room, own, default },
     "notify" Notify { chat, level },
@@ -249,7 +258,7 @@ lines! { extensible OkLine {
     "swap" Swap { room },
     "schedule|past" SchedulePast { count, next: OrEmpty },
     "schedule|removed" EntryRemoved {},
-        "schedule|key" ScheduleKey { key },
+    "schedule|key" ScheduleKey { key },
     "schedule" Schedule { room, count },
     "absence|removed" AbsenceRemoved {},
     "absence|list" Absences { count },

@@ -4,6 +4,7 @@
 
 use super::groups::{self, GroupSummary};
 use crate::requests::admin::{can_see, is_newcomer, require_admin};
+use crate::requests::company::links::{account_of, check_pass, is_linked};
 use crate::requests::rooms::members_set_topic;
 use crate::requests::rooms::membership::room_and_membership;
 use crate::requests::visible::{VisibleMessage, visible_message};
@@ -12,8 +13,8 @@ use crate::rules::message_extras::resolve_mention;
 use crate::types::name::ALL;
 use crate::types::searchable::searchable;
 use crate::{
-    Account, AccountId, ActivityRecord, Link, LinkId, LinkPurpose, LinkState, Mentions, MessageId, Millis, Name,
-    OPERATOR, PasswordHash, Profile, Storage, TicketHash,
+    Account, AccountId, ActivityRecord, CompanyIdentity, Feature, Link, LinkId, LinkPurpose, LinkState, Mentions,
+    MessageId, Millis, Name, OPERATOR, PasswordHash, Profile, Storage, TicketHash,
 };
 
 /// The maximum number of accounts that one search query examines.
@@ -45,6 +46,12 @@ pub enum PeopleQuery {
     Links { admin: AccountId, after: LinkId, now: Millis },
     /// Looks up the link whose token has this hash.
     Link(TicketHash),
+    /// Asks whether the log has enabled the company login.
+    CanLink,
+    /// Looks up the account that is linked to this identity.
+    Linked(CompanyIdentity),
+    /// Looks up the account `name`, and refuses unless its pass has this `hash` at the time `now`.
+    Pass { name: Name, hash: TicketHash, now: Millis },
 }
 
 impl PeopleQuery {
@@ -60,6 +67,8 @@ impl PeopleQuery {
             Self::Groups { .. } => "groups",
             Self::Links { .. } | Self::Newcomers { .. } => "admin",
             Self::Link(_) => "link",
+            Self::CanLink | Self::Linked(_) => "company",
+            Self::Pass { .. } => "login",
         }
     }
 }
@@ -82,6 +91,10 @@ pub enum PeopleAnswer {
     Unmatched(Vec<UnmatchedMention>),
     /// The links that were found, the oldest first. A list ends with an empty page.
     Links(Vec<NamedLink>),
+    /// Whether accounts can be linked.
+    CanLink(bool),
+    /// The account of an identity or a pass.
+    Linked(Option<Account>),
 }
 
 /// An account with its profile.
@@ -135,7 +148,11 @@ pub(super) fn answer<S: Storage>(storage: &S, query: &PeopleQuery) -> OrRefused<
             let mut found = Vec::new();
             for name in names {
                 let Some(named) = storage.account(name)? else { continue };
-                found.push((name.clone(), traits_of(storage, &named, is_admin)?));
+                let mut words = traits_of(storage, &named, is_admin)?;
+                if (is_admin || named.id == *account) && is_linked(storage, named.id)? {
+                    words.push("company");
+                }
+                found.push((name.clone(), words));
             }
             found.retain(|(_, words)| !words.is_empty());
             PeopleAnswer::Traits(found)
@@ -167,6 +184,9 @@ pub(super) fn answer<S: Storage>(storage: &S, query: &PeopleQuery) -> OrRefused<
             let named = valid.take(LINKS_PAGE).map(|link| named_link(storage, *admin, link));
             PeopleAnswer::Links(named.collect::<Result<_, _>>()?)
         }
+        PeopleQuery::CanLink => PeopleAnswer::CanLink(storage.has_feature(Feature::CompanyLogin)),
+        PeopleQuery::Linked(identity) => PeopleAnswer::Linked(account_of(storage, identity)?),
+        PeopleQuery::Pass { name, hash, now } => PeopleAnswer::Linked(Some(check_pass(storage, name, hash, *now)?)),
         PeopleQuery::Link(hash) => {
             let named = storage.link_by_hash(hash)?.map(|link| named_link(storage, link.creator, link));
             PeopleAnswer::Links(named.transpose()?.into_iter().collect())

@@ -1,6 +1,7 @@
 //! The requests for accounts and logins: `create`, `login`, `logout`, `delete` and `passwd`.
 
 use super::arguments::{BadArguments, no_args};
+use super::company::links::{end_pass, unlink};
 use super::{Op, OpKind, ReplyShape, Request};
 use crate::pager::chat_changes;
 use crate::requests::rooms::membership::room;
@@ -121,12 +122,30 @@ pub(crate) fn delete<S: Storage>(
     if entry.revoke_some_keys(storage, account.id)? {
         return Ok(Outcome::DeletionPending);
     }
+    unlink(storage, account.id)?;
     storage.remove_account(&account)?;
     entry.effects.push(Effect::Gone { at: MessageId(entry.index), account: account.id });
     Ok(Outcome::Deleted)
 }
 
-/// Sets the password of an account. This also revokes its tickets, because they belong to the previous password.
+/// Sets a password at the request of the account itself, and logs out its other connections.
+pub(crate) fn change_own_password<S: Storage>(
+    storage: &mut S,
+    entry: &mut ApplyContext<'_>,
+    account: AccountId,
+    password: &PasswordHash,
+) -> Result<Outcome, S::Error> {
+    entry.effects.push(Effect::PasswordChanged { at: MessageId(entry.index), account });
+    if storage.has_feature(Feature::Safeguards) {
+        // Whoever knew the old password could have created links with it.
+        entry.revoke_links_of(storage, account)?;
+    } else {
+        entry.revoke_resets_of(storage, account)?;
+    }
+    set_password(storage, entry, account, password)
+}
+
+/// Sets the password of an account. This also ends its tickets and its company login, because they belong to the previous password.
 pub(crate) fn set_password<S: Storage>(
     storage: &mut S,
     entry: &mut ApplyContext<'_>,
@@ -135,6 +154,7 @@ pub(crate) fn set_password<S: Storage>(
 ) -> Result<Outcome, S::Error> {
     storage.set_password(account, Some(password))?;
     storage.remove_tickets(account, None)?;
+    unlink(storage, account)?;
     chat_changes::after_new_password(storage, entry, account)?;
     super::tickets::push::remove_orphaned_subscriptions(storage, entry, account)?;
     Ok(Outcome::PasswordSet)
@@ -155,6 +175,7 @@ pub(super) fn set_suspended<S: Storage>(
         return storage.set_password(account, password.and_then(|marked| marked.without_suspension()).as_ref());
     }
     chat_changes::before_suspension(storage, entry, account)?;
+    end_pass(storage, entry.index, account)?;
     storage.set_password(account, Some(&PasswordHash::suspended(password.as_ref())))?;
     entry.effects.push(Effect::Suspended { at: MessageId(entry.index), account });
     entry.tell_rooms_of_keys(storage, account, "is suspended, so its keys are refused")?;

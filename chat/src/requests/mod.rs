@@ -42,6 +42,7 @@ pub(crate) mod arguments;
 pub(crate) mod change;
 pub(crate) mod chats;
 pub(crate) mod choices;
+pub(crate) mod company;
 mod connection;
 pub(crate) mod find;
 mod history;
@@ -244,6 +245,8 @@ pub enum Request {
     WatchTyping(bool),
     /// `typing|active` or `typing|done` (op 74). It becomes [`crate::Query::Audience`], and then a [`crate::TypingNotice`].
     Typing { chat: Name, root: Option<MessageId>, is_active: bool },
+    /// `company` (op 75): a step of the company login.
+    Company(Box<company::CompanyRequest>),
     /// `help`, which is answered with one line for each op: [`help_lines`].
     Help,
     /// `quit`, which closes the connection after the replies to earlier requests.
@@ -407,6 +410,7 @@ ops! {
     "72" ARCHIVE: archive,
     "73" UNARCHIVE: archive,
     "74" TYPING: typing,
+    "75" COMPANY: company,
     "help" HELP: connection,
     "quit" QUIT: connection,
 }

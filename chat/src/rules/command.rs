@@ -37,13 +37,13 @@ use std::fmt::{self, Write};
 
 use crate::fnv::Fnv1a;
 use crate::grammar::number;
-use crate::requests::numbers::{ACK, BROADCAST, CREATE, DELETE, ERASE, PASSWD, REDEEM, REPLY, SEND, TICKET};
+use crate::requests::numbers::{ACK, BROADCAST, COMPANY, CREATE, DELETE, ERASE, PASSWD, REDEEM, REPLY, SEND, TICKET};
 use crate::rules::notices::ActivityKind;
 use crate::types::import::IMPORT;
 use crate::{
-    AccountChange, AccountId, AgreedTime, Change, Erasure, File, IdRange, ImportRecord, Key, LeaderEntry, Mentions,
-    MessageExtras, MessageId, MessageIds, Millis, Name, PasswordFingerprint, PasswordHash, PhoneEntry, Pushed,
-    ReadMark, Redemption, SubscriptionId, Text, TicketHash, split_field,
+    AccountChange, AccountId, AgreedTime, Change, CompanyEntry, Erasure, File, IdRange, ImportRecord, Key, LeaderEntry,
+    Mentions, MessageExtras, MessageId, MessageIds, Millis, Name, PasswordFingerprint, PasswordHash, PhoneEntry,
+    Pushed, ReadMark, Redemption, SubscriptionId, Text, TicketHash, split_field,
 };
 
 /// Replaces the principal in an operator's command. No principal equals it, because it has no `#`.
@@ -101,6 +101,8 @@ pub enum Command {
     Ticket { principal: Principal, password_fingerprint: Option<PasswordFingerprint>, ticket: TicketHash, ends: bool },
     /// `redeem` (op 50): creates an account by an invitation, or sets a password by a reset link.
     Redeem(Redemption),
+    /// `company` (op 75): gives an account a pass, and may link it first.
+    Company(Box<CompanyEntry>),
     /// An operator, authenticated by the cluster's secret, changes the account or room `name`. The idempotency key
     /// ensures that a repeat has no effect.
     Operator { key: Key, name: Name, change: AccountChange },
@@ -159,6 +161,7 @@ impl fmt::Display for Command {
             }
             Command::Create { .. }
             | Command::Redeem(_)
+            | Command::Company(_)
             | Command::Mark { .. }
             | Command::ActivityRecord { .. }
             | Command::Pushed(_)
@@ -269,6 +272,7 @@ impl Command {
                 Command::Create { name: Name::from_log(first).ok()?, password }
             }
             REDEEM => Command::Redeem(Redemption::parse(args)?),
+            COMPANY => Command::Company(Box::new(CompanyEntry::parse(args)?)),
             FIRST_ADMIN => Command::FirstAdminLink(TicketHash::parse(args)?),
             "mark" => {
                 Command::Mark { marks: parse_marks(first)?, reads: second.map_or(Some(Vec::new()), parse_reads)? }
@@ -300,6 +304,7 @@ impl Command {
             | Command::Ticket { principal, .. } => Some(principal),
             Command::Create { .. }
             | Command::Redeem(_)
+            | Command::Company(_)
             | Command::Delete { .. }
             | Command::Operator { .. }
             | Command::OperatorErase(_)
@@ -337,6 +342,7 @@ impl Command {
             Command::OperatorErase(erasure) => erasure.key(),
             Command::Create { .. }
             | Command::Redeem(_)
+            | Command::Company(_)
             | Command::Delete { .. }
             | Command::Passwd { .. }
             | Command::Ticket { .. }
@@ -421,6 +427,7 @@ impl Command {
         match self {
             Command::Create { name, password: None } => write!(out, "{CREATE}|{name}"),
             Command::Create { name, password: Some(hash) } => write!(out, "{CREATE}|{name}|{}", hash.as_str()),
+            Command::Company(company) => write!(out, "{company}"),
             Command::Redeem(redemption) => redemption.write(out),
             Command::Delete { .. } => out.write_str(DELETE),
             Command::Send { text, context: MessageExtras { replies_to: Some(id), is_broadcast, file, .. }, .. } => {

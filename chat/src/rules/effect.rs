@@ -32,6 +32,8 @@ pub enum Effect {
     FileImported { at: MessageId, hash: FileHash, bytes: u64 },
     /// The account has set another password: log out its connections, except the one that asked.
     PasswordChanged { at: MessageId, account: AccountId },
+    /// A company login has replaced the password, so the other connections are logged out unless they have a ticket.
+    PasswordRetired { at: MessageId, account: AccountId },
     /// The connection that asked has got this ticket.
     TicketCreated { at: MessageId, ticket: TicketId },
     /// The connection that asked has labelled this ticket as its own.
@@ -67,6 +69,7 @@ impl Effect {
             Effect::Push { message, .. } | Effect::MessagePosted { message, .. } => message.id,
             Effect::Gone { at, .. }
             | Effect::PasswordChanged { at, .. }
+            | Effect::PasswordRetired { at, .. }
             | Effect::TicketCreated { at, .. }
             | Effect::TicketLabelled { at, .. }
             | Effect::TicketRevoked { at, .. }

@@ -3,6 +3,7 @@
 use proptest::prelude::*;
 
 use super::*;
+use crate::Feature;
 use crate::prelude::*;
 use crate::{Fact, ReadMark};
 

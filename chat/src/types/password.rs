@@ -19,6 +19,9 @@ use crate::grammar::control::has_control;
 use crate::limits::PASSWORD_HASH_BYTES_MAX;
 use crate::{Refusal, TICKET_PREFIX};
 
+/// No password can begin like a ticket, and no ticket goes on like this.
+const PASS_PREFIX: &str = "ticket-pass-";
+
 /// A password as typed: at least one byte, up to the end of the line, `|` included.
 ///
 /// Drop it as soon as it is hashed.
@@ -50,7 +53,17 @@ impl Password {
         Self(format!("{TICKET_PREFIX}{bits:032x}").into())
     }
 
-    /// Returns whether this is a ticket rather than a password.
+    /// Creates the pass of a company login from random bits.
+    pub fn pass(bits: u128) -> Self {
+        Self(format!("{PASS_PREFIX}{bits:032x}").into())
+    }
+
+    /// Returns whether this is the pass of a company login.
+    pub fn is_pass(&self) -> bool {
+        self.0.starts_with(PASS_PREFIX)
+    }
+
+    /// Returns whether this is a ticket or a pass, rather than a password.
     pub fn is_ticket(&self) -> bool {
         self.0.starts_with(TICKET_PREFIX)
     }
@@ -157,6 +170,11 @@ impl PasswordHash {
     /// Returns a hash that no known password matches: its output is all zeros. A check against it takes as long as any other.
     pub fn unmatchable() -> Self {
         Self("$argon2id$v=19$m=19456,t=2,p=1$bm8gcGFzc3dvcmQ$AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA".into())
+    }
+
+    /// Returns an unmatchable hash whose salt is a log index, so that it has a fingerprint of its own.
+    pub(crate) fn of_linked_account(index: u64) -> Self {
+        Self(format!("$argon2id$v=19$m=19456,t=2,p=1${index:020}$AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA").into())
     }
 
     /// Returns the hash that marks a program account. No password matches it.

@@ -5,6 +5,7 @@
 
 pub mod acme;
 mod actors;
+pub mod company_login;
 pub mod config;
 pub mod descriptors;
 pub mod http;

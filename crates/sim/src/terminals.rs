@@ -155,6 +155,7 @@ fn session_config() -> SessionConfig {
         list: 1000,
         require_password: false,
         hides_names: false,
+        redirect_uris: [].into(),
         requests_per_second: None,
         quota: chat::Quota::NONE,
         push_hosts: chat::PushHosts::new(&["push.example".to_owned()]).expect("a host name"),
@@ -574,6 +575,7 @@ fn run_job(job: &Job, rng: &mut fastrand::Rng) -> JobResult {
         Job::GeneratePushKey => {
             JobResult::PushKey(PushKey::parse(&format!("{}|{}", "B".repeat(87), rng.u32(..))).expect("a key"))
         }
+        Job::AskProvider(_) => unreachable!("a simulated cluster has no company login"),
         Job::GenerateTicket => JobResult::TicketGenerated(rng.u128(..)),
         Job::Hash { .. } => JobResult::Hash(PasswordHash::new("$sim$x").expect("short")),
         Job::Check { given, .. } if given.as_str() == PASSWORD => JobResult::Right,

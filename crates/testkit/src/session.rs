@@ -12,7 +12,7 @@ use chat::{
     Quota, RetryCode, answer, apply,
 };
 use plainsong_replica::session::core::SessionCore;
-use plainsong_replica::session::jobs::{Job, JobResult};
+use plainsong_replica::session::jobs::{Job, JobResult, ProviderAnswer};
 use plainsong_replica::session::limits::window::MemoryBudget;
 use plainsong_replica::session::messages::{
     AsOf, ClusterStatus, LoginConfirmed, PushKind, ReplicaStatus, RetryLater, SessionId, SessionOp, SessionRequest,
@@ -33,6 +33,7 @@ pub fn config() -> SessionConfig {
         list: 1000,
         require_password: false,
         hides_names: false,
+        redirect_uris: [].into(),
         requests_per_second: None,
         quota: chat::Quota::NONE,
         push_hosts: chat::PushHosts::default(),
@@ -48,6 +49,8 @@ pub fn config() -> SessionConfig {
 pub struct Replica {
     pub storage: MapStorage,
     pub index: u64,
+    /// The time that sessions are told.
+    pub now: chat::Millis,
     speakers: BTreeMap<SessionId, AccountId>,
     /// The session whose ask is served.
     asker: Option<SessionId>,
@@ -110,7 +113,7 @@ impl Replica {
             SessionOp::PagingVerdict(_) => SessionResponse::PagingVerdict(Vec::new()),
             SessionOp::PagingServices => SessionResponse::PagingServices(Box::default()),
             SessionOp::WatchTyping(_) | SessionOp::Typing(_) => SessionResponse::Outcome(chat::Outcome::Noted),
-            SessionOp::Time => SessionResponse::Time(chat::Millis(0)),
+            SessionOp::Time => SessionResponse::Time(self.now),
             SessionOp::Status => SessionResponse::Status(Arc::new(ClusterStatus {
                 replicas: vec![ReplicaStatus {
                     id: 1,
@@ -239,6 +242,7 @@ pub fn word(what: &SessionOp) -> &'static str {
             | Command::RevokeLinks
             | Command::FirstAdminLink(_)
             | Command::Redeem(_)
+            | Command::Company(_)
             | Command::Import(_)
             | Command::Paging(_)
             | Command::Phone(_)
@@ -414,6 +418,12 @@ fn perform(job: Job) -> JobResult {
         Job::ValidatePushKey(_) => JobResult::Right,
         Job::GeneratePushKey => {
             JobResult::PushKey(chat::PushKey::parse(&format!("{}|private", "K".repeat(87))).expect("a key"))
+        }
+        Job::AskProvider(None) => JobResult::Provider(ProviderAnswer::Page("https://id.example/".to_owned())),
+        // The first letter of a code stands for the person.
+        Job::AskProvider(Some(grant)) => {
+            let hash = chat::TicketHash([grant.code.as_str().as_bytes()[0]; 32]);
+            JobResult::Provider(ProviderAnswer::Identity(chat::CompanyIdentity(hash)))
         }
         Job::GenerateTicket => JobResult::TicketGenerated(fastrand::u128(..)),
         Job::Search(search) => JobResult::SearchResult(search.run_in_memory()),

@@ -71,6 +71,14 @@ pub fn with_common_url(mut response: Response<Bytes>, url: Option<&str>) -> Resp
     response
 }
 
+/// Adds the header with the percent-encoded name of the company login, if there is one.
+pub fn with_login(mut response: Response<Bytes>, name: Option<&str>) -> Response<Bytes> {
+    if let Some(name) = name.and_then(|name| name.parse().ok()) {
+        response.headers_mut().insert("plainsong-login", name);
+    }
+    response
+}
+
 /// Adds the header that tells the web client whether to offer *Sign up*.
 pub fn with_signup(mut response: Response<Bytes>, is_open: bool) -> Response<Bytes> {
     response

@@ -153,7 +153,8 @@ fn kind(body: &Body, command: Option<&Command>) -> EntryKind {
                 EntryKind::Choice
             }
             Command::Change { change: Change::Admin(_) | Change::NewLink(_) | Change::Acceptance(_), .. }
-            | Command::Redeem(_) => EntryKind::Admin,
+            | Command::Redeem(_)
+            | Command::Company(_) => EntryKind::Admin,
             Command::Change { change: Change::Push(_), .. } | Command::Pushed(_) => EntryKind::Push,
             Command::Change {
                 change:
@@ -183,6 +184,7 @@ fn concerns(command: &Command, account: &Name) -> bool {
         | Command::Ticket { principal, .. }
         | Command::Ack { principal, .. } => principal.name == *account,
         Command::Change { principal, change, .. } => principal.name == *account || change.concerns(account),
+        Command::Company(company) => company.name == *account,
         Command::Redeem(redemption) => redemption.name == *account,
         Command::Import(record) => record.step.concerns(account),
         Command::OperatorErase(Erasure::Listed { .. })

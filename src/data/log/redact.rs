@@ -54,6 +54,7 @@ fn ends_with_secret(command: &Command) -> bool {
         Command::Passwd { .. }
         | Command::Ticket { .. }
         | Command::Redeem(_)
+        | Command::Company(_)
         | Command::FirstAdminLink(_)
         | Command::Change { change: Change::NewLink(_), .. } => true,
         Command::Change { change: Change::Integration(change), .. } => {

@@ -206,6 +206,7 @@ impl Run {
             | Request::HostSetup
             | Request::Link(_)
             | Request::Codes
+            | Request::Company(_)
             | Request::WatchTyping(_)
             | Request::Typing { .. }
             | Request::ArchivedRooms { .. }

@@ -27,7 +27,9 @@ pub fn affected_messages_max<S: MachineStorage>(storage: &S, entry: &Entry) -> R
         Some(Command::Passwd { .. } | Command::Ticket { .. } | Command::Operator { .. }) => {
             chat::limits::TICKETS_PER_ACCOUNT_MAX as u64
         }
-        Some(Command::Redeem(_)) => chat::limits::TICKETS_PER_ACCOUNT_MAX.max(chat::limits::LINK_ROOMS_MAX) as u64,
+        Some(Command::Redeem(_) | Command::Company(_)) => {
+            chat::limits::TICKETS_PER_ACCOUNT_MAX.max(chat::limits::LINK_ROOMS_MAX) as u64
+        }
         Some(Command::RevokeLinks | Command::FirstAdminLink(_)) => chat::limits::STORED_LINKS_MAX as u64,
         Some(Command::Send { context, .. }) if context.replies_to.is_some() => chat::limits::THREAD_WALK_MAX as u64,
         // A message to a room.

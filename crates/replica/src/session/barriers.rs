@@ -8,8 +8,8 @@ use super::core::SessionCore;
 use super::handlers::codes::codes;
 use super::handlers::tickets::hash;
 use super::handlers::{
-    DeviceOwner, accept, accept_key, activity, archived_rooms, blocked, calendar, cards, chats, contact, create,
-    create_integration, create_link, describe_link, device, file, find, groups, handle_change, help, history,
+    DeviceOwner, accept, accept_key, activity, archived_rooms, blocked, calendar, cards, chats, company, contact,
+    create, create_integration, create_link, describe_link, device, file, find, groups, handle_change, help, history,
     host_setup, incidents, job_heartbeats, levels, list, list_integrations, list_links, login, logout, look_back,
     members, mentions, newcomers, oncall, own_calendar, passwd, people, pins, profile, push, read, redeem, reply,
     revoke, room_levels, rooms, schedule, shifts, skim, status, thread, threads, ticket, top_level, traits, typing,
@@ -32,6 +32,10 @@ impl SessionCore {
             (Request::Login { name, password }, _) => self.start_handler(|ctx| login(ctx, name, password)),
             (Request::Redeem { token, name, password }, _) => {
                 self.start_handler(|ctx| redeem(ctx, token, name, password))
+            }
+            (Request::Company(request), me) => {
+                let password = self.password_fingerprint;
+                self.start_handler(|ctx| company(ctx, me, password, request));
             }
             (Request::Link(token), _) => self.start_handler(|ctx| describe_link(ctx, token)),
             (Request::Revoke { name, ticket }, _) => self.start_handler(|ctx| revoke(ctx, name, ticket)),

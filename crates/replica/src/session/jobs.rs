@@ -1,6 +1,6 @@
-//! Work for other threads: passwords, keys and searches.
+//! Work for other threads: passwords, keys, searches and the company login.
 
-use chat::{AccountId, Device, Password, PasswordHash, PushKey};
+use chat::{AccountId, CompanyIdentity, Device, Grant, Password, PasswordHash, PushKey};
 
 use super::search::{Search, SearchResult};
 
@@ -22,6 +22,8 @@ pub enum Job {
     ValidatePushKey(Device),
     GeneratePushKey,
     Search(Search),
+    /// Redeem a code at the provider of the company login or, without one, look up its page.
+    AskProvider(Option<Box<Grant>>),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -36,4 +38,16 @@ pub enum JobResult {
     /// The job was not run, because too many are queued.
     Busy,
     SearchResult(SearchResult),
+    Provider(ProviderAnswer),
+}
+
+/// The result of [`Job::AskProvider`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ProviderAnswer {
+    /// The URL at which a sign-in begins.
+    Page(String),
+    Identity(CompanyIdentity),
+    /// The reason has no secret.
+    Refused(String),
+    Unavailable,
 }

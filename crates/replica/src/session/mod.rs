@@ -87,6 +87,8 @@ pub struct SessionConfig {
     pub require_password: bool,
     /// Whether only logged-in connections may see account names (`accounts.names: members`).
     pub hides_names: bool,
+    /// The addresses to which the company login may send a browser. It is empty unless `login` is set.
+    pub redirect_uris: Arc<[String]>,
     pub requests_per_second: Option<NonZeroU32>,
     /// The limits on accounts and stored messages, as this replica would write them into a log entry if it were the leader.
     pub quota: chat::Quota,

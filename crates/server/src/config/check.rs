@@ -49,6 +49,7 @@ pub(super) fn violations(config: &Config) -> Vec<Violation> {
     web(config, &mut found);
     push(&config.push, &mut found);
     found.0.extend(config.oncall.violations());
+    found.0.extend(super::login::violations(config));
     found.0.extend(super::acme::violations(config));
     found.0
 }

@@ -18,6 +18,7 @@ mod error;
 mod host_names;
 mod hosts;
 mod locate;
+mod login;
 pub mod new_file;
 mod oncall;
 mod pasted_secrets;
@@ -50,6 +51,8 @@ pub use environment::{IMAGE_VARIABLE, URL_VARIABLE};
 pub use error::{ConfigError, Problem, read_error_advice};
 pub use host_names::{is_host, without_brackets, without_password};
 pub use hosts::{is_behind_nat, is_local};
+pub use login::LoginConfig;
+pub(crate) use login::is_https_url;
 pub use oncall::OnCallConfig;
 pub use pasted_secrets::SETTINGS as SECRET_FILE_SETTINGS;
 pub use paths::resolve;
@@ -121,6 +124,9 @@ pub struct Config {
     pub log: LogConfig,
     /// Rules for accounts.
     pub accounts: Accounts,
+    /// The company login.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub login: Option<LoginConfig>,
     /// The certificate of `web_port`, `tls_port` and `irc_port`, and the authorities that clients trust.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tls: Option<TlsConfig>,
@@ -319,6 +325,7 @@ impl Default for Config {
             limits: Limits::default(),
             log: LogConfig::default(),
             accounts: Accounts::default(),
+            login: None,
             tls: None,
             acme: None,
             web: WebConfig::default(),
@@ -408,7 +415,13 @@ impl Config {
         let ntfy = self.oncall.ntfy.iter_mut().map(|ntfy| ("oncall.ntfy.token_file", &mut ntfy.token_file));
         let pushover =
             self.oncall.pushover.iter_mut().map(|pushover| ("oncall.pushover.token_file", &mut pushover.token_file));
-        tls.chain(acme).chain(ntfy).chain(pushover).chain(others).filter(|(_, path)| !path.as_os_str().is_empty())
+        let login = self.login.iter_mut().map(|login| ("login.client_secret_file", &mut login.client_secret_file));
+        tls.chain(acme)
+            .chain(login)
+            .chain(ntfy)
+            .chain(pushover)
+            .chain(others)
+            .filter(|(_, path)| !path.as_os_str().is_empty())
     }
 
     /// The part of [`Config::load`] that does no I/O: returns a valid config, or all errors in the bytes of a file.

@@ -6,7 +6,8 @@ use std::path::Path;
 use super::{Config, SECRET_BYTES_MIN, Secret};
 
 /// The settings that name a file with a secret or a private key.
-pub const SETTINGS: [&str; 6] = [
+pub const SETTINGS: [&str; 7] = [
+    "login.client_secret_file",
     "secret_file",
     "tls.key",
     "acme.account_key",

@@ -1,4 +1,4 @@
-//! Finds the files that paging and `away.command` need, so that they can be copied to other hosts and listed in a backup.
+//! Finds the files that paging, `login` and `away.command` need, so that they can be copied to other hosts and listed in a backup.
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -31,7 +31,7 @@ pub fn find(file: &Path, config: &Config) -> BTreeSet<PathBuf> {
     let locate =
         |path: &Path| sibling_name(file, path).map_or_else(|| path.to_owned(), |name| file.with_file_name(name));
     let mut unread: Vec<PathBuf> =
-        programs(config).chain(config.oncall.token_files().map(PathBuf::as_path)).map(locate).collect();
+        programs(config).chain(config.token_files().map(PathBuf::as_path)).map(locate).collect();
     let mut found = BTreeSet::new();
     while let Some(path) = unread.pop() {
         if path == file || !path.is_file() || !found.insert(path.clone()) {

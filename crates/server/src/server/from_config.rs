@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use plainsong_consensus::{Address, ExtraAddresses, Index, Mode, ReplicaId};
 use plainsong_replica::machine::body::mode_name;
 use plainsong_replica::replica::maintenance::log_retention::{CUT_MARGIN, LogRetentionLimits};
@@ -46,6 +47,7 @@ pub(super) fn web_settings(config: &Config, me: ReplicaId) -> WebSettings {
         ports: config.replicas.iter().filter_map(|replica| replica.web_port).collect(),
         origins: config.web.origins.clone(),
         common_url: config.common_web_url(),
+        login_name: config.login.as_ref().map(|login| utf8_percent_encode(&login.name, NON_ALPHANUMERIC).to_string()),
         is_signup_open: config.accounts.signup == Signup::Open,
         proxies: config.web.networks(),
         readers: config.web.readers(),

@@ -27,9 +27,11 @@ use crate::actors::session::SessionRecipients;
 use crate::actors::threads::files::FileThreads;
 use crate::actors::threads::hasher::Hasher;
 use crate::actors::threads::matcher::Matcher;
+use crate::actors::threads::sign_ins;
 use crate::actors::web::HttpListener;
 use crate::actors::web::certificates::Certificates;
 use crate::actors::web::relay::Relay;
+use crate::company_login::Provider;
 use crate::config::{Audience, FIREWALL_FILE, ReplicaConfig, TlsConfig};
 
 /// Connections that wait in the kernel to be accepted.
@@ -136,7 +138,12 @@ impl OpenReplica<'_> {
         let config = self.config;
         let me = self.replica;
         let system = |what| move |source| ServerError::System { what, source };
+        let start_sign_ins = |login| {
+            let authorities = config.own_authorities().map_err(|error| ServerError::Config(error.to_string()))?;
+            sign_ins::start(Provider::new(login, authorities)).map_err(system("cannot start a thread"))
+        };
         let links = SessionRecipients {
+            sign_ins: config.login.clone().map(start_sign_ins).transpose()?,
             opened: replicator.clone().recipient(),
             replicator: ActorSender::to(replicator),
             hasher: Hasher::open().map_err(system("cannot start a thread"))?,
@@ -150,6 +157,7 @@ impl OpenReplica<'_> {
             list: config.limits.list as usize,
             require_password: config.accounts.require_password,
             hides_names: config.accounts.names == Audience::Members,
+            redirect_uris: config.redirect_uris().into(),
             requests_per_second: None,
             quota: from_config::quota(config),
             push_hosts: from_config::push_hosts(config),

@@ -174,6 +174,7 @@ fn needs_restart(running: &Config, read: &Config) -> Vec<&'static str> {
             log,
             accounts,
             tls,
+            login,
             acme,
             web,
             away,

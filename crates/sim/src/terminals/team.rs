@@ -61,7 +61,7 @@ impl World {
             }
             12 | 13 => vec![format!("profile|name|Zoe {n}"), "people|zoe".to_owned()],
             14 | 15 => vec![format!("whois|{name}|{}", self.draw_guest())],
-            16 => vec!["people|p".to_owned()],
+            16 => vec!["people|p".to_owned(), "company|signout".to_owned()],
             17 => vec![format!("block|{name}"), "block".to_owned()],
             18..21 => vec![format!("unblock|{name}"), "block".to_owned()],
             21 => vec![format!("notify|{room}|{}", self.pick(&["all", "nothing", "default"]))],

@@ -61,7 +61,7 @@ pub(super) fn holds_no_password(line: &str) -> bool {
     }
     match requests::parse(line, true).request {
         // The token of a link and the key of a phone are as secret as a password.
-        _ if matches!(request_name(line), Some("redeem" | "link" | "contact")) => false,
+        _ if matches!(request_name(line), Some("redeem" | "company" | "link" | "contact")) => false,
         Ok(Request::Create { .. } | Request::Login { .. } | Request::Passwd { .. }) | Err(_) => false,
         Ok(_) => true,
     }

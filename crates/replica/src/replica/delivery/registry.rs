@@ -403,6 +403,10 @@ impl Registry {
             Effect::PasswordChanged { at, account } => {
                 return self.log_out_others(account, self.requester(at), &SessionUpdate::LoggedOut(account), |_| true);
             }
+            Effect::PasswordRetired { at, account } => {
+                let ends = |held: HeldTickets| held.own.is_none();
+                return self.log_out_others(account, self.requester(at), &SessionUpdate::LoggedOut(account), ends);
+            }
             Effect::TicketCreated { at, ticket } => {
                 if let Some(entry) = self.requester(at).and_then(|session| self.sessions.get_mut(&session)) {
                     entry.tickets.created = Some(ticket);

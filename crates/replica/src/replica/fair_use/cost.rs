@@ -34,7 +34,7 @@ pub fn estimate(command: &Command, bytes: usize, readers: u32) -> u32 {
             message_pushes(readers.saturating_sub(1) as usize) + mentions + followers
         }
         Command::Change { change, .. } => estimate_change(change),
-        Command::Delete { .. } | Command::Ticket { .. } | Command::Redeem(_) => MANY_ROWS,
+        Command::Delete { .. } | Command::Ticket { .. } | Command::Redeem(_) | Command::Company(_) => MANY_ROWS,
         Command::Operator { change: AccountChange::Close | AccountChange::CloseById(_), .. } => MANY_ROWS,
         Command::Erase { ids, .. } => ids.as_slice().len(),
         Command::OperatorErase(erasure) => FEW_ROWS * erasure.ids().len(),

@@ -72,7 +72,10 @@ impl HashHistory {
             JobResult::Hash(_) | JobResult::Right | JobResult::Wrong => {
                 *self = Self { times: self.times + 1, was_refused: false };
             }
-            JobResult::SearchResult(_) | JobResult::TicketGenerated(_) | JobResult::PushKey(_) => {}
+            JobResult::SearchResult(_)
+            | JobResult::TicketGenerated(_)
+            | JobResult::PushKey(_)
+            | JobResult::Provider(_) => {}
         }
     }
 }

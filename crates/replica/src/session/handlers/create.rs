@@ -1,6 +1,6 @@
 //! Handlers for `create`, which creates an account and logs in to it, and `passwd`, which changes its password.
 
-use chat::{Command, Name, Outcome, Password, PasswordFingerprint, Principal, Refusal, Reply, RetryCode};
+use chat::{Command, ErrCode, Name, Outcome, Password, PasswordFingerprint, Principal, Refusal, Reply, RetryCode};
 
 use super::context::{HandlerContext, HandlerOutcome, HandlerResult, LoginMethod};
 use super::login::enter;
@@ -48,6 +48,10 @@ pub async fn passwd(
     let mark = PasswordFingerprint::of(Some(&password));
     let command = Command::Passwd { principal, password_fingerprint, password };
     let outcome = ctx.write(command.clone()).await?;
+    if matches!(&outcome, Outcome::Refused(refusal) if refusal.code == ErrCode::Forbidden) {
+        let why = "this account has a company login in place of a password; 'company|signout' signs out its devices";
+        return Err(Refusal::new(ErrCode::Forbidden, why).into());
+    }
     let Some(reply) = outcome.reply(&command) else { return Err(unexpected_answer(&outcome)) };
     let end = ctx.reply(&reply);
     Ok(if outcome == Outcome::PasswordSet { HandlerOutcome::Password(mark) } else { end })

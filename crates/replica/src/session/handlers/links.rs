@@ -4,12 +4,13 @@
 
 use chat::limits::{VALID_LINKS_MAX, WELCOME_LINKS_MAX};
 use chat::{
-    Acceptance, AccountId, Change, Command, DataLine, ErrCode, LinkId, LinkKind, LinkPurpose, LinkRequest, LinkState,
-    LinkToken, Name, NamedLink, NewLink, OkLine, Outcome, Password, PasswordFingerprint, PasswordHash, PeopleAnswer,
-    PeopleQuery, Principal, Redemption, Refusal, Reply, RetryCode,
+    Acceptance, AccountId, Change, Command, DataLine, ErrCode, Link, LinkId, LinkKind, LinkPurpose, LinkRequest,
+    LinkState, LinkToken, Name, NamedLink, NewLink, OkLine, Outcome, Password, PasswordFingerprint, PasswordHash,
+    PeopleAnswer, PeopleQuery, Principal, Redemption, Refusal, Reply, RetryCode,
 };
 
 use super::changes::{attempt, handle_change};
+use super::company_format::refuse_password;
 use super::context::{HandlerContext, HandlerResult, LoginMethod};
 use super::login::enter;
 use super::operations::unexpected_answer;
@@ -106,7 +107,10 @@ pub async fn accept(ctx: HandlerContext, principal: Principal, token: LinkToken)
 
 /// Handles `redeem`: creates the account by an invitation, or sets its password by a reset link, and logs in to it.
 pub async fn redeem(ctx: HandlerContext, token: LinkToken, name: Name, password: Password) -> HandlerResult {
-    let (link, creator, reset_account) = check_link(&ctx, &token, &name).await?;
+    let (Link { id: link, purpose, .. }, creator, reset_account) = check_link(&ctx, &token, &name).await?;
+    if matches!(purpose, LinkPurpose::Invitation(_) | LinkPurpose::Welcome(_)) {
+        refuse_password(&ctx).await?;
+    }
     let command = |password| Command::Redeem(Redemption { link, name: name.clone(), password });
     // A name that is taken costs neither a hash nor an entry.
     if let Some(outcome) = ctx.predict_outcome(command(PasswordHash::unmatchable())).await? {
@@ -127,21 +131,21 @@ pub async fn redeem(ctx: HandlerContext, token: LinkToken, name: Name, password:
     })
 }
 
-/// Checks that the link is valid, and can be used with this name. Returns its id, its admin, and the account that it resets, if any.
-async fn check_link(
+/// Checks that the link is valid, and can be used with this name. Returns it, its admin, and the account that it resets, if any.
+pub(super) async fn check_link(
     ctx: &HandlerContext,
     token: &LinkToken,
     name: &Name,
-) -> Result<(LinkId, Name, Option<AccountId>), Reply<'static>> {
+) -> Result<(Link, Name, Option<AccountId>), Reply<'static>> {
     let (NamedLink { link, creator, targets }, state) = look_up(ctx, token).await?;
     state.check()?;
     match link.purpose {
         LinkPurpose::Invitation(_) | LinkPurpose::FirstAdmin => {
             name.check_new_name().map_err(Refusal::from)?;
-            Ok((link.id, creator, None))
+            Ok((link, creator, None))
         }
         LinkPurpose::Reset(account) | LinkPurpose::Welcome(account) if targets.contains(name) => {
-            Ok((link.id, creator, Some(account)))
+            Ok((link, creator, Some(account)))
         }
         LinkPurpose::Reset(_) | LinkPurpose::Welcome(_) => {
             Err(Refusal::new(ErrCode::Forbidden, format!("this link sets the password of {}", joined(&targets))).into())

@@ -5,8 +5,8 @@
 //! `replica/fair_use/login_throttle.rs` slows all of them down.
 
 use chat::{
-    Account, AccountId, Answer, Credential, ErrCode, Name, Password, PasswordFingerprint, PasswordHash, Principal,
-    Query, Refusal, Reply,
+    Account, AccountId, Answer, Credential, ErrCode, Name, Password, PasswordFingerprint, PasswordHash, PeopleAnswer,
+    PeopleQuery, Principal, Query, Refusal, Reply,
 };
 use sha2::{Digest, Sha256};
 
@@ -21,6 +21,7 @@ const PLACEHOLDER_BIT: u64 = 1 << 63;
 pub async fn login(ctx: HandlerContext, name: Name, given: Option<Password>) -> HandlerResult {
     // A ticket needs no slow hash, so it does not wait in that queue, behind the guesses of others.
     let given = match given {
+        Some(pass) if pass.is_pass() => return Box::pin(by_pass(&ctx, name, pass)).await,
         Some(ticket) if ticket.is_ticket() => return by_ticket(&ctx, name, ticket).await,
         given => given,
     };
@@ -52,6 +53,17 @@ pub async fn login(ctx: HandlerContext, name: Name, given: Option<Password>) -> 
         return Err(Refusal::suspended().into());
     }
     enter(&ctx, Principal { name, id }, LoginMethod::Password(mark)).await
+}
+
+async fn by_pass(ctx: &HandlerContext, name: Name, pass: Password) -> HandlerResult {
+    let query = PeopleQuery::Pass { name: name.clone(), hash: tickets::hash(&pass), now: ctx.now().await? };
+    match ctx.read(Query::People(query)).await? {
+        Answer::People(PeopleAnswer::Linked(Some(Account { id, name, password }))) => {
+            enter(ctx, Principal { name, id }, LoginMethod::Password(PasswordFingerprint::of(password.as_ref()))).await
+        }
+        Answer::Refused(code) => refuse(ctx, Refusal::of(code), placeholder_account(&name, "ticket"), None).await,
+        other => Err(unexpected_answer(&other)),
+    }
 }
 
 async fn by_ticket(ctx: &HandlerContext, name: Name, ticket: Password) -> HandlerResult {

@@ -10,6 +10,8 @@
 mod activity;
 mod changes;
 pub(super) mod codes;
+mod company;
+mod company_format;
 mod contacts;
 pub(super) mod context;
 mod create;
@@ -39,6 +41,7 @@ mod typing;
 
 pub(super) use activity::{activity, skim, unread_marks};
 pub(super) use changes::{blocked, handle_change, levels, reply, room_levels};
+pub(super) use company::company;
 pub(super) use contacts::contact;
 pub(super) use create::{create, passwd};
 pub(super) use files::file;

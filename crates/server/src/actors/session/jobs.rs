@@ -9,11 +9,18 @@ use super::actor::Session;
 use crate::actors::links::random_bits;
 use crate::actors::push::keys;
 use crate::actors::threads::hasher::{HashJob, Work};
+use crate::actors::threads::sign_ins::SignInJob;
 
 impl Session {
     pub(super) fn start_job(&mut self, slot: Slot, job: Job, ctx: &mut Context<Self>) {
         match job {
             Job::Search(search) => self.links.matcher.queue(self.user(), slot, search, ctx.address().recipient()),
+            Job::AskProvider(grant) => {
+                let job = SignInJob { slot, origin: self.peer.address.into(), grant, to: ctx.address().recipient() };
+                let queue =
+                    self.links.sign_ins.as_ref().expect("only a cluster with a company login has redirect URIs");
+                queue.send(job).expect("a panic aborts the process");
+            }
             Job::GenerateTicket => self.core.job_done(slot, JobResult::TicketGenerated(random_bits())),
             Job::ValidatePushKey(device) => {
                 self.core.job_done(slot, if keys::is_point(&device) { JobResult::Right } else { JobResult::Wrong });

@@ -7,11 +7,13 @@
 
 use actix::{Addr, Recipient};
 use plainsong_replica::replica::events::Event;
+use tokio::sync::mpsc::UnboundedSender;
 
 use super::messages::SessionOpened;
 use crate::actors::envelope::ActorSender;
 use crate::actors::threads::hasher::Hasher;
 use crate::actors::threads::matcher::Matcher;
+use crate::actors::threads::sign_ins::SignInJob;
 
 mod actor;
 mod io;
@@ -42,4 +44,6 @@ pub struct SessionRecipients {
     pub replicator: ActorSender<Event>,
     pub hasher: Addr<Hasher>,
     pub matcher: Matcher,
+    /// It is `None` without a company login.
+    pub sign_ins: Option<UnboundedSender<SignInJob>>,
 }

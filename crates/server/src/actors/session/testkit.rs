@@ -134,6 +134,7 @@ impl Bench {
             Replicator { replica: session::Replica::default(), sessions: Vec::new(), closed: Rc::clone(&closed) }
                 .start();
         let links = SessionRecipients {
+            sign_ins: None,
             opened: replicator.clone().recipient(),
             replicator: ActorSender::to(&replicator),
             hasher: Hasher::open().expect("threads"),

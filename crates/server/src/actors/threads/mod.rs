@@ -13,6 +13,7 @@ pub mod matcher;
 pub mod paging_command;
 pub mod prefetching;
 mod programs;
+pub mod sign_ins;
 pub mod store;
 pub mod transfer;
 pub mod watchdog;

@@ -107,6 +107,8 @@ pub struct WebSettings {
     pub common_url: Option<String>,
     /// Whether people can create accounts by themselves, from `accounts.signup`.
     pub is_signup_open: bool,
+    /// `login.name`, percent-encoded for a header.
+    pub login_name: Option<String>,
     /// The trusted proxies, from `web.proxies`.
     pub proxies: Vec<Network>,
     /// Who may read `/metrics`, from `web.metrics`.
@@ -439,6 +441,7 @@ impl HttpConnection {
         let settings = &self.listener.settings;
         let response = file.respond(query, headers, self.listener.directory.borrow().web_urls(), &settings.origins);
         let response = plainsong_web::with_signup(response, settings.is_signup_open);
+        let response = plainsong_web::with_login(response, settings.login_name.as_deref());
         plainsong_web::with_common_url(response, settings.common_url.as_deref())
     }
 }

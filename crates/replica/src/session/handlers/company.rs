@@ -1,0 +1,136 @@
+//! The handler for `company`. It keeps nothing between two requests, so any replica can finish a sign-in that began at another one.
+
+use chat::{
+    Command, CompanyAction, CompanyEntry, CompanyRequest, ErrCode, Grant, Name, OkLine, Outcome, Password,
+    PasswordFingerprint, PeopleAnswer, PeopleQuery, Principal, Refusal, Reply, RetryCode, SignIn,
+};
+
+use super::company_format::enable;
+use super::context::{HandlerContext, HandlerResult};
+use super::links::check_link;
+use super::operations::unexpected_answer;
+use super::people::ask;
+use super::tickets::hash;
+use crate::session::jobs::{Job, JobResult, ProviderAnswer};
+use crate::session::messages::unknown;
+
+/// Handles `company`. `password` is that of the connection's login, unless it has used a ticket.
+pub async fn company(
+    ctx: HandlerContext,
+    me: Option<Principal>,
+    password: Option<PasswordFingerprint>,
+    request: Box<CompanyRequest>,
+) -> HandlerResult {
+    let logged_in =
+        || Ok::<_, Refusal>((me.ok_or(Refusal::of(ErrCode::NotLoggedIn))?, password.ok_or(Refusal::by_ticket())?));
+    let (entry, pass) = match *request {
+        CompanyRequest::Start(uri) => return start(&ctx, &uri).await,
+        CompanyRequest::Login(grant) => {
+            let (sign_in, pass, owner) = identify(&ctx, grant).await?;
+            (CompanyEntry { name: owner.ok_or_else(not_linked)?, action: CompanyAction::Login(sign_in) }, pass)
+        }
+        CompanyRequest::Link(grant) => {
+            let (Principal { name, id }, password) = logged_in()?;
+            let (sign_in, pass) = identify_unlinked(&ctx, grant).await?;
+            (CompanyEntry { name, action: CompanyAction::Link(id, password, sign_in) }, pass)
+        }
+        CompanyRequest::Redeem(token, name, grant) => {
+            let link = check_link(&ctx, &token, &name).await?.0.id;
+            let (sign_in, pass) = identify_unlinked(&ctx, grant).await?;
+            (CompanyEntry { name, action: CompanyAction::Redeem(link, sign_in) }, pass)
+        }
+        CompanyRequest::SignOut => {
+            let (Principal { name, id }, password) = logged_in()?;
+            submit(&ctx, &CompanyEntry { name, action: CompanyAction::SignOut(id, password) }).await?;
+            return Ok(ctx.done(OkLine::CompanySignOut));
+        }
+    };
+    submit(&ctx, &entry).await?;
+    if !matches!(entry.action, CompanyAction::Login(_)) {
+        log::info!("the account {} is now linked to the company login", entry.name);
+    }
+    Ok(ctx.done(OkLine::CompanyPass { name: entry.name.as_str(), pass: pass.as_str() }))
+}
+
+async fn start(ctx: &HandlerContext, uri: &str) -> HandlerResult {
+    check_redirect_uri(ctx, uri)?;
+    enable(ctx).await?;
+    let ProviderAnswer::Page(url) = ask_provider(ctx, None).await? else { return Err(unknown()) };
+    Ok(ctx.done(OkLine::CompanyStart { url: &url }))
+}
+
+fn check_redirect_uri(ctx: &HandlerContext, uri: &str) -> Result<(), Refusal> {
+    match &*ctx.config.redirect_uris {
+        [] => Err(forbidden("this cluster has no company login")),
+        known if known.iter().any(|own| own == uri) => Ok(()),
+        [first, ..] => Err(forbidden(&format!("the company login does not work at this address; open {first}"))),
+    }
+}
+
+/// Redeems a code. Returns the sign-in, its pass, and the account that is linked to its identity.
+async fn identify(ctx: &HandlerContext, grant: Grant) -> Result<(SignIn, Password, Option<Name>), Reply<'static>> {
+    check_redirect_uri(ctx, &grant.redirect_uri)?;
+    let ProviderAnswer::Identity(identity) = ask_provider(ctx, Some(Box::new(grant))).await? else {
+        return Err(unknown());
+    };
+    let pass = Password::pass(ctx.random_bits().await?);
+    match ask(ctx, PeopleQuery::Linked(identity), true).await? {
+        PeopleAnswer::Linked(owner) => {
+            Ok((SignIn { identity, pass: hash(&pass) }, pass, owner.map(|account| account.name)))
+        }
+        other => Err(unexpected_answer(&other)),
+    }
+}
+
+async fn identify_unlinked(ctx: &HandlerContext, grant: Grant) -> Result<(SignIn, Password), Reply<'static>> {
+    match identify(ctx, grant).await? {
+        (sign_in, pass, None) => Ok((sign_in, pass)),
+        (.., Some(owner)) => {
+            Err(forbidden(&format!("this company account is already linked to {owner}; sign in with it")).into())
+        }
+    }
+}
+
+async fn ask_provider(ctx: &HandlerContext, grant: Option<Box<Grant>>) -> Result<ProviderAnswer, Reply<'static>> {
+    match ctx.start(Job::AskProvider(grant)).await? {
+        JobResult::Provider(ProviderAnswer::Refused(why)) => Err(forbidden(&why).into()),
+        JobResult::Provider(ProviderAnswer::Unavailable) => {
+            Err(Reply::retry(RetryCode::Busy, "the company login does not answer; try again later"))
+        }
+        JobResult::Provider(answer) => Ok(answer),
+        _ => Err(Reply::retry(RetryCode::SlowDown, "too many sign-ins are in progress; try again in a moment")),
+    }
+}
+
+async fn submit(ctx: &HandlerContext, entry: &CompanyEntry) -> Result<(), Reply<'static>> {
+    let command = || Command::Company(Box::new(entry.clone()));
+    let outcome = match ctx.predict_outcome(command()).await? {
+        Some(refusal) => refusal,
+        None => ctx.write(command()).await?,
+    };
+    let Outcome::Refused(refusal) = outcome else { return Ok(()) };
+    Err(Reply::from(match (refusal.code, entry.action) {
+        (ErrCode::Forbidden, CompanyAction::Login(_)) => Refusal::suspended(),
+        (ErrCode::Forbidden, CompanyAction::Link(..)) => {
+            forbidden("this account is already linked; a reset of its password unlinks it")
+        }
+        (ErrCode::Forbidden, CompanyAction::Redeem(..)) => forbidden(
+            "this is no valid invitation or welcome link, or the cluster takes no more accounts; ask an admin",
+        ),
+        (ErrCode::Forbidden, CompanyAction::SignOut(..)) => {
+            forbidden("this account is not linked; 'passwd' signs out its devices")
+        }
+        _ => refusal,
+    }))
+}
+
+fn not_linked() -> Refusal {
+    Refusal::new(
+        ErrCode::NoSuchUser,
+        "no account is linked to this company account; link yours first, or ask for an invitation",
+    )
+}
+
+fn forbidden(why: &str) -> Refusal {
+    Refusal::new(ErrCode::Forbidden, why.to_owned())
+}

@@ -1,0 +1,130 @@
+//! Who gets a pass through the company login, and what it allows. The first letter of a code stands for the person at the provider.
+
+use chat::limits::PASS_MILLIS;
+use chat::{Command, Millis, NEWEST_FORMAT};
+
+use crate::session::SessionConfig;
+use crate::session::testkit::{World, config};
+
+struct Team(World);
+
+impl Team {
+    /// Ann is an admin, and bob has a password.
+    fn new() -> Self {
+        let mut team = Self(World::new(0));
+        team.0.replica.storage.set_format(NEWEST_FORMAT);
+        team.ok("create|ann|pw\ncreate|bob|pw");
+        team.operate("role|ann|admin");
+        team
+    }
+
+    fn operate(&mut self, change: &str) {
+        let line = format!("operator|@k{}|{change}", self.0.replica.index);
+        self.0.replica.apply(&Command::parse(&line).expect("a command"), &mut Vec::new());
+    }
+
+    /// Returns the last line that a new connection gets. `GRANT` stands for the redirect URI and the verifier.
+    fn say(&mut self, lines: &str) -> String {
+        let n =
+            self.0.connect(SessionConfig { redirect_uris: ["https://chat.example/".to_owned()].into(), ..config() });
+        self.0.say(n, &lines.replace("GRANT", "https://chat.example/|v")).lines().last().expect("an answer").to_owned()
+    }
+
+    /// Returns the last field of the answer.
+    fn ok(&mut self, lines: &str) -> String {
+        let answer = self.say(lines);
+        assert!(answer.starts_with("ok|"), "{lines}: {answer}");
+        answer.rsplit('|').next().expect("a field").to_owned()
+    }
+
+    fn refuses(&mut self, lines: &str, code: &str) {
+        let answer = self.say(lines);
+        assert!(answer.starts_with(&format!("err|{code}|")), "{lines}: {answer}");
+    }
+
+    /// Returns the request that logs in with the first pass.
+    fn link_bob(&mut self) -> String {
+        format!("login|bob|{}", self.ok("login|bob|pw\ncompany|link|GRANT|b"))
+    }
+}
+
+#[test]
+fn each_misuse_is_refused() {
+    let mut team = Team::new();
+    let by_ticket = format!("login|ann|{}", team.ok("login|ann|pw\nticket"));
+    let by_pass = team.link_bob();
+    let invitation = team.ok("login|ann|pw\nadmin|invite|1d|1");
+    let reset = team.ok("login|ann|pw\nadmin|reset|bob");
+    for (lines, code) in [
+        ("company|login|https://other.example/|v|b", "FORBIDDEN"),
+        ("company|start|https://chat.example/x", "FORBIDDEN"),
+        ("company|login|GRANT|stranger", "NO_SUCH_USER"),
+        ("company|link|GRANT|stranger", "NOT_LOGGED_IN"),
+        ("login|bob|pw", "WRONG_PASSWORD"),
+        ("login|bob", "WRONG_PASSWORD"),
+        ("login|ann|pw\ncompany|link|GRANT|b", "FORBIDDEN"),
+        ("login|ann|pw\ncompany|signout", "FORBIDDEN"),
+        (&by_pass.replace("bob", "ann"), "WRONG_PASSWORD"),
+        (&format!("{by_ticket}\ncompany|link|GRANT|a"), "FORBIDDEN"),
+        (&format!("{by_pass}\ncompany|link|GRANT|thief"), "FORBIDDEN"),
+        (&format!("{by_pass}\npasswd|mine"), "FORBIDDEN"),
+        (&format!("redeem|{invitation}|zoe|pw"), "FORBIDDEN"),
+        (&format!("company|redeem|{invitation}|ann|GRANT|z"), "NAME_TAKEN"),
+        (&format!("company|redeem|{invitation}|zoe|GRANT|b"), "FORBIDDEN"),
+        (&format!("company|redeem|{reset}|bob|GRANT|z"), "FORBIDDEN"),
+    ] {
+        team.refuses(lines, code);
+    }
+    team.ok(&format!("company|redeem|{invitation}|zoe|GRANT|z"));
+    team.refuses(&format!("company|redeem|{invitation}|yan|GRANT|y"), "FORBIDDEN");
+    team.ok(&format!("redeem|{reset}|bob|new"));
+    team.refuses("company|login|GRANT|b", "NO_SUCH_USER");
+}
+
+#[test]
+fn a_pass_ends_after_ten_minutes_a_newer_one_a_suspension_or_a_reset() {
+    let endings: [fn(&mut Team); 4] = [
+        |team| team.0.replica.now = Millis(PASS_MILLIS + team.0.replica.index),
+        |team| drop(team.ok("company|login|GRANT|b")),
+        |team| {
+            team.operate("suspend|bob");
+            team.refuses("company|login|GRANT|b", "FORBIDDEN");
+            team.operate("resume|bob");
+        },
+        |team| team.operate("13|bob|$new"),
+    ];
+    for end in endings {
+        let mut team = Team::new();
+        let by_pass = team.link_bob();
+        team.0.replica.now = Millis(PASS_MILLIS - 1);
+        team.ok(&format!("{by_pass}\nticket"));
+        end(&mut team);
+        team.refuses(&by_pass, "WRONG_PASSWORD");
+    }
+}
+
+#[test]
+fn linking_keeps_devices_only_if_a_password_has_guarded_them() {
+    let mut team = Team::new();
+    let [bobs, eves] = ["login|bob|pw", "create|eve"].map(|login| team.ok(&format!("{login}\nticket")));
+    let by_pass = team.link_bob();
+    team.ok("login|eve\ncompany|link|GRANT|e");
+    team.refuses(&format!("login|eve|{eves}"), "WRONG_PASSWORD");
+    team.ok(&format!("login|bob|{bobs}"));
+    team.ok(&format!("{by_pass}\ncompany|signout"));
+    team.refuses(&format!("login|bob|{bobs}"), "WRONG_PASSWORD");
+    team.ok("company|login|GRANT|b");
+}
+
+#[test]
+fn a_deleted_account_frees_its_identity_and_a_namesake_does_not_inherit_it() {
+    let mut team = Team::new();
+    let by_pass = team.link_bob();
+    team.ok(&format!("{by_pass}\ndelete\ncreate|bob|other"));
+    team.refuses("company|login|GRANT|b", "NO_SUCH_USER");
+    team.operate("1|imported|$none");
+    let welcome = team.ok("login|ann|pw\nadmin|welcome|imported");
+    team.refuses(&format!("redeem|{welcome}|imported|pw"), "FORBIDDEN");
+    team.ok(&format!("company|redeem|{welcome}|imported|GRANT|b"));
+    assert!(team.say("company|login|GRANT|b").starts_with("ok|company|pass|imported|"));
+}

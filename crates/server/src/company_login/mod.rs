@@ -1,0 +1,90 @@
+//! The requests to the OpenID Connect provider of the company login. [`documents`] checks its answers.
+//!
+//! An ID token is taken only from the token endpoint, over TLS and without redirects. By section 3.1.3.7 of OpenID Connect Core, that
+//! replaces the check of its signature.
+
+mod documents;
+
+use std::cell::RefCell;
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use chat::{CompanyIdentity, Grant};
+use http_body_util::Full;
+use hyper::{Request, Response, StatusCode};
+use jiff::Timestamp;
+use rustls::pki_types::CertificateDer;
+
+use crate::config::LoginConfig;
+use crate::outbound::{HttpClient, with_causes};
+use documents::Endpoints;
+
+/// The time limit of one request. Two must fit into the 20 seconds for which the web client waits.
+const REQUEST_MAX: Duration = Duration::from_secs(8);
+/// This is short, so that a person is told of the provider's outage, and not sent to an error page.
+const DISCOVERY_KEPT: Duration = Duration::from_secs(5);
+
+/// Why the provider has not vouched for anybody. No text has a secret.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub enum ProviderError {
+    /// It has not answered, or has reported a failure of its own.
+    #[error("the provider cannot be reached: {0}")]
+    Unavailable(String),
+    /// It has refused a code, with this error code of OAuth.
+    #[error("the provider has refused the sign-in ({0}); start again, and tell the operator if that does not help")]
+    Refused(String),
+    /// Its answer does not fit the settings.
+    #[error("{0}")]
+    Invalid(String),
+}
+
+/// A client of the provider.
+pub struct Provider {
+    config: LoginConfig,
+    client: HttpClient,
+    discovered: RefCell<Option<(Instant, Endpoints)>>,
+}
+
+impl Provider {
+    /// Creates a client that trusts `authorities` in addition to those of the system. It sends nothing yet.
+    #[must_use]
+    pub fn new(config: LoginConfig, authorities: Vec<CertificateDer<'static>>) -> Self {
+        Self { config, client: HttpClient::from_env(authorities), discovered: RefCell::default() }
+    }
+
+    /// Returns the URL at which a sign-in begins.
+    pub async fn page(&self) -> Result<String, ProviderError> {
+        Ok(self.discover().await?.page(&self.config))
+    }
+
+    /// Redeems a code. The secret is read each time, so a new one needs no restart.
+    pub async fn identify(&self, grant: &Grant) -> Result<CompanyIdentity, ProviderError> {
+        let secret = self.config.read_secret().map_err(ProviderError::Invalid)?;
+        let response = self.fetch(self.discover().await?.token_request(&self.config, &secret, grant)).await?;
+        documents::read_identity(&self.config, &response, grant.verifier.as_str(), Timestamp::now().as_second())
+    }
+
+    async fn discover(&self) -> Result<Endpoints, ProviderError> {
+        if let Some((_, endpoints)) = self.discovered.borrow().clone().filter(|(at, _)| at.elapsed() < DISCOVERY_KEPT) {
+            return Ok(endpoints);
+        }
+        let url = format!("{}/.well-known/openid-configuration", self.config.issuer.trim_end_matches('/'));
+        let endpoints = Endpoints::read(&self.config, &self.fetch(Request::get(url).body(Full::default())).await?)?;
+        self.discovered.replace(Some((Instant::now(), endpoints.clone())));
+        Ok(endpoints)
+    }
+
+    async fn fetch(
+        &self,
+        request: hyper::http::Result<Request<Full<Bytes>>>,
+    ) -> Result<Response<Bytes>, ProviderError> {
+        let request = request.map_err(|error| ProviderError::Invalid(error.to_string()))?;
+        let is_failure = |status: StatusCode| status.is_server_error() || status == StatusCode::TOO_MANY_REQUESTS;
+        Err(ProviderError::Unavailable(match tokio::time::timeout(REQUEST_MAX, self.client.fetch(request)).await {
+            Ok(Ok(response)) if !is_failure(response.status()) => return Ok(response),
+            Ok(Ok(response)) => format!("it answers {}", response.status()),
+            Ok(Err(error)) => with_causes(&*error),
+            Err(_) => format!("no answer within {} s", REQUEST_MAX.as_secs()),
+        }))
+    }
+}
