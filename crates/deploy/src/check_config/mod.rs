@@ -2,6 +2,7 @@
 
 mod findings;
 mod firewall;
+mod login;
 mod online;
 mod replica;
 
@@ -27,7 +28,7 @@ pub struct CheckConfigArgs {
     #[arg(long)]
     pub print: bool,
     /// Also test the running cluster from this machine: DNS names, blocked ports, round trips, clocks, certificates, members,
-    /// firewall rules, push services and paging
+    /// firewall rules, push services, paging and the company login
     #[arg(long, conflicts_with = "print")]
     pub online: bool,
     /// With --online, reach the hosts' private ports and firewall rules through a prefix such as 'ssh {host}'. It is remembered [default:
@@ -93,7 +94,7 @@ pub(crate) fn warnings(file: &Path, config: &Config) -> Result<Vec<String>, Fail
     let warnings = warnings.chain(config.oncall.warning()).chain(config.oncall.watchdog_problem());
     let warnings =
         warnings.chain(config.oncall.services().into_iter().filter_map(|service| service.read_token().err()));
-    Ok(warnings.chain(config.push_contact_warning()).collect())
+    Ok(warnings.chain(config.push_contact_warning()).chain(login::warnings(config)).collect())
 }
 
 /// Returns a warning if the program in the setting `key` cannot be started. Without this check, the problem would show up only in the

@@ -1,6 +1,6 @@
 //! `plainsong check-config --online`: tests DNS, firewalls, clocks, certificates and outside services from this machine.
 //!
-//! It connects only to the replicas' hosts, the push services and the certificate authority that the config names. Other names, and
+//! It connects only to the replicas' hosts, and to the outside services that the config names. Other names, and
 //! whatever addresses they have, are only looked up.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,8 +21,8 @@ use tokio::net::lookup_host;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::findings::{self, Finding, Level};
-use super::firewall;
 use super::replica::Checker;
+use super::{firewall, login};
 use crate::status;
 
 /// The time limit for a DNS lookup, and for a connection to an outside service.
@@ -47,6 +47,7 @@ pub(super) async fn run(file: &Path, config: &Config, via: Option<&str>) -> Resu
     let (mut found, services) = tokio::join!(check_cluster_until_settled(&checker), check_services(config));
     found.extend(firewall::check(file, config, via).await?);
     found.extend(services?);
+    found.extend(login::check(config).await?);
     output::print(&found.iter().map(|finding| output::column(&finding.to_string()) + "\n").collect::<String>())?;
     match found.iter().filter(|finding| matches!(finding.0, Level::Pending | Level::Problem)).count() {
         0 => Ok(()),

@@ -108,6 +108,7 @@ pub(super) fn apply(
     if !args.yes && !args.force {
         review.confirm_removals(&targets)?;
         paging::confirm_removal(&targets, config)?;
+        review::confirm_login_change(&targets, &reports, config)?;
     }
     let verdict = VerdictBefore::read(&targets, &reports, config)?;
     edits.write(file)?;

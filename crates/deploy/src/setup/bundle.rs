@@ -172,7 +172,7 @@ impl Bundle {
         let mut changed = Vec::new();
         let secret_file =
             Config::load(file).map_or_else(|_| file.with_file_name("secret"), |config| config.secret_file);
-        let oncall = Config::load(file).map(|config| config.oncall).unwrap_or_default();
+        let installed = Config::load(file).unwrap_or_default();
         for (path, text) in others.chain(self.get(CONFIG_FILE).map(|text| (file.to_owned(), text))) {
             let before = fs::read(&path).ok();
             if before.as_deref() == Some(text.as_bytes()) {
@@ -186,7 +186,7 @@ impl Bundle {
                 continue;
             }
             let is_edited_by_hand = path != secret_file
-                && oncall.token_files().all(|token| *token != path)
+                && installed.token_files().all(|token| *token != path)
                 && !text.contains("-----BEGIN ");
             if let Some(before) = before.filter(|before| is_edited_by_hand && !is_packaged_default(before)) {
                 write_private(&path.with_added_extension("old"), &before)?;

@@ -204,7 +204,7 @@ fn check_files(file: &Path, config: &Config, id: u16, bundle: &Bundle) -> Result
     }
     let keys = config.tls.iter().flat_map(|tls| [&tls.cert, &tls.key, &tls.ca]);
     let keys = keys.chain(config.acme.iter().map(|acme| &acme.account_key)).chain([&config.secret_file]);
-    let keys = keys.chain(config.oncall.token_files());
+    let keys = keys.chain(config.token_files());
     let mut keys = keys.filter(|path| !path.as_os_str().is_empty()).map(|path| installed(path));
     if let Some(missing) = keys.find(|path| !is_copied(path) && !path.exists()) {
         let rule = "only files in the config's directory are copied, and a certificate only if it names this host";

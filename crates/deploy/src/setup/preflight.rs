@@ -95,6 +95,12 @@ pub(super) fn check_files(file: &Path, config: &Config) -> Result<(), Failure> {
         service.token_file = service.token_file.and_then(|path| Some(file.with_file_name(sibling_name(file, &path)?)));
         service.read_token().map_err(|why| Failure::new(Exit::Config, why))?;
     }
+    if let Some(mut login) = config.login.clone()
+        && let Some(name) = sibling_name(file, &login.client_secret_file)
+    {
+        login.client_secret_file = file.with_file_name(name);
+        login.read_secret().map_err(|why| Failure::new(Exit::Config, why))?;
+    }
     let mut oncall = config.oncall.clone();
     oncall.watchdog_url_file =
         sibling_name(file, &oncall.watchdog_url_file).map(|name| file.with_file_name(name)).unwrap_or_default();

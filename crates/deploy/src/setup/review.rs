@@ -7,9 +7,10 @@ use std::path::Path;
 use chat::comma_separated;
 use plainsong_command::output::{self, confirm};
 use plainsong_command::report::Report;
+use plainsong_command::settings_diff::parse_unchecked;
 use plainsong_command::{Exit, Failure};
 use plainsong_replica::replica::cluster::health::CONFIG_DETAIL;
-use plainsong_server::config::{BACKUP_FILE, FIREWALL_FILE};
+use plainsong_server::config::{BACKUP_FILE, Config, FIREWALL_FILE};
 
 use super::bundle::{Bundle, CONFIG_FILE};
 use super::record::{self, Items, Knowledge, Record};
@@ -154,6 +155,20 @@ impl<'a> Review<'a> {
             output::print_stderr(&format!("warning: this copy cannot note what it has applied: {failure}"));
         }
     }
+}
+
+/// Asks before a change of the company login with which the linked accounts may no longer be recognised.
+pub(super) fn confirm_login_change(targets: &[Target<'_>], reports: &[Report], config: &Config) -> Result<(), Failure> {
+    let registration = |config: &Config| config.login.clone().map(|login| (login.issuer, login.client_id));
+    let in_force =
+        |target| registration(&parse_unchecked(files_in_force(target, targets, reports)?.get(CONFIG_FILE)?)?);
+    if targets.iter().filter_map(in_force).all(|before| Some(before) == registration(config)) {
+        return Ok(());
+    }
+    output::print_stderr(
+        "this removes or replaces the company login: linked people may need a reset link to sign in again",
+    );
+    confirm("yes", false)
 }
 
 /// Returns the files with which a host's replica has last run, or `None` if it has not run, or they are unknown.
