@@ -231,6 +231,8 @@ type Shell = {
   exchange(requests: Fields[]): Promise<Reply[]>;
   /** Whether the server has said that people cannot create accounts by themselves. */
   isSignUpClosed?: boolean;
+  /** The name of the company login, if there is one. */
+  provider?: string;
 };
 /** The browser's part of Web Push. `subscribe` takes the key of the cluster, and gives the fields of the request `push`. */
 type Pusher = {
@@ -283,8 +285,8 @@ type Page = { [id: string]: Row; problem: Row & { timer?: number } } & {
   manual: HTMLTemplateElement;
   more: HTMLDetailsElement;
 } & Record<'name' | 'password' | 'open' | 'query' | 'file' | 'broadcast', HTMLInputElement> &
-  Record<'open' | 'message', { oninput(): void }> &
-  Record<'in' | 'up' | 'notify' | 'testpush' | 'asfile', HTMLButtonElement> &
+  Record<'open' | 'message', { oninput(event?: Event): void }> &
+  Record<'in' | 'up' | 'company' | 'notify' | 'testpush' | 'asfile', HTMLButtonElement> &
   Record<'room' | 'account' | 'picture', HTMLDialogElement> &
   Record<'sign' | 'say' | 'find' | 'seek', HTMLFormElement>;
 

@@ -1,6 +1,7 @@
 // @ts-check
 // The dialogs that create links, and the one that shows them.
 
+import { passwordField } from '../login/password-field.js';
 import { fetchCommonAddress } from '../connection/addresses.js';
 import { inside } from '../connection/wire.js';
 import { addressOfLink } from '../login/redemption.js';
@@ -19,12 +20,12 @@ const LIFETIMES = [
 const USES_MAX = 1000;
 const ROOMS_MAX = 20;
 
-/** Shows a new link, or a list with one in each line. Closing the dialog removes it from the page. @param {string} title @param {string} note @param {string} link */
-function showLink(title, note, link) {
+/** Shows a new link or ticket, or a list with one in each line. Closing the dialog removes it from the page. @param {string} title @param {string} note @param {string} link */
+export function showOnce(title, note, link, kind = 'Link') {
   const isList = link.includes('\t');
   const input = isList ? el('textarea', { className: 'welcome-links', rows: 8 }) : el('input', { autocomplete: 'off' });
   Object.assign(input, { value: link, readOnly: true, onfocus: () => input.select() });
-  const label = isList ? 'List' : 'Link';
+  const label = isList ? 'List' : kind;
   const row = labelControl(label, input);
   const status = el('p', { className: 'hint', role: 'status' });
   const copy = button(`Copy ${label.toLowerCase()}`, { className: 'main' });
@@ -50,8 +51,7 @@ function showLink(title, note, link) {
   copy.focus();
 }
 
-const passwordField = () =>
-  textField('Your password', { type: 'password', autocomplete: 'current-password' }, 'Creating a link needs your password.');
+const PASSWORD_HINT = 'Creating a link needs your password.';
 
 /** Offers the rooms that the admin can see. @param {Talk} talk @param {string[]} chosen */
 function roomsField(talk, chosen) {
@@ -78,22 +78,22 @@ export function askForInvitation(talk, created, proposed = [], people = 1) {
   const lifetime = el('select', {}, ...LIFETIMES.map(([value, text]) => el('option', { value, selected: value === '7d' }, text)));
   const uses = textField('Number of people', { type: 'number', value: `${people}`, min: '1', max: `${USES_MAX}`, required: true });
   const rooms = roomsField(talk, proposed);
-  const password = passwordField();
+  const password = passwordField(talk, ['invitation', proposed, people], PASSWORD_HINT);
   const parts = [el('div', { className: 'pair' }, labelControl('Expires after', lifetime), uses.row), rooms.row, password.row];
   showRequestForm('Invite people', 'Create link', parts, async (dialog) => {
     const chosen = rooms.read();
     const count = uses.input.valueAsNumber;
     if (chosen.length > ROOMS_MAX) return `Choose at most ${ROOMS_MAX} rooms.`;
     const [{ token, problem }, address] = await Promise.all([
-      createLink(talk, password.input.value, 'invite', [lifetime.value, count, ...chosen]),
+      createLink(talk, password.read(), 'invite', [lifetime.value, count, ...chosen]),
       fetchCommonAddress(),
     ]);
-    password.input.value = '';
+    password.clear();
     if (!token) return problem;
     created();
     if (!dialog.open) return '';
     dialog.close();
-    showLink(
+    showOnce(
       'Invitation link',
       `Anyone who has this link can join, until ${count === 1 ? 'one person has' : `${count} people have`} done so.`,
       addressOfLink(address, token),
@@ -111,18 +111,15 @@ export function askForReset(talk, name, created) {
     `Whoever opens this link gets the account ${who}, with its direct messages and private rooms. Give it only to its owner.`,
   );
   const note = el('p', { className: 'hint' }, `Using the link signs ${who} out on all devices, and ${who} sees that you made it.`);
-  const password = passwordField();
+  const password = passwordField(talk, ['reset', name], PASSWORD_HINT);
   showRequestForm(`Reset the password of ${name}`, 'Create link', [warning, note, password.row], async (dialog) => {
-    const [{ token, problem }, address] = await Promise.all([
-      createLink(talk, password.input.value, 'reset', [name]),
-      fetchCommonAddress(),
-    ]);
-    password.input.value = '';
+    const [{ token, problem }, address] = await Promise.all([createLink(talk, password.read(), 'reset', [name]), fetchCommonAddress()]);
+    password.clear();
     if (!token) return problem;
     created();
     if (!dialog.open) return '';
     dialog.close();
-    showLink(
+    showOnce(
       `Reset link for ${name}`,
       `This link works once, within a day, and gives the account ${who} to whoever opens it.`,
       addressOfLink(address, token),
@@ -140,13 +137,10 @@ export function askForWelcome(talk, names, done) {
     'Whoever opens a welcome link gets its account, with its direct messages and private rooms. Give it only to its owner.',
   );
   const note = el('p', { className: 'hint' }, 'A link works once, within 14 days, and replaces an earlier one for the same person.');
-  const password = passwordField();
+  const password = passwordField(talk, ['welcome', names], PASSWORD_HINT);
   showRequestForm(title, names.length > 1 ? 'Create links' : 'Create link', [warning, note, password.row], async (dialog) => {
-    const [{ created, problem }, address] = await Promise.all([
-      createWelcomeLinks(talk, password.input.value, names),
-      fetchCommonAddress(),
-    ]);
-    password.input.value = '';
+    const [{ created, problem }, address] = await Promise.all([createWelcomeLinks(talk, password.read(), names), fetchCommonAddress()]);
+    password.clear();
     if (!created.length) return problem;
     done();
     // The links are shown even after *Cancel*, because the list counts them as handed out.
@@ -154,7 +148,7 @@ export function askForWelcome(talk, names, done) {
     if (!talk.profile.isAdmin) return '';
     const lines = created.map(({ name, token }) => `${names.length > 1 ? `${name}\t` : ''}${addressOfLink(address, token)}`);
     const failure = problem && `${counting(names.length - created.length, 'link is', 'links are')} missing. ${problem} `;
-    showLink(
+    showOnce(
       title,
       names.length > 1 ? `${failure}Send each person only their own line of this list.` : `Send this link to ${inside(names[0])}.`,
       lines.join('\n'),

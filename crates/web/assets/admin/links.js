@@ -1,19 +1,16 @@
 // @ts-check
 // Creates, lists and revokes invitations, welcome links and reset links. Pure.
 
-import { isPassword } from '../connection/wire.js';
-import { isTicket } from '../login/ending.js';
+import { PASSWORD_REFUSALS, exchangeWithPassword, isLinked } from '../login/with-password.js';
 import { explain, submit } from '../people/requests.js';
 
 /** A link is requested at most this often while the outcome is unknown. */
 const ATTEMPTS_MAX = 3;
 /** One connection asks for this many welcome links, which even distant replicas answer in time. */
 const WELCOME_BATCH = 20;
-const WRONG_PASSWORD = 'Your password is wrong.';
 /** @type {Texts} */
 const REFUSALS = {
-  WRONG_PASSWORD,
-  SLOW_DOWN: 'There were too many attempts. Wait a moment, and try again.',
+  ...PASSWORD_REFUSALS,
   UNKNOWN: 'The servers did not confirm it. Try again.',
 };
 
@@ -36,8 +33,7 @@ export const revokeLink = async (talk, id) => (await submit(talk, ['admin', 'rev
 
 /** Checks that links can be asked for now, and fetches the existing ones. @param {Talk} talk @param {string} password @returns {ReturnType<typeof listLinks>} */
 async function prepare(talk, password) {
-  if (!password || !isPassword(password) || isTicket(password))
-    return { links: [], problem: password ? WRONG_PASSWORD : 'Type your password.' };
+  if (!password && !isLinked(talk)) return { links: [], problem: 'Type your password.' };
   if (!talk.isIn || !talk.hasQuorum) return { links: [], problem: 'Links cannot be created while the servers are out of reach.' };
   return listLinks(talk);
 }
@@ -57,10 +53,14 @@ export async function createWelcomeLinks(talk, password, names) {
   // `FORBIDDEN` concerns one person, who may have signed in meanwhile.
   for (let at = 0; at < names.length && refusals.every(({ code }) => code === 'FORBIDDEN'); at += WELCOME_BATCH) {
     const batch = names.slice(at, at + WELCOME_BATCH);
-    const [login, ...replies] = await talk.shell.exchange([['login', me, password], ...batch.map((name) => ['admin', 'welcome', name])]);
+    const replies = await exchangeWithPassword(
+      talk,
+      password,
+      batch.map((name) => ['admin', 'welcome', name]),
+    );
     for (const [index, reply] of replies.entries()) {
       if (reply.fields) created.push({ name: batch[index], id: reply.fields[3], token: reply.fields[4] });
-      else refusals.push(login.code ? login : reply);
+      else refusals.push(reply);
     }
   }
   if (refusals.some(({ code }) => code === 'UNKNOWN') && talk.me === me)
@@ -85,11 +85,7 @@ export async function createLink(talk, password, kind, args) {
   let reply = { code: 'UNKNOWN', data: [] };
   let unknownOutcomes = 0;
   while (reply.code === 'UNKNOWN' && unknownOutcomes < ATTEMPTS_MAX) {
-    const [login, created] = await talk.shell.exchange([
-      ['login', me, password],
-      ['admin', kind, ...args],
-    ]);
-    reply = login.code ? login : created;
+    [reply] = await exchangeWithPassword(talk, password, [['admin', kind, ...args]]);
     if (reply.code === 'UNKNOWN') unknownOutcomes++;
   }
   const [, , , id, token] = reply.fields ?? [];

@@ -8,7 +8,7 @@ import { askForWelcome } from './link-forms.js';
 import { listLinks } from './links.js';
 import { listNewcomers } from './moderation.js';
 
-const EXPLANATION = 'With a welcome link, they choose a password and find their history. An invitation would give them a second account.';
+const EXPLANATION = 'With a welcome link, they sign in and find their history. An invitation would give them a second account.';
 
 /** @param {Talk} talk @param {Acts} acts @returns {AdminTab} */
 export function makeNewcomersTab(talk, { changed }) {

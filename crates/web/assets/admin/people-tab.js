@@ -20,6 +20,11 @@ export function makePeopleTab(talk, { changed, fail }) {
   });
   const list = el('ul', { className: 'entries', ariaLabel: 'People' });
   const status = el('p', { className: 'hint', role: 'status' }, 'Loading…');
+  const caution = el(
+    'p',
+    { className: 'caution', hidden: true },
+    'No admin has a password. While the company login is down, only the operator can let a new device in.',
+  );
   const more = button('Show more people', { hidden: true, onclick: () => load(next) });
   /** @type {string[]} */
   let names = [];
@@ -36,6 +41,12 @@ export function makePeopleTab(talk, { changed, fail }) {
     next = page.next;
     put(status, page.problem || (names.length || next ? '' : 'Nobody has this name.'));
     changed();
+  }
+
+  /** @param {string} name */
+  function describeLogin(name) {
+    const { provider } = talk.shell;
+    return talk.traits.has(name, 'company') ? `signs in with ${provider ?? 'a company login'}` : provider && 'still has a password';
   }
 
   /** @param {string} name */
@@ -66,7 +77,12 @@ export function makePeopleTab(talk, { changed, fail }) {
     const kind = talk.traits.isBot(name) ? 'bot' : talk.traits.has(name, 'newcomer') && 'never signed in';
     put(
       text.lastChild,
-      [person.isAdmin && 'admin', kind, person.isSuspended && 'suspended', person.pausedUntil > Date.now() && 'paused']
+      [
+        person.isAdmin && 'admin',
+        kind || describeLogin(name),
+        person.isSuspended && 'suspended',
+        person.pausedUntil > Date.now() && 'paused',
+      ]
         .filter(Boolean)
         .join(' · '),
     );
@@ -85,6 +101,8 @@ export function makePeopleTab(talk, { changed, fail }) {
       updateRow,
     );
     more.hidden = !next;
+    const admins = next || field.value ? [] : names.filter((name) => talk.people.get(name).isAdmin);
+    caution.hidden = !admins.length || !admins.every((name) => talk.traits.has(name, 'company'));
   }
-  return { element: el('div', {}, field, list, status, more), load, draw };
+  return { element: el('div', {}, field, caution, list, status, more), load, draw };
 }

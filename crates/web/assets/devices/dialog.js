@@ -1,13 +1,15 @@
 // @ts-check
 // The dialog that lists the account's devices, and signs one out.
 
+import { passwordField } from '../login/password-field.js';
 import { inside } from '../connection/wire.js';
-import { requestWithPassword } from '../login/with-password.js';
+import { isLinked, requestWithPassword } from '../login/with-password.js';
 import { query } from '../oncall/requests.js';
 import { showDialog } from '../views/dialogs.js';
 import { button, el, put, sync } from '../views/dom.js';
 import { showRequestForm, textField } from '../views/forms.js';
 import { LAST_WAY_WARNING, describeUse, labelFor, listDevices, nameOf } from './devices.js';
+import { askForTicket } from './new-ticket.js';
 
 /** @typedef {import('./devices.js').Device} Device */
 
@@ -21,13 +23,13 @@ function askToRemove(talk, device, reload) {
     : 'It is disconnected at once, and gets no more messages or notifications. A monitor or bot that uses this login stops working.';
   const parts = [el('p', {}, effect)];
   if (device.isLast) parts.push(el('p', { className: 'caution' }, LAST_WAY_WARNING));
-  const password = textField('Your password', { type: 'password', autocomplete: 'current-password' });
+  const password = passwordField(talk, ['devices']);
   showRequestForm(
     `${action} ${inside(nameOf(device))}?`,
     device.isLast ? `${action} anyway` : action,
     [...parts, password.row],
     async () => {
-      const { problem } = await requestWithPassword(talk, password.input.value, [
+      const { problem } = await requestWithPassword(talk, password.read(), [
         'device',
         'remove',
         device.id,
@@ -59,7 +61,7 @@ export async function openDevices(talk) {
   /** Resolves with the devices, unless they cannot be listed. */
   async function load() {
     const { devices, problem } = await listDevices(talk);
-    put(status, problem || NOT_LISTED);
+    put(status, problem || (isLinked(talk) ? '' : NOT_LISTED));
     if (problem) return undefined;
     sync(
       list,
@@ -82,7 +84,8 @@ export async function openDevices(talk) {
     );
   }
 
-  showDialog('wide devices', 'Your devices', list, status);
+  const add = button('Add a terminal or IRC client', { hidden: !talk.shell.provider, onclick: () => askForTicket(talk, load) });
+  showDialog('wide devices', 'Your devices', list, status, add);
   // In a cluster that was upgraded, the first label makes it store labels and uses.
   if ((await load())?.some(({ isOwn, label }) => isOwn && !label)) {
     await query(talk, ['device', 'label', labelFor(navigator.userAgent)]);

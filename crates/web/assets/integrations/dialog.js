@@ -1,6 +1,7 @@
 // @ts-check
 // The dialogs that list the integrations of a room, and that add one.
 
+import { passwordField } from '../login/password-field.js';
 import { fetchCommonAddress } from '../connection/addresses.js';
 import { asName, inside } from '../connection/wire.js';
 import { submit } from '../people/requests.js';
@@ -55,11 +56,7 @@ export function openAddIntegration(talk, room, chosen = 'alertmanager', closed =
   const purpose = el('select');
   const nameHint = 'It posts under this name. Give each installation or job its own. To replace a key, use the same name again.';
   const name = textField('Name', { required: true, autocapitalize: 'none', spellcheck: false }, nameHint);
-  const password = textField(
-    'Your password',
-    { type: 'password', autocomplete: 'current-password' },
-    'Creating a key needs your password.',
-  );
+  const password = passwordField(talk, ['integration', room, chosen], 'Creating a key needs your password.');
   /** @type {string[]} */
   let usedNames = [];
 
@@ -86,7 +83,7 @@ export function openAddIntegration(talk, room, chosen = 'alertmanager', closed =
     await suggesting;
     const program = KINDS[kind.value];
     const wanted = { room, purpose: program.purposes[purpose.selectedIndex], name: asName(name.input.value) };
-    const { id = '', key, problem } = await createKey(talk, password.input.value, room, wanted.purpose, wanted.name);
+    const { id = '', key, problem } = await createKey(talk, password.read(), room, wanted.purpose, wanted.name);
     if (!key) return problem;
     const setup = { ...wanted, id, key, ...(await addresses) };
     // After *Cancel*, nobody would ever see the key.

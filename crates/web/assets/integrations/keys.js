@@ -1,8 +1,8 @@
 // @ts-check
 // Creates, lists and revokes the integration keys of a room.
 
-import { isPassword, sentence } from '../connection/wire.js';
-import { isTicket } from '../login/ending.js';
+import { sentence } from '../connection/wire.js';
+import { PASSWORD_REFUSALS, exchangeWithPassword } from '../login/with-password.js';
 import { NEEDS_UPGRADE, explain, submit } from '../people/requests.js';
 
 /** @typedef {'page' | 'post' | 'calendar'} Purpose */
@@ -17,10 +17,9 @@ const ATTEMPTS_MAX = 3;
 const ATTEMPT_PAUSE = 1000;
 /** @type {Texts} */
 const REFUSALS = {
-  WRONG_PASSWORD: 'Your password is wrong.',
+  ...PASSWORD_REFUSALS,
   NAME_TAKEN: 'An account has this name, or it is reserved. Choose another one.',
   FORBIDDEN: 'Only the owner of the room, or an admin in it, can manage its integrations.',
-  SLOW_DOWN: 'There were too many attempts. Wait a moment, and try again.',
   UNKNOWN: 'The servers did not confirm it. Try again.',
 };
 
@@ -54,7 +53,6 @@ export async function revokeKey(talk, room, id) {
  */
 export async function createKey(talk, password, room, purpose, name) {
   if (!name) return { problem: sentence('BAD_NAME') };
-  if (!isPassword(password) || isTicket(password)) return { problem: REFUSALS.WRONG_PASSWORD };
   if (!talk.isIn || !talk.hasQuorum) return { problem: 'Keys cannot be created while the servers are out of reach.' };
   const { me } = talk;
   const before = await listKeys(talk, room);
@@ -64,11 +62,7 @@ export async function createKey(talk, password, room, purpose, name) {
   let mayHaveLostKey = false;
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
     if (attempt) await new Promise((resolve) => setTimeout(resolve, ATTEMPT_PAUSE));
-    const [login, created] = await talk.shell.exchange([
-      ['login', me, password],
-      ['integration', room, 'create', purpose, name],
-    ]);
-    reply = login.code ? login : created;
+    [reply] = await exchangeWithPassword(talk, password, [['integration', room, 'create', purpose, name]]);
     mayHaveLostKey ||= reply.code === 'UNKNOWN';
     if (reply.code !== 'UNKNOWN' && reply.code !== 'UPGRADING') break;
   }

@@ -3,12 +3,15 @@
 
 import { CHECKLIST_OWNER } from '../admin/checklist.js';
 import { isExposed } from '../connection/exposure.js';
-import { addressOf, inside } from '../connection/wire.js';
+import { addressOf, asName, inside, sentence } from '../connection/wire.js';
 import { asDisplayName, checkDisplayName } from '../people/names.js';
+import { NEEDS_UPGRADE } from '../people/requests.js';
 import { $, button, el, isTouch, put } from '../views/dom.js';
 import { onSubmit, textField } from '../views/forms.js';
+import { askCompany } from './company-flow.js';
 import { PASSWORD_HINT } from './new-password.js';
 import { setUpNotificationOffer } from './notification-offer.js';
+import { goToProvider, learnWaysIn } from './provider.js';
 import { Redemption, createsAccount, tokenIn } from './redemption.js';
 
 const ROOM_LIST = new Intl.ListFormat('en-GB');
@@ -34,15 +37,16 @@ function describeLink({ kind, by, rooms, name }) {
   if (kind === 'reset')
     return `The admin ${inside(by)} made this link for the account ${inside(name)}. A new password signs the account out on all devices.`;
   if (kind === 'welcome')
-    return `The admin ${inside(by)} made this link for your account ${inside(name)}. Choose a password, and you will find your rooms and messages.`;
+    return `The admin ${inside(by)} made this link for your account ${inside(name)}. Your rooms and messages are waiting there.`;
   return `${inside(by)} invites you to ${rooms.length ? ROOM_LIST.format(rooms.map(inside)) : 'this team'}.`;
 }
 
 /**
  * Returns the function that draws the page, and tells whether it is shown. Call this before anything else reads the page's address.
  * @param {Talk} talk @param {Connection} connection @param {{ changed(): void, signOut(): void }} acts
+ * @param {import('./company-flow.js').Callback} [callback]
  */
-export function setUpLinkPage(talk, connection, { changed, signOut }) {
+export function setUpLinkPage(talk, connection, { changed, signOut }, callback) {
   const content = el('div');
   const signedIn = el('p', { className: 'hint' });
   const leave = button('', { onclick: () => (hasRooms() && !talk.login.account ? acceptAfterLogin() : close()) });
@@ -110,7 +114,7 @@ export function setUpLinkPage(talk, connection, { changed, signOut }) {
   async function check(redemption) {
     content.replaceChildren(el('h1', {}, 'Plainsong'), el('p', { role: 'status' }, 'Checking the link…'));
     changed();
-    await redemption.describe();
+    await Promise.all([redemption.describe(), learnWaysIn(talk)]);
     show(redemption);
   }
 
@@ -150,18 +154,50 @@ export function setUpLinkPage(talk, connection, { changed, signOut }) {
     const password = textField(hasAccount ? 'New password' : 'Password', { type: 'password', autocomplete: 'new-password' }, PASSWORD_HINT);
     const warning = isExposed(location) ? el('p', { className: 'error', role: 'alert' }, `${$('exposed').textContent}`) : '';
     const error = el('p', { className: 'error', role: 'alert' });
-    const submit = el('button', { className: 'main' }, hasAccount ? 'Set password' : 'Create account');
+    const submit = el('button', { className: 'main' });
+    /** @param {boolean} isOn */
+    function useProvider(isOn) {
+      password.row.hidden = isOn;
+      put(submit, isOn ? `Sign in with ${talk.shell.provider}` : hasAccount ? 'Set password' : 'Create account');
+    }
+    useProvider(Boolean(talk.shell.provider) && ['invite', 'welcome'].includes(link.kind));
     const form = el('form', {}, warning, name.row, hasAccount ? '' : display.row, password.row, error, submit);
     onSubmit(form, submit, error, async () => {
       const displayName = asDisplayName(display.input.value);
       const secret = password.input.value;
       if (checkDisplayName(displayName)) return checkDisplayName(displayName);
+      if (password.row.hidden) {
+        const problem = await redeemThroughProvider(redemption.token, link, name.input.value, displayName);
+        useProvider(problem !== NEEDS_UPGRADE);
+        return problem === NEEDS_UPGRADE ? `${problem} Choose a password for now.` : problem;
+      }
       const result = await redemption.redeem(name.input.value, secret);
       if (result.name && redemption === current) enter(link, result.name, secret, displayName);
       else if (!redemption.link) show(redemption);
       return result.problem;
     });
+    if (callback?.purpose?.token === redemption.token) {
+      name.input.value = callback.purpose.account ?? '';
+      display.input.value = callback.purpose.displayName ?? '';
+      form.dispatchEvent(new Event('submit'));
+    }
     return form;
+  }
+
+  /**
+   * Goes to the provider or, after the return from there, uses the link. Resolves with the reason if that has failed.
+   * @param {string} token @param {NonNullable<Redemption['link']>} link @param {string} typedName @param {string} displayName
+   */
+  async function redeemThroughProvider(token, link, typedName, displayName) {
+    const account = asName(typedName.trim().replace(/^@/, ''));
+    if (!account || account.startsWith('#')) return typedName.trim() ? sentence('BAD_NAME') : 'Choose an account name.';
+    if (callback?.purpose?.token !== token) return goToProvider(talk, { kind: 'redeem', token, account, displayName });
+    const { grant, problem } = callback;
+    callback = undefined;
+    if (problem) return problem;
+    const reply = await askCompany(async () => (await talk.shell.exchange([['company', 'redeem', token, account, ...grant]]))[0]);
+    if (reply.fields) enter(link, reply.fields[3], reply.fields[4], displayName);
+    return reply.problem;
   }
 
   /** Signs in to the link's account, and opens its first room. @param {NonNullable<Redemption['link']>} link @param {string} name @param {string} password @param {string} displayName */

@@ -10,6 +10,7 @@ import { saved } from '../store/recent-messages.js';
 import { take } from '../store/left.js';
 import { explainRefusal } from '../store/rooms.js';
 import { sha256 } from './sha256.js';
+import { storePass } from './with-password.js';
 import { sentence } from '../connection/wire.js';
 
 export class Login {
@@ -100,6 +101,7 @@ export class Login {
     }
     Object.assign(login, { op: 'login', isUnsure: false, isKnown: true, name: fields?.[2] });
     this.speakFor(login.name);
+    if (login.secret.startsWith('ticket-pass-')) storePass(talk, login.secret);
     talk.isIn = talk.hasQuorum = true;
     talk.shell.served();
     talk.catchUp();
@@ -153,6 +155,8 @@ export class Login {
    * @param {string} why
    */
   out(why) {
+    // A device that was signed out must not get back in with it.
+    this.talk.tab.set('pass');
     this.talk.forget();
     this.talk.shell.ended(why);
   }

@@ -21,7 +21,7 @@ export class Traits {
     this.talk = talk;
   }
 
-  /** Whether an account is known to have a trait. @param {string} name @param {'bot' | 'program' | 'alias' | 'newcomer'} trait */
+  /** Whether an account is known to have a trait. @param {string} name @param {'bot' | 'program' | 'alias' | 'newcomer' | 'company'} trait */
   has(name, trait) {
     const entry = this.cache.get(name);
     if (!entry || this.talk.now - entry.fetchedAt >= FRESH_FOR) this.refresh([name]);

@@ -1,6 +1,7 @@
 // @ts-check
 // What the phone guide shows for one method: the steps that set it up and test it, and the forms that confirm and remove it.
 
+import { passwordField } from '../login/password-field.js';
 import { LAST_WAY_WARNING, listDevices } from '../devices/devices.js';
 import { copyBox } from '../integrations/recipe-view.js';
 import { button, el, put } from '../views/dom.js';
@@ -36,14 +37,14 @@ const step = (title, ...parts) => el('li', {}, el('h3', {}, title), ...parts);
 
 /**
  * Makes a form that needs the password. What `send` resolves with replaces the form, unless that is a problem.
- * @param {string} action @param {Node[]} parts @param {(password: string) => Promise<string | Node[]>} send
+ * @param {Talk} talk @param {string} action @param {Node[]} parts @param {(password: string) => Promise<string | Node[]>} send
  */
-function passwordForm(action, parts, send) {
-  const password = textField('Your password', { type: 'password', autocomplete: 'current-password' });
+function passwordForm(talk, action, parts, send) {
+  const password = passwordField(talk, ['phones']);
   const [submit, error] = [el('button', {}, action), el('p', { className: 'error', role: 'alert' })];
   const form = el('form', {}, ...parts, password.row, error, submit);
   onSubmit(form, submit, error, async () => {
-    const result = await send(password.input.value);
+    const result = await send(password.read());
     if (typeof result === 'string') return result;
     const shown = el('div', { tabIndex: -1 }, ...result);
     form.replaceWith(shown);
@@ -58,7 +59,7 @@ function topicStep({ talk, onChange }, exists) {
   let hasTopic = exists;
   return step(
     'Subscribe to your topic',
-    passwordForm(exists ? 'Show my topic' : 'Create my topic', [], async (password) => {
+    passwordForm(talk, exists ? 'Show my topic' : 'Create my topic', [], async (password) => {
       const { problem } = hasTopic ? { problem: '' } : await askWithPassword(talk, password, 'ntfy');
       if (problem) return problem;
       hasTopic = true;
@@ -99,7 +100,7 @@ function topicStep({ talk, onChange }, exists) {
 /** @param {Guide} guide @returns {HTMLFormElement} */
 function keyForm(guide) {
   const key = textField('User key', { required: true, autocapitalize: 'none', spellcheck: false }, 'The app shows it in its settings.');
-  return passwordForm('Save key', [key.row], async (password) => {
+  return passwordForm(guide.talk, 'Save key', [key.row], async (password) => {
     const typed = key.input.value.trim();
     if (!/^[A-Za-z0-9]{30}$/.test(typed)) return 'A user key has 30 letters and digits.';
     const { problem } = await askWithPassword(guide.talk, password, 'pushover', typed);
@@ -184,7 +185,7 @@ export function makeRemoval(guide) {
   listDevices(guide.talk).then(({ devices }) =>
     put(warning, devices.some(({ id, isLast }) => id === guide.method && isLast) ? LAST_WAY_WARNING : ''),
   );
-  const form = passwordForm('Remove', [el('p', {}, 'This phone will get no more pages.'), warning], async (password) => {
+  const form = passwordForm(guide.talk, 'Remove', [el('p', {}, 'This phone will get no more pages.'), warning], async (password) => {
     const { problem } = await askWithPassword(guide.talk, password, 'remove', guide.method);
     if (!problem) guide.onDone();
     return problem || [];
@@ -195,18 +196,23 @@ export function makeRemoval(guide) {
 /** @param {Guide} guide */
 export function makeConfirmation(guide) {
   const { talk, method, onDone } = guide;
-  const form = passwordForm('Confirm', [el('p', {}, 'Whoever knew your old password could have added this phone.')], async (password) => {
-    const { contacts, problem } = parseContacts(await askWithPassword(talk, password));
-    const address = contacts.get(method)?.address;
-    if (!address) return problem || 'This phone was removed meanwhile.';
-    const [submit, error] = [el('button', { className: 'main' }, 'It is mine'), el('p', { className: 'error', role: 'alert' })];
-    const check = el('form', {}, el('p', {}, 'Is this your phone? Check that your app shows ', el('code', {}, address)), error, submit);
-    onSubmit(check, submit, error, async () => {
-      const reply = await askWithPassword(talk, password, 'confirm', method);
-      if (!reply.problem) onDone();
-      return reply.problem;
-    });
-    return [check];
-  });
+  const form = passwordForm(
+    guide.talk,
+    'Confirm',
+    [el('p', {}, 'Whoever knew your old password could have added this phone.')],
+    async (password) => {
+      const { contacts, problem } = parseContacts(await askWithPassword(talk, password));
+      const address = contacts.get(method)?.address;
+      if (!address) return problem || 'This phone was removed meanwhile.';
+      const [submit, error] = [el('button', { className: 'main' }, 'It is mine'), el('p', { className: 'error', role: 'alert' })];
+      const check = el('form', {}, el('p', {}, 'Is this your phone? Check that your app shows ', el('code', {}, address)), error, submit);
+      onSubmit(check, submit, error, async () => {
+        const reply = await askWithPassword(talk, password, 'confirm', method);
+        if (!reply.problem) onDone();
+        return reply.problem;
+      });
+      return [check];
+    },
+  );
   return [form, foldButton('Cancel', guide)];
 }

@@ -9,7 +9,9 @@ import { setUpAdmin } from '../admin/panel.js';
 import { setUpFiles } from '../attachments/files.js';
 import { setUpClusterWatch } from '../cluster/watch.js';
 import { addressOf, asName, chatOf, messageIn, nameIn } from '../connection/wire.js';
+import { setUpCompanyLogin } from '../login/company.js';
 import { setUpLinkPage } from '../login/link-page.js';
+import { takeCallback } from '../login/provider.js';
 import { setUpAway } from '../login/sign-out-elsewhere.js';
 import { canNotify } from '../notifications/browser-push.js';
 import { Notes } from '../notifications/notes.js';
@@ -40,8 +42,9 @@ export function setUpApp(talk, connection, changed) {
   const { link } = connection;
   const drawTheme = setUpTheme(keep, changed);
   addIcons();
+  const callback = takeCallback(talk);
   // This comes before the router, which would take the token of a link for the name of a room.
-  const drawLinkPage = setUpLinkPage(talk, connection, { changed, signOut });
+  const drawLinkPage = setUpLinkPage(talk, connection, { changed, signOut }, callback);
   /** A chat was opened, and its message field gets the focus as soon as it is drawn. */
   let wantsFocus = false;
   const router = setUpRouter(talk, {
@@ -95,10 +98,12 @@ export function setUpApp(talk, connection, changed) {
   const threadMessage = setUpMessage(talk, threadPane, tab, { ...acts, sent: sentInThread }, files, erase);
   const drawThread = setUpThreadPanel(talk, () => router.goToThread());
   const away = setUpAway(talk, link, changed);
+  const drawCompanyLogin = setUpCompanyLogin(talk, connection, acts, callback);
   const drawGate = setUpSignIn(talk, connection, acts);
 
   function draw() {
     drawTheme();
+    drawCompanyLogin();
     const isLink = drawLinkPage();
     const isApp = !isLink && Boolean(talk.login.account?.isKnown);
     const isGate = !isLink && !isApp;

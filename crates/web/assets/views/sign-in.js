@@ -1,7 +1,6 @@
 // @ts-check
 // The form for signing in and signing up.
 
-import { fetchHeaders } from '../connection/addresses.js';
 import { isExposed } from '../connection/exposure.js';
 import { asName, isPassword, sentence } from '../connection/wire.js';
 import { isTicket } from '../login/ending.js';
@@ -19,7 +18,7 @@ export function setUpSignIn(talk, connection, acts) {
     if (!name || name.startsWith('#')) why = $('name').value.trim() ? sentence('BAD_NAME') : 'Type your name first.';
     else if (isNew && !password) why = 'Choose a password, too.';
     else if (isNew) why = checkNewPassword(password);
-    else if (!isPassword(password) || password.startsWith('ticket-')) why = 'This password is not allowed.';
+    else if (!isPassword(password) || (isTicket(password) && !talk.shell.provider)) why = 'This password is not allowed.';
     $('why').textContent = why;
     if (why) return (why.includes('password') ? $('password') : $('name')).focus();
     connection.signIn(op, name, password);
@@ -33,16 +32,8 @@ export function setUpSignIn(talk, connection, acts) {
   $('up').onclick = () => sign('create');
   $('stop').onclick = acts.signOut;
 
-  let hasAsked = false;
-  async function askWhetherClosed() {
-    hasAsked = true;
-    talk.shell.isSignUpClosed = (await fetchHeaders()).get('plainsong-signup') === 'closed';
-    acts.changed();
-  }
-
   return function draw() {
     const isBusy = Boolean(talk.login.account);
-    if (!hasAsked) askWhetherClosed();
     $('up').hidden = Boolean(talk.shell.isSignUpClosed);
     if ($('up').hidden) put($('newhere'), 'New here? Ask an admin of your team for a link.');
     $('in').disabled = $('up').disabled = isBusy;

@@ -1,0 +1,105 @@
+// @ts-check
+// The buttons of the company login, and what follows a return from its provider. `link-page.js` handles the return for a link.
+
+import { askForInvitation, askForReset, askForWelcome } from '../admin/link-forms.js';
+import { inside } from '../connection/wire.js';
+import { openDevices } from '../devices/dialog.js';
+import { askForTicket } from '../devices/new-ticket.js';
+import { openAddIntegration } from '../integrations/dialog.js';
+import { openPhoneGuide } from '../phones/guide.js';
+import { $, all, el, put } from '../views/dom.js';
+import { showRequestForm } from '../views/forms.js';
+import { askCompany } from './company-flow.js';
+import { passwordField } from './password-field.js';
+import { goToProvider, learnWaysIn, providerName } from './provider.js';
+import { PASSWORD_REFUSALS, currentPass, exchangeWithPassword, isLinked, requestWithPassword, storePass } from './with-password.js';
+
+/** @typedef {import('./company-flow.js').Callback} Callback */
+
+/** Returns the function that draws the buttons. @param {Talk} talk @param {Connection} connection @param {Acts} acts @param {Callback} [callback] */
+export function setUpCompanyLogin(talk, connection, { changed, fail }, callback) {
+  /** @type {Record<string, (...args: any[]) => unknown>} */
+  const dialogs = {
+    devices: () => openDevices(talk),
+    ticket: () => askForTicket(talk, changed),
+    phones: () => openPhoneGuide(talk),
+    integration: (room, kind) => openAddIntegration(talk, room, kind),
+    invitation: (rooms, people) => askForInvitation(talk, changed, rooms, people),
+    reset: (name) => askForReset(talk, name, changed),
+    welcome: (names) => askForWelcome(talk, names, changed),
+    signOut: askToSignOutEverywhere,
+  };
+  let waiting = callback?.purpose?.kind === 'redeem' ? undefined : callback;
+  const tell = (/** @type {string} */ text) => (talk.me ? fail(text) : put($('why'), text));
+
+  /** @param {Callback} returned */
+  async function finish({ purpose, grant, problem }) {
+    if (!purpose || problem) return tell(problem);
+    if ((purpose.account ?? '') !== talk.me) return tell('The account in this browser has changed meanwhile. Start again.');
+    if (purpose.kind === 'link') return askToLink(grant);
+    $('company').disabled = true;
+    const reply = await askCompany(async () => (await talk.shell.exchange([['company', 'login', ...grant]]))[0]);
+    $('company').disabled = false;
+    if (!reply.fields) return tell(reply.problem);
+    const [, , , name, pass] = reply.fields;
+    if (!purpose.dialog) return connection.signIn('login', name, pass);
+    if (name !== talk.me) return tell(`That company account is linked to ${inside(name)}, and you are signed in as ${inside(talk.me)}.`);
+    storePass(talk, pass);
+    const [dialog, ...args] = purpose.dialog;
+    dialogs[dialog](...args);
+  }
+
+  /** The password is asked for only now, because it must not be stored. @param {string[]} grant */
+  function askToLink(grant) {
+    const { me } = talk;
+    const password = passwordField(talk, ['devices']);
+    const note = el('p', {}, 'Your password then stops working. Your devices, phones and calendar link stay.');
+    showRequestForm(`Link ${inside(me)} to ${providerName(talk)}`, 'Link account', [note, password.row], async (dialog) => {
+      const send = async () => (await exchangeWithPassword(talk, password.read(), [['company', 'link', ...grant]]))[0];
+      const { fields, problem } = await askCompany(send, PASSWORD_REFUSALS);
+      if (!fields) return problem;
+      dialog.close();
+      storePass(talk, fields[4]);
+      talk.traits.refresh([me]);
+      // An account that had no password has lost its tickets.
+      if (!password.read()) connection.signIn('login', me, fields[4]);
+      fail(`You now sign in with ${providerName(talk)}.`);
+      return '';
+    });
+  }
+
+  function askToSignOutEverywhere() {
+    const password = passwordField(talk, ['signOut']);
+    const note = `All your devices, this one too, get no notifications or pages until you sign in on them again. Your phones must be confirmed again. If a device was stolen, first end its session at ${providerName(talk)}.`;
+    showRequestForm('Sign out everywhere?', 'Sign out everywhere', [el('p', {}, note), password.row], async () => {
+      const { problem } = await requestWithPassword(talk, password.read(), ['company', 'signout']);
+      if (!problem) talk.login.signOut();
+      return problem;
+    });
+  }
+
+  $('company').onclick = async () => tell(await goToProvider(talk, { kind: 'login' }));
+  $('linkcompany').onclick = async () => {
+    $('account').close();
+    if (isLinked(talk)) askToSignOutEverywhere();
+    else tell(await goToProvider(talk, { kind: 'link', account: talk.me }));
+  };
+  learnWaysIn(talk);
+
+  return function draw() {
+    const { provider } = talk.shell;
+    const linked = Boolean(talk.me) && isLinked(talk);
+    $('company').hidden = !provider;
+    put($('company'), provider ? `Sign in with ${provider}` : '');
+    $('in').classList.toggle('main', !provider);
+    $('newpassword').hidden = linked;
+    $('linkcompany').hidden = !provider;
+    put($('linkcompany'), provider && talk.me ? (linked ? 'Sign out everywhere' : `Link ${talk.me} to ${provider}`) : '');
+    if (linked) for (const row of all('.needs-pass')) row.hidden = Boolean(currentPass(talk));
+    // A stored login comes first, because the dialogs need its rooms.
+    if (waiting && (!talk.login.account || talk.chats.isListed)) {
+      finish(waiting);
+      waiting = undefined;
+    }
+  };
+}

@@ -1,0 +1,60 @@
+// @ts-check
+// Leaves this page for the provider of the company login, and notices the return.
+
+import { fetchHeaders } from '../connection/addresses.js';
+import { startWorker } from '../notifications/browser-push.js';
+import { askCompany, authorizationUrl, readCallback } from './company-flow.js';
+
+/** Unlike the tab's other keys, this one belongs to no account. */
+const STORED_ATTEMPT = 'plainsong-company';
+const WORKER_WAIT = 5000;
+
+/** @param {Talk} talk */
+export const providerName = (talk) => talk.shell.provider || 'your company';
+
+/** Asks how people get into this cluster. @param {Talk} talk */
+export async function learnWaysIn({ shell }) {
+  let headers = await fetchHeaders();
+  // The stored page remembers what a host that is down has last said.
+  if (!headers.has('plainsong-files')) headers = (await globalThis.caches?.match('./').catch(() => undefined))?.headers ?? headers;
+  shell.isSignUpClosed = headers.get('plainsong-signup') === 'closed';
+  shell.provider = decodeURIComponent(headers.get('plainsong-login') ?? '') || shell.provider;
+  shell.changed();
+}
+
+/** Goes to the provider, or resolves with the reason why not. @param {Talk} talk @param {import('./company-flow.js').Purpose} purpose */
+export async function goToProvider({ shell }, purpose) {
+  const uri = `${location.origin}/`;
+  const { fields, problem } = await askCompany(async () => {
+    const [status, start] = await shell.exchange([['status'], ['company', 'start', uri]]);
+    if (!status.code) shell.learned(status.data.filter(([word, , kind]) => word === 'door' && kind === 'web').map((door) => door[3]));
+    return start;
+  });
+  if (!fields) return problem;
+  // With the other addresses and a copy of the page, the return also works if this host dies meanwhile.
+  await Promise.race([startWorker().catch(() => {}), new Promise((resolve) => setTimeout(resolve, WORKER_WAIT))]);
+  const random = () => shell.key() + shell.key() + shell.key();
+  const attempt = { purpose, state: random(), verifier: random(), uri, hash: location.hash };
+  try {
+    sessionStorage.setItem(STORED_ATTEMPT, JSON.stringify({ ...attempt, provider: shell.provider }));
+  } catch {
+    return 'Allow this site to store data, and try again.';
+  }
+  location.assign(authorizationUrl(fields[3], attempt));
+  return '';
+}
+
+/** Takes the provider's answer out of the address, once. Call this before anything else reads the address. @param {Talk} talk */
+export function takeCallback({ shell }) {
+  let attempt = null;
+  try {
+    attempt = JSON.parse(`${sessionStorage.getItem(STORED_ATTEMPT)}`);
+    sessionStorage.removeItem(STORED_ATTEMPT);
+  } catch {
+    // Then no sign-in has begun here.
+  }
+  const callback = readCallback(location.search, attempt);
+  if (callback) history.replaceState(null, '', location.pathname + (attempt?.hash ?? ''));
+  shell.provider = attempt?.provider;
+  return callback;
+}
