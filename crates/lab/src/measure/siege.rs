@@ -101,7 +101,11 @@ fn run_attack(attack: &'static Attack, program: &Path, args: &Args) -> anyhow::R
     let acme = format!("acme: {{ accept_terms: true, account_key: {key:?}, directory: 'https://{push_service}/' }}");
     let token_file = keys.path().join("token");
     std::fs::write(&token_file, "t".repeat(30))?;
+    let login = format!(
+        "login: {{ name: X, issuer: 'https://{push_service}', client_id: x, client_secret_file: {token_file:?} }}"
+    );
     let extra = [
+        attack.login.then_some(login),
         attack.pushes.then_some(push),
         attack.acme.then_some(acme),
         (attack.probe == Probe::Pages).then(|| paging_probe::config(push_service, &token_file)),

@@ -31,29 +31,31 @@ pub struct Attack {
     pub pushes: bool,
     /// Whether the replicas have an `http_port`, and automatic certificates from an authority that is down.
     pub acme: bool,
+    /// Whether the cluster has a company login, whose provider is down.
+    pub login: bool,
 }
 
 /// An attack without additional bounds.
 const fn plain(name: &'static str, run: fn(&mut AttackContext) -> anyhow::Result<()>) -> Attack {
-    Attack { name, run, probe: Probe::None, bounds: &[], pushes: false, acme: false }
+    Attack { name, run, probe: Probe::None, bounds: &[], pushes: false, acme: false, login: false }
 }
 
 /// An attack during which no alert may be refused.
 const fn beside_alerts(name: &'static str, run: fn(&mut AttackContext) -> anyhow::Result<()>) -> Attack {
     let bounds = &[("alerts", AtLeast(1.0)), ("alerts_refused", AtMost(0.0))];
-    Attack { name, run, probe: Probe::Alerts, bounds, pushes: false, acme: false }
+    Attack { name, run, probe: Probe::Alerts, bounds, pushes: false, acme: false, login: false }
 }
 
 /// An attack during which the incidents of an honest team must be paged promptly.
 const fn beside_pages(name: &'static str, run: fn(&mut AttackContext) -> anyhow::Result<()>) -> Attack {
     let bounds = &[("pages_failed", AtMost(0.0)), ("page_max_ms", AtMost(PAGE_MS_MAX))];
-    Attack { name, run, probe: Probe::Pages, bounds, pushes: false, acme: false }
+    Attack { name, run, probe: Probe::Pages, bounds, pushes: false, acme: false, login: false }
 }
 
 /// An attack at the IRC port, next to an honest user there.
 const fn at_irc(name: &'static str, run: fn(&mut AttackContext) -> anyhow::Result<()>) -> Attack {
     let bounds = &[("irc_p999_ms", AtMost(WAIT_MS_MAX)), ("irc_lines", AtLeast(1.0))];
-    Attack { name, run, probe: Probe::IrcUser, bounds, pushes: false, acme: false }
+    Attack { name, run, probe: Probe::IrcUser, bounds, pushes: false, acme: false, login: false }
 }
 
 /// An attack at the IRC port with connections that never read, next to an honest user there.
@@ -129,6 +131,7 @@ pub const ATTACKS: &[Attack] = &[
     beside_alerts("slow-uploads", web::slow_uploads),
     beside_alerts("downloads", web::downloads),
     beside_alerts("alerts", web::alerts),
+    Attack { login: true, ..beside_alerts("company", people::company) },
     Attack { acme: true, ..plain("challenges", web::challenges) },
     Attack { acme: true, ..plain("slow-challenges", web::slow_challenges) },
     beside_pages("triggers", oncall::triggers),

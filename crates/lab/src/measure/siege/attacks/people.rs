@@ -91,6 +91,14 @@ pub fn links(context: &mut AttackContext) -> anyhow::Result<()> {
     })
 }
 
+/// Without a login, begins company logins, and guesses codes and passes.
+pub fn company(context: &mut AttackContext) -> anyhow::Result<()> {
+    create_login_accounts(context)?;
+    let uri = format!("http://{}/", context.at.web[0]);
+    let lines = pipelined(&format!("company|start|{uri}\ncompany|login|{uri}|verifier|code\nlogin|eve|ticket-pass-0"));
+    attack_all_replicas(context, 200, |_, _| Next::Send(lines.clone()))
+}
+
 /// Creates accounts with an invitation that has leaked. Each costs a password hash.
 pub fn invitations(context: &mut AttackContext) -> anyhow::Result<()> {
     create_login_accounts(context)?;
