@@ -220,6 +220,12 @@ fn no_answer_or_mention_is_missed_among_threads_and_unread_messages() {
 }
 
 #[test]
+#[ignore = "needs Chromium and Gitea"]
+fn a_team_signs_in_through_two_real_providers() {
+    browse("company-login.mjs");
+}
+
+#[test]
 #[ignore = "needs the previous release, Chromium and nginx"]
 fn web_clients_keep_working_behind_nginx_while_the_cluster_is_upgraded() {
     browse("upgrade.mjs");

@@ -1,0 +1,149 @@
+// A team signs in through each of two real providers, while a replica dies and the provider goes down.
+
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { mkdtempSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { test } from 'node:test';
+
+import { Client } from '../push/client.mjs';
+import { startCluster } from './cluster.mjs';
+import { makeCertificates, startGitea, startOidcProvider } from './providers.mjs';
+import { PASSWORD, WITHIN, box, browser, button, sign, until } from './real.mjs';
+
+for (const [name, start] of [
+  ['Gitea', startGitea],
+  ['Example ID', startOidcProvider],
+]) {
+  test(`people link their accounts and sign in with ${name}`, async (t) => {
+    const folder = mkdtempSync(join(tmpdir(), 'plainsong-provider-'));
+    makeCertificates(folder);
+    let provider;
+    let uris;
+    const { cluster, addMember, end } = await startCluster(3, async (prepared) => {
+      uris = prepared.replicas.map(({ web }) => `http://127.0.0.1:${web}/`);
+      provider = await start(folder, uris);
+      writeFileSync(join(folder, 'secret'), `${provider.client_secret}\r\n`);
+      const login = { name, issuer: provider.issuer, client_id: provider.client_id, client_secret_file: join(folder, 'secret') };
+      prepared.more = { login, tls: { ca: join(folder, 'ca.pem') } };
+    });
+    t.after(async () => {
+      provider.stop();
+      await end();
+      rmSync(folder, { recursive: true, force: true, maxRetries: 10 });
+    });
+    async function run(...words) {
+      const { stdout, stderr } = spawn(process.env.PLAINSONG, ['--config', join(cluster.folder, 'config.yaml'), ...words], {
+        cwd: cluster.folder,
+      });
+      return (await Promise.all([text(stdout), text(stderr)])).join('');
+    }
+    /** The lines that the browsers have sent. */
+    const sent = [];
+    async function visit(address) {
+      const context = await browser.newContext({ ignoreHTTPSErrors: true, viewport: { width: 1000, height: 700 } });
+      context.setDefaultTimeout(WITHIN);
+      const page = await context.newPage();
+      page.on('websocket', (socket) => socket.on('framesent', ({ payload }) => sent.push(payload.trim())));
+      await page.goto(address);
+      return page;
+    }
+    async function answerTo(line) {
+      const client = await Client.connect(cluster.replicas[0].port);
+      return client.ask(line).finally(() => client.close());
+    }
+    const shoot = (page, what) =>
+      process.env.PLAINSONG_SHOTS && page.screenshot({ path: join(process.env.PLAINSONG_SHOTS, `company-${what}.png`) });
+    const signInWith = (page) => button(page, `Sign in with ${name}`).click();
+
+    const checked = await run('check-config', '--online');
+    for (const part of [`ok: the provider ${name} answers`, uris.join(' '), 'anyone can still sign up'])
+      assert.ok(checked.includes(part), checked);
+    const [ann, byPassword] = [await addMember('ann'), await addMember('bob')];
+    await run('account', 'admin', 'ann');
+    await ann.ok('set|#ops|rotation|bob');
+    const calendar = `${uris[0]}users/bob/oncall.ics?key=${(await byPassword.ok('schedule|key')).at(-1)}`;
+
+    // An equal name at the provider opens no account.
+    const bob = await visit(uris[0]);
+    await signInWith(bob);
+    await provider.signIn(bob, 'bob');
+    await bob.getByText('No account here is linked').waitFor();
+    await shoot(bob, 'form');
+    await sign(bob, 'Sign in', 'bob');
+    await bob.locator('#me').click();
+    await button(bob, `Link bob to ${name}`).click();
+    await box(bob, 'Your password').fill(PASSWORD);
+    await shoot(bob, 'link');
+    await button(bob, 'Link account').click();
+    await bob.getByText(`You now sign in with ${name}.`).waitFor();
+    assert.match(await answerTo(`login|bob|${PASSWORD}`), /^err\|WRONG_PASSWORD/);
+    assert.match(await byPassword.ask('chats'), /^err\|NOT_LOGGED_IN/);
+    assert.equal((await fetch(calendar)).status, 200);
+
+    // The page's replica dies while an invited person is at the provider.
+    const zoe = await visit(`${uris[2]}#link=${(await ann.ok('admin|invite|1d|1|#ops')).at(-1)}`);
+    await box(zoe, 'Account name').fill('zoe');
+    await signInWith(zoe);
+    await zoe.waitForURL(`${provider.issuer}/**`);
+    await cluster.kill(cluster.replicas[2]);
+    await ann.ok('chats');
+    await provider.signIn(zoe, 'zoe');
+    await zoe.getByPlaceholder('Message #ops').waitFor();
+    assert.equal(new URL(zoe.url()).search, '');
+
+    // A second device gets a newer pass, so the first one must visit the provider again.
+    const second = await visit(`${uris[1]}?code=forged&state=forged`);
+    await second.getByText('did not begin in this tab').waitFor();
+    await signInWith(second);
+    await provider.signIn(second, 'bob');
+    await box(second, 'Open').waitFor();
+    await bob.locator('#me').click();
+    await button(bob, 'Show devices').click();
+    await button(bob, 'Add a terminal or IRC client').click();
+    await box(bob, 'Name of the device').fill('IRC');
+    await button(bob, 'Create ticket').click();
+    await bob.getByText('First confirm that it is you').waitFor();
+    await shoot(bob, 'confirm');
+    await Promise.all([bob.waitForEvent('load'), button(bob, `Confirm with ${name}`).click()]);
+    await box(bob, 'Name of the device').fill('IRC');
+    await button(bob, 'Create ticket').click();
+    const ticket = await box(bob, 'Ticket').inputValue();
+    await button(bob, 'Done').click();
+    assert.match(await answerTo(sent.findLast((line) => line.startsWith('company|login'))), /^err\|FORBIDDEN\|the provider has refused/);
+    await second.context().close();
+
+    const admin = await visit(uris[0]);
+    await sign(admin, 'Sign in', 'ann');
+    await button(admin, 'Admin').click();
+    await admin.getByText('admin · still has a password').waitFor();
+    await admin.getByText(`signs in with ${name}`).nth(1).waitFor();
+    await zoe.reload();
+    await zoe.locator('#me').click();
+    await button(zoe, 'Sign out everywhere').click();
+    await button(zoe, 'Sign out everywhere').click();
+    await box(zoe, 'Password').waitFor();
+
+    provider.stop();
+    await cluster.start(cluster.replicas[2]);
+    await bob.reload();
+    await ann.ok('trigger|#ops|||db1 is down');
+    await button(bob, 'Acknowledge').first().click();
+    await until('it is acknowledged', async () => (await ann.lines('incidents')).join().includes('|acknowledged|'));
+    assert.match(await answerTo(`login|bob|${ticket}`), /^ok\|login/);
+    await signInWith(zoe);
+    await zoe.getByText('Your company’s login cannot be reached').waitFor();
+
+    const secrets = sent.filter((line) => /^company\|(login|link|redeem)|ticket-pass-/.test(line)).map((line) => line.split('|').at(-1));
+    assert.ok(secrets.length > 6 && !secrets.includes('forged'));
+    const printed = [await run('log', '-i', '1'), await run('report'), ...cluster.replicas.map(({ log }) => log)];
+    const files = readdirSync(cluster.folder, { recursive: true }).map((file) => join(cluster.folder, file));
+    for (const content of [
+      ...printed,
+      ...files.filter((file) => statSync(file, { throwIfNoEntry: false })?.isFile()).map((file) => readFileSync(file)),
+    ])
+      for (const secret of [...secrets, provider.client_secret, 'eyJhbGci']) assert.ok(!content.includes(secret), secret);
+  });
+}
