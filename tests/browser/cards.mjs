@@ -133,10 +133,17 @@ test('one critical alert among 40 warnings leads the page and the banner, and a 
   assert.equal(note.actions?.at(-1)?.url, `${runbooks}/DatabaseDown`);
   for (const page of [desk, small]) {
     await page.locator('.incident').getByText(title).waitFor();
-    await page.locator('#incidents').getByText('40 × DiskFilling').waitFor();
+    await page
+      .locator('#incidents')
+      .getByText(page === desk ? '40 × DiskFilling' : '+40 more')
+      .waitFor();
+    await page.locator('#log').getByText('41 incidents: 41 triggered').waitFor();
+    assert.equal(await page.locator('#log .incident-card:visible').count(), 1);
     await page.locator('.incident [name=acknowledge]:not([aria-disabled])').waitFor();
     await look(page, 'storm');
-    await button(page, 'View all').click();
+    const top = (await page.locator('#log').boundingBox())?.y ?? NaN;
+    if (page === small) assert.ok(top <= PHONE.viewport.height / 4, `the banner and the bars take ${top} px`);
+    await page.getByText(page === desk ? 'View all' : '+40 more').click();
     await page.locator('.incident-row').first().getByText(title).click();
     await page.getByRole('list', { name: 'Labels' }).getByText('orders').waitFor();
     await look(page, 'list');
@@ -156,11 +163,13 @@ test('one critical alert among 40 warnings leads the page and the banner, and a 
   metrics.add(sample('pg_up{instance="db1",cluster="orders"} 1')).add(sample('host_up{instance="test7"} 0'));
   await phone.awaitNote('test7');
   await desk.locator('.incident').getByText('No answer to pings (test7)').waitFor();
+  await button(desk.locator('.incident'), 'More').click();
   await desk.locator('.incident').getByRole('button', { name: 'Snooze', exact: true, disabled: false }).click();
   await desk.getByLabel('Also if it resolves').check();
   await look(desk, 'snooze');
   await button(desk.getByRole('dialog'), 'Snooze').click();
   for (const page of [desk, small]) {
+    await button(page, 'Show them').click();
     await page.getByText('ann has snoozed this alert until').waitFor();
     await page.getByText('Recovered: DatabaseDown').waitFor();
     assert.doesNotMatch(await page.locator('#log').innerText(), /FIRING|RESOLVED|g0\.expr/);
@@ -170,7 +179,7 @@ test('one critical alert among 40 warnings leads the page and the banner, and a 
   assert.equal((await phone.awaitNote('db2')).title, 'HostDown: No answer to pings (db2)');
   await desk.locator('.incident').getByText('(db2)').waitFor();
   await button(desk, '1 reply').last().click();
-  await button(desk.locator('#thread'), 'Details').click();
+  await button(desk.locator('#thread'), 'More').click();
   await desk.locator('#thread').getByText('(test7)').waitFor();
   await look(desk, 'thread');
   await Promise.all([desk, small].map((page) => page.context().close()));
@@ -217,21 +226,22 @@ test('the words of any sender stay text, only web addresses become buttons, and 
     );
 
   const page = await enter('bob', '#senders');
-  const cards = page.locator('#log .incident-card');
+  await button(page, 'Show them').click();
+  const cards = page.locator('#log .incident-card:not(.storm)');
   await cards.getByRole('link', { name: 'Runbook' }).waitFor();
   assert.deepEqual(await cards.locator('.cause').allTextContents(), [markup, 'Queue is stuck', 'SlowQueries', 'Backup failed']);
-  await button(cards.first(), 'Details').click();
+  for (const card of await cards.all()) await button(card, 'More').click();
   await cards.getByRole('list', { name: 'Labels' }).getByText(markup).waitFor();
   assert.equal(await cards.locator('img').count(), 0);
   assert.deepEqual(
     await cards
-      .locator('a:not([href^="#"], [href^="/"])')
+      .locator('.card-links a, a:not([href^="#"], [href^="/"], [href^="https:"])')
       .evaluateAll((all) => all.map((link) => `${link.textContent} ${link.getAttribute('href')}`)),
     [
-      'Source https://mq.example/',
-      '<b>Logs</b> https://logs.example/?a=1|2',
-      'Source https://am.example/',
-      'Runbook https://wiki.example/backup',
+      'Source mq.example https://mq.example/',
+      '<b>Logs</b> logs.example https://logs.example/?a=1|2',
+      'Source am.example https://am.example/',
+      'Runbook wiki.example https://wiki.example/backup',
     ],
   );
   await look(page, 'senders');

@@ -163,7 +163,10 @@ test('from an empty directory to an acknowledged page, and through the loss of r
   await dialog(ann).getByLabel('Program').selectOption({ label: 'curl' });
   await submit(ann, 'Create key');
   const alert = await ann.locator('dialog.recipe pre').first().innerText();
+  const recovery = await ann.locator('dialog.recipe pre').nth(1).innerText();
   await press(ann, 'Done');
+  await sees(ann, '3 of 5 steps are done.');
+  execSync(recovery, { cwd, env, stdio: 'ignore' });
   await sees(ann, '4 of 5 steps are done.');
   await press(ann, 'Page me');
   await phone.tap(await phone.awaitNote('Test page'));

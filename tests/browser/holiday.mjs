@@ -123,15 +123,14 @@ for (const { device, room, names, options } of TEAMS) {
     await press(page.locator('.whole').filter({ hasText: third }).first());
     await press(button(page, 'Plan maintenance'));
     await press(button(dialog(), 'Plan'));
-    await dialog().getByRole('list', { name: 'Pages held' }).waitFor();
-    await dialog().getByRole('heading', { name: 'Timeline' }).scrollIntoViewIfNeeded();
+    await page.getByRole('list', { name: 'Pages held' }).waitFor();
+    await page.getByRole('heading', { name: 'Timeline' }).scrollIntoViewIfNeeded();
     await look('panel');
     await press(button(page, 'Set paging hours'));
     await press(button(page, 'Add a period'));
     await look('hours');
     await press(button(page, 'Save'));
-    await dialog().getByText(`Mon–Fri from 09:00 to 17:00, and Sat–Sun from 00:00 to 24:00 (${ZONE})`).waitFor();
-    await press(button(page, 'Close'));
+    await page.getByText(`Mon–Fri from 09:00 to 17:00, and Sat–Sun from 00:00 to 24:00 (${ZONE})`).waitFor();
 
     // The past stays as it was, although the new rotation says that somebody else has been on call.
     await owner.ok(`set|${room}|rotation|${second},${me}|1w|${dayFromNow(-3)}T03:00[UTC]`);
@@ -142,7 +141,7 @@ for (const { device, room, names, options } of TEAMS) {
     const [download] = await Promise.all([page.waitForEvent('download'), press(button(page, 'Download CSV'))]);
     assert.match(await readFile(await download.path(), 'utf8'), new RegExp(`^"${third}","${room}",.*,1\r$`, 'm'));
 
-    await page.goBack();
+    await page.evaluate((hash) => (location.hash = hash), room);
     await page
       .locator('#log')
       .getByRole('link', { name: /Disk 3 is full/ })

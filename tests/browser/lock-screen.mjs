@@ -31,7 +31,7 @@ const cluster = await startReplicas({ oncall: { rooms: ['#ops'], min_seconds: 1,
 after(() => Promise.all([ntfy.stop(), pushover.close(), rmSync(folder, { recursive: true })]));
 
 /** @param {Page} page */
-const dialog = (page) => page.getByRole('dialog').last();
+const dialog = (page) => page.locator('#oncallpane, dialog[open]').last();
 /** @param {Page} page @param {string} name */
 const press = (page, name) => button(dialog(page), name).click();
 /** @param {Page} page @param {string} text */
@@ -75,7 +75,6 @@ test('a phone and a monitor are connected in the browser, and one tap acknowledg
   await until('nobody is tested', async () => (await untested()) === 'ann,bob');
   await sees(ann, '#ops cannot page: no phone is set up for ann, bob.');
   await look(ann, 'cannot-page');
-  await press(ann, 'Close');
   await button(ann, 'On call').click();
   await ann.getByRole('status', { name: 'Faults of paging' }).getByText('#ops cannot page').waitFor();
   await look(ann, 'cannot-page-view');
@@ -98,7 +97,7 @@ test('a phone and a monitor are connected in the browser, and one tap acknowledg
   await look(ann, 'guide');
   await press(ann, 'Close');
   await until('only the backup is untested', async () => (await untested()) === 'bob');
-  await press(ann, 'Close');
+  await open(ann, '#ops');
 
   await openSchedule(bob);
   await sees(bob, 'No phone');

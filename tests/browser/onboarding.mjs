@@ -228,7 +228,7 @@ test('a team of six is set up with one shell command, and works in the browser',
     await open(ann, '#ops');
     await say(ann, '/page @zoe db3 is down');
     await zoe.getByText('You are being paged in #ops.').waitFor({ state: 'attached' });
-    await button(zoe, 'Resolve').click();
+    await button(zoe.locator('.incident'), 'Acknowledge').click();
     await zoe.locator('#paused').click();
     await button(zoe, 'Resume').click();
     await zoe.locator('#paused').waitFor({ state: 'hidden' });

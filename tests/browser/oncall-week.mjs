@@ -141,40 +141,43 @@ async function addToRotation({ page, room, me, second, third, newcomer, send, lo
 
 /** @param {Team} team */
 async function swapAndCover({ page, other, me, second, third, newcomer, send, look, press, type, shiftNames }) {
-  await press(dialog(page).locator('.whole').filter({ hasText: newcomer }));
+  await press(page.locator('.room-schedule .whole').filter({ hasText: newcomer }));
   await page.getByLabel('Covered by').selectOption(second);
   await page.getByLabel(`In return, ${newcomer} takes`).selectOption({ index: 1 });
   await look('swap');
   await press(button(page, 'Swap shifts'));
-  await button(page, `Remove the override of ${newcomer}`).waitFor();
+  await page.getByRole('button', { name: `Remove the swap of ${second} and ${newcomer}` }).waitFor();
   assert.deepEqual(await shiftNames(), [me, newcomer, third, second]);
   await look('panel');
-  await press(button(page, 'Close'));
+  await page.goBack();
 
   // Summer time ends during the second shift, which therefore has 169 hours.
   await send(me, `set|${other}|rotation|${me},${third}|1w|2055-10-18T09:00[Europe/Berlin]`);
   await type(`/shifts ${other}`);
-  await press(dialog(page).locator('.whole').filter({ hasText: third }).first());
+  await press(page.locator('.room-schedule .whole').filter({ hasText: third }).first());
   await press(button(page, 'Cover shift'));
-  await button(page, `Remove the override of ${me}`).waitFor();
+  await page.getByRole('button', { name: `Remove the override of ${me}` }).waitFor();
   assert.deepEqual(await send(me, `oncall|${other}`, 'override'), [[me, '2055-10-25T07:00:00.000Z', '2055-11-01T08:00:00.000Z']]);
-  await press(button(page, 'Close'));
+  await page.goBack();
 }
 
 /** @param {Team} team */
 async function answerPages({ page, other, alert, look, press, unresolved }) {
   const card = page.locator('.incident');
   await alert('db1: disk 3 is full');
-  await card.getByText('Triggered, paging you').waitFor();
+  await card.getByText('disk 3 is full').waitFor();
   await alert('replica lag is 40 s', 'warning', other);
-  await page.getByText('2 incidents need you').waitFor();
-  await card.getByRole('button', { name: 'Resolve', disabled: false }).waitFor();
+  await page
+    .getByText(/2 incidents need you|\+1 more/)
+    .filter({ visible: true })
+    .waitFor();
+  await card.getByRole('button', { name: 'Acknowledge', disabled: false }).waitFor();
   await look('paged');
   // A second tap lands on the next card at the moment when it appears.
   await page.locator('#incidentframe').evaluate((frame) => {
     new MutationObserver((_, observer) => {
       observer.disconnect();
-      frame.querySelector('[name=resolve]')?.dispatchEvent(new MouseEvent('click'));
+      frame.querySelector('[name=acknowledge]')?.dispatchEvent(new MouseEvent('click'));
     }).observe(frame, { childList: true });
   });
   await press(button(card, 'Acknowledge'));
@@ -235,7 +238,7 @@ async function clearStorm({ page, alert, look, press, unresolved }) {
   for (let pod = 1; pod < 50; pod++) await alert(`pod web-${pod} restarts`, pod % 20 ? 'warning' : 'error');
   await page.reload();
   await button(page, '50 incidents').waitFor();
-  await page.locator('#log').getByText('pod web-49 restarts').waitFor();
+  await page.locator('#log .storm').waitFor();
   const [header, log] = await Promise.all(
     ['#talk > header', '#log'].map(async (part) => (await page.locator(part).boundingBox()) ?? assert.fail(part)),
   );
@@ -276,9 +279,9 @@ async function holdPages({ page, room, other, me, newcomer, monitor, send, alert
   await press(page.getByLabel('Wed', { exact: true }));
   await look('hours');
   await press(button(page, 'Save'));
-  await dialog(page).getByText('Mon–Tue, Thu–Fri from 09:00 to 17:00 (Europe/Berlin)').waitFor();
+  await page.getByText('Mon–Tue, Thu–Fri from 09:00 to 17:00 (Europe/Berlin)').waitFor();
   assert.equal((await send(me, `oncall|${other}`, 'hours'))[0][0], 'mon-tue,thu-fri 09:00-17:00[Europe/Berlin]');
-  await press(button(page, 'Close'));
+  await press(page.getByRole('link', { name: 'All rooms' }));
 
   await press(page.locator('.whole').filter({ hasText: room }).first());
   await press(button(page, 'Start maintenance'));
@@ -286,7 +289,7 @@ async function holdPages({ page, room, other, me, newcomer, monitor, send, alert
   await button(page, 'End maintenance').waitFor();
   await page.getByText('Add an integration').scrollIntoViewIfNeeded();
   await look('settings');
-  await press(button(page, 'Close'));
+  await press(page.getByRole('link', { name: 'All rooms' }));
   await page.locator('#oncallview').getByText('Maintenance: pages are held until').waitFor();
   await look('schedule');
   await press(tab(page, 'Heartbeats'));
@@ -297,6 +300,7 @@ async function holdPages({ page, room, other, me, newcomer, monitor, send, alert
   await send(me, `override|${room}|${newcomer}||1d`);
   await openRoom();
   await alert('the shop is down');
+  await press(button(page, 'Show them'));
   await page.locator('#log').getByText('Triggered, pages held').waitFor();
   await page.locator('#oncall').getByText('Pages held until').waitFor();
   await look('held');

@@ -74,18 +74,21 @@ for (const [hand, colorScheme, where] of /** @type {const} */ ([
       [id, other].map((one) => fake.oncall.incidents.get(one)?.state),
       ['acknowledged', 'triggered'],
     );
-    await hand.press(button(card(page, id), 'Details'));
-    await hand.press(button(card(page, id), '4 more steps'));
-    await card(page, id).getByText('paged dave').waitFor();
+    // The banner of a phone is only for what pages.
+    const inRoom = page.locator('#log .incident-card');
+    await hand.press(button(inRoom, 'More'));
+    await hand.press(button(inRoom, '4 more steps'));
+    await inRoom.getByText('paged dave').waitFor();
     await look(page, 'acknowledged');
-
-    await hand.press(button(page, 'Hide this incident'));
+    if (where === 'at a desk') await hand.press(button(page, 'Hide this incident'));
     await card(page, id).waitFor({ state: 'detached' });
+
     assert.equal(await page.evaluate('window.sounds'), undefined);
     pageAccount(other, '@all');
     await until('it sounds', () => page.evaluate('window.sounds'));
-    await hand.press(card(page, other).getByRole('button', { name: 'Resolve', disabled: false }));
+    await hand.press(card(page, other).getByRole('button', { name: 'Acknowledge', disabled: false }));
     await page.locator('#incidents').waitFor({ state: 'hidden' });
+    alerts(`resolve|${other}`);
     await hand.press(button(page, '1 incident'));
     const row = page.locator('.incident-row');
     await hand.press(row.getByRole('button', { name: ALERT }));
@@ -117,7 +120,7 @@ for (const [hand, colorScheme, where] of /** @type {const} */ ([
     await dialog(page).getByText('between 60s and 366d').waitFor();
     await box(page, 'other duration').fill('90s');
     await hand.press(button(page, 'Save'));
-    await dialog(page).getByText('90 seconds').waitFor();
+    await page.getByText('90 seconds').waitFor();
     assert.deepEqual(fake.oncall.settings('#ops').rotation, ['anna,bob,carol', '1w', '2099-01-05T09:00[Europe/Berlin]']);
     assert.deepEqual(await page.locator('li:has(.warning) .name').allTextContents(), ['anna', 'carol']);
 
@@ -126,15 +129,18 @@ for (const [hand, colorScheme, where] of /** @type {const} */ ([
     await page.getByLabel('Until').fill('2098-07-01T08:00');
     await look(page, 'override');
     await hand.press(button(page, 'Add'));
-    await page.getByText('On call: carol, until Tue 1 Jul 2098 08:00').waitFor();
+    const first = page.locator('.room-schedule ol.rows > li').first();
+    await first.getByText('carol', { exact: true }).waitFor();
+    await page.getByText('1 Jul 2098 08:00').first().waitFor();
     await look(page, 'panel');
-    await hand.press(button(page, 'Remove the override of carol'));
-    await page.getByText('On call: anna, until').waitFor();
-    await button(page, 'Watch a job').scrollIntoViewIfNeeded();
+    await hand.press(page.getByRole('button', { name: /^Remove the override of .?carol/ }));
+    await first.getByText('anna', { exact: true }).waitFor();
+    await hand.press(page.getByRole('tab', { name: 'Heartbeats' }));
     await look(page, 'heartbeats');
     await hand.press(button(page, 'Remove the heartbeat backup'));
     await hand.press(button(dialog(page), 'Remove'));
     await button(page, 'Remove the heartbeat backup').waitFor({ state: 'detached' });
+    await page.goto(`${doors[0]}/#/oncall/schedule/ops`);
     await hand.press(button(page, 'Test page'));
     await seen(button(page.locator('.incident'), 'Acknowledge'));
     assert.ok([...(fake.accounts.get('anna')?.keys.values() ?? [])].some(({ line }) => line.startsWith('trigger|#ops|anna||Test page')));
@@ -177,7 +183,7 @@ test('the commands are completed, do their work, and say why they cannot', async
   await run('/page help', 'until all servers are upgraded');
   assert.equal(await box(page, 'Message').inputValue(), '/page help');
   await type(page, '/oncall');
-  await dialog(page).getByText('Only the owner of the room').waitFor();
+  await page.getByText('Only the owner of the room').waitFor();
   assert.equal(await button(page, 'Set up a rotation').count(), 0);
 });
 
@@ -193,7 +199,7 @@ test('of 1,000 incidents few are drawn, the one that pages comes first, and all 
   await seen(card(page, ids[700]).getByText('host 700 is down'));
   await until('it sounds', () => page.evaluate('window.sounds'));
   await look(page, 'storm');
-  await button(page, 'View all').tap();
+  await button(page, 'On call 1000').tap();
   const rows = page.locator('.incident-row');
   await seen(rows.first().getByText('host 700 is down'));
   assert.equal(await rows.count(), 100);

@@ -392,7 +392,7 @@ test('the line says when another person takes over, and follows handoffs and ove
   assert.equal(await line(), 'On call: ann, until Tue 12 Jan 01:00 · Backup: bob');
   now = Date.parse('2027-01-12T00:00Z');
   assert.equal(await line(), 'On call: bob, until Mon 09:00 · Backup: ann');
-  ann.talk.schedule.showPanel('#ops');
+  ann.talk.schedule.showRoom('#ops');
   await line();
   assert.deepEqual(
     ann.talk.schedule.current?.shifts.map(({ name }) => name),

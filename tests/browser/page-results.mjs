@@ -27,14 +27,20 @@ async function send(name, ...requests) {
   );
 }
 
+/** The banner of a phone has only a title, so the card in the room shows the rest. @param {Page} page */
+const mainCard = (page) => (Number(page.viewportSize()?.width) < 700 ? '#log .incident-card' : '#incidentframe');
+
 /** Waits until both the incident's card and the room's history show a text. @param {Page} page @param {string | RegExp} text */
 async function expectInBoth(page, text, selector = '*') {
-  for (const place of ['#incidentframe', '#log']) await page.locator(`${place} ${selector}`).filter({ hasText: text }).first().waitFor();
+  for (const place of [mainCard(page), '#log']) await page.locator(`${place} ${selector}`).filter({ hasText: text }).first().waitFor();
 }
 
 /** Waits until the result of a page is on the screen, and checks that it is there only once. @param {Page} page @param {string | RegExp} text @param {string} selector */
 async function expectOnce(page, text, selector) {
-  await page.locator(`#incidentframe ${selector}`).filter({ hasText: text }).waitFor();
+  await page
+    .locator(`${mainCard(page)} ${selector}`)
+    .filter({ hasText: text })
+    .waitFor();
   assert.equal(await page.getByText(text).count(), 1);
 }
 
@@ -68,7 +74,7 @@ for (const [device, options] of Object.entries(DEVICES)) {
 
     await send(carol, `trigger|${room}|||disk 3 is full`);
     // The incident ends up paging somebody else, so only a link to it shows its card.
-    const label = await page.locator('#log .card-facts a').textContent();
+    const label = await page.locator('#log .card-facts').getByText('Incident ').textContent();
     await page.evaluate((hash) => (location.hash = hash), `${room}/${label?.match(/\d+/)}`);
     await checkAcrossReload(async () => {
       await expectOnce(page, new RegExp(`page to ${anna} failed: .*status 1`), '.failure');
@@ -86,7 +92,7 @@ for (const [device, options] of Object.entries(DEVICES)) {
     await look(page, 'acknowledged');
     await send(carol, `set|${room}|ack_timeout|0`, `acknowledge|${id}`);
     await expectInBoth(page, `Acknowledged by ${carol} until resolved`);
-    await button(page.locator('.incident'), 'Resolve').click();
+    await button(page.locator(mainCard(page)), 'Resolve').click();
 
     // In a room of its own, the test page does not have to wait for the pause after the last page.
     await send(anna, `join|${room}-test`, `set|${room}-test|rotation|${anna}`);

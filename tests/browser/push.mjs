@@ -384,6 +384,8 @@ test('an on-call page rings until it is acknowledged, by a tap and a click or by
   await button(page, 'Set up a rotation').click();
   await page.getByLabel('Add a person').selectOption('lee-bot');
   await button(page, 'Save').click();
+  await button(page, 'Edit rotation').waitFor();
+  await open(page, '#lees');
   await page.getByText('On call: lee, until').waitFor();
 
   const first = await lee.trigger('disk 3 is full');

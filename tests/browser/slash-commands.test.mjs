@@ -38,7 +38,7 @@ for (const row of rows) {
       sent() {},
       showOnCall(room, names) {
         if (names) return editRotation(talk, acts, room, names);
-        talk.schedule.showPanel(room);
+        talk.schedule.showRoom(room);
         return talk.schedule.update(Date.now());
       },
     });
@@ -50,9 +50,9 @@ for (const row of rows) {
       return;
     }
     if (command.startsWith('/shifts')) {
-      // The panel first asks whether the room has a rotation.
+      // The page first asks whether the room has a rotation.
       sent.length = 0;
-      for (const line of ['rotation|ann|||5m|1h', `ok|oncall|${talk.schedule.panelRoom}|-`]) talk.heard(line, page.now);
+      for (const line of ['rotation|ann|||5m|1h', `ok|oncall|${talk.schedule.shownRoom}|-`]) talk.heard(line, page.now);
       await new Promise(setImmediate);
     }
     assert.equal(wanted.endsWith('…') ? `${sent[0]?.slice(0, wanted.length - 1)}…` : sent[0], wanted);

@@ -103,6 +103,7 @@ fn the_web_client_supports_habits_from_other_chat_programs() {
 #[ignore = "needs Chromium"]
 fn a_browser_books_a_holiday_and_swaps_a_shift() {
     browse("holiday.mjs");
+    browse("schedule-entries.mjs");
 }
 
 #[test]
