@@ -167,7 +167,7 @@ type RoomSchedule = {
   heartbeats: JobHeartbeat[];
   fetchedAt: number;
   outlook?: Outlook;
-  entries?: ScheduleEntry[];
+  entries?: ScheduleEntry[] | null;
   reach?: import('./assets/phones/reach.js').Reach;
 };
 type WeeklyPeriod = { days: string[]; from: string; until: string };

@@ -18,7 +18,7 @@ async function remove(talk, room, { id, kind, periods: [{ name }] }) {
 }
 
 /** A replica of release 0.7.0 lists only overrides, without ids. @param {RoomSchedule} schedule @returns {ScheduleEntry[]} */
-export const listEntries = ({ entries, overrides }) =>
+export const listEntries = ({ entries = [], overrides }) =>
   entries ?? overrides.map((one) => ({ id: '', kind: 'override', author: '', isOutdated: false, periods: [one] }));
 
 /** @param {Talk} talk @param {Acts} acts @param {string} room @param {ScheduleEntry} entry */
@@ -39,13 +39,17 @@ function makeRow(talk, acts, room, entry) {
 /** @param {Talk} talk @param {Acts} acts @param {string} room @param {RoomSchedule} schedule @param {string} title */
 export function entriesPart(talk, acts, room, schedule, title) {
   const entries = listEntries(schedule);
-  return part(`entries ${room}`, [entries, talk.profile.isAdmin], () =>
+  return part(`entries ${room}`, [entries, schedule.entries, talk.profile.isAdmin], () =>
     section(
       title,
       button('Add override', { onclick: () => addOverride(talk, acts, room) }),
       entries.length
         ? rowList(entries.map((entry) => makeRow(talk, acts, room, entry)))
-        : hint('An override puts somebody on call for a while, for example to cover a night.'),
+        : hint(
+            schedule.entries === undefined && schedule.overrides.length
+              ? 'They are not loaded yet.'
+              : 'An override puts somebody on call for a while, for example to cover a night.',
+          ),
     ),
   );
 }

@@ -160,7 +160,7 @@ export class Schedule {
         heartbeats: heartbeats ?? known?.heartbeats ?? [],
         reach: reach ?? known?.reach,
         outlook: outlook ?? known?.outlook,
-        entries: entries ?? known?.entries,
+        entries: entries === undefined ? known?.entries : entries,
       });
     this.version++;
     talk.shell.changed();

@@ -113,6 +113,8 @@ export async function fetchEntries(talk, room, unsaved = []) {
     if (entries.at(-1)?.id !== id) entries.push({ id, kind, author, isOutdated: state === 'outdated', periods: [] });
     entries.at(-1)?.periods.push({ ...parseShift(['', name, from, until]), replaced });
   }
+  // A replica of release 0.7.0 has no entries.
+  if (code === 'BAD_REQUEST') return null;
   return code ? undefined : entries.sort((a, b) => a.periods[0].from - b.periods[0].from);
 }
 
