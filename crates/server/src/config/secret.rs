@@ -133,7 +133,16 @@ impl Config {
             SecretSource::SecretFile(path) => path.display().to_string(),
             SecretSource::Generated(_) => return Ok(None),
         };
-        let Some(what) = weakness(without_padding(&self.read_secret()?)) else { return Ok(None) };
+        let secret = self.read_secret()?;
+        let Some(what) = weakness(without_padding(&secret)) else {
+            let advice =
+                "to read it from a file, use `secret_file` or PLAINSONG_SECRET_FILE; all replicas must change at once";
+            return Ok(misplaced(without_padding(&secret)).map(|what| {
+                format!(
+                    "{location} looks like {what}, but that text itself is the secret, and can be guessed: {advice}"
+                )
+            }));
+        };
         // With `primary-backup` there is no --join, so a blank replica may be one that the others fill.
         if joins || self.has_run_here() || self.replication == Replication::PrimaryBackup {
             return Ok(Some(format!("{location} {what}: stop all replicas, replace it with {GOOD}, and start them")));
@@ -190,6 +199,23 @@ fn weakness(secret: &str) -> Option<&'static str> {
     let mut lengths = 1..SECRET_BYTES_MIN.min(bytes.len() / 2 + 1);
     let different: HashSet<char> = secret.chars().collect();
     (different.len() < DIFFERENT_MIN || lengths.any(repeats)).then_some("repeats a few characters, and can be guessed")
+}
+
+/// Returns what a text seems to be, if it was only meant to lead to the secret. Base64 can begin with a slash too, but mixes its cases.
+fn misplaced(secret: &str) -> Option<&'static str> {
+    let has_root =
+        ["./", "../", "~/", "file:", "/run/", "/etc/", "/var/", "/home/"].iter().any(|root| secret.starts_with(root));
+    let is_lower_case_path = secret.contains('/') && !secret.contains(|char: char| char.is_uppercase() || char == '=');
+    let is_variable =
+        secret.strip_prefix('$').is_some_and(|name| name.chars().all(|char| char.is_ascii_uppercase() || char == '_'));
+    let is_enclosed = [("{{", "}}"), ("<", ">"), ("%", "%")]
+        .iter()
+        .any(|(open, close)| secret.starts_with(open) && secret.ends_with(close));
+    if is_variable || is_enclosed {
+        Some("a template that was not filled in")
+    } else {
+        (has_root || is_lower_case_path || secret.starts_with('/') && Path::new(secret).exists()).then_some("a path")
+    }
 }
 
 fn bad(path: &Path, what: impl Into<String>, advice: &'static str) -> ConfigError {
@@ -533,5 +559,25 @@ mod tests {
         let config = Config { secret: "hush".into(), ..Config::default() };
         assert!(!format!("{config:?}").contains("hush"));
         assert_eq!(&*config.secret, "hush");
+    }
+
+    #[test]
+    fn a_path_or_a_template_gets_a_warning_and_still_loads() {
+        let warning = |text: &str| {
+            Config { secret: text.into(), ..Config::default() }.secret_warning(false).expect("it is no error")
+        };
+        for text in [
+            "/run/secrets/plainsong",
+            "secrets/cluster.txt",
+            "{{ vault_secret }}",
+            "$PLAINSONG_SECRET",
+            "<put the secret here>",
+        ] {
+            assert!(
+                warning(text).is_some_and(|warning| warning.contains("secret_file") && !warning.contains(text)),
+                "{text}"
+            );
+        }
+        assert_eq!(warning("/k9Xq2/Zr8Lw0aB7nT4vYc=="), None);
     }
 }
