@@ -44,6 +44,14 @@ impl Environment {
         self.url.as_deref().map_or(Ok(()), |url| apply_url(url, config)).map_err(ConfigError::Environment)
     }
 
+    /// Returns whether strangers can reach the replica, while the config with this `text` does not say who may see names.
+    pub(super) fn hides_names(&self, text: &str) -> bool {
+        let sets_names = || {
+            serde_yaml::from_str::<serde_yaml::Value>(text).is_ok_and(|config| !config["accounts"]["names"].is_null())
+        };
+        self.url.as_deref().and_then(host_of).is_some_and(|host| is_public(&host)) && !sets_names()
+    }
+
     fn apply_secret(&self, config: &mut Config) -> Result<(), String> {
         match (&self.secret, &self.secret_file) {
             (None, None) => {}
@@ -93,10 +101,20 @@ fn apply_url(url: &str, config: &mut Config) -> Result<(), String> {
     }
     replica.web_url = Some(url.to_owned());
     replica.web_bind = Some(replica.bind.filter(IpAddr::is_unspecified).unwrap_or(Ipv4Addr::UNSPECIFIED.into()));
-    if host != "localhost" && !without_brackets(&host).parse().is_ok_and(is_loopback) {
+    if is_public(&host) {
         config.accounts.signup = Signup::Closed;
     }
     Ok(())
+}
+
+fn is_public(host: &str) -> bool {
+    host != "localhost" && !without_brackets(host).parse().is_ok_and(is_loopback)
+}
+
+/// Returns whether this process runs in the container image.
+#[must_use]
+pub fn is_in_image() -> bool {
+    env::var_os(IMAGE_VARIABLE).is_some_and(|value| !value.is_empty())
 }
 
 fn variable(name: &str) -> Result<Option<String>, ConfigError> {
@@ -192,5 +210,16 @@ mod tests {
             let error = applied(SINGLE, &environment).expect_err(cause);
             assert!(error.contains(cause) && !error.contains("9f86d081"), "{error}");
         }
+    }
+
+    #[test]
+    fn a_public_url_hides_names_unless_the_config_shows_them() {
+        let hides =
+            |url: &str, text| Environment { url: Some(url.to_owned()), ..Environment::default() }.hides_names(text);
+        assert!(hides("https://chat.example", "accounts: { signup: closed }"));
+        assert!(
+            !hides("https://chat.example", "accounts: { names: everyone }")
+                && !hides("http://localhost:8001", "cluster: a")
+        );
     }
 }

@@ -47,7 +47,7 @@ pub use built_in::{PACKAGED_FILE, default_config_path, is_built_in};
 use check::Violation;
 pub use copied_files::{COPIED_DETAIL, CopiedFiles};
 use environment::Environment;
-pub use environment::{IMAGE_VARIABLE, URL_VARIABLE};
+pub use environment::{IMAGE_VARIABLE, URL_VARIABLE, is_in_image};
 pub use error::{ConfigError, Problem, read_error_advice};
 pub use host_names::{is_host, without_brackets, without_password};
 pub use hosts::{is_behind_nat, is_local};
@@ -373,7 +373,11 @@ impl Config {
         let bytes = read(path)?;
         let bad = |problems| ConfigError::bad(path, problems);
         let (text, mut config) = Self::parse_unchecked(&bytes).map_err(bad)?;
-        Environment::read()?.apply(&mut config)?;
+        let environment = Environment::read()?;
+        environment.apply(&mut config)?;
+        if environment.hides_names(text) {
+            config.accounts.names = Audience::Members;
+        }
         let mut config = config.checked(text).map_err(bad)?;
         if is_built_in(path) {
             config.data_dir = built_in::data_dir()?;
