@@ -10,7 +10,7 @@ pub(super) fn warnings<S: Storage>(
     config: &Config,
 ) -> Result<Vec<String>, S::Error> {
     let url = |config: &Config, method| {
-        config.oncall.services().into_iter().find(|service| service.method == method).map(|service| service.url)
+        config.oncall.services().into_iter().find(|service| service.method == method).map(|service| service.public_url)
     };
     let server = |config| url(config, ContactMethod::Ntfy).map(|url| NtfyServer::at(&url));
     let mut servers = state.ntfy_servers()?.0;

@@ -69,7 +69,7 @@ pub struct PagingSetup {
     pub services: Vec<ContactMethod>,
     /// The services whose token cannot be read.
     pub unreadable_tokens: Vec<ContactMethod>,
-    /// The value of `oncall.ntfy.url`, or an empty text. It contains no `|`.
+    /// The address at which phones reach ntfy, or an empty text. It contains no `|`.
     pub ntfy_url: String,
     /// The value of `oncall.rooms`.
     pub rooms: Vec<Name>,

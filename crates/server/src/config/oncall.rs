@@ -183,8 +183,9 @@ impl OnCallConfig {
         );
         all.extend(cluster_room.iter().map(|room| format!("\ncluster_room {room}")));
         let services = self.services();
-        for PhoneService { method, url, token_file } in &services {
+        for PhoneService { method, url, public_url, token_file } in &services {
             all += &format!("\n{method} {url} {}", token_file.is_some());
+            all.extend((public_url != url).then(|| format!(" {public_url}")));
         }
         let ntfy = services.iter().find(|service| service.method == ContactMethod::Ntfy);
         PagingSetup {
@@ -193,7 +194,7 @@ impl OnCallConfig {
             command_problem: String::new(),
             services: services.iter().map(|service| service.method).collect(),
             unreadable_tokens: Vec::new(),
-            ntfy_url: ntfy.map(|ntfy| ntfy.url.clone()).unwrap_or_default(),
+            ntfy_url: ntfy.map(|ntfy| ntfy.public_url.clone()).unwrap_or_default(),
             rooms,
         }
     }

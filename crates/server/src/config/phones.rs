@@ -22,6 +22,9 @@ const TOKEN_FILE_BYTES_MAX: u64 = 4 << 10;
 pub struct ServiceConfig {
     /// The address of the server. For Pushover, an empty text means the public one.
     pub url: String,
+    /// The address at which phones reach ntfy, or an empty text if that is `url` too.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub public_url: String,
     /// The file with the operator's token, or an empty path for none.
     pub token_file: PathBuf,
 }
@@ -33,12 +36,14 @@ pub struct PhoneService {
     pub method: ContactMethod,
     /// The URL to which the paths of the API are appended.
     pub url: String,
+    /// The same for phones.
+    pub public_url: String,
     /// The file with the operator's token.
     pub token_file: Option<PathBuf>,
 }
 
 impl PhoneService {
-    pub(super) fn new(method: ContactMethod, ServiceConfig { url, token_file }: &ServiceConfig) -> Self {
+    pub(super) fn new(method: ContactMethod, ServiceConfig { url, public_url, token_file }: &ServiceConfig) -> Self {
         let url = match url.trim() {
             "" if method == ContactMethod::Pushover => PUSHOVER_URL,
             // Pushover's own documentation gives the whole URL.
@@ -46,7 +51,9 @@ impl PhoneService {
             url => url,
         };
         let token_file = (!token_file.as_os_str().is_empty()).then(|| token_file.clone());
-        Self { method, url: url.trim_end_matches('/').to_owned(), token_file }
+        let public_url = Some(public_url.trim()).filter(|given| !given.is_empty()).unwrap_or(url);
+        let [url, public_url] = [url, public_url].map(|url| url.trim_end_matches('/').to_owned());
+        Self { method, url, public_url, token_file }
     }
 
     /// Reads the token, if a file is set. The error names the setting, and not its value, which may be a pasted token.
@@ -58,12 +65,15 @@ impl PhoneService {
     pub(super) fn violations(&self) -> Vec<Violation> {
         let key = format!("oncall.{}", self.method);
         let mut found = Vec::new();
-        if parse_url(&self.url).is_none() || self.url.contains(['?', '#', '|']) || self.url.len() > URL_BYTES_MAX {
+        let is_bad = |url: &str| parse_url(url).is_none() || url.contains(['?', '#', '|']) || url.len() > URL_BYTES_MAX;
+        if let Some((name, _)) =
+            [("url", &self.url), ("public_url", &self.public_url)].into_iter().find(|(_, url)| is_bad(url))
+        {
             let advice =
                 "write the address of the server, with https:// or http://, and without a user name or a query";
             found.push(Violation::new(
-                &[&format!("{key}.url"), &key],
-                format!("`{key}.url` is missing or invalid"),
+                &[&format!("{key}.{name}"), &key],
+                format!("`{key}.{name}` is missing or invalid"),
                 advice,
             ));
         }
@@ -92,7 +102,10 @@ mod tests {
     use super::*;
 
     fn service(method: ContactMethod, url: &str, token_file: impl Into<PathBuf>) -> PhoneService {
-        PhoneService::new(method, &ServiceConfig { url: url.to_owned(), token_file: token_file.into() })
+        PhoneService::new(
+            method,
+            &ServiceConfig { url: url.to_owned(), token_file: token_file.into(), ..ServiceConfig::default() },
+        )
     }
 
     #[test]
@@ -110,6 +123,14 @@ mod tests {
         ] {
             assert_eq!(service(method, url, file).violations().len(), violations, "{method} {url}");
         }
+    }
+
+    #[test]
+    fn phones_get_the_public_url_of_ntfy() {
+        let oncall: crate::config::OnCallConfig =
+            serde_yaml::from_str("ntfy: { url: 'http://ntfy', public_url: 'https://ntfy.example/' }").expect("valid");
+        assert_eq!(oncall.services()[0].url, "http://ntfy");
+        assert_eq!(oncall.setup().ntfy_url, "https://ntfy.example");
     }
 
     #[test]

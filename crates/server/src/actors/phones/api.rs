@@ -25,6 +25,7 @@ type Built = http::Result<Request<Full<Bytes>>>;
 /// Builds the requests for one service.
 pub(super) struct Api<'a> {
     pub url: &'a str,
+    pub public_url: &'a str,
     pub token: Option<&'a str>,
     pub web_url: Option<&'a str>,
 }
@@ -64,7 +65,7 @@ impl Api<'_> {
         // With `click` or `clear`, Android would keep sounding its alarm with no notification left to dismiss.
         let mut actions = Vec::new();
         if let Some(Button { topic, token }) = button {
-            let url = format!("{}/{}", self.url, topic.as_str());
+            let url = format!("{}/{}", self.public_url, topic.as_str());
             actions
                 .push(json!({ "action": "http", "label": "Acknowledge", "method": "POST", "url": url, "body": token }));
         }

@@ -120,6 +120,7 @@ impl Caller {
         let token = service.read_token()?;
         let api = Api {
             url: &service.url,
+            public_url: &service.public_url,
             token: token.as_ref().map(|token| token.trim()),
             web_url: self.web_url.as_deref(),
         };
