@@ -35,6 +35,7 @@ async function startProxy(context) {
   const here = site
     .replace(/10\.0\.0\.(\d):8001/g, (_, id) => `127.0.0.1:${replicas[id - 1].web}`)
     .replace('443 ssl', new URL(ADDRESS).host)
+    .replace('/var/log/nginx/', '')
     .replace('$host', '$http_host')
     .replace(/ssl_certificate.*/g, '');
   const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((of) => `${of}_temp_path ${of};`).join(' ');

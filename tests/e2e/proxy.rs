@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::process::{Command, Stdio};
+use std::process::Command;
 
 use drill::{free_ports, wait_until};
 
@@ -29,6 +29,7 @@ fn web_client_and_websocket_stay_available_behind_a_proxy_while_each_replica_res
         ("10.0.0.3:8001", web(&cluster, 3).to_string()),
         // Without a certificate: what nginx does with it is not ours.
         ("listen 443 ssl;", format!("listen {at};")),
+        ("/var/log/nginx/", String::new()),
         // The test uses an address.
         ("$host;", "chat.example;".to_owned()),
         ("  ssl_certificate /etc/nginx/fullchain.pem;\n", String::new()),
@@ -39,11 +40,15 @@ fn web_client_and_websocket_stay_available_behind_a_proxy_while_each_replica_res
     }
     let temporary =
         ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map(|of| format!("{of}_temp_path {of};\n")).concat();
-    let ours = "access_log off; add_header X-Replica $upstream_addr;";
+    let ours = "access_log default.log; add_header X-Replica $upstream_addr;";
     let config = format!("daemon off; master_process off; pid pid; events {{}}\nhttp {{ {ours}\n{temporary}{site}}}\n");
     fs::write(folder.path().join("nginx.conf"), config).expect("written");
     let mut nginx = Command::new("nginx");
-    nginx.arg("-p").arg(folder.path()).args(["-c", "nginx.conf", "-e", "errors"]).stderr(Stdio::null());
+    nginx
+        .arg("-p")
+        .arg(folder.path())
+        .args(["-c", "nginx.conf", "-e", "errors"])
+        .stderr(fs::File::create(folder.path().join("stderr")).expect("created"));
     let _nginx = Killed(nginx.spawn().expect("it starts"));
     wait_until("nginx is up", PATIENCE, || std::net::TcpStream::connect(at).ok()).expect("its config is good");
 
@@ -83,10 +88,36 @@ fn web_client_and_websocket_stay_available_behind_a_proxy_while_each_replica_res
         cluster.terminate(id).expect("it ran");
         looks("while it is down");
         looks("again");
+        send_secrets(at);
         cluster.restart(id).expect("it starts");
         cluster.await_whole().expect("it votes again");
         // The page that was open is still there, unless it was at that replica: then it is told so.
         let line = open.asks("ping|still");
         assert!(line == "ok|ping|still" || line.starts_with("bye|DRAINING|"), "{line}");
+    }
+    let logs = ["plainsong.log", "default.log", "errors", "stderr"]
+        .map(|name| fs::read_to_string(folder.path().join(name)).unwrap_or_default())
+        .concat();
+    assert!(logs.contains("POST /hooks 4") && !logs.contains("hush") && !logs.contains(&team.ticket), "{logs}");
+}
+
+/// Puts the word `hush` wherever a route takes a secret, and where a mistyped URL would have one.
+fn send_secrets(at: std::net::SocketAddr) {
+    let headers = "Authorization: Basic aHVzaDpodXNo\r\nReferer: https://chat.example/?code=hush\r\n";
+    for path in [
+        "/hooks/sns/hush",
+        "/ping/hush/job",
+        "/rooms/ops?key=hush",
+        "/rooms/ops/incidents?key=hush",
+        "/users/ann?as=a&ticket=hush",
+        "/v2/enqueue?key=hush",
+        "/rooms/ops/oncall.ics?key=hush",
+        "/users/ann/oncall.ics?key=hush",
+        "/files/7?as=a&ticket=hush",
+        "/?code=hush",
+        "/hush",
+    ] {
+        get(at, path, headers);
+        post(at, path, headers, "");
     }
 }

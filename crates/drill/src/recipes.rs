@@ -97,6 +97,7 @@ pub const FAILOVER_PROXY: &str = "upstream plainsong_hosts {
 server {
   listen 127.0.0.1:8480;
   access_log off;
+  error_log stderr emerg;
   location / {
     proxy_pass https://plainsong_hosts;
     proxy_set_header Host chat.example;

@@ -15,6 +15,7 @@ function failoverProxy(hosts) {
   return `server {
   listen ${PROXY};
   access_log off;
+  error_log stderr emerg;
   recursive_error_pages on;
   proxy_intercept_errors on;
   proxy_set_header Idempotency-Key $request_id;
