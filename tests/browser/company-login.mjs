@@ -114,6 +114,14 @@ for (const [name, start] of [
     await button(bob, 'Done').click();
     assert.match(await answerTo(sent.findLast((line) => line.startsWith('company|login'))), /^err\|FORBIDDEN\|the provider has refused/);
     await second.context().close();
+    await bob.locator('#me').click();
+    await button(bob, 'Show devices').click();
+    await button(bob, 'Remove Calendar link').waitFor();
+    await button(bob, 'Sign out Chrome on Linux').click();
+    await bob.getByLabel('Also end my calendar link').check();
+    await shoot(bob, 'devices');
+    await button(bob, 'Sign out').click();
+    await until('the link has ended', async () => (await fetch(calendar)).status === 401);
 
     const admin = await visit(uris[0]);
     await sign(admin, 'Sign in', 'ann');

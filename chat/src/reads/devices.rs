@@ -1,6 +1,8 @@
 //! The query behind the `device` request.
 
-use crate::{AccountId, Contact, Feature, Storage, Subscribed, TicketDetails, TicketHash, TicketId};
+use crate::{
+    AccountId, Contact, Feature, PasswordFingerprint, Storage, Subscribed, TicketDetails, TicketHash, TicketId,
+};
 
 /// The devices of an account.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -9,6 +11,8 @@ pub struct Devices {
     pub tickets: Vec<ListedTicket>,
     /// Its phones that get pages.
     pub phones: Vec<Contact>,
+    /// Whether its calendar has a key that works.
+    pub has_calendar_key: bool,
     /// Whether the state's format stores [`TicketDetails`].
     pub has_details: bool,
 }
@@ -36,5 +40,10 @@ pub(super) fn list<S: Storage>(storage: &S, account: AccountId) -> Result<Device
     }
     let mut phones = crate::pager::current_contacts(storage, account)?;
     phones.retain(Contact::rings);
-    Ok(Devices { tickets, phones, has_details: storage.has_feature(Feature::Devices) })
+    let password =
+        storage.name_of(account)?.map_or(Ok(None), |name| storage.account(&name))?.and_then(|account| account.password);
+    let has_calendar_key = storage
+        .feed_key(account)?
+        .is_some_and(|key| key.password_fingerprint == PasswordFingerprint::of(password.as_ref()));
+    Ok(Devices { has_calendar_key, tickets, phones, has_details: storage.has_feature(Feature::Devices) })
 }

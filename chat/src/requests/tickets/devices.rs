@@ -77,6 +77,8 @@ pub enum DeviceId {
     Ticket(TicketId),
     /// The phone at this service.
     Phone(ContactMethod),
+    /// The key of the account's calendar.
+    Calendar,
 }
 
 impl DeviceId {
@@ -84,8 +86,11 @@ impl DeviceId {
     fn parse(text: &str) -> Result<Self, BadArguments> {
         let phone = ContactMethod::from_token(text).filter(|method| *method != ContactMethod::Push).map(Self::Phone);
         phone
+            .or((text == "calendar").then_some(Self::Calendar))
             .or_else(|| number::parse(text).map(|id| Self::Ticket(TicketId(id))))
-            .ok_or_else(|| BadArguments::Malformed("the id is not a number, 'ntfy' or 'pushover'".to_owned()))
+            .ok_or_else(|| {
+                BadArguments::Malformed("the id is not a number, 'ntfy', 'pushover' or 'calendar'".to_owned())
+            })
     }
 }
 
@@ -94,6 +99,7 @@ impl fmt::Display for DeviceId {
         match self {
             Self::Ticket(id) => id.0.fmt(f),
             Self::Phone(method) => method.fmt(f),
+            Self::Calendar => f.write_str("calendar"),
         }
     }
 }

@@ -9,6 +9,8 @@ import { NEEDS_UPGRADE } from '../people/requests.js';
  * @typedef {{ id: string, label: string, used: string, isOwn: boolean, isPhone: boolean, getsPages: boolean, isLast: boolean }} Device
  */
 
+/** The id under which the key of the account's calendar is listed. */
+export const CALENDAR = 'calendar';
 export const LAST_WAY_WARNING =
   'None of your other devices gets pages. Without this one, a page cannot reach you until you set up another.';
 /** The server records the use of an open connection at least this often. */
@@ -66,8 +68,9 @@ export async function listDevices(talk) {
 export const nameOf = ({ id, label, isPhone }) => (isPhone ? `Phone with ${label}` : label || `Unnamed login ${id}`);
 
 /** @param {Device} device @param {number} now */
-export function describeUse({ used, isOwn, isPhone }, now) {
+export function describeUse({ id, used, isOwn, isPhone }, now) {
   if (isOwn) return 'This device';
+  if (id === CALENDAR) return 'Shows your shifts to whoever has it';
   if (!used) return isPhone ? 'Not tested yet' : 'No use recorded yet';
   const when = new Date(used).toLocaleString('en-GB', { dateStyle: 'medium', timeStyle: 'short' });
   if (isPhone) return `Acknowledged a page on ${when}`;

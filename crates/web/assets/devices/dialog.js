@@ -5,24 +5,27 @@ import { passwordField } from '../login/password-field.js';
 import { inside } from '../connection/wire.js';
 import { isLinked, requestWithPassword } from '../login/with-password.js';
 import { query } from '../oncall/requests.js';
-import { showDialog } from '../views/dialogs.js';
+import { confirmLoss, showDialog } from '../views/dialogs.js';
 import { button, el, put, sync } from '../views/dom.js';
 import { showRequestForm, textField } from '../views/forms.js';
-import { LAST_WAY_WARNING, describeUse, labelFor, listDevices, nameOf } from './devices.js';
+import { CALENDAR, LAST_WAY_WARNING, describeUse, labelFor, listDevices, nameOf } from './devices.js';
 import { askForTicket } from './new-ticket.js';
 
 /** @typedef {import('./devices.js').Device} Device */
 
 const NOT_LISTED = 'IRC clients that log in with your password are not listed. If a lost device has your password, change it.';
 
-/** @param {Talk} talk @param {Device} device @param {() => Promise<Device[] | undefined>} reload */
-function askToRemove(talk, device, reload) {
+/** @param {Talk} talk @param {Device} device @param {() => Promise<Device[] | undefined>} reload @param {boolean} hasCalendar */
+function askToRemove(talk, device, reload, hasCalendar) {
   const action = device.isPhone ? 'Remove' : 'Sign out';
   const effect = device.isPhone
     ? 'This phone will get no more pages.'
     : 'It is disconnected at once, and gets no more messages or notifications. A monitor or bot that uses this login stops working.';
   const parts = [el('p', {}, effect)];
   if (device.isLast) parts.push(el('p', { className: 'caution' }, LAST_WAY_WARNING));
+  const endsCalendar = el('input', { type: 'checkbox' });
+  if (hasCalendar && !device.isPhone)
+    parts.push(el('p', {}, el('label', { className: 'check' }, endsCalendar, ' Also end my calendar link, which a lost device may have')));
   const password = passwordField(talk, ['devices']);
   showRequestForm(
     `${action} ${inside(nameOf(device))}?`,
@@ -35,8 +38,11 @@ function askToRemove(talk, device, reload) {
         device.id,
         ...(device.isLast ? ['anyway'] : []),
       ]);
+      // The device goes first, or it could create another link.
+      const ended = endsCalendar.checked && !problem ? await query(talk, ['device', 'remove', CALENDAR]) : undefined;
       // An attempt whose answer was lost may have removed it.
       const left = await reload();
+      if (ended?.isForNow) return 'The device is signed out, but your calendar link may still work. Remove it in the list.';
       return left?.every(({ id }) => id !== device.id) ? '' : problem;
     },
   );
@@ -58,11 +64,21 @@ export async function openDevices(talk) {
   const list = el('ul', { className: 'methods', ariaLabel: 'Devices' });
   const status = el('p', { className: 'hint', role: 'status' }, 'Loading…');
 
+  let hasCalendar = false;
+
+  async function removeCalendar() {
+    if (!(await confirmLoss('Remove the calendar link?', 'Remove', 'Calendars that use it stop updating.'))) return;
+    const { problem } = await query(talk, ['device', 'remove', CALENDAR]);
+    if (problem) put(status, problem);
+    else load();
+  }
+
   /** Resolves with the devices, unless they cannot be listed. */
   async function load() {
     const { devices, problem } = await listDevices(talk);
     put(status, problem || (isLinked(talk) ? '' : NOT_LISTED));
     if (problem) return undefined;
+    hasCalendar = devices.some(({ id }) => id === CALENDAR);
     sync(
       list,
       devices.map((device) => ({ key: device.id, device })),
@@ -75,8 +91,9 @@ export async function openDevices(talk) {
   /** @param {Row} item @param {Device} device */
   function drawRow(item, device) {
     const name = nameOf(device);
-    const label = device.isOwn ? 'Rename' : device.isPhone ? 'Remove' : 'Sign out';
-    const onclick = () => (device.isOwn ? askForLabel : askToRemove)(talk, device, load);
+    const label = device.isOwn ? 'Rename' : device.isPhone || device.id === CALENDAR ? 'Remove' : 'Sign out';
+    const onclick =
+      device.id === CALENDAR ? removeCalendar : () => (device.isOwn ? askForLabel : askToRemove)(talk, device, load, hasCalendar);
     const facts = [describeUse(device, Date.now()), device.getsPages && 'gets pages'].filter(Boolean).join(' · ');
     item.firstChild.replaceChildren(
       el('div', {}, el('b', { dir: 'auto' }, name), el('small', {}, facts)),

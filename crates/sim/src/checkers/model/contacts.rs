@@ -302,6 +302,11 @@ impl Model {
                 lines.push(format!("device|{method}|*|+|+"));
             }
         }
+        if let Some(((_, created), true)) = self.paging.calendar_keys.range((account, 0)..=(account, now)).next_back() {
+            let password =
+                |at| self.accounts[&account].passwords.iter().rfind(|(since, _)| *since <= at).map(|(_, tag)| tag);
+            lines.extend((password(*created) == password(now)).then(|| "device|calendar|*|*|+".to_owned()));
+        }
         lines.push(format!("ok|device|{}", lines.len()));
         lines
     }

@@ -256,6 +256,8 @@ pub struct Incidents {
     pub(super) duties: BTreeMap<u64, Timeline<Duty>>,
     /// The absences of all accounts, oldest first.
     pub(super) absences: Vec<super::roster::Period>,
+    /// For each change of a calendar's key: its account and its entry, and whether it has created one.
+    pub(super) calendar_keys: BTreeMap<(u64, u64), bool>,
     /// The ids of the entries that ended a hold.
     pub releases: BTreeSet<u64>,
     pub(super) notices: BTreeMap<u64, Notice>,

@@ -67,7 +67,10 @@ impl Model {
             "66" => self.change_absences(entry, me, &fields),
             "67" => self.swap(entry, me, &fields),
             "68" if fields[1] == "remove" => self.remove_entry(entry, me, fields[0], number(fields[2])),
-            "68" => Ok(Expected::Noted),
+            "68" => {
+                self.paging.calendar_keys.insert((me, entry.id), fields[1].len() == 64);
+                Ok(Expected::Noted)
+            }
             "57" if fields.len() > 2 => self.plan_maintenance(entry, me, &fields),
             "57" => self.set_maintenance(entry, me, &fields),
             "40" => self.heartbeat(entry, me, &fields),

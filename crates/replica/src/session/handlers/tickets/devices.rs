@@ -4,7 +4,7 @@ use bytes::BytesMut;
 use chat::{
     Answer, Change, Command, Contact, ContactAction, ContactChange, ContactMethod, DataLine, DeviceId, DeviceRequest,
     Devices, DisplayName, ErrCode, LabelChange, ListedTicket, Millis, OkLine, Outcome, PasswordFingerprint, Principal,
-    Query, Refusal, Reply, TicketHash,
+    Query, Refusal, Reply, ScheduleChange, TicketHash,
 };
 
 use crate::session::handlers::changes::handle_change;
@@ -94,7 +94,15 @@ pub async fn device(ctx: HandlerContext, owner: DeviceOwner, request: DeviceRequ
 
 fn listed<'a>(devices: &'a Devices, services: &[ContactMethod]) -> Vec<ListedDevice<'a>> {
     let phones = devices.phones.iter().map(|phone| ListedDevice::of_phone(phone, services));
-    devices.tickets.iter().map(ListedDevice::of_ticket).chain(phones).collect()
+    let calendar =
+        ListedDevice { id: DeviceId::Calendar, hash: None, label: "Calendar link", used: None, gets_pages: false };
+    devices
+        .tickets
+        .iter()
+        .map(ListedDevice::of_ticket)
+        .chain(phones)
+        .chain(devices.has_calendar_key.then_some(calendar))
+        .collect()
 }
 
 /// Prints the data lines, and returns the final one.
@@ -141,7 +149,7 @@ fn removal(owner: DeviceOwner, all: &[ListedDevice<'_>], id: DeviceId, is_confir
         return Err(Refusal::new(ErrCode::BadRequest, "you have no device with this id; 'device' lists your devices"));
     };
     // Otherwise a thief could sign the owner out, and silence their pages.
-    if owner.password.is_none() && !device.is_of(&owner) {
+    if owner.password.is_none() && !device.is_of(&owner) && id != DeviceId::Calendar {
         return Err(Refusal::by_ticket());
     }
     if device.is_last_paged_of(all) && !is_confirmed {
@@ -154,6 +162,9 @@ fn removal(owner: DeviceOwner, all: &[ListedDevice<'_>], id: DeviceId, is_confir
         (DeviceId::Phone(method), _, Some(password)) => {
             let change = Change::Contact(ContactChange { method, action: ContactAction::Remove(password) });
             Command::Change { principal, key: None, change }
+        }
+        (DeviceId::Calendar, ..) => {
+            Command::Change { principal, key: None, change: Change::Schedule(Box::new(ScheduleChange::FeedKey(None))) }
         }
         _ => unreachable!("a ticket has a hash, and a phone needs the password"),
     })
