@@ -86,8 +86,13 @@ pub fn backup(args: &BackupArgs, config: &Path) -> Result<(), Failure> {
     if let Some(keep) = args.keep {
         let has_missing_file =
             |old: &Path| missing.iter().any(|(hash, _)| old.join("files").join(hash.to_string()).exists());
-        series::prune(&args.to, &name, keep, has_missing_file)
+        let spared = series::prune(&args.to, &name, keep, has_missing_file)
             .map_err(|error| Failure::from(error).within("the backup is complete, but an old one cannot be deleted"))?;
+        for name in spared {
+            output::print_stderr(&format!(
+                "{name} is kept, as the last backup of an earlier or another cluster: delete it once you do not need it"
+            ));
+        }
     }
     let to = to.display();
     let mib = bytes >> 20;

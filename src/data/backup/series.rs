@@ -1,11 +1,13 @@
 //! A series of backups in one folder, each named after its time, of which the newest are kept.
 
+use std::collections::HashMap;
 use std::num::NonZeroUsize;
 use std::path::Path;
 use std::{fs, io};
 
 use jiff::Timestamp;
 use jiff::civil::DateTime;
+use plainsong_storage::LogReader;
 
 /// The format of the names, in UTC. They sort by time.
 const NAME_FORMAT: &str = "%Y-%m-%d-%H%M%S";
@@ -14,13 +16,14 @@ pub(super) fn new_name() -> String {
     Timestamp::now().strftime(NAME_FORMAT).to_string()
 }
 
-/// Deletes the oldest backups of the series in `folder`, after the backup `newest` is complete. One that `is_needed` stays.
+/// Deletes the oldest backups of the series in `folder`, after the backup `newest` is complete. One that `is_needed` stays. So does
+/// the last one of each other cluster, which an empty successor must not push out. Returns the names of those.
 pub(super) fn prune(
     folder: &Path,
     newest: &str,
     keep: NonZeroUsize,
     is_needed: impl Fn(&Path) -> bool,
-) -> io::Result<()> {
+) -> io::Result<Vec<String>> {
     let mut names = Vec::new();
     for entry in fs::read_dir(folder)? {
         let entry = entry?;
@@ -28,7 +31,17 @@ pub(super) fn prune(
             names.extend(entry.file_name().into_string());
         }
     }
-    expired(names, newest, keep).iter().try_for_each(|name| fs::remove_dir_all(folder.join(name)))
+    let cluster_of = |name: &str| LogReader::open(&folder.join(name)).and_then(|log| log.cluster()).ok().flatten();
+    let own = cluster_of(newest);
+    names.sort_unstable();
+    let of_series = names.iter().filter(|name| DateTime::strptime(NAME_FORMAT, name).is_ok());
+    let mut last_of_others =
+        HashMap::<_, _>::from_iter(of_series.filter_map(|name| Some((cluster_of(name)?, name.clone()))));
+    last_of_others.retain(|cluster, _| Some(*cluster) != own);
+    let (spared, deleted): (Vec<_>, Vec<_>) =
+        expired(names, newest, keep).into_iter().partition(|name| last_of_others.values().any(|last| last == name));
+    deleted.iter().try_for_each(|name| fs::remove_dir_all(folder.join(name)))?;
+    Ok(spared)
 }
 
 /// Chooses the backups to delete. `newest` stays even if the clock was set back, and so does a backup that the operator has named.
