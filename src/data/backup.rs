@@ -18,7 +18,8 @@ use plainsong_command::progress::ProgressLine;
 use plainsong_command::{DataArg, Failure, block_on, load, output};
 use plainsong_consensus::ReplicaId;
 use plainsong_deploy::status::LOST_FILES_ADVICE;
-use plainsong_server::config::{Config, is_built_in};
+use plainsong_server::config::{Config, is_built_in, is_in_image};
+use plainsong_server::mounts::lasting_mount;
 use plainsong_storage::Backup;
 
 use super::ReplicaDirArgs;
@@ -93,6 +94,13 @@ pub fn backup(args: &BackupArgs, config: &Path) -> Result<(), Failure> {
                 "{name} is kept, as the last backup of an earlier or another cluster: delete it once you do not need it"
             ));
         }
+    }
+    if is_in_image() && lasting_mount(&to).is_none() {
+        output::print_stderr(&format!(
+            "warning: THIS BACKUP WILL BE LOST when the container is replaced, as in an upgrade, because {} is not mounted\n\
+             copy it out with `docker cp`, and mount a folder of the host there",
+            args.to.display()
+        ));
     }
     let to = to.display();
     let mib = bytes >> 20;

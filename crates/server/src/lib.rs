@@ -11,6 +11,7 @@ pub mod descriptors;
 pub mod http;
 pub mod logging;
 pub mod memory;
+pub mod mounts;
 pub mod outbound;
 pub mod panics;
 pub mod server;

@@ -20,7 +20,7 @@
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{ErrorKind, Write as _};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use chat::prelude::*;
@@ -97,7 +97,8 @@ pub fn backup(
     sync_dir(parent)?;
     // The data directory may be read-only. Then the backup's age stays unknown.
     let _ = fs::remove_file(data.join(MARK));
-    let _ = File::create_new(data.join(MARK));
+    let _ = File::create_new(data.join(MARK))
+        .and_then(|mut mark| mark.write_all(to.canonicalize()?.as_os_str().as_encoded_bytes()));
     Ok(created)
 }
 
@@ -114,6 +115,11 @@ pub fn require_backup_space(data: &Path, folder: &Path) -> Result<(), StorageErr
 /// Returns the age of the newest backup of this data directory, or `None` if no backup is recorded.
 pub fn backup_age(data: &Path) -> Option<Duration> {
     Some(fs::metadata(data.join(MARK)).and_then(|mark| mark.modified()).ok()?.elapsed().unwrap_or_default())
+}
+
+/// Returns where the newest backup of this data directory was written. Release 0.7.0 has not recorded that.
+pub fn backup_place(data: &Path) -> Option<PathBuf> {
+    fs::read_to_string(data.join(MARK)).ok().filter(|path| !path.is_empty()).map(PathBuf::from)
 }
 
 fn fill(

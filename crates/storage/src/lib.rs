@@ -60,7 +60,7 @@ use plainsong_replica::machine::{Formats, MachineStorage as _};
 
 pub use archive::{FILE_ENTRIES_MAX as ARCHIVE_ENTRIES, History, archive};
 pub use backup::{
-    Backup, MissingAttachment, backup, backup_age, check_backup, files_of, files_of_backup, is_backup,
+    Backup, MissingAttachment, backup, backup_age, backup_place, check_backup, files_of, files_of_backup, is_backup,
     messages_with_files, require_backup_space, restore, uses_of_files_in_backup,
 };
 pub use base_state::{BaseState, ShouldStop, StateSource};

@@ -37,7 +37,7 @@ impl HostFiles {
     }
 
     fn read(&mut self) -> Vec<(&'static str, Option<String>)> {
-        let age = plainsong_storage::backup_age(&self.replica_dir);
+        let age = crate::mounts::backup_age(&self.replica_dir);
         let mut details = vec![(BACKUP_DETAIL, age.map(|age| age.as_secs().to_string()))];
         if !is_built_in(&self.config_file) {
             let plan = fs::read_to_string(self.config_file.with_file_name(BACKUP_FILE)).ok();

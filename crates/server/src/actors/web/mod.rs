@@ -73,10 +73,11 @@ use crate::http::posts::submission::PostKind;
 use crate::http::proxies::{FORWARDED_FOR, Network, client, is_listed};
 use crate::http::route::{NoRoute, Route, is_enqueue, route};
 use crate::http::{complete, metrics, raw_response, text, upgrade};
+use crate::mounts::backup_age;
 use plainsong_consensus::ReplicaId;
 use plainsong_replica::replica::cluster::health::ReplicaHealth;
 use plainsong_replica::replica::cluster::members::MemberDirectory;
-use plainsong_storage::{DiskUsage, backup_age};
+use plainsong_storage::DiskUsage;
 use plainsong_web::Asset;
 use plainsong_web::origins::Origins;
 
