@@ -168,6 +168,7 @@ impl Host {
             push: Some(Duration::from_secs(30)),
             paging: Default::default(),
             watchdog: None,
+            is_in_container: false,
             cluster_room: None,
             formats,
             allowed: disk.state.format(),

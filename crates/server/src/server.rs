@@ -373,6 +373,7 @@ impl OpenReplica<'_> {
                 push: from_config::push(config),
                 paging: config.oncall.setup(),
                 watchdog: config.oncall.watchdog().map(|(_, interval)| interval),
+                is_in_container: crate::config::is_in_image(),
                 cluster_room: config.oncall.cluster_room_name(),
                 formats,
                 allowed,

@@ -98,6 +98,7 @@ impl Process {
             away,
             push,
             watchdog: (!paging.rooms.is_empty()).then_some(Duration::from_micros(WATCHDOG_INTERVAL)),
+            is_in_container: false,
             cluster_room: paging.rooms.iter().find(|room| room.as_str() == crate::oncall::COMMAND_ROOMS[0]).cloned(),
             paging,
             formats,

@@ -139,6 +139,8 @@ impl Servers {
         let is_here = |address: &String| address.starts_with("127.") || address.starts_with("localhost:");
         if !self.is_complete {
             "start them, or name another replica with --server"
+        } else if plainsong_server::config::is_in_image() {
+            "start their containers, and run this in one of them"
         } else if !file.starts_with("/etc") && self.addresses.iter().all(is_here) {
             "start the cluster with `plainsong cluster`, or name a replica with --server"
         } else {

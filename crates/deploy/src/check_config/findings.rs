@@ -125,7 +125,7 @@ pub(super) fn cluster(reports: &[Report], has_secret: bool) -> Vec<Finding> {
         found.extend(report.details("link").filter_map(|(id, detail)| link(id, detail, advice)));
         let id = report.answered_by;
         let why = if best.is_some_and(|best| !best.is_voter(id)) {
-            "runs, but does not vote: unless it is still catching up, `plainsong apply` makes it join"
+            "runs, but does not vote: unless it is still catching up, it must join the cluster, as docs/hosting/replicas.md shows"
         } else if report.leader.is_none() {
             "has no leader: a majority of the hosts must reach each other, and in a new cluster all of them"
         } else {

@@ -165,6 +165,12 @@ table inet plainsong {{
                 "4. Let the proxy forward https://{name} to port {PROXIED_PORT} of the hosts, as docs/hosting/proxy.md shows."
             ),
         };
+        if plainsong_server::config::is_in_image() {
+            return format!(
+                "\nCreate these DNS records:\n\n{records}\nOpen these TCP ports:\n\n{open}  {private:16}  only to {hosts}\n\n\
+                 Then copy the files and start the containers, as docs/hosting/containers.md shows.\n"
+            );
+        }
         format!(
             "
 1. Create these DNS records:

@@ -1,15 +1,22 @@
-//! Describes the replicas' backups, from their answers to `status`. Release 0.5 does not report them, and is left out. Pure.
+//! Describes the replicas' backups, from their answers to `status`. Release 0.5 does not report them, and is left out.
 
 use std::time::Duration;
 
 use chat::comma_separated;
 use plainsong_command::report::Report;
 use plainsong_replica::replica::cluster::health::{BACKUP_DETAIL, CONFIG_DETAIL};
-use plainsong_server::config::BACKUP_PLAN_DETAIL;
+use plainsong_server::config::{BACKUP_PLAN_DETAIL, is_in_image};
 
 /// The age from which a daily backup has been missed, with time to spare for a slow one.
 pub(crate) const OVERDUE_AFTER: Duration = Duration::from_hours(36);
-const TURN_ON: &str = "`plainsong apply --backups 14` turns on daily backups";
+
+fn how_to_start() -> &'static str {
+    if is_in_image() {
+        "mount a folder at /backups, and run `plainsong backup -i ID --to /backups --keep 14` daily"
+    } else {
+        "`plainsong apply --backups 14` turns on daily backups"
+    }
+}
 
 /// Returns the age of the answering replica's newest backup.
 pub(crate) fn age(report: &Report) -> Option<Duration> {
@@ -20,7 +27,8 @@ pub(crate) fn age(report: &Report) -> Option<Duration> {
 pub(super) fn ages(reports: &[Report], are_expected: bool) -> Option<String> {
     let telling = Vec::from_iter(reports.iter().filter(|report| report.own_detail(CONFIG_DETAIL).is_some()));
     if telling.iter().all(|report| age(report).is_none() && !is_daily(report)) {
-        return (are_expected && telling.len() == reports.len()).then(|| format!("last backup: none; {TURN_ON}"));
+        return (are_expected && telling.len() == reports.len())
+            .then(|| format!("last backup: none; {}", how_to_start()));
     }
     let each = telling.iter().map(|report| {
         format!("{} on replica {}", age(report).map_or_else(|| "none".to_owned(), ago), report.answered_by)
@@ -47,8 +55,9 @@ pub(crate) fn overdue(reports: &[Report], are_required: bool) -> Option<String> 
     let is_overdue = !reports.iter().any(is_recent) && (are_required || reports.iter().any(is_taken_by_script));
     is_overdue.then(|| {
         format!(
-            "a backup is overdue, because none is from the last {} hours: {TURN_ON}",
-            OVERDUE_AFTER.as_secs() / 3600
+            "a backup is overdue, because none is from the last {} hours: {}",
+            OVERDUE_AFTER.as_secs() / 3600,
+            how_to_start()
         )
     })
 }

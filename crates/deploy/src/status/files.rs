@@ -7,7 +7,7 @@ use std::path::Path;
 use chat::comma_separated;
 use plainsong_command::report::Report;
 use plainsong_replica::replica::cluster::health::CONFIG_DETAIL;
-use plainsong_server::config::{COPIED_DETAIL, Config, CopiedFiles};
+use plainsong_server::config::{COPIED_DETAIL, Config, CopiedFiles, is_in_image};
 
 const ADVICE: &str = "`plainsong apply --dry-run` shows the difference, and `plainsong apply` removes it";
 
@@ -34,7 +34,7 @@ pub(crate) fn differences(reports: &[Report], own: Option<(&Path, &Config)>) -> 
     let settings = match own {
         Some((file, config)) => outdated_config(reports, &config.digest(file), file),
         None => disagreement(reports, CONFIG_DETAIL)
-            .map(|groups| format!("config: the settings differ between {groups}: {ADVICE}")),
+            .map(|groups| format!("config: the settings differ between {groups}: {}", advice(ADVICE))),
     };
     let files = own.and_then(|(file, config)| OwnFiles::read(file, config));
     settings.into_iter().chain(other_files(reports, files.as_ref())).collect()
@@ -44,7 +44,7 @@ pub(crate) fn differences(reports: &[Report], own: Option<(&Path, &Config)>) -> 
 fn outdated_config(reports: &[Report], digest: &str, file: &Path) -> Option<String> {
     let outdated = reports.iter().filter(|report| report.own_detail(CONFIG_DETAIL).is_some_and(|own| own != digest));
     let ids = comma_separated(outdated.map(|report| report.answered_by));
-    let next = "if that file is the newest, restart with it; on installed hosts, `plainsong apply` does that";
+    let next = advice("if that file is the newest, restart with it; on installed hosts, `plainsong apply` does that");
     (!ids.is_empty()).then(|| {
         format!("config: other settings than those of {} are in force on replica {ids}: {next}", file.display())
     })
@@ -60,14 +60,17 @@ fn other_files(reports: &[Report], own: Option<&OwnFiles>) -> Vec<String> {
     if ids_by_names.is_empty() {
         let groups = disagreement(reports, COPIED_DETAIL);
         return Vec::from_iter(
-            groups.map(|groups| format!("files: the files beside the config differ between {groups}: {ADVICE}")),
+            groups.map(|groups| {
+                format!("files: the files beside the config differ between {groups}: {}", advice(ADVICE))
+            }),
         );
     }
     let line = |(names, ids)| {
         format!(
-            "files: replica {} has other files than this copy ({}): {ADVICE}",
+            "files: replica {} has other files than this copy ({}): {}",
             comma_separated(ids),
-            comma_separated(names)
+            comma_separated(names),
+            advice(ADVICE)
         )
     };
     ids_by_names.into_iter().map(line).collect()
@@ -84,6 +87,14 @@ fn disagreement(reports: &[Report], detail: &'static str) -> Option<String> {
     let groups = BTreeSet::from_iter(groups.into_values());
     let named = Vec::from_iter(groups.iter().map(|ids| format!("replica {}", comma_separated(ids))));
     (named.len() > 1).then(|| named.join(" and "))
+}
+
+fn advice(for_hosts: &str) -> &str {
+    if is_in_image() {
+        "give all containers the same files, run `plainsong check-config`, and restart one at a time"
+    } else {
+        for_hosts
+    }
 }
 
 #[cfg(test)]

@@ -53,7 +53,7 @@ impl Context {
             cluster: Cluster::new(settings.me, node.mode(), addresses, silence_timeout, now.at),
             clocks: Clocks::new(now.at),
             formats: ClusterFormats::new(settings.me.id, settings.formats, settings.allowed),
-            paging_setups: PagingSetups::new(settings.me.id, settings.paging.clone()),
+            paging_setups: PagingSetups::new(settings.me.id, settings.paging.clone(), settings.is_in_container),
             paging_health: PagingHealth::default(),
             is_stopping: false,
             actions: Vec::new(),

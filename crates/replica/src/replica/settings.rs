@@ -55,6 +55,8 @@ pub struct ReplicaSettings {
     pub watchdog: Option<Duration>,
     /// The room in which lost replicas are reported, if any.
     pub cluster_room: Option<chat::Name>,
+    /// Whether advice must suit a container.
+    pub is_in_container: bool,
     /// The log formats that this build can read.
     pub formats: machine::Formats,
     /// The newest log format that is allowed by the entries which the state has applied.

@@ -78,6 +78,7 @@ pub fn voter(of: u16, formats: Formats) -> (Replica, Now) {
         push: None,
         paging: Default::default(),
         watchdog: None,
+        is_in_container: false,
         cluster_room: None,
         formats,
         allowed: Format(0),

@@ -72,6 +72,7 @@ fn prepare(dir: &Path) -> Prepared {
         push: None,
         paging: Default::default(),
         watchdog: None,
+        is_in_container: false,
         cluster_room: None,
         formats: Formats::RELEASED,
         allowed: Format(0),

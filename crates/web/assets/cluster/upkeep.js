@@ -54,7 +54,7 @@ export function checkBackups(reports, setup, now) {
       {
         level: 'warning',
         cause: 'no replica that answers has taken a backup',
-        remedy: `on a host, run ${command}${isService ? '' : ' every day'}`,
+        remedy: isService ? `where you keep the config, run ${command}` : `on a host, run ${command} every day`,
       },
     ];
   const cause = `the newest backup was taken ${formatAge(now - 1000 * newest.age, now)}, by replica ${newest.id}`;
@@ -77,7 +77,7 @@ export function checkCertificates(reports, now) {
   for (const report of reports) {
     const [expires, lifetime, source] = ownDetail(report, 'certificate')?.split(' ') ?? [];
     const delay = ownDetail(report, 'certificate_order');
-    const diagnosis = `\`plainsong check-config --online\` and \`journalctl -u plainsong@${report.by}\` say why`;
+    const diagnosis = `\`plainsong check-config --online\` and the replica’s log say why`;
     if (!expires) {
       if (delay) problems.push({ level: 'problem', cause: `replica ${report.by} has no certificate yet: ${delay}`, remedy: diagnosis });
       continue;
@@ -119,7 +119,7 @@ export function checkPaging(best, rooms) {
     ...[...known.values()].map(
       ({ isProblem, cause, remedy }) => /** @type {Check} */ ({ level: isProblem ? 'problem' : 'warning', cause, remedy }),
     ),
-    ...others.map((cause) => /** @type {Check} */ ({ level: 'problem', cause, remedy: '`plainsong status` on a host says what to do' })),
+    ...others.map((cause) => /** @type {Check} */ ({ level: 'problem', cause, remedy: '`plainsong status` says what to do' })),
   ];
   if (checks.some(({ level }) => level === 'problem')) return checks;
   if (listed.length) return [{ level: 'good', cause: `ready in ${listed.map(({ name }) => name).join(', ')}` }, ...checks];

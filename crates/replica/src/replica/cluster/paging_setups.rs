@@ -20,11 +20,16 @@ pub(crate) struct PagingSetups {
     setups: BTreeMap<ReplicaId, PagingSetup>,
     /// Since when the settings of a peer have differed from this replica's.
     differing: BTreeMap<ReplicaId, Instant>,
+    is_in_container: bool,
 }
 
 impl PagingSetups {
-    pub fn new(me: ReplicaId, own: PagingSetup) -> Self {
-        Self { me, setups: [(me, own)].into(), differing: BTreeMap::new() }
+    pub fn new(me: ReplicaId, own: PagingSetup, is_in_container: bool) -> Self {
+        Self { me, is_in_container, setups: [(me, own)].into(), differing: BTreeMap::new() }
+    }
+
+    fn remedy(&self, for_hosts: &'static str) -> &'static str {
+        if self.is_in_container { "correct the mounted files, and restart one container at a time" } else { for_hosts }
     }
 
     pub fn own(&self) -> &PagingSetup {
@@ -104,12 +109,12 @@ impl PagingSetups {
         let mut problems = Vec::new();
         for (id, setup) in present().filter(|(id, _)| self.has_problem(**id, Channel::Command)) {
             let cause = format!("replica {id} cannot run `oncall.command`, which {}", setup.command_problem);
-            problems.push(Finding::new(Level::Problem, cause, COPY_FILES));
+            problems.push(Finding::new(Level::Problem, cause, self.remedy(COPY_FILES)));
         }
         for (id, setup) in present() {
             for method in &setup.unreadable_tokens {
                 let cause = format!("replica {id} cannot read a token from `oncall.{method}.token_file`");
-                problems.push(Finding::new(Level::Problem, cause, COPY_FILES));
+                problems.push(Finding::new(Level::Problem, cause, self.remedy(COPY_FILES)));
             }
         }
         if self.differing.iter().any(|(id, since)| is_linked(*id) && now.duration_since(*since) >= DIFFERENCE_MAX) {
@@ -122,7 +127,7 @@ impl PagingSetups {
             let groups = groups.join(" and replica ");
             let cause =
                 format!("the `oncall` settings differ between replica {groups}: give all the same, and restart them");
-            problems.push(Finding::new(Level::Problem, cause, "`plainsong apply` does both"));
+            problems.push(Finding::new(Level::Problem, cause, self.remedy("`plainsong apply` does both")));
         }
         problems
     }
@@ -139,7 +144,7 @@ mod tests {
     #[test]
     fn different_settings_are_a_problem_after_ten_minutes_even_if_the_peer_reconnects() {
         let start = Instant::now();
-        let mut setups = PagingSetups::new(ReplicaId(1), setup(7));
+        let mut setups = PagingSetups::new(ReplicaId(1), setup(7), false);
         setups.record(ReplicaId(2), setup(7), start);
         setups.record(ReplicaId(3), setup(5), start);
         setups.record(ReplicaId(3), setup(5), start + Duration::from_secs(500));
@@ -154,7 +159,7 @@ mod tests {
     #[test]
     fn a_room_is_listed_while_any_member_lists_it() {
         let ops = Name::from_stored("#ops");
-        let mut setups = PagingSetups::new(ReplicaId(1), setup(7));
+        let mut setups = PagingSetups::new(ReplicaId(1), setup(7), false);
         setups.record(
             ReplicaId(2),
             PagingSetup { has_command: true, rooms: vec![ops.clone()], ..setup(5) },

@@ -82,11 +82,15 @@ fn describe(cx: &Context, lost: &[ReplicaId], consequence: &str) -> String {
             .map_or("its host", |(host, _)| host);
         lines.push(if cx.cluster.is_up(*id) && cx.cluster.is_full(*id) {
             format!("The disk of replica {id} is full. Free some space on {host}.")
+        } else if cx.settings.is_in_container {
+            format!("Replica {id} is down or cut off. Restart its container at {host}.")
         } else {
             format!("Replica {id} is down or cut off. On {host}, run: systemctl restart plainsong@{id}")
         });
     }
-    lines.push("If a host is gone for good, run: plainsong host replace OLD_ADDRESS NEW_ADDRESS".to_owned());
+    if !cx.settings.is_in_container {
+        lines.push("If a host is gone for good, run: plainsong host replace OLD_ADDRESS NEW_ADDRESS".to_owned());
+    }
     lines.join("\u{2028}")
 }
 
