@@ -21,30 +21,37 @@ services:
       context: .
       dockerfile: Dockerfile
     # The first replica that starts generates the cluster's secret, in a volume that all three share.
-    environment: { PLAINSONG_ID: "1", PLAINSONG_GENERATE_SECRET: "1" }
+    environment: { PLAINSONG_ID: "1", PLAINSONG_GENERATE_SECRET: "1", PLAINSONG_IN_COMPOSE: "1" }
     ports: ["127.0.0.1:8001:8001", "127.0.0.1:5001:5001"]
     volumes:
       - data1:/var/lib/plainsong
       - &secret secret:/var/lib/plainsong-secret
-      - &config ./packaging/compose-config.yaml:/etc/plainsong/config.yaml:ro,z
+      # A container would not see an edit of a file that is mounted alone. So /etc/plainsong/config.yaml is a link into this folder.
+      - &config ./packaging:/packaging:ro,z
+      - &link ./packaging/compose:/etc/plainsong:z
+      - &backups ./backups:/backups:z
 
   replica2:
     <<: *replica
-    environment: { PLAINSONG_ID: "2", PLAINSONG_GENERATE_SECRET: "1" }
+    environment: { PLAINSONG_ID: "2", PLAINSONG_GENERATE_SECRET: "1", PLAINSONG_IN_COMPOSE: "1" }
     ports: ["127.0.0.1:8002:8001", "127.0.0.1:5002:5001"]
     volumes:
       - data2:/var/lib/plainsong
       - *secret
       - *config
+      - *link
+      - *backups
 
   replica3:
     <<: *replica
-    environment: { PLAINSONG_ID: "3", PLAINSONG_GENERATE_SECRET: "1" }
+    environment: { PLAINSONG_ID: "3", PLAINSONG_GENERATE_SECRET: "1", PLAINSONG_IN_COMPOSE: "1" }
     ports: ["127.0.0.1:8003:8001", "127.0.0.1:5003:5001"]
     volumes:
       - data3:/var/lib/plainsong
       - *secret
       - *config
+      - *link
+      - *backups
 
 volumes:
   data1:

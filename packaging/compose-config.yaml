@@ -1,4 +1,4 @@
-# The config of the replicas in compose.yaml. After a change, run `docker compose restart`. config.yaml explains every setting.
+# The config of the replicas in compose.yaml. After a change, run scripts/compose_restart.sh. config.yaml explains every setting.
 data_dir: /var/lib/plainsong
 secret_file: /var/lib/plainsong-secret/secret
 

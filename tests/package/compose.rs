@@ -13,6 +13,7 @@ use crate::containers::{assert_serves_a_browser, section};
 use crate::engine::{Engine, SOURCE, TOOLS, with_engine};
 use crate::program::static_program;
 
+const BACKUP: &str = "docker compose exec -T replica1 plainsong backup -i 1 --to /backups --keep 14";
 const IDS: [u16; 3] = [1, 2, 3];
 /// How many messages must be acknowledged before and after each fault.
 const MESSAGES_PER_STEP: usize = 20;
@@ -25,7 +26,7 @@ fn address(id: u16) -> SocketAddr {
 /// Copies what a clone has, and starts it with these arguments for the build.
 fn start_clone(engine: &Engine, build_arguments: &str) {
     engine.run(&format!(
-        "tar -c -C '{SOURCE}' --exclude=./target --exclude=./data --exclude=./.git --exclude=node_modules --exclude=./fuzz . | tar -x"
+        "tar -c -C '{SOURCE}' --exclude=./target --exclude=./data --exclude=./backups --exclude=./.git --exclude=node_modules --exclude=./fuzz . | tar -x"
     ));
     let overrides = format!("services: {{ replica1: {{ build: {{ args: {{ {build_arguments} }} }} }} }}\n");
     fs::write(engine.work().join("compose.override.yaml"), overrides).expect("written");
@@ -80,6 +81,23 @@ fn write_during(faults: impl FnOnce(&dyn Fn())) -> Vec<(u64, String)> {
     })
 }
 
+fn change_a_setting_and_upgrade(engine: &Engine) {
+    engine.run(BACKUP);
+    let before = engine.run("docker compose ps --quiet");
+    // Like most editors, `sed` replaces the file.
+    engine.run("sed -i '1i request_timeuot_ms: 4321' packaging/compose-config.yaml");
+    for check in ["docker compose exec -T replica1 plainsong check-config", section("## Changing", "compose_restart")] {
+        assert!(engine.run(&format!("! {check}")).contains("request_timeuot_ms"));
+    }
+    assert_eq!(engine.run("docker compose ps --quiet"), before);
+    engine.run(&format!(
+        "sed -i s/timeuot/timeout/ packaging/compose-config.yaml; {}",
+        section("## Upgrades", "compose build")
+    ));
+    assert_ne!(engine.run("docker compose ps --quiet"), before);
+    engine.await_success("docker compose exec -T replica2 plainsong status --check --backups --files");
+}
+
 fn assert_a_writer_loses_nothing(engine: &Engine) {
     let health = engine.run("docker compose ps --format '{{.Service}} {{.Health}}'");
     assert_eq!(health, "replica1 healthy\nreplica2 healthy\nreplica3 healthy\n");
@@ -96,6 +114,7 @@ fn assert_a_writer_loses_nothing(engine: &Engine) {
 
     let acknowledged = write_during(|await_writes| {
         await_writes();
+        change_a_setting_and_upgrade(engine);
         let first = await_whole_cluster();
         engine.run(&format!("docker compose kill replica{first}"));
         await_writes();
@@ -110,6 +129,8 @@ fn assert_a_writer_loses_nothing(engine: &Engine) {
 
     // The volumes must outlast the containers.
     engine.run("docker compose down && docker compose up --wait");
+    engine.run(BACKUP);
+    engine.run(&format!("docker compose down --volumes; {}", section("## Backups", "compose run")));
     await_whole_cluster();
     for id in IDS {
         let mailbox = read_mailbox(address(id), "bob").expect("the replica serves");

@@ -70,13 +70,23 @@ fn check_one_replica(engine: &Engine) {
     engine.run("docker run -d --name plain -v plainsong:/var/lib/plainsong plainsong");
     assert_eq!(open_ports(engine, "plain"), [0; 0]);
     await_log(engine, "plain", "-e PLAINSONG_URL=http://localhost:8001");
+    assert!(engine.run("docker exec plain plainsong backup -i 1 --to /backups --keep 2").contains("WILL BE LOST"));
     engine.run("docker rm -f plain");
 
     engine.run(section("## One replica", "docker run"));
     assert_serves_a_browser(engine, "http://localhost:8001");
     assert_eq!(open_ports(engine, "plainsong"), [8001]);
     assert_eq!(create_account("http://localhost:8001", "ann"), "ok|create|ann");
-    assert!(!engine.run("docker exec plainsong plainsong status").contains("other settings"));
+    let status = engine.run("docker exec plainsong plainsong status");
+    assert!(
+        status.contains("last backup: none") && !status.contains("other settings") && !status.contains("apply"),
+        "{status}"
+    );
+    assert!(!engine.run(section("## Backups", "--keep")).contains("warning"));
+    engine.run(&format!(
+        "echo 'request_timeout_ms: 4321' >> config/config.yaml; {}",
+        section("## Changing", "check-config")
+    ));
     engine.run("docker rm -f plainsong");
 
     // The same volume, behind a proxy.
@@ -86,6 +96,9 @@ fn check_one_replica(engine: &Engine) {
     wait_until("the new origin is accepted", PATIENCE, accepted).expect("the variable names it");
     assert!(create_account("http://localhost:8001", "bob").starts_with("err|FORBIDDEN|"));
     await_log(engine, "plainsong", "sign-up is closed");
+    let kept = engine.run("docker exec plainsong plainsong check-config --print");
+    assert!(kept.contains("request_timeout_ms: 4321") && kept.contains("names: members"), "{kept}");
+    engine.await_success("docker exec plainsong plainsong status | grep 'min ago on replica 1'");
     engine.run("docker rm -f plainsong && docker volume rm plainsong");
 }
 
@@ -173,7 +186,8 @@ fn check_three_hosts(engine: &Engine) {
     engine.run("docker exec host2 plainsong account create ann --generate");
 
     for host in HOSTS {
-        on_host(engine, host, section("## Backups", "--keep"));
+        await_all();
+        on_host(engine, host, &section("## Backups", "--keep").replace("-i 1", "-i $ID"));
         on_host(engine, host, section("## Upgrades", "docker stop"));
         start(host);
     }

@@ -6,6 +6,7 @@ use std::{env, fs};
 use plainsong_command::{follow_up, output};
 use plainsong_replica::session::{HostSetup, Supervisor};
 use plainsong_server::config::{IMAGE_VARIABLE, PACKAGED_FILE, is_built_in};
+use plainsong_server::mounts::lasting_mount;
 
 use crate::setup::record;
 
@@ -13,6 +14,8 @@ use crate::setup::record;
 const SERVICE_VARIABLE: &str = "INVOCATION_ID";
 /// The demo sets this variable for its replicas.
 pub const DEMO_VARIABLE: &str = "PLAINSONG_IN_DEMO";
+/// `compose.yaml` sets this variable.
+const COMPOSE_VARIABLE: &str = "PLAINSONG_IN_COMPOSE";
 /// The config that a command finds in the current directory.
 const LOCAL_FILE: &str = "config.yaml";
 
@@ -42,11 +45,7 @@ pub fn detect(file: &Path, id: u16, is_supervised: bool) -> HostSetup {
         Supervisor::Cluster => (complete("plainsong cluster"), complete(&backup)),
         Supervisor::Service => ("sudo plainsong apply".to_owned(), "sudo plainsong apply --backups 14".to_owned()),
         Supervisor::Demo => ("plainsong cluster".to_owned(), String::new()),
-        // The manual mounts this folder, because a backup in the data's volume would be lost with it.
-        Supervisor::Container => (
-            "docker restart CONTAINER".to_owned(),
-            format!("docker exec CONTAINER plainsong backup -i {id} --to /backups --keep 14"),
-        ),
+        Supervisor::Container => return in_container(file, id),
         Supervisor::Other => (complete(&format!("plainsong server -i {id}")), complete(&backup)),
     };
     HostSetup {
@@ -59,6 +58,27 @@ pub fn detect(file: &Path, id: u16, is_supervised: bool) -> HostSetup {
         apply_command,
         backup_command,
     }
+}
+
+/// The manual mounts `/backups`, because a backup in the data's volume would be lost with it.
+fn in_container(file: &Path, id: u16) -> HostSetup {
+    let backup = format!("plainsong backup -i {id} --to /backups --keep 14");
+    let mut setup = HostSetup {
+        supervisor: Supervisor::Container,
+        file: output::column(&file.file_name().unwrap_or_default().to_string_lossy()),
+        has_oncall: fs::read_to_string(file).is_ok_and(|text| has_oncall(&text)),
+        create_command: None,
+        apply_command: "docker exec CONTAINER plainsong check-config && docker restart CONTAINER".to_owned(),
+        backup_command: format!("docker exec CONTAINER {backup}"),
+    };
+    if env::var_os(COMPOSE_VARIABLE).is_some() {
+        setup.file = "packaging/compose-config.yaml".to_owned();
+        setup.apply_command = "scripts/compose_restart.sh".to_owned();
+        setup.backup_command = format!("docker compose exec -T replica{id} {backup}");
+    } else if lasting_mount(file).is_none() {
+        setup.create_command = Some("docker cp CONTAINER:/etc/plainsong config".to_owned());
+    }
+    setup
 }
 
 /// The parsed config cannot tell a missing section from one with the default values.

@@ -16,7 +16,8 @@ use plainsong_command::shell::check_via;
 use plainsong_command::{DataArg, Failure, load, output, owner};
 use plainsong_consensus::majority::majority;
 use plainsong_server::acme::AccountKey;
-use plainsong_server::config::{Config, Replication, default_config_path, is_built_in, program_problem};
+use plainsong_server::config::{Config, Replication, default_config_path, is_built_in, is_in_image, program_problem};
+use plainsong_server::mounts::lasting_mount;
 
 /// The arguments of `plainsong check-config`.
 #[derive(Debug, Args)]
@@ -94,7 +95,16 @@ pub(crate) fn warnings(file: &Path, config: &Config) -> Result<Vec<String>, Fail
     let warnings = warnings.chain(config.oncall.warning()).chain(config.oncall.watchdog_problem());
     let warnings =
         warnings.chain(config.oncall.services().into_iter().filter_map(|service| service.read_token().err()));
-    Ok(warnings.chain(config.push_contact_warning()).chain(login::warnings(config)).collect())
+    Ok(warnings
+        .chain(config.push_contact_warning())
+        .chain(login::warnings(config))
+        .chain(mount_warning(file))
+        .collect())
+}
+
+/// Most editors replace a file, which a container that has mounted it alone sees only after its restart.
+fn mount_warning(file: &Path) -> Option<String> {
+    (is_in_image() && lasting_mount(file)?.is_file()).then(|| format!("{} is mounted as a single file, so this check may have read it as it was before your edit: mount its folder", file.display()))
 }
 
 /// Returns a warning if the program in the setting `key` cannot be started. Without this check, the problem would show up only in the

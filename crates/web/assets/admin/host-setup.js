@@ -21,7 +21,7 @@ export async function fetchHostSetup(talk) {
 const APPLYING = {
   cluster: 'Stop the cluster with Ctrl-C, and start it again in the same directory.',
   service: 'Copy the change to all hosts. The cluster keeps serving meanwhile.',
-  container: 'Make the same change for every replica, and restart their containers one at a time.',
+  container: 'That file is in the folder that you mount. Check it, and restart one container at a time.',
   other: 'Make the same change for every replica, and restart them one at a time.',
 };
 
@@ -50,7 +50,10 @@ export function listPagingSteps({ supervisor, file, hasOnCall, create, apply }, 
     ...(create
       ? [
           {
-            instruction: 'Create a config file in the directory in which you started the cluster.',
+            instruction:
+              supervisor === 'container'
+                ? 'An upgrade discards the config inside the container. Copy it out, and run the container again with `-v $PWD/config:/etc/plainsong:ro`.'
+                : 'Create a config file in the directory in which you started the cluster.',
             label: 'Command that creates the file',
             text: create,
           },

@@ -1,0 +1,1 @@
+../../packaging/compose-config.yaml
