@@ -166,6 +166,7 @@ fn restore_on_empty_hosts(site: &mut Site<'_>) {
     let laptop = site.operator();
     laptop.run("find . -mindepth 1 -delete; tar -xzf ~/plainsong-config.tar.gz; rm ~/.ssh/known_hosts");
 
+    laptop.check("plainsong apply --force", 1, "no host has its data");
     let [copy, restore, start] = scripts("## Restoring the cluster")[..] else { panic!("three steps") };
     site.run_at(copy.0, copy.1);
     let printed = site.run_at(restore.0, restore.1);

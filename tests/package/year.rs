@@ -280,6 +280,7 @@ fn loses_all(year: &Year) {
     for host in year.hosts.all() {
         let _ = host.run("rm -rf /var/lib/plainsong/*");
     }
+    assert!(year.hosts.get(1).run("! plainsong apply 2>&1").contains("no host has its data"));
     // As when root copies it back from another place.
     year.hosts.get(1).run("cp -r /var/backups/plainsong/20* backup");
     year.does("## Restoring the cluster");

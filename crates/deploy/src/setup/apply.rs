@@ -15,6 +15,7 @@ use plainsong_server::config::Config;
 
 use super::bundle::Bundle;
 use super::deploy::Deployment;
+use super::inspection::have_lost_all_data;
 use super::local::Step;
 use super::options::{RolloutArgs, load_cluster};
 use super::paging::{self, VerdictBefore};
@@ -127,7 +128,7 @@ pub(super) fn apply(
         changed: Default::default(),
     };
     let waiting = deployment.run()?;
-    review.finish(&revision);
+    review.finish(&revision, true);
     remember_via(args, file, &targets);
     if !waiting.is_empty() {
         let what = format!("the files are copied, and these replicas need a restart: {}", comma_separated(waiting));
@@ -166,6 +167,13 @@ fn check<'a>(
     if !args.force {
         review.spare_renewed_certificates(&mut targets);
         review.refuse_to_undo(&targets)?;
+    }
+    let found = Vec::from_iter(targets.iter().map(|target| &target.found));
+    if !args.new_cluster && have_lost_all_data(&found, review.knowledge.has_served()) {
+        let why = "this cluster has run before, but no host has its data\n\
+            bring a backup back with `plainsong restore`, as \"Restoring the cluster\" in docs/hosting/backups.md shows\n\
+            to start an empty cluster instead, add --new-cluster";
+        return Err(Failure::new(Exit::Failed, why));
     }
     let reports = query(file)?;
     preflight::check_hosts(args, config, &targets, &reports)?;

@@ -23,6 +23,9 @@ pub(super) struct Inspection {
     /// The files of the last apply that has succeeded there.
     pub snapshot: Option<Bundle>,
     pub has_data: bool,
+    /// Whether the data directory exists, but has been emptied.
+    pub is_emptied: bool,
+    pub has_backups: bool,
     /// Whether the file with the cluster's secret is missing, as while that is being changed.
     pub lacks_secret: bool,
     /// The digest that a replica reports once it runs with `files`. Earlier releases do not tell.
@@ -63,6 +66,13 @@ impl Inspection {
     }
 }
 
+/// Returns whether starting these hosts would found an empty cluster in the place of one that has run. The operator's copy of the config
+/// may know that one `has_served`.
+pub(super) fn have_lost_all_data(hosts: &[&Inspection], has_served: bool) -> bool {
+    let has_traces = has_served || hosts.iter().any(|host| host.has_backups || host.snapshot.is_some());
+    has_traces && hosts.iter().all(|host| !host.has_data || host.is_emptied)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -84,5 +94,14 @@ mod tests {
         };
         let found = Inspection::of_files(read).expect("read");
         assert_eq!(Vec::from_iter(found.files.other_files().map(|(name, _)| name)), ["page.sh", "topics"]);
+    }
+
+    #[test]
+    fn only_a_first_installation_starts_without_any_data() {
+        let new = Inspection::default();
+        let restored = Inspection { has_data: true, ..Inspection::default() };
+        let emptied = Inspection { has_data: true, is_emptied: true, has_backups: true, ..Inspection::default() };
+        assert!(have_lost_all_data(&[&new, &new], true) && have_lost_all_data(&[&new, &emptied], false));
+        assert!(!have_lost_all_data(&[&new, &new], false) && !have_lost_all_data(&[&restored, &emptied], true));
     }
 }

@@ -94,7 +94,7 @@ pub fn run(args: &SetupArgs, named: Option<&Path>, offer: FindOffer) -> Result<(
     edits.write(file)?;
     let revision = review.begin(&targets)?;
     targets[0].install_as(&targets[0].bundle, &revision, args.no_start.then_some(Step::Copy))?;
-    review.finish(&revision);
+    review.finish(&revision, !args.no_start);
     via::remember(file, args.via.as_deref().filter(|via| has_placeholder(via)));
     if args.no_start { Ok(()) } else { offer_first_admin(file, &config, offer) }
 }

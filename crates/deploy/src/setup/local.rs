@@ -15,7 +15,8 @@ use plainsong_command::access::wire::ReplicaConnection;
 use plainsong_command::{Exit, Failure, block_on, output, report};
 use plainsong_server::config::program_files::{programs, sibling_name};
 use plainsong_server::config::{
-    Config, FIREWALL_FILE, PACKAGED_FILE, ReplicaConfig, program_problem, resolve, without_padding,
+    BACKUP_FILE, BackupPlan, Config, FIREWALL_FILE, PACKAGED_FILE, ReplicaConfig, program_problem, resolve,
+    without_padding,
 };
 use plainsong_storage::LogReader;
 
@@ -116,8 +117,12 @@ pub(super) fn inspect(id: u16, bundle: &Bundle) -> Result<Inspection, Failure> {
     let new = admit(id, bundle)?;
     let installed = Config::load(file).ok();
     let found = Inspection::of_files(|name| Ok(bundle::read(&file.with_file_name(name)).ok()))?;
+    let data = installed.as_ref().unwrap_or(&new).replica_dir(id);
+    let backups = fs::read_dir(BackupPlan::parse(bundle.get(BACKUP_FILE).unwrap_or_default()).folder);
     Ok(Inspection {
-        has_data: installed.as_ref().unwrap_or(&new).replica_dir(id).exists(),
+        has_data: data.exists(),
+        is_emptied: fs::read_dir(&data).is_ok_and(|mut files| files.next().is_none()),
+        has_backups: backups.into_iter().flatten().flatten().any(|entry| plainsong_storage::is_backup(&entry.path())),
         lacks_secret: installed.as_ref().is_some_and(|config| config.read_secret().is_err()),
         digest: installed.map(|config| config.digest(file)),
         has_failed_backup: bundle.has_backups() == Some(true) && service::has_failed(&backups::unit(id)),

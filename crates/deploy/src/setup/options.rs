@@ -23,6 +23,9 @@ pub struct RolloutArgs {
     /// Also undo changes on the hosts that this copy of the config has never seen
     #[arg(long)]
     pub force: bool,
+    /// Start an empty cluster, although one has run with this config or on these hosts
+    #[arg(long)]
+    pub new_cluster: bool,
     #[command(flatten)]
     pub(crate) services: ServiceArgs,
     /// Leave out the hosts of these replicas, because they are down. No replica is restarted then

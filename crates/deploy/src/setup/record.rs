@@ -33,6 +33,9 @@ pub(super) struct Record {
     /// Random ids, the newest last.
     pub revisions: Vec<String>,
     pub items: Items,
+    /// Whether this copy has only ever been installed with `--no-start`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_unstarted: bool,
 }
 
 /// Returns the path of the record of the config `file`.
@@ -110,12 +113,7 @@ impl Record {
     /// Returns a record with only a new revision, which is applied from the config `file`.
     pub fn new_revision(file: &Path) -> Self {
         let time = Millis::from_system_time(SystemTime::now()).to_string();
-        Self {
-            place: place_of(file),
-            time,
-            revisions: vec![format!("{:016x}", fastrand::u64(..))],
-            items: Items::new(),
-        }
+        Self { place: place_of(file), time, revisions: vec![format!("{:016x}", fastrand::u64(..))], ..Self::default() }
     }
 }
 
@@ -143,6 +141,11 @@ impl Knowledge {
             None => theirs.place == self.place,
         };
         has_made_it || self.is_superseded(theirs)
+    }
+
+    /// Returns whether a cluster has run with this copy.
+    pub fn has_served(&self) -> bool {
+        self.own.as_ref().is_some_and(|own| !own.items.is_empty() && !own.is_unstarted)
     }
 
     /// Returns whether this copy had the `value` for an item when it last applied or fetched.

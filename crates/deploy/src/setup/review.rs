@@ -142,8 +142,9 @@ impl<'a> Review<'a> {
     }
 
     /// Notes that the hosts have the files of this copy, as those of the `revision`.
-    pub fn finish(&self, revision: &Record) {
-        let record = Record { items: self.items.clone(), ..revision.clone() };
+    pub fn finish(&self, revision: &Record, has_started: bool) {
+        let is_unstarted = !has_started && !self.knowledge.has_served();
+        let record = Record { is_unstarted, items: self.items.clone(), ..revision.clone() };
         if Record::read(self.file).as_ref() != Some(&record) {
             self.save(&record);
         }
