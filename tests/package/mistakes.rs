@@ -17,6 +17,7 @@ pub fn make_all(site: &Site<'_>) {
     apply_from_an_older_copy(site);
     apply_to_hosts_without_a_record(site);
     skip_a_host(site);
+    apply_twice_at_once(site);
     take_a_port(site);
     break_the_backups(site);
 }
@@ -159,4 +160,17 @@ fn break_the_backups(site: &Site<'_>) {
     laptop.check(APPLY, 0, "waiting for a backup on host3.chat.example");
     site.eventually("plainsong status --check --backups", "");
     site.note("broken backups", &printed);
+}
+
+/// A second apply runs between the inspection and the first copy of another.
+fn apply_twice_at_once(site: &Site<'_>) {
+    let laptop = site.operator();
+    laptop
+        .run("cp -r . ../rival; echo 'dan first' >> ../rival/topics; cp topics ../topics; echo 'eve second' >> topics");
+    laptop.run("echo 'case $* in *host1*copy*) (cd ../rival; plainsong apply --via \"ssh admin@{host} sudo\" </dev/null >&2); esac; exec ssh \"$@\"' > ../racing");
+    laptop.check("plainsong apply --via 'sh ../racing admin@{host} sudo'", 1, "another apply has changed this host");
+    for host in &site.hosts {
+        host.check("tail -n 1 /etc/plainsong/topics", 0, "dan first");
+    }
+    laptop.run("cp ../topics topics; plainsong apply --force");
 }

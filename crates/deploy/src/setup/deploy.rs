@@ -241,7 +241,7 @@ impl Deployment<'_> {
         }
         match &target.found.record {
             Some(record) => {
-                old.insert(RECORD_FILE, record.to_json());
+                old.insert(RECORD_FILE, record.clone().guarded(Some(record), self.revision).to_json());
                 target.install(&old, Some(Step::Copy))?;
             }
             None => target.install_as(&old, self.revision, Some(Step::Copy))?,

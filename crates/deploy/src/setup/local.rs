@@ -1,6 +1,6 @@
 //! The steps that set up this machine as the host of a replica. Each can be repeated.
 
-use std::fs;
+use std::fs::{self, File};
 use std::io::{ErrorKind, Write as _};
 use std::net::TcpListener;
 use std::path::Path;
@@ -20,8 +20,9 @@ use plainsong_server::config::{
 };
 use plainsong_storage::LogReader;
 
-use super::bundle::{self, Bundle, CONFIG_FILE, SNAPSHOT_FILE};
+use super::bundle::{self, Bundle, CONFIG_FILE, RECORD_FILE, SNAPSHOT_FILE};
 use super::inspection::Inspection;
+use super::record::Record;
 use super::rollout::{self, Peer};
 use super::service::{self, systemctl};
 use super::{backups, ufw};
@@ -171,7 +172,20 @@ pub(super) fn find_replica(config: &Config, id: u16) -> Result<&ReplicaConfig, F
 
 /// Returns the names of the files that have changed.
 fn copy(file: &Path, id: u16, bundle: &Bundle, loads_rules: bool) -> Result<Vec<String>, Failure> {
+    // The lock makes the comparison and the writes one step.
+    fs::create_dir_all(file.with_file_name(""))?;
+    let folder = File::open(file.with_file_name(""))?;
+    folder.lock()?;
+    let mut bundle = bundle.clone();
+    if let Some(record) = bundle.get(RECORD_FILE).and_then(Record::parse) {
+        if !record.may_replace(Record::read(file).as_ref()) {
+            let why = "another apply has changed this host meanwhile: when it has ended, run `plainsong apply --fetch`, and apply again";
+            return Err(Failure::new(Exit::Temporary, why));
+        }
+        bundle.insert(RECORD_FILE, Record { replaces: Vec::new(), ..record }.to_json());
+    }
     let changed = bundle.write(file)?;
+    drop(folder);
     for warning in check_config::warnings(file, &Config::load(file)?)? {
         output::print_stderr(&format!("warning: {warning}"));
     }

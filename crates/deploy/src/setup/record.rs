@@ -36,6 +36,9 @@ pub(super) struct Record {
     /// Whether this copy has only ever been installed with `--no-start`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_unstarted: bool,
+    /// On its way to a host: the last revisions that the host may have, with an empty one for none. Release 0.7.0 sends no such list.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub replaces: Vec<String>,
 }
 
 /// Returns the path of the record of the config `file`.
@@ -85,6 +88,10 @@ pub(super) fn overwritten(theirs: &Items, ours: &Items) -> BTreeSet<String> {
     theirs.keys().chain(ours.keys()).filter(is_lost).cloned().collect()
 }
 
+fn last_revision(record: Option<&Record>) -> String {
+    record.and_then(|record| record.revisions.last().cloned()).unwrap_or_default()
+}
+
 impl Record {
     /// Reads the record of the config `file`. A damaged one counts as none, which knows nothing.
     pub fn read(file: &Path) -> Option<Self> {
@@ -101,6 +108,16 @@ impl Record {
 
     pub fn write(&self, file: &Path) -> Result<(), Failure> {
         write_private(&path_of(file), self.to_json().as_bytes())
+    }
+
+    /// Returns this record for a host that has had the record `inspected`, and may have got this apply's `revision` since.
+    pub fn guarded(self, inspected: Option<&Self>, revision: &Self) -> Self {
+        Self { replaces: [inspected, Some(revision)].map(last_revision).into(), ..self }
+    }
+
+    /// Returns whether no other apply has reached the host that has the record `current`.
+    pub fn may_replace(&self, current: Option<&Self>) -> bool {
+        self.replaces.is_empty() || self.replaces.contains(&last_revision(current))
     }
 
     /// Adds the revisions of `other` that this record lacks.
@@ -224,5 +241,14 @@ mod tests {
         let knowledge =
             Knowledge { own: Some(record("a", "list=1")), place: String::new(), of_hosts: vec![behind.clone(), ahead] };
         assert!(knowledge.unseen(&behind, &behind.items, &items("list=1")).is_empty());
+    }
+
+    #[test]
+    fn a_host_refuses_files_after_another_apply_has_reached_it() {
+        let [inspected, ours, theirs] = [(); 3].map(|()| Record::new_revision(Path::new("config.yaml")));
+        let sent = ours.clone().guarded(Some(&inspected), &ours);
+        assert_eq!([&inspected, &ours, &theirs].map(|current| sent.may_replace(Some(current))), [true, true, false]);
+        let first = ours.clone().guarded(None, &ours);
+        assert!(first.may_replace(None) && !first.may_replace(Some(&theirs)));
     }
 }

@@ -139,7 +139,12 @@ impl<'a> Target<'a> {
     /// Gives the host `files`, as those of the `revision`. With `step`, it takes only that one.
     pub fn install_as(&self, files: &Bundle, revision: &Record, step: Option<Step>) -> Result<(), Failure> {
         let mut files = files.clone();
-        files.insert(RECORD_FILE, Record { items: record::items(&files), ..revision.clone() }.to_json());
+        files.insert(
+            RECORD_FILE,
+            Record { items: record::items(&files), ..revision.clone() }
+                .guarded(self.found.record.as_ref(), revision)
+                .to_json(),
+        );
         self.install(&files, step)
     }
 
