@@ -134,6 +134,13 @@ fn take_a_port(site: &Site<'_>) {
     laptop.run("cp ../good.yaml config.yaml");
     site.eventually("plainsong status --check --files", "");
 
+    // A hangup has left the replica down with the new files.
+    laptop.run(&format!("{ADD_IRC}; plainsong setup -i 3 --no-start"));
+    site.hosts[2].run("! systemctl restart plainsong@3");
+    laptop.check(APPLY, 1, "replica 3 runs again");
+    assert_eq!(files(site), before);
+    laptop.run(&format!("cp ../good.yaml config.yaml; {APPLY}"));
+
     // On a host, the operator's edit is itself the installed config.
     let on_host = site.hosts[1].check(&format!("cd /etc/plainsong; {ADD_IRC}; {APPLY}"), 1, "config.yaml.rejected");
     assert_eq!(files(site), before, "{on_host}");

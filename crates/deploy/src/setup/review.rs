@@ -181,7 +181,10 @@ pub(super) fn files_in_force(target: &Target<'_>, all: &[Target<'_>], reports: &
     let runs_others =
         digest(target).zip(found.digest.as_deref()).is_some_and(|(running, installed)| running != installed);
     let mut files = found.files.clone();
-    if let Some(snapshot) = found.snapshot.as_ref().filter(|_| target.is_source || runs_others) {
+    // A replica that is down may have failed with the files of an apply that was interrupted.
+    if let Some(snapshot) =
+        found.snapshot.as_ref().filter(|_| target.is_source || runs_others || digest(target).is_none())
+    {
         files.overlay(snapshot);
     } else if target.is_source && (runs_others || digest(target).is_none()) {
         // The operator's edits have replaced the files here, so they are taken from a host that runs with the same settings.
