@@ -56,7 +56,13 @@ fn one_host_grows_pages_is_replaced_and_is_restored_by_the_manual() {
         restore_on_empty_hosts(&mut site);
         site.check_messages(acknowledged.load(Ordering::SeqCst));
         with_writer(&mut site, &|site| {
+            site.operator().run("cp -r . ../before");
             site.follow("### Changing the secret");
+            site.operator().check(
+                "cd ../before; plainsong apply --via 'ssh admin@{host} sudo'",
+                1,
+                "is probably outdated",
+            );
             site.check_pages("restored");
             move_behind_a_proxy(site);
         });

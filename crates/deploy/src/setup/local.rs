@@ -298,9 +298,9 @@ fn check_no_other_cluster(file: &Path, new: &Config, bundle: &Bundle) -> Result<
     let dir = dir.display();
     let why = if old.cluster == new.cluster {
         format!(
-            "{dir} has the data of a cluster with another secret, so nothing was changed\nto change the cluster's secret, stop all \
-             replicas, and copy the new one to {} on every host\nif that data is from an earlier cluster, stop its replica, and move \
-             the directory aside",
+            "{dir} has the data of a cluster with another secret, so nothing was changed\n\
+             the secret in your copy of the config is probably outdated: replace it with {} of this host\n\
+             if that data is from an earlier cluster, stop its replica, and move the directory aside",
             old.secret_file.display()
         )
     } else {
