@@ -298,7 +298,7 @@ fn execute(cli: Cli) -> Result<(), Failure> {
         CliCommand::Init(args) => setup::init::run(&args, cli.config),
         CliCommand::Setup(args) => setup::install::run(&args, cli.config.as_deref(), offer),
         CliCommand::Apply(args) => setup::apply::run(&args, cli.config.as_deref(), offer),
-        CliCommand::Host(args) => setup::host::run(&args, cli.config.as_deref(), offer),
+        CliCommand::Host(args) => setup::host::run(&args, cli.config.as_deref(), offer, operator::members::dismiss),
         CliCommand::Client(args) => client::run(&args, &file),
         CliCommand::Send(args) => send::run(&args, &file),
         CliCommand::Irc(args) => irc::run(&args, &file),

@@ -129,6 +129,11 @@ pub fn remove(args: &MemberArgs, config: &Config, runs: bool) -> Result<(), Fail
     })?
 }
 
+/// Removes a replica for `plainsong host remove`, which has asked the operator.
+pub fn dismiss(config: &Config, id: u16) -> Result<(), Failure> {
+    remove(&MemberArgs { id, operator: OperatorArgs { yes: true, ..OperatorArgs::default() } }, config, false)
+}
+
 /// Converts the verdict on an unsuccessful membership change into a failure.
 pub(crate) fn verdict_to_failure(verdict: ChangeVerdict) -> Failure {
     match verdict {

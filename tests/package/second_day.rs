@@ -65,6 +65,7 @@ fn one_host_grows_pages_is_replaced_and_is_restored_by_the_manual() {
             );
             site.check_pages("restored");
             move_behind_a_proxy(site);
+            shrink(site);
         });
     });
 }
@@ -143,6 +144,7 @@ fn replace_two_hosts(site: &mut Site<'_>) {
     site.eventually("plainsong leader --to 1", "");
     site.hosts.truncate(1);
     site.rent(&[ADDRESSES[3], ADDRESSES[2]]);
+    site.hosts[0].check("plainsong status", 75, "plainsong recover");
     let second = "plainsong host replace 198.51.100.2 198.51.100.9";
     let advice = site.operator().check(second, 1, "a new host can join only while a majority serves");
     let steps = Vec::from_iter(advice.lines().filter_map(|line| line.strip_prefix("plainsong:   ")));
@@ -187,6 +189,22 @@ fn restore_on_empty_hosts(site: &mut Site<'_>) {
     site.request("contact|remove|ntfy", "ok|contact|remove");
     laptop.check("plainsong check-config", 0, "the leader requests the watchdog's URL");
     site.check_backups();
+}
+
+fn shrink(site: &mut Site<'_>) {
+    let laptop = site.operator();
+    site.eventually("plainsong leader --to 1", "");
+    // Without replica 3, the frozen one would be needed for a majority.
+    site.hosts[1].run("systemctl kill --signal=STOP plainsong@2");
+    site.hosts[0].check("plainsong remove -i 3 --yes", 1, "refused");
+    site.hosts[1].run("systemctl kill --signal=CONT plainsong@2");
+    site.eventually("plainsong status --check", "");
+    site.note(
+        "the removal",
+        &laptop.run(&format!("{} --yes --pause 1", scripts("## Removing a replica")[0].1.trim_end())),
+    );
+    laptop.run("! grep -F -e host3 -e 203.0.113.3 firewall.nft && ! grep host3 config.yaml");
+    site.hosts.remove(2).run("! systemctl is-enabled plainsong@3 plainsong-backup@3.timer");
 }
 
 fn move_behind_a_proxy(site: &Site<'_>) {

@@ -155,7 +155,7 @@ pub(super) fn apply(
 }
 
 /// Checks the files, the cluster and every host. Returns the hosts, and the replicas' answers to `status`.
-fn check<'a>(
+pub(super) fn check<'a>(
     args: &RolloutArgs,
     file: &'a Path,
     config: &'a Config,

@@ -104,7 +104,11 @@ pub(super) fn replace(
     Ok(HostChange { replicas: replicas.collect(), added: vec![host], removed: old.to_vec() })
 }
 
-fn find_owner<'a>(config: &'a Config, addresses: &[IpAddr], look_up: LookUp<'_>) -> Option<&'a ReplicaConfig> {
+pub(super) fn find_owner<'a>(
+    config: &'a Config,
+    addresses: &[IpAddr],
+    look_up: LookUp<'_>,
+) -> Option<&'a ReplicaConfig> {
     let leads_there = |name| look_up(name).unwrap_or_default().iter().any(|found| addresses.contains(found));
     config.replicas.iter().find(|replica| leads_there(&replica.host))
 }

@@ -1,4 +1,4 @@
-//! `plainsong host`: adds hosts to the config and the firewall rules, or replaces a lost one, and applies the result.
+//! `plainsong host`: adds hosts to the config and the firewall rules, or replaces or removes one, and applies the result.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -15,6 +15,7 @@ use super::bundle::{self, Bundle, CONFIG_FILE};
 use super::changes::{self, HostChange};
 use super::hosts::{look_up, parse_addresses};
 use super::options::{RolloutArgs, load_cluster};
+use super::removal::{self, Dismiss};
 use super::watch::{query, wait_for};
 use super::{FindOffer, edit, firewall, rollout};
 
@@ -27,8 +28,7 @@ it again.
 Examples:
   plainsong host add 198.51.100.2 203.0.113.3
   plainsong host replace 203.0.113.3 203.0.113.9
-
-To take a replica out of the cluster, use `plainsong leave` or `plainsong remove`.";
+  plainsong host remove 203.0.113.3";
 
 const ADD_HELP: &str = "\
 Install the package on each new host first. If the command is interrupted, run it again.
@@ -64,6 +64,16 @@ enum HostAction {
         #[command(flatten)]
         options: RolloutArgs,
     },
+    /// Take a running or lost host out of the cluster, the config and the firewall rules
+    #[command(
+        after_help = "Examples:\n  plainsong host remove 203.0.113.3\n  plainsong host remove host3.chat.example --yes"
+    )]
+    Remove {
+        /// Its address, its name, or the id of its replica
+        host: String,
+        #[command(flatten)]
+        options: RolloutArgs,
+    },
     /// Give the name and the replica of a lost host to a new one
     #[command(after_help = REPLACE_HELP)]
     Replace {
@@ -77,10 +87,11 @@ enum HostAction {
 }
 
 /// Runs `plainsong host`. `named` is the value of `--config`.
-pub fn run(args: &HostArgs, named: Option<&Path>, offer: FindOffer) -> Result<(), Failure> {
+pub fn run(args: &HostArgs, named: Option<&Path>, offer: FindOffer, dismiss: Dismiss) -> Result<(), Failure> {
     let (file, config) = load_cluster(named)?;
     let usage = |why: String| Failure::new(Exit::Usage, why);
     let (change, options) = match &args.action {
+        HostAction::Remove { host, options } => return removal::run(options, file, &config, host, offer, dismiss),
         HostAction::Add { hosts, options } => (changes::add(&config, hosts, &look_up).map_err(usage)?, options),
         HostAction::Replace { old_address, new_address, options } => {
             let parse = |text| {
@@ -176,7 +187,7 @@ fn advise_to_skip(failure: Failure, skipped: &[u16], silent: &[u16]) -> Failure 
 }
 
 /// Returns the new texts of the config and of the firewall rules.
-fn edit_files(file: &Path, config: &Config, change: &HostChange) -> Result<Bundle, Failure> {
+pub(super) fn edit_files(file: &Path, config: &Config, change: &HostChange) -> Result<Bundle, Failure> {
     let mut edits = Bundle::default();
     if change.replicas != config.replicas {
         let before = bundle::read(file)?;
@@ -201,11 +212,9 @@ fn edit_files(file: &Path, config: &Config, change: &HostChange) -> Result<Bundl
     Ok(edits)
 }
 
-fn remind_of_common_name(config: &Config, change: &HostChange) {
+pub(super) fn remind_of_common_name(config: &Config, change: &HostChange) {
     if !config.has_tls() && !config.web.proxies.is_empty() {
-        output::print_stderr(
-            "add the new host to the proxy's upstream servers, and to `web.proxies` if it runs a proxy itself",
-        );
+        output::print_stderr("update the proxy's upstream servers, and `web.proxies` if the host runs a proxy itself");
         return;
     }
     let Some(name) = changes::common_name(config) else { return };

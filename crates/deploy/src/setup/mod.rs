@@ -37,6 +37,7 @@ mod paging;
 mod plan;
 mod preflight;
 pub(super) mod record;
+mod removal;
 mod review;
 mod rollout;
 mod service;
