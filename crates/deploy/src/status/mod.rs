@@ -76,7 +76,9 @@ pub fn run(args: &StatusArgs, file: &Path) -> Result<(), Failure> {
         } else {
             links::ADVICE
         };
-        return Err(Failure::new(stopped, format!("the cluster does not serve: {next}")));
+        let last_resort = "\nif a majority cannot return with its data, `plainsong recover` goes on from a survivor: see docs/hosting/recovery.md";
+        let last_resort = if report.leader.is_none() { last_resort } else { "" };
+        return Err(Failure::new(stopped, format!("the cluster does not serve: {next}{last_resort}")));
     }
     if args.check && second_cluster(&all).is_some() {
         return Err(Failure::new(Exit::WARNING, "a second cluster runs"));
