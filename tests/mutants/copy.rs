@@ -13,8 +13,21 @@ use crate::insert::insert;
 use crate::list::Mutant;
 
 /// The libraries in the copy. Each is in the folder `crates/<name>`, except for `chat`.
-const LIBRARIES: [&str; 10] =
-    ["chat", "bounds", "client", "consensus", "irc", "replica", "server", "storage", "testkit", "web"];
+const LIBRARIES: [&str; 13] = [
+    "chat",
+    "bounds",
+    "client",
+    "command",
+    "consensus",
+    "deploy",
+    "irc",
+    "migration",
+    "replica",
+    "server",
+    "storage",
+    "testkit",
+    "web",
+];
 /// The other folders and files of the copy.
 const OTHER_PATHS: [&str; 8] = [
     "Cargo.lock",
@@ -27,7 +40,7 @@ const OTHER_PATHS: [&str; 8] = [
     "tests/views",
 ];
 /// The tests that look for bugs, and the name of each one's Cargo target. CI has time for the first one only.
-pub const HUNTERS: [(&str, &str); 9] = [
+pub const HUNTERS: [(&str, &str); 10] = [
     ("golden", "cores"),
     ("sim", "sim"),
     ("chat", "chat"),
@@ -37,6 +50,7 @@ pub const HUNTERS: [(&str, &str); 9] = [
     ("server", "plainsong_server"),
     ("storage", "plainsong_storage"),
     ("web", "plainsong_web"),
+    ("deploy", "plainsong_deploy"),
 ];
 /// The manifest of the crate that tells the other crates which bug is active.
 const SWITCH_MANIFEST: &str = r#"[package]
