@@ -17,15 +17,23 @@ use crate::replica::tasks::{Consistency, LeaderTask, TaskContext, TaskReply};
 
 /// The pause between two comparisons with the state.
 const INTERVAL: Duration = Duration::from_secs(1);
-/// Nothing is reported for this long after an election or any change, while links come up and silent replicas are noticed.
+/// Nothing is reported for this long after an election or a new loss, while links come up and silent replicas are noticed.
 const SETTLE: Duration = Duration::from_secs(3);
+/// A shorter return does not end a loss, or a replica that crashes after each start would never be reported.
+const RETURN_MIN: Duration = Duration::from_secs(5);
 const DELAY_MIN: Duration = Duration::from_secs(60);
 const NOTICE_INTERVAL: Duration = Duration::from_secs(24 * 60 * 60);
 
 #[derive(Debug)]
+struct Loss {
+    since: Instant,
+    /// When the replica was last found missing.
+    latest: Instant,
+}
+
+#[derive(Debug)]
 pub(crate) struct LostReplicas {
-    /// Since when each has been lost.
-    lost: BTreeMap<ReplicaId, Instant>,
+    lost: BTreeMap<ReplicaId, Loss>,
     /// When the next comparison is due.
     due: Instant,
     is_waiting: bool,
@@ -52,7 +60,7 @@ impl LostReplicas {
             time.is_none_or(|time| Duration::from_millis(time.0.abs_diff(cx.agreed_time())) >= wait)
         };
         let lasting =
-            Vec::from_iter(self.lost.iter().filter(|(_, since)| **since + delay <= cx.now.at).map(|(id, _)| *id));
+            Vec::from_iter(self.lost.iter().filter(|(_, loss)| loss.since + delay <= cx.now.at).map(|(id, _)| *id));
         let (members, needed) = members(cx);
         let (spare, unfit) = cx.readiness().margin();
         let (redundancy, text, is_news) = if !lasting.is_empty() && members.len() <= needed + lasting.len() {
@@ -101,12 +109,16 @@ impl LeaderTask for LostReplicas {
         let Some(room) = cx.settings.cluster_room.clone() else { return };
         let now = cx.now.at;
         let (storing, _) = cx.cluster.storing_voters(now);
-        let lost = members(cx).0.into_iter().filter(|id| !storing.contains(id));
-        let lost = BTreeMap::from_iter(lost.map(|id| (id, self.lost.get(&id).copied().unwrap_or(now))));
-        if lost != self.lost || !cx.is_active_leader() {
-            self.lost = lost;
+        let known = self.lost.len();
+        for id in members(cx).0.into_iter().filter(|id| !storing.contains(id)) {
+            self.lost.entry(id).or_insert(Loss { since: now, latest: now }).latest = now;
+        }
+        if self.lost.len() > known || !cx.is_active_leader() {
             self.due = now + SETTLE;
-        } else if self.due <= now && !std::mem::replace(&mut self.is_waiting, true) {
+        }
+        self.lost.retain(|_, loss| now < loss.latest + RETURN_MIN);
+        let has_just_returned = self.lost.values().any(|loss| loss.latest < now);
+        if self.due <= now && !has_just_returned && !std::mem::replace(&mut self.is_waiting, true) {
             cx.read((), Query::Paging(PagingQuery::Reported(room)), Consistency::Local, User::Replica);
         }
     }

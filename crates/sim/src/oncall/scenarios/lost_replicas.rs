@@ -58,3 +58,18 @@ fn a_healthy_cluster_of_one_or_two_pages_nobody() {
         assert!(world.paged_names().is_empty());
     }
 }
+
+#[test]
+#[ignore = "slow"]
+fn a_replica_that_crashes_after_each_start_is_one_incident() {
+    let mut world = start_slow_team(4, scenario());
+    let failing = world.follower();
+    for _ in 0..25 {
+        world.crash(failing);
+        world.run_for(2 * SECOND);
+        world.start(failing);
+        world.run_for(2 * SECOND);
+    }
+    assert_eq!(["triggered", "resolved"].map(|event| world.names_in_events(event).len()), [1, 0]);
+    world.await_events("resolved", 1, 10 * SECOND);
+}
