@@ -348,7 +348,6 @@ impl World {
         if self.may_lose_disk() && self.files_are_everywhere() {
             self.crash(host);
             self.replace_disk(host);
-            self.last_wipe_at = self.now;
             self.note(|| format!("{} is wiped, and comes back", id(host)));
             self.start_after(host, 500 * MS);
         }
@@ -391,7 +390,6 @@ impl World {
             return;
         }
         self.crash(host);
-        self.last_wipe_at = self.now;
         self.note(|| format!("{} comes back with an old copy of its disk", id(host)));
         self.checkers.ledger.lost_disks.insert(self.hosts[host].disk.me);
         self.checkers.ledger.lost_disks.insert(disk.me);

@@ -13,8 +13,7 @@ use super::world::{Event, MS, SECOND, Time, World, id};
 const JOIN_RETRY_INTERVAL: Time = 300 * MS;
 /// The longest time until a removed replica asks to join.
 const AWAY_MAX: Time = 2 * SECOND;
-/// The shortest time between the loss of a disk and a request to remove a replica, in either order. The request may still be on
-/// its way to the leader, and until then the lost replica counts as a voter.
+/// No disk is lost for this long after a request to remove a replica, because the voters that remain may be unable to spare one.
 const WIPE_REMOVAL_GAP: Time = 500 * MS;
 /// The longest pause between two removals that are asked for.
 const PAUSE_MAX: Time = 4 * SECOND;
@@ -52,11 +51,10 @@ impl World {
         }
         let contact = self.rng.usize(0..self.scenario.hosts);
         let gone = self.rng.usize(0..self.scenario.hosts);
-        if self.last_wipe_at == 0 || self.now - self.last_wipe_at > WIPE_REMOVAL_GAP {
-            self.note(|| format!("{} is asked to have {} removed", id(contact), id(gone)));
-            self.last_removal_at = self.now;
-            request_change(self, contact, MemberChange::Remove(id(gone)), None);
-        }
+
+        self.note(|| format!("{} is asked to have {} removed", id(contact), id(gone)));
+        self.last_removal_at = self.now;
+        request_change(self, contact, MemberChange::Remove(id(gone)), None);
         let pause = self.rng.u64(500 * MS..PAUSE_MAX);
         self.after(pause, Event::Removal);
     }

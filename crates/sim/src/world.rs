@@ -143,8 +143,6 @@ pub struct World {
     pub turns: Vec<Turn>,
     /// How often all replicas were given new addresses.
     pub moved: u32,
-    /// When a disk was last wiped.
-    pub last_wipe_at: Time,
     /// The last time that a removal was requested.
     pub last_removal_at: Time,
     /// The number of requests that clients and terminals have sent.
@@ -214,7 +212,6 @@ impl World {
             integration_keys: Vec::new(),
             turns: Vec::new(),
             moved: 0,
-            last_wipe_at: 0,
             last_removal_at: 0,
             request_count: 0,
             witnesses: 0,

@@ -11,7 +11,7 @@
 //!   3. 1 is elected by 4 and 5, because its voters are 1 to 5, and overwrites what was committed.
 
 use super::node::Node;
-use super::role::{Leader, PendingChange, QuorumRole};
+use super::role::{Leader, PendingChange, QuorumRole, Removal};
 use crate::change::{ChangeRefusal, ChangeVerdict, MemberChange};
 use crate::contract::Output;
 use crate::frame::Frame;
@@ -19,7 +19,7 @@ use crate::limits;
 use crate::majority;
 use crate::progress::Progress;
 use crate::rounds::Requester;
-use crate::types::{Address, Body, Index, Member, Membership, ReplicaId, Term};
+use crate::types::{Address, Body, Index, Member, Membership, ReplicaId, Round, Term};
 
 /// What a leader does about a change that it admits.
 enum MemberStep {
@@ -52,9 +52,16 @@ impl Node {
     /// Passes the requested membership changes to the leader. Like [`Node::submit_reads`], it runs after a batch of inputs, when the leader is
     /// known.
     pub(crate) fn submit_changes(&mut self) {
+        if let QuorumRole::Leader(leader) = &mut self.role
+            && !leader.removals.is_empty()
+        {
+            for Removal { requester, id, replica, round } in std::mem::take(&mut leader.removals) {
+                self.decide_change(requester, id, MemberChange::Remove(replica), Some(round));
+            }
+        }
         for (id, change) in std::mem::take(&mut self.requested_changes) {
             match self.role {
-                QuorumRole::Leader(_) => self.decide_change(Requester::Own, id, change),
+                QuorumRole::Leader(_) => self.decide_change(Requester::Own, id, change, None),
                 QuorumRole::Follower { leader: Some(leader) } => {
                     self.common.send_frame(leader, Frame::Change { term: self.hard.term, id, change });
                 }
@@ -66,7 +73,7 @@ impl Node {
     pub(crate) fn on_change_request(&mut self, from: Member, term: Term, id: u64, change: MemberChange) {
         self.adopt_term(term);
         if term == self.hard.term && matches!(self.role, QuorumRole::Leader(_)) {
-            self.decide_change(Requester::Peer(from), id, change);
+            self.decide_change(Requester::Peer(from), id, change, None);
         }
     }
 
@@ -75,7 +82,8 @@ impl Node {
         self.common.outputs.push(Output::ChangeAnswered(id, verdict));
     }
 
-    fn decide_change(&mut self, requester: Requester, id: u64, change: MemberChange) {
+    /// `round` is the round of heartbeats that was begun for this request, if it has waited for one.
+    fn decide_change(&mut self, requester: Requester, id: u64, change: MemberChange, round: Option<Round>) {
         let QuorumRole::Leader(leader) = &mut self.role else { return };
         // Asked again, after its link or its leader was lost, while the change is on its way.
         if let Some(pending) = leader.pending.as_mut().filter(|p| p.change == change) {
@@ -100,6 +108,11 @@ impl Node {
                 ChangeVerdict::Later
             }
             Ok(MemberStep::Append(membership)) => {
+                if let MemberChange::Remove(replica) = change
+                    && !self.has_confirmed(&membership, round)
+                {
+                    return self.await_round(requester, id, replica, round);
+                }
                 let index = self.common.log.last().next();
                 self.common.append_as_leader(self.hard.term, Body::Membership(membership));
                 if let Some(leader) = self.leader() {
@@ -109,6 +122,36 @@ impl Node {
             }
         };
         self.reply_to_requester(requester, id, verdict);
+    }
+
+    /// Returns whether a majority of the voters that remain has answered since a removal was requested. Earlier answers are not enough:
+    ///   1. 1 leads 2 and 3; the disk of 2 is lost;
+    ///   2. 1, which has not noticed, is asked to remove 3, and writes that the voters are 1 and 2;
+    ///   3. neither it nor 3 has a majority any more, ever.
+    fn has_confirmed(&self, next: &Membership, round: Option<Round>) -> bool {
+        let QuorumRole::Leader(leader) = &self.role else { return false };
+        let has_answered = |voter: &&Member| {
+            **voter == self.common.me
+                || leader.followers.of(**voter).zip(round).is_some_and(|(p, round)| p.round >= round)
+        };
+        next.voters.iter().filter(has_answered).count() >= majority::majority(next.voters.len())
+    }
+
+    /// Keeps a removal until it is confirmed, or is refused because a voter has missed too many heartbeats.
+    fn await_round(&mut self, requester: Requester, id: u64, replica: ReplicaId, round: Option<Round>) {
+        let QuorumRole::Leader(leader) = &mut self.role else { return };
+        if leader.removals.iter().any(|waiting| waiting.requester == requester && waiting.id == id) {
+            return;
+        }
+        if round.is_none() {
+            leader.followers.begin_round(&mut self.common);
+        }
+        leader.removals.push(Removal {
+            requester,
+            id,
+            replica,
+            round: round.unwrap_or(leader.followers.rounds.newest()),
+        });
     }
 
     fn reply_to_requester(&mut self, requester: Requester, id: u64, verdict: ChangeVerdict) {
@@ -270,13 +313,7 @@ impl Node {
         member == self.common.me || has_responded && leader.followers.of(member).is_some()
     }
 
-    /// Returns whether `member` is answering heartbeats at this moment. Having answered within the last two quorum checks is not enough to
-    /// remove another voter (seed 910004122 of the simulation):
-    ///   1. 1 leads 2 and 3, and is cut off; the disk of 2 is lost;
-    ///   2. a second later 1, which has not noticed, is asked to remove 3, and writes that the voters are 1 and 2;
-    ///   3. when it is heard again, neither it nor 3 has a majority any more, ever.
-    ///
-    /// A disk that is lost within the last few heartbeats can still go unnoticed.
+    /// Returns whether `member` has answered one of the last few heartbeats.
     fn is_responding(&self, leader: &Leader, member: Member) -> bool {
         self.is_alive(leader, member) && self.may_respond(leader, member)
     }

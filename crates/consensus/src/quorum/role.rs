@@ -8,7 +8,7 @@ use crate::change::MemberChange;
 use crate::followers::{CommitQuorum, Followers};
 use crate::majority;
 use crate::rounds::Requester;
-use crate::types::{Address, Index, Member, ReplicaId, Term};
+use crate::types::{Address, Index, Member, ReplicaId, Round, Term};
 
 /// The role of a `quorum` node, with the state that belongs to that role.
 #[derive(Clone, Debug)]
@@ -57,6 +57,8 @@ pub(crate) struct Leader {
     pub(crate) joining: BTreeMap<ReplicaId, (Member, Address)>,
     /// The requested membership change whose entry is not committed yet, if any.
     pub(crate) pending: Option<PendingChange>,
+    /// The requested removals that wait for a round of heartbeats.
+    pub(crate) removals: Vec<Removal>,
     /// The transfer of leadership that is in progress, if any.
     pub(crate) transfer: Option<HandOver>,
 }
@@ -70,6 +72,15 @@ pub(crate) struct HandOver {
     pub(crate) held: Vec<Bytes>,
     /// The number of quorum checks since the transfer began. A transfer that takes longer than an election is given up.
     pub(crate) checks: u32,
+}
+
+/// A request to remove a replica, and the first round of heartbeats after it.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Removal {
+    pub(crate) requester: Requester,
+    pub(crate) id: u64,
+    pub(crate) replica: ReplicaId,
+    pub(crate) round: Round,
 }
 
 /// An uncommitted membership change, and the requests that are answered when it is committed.
@@ -90,6 +101,7 @@ impl Leader {
             responded_before: BTreeSet::new(),
             joining: BTreeMap::new(),
             pending: None,
+            removals: Vec::new(),
             transfer: None,
         }
     }
@@ -97,6 +109,7 @@ impl Leader {
     /// Forgets a peer whose link is down, and its pending requests. It repeats them when it reconnects.
     pub(crate) fn on_link_down(&mut self, id: ReplicaId) {
         self.followers.on_link_down(id);
+        self.removals.retain(|removal| !matches!(removal.requester, Requester::Peer(peer) if peer.id == id));
         if let Some(pending) = &mut self.pending {
             pending.requesters.retain(|(requester, _)| !matches!(requester, Requester::Peer(peer) if peer.id == id));
         }
