@@ -85,13 +85,8 @@ impl<'a> Rotation<'a> {
     /// Returns the stretch that includes the time `at`, and those after it. With shifts, they never end.
     pub fn stretches(&self, at: Millis) -> impl Iterator<Item = Stretch> {
         let stretch = move |from, at| {
-            let order = self.order(at);
-            Stretch {
-                on_call: order.first().copied(),
-                backup: order.get(1).copied(),
-                from,
-                until: self.next_change(at),
-            }
+            let mut order = self.in_order(at, None);
+            Stretch { on_call: order.next(), backup: order.next(), from, until: self.next_change(at) }
         };
         let last_change = self.last_shift_change(at).max(self.absence_edges_until(at).last().copied());
         let first = stretch(last_change.unwrap_or(at), at);
@@ -124,11 +119,20 @@ impl<'a> Rotation<'a> {
 
     /// Returns that order, followed by `fallback` if it consists only of the overrides of people who have since become absent.
     pub fn order_with_fallback(&self, at: Millis, fallback: Option<AccountId>) -> Vec<AccountId> {
-        let mut order = self.turns.accounts.to_vec();
-        order.rotate_left(self.turn(at));
-        order.retain(|account| self.available.contains(account));
-        let has_rotation = !order.is_empty();
+        self.in_order(at, fallback).collect()
+    }
+
+    /// Returns the first account of that order.
+    pub fn on_call(&self, at: Millis) -> Option<AccountId> {
+        self.in_order(at, None).next()
+    }
+
+    /// The order is lazy, because a list of shifts needs only the first one or two of a hundred people, many times.
+    fn in_order(&self, at: Millis, fallback: Option<AccountId>) -> impl Iterator<Item = AccountId> {
+        let (earlier, coming) = self.turns.accounts.split_at(self.turn(at));
+        let turns = coming.iter().chain(earlier).copied().filter(|account| self.available.contains(account));
         let mut in_force = None;
+        let mut absent_guests = Vec::new();
         for one in self.overrides.iter().rev() {
             if !(one.from..one.until).contains(&at) || !self.available.contains(&one.account) {
                 continue;
@@ -138,24 +142,21 @@ impl<'a> Rotation<'a> {
                 break;
             }
             // An absence makes no order empty, not even one that consists of an override.
-            if !order.contains(&one.account) {
-                order.push(one.account);
+            if !self.turns.accounts.contains(&one.account) && !absent_guests.contains(&one.account) {
+                absent_guests.push(one.account);
             }
         }
-        if let Some(account) = in_force
-            && order.first() != Some(&account)
-        {
-            if !order.is_empty() {
-                order.rotate_left(1);
-            }
-            order.retain(|other| *other != account);
-            order.insert(0, account);
-        }
-        let is_absent = |account: &AccountId| in_force != Some(*account) && self.newest_absence(*account, at).is_some();
-        let (absent, mut present): (Vec<_>, Vec<_>) = order.into_iter().partition(is_absent);
-        present.extend(absent);
-        present.extend(fallback.filter(|_| !has_rotation && in_force.is_none() && !present.is_empty()));
-        present
+        let fallback =
+            fallback.filter(|_| turns.clone().next().is_none() && in_force.is_none() && !absent_guests.is_empty());
+        let usual = turns.chain(absent_guests);
+        // The person whom an override replaces goes to the end.
+        let stand_in = in_force.filter(|account| usual.clone().next() != Some(*account));
+        let replaced = usize::from(stand_in.is_some());
+        let others = usual.clone().skip(replaced).chain(usual.take(replaced));
+        let order = stand_in.into_iter().chain(others.filter(move |account| stand_in != Some(*account)));
+        let is_absent =
+            move |account: &AccountId| in_force != Some(*account) && self.newest_absence(*account, at).is_some();
+        order.clone().filter(move |account| !is_absent(account)).chain(order.filter(is_absent)).chain(fallback)
     }
 
     /// Returns the first handoff after `at`, or the first start or end of an override or an absence.
@@ -178,10 +179,13 @@ impl<'a> Rotation<'a> {
     /// Returns when the period that includes `at` began, or `at` if nothing has changed until then.
     fn start_of_period(&self, at: Millis) -> Millis {
         let shift_change = self.last_shift_change(at);
-        let on_call = |at| self.order(at).first().copied();
+
         let edges = self.absence_edges_until(at).iter().rev().take(IGNORED_EDGES_MAX).copied();
         let mut edges = edges.take_while(|edge| Some(*edge) > shift_change);
-        edges.find(|edge| on_call(Millis(edge.0.saturating_sub(1))) != on_call(*edge)).or(shift_change).unwrap_or(at)
+        edges
+            .find(|edge| self.on_call(Millis(edge.0.saturating_sub(1))) != self.on_call(*edge))
+            .or(shift_change)
+            .unwrap_or(at)
     }
 
     /// Returns the last handoff, start of an override or end of an override up to `at`.

@@ -34,7 +34,7 @@ pub(crate) fn find_covers(before: &Rotation<'_>, after: &Rotation<'_>, mut windo
     for _ in 0..STEPS_MAX {
         let Some(window) = windows.iter().find(|window| window.end > at.max(window.start)) else { break };
         let from = at.max(window.start);
-        let [replaced, on_call] = [before, after].map(|rotation| rotation.order(from).first().copied());
+        let [replaced, on_call] = [before, after].map(|rotation| rotation.on_call(from));
         let until = [before, after].into_iter().filter_map(|rotation| rotation.next_change(from)).min();
         match covers.last_mut() {
             Some(last) if (last.on_call, last.replaced, last.until) == (on_call, replaced, Some(from)) => {
