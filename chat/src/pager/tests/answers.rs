@@ -4,6 +4,12 @@ use super::alerts::in_format_17;
 use super::*;
 use crate::{PageRecord, PhoneEntry, PhonePage};
 
+fn in_format_18() -> World {
+    let mut world = rotation();
+    world.state.set_format(Feature::ThreeRules.format());
+    world
+}
+
 impl World {
     /// Lets the alert resolve itself and fire again, and the leader look for a snooze. Returns the new incident.
     fn flap_with(&mut self, hosts: &[u64]) -> u64 {
@@ -85,6 +91,29 @@ fn a_snooze_acknowledges_later_flaps_until_something_ends_it() {
         let id = world.flap_with(&[1]);
         assert!(!world.is_acknowledged(id), "ending {at}");
     }
+}
+
+#[test]
+fn only_a_member_snoozes_across_flaps() {
+    let mut world = in_format_18();
+    let first = world.hosts_down(&[1]);
+    world.say("cy#5|15|#ops");
+    assert_eq!(world.say(&format!("cy#5|36|{first}|4h|flaps")), "err|NOT_A_MEMBER");
+    assert_eq!(world.say(&format!("cy#5|36|{first},999|4h|flaps")), "ok|counted|0");
+    assert!(!world.is_acknowledged(first));
+}
+
+#[test]
+fn an_expired_snooze_does_not_make_the_alerts_of_the_next_flap_look_new() {
+    let summaries = ["1h", "1h|flaps"].map(|snooze| {
+        let mut world = in_format_18();
+        let first = world.hosts_down(&[1]);
+        world.request("ann", &format!("acknowledge|{first}|{snooze}"));
+        world.wait(2 * 3_600);
+        world.flap_with(&[1, 2]);
+        world.summary().lines[0].title.clone()
+    });
+    assert_eq!(summaries[0], summaries[1]);
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::limits::{FOLLOWERS_MAX, ITEM_RECORDS_KEPT, THREAD_WALK_MAX};
+use crate::requests::numbers::{BLOCK, UNFOLLOW};
 use crate::{ActivityItem, ActivityQuery, ActivityRequest, Answer, ItemCause, ItemRecord, Query};
 
 const ANN: u64 = 1;
@@ -182,4 +183,47 @@ fn the_oldest_records_of_an_account_are_dropped() {
     say_all(&mut world, &["bob#2|26|#ops|9|x"; 200]);
     let Ok(records) = world.state.item_records(AccountId(ANN), IdRange::after(MessageId(0)), usize::MAX);
     assert!((ITEM_RECORDS_KEPT..ITEM_RECORDS_KEPT + 200).contains(&records.len()), "{}", records.len());
+}
+
+fn followers(world: &World) -> Vec<u64> {
+    let Ok(record) = world.state.thread_record(OPS, MessageId(9));
+    record.expect("it has replies").followers.iter().map(|account| account.0).collect()
+}
+
+#[test]
+fn the_reply_of_a_blocked_sender_is_not_stored_for_a_follower() {
+    let mut world = thread();
+    say_all(&mut world, &[&format!("bob#2|{BLOCK}|cyd"), "cyd#3|26|#ops|9|x"]);
+    let has_item = |account| world.state.item_record(AccountId(account), MessageId(12)) != Ok(None);
+    assert_eq!([ANN, BOB].map(has_item), [true, false]);
+}
+
+#[test]
+fn a_former_member_stops_following() {
+    let mut world = thread();
+    say_all(&mut world, &["bob#2|15|#ops", "cyd#3|26|#ops|9|x"]);
+    assert_eq!(followers(&world), [ANN, CYD]);
+}
+
+#[test]
+fn the_repeat_of_an_alert_undoes_no_unfollow() {
+    let mut world = team(crate::NEWEST_FORMAT);
+    say_all(
+        &mut world,
+        &[
+            "ann#1|35|#ops||disk||91 %",
+            "bob#2|26|#ops|9|x",
+            &format!("ann#1|{UNFOLLOW}|9"),
+            "ann#1|35|#ops||disk||99 %",
+        ],
+    );
+    assert_eq!(world.state.original(MessageId(12)), Ok(Some(MessageId(9))));
+    assert_eq!(followers(&world), [BOB]);
+}
+
+#[test]
+fn a_mention_of_the_room_concerns_only_those_who_were_in_it() {
+    let mut world = thread();
+    say_all(&mut world, &["dan#4|15|#ops", "ann#1|&all|5|#ops|@all", "dan#4|14|#ops", "ann#1|&all|5|#ops|@all"]);
+    assert_eq!(items(&world, DAN), ["14 mention"]);
 }
