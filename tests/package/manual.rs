@@ -53,7 +53,7 @@ pub fn follow(hosts: &Hosts, below: &str) -> String {
         let script = if place == "your laptop" { format!("cd /etc/plainsong\n{script}") } else { script.to_owned() };
         for host in hosts.all().filter(|host| match place {
             _ if place.starts_with("each host") => true,
-            "any host" | "the first host" | "your laptop" => host.id == 1,
+            "the first host" | "your laptop" => host.id == 1,
             _ => panic!("where is {place}?"),
         }) {
             printed += &host.run(&script);
