@@ -28,9 +28,10 @@ function makeRow(talk, acts, room, entry) {
     const role = kind === 'absence' ? ' is absent' : period.replaced ? ` for ${named(period.replaced)}` : '';
     return el('p', {}, el('b', {}, named(period.name)), `${role} `, el('small', {}, describePeriod(period, Date.now())));
   });
+  const warning = isOutdated ? el('small', { className: 'warning' }, 'Out of date: the rotation has changed') : '';
   const mayRemove = kind !== 'absence' || periods[0].name === talk.me || talk.profile.isAdmin;
   return row(
-    el('div', {}, ...lines, isOutdated ? el('small', { className: 'warning' }, 'Out of date: the rotation has changed') : ''),
+    el('div', { className: 'schedule-entry' }, ...lines, warning),
     author && `${kind === 'swap' ? 'Swapped' : 'Entered'} by ${named(author)}`,
     mayRemove ? removeButton(`Remove ${describeEntry(entry, Date.now())}`, async () => acts.fail(await remove(talk, room, entry))) : '',
   );
