@@ -53,7 +53,7 @@ function askForSnooze(incidents) {
   const isResolved = incidents.every(({ state }) => state === 'resolved');
   const flaps = el('input', { type: 'checkbox', checked: isResolved, required: isResolved });
   const hidden = !incidents.some(({ card }) => !card || card.traits.includes('recurs'));
-  const option = el('label', { className: 'flaps', hidden }, flaps, 'Also if it resolves and fires again. The room is told.');
+  const option = el('label', { className: 'check', hidden }, flaps, 'Also if it resolves and fires again. The room is told.');
   flaps.onchange = duration.element.oninput = () => {
     flaps.setCustomValidity(flaps.checked && secondsIn(duration.read()) > FLAPS_SECONDS_MAX ? 'This works for at most 24 hours.' : '');
   };
