@@ -26,7 +26,7 @@ pub fn make_all(site: &Site<'_>) {
 fn files(site: &Site<'_>) -> Vec<String> {
     site.hosts
         .iter()
-        .map(|host| host.run("cd /etc/plainsong; sha256sum config.yaml firewall.nft topics backup.env"))
+        .map(|host| host.run("cd /etc/plainsong; sha256sum config.yaml firewall.nft phones backup.env"))
         .collect()
 }
 
@@ -46,11 +46,11 @@ fn apply_from_an_older_copy(site: &Site<'_>) {
     laptop.run(&format!(
         "echo http://{HUB}:{WATCHDOG_PORT}/hush > watchdog-url; sed -i '/^oncall:/a\\{setting}' config.yaml"
     ));
-    laptop.run("echo 'bob hush' >> topics");
+    laptop.run("echo 'bob hush' >> phones");
     let before = files(site);
     let dry_run = laptop.check("plainsong apply --dry-run", 0, "these replicas need a restart: 1, 2, 3");
     assert!(
-        dry_run.contains("topics: other content") && !dry_run.contains("hush") && files(site) == before,
+        dry_run.contains("phones: other content") && !dry_run.contains("hush") && files(site) == before,
         "{dry_run}"
     );
     assert!(!laptop.run(APPLY).contains("hush"));
@@ -67,22 +67,22 @@ fn apply_from_an_older_copy(site: &Site<'_>) {
             78,
             "oncall.watchdog_url_file: (hidden) -> (not set)",
         );
-        assert!(["apply --fetch", "--force", "topics"].iter().all(|word| refusal.contains(word)), "{refusal}");
+        assert!(["apply --fetch", "--force", "phones"].iter().all(|word| refusal.contains(word)), "{refusal}");
         assert!(!refusal.contains("hush") && !refusal.contains("connections_per_address"), "{refusal}");
     }
     laptop.check("cd ../older; plainsong apply --force --dry-run", 0, "oncall.watchdog_url_file");
     assert_eq!(files(site), applied);
     let fetched = laptop
-        .run("cd ../older; plainsong apply --fetch; cmp watchdog-url ../chat/watchdog-url; cmp topics ../chat/topics");
+        .run("cd ../older; plainsong apply --fetch; cmp watchdog-url ../chat/watchdog-url; cmp phones ../chat/phones");
     let merged = laptop.check(
         "cd ../older; plainsong apply --dry-run",
         0,
         ":\n  limits.connections_per_address: 2000 -> 3000\nthese",
     );
 
-    site.hosts[1].run("echo 'cyd hush' >> /etc/plainsong/topics");
+    site.hosts[1].run("echo 'cyd hush' >> /etc/plainsong/phones");
     laptop.check(APPLY, 78, "their files were edited there");
-    laptop.check(&format!("{APPLY} --force"), 0, "changes on host2.chat.example:\n  topics: other content");
+    laptop.check(&format!("{APPLY} --force"), 0, "changes on host2.chat.example:\n  phones: other content");
     assert_eq!(files(site), applied);
     site.note("an older copy", &(dry_run + &fetched + &merged));
 }
@@ -97,25 +97,25 @@ fn apply_to_hosts_without_a_record(site: &Site<'_>) {
     let script = |line: &str| {
         let fresh = "rm -rf ../script; cp -r . ../script; cd ../script; rm config.yaml.applied";
         laptop.check(
-            &format!("{fresh}; echo {line} >> topics; {APPLY} --via 'sh ../earlier admin@{{host}} sudo'"),
+            &format!("{fresh}; echo {line} >> phones; {APPLY} --via 'sh ../earlier admin@{{host}} sudo'"),
             0,
-            "host3.chat.example:\n  topics",
+            "host3.chat.example:\n  phones",
         )
     };
     let printed = script("dan") + &script("eve");
     laptop.check(APPLY, 78, "last applied from");
-    laptop.run(&format!("plainsong apply --fetch; grep eve topics; {APPLY}"));
+    laptop.run(&format!("plainsong apply --fetch; grep eve phones; {APPLY}"));
     site.note("hosts without a record", &printed);
 }
 
 fn skip_a_host(site: &Site<'_>) {
     let laptop = site.operator();
-    laptop.check("echo 'fay hush' >> topics; plainsong apply --skip 3", 0, "replica 3 keeps its old files");
-    let status = laptop.check("plainsong status --check", 0, "replica 3 has other files than this copy (topics)");
+    laptop.check("echo 'fay hush' >> phones; plainsong apply --skip 3", 0, "replica 3 keeps its old files");
+    let status = laptop.check("plainsong status --check", 0, "replica 3 has other files than this copy (phones)");
     laptop.check("plainsong check-config --online", 0, "warning: files: replica 3");
     // A monitor has no secret.
     let monitor = "mkdir -p ../monitor; cp config.yaml ../monitor; cd ../monitor; plainsong status --check --files";
-    assert!(!laptop.check(monitor, 1, "differ between replica 1, 2 and replica 3").contains("topics"));
+    assert!(!laptop.check(monitor, 1, "differ between replica 1, 2 and replica 3").contains("phones"));
     site.hosts[2].check("plainsong apply --dry-run", 78, "has never seen");
     laptop.run(&format!("{APPLY}; plainsong status --check --files"));
     site.note("a skipped host", &status);
@@ -173,11 +173,11 @@ fn break_the_backups(site: &Site<'_>) {
 fn apply_twice_at_once(site: &Site<'_>) {
     let laptop = site.operator();
     laptop
-        .run("cp -r . ../rival; echo 'dan first' >> ../rival/topics; cp topics ../topics; echo 'eve second' >> topics");
+        .run("cp -r . ../rival; echo 'dan first' >> ../rival/phones; cp phones ../phones; echo 'eve second' >> phones");
     laptop.run("echo 'case $* in *host1*copy*) (cd ../rival; plainsong apply --via \"ssh admin@{host} sudo\" </dev/null >&2); esac; exec ssh \"$@\"' > ../racing");
     laptop.check("plainsong apply --via 'sh ../racing admin@{host} sudo'", 1, "another apply has changed this host");
     for host in &site.hosts {
-        host.check("tail -n 1 /etc/plainsong/topics", 0, "dan first");
+        host.check("tail -n 1 /etc/plainsong/phones", 0, "dan first");
     }
-    laptop.run("cp ../topics topics; plainsong apply --force");
+    laptop.run("cp ../phones phones; plainsong apply --force");
 }

@@ -26,7 +26,7 @@ pub const ADDRESSES: [Ipv4Addr; 5] = [
 ];
 const LAPTOP: Ipv4Addr = Ipv4Addr::new(198, 51, 100, 77);
 const PASSWORD: &str = "correct-horse-battery";
-const NTFY_PORT: u16 = 2586;
+const TWILIO_PORT: u16 = 2586;
 
 pub struct Site<'a> {
     pub internet: &'a Internet,
@@ -34,16 +34,16 @@ pub struct Site<'a> {
     pub hosts: Vec<Machine>,
     /// Without one, the operator works as root on the first host.
     laptop: Option<Machine>,
-    /// Stands in for the ntfy server.
-    ntfy: TcpListener,
+    /// Stands in for Twilio.
+    twilio: TcpListener,
     began: Instant,
 }
 
 impl<'a> Site<'a> {
     pub fn without_laptop(internet: &'a Internet) -> Self {
-        let ntfy = TcpListener::bind((HUB, NTFY_PORT)).expect("all ports are free");
-        ntfy.set_nonblocking(true).expect("set");
-        Self { internet, hosts: Vec::new(), laptop: None, ntfy, began: Instant::now() }
+        let twilio = TcpListener::bind((HUB, TWILIO_PORT)).expect("all ports are free");
+        twilio.set_nonblocking(true).expect("set");
+        Self { internet, hosts: Vec::new(), laptop: None, twilio, began: Instant::now() }
     }
 
     /// The operator is not root on the laptop, and logs in to the hosts as a user with sudo. The first host is behind a NAT.
@@ -122,7 +122,7 @@ impl<'a> Site<'a> {
         self.request("set|#ops|rotation|anna", "ok|set");
         // Two pages to one person are at least a fifth of this apart.
         self.request("set|#ops|escalate|1m", "ok|set");
-        self.operator().run(&format!("echo NTFY=http://{HUB}:{NTFY_PORT} > oncall.env"));
+        self.operator().run(&format!("echo TWILIO_API=http://{HUB}:{TWILIO_PORT} > oncall.env"));
         self.operator().run(&format!("cat >> config.yaml <<'END'\n{}\nEND", settings("## The paging command")));
         let [apply, page] = scripts("## The paging command")[..] else { panic!("two steps") };
         self.note("paging", &self.run_at(apply.0, apply.1));
@@ -135,7 +135,7 @@ impl<'a> Site<'a> {
     /// Accepts pages until one has this text, and returns the address of its sender.
     fn receive_page(&self, text: &str) -> IpAddr {
         let receive = || {
-            let (mut stream, from) = self.ntfy.accept().ok()?;
+            let (mut stream, from) = self.twilio.accept().ok()?;
             stream.set_read_timeout(Some(PATIENCE)).expect("not zero");
             let mut request = String::new();
             let is_whole =
@@ -146,7 +146,8 @@ impl<'a> Site<'a> {
                 request += &String::from_utf8_lossy(&part[..count]);
             }
             stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n").ok()?;
-            (request.starts_with("POST /TOPIC ") && request.contains(text)).then(|| from.ip())
+            let is_call = request.starts_with("POST /2010-04-01/Accounts/SID/Calls.json ");
+            (is_call && request.contains(&text.replace(' ', "+"))).then(|| from.ip())
         };
         wait_until(text, PATIENCE, receive).expect("the page arrives")
     }
