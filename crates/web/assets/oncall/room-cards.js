@@ -59,7 +59,7 @@ export function setUpRoomCards(talk, acts, pane, bannerId) {
   return {
     /**
      * Gives each storm one row, and leaves out the notice of a failed page after the card with that failure. A message to which a link
-     * leads keeps its row.
+     * leads, or which has a thread, keeps its row.
      * @param {Item[]} items @param {number} [goal]
      */
     withoutRepeats(items, goal) {
@@ -78,7 +78,7 @@ export function setUpRoomCards(talk, acts, pane, bannerId) {
         const isRepeat =
           from === PAGER && !item.replies && !text.includes(BREAK) && Number(text.match(FAILURE_NOTICE)?.[1]) === previous?.id;
         if (isRepeat && previous) previous.ids = [previous.id, id];
-        isAfterGap = id !== linkedId && (isRepeat || folded.has(id));
+        isAfterGap = id !== linkedId && (isRepeat || (folded.has(id) && !item.replies));
         if (!isAfterGap) shown.push(item);
         if (text) previous = item;
       }

@@ -1,6 +1,8 @@
 // @ts-check
 // Finds the *storms* among a room's messages: many incidents of monitors in quick succession, with their recoveries. Pure.
 
+import { PAGER } from '../connection/wire.js';
+import { isFromBot } from '../text/bots.js';
 import { titleOfText } from './titles.js';
 
 const INCIDENTS_MIN = 4;
@@ -15,10 +17,15 @@ export function findStorms(items, isAlert) {
   const byTitle = new Map();
   const keyOf = (/** @type {Item} */ { from, text }) =>
     `${from} ${text.startsWith('FIRING ') || text.startsWith('RESOLVED ') ? titleOfText(text) : ''}`;
+  let lastAlertAt = -Infinity;
   for (const item of items) {
     if (item.text?.startsWith('RESOLVED ') && !isAlert(item)) byTitle.get(keyOf(item))?.recoveries.push(item);
-    if (!item.text || !isAlert(item)) continue;
-    if (item.time - (runs.at(-1)?.alerts.at(-1)?.time ?? -Infinity) > GAP_MAX) runs.push({ alerts: [], recoveries: [] });
+    if (!item.text) continue;
+    // After a person has written, new incidents must not vanish into a row further up.
+    if (!isAlert(item) && item.from !== PAGER && !isFromBot(item)) lastAlertAt = -Infinity;
+    if (!isAlert(item)) continue;
+    if (item.time - lastAlertAt > GAP_MAX) runs.push({ alerts: [], recoveries: [] });
+    lastAlertAt = item.time;
     runs[runs.length - 1].alerts.push(item);
     byTitle.set(keyOf(item), runs[runs.length - 1]);
   }
