@@ -30,8 +30,11 @@ function makePageRow(talk, page) {
 
 /** @param {Incident} incident */
 function describeFirstAlert({ card, text }) {
-  const description = card?.alerts[0].description ?? text.split(BREAK).slice(1).join(BREAK);
-  return card && !card.traits.includes('text') ? description.replaceAll(BREAK, '\n') : summarise(description);
+  // The card has a button for the runbook.
+  const runbook = card?.alerts[0].links.find(([name]) => name === 'Runbook')?.[1];
+  const lines = card?.alerts[0].description.split(BREAK) ?? text.split(BREAK).slice(1);
+  const shown = lines.filter((line) => line !== `Runbook: ${runbook}`);
+  return card && !card.traits.includes('text') ? shown.join('\n') : summarise(shown.join(BREAK));
 }
 
 /**
