@@ -60,6 +60,9 @@ const ABOUT_MESSAGES: [&str; 13] = [
     "expired",
 ];
 
+/// The one answer that has been corrected, before and after: release 0.7.0 left the key of a calendar out of the list of devices.
+const CORRECTION: [&str; 2] = ["Linux\n  ok|device|1\n", "Linux\n  device|calendar|||Calendar link\n  ok|device|2\n"];
+
 /// A cluster whose files are kept. Later releases may add another one. What is here stays as it is: it says how to open the files.
 struct Kept {
     name: &'static str,
@@ -110,6 +113,7 @@ fn check(kept: &Kept, from: Source) {
     for release in fs::read_dir(folder()).expect("it is there").flatten().map(|entry| entry.path()) {
         let page = kept.page(&release, from);
         let Ok(recorded) = fs::read_to_string(&page) else { continue };
+        let recorded = recorded.replace(CORRECTION[0], CORRECTION[1]);
         let answers = kept.answers(binary(), &release, from, &recorded);
         if let Some(difference) = first_difference(&recorded, &answers) {
             panic!("{}: {difference}", page.display());
