@@ -74,8 +74,8 @@ async function load(url, { request }, set) {
 /** The page itself is stored last. */
 const isWhole = (/** @type {string} */ cacheName) => caches.match(ROOT, { cacheName });
 
-async function newest() {
-  for (const set of (await caches.keys()).reverse()) if (set.startsWith(SET) && (await isWhole(set))) return set;
+async function newest(except = '') {
+  for (const set of (await caches.keys()).reverse()) if (set !== except && set.startsWith(SET) && (await isWhole(set))) return set;
   return '';
 }
 
@@ -101,7 +101,7 @@ async function store(url, answer) {
     // The page has loaded its files under these URLs, so they come from the browser's cache.
     const files = await Promise.all(urls.map((file) => (file === url ? page.clone() : get(`${file}?release=${release}`, release))));
     // Another tab may be loading the set before.
-    const kept = [set, await newest(), Ring.CACHE, Ring.LOGIN_CACHE];
+    const kept = [set, await newest(set), Ring.CACHE, Ring.LOGIN_CACHE];
     const cache = await caches.open(set);
     for (const [at, file] of urls.entries()) await cache.put(file, files[at]);
     for (const old of await caches.keys()) if (old.startsWith('plainsong') && !kept.includes(old)) await caches.delete(old);
