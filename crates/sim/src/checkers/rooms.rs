@@ -335,7 +335,7 @@ impl Rooms {
         if self.membership_mut(room, from).is_none() && self.pager != Some(from) && !has_key {
             return Expected::Refused("NOT_A_MEMBER");
         }
-        if self.is_archived.get(&room) == Some(&true) {
+        if self.is_archived.get(&room) == Some(&true) && self.pager != Some(from) {
             return Expected::Refused("FORBIDDEN");
         }
         self.store_message(id, from, room, text);

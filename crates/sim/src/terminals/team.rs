@@ -39,7 +39,6 @@ impl World {
                     format!("typing|active|{group}"),
                     format!("unread|{group}|{}", if access == "open" { "off" } else { "7" }),
                     "unread".to_owned(),
-                    // No request pages this room.
                     "join|#attic".to_owned(),
                     format!("{}|#attic", if access == "open" { "unarchive" } else { "archive" }),
                     format!("send|#attic|x{n}"),

@@ -40,6 +40,13 @@ impl Model {
             return Err("FORBIDDEN");
         }
         self.visible_room(me, name)?;
+        let pages = !self.paging.roster(room).rotation.is_empty()
+            || self.paging.unresolved(room).next().is_some()
+            || self.paging.jobs(room).next().is_some()
+            || self.keys_at(u64::MAX - 1).any(|key| key.room == room && key.purpose == "page");
+        if archives && pages {
+            return Err("BAD_REQUEST");
+        }
         self.rooms.is_archived.insert(room, archives);
         Ok(Expected::Noted)
     }

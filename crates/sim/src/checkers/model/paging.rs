@@ -253,6 +253,7 @@ impl Model {
 
     /// Opens an incident with the room, the sender, the alert and the named account of `origin`.
     fn open_incident(&mut self, entry: Applying, origin: Incident, text: &str) {
+        self.rooms.is_archived.remove(&origin.room);
         self.post_alert(entry, origin.sender, origin.room, text);
         self.record_event(entry, "triggered", origin.sender, entry.id);
         self.paging.rosters.entry(origin.room).or_default();
