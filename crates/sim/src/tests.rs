@@ -162,6 +162,8 @@ fn terminals_send_every_request_of_the_table() {
     let name_of = |help: String| help.split('|').nth(1).expect("a name follows the number").to_owned();
     let mut missing: Vec<String> = chat::requests::help_lines().map(name_of).collect();
     missing.extend(FORMS.split_whitespace().map(str::to_owned));
+    // The model knows no provider and no passes, so this request is only refused here. The session's tests and a browser run it.
+    missing.retain(|name| name != "company");
     for seed in on_call_seeds(1, SEEDS_WITH_ON_CALL).zip(team_seeds(1, 2 * SEEDS_WITH_TEAMS)).flat_map(<[u64; 2]>::from)
     {
         let summary = run_all(std::iter::once(seed));
