@@ -1,11 +1,12 @@
-//! Compares Plainsong's throughput with that of Redis, and optionally with that of another build.
+//! Compares Plainsong's throughput with that of Prosody and Redis, and optionally with that of another build.
 //!
-//! Each system runs as three nodes on loopback, and acknowledges a message of 100 bytes when two of them have it. The systems take turns
-//! in each round, on fresh data, so that a change in the machine's speed affects all alike. Redis runs twice: once it only stores each
-//! message, and once it also delivers it, as Plainsong does.
+//! Plainsong and Redis run as three nodes on loopback, and acknowledge a message of 100 bytes when two of them have it. Prosody is one
+//! process. The systems take turns in each round, on fresh data, so that a change in the machine's speed affects all alike. Redis runs
+//! twice: once it only stores each message, and once it also delivers it, as Plainsong does.
 
 mod chart;
 mod generator;
+mod prosody;
 mod redis;
 
 use std::path::{Path, PathBuf};
@@ -17,6 +18,7 @@ use drill::{Cluster, ClusterOptions, Host};
 use super::times::quantile;
 use super::{binary, proc};
 use generator::{Protocol, Sample, Target, Workload};
+use prosody::Prosody;
 use redis::Redis;
 
 #[derive(clap::Args)]
@@ -67,11 +69,13 @@ pub fn run(args: &Args) -> anyhow::Result<()> {
     let workloads = if args.load.is_some() { args.load.as_slice() } else { &WORKLOADS };
     proc::raise_descriptor_limit(WORKLOADS.iter().map(|workload| workload.connections).sum())?;
     let mut of_plainsong = Vec::new();
+    let mut of_prosody = Vec::new();
     let mut of_redis = Vec::new();
     let mut of_redis_chat = Vec::new();
     let mut of_baseline = Vec::new();
     for round in 1..=args.rounds {
         eprintln!("round {round} of {}", args.rounds);
+        of_prosody.push(measure_prosody(workloads, time)?);
         of_redis.push(measure_redis("redis", Protocol::Redis, workloads, time)?);
         of_redis_chat.push(measure_redis("redis-chat", Protocol::RedisChat, workloads, time)?);
         let mut builds = vec![("plainsong", &program, &mut of_plainsong)];
@@ -84,17 +88,33 @@ pub fn run(args: &Args) -> anyhow::Result<()> {
             rounds.push(measure_plainsong(name, program, workloads, time)?);
         }
     }
+    print_ratios(workloads, &of_plainsong, "prosody", &of_prosody);
     print_ratios(workloads, &of_plainsong, "redis", &of_redis);
     print_ratios(workloads, &of_plainsong, "redis-chat", &of_redis_chat);
     if baseline.is_some() {
         print_ratios(workloads, &of_plainsong, "baseline", &of_baseline);
     }
     if let (Some(path), Some(build)) = (&args.chart, &args.build) {
-        let svg =
-            chart::draw(build, workloads, [&of_plainsong, &of_redis_chat, &of_redis].map(|rounds| medians(rounds)));
+        let svg = chart::draw(
+            build,
+            workloads,
+            [&of_plainsong, &of_prosody, &of_redis_chat, &of_redis].map(|rounds| medians(rounds)),
+        );
         std::fs::write(path, svg).with_context(|| format!("cannot write {}", path.display()))?;
     }
     Ok(())
+}
+
+/// Each load gets a new server, which would otherwise still be storing the unconfirmed messages of the previous clients.
+fn measure_prosody(workloads: &[Workload], time: Duration) -> anyhow::Result<Round> {
+    let mut round = Round::new();
+    for workload in workloads {
+        let prosody = Prosody::start()?;
+        round.extend(measure_round("prosody", &[*workload], time, |_| {
+            Ok(Target { protocol: Protocol::Xmpp, addresses: vec![prosody.address], pids: vec![prosody.pid()] })
+        })?);
+    }
+    Ok(round)
 }
 
 fn measure_redis(name: &str, protocol: Protocol, workloads: &[Workload], time: Duration) -> anyhow::Result<Round> {

@@ -48,7 +48,7 @@ enum What {
     Cold(cold::Args),
     /// How long messages take at a steady rate, while three logs and three states share a disk.
     Commits(stores::Commits),
-    /// Throughput at five loads, compared with a Redis that only stores and one that also delivers; needs `redis-server`.
+    /// Throughput at five loads, compared with Prosody and Redis; needs `prosody` and `redis-server`.
     Compare(compare::Args),
     /// Many connections at one replica, each of its own account: what one costs, and a message to each.
     Connections(crowds::Args),

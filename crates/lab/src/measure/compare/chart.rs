@@ -4,17 +4,21 @@ use super::generator::{Sample, Workload};
 
 const WIDTH: usize = 780;
 const TITLE_HEIGHT: usize = 66;
-const ROW_HEIGHT: usize = 74;
+const ROW_HEIGHT: usize = 94;
 const BAR_HEIGHT: usize = 18;
 const BARS_LEFT: f64 = 150.0;
 const LONGEST_BAR: f64 = 380.0;
 const TITLE: &str = "Acknowledged messages a second, with three nodes";
 /// The name and the colour of each system's bars.
-const SYSTEMS: [(&str, &str); 3] =
-    [("Plainsong", "#0f6b78"), ("Redis, delivering", "#7d8791"), ("Redis, only storing", "#c3c9cf")];
+const SYSTEMS: [(&str, &str); 4] = [
+    ("Plainsong", "#0f6b78"),
+    ("Prosody, one node", "#c98a2b"),
+    ("Redis, delivering", "#7d8791"),
+    ("Redis, only storing", "#c3c9cf"),
+];
 
 /// Draws a group of bars for each workload, all on one scale. `samples` are in the order of [`SYSTEMS`].
-pub fn draw(build: &str, workloads: &[Workload], samples: [Vec<Sample>; 3]) -> String {
+pub fn draw(build: &str, workloads: &[Workload], samples: [Vec<Sample>; 4]) -> String {
     let highest = samples.iter().flatten().map(|sample| sample.rate).fold(1.0, f64::max);
     let height = TITLE_HEIGHT + workloads.len() * ROW_HEIGHT;
     let build = build.replace('&', "&amp;").replace('<', "&lt;");
@@ -24,7 +28,7 @@ pub fn draw(build: &str, workloads: &[Workload], samples: [Vec<Sample>; 3]) -> S
         ),
         format!(r#"<title>{TITLE}</title><rect width="100%" height="100%" fill="white"/>"#),
         format!(r#"<text x="12" y="26" font-size="15" font-weight="bold">{TITLE}</text>"#),
-        format!(r#"<text x="12" y="46">Plainsong: {build}. In brackets: its rate divided by that of Redis.</text>"#),
+        format!(r#"<text x="12" y="46">Plainsong: {build}. In brackets: its rate divided by the other's.</text>"#),
     ];
     for (row, workload) in workloads.iter().enumerate() {
         let top = |line: usize| TITLE_HEIGHT + row * ROW_HEIGHT + line * (BAR_HEIGHT + 2);

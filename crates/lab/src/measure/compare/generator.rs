@@ -1,4 +1,6 @@
-//! Drives Plainsong or Redis from one thread. With a thread for each of 1,000 connections, the clients would cost more than the servers.
+//! Drives each system from one thread. With a thread for each of 1,000 connections, the clients would cost more than the servers.
+
+mod xmpp;
 
 use std::fmt;
 use std::net::SocketAddr;
@@ -36,6 +38,7 @@ impl fmt::Display for Workload {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Protocol {
     Plainsong,
+    Xmpp,
     /// Redis adds all messages to one stream, which nobody reads.
     Redis,
     /// Redis adds each message to its recipient's stream, and publishes it to the recipient's connection.
@@ -99,6 +102,7 @@ async fn start_clients(
                 client.expect("hello|").await?;
                 client.expect("ok|").await?;
             }
+            Protocol::Xmpp => client.register(&name(n)).await?,
             Protocol::Redis => {}
             Protocol::RedisChat => client.subscribe(&name(n)).await?,
         }
@@ -108,6 +112,7 @@ async fn start_clients(
     for (n, client) in clients.into_iter().enumerate() {
         match target.protocol {
             Protocol::Plainsong => tasks.spawn(client.send_messages(name(n + 1))),
+            Protocol::Xmpp => tasks.spawn(client.send_stanzas(name(n + 1))),
             Protocol::Redis => tasks.spawn(client.add_entries()),
             Protocol::RedisChat => tasks.spawn(client.add_and_publish(name(n + 1))),
         };
