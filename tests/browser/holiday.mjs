@@ -87,7 +87,7 @@ for (const { device, room, names, options } of TEAMS) {
     await press(button(page, 'Add absence'));
     await page.getByLabel('First day').fill(dayFromNow(3));
     await page.getByLabel('Last day').fill(dayFromNow(12));
-    await page.getByRole('group', { name: 'Who covers' }).getByText(second).waitFor();
+    await page.getByRole('group', { name: 'Who covers' }).getByText(second, { exact: true }).waitFor();
     await look('absence');
     await press(button(dialog(), 'Add'));
     await lane('Absent').getByText(me).waitFor();
