@@ -159,3 +159,6 @@ export const BLOCKED = { FORBIDDEN: 'You may not write here.' };
 
 /** What a refusal says to a person: never its code. @param {string} code @param {Texts} own */
 export const sentence = (code, own = {}) => own[code] ?? SENTENCES[code] ?? 'The server did not accept it.';
+
+/** Returns the replicas' web addresses among the lines of a reply to `status`. @param {string[][]} lines */
+export const webAddressesIn = (lines) => lines.filter(([word, , kind]) => word === 'door' && kind === 'web').map((line) => line[3]);

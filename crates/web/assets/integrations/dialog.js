@@ -3,7 +3,7 @@
 
 import { passwordField } from '../login/password-field.js';
 import { fetchCommonAddress } from '../connection/addresses.js';
-import { asName, inside } from '../connection/wire.js';
+import { asName, inside, webAddressesIn } from '../connection/wire.js';
 import { submit } from '../people/requests.js';
 import { confirmLoss, showDialog } from '../views/dialogs.js';
 import { button, counting, el, put, said } from '../views/dom.js';
@@ -29,7 +29,7 @@ export function mayManageIntegrations(talk) {
 async function fetchAddresses(talk) {
   const [{ data }, address] = await Promise.all([submit(talk, ['status']), fetchCommonAddress()]);
   const common = address.slice(0, -1);
-  const urls = data.filter(([word, , kind]) => word === 'door' && kind === 'web').map((door) => door[3]);
+  const urls = webAddressesIn(data);
   const hosts = [...new Set(urls)].filter((url) => location.protocol === 'http:' || url.startsWith('https:')).sort();
   return { hosts: hosts.length ? hosts : [common], common };
 }

@@ -2,6 +2,7 @@
 // Leaves this page for the provider of the company login, and notices the return.
 
 import { fetchHeaders } from '../connection/addresses.js';
+import { webAddressesIn } from '../connection/wire.js';
 import { startWorker } from '../notifications/browser-push.js';
 import { askCompany, authorizationUrl, readCallback } from './company-flow.js';
 
@@ -27,7 +28,7 @@ export async function goToProvider({ shell }, purpose) {
   const uri = `${location.origin}/`;
   const { fields, problem } = await askCompany(async () => {
     const [status, start] = await shell.exchange([['status'], ['company', 'start', uri]]);
-    if (!status.code) shell.learned(status.data.filter(([word, , kind]) => word === 'door' && kind === 'web').map((door) => door[3]));
+    if (!status.code) shell.learned(webAddressesIn(status.data));
     return start;
   });
   if (!fields) return problem;

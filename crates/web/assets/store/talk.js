@@ -30,7 +30,7 @@ import { Schedule } from '../oncall/schedule.js';
 import { Search } from './search.js';
 import { Threads } from '../threads/threads.js';
 import { Traits } from '../people/traits.js';
-import { chatOf, inside, message, read } from '../connection/wire.js';
+import { chatOf, inside, message, read, webAddressesIn } from '../connection/wire.js';
 
 /** After all addresses were tried in vain, the page stays this long with each. Behind a proxy, one address leads to other replicas. */
 const QUORUM_WAIT = 10_000;
@@ -142,7 +142,7 @@ typing = new Typing(this);
     this.ask(['ack', 0]);
     this.ask(['codes'], learnCodes);
     this.ask(['status'], ({ data }) => {
-      this.shell.learned(data.filter(([word, , kind]) => word === 'door' && kind === 'web').map((door) => door[3]));
+      this.shell.learned(webAddressesIn(data));
     });
     this.login.fetchTicket();
     this.outbox.pump();
