@@ -122,7 +122,11 @@ fn two_of_five_replicas_refuse_in_time_and_resume_when_a_third_returns() {
     }
     cluster.restart(victims[2]).expect("a third comes back");
     for person in &mut people {
-        let note = person.client().note().expect("the session is told");
+        let mut note = person.client().note().expect("the session is told");
+        // The other replicas can learn of the new leader before this one does.
+        if matches("note|NO_LEADER|*", &note) {
+            note = person.client().note().expect("the session is told");
+        }
         assert!(matches("note|QUORUM_BACK|*", &note), "{note}");
     }
     story.goes_on(&cluster, &survivors, 5);
