@@ -47,6 +47,22 @@ async function startProxy(context) {
     assert.ok(Date.now() < end, 'nginx is up');
 }
 
+/**
+ * Lets a new service worker take over before the page navigates. Under Playwright, Chromium can hang if both happen at once, even with
+ * a trivial worker. One that is still waiting after ten seconds will not take over soon.
+ * @param {Page} page
+ */
+function settleWorker(page) {
+  return page.evaluate(async () => {
+    const worker = await navigator.serviceWorker.ready;
+    const end = Date.now() + 10_000;
+    const isChanging = () => worker.installing || worker.active?.state !== 'activated' || (worker.waiting && Date.now() < end);
+    for (let left = 1200; left > 0 && isChanging(); left--) await new Promise((resume) => setTimeout(resume, 50));
+  });
+}
+
+const reload = (/** @type {Page} */ page) => settleWorker(page).then(() => page.reload());
+
 test('an open page goes on, one that is loaded is whole, and drafts and unsent messages survive', async (context) => {
   await startProxy(context);
   const browser = await launch();
@@ -121,25 +137,27 @@ test('an open page goes on, one that is loaded is whole, and drafts and unsent m
     assert.equal(await ann.locator('#message').inputValue(), 'draft of ann');
     const visitor = await guest(`visitor${replica.id}`);
     for (let round = 0; round < 2; round++) {
-      await Promise.all([bob.reload(), visitor.reload()]);
+      await Promise.all([reload(bob), reload(visitor)]);
       await talk(ann, bob, visitor);
     }
     await visitor.context().close();
     await ann.locator('#message').fill('draft of ann');
   }
   const release = (await fetch(ADDRESS, { method: 'HEAD' })).headers.get('plainsong-release');
-  assert.equal((await bob.reload())?.headers()['plainsong-release'], release ?? assert.fail('the upgrade was not done'));
+  assert.equal((await reload(bob))?.headers()['plainsong-release'], release ?? assert.fail('the upgrade was not done'));
   await talk(ann, bob);
   assert.equal(await ann.locator('.line:not(.note)').count(), said);
 
   // Their old workers fetch the new release: for Cyd at a reload, and for Dee, whose new tab starts from the stored copy, for a later visit.
-  assert.equal((await writers.cyd.reload())?.headers()['plainsong-release'], release);
+  assert.equal((await reload(writers.cyd))?.headers()['plainsong-release'], release);
   await writers.dee.goto('about:blank');
   writers.dee = await writers.dee.context().newPage();
   await writers.dee.goto(ADDRESS);
   await until('the new release is stored', () =>
     writers.dee.evaluate((cacheName) => caches.match('/', { cacheName }).then(Boolean), `plainsong ${release}`),
   );
+  await writers.dee.evaluate(async () => void (await (await navigator.serviceWorker.ready).update()));
+  await settleWorker(writers.dee);
   await writers.dee.goto('about:blank');
   assert.equal((await writers.dee.goto(`${ADDRESS}#ops`))?.headers()['plainsong-release'], release);
   isCut = false;
@@ -151,10 +169,10 @@ test('an open page goes on, one that is loaded is whole, and drafts and unsent m
   assert.equal(await ann.locator('.line:not(.note)').count(), said + 2);
   await writers.cyd.evaluate(async () => void (await (await navigator.serviceWorker.ready).update()));
   if ((await fetchWorker()) !== oldWorker) await until('the new worker has started', () => hasNewWorker);
-  await writers.cyd.reload();
+  await reload(writers.cyd);
 
   await ann.locator('#message').fill('draft of ann');
-  assert.equal((await ann.reload())?.headers()['plainsong-release'], release);
+  assert.equal((await reload(ann))?.headers()['plainsong-release'], release);
   await ann.getByPlaceholder('Message #ops').waitFor();
   assert.equal(await ann.locator('#message').inputValue(), 'draft of ann');
   await talk(ann, bob, writers.cyd, writers.dee);
