@@ -62,9 +62,9 @@ pub fn apply<S: Storage>(
     }
     let mut entry = ApplyContext { index, time, online, quota, deliveries: 0, effects };
     let outcome = catch_refusal(execute(storage, command, &mut entry))?.unwrap_or_else(Outcome::refused);
-    // A deletion that takes several entries continues under the same key.
+    // A command that takes several entries continues under the same key.
     if let Some(key) = command.key()
-        && !matches!(outcome, Outcome::Refused(_) | Outcome::DeletionPending)
+        && !matches!(outcome, Outcome::Refused(_) | Outcome::Unfinished)
     {
         let record = IdempotencyRecord { request: command.request_digest(), outcome: outcome.to_string(), time };
         let (account, keep) = key_owner(storage, command)?;

@@ -117,10 +117,10 @@ pub(crate) fn delete<S: Storage>(
     let account = account.ok_or(Refused(ErrCode::NoSuchUser))?;
     entry.revoke_links_of(storage, account.id)?;
     if entry.leave_some_rooms(storage, account.id)? || entry.release_abandoned_rooms(storage, me)? {
-        return Ok(Outcome::DeletionPending);
+        return Ok(Outcome::Unfinished);
     }
     if entry.revoke_some_keys(storage, account.id)? {
-        return Ok(Outcome::DeletionPending);
+        return Ok(Outcome::Unfinished);
     }
     unlink(storage, account.id)?;
     storage.remove_account(&account)?;
@@ -230,7 +230,7 @@ pub(crate) fn apply_operator_change<S: Storage>(
                 // Others still write to this name.
                 storage.reserve_name(&found)?;
             }
-            if outcome == Outcome::DeletionPending {
+            if outcome == Outcome::Unfinished {
                 // Logged in, the account could join rooms faster than it leaves them, and never be closed.
                 entry.effects.push(Effect::Gone { at, account });
                 set_password(storage, entry, account, &PasswordHash::unmatchable())?;

@@ -36,8 +36,8 @@ pub enum Outcome {
     RoomSet,
     /// The room was deleted.
     RoomEnded,
-    /// The deletion of the account is not finished: it has left some of its rooms, and the command must be submitted again.
-    DeletionPending,
+    /// The command has done a part of its work, and must be submitted again.
+    Unfinished,
     /// The number of messages that were erased. A repeat with the same idempotency key returns the original count.
     Erased(u64),
     /// The command succeeded and has no result to report, as for an edit, a reaction, a block or internal bookkeeping.
@@ -99,7 +99,7 @@ impl Outcome {
             ("ok", "left", None) => Outcome::Left,
             ("ok", "set", None) => Outcome::RoomSet,
             ("ok", "ended", None) => Outcome::RoomEnded,
-            ("ok", "parting", None) => Outcome::DeletionPending,
+            ("ok", "parting", None) => Outcome::Unfinished,
             ("ok", "erased", _) => Outcome::Erased(number()?),
             ("ok", "noted", None) => Outcome::Noted,
             ("ok", "level", Some(word)) => Outcome::Level(Level::from_token(word)?),
@@ -217,7 +217,7 @@ impl fmt::Display for Outcome {
             Outcome::Left => f.write_str("ok|left"),
             Outcome::RoomSet => f.write_str("ok|set"),
             Outcome::RoomEnded => f.write_str("ok|ended"),
-            Outcome::DeletionPending => f.write_str("ok|parting"),
+            Outcome::Unfinished => f.write_str("ok|parting"),
             Outcome::Erased(count) => write!(f, "ok|erased|{count}"),
             Outcome::Noted => f.write_str("ok|noted"),
             Outcome::Level(level) => write!(f, "ok|level|{}", level.as_str()),
@@ -254,7 +254,7 @@ mod tests {
             (Outcome::Left, "ok|left".to_owned()),
             (Outcome::RoomSet, "ok|set".to_owned()),
             (Outcome::RoomEnded, "ok|ended".to_owned()),
-            (Outcome::DeletionPending, "ok|parting".to_owned()),
+            (Outcome::Unfinished, "ok|parting".to_owned()),
             (Outcome::Erased(3), "ok|erased|3".to_owned()),
             (Outcome::PasswordSet, "ok|passwd".to_owned()),
             (Outcome::Ticket, "ok|ticket".to_owned()),

@@ -368,7 +368,7 @@ let mut other = World::default();
                 Outcome::Deleted | Outcome::Erased(_) | Outcome::PasswordSet | Outcome::Acked(_) => true,
                 Outcome::Ticket | Outcome::Noted | Outcome::Level(_) | Outcome::Triggered { .. } | Outcome::Counted(_) => true,
                 Outcome::Marked | Outcome::Expired { .. } | Outcome::LinkCreated(_) => true,
-                Outcome::Joined(_) | Outcome::Left | Outcome::RoomSet | Outcome::RoomEnded | Outcome::DeletionPending => true,
+                Outcome::Joined(_) | Outcome::Left | Outcome::RoomSet | Outcome::RoomEnded | Outcome::Unfinished => true,
             };
             if !made {
                 prop_assert_eq!(&world.state, &before, "{}", line);

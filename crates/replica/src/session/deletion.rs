@@ -26,7 +26,7 @@ impl SessionCore {
                 self.finish(&Reply::Ok(Done::Delete { name: deleting.principal.name.as_str() }));
                 return;
             }
-            Ok(SessionResponse::Outcome(Outcome::DeletionPending)) => {
+            Ok(SessionResponse::Outcome(Outcome::Unfinished)) => {
                 // Each step has the whole time of a request.
                 self.barrier().arrived = self.now;
                 self.delete(DeleteInProgress { is_begun: true, ..deleting });

@@ -111,7 +111,7 @@ impl Expected {
                 (*mine, *on) == (*messages, *more)
             }
             (Expected::RoomSet, chat::Outcome::RoomSet) | (Expected::RoomEnded, chat::Outcome::RoomEnded) => true,
-            (Expected::DeletionPending, chat::Outcome::DeletionPending) => true,
+            (Expected::DeletionPending, chat::Outcome::Unfinished) => true,
             (Expected::Level(mine), chat::Outcome::Level(level)) => mine == level.as_str(),
             (Expected::LinkCreated(mine), chat::Outcome::LinkCreated(id)) => *mine == id.0,
             (Expected::Triggered(mine, word), chat::Outcome::Triggered { id, result, .. }) => {

@@ -145,7 +145,7 @@ pub(crate) fn on_account_changed(
     index: Index,
     outcome: &Outcome,
 ) {
-    if *outcome == Outcome::DeletionPending {
+    if *outcome == Outcome::Unfinished {
         // An account in many rooms leaves them in steps.
         change_account(cx, requests, number, command);
     } else if let (Command::Import(_), Outcome::Counted(applied)) = (&command, outcome) {
@@ -209,7 +209,7 @@ mod tests {
         let name = Name::from_stored("bob");
         let close = Command::Operator { key, name, change: AccountChange::Close };
         replica.handle(now, Event::OperatorRequest(1, OperatorRequest::Account(close)));
-        for (n, outcome) in (1..).zip([Outcome::DeletionPending, Outcome::DeletionPending, Outcome::Deleted]) {
+        for (n, outcome) in (1..).zip([Outcome::Unfinished, Outcome::Unfinished, Outcome::Deleted]) {
             let (entries, others) = run_until_idle(&mut replica, now);
             assert_eq!((entries.len(), reply(others)), (1, None), "step {n}");
             let until = entries[0].index;
