@@ -108,6 +108,12 @@ struct SentWrite {
     at: Instant,
 }
 
+impl SentWrite {
+    fn may_be_long(&self) -> bool {
+        self.cost >= WRITES_IN_FLIGHT_MAX && self.user.address().is_some()
+    }
+}
+
 #[derive(Debug)]
 pub struct WriteQueue {
     me: Member,
@@ -201,9 +207,12 @@ impl WriteQueue {
         self.held.is_full()
     }
 
-    /// Returns whether a write of `user` may go before the held ones. The writes of one user keep their order.
+    /// Returns whether a write of `user` may go before the held ones. The writes of one user keep their order, and a client has at
+    /// most one long write in flight.
     pub fn may_overtake(&self, user: User) -> bool {
-        self.sent_bytes < SENT_BYTES_MAX && !self.held.holds_back(user)
+        self.sent_bytes < SENT_BYTES_MAX
+            && !self.held.holds_back(user)
+            && !self.sent.iter().any(|sent| sent.user == user && sent.may_be_long())
     }
 
     /// Lets a write go with the next [`WriteQueue::send`], although the window is full.
@@ -237,7 +246,7 @@ impl WriteQueue {
             self.sent_bytes -= sent.payload.len();
             self.held.release(sent.cost);
             self.held.charge(sent.user, cost.saturating_sub(sent.cost));
-            if applying >= LONG_WRITE && sent.cost >= WRITES_IN_FLIGHT_MAX && sent.user.address().is_some() {
+            if applying >= LONG_WRITE && sent.may_be_long() {
                 let pause = PAUSE_MAX.min(Duration::from_micros(PAUSE_FACTOR * u64::from(applying)));
                 self.held.pause(sent.user, now + pause, |held| held.user == sent.user);
             }
@@ -333,6 +342,17 @@ mod tests {
         assert_eq!(sent(&mut queue, usize::MAX, now), "3");
         assert_eq!(queue.resolve(2, 0, 0, now), Some((waiter(3), now)));
         assert_eq!(sent(&mut queue, usize::MAX, now), "2");
+    }
+
+    #[test]
+    fn a_client_does_not_overtake_while_its_own_long_write_is_in_flight() {
+        let now = Instant::now();
+        let [user, other] = [1, 2].map(|n| User::Address(std::net::IpAddr::from([127, 0, 0, n]).into()));
+        let mut queue = queue([]);
+        queue.overtake(HeldWrite { user, cost: WRITES_IN_FLIGHT_MAX, ..held(1, now) }, now);
+        assert!(!queue.may_overtake(user) && queue.may_overtake(other));
+        queue.resolve(1, 0, 0, now);
+        assert!(queue.may_overtake(user));
     }
 
     #[test]
