@@ -172,6 +172,8 @@ features! {
     Rows = 18,
     /// Three rules decide what pages: which notifications count, what an answer covers, and what a pause holds back.
     ThreeRules = 18,
+    /// Long work of the pager is split over several entries.
+    ShortSteps = 18,
     /// Accounts are linked to identities at an OpenID Connect provider.
     CompanyLogin = 18,
     /// An override, a swap or an absence has an author, and is removed alone. An admin can enter an absence, and a handoff is shorter.

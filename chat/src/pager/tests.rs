@@ -13,6 +13,7 @@ mod notices;
 mod phones;
 mod results;
 mod schedules;
+mod short_steps;
 mod story;
 mod three_rules;
 

@@ -1,7 +1,7 @@
 //! The rules of `trigger`, `acknowledge`, `escalate` and `resolve`.
 
 use super::events::{named_member, register_room};
-use super::{archives, interruptions, records, retention, snoozes, tracking};
+use super::{archives, interruptions, records, retention, snoozes, tracking, whole_rooms};
 use crate::limits::{INCIDENTS_DURING_HOLD_MAX, INCIDENTS_MAX};
 use crate::pager::arguments::{AlertText, IncidentSelector};
 use crate::pager::frozen;
@@ -221,7 +221,7 @@ fn select<S: Storage>(
         }
         IncidentSelector::Triggered(room) => {
             let (room, _) = room_and_membership(storage, me.id, room)?;
-            let incidents = storage.triggered_incidents(room.id)?;
+            let incidents = storage.triggered_incidents(room.id, usize::MAX)?;
             groups.push((room, incidents));
         }
         // An incident that was erased meanwhile must not keep the others paging, so nothing is refused.
@@ -249,22 +249,43 @@ pub(crate) fn acknowledge<S: Storage>(
     duration: Option<&TimeSpan>,
     seen: Option<u64>,
 ) -> OrRefused<Outcome, S> {
+    if let IncidentSelector::Triggered(room) = which
+        && storage.has_feature(Feature::ShortSteps)
+    {
+        return whole_rooms::acknowledge_some(storage, entry, me, room, duration);
+    }
     let mut count = 0;
-    for (room, incidents) in select(storage, me, which)?.into_iter().filter(|(_, incidents)| !incidents.is_empty()) {
-        let paging = storage.room_paging(room.id)?.unwrap_or_default();
-        let timer = duration.or(paging.ack_timeout.as_ref()).map(|duration| entry.timer(duration.millis()));
+    for (room, incidents) in select(storage, me, which)? {
         count += incidents.len() as u64;
-        for incident in incidents {
-            entry.acknowledge_incident(storage, &room, incident, me.id, timer, seen)?;
-        }
-        if let Some(timer) = timer {
-            entry.announce_timer(room.id, timer.millis);
-        }
+        acknowledge_in_room(storage, entry, me, &room, incidents, duration, seen)?;
     }
     for id in which.ids() {
         records::answer_late(storage, entry, me.id, *id)?;
     }
     Ok(Outcome::Counted(count))
+}
+
+pub(super) fn acknowledge_in_room<S: Storage>(
+    storage: &mut S,
+    entry: &mut ApplyContext<'_>,
+    me: &Principal,
+    room: &Room,
+    incidents: Vec<Incident>,
+    duration: Option<&TimeSpan>,
+    seen: Option<u64>,
+) -> Result<(), S::Error> {
+    if incidents.is_empty() {
+        return Ok(());
+    }
+    let paging = storage.room_paging(room.id)?.unwrap_or_default();
+    let timer = duration.or(paging.ack_timeout.as_ref()).map(|duration| entry.timer(duration.millis()));
+    for incident in incidents {
+        entry.acknowledge_incident(storage, room, incident, me.id, timer, seen)?;
+    }
+    if let Some(timer) = timer {
+        entry.announce_timer(room.id, timer.millis);
+    }
+    Ok(())
 }
 
 /// Ends the acknowledgement of an incident, and makes its next step due at once.

@@ -18,3 +18,4 @@ pub(super) mod retention;
 pub(super) mod snoozes;
 pub(super) mod steps;
 pub(super) mod tracking;
+pub(super) mod whole_rooms;

@@ -41,8 +41,8 @@ pub trait PagingStorage: StorageBase {
     /// Returns all unresolved incidents of a room, oldest first.
     fn incidents(&self, room: AccountId) -> Result<Vec<Incident>, Self::Error>;
 
-    /// Returns the unresolved incidents of a room that are not acknowledged, oldest first.
-    fn triggered_incidents(&self, room: AccountId) -> Result<Vec<Incident>, Self::Error>;
+    /// Returns up to `limit` unresolved incidents of a room that are not acknowledged, oldest first.
+    fn triggered_incidents(&self, room: AccountId, limit: usize) -> Result<Vec<Incident>, Self::Error>;
 
     /// Returns the triggered incident that has taken the most steps, or the oldest of several. Those that name a person do not count.
     fn most_paged_incident(&self, room: AccountId) -> Result<Option<Incident>, Self::Error>;

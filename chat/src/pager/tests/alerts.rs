@@ -38,7 +38,7 @@ impl World {
 
     /// Returns what a page for all triggered incidents says.
     pub(super) fn summary(&self) -> PageSummary {
-        let Ok(incidents) = self.state.triggered_incidents(ROOM);
+        let Ok(incidents) = self.state.triggered_incidents(ROOM, usize::MAX);
         let steps = incidents.iter().map(Incident::step).collect();
         match self.read_paging(PagingQuery::ConfirmPage {
             room: ROOM,

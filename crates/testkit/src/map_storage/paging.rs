@@ -79,8 +79,14 @@ impl PagingStorage for MapStorage {
         Ok(self.paging.incidents_of(room).cloned().collect())
     }
 
-    fn triggered_incidents(&self, room: AccountId) -> MapResult<Vec<Incident>> {
-        Ok(self.paging.incidents_of(room).filter(|incident| incident.acknowledged_by.is_none()).cloned().collect())
+    fn triggered_incidents(&self, room: AccountId, limit: usize) -> MapResult<Vec<Incident>> {
+        Ok(self
+            .paging
+            .incidents_of(room)
+            .filter(|incident| incident.acknowledged_by.is_none())
+            .take(limit)
+            .cloned()
+            .collect())
     }
 
     fn most_paged_incident(&self, room: AccountId) -> MapResult<Option<Incident>> {

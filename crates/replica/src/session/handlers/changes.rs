@@ -10,7 +10,10 @@ use chat::{
 use super::context::{HandlerContext, HandlerOutcome, HandlerResult};
 use super::lines::ListingKind;
 use super::operations::{refused, unexpected_answer, written};
-use crate::session::messages::SessionOp;
+use crate::session::messages::{SessionOp, unknown};
+
+/// The most log entries for one change. It needs about ten, unless other requests keep adding to its work.
+const STEPS_MAX: usize = 200;
 
 pub async fn handle_change(
     ctx: HandlerContext,
@@ -55,7 +58,15 @@ pub(super) async fn attempt(
         return Ok(outcome);
     }
     refuse_misnamed(ctx, &command).await?;
-    ctx.write(command).await
+    for step in 0..STEPS_MAX {
+        match ctx.write(command.clone()).await {
+            Ok(Outcome::Unfinished) => {}
+            // The refusal would say that nothing was done.
+            Err(_) if step > 0 => break,
+            result => return result,
+        }
+    }
+    Err(unknown())
 }
 
 /// Refuses a `join` that would create a room whose name could be mistaken for another. The rules that apply the log do not check this.

@@ -2,13 +2,14 @@
 
 use std::task::Poll;
 
-use chat::{Done, NoteCode, Reply, ServerLine};
+use chat::{Done, NoteCode, Outcome, Reply, ServerLine};
 
 use super::context::{
     CompletedLogin, HandlerContext, HandlerOutcome, HandlerResult, HandlerSignal, LoginMethod, RunningHandler,
 };
 use crate::session::barrier::Step;
 use crate::session::core::{SessionCore, Ticket};
+use crate::session::messages::SessionResponse;
 
 impl SessionCore {
     /// Starts the `async` handler for the barrier request that was just opened.
@@ -23,6 +24,10 @@ impl SessionCore {
 
     /// Resumes a handler with the answer that it awaits. Then submits what it waits for next, or finishes the request if it has returned.
     pub(crate) fn resume_handler(&mut self, mut handler: RunningHandler, answer: HandlerSignal) {
+        if matches!(answer, HandlerSignal::Answered(Ok(SessionResponse::Outcome(Outcome::Unfinished)))) {
+            // Each step has the whole time of a request.
+            self.barrier().arrived = self.now;
+        }
         let polled = handler.resume(answer, &mut self.output.bytes);
         if handler.prints {
             self.output.replied();

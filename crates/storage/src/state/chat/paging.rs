@@ -226,10 +226,10 @@ impl PagingStorage for StateStore {
         self.paging_rows(&INCIDENTS, which, [Num::bound(room.0)], incident)
     }
 
-    fn triggered_incidents(&self, room: AccountId) -> Result<Vec<Incident>, StorageError> {
+    fn triggered_incidents(&self, room: AccountId, limit: usize) -> Result<Vec<Incident>, StorageError> {
         let index = if self.has_feature(Feature::PageResults) { "triggered_incidents" } else { "room_incidents" };
-        let which = format!("INDEXED BY {index} WHERE room = ?1 AND acknowledged_by = 0 ORDER BY id");
-        self.paging_rows(&INCIDENTS, &which, [Num::bound(room.0)], incident)
+        let which = format!("INDEXED BY {index} WHERE room = ?1 AND acknowledged_by = 0 ORDER BY id LIMIT ?2");
+        self.paging_rows(&INCIDENTS, &which, [Num::bound(room.0), Num::bound(limit as u64)], incident)
     }
 
     fn most_paged_incident(&self, room: AccountId) -> Result<Option<Incident>, StorageError> {
