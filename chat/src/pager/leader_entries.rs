@@ -37,6 +37,7 @@
 //! |grace|7|backup|80               this timeout has passed while no report could be stored
 //! |listed|7                        the room is in `oncall.rooms`
 //! |cluster|7|90|at-risk|text       the fields of a `ClusterReport`
+//! |backlog|0                       tells further rooms of an absence
 //! |recovered|0                     `plainsong recover` ends the maintenance and the snoozes of all rooms
 //! ```
 //!
@@ -52,7 +53,7 @@ use super::incidents::steps::{self, PageReport, incident_at};
 use super::incidents::{pauses, snoozes, tracking};
 use super::intake::job_heartbeats;
 use super::schedule::handoffs::{self, Handoff};
-use super::schedule::holds;
+use super::schedule::{absence_notices, holds};
 use super::{departures, frozen, recovery};
 use crate::grammar::number;
 use crate::limits::{INCIDENTS_MAX, MENTIONS_MAX, STEPS_PER_ENTRY_MAX};
@@ -112,6 +113,8 @@ pub enum LeaderRecord {
     Hold(u64, Option<Hold>),
     /// The cluster was recovered from older data. This concerns all rooms.
     Recovered,
+    /// Further rooms are told of an absence.
+    Backlog,
     /// The cluster has lost replicas, or has them back.
     Cluster(ClusterReport),
     /// The room is in `oncall.rooms`.
@@ -123,6 +126,9 @@ pub enum LeaderRecord {
 impl LeaderEntry {
     /// The entry that `plainsong recover` appends.
     pub const RECOVERED: Self = Self { room: CLUSTER, record: LeaderRecord::Recovered };
+
+    /// The entry that answers [`crate::PagingAnswer::Backlog`].
+    pub const BACKLOG: Self = Self { room: CLUSTER, record: LeaderRecord::Backlog };
 
     /// The ops of the entries that store a message.
     pub(crate) const MISSED: &'static str = "missed";
@@ -141,6 +147,7 @@ impl LeaderEntry {
             | LeaderRecord::Listed
             | LeaderRecord::Grace(..) => Feature::ThreeRules,
             LeaderRecord::PageResult(..) | LeaderRecord::Reroute(_) => Feature::PageResults,
+            LeaderRecord::Backlog => Feature::ShortSteps,
             LeaderRecord::Retried(..) => Feature::PageRetries,
             LeaderRecord::Snoozed(_) => Feature::Answers,
             LeaderRecord::Notice | LeaderRecord::Forwarded(_) => Feature::PagerNotices,
@@ -180,6 +187,7 @@ impl LeaderEntry {
             "listed" if room == args => LeaderRecord::Listed,
             Self::CLUSTER => LeaderRecord::Cluster(ClusterReport::read(rest)?),
             "recovered" if room == args => LeaderRecord::Recovered,
+            "backlog" if room == args => LeaderRecord::Backlog,
             "page-result" => read_result(rest)?,
             "retried" => {
                 let (account, rest) = split_field(rest)?;
@@ -228,6 +236,7 @@ impl LeaderEntry {
             LeaderRecord::Listed => return write!(out, "listed|{room}"),
             LeaderRecord::Cluster(report) => return write!(out, "{}|{room}|{report}", Self::CLUSTER),
             LeaderRecord::Recovered => return write!(out, "recovered|{room}"),
+            LeaderRecord::Backlog => return write!(out, "backlog|{room}"),
             LeaderRecord::Told(notice) => return write!(out, "told|{room}|{notice}"),
             LeaderRecord::Planned(since) => return write!(out, "planned|{room}|{}", since.0),
             LeaderRecord::Forwarded(notice) => return write!(out, "forwarded|{room}|{notice}"),
@@ -252,6 +261,7 @@ impl LeaderEntry {
                 2 * steps.len()
             }
             LeaderRecord::Notice | LeaderRecord::Handoff(_) => MENTIONS_MAX,
+            LeaderRecord::Backlog => 2 * absence_notices::ROOMS_PER_ENTRY,
             LeaderRecord::Missed(..)
             | LeaderRecord::Forwarded(_)
             | LeaderRecord::Told(_)
@@ -270,6 +280,8 @@ impl LeaderEntry {
     pub(crate) fn apply<S: Storage>(&self, storage: &mut S, entry: &mut ApplyContext<'_>) -> OrRefused<Outcome, S> {
         if *self == Self::RECOVERED && storage.has_feature(self.feature()) {
             recovery::end_silences(storage, entry)?;
+        } else if *self == Self::BACKLOG {
+            absence_notices::advance_backlog(storage, entry)?;
         }
         let Some(room) = storage.room(self.room)? else { return Ok(Outcome::Noted) };
         let may_be_first = matches!(self.record, LeaderRecord::Listed | LeaderRecord::Cluster(_));
@@ -302,7 +314,7 @@ impl LeaderEntry {
             LeaderRecord::Grace(name, version) => job_heartbeats::grant_grace(storage, entry, &room, name, *version)?,
             LeaderRecord::Listed => listed_rooms::add(storage, entry.index, room.id)?,
             LeaderRecord::Cluster(report) => report.apply(storage, entry, room)?,
-            LeaderRecord::Recovered => {}
+            LeaderRecord::Recovered | LeaderRecord::Backlog => {}
             LeaderRecord::RestartTimers => restart_timers(storage, entry, room.id, paging)?,
         }
         Ok(Outcome::Noted)

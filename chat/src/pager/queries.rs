@@ -11,11 +11,13 @@ use super::incidents::look_back::{self, LookBackAnswer};
 use super::incidents::{cards, listing};
 use super::phones::confirmation::{ConfirmedPage, confirm_page};
 use super::phones::unreached::{self, Unreached};
+use super::schedule::absence_notices::has_backlog;
 use super::schedule::queries::{self, DutyAnswer, DutyQuery};
 use super::schedule::room_schedule::{Schedule, schedule, schedule_with};
 use crate::requests::integrations::access::{PAGING, room_for};
 use crate::requests::rooms::membership::room_and_membership;
 use crate::rules::context::OrRefused;
+use crate::storage::rows::CLUSTER;
 use crate::{
     AccountId, ContactMethod, DraftRotation, IncidentScope, JobHeartbeat, KeyPurpose, LookBack, MessageId, Millis,
     Name, Step, Storage, Subscribed,
@@ -98,6 +100,8 @@ pub enum PagingAnswer {
     Rooms(Vec<AccountId>, Vec<AccountId>),
     /// The timers that are due, or `None` if the room does not exist any more.
     DueWork(Option<Box<DueWork>>),
+    /// Some rooms have yet to be told of an absence. This is the due work of the cluster, which is listed and woken like a room.
+    Backlog,
     /// The page to send, or `None` if none of its steps is left, or its account cannot be paged any more.
     ConfirmPage(Option<Box<ConfirmedPage>>),
     /// The incidents to retry, or `None` if the room does not exist any more.
@@ -150,11 +154,17 @@ pub(crate) fn answer<S: Storage>(storage: &S, query: &PagingQuery) -> OrRefused<
         PagingQuery::Rooms { after, limit, names } => {
             let named =
                 names.iter().filter_map(|name| storage.account_id(name).transpose()).collect::<Result<_, _>>()?;
-            PagingAnswer::Rooms(storage.paging_rooms(*after, *limit)?, named)
+            let mut rooms = storage.paging_rooms(*after, *limit)?;
+            if *after == CLUSTER && has_backlog(storage)? {
+                rooms.insert(0, CLUSTER);
+                rooms.truncate(*limit);
+            }
+            PagingAnswer::Rooms(rooms, named)
         }
         PagingQuery::Unreached { room, method } => {
             PagingAnswer::Unreached(unreached::find(storage, *room, *method)?.map(Box::new))
         }
+        PagingQuery::DueWork { room: CLUSTER, .. } if has_backlog(storage)? => PagingAnswer::Backlog,
         PagingQuery::DueWork { room, now } => PagingAnswer::DueWork(due_work(storage, *room, *now)?.map(Box::new)),
         PagingQuery::ConfirmPage { room, account, steps, may_be_logged } => {
             PagingAnswer::ConfirmPage(confirm_page(storage, *room, *account, steps, *may_be_logged)?.map(Box::new))

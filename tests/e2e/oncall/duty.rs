@@ -126,3 +126,23 @@ fn saving_a_preview_keeps_the_current_shift() {
     team.set(&format!("rotation|{}|{timing}", field(&preview[0], 1)));
     assert_eq!(team.by("bob").request("shifts|#ops|4"), preview);
 }
+
+#[test]
+#[ignore = "slow"]
+fn each_of_many_rooms_is_told_of_an_absence_although_the_leader_is_killed() {
+    const ROOMS: usize = 160;
+    let mut cluster = start_cluster(3);
+    let mut team = Team::on(&cluster, &[]);
+    team.by("bob").request_all((0..ROOMS).flat_map(|n| [format!("join|#r{n}"), format!("set|#r{n}|rotation|bob")]));
+    let leader = cluster.await_leader().expect("a leader");
+    team.by("bob").expect("absence||1d", "ok|absence|*");
+    cluster.kill(leader).expect("it runs");
+    let mut bob = team.log_in(&cluster, cluster.running()[0], "bob");
+    for n in 0..ROOMS {
+        let count = || {
+            let count = bob.request(&format!("history|#r{n}")).concat().matches("is absent from").count();
+            (count > 0).then_some(count)
+        };
+        assert_eq!(wait_until("the room is told", PATIENCE, count).expect("it is"), 1);
+    }
+}

@@ -11,6 +11,7 @@
 
 use std::fmt::{self, Write};
 
+use super::absence_notices::AbsenceNotice;
 use super::entries::EntryOrigin;
 use super::rosters::scheduled_rooms;
 use super::rotations;
@@ -24,10 +25,10 @@ use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::rules::rule::Rule;
 use crate::{
     Absence, ErrCode, Feature, FeedKey, Name, OkLine, Outcome, PasswordFingerprint, Principal, Quota, Refusal, Storage,
-    TicketHash, notice_time,
+    TicketHash,
 };
 
-/// A change of an absence looks at each of the account's rooms. This is the default limit on them.
+/// A change of an absence lists each of the account's rooms. This is the default limit on them.
 const ABSENCE_ROWS: u32 = 1_000;
 
 /// A change that `absence`, `swap` or `schedule` asks for.
@@ -84,7 +85,10 @@ fn add_absence<S: Storage>(
     }
     let absence = Absence { id: entry.index, from: period.start, until: period.end };
     absences.push(absence);
-    store_absences(storage, entry, me, who, &absences, "is absent", absence)?;
+    if !AbsenceNotice::new(who.id, me.id, absence, true).try_send(storage, entry)? {
+        return Ok(Outcome::Unfinished);
+    }
+    store_absences(storage, who, &absences)?;
     if who != me {
         storage.set_row(
             who.id,
@@ -104,28 +108,7 @@ fn without_absence<S: Storage>(storage: &S, me: &Principal, id: u64) -> OrRefuse
     Ok((absences, removed))
 }
 
-/// Stores an account's absences, and tells the rooms that depend on it about the one that has `changed`.
-fn store_absences<S: Storage>(
-    storage: &mut S,
-    entry: &mut ApplyContext<'_>,
-    me: &Principal,
-    who: &Principal,
-    absences: &[Absence],
-    verb: &str,
-    changed: Absence,
-) -> Result<(), S::Error> {
-    let author = if who == me { String::new() } else { format!(", as entered by {}", me.name) };
-    let line =
-        format!("{} {verb} from {} until {}{author}.", who.name, notice_time(changed.from), notice_time(changed.until));
-    for (room, _) in storage.rooms_of(who.id, usize::MAX)? {
-        let Some(paging) = storage.room_paging(room)? else { continue };
-        if paging.schedules(who.id, entry.time) {
-            entry.tell_of_change(storage, room, line.clone(), (who != me).then_some(who.id))?;
-        }
-        if paging.accounts().any(|account| account == who.id) {
-            entry.review_duty(storage, room)?;
-        }
-    }
+fn store_absences<S: Storage>(storage: &mut S, who: &Principal, absences: &[Absence]) -> Result<(), S::Error> {
     if storage.has_feature(Feature::ScheduleEntries) {
         for gone in storage.absences(who.id)?.iter().filter(|old| !absences.contains(old)) {
             storage.remove_row::<EntryOrigin>(who.id, &gone.id)?;
@@ -204,7 +187,10 @@ impl Rule for Box<ScheduleChange> {
             ScheduleChange::RemoveAbsence(name, id) => {
                 let who = absentee(storage, me, name.as_ref())?;
                 let (absences, removed) = without_absence(storage, &who, *id)?;
-                store_absences(storage, entry, me, &who, &absences, "is no longer absent", removed)?;
+                if !AbsenceNotice::new(who.id, me.id, removed, false).try_send(storage, entry)? {
+                    return Ok(Outcome::Unfinished);
+                }
+                store_absences(storage, &who, &absences)?;
                 Ok(Outcome::Noted)
             }
             ScheduleChange::Swap(_, shifts) if shifts.iter().any(is_too_short) => Err(Refused(ErrCode::BadRequest)),

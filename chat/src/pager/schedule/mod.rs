@@ -1,5 +1,6 @@
 //! Who is on call and when: rotations, overrides, absences, handoffs, and the holds during which nobody is paged.
 
+pub(super) mod absence_notices;
 pub(super) mod absences;
 pub(super) mod duty;
 pub(super) mod duty_records;

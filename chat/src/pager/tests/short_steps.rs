@@ -36,3 +36,71 @@ fn an_abandoned_acknowledgement_counts_neither_for_another_member_nor_much_later
 fn an_entry_of_format_17_still_acknowledges_a_whole_room() {
     assert_eq!(with_incidents(130, Feature::Schedules).say("ann#1|36|#ops"), Outcome::Counted(130).to_string());
 }
+
+/// Returns a state in which bob is on call in 120 further rooms, and their ids.
+fn with_many_rooms(rules: Feature) -> (World, Vec<AccountId>) {
+    let mut world = with_incidents(0, rules);
+    let mut rooms = Vec::new();
+    for n in 0..120 {
+        world.say(&format!("bob#2|14|#r{n}"));
+        rooms.push(AccountId(world.index));
+        world.request("bob", &format!("set|#r{n}|rotation|bob"));
+    }
+    (world, rooms)
+}
+
+impl World {
+    fn count_told(&self, rooms: &[AccountId], start: &str) -> usize {
+        let last_lines = rooms.iter().filter_map(|room| self.state.paging_condition(*room).ok()?.notice.lines.pop());
+        last_lines.filter(|line| line.starts_with(start)).count()
+    }
+
+    /// Looks for the backlog as a new leader does.
+    fn finds_backlog(&self) -> bool {
+        let scan = PagingQuery::Rooms { after: AccountId(0), limit: 1, names: Vec::new() };
+        let PagingAnswer::Rooms(rooms, _) = self.read_paging(scan) else { panic!("another answer") };
+        assert_eq!(rooms.len(), 1);
+        self.read_paging(PagingQuery::DueWork { room: rooms[0], now: time_of(self.index) }) == PagingAnswer::Backlog
+    }
+}
+
+#[test]
+fn an_absence_counts_at_once_and_the_leader_tells_the_other_rooms() {
+    let (mut world, rooms) = with_many_rooms(Feature::ShortSteps);
+    assert_eq!(world.request("bob", "absence||1d"), Outcome::Counted(world.index).to_string());
+    assert_eq!(world.request("ann", "absence||1d"), Outcome::Counted(world.index).to_string(), "others need not wait");
+    for (told, has_backlog) in [(49, true), (99, true), (120, false), (120, false)] {
+        assert_eq!((world.count_told(&rooms, "bob is absent"), world.finds_backlog()), (told, has_backlog));
+        world.say("|backlog|0");
+    }
+}
+
+#[test]
+fn the_removal_of_an_absence_waits_until_all_rooms_know_of_the_absence() {
+    let (mut world, rooms) = with_many_rooms(Feature::ShortSteps);
+    world.request("bob", "absence||1d");
+    let removal = format!("absence|remove|{}", world.index);
+    for (outcome, told) in [(Outcome::Unfinished, 99), (Outcome::Unfinished, 120), (Outcome::Noted, 71)] {
+        assert_eq!(world.request("bob", &removal), outcome.to_string());
+        assert_eq!(world.count_told(&rooms, "bob is absent"), told);
+    }
+    world.say("|backlog|0");
+    world.say("|backlog|0");
+    assert_eq!(world.count_told(&rooms, "bob is no longer absent"), 120);
+}
+
+#[test]
+fn the_backlog_of_a_deleted_account_ends() {
+    let (mut world, _) = with_many_rooms(Feature::ShortSteps);
+    world.request("bob", "absence||1d");
+    assert!((0..200).any(|_| world.say("bob#2|4") == Outcome::Deleted.to_string()));
+    world.say("|backlog|0");
+    assert!(!world.finds_backlog());
+}
+
+#[test]
+fn an_absence_of_format_17_still_tells_all_rooms_at_once() {
+    let (mut world, rooms) = with_many_rooms(Feature::Schedules);
+    world.request("bob", "absence||1d");
+    assert_eq!((world.count_told(&rooms, "bob is absent"), world.finds_backlog()), (120, false));
+}

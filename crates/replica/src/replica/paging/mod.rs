@@ -264,6 +264,7 @@ impl Pager {
                 self.review_duty(cx, room, &mut work);
                 self.act_on(cx, term, room, &work);
             }
+            Some(PagingAnswer::Backlog) => self.journal.push(LeaderEntry::BACKLOG, false),
             Some(_) => self.dispatcher.abandon_broadcasts(Some(room)),
             None => self.retry_room(room),
         }
