@@ -7,6 +7,7 @@ use bytes::{Bytes, BytesMut};
 
 use super::absences::absentee;
 use super::entries::{self, ScheduleEntries};
+use super::room_schedule::{Schedule, schedule_for_list};
 use super::rosters::scheduled_rooms;
 use crate::limits::SHIFTS_MAX;
 use crate::pager::arguments::DraftRotation;
@@ -27,6 +28,8 @@ pub enum DutyQuery {
     Absences(Vec<Name>),
     /// Lists the rooms in which an account, or for an admin the named one, is scheduled after this time.
     Rooms(Principal, Option<Name>, Millis),
+    /// For a member: reads the schedule of one of those rooms.
+    Schedule(AccountId, Name),
     /// For a member: prints the recorded duties and pages of a room, from the start of a period on.
     Past(AccountId, Name, Range<Millis>),
     /// For a member: reads a room's entries that end after this time, perhaps with another rotation.
@@ -42,6 +45,8 @@ pub enum DutyAnswer {
     Absences(Vec<(Name, Absence)>),
     /// The account, and the names of its rooms.
     Rooms(AccountId, Vec<Name>),
+    /// The schedule.
+    Schedule(Box<Schedule>),
     /// The lines, the number of duties in them, and the start of the rest of the period, if they do not cover all of it.
     Past(Bytes, u64, Option<Millis>),
     /// The entries.
@@ -66,6 +71,10 @@ pub(crate) fn answer<S: Storage>(storage: &S, query: &DutyQuery) -> OrRefused<Du
             let account = absentee(storage, me, name.as_ref())?.id;
             DutyAnswer::Rooms(account, scheduled_rooms(storage, account, *now)?)
         }
+        DutyQuery::Schedule(account, room) => DutyAnswer::Schedule(Box::new(schedule_for_list(
+            storage,
+            room_and_membership(storage, *account, room)?.0.id,
+        )?)),
         DutyQuery::Past(account, room, period) => {
             past(storage, room_and_membership(storage, *account, room)?.0.id, period.clone())?
         }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::absence_notices::has_backlog;
 use super::rosters;
 use crate::limits::PAGED_ALL_MAX;
 use crate::pager::notices::is_program;
@@ -38,8 +39,23 @@ pub(crate) fn schedule_with<S: Storage>(
     room: AccountId,
     paging: RoomPaging,
 ) -> Result<Schedule, S::Error> {
-    let Roster { available, absences, .. } = rosters::read(storage, room, &paging)?;
+    let roster = rosters::read(storage, room, &paging)?;
+    with_names(storage, paging, storage.duty(room)?, roster)
+}
+
+/// Reads a schedule for a list of many rooms. Unless it has changed since its announcement, one row then replaces three for each person.
+pub(super) fn schedule_for_list<S: Storage>(storage: &S, room: AccountId) -> Result<Schedule, S::Error> {
     let duty = storage.duty(room)?;
+    let is_announced =
+        duty.announced.version != 0 && duty.announced.version == duty.handoff_version && !has_backlog(storage)?;
+    match storage.announced_roster(room)?.filter(|_| is_announced) {
+        Some(roster) => with_names(storage, storage.room_paging(room)?.unwrap_or_default(), duty, roster),
+        None => schedule(storage, room),
+    }
+}
+
+fn with_names<S: Storage>(storage: &S, paging: RoomPaging, duty: Duty, roster: Roster) -> Result<Schedule, S::Error> {
+    let Roster { available, absences, .. } = roster;
     let mut names = BTreeMap::new();
     let maintainers = duty.maintenance.iter().chain(&duty.planned).map(|maintenance| maintenance.by);
     add_names(storage, &mut names, paging.accounts().chain(maintainers))?;

@@ -203,3 +203,23 @@ fn only_an_admin_enters_an_absence_for_another_person_who_is_mentioned() {
     assert!(world.request("bob", &format!("absence|remove|{id}")).starts_with("ok|"));
     assert_eq!(world.state.row::<EntryOrigin>(AccountId(2), &id), Ok(None));
 }
+
+#[test]
+fn a_list_of_duties_reads_the_present_schedule_before_and_after_each_announcement() {
+    let mut world = scheduled();
+    let room = Name::from_stored("#ops");
+    for change in
+        ["bob#2|66||1d", "cy#5|15|#ops", "cy#5|14|#ops", "operator|@a|suspend|bob", "operator|@b|resume|bob", "cy#5|4"]
+    {
+        assert!(world.say(change).starts_with("ok|"), "{change}");
+        for _ in 0..2 {
+            let Ok(present) = crate::pager::schedule::room_schedule::schedule(&world.state, ROOM);
+            assert_eq!(
+                world.read_duties(DutyQuery::Schedule(AccountId(1), room.clone())),
+                DutyAnswer::Schedule(Box::new(present)),
+                "{change}"
+            );
+            world.announce("1", "||");
+        }
+    }
+}

@@ -139,10 +139,12 @@ async fn for_each_room(
     let mut total = 0;
     for room in rooms {
         ctx.room().await?;
-        let query = Query::Paging(PagingQuery::Schedule { account, room: room.clone() });
+        let query = Query::Paging(PagingQuery::Duties(DutyQuery::Schedule(account, room.clone())));
         // Only a member may read a schedule.
         let (lines, count) = match ctx.answer(SessionOp::ReadLocal(query)).await? {
-            Answer::Paging(PagingAnswer::Schedule(schedule, _)) => describe(&room, *schedule, scheduled),
+            Answer::Paging(PagingAnswer::Duties(DutyAnswer::Schedule(schedule))) => {
+                describe(&room, *schedule, scheduled)
+            }
             _ => continue,
         };
         ctx.print_in_pieces(lines.into()).await?;
