@@ -3,6 +3,7 @@
 //! This depends on the time zone database, so the rules that apply log entries never call this module: the leader writes the account
 //! that it paged to the log.
 
+use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use chat::{Absence, AccountId, Millis, Override, Roster, Schedule, Shifts};
@@ -249,6 +250,8 @@ struct Handoffs {
     /// The start of the first shift in Unix time.
     start: i64,
     length: i64,
+    /// The numbers and times of recent handoffs. A walk through the shifts asks for each of them several times.
+    recent: [Cell<Option<(i64, Millis)>>; 2],
 }
 
 impl Handoffs {
@@ -256,18 +259,30 @@ impl Handoffs {
         // A replica with a newer database may have accepted the zone. Paging at the wrong hour is better than not paging.
         let zone = find_zone(start.zone()).unwrap_or(TimeZone::UTC);
         let local_start = signed(start.local());
-        Self { start: to_unix(&zone, local_start), zone, local_start, length: length.millis().cast_signed() }
+        Self {
+            start: to_unix(&zone, local_start),
+            zone,
+            local_start,
+            length: length.millis().cast_signed(),
+            recent: Default::default(),
+        }
     }
 
     /// Returns the time of the handoff with this number. Number 0 is the start of the first shift.
     fn time_of(&self, number: i64) -> Millis {
+        let slot = &self.recent[usize::from(number % 2 == 0)];
+        if let Some((_, time)) = slot.get().filter(|(known, _)| *known == number) {
+            return time;
+        }
         let elapsed = number.saturating_mul(self.length);
         let time = if self.length % HOUR_MILLIS == 0 {
             to_unix(&self.zone, self.local_start.saturating_add(elapsed))
         } else {
             self.start.saturating_add(elapsed)
         };
-        Millis(time.max(0).cast_unsigned())
+        let time = Millis(time.max(0).cast_unsigned());
+        slot.set(Some((number, time)));
+        time
     }
 
     /// Returns the number of handoffs up to and including the time `at`.

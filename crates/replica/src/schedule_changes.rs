@@ -10,7 +10,7 @@ use crate::rotation::Rotation;
 /// How far ahead a change without an end is compared, and the coming duties are listed: 90 days.
 pub(crate) const HORIZON_MILLIS: u64 = 90 * 24 * 60 * 60 * 1_000;
 /// A comparison looks at this many moments at most.
-const STEPS_MAX: usize = 400;
+pub(crate) const STEPS_MAX: usize = 400;
 /// An announcement describes this many changed periods, and names this many accounts or entries.
 const COVERS_MAX: usize = 2;
 const NAMES_MAX: usize = 8;
@@ -19,15 +19,15 @@ const NEXT_SHIFTS_MAX: usize = 32;
 
 /// A period in which another account is on call than before.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Cover {
-    pub on_call: Option<AccountId>,
-    pub replaced: Option<AccountId>,
-    pub from: Millis,
-    pub until: Option<Millis>,
+struct Cover {
+    on_call: Option<AccountId>,
+    replaced: Option<AccountId>,
+    from: Millis,
+    until: Option<Millis>,
 }
 
 /// Returns the periods within these `windows` in which the two schedules have different accounts on call, the earliest first.
-pub(crate) fn find_covers(before: &Rotation<'_>, after: &Rotation<'_>, mut windows: Vec<Range<Millis>>) -> Vec<Cover> {
+fn find_covers(before: &Rotation<'_>, after: &Rotation<'_>, mut windows: Vec<Range<Millis>>) -> Vec<Cover> {
     windows.sort_by_key(|window| window.start);
     let mut covers: Vec<Cover> = Vec::new();
     let mut at = Millis(0);

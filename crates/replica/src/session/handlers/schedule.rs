@@ -18,7 +18,7 @@ use super::integrations::hash;
 use super::operations::{refused, unexpected_answer};
 use super::paging::{name_in, read_schedule};
 use crate::rotation::{Rotation, Stretch};
-use crate::schedule_changes::{Cover, HORIZON_MILLIS, find_covers};
+use crate::schedule_changes::{HORIZON_MILLIS, STEPS_MAX};
 use crate::session::messages::SessionOp;
 
 /// A list that covers all of an account's rooms takes no further room once it has this many lines.
@@ -191,25 +191,24 @@ async fn preview(ctx: HandlerContext, me: Principal, name: Option<Name>, period:
 fn cover_lines(schedule: &Schedule, room: &Name, account: AccountId, absence: Absence) -> (BytesMut, u64) {
     let mut absent = schedule.clone();
     absent.absences.entry(account).or_default().push(absence);
-    let mut gone = schedule.clone();
-    gone.available.remove(&account);
-    let [before, absent, gone] = [schedule, &absent, &gone].map(Rotation::new);
-    let window = absence.from..absence.until;
-    let mut covers = find_covers(&before, &absent, vec![window.clone()]);
-    // Where the account would stay on call in spite of its absence, its removal makes a difference.
-    let uncovered =
-        find_covers(&absent, &gone, vec![window]).into_iter().filter(|cover| cover.replaced == Some(account));
-    covers.retain(|cover| cover.replaced == Some(account));
-    covers.extend(uncovered.map(|cover| Cover { on_call: Some(account), ..cover }));
-    covers.sort_by_key(|cover| cover.from);
-    covers.truncate(SHIFTS_MAX);
+    let [before, absent] = [schedule, &absent].map(Rotation::new);
+    let stretches = before.stretches(absence.from).take(STEPS_MAX).take_while(|stretch| stretch.from < absence.until);
+    let covers = Vec::from_iter(stretches.filter(|stretch| stretch.on_call == Some(account)).map(|stretch| {
+        let from = stretch.from.max(absence.from);
+        let until = stretch.until.map_or(absence.until, |until| until.min(absence.until));
+        (absent.on_call(from).unwrap_or(account), from..until)
+    }));
     let mut lines = BytesMut::new();
-    for &Cover { on_call, from, until, .. } in &covers {
-        let name = name_in(schedule, on_call.unwrap_or(account));
-        let until = until.map_or(absence.until, |until| until.min(absence.until));
-        DataLine::Cover { room: room.as_str(), name, from, until }.write(&mut lines);
+    let mut count = 0;
+    for run in
+        covers.chunk_by(|(one, earlier), (next, later)| one == next && earlier.end == later.start).take(SHIFTS_MAX)
+    {
+        let [(on_call, first), (_, last)] = [&run[0], &run[run.len() - 1]];
+        DataLine::Cover { room: room.as_str(), name: name_in(schedule, *on_call), from: first.start, until: last.end }
+            .write(&mut lines);
+        count += 1;
     }
-    (lines, covers.len() as u64)
+    (lines, count)
 }
 
 async fn past(ctx: HandlerContext, account: AccountId, room: Name, period: Range<Millis>) -> HandlerResult {
