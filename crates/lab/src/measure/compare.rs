@@ -5,6 +5,7 @@
 //! twice: once it only stores each message, and once it also delivers it, as Plainsong does.
 
 mod chart;
+mod footprint;
 mod generator;
 mod prosody;
 mod redis;
@@ -94,6 +95,9 @@ pub fn run(args: &Args) -> anyhow::Result<()> {
     if baseline.is_some() {
         print_ratios(workloads, &of_plainsong, "baseline", &of_baseline);
     }
+    if args.load.is_none() {
+        footprint::measure()?;
+    }
     if let (Some(path), Some(build)) = (&args.chart, &args.build) {
         let svg = chart::draw(
             build,
@@ -127,15 +131,16 @@ fn measure_redis(name: &str, protocol: Protocol, workloads: &[Workload], time: D
 fn measure_plainsong(name: &str, program: &Path, workloads: &[Workload], time: Duration) -> anyhow::Result<Round> {
     let options = ClusterOptions { replicas: NODES, ..ClusterOptions::default() };
     let cluster = Cluster::start_on(program, &options, &Host::loopback(NODES), |_| Ok(()))?;
-    let mut pids = Vec::new();
-    for id in cluster.ids() {
-        pids.push(cluster.pid(id)?.as_raw_nonzero().to_string());
-    }
+    let pids = pids_of(&cluster)?;
     measure_round(name, workloads, time, |workload| {
         let leader = cluster.await_leader()?;
         let ids = if workload.connections < SPREAD_CONNECTIONS { vec![leader] } else { cluster.ids() };
         Ok(Target { protocol: Protocol::Plainsong, addresses: cluster.addresses(&ids), pids: pids.clone() })
     })
+}
+
+fn pids_of(cluster: &Cluster) -> anyhow::Result<Vec<String>> {
+    cluster.ids().into_iter().map(|id| Ok(cluster.pid(id)?.as_raw_nonzero().to_string())).collect()
 }
 
 fn measure_round(

@@ -38,6 +38,17 @@ pub fn cpu_of(pid: &str) -> anyhow::Result<Duration> {
     Ok(Duration::from_millis(ticks * 1000 / TICKS_PER_SECOND))
 }
 
+/// Returns the resident memory of a process.
+pub fn resident_kib(pid: &str) -> anyhow::Result<u64> {
+    let status = fs::read_to_string(format!("/proc/{pid}/status"))?;
+    Ok(status
+        .split_whitespace()
+        .skip_while(|word| *word != "VmRSS:")
+        .nth(1)
+        .context("the process has ended")?
+        .parse()?)
+}
+
 /// Returns for how long the hypervisor has kept this machine's cores from running so far, summed over the cores.
 pub fn stolen_time() -> anyhow::Result<Duration> {
     let stat = fs::read_to_string("/proc/stat")?;
