@@ -21,6 +21,8 @@ const DOWN = [502, 503, 504];
 /** The set of each page that is being loaded, by its id. The browser ends an idle worker, and this with it. */
 /** @type {Map<string, string>} */
 const sets = new Map();
+/** The sets that are being fetched. A reload on a slow link must not begin again. @type {Map<string, Promise<void>>} */
+const downloads = new Map();
 const releaseOf = (/** @type {Response} */ answer) => (answer.ok && answer.headers.get('plainsong-release')) || '';
 
 /* global Ring */
@@ -93,20 +95,26 @@ async function get(url, release) {
 
 /** Stores all files of the release that has given this answer, and gives their set. @param {string} url @param {Response} answer */
 async function store(url, answer) {
-  const release = releaseOf(answer);
-  const set = SET + release;
+  const set = SET + releaseOf(answer);
   const page = new Response(await answer.blob(), answer);
   if (!(await isWhole(set))) {
-    const urls = [...`${answer.headers.get('plainsong-files')}`.split(' ').map((name) => ROOT + name), ROOT];
-    // The page has loaded its files under these URLs, so they come from the browser's cache.
-    const files = await Promise.all(urls.map((file) => (file === url ? page.clone() : get(`${file}?release=${release}`, release))));
-    // Another tab may be loading the set before.
-    const kept = [set, await newest(set), Ring.CACHE, Ring.LOGIN_CACHE];
-    const cache = await caches.open(set);
-    for (const [at, file] of urls.entries()) await cache.put(file, files[at]);
-    for (const old of await caches.keys()) if (old.startsWith('plainsong') && !kept.includes(old)) await caches.delete(old);
+    if (!downloads.has(set)) downloads.set(set, download(set, url, page).finally(() => downloads.delete(set)));
+    await downloads.get(set);
   }
   // Its policy names the replicas, which can change.
   if (await isWhole(set)) await (await caches.open(set)).put(url, page);
   return set;
+}
+
+/** @param {string} set @param {string} url @param {Response} page */
+async function download(set, url, page) {
+  const release = releaseOf(page);
+  const urls = [...`${page.headers.get('plainsong-files')}`.split(' ').map((name) => ROOT + name), ROOT];
+  // The page has loaded its files under these URLs, so they come from the browser's cache.
+  const files = await Promise.all(urls.map((file) => (file === url ? page.clone() : get(`${file}?release=${release}`, release))));
+  // Another tab may be loading the set before.
+  const kept = [set, await newest(set), Ring.CACHE, Ring.LOGIN_CACHE];
+  const cache = await caches.open(set);
+  for (const [at, file] of urls.entries()) await cache.put(file, files[at]);
+  for (const old of await caches.keys()) if (old.startsWith('plainsong') && !kept.includes(old)) await caches.delete(old);
 }
