@@ -1,12 +1,13 @@
 //! Acknowledges all incidents of a room. That can take several entries, between which the writes of other users are applied.
 
 use super::lifecycle;
-use crate::limits::INCIDENT_IDS_MAX;
 use crate::requests::rooms::membership::room_and_membership;
 use crate::rules::context::{ApplyContext, OrRefused};
 use crate::storage::encoding::encode_fields;
 use crate::{AccountId, Millis, Name, Outcome, Principal, Row, Storage, TimeSpan};
 
+/// Each replica can have one such entry in flight, so another write may wait for several of them.
+const INCIDENTS_PER_ENTRY: usize = 40;
 /// A request that has not continued for this long was abandoned, and does not count towards the next one.
 const CONTINUES_WITHIN_MILLIS: u64 = 60_000;
 
@@ -35,9 +36,9 @@ pub(crate) fn acknowledge_some<S: Storage>(
     duration: Option<&TimeSpan>,
 ) -> OrRefused<Outcome, S> {
     let (room, _) = room_and_membership(storage, me.id, room)?;
-    let mut incidents = storage.triggered_incidents(room.id, INCIDENT_IDS_MAX + 1)?;
-    let has_more = incidents.len() > INCIDENT_IDS_MAX;
-    incidents.truncate(INCIDENT_IDS_MAX);
+    let mut incidents = storage.triggered_incidents(room.id, INCIDENTS_PER_ENTRY + 1)?;
+    let has_more = incidents.len() > INCIDENTS_PER_ENTRY;
+    incidents.truncate(INCIDENTS_PER_ENTRY);
     let earlier = storage
         .row::<Progress>(me.id, &room.id)?
         .filter(|earlier| entry.time.0.abs_diff(earlier.time.0) < CONTINUES_WITHIN_MILLIS);

@@ -12,7 +12,7 @@ use super::lines::ListingKind;
 use super::operations::{refused, unexpected_answer, written};
 use crate::session::messages::{SessionOp, unknown};
 
-/// The most log entries for one change. It needs about ten, unless other requests keep adding to its work.
+/// The most log entries for one change. A full room needs 26, unless other requests keep adding to its work.
 const STEPS_MAX: usize = 200;
 
 pub async fn handle_change(
