@@ -85,7 +85,7 @@ pub enum Expected {
     Left,
     RoomSet,
     RoomEnded,
-    DeletionPending,
+    Unfinished,
     Level(String),
     LinkCreated(u64),
     Triggered(u64, &'static str),
@@ -111,7 +111,7 @@ impl Expected {
                 (*mine, *on) == (*messages, *more)
             }
             (Expected::RoomSet, chat::Outcome::RoomSet) | (Expected::RoomEnded, chat::Outcome::RoomEnded) => true,
-            (Expected::DeletionPending, chat::Outcome::Unfinished) => true,
+            (Expected::Unfinished, chat::Outcome::Unfinished) => true,
             (Expected::Level(mine), chat::Outcome::Level(level)) => mine == level.as_str(),
             (Expected::LinkCreated(mine), chat::Outcome::LinkCreated(id)) => *mine == id.0,
             (Expected::Triggered(mine, word), chat::Outcome::Triggered { id, result, .. }) => {
@@ -528,7 +528,7 @@ impl Model {
             Some(("9", ack)) => self.ack((index, limits), id, key, ack, effect),
             _ => panic!("no such command: {command}"),
         };
-        if let (Some(key), false) = (key, matches!(res, Expected::Refused(_))) {
+        if let (Some(key), false) = (key, matches!(res, Expected::Refused(_) | Expected::Unfinished)) {
             let owner = self.accounts.get_mut(&id).expect("it lives");
             owner.keys.insert(key.to_owned(), (same.to_owned(), res.clone()));
         }
@@ -566,7 +566,7 @@ impl Model {
         self.report_loss(entry, id, Loss::Membership);
         self.revoke_links_of(index, id);
         if !self.rooms.remove_account(index, id) {
-            return Expected::DeletionPending;
+            return Expected::Unfinished;
         }
         self.revoke_keys_of(entry, id);
         self.living.remove(name);

@@ -269,6 +269,8 @@ pub struct Incidents {
     pub(super) departures: BTreeMap<(u64, u64), u64>,
     /// The id of the last report about lost replicas in each room.
     pub(super) cluster_reports: BTreeMap<u64, u64>,
+    /// For each unfinished acknowledgement of a whole room, by room and account: its count so far, and the time of its last entry.
+    pub(super) room_acknowledgements: BTreeMap<(u64, u64), (u64, u64)>,
     /// The listed rooms whose last page has failed.
     pub(super) failed_rooms: BTreeSet<u64>,
     /// The problems, by the id from which they apply.

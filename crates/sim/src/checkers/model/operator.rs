@@ -19,7 +19,7 @@ impl Model {
             return Ok(first.clone());
         }
         let outcome = self.operator_change(entry, request)?;
-        if outcome != Expected::DeletionPending {
+        if outcome != Expected::Unfinished {
             self.operator_keys.push((key.to_owned(), outcome.clone()));
         }
         Ok(outcome)

@@ -10,6 +10,10 @@ use super::{Expected, Model, NEVER, OrRefused, number};
 
 const INCIDENTS_MAX: usize = 1_000;
 const INCIDENTS_DURING_HOLD_MAX: usize = 1_200;
+/// From format 18, one entry acknowledges this many incidents of a whole room.
+const INCIDENTS_PER_ENTRY: usize = 40;
+/// The next entry continues its count within this many milliseconds.
+const CONTINUES_WITHIN: u64 = 60_000;
 /// What precedes the text of an alert in a full room.
 pub const OVERFLOW: &str = "Overflow (too many unresolved incidents): ";
 /// The timeout of a heartbeat whose first report names none, in milliseconds.
@@ -75,6 +79,7 @@ impl Model {
             "57" => self.set_maintenance(entry, me, &fields),
             "40" => self.heartbeat(entry, me, &fields),
             "36" if fields.get(2) == Some(&"flaps") => self.snooze(entry, me, [fields[0], fields[1]]),
+            "36" if fields.len() == 1 && args.starts_with('#') => self.acknowledge_room(entry, me, args),
             "37" if fields.len() > 1 => self.hand_over(entry, me, [fields[0], fields[1]]),
             _ => self.select_incidents(me, &fields).map(|ids| {
                 for id in &ids {
@@ -298,6 +303,24 @@ impl Model {
             Some(dedup) => Vec::from_iter(self.find_by_dedup(room, me, dedup)),
             None => triggered.map(|incident| incident.id).collect(),
         })
+    }
+
+    fn acknowledge_room(&mut self, entry: Applying, me: u64, name: &str) -> OrRefused<Expected> {
+        let room = self.room_of_member(me, name)?;
+        let ids = self.select_incidents(me, &[name])?;
+        let limit = if self.paging.has_three_rules { INCIDENTS_PER_ENTRY } else { usize::MAX };
+        let earlier = self.paging.room_acknowledgements.remove(&(room, me));
+        let earlier = earlier.filter(|(_, time)| entry.time.abs_diff(*time) < CONTINUES_WITHIN);
+        let mut count = earlier.map_or(0, |(count, _)| count);
+        for id in ids.iter().take(limit) {
+            self.acknowledge(entry, me, *id, None, NEVER);
+            count += 1;
+        }
+        if ids.len() <= limit {
+            return Ok(Expected::Counted(count));
+        }
+        self.paging.room_acknowledgements.insert((room, me), (count, entry.time));
+        Ok(Expected::Unfinished)
     }
 
     pub(super) fn acknowledge(&mut self, entry: Applying, me: u64, id: u64, duration: Option<u64>, seen: u64) {
