@@ -141,8 +141,8 @@ pub fn kernel_tcp_bytes() -> anyhow::Result<u64> {
 
 /// Raises the descriptor limit of this process and its children, and returns how many of the `wanted` connections it allows.
 pub fn raise_descriptor_limit(wanted: usize) -> anyhow::Result<usize> {
-    /// Descriptors that a process needs besides its connections.
-    const DESCRIPTORS_BESIDE: usize = 100;
+    /// More than the descriptors that a replica reserves for its files, links and pages.
+    const DESCRIPTORS_BESIDE: usize = 1_000;
     let needed = (wanted + DESCRIPTORS_BESIDE) as u64;
     let limit = getrlimit(Resource::Nofile);
     let with = |maximum: Option<u64>| setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
