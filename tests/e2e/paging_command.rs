@@ -24,6 +24,15 @@ impl Recorder {
         Self(folder)
     }
 
+    /// Writes a program whose runs each wait for [`Recorder::release`]. They give up when the folder is gone.
+    fn blocking() -> Self {
+        Self::new(r#"while [ -e "$0" ] && [ ! -e "$0.release.$1" ]; do sleep 0.2; done"#)
+    }
+
+    fn release(&self, account: &str) {
+        fs::write(self.0.path().join(format!("page.sh.release.{account}")), "").expect("written");
+    }
+
     /// Returns the config section that runs the program for `rooms`.
     fn config(&self, rooms: &str) -> String {
         format!("oncall: {{ command: {}/page.sh, rooms: {rooms}, min_seconds: 1 }}\n", self.0.path().display())
@@ -151,10 +160,7 @@ fn a_missing_command_is_reported_and_its_steps_are_logged() {
 #[ignore = "slow"]
 fn eight_commands_run_at_a_time() {
     let _turn = together();
-    // Each run waits until the test releases its account. It gives up when the folder is gone.
-    let recorder = Recorder::new(r#"while [ -e "$0" ] && [ ! -e "$0.release.$1" ]; do sleep 0.2; done"#);
-    let release =
-        |name: &str| fs::write(recorder.0.path().join(format!("page.sh.release.{name}")), "").expect("written");
+    let recorder = Recorder::blocking();
     let cluster = start(1, &recorder.config("['#ops']"));
     let names: Vec<String> = (0..10).map(|number| format!("user{number}")).collect();
     let mut members: Vec<Person> = names.iter().map(|name| member(&cluster, name, "#ops")).collect();
@@ -166,11 +172,41 @@ fn eight_commands_run_at_a_time() {
     trigger(sender, "#other", "not listed");
     await_paged(sender, "#other", "@all");
     assert_eq!(recorder.runs().len(), 8);
-    release(first[0].split('|').next().expect("a run has an account"));
+    recorder.release(first[0].split('|').next().expect("a run has an account"));
     assert_eq!(recorder.await_runs(9).len(), 9);
-    names.iter().for_each(|name| release(name));
+    names.iter().for_each(|name| recorder.release(name));
     await_paged(sender, "#ops", "@all");
     let mut paged: Vec<_> = recorder.runs().iter().filter_map(|run| Some(run.split_once('|')?.0.to_owned())).collect();
     paged.sort();
     assert_eq!(paged, names);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_page_that_waits_for_a_command_is_still_sent_after_a_more_urgent_one() {
+    let _turn = together();
+    let recorder = Recorder::blocking();
+    let cluster = start(1, &recorder.config("['#ops']"));
+    let names: Vec<String> = (0..9).map(|number| format!("user{number}")).collect();
+    let mut members: Vec<Person> = names.iter().map(|name| member(&cluster, name, "#ops")).collect();
+    let sender = &mut members[0];
+    // The first page of any room begins the log format in which pages have urgencies.
+    sender.expect("join|#first", "ok|join|*");
+    trigger(sender, "#first", "not listed");
+    await_paged(sender, "#first", "@all");
+    for name in &names[..8] {
+        sender.expect(&format!("trigger|#ops|{name}|{name}|busy"), "ok|trigger|*");
+    }
+    recorder.await_runs(8);
+    // A page in another room shows that the leader has dealt with the one before it.
+    for (other, page) in [("#second", "disk|a monitor's alert"), ("#third", "|a person's page")] {
+        sender.expect(&format!("trigger|#ops|user8|{page}"), "ok|trigger|*");
+        sender.expect(&format!("join|{other}"), "ok|join|*");
+        trigger(sender, other, "not listed");
+        await_paged(sender, other, "@all");
+    }
+    recorder.release("user0");
+    recorder.release("user8");
+    let runs = recorder.await_runs(10);
+    assert!(runs[8].ends_with("|a person's page|end") && runs[9].ends_with("|a monitor's alert|end"), "{runs:?}");
 }

@@ -69,7 +69,8 @@ impl Pager {
             let runs_here = channel == Channel::Command && cx.paging_setups.has_command_for(cx.id(), &page.room);
             if runs_here && !self.channels.command.try_reserve(id, request.room) {
                 let request = PageRequest { steps: confirmed.steps.clone(), ..request.clone() };
-                self.channels.command.wait(WaitingCommand { id, request, escalate: page.escalate });
+                let waiting = WaitingCommand { id, request, escalate: page.escalate };
+                self.channels.command.wait(waiting, |id| self.dispatcher.is_unaccepted(id));
             } else {
                 self.start_channel(cx, channel, &request, &confirmed, page.clone());
             }

@@ -1,9 +1,11 @@
 //! Tests of the pager's parts: planning, bundling, the limits on pages, and the order of writes. The simulator tests them together.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use chat::{BundlingPause, Incident, LeaderRecord, MessageId, Name, PageResult, RoomPaging, Schedule, Step, Urgency};
 
+use super::channels::command::{CommandChannel, WaitingCommand};
 use super::dispatcher::Dispatch;
 use super::*;
 
@@ -161,6 +163,22 @@ fn unlisted_rooms_cannot_take_the_slots_of_listed_ones() {
     assert_eq!([501, 502, 503, 504].map(|room| begun(room, false)), [(16, false); 4]);
     assert_eq!(begun(505, false), (0, true));
     assert_eq!(begun(506, true), (16, false));
+}
+
+#[test]
+fn a_page_goes_ahead_of_its_accounts_waiting_commands_and_drops_only_those_that_a_phone_has_accepted() {
+    let mut commands = CommandChannel::default();
+    for (id, account) in [(1, 7), (2, 8), (3, 9), (4, 7), (5, 8)] {
+        let request = PageRequest {
+            room: ROOM,
+            room_name: Name::from_stored("#ops"),
+            account: AccountId(account),
+            steps: Vec::new(),
+        };
+        commands.wait(WaitingCommand { id: PageId(id), request, escalate: Duration::ZERO }, |id| id != PageId(2));
+    }
+    let order = Vec::from_iter(std::iter::from_fn(|| commands.reserve_next()).map(|page| page.id.0));
+    assert_eq!(order, [4, 1, 5, 3]);
 }
 
 #[test]

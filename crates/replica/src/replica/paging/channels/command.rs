@@ -15,7 +15,7 @@ pub const COMMANDS_MAX: usize = 8;
 pub(crate) struct CommandChannel {
     /// The room of each page whose command is running, or is being confirmed.
     running: BTreeMap<PageId, AccountId>,
-    /// At most one page for each account of each listed room, oldest first.
+    /// Oldest first. For each account of each listed room, it has at most one page of each urgency.
     waiting: VecDeque<WaitingCommand>,
 }
 
@@ -41,13 +41,14 @@ impl CommandChannel {
         self.running.remove(&id);
     }
 
-    /// Queues a page. It takes the place of the room's earlier page to that account, which a phone has then accepted.
-    pub fn wait(&mut self, page: WaitingCommand) {
-        let recipient = |page: &WaitingCommand| (page.request.room, page.request.account);
-        match self.waiting.iter_mut().find(|earlier| recipient(earlier) == recipient(&page)) {
-            Some(earlier) => *earlier = page,
-            None => self.waiting.push_back(page),
-        }
+    /// Queues a page ahead of the room's earlier pages to that account. Those that a phone has accepted are dropped. The others stay,
+    /// because only their commands can end them.
+    pub fn wait(&mut self, page: WaitingCommand, is_unaccepted: impl Fn(PageId) -> bool) {
+        let recipient = (page.request.room, page.request.account);
+        let is_earlier = |other: &WaitingCommand| (other.request.room, other.request.account) == recipient;
+        let place = self.waiting.iter().position(is_earlier).unwrap_or(self.waiting.len());
+        self.waiting.retain(|other| !is_earlier(other) || is_unaccepted(other.id));
+        self.waiting.insert(place, page);
     }
 
     /// Reserves a process for a waiting page, beginning with the rooms that have the fewest.
