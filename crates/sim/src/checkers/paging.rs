@@ -98,7 +98,7 @@ pub struct SentPage {
     pub count: usize,
     pub began: Time,
     urgency: Urgency,
-    /// The newest committed id when the page began.
+    /// The newest committed id when its process decided on the page.
     committed: u64,
     /// The id since which the step was awaited, if the step was over or held when the page began.
     late_for: Option<u64>,
@@ -124,6 +124,8 @@ impl SentPage {
 /// The moment at which an entry was committed.
 struct Commit {
     at: Time,
+    /// The time that the leader has given the entry, in milliseconds.
+    stamp: u64,
     /// When each host last had a turn.
     turns: Vec<Time>,
 }
@@ -231,9 +233,9 @@ impl Paging {
     }
 
     /// Checks what the entry with this id, which has just been committed, has done to incidents.
-    pub fn check_commit(&mut self, model: &Model, id: u64, transitions: Vec<Transition>) {
+    pub fn check_commit(&mut self, model: &Model, id: u64, stamp: u64, transitions: Vec<Transition>) {
         let now = self.now();
-        self.commits.insert(id, Commit { at: now, turns: self.turns.clone() });
+        self.commits.insert(id, Commit { at: now, stamp, turns: self.turns.clone() });
         let (_, clock) = self.clocks_at(now);
         for transition in transitions {
             match transition {
@@ -242,6 +244,7 @@ impl Paging {
                         self.check_logged_step(model, &logged);
                     }
                     if let Some(report) = &logged.report {
+                        self.record_urgency(model, id, &logged, report);
                         self.check_result(model, &logged, report);
                     }
                 }
@@ -434,7 +437,7 @@ impl Paging {
             count: page.count,
             began: now,
             urgency: page.summary.urgency,
-            committed: self.commits.last_key_value().map_or(0, |(id, _)| *id),
+            committed: self.committed_before(self.reasons.decided_at(pager, page.id).map_or(Time::MAX, |at| at + 1)),
             late_for: None,
             missing: Vec::new(),
             running: Vec::new(),
@@ -527,7 +530,8 @@ impl Paging {
         // A read that begins after the step is over or held must see that.
         let last_turn = |commit: &Commit| commit.turns.get(pager.host).copied().unwrap_or(0);
         let checked = step.stopped_by().map_or(now, |id| last_turn(&self.commits[&id]));
-        if self.reasons.decided_at(pager, page) > Some(checked)
+        let awaited = self.commits[&step.since].at..=checked;
+        if self.reasons.decided_at(pager, page).is_some_and(|at| !awaited.contains(&at))
             || model.earliest_due(incident, step) > self.clocks_at(checked).1
             || model.was_always_held(incident.room, step, &self.times_of(step, now))
         {

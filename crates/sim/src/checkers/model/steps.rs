@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use chat::Urgency;
+
 use super::incidents::{LoggedStep, Target, Transition, advance_round};
 use super::paging::Applying;
 use super::{Model, NEVER};
@@ -16,16 +18,18 @@ pub struct Report {
     pub is_listed: bool,
     is_online: bool,
     pub order: Vec<u64>,
+    pub urgency: Option<Urgency>,
 }
 
 impl Report {
-    /// Parses `result|listed|online|order`.
+    /// Parses `result|listed|online|order`, and the urgency that follows since format 18.
     pub fn parse(fields: &[&str]) -> Self {
         Self {
             result: fields[0].to_owned(),
             is_listed: fields[1] == "listed",
             is_online: fields[2] == "online",
             order: fields[3].split_terminator(',').map(|id| id.parse().expect("a number")).collect(),
+            urgency: fields.get(4).and_then(|word| Urgency::from_token(word)),
         }
     }
 

@@ -13,7 +13,7 @@ use plainsong_replica::replica::paging::{PageId, PageReason};
 
 use super::{CLOCK_TOLERANCE, Pager, Paging, SentPage};
 use crate::checkers::ensure;
-use crate::checkers::model::{Incident, Model, Target};
+use crate::checkers::model::{Incident, LoggedStep, Model, Report, Target};
 use crate::oncall::COMMAND_ROOMS;
 use crate::world::{SECOND, Time, true_clock_at};
 
@@ -26,6 +26,8 @@ const CLOCKS_SETTLE: Time = 3 * SECOND;
 pub struct Reasons {
     /// Why each page of each process has begun.
     due: BTreeMap<(String, PageId), Due>,
+    /// The urgency that each entry, by room and id, has logged for a step to `@all`. It is the lowest among the members' pages.
+    urgencies_for_all: BTreeMap<(u64, u64), Urgency>,
     ntfy: BTreeMap<String, NtfyLimits>,
     /// The present error of each host's clock.
     clock_errors: BTreeMap<usize, i64>,
@@ -94,6 +96,13 @@ impl Paging {
     pub fn count_check(&mut self, kind: &str, is_excused: bool) -> bool {
         self.count(&format!("{}_{kind}", if is_excused { "excused" } else { "checked" }));
         is_excused
+    }
+
+    pub(super) fn record_urgency(&mut self, model: &Model, id: u64, logged: &LoggedStep, report: &Report) {
+        if let Some(urgency) = report.urgency.filter(|_| logged.target == Target::All) {
+            let room = model.paging.incident(logged.incident).expect("it was logged").room;
+            self.reasons.urgencies_for_all.insert((room, id), urgency);
+        }
     }
 
     /// Records an answer of ntfy. It begins or ends a cause to spare it.
@@ -174,12 +183,18 @@ impl Paging {
             !was_accepted || due.urgency == Urgency::Test || incident.steps.iter().any(|step| step.follows_failure);
         let full = model.paging.shortest_escalate(sent.room, self.committed_before(before.at), u64::MAX) / 5;
         let pause = if is_short { full.min(SHORT_PAUSE_MAX) } else { full };
-        // The previous page can have become more or less urgent while a majority confirmed it.
-        if !must_wait(due.urgency, previous.urgency) || !must_wait(due.urgency, before.urgency) {
+        // The previous page can have become more or less urgent while a majority confirmed it, or while other members were paged.
+        let for_all = self.reasons.urgencies_for_all.range((sent.room, previous.committed + 1)..(sent.room + 1, 0));
+        let mut earlier =
+            [previous.urgency, before.urgency].into_iter().chain(for_all.map(|(_, urgency)| *urgency).take(1));
+        if earlier.any(|urgency| !must_wait(due.urgency, urgency)) {
             self.count("urgent_pages");
         } else if due.clock < before.clock + pause {
             let error = |due: Due| due.clock.cast_signed() - true_clock_at(due.at);
+            // A leader can change to its peers' clocks and back between two pages. Only the entries in between show that.
+            let mut stamps = self.commits.range(previous.committed + 1..).map(|(_, commit)| commit.stamp);
             let has_jumped = error(before).abs_diff(error(due)) > CLOCK_TOLERANCE
+                || stamps.any(|stamp| stamp + CLOCK_TOLERANCE < before.clock)
                 || self.reasons.clock_changed_at.is_some_and(|at| at + CLOCKS_SETTLE >= before.at);
             ensure!(
                 Bundling,
