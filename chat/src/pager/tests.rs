@@ -4,6 +4,7 @@ mod alerts;
 mod answers;
 mod arrival_order;
 mod copies;
+mod decisions;
 mod duty;
 mod histories;
 mod hooks;

@@ -51,7 +51,7 @@ impl World {
         }
     }
 
-    fn card(&self, account: u64, id: u64) -> String {
+    pub(super) fn card(&self, account: u64, id: u64) -> String {
         match self.read_paging(PagingQuery::Cards {
             account: AccountId(account),
             ids: vec![MessageId(id)],

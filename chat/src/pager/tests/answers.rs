@@ -143,3 +143,40 @@ fn an_alert_that_was_handed_over_returns_to_the_order_but_a_personal_page_does_n
         assert_eq!(world.request("ann", &format!("escalate|{id}|cy")), "err|FORBIDDEN");
     }
 }
+
+#[test]
+fn a_snooze_covers_what_the_named_incident_had_and_only_its_cards_show_it() {
+    let mut world = in_format_18();
+    let first = world.hosts_down(&[1]);
+    let second = world.flap_with(&[2]);
+    assert_eq!(world.request("bob", &format!("acknowledge|{first}|4h|flaps")), "ok|counted|1");
+    assert!(!world.is_acknowledged(second));
+    assert_eq!([first, second].map(|id| world.card(1, id).contains("card_snooze|bob|")), [true, false]);
+    let third = world.flap_with(&[1]);
+    assert!(world.is_acknowledged(third));
+}
+
+#[test]
+fn the_person_on_call_is_told_of_a_snooze_by_somebody_else() {
+    for (name, is_told) in [("bob", true), ("ann", false)] {
+        let mut world = in_format_18();
+        let Ok(duty) = world.state.duty(ROOM);
+        let Ok(()) = world.state.set_duty(ROOM, &Duty { on_call: Some(AccountId(1)), ..duty });
+        let id = world.hosts_down(&[1]);
+        world.request(name, &format!("acknowledge|{id}|4h|flaps"));
+        assert!(world.notice().starts_with(&format!("{name} snoozed")));
+        let Ok(facts) = world.state.facts(MessageId(world.index));
+        assert_eq!(facts.non_reactions().contains(&Fact::Mentioned(AccountId(1))), is_told, "{name}");
+    }
+}
+
+#[test]
+fn an_incident_that_two_snoozes_cover_together_is_quiet_until_the_first_ends() {
+    let mut world = in_format_18();
+    let [first, second] = [world.hosts_down(&[1]), world.flap_with(&[2])];
+    world.request("bob", &format!("acknowledge|{first}|1h|flaps"));
+    let until = time_of(world.index + 3_600_000);
+    let both = world.flap_with(&[1, 2]);
+    world.request("bob", &format!("acknowledge|{second}|4h|flaps"));
+    assert_eq!((world.is_acknowledged(both), world.incident(both).timer.map(Timer::due)), (true, Some(until)));
+}

@@ -153,6 +153,30 @@ fn a_late_request_changes_no_newer_text_and_acknowledges_no_newer_incident() {
 }
 
 #[test]
+fn a_monitor_acknowledges_what_it_has_triggered_before() {
+    for rules in RULES {
+        let mut world = ordered(rules);
+        let id = world.open(TRIGGER);
+        let late = world.stall(1, false, "acknowledge|#ops|k");
+        world.after(&[&late]);
+        assert!(world.is_acknowledged(id));
+    }
+}
+
+#[test]
+fn a_late_report_ends_a_missed_heartbeat_only_for_a_job_that_still_waits() {
+    for is_abandoned in [false, true] {
+        let mut world = ordered(Feature::ThreeRules);
+        world.request("bob", REPORT);
+        let version = world.index;
+        world.wait(60);
+        world.say(&format!("|missed|3|backup|{version}"));
+        let late = world.stall(1, is_abandoned, REPORT);
+        assert_eq!(world.after(&[&late]), u64::from(is_abandoned));
+    }
+}
+
+#[test]
 fn a_persons_resolve_outdates_only_a_copy() {
     for rules in RULES {
         let mut world = ordered(rules);

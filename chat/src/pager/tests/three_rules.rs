@@ -22,7 +22,8 @@ fn every_outage_that_lasts_pages_and_a_recovery_ends_only_what_began_before_it()
         (Plain, "fire, fire h2, ok, fire, ok h2, pages, ok, none"),
         (Plain, "fire, ok, fire, ok h2, none"),
         (Hook, "fire, ok keyed, fire, ok keyed h2, none"),
-        (Job, "fire, ok, fire, ok h2, none"),
+        (Job, "fire, fire h2, ok, fire, ok h2, none"),
+        (Group, "fire A, ok, fire A, ok h2, pages"),
         // Alertmanager's peers, and an alert that fires again with its old start.
         (Group, "wait 60, fire A @10, ok @20, fire A @10, waits, wait 40, waits, ok @20, none"),
         (Group, "wait 60, fire A @10, ok @20, fire A @10 v2, fire A @10 v2 h2, waits, wait 50, pages"),
