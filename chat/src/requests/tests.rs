@@ -337,10 +337,20 @@ let account = parse(&line, true);
 }
 
 #[test]
-fn a_block_concerns_the_blocked_account() {
-    let Some(crate::Command::Change { change, .. }) = crate::Command::parse("ann#1|29|bob") else { panic!("a change") };
-    assert!(change.concerns(&Name::from_stored("bob")));
-    assert!(!change.concerns(&Name::from_stored("cyd")));
+fn a_change_concerns_only_the_accounts_and_rooms_that_it_names() {
+    for (line, named) in [
+        ("ann#1|29|bob", Some("bob")),
+        ("ann#1|37|9|bob", Some("bob")),
+        ("ann#1|59|9", None),
+        ("ann#1|62|9", None),
+        ("ann#1|63|#ops|9", Some("#ops")),
+        ("ann#1|monitor||||38|#ops|k", Some("#ops")),
+    ] {
+        let Some(crate::Command::Change { change, .. }) = crate::Command::parse(line) else { panic!("{line}") };
+        for name in ["bob", "cyd", "#ops"] {
+            assert_eq!(change.concerns(&Name::from_stored(name)), named == Some(name), "{line}: {name}");
+        }
+    }
 }
 
 #[test]

@@ -8,8 +8,10 @@ use crate::prelude::*;
 use crate::{Fact, ReadMark};
 
 mod accounts;
+mod activity;
 mod archive;
 mod away;
+mod company;
 mod erasure;
 mod find;
 mod first_admin;

@@ -3,6 +3,8 @@
 use super::*;
 use crate::limits::{FOLLOWERS_MAX, ITEM_RECORDS_KEPT, THREAD_WALK_MAX};
 use crate::requests::numbers::{BLOCK, UNFOLLOW};
+use crate::requests::threads::followers::record_of;
+use crate::requests::threads::links::{find_mailbox, find_root};
 use crate::{ActivityItem, ActivityQuery, ActivityRequest, Answer, ItemCause, ItemRecord, Query};
 
 const ANN: u64 = 1;
@@ -226,4 +228,31 @@ fn a_mention_of_the_room_concerns_only_those_who_were_in_it() {
     let mut world = thread();
     say_all(&mut world, &["dan#4|15|#ops", "ann#1|&all|5|#ops|@all", "dan#4|14|#ops", "ann#1|&all|5|#ops|@all"]);
     assert_eq!(items(&world, DAN), ["14 mention"]);
+}
+
+#[test]
+fn the_repeat_of_an_alert_counts_as_a_reply() {
+    let mut world = team(crate::NEWEST_FORMAT);
+    say_all(&mut world, &["ann#1|35|#ops||disk||91 %", "bob#2|26|#ops|9|x", "ann#1|35|#ops||disk||99 %"]);
+    assert_eq!(world.state.thread_record(OPS, MessageId(9)).map(|record| record.map(|one| one.replies)), Ok(Some(2)));
+}
+
+#[test]
+fn only_a_follower_is_remembered_as_having_unfollowed() {
+    let mut world = thread();
+    say_all(&mut world, &["bob#2|60|9", "cyd#3|60|9"]);
+    let Ok(record) = world.state.thread_record(OPS, MessageId(9));
+    assert_eq!(Vec::from_iter(record.expect("it has replies").unfollowers), [AccountId(BOB)]);
+}
+
+#[test]
+fn a_read_counts_each_message_of_a_thread_as_work() {
+    let mut world = team(Feature::Followers.format() - 1);
+    say_all(&mut world, &["ann#1|5|#ops|root", "bob#2|26|#ops|9|x", "bob#2|26|#ops|10|x", "bob#2|26|#ops|11|x"]);
+    let [mut root, mut mailbox, mut record] = [0; 3];
+    assert_eq!(find_root(&world.state, MessageId(12), &mut root), Ok(MessageId(9)));
+    assert_eq!(find_mailbox(&world.state, AccountId(ANN), MessageId(12), &mut mailbox), Ok(Some(OPS)));
+    assert_eq!(record_of(&world.state, OPS, MessageId(9), &mut record).map(|one| one.replies), Ok(3));
+    // The record needs three replies, the link of each, and the mention of ann in the first.
+    assert_eq!([root, mailbox, record], [3, 1, 7]);
 }
