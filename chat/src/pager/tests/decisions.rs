@@ -76,6 +76,11 @@ fn an_outdated_recovery_leaves_the_copies_of_a_trigger_copies() {
 }
 
 #[test]
+fn a_trigger_without_a_time_does_not_let_an_outdated_recovery_count() {
+    assert_eq!(decide(Hook, "fire 0 @30, fire 1, ok 2 @20"), "ignore");
+}
+
+#[test]
 fn arrivals_within_their_precision_count_against_a_repeat_and_a_recovery_and_for_any_other_trigger() {
     for (steps, expected) in [
         ("fire 0, ok 100, fire 119 h2 late", "ignore"),
