@@ -15,7 +15,7 @@ use super::{CLOCK_TOLERANCE, Pager, Paging, SentPage};
 use crate::checkers::ensure;
 use crate::checkers::model::{Incident, LoggedStep, Model, Report, Target};
 use crate::oncall::COMMAND_ROOMS;
-use crate::world::{SECOND, Time, true_clock_at};
+use crate::world::{MS, SECOND, Time, true_clock_at};
 
 /// The longest pause after a failed page or before a test, in milliseconds.
 const SHORT_PAUSE_MAX: u64 = 10_000;
@@ -189,7 +189,7 @@ impl Paging {
             [previous.urgency, before.urgency].into_iter().chain(for_all.map(|(_, urgency)| *urgency).take(1));
         if earlier.any(|urgency| !must_wait(due.urgency, urgency)) {
             self.count("urgent_pages");
-        } else if due.clock < before.clock + pause {
+        } else if due.clock < before.clock + pause && due.at < before.at + pause * MS {
             let error = |due: Due| due.clock.cast_signed() - true_clock_at(due.at);
             // A leader can change to its peers' clocks and back between two pages. Only the entries in between show that.
             let mut stamps = self.commits.range(previous.committed + 1..).map(|(_, commit)| commit.stamp);
