@@ -194,4 +194,6 @@ fn a_critical_alert_leads_even_from_the_overflow() {
         (summary.lead.0, summary.lines[0].title.as_str(), summary.lines[1].count),
         (id, "Overflow: HostDown (h1)", INCIDENTS_MAX)
     );
+    world.fire("HostDown", "critical", "newer", &[2]);
+    assert_eq!(world.summary().lines[0].title, "Overflow: HostDown (h2)", "among equals, the newest leads");
 }

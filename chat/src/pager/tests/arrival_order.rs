@@ -39,7 +39,9 @@ impl World {
 
     fn reported(&self, job: &str) -> Millis {
         let Ok(heartbeat) = self.state.job_heartbeat(ROOM, &JobName::new(job).expect("a name"));
-        heartbeat.expect("it exists").since
+        let heartbeat = heartbeat.expect("it exists");
+        assert_eq!(heartbeat.reported, heartbeat.since);
+        heartbeat.since
     }
 
     /// Applies bob's requests, and returns the number of unresolved incidents.

@@ -6,6 +6,7 @@
 use super::*;
 use crate::SenderKind::{Hook, Plain};
 use crate::pager::incidents::records::hash_text;
+use crate::pager::intake::arrival::{LATE_MILLIS, as_of_entry};
 use crate::pager::intake::outages::{Decision, KeyHistory, Latest, Notification, Says, Statement};
 
 fn notification(sender: SenderKind, step: &str) -> Notification {
@@ -98,6 +99,13 @@ fn arrivals_within_their_precision_count_against_a_repeat_and_a_recovery_and_for
 fn an_abandoned_recovery_ends_only_an_incident_whose_triggers_have_all_waited_with_it() {
     assert_eq!(decide(Plain, "fire 0 late, fire 1 late, ok 2 late abandoned"), "accept");
     assert_eq!(decide(Plain, "fire 0, fire 1 late, ok 2 late abandoned"), "ignore");
+}
+
+#[test]
+fn a_host_with_a_fast_clock_cannot_date_an_arrival_far_after_its_entry() {
+    let arrival = notification(Plain, "fire 3600000").statement.arrival;
+    let Arrival { earliest, latest, .. } = as_of_entry(Some(arrival), time_of(0));
+    assert_eq!([earliest, latest], [time_of(LATE_MILLIS); 2]);
 }
 
 #[test]
