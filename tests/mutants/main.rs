@@ -73,16 +73,10 @@ fn deliberate_bugs_are_found() {
     let built = copy.build(last_hunter + 1).unwrap_or_else(|why| panic!("the copy does not build:\n{why}"));
     println!("{} bugs in one copy, built in {:.0} s", all.len(), began.elapsed().as_secs_f64());
     let hunt = |mutant: &Mutant, seeds: u64| -> Result { hunt(&copy.root, &built[hunter_of(mutant)], mutant, seeds) };
-    for (name, _) in HUNTERS.iter().take(built.len()) {
-        let broken = hunt(&Mutant { hunter: (*name).to_owned(), ..Mutant::default() }, SEEDS_WITHOUT_BUG);
-        assert!(matches!(broken, Ok(None)), "{name} breaks without any bug: {broken:?}");
-    }
-    let modules: BTreeSet<&str> =
-        mutants.iter().filter(|mutant| mutant.hunter == "sim").map(|mutant| mutant.module.as_str()).collect();
-    for module in modules.into_iter().filter(|module| !module.is_empty()) {
-        let without_bug = Mutant { hunter: "sim".to_owned(), module: module.to_owned(), ..Mutant::default() };
+    for (hunter, module) in BTreeSet::from_iter(mutants.iter().map(|mutant| (&mutant.hunter, &mutant.module))) {
+        let without_bug = Mutant { hunter: hunter.clone(), module: module.clone(), ..Mutant::default() };
         let broken = hunt(&without_bug, SEEDS_WITHOUT_BUG);
-        assert!(matches!(broken, Ok(None)), "sim {module} breaks without any bug: {broken:?}");
+        assert!(matches!(broken, Ok(None)), "{hunter} {module} breaks without any bug: {broken:?}");
     }
     let waiting = Mutex::new(mutants.iter().enumerate());
     let found = Mutex::new(vec![Ok(None); mutants.len()]);
