@@ -15,7 +15,7 @@ pub const COMMANDS_MAX: usize = 8;
 pub(crate) struct CommandChannel {
     /// The room of each page whose command is running, or is being confirmed.
     running: BTreeMap<PageId, AccountId>,
-    /// Oldest first. For each account of each listed room, it has at most one page of each urgency.
+    /// The accounts of the listed rooms in the order in which they began to wait, each with its newest page first.
     waiting: VecDeque<WaitingCommand>,
 }
 
