@@ -44,11 +44,11 @@ impl Missed {
         Self(Arc::new(AtomicU64::new(id.0)))
     }
 
-    /// Records that the session misses the later message `id` too. Returns `false` if the session has already taken the value, and so needs
-    /// a new [`Missed`].
+    /// Records that the session misses the messages up to `id` too. Returns `false` if the session has already taken the value, and so
+    /// needs a new [`Missed`].
     #[must_use]
     pub fn raise(&self, id: MessageId) -> bool {
-        let raised = |before| (before != TAKEN).then_some(id.0);
+        let raised = |before| (before != TAKEN).then_some(id.0.max(before));
         self.0.fetch_update(Ordering::AcqRel, Ordering::Acquire, raised).is_ok()
     }
 
@@ -66,6 +66,7 @@ mod tests {
     fn the_missed_id_can_be_raised_until_it_is_taken() {
         let missed = Missed::new(MessageId(3));
         assert!(missed.raise(MessageId(5)));
+        assert!(missed.raise(MessageId(0)), "a wave has dropped only events");
         assert_eq!(missed.take(), MessageId(5));
         assert!(!missed.raise(MessageId(6)), "the session needs another one");
     }
