@@ -16,9 +16,10 @@ use crate::session::messages::{PushKind, SessionId};
 
 /// An account with at least this many connections to this replica gets new messages in waves.
 pub const FANOUT_CONNECTIONS_MIN: usize = 64;
-/// The number of connections that are sent their new messages in one step, for accounts with very many connections. A step is about 0.8 ms
-/// of work.
+/// The number of socket writes in one step, which is about 0.8 ms of work.
 pub const PUSHES_PER_STEP: usize = 128;
+/// Passing this many lines to a connection counts as one more write to its socket.
+const LINES_PER_WRITE: usize = 16;
 /// The pause after sending to one group of an account's many connections. All other clients are served during it.
 pub const PAUSE: Duration = Duration::from_millis(2);
 /// The maximum number of pushes that wait for an account's next wave. Beyond that, the connections read the messages from the mailbox.
@@ -42,6 +43,16 @@ pub enum WaveContent {
     Lines(Vec<Push>),
     /// Too many pushes were waiting, and their lines were dropped: messages up to this id, and possibly events.
     Missed(MessageId),
+}
+
+impl WaveContent {
+    /// Returns how much of [`PUSHES_PER_STEP`] each connection takes.
+    fn cost(&self) -> usize {
+        match self {
+            Self::Lines(lines) => 1 + lines.len() / LINES_PER_WRITE,
+            Self::Missed(_) => 1,
+        }
+    }
 }
 
 #[derive(Debug, Default)]
@@ -105,8 +116,8 @@ impl FanoutScheduler {
         }
     }
 
-    /// Sends waiting lines to [`PUSHES_PER_STEP`] connections, if the pause is over. `count` returns the number of connections of an
-    /// account, and `show` gets the connections and their lines.
+    /// Sends waiting lines to as many connections as fit into a step, if the pause is over. `count` returns the number of connections of
+    /// an account, and `show` gets the connections and their lines.
     pub fn push_step(
         &mut self,
         now: Instant,
@@ -122,16 +133,14 @@ impl FanoutScheduler {
             && let Some(account) = self.order.pop_front()
         {
             let fanout = self.by_account.get_mut(&account).expect("each queued account has an entry");
-            if fanout.content.is_none() {
-                fanout.content = fanout.next.take();
+            let content = fanout.content.get_or_insert_with(|| {
                 fanout.served = 0;
-            }
+                fanout.next.take().expect("a queued account has content")
+            });
             let all = count(account);
-            let to = all.min(fanout.served + budget);
-            if let Some(content) = &fanout.content {
-                show(account, fanout.served..to, content);
-            }
-            budget -= to - fanout.served;
+            let to = all.min(fanout.served + budget.div_ceil(content.cost()));
+            show(account, fanout.served..to, content);
+            budget = budget.saturating_sub((to - fanout.served) * content.cost());
             fanout.served = to;
             if to == all {
                 fanout.content = None;
@@ -212,6 +221,18 @@ mod tests {
     }
 
     #[test]
+    fn a_step_serves_fewer_connections_the_more_lines_each_gets() {
+        let served = |lines| {
+            let mut scheduler = FanoutScheduler::default();
+            (1..=lines).for_each(|id| scheduler.add(BOB, push(id)));
+            let mut served = 0;
+            scheduler.push_step(Instant::now(), |_| 2_000, |_, positions, _| served += positions.len());
+            served
+        };
+        assert_eq!([1, 15, 100, WAITING_MAX as u64].map(served), [128, 128, 19, 8]);
+    }
+
+    #[test]
     fn accounts_take_turns_and_waiting_pushes_are_bounded() {
         let mut scheduler = FanoutScheduler::default();
         let mut now = Instant::now();
@@ -238,6 +259,6 @@ mod tests {
             );
             now += PAUSE;
         }
-        assert_eq!(order, [(0, 128), (1, 128), (2, 128), (0, 22), (1, 22), (2, 22)]);
+        assert_eq!(order[..6], [(0, 8), (1, 128), (2, 128), (0, 8), (1, 22), (2, 22)]);
     }
 }
