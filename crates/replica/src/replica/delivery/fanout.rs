@@ -138,9 +138,11 @@ impl FanoutScheduler {
                 fanout.next.take().expect("a queued account has content")
             });
             let all = count(account);
-            let to = all.min(fanout.served + budget.div_ceil(content.cost()));
-            show(account, fanout.served..to, content);
-            budget = budget.saturating_sub((to - fanout.served) * content.cost());
+            // An account that is deleted or suspended loses all its connections at once.
+            let from = all.min(fanout.served);
+            let to = all.min(from + budget.div_ceil(content.cost()));
+            show(account, from..to, content);
+            budget = budget.saturating_sub((to - from) * content.cost());
             fanout.served = to;
             if to == all {
                 fanout.content = None;

@@ -3,6 +3,7 @@
 use chat::{Message, Millis, Text};
 
 use super::*;
+use crate::replica::delivery::fanout::{PAUSE, PUSHES_PER_STEP};
 
 const BOB: AccountId = AccountId(7);
 const SESSION: SessionId = SessionId(1);
@@ -99,6 +100,25 @@ fn pushes_stay_in_order_when_an_account_drops_below_the_fanout_limit() {
     push(&mut registry, 2);
     assert!(registry.due.at_once.is_empty(), "both wait for the end of the turn");
     assert_eq!(flushed(&mut registry, Instant::now()), [2]);
+}
+
+#[test]
+fn a_wave_ends_when_its_account_is_deleted_or_suspended() {
+    let at = MessageId(2);
+    for effect in [Effect::Gone { at, account: BOB }, Effect::Suspended { at, account: BOB }] {
+        let mut registry = registry();
+        let connections = 2 * PUSHES_PER_STEP;
+        for session in (2..=connections as u64).map(SessionId) {
+            registry.open(session, User::Replica, Backlog::default());
+            registry.log_in(session, name(), BOB, []);
+        }
+        let start = Instant::now();
+        push(&mut registry, 1);
+        assert_eq!(registry.flush(start).len(), PUSHES_PER_STEP);
+        registry.on_applied(effect);
+        assert_eq!(registry.flush(start + PAUSE).len(), connections, "each is told that it is logged out");
+        assert_eq!(registry.next_flush_at(), None);
+    }
 }
 
 #[test]
