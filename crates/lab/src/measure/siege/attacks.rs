@@ -52,6 +52,13 @@ const fn beside_pages(name: &'static str, run: fn(&mut AttackContext) -> anyhow:
     Attack { name, run, probe: Probe::Pages, bounds, pushes: false, acme: false, login: false }
 }
 
+/// An attack with connections that never read, during which the incidents of an honest team must be paged promptly.
+const fn deaf_beside_pages(name: &'static str, run: fn(&mut AttackContext) -> anyhow::Result<()>) -> Attack {
+    let bounds =
+        &[("pages_failed", AtMost(0.0)), ("page_max_ms", AtMost(PAGE_MS_MAX)), ("held_kib_each", AtMost(HELD_KIB_MAX))];
+    Attack { bounds, ..beside_pages(name, run) }
+}
+
 /// An attack at the IRC port, next to an honest user there.
 const fn at_irc(name: &'static str, run: fn(&mut AttackContext) -> anyhow::Result<()>) -> Attack {
     let bounds = &[("irc_p999_ms", AtMost(WAIT_MS_MAX)), ("irc_lines", AtLeast(1.0))];
@@ -139,14 +146,8 @@ pub const ATTACKS: &[Attack] = &[
     beside_pages("incidents", oncall::incidents),
     beside_pages("incident-details", oncall::incident_details),
     beside_pages("overflow", oncall::overflow),
-    Attack {
-        bounds: &[
-            ("pages_failed", AtMost(0.0)),
-            ("page_max_ms", AtMost(PAGE_MS_MAX)),
-            ("held_kib_each", AtMost(HELD_KIB_MAX)),
-        ],
-        ..beside_pages("deaf-incidents", oncall::deaf_incidents)
-    },
+    deaf_beside_pages("deaf-incidents", oncall::deaf_incidents),
+    deaf_beside_pages("deaf-events", oncall::deaf_events),
     Attack { pushes: true, ..beside_pages("page-all", oncall::page_all) },
     beside_pages("rotations", oncall::rotations),
     beside_pages("overrides", oncall::overrides),
@@ -168,14 +169,7 @@ pub const ATTACKS: &[Attack] = &[
     beside_pages("holds", oncall_week::holds),
     beside_pages("answers", oncall_week::answers),
     beside_pages("look-back", oncall_week::look_back),
-    Attack {
-        bounds: &[
-            ("pages_failed", AtMost(0.0)),
-            ("page_max_ms", AtMost(PAGE_MS_MAX)),
-            ("held_kib_each", AtMost(HELD_KIB_MAX)),
-        ],
-        ..beside_pages("deaf-look-back", oncall_week::deaf_look_back)
-    },
+    deaf_beside_pages("deaf-look-back", oncall_week::deaf_look_back),
     beside_pages("contacts", integrations::contacts),
     beside_pages("key-changes", integrations::key_changes),
     beside_pages("key-posts", integrations::key_posts),

@@ -12,6 +12,8 @@ use super::super::swarm::{Next, Swarm, attack_all_replicas, flood_logged_in, onc
 const INCIDENTS_MAX: usize = 1_000;
 /// The most names, overrides and heartbeats that a room may have. `@all` also pages this many members.
 const ENTRIES_MAX: usize = 100;
+/// The most ids of one request.
+pub const IDS_MAX: usize = 100;
 /// The number of rooms that are filled up to a limit.
 pub const FULL_ROOMS: usize = 10;
 /// The number of rooms over which storms of triggers, pages and heartbeats are spread.
@@ -113,6 +115,23 @@ pub fn deaf_incidents(context: &mut AttackContext) -> anyhow::Result<()> {
         .attack(context, |n, round| Next::Send(if round == 0 { login.clone() } else { lists[n % 2].clone() }))
 }
 
+/// Causes bursts of events in a room, for a member with many connections that never read.
+pub fn deaf_events(context: &mut AttackContext) -> anyhow::Result<()> {
+    create_rooms(context, 1)?;
+    let triggers = (0..IDS_MAX).map(|n| format!("trigger|#r0||{n}|down"));
+    let ids = trigger_all(context, triggers)?.join(",");
+    context.prepare(["create|deaf".to_owned()].into_iter().chain(joins(1)))?;
+    let acknowledgements = pipelined(&format!("acknowledge|{ids}"));
+    let at = context.at.clients.clone();
+    let senders = at.len();
+    Swarm { at, connections: DEAF, reads: false }.attack(context, |n, round| match (n < senders, round) {
+        (true, 0) => Next::Send(once("login|eve")),
+        (true, _) => Next::Send(acknowledgements.clone()),
+        (false, 0) => Next::Send(once("login|deaf")),
+        (false, _) => Next::Wait,
+    })
+}
+
 /// Triggers incidents in many rooms without a rotation, so that each step pages 100 members. Each member has a push subscription.
 pub fn page_all(context: &mut AttackContext) -> anyhow::Result<()> {
     create_rooms(context, STORM_ROOMS)?;
@@ -194,14 +213,14 @@ pub fn fill_with_incidents(context: &AttackContext) -> anyhow::Result<Vec<Vec<St
     create_rooms(context, FULL_ROOMS)?;
     // A list shows 300 characters of each text, and these take four bytes each.
     let text = "🔥".repeat(400);
-    let mut rooms = Vec::new();
-    for room in 0..FULL_ROOMS {
-        let triggers = (0..INCIDENTS_MAX).map(|n| format!("trigger|#r{room}||{n}|{text}"));
-        let replies = context.prepare(["login|eve".to_owned()].into_iter().chain(triggers))?;
-        let ids = replies.iter().skip(1).filter_map(|reply| reply.last.split('|').nth(2));
-        rooms.push(ids.map(str::to_owned).collect());
-    }
-    Ok(rooms)
+    let fill = |room| trigger_all(context, (0..INCIDENTS_MAX).map(|n| format!("trigger|#r{room}||{n}|{text}")));
+    (0..FULL_ROOMS).map(fill).collect()
+}
+
+/// Sends triggers as `eve`, and returns the ids of their incidents.
+fn trigger_all(context: &AttackContext, triggers: impl Iterator<Item = String>) -> anyhow::Result<Vec<String>> {
+    let replies = context.prepare(["login|eve".to_owned()].into_iter().chain(triggers))?;
+    Ok(replies.iter().skip(1).filter_map(|reply| reply.last.split('|').nth(2)).map(str::to_owned).collect())
 }
 
 /// Creates [`NOTICE_ROOMS`] rooms in which `eve` is on call.

@@ -3,12 +3,10 @@
 use super::super::context::AttackContext;
 use super::super::swarm::{Next, Swarm, flood_logged_in, once, pipelined};
 use super::oncall::{
-    DEAF, FULL_ROOMS, NOTICE_ROOMS, create_full_rotations, create_own_rotations, fill_with_incidents, for_each,
-    full_rotation, joins,
+    DEAF, FULL_ROOMS, IDS_MAX, NOTICE_ROOMS, create_full_rotations, create_own_rotations, fill_with_incidents,
+    for_each, full_rotation, joins,
 };
 
-/// The most ids of one request.
-const IDS_MAX: usize = 100;
 const RESOLVED: &str = "incidents|#r0|resolved|2000-01-01|2100-01-01";
 
 /// Lists and previews the most shifts allowed, of the longest rotations with the most overrides.
