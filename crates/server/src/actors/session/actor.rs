@@ -176,7 +176,10 @@ impl Session {
     pub(super) fn process_next_update(&mut self, ctx: &mut Context<Self>) {
         let mut updates = std::mem::take(&mut self.updates);
         self.turn(ctx, |core| core.on_some_updates(&mut updates));
-        self.updates = updates;
+        // An exhausted iterator still holds the memory of the whole batch.
+        if !updates.as_slice().is_empty() {
+            self.updates = updates;
+        }
     }
 
     /// Assigns the connection to `client`, the address that a proxy has named or the proxy's own, and applies that address's limit.
