@@ -10,6 +10,7 @@ use super::core::{SessionCore, SessionPhase};
 use super::handlers::codes::{ACCOUNT_CHANGED, TICKET_REVOKED};
 use super::jobs::JobResult;
 use super::limits::DRAIN;
+use super::limits::window::OUTPUT_BYTES_LOW;
 use super::messages::{RetryLater, SessionResponse, SessionUpdate, Slot};
 
 impl SessionCore {
@@ -89,8 +90,7 @@ impl SessionCore {
         while let Some(update) = updates.as_slice().first() {
             if let SessionUpdate::Push { line, .. } = update
                 && takes_all
-                && !self.output.bytes.is_empty()
-                && !(self.mailbox.marks.has_room() && self.memory.may_push(&self.held(), line.len()))
+                && self.should_write_before(line)
             {
                 break;
             }
@@ -99,6 +99,15 @@ impl SessionCore {
             }
         }
         self.settle();
+    }
+
+    /// Returns whether `line` has no room after the output. A requested page can leave room for only a few short lines, and a write for
+    /// every few of a burst would cost too much.
+    #[inline]
+    fn should_write_before(&self, line: &[u8]) -> bool {
+        let output = self.output.bytes.len();
+        let is_too_long = || output + line.len() > OUTPUT_BYTES_LOW && !self.memory.may_push(&self.held(), line.len());
+        output > 0 && (!self.mailbox.marks.has_room() || is_too_long())
     }
 
     fn on_update(&mut self, update: SessionUpdate) {

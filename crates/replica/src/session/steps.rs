@@ -189,9 +189,14 @@ impl SessionCore {
 
     /// Sends a `note` line. It is held back while it would come between the lines of a reply, or would not fit.
     pub(super) fn note(&mut self, code: NoteCode, text: &'static str) {
+        self.queue_note(code, text);
+        self.print_notes();
+    }
+
+    /// Queues a `note` line for the end of the turn. It replaces a waiting one with the same code.
+    pub(super) fn queue_note(&mut self, code: NoteCode, text: &'static str) {
         self.notes.retain(|(held, _)| *held != code);
         self.notes.push((code, text));
-        self.print_notes();
     }
 
     pub(super) fn print_notes(&mut self) {

@@ -82,10 +82,10 @@ impl SessionCore {
         }
     }
 
-    /// Tells the client that it has missed events. Events are not stored, so a connection that is behind loses them.
+    /// Tells the client, once in a turn, that it has missed events. Events are not stored, so a connection that is behind loses them.
     pub(super) fn miss_events(&mut self, account: AccountId) {
         if self.principal.as_ref().is_some_and(|principal| principal.id == account) {
-            self.note(
+            self.queue_note(
                 NoteCode::EventsMissed,
                 "events of rooms or read marks were left out; fetch your chats and their histories again",
             );

@@ -127,6 +127,31 @@ fn a_burst_larger_than_the_output_buffer_is_pushed_in_parts_without_reading_the_
     assert_eq!(ids(&bob.hear()), Vec::from_iter(3..203));
 }
 
+#[test]
+fn a_burst_of_events_takes_few_writes_and_one_note_however_little_room_a_page_leaves() {
+    let mut notes = BTreeSet::new();
+    for waiting_bytes in (0..8_000).step_by(50) {
+        let mut world = eve_and_bob();
+        world.say(1, "2|bob");
+        let account = world.replica.account("bob").expect("bob exists");
+        let bob = &mut world.conns[1];
+        bob.send(format!("history|eve\nping|{}", "x".repeat(waiting_bytes)).as_bytes());
+        let line = bytes::Bytes::from(format!("event|{}\n", "x".repeat(50)));
+        let event = SessionUpdate::Push { account, id: MessageId(9), line, kind: PushKind::Event };
+        let mut updates = vec![event; 100].into_iter();
+        for _ in 0..3 {
+            bob.core.on_some_updates(&mut updates);
+            bob.settle();
+        }
+        assert_eq!(updates.len(), 0, "with {waiting_bytes} bytes of input");
+        let heard = bob.hear();
+        let count = heard.matches("EVENTS_MISSED").count();
+        assert_eq!(count, usize::from(heard.matches("event|").count() < 100), "with {waiting_bytes} bytes of input");
+        notes.insert(count);
+    }
+    assert!(notes.contains(&1), "some events had no room");
+}
+
 /// Otherwise each `deliver` would scan all messages that the account has sent since its last push.
 #[test]
 #[ignore = "slow"]
