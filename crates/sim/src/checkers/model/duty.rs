@@ -1,5 +1,6 @@
 //! Holds, and the handoffs that a room is told of.
 
+use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 use super::absences::parse_period;
@@ -133,14 +134,15 @@ impl Model {
         self.paging.roster(room).orders(times, &members, None).iter().any(|order| order.first().copied() == account)
     }
 
-    /// Returns whether the present schedule has this backup behind this account at one of these times.
-    pub fn can_be_backup(&self, room: u64, pair: [Option<u64>; 2], times: &RangeInclusive<u64>) -> bool {
-        let members = self.rooms.available_throughout(room, NEVER - 1, NEVER);
-        self.paging
-            .roster(room)
-            .orders(times, &members, None)
-            .iter()
-            .any(|order| [0, 1].map(|place| order.get(place).copied()) == pair)
+    /// Returns the orders that a leader can have found at one of these times, for a handoff that names the entry `since`.
+    ///
+    /// The removal of an override that has ended outdates no handoff, so the leader can still have gone by that override.
+    pub fn orders_decided_on(&self, room: u64, since: u64, times: &RangeInclusive<u64>) -> BTreeSet<Vec<u64>> {
+        let mut roster = self.paging.roster(room).clone();
+        let ended = self.paging.roster_at(room, since).overrides.iter().filter(|one| times.contains(&one.until));
+        roster.overrides.extend(ended.cloned());
+        roster.overrides.sort_by_key(|one| one.id);
+        roster.orders(times, &self.rooms.available_throughout(room, NEVER - 1, NEVER), None)
     }
 
     pub(super) fn announce_schedule(&mut self, entry: Applying, room: u64, me: u64, deed: &str) {

@@ -54,15 +54,13 @@ impl Paging {
         let clocks = self.clocks_since_entry(since);
         let times = model.duty_decided_on(room, since).times_at(&clocks);
         let roster = model.paging.roster(room);
-        ensure!(
-            Handoffs,
-            model.can_be_on_call(room, account, &times),
-            "{account:?} is not on call at {times:?} by {roster:?}"
-        );
+        let mut orders = model.orders_decided_on(room, since, &times);
+        orders.retain(|order| order.first().copied() == account);
+        ensure!(Handoffs, !orders.is_empty(), "{account:?} is not on call at {times:?} by {roster:?}");
         let duty = model.duty(room);
         ensure!(
             Handoffs,
-            !duty.is_announced || model.can_be_backup(room, [account, duty.backup], &times),
+            !duty.is_announced || orders.iter().any(|order| order.get(1).copied() == duty.backup),
             "{duty:?} has the wrong backup at {times:?} by {roster:?}"
         );
         self.count("handoffs");
