@@ -358,7 +358,7 @@ impl World {
         let now = now(self.instant(), self.wall_clock(host));
         let clock_error = self.hosts[host].clock_error + self.hosts[host].clock_jump;
         self.checkers.paging.record_turn(self.now, host, clock_error);
-        self.observe_confirmations(host);
+        self.observe_paging_answers(host);
         let traced = self.trace_inbox(host);
         let process = self.hosts[host].replica.as_deref_mut().expect("it lives");
         process.turn_due = false;

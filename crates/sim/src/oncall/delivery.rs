@@ -109,13 +109,16 @@ impl World {
         }
     }
 
-    /// Shows the checker the confirmations of pages that a replica is about to handle.
-    pub fn observe_confirmations(&mut self, host: usize) {
+    /// Shows the checker the due work and the confirmations of pages that a replica is about to handle.
+    pub fn observe_paging_answers(&mut self, host: usize) {
         for event in self.hosts[host].replica.iter().flat_map(|process| &process.mailbox) {
             let ReplicaEvent::State(events) = event else { continue };
             for event in events {
-                if let StateEvent::Answer(_, Answer::Paging(PagingAnswer::ConfirmPage(Some(page))), _) = event {
-                    self.checkers.paging.record_confirmation(page);
+                let StateEvent::Answer(_, Answer::Paging(answer), as_of) = event else { continue };
+                match answer {
+                    PagingAnswer::DueWork(_) => self.checkers.paging.record_due_work(self.pager(host), as_of.0),
+                    PagingAnswer::ConfirmPage(Some(page)) => self.checkers.paging.record_confirmation(page),
+                    _ => {}
                 }
             }
         }

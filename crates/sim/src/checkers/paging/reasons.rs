@@ -28,6 +28,8 @@ pub struct Reasons {
     due: BTreeMap<(String, PageId), Due>,
     /// The urgency that each entry, by room and id, has logged for a step to `@all`. It is the lowest among the members' pages.
     urgencies_for_all: BTreeMap<(u64, u64), Urgency>,
+    /// The last entry in the state from which each process has last read its due work. After a restart, that can be old.
+    read_as_of: BTreeMap<String, u64>,
     ntfy: BTreeMap<String, NtfyLimits>,
     /// The present error of each host's clock.
     clock_errors: BTreeMap<usize, i64>,
@@ -105,6 +107,10 @@ impl Paging {
         }
     }
 
+    pub fn record_due_work(&mut self, pager: Pager, as_of: u64) {
+        self.reasons.read_as_of.insert(pager.origin(), as_of);
+    }
+
     /// Records an answer of ntfy. It begins or ends a cause to spare it.
     pub fn record_ntfy_answer(&mut self, now: Time, pager: Pager, answer: &CallResult) {
         let (cause, lasts) = match answer {
@@ -130,7 +136,7 @@ impl Paging {
             PageReason::Paused { room, account, incident, pause, until, now } => {
                 let incident = model.paging.incident(incident.0).expect("it is committed");
                 ensure!(Bundling, [account, room].contains(&pause.account) && now < until, "{reason:?} is no pause");
-                self.check_delay(model, at, incident, pause, until.0);
+                self.check_delay(model, at, pager, incident, pause, until.0);
             }
             // It applies only to test pages from the phone guide.
             PageReason::SparesNtfy(ServiceFailure::RateLimit) => {}
@@ -147,11 +153,20 @@ impl Paging {
     }
 
     /// Checks that a page has started this pause, that it is not too long, and that the incident is no more urgent.
-    fn check_delay(&mut self, model: &Model, at: Time, incident: &Incident, pause: BundlingPause, until: u64) {
+    fn check_delay(
+        &mut self,
+        model: &Model,
+        at: Time,
+        pager: Pager,
+        incident: &Incident,
+        pause: BundlingPause,
+        until: u64,
+    ) {
         let room = incident.room;
         let has_page =
             self.reasons.due.values().any(|due| due.room == room && [room, due.account].contains(&pause.account.0));
-        let read = self.committed_before(at.saturating_sub(super::HANDLED_MAX));
+        let read =
+            self.committed_before(at.saturating_sub(super::HANDLED_MAX)).min(self.reasons.read_as_of[&pager.origin()]);
         let full = model.paging.longest_escalate(room, read) / 5;
         let longest = if pause.has_failed { full.min(SHORT_PAUSE_MAX) } else { full };
         ensure!(
@@ -194,7 +209,7 @@ impl Paging {
             // A leader can change to its peers' clocks and back between two pages. Only the entries in between show that.
             let mut stamps = self.commits.range(previous.committed + 1..).map(|(_, commit)| commit.stamp);
             let has_jumped = error(before).abs_diff(error(due)) > CLOCK_TOLERANCE
-                || stamps.any(|stamp| stamp + CLOCK_TOLERANCE < before.clock)
+                || stamps.any(|stamp| stamp + pause <= due.clock)
                 || self.reasons.clock_changed_at.is_some_and(|at| at + CLOCKS_SETTLE >= before.at);
             ensure!(
                 Bundling,
