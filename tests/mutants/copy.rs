@@ -78,10 +78,10 @@ bytes.workspace = true
 fastrand.workspace = true
 sha2.workspace = true
 "#;
-/// The packages that are optimised, so that a simulation tries five times as many seeds in the same time. They are named on Cargo's command
-/// line, because the copied profiles may already have a table for them.
-const OPTIMISED_PACKAGES: [&str; 5] =
-    ["hunters", "plainsong-chat", "plainsong-consensus", "plainsong-replica", "plainsong-testkit"];
+/// The packages that are optimised, so that a simulation tries five times as many seeds in the same time, and a search keeps its time
+/// bound. They are named on Cargo's command line, because the copied profiles may already have a table for them.
+const OPTIMISED_PACKAGES: [&str; 6] =
+    ["hunters", "plainsong-chat", "plainsong-consensus", "plainsong-replica", "plainsong-storage", "plainsong-testkit"];
 
 /// The copy of the workspace that contains all deliberate bugs.
 pub struct Copy {
