@@ -139,9 +139,11 @@ impl Model {
     /// The removal of an override that has ended outdates no handoff, so the leader can still have gone by that override.
     pub fn orders_decided_on(&self, room: u64, since: u64, times: &RangeInclusive<u64>) -> BTreeSet<Vec<u64>> {
         let mut roster = self.paging.roster(room).clone();
-        let ended = self.paging.roster_at(room, since).overrides.iter().filter(|one| times.contains(&one.until));
-        roster.overrides.extend(ended.cloned());
-        roster.overrides.sort_by_key(|one| one.id);
+        for (at, one) in self.paging.roster_at(room, since).overrides.iter().enumerate() {
+            if times.contains(&one.until) && !roster.overrides.contains(one) {
+                roster.overrides.insert(at.min(roster.overrides.len()), one.clone());
+            }
+        }
         roster.orders(times, &self.rooms.available_throughout(room, NEVER - 1, NEVER), None)
     }
 

@@ -11,7 +11,7 @@ const ESCALATE_DEFAULT: u64 = 5 * 60 * 1_000;
 const ACK_TIMEOUT_DEFAULT: u64 = 60 * 60 * 1_000;
 
 /// An override or an absence.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Period {
     /// The id of the entry that added it.
     pub id: u64,
