@@ -101,8 +101,8 @@ impl SessionCore {
         self.settle();
     }
 
-    /// Returns whether `line` has no room after the output. A requested page can leave room for only a few short lines, and a write for
-    /// every few of a burst would cost too much.
+    /// Returns whether to write the output now, to make room for `line`. A short output is not worth that: a requested page can leave room
+    /// for only a few lines, and a burst would then take a write for every few. Those that do not fit count as missed.
     #[inline]
     fn should_write_before(&self, line: &[u8]) -> bool {
         let output = self.output.bytes.len();
