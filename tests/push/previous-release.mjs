@@ -105,6 +105,7 @@ async function useReleasedFeatures({ open }, name, members) {
     `edit|${reply}|do not restart it`,
     `react|${reply}|👍`,
     `pin|${reply}`,
+    `broadcast|${incident}|it is back`,
     `unsend|${typo}`,
     `acknowledge|${incident}|30m`,
     `resolve|${incident}`,
@@ -121,8 +122,15 @@ async function useReleasedFeatures({ open }, name, members) {
     'schedule|key',
     `maintenance|${room}|2090-03-01|1h`,
     'device|label|Laptop',
+    `unread|${room}|${reply}`,
+    `typing|active|${room}`,
+    `join|${room}-old`,
+    `archive|${room}-old`,
+    `unarchive|${room}-old`,
   ])
     await owner.ok(line);
+  const [swap] = (await owner.lines(`schedule|${room}|entries`)).filter((line) => line.includes('|swap|'));
+  await owner.ok(`schedule|${room}|remove|${swap.split('|')[1]}`);
   const [flap] = await owner.ok(`trigger|${room}||link|the link flaps`);
   for (const line of [`escalate|${flap}|${name}`, `acknowledge|${flap}|1h|flaps`, `resolve|${flap}`]) await owner.ok(line);
   await awaitLine(owner, `history|${room}`, /@pager.*maintenance/is);
@@ -185,9 +193,7 @@ describe('the previous release', { concurrency: 2 }, () => {
     const [first, second] = [await ring(team, '#ops'), await ring(team, '#db')];
     for (const replica of team.cluster.replicas) {
       await install(team, replica, TODAY);
-      const { owner, room, incident } = await useReleasedFeatures(team, `team${replica.id}`, ['bob']);
-      // The gateway of 0.7.0 loses the tags of a history that has a broadcast, so the test of its history must not have one.
-      await owner.ok(`broadcast|${incident}|it is back`);
+      const { owner, room } = await useReleasedFeatures(team, `team${replica.id}`, ['bob']);
       assert.equal((await owner.ok('activity'))[2], 'ready');
       if (replica.id === 1) for (const line of [`end|${room}`, 'delete']) await owner.ok(line);
       if (replica.id === 2) await checkStatesAgree(team);
