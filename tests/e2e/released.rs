@@ -16,6 +16,8 @@
 //!
 //! Holds: Every release reads the files of the releases before it, back to 0.2.0.
 
+mod pager;
+
 use std::collections::BTreeMap;
 use std::fs;
 use std::net::TcpListener;

@@ -29,11 +29,13 @@ const LIBRARIES: [&str; 13] = [
     "web",
 ];
 /// The other folders and files of the copy.
-const OTHER_PATHS: [&str; 8] = [
+const OTHER_PATHS: [&str; 10] = [
     "Cargo.lock",
     "config.yaml",
     "tests/cores.rs",
     "tests/golden",
+    "tests/released/commits.txt",
+    "tests/released/pager",
     "tests/senders",
     "crates/sim",
     "tests/tier",

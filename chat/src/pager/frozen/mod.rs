@@ -1,4 +1,6 @@
 //! The rules that log entries before format 18 keep. **Do not change their effect**, and do not read them to learn today's pager.
+//!
+//! They call helpers of today's rules. The logs in `tests/released/pager` show whether a change of those has altered an old entry's effect.
 
 pub(super) mod alert_groups;
 pub(super) mod arrival_order;

@@ -21,6 +21,7 @@ mod growth;
 mod integrations;
 mod paging;
 mod people;
+mod released;
 mod script;
 mod search_index;
 
