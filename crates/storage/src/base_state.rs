@@ -232,8 +232,7 @@ fn position(file: &Path, owner: &LogOwner) -> Result<Option<Checkpoint>, Storage
 /// Opens a state that belongs to `owner`'s log, in a read transaction that sees the same contents as long as the connection is open.
 fn hold(file: &Path, owner: &LogOwner) -> Result<(Connection, Checkpoint), StorageError> {
     let open = || {
-        let conn = db::open_reader(file)?;
-        conn.execute_batch("BEGIN")?;
+        let conn = db::open_snapshot(file)?;
         let (index, digest) = state::position_for(&conn, owner)?;
         Ok((conn, Checkpoint { index, digest }))
     };

@@ -180,15 +180,14 @@ pub(super) fn copy<T>(
     to: &Path,
     look: impl FnOnce(&Connection) -> Result<T, StorageError>,
 ) -> Result<T, StorageError> {
-    let source = open_reader(from)?;
-    // While this transaction is open the source does not change, and the copy never has to begin again.
-    source.execute_batch("BEGIN")?;
+    let source = open_snapshot(from)?;
     let found = look(&source)?;
     copy_in_transaction(&source, to, &mut || false)?;
     Ok(found)
 }
 
-/// Copies the database as the open transaction of `source` sees it. Fails with [`StorageError::Stopping`] if `should_stop` returns `true`.
+/// Copies the database as `source` sees it, which must come from [`open_snapshot`]. Fails with [`StorageError::Stopping`] if `should_stop`
+/// returns `true`.
 pub(super) fn copy_in_transaction(
     source: &Connection,
     to: &Path,
@@ -196,16 +195,34 @@ pub(super) fn copy_in_transaction(
 ) -> Result<(), StorageError> {
     let mut copy = connect(to, create())?;
     copy.execute_batch("PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF;")?;
-    let backup = Backup::new(source, &mut copy)?;
+    copy_pages(source, &mut copy, should_stop)?;
+    // A single file, without a write-ahead log.
+    let _: String = copy.query_row("PRAGMA journal_mode = DELETE", [], |row| row.get(0))?;
+    close(copy)
+}
+
+/// Opens a scratch database that has the contents of `from`, or is empty if that is missing. It is one of SQLite's temporary files, which
+/// have no name: no other user can read it, and it ends with the process.
+pub(super) fn private_copy(from: &Path) -> Result<Connection, StorageError> {
+    let mut copy = as_scratch(Connection::open("")?)?;
+    if from.exists() {
+        copy_pages(&open_snapshot(from)?, &mut copy, &mut || false)?;
+    }
+    Ok(copy)
+}
+
+fn copy_pages(
+    source: &Connection,
+    copy: &mut Connection,
+    should_stop: &mut dyn FnMut() -> bool,
+) -> Result<(), StorageError> {
+    let backup = Backup::new(source, copy)?;
     while backup.step(COPIED_PAGES)? != StepResult::Done {
         if should_stop() {
             return Err(StorageError::Stopping);
         }
     }
-    drop(backup);
-    // A single file, without a write-ahead log.
-    let _: String = copy.query_row("PRAGMA journal_mode = DELETE", [], |row| row.get(0))?;
-    close(copy)
+    Ok(())
 }
 
 /// Writes the rows of a database to the new file `to`, without any bytes of deleted rows. The caller syncs the file.
@@ -250,7 +267,10 @@ const SCRATCH_CACHE_KIB: u32 = 128 << 10;
 /// Creates a database that is worthless until it is finished: it has no journal, no fsync and no second user. Code that keeps the file must
 /// sync it after closing it.
 pub(super) fn create_scratch(path: &Path) -> Result<Connection, StorageError> {
-    let conn = connect(path, create())?;
+    as_scratch(connect(path, create())?)
+}
+
+fn as_scratch(conn: Connection) -> Result<Connection, StorageError> {
     prepare(&conn)?;
     conn.execute_batch(&format!(
         "PRAGMA locking_mode = EXCLUSIVE;
@@ -284,6 +304,15 @@ pub(super) fn open_reader(path: &Path) -> Result<Connection, StorageError> {
     Ok(conn)
 }
 
+/// Opens an existing file, and shows it as it is now for as long as the connection is open. Until then, its write-ahead log can only grow.
+pub(super) fn open_snapshot(path: &Path) -> Result<Connection, StorageError> {
+    let conn = open_reader(path)?;
+    conn.execute_batch("BEGIN")?;
+    // The snapshot is taken by the first read. Without one, a copy would begin again after each commit of the writer.
+    conn.query_row("PRAGMA schema_version", [], |_| Ok(()))?;
+    Ok(conn)
+}
+
 fn prepare(conn: &Connection) -> Result<(), StorageError> {
     conn.busy_timeout(BUSY_TIMEOUT)?;
     conn.set_prepared_statement_cache_capacity(STATEMENTS_CACHED);
@@ -293,4 +322,29 @@ fn prepare(conn: &Connection) -> Result<(), StorageError> {
     // A damaged page must give an error, not a wild read; damaged schema text must not run functions.
     conn.execute_batch("PRAGMA cell_size_check = ON; PRAGMA trusted_schema = OFF;")?;
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_copy_ends_although_its_source_commits_after_every_step() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let [from, to] = ["from.db", "to.db"].map(|name| folder.path().join(name));
+        let writer = open_writer(&from, Sync::Normal, IDLE_CACHE_KIB).expect("it opens");
+        let three_steps = 10 << 20;
+        writer.execute_batch("CREATE TABLE rows (value)").expect("written");
+        writer.execute("INSERT INTO rows VALUES (zeroblob(?1))", [three_steps]).expect("written");
+        let mut commits = 0;
+        let mut commit = || {
+            writer.execute("INSERT INTO rows VALUES (1)", []).expect("written");
+            commits += 1;
+            commits > 10
+        };
+        copy_in_transaction(&open_snapshot(&from).expect("it opens"), &to, &mut commit).expect("it ends");
+        assert_eq!(commits, 2);
+        let copy = open_reader(&to).expect("it opens");
+        assert_eq!(copy.query_row("SELECT count(*) FROM rows", [], |row| row.get(0)), Ok(1));
+    }
 }

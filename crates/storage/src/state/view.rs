@@ -36,11 +36,7 @@ impl StateView {
         if !path.exists() {
             return Ok(None);
         }
-        let open = || {
-            let conn = db::open_reader(&path)?;
-            conn.execute_batch("BEGIN")?;
-            StateStore::load(conn, Formats::for_this_process()).map(Self)
-        };
+        let open = || StateStore::load(db::open_snapshot(&path)?, Formats::for_this_process()).map(Self);
         open().map(Some).map_err(StorageError::of_state)
     }
 
