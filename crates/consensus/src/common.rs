@@ -215,10 +215,11 @@ impl CommonState {
         }
     }
 
-    /// Drops old entries from the window, provided that they are durable and were handed to the state.
+    /// Drops old entries from the window, provided that they are durable. A state that is far behind its log gets them from the disk.
     pub(crate) fn trim(&mut self) {
-        let unneeded = self.applying.handed.min(self.tickets.durable().index());
-        self.log.trim(unneeded, limits::WINDOW_BYTES);
+        let durable = self.tickets.durable().index();
+        self.log.trim(durable, limits::WINDOW_BYTES);
+        let unneeded = self.applying.handed.min(durable);
         self.log.trim_older_than(unneeded, limits::OLD_WINDOW_BYTES, self.clock.saturating_sub(limits::WINDOW_AGE_MS));
     }
 

@@ -1,5 +1,7 @@
 //! Sentences of the Raft paper (figure 2, sections 5.2 to 5.4), and other rules, that no golden script shows: one test each.
 
+use std::collections::VecDeque;
+
 use bytes::Bytes;
 
 use crate::founding::Introduction;
@@ -175,6 +177,31 @@ fn entries_truncated_after_being_read_are_not_sent() {
     assert!(sent(&outputs).is_empty() && outputs.contains(&asked), "it is read again: {outputs:?}");
     node.step(0, Input::Loaded(Reader::Peer(ReplicaId(2)), vec![entry(1, 0), entry(2, 1)]));
     assert!(matches!(sent(&answer(&mut node))[..], [Frame::Append { .. }, ..]));
+}
+
+#[test]
+fn a_follower_whose_state_is_far_behind_keeps_a_bounded_window_and_applies_all_entries_from_the_disk() {
+    let large = |index| Entry { body: Body::Command(Bytes::from_static(&[0; 500_000])), ..entry(index, 1) };
+    let mut node = replica(3, 1);
+    let mut outputs = VecDeque::new();
+    for index in 2..=100 {
+        outputs.extend(receive(&mut node, 2, append(1, (index - 1, u64::from(index > 2)), index, vec![large(index)])));
+    }
+    let in_memory = (2..=100).filter_map(|index| node.common.log.entries(Index(index), Index(index), 0)).flatten();
+    assert!(in_memory.map(|entry| entry.size()).sum::<usize>() <= limits::WINDOW_BYTES);
+    let mut applied = Vec::new();
+    while let Some(output) = outputs.pop_front() {
+        match output {
+            Output::Apply(entries) => {
+                applied.extend(entries.iter().map(|entry| entry.index.0));
+                node.step(0, Input::Applied(Index(applied[applied.len() - 1])));
+            }
+            Output::Load(reader, from, _) => node.step(0, Input::Loaded(reader, vec![large(from.0)])),
+            _ => {}
+        }
+        outputs.extend(answer(&mut node));
+    }
+    assert_eq!(applied, Vec::from_iter(2..=100));
 }
 
 /// More entries are compacted between the offer of the snapshot and the answer.
