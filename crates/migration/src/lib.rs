@@ -18,8 +18,10 @@ mod error;
 pub mod export;
 pub mod import;
 mod reactions;
+mod scratch;
 
 pub use error::MigrationError;
+pub use scratch::ScratchWriter;
 
 /// A progress callback. It is called with the amount that is done, and the total in the same unit.
 pub type OnProgress<'a> = &'a mut dyn FnMut(u64, u64);

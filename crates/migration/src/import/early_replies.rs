@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use rusqlite::OptionalExtension as _;
 
-use super::scratch::ScratchDb;
 use super::spool::{Spool, Spooled};
 use crate::error::Result;
+use crate::scratch::ScratchDb;
 
 /// `waiting` has the replies whose roots are still to come, and `ready` those whose roots have come.
 const SCHEMA: &str = "

@@ -16,7 +16,6 @@ mod read_ahead;
 mod records;
 mod report;
 mod roster;
-mod scratch;
 mod slack;
 mod sorter;
 mod source;

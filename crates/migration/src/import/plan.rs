@@ -20,13 +20,13 @@ use super::messages::{self, Part};
 use super::names::Names;
 use super::report::Report;
 use super::roster::{PlannedAccount, PlannedRoom, Roster, RosterBuilder, without_repeats};
-use super::scratch::{Freeing, ScratchFile, ScratchWriter, temporary_file};
 use super::source::Source;
 use super::spool::{MissingRoot, Spooled};
 use super::team::{Attachment, Party, PersonId};
 use crate::OnProgress;
 use crate::archive::Archive;
 use crate::error::{MigrationError, Result};
+use crate::scratch::{Freeing, ScratchFile, ScratchWriter, temporary_file};
 
 /// Everything that an import of a Slack or Mattermost export will do. It is sent to the cluster as numbered records, in
 /// this order: the beginning, the accounts, the rooms, their origins, the messages with their reactions, the members of each room, and

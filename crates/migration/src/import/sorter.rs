@@ -7,8 +7,8 @@ use std::collections::BinaryHeap;
 use std::io::{self, BufRead, BufReader, Read as _, Write as _};
 use std::ops::Range;
 
-use super::scratch::ScratchWriter;
 use crate::error::Result;
+use crate::scratch::ScratchWriter;
 
 /// The read buffer of each run during the merge.
 const READ_BYTES: usize = 32 << 10;

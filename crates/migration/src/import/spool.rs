@@ -10,10 +10,10 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
 use super::read_ahead::{Output, read_ahead};
-use super::scratch::ScratchDb;
 use super::sorter::Sorter;
 use super::team::{ChatId, PersonId, Post};
 use crate::error::Result;
+use crate::scratch::ScratchDb;
 
 const SCHEMA: &str = "
     CREATE TABLE seen (chat INTEGER, key INTEGER, micros INTEGER, PRIMARY KEY (chat, key)) WITHOUT ROWID;

@@ -7,8 +7,8 @@ use rusqlite::{OptionalExtension as _, Row, params_from_iter};
 use sha2::{Digest as _, Sha256};
 
 use crate::error::Result;
-use crate::import::scratch::ScratchDb;
 use crate::import::team::{ChatId, PersonId};
+use crate::scratch::ScratchDb;
 
 /// `old` lists the posts that were imported before, each with its first message, or 0 if that is unknown.
 const SCHEMA: &str = "

@@ -67,7 +67,7 @@ impl ScratchDb {
 }
 
 /// Writes a large temporary file, and flushes it to the disk in steps.
-pub(super) struct ScratchWriter {
+pub struct ScratchWriter {
     out: BufWriter<File>,
     file: Arc<ScratchFile>,
     length: u64,
@@ -75,6 +75,7 @@ pub(super) struct ScratchWriter {
 }
 
 impl ScratchWriter {
+    /// Creates the file. It has no name, so no other user can read it, and it ends with the process.
     pub fn new() -> io::Result<Self> {
         let file = temporary_file()?;
         Ok(Self { out: BufWriter::new(file.try_clone()?), file: Arc::new(ScratchFile(file)), length: 0, flushed: 0 })
@@ -86,9 +87,14 @@ impl ScratchWriter {
     }
 
     /// Flushes the file, and returns it for reading.
-    pub fn share(&mut self) -> io::Result<Arc<ScratchFile>> {
+    pub(super) fn share(&mut self) -> io::Result<Arc<ScratchFile>> {
         self.flush()?;
         Ok(Arc::clone(&self.file))
+    }
+
+    /// Returns a reader of all that was written.
+    pub fn into_reader(mut self) -> io::Result<impl Read> {
+        Ok(self.share()?.reader(0))
     }
 }
 
