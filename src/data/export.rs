@@ -3,7 +3,7 @@
 //! Like a backup, it reads one replica's files. If that replica is serving, the export has everything that was acknowledged before it began.
 
 use std::fs::{self, File};
-use std::io::{self, BufWriter, ErrorKind, Read};
+use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime};
 
@@ -19,7 +19,7 @@ use plainsong_storage::{CurrentState, FileStore};
 
 use super::backup::is_serving;
 use super::missing::{self, FETCHED_WITHIN};
-use super::{ReplicaDirArgs, WRITTEN_WITHIN, cannot_proceed};
+use super::{ReplicaDirArgs, WRITTEN_WITHIN, cannot_proceed, spool};
 
 pub const HELP: &str = "Examples:\n  plainsong export -i 1 --to team.zip\n  plainsong export -i 1 --account bob --to bob.zip\n  \
     plainsong export -i 1 --room '#ops' --since 2026-11-21 > ops.md\n\n\
@@ -62,7 +62,6 @@ pub fn run(args: &ExportArgs, config: &Path) -> Result<(), Failure> {
         return Err(exists(to));
     }
     let serves = is_serving(&args.source, config)?;
-    let state = CurrentState::open(&dir, if serves { WRITTEN_WITHIN } else { Duration::ZERO }, &std::env::temp_dir())?;
     if !serves {
         output::print_stderr(
             "this replica is not serving: the export has only what is on its disk, and may lack newer acknowledged messages",
@@ -71,12 +70,13 @@ pub fn run(args: &ExportArgs, config: &Path) -> Result<(), Failure> {
     let Some(to) = &args.to else {
         let room = args.room.as_ref().expect("the command line has one of the two");
         let period = Period { since: args.since, until: args.until };
-        return Ok(write_markdown(state.store(), room, period, &mut BufWriter::new(io::stdout().lock()))?);
+        let state = CurrentState::open(&dir, if serves { WRITTEN_WITHIN } else { Duration::ZERO })?;
+        return spool::print(state, |state, out| Ok(write_markdown(state.store(), room, period, out)?));
     };
     let selection = args.account.clone().map_or(Selection::Everything, Selection::Account);
-    let patience = if serves { FETCHED_WITHIN } else { Duration::ZERO };
+    let state = if serves { open_with_files(&dir)? } else { CurrentState::open(&dir, Duration::ZERO)? };
     let ExportSummary { accounts, rooms, messages, files, missing, cut_texts } =
-        write_file(&state, &selection, &dir, patience, to)?;
+        write_file(state, &selection, &dir, to)?;
     if !missing.is_empty() {
         output::print_stderr(&format!(
             "the export has all messages, but not these files, which are missing or damaged on this replica:\n{}\nnext: {}",
@@ -94,23 +94,32 @@ pub fn run(args: &ExportArgs, config: &Path) -> Result<(), Failure> {
     Ok(output::print(&format!("{to}: accounts: {accounts}, rooms: {rooms}, messages: {messages}, files: {files}\n"))?)
 }
 
-/// Writes the ZIP under a temporary name that only this user can read, and names it `to` once it is on stable storage. It waits up to
-/// `patience` in all for attached files that the replica is still fetching.
-fn write_file(
-    state: &CurrentState,
-    selection: &Selection,
-    dir: &Path,
-    mut patience: Duration,
-    to: &Path,
-) -> Result<ExportSummary, Failure> {
+/// Opens the state of a serving replica once that has all attached files, or has had the time to fetch them. No view is held meanwhile.
+fn open_with_files(dir: &Path) -> Result<CurrentState, Failure> {
+    let store = FileStore::of(dir);
+    let deadline = Instant::now() + FETCHED_WITHIN;
+    loop {
+        let state = CurrentState::open(dir, WRITTEN_WITHIN)?;
+        let has_all = state.store().attached_files()?.into_iter().all(|(hash, _)| store.path(hash).exists());
+        if has_all || Instant::now() >= deadline {
+            return Ok(state);
+        }
+        drop(state);
+        std::thread::sleep(FETCH_PAUSE);
+    }
+}
+
+/// Writes the ZIP under a temporary name that only this user can read, and names it `to` once it is on stable storage.
+fn write_file(state: CurrentState, selection: &Selection, dir: &Path, to: &Path) -> Result<ExportSummary, Failure> {
     let cannot_write = |error: io::Error| Failure::new(Exit::Io, format!("cannot write {}: {error}", to.display()));
     let folder = to.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
     let part = tempfile::Builder::new().prefix(".plainsong-export-").tempfile_in(folder).map_err(cannot_write)?;
     let store = FileStore::of(dir);
-    let mut open = |hash| open_attached(&store, hash, &mut patience);
+    let mut open = |hash| open_attached(&store, hash);
     let now = Millis::from_system_time(SystemTime::now());
     let mut on_progress = ProgressLine::callback("exporting", "messages and files", 0);
     let summary = write_zip(state.store(), selection, now, &mut open, part.as_file(), &mut on_progress)?;
+    drop(state);
     part.as_file().sync_all().map_err(cannot_write)?;
     part.persist_noclobber(to).map_err(|lost| match lost.error.kind() {
         ErrorKind::AlreadyExists => exists(to),
@@ -120,19 +129,9 @@ fn write_file(
     Ok(summary)
 }
 
-/// Opens an attached file if it is intact. The time spent waiting for it is taken from `patience`.
-fn open_attached(
-    store: &FileStore,
-    hash: FileHash,
-    patience: &mut Duration,
-) -> Result<Option<Box<dyn Read>>, MigrationError> {
-    let mut is_intact = store.is_intact(hash)?;
-    let deadline = Instant::now() + *patience;
-    while is_intact.is_none() && Instant::now() < deadline {
-        std::thread::sleep(FETCH_PAUSE);
-        is_intact = store.is_intact(hash)?;
-    }
-    *patience = deadline.saturating_duration_since(Instant::now());
+/// Opens an attached file if it is intact.
+fn open_attached(store: &FileStore, hash: FileHash) -> Result<Option<Box<dyn Read>>, MigrationError> {
+    let is_intact = store.is_intact(hash)?;
     let file = File::open(store.path(hash)).ok().filter(|_| is_intact == Some(true));
     Ok(file.map(|file| Box::new(file) as Box<dyn Read>))
 }

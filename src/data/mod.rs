@@ -8,6 +8,7 @@ pub(super) mod missing;
 pub(super) mod rebuild;
 pub(super) mod recover;
 pub(super) mod replay;
+mod spool;
 pub(super) mod verify;
 
 use std::path::{Path, PathBuf};

@@ -4,7 +4,7 @@
 //! without a new replay.
 
 use std::fs;
-use std::io::{self, BufWriter, Write};
+use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -20,7 +20,7 @@ use plainsong_storage::{
     History, LogReader, ReplaySources, ReplayTarget, ScratchDir, StateSource, StateStore, StateView, is_backup, replay,
 };
 
-use super::{LogSourceArgs, WRITTEN_WITHIN, cannot_proceed};
+use super::{LogSourceArgs, WRITTEN_WITHIN, cannot_proceed, spool};
 
 /// How many messages of a mailbox are read at a time.
 const PAGE_MESSAGES: usize = 1_000;
@@ -49,30 +49,33 @@ pub struct ReplayArgs {
 pub fn run(args: &ReplayArgs, config: &Path) -> Result<(), Failure> {
     let (dir, archive) = args.files.locate(config)?;
     let from = ReplaySources { log: &dir, archive: archive.as_deref() };
-    let view = match StateView::open(&args.into)? {
-        Some(view) => reuse_earlier_replay(args, view)?,
-        None => {
-            fill(from, args)?;
-            StateView::open(&args.into)?.ok_or_else(|| Failure::new(Exit::Data, "the new state has disappeared"))?
-        }
-    };
+    match StateView::open(&args.into)?.map(|view| view.store().applied()) {
+        Some(applied) => reuse_earlier_replay(args, applied)?,
+        None => fill(from, args)?,
+    }
+    let view = StateView::open(&args.into)?.ok_or_else(|| Failure::new(Exit::Data, "the new state has disappeared"))?;
     let summary = summary(&dir, &view)?;
-    let Some(mailbox) = &args.mailbox else { return Ok(output::print(&summary)?) };
+    let Some(mailbox) = &args.mailbox else {
+        drop(view);
+        return Ok(output::print(&summary)?);
+    };
     output::print_stderr(&summary);
-    print_mailbox(view.store(), mailbox, &mut BufWriter::new(io::stdout().lock()))
+    // The directory may also be that of a running replica.
+    let counts = spool::print(view, |view, out| print_mailbox(view.store(), mailbox, out))?;
+    output::print_stderr(&counts);
+    Ok(())
 }
 
-/// Returns the existing state of an earlier replay for display, or fails if another position was asked for. That replay is not continued,
-/// because there is no way to check that its state belongs to this log.
-fn reuse_earlier_replay(args: &ReplayArgs, view: StateView) -> Result<StateView, Failure> {
+/// Says that the state of an earlier replay is shown, or fails if another position was asked for. That replay is not continued, because
+/// there is no way to check that its state belongs to this log.
+fn reuse_earlier_replay(args: &ReplayArgs, applied: Index) -> Result<(), Failure> {
     let into = args.into.display();
-    let applied = view.store().applied();
     if args.to_index.is_some_and(|index| Index(index) != applied) || args.until.is_some() {
         let what = format!("{into} already contains a state, after entry {applied}: name a new directory with --into");
         return Err(cannot_proceed(what));
     }
     output::print_stderr(&format!("{into} already contains a state; showing it without a new replay"));
-    Ok(view)
+    Ok(())
 }
 
 fn fill(from: ReplaySources<'_>, args: &ReplayArgs) -> Result<(), Failure> {
@@ -161,8 +164,9 @@ fn summary(dir: &Path, view: &StateView) -> Result<String, Failure> {
     ))
 }
 
-/// Prints the messages that the account received or that were posted in the room, oldest first, without erased ones.
-fn print_mailbox(state: &StateStore, name: &Name, out: &mut impl Write) -> Result<(), Failure> {
+/// Prints the messages that the account received or that were posted in the room, oldest first, without erased ones. Returns a
+/// sentence that counts them.
+fn print_mailbox(state: &StateStore, name: &Name, out: &mut impl Write) -> Result<String, Failure> {
     let Some(owner) = state.account_id(name)? else {
         return Err(cannot_proceed(format!("{name} did not exist at that point in the log")));
     };
@@ -183,6 +187,5 @@ fn print_mailbox(state: &StateStore, name: &Name, out: &mut impl Write) -> Resul
     }
     out.flush()?;
     let undelivered = state.undelivered_count(owner)?;
-    output::print_stderr(&format!("{count} messages, {undelivered} of them undelivered"));
-    Ok(())
+    Ok(format!("{count} messages, {undelivered} of them undelivered"))
 }

@@ -64,7 +64,7 @@ pub fn run(args: &VerifyArgs, config: &Path) -> Result<(), Failure> {
     report += &verify(from, scratch).map_err(advise)?;
     let index = check_index(&dir).map_err(advise)?;
     let may_fetch = || is_serving(&args.files.source, config).is_ok_and(|serves| serves);
-    let files = check_files(&dir, scratch, may_fetch).map_err(advise)?;
+    let files = check_files(&dir, may_fetch).map_err(advise)?;
     let mut problems = Vec::new();
     for finding in [index, files] {
         match finding {
@@ -155,7 +155,7 @@ fn check_index(dir: &Path) -> Result<Finding, Box<dyn Error>> {
 }
 
 /// Checks the files that are attached to messages. `may_fetch` says whether the replica is running, so that absent files may still arrive.
-fn check_files(dir: &Path, scratch: &Path, may_fetch: impl FnOnce() -> bool) -> Result<Finding, Box<dyn Error>> {
+fn check_files(dir: &Path, may_fetch: impl FnOnce() -> bool) -> Result<Finding, Box<dyn Error>> {
     let is_backup = plainsong_storage::is_backup(dir);
     let mut wanted =
         if is_backup { plainsong_storage::files_of_backup(dir)? } else { plainsong_storage::files_of(dir)? };
@@ -184,7 +184,7 @@ fn check_files(dir: &Path, scratch: &Path, may_fetch: impl FnOnce() -> bool) -> 
     bad.extend(absent);
     bad.sort_unstable();
     let mut missing = if is_backup {
-        plainsong_storage::uses_of_files_in_backup(dir, &bad, scratch)?
+        plainsong_storage::uses_of_files_in_backup(dir, &bad)?
     } else {
         plainsong_storage::messages_with_files(dir, &bad)?
     };

@@ -13,6 +13,7 @@ mod addresses;
 mod admins;
 mod alerts;
 mod bench;
+mod busy;
 mod damage;
 mod dark_sites;
 mod devices;

@@ -33,4 +33,7 @@ pub trait FactStorage: StorageBase {
 
     /// Returns the hash and byte length of up to `limit` attached files with a hash greater than `after`, each once, ordered by hash.
     fn files(&self, after: Option<FileHash>, limit: usize) -> Result<Vec<(FileHash, u64)>, Self::Error>;
+
+    /// Returns whether messages of deleted accounts and rooms are still being removed. Until then, [`FactStorage::files`] can list theirs.
+    fn is_purging(&self) -> bool;
 }

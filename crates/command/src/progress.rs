@@ -1,7 +1,10 @@
 //! Progress reports for long tasks: a row that is overwritten if standard error is a terminal, and otherwise a line every few seconds.
 
 use std::io::{self, IsTerminal as _};
+use std::os::fd::AsFd;
 use std::time::{Duration, Instant};
+
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
 use crate::output;
 
@@ -71,14 +74,14 @@ impl ProgressLine {
         }
     }
 
-    /// Returns whether a report is due. If so, the next interval begins.
+    /// Returns whether a report is due, and can be written. If it is due, the next interval begins.
     fn try_begin_report(&mut self) -> bool {
         let now = Instant::now();
         let is_due = now >= self.next;
         if is_due {
             self.next = now + self.interval;
         }
-        is_due
+        is_due && is_writable(io::stderr())
     }
 
     fn show(&self, message: &str) {
@@ -88,6 +91,31 @@ impl ProgressLine {
 
 impl Drop for ProgressLine {
     fn drop(&mut self) {
-        output::overwrite("");
+        if is_writable(io::stderr()) {
+            output::overwrite("");
+        }
+    }
+}
+
+/// Returns whether a short write would not wait. A task may hold a view of a replica's state, so neither a full pipe nor Ctrl-S may stop it.
+fn is_writable(stream: impl AsFd) -> bool {
+    let mut fds = [PollFd::new(&stream, PollFlags::OUT)];
+    poll(&mut fds, Some(&Timespec::default())) != Ok(0)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Write as _;
+    use std::os::unix::net::UnixStream;
+
+    use super::*;
+
+    #[test]
+    fn a_stream_that_nobody_reads_stops_being_writable() {
+        let (mut stream, _reader) = UnixStream::pair().expect("a pair of sockets");
+        assert!(is_writable(&stream));
+        stream.set_nonblocking(true).expect("it is open");
+        assert!(stream.write_all(&vec![0; 16 << 20]).is_err());
+        assert!(!is_writable(&stream));
     }
 }

@@ -29,14 +29,14 @@ use plainsong_consensus::{Body, Index, Member, ReplicaId};
 use plainsong_replica::machine::{MachineStorage as _, payload};
 use rusqlite::Connection;
 
+use super::current_state::CurrentState;
 use super::dir::{DataDir, LOCK, remove, rename, sync_dir, sync_file};
 use super::error::StorageError;
 use super::files::FileStore;
 use super::log::{self, LogReader};
-use super::replay::{ReplaySources, ReplayTarget, replay};
 use super::scratch::{ScratchDir, UNLOCKED_MAX, remove_abandoned};
 use super::snapshot::{checksum, require_space};
-use super::state::{StateStore, StateView};
+use super::state::StateView;
 use super::{db, state};
 
 const MANIFEST: &str = "backup.txt";
@@ -258,22 +258,13 @@ pub fn messages_with_files(dir: &Path, files: &[FileHash]) -> Result<Vec<Missing
 }
 
 /// Like [`messages_with_files`], but for the state that the backup in `dir` has once it is restored. The entries that its state has not
-/// applied may send and erase messages, so they are applied to a temporary copy in the folder `scratch`.
-pub fn uses_of_files_in_backup(
-    dir: &Path,
-    files: &[FileHash],
-    scratch: &Path,
-) -> Result<Vec<MissingAttachment>, StorageError> {
-    let log = LogReader::open(dir)?;
-    let last = log.last()?;
-    if files.is_empty() || StateView::open(dir)?.is_none_or(|view| view.store().applied() >= last) {
-        return messages_with_files(dir, files);
+/// applied may send and erase messages.
+pub fn uses_of_files_in_backup(dir: &Path, files: &[FileHash]) -> Result<Vec<MissingAttachment>, StorageError> {
+    if files.is_empty() {
+        return Ok(Vec::new());
     }
-    let folder = ScratchDir::new_in(scratch)?;
-    db::copy(&dir.join(state::FILE), &folder.path().join(state::FILE), |_| Ok(()))?;
-    let mut copy = StateStore::open_scratch(folder.path(), &log.owner()?)?;
-    replay(ReplaySources { log: dir, archive: None }, &mut copy, ReplayTarget::index(last), &mut |_| {})?;
-    files.iter().map(|&hash| Ok((hash, copy.messages_with(hash)?))).collect()
+    let state = CurrentState::open(dir, Duration::ZERO)?;
+    files.iter().map(|&hash| Ok((hash, state.store().messages_with(hash)?))).collect()
 }
 
 /// Copies the state and then the log, which may have grown or been compacted meanwhile. Returns the copied state's last applied entry and

@@ -1,7 +1,8 @@
 //! A state that is only read: that of a replica, running or stopped, or one that a tool has derived.
 //!
 //! A view shows the file at one moment, for as long as it is open: later changes are not in it. *Price:* the replica's
-//! write-ahead log grows until the view is dropped.
+//! write-ahead log grows until the view is dropped, and the replica refuses searches if it gets too large. So nothing may wait for a person,
+//! a pipe or the network while it holds a view.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -9,6 +10,7 @@ use std::time::{Duration, Instant};
 
 use plainsong_consensus::Index;
 use plainsong_replica::machine::{Formats, MachineStorage as _};
+use rusqlite::Connection;
 
 use super::{Difference, StateStore, compare};
 use crate::db;
@@ -84,8 +86,15 @@ impl StateStore {
 
     /// Opens the state in `dir`, such as one that was copied there, as a scratch state. Creates it if it is missing.
     pub(crate) fn open_scratch(dir: &Path, owner: &LogOwner) -> Result<Self, StorageError> {
-        let path = dir.join(schema::FILE);
-        let conn = db::create_scratch(&path)?;
+        Self::scratch_on(db::create_scratch(&dir.join(schema::FILE))?, owner)
+    }
+
+    /// Copies the state in `dir` to a scratch state that has no name, and ends with this value or the process.
+    pub(crate) fn private_copy(dir: &Path, owner: &LogOwner) -> Result<Self, StorageError> {
+        Self::scratch_on(db::private_copy(&dir.join(schema::FILE))?, owner)
+    }
+
+    fn scratch_on(conn: Connection, owner: &LogOwner) -> Result<Self, StorageError> {
         let formats = Formats::for_this_process();
         let mut scratch = Self::prepare(conn, owner.member, &owner.cluster, formats)?;
         scratch.memtable.write().pace = FlushLimits { messages_max: SCRATCH_MEMTABLE_MAX, ..FlushLimits::default() };

@@ -95,4 +95,8 @@ impl FactStorage for MapStorage {
     fn files(&self, after: Option<FileHash>, limit: usize) -> MapResult<Vec<(FileHash, u64)>> {
         Ok(self.facts.files(after).take(limit).collect())
     }
+
+    fn is_purging(&self) -> bool {
+        false
+    }
 }

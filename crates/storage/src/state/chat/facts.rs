@@ -207,17 +207,35 @@ impl FactStorage for StateStore {
         }
         Ok(found)
     }
+
+    fn is_purging(&self) -> bool {
+        self.purging
+    }
 }
 
 impl StateStore {
-    /// Returns the messages to which a file is attached, each with the file name that it uses.
+    /// Returns the hash and size of each file that a message in any mailbox has.
+    pub fn attached_files(&self) -> Result<Vec<(FileHash, u64)>, StorageError> {
+        let mut attached = Vec::new();
+        for (hash, bytes) in self.files(None, usize::MAX)? {
+            if !self.purging || !self.messages_with(hash)?.is_empty() {
+                attached.push((hash, bytes));
+            }
+        }
+        Ok(attached)
+    }
+
+    /// Returns the messages to which a file is attached, each with the file name that it uses. Those that only wait for their purge are
+    /// left out.
     pub(crate) fn messages_with(&self, hash: FileHash) -> Result<Vec<(Message, FileName)>, StorageError> {
         let which = "INDEXED BY files WHERE kind = 5 AND word > ?1 AND word < ?1 || '!'";
         let mut found = Vec::new();
         for (id, fact) in
             NOTES.all(&self.conn, which, [hash.to_string()], |numbers, word| (numbers[0], fact(numbers, word)))?
         {
-            if let (Some(message), Some(Fact::File(file))) = (rows::message_by_id(&self.conn, MessageId(id))?, fact) {
+            if let (Some(message), Some(Fact::File(file))) = (rows::message_by_id(&self.conn, MessageId(id))?, fact)
+                && (self.has_in_mailbox(message.to, message.id)? || self.has_in_mailbox(message.from, message.id)?)
+            {
                 let name = |id| self.accounts.borrow_mut().name(&self.conn, id);
                 let from = name(message.from)?;
                 let to = name(message.to)?;
@@ -225,5 +243,9 @@ impl StateStore {
             }
         }
         Ok(found)
+    }
+
+    fn has_in_mailbox(&self, account: AccountId, id: MessageId) -> Result<bool, StorageError> {
+        Ok(self.account_exists(account)? && self.is_in_mailbox(account, id)?)
     }
 }
