@@ -58,9 +58,13 @@ pub enum Answer {
     Partner(Name),
     /// The attached file that [`Query::File`] asked for.
     File(File),
-    /// The hash and byte length of each file for [`Query::Files`], in ascending order. If there are fewer than the limit, these are the
-    /// last.
-    Files(Vec<(FileHash, u64)>),
+    /// The answer to [`Query::Files`].
+    Files {
+        /// The hash and byte length of each file, in ascending order. If there are fewer than the limit, these are the last.
+        files: Vec<(FileHash, u64)>,
+        /// Whether some may belong only to deleted accounts and rooms, and will leave the list without a further log entry.
+        is_purging: bool,
+    },
     /// The accounts and rooms whose messages must be searched, and the range of ids, in answer to [`Query::SearchScope`].
     SearchScope(SearchScope),
     /// Candidate messages for a search. For [`Query::Newest`] they are newest first, and `more` is the id before which there may be others.

@@ -99,7 +99,9 @@ fn answer_or_refuse<S: Storage>(storage: &S, query: &Query) -> OrRefused<Answer,
             Answer::Partner(metadata::partner(storage, *account, *id, key.as_ref())?)
         }
         Query::File { account, id } => Answer::File(metadata::file(storage, *account, *id)?),
-        Query::Files { after, limit } => Answer::Files(storage.files(*after, *limit)?),
+        Query::Files { after, limit } => {
+            Answer::Files { files: storage.files(*after, *limit)?, is_purging: storage.is_purging() }
+        }
         Query::SearchScope(principal, wanted) => Answer::SearchScope(search::scope(storage, principal, wanted)?),
         Query::Newest { mailboxes, after, before } => search::newest(storage, mailboxes, (*after, *before))?,
         Query::Changed { after, limit } => {

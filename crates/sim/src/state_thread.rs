@@ -231,6 +231,11 @@ impl StateBackend for Backend<'_> {
         self.write()
     }
 
+    /// The database in memory removes an account's rows at once.
+    fn is_purging(&self) -> bool {
+        false
+    }
+
     fn commit(&mut self) -> Result<(), DiskFull> {
         self.write()?;
         let fails = self.is_full() && self.world.scenario.large_state;

@@ -23,7 +23,6 @@ use std::io::{ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use chat::prelude::*;
 use chat::{Command, FileHash, FileName, Message};
 use plainsong_consensus::{Body, Index, Member, ReplicaId};
 use plainsong_replica::machine::{MachineStorage as _, payload};
@@ -232,7 +231,7 @@ pub(super) fn newest_files(part: &Path, (applied, last): (Index, Index)) -> Resu
 
 /// Returns the hashes and sizes of the files attached to messages in the state in `dir`.
 pub fn files_of(dir: &Path) -> Result<Vec<(FileHash, u64)>, StorageError> {
-    StateView::open(dir)?.map_or_else(|| Ok(Vec::new()), |view| view.store().files(None, usize::MAX))
+    StateView::open(dir)?.map_or_else(|| Ok(Vec::new()), |view| view.store().attached_files())
 }
 
 /// Returns whether `dir` is a backup, rather than the data directory of a replica. A backup in which a replica has run is no longer

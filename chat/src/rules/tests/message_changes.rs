@@ -305,9 +305,9 @@ fn a_file_is_visible_only_to_readers_of_its_message_and_is_erased_with_it() {
     assert!(matches!(of(&world, 3), Ok(Answer::File(file)) if file.name.as_str() == "a|b.png"));
     assert_eq!(of(&world, 4), Ok(Answer::Refused(ErrCode::NoSuchMessage)));
     let all = |world: &World| answer(&world.state, &Query::Files { after: None, limit: 9 });
-    assert_eq!(all(&world), Ok(Answer::Files(vec![(crate::FileHash([10; 32]), 66)])));
+    assert_eq!(all(&world), Ok(Answer::Files { files: vec![(crate::FileHash([10; 32]), 66)], is_purging: false }));
     play(&mut world, &[("ann#2|23|7|it", "ok|noted"), ("ann#2|8|7", "ok|erased|1")]);
-    assert_eq!(all(&world), Ok(Answer::Files(vec![])));
+    assert_eq!(all(&world), Ok(Answer::Files { files: vec![], is_purging: false }));
 }
 
 /// Otherwise an account at the limit could not block or mute anyone else.

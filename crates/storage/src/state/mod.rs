@@ -142,7 +142,8 @@ impl StateStore {
             return Err(StorageError::NewerRelease);
         }
         let memtable = SharedMemtable::new(Memtable::load(&conn, progress.flushed, FlushLimits::default())?);
-        Ok(Self::with(conn, owner, progress, memtable, formats))
+        let purging = tables::purge::next_to_purge(&conn)?.is_some();
+        Ok(Self { purging, ..Self::with(conn, owner, progress, memtable, formats) })
     }
 
     fn with(
@@ -167,7 +168,7 @@ impl StateStore {
             committed: progress.clone(),
             progress,
             names: NameChanges::default(),
-            purging: true,
+            purging: false,
             mode: Mode::Quorum,
             formats,
             is_behind: false,
@@ -283,7 +284,7 @@ impl StateStore {
         let pace = self.memtable.read().pace;
         let memtable = Memtable::load(&self.conn, self.progress.flushed, pace)?;
         *self.memtable.write() = memtable;
-        self.purging = true;
+        self.purging = tables::purge::next_to_purge(&self.conn)?.is_some();
         Ok(())
     }
 

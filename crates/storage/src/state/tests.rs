@@ -459,6 +459,35 @@ fn fill(state: &mut StateStore, entries: &[Entry]) -> Result<(), StorageError> {
     state.commit()
 }
 
+/// A replica that has replayed its log never gets such a file, so `verify` and `backup` must not miss it.
+#[test]
+fn a_file_that_only_waits_for_its_purge_is_not_attached() {
+    let dir = dir();
+    let mut state = open(dir.path());
+    let [ann, bob] = [(1, "ann"), (2, "bob")].map(|(id, typed)| chat::Account {
+        id: AccountId(id),
+        name: name(typed),
+        password: None,
+    });
+    state.begin().expect("it begins");
+    state.allow(Formats::RELEASED.newest).expect("it knows all formats");
+    for account in [&ann, &bob] {
+        state.insert_account(account).expect("it is inserted");
+    }
+    for (id, from, to) in [(3, ann.id, ann.id), (4, ann.id, bob.id), (5, bob.id, ann.id)] {
+        let name = FileName::new("a.png").expect("a name");
+        let file = File { hash: FileHash([id; 32]), bytes: 9, kind: FileKind::Png, name };
+        let id = MessageId(id.into());
+        state.insert_message(id, from, to, Millis(5), &Text::from_stored("x")).expect("it is inserted");
+        state.set_fact(id, &chat::Fact::File(file), true).expect("it is stored");
+    }
+    state.commit().expect("it commits");
+    state.begin().expect("it begins");
+    state.remove_account(&ann).expect("it is removed");
+    assert_eq!((state.is_purging(), state.files(None, 9).expect("it answers").len()), (true, 3));
+    assert_eq!(state.attached_files().expect("it answers"), [4, 5].map(|byte| (FileHash([byte; 32]), 9)));
+}
+
 #[test]
 fn the_rows_of_a_deleted_account_are_purged_in_steps() {
     let dir = dir();

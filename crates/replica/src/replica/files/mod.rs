@@ -247,8 +247,8 @@ impl FileReplication {
 
     /// Handles a page of the files that messages refer to, and deletes those on the disk that the page shows to be unreferenced.
     pub fn on_listed(&mut self, cx: &mut Context, answer: &Answer) {
-        if let Answer::Files(listed) = answer {
-            for hash in self.table.on_page_listed(listed, cx.now.at) {
+        if let Answer::Files { files, is_purging } = answer {
+            for hash in self.table.on_page_listed(files, *is_purging, cx.now.at) {
                 cx.act(Action::File(FileJob::Remove(hash)));
             }
         }

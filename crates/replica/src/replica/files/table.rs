@@ -366,8 +366,8 @@ impl Files {
     }
 
     /// Compares one page of the files that messages refer to with the disk, and starts fetching the missing ones. Returns the files to
-    /// delete, to which no message refers.
-    pub fn on_page_listed(&mut self, listed: &[(FileHash, u64)], now: Instant) -> Vec<FileHash> {
+    /// delete, to which no message refers. While the state `is_purging`, the page can still have files of deleted accounts and rooms.
+    pub fn on_page_listed(&mut self, listed: &[(FileHash, u64)], is_purging: bool, now: Instant) -> Vec<FileHash> {
         let is_last = listed.len() < PAGE;
         let after = self.sweep.after;
         let last = listed.last().map(|(hash, _)| *hash).filter(|_| !is_last);
@@ -379,7 +379,9 @@ impl Files {
         }
         // Only this page is looked at, however many files there are.
         let page = (after.map_or(Bound::Unbounded, Bound::Excluded), last.map_or(Bound::Unbounded, Bound::Included));
-        self.fetching.on_page_listed(page, &wanted);
+        if !is_purging {
+            self.fetching.on_page_listed(page, &wanted);
+        }
         let is_claimed = |until: &Instant| *until > now;
         let is_due = |hash: &FileHash| !wanted.contains(hash) && !self.claims.get(hash).is_some_and(is_claimed);
         let due: Vec<FileHash> = self.held.range(page).map(|(hash, _)| *hash).filter(is_due).collect();
@@ -399,8 +401,8 @@ impl Files {
         self.has_compared |= is_last;
         self.found_none = listed.is_empty() && after.is_none() && self.held.is_empty() && self.fetching.count() == 0;
         sweep.due = Some(now + if is_last { SWEEP_PAUSE } else { PAGE_PAUSE });
-        if kept_for_now {
-            // Their claims will end, so sweep again even if nothing is applied.
+        if kept_for_now || is_purging {
+            // The claims and the purge will end, so sweep again even if nothing is applied.
             sweep.began_at = None;
         }
         due.into_iter().chain(given_up).collect()

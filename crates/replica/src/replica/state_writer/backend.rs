@@ -41,8 +41,11 @@ pub trait StateBackend {
     /// Answers a query, and returns the processor time that this took.
     fn answer(&mut self, query: &StateQuery) -> Result<(Answer, Duration), Self::Error>;
 
-    /// Does a part of the work of the commit, while no client waits for it.
+    /// Does a part of the work of the commit, and one step of a purge, while no client waits for it.
     fn work_ahead(&mut self) -> Result<(), Self::Error>;
+
+    /// Returns whether rows of deleted accounts or rooms are left to purge.
+    fn is_purging(&self) -> bool;
 
     /// Commits the open transaction, without an fsync.
     fn commit(&mut self) -> Result<(), Self::Error>;

@@ -1,4 +1,4 @@
-//! Decides what the thread that holds the state does next: apply entries, answer queries, or commit.
+//! Decides what the thread that holds the state does next: apply entries, answer queries, purge the rows of deleted accounts, or commit.
 //!
 //! Many groups of entries share one transaction, which has no fsync. Outcomes are reported before the commit, because they follow from the
 //! log, which is already durable. If the disk is full, the transaction is rolled back, and the next one begins by reapplying the entries
@@ -6,6 +6,8 @@
 
 mod backend;
 mod commit_schedule;
+#[cfg(test)]
+mod tests;
 
 use std::time::{Duration, Instant};
 
@@ -20,6 +22,8 @@ use super::fair_use::query_queue::QueryQueue;
 pub const DISK_FULL_PAUSE: Duration = Duration::from_millis(250);
 /// How long queries are answered in a row. Then the next entries are applied, and newly arrived queries are queued.
 const QUERIES_TIME_MAX: Duration = Duration::from_micros(500);
+/// After a step of a purge, the next one waits this many times as long as that step took, so a purge takes a fifth of the thread's time.
+const PURGE_PAUSE_FACTOR: u32 = 4;
 
 /// The writer cannot continue, because the state is damaged, or the replica has stopped while the disk was full.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,6 +40,8 @@ pub struct StateWriter<E> {
     /// Whether a [`StateJob::Sync`] waits for the next commit.
     is_sync_awaited: bool,
     queries: QueryQueue,
+    /// When the next step of a purge is due, if one is under way.
+    purge_at: Option<Instant>,
     /// An error from [`StateWriter::apply_inline`], which the next turn handles.
     failed: Option<E>,
     is_damaged: bool,
@@ -49,6 +55,7 @@ impl<E> Default for StateWriter<E> {
             schedule: CommitSchedule::default(),
             is_sync_awaited: false,
             queries: QueryQueue::default(),
+            purge_at: None,
             failed: None,
             is_damaged: false,
         }
@@ -59,15 +66,15 @@ impl<E> StateWriter<E> {
     /// Returns when a turn is needed even if no job arrives, or `None` if nothing waits.
     pub fn next_turn_at(&self, now: Instant) -> Option<Instant> {
         let query_at = self.queries.due_in(now).map(|wait| now + wait);
-        query_at.into_iter().chain(self.schedule.due_at()).min()
+        query_at.into_iter().chain(self.schedule.due_at()).chain(self.purge_at).min()
     }
 
-    /// Returns whether all applied entries are committed.
+    /// Returns whether all changes of the state are committed.
     pub fn is_committed(&self) -> bool {
-        self.uncommitted.is_empty()
+        self.schedule.due_at().is_none()
     }
 
-    /// Applies the entries that have arrived, answers some queries, and commits if that is due.
+    /// Applies the entries that have arrived, answers some queries, and commits and purges if that is due.
     pub fn run_turn(
         &mut self,
         backend: &mut impl StateBackend<Error = E>,
@@ -96,7 +103,7 @@ impl<E> StateWriter<E> {
         if self.schedule.is_due(backend.now()) {
             self.commit(backend)?;
         }
-        Ok(())
+        self.purge(backend)
     }
 
     /// Returns whether [`StateWriter::apply_inline`] may be called, which is the case unless the state has trouble.
@@ -126,7 +133,7 @@ impl<E> StateWriter<E> {
     /// Commits the applied entries.
     ///
     /// On a full disk the commit is postponed, so that queries are answered meanwhile. Uncommitted entries are kept in memory, so it is
-    /// postponed only until they reach a size limit.
+    /// postponed only until they reach a size limit. The steps of a purge are not kept, but taken again.
     pub fn commit<B: StateBackend<Error = E>>(&mut self, backend: &mut B) -> Result<(), Stopped> {
         let commit = |writer: &mut Self, backend: &mut B| {
             writer.open_transaction(backend)?;
@@ -136,7 +143,7 @@ impl<E> StateWriter<E> {
         if self.is_committed() && !self.is_sync_awaited {
             return Ok(());
         }
-        if !self.is_committed() && self.attempt(backend, commit)?.is_none() {
+        if !self.is_committed() && self.attempt(backend, commit)?.is_none() && !self.uncommitted.is_empty() {
             if self.schedule.try_postpone(backend.now() + DISK_FULL_PAUSE) {
                 return Ok(());
             }
@@ -240,6 +247,24 @@ impl<E> StateWriter<E> {
             writer.open_transaction(backend)?;
             backend.work_ahead()
         })
+    }
+
+    /// Takes the next step of a purge, if that is due. A full disk only delays it.
+    fn purge(&mut self, backend: &mut impl StateBackend<Error = E>) -> Result<(), Stopped> {
+        let began_at = backend.now();
+        if !backend.is_purging() {
+            self.purge_at = None;
+        } else if self.purge_at.is_none_or(|at| at <= began_at) {
+            // Like an entry, a step needs a commit.
+            self.schedule.record_applied(0, began_at);
+            let step = self.attempt(backend, |writer, backend| {
+                writer.open_transaction(backend)?;
+                backend.work_ahead()
+            })?;
+            let now = backend.now();
+            self.purge_at = Some(now + step.map_or(DISK_FULL_PAUSE, |()| (now - began_at) * PURGE_PAUSE_FACTOR));
+        }
+        Ok(())
     }
 
     /// Answers waiting queries for a limited time, and charges their users.

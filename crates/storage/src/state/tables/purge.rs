@@ -1,5 +1,5 @@
 //! Removes the rows of deleted accounts, rooms and messages, as [`super::catalog`] describes. Most rows of accounts and rooms are *purged*:
-//! they are removed in short steps between other work.
+//! they are removed in short steps, with each commit and whenever the state's writer finds the time.
 //!
 //! A deleted account is out of reach at once: no code reads the rows of a deleted account, and ids are never reused. So
 //! its rows can be removed later, and deleting a mailbox of a million messages does not delay the next entries. The
@@ -7,6 +7,7 @@
 
 use chat::prelude::*;
 use chat::{AccountId, MessageId};
+use rusqlite::Connection;
 
 use super::catalog::{Deletion, Description, tables_of};
 use super::pages;
@@ -27,6 +28,11 @@ pub(super) fn batch_sql(Description { name, key, .. }: &Description, column: &st
     format!(
         "DELETE FROM {name} WHERE {column} = ?1 AND ({key}) IN (SELECT {key} FROM {name} WHERE {column} = ?1 LIMIT ?2)"
     )
+}
+
+/// Returns the id of the first deleted account or room that may still have rows.
+pub(in crate::state) fn next_to_purge(conn: &Connection) -> Result<Option<u64>, StorageError> {
+    number(conn, "SELECT account FROM purges ORDER BY account LIMIT 1", [])
 }
 
 impl StateStore {
@@ -77,7 +83,7 @@ impl StateStore {
         if !self.purging {
             return Ok(());
         }
-        let Some(account) = number(&self.conn, "SELECT account FROM purges ORDER BY account LIMIT 1", [])? else {
+        let Some(account) = next_to_purge(&self.conn)? else {
             self.purging = false;
             return Ok(());
         };

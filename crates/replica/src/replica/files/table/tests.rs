@@ -159,13 +159,13 @@ fn an_unreferenced_file_is_removed_after_its_claim_expires() {
     files.on_disk_listed(vec![(hash(1), 1), (hash(2), 1), (hash(3), 1)], now);
     assert_eq!(files.begin_sweep_page(Index(5), now), Some(None));
     assert!(
-        files.on_page_listed(&[(hash(2), 1), (hash(4), 1)], now).is_empty(),
+        files.on_page_listed(&[(hash(2), 1), (hash(4), 1)], false, now).is_empty(),
         "a message with them may be under way"
     );
     assert_eq!(files.stats().lacking, 1, "a message has this one");
     let later = now + CLAIMED_FOR;
     assert_eq!(files.begin_sweep_page(Index(5), later), Some(None), "though nothing was applied");
-    let due = files.on_page_listed(&[(hash(2), 1), (hash(4), 1)], later);
+    let due = files.on_page_listed(&[(hash(2), 1), (hash(4), 1)], false, later);
     assert_eq!((due, files.stats().count), (vec![hash(1), hash(3)], 1));
     let last = later + SWEEP_PAUSE;
     assert_eq!(files.begin_sweep_page(Index(5), last), None, "nothing can have changed");
@@ -180,7 +180,7 @@ fn a_blank_disk_has_caught_up_once_it_has_all_available_files() {
     files.on_disk_listed(Vec::new(), now);
     assert_eq!(files.take_behind_change(now), None, "the files are not compared yet");
     assert_eq!(files.begin_sweep_page(Index(5), now), Some(None));
-    files.on_page_listed(&[(hash(1), 9), (hash(2), 9)], now);
+    files.on_page_listed(&[(hash(1), 9), (hash(2), 9)], false, now);
     assert_eq!((files.take_behind_change(now), files.is_initial_fetch()), (None, true));
     files.on_stored(hash(1), 9, now);
     files.plan_fetches(&others, true, now);
@@ -200,7 +200,7 @@ fn a_file_whose_length_has_changed_on_the_disk_is_fetched_again() {
     let mut files = Files::default();
     files.on_disk_listed(vec![(hash(1), 4)], now);
     files.begin_sweep_page(Index(5), now);
-    files.on_page_listed(&[(hash(1), 9)], now);
+    files.on_page_listed(&[(hash(1), 9)], false, now);
     assert_eq!(files.stats(), FileStats { count: 0, bytes: 0, lacking: 1, lacking_bytes: 9, lost: 0 });
     files.plan_fetches(&[near(2)], false, now);
     assert_eq!(files.on_part_received(ReplicaId(2), hash(1), 0, 9, now), Some(9));
@@ -242,11 +242,11 @@ fn an_awaited_file_is_kept_while_others_are_being_fetched() {
             let now = start + part * CLAIMED_FOR / 4;
             files.record_progress(hash(2), now);
             assert!(files.begin_sweep_page(Index(5), now).is_some());
-            assert_eq!(files.on_page_listed(&[], now), [], "{waiter:?}, part {part}");
+            assert_eq!(files.on_page_listed(&[], false, now), [], "{waiter:?}, part {part}");
         }
         let later = start + CLAIMED_FOR * 4;
         assert!(files.begin_sweep_page(Index(5), later).is_some());
-        assert_eq!(files.on_page_listed(&[], later), [hash(1)], "nothing goes on");
+        assert_eq!(files.on_page_listed(&[], false, later), [hash(1)], "nothing goes on");
     }
 }
 
@@ -314,7 +314,7 @@ fn a_file_counts_as_lost_only_when_every_replica_has_been_asked() {
         let mut files = fetching_from_second(now);
         files.on_part_received(ReplicaId(2), hash(1), 0, 0, now);
         assert_eq!(files.plan_fetches(&[near(2)], are_all_linked, now), []);
-        files.on_page_listed(&[(hash(1), 9)], now);
+        files.on_page_listed(&[(hash(1), 9)], false, now);
         assert_eq!(files.stats().lost, lost);
     }
 }
@@ -333,10 +333,21 @@ fn a_file_counts_as_lost_only_while_a_message_has_it() {
     let now = Instant::now();
     let mut files = asked_in_vain(now);
     assert_eq!(files.stats().lost, 0, "no sweep has found its message yet");
-    files.on_page_listed(&[(hash(1), 9)], now);
+    files.on_page_listed(&[(hash(1), 9)], false, now);
     assert_eq!(files.stats().lost, 1);
-    files.on_page_listed(&[], now);
+    files.on_page_listed(&[], false, now);
     assert_eq!((files.stats().lost, files.stats().lacking), (0, 1), "the alarm ends before the claim does");
+}
+
+/// A replica that has replayed its log still lists the files of a deleted room, which the others have removed.
+#[test]
+fn no_file_counts_as_lost_during_a_purge_and_a_sweep_follows_without_a_new_entry() {
+    let now = Instant::now();
+    let mut files = asked_in_vain(now);
+    assert_eq!(files.begin_sweep_page(NONE, now), Some(None));
+    files.on_page_listed(&[(hash(1), 9)], true, now);
+    assert_eq!(files.stats().lost, 0);
+    assert_eq!(files.begin_sweep_page(NONE, now + SWEEP_PAUSE), Some(None));
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use chat::Answer;
+use chat::{Answer, FactStorage as _};
 use plainsong_consensus::{Boot, Entry, Index, Member};
 use plainsong_replica::machine::{self, MachineStorage};
 use plainsong_replica::replica::events::{Event, StateEvent, StateQuery};
@@ -79,6 +79,10 @@ impl StateBackend for SqliteBackend {
 
     fn work_ahead(&mut self) -> Result<(), StorageError> {
         self.store.work_ahead()
+    }
+
+    fn is_purging(&self) -> bool {
+        self.store.is_purging()
     }
 
     fn commit(&mut self) -> Result<(), StorageError> {

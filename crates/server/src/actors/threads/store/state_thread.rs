@@ -80,6 +80,8 @@ pub fn start_state(
         Arc::new(Mutex::new(Applier { writer: StateWriter::default(), backend, inline_allowed_at: Instant::now() }));
     let threads = Arc::clone(&applier);
     let Worker { jobs, thread } = Worker::start("state-store", move |queue| run_state(&threads, &queue))?;
+    // The previous process may have left a purge unfinished.
+    jobs.send(None).expect("the state's thread lives as long as its queue");
     Ok((StateAccess { applier, jobs }, thread))
 }
 

@@ -216,6 +216,41 @@ async fn entries_applied_inline_are_committed_in_time() {
 }
 
 #[actix_macros::test]
+async fn a_purge_is_finished_without_further_entries_also_after_a_restart() {
+    const MESSAGES: u64 = 2_000;
+    for is_restarted in [false, true] {
+        let (dir, mut opened) = logged(1);
+        let me = opened.recovered.me;
+        let mut all = entries(me, 1, MESSAGES);
+        let origin = machine::Origin { member: me, boot: Boot(1), n: MESSAGES + 1 };
+        let body = Body::Command(machine::payload::encode(origin, &"bob#1|4".to_owned()).freeze());
+        all.push(Entry { body, ..entry(me, MESSAGES + 1, "") });
+        if is_restarted {
+            opened.log.write(&[Batch { append: all[1..].to_vec(), ..Batch::default() }]).expect("it is written");
+            opened.state.begin().expect("it begins");
+            for entry in all.drain(..) {
+                machine::apply(&mut opened.state, &entry, &mut Vec::new()).expect("it applies");
+            }
+            opened.state.commit().expect("it commits");
+            drop(opened);
+            opened = open(dir.path());
+        }
+        let (to, _heard) = listener();
+        let (access, _thread) = start(dir.path(), opened.state, me, to).expect("a thread");
+        if !is_restarted {
+            access.send(StateJob::Apply(all));
+        }
+        let conn = rusqlite::Connection::open(dir.path().join("state.db")).expect("it opens");
+        let sql = "SELECT applied > 0 AND NOT EXISTS (SELECT 1 FROM messages) FROM meta";
+        let give_up = Instant::now() + Duration::from_secs(30);
+        while !conn.query_row(sql, [], |row| row.get::<_, bool>(0)).expect("a number") {
+            assert!(Instant::now() < give_up, "the messages stay; restarted: {is_restarted}");
+            std::thread::yield_now();
+        }
+    }
+}
+
+#[actix_macros::test]
 async fn damage_found_inline_is_reported_by_the_thread() {
     let (dir, mut opened) = logged(2);
     let me = opened.recovered.me;
