@@ -6,7 +6,7 @@
 use std::ops::Range;
 
 use crate::limits::BACKDATED_MESSAGES_MAX;
-use crate::{AccountId, HistoryPage, IdRange, MessageId, Millis, Name, Storage};
+use crate::{AccountId, HistoryPage, MessageId, Millis, Name, Storage};
 
 /// The messages of an account or a room, or only those exchanged with one name.
 pub(super) struct Timeline<'a, S> {
@@ -57,21 +57,6 @@ impl<S: Storage> Timeline<'_, S> {
             }
         }
         Ok((by_id.unwrap_or(HistoryPage::Before(MessageId(0))), ids))
-    }
-
-    /// Returns a range of ids that contains every message later than `after` and earlier than `before`.
-    pub fn bounds(&self, after: Option<Millis>, before: Option<Millis>) -> Result<IdRange, S::Error> {
-        let mut bounds = IdRange::new(MessageId(0), MessageId::MAX);
-        if let Some(time) = before {
-            bounds.to = self.last_until(Millis(time.0.saturating_sub(1)))?;
-        }
-        // Before a clock regression, a later message can stand anywhere.
-        if let Some(time) = after
-            && !has_clock_regressions(self.storage)?
-        {
-            bounds.from = self.page(HistoryPage::After(time), 1)?.1.pop().unwrap_or(MessageId::MAX);
-        }
-        Ok(bounds)
     }
 
     fn ids(&self, page: HistoryPage, limit: usize) -> Result<Vec<MessageId>, S::Error> {
@@ -137,11 +122,6 @@ impl<S: Storage> Timeline<'_, S> {
         }
         Ok(early.map(MessageId))
     }
-}
-
-/// Returns whether any message that was not imported has an earlier time than the one before it.
-pub(super) fn has_clock_regressions<S: Storage>(storage: &S) -> Result<bool, S::Error> {
-    Ok(storage.last_clock_regression(MessageId::MAX, Millis(u64::MAX))?.is_some())
 }
 
 #[cfg(test)]

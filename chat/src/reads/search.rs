@@ -4,13 +4,12 @@
 //! which decides whether the account can see it, and whether it still has the words. Messages that are not indexed yet are searched in the
 //! state itself.
 
-use super::by_time::{Timeline, has_clock_regressions};
 use crate::requests::rooms::membership::room_and_membership;
 use crate::requests::visible::visible_message;
 use crate::rules::context::{OrRefused, catch_refusal};
 use crate::{
-    AccountId, Answer, Feature, HistoryPage, HistoryPosition, MessageId, Millis, Name, Principal, SearchQuery,
-    SearchScope, Storage,
+    AccountId, Answer, Feature, HistoryPage, HistoryPosition, MessageId, Name, Principal, SearchQuery, SearchScope,
+    Storage,
 };
 
 /// The maximum number of candidates that one step of a search returns.
@@ -23,9 +22,6 @@ const STEP_IDS: usize = 16_000;
 const STEP_BYTES: usize = 32 << 10;
 
 const MESSAGE_BYTES: usize = 64;
-
-/// The maximum number of mailboxes in which a time bound is converted to an id, so that the messages beyond it need not be read.
-const DATED_MAX: usize = 16;
 
 /// Determines which mailboxes and ids a search by the account `me` has to cover.
 pub(super) fn scope<S: Storage>(storage: &S, me: &Principal, wanted: &SearchQuery) -> OrRefused<SearchScope, S> {
@@ -41,10 +37,8 @@ pub(super) fn scope<S: Storage>(storage: &S, me: &Principal, wanted: &SearchQuer
     let from = wanted.from.as_ref().map(first).transpose()?;
     let with = wanted.chat.as_ref().filter(|chat| !chat.is_room()).map(first).transpose()?;
     let id_of = |point| if let Some(HistoryPosition::Id(id)) = point { Some(id) } else { None };
-    let time_of = |point| if let Some(HistoryPosition::Time(time)) = point { Some(time) } else { None };
-    let (mut after, mut before) = ids_around(storage, &mailboxes, time_of(wanted.after), time_of(wanted.before))?;
-    after = id_of(wanted.after).unwrap_or(after);
-    before = id_of(wanted.before).unwrap_or(before);
+    let after = id_of(wanted.after).unwrap_or(MessageId(0));
+    let before = id_of(wanted.before).unwrap_or(MessageId::MAX);
     let mut newest = storage.history(me.id, None, HistoryPage::Before(MessageId(u64::MAX)), 1)?.pop();
     for mailbox in &mailboxes {
         newest = newest.max(storage.room(*mailbox)?.map(|room| room.newest));
@@ -61,43 +55,6 @@ pub(super) fn scope<S: Storage>(storage: &S, me: &Principal, wanted: &SearchQuer
         newest: newest.unwrap_or_default(),
         changes,
     })
-}
-
-/// Returns two ids between which lie all messages of `mailboxes` that are later than `after` and earlier than `before`. They only save work:
-/// each candidate's own time decides whether it matches.
-fn ids_around<S: Storage>(
-    storage: &S,
-    mailboxes: &[AccountId],
-    after: Option<Millis>,
-    before: Option<Millis>,
-) -> Result<(MessageId, MessageId), S::Error> {
-    let mut around = (MessageId(0), MessageId::MAX);
-    if after.is_none() && before.is_none() {
-        return Ok(around);
-    }
-    let timelines = mailboxes.iter().map(|&mailbox| Timeline { storage, mailbox, with: None });
-    if !storage.has_imports()? && !has_clock_regressions(storage)? {
-        // Times ascend with ids across all mailboxes, so what is found in some of them holds for all.
-        for timeline in timelines.take(DATED_MAX) {
-            if let Some(time) = after {
-                around.0 = around.0.max(timeline.last_until(time)?);
-            }
-            if let Some(time) = before {
-                let (_, too_late) = timeline.page(HistoryPage::After(Millis(time.0.saturating_sub(1))), 1)?;
-                around.1 = too_late.into_iter().fold(around.1, Ord::min);
-            }
-        }
-    } else if mailboxes.len() <= DATED_MAX {
-        around = (MessageId::MAX, MessageId(0));
-        for timeline in timelines {
-            let bounds = timeline.bounds(after, before)?;
-            if !bounds.is_empty() {
-                around = (around.0.min(bounds.from.previous()), around.1.max(bounds.to.next()));
-            }
-        }
-        around.0 = around.0.min(around.1);
-    }
-    Ok(around)
 }
 
 /// Checks candidates from the front of `ids` until the byte budget of one step is spent. Returns those that `me` can see and that match,

@@ -17,9 +17,6 @@ pub trait ImportStorage: StorageBase {
         last_message: MessageId,
     ) -> Result<(), Self::Error>;
 
-    /// Returns whether any import has begun. If none has, the times of messages go back only at clock regressions.
-    fn has_imports(&self) -> Result<bool, Self::Error>;
-
     /// Returns the imports that have begun, in ascending order.
     fn imports(&self) -> Result<Vec<ImportId>, Self::Error>;
 

@@ -179,17 +179,7 @@ fn the_retention_of_an_imported_message_begins_at_the_import() {
     assert_eq!(delivery.map(|it| (it.at, it.time, it.range.to)), Some((20, time_of(20), MessageId(20))));
 }
 
-#[test]
-fn find_does_not_read_imported_messages_beyond_its_times() {
-    let mut world = importing();
-    let ids = [10, 20, 30].map(|time| MessageId(world.import_message("bob", "ann", time)));
-    let line = format!("find|x after:{} before:{}", Millis(15), Millis(25));
-    let Ok(Request::Find(query)) = crate::requests::parse(&line, true).request else { panic!("{line}") };
-    let Answer::SearchScope(scope) = world.ask(&Query::SearchScope(ann(), query)) else { panic!("another answer") };
-    assert_eq!(ids.map(|id| scope.after < id && id < scope.before), [false, true, false], "{scope:?}");
-}
-
-/// Mixes imported and new messages in a room and a direct chat, and compares `history` and the scope of `find` with a scan.
+/// Mixes imported and new messages in a room and a direct chat, and compares `history` with a scan.
 fn check_reads_by_time(kinds: &[u8], asked: u64, limit: usize) {
     let mut world = importing();
     world.say("ann#1|14|#new");
@@ -223,18 +213,11 @@ fn check_reads_by_time(kinds: &[u8], asked: u64, limit: usize) {
     let earlier = ids(&direct, &|it| it < time);
     let newest = &earlier[earlier.len().saturating_sub(limit)..];
     assert_eq!(history(HistoryPage::Before(HistoryPosition::Time(time))), newest);
-
-    for (side, wanted) in [("after", ids(&all, &|it| it > time)), ("before", ids(&all, &|it| it < time))] {
-        let line = format!("find|x {side}:{time}");
-        let Ok(Request::Find(query)) = crate::requests::parse(&line, true).request else { panic!("{line}") };
-        let Answer::SearchScope(scope) = world.ask(&Query::SearchScope(ann(), query)) else { panic!() };
-        assert!(wanted.iter().all(|id| scope.after < *id && *id < scope.before), "{line}: {scope:?} for {wanted:?}");
-    }
 }
 
 proptest! {
     #[test]
-    fn history_and_find_use_the_original_time_of_each_message(kinds in vec(0..4_u8, 1..40), asked: u64, limit in 1..9_usize) {
+    fn history_uses_the_original_time_of_each_message(kinds in vec(0..4_u8, 1..40), asked: u64, limit in 1..9_usize) {
         check_reads_by_time(&kinds, asked, limit);
     }
 }

@@ -43,11 +43,9 @@ fn imports_traces_and_deleted_names_are_listed<S: Storage>(storage: &mut S) {
 }
 
 fn each_import_has_its_own_progress_and_ids<S: Storage>(storage: &mut S) {
-    assert!(!ok(storage.has_imports()));
     let settings = ImportSettings { oldest: Millis(3), text_bytes: 4, file_bytes: u64::MAX };
     let progress = ImportProgress { applied: 1, records: 2, settings };
     ok(storage.set_import_progress(ONE, &progress, MessageId(6)));
-    assert!(ok(storage.has_imports()));
     assert_eq!(ok(storage.import_progress(ONE)), (progress, MessageId(6)));
     assert_eq!(ok(storage.import_progress(OTHER)), Default::default());
     for (import, key, id) in [(ONE, "é", 1), (ONE, "bob", 2), (ONE, "#ops", 3), (OTHER, "#ops", 4)] {

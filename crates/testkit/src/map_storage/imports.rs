@@ -26,10 +26,6 @@ impl ImportStorage for MapStorage {
         Ok(())
     }
 
-    fn has_imports(&self) -> MapResult<bool> {
-        Ok(!self.imports.progress.is_empty())
-    }
-
     fn imports(&self) -> MapResult<Vec<ImportId>> {
         Ok(self.imports.progress.keys().copied().collect())
     }

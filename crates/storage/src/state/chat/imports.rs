@@ -49,10 +49,6 @@ impl ImportStorage for StateStore {
         self.import_cache.get_mut().set_progress(&self.conn, import, *progress, last_message)
     }
 
-    fn has_imports(&self) -> Result<bool, StorageError> {
-        Ok(!self.import_cache.borrow().is_empty() || !self.import_rows(&IMPORTS, "LIMIT 1", [])?.is_empty())
-    }
-
     fn imports(&self) -> Result<Vec<ImportId>, StorageError> {
         let stored = self.import_rows(&IMPORTS, "", [])?.into_iter().map(|[id, ..]| ImportId(id));
         let mut all: Vec<ImportId> = stored.chain(self.import_cache.borrow().running_id()).collect();

@@ -148,7 +148,7 @@ impl StateStore {
         }
         let from = (from, sender.0);
         let to = (to, recipient.map(|name| name.0));
-        self.feed.add(|| IndexableMessage { id, text: text.clone(), file: None, from, to });
+        self.feed.add(|| IndexableMessage { id, time, text: text.clone(), file: None, from, to });
         self.buffer.get_mut().add(&self.conn, message)
     }
 

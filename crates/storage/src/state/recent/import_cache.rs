@@ -38,11 +38,6 @@ pub(crate) struct RunningImport {
 }
 
 impl ImportCache {
-    /// Returns whether the running transaction has changed no import.
-    pub fn is_empty(&self) -> bool {
-        self.running.is_none()
-    }
-
     pub fn running_id(&self) -> Option<ImportId> {
         self.running.as_ref().map(|running| running.id)
     }

@@ -7,7 +7,7 @@
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use chat::{AccountId, FileName, MessageId, Text};
+use chat::{AccountId, FileName, MessageId, Millis, Text};
 
 /// The queue's size limit, measured by [`IndexableMessage::bytes`]. Beyond it, the oldest messages are dropped.
 const BYTES_MAX: u64 = 4 << 20;
@@ -18,6 +18,7 @@ const MESSAGES_DUE: usize = 1_024;
 #[derive(Debug)]
 pub(crate) struct IndexableMessage {
     pub id: MessageId,
+    pub time: Millis,
     pub text: Text,
     pub file: Option<FileName>,
     /// The sender, with the id of the first account that had its name. `to` is the same for the recipient, with `None` for a room.

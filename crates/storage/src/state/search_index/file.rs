@@ -26,7 +26,7 @@ use crate::number::{Bits, Num, number, numbers};
 pub(crate) const FILE: &str = "search.db";
 
 /// The version of the tables and of the tokenizer, [`chat::each_term`]. A file of another version is rebuilt.
-const VERSION: u32 = 4;
+const VERSION: u32 = 5;
 
 const SCHEMA: [&str; 5] = [
     "CREATE TABLE reached (applied INTEGER NOT NULL, changes INTEGER NOT NULL, guests INTEGER NOT NULL, crc INTEGER NOT NULL) STRICT",

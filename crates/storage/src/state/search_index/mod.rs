@@ -5,9 +5,10 @@
 //! ([`chat::SearchQuery`]). That check cannot notice a missing candidate, so everything that is read from the file is verified: see
 //! [`mod@file`]. After a start, the whole file is also read once in the background.
 //!
-//! The messages are divided by id into segments of about 30,000. A segment has a sorted posting list for each word, mailbox and sender. The
-//! newest segment is only in memory, and is read from the state again after a start. When it is full, it is written once, and never merged.
-//! So a message costs one hash table lookup for each word, and a search visits each segment, the newest first.
+//! The messages are divided by id into segments of about 30,000. A segment has a sorted posting list for each word, mailbox, sender and hour.
+//! The newest segment is only in memory, and is read from the state again after a start. When it is full, it is written once, and never
+//! merged. So a message costs one hash table lookup for each word, and a search visits each segment, the newest first. Times are indexed
+//! because they do not ascend with ids after an import or a clock regression.
 //!
 //! An edited message is added to the newest segment. Its old words, like those of an erased message, stay in their segment until a tenth of
 //! that segment is stale. Then the segment is rebuilt from the state, together with small segments before it.

@@ -3,7 +3,7 @@
 
 use std::ops::RangeInclusive;
 
-use chat::MessageId;
+use chat::{MessageId, Millis};
 use foldhash::HashMap;
 
 use crate::number::{put, take};
@@ -13,7 +13,7 @@ const BLOCK_BYTES: usize = 1_280;
 /// The memory that a word takes apart from its posting list, in bytes.
 const WORD_BYTES: usize = 64;
 
-/// A key of the search index: a word of a text, or a key that stands for a message's chat or sender. Words with a
+/// A key of the search index: a word of a text, or a key that stands for a message's chat, sender or hour. Words with a
 /// common prefix sort together.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) struct Word(pub u128);
@@ -27,9 +27,10 @@ impl Word {
     const BYTES: usize = size_of::<u128>();
     /// How many leading bytes are kept of a word that does not fit into a key. A checksum stands for the rest.
     const KEPT_BYTES: usize = Self::BYTES - size_of::<u32>();
-    /// The tag of mailbox keys. No word begins with this byte, or with that of `SENDER`.
+    /// The tag of mailbox keys. No word begins with this byte, or with those of `SENDER` and `HOUR`.
     const MAILBOX: u128 = 1 << 120;
     const SENDER: u128 = 2 << 120;
+    const HOUR: u128 = 3 << 120;
 
     pub fn of(text: &str) -> Self {
         let text = text.as_bytes();
@@ -60,6 +61,12 @@ impl Word {
     /// Returns the index key for messages from a sender's name. Names can be reused, so `first` is the id of the first account that had it.
     pub fn sender(first: u64) -> Self {
         Self(Self::SENDER | u128::from(first))
+    }
+
+    /// Returns the index key for the messages of the hour in which `time` lies, and a position: the tenths of a second since it began.
+    pub fn time(time: Millis) -> (Self, u16) {
+        const HOUR_MILLIS: u64 = 3_600_000;
+        (Self(Self::HOUR | u128::from(time.0 / HOUR_MILLIS)), (time.0 % HOUR_MILLIS / 100) as u16)
     }
 
     pub fn only(self) -> WordRanges {
@@ -192,7 +199,7 @@ pub(super) fn unpack(mut block: &[u8], wanted: &[WordRanges], lists: &mut Vec<Ve
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Posting {
     pub message: MessageId,
-    position: u64,
+    pub position: u64,
 }
 
 impl Posting {

@@ -1,6 +1,8 @@
 //! Evaluates a search on one segment of the index.
 
-use chat::{MessageId, SearchQuery, SearchScope};
+use std::collections::BTreeSet;
+
+use chat::{HistoryPosition, MessageId, Millis, SearchQuery, SearchScope};
 
 use super::postings::{Posting, Word, WordRanges, postings};
 use crate::error::StorageError;
@@ -9,6 +11,44 @@ use crate::error::StorageError;
 /// of each set directly follows a word of the previous set.
 pub(super) struct IndexQuery {
     phrases: Vec<Vec<Vec<WordRanges>>>,
+    period: Option<Period>,
+}
+
+/// The first and the last time that a message may have, each as [`Word::time`] gives it.
+struct Period {
+    first: (Word, u16),
+    last: (Word, u16),
+}
+
+impl Period {
+    /// Returns `None` if the search has no bound in time.
+    fn of(wanted: &SearchQuery) -> Option<Self> {
+        let time_of = |point| if let Some(HistoryPosition::Time(time)) = point { Some(time.0) } else { None };
+        let (after, before) = (time_of(wanted.after), time_of(wanted.before));
+        after.or(before)?;
+        let first = Word::time(Millis(after.map_or(0, |after| after.saturating_add(1))));
+        let last = Word::time(Millis(before.map_or(u64::MAX, |before| before.saturating_sub(1))));
+        Some(Self { first, last })
+    }
+
+    /// Returns the sorted ids of a segment's messages in this period. The arguments are those of [`IndexQuery::answer`].
+    fn messages(
+        &self,
+        base: u64,
+        lists: &mut impl FnMut(&[WordRanges]) -> Result<Vec<Vec<u8>>, StorageError>,
+    ) -> Result<Vec<MessageId>, StorageError> {
+        let (Word(first), Word(last)) = (self.first.0, self.last.0);
+        let mut found = Vec::new();
+        if first + 1 < last {
+            found = postings(&lists(&[Word(first + 1)..=Word(last - 1)])?, base);
+        }
+        for hour in BTreeSet::from([self.first.0, self.last.0]) {
+            let is_in_period = |posting: &Posting| (self.first..=self.last).contains(&(hour, posting.position as u16));
+            found.extend(postings(&lists(&[hour.only()])?, base).into_iter().filter(is_in_period));
+        }
+        found.sort();
+        Ok(found.into_iter().map(|posting| posting.message).collect())
+    }
 }
 
 impl IndexQuery {
@@ -26,7 +66,7 @@ impl IndexQuery {
         phrases.extend(scope.from.map(|from| vec![vec![Word::sender(from.0).only()]]));
         phrases.push(vec![mailboxes]);
         phrases.extend(open.iter().map(|phrase| phrase.parts().map(set).collect()));
-        Self { phrases }
+        Self { phrases, period: Period::of(wanted) }
     }
 
     /// Returns the sorted ids of a segment's matching messages. `lists` reads the segment's posting lists for a set of words; their ids are
@@ -36,7 +76,11 @@ impl IndexQuery {
         base: u64,
         mut lists: impl FnMut(&[WordRanges]) -> Result<Vec<Vec<u8>>, StorageError>,
     ) -> Result<Vec<MessageId>, StorageError> {
-        // Nothing is decoded unless the segment has all words.
+        let mut found = self.period.as_ref().map(|period| period.messages(base, &mut lists)).transpose()?;
+        if found.as_ref().is_some_and(Vec::is_empty) {
+            return Ok(Vec::new());
+        }
+        // No word's list is decoded unless the segment has all words.
         let mut read = Vec::new();
         for words in self.phrases.iter().flatten() {
             match lists(words)? {
@@ -45,7 +89,6 @@ impl IndexQuery {
             }
         }
         let mut read = read.iter().map(|lists| postings(lists, base));
-        let mut found = None::<Vec<MessageId>>;
         for phrase in &self.phrases {
             let ends = read.by_ref().take(phrase.len()).reduce(|before, mut next| {
                 intersect_sorted(&mut next, before.into_iter().map(Posting::next));

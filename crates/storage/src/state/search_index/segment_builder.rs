@@ -33,6 +33,8 @@ impl SegmentBuilder {
             position = position.saturating_add(1);
         }
         lists.add(Word::sender(sender), id, 0);
+        let (hour, within_hour) = Word::time(message.time);
+        lists.add(hour, id, within_hour);
         lists.add(Word::mailbox(to.0, recipient.map_or(0, |_| sender)), id, 0);
         if let Some(recipient) = recipient {
             lists.add(Word::mailbox(from.0, recipient), id, 0);

@@ -115,12 +115,12 @@ impl IndexSource {
     fn complete(&mut self, messages: Vec<rows::MessageRow>) -> Result<Vec<IndexableMessage>, StorageError> {
         let (Some(first), Some(last)) = (messages.first(), messages.last()) else { return Ok(Vec::new()) };
         let mut files = self.files(first.id, last.id)?;
-        let to_indexable = |rows::MessageRow { id, from, to, text, .. }| {
+        let to_indexable = |rows::MessageRow { id, from, to, time, text, .. }| {
             let (sender, _) = self.name(from)?;
             let (recipient, is_room) = self.name(to)?;
             let file = files.remove(&id.0).map(|file| file.name);
             let to = (to, (!is_room).then_some(recipient));
-            Ok(IndexableMessage { id, text, file, from: (from, sender), to })
+            Ok(IndexableMessage { id, time, text, file, from: (from, sender), to })
         };
         messages.into_iter().map(to_indexable).collect()
     }

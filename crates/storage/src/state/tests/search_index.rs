@@ -16,6 +16,8 @@ struct World {
     dir: TempDir,
     state: StateStore,
     next: u64,
+    /// An entry's time in milliseconds is its index plus this.
+    clock_offset: u64,
     segment_size: Option<u64>,
 }
 
@@ -36,7 +38,7 @@ impl World {
         state.begin().expect("it begins");
         state.allow(Formats::RELEASED.newest).expect("it knows all steps");
         state.commit().expect("it commits");
-        let mut world = Self { dir, state, next: 1, segment_size: None };
+        let mut world = Self { dir, state, next: 1, clock_offset: 0, segment_size: None };
         world.play(lines);
         world
     }
@@ -52,7 +54,7 @@ impl World {
         self.state.begin().expect("it begins");
         for line in lines {
             let command = Command::parse(line.as_ref()).expect("a command");
-            let time = Millis(self.next);
+            let time = Millis(self.clock_offset + self.next);
             let events = &mut Vec::<Effect>::new();
             let outcome = chat::apply(&mut self.state, self.next, time, true, &Quota::NONE, &command, events);
             let outcome = outcome.expect("the state takes it").to_string();
@@ -115,6 +117,47 @@ fn goes_on(_: &mut SearchIndex) -> Result<(), Infallible> {
 }
 
 const ANN: (&str, u64) = ("ann", 2);
+
+/// As after an import, the times do not ascend with the ids. `found` fails if the index proposes a message in vain.
+#[test]
+fn a_time_narrows_the_candidates_in_any_number_of_rooms_and_any_order_of_times() {
+    const ROOMS: u64 = 20;
+    const MINUTE: u64 = 60_000;
+    for in_small_parts in [false, true] {
+        let mut world = World::new(&["|expire|0|0", "|1|ann"]);
+        if in_small_parts {
+            world = world.in_small_parts();
+        }
+        world.play(&Vec::from_iter((0..ROOMS).map(|room| format!("ann#2|14|#r{room}"))));
+        let mut index = world.index();
+        let mut sent = Vec::new();
+        for n in 0..150 {
+            world.clock_offset = (n * 37 % 150 + 1) * 7 * MINUTE;
+            sent.push((world.next, world.clock_offset + world.next));
+            world.play(&[format!("ann#2|5|#r{}|disk", n % ROOMS)]);
+            while index.do_background_step() {}
+        }
+        for (after, before) in [(0, 2_000), (50, 58), (55, 65), (100, 400), (600, 660), (1_051, 2_000), (400, 100)] {
+            let (after, before) = (after * MINUTE, before * MINUTE);
+            let expected = |is_wanted: &dyn Fn(u64) -> bool| -> Vec<u64> {
+                sent.iter().rev().filter(|(_, time)| is_wanted(*time)).map(|(id, _)| *id).collect()
+            };
+            for (filter, ids) in [
+                (format!("after:{}", Millis(after)), expected(&|time| time > after)),
+                (format!("before:{}", Millis(before)), expected(&|time| time < before)),
+                (
+                    format!("after:{} before:{}", Millis(after), Millis(before)),
+                    expected(&|time| time > after && time < before),
+                ),
+            ] {
+                assert_eq!(world.found(&mut index, ANN, &format!("disk {filter}")), ids, "{filter}");
+            }
+        }
+        let (id, time) = sent[9];
+        let closest = format!("disk after:{} before:{}", Millis(time - 1), Millis(time + 1));
+        assert_eq!(world.found(&mut index, ANN, &closest), [id]);
+    }
+}
 
 /// The index and the state agree on each of these, so a search reads nothing in vain.
 #[test]
@@ -353,7 +396,8 @@ fn an_index_that_has_missed_a_change_is_built_again() {
 #[test]
 fn edits_of_one_message_leave_no_segments_behind() {
     let mut world = World::new(&["|expire|0|0", "|1|ann", "ann#2|5|ann|disk"]);
-    world.segment_size = Some(4_000);
+    // Each edit fills a segment.
+    world.segment_size = Some(4_200);
     let mut finder = world.index();
     for n in 0..50 {
         let words: String = (0..100).map(|word| format!("w{n}x{word} ")).collect();
