@@ -92,10 +92,9 @@ pub(crate) fn alerts<S: Storage>(
         mentions.retain(|id| !settled.contains(id));
         let mut ids = mentions.clone();
         if level == Level::All {
-            let others = newest(storage, (chat, None), unread_after, &mut left)?;
+            let others = newest(storage, (chat, None), &QuietMessages::of(storage, chat)?, unread_after, &mut left)?;
             let others = others.iter().filter(|entry| Some(entry.other) != mine).map(|entry| entry.id);
-            let quiet = QuietMessages::of(storage, chat)?;
-            let others = others.filter(|id| !quiet.contains(chat, *id) && !settled.contains(id));
+            let others = others.filter(|id| !settled.contains(id));
             ids.extend(without_senders(storage, others.collect(), &blocked)?);
             ids.sort_unstable();
             ids.dedup();
@@ -151,15 +150,16 @@ fn direct<S: Storage>(
     (after, sure_after): (MessageId, MessageId),
     left: &mut usize,
 ) -> Result<BTreeMap<AccountId, Vec<MessageId>>, S::Error> {
-    let mut entries = newest(storage, (account, None), after, left)?;
+    let quiet = QuietMessages::of(storage, account)?;
+    // The imported ranges of one chat contain messages of others, so they cannot be passed here.
+    let mut entries = newest(storage, (account, None), &QuietMessages::default(), after, left)?;
     // One sender can fill them all.
     if let Some(oldest) = entries.get(UNREAD_MAX as usize - 1).map(|entry| entry.id).filter(|id| *id > sure_after) {
         for other in storage.partners(account, CHATS_PEOPLE_MAX)? {
-            let older = newest(storage, (account, Some(other)), sure_after.max(after), left)?;
+            let older = newest(storage, (account, Some(other)), &quiet, sure_after.max(after), left)?;
             entries.extend(older.into_iter().filter(|entry| entry.id < oldest));
         }
     }
-    let quiet = QuietMessages::of(storage, account)?;
     entries.retain(|entry| entry.received && !quiet.contains(entry.other, entry.id));
     let mut by_sender = BTreeMap::<_, Vec<_>>::new();
     for MailboxItem { id, other, .. } in entries {
@@ -168,17 +168,18 @@ fn direct<S: Storage>(
     Ok(by_sender)
 }
 
-/// Returns a mailbox's entries after the id `after`, newest first, optionally only those exchanged with one name. `left` is the remaining
-/// budget of entries, which limits the result and is reduced by it.
+/// Returns a mailbox's entries after the id `after`, newest first, without the `quiet` ones, and optionally only those exchanged with one
+/// name. `left` is the remaining budget of entries, which limits the result and is reduced by it.
 pub(super) fn newest<S: Storage>(
     storage: &S,
-    (mailbox, with): (AccountId, Option<AccountId>),
+    chat: (AccountId, Option<AccountId>),
+    quiet: &QuietMessages,
     after: MessageId,
     left: &mut usize,
 ) -> Result<Vec<MailboxItem>, S::Error> {
     let mut entries = Vec::new();
     let limit = (*left).clamp(ENTRIES_MIN, UNREAD_MAX as usize);
-    storage.entries(mailbox, with, &mut |entry| {
+    quiet.visit_others(storage, chat, &mut |entry| {
         if entry.id <= after {
             return false;
         }

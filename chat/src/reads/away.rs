@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::alerts::{Alerts, alerts, name_of_active, newest};
 use super::groups;
+use super::imports::QuietMessages;
 use crate::limits::THREAD_WALK_MAX;
 use crate::requests::threads::links::find_root;
 use crate::{AccountId, ActivityRecord, Fact, MailboxItem, Message, MessageId, Millis, Name, Pause, Storage};
@@ -63,7 +64,9 @@ pub(super) fn summarize_unread<S: Storage>(storage: &S, account: AccountId) -> R
         let is_mine = |entry: &MailboxItem| if with.is_some() { !entry.received } else { Some(entry.other) == mine };
         let time_of = |id| storage.message_in_mailbox(mailbox, id).map(|message| message.map(|message| message.time));
         let mut answer = None;
-        for entry in newest(storage, (mailbox, with), *first, &mut left)?.into_iter().filter(is_mine) {
+        for entry in
+            newest(storage, (mailbox, with), &QuietMessages::default(), *first, &mut left)?.into_iter().filter(is_mine)
+        {
             // An imported message has a newer id, but was written earlier, and so is no answer.
             if time_of(entry.id)? >= time_of(*first)? {
                 answer = Some(entry);

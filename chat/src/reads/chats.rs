@@ -107,10 +107,11 @@ fn people<S: Storage>(
                 }
             },
         };
-        tally.seen += 1;
-        let is_others = received && Some(other) != mine;
-        tally.unread +=
-            u64::from(is_others && id > tally.read && tally.seen <= UNREAD_MAX && !quiet.contains(other, id));
+        if !quiet.contains(other, id) {
+            tally.seen += 1;
+            let is_others = received && Some(other) != mine;
+            tally.unread += u64::from(is_others && id > tally.read && tally.seen <= UNREAD_MAX);
+        }
         left -= 1;
         left > 0
     })?;
@@ -119,7 +120,8 @@ fn people<S: Storage>(
     }
     if left == 0 {
         for other in storage.partners(account, CHATS_PEOPLE_MAX)? {
-            if Some(other) != mine && !people.contains_key(&other) {
+            // An import may have filled the newest entries.
+            if Some(other) != mine && (!people.contains_key(&other) || quiet.has_any_from(other)) {
                 people.extend(unread_of(storage, account, other, &quiet)?.map(|tally| (other, tally)));
             }
         }
@@ -136,17 +138,23 @@ fn unread_of<S: Storage>(
 ) -> Result<Option<DirectChatTally>, S::Error> {
     let read = storage.read_up_to(account, other)?;
     let mut tally = DirectChatTally { newest: read, read, seen: 0, unread: 0 };
-    storage.entries(account, Some(other), &mut |entry| {
+    quiet.visit_others(storage, (account, Some(other)), &mut |entry| {
         let is_newer = entry.id > read;
-        tally.newest = tally.newest.max(entry.id);
         tally.seen += 1;
-        tally.unread += u64::from(is_newer && entry.received && !quiet.contains(other, entry.id));
+        tally.unread += u64::from(is_newer && entry.received);
         is_newer && tally.seen < UNREAD_MAX
     })?;
-    Ok(Some(tally).filter(|tally| tally.unread > 0))
+    if tally.unread == 0 {
+        return Ok(None);
+    }
+    storage.entries(account, Some(other), &mut |newest| {
+        tally.newest = newest.id;
+        false
+    })?;
+    Ok(Some(tally))
 }
 
-/// Counts the messages from others after the read mark `read`, among the newest `UNREAD_MAX` of a room.
+/// Counts the messages from others after the read mark `read`, among the newest `UNREAD_MAX` of a room that were not imported.
 fn unread<S: Storage>(
     storage: &S,
     room: &Room,
@@ -160,13 +168,12 @@ fn unread<S: Storage>(
     {
         return Ok(tally.count);
     }
-    let quiet = QuietMessages::of(storage, room)?;
     let mut seen = 0;
     let mut unread = 0;
-    storage.entries(room, None, &mut |entry| {
+    QuietMessages::of(storage, room)?.visit_others(storage, (room, None), &mut |entry| {
         let is_newer = entry.id > read;
         seen += 1;
-        unread += u64::from(is_newer && Some(entry.other) != mine && !quiet.contains(room, entry.id));
+        unread += u64::from(is_newer && Some(entry.other) != mine);
         is_newer && seen < UNREAD_MAX
     })?;
     storage.cache_tally(room, account, UnreadKind::Newest, UnreadTally { read, up_to, count: unread });

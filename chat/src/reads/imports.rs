@@ -4,7 +4,9 @@ use std::fmt;
 
 use crate::grammar::number;
 use crate::limits::QUIET_RANGES_MAX;
-use crate::{AccountId, IdRange, ImportId, ImportProgress, ImportSettings, MessageId, Millis, Name, Storage};
+use crate::{
+    AccountId, IdRange, ImportId, ImportProgress, ImportSettings, MailboxItem, MessageId, Millis, Name, Storage,
+};
 
 /// Asks how far an import has come, and whether some names are taken.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -73,6 +75,7 @@ impl fmt::Display for ImportStatus {
 
 /// The imported direct messages of an account that follow its read marks, and still do not count as unread. Most accounts have none.
 /// A room has such messages if a later import has added to it, and is then its own partner.
+#[derive(Default)]
 pub(super) struct QuietMessages(Vec<(AccountId, IdRange)>);
 
 impl QuietMessages {
@@ -82,6 +85,34 @@ impl QuietMessages {
 
     /// Returns whether the direct message `id` was imported. `partner` is the first account that had the sender's name.
     pub fn contains(&self, partner: AccountId, id: MessageId) -> bool {
-        self.0.iter().any(|(with, range)| *with == partner && range.contains(id))
+        self.range_with(partner, id).is_some()
+    }
+
+    /// Returns whether there are such messages from `partner`.
+    pub fn has_any_from(&self, partner: AccountId) -> bool {
+        self.0.iter().any(|(with, _)| *with == partner)
+    }
+
+    /// Returns the range of such messages that contains `id`.
+    pub fn range_with(&self, partner: AccountId, id: MessageId) -> Option<IdRange> {
+        self.0.iter().find(|(with, range)| *with == partner && range.contains(id)).map(|(_, range)| *range)
+    }
+
+    /// Visits the other messages of a room, or of the direct chat `with`, like [`crate::MailboxStorage::entries`]. Each range is passed in
+    /// one step, however many messages it has.
+    pub fn visit_others<S: Storage>(
+        &self,
+        storage: &S,
+        (mailbox, with): (AccountId, Option<AccountId>),
+        visit: &mut dyn FnMut(MailboxItem) -> bool,
+    ) -> Result<(), S::Error> {
+        let mut next = Some(MessageId(u64::MAX));
+        while let Some(before) = next.take() {
+            storage.entries_before(mailbox, with, before, &mut |entry| {
+                next = self.range_with(with.unwrap_or(mailbox), entry.id).map(|range| range.from);
+                next.is_none() && visit(entry)
+            })?;
+        }
+        Ok(())
     }
 }

@@ -94,6 +94,7 @@ fn extend_tally<S: Storage>(
         tally.count = UNREAD_MAX.min(tally.count + u64::from(is_unread));
         tally.up_to = id;
     }
+    tally.up_to = quiet.range_with(room, tally.up_to).map_or(tally.up_to, |imported| imported.to);
     Ok(ids.len())
 }
 

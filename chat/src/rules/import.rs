@@ -21,7 +21,7 @@ use crate::{
 };
 
 /// The key under which an import that leaves traces remembers the index of its first entry. No name contains a `>`.
-const BEGIN_KEY: &str = ">begin";
+pub(super) const BEGIN_KEY: &str = ">begin";
 
 /// Applies a record if it is the next one of its import. Refuses it only if it would create a name that is taken or reserved.
 pub(crate) fn apply<S: Storage>(

@@ -71,6 +71,17 @@ pub trait MailboxStorage: StorageBase {
         mailbox: AccountId,
         with: Option<AccountId>,
         visit: &mut dyn FnMut(MailboxItem) -> bool,
+    ) -> Result<(), Self::Error> {
+        self.entries_before(mailbox, with, MessageId(u64::MAX), visit)
+    }
+
+    /// Like [`MailboxStorage::entries`], but visits only those with an id below `before`.
+    fn entries_before(
+        &self,
+        mailbox: AccountId,
+        with: Option<AccountId>,
+        before: MessageId,
+        visit: &mut dyn FnMut(MailboxItem) -> bool,
     ) -> Result<(), Self::Error>;
 
     /// Returns up to `limit` people with whom the account has exchanged messages, in ascending order of id. Each is

@@ -3,7 +3,8 @@
 use proptest::collection::vec;
 
 use super::*;
-use crate::{Answer, Feature, HistoryPosition, ImportId, ImportRecord, Query, Request, answer};
+use crate::limits::{CHATS_MESSAGES_MAX, UNREAD_MAX};
+use crate::{Answer, Feature, HistoryPosition, ImportId, ImportRecord, Query, answer};
 
 const IMPORT: ImportId = ImportId(0xab);
 
@@ -166,6 +167,27 @@ fn imported_direct_messages_are_not_unread_and_others_stay_so() {
     assert_eq!(world.state.quiet_ranges(AccountId(1), 9).map(|ranges| ranges.len()), Ok(2));
     let Answer::UnreadSummary(Some(summary)) = world.ask(&Query::UnreadSummary(AccountId(1))) else { panic!() };
     assert_eq!(summary.messages, 2);
+}
+
+#[test]
+fn a_large_later_import_hides_no_unread_message() {
+    let mut world = importing();
+    world.state.set_format(Feature::ImportTraces.format());
+    for line in ["ann#1|14|#new", "bob#2|14|#new", "bob#2|5|#new|one", "bob#2|5|#new|two", "bob#2|5|ann|three"] {
+        assert!(world.say(line).starts_with("ok|"), "{line}");
+    }
+    let room = world.state.account_id(&Name::from_stored("#new")).expect("it answers").expect("it exists");
+    // What a later import of this room has recorded when it comes to the messages.
+    let Ok(()) = world.state.set_imported_id(IMPORT, "#new", room.0);
+    let Ok(()) = world.state.set_imported_id(IMPORT, crate::rules::import::BEGIN_KEY, world.index);
+    for (to, count) in [("#new", UNREAD_MAX + 1), ("ann", UNREAD_MAX + 1), ("ann", CHATS_MESSAGES_MAX as u64)] {
+        for time in 0..count {
+            world.import_message("bob", to, time);
+        }
+        let mut unread = world.unread_of_ann();
+        unread.sort();
+        assert_eq!(unread, [("#new".to_owned(), 2), ("bob".to_owned(), 1)], "after {count} to {to}");
+    }
 }
 
 #[test]

@@ -90,14 +90,15 @@ impl MailboxStorage for MapStorage {
         })
     }
 
-    fn entries(
+    fn entries_before(
         &self,
         mailbox: AccountId,
         with: Option<AccountId>,
+        before: MessageId,
         visit: &mut dyn FnMut(MailboxItem) -> bool,
     ) -> MapResult<()> {
         let Some(mailbox) = self.mailboxes.get(&mailbox) else { return Ok(()) };
-        for (id, message) in mailbox.messages.iter().rev() {
+        for (id, message) in mailbox.messages.range(..before).rev() {
             let received = message.to == mailbox.owner;
             let other = self.accounts.first_by_name[mailbox.other(message)];
             if with.is_none_or(|with| with == other) && !visit(MailboxItem { id: *id, received, other }) {

@@ -41,14 +41,15 @@ impl MailboxStorage for StateStore {
         Ok(ids)
     }
 
-    fn entries(
+    fn entries_before(
         &self,
         mailbox: AccountId,
         with: Option<AccountId>,
+        before: MessageId,
         visit: &mut dyn FnMut(MailboxItem) -> bool,
     ) -> Result<(), StorageError> {
         let with = with.map(|first| NameId(first.0));
-        self.visit_mailbox(mailbox, with, HistoryPage::Before(MessageId(u64::MAX)), visit)
+        self.visit_mailbox(mailbox, with, HistoryPage::Before(before), visit)
     }
 
     fn partners(&self, account: AccountId, limit: usize) -> Result<Vec<AccountId>, StorageError> {
