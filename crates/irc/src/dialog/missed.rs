@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use chat::MessageId;
+use chat::limits::UNREAD_MAX;
 use plainsong_client::{Chat, Message};
 
 use super::paging::{Anchor, PageDirection, SELECTED_PAGE_MAX};
@@ -20,8 +21,8 @@ use crate::writer::Author;
 
 /// The maximum number of missed messages per chat that are replayed to a client without `CHATHISTORY`.
 const MISSED_MAX: usize = 100;
-/// The maximum number of history pages that are read to count the missed messages of one chat.
-const COUNTED_PAGES_MAX: usize = 41;
+/// The maximum number of history pages that are read to find them among the account's own messages.
+const SEARCHED_PAGES_MAX: usize = 5;
 /// The maximum number of old direct messages that are remembered as sent to the client. Further ones stay undelivered.
 const SENT_MAX: usize = 4096;
 /// How long the last `ack` of old direct messages waits for the client's kernel.
@@ -122,7 +123,7 @@ impl Dialog {
             dialog.is_for_client(message) && (bookmark.is_some() || message.from != dialog.me)
         };
         let shown = async {
-            let mut missed = self.find_missed(chat, after, is_missed).await?;
+            let mut missed = self.find_missed(chat, after, bookmark.is_none(), is_missed).await?;
             self.send_omitted_notice(&chat.name, &missed);
             if missed.shown.count == 0 {
                 return Ok(());
@@ -136,36 +137,41 @@ impl Dialog {
         shown.await.or_else(|last| if code(&last).is_some() { Ok(()) } else { Err(last) })
     }
 
+    /// Selects the newest missed messages after the id `after`. If these are the `unread` ones, the replica has already counted them.
+    /// Otherwise, one further page is read to count those that are left out.
     async fn find_missed(
         &mut self,
         chat: &Chat,
         after: MessageId,
+        are_unread: bool,
         is_missed: impl Fn(&Self, &Message) -> bool,
     ) -> ReplyResult<MissedMessages> {
         let mut missed = MissedMessages::default();
         let mut before = MessageId(chat.newest_id().0 + 1);
         let mut count = MISSED_MAX + 1;
-        for _ in 0..COUNTED_PAGES_MAX {
+        for pages in 1..=SEARCHED_PAGES_MAX {
             let mut page = self.neighbours(&chat.name, Anchor::Id(before), PageDirection::Older, count).await?;
             page.retain(|message| message.id > after);
             for message in page.iter().filter(|message| is_missed(self, message)) {
                 if missed.shown.count < MISSED_MAX { missed.shown.add(message.id) } else { missed.left_out += 1 }
             }
-            match page.last() {
-                Some(oldest) if page.len() == count => {
-                    before = oldest.id;
-                    count = SELECTED_PAGE_MAX;
-                }
-                _ => return Ok(missed),
+            let Some(oldest) = page.last().filter(|_| page.len() == count) else { return Ok(missed) };
+            if missed.left_out > 0 && (are_unread || pages > 1) {
+                break;
             }
+            before = oldest.id;
+            count = SELECTED_PAGE_MAX;
         }
-        Ok(MissedMessages { has_more: true, ..missed })
+        let unread_left = if are_unread { (chat.unread as usize).saturating_sub(missed.shown.count) } else { 0 };
+        let is_exact = are_unread && unread_left >= missed.left_out && chat.unread < UNREAD_MAX;
+        Ok(MissedMessages { left_out: missed.left_out.max(unread_left), has_more: !is_exact, ..missed })
     }
 
     fn send_omitted_notice(&mut self, chat: &str, missed: &MissedMessages) {
         let number = match (missed.left_out, missed.has_more) {
             (0, _) => return,
             (1, false) => "1 earlier message is".to_owned(),
+            (1, true) => "earlier messages are".to_owned(),
             (count, false) => format!("{count} earlier messages are"),
             (count, true) => format!("at least {count} earlier messages are"),
         };

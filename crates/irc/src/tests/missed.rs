@@ -31,14 +31,28 @@ fn a_notice_names_the_chat_and_the_number_of_messages_that_are_left_out() {
     for (count, notice) in [
         (100, None),
         (101, Some("1 earlier message is left out in #ops")),
-        (1350, Some("1250 earlier messages are left out in #ops")),
-        (20_000, Some("at least 10001 earlier messages are left out in #ops")),
+        (850, Some("750 earlier messages are left out in #ops")),
+        (20_000, Some("at least 900 earlier messages are left out in #ops")),
     ] {
-        let mut rig = FakeReplica::with("#ops", 1..=count, |id| id.to_string()).alice("server-time batch");
+        let mut replica = FakeReplica::with("#ops", 1..=count, |id| id.to_string());
+        let mut rig = replica.alice("server-time batch");
+        assert!(replica.message_lines <= 250, "{} messages were read to show 100 of {count}", replica.message_lines);
         let after_names = rig.output.lines().skip_while(|line| !line.contains(" 366 ")).nth(1).unwrap_or_default();
         let told = after_names.split_once(":chat.irc NOTICE alice :").and_then(|(_, text)| text.split(" - ").next());
         assert_eq!(told, notice);
         assert_eq!(rig.texts(), numbered(count - 99..=count));
+    }
+}
+
+#[test]
+fn the_messages_after_a_bookmark_are_counted_in_one_further_page() {
+    for (count, notice) in [(131, ":30 earlier messages are left out"), (20_000, ":at least 251 earlier messages")] {
+        let gateway_state = Rc::<RefCell<GatewayShared>>::default();
+        let now = Instant::now();
+        gateway_state.borrow_mut().set_bookmark("alice", "u", MessageId(1), now);
+        let mut replica = FakeReplica::with("#ops", 1..=count, |id| id.to_string());
+        let rig = replica.login(&gateway_state, now, "alice", "server-time");
+        assert!(rig.output.contains(notice), "{count}: {}", rig.output);
     }
 }
 

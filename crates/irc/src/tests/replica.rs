@@ -20,6 +20,8 @@ pub(super) struct FakeReplica {
     pub(super) undelivered: u64,
     /// The lines of members that it has sent.
     pub(super) member_lines: usize,
+    /// The lines of history that it has sent.
+    pub(super) message_lines: usize,
     /// The number of `whois` requests that it has answered.
     pub(super) lookups: usize,
 }
@@ -95,6 +97,7 @@ impl FakeReplica {
             }
             ["history", chat, from, count] => {
                 let lines = self.history(chat, from, count.parse().expect("a count"), part);
+                self.message_lines += lines.len();
                 let last = format!("history|{}", lines.len());
                 (lines, last)
             }
