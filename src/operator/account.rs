@@ -25,7 +25,7 @@ use plainsong_server::config::Config;
 use plainsong_server::hash_password;
 use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr};
 
-use super::members::{OperatorArgs, access};
+use super::members::OperatorArgs;
 use super::operator_client::ask_any;
 use super::{deletion, erasure, first_admin, operate};
 
@@ -155,7 +155,7 @@ pub fn run(args: &AccountArgs, config: &Config, file: &Path) -> Result<(), Failu
         (Some(name), AccountAction::Admin) => return set_admin(args, config, name, !args.remove),
         (Some(name), _) => name,
     };
-    let access = access(config)?;
+    let access = args.operator.access(config)?;
     let mut generated_password = None;
     let mut known = String::new();
     let change = if args.action == AccountAction::Suspend {

@@ -8,7 +8,7 @@ use plainsong_replica::wire::operator::OperatorRequest;
 use plainsong_replica::wire::operator_reply::OperatorReply;
 use plainsong_server::config::Config;
 
-use super::members::{OperatorArgs, access};
+use super::members::OperatorArgs;
 use super::operator_client::ask_any;
 use super::paging_impact::{self, ImpactReport};
 use super::{operate, quoted};
@@ -77,7 +77,7 @@ fn count(
     name: &Name,
     mut so_far: MailboxCount,
 ) -> Result<Option<MailboxCount>, Failure> {
-    let access = access(config)?;
+    let access = operator.access(config)?;
     let contacts = operator.contacts(config);
     Ok(block_on(async {
         for _ in 0..STEPS_MAX {

@@ -19,7 +19,7 @@ use plainsong_replica::wire::operator_reply::OperatorReply;
 use plainsong_server::config::Config;
 use plainsong_server::random_key;
 
-use super::members::{OperatorArgs, access};
+use super::members::OperatorArgs;
 use super::operator_client::ask_any;
 use super::paging_impact::{self, ImpactReport};
 use super::{Submitted, describe, explain_if_outdated, operate, submit};
@@ -182,7 +182,7 @@ impl<'a> Search<'a> {
     }
 
     fn next_page(&mut self) -> Result<ErasurePage, Failure> {
-        let access = access(self.config)?;
+        let access = self.operator.access(self.config)?;
         let request = OperatorRequest::Erasable(ErasureSearch { target: self.target.clone(), cursor: self.cursor });
         if let Some(member) = self.member.clone()
             && let Ok(answered) = block_on(ask_any(&[member], &access, &request))?

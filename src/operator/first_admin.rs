@@ -13,7 +13,7 @@ use plainsong_replica::wire::operator::OperatorRequest;
 use plainsong_replica::wire::operator_reply::OperatorReply;
 use plainsong_server::config::Config;
 
-use super::members::{OperatorArgs, access};
+use super::members::OperatorArgs;
 use super::operator_client::ask_any;
 use super::{Submitted, explain_if_outdated, submit};
 
@@ -33,7 +33,8 @@ pub(super) fn run(operator: &OperatorArgs, config: &Config) -> Result<(), Failur
 pub(crate) fn offer(config: &Config, site: Option<String>) -> Option<Offer> {
     let operator = OperatorArgs::default();
     let contacts = operator.contacts(config);
-    let answered = block_on(ask_any(&contacts, &access(config).ok()?, &OperatorRequest::AnyAccount)).ok()?.ok()?;
+    let answered =
+        block_on(ask_any(&contacts, &operator.access(config).ok()?, &OperatorRequest::AnyAccount)).ok()?.ok()?;
     if !matches!(answered.answer.reply, Some(OperatorReply::Accounts(accounts)) if accounts.is_empty()) {
         return None;
     }

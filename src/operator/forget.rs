@@ -20,7 +20,7 @@ use plainsong_server::{PeerAccess, operator};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::members::{OperatorArgs, access};
+use super::members::OperatorArgs;
 use super::operator_client::{Recipients, ask_all};
 use super::{explain_if_outdated, submit};
 use watch::{Observation, Verdict, Watch};
@@ -56,7 +56,7 @@ pub fn run(ForgetArgs { operator }: &ForgetArgs, config: &Config) -> Result<(), 
     if config.replication == Replication::PrimaryBackup {
         return Err(Failure::new(Exit::Failed, NO_CUT_IN_PRIMARY_BACKUP));
     }
-    let access = access(config)?;
+    let access = operator.access(config)?;
     let members = block_on(async {
         let members = members(&operator.contacts(config), &access).await?;
         refuse_unless_possible(&observe_all(&members, &access).await)?;

@@ -14,7 +14,7 @@ use plainsong_replica::wire::operator::OperatorRequest;
 use plainsong_server::config::{Config, ReplicaConfig};
 use plainsong_server::operator;
 
-use super::members::{access, verdict_to_failure};
+use super::members::{load_access, verdict_to_failure};
 use super::operator_client::{MemberAnswer, Recipients, ask_all, ask_for_change};
 
 /// How long to wait for the cluster to be founded, which takes some fsyncs and messages after the request.
@@ -38,7 +38,7 @@ pub fn run(args: &FoundArgs, config: &Config) -> Result<(), Failure> {
 }
 
 async fn found(args: &FoundArgs, config: &Config) -> Result<(), Failure> {
-    let access = access(config)?;
+    let access = load_access(config)?;
     let all: Vec<String> = config.replicas.iter().map(ReplicaConfig::internal_address).collect();
     let answers = ask_all(&all, Recipients::Contacts, &access, &OperatorRequest::MemberDirectory, |_| false).await?;
     let is_here =

@@ -13,7 +13,7 @@ use plainsong_server::config::{Config, ReplicaConfig};
 use plainsong_server::operator::{self, OperatorAnswer};
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
 
-use super::members::access;
+use super::members::load_access;
 use super::operator_client::{MemberAnswer, Recipients, STRAGGLERS_WAIT, ask_all, ask_any};
 
 pub(crate) const HELP: &str = "\
@@ -54,7 +54,7 @@ pub fn run(args: &LeaderArgs, config: &Config) -> Result<(), Failure> {
 
 /// Returns a table of the changes of leader that the members remember.
 pub(super) async fn history(config: &Config) -> Result<String, Failure> {
-    let access = access(config)?;
+    let access = load_access(config)?;
     let answers = ask_members(config, &access, &OperatorRequest::Leaders, |_| false).await?;
     if answers.is_empty() {
         return Err(Failure::new(
@@ -98,7 +98,7 @@ fn refusal(answered: &MemberAnswer) -> Option<&str> {
 
 /// Asks until the replica leads, the leader refuses, or the time is up.
 async fn hand_over(config: &Config, to: ReplicaId) -> Result<String, Failure> {
-    let access = access(config)?;
+    let access = load_access(config)?;
     let is_decisive = |one: &MemberAnswer| one.answer.verdict == ChangeVerdict::Noted || refusal(one).is_some();
     let mut deadline = None;
     let mut has_begun = false;

@@ -4,6 +4,7 @@
 //! say how many failures the rest survives. At a terminal they ask for confirmation; `--yes` skips the question.
 
 use std::io::{self, IsTerminal as _};
+use std::sync::OnceLock;
 
 use clap::Args;
 use plainsong_command::{DataArg, Exit, Failure, block_on, output};
@@ -36,9 +37,20 @@ pub struct OperatorArgs {
     pub yes: bool,
     #[command(flatten)]
     pub data: DataArg,
+    #[arg(skip)]
+    access: OnceLock<PeerAccess>,
 }
 
 impl OperatorArgs {
+    /// Returns what proves to the members that an operator is asking. Its key is derived only once, because that is slow on purpose.
+    pub(crate) fn access(&self, config: &Config) -> Result<PeerAccess, Failure> {
+        if let Some(known) = self.access.get() {
+            return Ok(known.clone());
+        }
+        let loaded = load_access(config)?;
+        Ok(self.access.get_or_init(|| loaded).clone())
+    }
+
     /// Returns the internal addresses of the members to ask: those of `--member`, or else those in the config.
     pub(crate) fn contacts(&self, config: &Config) -> Vec<String> {
         match &self.members[..] {
@@ -70,7 +82,7 @@ impl OperatorArgs {
 }
 
 /// Loads the cluster's secret, which proves to the members that an operator is asking.
-pub(crate) fn access(config: &Config) -> Result<PeerAccess, Failure> {
+pub(crate) fn load_access(config: &Config) -> Result<PeerAccess, Failure> {
     PeerAccess::of(config).map_err(|error| match error {
         // Without files of a replica, none runs here.
         ConfigError::NoSecret { .. } => Failure::of(Exit::Unavailable, &error),
@@ -82,7 +94,7 @@ pub(crate) fn access(config: &Config) -> Result<PeerAccess, Failure> {
 /// the replica must be running: it is removed only if it answers.
 pub fn remove(args: &MemberArgs, config: &Config, runs: bool) -> Result<(), Failure> {
     block_on(async {
-        let access = access(config)?;
+        let access = args.operator.access(config)?;
         let contacts = args.operator.contacts(config);
         let id = ReplicaId(args.id);
         let is_leaving_replica = |answered: &MemberAnswer| {
@@ -188,5 +200,21 @@ mod tests {
             done(6, &members, "h:2"),
             "replica 6 is no longer a member; members: 1, 2, 3, 4, 5 (according to h:2)\n"
         );
+    }
+
+    #[test]
+    fn a_command_reads_the_secret_and_derives_its_key_only_once() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let [file, secret] = ["config.yaml", "secret"].map(|name| folder.path().join(name));
+        let replicas = "replicas: [{ id: 1, host: 127.0.0.1, port: 1, internal_port: 2 }]";
+        std::fs::write(&file, format!("secret_file: secret\n{replicas}")).expect("written");
+        let mut written = tempfile::NamedTempFile::new_in(folder.path()).expect("a private file");
+        io::Write::write_all(&mut written, &[b's'; 32]).expect("written");
+        written.persist(&secret).expect("renamed");
+        let config = plainsong_command::load(&file, &DataArg::default()).expect("a config");
+        let operator = OperatorArgs::default();
+        assert!(operator.access(&config).is_ok());
+        std::fs::remove_file(secret).expect("removed");
+        assert!(operator.access(&config).is_ok() && load_access(&config).is_err());
     }
 }

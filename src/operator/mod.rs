@@ -28,7 +28,7 @@ use plainsong_server::config::Config;
 use plainsong_server::random_key;
 use tokio::time::{Instant, sleep};
 
-use members::{OperatorArgs, access};
+use members::OperatorArgs;
 use operator_client::{ChangeAnswer, MemberAnswer, ask_any, ask_for_change, is_being_enabled};
 
 /// How long to retry while a new kind of change is being enabled. Its first use enables it, which takes one round of replication.
@@ -43,7 +43,7 @@ fn print_all(
     request: fn(String) -> OperatorRequest,
     page: impl Fn(&OperatorReply) -> Option<Vec<(String, String)>>,
 ) -> Result<(), Failure> {
-    let access = access(config)?;
+    let access = operator.access(config)?;
     let mut after = String::new();
     loop {
         let answer = block_on(ask_any(&operator.contacts(config), &access, &request(after)))??.answer;
@@ -65,7 +65,7 @@ fn explain_if_outdated(failure: Failure, operator: &OperatorArgs, config: &Confi
         let contacts = operator.contacts(config);
         matches!(block_on(ask_any(&contacts, &access, &OperatorRequest::MemberDirectory)), Ok(Ok(_)))
     };
-    if failure.exit() == Exit::Unavailable && access(config).is_ok_and(answers) {
+    if failure.exit() == Exit::Unavailable && operator.access(config).is_ok_and(answers) {
         let why = "the replicas did not take the request, probably because they run an earlier release";
         return Failure::new(Exit::Temporary, format!("{why}: upgrade all of them, and repeat the command"));
     }
@@ -109,7 +109,7 @@ struct Submitted {
 
 /// Has the members append an operator's command to the log, and waits until it is applied.
 fn submit(operator: &OperatorArgs, config: &Config, command: Command) -> Result<Submitted, Failure> {
-    let access = access(config)?;
+    let access = operator.access(config)?;
     let request = OperatorRequest::Account(command);
     let (MemberAnswer { member, answer }, is_repeat) = block_on(async {
         let mut deadline = None;

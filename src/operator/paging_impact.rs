@@ -9,7 +9,7 @@ use plainsong_replica::wire::operator_reply::OperatorReply;
 use plainsong_server::config::Config;
 use plainsong_server::text::LINE_SEPARATOR;
 
-use super::members::{OperatorArgs, access};
+use super::members::OperatorArgs;
 use super::operator_client::ask_any;
 
 /// The maximum number of impacts of one kind that are listed. The others are counted.
@@ -34,7 +34,7 @@ pub(super) struct ImpactReport {
 impl ImpactReport {
     /// Asks the members. If none can answer, the report is incomplete, which must not prevent the removal.
     pub(super) fn fetch(operator: &OperatorArgs, config: &Config, removal: &PlannedRemoval) -> Result<Self, Failure> {
-        let access = access(config)?;
+        let access = operator.access(config)?;
         let contacts = operator.contacts(config);
         let mut report = Self::default();
         let mut after = AccountId(0);

@@ -13,7 +13,7 @@ use plainsong_server::config::Config;
 use plainsong_server::operator::{ImportStream, OperatorAnswer, OperatorConnection};
 use tokio::time::{Instant, sleep};
 
-use crate::operator::members::{OperatorArgs, access};
+use crate::operator::members::OperatorArgs;
 use crate::operator::operator_client::{MemberAnswer, Recipients, ask_all, ask_any, ask_for_change, upload};
 use crate::operator::{ENABLED_WITHIN, describe, explain_if_outdated};
 
@@ -33,7 +33,7 @@ pub(super) struct Cluster<'a> {
 
 impl<'a> Cluster<'a> {
     pub fn new(operator: &'a OperatorArgs, config: &'a Config) -> Result<Self, Failure> {
-        Ok(Self { operator, config, contacts: operator.contacts(config), access: access(config)? })
+        Ok(Self { operator, config, contacts: operator.contacts(config), access: operator.access(config)? })
     }
 
     /// Returns the bytes that the cluster's files count towards `limits.files_total`.
