@@ -20,7 +20,8 @@ on-call-seeds  10,000 fresh seeds with on-call paging
 properties     the property tests, with fresh cases
 fuzz           five minutes for each parser; needs a nightly toolchain and cargo-fuzz
 drills         all fault drills
-pager-soak     two soaks of the pager, with a real Alertmanager and ntfy
+pager-soak     two soaks of the pager, with a real Prometheus, Alertmanager and ntfy
+aged           every operation on a cluster that is years old and busy, at two sizes
 siege          all attacks by hostile clients'
 SEEDS=10000
 SEEDS_PER_BATCH=1000
@@ -38,6 +39,7 @@ run_part() {
     fuzz) scripts/fuzz.sh 300 ;;
     drills) .ci/packages tests && run_drills ;;
     pager-soak) .ci/packages tests && cargo build --locked --profile dist && soak_pager "$1" 0 && soak_pager "$1" 1 ;;
+    aged) .ci/packages tests && cargo build --locked --profile dist && cargo run --locked --profile dist -p lab --bin measure -- aged ;;
     siege) cargo build --locked --profile dist && cargo run --locked --profile dist -p lab --bin measure -- siege ;;
     *) fail "the part $1 has no command" ;;
   esac

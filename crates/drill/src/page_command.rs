@@ -9,7 +9,7 @@ use crate::{Cluster, DrillError, wait_until};
 /// How many milliseconds the script runs: about as long as a request to a phone service takes.
 pub const RUN_MS: u64 = 200;
 /// The file in the cluster's directory to which each successful call appends a line.
-const CALLS_FILE: &str = "calls";
+pub const CALLS_FILE: &str = "calls";
 /// The file to which each failed call appends a byte.
 const FAILURES_FILE: &str = "failures";
 

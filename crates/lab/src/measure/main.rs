@@ -8,6 +8,7 @@
 //! The replicas run the program `$PLAINSONG`, by default `target/dist/plainsong`, which must have been built. All
 //! figures come from outside the replicas: clients, `/proc`, and the sizes of files.
 
+mod aged;
 mod cold;
 mod compare;
 mod crowds;
@@ -44,6 +45,8 @@ const ANSWER_WAIT: Duration = Duration::from_secs(60);
 
 #[derive(Parser)]
 enum What {
+    /// Every operation on a cluster that is years old and busy, at two sizes; fails when one needs too much, or makes others wait.
+    Aged(aged::Args),
     /// Whether some clients wait for the disk reads of others, while the state is not in memory.
     Cold(cold::Args),
     /// How long messages take at a steady rate, while three logs and three states share a disk.
@@ -96,6 +99,7 @@ fn main() -> anyhow::Result<()> {
     let what = What::parse();
     println!("load average before: {}", proc::load_average()?);
     match what {
+        What::Aged(args) => aged::run(&args),
         What::Cold(args) => cold::run(&args),
         What::Commits(args) => stores::commits(&args),
         What::Compare(args) => compare::run(&args),
