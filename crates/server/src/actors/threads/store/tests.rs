@@ -223,7 +223,7 @@ async fn a_purge_is_finished_without_further_entries_also_after_a_restart() {
         let me = opened.recovered.me;
         let mut all = entries(me, 1, MESSAGES);
         let origin = machine::Origin { member: me, boot: Boot(1), n: MESSAGES + 1 };
-        let body = Body::Command(machine::payload::encode(origin, &"bob#1|4".to_owned()).freeze());
+        let body = Body::Command(machine::payload::encode(origin, "bob#1|4").freeze());
         all.push(Entry { body, ..entry(me, MESSAGES + 1, "") });
         if is_restarted {
             opened.log.write(&[Batch { append: all[1..].to_vec(), ..Batch::default() }]).expect("it is written");
