@@ -316,3 +316,47 @@ fn any_event_of_aws_names_its_cause() {
         assert!(text.contains("job name: export\nstatus: FAILED\nstatus reason: Out of memory\n"), "{text}");
     }
 }
+
+#[test]
+fn news_that_is_no_outage_is_only_posted_and_similar_states_page() {
+    let sentry = |kind| {
+        let issue = json!({ "id": "7", "title": "Timeout", "status": "resolved" });
+        json!({ "action": "triggered", "data": { "issue": issue, "activity": { "type": kind } } })
+    };
+    let azure = |properties| {
+        let essentials = json!({ "alertId": "a7", "monitorCondition": "Fired", "alertTargetIDs": ["/vms/batch"] });
+        json!({ "data": { "essentials": essentials, "alertContext": { "properties": properties } } })
+    };
+    let machine = |status, cause| azure(json!({ "title": "Starting", "currentHealthStatus": status, "cause": cause }));
+    let service = |stage| azure(json!({ "trackingId": "t7", "title": "Maintenance", "stage": stage }));
+    let health = |status| {
+        let detail = json!({ "eventArn": "arn:7", "eventTypeCode": "AWS_RDS_LIFECYCLE", "statusCode": status });
+        json!({ "detail-type": "AWS Health Event", "source": "aws.health", "detail": detail })
+    };
+    let alarm = |change: &str, state| {
+        let detail = json!({ "alarmName": "cpu", "operation": "create", "state": { "value": state } });
+        json!({ "detail-type": format!("CloudWatch Alarm {change} Change"), "resources": ["arn:7"], "detail": detail })
+    };
+    let created = "The configuration of an alarm has changed: cpu\noperation: create";
+    for (sender, body, text) in [
+        ("sentry", sentry("seer_pr_created"), "Sentry's assistant has news about: Timeout\nactivity: seer_pr_created"),
+        ("azure", machine("Unknown", "UserInitiated"), "Starting (batch)\nstate: Unknown\ncause: UserInitiated"),
+        ("azure", service("Planned"), "Maintenance\nstate: Planned\ntracking id: t7"),
+        ("sns", health("upcoming"), "AWS_RDS_LIFECYCLE\nstate: upcoming"),
+        ("sns", alarm("Configuration", "INSUFFICIENT_DATA"), created),
+        ("sns", alarm("Configuration", "OK"), created),
+    ] {
+        let notice = read(sender, &body.to_string());
+        assert_eq!((change(&notice), &*messages(&notice, KeyPurpose::Page)), (None, text));
+    }
+    for (sender, body) in [
+        ("sentry", sentry("set_regression")),
+        ("azure", machine("Unknown", "PlatformInitiated")),
+        ("azure", machine("Unavailable", "UserInitiated")),
+        ("azure", service("InProgress")),
+        ("sns", health("postponed")),
+        ("sns", alarm("State", "INSUFFICIENT_DATA")),
+    ] {
+        assert_eq!(read(sender, &body.to_string()).reading, Reading::Alert, "{body}");
+    }
+}

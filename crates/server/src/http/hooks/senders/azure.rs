@@ -67,11 +67,25 @@ const SERVICE_HEALTH: Rule = Rule {
 };
 
 pub const RULES: &[Rule] = &[
+    // A machine's health is unknown while it starts. A user who stops it makes it `Unavailable`, which pages.
+    Rule {
+        when: &[
+            Is("/context/properties/currentHealthStatus", "Unknown"),
+            Is("/context/properties/cause", "UserInitiated"),
+        ],
+        reading: Reading::Message,
+        ..RESOURCE_HEALTH
+    },
     RESOURCE_HEALTH,
     Rule {
         when: &[Has("/context/properties/trackingId"), Is("/context/status", "Resolved")],
         reading: Reading::Recovery,
         state: "/context/status",
+        ..SERVICE_HEALTH
+    },
+    Rule {
+        when: &[Has("/context/properties/trackingId"), Is("/context/properties/stage", "Planned")],
+        reading: Reading::Message,
         ..SERVICE_HEALTH
     },
     SERVICE_HEALTH,

@@ -21,6 +21,14 @@ const CLOSED_ISSUE: Rule = Rule {
 /// device that had the error, and so orders nothing.
 pub const RULES: &[Rule] = &[
     Rule {
+        when: &[Has("/data/issue/id"), Begins("/data/activity/type", &["seer_"])],
+        reading: Reading::Message,
+        state: "",
+        heading: "Sentry's assistant has news about: ",
+        labels: &[("activity", "/data/activity/type")],
+        ..CLOSED_ISSUE
+    },
+    Rule {
         when: &[Has("/data/metric_alert/id")],
         id_prefix: "metric/",
         id: &["/data/metric_alert/id"],

@@ -51,6 +51,19 @@ const EVENT: Rule = Rule {
     ..ALERT
 };
 
+const HEALTH: Rule = Rule {
+    when: &[Is("/Content/source", "aws.health"), Has("/Content/detail/eventArn")],
+    id: &["/Content/detail/eventArn", "/Content/detail/affectedAccount"],
+    state: "/Content/detail/statusCode",
+    firing: &["open"],
+    resolved: &["closed"],
+    times: Times::Change("/Content/time"),
+    title: &["/Content/detail/eventTypeCode", "/Content/detail-type"],
+    description: &["/Content/detail/eventDescription/0/latestDescription"],
+    labels: EVENT.labels,
+    ..ALERT
+};
+
 /// No rule shows `UnsubscribeURL` or a subscription's ARN, with which anyone could end the subscription.
 pub const RULES: &[Rule] = &[
     Rule {
@@ -77,6 +90,20 @@ pub const RULES: &[Rule] = &[
         id: &["/Content/AWSAccountId", "/Content/Region", "/Content/AlarmName"],
         ..CLOUDWATCH
     },
+    // This repeats the alarm's state, which has not changed.
+    Rule {
+        when: &[Is("/Content/detail-type", "CloudWatch Alarm Configuration Change")],
+        reading: Reading::Message,
+        heading: "The configuration of an alarm has changed: ",
+        title: &["/Content/detail/alarmName"],
+        details: "",
+        labels: &[
+            ("operation", "/Content/detail/operation"),
+            ("region", "/Content/region"),
+            ("account", "/Content/account"),
+        ],
+        ..EVENT
+    },
     // An alarm through EventBridge has the same id as a direct one.
     Rule {
         when: &[Has("/Content/detail/alarmName"), Has("/Content/detail/state/value"), Has("/Content/resources/0")],
@@ -95,17 +122,11 @@ pub const RULES: &[Rule] = &[
         ..CLOUDWATCH
     },
     Rule {
-        when: &[Is("/Content/source", "aws.health"), Has("/Content/detail/eventArn")],
-        id: &["/Content/detail/eventArn", "/Content/detail/affectedAccount"],
-        state: "/Content/detail/statusCode",
-        firing: &["open"],
-        resolved: &["closed"],
-        times: Times::Change("/Content/time"),
-        title: &["/Content/detail/eventTypeCode", "/Content/detail-type"],
-        description: &["/Content/detail/eventDescription/0/latestDescription"],
-        labels: EVENT.labels,
-        ..ALERT
+        when: &[Is("/Content/source", "aws.health"), Is("/Content/detail/statusCode", "upcoming")],
+        reading: Reading::Message,
+        ..HEALTH
     },
+    HEALTH,
     EVENT,
     Rule {
         when: &[Is("/Type", "Notification"), Has("/Content")],
