@@ -6,13 +6,15 @@ use serde_json::Value;
 pub fn repair(text: &str) -> Option<String> {
     let mut json = String::new();
     let mut rest = text.trim();
+    let mut depth = 0;
     while let Some(char) = rest.chars().next() {
         rest = &rest[char.len_utf8()..];
         if char == '"' {
-            let end = string_end(rest, json.trim_end().ends_with(':'))?;
+            let end = string_end(rest, json.trim_end().ends_with(':'), depth > 1)?;
             json += &quote(&rest[..end]);
             rest = &rest[end + 1..];
         } else if char != ',' || !rest.trim_start().starts_with(['}', ']']) {
+            depth += i32::from(char == '{') - i32::from(char == '}');
             json.push(char);
         }
     }
@@ -20,12 +22,13 @@ pub fn repair(text: &str) -> Option<String> {
 }
 
 /// Finds the quote that ends a string. A template inserts any text into a field's value, so what follows the quote decides there.
-fn string_end(text: &str, is_value: bool) -> Option<usize> {
+fn string_end(text: &str, is_value: bool, is_nested: bool) -> Option<usize> {
     text.match_indices('"').map(|(at, _)| at).find(|at| {
         let is_escaped = text[..*at].bytes().rev().take_while(|byte| *byte == b'\\').count() % 2 == 1;
         let after = text[at + 1..].trim_start();
         let has_next_field = after.strip_prefix(',').is_some_and(|next| next.trim_start().starts_with(['"', '}']));
-        if is_value { has_next_field || after == "}" || !is_escaped && after.starts_with('}') } else { !is_escaped }
+        let ends_object = after == "}" || is_nested && !is_escaped && after.starts_with('}');
+        if is_value { has_next_field || ends_object } else { !is_escaped }
     })
 }
 
@@ -55,11 +58,13 @@ mod tests {
             "\u{1b}[0m",
             r"\ud83d",
             "a,}",
+            r#"[BODY] ({"status":"DOWN"}) == {"status":"UP"}"#,
         ] {
-            let repaired =
-                repair(&format!(r#"{{"a": "{text}", "b": [1, "\u00e4",], "c": {{"d": 1,}}, "e": "{text}"}}"#));
+            let repaired = repair(&format!(
+                r#"{{"a": "{text}", "b": [1, "\u00e4",], "c": {{"d": "1"}}, "f": {{"d": 1,}}, "e": "{text}"}}"#
+            ));
             let value: Value = serde_json::from_str(&repaired.expect(text)).expect("it is valid");
-            assert_eq!(value, json!({ "a": text, "b": [1, "ä"], "c": { "d": 1 }, "e": text }));
+            assert_eq!(value, json!({ "a": text, "b": [1, "ä"], "c": { "d": "1" }, "f": { "d": 1 }, "e": text }));
         }
     }
 
