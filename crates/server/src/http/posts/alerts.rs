@@ -61,6 +61,9 @@ struct Notification {
     /// The identifier of the alerts' group. Other senders may use the name for something that is not a string.
     #[serde(default)]
     group_key: Value,
+    /// The labels by which the alerts are grouped.
+    #[serde(default)]
+    group_labels: Value,
     /// The status of the group. Alertmanager computes it only from the alerts that it has not left out.
     #[serde(default)]
     status: Value,

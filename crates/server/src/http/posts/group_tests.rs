@@ -89,6 +89,18 @@ fn a_title_has_the_name_the_summary_and_what_tells_the_alert_apart() {
 }
 
 #[test]
+fn an_alert_that_is_not_grouped_also_names_its_part_of_the_host() {
+    let labels = json!({ "alertname": "DiskFull", "instance": "db1", "job": "node", "mountpoint": "/var" });
+    for (grouped_by, title) in
+        [(&labels, "DiskFull (/var, db1)"), (&json!({ "alertname": "DiskFull" }), "DiskFull (db1)")]
+    {
+        let body = json!({ "groupLabels": grouped_by, "alerts": [{ "status": "firing", "labels": labels }] });
+        let (_, group) = read(body.to_string().as_bytes(), 8_000).expect("it is a notification");
+        assert_eq!(group.alerts.alerts[0].title, title);
+    }
+}
+
+#[test]
 fn only_the_labels_make_an_identity() {
     let identity = |alert: Value| group(&[alert]).alerts.alerts[0].identity;
     let changed =

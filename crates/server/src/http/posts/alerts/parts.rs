@@ -11,6 +11,20 @@ use crate::text::one_line;
 
 /// The labels that usually say what an alert is about, the most telling first.
 const SUBJECT_LABELS: [&str; 6] = ["pod", "host", "hostname", "node", "instance", "service"];
+/// The labels that usually tell apart the alerts of one subject. Exporters such as kube-state-metrics are the subject of all their alerts.
+const PART_LABELS: [&str; 11] = [
+    "mountpoint",
+    "device",
+    "persistentvolumeclaim",
+    "deployment",
+    "statefulset",
+    "daemonset",
+    "job_name",
+    "queue",
+    "topic",
+    "datname",
+    "name",
+];
 /// The number of labels whose values can tell alerts apart in a title.
 const TITLE_LABELS_MAX: usize = 2;
 
@@ -34,8 +48,25 @@ impl Notification {
         sorted.truncate(GROUP_ALERTS_MAX);
         let shared = self.shared_labels();
         let heading = self.heading();
-        let shared = (self.alerts.len() > 1).then_some(&shared[..]);
-        AlertList::new(sorted.into_iter().map(|alert| alert.read(&heading, shared)), unlisted as u64)
+        let read = |alert: &SentAlert| alert.read(&heading, &self.subjects_of(alert, &shared));
+        AlertList::new(sorted.into_iter().map(read), unlisted as u64)
+    }
+
+    /// Returns the values of the labels that tell an alert from others with its name. `shared` has the labels of the whole group.
+    fn subjects_of<'a>(&self, alert: &'a SentAlert, shared: &[(&str, &str)]) -> Vec<&'a str> {
+        if self.alerts.len() > 1 {
+            let position = |name: &str| SUBJECT_LABELS.iter().position(|subject| *subject == name);
+            let mut own = Vec::from_iter(
+                alert.labels().filter(|label| shared.binary_search(label).is_err() && label.0 != "severity"),
+            );
+            own.sort_by_key(|(name, _)| position(name).unwrap_or(usize::MAX));
+            return own.into_iter().take(TITLE_LABELS_MAX).map(|(_, value)| value).collect();
+        }
+        let first_of = |names: &[&str]| names.iter().find_map(|name| alert.labels.get(*name)).map(String::as_str);
+        // With `group_by: ['...']`, the other alerts come in notifications of their own.
+        let is_ungrouped = alert.labels().all(|(name, _)| self.group_labels.get(name).is_some());
+        let part = first_of(&PART_LABELS).filter(|_| is_ungrouped);
+        part.into_iter().chain(first_of(&SUBJECT_LABELS)).collect()
     }
 }
 
@@ -45,8 +76,8 @@ impl SentAlert {
         labels.filter_map(|(_, value)| Severity::new(value)).max_by_key(Severity::rank)
     }
 
-    /// `heading` is what an operator wrote in Grafana, and `shared` has the labels of the whole group, if there are other alerts.
-    fn read(&self, heading: &str, shared: Option<&[(&str, &str)]>) -> Alert {
+    /// `heading` is what an operator wrote in Grafana, and `subjects` end the title.
+    fn read(&self, heading: &str, subjects: &[&str]) -> Alert {
         let annotation = |key: &str| self.annotations.get(key).map_or("", |text| text.trim());
         let name = self.labels.get("alertname").map_or("", String::as_str);
         let texts = [
@@ -57,7 +88,7 @@ impl SentAlert {
             annotation("message"),
         ];
         let summary = texts.iter().find_map(|text| text.lines().next()).unwrap_or_default();
-        let title = self.title(name, summary.trim_end_matches('.'), shared);
+        let title = Self::title(name, summary.trim_end_matches('.'), subjects);
         let lines =
             texts.iter().flat_map(|text| text.lines()).filter(|line| !title.contains(line.trim_end_matches('.')));
         let mut alert = Alert {
@@ -93,27 +124,19 @@ impl SentAlert {
     }
 
     /// Returns `Name: summary (subject)`, without the parts that the summary has already.
-    fn title(&self, name: &str, summary: &str, shared: Option<&[(&str, &str)]>) -> String {
+    fn title(name: &str, summary: &str, subjects: &[&str]) -> String {
         let title = match summary {
             "" => name.to_owned(),
             _ if name.is_empty() || repeats(summary, name) => summary.to_owned(),
             _ => format!("{name}: {summary}"),
         };
-        let position = |name: &str| SUBJECT_LABELS.iter().position(|subject| *subject == name);
-        let mut subjects = Vec::from_iter(self.labels().filter(|label| match shared {
-            Some(shared) => shared.binary_search(label).is_err() && label.0 != "severity",
-            None => position(label.0).is_some(),
-        }));
-        subjects.sort_by_key(|(name, _)| position(name).unwrap_or(usize::MAX));
-        subjects.truncate(if shared.is_some() { TITLE_LABELS_MAX } else { 1 });
         let title = one_line(&title);
         let beginning = shorten(&title, ALERT_TITLE_BYTES_MAX - ALERT_NAME_BYTES_MAX - " ()".len());
         let is_named = |value: &&str| {
             let host = value.rsplit_once(':').filter(|(_, port)| port.parse::<u16>().is_ok());
             beginning.contains(host.map_or(*value, |(host, _)| host))
         };
-        let subject =
-            Vec::from_iter(subjects.iter().map(|(_, value)| *value).filter(|value| !is_named(value))).join(", ");
+        let subject = Vec::from_iter(subjects.iter().copied().filter(|value| !is_named(value))).join(", ");
         if subject.is_empty() {
             shorten(&title, ALERT_TITLE_BYTES_MAX)
         } else {
