@@ -1,6 +1,6 @@
 //! A real Prometheus and a real Alertmanager with the manual's recipe: an alert that fires has an incident.
 
-mod programs;
+pub mod programs;
 
 use drill::{Cluster, recipes, wait_until};
 use rustix::process::Signal;
@@ -29,7 +29,7 @@ impl Pager {
 
     /// Returns the recipe for this cluster and a new key of `program`, with a shorter interval.
     fn recipe(&mut self, program: &str) -> String {
-        let mut config = recipes::ALERTMANAGER_ROUTE.replace("10s", "1s") + recipes::WEBHOOK_RECEIVER;
+        let mut config = recipes::ALERTMANAGER.text().replace("10s", "1s");
         for id in self.cluster.ids() {
             config = config
                 .replace(&format!("https://host{id}.chat.example"), &format!("http://{}", web(&self.cluster, id)));
@@ -85,7 +85,8 @@ fn an_alert_that_fires_again_after_a_gap_pages_again() {
 fn an_incident_stays_open_when_max_alerts_hides_the_firing_alert() {
     let _turn = together();
     let mut pager = Pager::start();
-    let config = pager.recipe("alertmanager").replace("- url:", "- max_alerts: 1\n        url:");
+    let grouped = pager.recipe("alertmanager").replace("['...']", "[alertname]");
+    let config = grouped.replace("- url:", "- max_alerts: 1\n        url:");
     let alertmanager = Alertmanager::start(&config);
     let prometheus = Prometheus::start(&[&alertmanager], "1m");
     prometheus.set_firing(&["db1", "db2"]);
@@ -134,7 +135,7 @@ fn two_installations_with_their_own_accounts_keep_their_own_incidents() {
     let mut pager = Pager::start();
     let [eu, us] = ["alertmanager-eu", "alertmanager-us"].map(|program| Alertmanager::start(&pager.recipe(program)));
     let [prometheus_eu, prometheus_us] = [&eu, &us].map(|alertmanager| Prometheus::start(&[alertmanager], "1m"));
-    prometheus_us.set_firing(&["db2"]);
+    prometheus_us.set_firing(&["db1"]);
     let incidents_us = pager.incidents_after(&us, 1);
     prometheus_eu.set_firing(&["db1"]);
     assert_eq!(pager.incidents_after(&eu, 1).len(), 2);

@@ -89,13 +89,3 @@ fn another_site_sends_a_page_that_fails_on_the_leader() {
 fn the_recipes_deliver_once_and_promptly_while_any_site_is_dark() {
     assert_passes("distant_senders");
 }
-
-#[test]
-fn the_manual_has_the_recipes_that_the_drill_runs() {
-    let pages = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/integrations")).expect("it exists");
-    let manual: String =
-        pages.map(|page| std::fs::read_to_string(page.expect("it is listed").path()).expect("it is text")).collect();
-    for recipe in drill::recipes::ALL {
-        assert!(manual.contains(recipe), "crates/drill/src/recipes.rs differs from the manual:\n{recipe}");
-    }
-}

@@ -1,142 +1,89 @@
-//! The recipes of docs/integrations that a drill runs. A test checks that those pages contain them word for word.
+//! The recipes of docs/integrations, for the drills, tests and measurements that run them. They are read from the manual itself.
 
-/// The route of an Alertmanager that pages.
-pub const ALERTMANAGER_ROUTE: &str = "route:
-  receiver: oncall
-  group_by: [alertname]
-  group_wait: 1s
-  group_interval: 10s
-";
+const README: &str = include_str!("../../../docs/integrations/README.md");
+const ALERTMANAGER_PAGE: &str = include_str!("../../../docs/integrations/alertmanager.md");
+const HOSTED_MONITORS: &str = include_str!("../../../docs/integrations/hosted-monitors.md");
+const JOBS: &str = include_str!("../../../docs/integrations/jobs.md");
+const SCRIPTS: &str = include_str!("../../../docs/integrations/scripts.md");
+const SLACK_WEBHOOKS: &str = include_str!("../../../docs/integrations/slack-webhooks.md");
 
-/// Its receiver.
-pub const WEBHOOK_RECEIVER: &str = "receivers:
-  - name: oncall
-    webhook_configs:
-      - url: https://host1.chat.example/rooms/ops/incidents?alertmanager
-        http_config: &key { authorization: { credentials: PAGE_KEY } }
-      - url: https://host2.chat.example/rooms/ops/incidents?alertmanager
-        http_config: *key
-      - url: https://host3.chat.example/rooms/ops/incidents?alertmanager
-        http_config: *key
-";
+/// The first code block of a page that contains a text.
+#[derive(Clone, Copy)]
+pub struct Recipe(pub &'static str, pub &'static str);
 
-/// The same receiver with PagerDuty's API.
-pub const PAGERDUTY_RECEIVER: &str = "receivers:
-  - name: oncall
-    pagerduty_configs:
-      - url: https://host1.chat.example/v2/enqueue
-        routing_key: PAGE_KEY
-      - url: https://host2.chat.example/v2/enqueue
-        routing_key: PAGE_KEY
-      - url: https://host3.chat.example/v2/enqueue
-        routing_key: PAGE_KEY
-";
+impl Recipe {
+    /// Returns the lines of the block.
+    ///
+    /// # Panics
+    /// If the page has no such block.
+    pub fn text(self) -> &'static str {
+        let Self(page, part) = self;
+        let mut blocks = page.split("```").skip(1).step_by(2).filter_map(|block| Some(block.split_once('\n')?.1));
+        blocks.find(|block| block.contains(part)).unwrap_or_else(|| panic!("no recipe contains {part}"))
+    }
 
-/// The route for an alert that always fires.
-pub const WATCHDOG_ROUTE: &str = "  routes:
-    - matchers: [alertname = Watchdog]
-      receiver: watchdog
-      repeat_interval: 1m
-";
+    /// Returns the command of a crontab entry.
+    pub fn command(self) -> &'static str {
+        self.text().splitn(6, ' ').last().unwrap_or_default()
+    }
 
-/// The receiver that turns that alert into a heartbeat.
-pub const WATCHDOG_RECEIVER: &str = "  - name: watchdog
-    webhook_configs:
-      - url: https://host1.chat.example/ping/PAGE_KEY/prometheus-eu?timeout=5m
-        send_resolved: false
-      - url: https://host2.chat.example/ping/PAGE_KEY/prometheus-eu?timeout=5m
-        send_resolved: false
-      - url: https://host3.chat.example/ping/PAGE_KEY/prometheus-eu?timeout=5m
-        send_resolved: false
-";
+    /// Returns the first URL in the block.
+    pub fn url(self) -> &'static str {
+        self.text().split_whitespace().find(|word| word.contains("://")).unwrap_or_default()
+    }
+}
 
-/// The config of an Alertmanager that posts messages.
-pub const ALERTMANAGER_MESSAGES: &str = "route:
-  receiver: ops
-  group_by: [alertname]
-  group_wait: 1s
-  group_interval: 10s
-receivers:
-  - name: ops
-    webhook_configs:
-      - url: https://host1.chat.example/rooms/ops?alertmanager
-        http_config: &key { authorization: { credentials: POST_KEY } }
-      - url: https://host2.chat.example/rooms/ops?alertmanager
-        http_config: *key
-      - url: https://host3.chat.example/rooms/ops?alertmanager
-        http_config: *key
-";
-
-/// A job reports that it ran.
-pub const JOB_REPORT: &str =
-    "curl -fsS -m 10 --retry 5 --retry-all-errors -o /dev/null 'https://chat.example/ping/PAGE_KEY/backup?timeout=25h'
-";
-
-/// A job reports its exit status and its output.
-pub const JOB_STATUS: &str = r#"printf '%s' "$output" | curl -fsS -m 10 --retry 5 --retry-all-errors -o /dev/null --data-binary @- \
-  "https://chat.example/ping/PAGE_KEY/backup/$status?timeout=25h"
-"#;
-
-/// A script triggers an incident.
-pub const SCRIPT_TRIGGER: &str = r#"for host in host1 host2 host3 host1 host2 host3; do
-  curl -fsS -m 8 -d 'disk 3 is full' "https://$host.chat.example/rooms/ops/incidents?dedup=db1&key=PAGE_KEY" && break
-done
-"#;
-
-/// A script posts a message.
-pub const SCRIPT_MESSAGE: &str = r#"curl --fail-with-body -m 10 --retry 5 --retry-all-errors -H "Idempotency-Key: $(cat /proc/sys/kernel/random/uuid)" \
-  -d 'disk 3 is full' 'https://chat.example/rooms/ops?key=POST_KEY'
-"#;
-
+/// The config of an Alertmanager that pages.
+pub const ALERTMANAGER: Recipe = Recipe(ALERTMANAGER_PAGE, "incidents?alertmanager");
+/// The config of one that posts messages.
+pub const ALERTMANAGER_MESSAGES: Recipe = Recipe(ALERTMANAGER_PAGE, "POST_KEY");
 /// The config of nginx for programs that try one URL once.
-pub const FAILOVER_PROXY: &str = "upstream plainsong_hosts {
-  server host1.chat.example:443 max_fails=0;
-  server host2.chat.example:443 max_fails=0;
-  server host3.chat.example:443 max_fails=0;
+pub const FAILOVER_PROXY: Recipe = Recipe(README, "listen 127.0.0.1:8480");
+/// A crontab entry that reports the exit status of `backup.sh`.
+pub const CRON_JOB: Recipe = Recipe(JOBS, "0 3 * * *");
+/// A script that also reports its output.
+pub const JOB_WITH_OUTPUT: Recipe = Recipe(JOBS, "output=");
+/// The config of borgmatic, which appends `/fail` to its URL after an error.
+pub const BORGMATIC: Recipe = Recipe(JOBS, "ping_url");
+/// A script that triggers an incident.
+pub const SCRIPT_TRIGGER: Recipe = Recipe(SCRIPTS, "/incidents");
+/// A script that resolves it.
+pub const SCRIPT_RESOLVE: Recipe = Recipe(SCRIPTS, "/v2/enqueue");
+/// A script that posts a message.
+pub const SCRIPT_MESSAGE: Recipe = Recipe(SCRIPTS, "POST_KEY");
+/// The URL of a Slack webhook through the failover proxy.
+pub const SLACK_WEBHOOK: Recipe = Recipe(SLACK_WEBHOOKS, "?slack");
+/// The command with which Apprise pages.
+pub const APPRISE: Recipe = Recipe(HOSTED_MONITORS, "apprise ");
+/// The config of Gatus.
+pub const GATUS: Recipe = Recipe(HOSTED_MONITORS, "alerting:");
+/// The body of a firing alert for the hook `json`.
+pub const JSON_ALERT: Recipe = Recipe(HOSTED_MONITORS, r#""state": "alerting""#);
+
+/// Returns the URL of PagerDuty's API through the failover proxy.
+pub fn pagerduty_url() -> &'static str {
+    README.split('`').find(|code| code.ends_with("/v2/enqueue")).unwrap_or_default()
 }
-server {
-  listen 127.0.0.1:8480;
-  access_log off;
-  error_log stderr emerg;
-  location / {
-    proxy_pass https://plainsong_hosts;
-    proxy_set_header Host chat.example;
-    proxy_set_header Idempotency-Key $request_id;
-    proxy_connect_timeout 2s;
-    proxy_read_timeout 6s;
-    proxy_next_upstream error timeout http_503 http_504 non_idempotent;
-    proxy_ssl_name chat.example;
-    proxy_ssl_server_name on;
-    proxy_ssl_verify on;
-    proxy_ssl_verify_depth 3;
-    proxy_ssl_trusted_certificate /etc/ssl/certs/ca-certificates.crt;
-  }
+
+/// Returns the config of an Alertmanager that pages through PagerDuty's API.
+pub fn alertmanager_as_pagerduty() -> String {
+    let config = ALERTMANAGER.text();
+    let before_receiver = &config[..config.find("  - name: oncall").unwrap_or_default()];
+    [before_receiver, Recipe(ALERTMANAGER_PAGE, "pagerduty_configs").text()].concat()
 }
-";
 
-/// The URL of a Slack webhook through that proxy.
-pub const SLACK_URL: &str = "http://127.0.0.1:8480/rooms/ops?slack&key=POST_KEY";
+/// Returns the config of an Alertmanager that pages, and turns the alert `Watchdog` into a heartbeat.
+pub fn alertmanager_with_watchdog() -> String {
+    alertmanager_with("alertname = Watchdog", Recipe(ALERTMANAGER_PAGE, "name: watchdog").text())
+}
 
-/// The URL of PagerDuty's API through that proxy.
-pub const PAGERDUTY_URL: &str = "http://127.0.0.1:8480/v2/enqueue";
+/// Returns the config of an Alertmanager that pages, but posts warnings as messages.
+pub fn alertmanager_with_warnings_as_messages() -> String {
+    alertmanager_with("severity =~", ALERTMANAGER_MESSAGES.text().split("receivers:\n").last().unwrap_or_default())
+}
 
-/// The URL for borgmatic, which appends `/fail` to it after an error.
-pub const BORGMATIC_URL: &str = "http://127.0.0.1:8480/ping/PAGE_KEY/backup?timeout=25h";
-
-/// All of the above.
-pub const ALL: &[&str] = &[
-    ALERTMANAGER_ROUTE,
-    WEBHOOK_RECEIVER,
-    PAGERDUTY_RECEIVER,
-    WATCHDOG_ROUTE,
-    WATCHDOG_RECEIVER,
-    ALERTMANAGER_MESSAGES,
-    JOB_REPORT,
-    JOB_STATUS,
-    SCRIPT_TRIGGER,
-    SCRIPT_MESSAGE,
-    FAILOVER_PROXY,
-    SLACK_URL,
-    PAGERDUTY_URL,
-    BORGMATIC_URL,
-];
+/// Adds a receiver to the config that pages, and puts the route that has `matcher` first.
+fn alertmanager_with(matcher: &'static str, receiver: &str) -> String {
+    let route = Recipe(ALERTMANAGER_PAGE, matcher).text();
+    ALERTMANAGER.text().replace("  routes:\n", &format!("  routes:\n{route}")) + receiver
+}

@@ -84,7 +84,7 @@ function gatus(setup) {
     method: POST
     body: |
       {"alert_uid": "[ENDPOINT_GROUP]/[ENDPOINT_NAME]/[ALERT_DESCRIPTION]", "state": "[ALERT_TRIGGERED_OR_RESOLVED]",
-       "title": "[ENDPOINT_NAME]", "message": "[ALERT_DESCRIPTION] [RESULT_ERRORS]"}`;
+       "title": "[ENDPOINT_GROUP] [ENDPOINT_NAME]", "message": "[ALERT_DESCRIPTION] [RESULT_CONDITIONS] [RESULT_ERRORS]"}`;
   const instruction = 'Put this into config.yaml. Give each endpoint an alert with “type: custom” and “send-on-resolved: true”.';
   return [{ instruction, label: 'Configuration', text }, ...proxy];
 }
@@ -92,10 +92,14 @@ function gatus(setup) {
 /** @param {Setup} setup @returns {Step[]} */
 function zabbix(setup) {
   return [
-    { instruction: 'Clone the media type PagerDuty, and set its parameter “token” to this.', label: 'Token', text: setup.key },
-    ...singleUrl(setup, 'In its script, replace the URL of PagerDuty with this one.', '/v2/enqueue'),
+    ...singleUrl(setup, 'Clone the media type PagerDuty. In its script, replace the URL of PagerDuty with this one.', '/v2/enqueue'),
     { instruction: 'Enable the media type, and set the global macro {$ZABBIX.URL} to the address of your Zabbix.' },
-    { instruction: 'Give a user this media type, with any text in “Send to”, and notify that user of problems and recoveries.' },
+    {
+      instruction: 'Give a user this media type, with this in “Send to”, and notify that user of problems and recoveries.',
+      label: 'Token',
+      text: setup.key,
+    },
+    { instruction: 'If the media type has a parameter “token”, as before Zabbix 7.4, set that to the same.' },
   ];
 }
 

@@ -1,5 +1,6 @@
 // @ts-check
-// The recipes that connect programs to a room. docs/integrations explains how they get past a host that is down. Pure.
+// The recipes that connect programs to a room. docs/integrations explains how they get past a host that is down, and
+// tests/browser/recipes.test.mjs checks that it has the same ones. Pure.
 
 import { hashOf } from '../connection/wire.js';
 import { HOOK_KINDS } from './hook-recipes.js';
@@ -36,22 +37,40 @@ function curlLoop(hosts, args) {
   return [`for host in ${list}; do`, `  curl -fsS -m 8 ${args} && break;`, 'done'];
 }
 
+/** Returns such a loop whose attempts share a new idempotency key. @param {string[]} hosts @param {string} args */
+function keyedCurlLoop(hosts, args) {
+  return ['id=$(od -An -N16 -tx1 /dev/urandom | tr -d " ")', ...curlLoop(hosts, `-H "Idempotency-Key: $id" ${args}`)];
+}
+
+/** The end of the route of an Alertmanager that pages, and the first of its receivers. */
+const PAGING_ROUTES = `  routes:
+    - matchers: [alertname = InfoInhibitor]
+      receiver: nobody
+    # This route pages for all other alerts, so keep it last.
+    - receiver: oncall
+      group_by: ['...']
+      repeat_interval: 5m
+receivers:
+  - name: nobody`;
+
 /** @param {Setup} setup @returns {Step[]} */
 function alertmanager(setup) {
-  const receiver = setup.purpose === 'page' ? 'oncall' : 'chat';
+  const pages = setup.purpose === 'page';
+  const receiver = pages ? 'oncall' : 'ops';
   const entries = setup.hosts.map(
-    (host) => `
+    (host, at) => `
       - url: ${host}${alertPath(setup)}
-        http_config: { authorization: { credentials: '${setup.key}' } }`,
+        http_config: ${at ? '*key' : `&key { authorization: { credentials: '${setup.key}' } }`}`,
   );
   const text = `route:
   receiver: ${receiver}
   group_by: [alertname]
   group_wait: 1s
   group_interval: 10s
-receivers:
+${pages ? PAGING_ROUTES : 'receivers:'}
   - name: ${receiver}
     webhook_configs:${entries.join('')}`;
+  const inhibition = 'Do not let inhibit_rules hold back an alert that pages, because Alertmanager would not send its recovery.';
   const test = 'amtool --alertmanager.url=http://127.0.0.1:9093 alert add alertname=Test';
   return [
     {
@@ -59,6 +78,7 @@ receivers:
       label: 'Configuration',
       text,
     },
+    ...(pages ? [{ instruction: inhibition }] : []),
     { instruction: 'To send a test alert, run this on its machine.', label: 'Test command', text: test },
   ];
 }
@@ -67,15 +87,16 @@ receivers:
 function grafana(setup) {
   const first = 'Create a contact point, and add an integration of type Webhook with this URL.';
   const further = 'Add another Webhook to the same contact point, for the next host.';
+  const policy =
+    'Add a child policy for it, and set “Group by” to ..., “Group wait” to 1s, “Group interval” to 10s, and “Repeat interval” to 5m.';
   return [
     ...setup.hosts.map((host, at) => ({
       instruction: at ? further : first,
       label: `URL ${at + 1}`,
       text: `${host}${alertPath(setup)}&key=${setup.key}`,
     })),
-    {
-      instruction: 'Leave “Disable resolved message” off. In the notification policy, set “Group wait” to 1s and “Group interval” to 10s.',
-    },
+    { instruction: 'Leave “Disable resolved message” off.' },
+    ...(setup.purpose === 'page' ? [{ instruction: policy }] : []),
   ];
 }
 
@@ -122,12 +143,11 @@ function cronJob({ hosts, key, name }) {
 /** @param {Setup} setup @returns {Step[]} */
 function curl({ hosts, room, key, purpose }) {
   if (purpose === 'post') {
-    const loop = curlLoop(hosts, `-H "Idempotency-Key: $id" -d 'disk 3 is full' "$host${roomPath(room)}?key=${key}"`);
-    const text = ['id=$(od -An -N16 -tx1 /dev/urandom | tr -d " ")', ...loop].join('\n');
+    const text = keyedCurlLoop(hosts, `-d 'disk 3 is full' "$host${roomPath(room)}?key=${key}"`).join('\n');
     return [{ instruction: 'This sends a message. It is stored once, however many hosts have to be tried.', label: 'Command', text }];
   }
   const trigger = curlLoop(hosts, `-d 'disk 3 is full' "$host${roomPath(room)}/incidents?dedup=db1&key=${key}"`);
-  const resolve = curlLoop(hosts, `-d '{"routing_key":"${key}","event_action":"resolve","dedup_key":"db1"}' "$host/v2/enqueue"`);
+  const resolve = keyedCurlLoop(hosts, `-d '{"routing_key":"${key}","event_action":"resolve","dedup_key":"db1"}' "$host/v2/enqueue"`);
   return [
     {
       instruction: 'This pages whoever is on call. All alerts with the same dedup, here db1, make one incident.',

@@ -12,14 +12,19 @@ function failoverProxy(hosts) {
     const next = at + 1 < hosts.length ? ` error_page 502 503 504 = @host${at + 2};` : '';
     return `  location ${at ? `@host${at + 1}` : '/'} { proxy_pass ${host};${next} }`;
   });
-  return `server {
+  return `map $http_idempotency_key $plainsong_failover_key {
+  '' $request_id;
+  default $http_idempotency_key;
+}
+server {
   listen ${PROXY};
   access_log off;
   error_log stderr emerg;
   recursive_error_pages on;
   proxy_intercept_errors on;
-  proxy_set_header Idempotency-Key $request_id;
+  proxy_set_header Idempotency-Key $plainsong_failover_key;
   proxy_connect_timeout 2s;
+  proxy_send_timeout 6s;
   proxy_read_timeout 6s;
   proxy_ssl_server_name on;
   proxy_ssl_verify on;

@@ -32,12 +32,10 @@ impl Delivery {
 
 /// Returns the port and the config of each Alertmanager.
 pub fn alertmanagers() -> [(u16, String); 3] {
-    let webhook =
-        [recipes::ALERTMANAGER_ROUTE, recipes::WATCHDOG_ROUTE, recipes::WEBHOOK_RECEIVER, recipes::WATCHDOG_RECEIVER];
     [
-        (WEBHOOK, webhook.concat()),
-        (PAGERDUTY, [recipes::ALERTMANAGER_ROUTE, recipes::PAGERDUTY_RECEIVER].concat()),
-        (MESSAGES, recipes::ALERTMANAGER_MESSAGES.to_owned()),
+        (WEBHOOK, recipes::alertmanager_with_watchdog()),
+        (PAGERDUTY, recipes::alertmanager_as_pagerduty()),
+        (MESSAGES, recipes::ALERTMANAGER_MESSAGES.text().to_owned()),
     ]
 }
 
@@ -45,29 +43,35 @@ pub fn alertmanagers() -> [(u16, String); 3] {
 pub fn plan(dark: u16) -> Vec<Vec<Delivery>> {
     let marker = |name: &str| format!("{name}_{dark}");
     let alert = |name, listing, port| Delivery::new(marker(name), listing, &fire(port, &marker(name), "db1"), &[]);
-    let failed_job = format!("output='no space'; status=3; {}", recipes::JOB_STATUS);
+    let good_job = recipes::CRON_JOB.command().replace("backup.sh", "true");
+    let failed_job = recipes::JOB_WITH_OUTPUT.text().replace("backup.sh", "echo 'no space'; false");
     let event =
         r#"{"routing_key":"PAGE_KEY","event_action":"trigger","dedup_key":"TEXT","payload":{"summary":"TEXT"}}"#;
     let mut lists = vec![
-        // The group's second alert comes while Alertmanager is still trying to post the first to the dark host.
+        // The second alert comes while Alertmanager is still trying to post the first to the dark host.
         vec![
             alert("webhook", INCIDENTS, WEBHOOK),
             Delivery::new(marker("next_alert"), HISTORY, &fire(WEBHOOK, &marker("webhook"), "TEXT"), &["TEXT"]),
         ],
         vec![alert("pagerduty", INCIDENTS, PAGERDUTY)],
         vec![alert("warning", HISTORY, MESSAGES)],
-        vec![Delivery::new(marker("job_report"), HEARTBEATS, recipes::JOB_REPORT, &["backup"])],
+        vec![Delivery::new(marker("job_report"), HEARTBEATS, &good_job, &["backup"])],
         vec![Delivery::new(marker("job_status"), INCIDENTS, &failed_job, &["backup"])],
-        vec![Delivery::new(marker("trigger"), INCIDENTS, recipes::SCRIPT_TRIGGER, &["disk 3", "db1"])],
-        vec![Delivery::new(marker("message"), HISTORY, recipes::SCRIPT_MESSAGE, &["disk 3"])],
+        vec![Delivery::new(marker("trigger"), INCIDENTS, recipes::SCRIPT_TRIGGER.text(), &["disk 3", "db1"])],
+        vec![Delivery::new(marker("message"), HISTORY, recipes::SCRIPT_MESSAGE.text(), &["disk 3"])],
         // The proxy uses the hosts in turn, so one of these three begins with the dark one.
         vec![
-            Delivery::new(marker("proxy_event"), INCIDENTS, &post(recipes::PAGERDUTY_URL, event), &["TEXT"]),
-            Delivery::new(marker("proxy_slack"), HISTORY, &post(recipes::SLACK_URL, r#"{"text":"TEXT"}"#), &["TEXT"]),
+            Delivery::new(marker("proxy_event"), INCIDENTS, &post(recipes::pagerduty_url(), event), &["TEXT"]),
+            Delivery::new(
+                marker("proxy_slack"),
+                HISTORY,
+                &post(recipes::SLACK_WEBHOOK.url(), r#"{"text":"TEXT"}"#),
+                &["TEXT"],
+            ),
             Delivery::new(
                 marker("proxy_ping"),
                 INCIDENTS,
-                &post(&format!("{}/fail", recipes::BORGMATIC_URL), "no space"),
+                &post(&format!("{}/fail", recipes::BORGMATIC.url()), "no space"),
                 &["backup"],
             ),
         ],

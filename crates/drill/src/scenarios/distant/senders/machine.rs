@@ -69,7 +69,7 @@ impl Machine {
     /// Starts nginx as the failover proxy.
     pub fn start_proxy(&mut self) -> Result<(), DrillError> {
         const PORT: u16 = 8480;
-        let recipe = recipes::FAILOVER_PROXY.replace("/etc/ssl/certs/ca-certificates.crt", CERTIFICATE);
+        let recipe = recipes::FAILOVER_PROXY.text().replace("/etc/ssl/certs/ca-certificates.crt", CERTIFICATE);
         let paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map(|kind| format!("{kind}_temp_path nginx;"));
         let config = format!(
             "user root; daemon off; master_process off; pid nginx.pid; events {{}} http {{ access_log off; {} {recipe} }}",
