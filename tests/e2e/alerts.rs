@@ -75,7 +75,7 @@ impl Alertmanager {
     }
 
     /// Hands over a JSON list of alerts, as Prometheus does.
-    fn receive(&self, alerts: &str) {
+    pub fn receive(&self, alerts: &str) {
         assert_eq!(post(self.address, "/api/v2/alerts", "Content-Type: application/json\r\n", alerts).0, 200);
     }
 

@@ -54,6 +54,7 @@ mod processes;
 mod profiles;
 mod prometheus;
 mod proxy;
+mod recipes;
 mod released;
 #[path = "../released/programs.rs"]
 mod released_programs;

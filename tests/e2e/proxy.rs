@@ -1,61 +1,167 @@
-//! A real nginx in front of the web ports, with the config of docs/hosting/proxy.md.
+//! A real nginx in front of the web ports, with the manual's configs.
 
 use std::collections::BTreeSet;
 use std::fs;
+use std::io::Write as _;
+use std::net::{SocketAddr, TcpStream};
 use std::process::Command;
 
-use drill::{free_ports, wait_until};
+use drill::recipes::{FAILOVER_PROXY, Recipe};
+use drill::{Cluster, free_ports, wait_until};
 
 use crate::harness::{Killed, PATIENCE, together, with_web_ports};
 use crate::oncall_http::Team;
-use crate::web::{Page, get, post, web};
+use crate::web::{Page, get, http, post, web};
 
-const PAGE: &str = include_str!("../../docs/hosting/proxy.md");
-/// The site on the page.
+const RECIPE: Recipe = Recipe(include_str!("../../docs/hosting/proxy.md"), "listen 443");
+/// The site in the recipe.
 const SITE: &str = "https://chat.example";
+
+/// A running nginx with one of the manual's configs, but other addresses, and without TLS. It ends with this value.
+pub struct Nginx {
+    pub address: SocketAddr,
+    _program: Killed,
+    folder: tempfile::TempDir,
+}
+
+impl Nginx {
+    /// Starts the proxy in front of all replicas.
+    pub fn in_front_of(cluster: &Cluster) -> Self {
+        Self::start_site(RECIPE.text(), [1, 2, 3].map(|id| web(cluster, id)))
+    }
+
+    /// Starts the proxy of one host.
+    pub fn on_host(cluster: &Cluster, id: u16) -> Self {
+        let is_kept =
+            |line: &&str| !["Delete this line", "10.0.0.2", "10.0.0.3"].iter().any(|part| line.contains(part));
+        Self::start_site(&Vec::from_iter(RECIPE.text().lines().filter(is_kept)).join("\n"), [web(cluster, id); 3])
+    }
+
+    /// Starts the failover proxy of a sender.
+    pub fn at_sender(cluster: &Cluster) -> Self {
+        let mut config = FAILOVER_PROXY.text().replace("https://", "http://");
+        for id in cluster.ids() {
+            config = config.replace(&format!("host{id}.chat.example:443"), &web(cluster, id).to_string());
+        }
+        Self::start(&config, "127.0.0.1:8480")
+    }
+
+    fn start_site(recipe: &str, replicas: [SocketAddr; 3]) -> Self {
+        let lines = Vec::from_iter(recipe.lines().filter(|line| !line.contains("ssl_certificate")));
+        let mut config = lines.join("\n").replace("/var/log/nginx/", "").replace("$host;", "chat.example;");
+        for (id, replica) in (1..).zip(replicas) {
+            config = config.replace(&format!("10.0.0.{id}:8001"), &replica.to_string());
+        }
+        Self::start(&config, "443 ssl")
+    }
+
+    /// Starts nginx at a free address, which replaces `listen` in the config.
+    fn start(config: &str, listen: &str) -> Self {
+        assert!(config.contains(listen), "{config}");
+        let folder = tempfile::tempdir().expect("a temporary folder");
+        let address = SocketAddr::from(([127, 0, 0, 1], free_ports(1).expect("a free port")[0]));
+        let site = config.replace(listen, &address.to_string());
+        let temporary =
+            ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map(|of| format!("{of}_temp_path {of};\n")).concat();
+        let ours = "access_log default.log; add_header X-Replica $upstream_addr always;";
+        let config =
+            format!("daemon off; master_process off; pid pid; events {{}}\nhttp {{ {ours}\n{temporary}{site}}}\n");
+        fs::write(folder.path().join("nginx.conf"), config).expect("written");
+        let mut command = Command::new("nginx");
+        command.arg("-p").arg(folder.path()).args(["-c", "nginx.conf", "-e", "errors"]);
+        command.stderr(fs::File::create(folder.path().join("stderr")).expect("created"));
+        let nginx = Self { address, _program: Killed(command.spawn().expect("it starts")), folder };
+        let started = wait_until("nginx is up", PATIENCE, || TcpStream::connect(address).ok());
+        assert!(started.is_ok(), "{}", nginx.logs());
+        nginx
+    }
+
+    fn logs(&self) -> String {
+        let read = |name| fs::read_to_string(self.folder.path().join(name)).unwrap_or_default();
+        ["plainsong.log", "default.log", "errors", "stderr"].map(read).concat()
+    }
+}
+
+#[test]
+#[ignore = "needs nginx"]
+fn both_proxies_keep_the_key_of_a_sender_and_join_the_copies_of_alertmanager() {
+    let _turn = together();
+    let cluster = with_web_ports("");
+    let mut team = Team::new(&cluster, "ops");
+    let path = format!("/rooms/ops?key={}", team.create_key("post", "monitor"));
+    let [site, failover] = [Nginx::in_front_of(&cluster), Nginx::at_sender(&cluster)];
+    let notification = include_str!("../senders/alertmanager.json");
+    for (nginx, query, headers, body) in [
+        (&site, "", "Idempotency-Key: one\r\n", "first"),
+        (&failover, "", "Idempotency-Key: two\r\n", "second"),
+        (&site, "&alertmanager", "", notification),
+    ] {
+        let [original, copy] = [(); 2].map(|()| post(nginx.address, &format!("{path}{query}"), headers, body));
+        assert_eq!((original.0, &original.2), (200, &copy.2));
+    }
+}
+
+#[test]
+#[ignore = "needs nginx"]
+fn a_replica_that_hangs_loses_no_message_and_gets_neither_its_upload_repeated_nor_its_websocket_cut() {
+    let _turn = together();
+    let mut cluster = with_web_ports(&format!("web: {{ origins: [{SITE}] }}"));
+    let mut team = Team::new(&cluster, "ops");
+    let path = format!("/rooms/ops?key={}", team.create_key("post", "job"));
+    let nginx = Nginx::in_front_of(&cluster);
+    // nginx uses the replicas in turn, so one of three requests goes to the one that hangs.
+    let mut pages = [(); 3].map(|()| Page::open(nginx.address, Some(SITE)).expect("it is let in"));
+    for page in &mut pages {
+        assert!(page.line().starts_with("hello|"));
+    }
+    cluster.pause(1).expect("it runs");
+    let upload = format!("POST {path}&file=a.txt");
+    let uploads = [(); 3].map(|()| http::begin(nginx.address, &upload, "", 1).expect("nginx listens"));
+    let send = |mut upload: TcpStream| upload.write_all(b"a").map(|()| upload).expect("nginx reads");
+    let uploads = uploads.map(send);
+    let replicas_tried =
+        |head: &str| head.lines().find(|line| line.contains("x-replica")).map(|line| line.split(',').count());
+    let tries = ["a", "b", "c"].map(|text| {
+        let (status, head, body) = post(nginx.address, &path, "", text);
+        assert_eq!(status, 200, "{body}");
+        replicas_tried(&head)
+    });
+    assert!(tries.iter().any(|count| *count > Some(1)), "{tries:?}");
+    cluster.resume(1).expect("it is paused");
+    for upload in uploads {
+        assert_eq!(replicas_tried(&http::finish(upload, b"").1), Some(1));
+    }
+    for page in &mut pages {
+        assert_eq!(page.asks("ping|still"), "ok|ping|still");
+    }
+}
+
+#[test]
+#[ignore = "needs nginx"]
+fn with_a_proxy_on_each_host_a_late_copy_of_a_recovery_does_not_close_the_next_outage() {
+    let _turn = together();
+    let cluster = with_web_ports("");
+    let mut team = Team::new(&cluster, "ops");
+    let path = format!("/hooks/json/{}", team.create_page_key("monitor"));
+    let [early, late] = [1, 2].map(|id| Nginx::on_host(&cluster, id));
+    for (nginx, state) in [(&early, "alerting"), (&early, "ok"), (&early, "alerting"), (&late, "ok")] {
+        let body = format!(r#"{{"alert_uid": "db1", "state": "{state}"}}"#);
+        assert_eq!(post(nginx.address, &path, "", &body).0, 200);
+    }
+    assert_eq!(team.incidents().len(), 1);
+}
 
 #[test]
 #[ignore = "needs nginx"]
 fn web_client_and_websocket_stay_available_behind_a_proxy_while_each_replica_restarts() {
     let _turn = together();
     let mut cluster = with_web_ports(&format!("web: {{ origins: [{SITE}], proxies: [127.0.0.1] }}"));
-    let folder = tempfile::tempdir().expect("a temporary folder");
-    let at = std::net::SocketAddr::from(([127, 0, 0, 1], free_ports(1).expect("a free port")[0]));
-    let (_, site) = PAGE.split_once("```nginx\n").expect("the page has a config");
-    let mut site = site.split_once("```").expect("it ends").0.to_owned();
-    for (on_page, here) in [
-        ("10.0.0.1:8001", web(&cluster, 1).to_string()),
-        ("10.0.0.2:8001", web(&cluster, 2).to_string()),
-        ("10.0.0.3:8001", web(&cluster, 3).to_string()),
-        // Without a certificate: what nginx does with it is not ours.
-        ("listen 443 ssl;", format!("listen {at};")),
-        ("/var/log/nginx/", String::new()),
-        // The test uses an address.
-        ("$host;", "chat.example;".to_owned()),
-        ("  ssl_certificate /etc/nginx/fullchain.pem;\n", String::new()),
-        ("  ssl_certificate_key /etc/nginx/privkey.pem;\n", String::new()),
-    ] {
-        assert!(site.contains(on_page), "{on_page}");
-        site = site.replace(on_page, &here);
-    }
-    let temporary =
-        ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map(|of| format!("{of}_temp_path {of};\n")).concat();
-    let ours = "access_log default.log; add_header X-Replica $upstream_addr;";
-    let config = format!("daemon off; master_process off; pid pid; events {{}}\nhttp {{ {ours}\n{temporary}{site}}}\n");
-    fs::write(folder.path().join("nginx.conf"), config).expect("written");
-    let mut nginx = Command::new("nginx");
-    nginx
-        .arg("-p")
-        .arg(folder.path())
-        .args(["-c", "nginx.conf", "-e", "errors"])
-        .stderr(fs::File::create(folder.path().join("stderr")).expect("created"));
-    let _nginx = Killed(nginx.spawn().expect("it starts"));
-    wait_until("nginx is up", PATIENCE, || std::net::TcpStream::connect(at).ok()).expect("its config is good");
+    let nginx = Nginx::in_front_of(&cluster);
+    let at = nginx.address;
 
     let looks = |when: &str| {
         let (status, _, body) = get(at, "/", "");
-        let errors = || fs::read_to_string(folder.path().join("errors")).unwrap_or_default();
-        assert!(status == 200 && body.contains("<title>"), "{when}: {status} {body}\n{}", errors());
+        assert!(status == 200 && body.contains("<title>"), "{when}: {status} {body}\n{}", nginx.logs());
         let mut page = Page::open(at, Some(SITE)).unwrap_or_else(|status| panic!("{when}: {status}"));
         assert!(page.line().starts_with("hello|"), "{when}");
         assert_eq!(page.asks("ping|x"), "ok|ping|x", "{when}");
@@ -95,14 +201,12 @@ fn web_client_and_websocket_stay_available_behind_a_proxy_while_each_replica_res
         let line = open.asks("ping|still");
         assert!(line == "ok|ping|still" || line.starts_with("bye|DRAINING|"), "{line}");
     }
-    let logs = ["plainsong.log", "default.log", "errors", "stderr"]
-        .map(|name| fs::read_to_string(folder.path().join(name)).unwrap_or_default())
-        .concat();
+    let logs = nginx.logs();
     assert!(logs.contains("POST /hooks 4") && !logs.contains("hush") && !logs.contains(&team.ticket), "{logs}");
 }
 
 /// Puts the word `hush` wherever a route takes a secret, and where a mistyped URL would have one.
-fn send_secrets(at: std::net::SocketAddr) {
+fn send_secrets(at: SocketAddr) {
     let headers = "Authorization: Basic aHVzaDpodXNo\r\nReferer: https://chat.example/?code=hush\r\n";
     for path in [
         "/hooks/sns/hush",
