@@ -1,9 +1,10 @@
-//! Sends alerts through real Alertmanagers, three replicas and a real ntfy to a simulated phone, while replicas and ntfy are killed and
-//! frozen. [`tally`] defines what is counted.
+//! Sends alerts through real Prometheus, Alertmanager, three replicas and a real ntfy to a simulated phone, while replicas and ntfy are
+//! killed and frozen. [`tally`] defines what is counted.
 //!
 //! Each alert fires until its page has been acknowledged, and a while longer. Some fire again soon after their resolve. Half use the
 //! manual's recipe for webhooks, with three peers. The others use that for PagerDuty's templates, which is for a single Alertmanager.
 
+mod exporter;
 mod faults;
 mod monitor;
 mod phone;
@@ -21,6 +22,7 @@ use drill::{Cluster, ClusterOptions, Host};
 use fastrand::Rng;
 
 use super::{ANSWER_WAIT, binary};
+use exporter::Exporter;
 use programs::Program;
 
 #[derive(clap::Args)]
@@ -40,6 +42,9 @@ pub struct Args {
     /// Alertmanager.
     #[arg(long, default_value = "prometheus-alertmanager")]
     alertmanager: PathBuf,
+    /// Prometheus.
+    #[arg(long, default_value = "prometheus")]
+    prometheus: PathBuf,
 }
 
 const REPLICAS: u16 = 3;
@@ -67,9 +72,11 @@ pub fn run(args: &Args) -> anyhow::Result<()> {
     let (topics, keys) = create_team(&cluster)?;
     let peers = Program::alertmanagers(PEERS, &args.alertmanager, &cluster, &keys)?;
     let single = Program::alertmanagers(1, &args.alertmanager, &cluster, &keys)?;
-    let alertmanagers = [&peers, &single].map(|programs| programs.iter().map(|program| program.address).collect());
+    let exporters = [Exporter::start()?, Exporter::start()?];
+    let _for_peers = Program::prometheus(&args.prometheus, exporters[0].address, &peers)?;
+    let _for_single = Program::prometheus(&args.prometheus, exporters[1].address, &single)?;
 
-    let monitor = monitor::Monitor::new(alertmanagers, cluster.addresses(&cluster.ids()), rng.fork());
+    let monitor = monitor::Monitor::new(exporters, cluster.addresses(&cluster.ids()), rng.fork());
     let phone = phone::Phone::new(ntfy.address, &topics, rng.fork());
     let is_over = AtomicBool::new(false);
     let (outages, alerts, pages) = thread::scope(|scope| {
@@ -80,7 +87,7 @@ pub fn run(args: &Args) -> anyhow::Result<()> {
         is_over.store(true, Ordering::Relaxed);
         (outages, alerts.expect("the monitor does not panic"), pages.join().expect("the phone does not panic"))
     });
-    let tally = tally::count(&alerts?, &tally::read_incidents(&cluster)?, &pages, &outages?);
+    let tally = tally::count(&alerts, &tally::read_incidents(&cluster)?, &pages, &outages?);
     println!("pager_soak|seed={seed}|alerts={}|faults={}|{tally}", args.alerts, args.faults);
     ensure!(tally.is_clean(), "the pager has failed; the replicas' files are in {}", cluster.keep_files().display());
     Ok(())

@@ -1,16 +1,14 @@
-//! Plays Prometheus: it fires alerts at Alertmanager, and ends them once they are acknowledged.
+//! Plays the monitored services: their metrics make alerts fire in Prometheus, and end them once they are acknowledged.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use chat::Millis;
-use drill::{LineClient, pass, wait_until};
+use drill::{LineClient, pass};
 use fastrand::Rng;
-use serde_json::json;
 
-use super::programs::request;
-use super::{ANSWER_WAIT, REQUEST_MAX, ROOMS, ROTATION, now};
+use super::exporter::Exporter;
+use super::{REQUEST_MAX, ROOMS, ROTATION, now};
 
 const INTERVAL: Duration = Duration::from_millis(500);
 /// An alert that is not acknowledged ends after this many milliseconds.
@@ -32,8 +30,8 @@ pub struct Alert {
 }
 
 pub struct Monitor {
-    /// The peers for the even and for the odd rules.
-    alertmanagers: [Vec<SocketAddr>; 2],
+    /// The exporters for the even and for the odd rules.
+    exporters: [Exporter; 2],
     /// The first has answered last.
     replicas: Vec<SocketAddr>,
     rng: Rng,
@@ -48,12 +46,12 @@ pub fn number_in(text: &str) -> Option<usize> {
 }
 
 impl Monitor {
-    pub fn new(alertmanagers: [Vec<SocketAddr>; 2], replicas: Vec<SocketAddr>, rng: Rng) -> Self {
-        Self { alertmanagers, replicas, rng, alerts: Vec::new(), quiet_rules: Vec::new() }
+    pub fn new(exporters: [Exporter; 2], replicas: Vec<SocketAddr>, rng: Rng) -> Self {
+        Self { exporters, replicas, rng, alerts: Vec::new(), quiet_rules: Vec::new() }
     }
 
     /// Fires `count` alerts evenly over `length`, and returns when all have ended.
-    pub fn run(mut self, count: u32, length: Duration) -> anyhow::Result<Vec<Alert>> {
+    pub fn run(mut self, count: u32, length: Duration) -> Vec<Alert> {
         let start = now();
         let mut due = (0..count).map(|number| start + (length * number / count).as_millis() as u64).peekable();
         while due.peek().is_some()
@@ -63,19 +61,17 @@ impl Monitor {
                 let number = self.alerts.len();
                 let rule = self.quiet_rules.pop_if(|_| self.rng.bool()).unwrap_or(number);
                 self.alerts.push(Alert { rule, fired: now(), ended: None, end_due: None, is_resolved: false });
-                self.post(number)?;
             }
             self.follow_incidents();
-            for number in 0..self.alerts.len() {
-                let alert = &mut self.alerts[number];
+            for alert in &mut self.alerts {
                 if alert.ended.is_none() && alert.end_due.unwrap_or(alert.fired + FIRING_MILLIS_MAX) <= now() {
                     alert.ended = Some(now());
-                    self.post(number)?;
                 }
             }
+            self.export();
             pass(INTERVAL);
         }
-        Ok(self.alerts)
+        self.alerts
     }
 
     fn follow_incidents(&mut self) {
@@ -100,18 +96,15 @@ impl Monitor {
         }
     }
 
-    fn post(&self, number: usize) -> anyhow::Result<()> {
-        let Alert { rule, fired, ended, .. } = self.alerts[number];
-        let body = json!([{
-            "labels": { "alertname": format!("Rule{rule}"), "room": ROOMS[rule % ROOMS.len()] },
-            "annotations": { "summary": format!("soak-{number}-down") },
-            "startsAt": Millis(fired).to_string(),
-            "endsAt": ended.map(|time| Millis(time).to_string()),
-        }]);
-        for peer in &self.alertmanagers[rule % 2] {
-            let post = || request(*peer, "POST /api/v2/alerts", &body.to_string()).ok();
-            wait_until("Alertmanager takes an alert", ANSWER_WAIT, post)?;
+    /// Gives each rule a series, whose value is the number of its alert while that fires, and otherwise -1.
+    fn export(&self) {
+        let latest = BTreeMap::from_iter(self.alerts.iter().enumerate().map(|(number, alert)| (alert.rule, number)));
+        let sample = |(&rule, &number): (&usize, &usize)| {
+            let value = if self.alerts[number].ended.is_some() { "-1".to_owned() } else { number.to_string() };
+            format!("soak{{instance=\"rule{rule}\",room=\"{}\"}} {value}\n", ROOMS[rule % ROOMS.len()])
+        };
+        for (parity, exporter) in self.exporters.iter().enumerate() {
+            exporter.set(latest.iter().filter(|(rule, _)| *rule % 2 == parity).map(sample).collect());
         }
-        Ok(())
     }
 }

@@ -1,4 +1,4 @@
-//! Runs ntfy and Alertmanager on loopback, and makes requests to them.
+//! Runs ntfy, Prometheus and Alertmanager on loopback, and makes requests to them.
 
 use std::fs;
 use std::io::{Read as _, Write as _};
@@ -8,7 +8,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
-use drill::{Cluster, free_ports, wait_until};
+use drill::{Cluster, free_ports, recipes, wait_until};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -42,22 +42,7 @@ impl Program {
 
     /// Starts `count` peers of Alertmanager with the manual's recipes. `keys` are those of [`ROOMS`].
     pub fn alertmanagers(count: u16, path: &Path, cluster: &Cluster, keys: &[String]) -> anyhow::Result<Vec<Self>> {
-        let hosts = || cluster.ids().into_iter().filter_map(|id| cluster.port(id, "web_port"));
-        let mut receivers = Vec::new();
-        for (room, key) in ROOMS.iter().zip(keys) {
-            let login = json!({ "authorization": { "credentials": key } });
-            let hook = |host| json!({ "url": format!("http://{host}/rooms/{room}/incidents?alertmanager"), "http_config": login });
-            let summary = "{{ .CommonAnnotations.summary }}";
-            let event = |host| json!({ "url": format!("http://{host}/v2/enqueue"), "routing_key": key, "description": summary });
-            receivers.push(if room.starts_with("hook") {
-                json!({ "name": room, "webhook_configs": Vec::from_iter(hosts().map(hook)) })
-            } else {
-                json!({ "name": room, "pagerduty_configs": Vec::from_iter(hosts().map(event)) })
-            });
-        }
-        let routes = ROOMS.map(|room| json!({ "matchers": [format!("room = {room}")], "receiver": room }));
-        let route = json!({ "receiver": ROOMS[0], "group_by": ["alertname"], "group_wait": "1s", "group_interval": "10s", "routes": routes });
-        let config = json!({ "global": { "resolve_timeout": "1h" }, "route": route, "receivers": receivers });
+        let config = alertmanager_config(cluster, keys)?;
         let ports = free_ports(count.into())?;
         let mut peers = Vec::new();
         for port in &ports {
@@ -71,6 +56,33 @@ impl Program {
         let all_joined = || peers.iter().all(|peer| peer.count_peers() == Some(ports.len())).then_some(());
         wait_until("the peers of Alertmanager know each other", SETTLE_MAX, all_joined)?;
         Ok(peers)
+    }
+
+    /// Starts a Prometheus that scrapes `exporter` every second, and waits until it has found its Alertmanagers.
+    pub fn prometheus(path: &Path, exporter: SocketAddr, alertmanagers: &[Self]) -> anyhow::Result<Self> {
+        let mut program = Self::prepare(path, "GET /-/ready")?;
+        // A scrape that fails on a busy machine must not resolve an alert.
+        let annotations = json!({ "summary": "soak-{{ $value }}-down" });
+        let rule = json!({ "alert": "Down", "expr": "last_over_time(soak[1m]) >= 0", "annotations": annotations });
+        let rules = program.folder.path().join("rules.yml");
+        fs::write(&rules, json!({ "groups": [{ "name": "soak", "rules": [rule] }] }).to_string())?;
+        let peers = Vec::from_iter(alertmanagers.iter().map(|peer| peer.address.to_string()));
+        let config = json!({
+            "global": { "scrape_interval": "1s", "evaluation_interval": "1s" },
+            "rule_files": [rules],
+            "alerting": { "alertmanagers": [{ "static_configs": [{ "targets": peers }] }] },
+            "scrape_configs": [{ "job_name": "soak", "honor_labels": true, "static_configs": [{ "targets": [exporter] }] }],
+        });
+        program.command.arg(format!("--web.listen-address={}", program.address));
+        program.command.arg("--storage.tsdb.path").arg(program.folder.path().join("data")).arg("--config.file");
+        let program = program.start_with(&config)?;
+        let shows = |query, part: &str| request(program.address, query, "").is_ok_and(|body| body.contains(part));
+        let is_ready = || {
+            let knows_all = peers.iter().all(|peer| shows("GET /api/v1/alertmanagers", peer));
+            (knows_all && shows("GET /api/v1/targets", r#""health":"up""#)).then_some(())
+        };
+        wait_until("Prometheus finds its targets", SETTLE_MAX, is_ready)?;
+        Ok(program)
     }
 
     /// Returns the size of an Alertmanager's cluster, once that has settled.
@@ -121,6 +133,31 @@ impl Drop for Program {
     fn drop(&mut self) {
         self.kill();
     }
+}
+
+/// Returns the manual's config, with a copy of its last route and its last receiver for each of [`ROOMS`].
+fn alertmanager_config(cluster: &Cluster, keys: &[String]) -> anyhow::Result<Value> {
+    let (mut routes, mut receivers) = (Vec::new(), Vec::new());
+    let mut config = Value::Null;
+    for (room, key) in ROOMS.iter().zip(keys) {
+        let templates = recipes::alertmanager_as_pagerduty()
+            .replace("- url:", "- description: '{{ .CommonAnnotations.summary }}'\n        url:");
+        let recipe = if room.starts_with("hook") { recipes::ALERTMANAGER.text() } else { &templates };
+        let mut text = recipe.replace("PAGE_KEY", key).replace("/ops/", &format!("/{room}/")).replace("oncall", room);
+        for id in cluster.ids() {
+            let host = cluster.port(id, "web_port").context("a replica has no web port")?;
+            text = text.replace(&format!("https://host{id}.chat.example"), &format!("http://{host}"));
+        }
+        config = serde_yaml::from_str(&text)?;
+        let mut route =
+            config["route"]["routes"].as_array_mut().and_then(Vec::pop).context("the recipe has no route")?;
+        route["matchers"] = json!([format!("room = {room}")]);
+        routes.push(route);
+        receivers.extend(config["receivers"].as_array_mut().and_then(Vec::pop));
+    }
+    config["route"]["routes"].as_array_mut().context("the recipe has no routes")?.extend(routes);
+    config["receivers"].as_array_mut().context("the recipe has no receivers")?.extend(receivers);
+    Ok(config)
 }
 
 /// Returns the body of a successful response. With HTTP/1.0, that does not come in chunks.
