@@ -26,7 +26,9 @@ use crate::number::{Bits, Num, number, numbers};
 pub(crate) const FILE: &str = "search.db";
 
 /// The version of the tables and of the tokenizer, [`chat::each_term`]. A file of another version is rebuilt.
-const VERSION: u32 = 5;
+const VERSION: u64 = 5;
+/// The oldest version that has today's tables, and so can be verified.
+const VERIFIABLE_SINCE: u64 = 4;
 
 const SCHEMA: [&str; 5] = [
     "CREATE TABLE reached (applied INTEGER NOT NULL, changes INTEGER NOT NULL, guests INTEGER NOT NULL, crc INTEGER NOT NULL) STRICT",
@@ -126,17 +128,17 @@ impl IndexFile {
                 file.commit(now, &[])?;
             }
             file.conn.execute_batch("PRAGMA synchronous = NORMAL; PRAGMA secure_delete = ON")?;
-            Ok(file.load_if_current()?.map(|contents| (file, contents)))
+            Ok(file.load_since(VERSION)?.map(|contents| (file, contents)))
         })
     }
 
     /// Checks the whole file without changing it, also while a replica writes it. Returns the number of segments, or `None` if the file is
-    /// blank or another release has written it.
+    /// blank or has the tables of another release.
     pub fn verify(path: &Path) -> Result<Option<usize>, StorageError> {
         blaming_file(|| {
             let mut file = Self { conn: db::open_reader(path)?, moved_sum: 0 };
             file.begin()?;
-            let Some(IndexContents { segments, .. }) = file.load_if_current()? else { return Ok(None) };
+            let Some(IndexContents { segments, .. }) = file.load_since(VERIFIABLE_SINCE)? else { return Ok(None) };
             file.moved_messages()?;
             let mut blocks = 0;
             for segment in &segments {
@@ -167,17 +169,18 @@ impl IndexFile {
         Ok(self.version()? == Some(0) && number(&self.conn, "SELECT count(*) FROM sqlite_schema", [])? == Some(0))
     }
 
-    /// Loads the file if it has the current version. The checksum includes the version, so damage to that number is not mistaken for the
-    /// work of another release.
-    fn load_if_current(&mut self) -> Result<Option<IndexContents>, StorageError> {
-        if self.version()? == Some(VERSION.into()) {
-            return self.load().map(Some);
+    /// Loads the file if its version is from `oldest` to the current one. The checksum includes the version, so damage to that number is
+    /// not mistaken for the work of another release.
+    fn load_since(&mut self, oldest: u64) -> Result<Option<IndexContents>, StorageError> {
+        match self.version()?.filter(|version| (oldest..=VERSION).contains(version)) {
+            Some(version) => self.load(version).map(Some),
+            None if self.load(VERSION).is_ok() => Err(damaged("its version number has changed")),
+            None => Ok(None),
         }
-        if self.load().is_ok() { Err(damaged("its version number has changed")) } else { Ok(None) }
     }
 
     /// Reads and checks the schema, the position and the segments.
-    fn load(&mut self) -> Result<IndexContents, StorageError> {
+    fn load(&mut self, version: u64) -> Result<IndexContents, StorageError> {
         let mut schema = self.conn.prepare("SELECT sql FROM sqlite_schema ORDER BY rowid")?;
         if schema.query_map([], |row| row.get(0))?.collect::<Result<Vec<String>, _>>()? != SCHEMA {
             return Err(damaged("its schema has changed"));
@@ -195,7 +198,7 @@ impl IndexFile {
             return Err(damaged("the record of its position is missing or repeated"));
         };
         let position = IndexPosition { applied, changes };
-        if crc != checksum(position, moved_sum, &segments) {
+        if crc != checksum(version, position, moved_sum, &segments) {
             return Err(damaged("the checksum of its segments does not match"));
         }
         self.moved_sum = moved_sum;
@@ -210,7 +213,7 @@ impl IndexFile {
     /// Records `position`, and commits the transaction. `segments` are all those that the file should have now. The checksum is computed
     /// from them and not from the file, so that it never covers up damage.
     pub fn commit(&self, position: IndexPosition, segments: &[Segment]) -> Result<(), StorageError> {
-        let crc = checksum(position, self.moved_sum, segments);
+        let crc = checksum(VERSION, position, self.moved_sum, segments);
         let row = params![Num(position.applied), Num(position.changes), Bits(self.moved_sum), Bits(crc)];
         blaming_file(|| {
             let sql = "REPLACE INTO reached (rowid, applied, changes, guests, crc) VALUES (1, ?1, ?2, ?3, ?4)";
@@ -347,9 +350,9 @@ impl IndexFile {
 }
 
 /// Computes the checksum in the table `reached`.
-fn checksum(position: IndexPosition, moved_sum: u64, segments: &[Segment]) -> u64 {
+fn checksum(version: u64, position: IndexPosition, moved_sum: u64, segments: &[Segment]) -> u64 {
     let mut hasher = Xxh3::new();
-    hasher.update([VERSION.into(), position.applied, position.changes, moved_sum].map(u64::to_le_bytes).as_flattened());
+    hasher.update([version, position.applied, position.changes, moved_sum].map(u64::to_le_bytes).as_flattened());
     for segment in segments {
         hasher.update(segment.row().map(u64::to_le_bytes).as_flattened());
     }

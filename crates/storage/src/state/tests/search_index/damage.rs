@@ -133,7 +133,8 @@ fn missing_doubled_and_moved_rows_are_noticed() {
         &format!("UPDATE blocks SET last = first WHERE {second_block}"),
         "UPDATE blocks SET part = 3 - part WHERE part < 3",
         "DROP INDEX words",
-        "PRAGMA user_version = 5",
+        "PRAGMA user_version = 4",
+        "PRAGMA user_version = 7",
     ] {
         fixture.put_file(&fixture.file);
         fixture.run_sql(sql);
