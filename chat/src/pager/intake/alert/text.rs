@@ -10,6 +10,21 @@ const FOUND_LINKS_MAX: usize = 20;
 const LINE_BREAKS: [char; 2] = ['\n', '\u{2028}'];
 
 impl Alert {
+    /// The labels that usually tell apart the alerts of one host or exporter, the most telling first.
+    pub const PART_LABELS: [&str; 11] = [
+        "mountpoint",
+        "device",
+        "persistentvolumeclaim",
+        "deployment",
+        "statefulset",
+        "daemonset",
+        "job_name",
+        "queue",
+        "topic",
+        "datname",
+        "name",
+    ];
+
     /// Makes the first line of a text the title, and the rest the description.
     pub fn from_text(text: &str) -> Self {
         let text = text.trim();
@@ -53,10 +68,11 @@ impl Alert {
         }
         let (title, description) = words.split_once("; ").unwrap_or((words, ""));
         description.clone_into(&mut self.description);
-        self.title = match self.labels.iter().find(|(name, value)| name == "instance" && !title.contains(value)) {
-            Some((_, instance)) => format!("{title} ({instance})"),
-            None => title.to_owned(),
-        };
+        let value_of =
+            |wanted: &&str| self.labels.iter().find(|(name, _)| name == wanted).map(|(_, value)| value.as_str());
+        let subjects = [Self::PART_LABELS.iter().find_map(value_of), value_of(&"instance")];
+        let subject = Vec::from_iter(subjects.into_iter().flatten().filter(|value| !title.contains(value))).join(", ");
+        self.title = if subject.is_empty() { title.to_owned() } else { format!("{title} ({subject})") };
     }
 }
 

@@ -15,6 +15,8 @@ use crate::client::render::INDENT;
 
 /// The maximum number of incidents that are remembered. The oldest are forgotten first.
 const KNOWN_MAX: usize = 1000;
+/// The number of incidents of one combined page that get a line each.
+const PAGED_LINES_MAX: usize = 10;
 
 /// What has been learned about recent incidents.
 #[derive(Debug, Default)]
@@ -24,6 +26,8 @@ pub(super) struct KnownIncidents {
     senders: BTreeSet<(String, String)>,
     /// The last result that was shown, without its incident, and its time. A combined page has an event for each incident.
     last_result: Option<(Millis, String)>,
+    /// The time of the last page for this account, and the number of its incidents so far.
+    last_page: (Millis, usize),
 }
 
 #[derive(Debug, Default)]
@@ -41,6 +45,13 @@ impl KnownIncidents {
             self.incidents.pop_first();
         }
         self.incidents.entry(id).or_default()
+    }
+
+    /// Counts an incident of the page at `time`, and returns how many of them came before it.
+    fn count_paged(&mut self, time: Millis) -> usize {
+        let earlier = if self.last_page.0 == time { self.last_page.1 } else { 0 };
+        self.last_page = (time, earlier + 1);
+        earlier
     }
 
     /// Remembers the title of a message if it is an incident.
@@ -143,6 +154,13 @@ impl Console {
         }
         match (event.what.as_str(), event.incident()) {
             ("paged", Some(id)) if is_page_for(&event.by, &me) => {
+                let earlier = self.known_incidents.count_paged(event.time);
+                if earlier == PAGED_LINES_MAX {
+                    self.print_alert(&format!("{time} {room}more incidents paged you; /incidents severity lists them"));
+                }
+                if earlier >= PAGED_LINES_MAX {
+                    return;
+                }
                 self.shown_incidents.add(id);
                 let title = &self.known_incidents.entry(id).title;
                 let title = if title.is_empty() { String::new() } else { format!(": {title}") };

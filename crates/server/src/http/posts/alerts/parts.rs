@@ -11,20 +11,6 @@ use crate::text::one_line;
 
 /// The labels that usually say what an alert is about, the most telling first.
 const SUBJECT_LABELS: [&str; 6] = ["pod", "host", "hostname", "node", "instance", "service"];
-/// The labels that usually tell apart the alerts of one subject. Exporters such as kube-state-metrics are the subject of all their alerts.
-const PART_LABELS: [&str; 11] = [
-    "mountpoint",
-    "device",
-    "persistentvolumeclaim",
-    "deployment",
-    "statefulset",
-    "daemonset",
-    "job_name",
-    "queue",
-    "topic",
-    "datname",
-    "name",
-];
 /// The number of labels whose values can tell alerts apart in a title.
 const TITLE_LABELS_MAX: usize = 2;
 
@@ -65,7 +51,7 @@ impl Notification {
         let first_of = |names: &[&str]| names.iter().find_map(|name| alert.labels.get(*name)).map(String::as_str);
         // With `group_by: ['...']`, the other alerts come in notifications of their own.
         let is_ungrouped = alert.labels().all(|(name, _)| self.group_labels.get(name).is_some());
-        let part = first_of(&PART_LABELS).filter(|_| is_ungrouped);
+        let part = first_of(&Alert::PART_LABELS).filter(|_| is_ungrouped);
         part.into_iter().chain(first_of(&SUBJECT_LABELS)).collect()
     }
 }

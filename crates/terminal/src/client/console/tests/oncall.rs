@@ -83,6 +83,16 @@ fn only_a_page_for_this_account_rings_even_in_a_muted_room_that_is_not_open() {
 }
 
 #[test]
+fn a_storm_tells_the_disks_of_one_host_apart_and_its_page_lists_only_ten_incidents() {
+    let mut alice = TestUser::logged_in();
+    alice.sees_event("#ops", "triggered|bob|1");
+    alice.receives_in_room("#ops", 1, "FIRING DiskFull (instance=db1, job=node, mountpoint=/var)");
+    let text = String::from_iter((1..=200).map(|id| alice.sees_event("#ops", &format!("paged|alice|{id}"))));
+    assert!(text.contains("incident 1 paged you: DiskFull (/var, db1);"), "{text}");
+    assert_eq!([text.matches("acknowledges it").count(), text.matches("more incidents paged you").count()], [10, 1]);
+}
+
+#[test]
 fn a_history_shows_old_events_below_their_message_without_the_bell() {
     let history = [
         "event|#ops|2026-12-17T12:00:00.000Z|triggered|bob|52",
