@@ -196,15 +196,17 @@ describe('faults of ntfy', { concurrency: 3 }, () => {
     const phone = await addTopic(anna);
     const key = `${(await anna.ok('integration|#ops|create|page|sites')).at(-1)}`;
     const manual = readFileSync(new URL('../../docs/integrations/jobs.md', import.meta.url), 'utf8');
-    const recipe = `${manual.match(/curl .*shop\.example.*/)}`.replace('PAGE_KEY', key).replace('=3m', '=10s');
+    const recipe = `${manual.match(/curl .*shop\.example.*/)}`
+      .replace('PAGE_KEY', key)
+      .replace('=3m', '=10s')
+      .replace(/host(\d)/g, (_, id) => `127.0.0.1:${cluster.replicas[id - 1].web}`)
+      .replace('https://$host.chat.example', 'http://$host');
+    assert.ok(!recipe.includes('chat.example'), recipe);
     /** Runs the recipe at each site, of which only one gets through. @param {number} [working] */
     async function runCron(working) {
-      for (const { id, web } of cluster.replicas) {
+      for (const { id } of cluster.replicas) {
         const url = `${ntfy.url}/v1/${id === working ? 'health' : 'missing'}`;
-        await once(
-          spawn('sh', ['-c', recipe.replace('https://shop.example/', url).replace('https://chat.example', `http://127.0.0.1:${web}`)]),
-          'exit',
-        );
+        await once(spawn('sh', ['-c', recipe.replace('https://shop.example/', url)]), 'exit');
       }
       await sleep(500);
     }

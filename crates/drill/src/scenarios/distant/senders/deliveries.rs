@@ -42,17 +42,19 @@ pub fn alertmanagers() -> [(u16, String); 3] {
 /// Returns the deliveries for the time in which site `dark` is dark. The lists run at the same time, and each list in its order.
 pub fn plan(dark: u16) -> Vec<Vec<Delivery>> {
     let marker = |name: &str| format!("{name}_{dark}");
-    let alert = |name, listing, port| Delivery::new(marker(name), listing, &fire(port, &marker(name), "db1"), &[]);
+    let alert = |name, listing, port| Delivery::new(marker(name), listing, &fire(port, &marker(name)), &[]);
+    let change = |name, end| {
+        let alerts = format!(r#"[{{{end}"labels":{{"alertname":"Brief{dark}"}},"annotations":{{"summary":"TEXT"}}}}]"#);
+        Delivery::new(marker(name), HISTORY, &hand_over(WEBHOOK, &alerts), &["TEXT"])
+    };
     let good_job = recipes::CRON_JOB.command().replace("backup.sh", "true");
     let failed_job = recipes::JOB_WITH_OUTPUT.text().replace("backup.sh", "echo 'no space'; false");
     let event =
         r#"{"routing_key":"PAGE_KEY","event_action":"trigger","dedup_key":"TEXT","payload":{"summary":"TEXT"}}"#;
     let mut lists = vec![
-        // The second alert comes while Alertmanager is still trying to post the first to the dark host.
-        vec![
-            alert("webhook", INCIDENTS, WEBHOOK),
-            Delivery::new(marker("next_alert"), HISTORY, &fire(WEBHOOK, &marker("webhook"), "TEXT"), &["TEXT"]),
-        ],
+        vec![alert("webhook", INCIDENTS, WEBHOOK)],
+        // The recovery comes while Alertmanager is still trying to post the alert to the dark host.
+        vec![change("outage", ""), change("recovery", r#""endsAt":"'"$(date -u +%FT%T.%3NZ)"'","#)],
         vec![alert("pagerduty", INCIDENTS, PAGERDUTY)],
         vec![alert("warning", HISTORY, MESSAGES)],
         vec![Delivery::new(marker("job_report"), HEARTBEATS, &good_job, &["backup"])],
@@ -78,15 +80,19 @@ pub fn plan(dark: u16) -> Vec<Vec<Delivery>> {
     ];
     // The watchdog alert is repeated only after a minute, so it is tried with one dark site.
     if dark == 1 {
-        lists.push(vec![Delivery::new("prometheus-eu".to_owned(), HEARTBEATS, &fire(WEBHOOK, "Watchdog", "eu"), &[])]);
+        lists.push(vec![Delivery::new("prometheus-eu".to_owned(), HEARTBEATS, &fire(WEBHOOK, "Watchdog"), &[])]);
     }
     lists
 }
 
-/// Returns a script that hands an alert to an Alertmanager, as Prometheus does.
-fn fire(port: u16, name: &str, instance: &str) -> String {
-    let labels = format!(r#""labels":{{"alertname":"{name}","instance":"{instance}"}}"#);
-    post(&format!("http://127.0.0.1:{port}/api/v2/alerts"), &format!("[{{{labels}}}]"))
+/// Returns a script that fires an alert.
+fn fire(port: u16, name: &str) -> String {
+    hand_over(port, &format!(r#"[{{"labels":{{"alertname":"{name}"}}}}]"#))
+}
+
+/// Returns a script that hands alerts to an Alertmanager, as Prometheus does.
+fn hand_over(port: u16, alerts: &str) -> String {
+    post(&format!("http://127.0.0.1:{port}/api/v2/alerts"), alerts)
 }
 
 /// Returns a script that posts once, without a retry.
