@@ -9,7 +9,7 @@ use std::process::Command;
 use drill::recipes::{FAILOVER_PROXY, Recipe};
 use drill::{Cluster, free_ports, wait_until};
 
-use crate::harness::{Killed, PATIENCE, together, with_web_ports};
+use crate::harness::{Killed, PATIENCE, last_follower, together, with_web_ports};
 use crate::oncall_http::Team;
 use crate::web::{Page, get, http, post, web};
 
@@ -114,7 +114,8 @@ fn a_replica_that_hangs_loses_no_message_and_gets_neither_its_upload_repeated_no
     for page in &mut pages {
         assert!(page.line().starts_with("hello|"));
     }
-    cluster.pause(1).expect("it runs");
+    let frozen = last_follower(&cluster, cluster.await_leader().expect("it has one"));
+    cluster.pause(frozen).expect("it runs");
     let upload = format!("POST {path}&file=a.txt");
     let uploads = [(); 3].map(|()| http::begin(nginx.address, &upload, "", 1).expect("nginx listens"));
     let send = |mut upload: TcpStream| upload.write_all(b"a").map(|()| upload).expect("nginx reads");
@@ -127,7 +128,7 @@ fn a_replica_that_hangs_loses_no_message_and_gets_neither_its_upload_repeated_no
         replicas_tried(&head)
     });
     assert!(tries.iter().any(|count| *count > Some(1)), "{tries:?}");
-    cluster.resume(1).expect("it is paused");
+    cluster.resume(frozen).expect("it is paused");
     for upload in uploads {
         assert_eq!(replicas_tried(&http::finish(upload, b"").1), Some(1));
     }

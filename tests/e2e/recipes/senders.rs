@@ -32,7 +32,7 @@ pub const SENDERS: [(&str, Start); 10] = [
 
 fn prometheus(config: &str) -> Sender {
     let alertmanager = Alertmanager::start(&config.replace("group_interval: 10s", "group_interval: 1s"));
-    let prometheus = Prometheus::start(&[&alertmanager], "2s");
+    let prometheus = Prometheus::start(&[&alertmanager], "1m");
     Box::new(move |is_down| {
         let _running = &alertmanager;
         prometheus.set_firing(if is_down { &["db1"] } else { &[] });
