@@ -5,7 +5,7 @@ use std::io;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
-use plainsong_consensus::Batch;
+use plainsong_consensus::{Batch, Reader};
 use plainsong_replica::replica::events::{Event, LogJob};
 use plainsong_storage::LogStore;
 
@@ -17,8 +17,10 @@ use crate::memory;
 
 /// The pause between two steps that remove compacted entries from the log's file, while there is nothing else to do.
 const SWEEP_PAUSE: Duration = Duration::from_millis(20);
-/// The maximum bytes of entries in one answer to [`LogJob::Load`].
+/// The maximum bytes of entries in one answer to [`LogJob::Load`] for a follower.
 const LOAD_BYTES_MAX: usize = 1 << 20;
+/// The same for the state. It gets one answer after each write, and a replica that catches up writes this much at a time.
+const STATE_LOAD_BYTES_MAX: usize = 4 << 20;
 
 /// Starts the thread that writes the log to disk, with one fsync for all queued jobs.
 pub fn start_log(store: LogStore, space: DiskSpace, to: ActorSender<Event>) -> io::Result<Worker<LogJob>> {
@@ -51,7 +53,8 @@ impl LogThread {
                 return;
             }
             for (reader, from, to) in loads {
-                let entries = fatal(self.store.read(from, to.min(self.store.last()), LOAD_BYTES_MAX), "read the log");
+                let bytes_max = if reader == Reader::State { STATE_LOAD_BYTES_MAX } else { LOAD_BYTES_MAX };
+                let entries = fatal(self.store.read(from, to.min(self.store.last()), bytes_max), "read the log");
                 self.to.do_send(Event::Loaded(reader, entries));
             }
             fatal(self.store.checkpoint_if_due(), "write the log");
