@@ -186,6 +186,9 @@ features! {
     ArchivedRooms = 18,
     /// A person can mark a chat as unread.
     UnreadMarks = 18,
+
+    /// [`crate::Urgency`] is the only order of severities, and a trigger without one ranks above a warning.
+    OneScale = 19,
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::departures;
 use super::incidents::cards::Card;
 use super::incidents::pauses;
+use super::intake::job_heartbeats;
 use super::phones::due_notices::{self, DueNotice};
 use super::schedule::room_schedule::{Schedule, add_names, everyone, schedule};
 use super::schedule::rosters::is_available;
@@ -123,7 +124,7 @@ pub(super) fn due_work<S: Storage>(storage: &S, room: AccountId, now: Millis) ->
         latest_start: pending.latest_start,
     };
     for heartbeat in storage.job_heartbeats(room.id)? {
-        match heartbeat.timer() {
+        match job_heartbeats::timer(storage, &heartbeat)? {
             Some(timer) if timer.due() <= now => work.missed.push(heartbeat),
             Some(timer) => work.add_pending(timer),
             None => {}

@@ -17,7 +17,7 @@
 //! 2. An answer covers what was firing when it was given, at that severity: [`incidents::coverage`].
 //! 3. What is more urgent than a person's last page rings at once: [`incidents::pauses`].
 //!
-//! Each is a function without a storage. Log entries before format 18 keep the rules in [`frozen`].
+//! Each is a function without a storage. All compare severities by their [`Urgency`]. Older log entries keep the rules in [`frozen`].
 //!
 //! # The subjects
 //!
@@ -83,20 +83,20 @@ pub use health::problems::PagingProblem;
 pub use health::readiness::{PagedPerson, PagedPhone, RoomReadiness, Team};
 pub use health::removal_impact::{ImpactKind, ImpactSearch, PagingImpact, PagingImpacts, PlannedRemoval};
 pub use incidents::answers::IncidentAnswer;
-pub use incidents::coverage::{Addition, Coverage, ECHO_WAIT_MILLIS, Firing, FlapSnooze, Observation};
+pub use incidents::coverage::{Addition, Coverage, ECHO_WAIT_MILLIS, Firing, FlapSnooze, Observation, Rating};
 pub use incidents::history::{
     AlertId, AlertTracking, Flapping, IncidentArchive, IncidentPosition, IncidentRecord, PagingCondition,
     PendingNotice, SeenNotifications, Snooze,
 };
 pub use incidents::incident::{Incident, IncidentEvent, JobHeartbeat, Step, Timer, TriggerResult};
 pub use incidents::look_back::LookBackAnswer;
-pub use incidents::pauses::{BundlingPause, SHORT_PAUSE_MILLIS, Urgency};
+pub use incidents::pauses::{BundlingPause, SHORT_PAUSE_MILLIS};
 pub use incidents::steps::PageReport;
 pub use intake::alert::{Alert, AlertIdentity, AlertLink, AlertList, shorten};
 pub use intake::arrival::Arrival;
 pub use intake::monitors::MonitorRequest;
 pub use intake::outages::{Decision, KeyHistory, Latest, Notification, Novelty, Original, Says, SenderKind, Statement};
-pub use intake::severity::Severity;
+pub use intake::severity::{Severity, Urgency};
 pub use leader_entries::{LeaderEntry, LeaderRecord};
 pub use phones::confirmation::ConfirmedPage;
 pub use phones::contact::{Contact, ContactMethod, ContactState, Contacts, PhoneKey, PhoneLedger, ServiceId};

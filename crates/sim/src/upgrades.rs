@@ -18,7 +18,7 @@ fn needs(command: &Command) -> Format {
     match command {
         Command::Erase { .. } => Format(1),
         // The model does not know the frozen rules for these.
-        Command::Change { change: chat::Change::Monitor(_) | chat::Change::Answer(_), .. } => Format(18),
+        Command::Change { change: chat::Change::Monitor(_) | chat::Change::Answer(_), .. } => Format(19),
         _ => (Formats::RELEASED.needs)(command),
     }
 }

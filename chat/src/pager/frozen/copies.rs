@@ -77,7 +77,7 @@ impl MonitorRequest {
             return Ok(outcome);
         }
         if let Some(severity) = severity {
-            entry.set_severity(storage, &room.name, &me.name, incident.id, severity)?;
+            entry.set_severity(storage, &room.name, &me.name, incident.id, Some(severity))?;
         }
         if let Some(alerts) = alerts.as_ref().filter(|_| storage.has_feature(Feature::Alerts)) {
             alert_groups::receive(storage, entry, &room, incident, alerts, *time)?;

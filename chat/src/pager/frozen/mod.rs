@@ -1,4 +1,4 @@
-//! The rules that log entries before format 18 keep. **Do not change their effect**, and do not read them to learn today's pager.
+//! The rules that log entries of earlier formats keep. **Do not change their effect**, and do not read them to learn today's pager.
 //!
 //! They call helpers of today's rules. The logs in `tests/released/pager` show whether a change of those has altered an old entry's effect.
 
@@ -8,5 +8,6 @@ pub(super) mod arrivals;
 pub(super) mod bundling;
 pub(super) mod copies;
 mod hook_order;
+pub(super) mod ratings;
 pub(super) mod snoozes;
 pub(super) mod upgrade;

@@ -2,7 +2,7 @@
 
 use crate::{
     AccountId, AlertId, Arrival, Coverage, Firing, FlapSnooze, Incident, KeyHistory, MessageId, Millis, Observation,
-    Original, Severity, Statement, Storage,
+    Original, Rating, Severity, Statement, Storage, Urgency,
 };
 
 pub(crate) fn key_history<S: Storage>(storage: &S, room: AccountId, key: AlertId) -> Result<KeyHistory, S::Error> {
@@ -43,20 +43,21 @@ pub(crate) fn key_history<S: Storage>(storage: &S, room: AccountId, key: AlertId
 /// Of a group that is too large for its card, only the alerts that it has ever contained are known.
 pub(crate) fn coverage<S: Storage>(storage: &S, id: MessageId) -> Result<Coverage, S::Error> {
     let tracking = storage.alert_tracking(id)?;
-    let rank = storage.incident_archive(id)?.severity.as_ref().map_or(0, Severity::rank);
-    let mut firing = Firing { alerts: storage.known_alerts(id)?, unlisted: tracking.unlisted, rank };
+    let rating = Rating(storage.incident_archive(id)?.severity.as_ref().map_or(0, Severity::rank));
+    let mut firing = Firing { alerts: storage.known_alerts(id)?, unlisted: tracking.unlisted, rating };
     firing.alerts.sort_unstable();
     let snoozes = Vec::from_iter(tracking.snooze.map(|snooze| FlapSnooze { snooze, index: 0, firing: firing.clone() }));
     let shown = storage.alerts(tracking.latest.unwrap_or(id))?;
     if shown.unlisted == 0 && !shown.alerts.is_empty() {
         firing.alerts.retain(|known| shown.firing().any(|alert| alert.identity == Some(*known)));
     }
-    Ok(Coverage { firing, snoozes, rank, ..Coverage::default() })
+    Ok(Coverage { firing, snoozes, rating, ..Coverage::default() })
 }
 
 /// Earlier releases read no severity from some senders. If their unchanged text has one now, nothing has become worse.
 pub(crate) fn adopt_severity(coverage: &mut Coverage, incident: &Incident, index: u64, seen: Observation<'_>) {
-    if coverage.observed == 0 && coverage.firing.rank == 0 && incident.last_message.0 != index {
-        coverage.firing.rank = seen.severity.map_or(0, Severity::rank);
+    let was_unrated = coverage.firing.rating.urgency().is_none_or(|urgency| urgency == Urgency::Unrated);
+    if coverage.observed == 0 && was_unrated && incident.last_message.0 != index {
+        coverage.firing.rating = seen.rating.unwrap_or(coverage.firing.rating);
     }
 }

@@ -9,11 +9,12 @@ use crate::pager::incidents::events::register_room;
 use crate::pager::incidents::interruptions;
 use crate::pager::incidents::lifecycle::{self, Origin, TriggerPlan};
 use crate::pager::incidents::records::alert_id;
+use crate::pager::intake::monitors::MonitorDetails;
 use crate::rules::context::{ApplyContext, OrRefused};
 use crate::storage::encoding::encode_fields;
 use crate::{
-    AccountId, Alert, AlertList, Dedup, Incident, IncidentRecord, Mentions, Millis, Name, Novelty, Observation, Room,
-    Row, Severity, Storage, Text, split_field,
+    AccountId, Alert, AlertList, Dedup, Incident, IncidentRecord, Mentions, Millis, Name, Novelty, Room, Row, Severity,
+    Storage, Text, split_field,
 };
 
 const DEDUP: &str = "lost-replica";
@@ -151,14 +152,9 @@ impl ClusterReport {
             &AlertText { text: self.text.clone(), mentions: Mentions::default() },
         )?;
         let Some(incident) = open_incident(storage, room.id)? else { return Ok(()) };
-        let alerts = AlertList::new([Alert::from_text(self.text.as_str())], 0);
-        let severity = Severity::new("critical");
-        let seen = Observation {
-            alerts: Some(&alerts),
-            severity: severity.as_ref(),
-            novelty: Novelty::Ordinary,
-            is_copy: false,
-        };
+        let alerts = Some(AlertList::new([Alert::from_text(self.text.as_str())], 0));
+        let details = MonitorDetails { alerts, severity: Severity::new("critical"), ..MonitorDetails::default() };
+        let seen = details.observation(storage, Novelty::Ordinary, false);
         Ok(interruptions::receive(storage, entry, room, &pager.name, incident, seen)?)
     }
 }

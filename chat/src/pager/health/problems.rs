@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use crate::pager::intake::job_heartbeats;
 use crate::{AccountId, Hold, HoldReason, MessageId, Millis, Name, PageResult, Storage, Timer};
 
 /// A timer is overdue this long after its deadline and any pause for bundling. That allows for a command that hangs on one replica.
@@ -102,6 +103,10 @@ fn has_overdue_timer<S: Storage>(storage: &S, room: AccountId, now: Millis) -> R
     if storage.duty(room)?.hold.is_some_and(|hold| hold.until.0 >= limit) {
         incidents.retain(|incident| !incident.can_be_held());
     }
-    Ok(incidents.iter().any(|incident| incident.only.is_none() && is_overdue(incident.timer))
-        || storage.job_heartbeats(room)?.iter().any(|heartbeat| is_overdue(heartbeat.timer())))
+    for heartbeat in storage.job_heartbeats(room)? {
+        if is_overdue(job_heartbeats::timer(storage, &heartbeat)?) {
+            return Ok(true);
+        }
+    }
+    Ok(incidents.iter().any(|incident| incident.only.is_none() && is_overdue(incident.timer)))
 }

@@ -4,6 +4,7 @@ use crate::limits::{ARCHIVED_EVENTS_MAX, ARCHIVED_EVENTS_OF_ANY_KIND};
 use crate::rules::context::ApplyContext;
 use crate::{
     EventDetail, Fact, Feature, IncidentArchive, IncidentEvent, MessageEvent, MessageId, Name, Severity, Storage,
+    Urgency,
 };
 
 pub(crate) fn open<S: Storage>(storage: &mut S, id: MessageId) -> Result<(), S::Error> {
@@ -11,6 +12,11 @@ pub(crate) fn open<S: Storage>(storage: &mut S, id: MessageId) -> Result<(), S::
         return Ok(());
     }
     storage.set_incident_archive(id, &IncidentArchive { is_from_start: true, ..IncidentArchive::default() })
+}
+
+/// Returns the urgency of an incident's severity.
+pub(crate) fn urgency<S: Storage>(storage: &S, id: MessageId) -> Result<Urgency, S::Error> {
+    Ok(Urgency::of_alert(storage.incident_archive(id)?.severity.as_ref()))
 }
 
 /// Archives an event that has left the facts of its message, or counts it if the archive is full.
@@ -41,15 +47,15 @@ impl ApplyContext<'_> {
         room: &Name,
         sender: &Name,
         id: MessageId,
-        severity: &Severity,
+        severity: Option<&Severity>,
     ) -> Result<(), S::Error> {
         let mut archive = storage.incident_archive(id)?;
-        if archive.severity.as_ref() == Some(severity) {
+        if archive.severity.as_ref() == severity {
             return Ok(());
         }
-        archive.severity = Some(severity.clone());
-        let event =
-            MessageEvent { id, detail: EventDetail::Severity { word: severity.as_str(), rank: severity.rank() } };
+        archive.severity = severity.cloned();
+        let (word, rank) = severity.map(|severity| (severity.as_str(), severity.rank())).unwrap_or_default();
+        let event = MessageEvent { id, detail: EventDetail::Severity { word, rank } };
         self.notify_before_message(self.event(room, event.kind(), sender, event.to_string()));
         storage.set_incident_archive(id, &archive)
     }

@@ -76,10 +76,6 @@ impl Card {
         }
     }
 
-    pub fn rank(&self) -> u64 {
-        self.severity.as_ref().map_or(0, Severity::rank)
-    }
-
     /// If the newest message was erased, the first one describes the incident again.
     pub fn alerts<S: Storage>(&self, storage: &S) -> Result<CardAlerts, S::Error> {
         for id in [self.current, self.id] {
@@ -136,7 +132,7 @@ fn write<S: Storage>(storage: &S, account: AccountId, id: MessageId, out: &mut B
         from: message.from.as_str(),
         triggered: message.time,
         severity: card.severity.as_ref().map_or("", Severity::as_str),
-        rank: card.rank(),
+        rank: card.severity.as_ref().map_or(0, Severity::rank),
         firing: list.firing_count(),
         traits: traits.into_iter().filter_map(|(word, applies)| applies.then_some(word)).collect(),
     }

@@ -5,15 +5,50 @@
 
 use std::collections::BTreeSet;
 
+use super::records::hash_text;
 use crate::limits::KNOWN_ALERTS_MAX;
 use crate::storage::encoding::encode_fields;
-use crate::{AlertIdentity, AlertList, MessageId, Millis, Novelty, Row, Severity, Snooze, Timer};
+use crate::{AlertIdentity, AlertList, MessageId, Millis, Novelty, Row, Severity, Snooze, Timer, Urgency};
 
 /// How long the page for an [echo](Novelty::Echo) waits. The third peer of Alertmanager sends 30 seconds after the first, and a dead
 /// host adds the recipe's ten.
 pub const ECHO_WAIT_MILLIS: u64 = 50_000;
 /// The number of snoozes across flaps that one key keeps.
 const SNOOZES_MAX: usize = 50;
+
+/// A severity as it is stored for comparing: the [`Severity::rank`] of a known word, or else a larger number that tells unknown words apart.
+/// The default is below all of them.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Rating(pub(crate) u64);
+
+impl Rating {
+    /// That of an alert without a severity.
+    pub(crate) const NONE: Self = Self(Urgency::BY_RANK.len() as u64);
+
+    /// Rates the severity of an alert.
+    pub fn of(severity: Option<&Severity>) -> Self {
+        match severity {
+            None => Self::NONE,
+            Some(word) if word.urgency() == Urgency::Unrated => Self(Self::NONE.0 + 1 + hash_text(word.as_str()) / 2),
+            Some(word) => Self(word.rank()),
+        }
+    }
+
+    pub(crate) fn urgency(self) -> Option<Urgency> {
+        (self.0 > 0).then(|| Urgency::BY_RANK.get(self.0 as usize).copied().unwrap_or(Urgency::Unrated))
+    }
+
+    /// Returns whether `other` is known to be no worse. An unknown word can mean anything up to `critical`.
+    fn covers(self, other: Self) -> bool {
+        let worst_case = if other.0 > Self::NONE.0 { Some(Urgency::Error) } else { other.urgency() };
+        self == other || worst_case < self.urgency()
+    }
+
+    /// The words in a group change only as its alerts come and go, so a recovery must not count as a changed word.
+    fn in_group(self) -> Self {
+        Self(self.0.min(Self::NONE.0))
+    }
+}
 
 /// What is firing in an incident, or else what fired last.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -22,8 +57,8 @@ pub struct Firing {
     pub(crate) alerts: Vec<AlertIdentity>,
     /// The number of alerts that the sender has only counted.
     pub(crate) unlisted: u64,
-    /// The [`Severity::rank`].
-    pub(crate) rank: u64,
+    /// How bad it is.
+    pub rating: Rating,
 }
 
 /// A snooze across flaps, with what it is for.
@@ -50,8 +85,8 @@ pub struct Coverage {
     pub before_echo: Option<Option<Timer>>,
     /// The index of the last trigger's entry.
     pub(crate) observed: u64,
-    /// The highest rank that the acknowledgement covers.
-    pub(crate) rank: u64,
+    /// The worst that the acknowledgement covers.
+    pub(crate) rating: Rating,
     /// The alerts that only an echo has brought back.
     pub(crate) echoed: Vec<AlertIdentity>,
 }
@@ -61,8 +96,10 @@ pub struct Coverage {
 pub struct Observation<'a> {
     /// Its alerts, if it has any.
     pub alerts: Option<&'a AlertList>,
-    /// Its severity. Without one, the incident keeps its own.
+    /// Its severity, if it names one.
     pub severity: Option<&'a Severity>,
+    /// How bad it says that things are. A reminder does not say.
+    pub rating: Option<Rating>,
     /// What rule 1 has found.
     pub novelty: Novelty,
     /// Whether it is a copy. That may be old, so an alert which it lacks need not have recovered.
@@ -82,7 +119,7 @@ pub enum Addition {
     EchoEnded,
     /// An alert that was not firing, or a new outage.
     New,
-    /// A higher severity.
+    /// A severity that is higher, or may be.
     Worse,
 }
 
@@ -104,19 +141,19 @@ impl Coverage {
         now: Millis,
     ) -> (Addition, Vec<AlertIdentity>) {
         if acknowledged.is_none_or(|answer| answer > self.observed) {
-            self.rank = self.firing.rank;
+            self.rating = self.firing.rating;
             self.echoed.clear();
             self.before_echo = None;
         }
         self.observed = index;
         let firing = self.firing.after(seen);
         let mut news = Vec::from_iter(firing.alerts.iter().copied().filter(|alert| !self.firing.has(*alert)));
-        let is_worse = firing.rank > self.rank;
+        let is_worse = !self.rating.covers(firing.rating);
         let has_grown = firing.unlisted > self.firing.unlisted;
         let added = Firing {
             alerts: if news.is_empty() { &firing.alerts } else { &news }.clone(),
             unlisted: if has_grown { firing.unlisted } else { 0 },
-            rank: if is_worse { firing.rank } else { 0 },
+            rating: if is_worse { firing.rating } else { Rating::default() },
         };
         self.echoed.retain(|alert| firing.has(*alert));
         self.firing = firing;
@@ -137,7 +174,9 @@ impl Coverage {
             }
             None => Addition::New,
         };
-        self.rank = self.rank.max(self.firing.rank);
+        if is_worse {
+            self.rating = self.firing.rating;
+        }
         self.before_echo = None;
         news.retain(|alert| self.longest_snooze(now, |covered| covered.has(*alert)).is_none());
         (addition, news)
@@ -181,7 +220,7 @@ impl Firing {
     }
 
     fn is_as_bad_as(&self, other: &Self) -> bool {
-        self.rank >= other.rank && self.unlisted >= other.unlisted
+        self.rating.covers(other.rating) && self.unlisted >= other.unlisted
     }
 
     fn after(&self, seen: Observation<'_>) -> Self {
@@ -196,8 +235,13 @@ impl Firing {
             next.alerts = Vec::from_iter(alerts);
             next.unlisted = if seen.is_copy { self.unlisted } else { list.unlisted };
         }
-        if let Some(rank) = seen.severity.map(Severity::rank) {
-            next.rank = if seen.is_copy && next.alerts.len() >= self.alerts.len() { rank.max(self.rank) } else { rank };
+        if let Some(rating) = seen.rating.map(|rating| if next.alerts.is_empty() { rating } else { rating.in_group() })
+        {
+            let may_be_outdated = seen.is_copy && next.alerts.len() >= self.alerts.len();
+            let may_lower = seen.severity.is_some() && !may_be_outdated;
+            if may_lower || !self.rating.covers(rating) {
+                next.rating = rating;
+            }
         }
         next
     }
@@ -213,7 +257,8 @@ encode_fields! {
     AlertIdentity { 0 }
     Timer { since, millis }
     Snooze { by, until }
-    Firing { alerts, unlisted, rank }
+    Rating { 0 }
+    Firing { alerts, unlisted, rating }
     FlapSnooze { snooze, index, firing }
-    Coverage { firing, snoozes, worsened, before_echo, observed, rank, echoed }
+    Coverage { firing, snoozes, worsened, before_echo, observed, rating, echoed }
 }

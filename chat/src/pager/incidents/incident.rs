@@ -127,17 +127,10 @@ pub struct JobHeartbeat {
     pub reporter: AccountId,
     /// The time of the last report.
     pub reported: Millis,
-    /// When the timeout last began: at a report, or when an incident was resolved.
+    /// When the timeout last began: at a report or a failure, or when an incident was resolved.
     pub since: Millis,
     /// The index of the log entry that last restarted the timeout. The leader names it when it logs a miss, so each counts only once.
     pub version: u64,
     /// The unresolved incident, while the heartbeat is down.
     pub incident: Option<MessageId>,
-}
-
-impl JobHeartbeat {
-    /// Returns the running timeout, or `None` while the heartbeat is down.
-    pub fn timer(&self) -> Option<Timer> {
-        self.incident.is_none().then(|| Timer { since: self.since, millis: self.timeout.millis() })
-    }
 }

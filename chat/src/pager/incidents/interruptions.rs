@@ -8,12 +8,13 @@ use super::tracking::{self, store_alerts};
 use crate::pager::{departures, frozen, recovery};
 use crate::rules::context::ApplyContext;
 use crate::{
-    AccountId, AlertIdentity, AlertTracking, Incident, IncidentEvent, MessageId, Name, Novelty, Room, Storage,
+    AccountId, AlertIdentity, AlertTracking, Incident, IncidentEvent, MessageId, Name, Novelty, Rating, Room, Storage,
 };
 
 /// Returns the coverage of an incident, without the snoozes of those who have since left the room or been suspended.
 pub(crate) fn read_coverage<S: Storage>(storage: &S, room: AccountId, id: MessageId) -> Result<Coverage, S::Error> {
     let mut coverage = storage.row(id, &())?.map_or_else(|| frozen::upgrade::coverage(storage, id), Ok)?;
+    frozen::ratings::adopt(storage, id, &mut coverage)?;
     for one in std::mem::take(&mut coverage.snoozes) {
         if !departures::has_departed_since(storage, room, one.snooze.by, one.index)? {
             coverage.snoozes.push(recovery::cut_short(storage, one)?);
@@ -35,7 +36,7 @@ pub(crate) fn receive<S: Storage>(
     let mut target = Interruption { room, tracking: storage.alert_tracking(id)?, incident };
     // Without a key, an incident has one trigger, or is the overflow incident, which pages for each anyway.
     if target.incident.dedup.is_none() && target.incident.job.is_none() {
-        target.describe(storage, entry, sender, seen, Vec::new())?;
+        target.describe(storage, entry, sender, seen, seen.rating, Vec::new())?;
         return storage.set_alert_tracking(id, &target.tracking);
     }
     let mut coverage = read_coverage(storage, room.id, id)?;
@@ -48,7 +49,7 @@ pub(crate) fn receive<S: Storage>(
         news.clear();
     }
     if !seen.is_copy || coverage.firing != before {
-        target.describe(storage, entry, sender, seen, news)?;
+        target.describe(storage, entry, sender, seen, Some(coverage.firing.rating), news)?;
     }
     match addition {
         _ if is_first => target.begin(storage, entry, &coverage, seen.novelty)?,
@@ -113,16 +114,18 @@ struct Interruption<'a> {
 }
 
 impl Interruption<'_> {
+    /// Stores what a trigger says. One without a severity removes that of the incident if it has changed its `rating`.
     fn describe<S: Storage>(
         &mut self,
         storage: &mut S,
         entry: &mut ApplyContext<'_>,
         sender: &Name,
         seen: Observation<'_>,
+        rating: Option<Rating>,
         news: Vec<AlertIdentity>,
     ) -> Result<(), S::Error> {
-        if let Some(severity) = seen.severity {
-            entry.set_severity(storage, &self.room.name, sender, self.incident.id, severity)?;
+        if seen.severity.is_some() || seen.rating.and(rating) == Some(Rating::NONE) {
+            entry.set_severity(storage, &self.room.name, sender, self.incident.id, seen.severity)?;
         }
         let Some(list) = seen.alerts else { return Ok(()) };
         self.tracking

@@ -2,49 +2,15 @@
 //!
 //! Each page starts a *pause*, in which the room's further incidents for that person are bundled. [`BundlingPause::holds_until`] decides.
 
-use crate::grammar::code::tokens;
 use crate::limits::RECENT_PAGES_MAX;
 use crate::rules::context::ApplyContext;
 use crate::storage::encoding::encode_fields;
-use crate::{AccountId, Encoding, Millis, RoomPaging, Row, Severity, Storage};
+use crate::{AccountId, Encoding, Millis, RoomPaging, Row, Storage, Urgency};
 
 /// The longest pause after a page that has failed, and between two test pages.
 pub const SHORT_PAUSE_MILLIS: u64 = 10_000;
 
-tokens! {
-    /// How urgent an incident is, or the most urgent one of a page.
-    #[derive(Default)]
-    Urgency {
-        /// A person has paged themselves.
-        Test = "test",
-        /// A severity of rank 1.
-        Info = "info",
-        /// A severity of rank 2.
-        Warning = "warning",
-        /// No severity that is known, as with a monitor's "down".
-        #[default]
-        Unrated = "unrated",
-        /// A severity of rank 3.
-        Error = "error",
-        /// A severity of rank 4.
-        Critical = "critical",
-        /// A person has paged.
-        Person = "person",
-    }
-}
-
 impl Urgency {
-    /// Returns the urgency of a monitor's alert.
-    pub fn of_alert(severity: Option<&Severity>) -> Self {
-        match severity.map_or(0, Severity::rank) {
-            0 => Self::Unrated,
-            1 => Self::Info,
-            2 => Self::Warning,
-            3 => Self::Error,
-            _ => Self::Critical,
-        }
-    }
-
     /// Returns whether an incident waits after a page of this urgency. A test ranks as a person's page, but holds back only further tests.
     pub fn holds(self, incident: Self) -> bool {
         if incident == Self::Test { matches!(self, Self::Test | Self::Person) } else { incident <= self }

@@ -3,7 +3,8 @@
 use std::cmp::Reverse;
 
 use crate::limits::{STORED_ALERTS_BYTES_MAX, STORED_ALERTS_MAX};
-use crate::{Alert, AlertIdentity, AlertList, AlertTracking, Feature, Incident, MessageId, Millis, Storage};
+use crate::pager::frozen::ratings;
+use crate::{Alert, AlertIdentity, AlertList, AlertTracking, Feature, Incident, MessageId, Millis, Rating, Storage};
 
 /// The number of new alerts that are marked as such.
 const NEWS_MAX: usize = STORED_ALERTS_MAX - 1;
@@ -48,15 +49,16 @@ pub(crate) fn store_alerts<S: Storage>(
         {
             storage.set_alerts(earlier, &AlertList::default())?;
         }
-        storage.set_alerts(incident.last_message, &select_stored(list, tracking))?;
+        storage.set_alerts(incident.last_message, &select_stored(storage, list, tracking))?;
     }
     Ok(())
 }
 
 /// Chooses the alerts to keep: the most severe one, the new ones, and then the others by severity.
-fn select_stored(list: &AlertList, tracking: &AlertTracking) -> AlertList {
+fn select_stored<S: Storage>(storage: &S, list: &AlertList, tracking: &AlertTracking) -> AlertList {
     let mut sorted = Vec::from_iter(list.alerts.iter().filter(|alert| !alert.title.is_empty()));
-    sorted.sort_by_key(|alert| (alert.is_resolved, Reverse(alert.rank())));
+    let urgency = |alert: &Alert| ratings::rate(storage, alert.severity.as_ref()).and_then(Rating::urgency);
+    sorted.sort_by_cached_key(|alert| (alert.is_resolved, Reverse(urgency(alert))));
     if let [_, others @ ..] = &mut sorted[..] {
         others.sort_by_key(|alert| !tracking.is_new(alert));
     }

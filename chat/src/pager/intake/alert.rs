@@ -88,11 +88,6 @@ impl Alert {
         self.links.iter().find(|link| link.name == AlertLink::RUNBOOK).map(AlertLink::url)
     }
 
-    /// Returns the rank of the severity, or 0.
-    pub fn rank(&self) -> u64 {
-        self.severity.as_ref().map_or(0, Severity::rank)
-    }
-
     /// Fits the alert to the limits, because no alert may be refused for its size or its characters.
     fn bounded(mut self) -> Self {
         self.title = clean_line(&self.title, ALERT_TITLE_BYTES_MAX);

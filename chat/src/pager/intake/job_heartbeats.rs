@@ -1,15 +1,17 @@
 //! The rules of job heartbeats: reports, failures and misses.
 
+use super::monitors::MonitorDetails;
 use crate::limits::JOB_HEARTBEATS_MAX;
 use crate::pager::arguments::{AlertText, JobAction};
 use crate::pager::incidents::events::register_room;
 use crate::pager::incidents::lifecycle::{self, Origin};
+use crate::pager::incidents::{archives, interruptions};
 use crate::pager::notices::register_monitor;
 use crate::requests::integrations::access::{PAGING, has_key, room_for};
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::{
-    ErrCode, Feature, Incident, JobHeartbeat, JobName, Mentions, Millis, Name, Outcome, Principal, Room, Storage, Text,
-    TimeSpan,
+    ErrCode, Feature, Incident, JobHeartbeat, JobName, Mentions, Millis, Name, Novelty, Outcome, Principal, Room,
+    Storage, Text, TimeSpan, Timer, Urgency,
 };
 
 /// The timeout of a heartbeat whose first report names none. It gives a daily job an hour of slack.
@@ -76,6 +78,9 @@ pub(crate) fn apply<S: Storage>(
             entry.announce_timer(room_id, heartbeat.timeout.millis());
         }
         (JobAction::Fail(alert), Some(incident)) => {
+            if let Some(heartbeat) = known {
+                record_failure(storage, entry, heartbeat)?;
+            }
             lifecycle::repeat(storage, entry, me, room, incident, alert)?;
         }
         (JobAction::Fail(alert), None) => {
@@ -85,7 +90,8 @@ pub(crate) fn apply<S: Storage>(
                 entry.announce_timer(room_id, 0);
                 lifecycle::overflow(storage, entry, me, room, alert)?;
             } else {
-                open_incident(storage, entry, me, room, heartbeat, alert)?;
+                let heartbeat = open_incident(storage, entry, me, room, heartbeat, alert)?;
+                record_failure(storage, entry, heartbeat)?;
             }
         }
         (JobAction::Remove, incident) => {
@@ -103,7 +109,44 @@ pub(crate) fn apply<S: Storage>(
     Ok(Outcome::Counted(storage.job_heartbeats_count(room_id)?))
 }
 
-/// Opens the incident of a heartbeat whose timeout has passed, unless it was restarted since `version` or is already down.
+/// A failure shows that the job still runs, so it restarts the timeout.
+fn record_failure<S: Storage>(
+    storage: &mut S,
+    entry: &mut ApplyContext<'_>,
+    heartbeat: JobHeartbeat,
+) -> Result<(), S::Error> {
+    if !storage.has_feature(Feature::OneScale) {
+        return Ok(());
+    }
+    entry.announce_timer(heartbeat.room, 0);
+    storage.set_job_heartbeat(&JobHeartbeat { since: entry.time, version: entry.index, ..heartbeat })
+}
+
+/// Returns the timeout of a heartbeat, if it runs. It goes on while the job has only warned, because silence is worse than that.
+pub(crate) fn timer<S: Storage>(storage: &S, heartbeat: &JobHeartbeat) -> Result<Option<Timer>, S::Error> {
+    let is_running = match heartbeat.incident {
+        // The failures of earlier formats have not restarted it.
+        Some(id) if heartbeat.version >= id.0 && storage.has_feature(Feature::OneScale) => {
+            archives::urgency(storage, id)? < Urgency::Unrated
+        }
+        Some(_) => false,
+        None => true,
+    };
+    Ok(is_running.then(|| Timer { since: heartbeat.since, millis: heartbeat.timeout.millis() }))
+}
+
+/// Returns the room's heartbeat whose timeout has been running since the entry `version`.
+fn running_since<S: Storage>(
+    storage: &S,
+    room: &Room,
+    name: &JobName,
+    version: u64,
+) -> Result<Option<JobHeartbeat>, S::Error> {
+    let Some(heartbeat) = storage.job_heartbeat(room.id, name)? else { return Ok(None) };
+    Ok((heartbeat.version == version && timer(storage, &heartbeat)?.is_some()).then_some(heartbeat))
+}
+
+/// Opens or joins the incident of a heartbeat whose timeout, which began with the entry `version`, has passed.
 ///
 /// The limit of unresolved incidents does not apply, because nobody would see the refusal.
 pub(crate) fn miss<S: Storage>(
@@ -113,10 +156,7 @@ pub(crate) fn miss<S: Storage>(
     name: &JobName,
     version: u64,
 ) -> OrRefused<(), S> {
-    let Some(mut heartbeat) = storage.job_heartbeat(room.id, name)? else { return Ok(()) };
-    if heartbeat.version != version || heartbeat.incident.is_some() {
-        return Ok(());
-    }
+    let Some(mut heartbeat) = running_since(storage, &room, name, version)? else { return Ok(()) };
     let sender = match (storage.member(room.id, heartbeat.reporter)?, room.owner) {
         (None, Some(owner)) => storage.member(room.id, owner)?,
         (reporter, _) => reporter,
@@ -139,10 +179,21 @@ pub(crate) fn miss<S: Storage>(
     };
     let alert =
         AlertText { text: Text::from_stored(&format!("heartbeat {name} missed")), mentions: Mentions::default() };
-    open_incident(storage, entry, &sender, room, heartbeat, &alert)
+    match unresolved_incident(storage, Some(&heartbeat))? {
+        Some(incident) => _ = lifecycle::repeat(storage, entry, &sender, room.clone(), incident, &alert)?,
+        None => heartbeat = open_incident(storage, entry, &sender, room.clone(), heartbeat, &alert)?,
+    }
+    if storage.has_feature(Feature::OneScale)
+        && let Some(incident) = unresolved_incident(storage, Some(&heartbeat))?
+    {
+        let details = MonitorDetails::default();
+        let seen = details.observation(storage, Novelty::Ordinary, false);
+        interruptions::receive(storage, entry, &room, &sender.name, incident, seen)?;
+    }
+    Ok(())
 }
 
-/// Postpones the deadline of a heartbeat, unless it was restarted since `version` or is already down.
+/// Postpones the deadline of a heartbeat, unless it was restarted since `version`.
 pub(crate) fn grant_grace<S: Storage>(
     storage: &mut S,
     entry: &mut ApplyContext<'_>,
@@ -150,8 +201,7 @@ pub(crate) fn grant_grace<S: Storage>(
     name: &JobName,
     version: u64,
 ) -> Result<(), S::Error> {
-    let is_running = |heartbeat: &JobHeartbeat| heartbeat.version == version && heartbeat.incident.is_none();
-    let Some(heartbeat) = storage.job_heartbeat(room.id, name)?.filter(is_running) else { return Ok(()) };
+    let Some(heartbeat) = running_since(storage, room, name, version)? else { return Ok(()) };
     let spent = heartbeat.timeout.millis().saturating_sub(GRACE_MILLIS);
     entry.announce_timer(room.id, 0);
     storage.set_job_heartbeat(&JobHeartbeat {
@@ -168,10 +218,11 @@ fn open_incident<S: Storage>(
     room: Room,
     mut heartbeat: JobHeartbeat,
     alert: &AlertText,
-) -> OrRefused<(), S> {
+) -> OrRefused<JobHeartbeat, S> {
     let origin = Origin { job: Some(heartbeat.name.clone()), ..Origin::default() };
     heartbeat.incident = Some(lifecycle::open(storage, entry, sender, room, origin, alert)?);
-    Ok(storage.set_job_heartbeat(&heartbeat)?)
+    storage.set_job_heartbeat(&heartbeat)?;
+    Ok(heartbeat)
 }
 
 fn unresolved_incident<S: Storage>(

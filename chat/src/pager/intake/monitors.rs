@@ -6,7 +6,7 @@
 //! monitor||||arrival=7.90.1500.1500.1.0|38|#ops|db1             and so does an `Arrival`
 //! monitor||||alerts=19:firing=→title=down→|35|#ops||db1||down   and an `AlertList`, after its length
 //! monitor|7301|1798513200000||hook|38|#ops|db1                  a hook's time is that of a change of state
-//! monitor|7301|||hook|keyed|38|#ops|db1                         the flags `new` and `keyed` follow it
+//! monitor|7301|||hook|keyed|38|#ops|db1                         the flags `new`, `keyed` and `reminder` follow it
 //! ```
 
 use std::fmt::{self, Write};
@@ -16,6 +16,7 @@ use crate::grammar::number;
 use crate::limits::MESSAGE_ID_MAX;
 use crate::pager::arguments::JobAction;
 use crate::pager::fields::{OrEmpty, optional};
+use crate::pager::frozen::ratings;
 use crate::pager::notices;
 use crate::pager::request::PagingRequest;
 use crate::requests::integrations::access::{PAGING, room_for};
@@ -23,7 +24,7 @@ use crate::rules::context::{ApplyContext, OrRefused};
 use crate::rules::rule::Rule;
 use crate::{
     AccountId, AlertList, Arrival, ErrCode, Feature, Incident, Millis, Name, Novelty, Observation, OkLine, Outcome,
-    Principal, Quota, Refusal, Severity, Storage, TimeSpan, split_field,
+    Principal, Quota, Rating, Refusal, Severity, Storage, TimeSpan, split_field,
 };
 
 /// The op of a [`MonitorRequest`].
@@ -50,6 +51,8 @@ pub(crate) struct MonitorDetails {
     pub is_new: bool,
     /// Whether the request came with an `Idempotency-Key`.
     pub has_own_key: bool,
+    /// Whether the sender only repeats that the alert fires, without saying how bad it is.
+    pub is_reminder: bool,
     pub severity: Option<Severity>,
     pub arrival: Option<Arrival>,
     pub alerts: Option<AlertList>,
@@ -60,8 +63,10 @@ fn split_flag<'a>(fields: &'a str, flag: &str) -> (bool, &'a str) {
 }
 
 impl MonitorDetails {
-    pub(crate) fn observation(&self, novelty: Novelty, is_copy: bool) -> Observation<'_> {
-        Observation { alerts: self.alerts.as_ref(), severity: self.severity.as_ref(), novelty, is_copy }
+    pub(crate) fn observation<S: Storage>(&self, storage: &S, novelty: Novelty, is_copy: bool) -> Observation<'_> {
+        let severity = self.severity.as_ref();
+        let rating = ratings::rate(storage, severity).filter(|_| !self.is_reminder);
+        Observation { alerts: self.alerts.as_ref(), severity, rating, novelty, is_copy }
     }
 
     /// Parses the fields after the op. Returns them with the request that follows.
@@ -73,6 +78,7 @@ impl MonitorDetails {
         let (is_hook, request) = split_flag(request, "hook|");
         let (is_new, request) = split_flag(request, "new|");
         let (has_own_key, request) = split_flag(request, "keyed|");
+        let (is_reminder, request) = split_flag(request, "reminder|");
         let (severity, request) = request.strip_prefix("severity=").map_or(Some(("", request)), split_field)?;
         let (arrival, request) = request.strip_prefix("arrival=").map_or(Some(("", request)), split_field)?;
         let (alerts, request) = match request.strip_prefix("alerts=") {
@@ -90,6 +96,7 @@ impl MonitorDetails {
             is_hook,
             is_new,
             has_own_key,
+            is_reminder,
             severity: optional(severity, Severity::parse)?,
             arrival: optional(arrival, Arrival::parse)?,
             alerts,
@@ -123,18 +130,20 @@ impl MonitorDetails {
         entry: &ApplyContext<'_>,
         incident: &Incident,
     ) -> Result<bool, S::Error> {
-        let rank = |severity: &Option<Severity>| severity.as_ref().map(Severity::rank);
+        let urgency = |severity: &Option<Severity>| ratings::rate(storage, severity.as_ref()).map(Rating::urgency);
         Ok(storage.has_feature(Feature::Alerts)
             && incident.version != entry.index
             && storage.paging_condition(incident.room)?.overflow == Some(incident.id)
-            && rank(&self.severity) < rank(&storage.incident_archive(incident.id)?.severity))
+            && urgency(&self.severity) < urgency(&storage.incident_archive(incident.id)?.severity))
     }
 }
 
 impl MonitorRequest {
     /// Returns the feature that the log needs for this request.
     pub fn feature(&self) -> Feature {
-        if self.details.is_new || self.details.has_own_key {
+        if self.details.is_reminder {
+            Feature::OneScale
+        } else if self.details.is_new || self.details.has_own_key {
             Feature::ThreeRules
         } else if self.details.is_hook {
             Feature::HookOrder
@@ -156,11 +165,13 @@ impl Rule for Box<MonitorRequest> {
     }
 
     fn write(&self, out: &mut impl Write) -> fmt::Result {
-        let MonitorDetails { fingerprint, time, timeout, is_hook, is_new, has_own_key, severity, arrival, alerts } =
-            &self.details;
+        let MonitorDetails { fingerprint, time, timeout, severity, arrival, alerts, .. } = &self.details;
+        let MonitorDetails { is_hook, is_new, has_own_key, is_reminder, .. } = self.details;
         write!(out, "{MONITOR}|{}|{}|{}|", OrEmpty(fingerprint), OrEmpty(&time.map(|time| time.0)), OrEmpty(timeout))?;
-        for (is_set, flag) in [(is_hook, "hook|"), (is_new, "new|"), (has_own_key, "keyed|")] {
-            if *is_set {
+        for (is_set, flag) in
+            [(is_hook, "hook|"), (is_new, "new|"), (has_own_key, "keyed|"), (is_reminder, "reminder|")]
+        {
+            if is_set {
                 out.write_str(flag)?;
             }
         }

@@ -111,14 +111,8 @@ impl Intake<'_> {
             }
             Decision::Copy(novelty, Original { result, time, .. }) => {
                 if let Some(incident) = open {
-                    interruptions::receive(
-                        storage,
-                        entry,
-                        &self.room,
-                        &self.me.name,
-                        incident,
-                        self.details.observation(novelty, true),
-                    )?;
+                    let seen = self.details.observation(storage, novelty, true);
+                    interruptions::receive(storage, entry, &self.room, &self.me.name, incident, seen)?;
                 }
                 Outcome::Triggered { id, result, time }
             }
@@ -178,22 +172,16 @@ impl Intake<'_> {
     ) -> OrRefused<Outcome, S> {
         let outcome = self.request.perform(storage, self.me, entry)?;
         self.details.set_timeout(storage, entry, self.room.id, self.request)?;
+        let seen = self.details.observation(storage, novelty, false);
         let incident = match outcome {
-            _ if self.details.severity.is_none() && self.details.alerts.is_none() => None,
+            _ if seen.rating.is_none() && seen.alerts.is_none() => None,
             Outcome::Triggered { id, .. } => storage.incident(id)?,
             _ => self.open_incident(storage)?,
         };
         if let Some(incident) = incident
             && !self.details.is_outranked(storage, entry, &incident)?
         {
-            interruptions::receive(
-                storage,
-                entry,
-                &self.room,
-                &self.me.name,
-                incident,
-                self.details.observation(novelty, false),
-            )?;
+            interruptions::receive(storage, entry, &self.room, &self.me.name, incident, seen)?;
         }
         Ok(outcome)
     }

@@ -1,11 +1,52 @@
-//! How serious a monitor says that an alert is.
+//! How serious a monitor says that an alert is, and the one scale on which that decides what rings, what waits and what is named first.
 
 use std::fmt;
 
+use crate::grammar::code::tokens;
 use crate::grammar::control::has_control;
 use crate::limits::SEVERITY_BYTES_MAX;
 
-/// The sender's own word for how serious an alert is. None keeps an alert from paging, because some senders call an outage a `warning`.
+tokens! {
+    /// How urgent an incident is, or the most urgent one of a page. The variants ascend.
+    #[derive(Default)]
+    Urgency {
+        /// A person has paged themselves.
+        Test = "test",
+        /// A severity such as `info`.
+        Info = "info",
+        /// A severity such as `warning`.
+        Warning = "warning",
+        /// No severity, or an unknown word such as a monitor's `down`.
+        #[default]
+        Unrated = "unrated",
+        /// A severity such as `error`.
+        Error = "error",
+        /// A severity such as `critical`.
+        Critical = "critical",
+        /// A person has paged.
+        Person = "person",
+    }
+}
+
+impl Urgency {
+    /// The urgencies of alerts, each at the position of its [`Severity::rank`].
+    pub(crate) const BY_RANK: [Self; 5] = [Self::Unrated, Self::Info, Self::Warning, Self::Error, Self::Critical];
+
+    /// Returns the urgency of a monitor's alert. Stored entries depend on these words, so a change needs a new format.
+    pub fn of_alert(severity: Option<&Severity>) -> Self {
+        match severity.map(|severity| severity.0.replace('-', "")).unwrap_or_default().as_str() {
+            "critical" | "crit" | "disaster" | "emergency" | "fatal" | "page" | "p0" | "p1" | "sev0" | "sev1" => {
+                Self::Critical
+            }
+            "error" | "high" | "major" | "p2" | "sev2" => Self::Error,
+            "warning" | "warn" | "average" | "medium" | "minor" | "moderate" | "p3" | "sev3" => Self::Warning,
+            "info" | "information" | "informational" | "low" | "notice" | "p4" | "p5" | "sev4" | "sev5" => Self::Info,
+            _ => Self::Unrated,
+        }
+    }
+}
+
+/// The sender's own word for how serious an alert is.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Severity(Box<str>);
 
@@ -29,15 +70,14 @@ impl Severity {
         &self.0
     }
 
-    /// Returns a number for sorting, from 4 for the most serious words down to 0 for unknown ones.
+    /// Returns its place on the scale.
+    pub fn urgency(&self) -> Urgency {
+        Urgency::of_alert(Some(self))
+    }
+
+    /// Returns the number that the protocol prints, from 4 for `critical` down to 1 for `info`. It is no order: unknown words have 0.
     pub fn rank(&self) -> u64 {
-        match self.0.replace('-', "").as_str() {
-            "critical" | "crit" | "disaster" | "emergency" | "fatal" | "page" | "p0" | "p1" | "sev0" | "sev1" => 4,
-            "error" | "high" | "major" | "p2" | "sev2" => 3,
-            "warning" | "warn" | "average" | "medium" | "minor" | "moderate" | "p3" | "sev3" => 2,
-            "info" | "information" | "informational" | "low" | "notice" | "p4" | "p5" | "sev4" | "sev5" => 1,
-            _ => 0,
-        }
+        Urgency::BY_RANK.iter().position(|urgency| *urgency == self.urgency()).unwrap_or_default() as u64
     }
 }
 

@@ -5,9 +5,10 @@
 //! | `fire`, `ok` | a trigger and a recovery. The words after them add details |
 //! | `@20`, `h2` | the sender's time, in seconds since the story began, and the receiving host |
 //! | `A`, `-B` | a firing and a resolved alert of a group |
-//! | `warning`, `new`, `keyed`, `v2` | a severity, the two flags, and another value in the text |
+//! | `new`, `keyed`, `reminder`, `v2` | the three flags, and another value in the text |
+//! | `warning` or another word | a severity |
 //! | `ack`, `flaps`, `resolve` | cy acknowledges the newest incident for eight hours, snoozes its flaps for four, or resolves it |
-//! | `wait 60`, `upgrade` | seconds pass, and format 18 begins |
+//! | `wait 60`, `upgrade` | seconds pass, and the newest format begins |
 //! | `pages`, `waits`, `quiet`, `none` | the incident must be due, an echo, acknowledged, or absent |
 //!
 //! Any other step is a log entry.
@@ -38,7 +39,7 @@ impl Story {
                 ["flaps"] => _ = world.say(&format!("cy#5|36|{newest}|4h|flaps")),
                 ["resolve"] => _ = world.say(&format!("cy#5|38|{newest}")),
                 ["wait", seconds] => world.wait(seconds.parse().expect("a number")),
-                ["upgrade"] => world.state.set_format(Feature::ThreeRules.format()),
+                ["upgrade"] => world.state.set_format(NEWEST_FORMAT),
                 ["pages" | "waits" | "quiet" | "none"] => assert_eq!(self.state(), step, "step {at} of: {steps}"),
                 _ => assert!(world.say(&step.replace("ID", &newest.to_string())).starts_with("ok|"), "{step}"),
             }
@@ -57,12 +58,12 @@ impl Story {
         let mut line =
             format!("monitor|{fingerprint}|{time}||{}", if self.sender == SenderKind::Hook { "hook|" } else { "" });
         let mut alerts = String::new();
-        for word in &words {
+        for word in &words[1..] {
             match (*word, word.as_bytes()) {
-                ("new" | "keyed", _) => line += &format!("{word}|"),
-                ("warning" | "critical", _) => line += &format!("severity={word}|"),
+                ("new" | "keyed" | "reminder", _) => line += &format!("{word}|"),
                 (_, [name]) => alerts += &format!("firing={name}\ttitle={word}\t"),
                 (_, [b'-', name]) => alerts += &format!("resolved={name}\ttitle={word}\t"),
+                (_, [_, b'a'..=b'z', ..]) => line += &format!("severity={word}|"),
                 _ => {}
             }
         }
@@ -86,7 +87,7 @@ impl Story {
         self.newest = self.open().map_or(self.newest, |incident| incident.id.0);
     }
 
-    fn open(&self) -> Option<Incident> {
+    pub fn open(&self) -> Option<Incident> {
         let Ok(mut incidents) = self.world.state.incidents(ROOM);
         incidents.pop()
     }
@@ -110,9 +111,13 @@ impl Story {
                 self.world.say(&format!("|snoozed|3|{id}:{version}"));
             }
         }
+        for JobHeartbeat { name, version, .. } in work.missed {
+            self.world.say(&format!("|missed|3|{name}|{version}"));
+            self.newest = self.open().map_or(self.newest, |incident| incident.id.0);
+        }
     }
 
-    fn state(&self) -> &'static str {
+    pub fn state(&self) -> &'static str {
         match self.open() {
             None => "none",
             Some(incident) if incident.acknowledged_by.is_some() => "quiet",

@@ -35,17 +35,27 @@ fn every_outage_that_lasts_pages_and_a_recovery_ends_only_what_began_before_it()
         (Group, "fire A @0, resolve, fire A @0 h2, none, wait 120, fire A @0, pages"),
     ];
     for (sender, steps) in cases {
-        Story::new(sender, Feature::ThreeRules).play(steps);
+        Story::new(sender, Feature::OneScale).play(steps);
     }
 }
 
 #[test]
 fn an_answer_covers_what_was_firing_at_that_severity() {
     let cases = [
-        (Plain, "fire warning, ack, fire warning v2, fire v3, quiet, fire critical, pages"),
+        (Plain, "fire warning, ack, fire warning v2, quiet, fire critical, pages"),
+        (Hook, "fire warning, ack, fire reminder v2, quiet, fire v3, pages, ack, fire warning v4, fire v5, quiet"),
+        (Plain, "fire critical, fire v2, ack, fire critical, quiet"),
         (Plain, "fire critical, ack, fire warning, fire critical, quiet"),
         (Hook, "fire critical, fire warning, ack, fire critical, pages"),
         (Job, "fire warning, ack, fire critical, pages"),
+        // A job that has warned stops reporting. Further warnings show that it runs.
+        (Job, "fire warning, cy#5|36|ID|9d, wait 80000, fire warning, wait 80000, quiet, wait 10001, pages"),
+        (Job, "fire warning, cy#5|36|ID|9d, wait 90001, pages, cy#5|36|ID|9d, wait 90001, quiet"),
+        (Job, "fire, cy#5|36|ID|9d, wait 90001, quiet"),
+        (Job, "fire warning, flaps, ok, bob#2|40|#ops|backup|1m, wait 61, pages"),
+        (Job, "fire, flaps, ok, bob#2|40|#ops|backup|1m, wait 61, wait 0, quiet"),
+        // The word of a group changes when its worst alert recovers.
+        (Group, "fire A B urgent @0, ack, fire -A B down @0, fire -A B @0, quiet"),
         (Hook, "wait 60, fire new @10, ack, fire new @10 h2, fire @20, quiet, fire new @30, pages"),
         // An alert returns to its group. Only a higher severity interrupts twice within `escalate`.
         (Group, "fire A B @0, ack, fire A -B @0, quiet, fire A B @1, pages"),
@@ -74,7 +84,7 @@ fn an_answer_covers_what_was_firing_at_that_severity() {
         (Plain, "fire, flaps, ok, cy#5|15|#ops, cy#5|14|#ops, fire, pages"),
     ];
     for (sender, steps) in cases {
-        Story::new(sender, Feature::ThreeRules).play(steps);
+        Story::new(sender, Feature::OneScale).play(steps);
     }
 }
 
@@ -93,12 +103,24 @@ fn the_upgrade_ends_no_answer_and_keeps_the_order() {
     for (sender, steps) in cases {
         Story::new(sender, Feature::Alerts).play(steps);
     }
+    let cases = [
+        (Plain, "fire warning, ack, fire urgent, fire v2, quiet"),
+        (Plain, "fire warning, ack, fire urgent, upgrade, quiet, fire urgent, pages"),
+        (Plain, "fire urgent, ack, upgrade, fire urgent v2, quiet, fire down, pages"),
+        (Plain, "fire urgent, flaps, ok, upgrade, fire urgent, quiet"),
+        (Plain, "fire, flaps, ok, upgrade, fire warning, quiet, fire v2, quiet"),
+        (Group, "fire A urgent, ack, upgrade, fire A urgent v2, quiet"),
+        (Job, "fire warning, cy#5|36|ID|9d, wait 90001, upgrade, quiet"),
+    ];
+    for (sender, steps) in cases {
+        Story::new(sender, Feature::ThreeRules).play(steps);
+    }
 }
 
 #[test]
 fn a_departure_ends_only_that_members_maintenance() {
     for departure in ["cy#5|15|#ops", "cy#5|4", "operator|@k|suspend|cy"] {
-        let mut story = Story::new(Plain, Feature::ThreeRules);
+        let mut story = Story::new(Plain, Feature::OneScale);
         story.play(
             "cy#5|57|#ops|1h, cy#5|57|#ops|2030-01-01T00:00:00.000Z|1h, bob#2|57|#ops|2031-01-01T00:00:00.000Z|1h",
         );
@@ -131,7 +153,7 @@ fn what_is_more_urgent_than_the_last_page_rings_at_once() {
         (test, "accepted", test, 10),
         (critical, "exited:1", warning, 10),
     ] {
-        let mut story = Story::new(Plain, Feature::ThreeRules);
+        let mut story = Story::new(Plain, Feature::OneScale);
         let id = story.world.open(first);
         story.play(&format!("|page-result|3|1|{result}|listed|||{}|{id}:{id}", story.world.summary().urgency));
         let id = MessageId(story.world.open(second));
@@ -149,7 +171,7 @@ fn a_recovered_cluster_has_no_snoozes_and_no_maintenance() {
         "fire, flaps, ok, |recovered|0, fire, pages, flaps, ok, fire, quiet",
         "cy#5|57|#ops|1h, |recovered|0",
     ] {
-        let mut story = Story::new(Plain, Feature::ThreeRules);
+        let mut story = Story::new(Plain, Feature::OneScale);
         story.play(steps);
         assert_eq!(story.work().schedule.duty.maintenance, None);
     }

@@ -20,8 +20,10 @@ pub(super) fn describe_event(event: &ChatEvent, me: &str) -> String {
     if let Some(result) = event.page_result() {
         return format!("incident {}: {}", result.incident, result.describe(me));
     }
-    if let Some(MessageEvent { id, detail: EventDetail::Severity { word, .. } }) = event.about_message() {
-        return format!("incident {id} has the severity {word}");
+    match event.about_message().map(|MessageEvent { id, detail }| (id, detail)) {
+        Some((id, EventDetail::Severity { word: "", .. })) => return format!("incident {id} has no severity now"),
+        Some((id, EventDetail::Severity { word, .. })) => return format!("incident {id} has the severity {word}"),
+        _ => {}
     }
     let ChatEvent { what, by, value: id, .. } = event;
     let who = if by == me { "you" } else { by };

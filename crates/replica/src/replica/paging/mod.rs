@@ -344,7 +344,7 @@ impl LeaderTask for Pager {
             if leading.has_rooms {
                 // A new format needs all replicas, and the next alert may well be about one of them.
                 let is_known = |feature: &Feature| cx.voters_without(format_of(*feature)).is_empty();
-                let newest = [Feature::ThreeRules, Feature::ArrivalOrder].into_iter().find(is_known);
+                let newest = [Feature::OneScale, Feature::ThreeRules, Feature::ArrivalOrder].into_iter().find(is_known);
                 cx.require_feature(newest.unwrap_or(Feature::PageResults));
             }
             let (then_at, then) = std::mem::replace(&mut leading.last_tick, (cx.now.at, now));

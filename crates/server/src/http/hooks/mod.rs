@@ -101,9 +101,10 @@ impl Hook {
                 ));
             }
         };
-        if notification.alert.severity.is_none() && !self.query.contains("severity=/") {
-            notification.alert.severity =
-                PostParameters::parse(Some(&self.query)).severity.or(notification.implied_severity.take());
+        if notification.alert.severity.is_none() && !notification.is_reminder {
+            let in_url =
+                PostParameters::parse(Some(&self.query)).severity.filter(|_| !self.query.contains("severity=/"));
+            notification.alert.severity = in_url.or(notification.implied_severity.take());
         }
         Ok(notification)
     }

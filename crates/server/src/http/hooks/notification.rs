@@ -26,6 +26,8 @@ pub struct Notification {
     pub(super) time: Option<Millis>,
     /// Whether the alert was well just before.
     pub(super) is_new: bool,
+    /// Whether it only repeats that the alert fires, without saying how bad it is.
+    pub(super) is_reminder: bool,
     /// Is equal for all copies. Bodies are not, because they name their subscription.
     pub(super) fingerprint: Fingerprint,
     /// Whether the fingerprint differs for each event, even if the text is the same.
@@ -72,6 +74,7 @@ impl Notification {
             id: None,
             time: None,
             is_new: false,
+            is_reminder: false,
             implied_severity: None,
             fingerprint: Fingerprint::of([reading.as_str(), &text]),
             is_unique: false,
@@ -94,6 +97,7 @@ impl Notification {
             time: self.time,
             is_hook: true,
             is_new: self.is_new,
+            is_reminder: self.is_reminder,
             ..MonitorPrefix::default()
         };
         match self.reading {

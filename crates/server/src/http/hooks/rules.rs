@@ -52,7 +52,7 @@ pub struct Rule<'a> {
     pub id: &'a [&'a str],
     /// The place of the state.
     pub state: &'a str,
-    /// The usual states of a firing alert. Any other state fires too, and is shown.
+    /// The usual states of a firing alert. Any other state fires too, is shown, and stands in for a missing severity.
     pub firing: &'a [&'a str],
     /// The states that resolve the alert.
     pub resolved: &'a [&'a str],
@@ -135,7 +135,8 @@ impl Rule<'_> {
         let is_resolved = self.reading == Reading::Recovery || is_among(self.resolved);
 
         let mut alert = self.read_alert(body, &id)?;
-        if !state.is_empty() && !is_resolved && !is_among(self.firing) {
+        let has_own_state = !state.is_empty() && !is_resolved && !is_among(self.firing);
+        if has_own_state {
             alert.labels.insert(0, ("state".to_owned(), state.clone()));
         }
         let labels = join_lines(alert.labels.iter().map(|(name, value)| format!("{name}: {value}")));
@@ -149,7 +150,8 @@ impl Rule<'_> {
             reading: if is_resolved { Reading::Recovery } else { self.reading },
             id: (!id.is_empty()).then(|| format!("{sender}:{}{id}", self.id_prefix)),
             time,
-            implied_severity: None,
+            implied_severity: Severity::new(&state).filter(|_| has_own_state),
+            is_reminder: false,
             is_new: self
                 .resolved
                 .iter()

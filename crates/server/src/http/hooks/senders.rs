@@ -10,7 +10,7 @@ mod sns;
 use std::collections::BTreeMap;
 use std::convert::identity;
 
-use chat::{Reading, Severity};
+use chat::{Reading, Severity, Urgency};
 use serde_json::Value;
 
 use super::notification::Notification;
@@ -175,19 +175,23 @@ pub fn read_custom(query: &str, body: &Value) -> Result<Notification, String> {
     let is_success = [Has("/version"), Is("/type", "success"), Is(alert.state, "")];
     let mut notification =
         rules::apply("json", &[Rule { when: &is_success, reading: Reading::Message, ..alert }, alert], body)?;
-    notification.alert.severity = severity_in_datadog(&text_at(body, alert.state), notification.alert.severity);
+    adapt_to_datadog(&text_at(body, alert.state), &mut notification);
     Ok(notification)
 }
 
 /// A Datadog monitor has one priority for both of its thresholds, so its state must set them apart. Other senders spell their states
 /// differently.
-fn severity_in_datadog(state: &str, priority: Option<Severity>) -> Option<Severity> {
-    match (state.trim_start_matches("Re-"), priority.as_ref().map_or(0, Severity::rank)) {
-        ("Warn", 0 | 3..) => Severity::new("warning"),
-        ("Triggered", 0) => Severity::new("critical"),
-        ("Triggered", 1 | 2) => Severity::new("error"),
-        // This reminder does not say which threshold it is about.
+fn adapt_to_datadog(state: &str, notification: &mut Notification) {
+    let priority = notification.alert.severity.take();
+    let state = state.trim_start_matches("Re-");
+    notification.is_reminder = state == "Renotify";
+    notification.alert.severity = match (state, Urgency::of_alert(priority.as_ref())) {
+        ("Warn", urgency) if urgency > Urgency::Warning => Severity::new("warning"),
+        ("Triggered", Urgency::Unrated) => Severity::new("critical"),
+        ("Triggered", urgency) if urgency < Urgency::Error => Severity::new("error"),
         ("Renotify", _) => None,
         _ => priority,
-    }
+    };
+    // `Re-No Data` is no changed word.
+    notification.implied_severity = notification.implied_severity.take().and(Severity::new(state));
 }

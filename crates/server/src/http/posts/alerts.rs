@@ -18,7 +18,7 @@ mod parts;
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use chat::{AlertList, ErrCode, Millis, Refusal, Severity};
+use chat::{AlertList, ErrCode, Millis, Refusal, Severity, Urgency};
 use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 
@@ -82,7 +82,7 @@ pub struct AlertGroup {
     pub fingerprint: Fingerprint,
     /// When the newest firing alert began, or when the last alert of a resolved group ended.
     pub time: Option<Millis>,
-    /// The highest label `severity` among the firing alerts.
+    /// The label `severity` of the most urgent firing alert, if that has one.
     pub severity: Option<Severity>,
     /// The alerts, for the card of an incident.
     pub alerts: AlertList,
@@ -200,7 +200,8 @@ impl Notification {
             end.map(|end| self.alerts.iter().filter_map(start).fold(end, Millis::max))
         };
         let key = self.group_key.as_str().unwrap_or_default().to_owned();
-        let severity = self.firing_alerts().filter_map(SentAlert::severity).max_by_key(Severity::rank);
+        let severities = self.firing_alerts().map(SentAlert::severity);
+        let severity = severities.max_by_key(|word| (Urgency::of_alert(word.as_ref()), word.is_some())).flatten();
         AlertGroup { key, is_firing, content, fingerprint, time, severity, alerts: self.alert_list() }
     }
 

@@ -58,6 +58,8 @@ pub struct MonitorPrefix {
     pub is_new: bool,
     /// Whether a recovery came with an `Idempotency-Key`.
     pub has_own_key: bool,
+    /// Whether the sender only repeats that the alert fires, without saying how bad it is.
+    pub is_reminder: bool,
     /// The severity of a trigger, or of a job's failure.
     pub severity: Option<Severity>,
     /// When the request arrived, if the log can record that.
@@ -68,7 +70,7 @@ pub struct MonitorPrefix {
 
 impl MonitorPrefix {
     /// The maximum length of a trigger's prefix, whose two numbers have up to 19 digits.
-    pub const BYTES_MAX: usize = "monitor||||hook|new|keyed|severity=|arrival=|alerts=99999:|".len()
+    pub const BYTES_MAX: usize = "monitor||||hook|new|keyed|reminder|severity=|arrival=|alerts=99999:|".len()
         + chat::limits::ALERT_LIST_BYTES_MAX
         + Arrival::BYTES_MAX
         + 2 * 19
@@ -78,7 +80,8 @@ impl MonitorPrefix {
     #[must_use]
     pub fn with_flags(self, has_own_key: bool, format: Format) -> Self {
         let has_flags = format >= format_of(Feature::ThreeRules);
-        Self { is_new: self.is_new && has_flags, has_own_key: has_own_key && has_flags, ..self }
+        let is_reminder = self.is_reminder && format >= format_of(Feature::OneScale);
+        Self { is_new: self.is_new && has_flags, has_own_key: has_own_key && has_flags, is_reminder, ..self }
     }
 }
 
@@ -86,7 +89,10 @@ impl fmt::Display for MonitorPrefix {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let time = self.time.map(|time| time.0);
         write!(f, "monitor|{}|{}|{}", or_empty(self.fingerprint), or_empty(time), or_empty(self.timeout.as_ref()))?;
-        for (is_set, flag) in [(self.is_hook, "|hook"), (self.is_new, "|new"), (self.has_own_key, "|keyed")] {
+        let Self { is_hook, is_new, has_own_key, is_reminder, .. } = *self;
+        for (is_set, flag) in
+            [(is_hook, "|hook"), (is_new, "|new"), (has_own_key, "|keyed"), (is_reminder, "|reminder")]
+        {
             if is_set {
                 f.write_str(flag)?;
             }

@@ -51,7 +51,7 @@ pub fn severity(payload: &Value) -> Option<Severity> {
         .flat_map(|attachment| each(&attachment["fields"]))
         .filter(|field| literal(&field["title"]).eq_ignore_ascii_case("severity"))
         .filter_map(|field| Severity::new(&literal(&field["value"])))
-        .max_by_key(Severity::rank)
+        .max_by_key(Severity::urgency)
 }
 
 /// Reads an alert from a converted message. A link that ends its first line was that of the title, and leads to the source.

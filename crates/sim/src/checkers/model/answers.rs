@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chat::{
-    AccountId, Addition, Coverage, ECHO_WAIT_MILLIS, Firing, FlapSnooze, Millis, Novelty, Observation, Snooze, Timer,
+    AccountId, Addition, Coverage, ECHO_WAIT_MILLIS, Firing, FlapSnooze, Millis, Novelty, Observation, Rating,
+    Severity, Snooze, Timer,
 };
 
 use super::alerts::{FLAPPING_FROM, Flapping};
@@ -50,16 +51,14 @@ impl Group {
 impl Model {
     /// Takes the severity and the alerts of a monitor's trigger.
     pub(super) fn observe(&mut self, entry: Applying, id: u64, seen: Observation) {
-        if seen.alerts.is_none() && seen.severity.is_none() && !seen.is_copy {
-            return;
-        }
         let limit = self.rest_of_limit(entry, id);
         let super::Incident { group, acknowledgement, severity, steps, .. } = self.incident_mut(id);
         let before = group.coverage.firing.clone();
         let (addition, _) =
             group.coverage.observe(seen, acknowledgement.map(|one| one.since), entry.id, Millis(entry.time));
-        if let Some(word) = seen.severity.filter(|_| !seen.is_copy || group.coverage.firing != before) {
-            word.as_str().clone_into(severity.change(entry.id));
+        let is_said = seen.severity.is_some() || group.coverage.firing.rating == Rating::of(None);
+        if is_said && (!seen.is_copy || group.coverage.firing != before) {
+            seen.severity.map_or("", Severity::as_str).clone_into(severity.change(entry.id));
         }
         match (addition, acknowledgement) {
             _ if id == entry.id => match covering_snooze(&group.coverage, entry.time) {
@@ -229,8 +228,11 @@ impl Model {
                 coverage.snoozes.clear();
             } else {
                 let snooze = Snooze { by: AccountId(me), until: Millis(entry.time + duration) };
-                let firing =
-                    if self.rooms.has_message(id) { named.group.coverage.firing.clone() } else { Firing::default() };
+                let mut firing = named.group.coverage.firing.clone();
+                if !self.rooms.has_message(id) {
+                    firing = Firing::default();
+                    firing.rating = Rating::of(None);
+                }
                 coverage.add_snooze(FlapSnooze { snooze, index: entry.id, firing });
             }
             let covering = covering_snooze(&coverage, entry.time);

@@ -250,6 +250,8 @@ pub struct Incidents {
     pub has_answers: bool,
     /// Whether it has allowed format 18.
     pub has_three_rules: bool,
+    /// Whether it has allowed format 19.
+    pub has_one_scale: bool,
     pub(super) results_since: Option<u64>,
     /// The ids of the overflow incidents.
     pub overflows: BTreeSet<u64>,

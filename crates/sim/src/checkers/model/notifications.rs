@@ -4,8 +4,8 @@
 //! tests check those against what the senders meant. The model checks that replicas feed them, store them and act on them rightly.
 
 use chat::{
-    AlertList, Arrival, Decision, KeyHistory, Latest, Millis, Notification, Novelty, Observation, Says, SenderKind,
-    Severity, Statement, TriggerResult,
+    AlertList, Arrival, Decision, KeyHistory, Latest, Millis, Notification, Novelty, Observation, Rating, Says,
+    SenderKind, Severity, Statement, TriggerResult,
 };
 
 use super::paging::Applying;
@@ -112,6 +112,10 @@ impl Model {
 }
 
 impl Details {
+    pub(super) fn with_severity(word: &str) -> Self {
+        Self { severity: Severity::new(word), ..Self::default() }
+    }
+
     fn notification(&self, says: Says, logged: Millis) -> Notification {
         let sender = match self.time {
             None => SenderKind::Plain,
@@ -127,7 +131,8 @@ impl Details {
         Notification { sender, says, statement, has_own_key: false, has_expired: false, logged }
     }
 
-    fn observation(&self, novelty: Novelty, is_copy: bool) -> Observation<'_> {
-        Observation { alerts: self.alerts.as_ref(), severity: self.severity.as_ref(), novelty, is_copy }
+    pub(super) fn observation(&self, novelty: Novelty, is_copy: bool) -> Observation<'_> {
+        let severity = self.severity.as_ref();
+        Observation { alerts: self.alerts.as_ref(), severity, rating: Some(Rating::of(severity)), novelty, is_copy }
     }
 }

@@ -1,9 +1,10 @@
 //! Interprets the on-call requests in the log, and the entries in which a leader records that a timer has ended.
 
-use chat::{Novelty, Observation, Severity};
+use chat::{Novelty, Rating};
 
 use super::calendar::format_minute;
 use super::incidents::{Acknowledgement, Incident, JobHeartbeat, Target, Transition};
+use super::notifications::Details;
 use super::roster::{Period, Roster, Shifts, parse_duration};
 use super::steps::Report;
 use super::{Expected, Model, NEVER, OrRefused, number};
@@ -266,6 +267,7 @@ impl Model {
         if self.paging.has_results {
             self.inherit(entry, &mut incident);
         }
+        incident.group.coverage.firing.rating = Rating::of(None);
         incident.begin_step(entry.id, entry.time, false);
         self.paging.incidents.insert(entry.id, incident);
     }
@@ -505,17 +507,8 @@ impl Model {
             (_, None) => {
                 let alert = Some((sender, DEDUP.to_owned()));
                 self.open_incident(entry, Incident { room, sender, alert, ..Incident::default() }, text);
-                let severity = Severity::new("critical");
-                self.observe(
-                    entry,
-                    entry.id,
-                    Observation {
-                        alerts: None,
-                        severity: severity.as_ref(),
-                        novelty: Novelty::Ordinary,
-                        is_copy: false,
-                    },
-                );
+                let details = Details::with_severity("critical");
+                self.observe(entry, entry.id, details.observation(Novelty::Ordinary, false));
             }
         }
     }

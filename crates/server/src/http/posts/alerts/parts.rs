@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use chat::limits::{ALERT_NAME_BYTES_MAX, ALERT_TITLE_BYTES_MAX, GROUP_ALERTS_MAX};
-use chat::{Alert, AlertLink, AlertList, Severity, shorten};
+use chat::{Alert, AlertLink, AlertList, Severity, Urgency, shorten};
 
 use super::{FIRING, Notification, SentAlert, parse_time, repeats};
 use crate::http::posts::monitor::Fingerprint;
@@ -20,8 +20,7 @@ impl Notification {
         let mut sorted = Vec::from_iter(&self.alerts);
         sorted.sort_by_cached_key(|alert| (alert.status != FIRING, Reverse(parse_time(&alert.starts_at))));
         let firing = sorted.iter().enumerate().filter(|(_, alert)| alert.status == FIRING);
-        if let Some((worst, _)) =
-            firing.min_by_key(|(_, alert)| Reverse(alert.severity().map(|severity| severity.rank())))
+        if let Some((worst, _)) = firing.min_by_key(|(_, alert)| Reverse(Urgency::of_alert(alert.severity().as_ref())))
         {
             sorted[..=worst].rotate_right(1);
         }
@@ -59,7 +58,7 @@ impl Notification {
 impl SentAlert {
     pub(super) fn severity(&self) -> Option<Severity> {
         let labels = self.labels().filter(|(name, _)| name.eq_ignore_ascii_case("severity"));
-        labels.filter_map(|(_, value)| Severity::new(value)).max_by_key(Severity::rank)
+        labels.filter_map(|(_, value)| Severity::new(value)).max_by_key(Severity::urgency)
     }
 
     /// `heading` is what an operator wrote in Grafana, and `subjects` end the title.
