@@ -84,6 +84,17 @@ impl<T: Encoding> Encoding for Option<T> {
     }
 }
 
+impl<A: Encoding, B: Encoding> Encoding for (A, B) {
+    fn encode(&self, out: &mut String) {
+        self.0.encode(out);
+        self.1.encode(out);
+    }
+
+    fn decode(rest: &mut &str) -> Option<Self> {
+        Some((A::decode(rest)?, B::decode(rest)?))
+    }
+}
+
 impl<T: Encoding> Encoding for Vec<T> {
     fn encode(&self, out: &mut String) {
         (self.len() as u64).encode(out);

@@ -4,6 +4,7 @@
 //! acknowledgement expires when that time is over.
 
 use super::coverage::{Addition, Coverage, ECHO_WAIT_MILLIS, Observation};
+use super::repeats;
 use super::tracking::{self, store_alerts};
 use crate::pager::{departures, frozen, recovery};
 use crate::rules::context::ApplyContext;
@@ -37,6 +38,7 @@ pub(crate) fn receive<S: Storage>(
     // Without a key, an incident has one trigger, or is the overflow incident, which pages for each anyway.
     if target.incident.dedup.is_none() && target.incident.job.is_none() {
         target.describe(storage, entry, sender, seen, seen.rating, Vec::new())?;
+        repeats::ring_if_risen(storage, entry, id)?;
         return storage.set_alert_tracking(id, &target.tracking);
     }
     let mut coverage = read_coverage(storage, room.id, id)?;
@@ -78,6 +80,7 @@ pub(crate) fn receive<S: Storage>(
             target.interrupt(storage, entry, addition == Addition::Worse)?;
         }
     }
+    repeats::ring_if_risen(storage, entry, id)?;
     storage.set_row(id, &(), entry.index, &coverage)?;
     storage.set_alert_tracking(id, &target.tracking)
 }

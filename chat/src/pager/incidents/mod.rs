@@ -14,6 +14,7 @@ pub(super) mod look_back;
 pub(super) mod ops;
 pub(super) mod pauses;
 pub(super) mod records;
+pub(super) mod repeats;
 pub(super) mod retention;
 pub(super) mod snoozes;
 pub(super) mod steps;

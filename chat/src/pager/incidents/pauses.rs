@@ -1,6 +1,7 @@
 //! Rule 3: **what is more urgent than a person's last page rings at once.**
 //!
 //! Each page starts a *pause*, in which the room's further incidents for that person are bundled. [`BundlingPause::holds_until`] decides.
+//! [`super::repeats`] applies the rule to an incident that has already paged.
 
 use crate::limits::RECENT_PAGES_MAX;
 use crate::rules::context::ApplyContext;

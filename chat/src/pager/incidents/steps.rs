@@ -1,7 +1,7 @@
 //! The rules that end the steps of incidents, record the results of their pages, and start the following steps.
 
-use super::pauses;
 use super::records::{self, advance_round};
+use super::{pauses, repeats};
 use crate::limits::INCIDENT_STEPS_MAX;
 use crate::pager::frozen;
 use crate::pager::health::listed_rooms;
@@ -126,9 +126,14 @@ fn end_step<S: Storage>(
         let line = format!("The page to {name} for incident {} failed: {}.", incident.id, result.reason());
         entry.tell_room(storage, room.id, line, [incident.sender])?;
     }
-    let timer =
-        if report.passes_on(&incident) { entry.timer(0) } else { Timer { since, millis: paging.escalate.millis() } };
+    let mut timer = Timer { since, millis: paging.escalate.millis() };
+    if let Some(urgency) = report.urgency {
+        timer.since = repeats::record_page(storage, entry.index, &incident, (account, urgency))?.unwrap_or(since);
+    }
+    let timer = if report.passes_on(&incident) { entry.timer(0) } else { timer };
     begin_next_step(storage, entry, room, incident, report.paged(), timer)?;
+    // It may have risen while the page was on its way.
+    repeats::ring_if_risen(storage, entry, record.id)?;
     Ok(record)
 }
 

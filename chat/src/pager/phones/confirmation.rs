@@ -2,6 +2,7 @@
 
 use super::page_summary::{self, PageSummary};
 use crate::pager::incidents::listing::beginning;
+use crate::pager::incidents::repeats;
 use crate::{
     AccountId, Contact, Fact, Incident, MessageId, Name, PageResult, PhoneKey, PushKey, ServiceFailure, Step, Storage,
     Subscribed, Subscription,
@@ -34,7 +35,7 @@ pub struct ConfirmedPage {
     pub phones: Vec<Contact>,
     /// The cluster's key for phones, which it has if there are any.
     pub phone_key: Option<PhoneKey>,
-    /// Whether the account has been paged for all of the incidents, and nobody has reacted since.
+    /// Whether the account has been paged for all of the incidents as they are, and nobody has reacted since.
     pub is_repeat: bool,
 }
 
@@ -67,11 +68,13 @@ pub(crate) fn confirm_page<S: Storage>(
     let is_held = storage.duty(room)?.hold.is_some();
     let mut open = Vec::new();
     let mut incidents = Vec::new();
+    let mut has_risen = false;
 
     for step in steps {
         let Some(incident) = storage.incident(step.incident)? else { continue };
         let is_needed = incident.step() == *step || may_be_logged && is_unanswered_since(storage, &incident, *step)?;
         if is_needed && !(is_held && incident.can_be_held()) {
+            has_risen |= incident.steps > 0 && repeats::has_risen(storage, incident.id)?;
             open.push(*step);
             incidents.push(incident);
         }
@@ -95,7 +98,7 @@ pub(crate) fn confirm_page<S: Storage>(
             && (result.is_accepted() || matches!(result, PageResult::Service(_, ServiceFailure::Reserved)))
     };
     let is_repeat = match incidents.iter().map(|incident| (incident.steps, incident.id)).min() {
-        Some((steps @ 1.., id)) => latest_pages(storage, id)?.iter().take(steps as usize).any(has_rung),
+        Some((steps @ 1.., id)) if !has_risen => latest_pages(storage, id)?.iter().take(steps as usize).any(has_rung),
         _ => false,
     };
     Ok(Some(ConfirmedPage {

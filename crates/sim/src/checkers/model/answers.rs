@@ -92,6 +92,7 @@ impl Model {
                 self.interrupt(entry, id, addition == Addition::Worse);
             }
         }
+        self.ring_if_risen(entry, id);
     }
 
     /// Ends or shortens a new acknowledgement if its person cannot have seen all alerts, which they have up to the id `seen`.

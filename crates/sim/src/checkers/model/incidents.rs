@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-use chat::{ECHO_WAIT_MILLIS, KeyHistory};
+use chat::{ECHO_WAIT_MILLIS, KeyHistory, Severity, Urgency};
 
 use super::alerts::Record;
 use super::answers::Group;
@@ -54,6 +54,8 @@ pub struct Step {
     pub waits: bool,
     /// Whether it waits for the end of an echo instead.
     pub is_echo: bool,
+    /// If it repeats a page for a higher urgency: when the wait that it has interrupted began.
+    pub resumes: Option<u64>,
     /// Whether the page before it has failed.
     pub follows_failure: bool,
     /// The only account that it may page.
@@ -118,6 +120,8 @@ pub struct Incident {
     pub steps: Vec<Step>,
     pub round: Vec<Target>,
     pub steps_in_a_row: u64,
+    /// The highest urgency that it has paged for since format 19.
+    pub paged_for: Option<Urgency>,
     /// Whether someone escalated while a step was due, so that the following one is due at once too.
     pub is_escalated: bool,
     /// Whether the retention waits for it to be resolved.
@@ -127,6 +131,10 @@ pub struct Incident {
 }
 
 impl Incident {
+    pub fn urgency(&self) -> Urgency {
+        Urgency::of_alert(Severity::parse(&self.severity.now()).as_ref())
+    }
+
     /// Returns the step that the incident waits for.
     pub fn awaited_step(&mut self) -> Option<&mut Step> {
         self.steps.last_mut().filter(|step| !step.is_over())
@@ -149,6 +157,7 @@ impl Incident {
             stamp,
             waits,
             is_echo: false,
+            resumes: None,
             follows_failure: self.steps_in_a_row > 0 && self.record.as_ref().is_some_and(|record| record.failures > 0),
             named: self.named,
             round: self.round.clone(),

@@ -155,7 +155,12 @@ impl Model {
 
     fn end_step(&mut self, entry: Applying, id: u64, target: Target, report: Option<&Report>) {
         let stamp = report.map_or(entry.time, |report| self.count_result(entry, id, target, report));
+        let has_one_scale = self.paging.has_one_scale;
         let incident = self.incident_mut(id);
+        let is_same = incident.last_paged == Some(target);
+        let stamp = incident.awaited_step().and_then(|step| step.resumes).filter(|_| is_same).unwrap_or(stamp);
+        let urgency = report.and_then(|report| report.urgency).filter(|_| has_one_scale && incident.alert.is_some());
+        incident.paged_for = incident.paged_for.max(urgency.min(Some(incident.urgency())));
         if report.is_some() && std::mem::take(&mut incident.is_handed_over) {
             incident.named = None;
         }
@@ -178,6 +183,22 @@ impl Model {
             let room = incident.room;
             let line = format!("Incident {id} has stopped paging after 300 steps. Escalate it to page again.");
             self.tell_room(entry, room, line);
+        }
+        self.ring_if_risen(entry, id);
+    }
+
+    /// Takes the last step back if the incident has become more urgent than its pages.
+    pub(super) fn ring_if_risen(&mut self, entry: Applying, id: u64) {
+        let escalate = self.paging.roster(self.paging.incidents[&id].room).escalate;
+        let incident = self.incident_mut(id);
+        let has_risen = incident.paged_for.is_some_and(|paged_for| paged_for < incident.urgency());
+        let Some(step) = incident.awaited_step().filter(|step| has_risen && step.waits).cloned() else { return };
+        if entry.time < step.stamp + escalate {
+            incident.round.pop();
+            incident.steps_in_a_row = incident.steps_in_a_row.saturating_sub(1);
+            incident.begin_step(entry.id, entry.time, false);
+            incident.awaited_step().expect("it has begun").resumes = Some(step.stamp);
+            self.count("repeated_steps");
         }
     }
 
