@@ -189,6 +189,8 @@ features! {
 
     /// [`crate::Urgency`] is the only order of severities, and a trigger without one ranks above a warning.
     OneScale = 19,
+    /// Paging hours can hold only warnings, and never hold the cluster's own incidents.
+    HoursFor = 19,
 }
 
 #[cfg(test)]

@@ -163,7 +163,8 @@ type RoomSchedule = {
   nextChange: number;
   maintenance?: { by: string; until: number };
   hours: string;
-  hold?: { reason: string; until: number };
+  holdsOnlyWarnings: boolean;
+  hold?: { reason: string; until: number; isForWarnings: boolean };
   heartbeats: JobHeartbeat[];
   fetchedAt: number;
   outlook?: Outlook;

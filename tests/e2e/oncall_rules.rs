@@ -23,7 +23,21 @@ fn an_alert_that_gets_worse_or_begins_again_interrupts_and_a_reminder_does_not()
         let alarm = json!({ "AlarmName": "queue", "AlarmArn": "queue", "OldStateValue": old, "NewStateValue": "ALARM", "StateChangeTime": time });
         json!({ "Type": "Notification", "Message": alarm.to_string() })
     };
+    let own =
+        |(state, severity)| json!({ "alert_uid": "db1", "title": "db1 disk", "state": state, "severity": severity });
+    let no_data = |(state, minute)| {
+        let time = format!("2026-01-04T03:{minute}:00Z");
+        let alarm =
+            json!({ "AlarmName": "errors", "AlarmArn": "errors", "NewStateValue": state, "StateChangeTime": time });
+        json!({ "Type": "Notification", "Message": alarm.to_string() })
+    };
     let cases = [
+        ("/hooks/json/KEY", ["warning", "info", "urgent"].map(|severity| own(("alerting", severity)))),
+        ("/hooks/json/KEY", ["warning", "warning", ""].map(|severity| own(("alerting", severity)))),
+        ("/hooks/json/KEY", ["WARNING", "Warning", "CRITICAL"].map(|state| own((state, "")))),
+        ("/hooks/json/KEY?severity=/level", ["WARNING", "Warning", "CRITICAL"].map(|state| own((state, "")))),
+        ("/hooks/json/KEY", ["No Data", "Re-No Data", "Triggered"].map(|state| own((state, "")))),
+        ("/hooks/sns/KEY", [("INSUFFICIENT_DATA", 10), ("INSUFFICIENT_DATA", 11), ("ALARM", 12)].map(no_data)),
         ("/v2/enqueue", ["warning", "warning", "critical"].map(|severity| event("trigger", severity))),
         ("/hooks/json/KEY", ["Warn", "Renotify", "Triggered"].map(datadog)),
         ("/hooks/slack/KEY", ["warning", "#daa038", "danger"].map(slack)),
@@ -43,6 +57,22 @@ fn an_alert_that_gets_worse_or_begins_again_interrupts_and_a_reminder_does_not()
             team.list("acknowledge");
         }
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn an_alert_without_a_severity_ranks_its_group_above_a_warning() {
+    let cluster = shared();
+    let mut team = Team::new(&cluster, "unrated");
+    let key = team.create_page_key("unrated-monitor");
+    let alert = |labels| json!({ "status": "firing", "labels": labels });
+    let alerts = [json!({ "alertname": "Slow", "severity": "warning" }), json!({ "alertname": "Down" })].map(alert);
+    let body = json!({ "status": "firing", "groupKey": "all", "alerts": alerts });
+    post(web(&cluster, 1), &format!("/rooms/unrated/incidents?alertmanager&key={key}"), "", body.to_string());
+    let id = team.incidents()[0].split(' ').next().expect("an id").to_owned();
+    let card =
+        team.owner.client().request_with_retries(&format!("incidents|{id}|cards")).expect("it serves").data.join("\n");
+    assert!(card.contains("||0|2|") && card.find("Down") < card.find("Slow"), "{card}");
 }
 
 #[test]

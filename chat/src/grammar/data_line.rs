@@ -27,6 +27,8 @@ pub enum DataLine<'a> {
     Maintenance { by: &'a str, until: Millis },
     /// For `oncall`: the paging hours, and when they next begin or end.
     Hours { hours: &'a str, next_change: Option<Millis> },
+    /// For `oncall`: what paging hours hold, unless that is everything.
+    HoursFor { scope: &'a str },
     /// For `oncall`: why pages are held, and when they resume.
     Hold { reason: &'a str, until: Millis },
     /// For `shifts`: the rotation in today's order, without overrides.
@@ -179,6 +181,7 @@ lines! { extensible DataLine {
     "oncall" OnCall { name, subscriptions },
     "maintenance" Maintenance { by, until },
     "hours" Hours { hours, next_change: OrDash },
+    "hours_for" HoursFor { scope },
     "hold" Hold { reason, until },
     "turns" Turns { names: Commas },
     "shift" Shift { name, from, until: OrDash },
@@ -310,6 +313,7 @@ mod tests {
             ("oncall|bob|2", DataLine::OnCall { name: "bob", subscriptions: 2 }),
             ("maintenance|bob|TIME", DataLine::Maintenance { by: "bob", until: time }),
             ("hours|mon 09:00-17:00[UTC]|-", DataLine::Hours { hours: "mon 09:00-17:00[UTC]", next_change: None }),
+            ("hours_for|warnings", DataLine::HoursFor { scope: "warnings" }),
             ("hold|hours|TIME", DataLine::Hold { reason: "hours", until: time }),
             ("turns|bob,ann", DataLine::Turns { names: vec!["bob", "ann"] }),
             ("shift||TIME|-", DataLine::Shift { name: "", from: time, until: None }),

@@ -7,11 +7,12 @@ use super::incidents::cards::Card;
 use super::incidents::pauses;
 use super::intake::job_heartbeats;
 use super::phones::due_notices::{self, DueNotice};
+use super::schedule::held::Holding;
 use super::schedule::room_schedule::{Schedule, add_names, everyone, schedule};
 use super::schedule::rosters::is_available;
 use crate::{
-    AccountId, BundlingPause, Duty, Feature, Incident, JobHeartbeat, MessageId, Millis, Name, Roster, Storage, Text,
-    Timer, Urgency,
+    AccountId, BundlingPause, Duty, Feature, HoldReason, Incident, JobHeartbeat, MessageId, Millis, Name, Roster,
+    Storage, Text, Timer, Urgency,
 };
 
 /// The timers of a room that are due, and what the leader needs to act on them.
@@ -25,6 +26,8 @@ pub struct DueWork {
     pub everyone: Vec<AccountId>,
     /// The incidents whose next step is due, or whose acknowledgement has ended, oldest first.
     pub incidents: Vec<Incident>,
+    /// Those of them that paging hours do not hold. The leader can know of a hold before the log does.
+    pub passing_hours: BTreeSet<MessageId>,
     /// The incidents whose step follows a failed page, and must not wait long for bundling.
     pub after_failure: BTreeSet<MessageId>,
     /// The urgency of each incident whose step is due. It is empty before format 18.
@@ -59,10 +62,14 @@ pub struct DueWork {
 
 pub(super) fn due_work<S: Storage>(storage: &S, room: AccountId, now: Millis) -> Result<Option<DueWork>, S::Error> {
     let Some(room) = storage.room(room)? else { return Ok(None) };
-    let mut incidents = storage.due_incidents(room.id, now)?;
+    let holding = Holding::read(storage, room.id)?;
+    let incidents = holding.without_held(storage, storage.due_incidents(room.id, now)?)?;
     let mut schedule = schedule(storage, room.id)?;
-    if schedule.duty.hold.is_some() {
-        incidents.retain(|incident| !incident.can_be_held());
+    let mut passing_hours = BTreeSet::new();
+    for incident in incidents.iter().filter(|_| schedule.duty.hours.is_some() || holding.reason.is_some()) {
+        if !(Holding { reason: Some(HoldReason::Hours), ..holding }).concerns(storage, incident)? {
+            passing_hours.insert(incident.id);
+        }
     }
     let mut everyone = Vec::new();
     if incidents.iter().any(|incident| incident.acknowledged_by.is_none()) {
@@ -110,6 +117,7 @@ pub(super) fn due_work<S: Storage>(storage: &S, room: AccountId, now: Millis) ->
         schedule,
         everyone,
         incidents,
+        passing_hours,
         after_failure,
         snoozed,
         unforwarded,

@@ -115,6 +115,7 @@ pub use schedule::absences::ScheduleChange;
 pub use schedule::duty::{Announced, Duty, Hold, HoldReason, Maintenance, PersonalNotice};
 pub use schedule::entries::{EntryOrigin, ScheduleEntries};
 pub use schedule::handoffs::{Handoff, PagingWay, ScheduleNews};
+pub use schedule::held::HoursFor;
 pub use schedule::holds::{HoldChange, HoldRequest};
 pub use schedule::hours::{PagingHours, WeeklyPeriod};
 pub use schedule::ops::ScheduleRequest;

@@ -9,8 +9,8 @@ pub(super) const SET: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Keyed,
     help: "set|#room|topic|text or set|#room|access|open or set|#room|owner|name or set|#room|notify|all: only for its owner; access is \
-           open or closed, notify is all, mentioned or nothing; also topic_by (owner or members), rotation, hours, escalate and \
-           ack_timeout. set|#room|inherit|no: you never inherit it",
+           open or closed, notify is all, mentioned or nothing; also topic_by (owner or members), rotation, hours, hours_for, \
+           escalate and ack_timeout. set|#room|inherit|no: you never inherit it",
     examples: &[
         "set|#ops|access|open",
         "set|#ops|owner|bob",
@@ -20,6 +20,7 @@ pub(super) const SET: Op = Op {
         "set|#ops|rotation|bob|1w|2027-01-04T09:00[UTC]",
         "set|#ops|escalate|5m",
         "set|#ops|hours|9-17[UTC]",
+        "set|#ops|hours_for|warnings",
     ],
     reply: ReplyShape::FinalLine,
     read: |args| {

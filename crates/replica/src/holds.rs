@@ -3,7 +3,7 @@
 //! A hold that cannot be evaluated does not apply: hours in a zone that this replica does not know, and maintenance that seems to begin in
 //! the future because the clocks were set back.
 
-use chat::{Duty, Hold, HoldReason, Millis, PagingHours};
+use chat::{Duty, Hold, HoldReason, HoursFor, Millis, PagingHours, Schedule};
 
 use crate::time_zones::{find_zone, signed, to_local, to_unix};
 
@@ -32,9 +32,10 @@ pub fn hold_at(duty: &Duty, at: Millis) -> Option<Hold> {
     }
 }
 
-/// Returns when paging resumes after a hold. Maintenance can end outside the paging hours.
-pub fn resumes_after(duty: &Duty, hold: Hold) -> Millis {
-    hold_at(duty, hold.until).unwrap_or(hold).until
+/// Returns when paging resumes after a hold. Maintenance can end outside paging hours that hold everything.
+pub fn resumes_after(schedule: &Schedule, hold: Hold) -> Millis {
+    let holds_everything = |next: &Hold| next.reason == HoldReason::Maintenance || schedule.hours_for == HoursFor::All;
+    hold_at(&schedule.duty, hold.until).filter(holds_everything).unwrap_or(hold).until
 }
 
 /// Returns when the paging hours next begin or end after `at`.
@@ -121,7 +122,9 @@ mod tests {
     fn maintenance_that_ends_at_night_holds_until_the_morning() {
         let duty = with_maintenance(OFFICE);
         let hold = hold_at(&duty, time("2027-01-04T15:30Z")).expect("a hold");
-        assert_eq!((hold.reason, resumes_after(&duty, hold)), (HoldReason::Maintenance, time("2027-01-05T08:00Z")));
+        let schedule = Schedule { duty, ..Schedule::default() };
+        assert_eq!((hold.reason, resumes_after(&schedule, hold)), (HoldReason::Maintenance, time("2027-01-05T08:00Z")));
+        assert_eq!(resumes_after(&Schedule { hours_for: HoursFor::Warnings, ..schedule }, hold), hold.until);
     }
 
     #[test]

@@ -87,6 +87,12 @@ fn latest_record<S: Storage>(storage: &S, room: AccountId) -> Result<Option<Inci
         .map_or(Ok(None), |pager| storage.latest_incident_record(room, alert_id(pager, DEDUP)))
 }
 
+/// Returns whether the cluster has opened this incident about itself.
+pub(crate) fn is_report<S: Storage>(storage: &S, incident: &Incident) -> Result<bool, S::Error> {
+    Ok(incident.dedup.as_ref().is_some_and(|dedup| dedup.as_str() == DEDUP)
+        && storage.first_account_named(&Name::pager())? == Some(incident.sender))
+}
+
 fn open_incident<S: Storage>(storage: &S, room: AccountId) -> Result<Option<Incident>, S::Error> {
     latest_record(storage, room)?.map_or(Ok(None), |record| storage.incident(record.id))
 }

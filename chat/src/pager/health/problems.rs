@@ -2,8 +2,12 @@
 
 use std::fmt;
 
+use crate::limits::INCIDENTS_MAX;
 use crate::pager::intake::job_heartbeats;
-use crate::{AccountId, Hold, HoldReason, MessageId, Millis, Name, PageResult, Storage, Timer};
+use crate::pager::schedule::held::Holding;
+use crate::{
+    AccountId, Hold, HoldReason, HoursFor, IncidentRecord, MessageId, Millis, Name, PageResult, Storage, Timer,
+};
 
 /// A timer is overdue this long after its deadline and any pause for bundling. That allows for a command that hangs on one replica.
 const OVERDUE_MILLIS: u64 = 60_000;
@@ -46,15 +50,32 @@ pub(crate) fn find<S: Storage>(
     if let Some((result, time)) = storage.paging_condition(room)?.failure {
         problems.push(PagingProblem::LastPageFailed(name.clone(), result, time));
     }
-    if let Some(incident) = storage.incident_with_failed_round(room)?
-        && storage.duty(room)?.hold.is_none()
-    {
-        problems.push(PagingProblem::RoundFailed(name.clone(), incident));
-    }
+    let holding = Holding::read(storage, room)?;
+    let failed_round = match holding.reason {
+        None => storage.incident_with_failed_round(room)?,
+        Some(_) => open_failures(storage, room, holding)?.iter().find(|one| one.has_failed_round).map(|one| one.id),
+    };
+    problems.extend(failed_round.map(|incident| PagingProblem::RoundFailed(name.clone(), incident)));
     if has_overdue_timer(storage, room, now)? {
         problems.push(PagingProblem::Overdue(name.clone()));
     }
     Ok(problems)
+}
+
+/// Returns the unanswered incidents whose last page has failed, unless they name a person or are held.
+pub(super) fn open_failures<S: Storage>(
+    storage: &S,
+    room: AccountId,
+    holding: Holding,
+) -> Result<Vec<IncidentRecord>, S::Error> {
+    let mut open = Vec::new();
+    for record in storage.failed_incidents(room, INCIDENTS_MAX)?.into_iter().filter(|record| !record.is_named) {
+        let incident = holding.reason.map_or(Ok(None), |_| storage.incident(record.id))?;
+        if !incident.map_or(Ok(false), |incident| holding.concerns(storage, &incident))? {
+            open.push(record);
+        }
+    }
+    Ok(open)
 }
 
 /// Describes the holds of all rooms, and the paging hours of the listed ones. They are intended, and so are no problems.
@@ -78,9 +99,10 @@ pub(crate) fn describe_holds<S: Storage>(storage: &S, listed: &[Name]) -> Result
         if let Some(maintenance) = duty.maintenance {
             holds.push(format!("{name} is in maintenance, so its pages are held until {}", maintenance.until));
         }
+        let held = HoursFor::read(storage, room)?.noun();
         holds.extend(duty.hours.map(|hours| match duty.hold {
             Some(Hold { reason: HoldReason::Hours, until }) => {
-                format!("{name} is outside its paging hours, {hours}, so its pages are held until {until}")
+                format!("{name} is outside its paging hours, {hours}, so its {held} are held until {until}")
             }
             _ => format!("{name} has the paging hours {hours}"),
         }));
@@ -101,7 +123,7 @@ fn has_overdue_timer<S: Storage>(storage: &S, room: AccountId, now: Millis) -> R
     let mut incidents = storage.due_incidents(room, Millis(limit))?;
     // Held steps are due from the end of their hold. So a pager that fails to end a hold is noticed.
     if storage.duty(room)?.hold.is_some_and(|hold| hold.until.0 >= limit) {
-        incidents.retain(|incident| !incident.can_be_held());
+        incidents = Holding::read(storage, room)?.without_held(storage, incidents)?;
     }
     for heartbeat in storage.job_heartbeats(room)? {
         if is_overdue(job_heartbeats::timer(storage, &heartbeat)?) {

@@ -1,10 +1,11 @@
 //! Reads what the state says about whether a room in `oncall.rooms` can page. The replica adds what it knows about the services.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use super::listed_rooms::{self, ListedRooms};
 use super::problems::{self, PagingProblem};
-use crate::limits::INCIDENTS_MAX;
+use crate::pager::schedule::held::Holding;
 use crate::pager::schedule::room_schedule::{Schedule, everyone, schedule};
 use crate::{AccountId, ContactMethod, Incident, IntegrationFilter, KeyPurpose, Millis, Name, Storage};
 
@@ -28,7 +29,7 @@ pub struct Team {
     pub schedule: Schedule,
     /// The available people of the schedule. Without a rotation, also those whom `@all` pages.
     pub people: BTreeMap<AccountId, PagedPerson>,
-    /// The incident that has paged them most often without an answer, unless pages are held.
+    /// The incident that has paged them most often without an answer, and is not held.
     pub most_paged: Option<Incident>,
     /// Whether an incident whose last page has failed is unanswered, and not held.
     pub has_open_failure: bool,
@@ -99,9 +100,15 @@ fn read<S: Storage>(storage: &S, known: &ListedRooms, name: &Name, now: Millis) 
         }
         people.insert(account, PagedPerson { name, phones });
     }
-    let most_paged = if schedule.duty.hold.is_some() { None } else { storage.most_paged_incident(room)? };
-    let has_open_failure =
-        most_paged.is_some() && storage.failed_incidents(room, INCIDENTS_MAX)?.iter().any(|record| !record.is_named);
+    let holding = Holding::read(storage, room)?;
+    let most_paged = match holding.reason {
+        None => storage.most_paged_incident(room)?,
+        Some(_) => {
+            let free = holding.without_held(storage, storage.triggered_incidents(room, usize::MAX)?)?;
+            free.into_iter().filter(Incident::can_be_held).min_by_key(|incident| Reverse(incident.steps))
+        }
+    };
+    let has_open_failure = most_paged.is_some() && !problems::open_failures(storage, room, holding)?.is_empty();
     let problems = problems::find(storage, room, name, now)?;
     Ok(RoomReadiness {
         name: name.clone(),

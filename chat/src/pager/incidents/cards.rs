@@ -4,6 +4,7 @@ use bytes::BytesMut;
 
 use super::snoozes;
 use crate::pager::notices::is_program;
+use crate::pager::schedule::held::Holding;
 use crate::{
     AccountId, Alert, AlertList, AlertTracking, DataLine, Incident, IncidentEvent, MessageId, Name, Severity, Storage,
     Urgency,
@@ -154,7 +155,7 @@ fn write<S: Storage>(storage: &S, account: AccountId, id: MessageId, out: &mut B
 
 fn write_due_step<S: Storage>(storage: &S, incident: &Incident, out: &mut BytesMut) -> Result<(), S::Error> {
     let is_due = incident.acknowledged_by.is_none() && incident.timer.is_some_and(|timer| timer.millis == 0);
-    if !is_due || incident.can_be_held() && storage.duty(incident.room)?.hold.is_some() {
+    if !is_due || Holding::read(storage, incident.room)?.holds(storage, incident)? {
         return Ok(());
     }
     let only = incident.only.map_or(Ok(None), |account| storage.name_of(account))?;

@@ -6,6 +6,7 @@
 use super::coverage::{Addition, Coverage, ECHO_WAIT_MILLIS, Observation};
 use super::repeats;
 use super::tracking::{self, store_alerts};
+use crate::pager::schedule::held::{self, Holding};
 use crate::pager::{departures, frozen, recovery};
 use crate::rules::context::ApplyContext;
 use crate::{
@@ -44,6 +45,8 @@ pub(crate) fn receive<S: Storage>(
     let mut coverage = read_coverage(storage, room.id, id)?;
     frozen::upgrade::adopt_severity(&mut coverage, &target.incident, entry.index, seen);
     let before = coverage.firing.clone();
+    let holding = Holding::read(storage, room.id)?;
+    let was_held = holding.holds(storage, &target.incident)?;
     let acknowledged = target.incident.acknowledged_by.map(|_| target.incident.version);
     let (addition, mut news) = coverage.observe(seen, acknowledged, entry.index, entry.time);
     let is_first = id.0 == entry.index;
@@ -79,6 +82,10 @@ pub(crate) fn receive<S: Storage>(
             target.tracking.grown = entry.index;
             target.interrupt(storage, entry, addition == Addition::Worse)?;
         }
+    }
+    if was_held && !is_first && !holding.holds(storage, &target.incident)? {
+        held::release(storage, entry, target.incident)?;
+        entry.announce_timer(room.id, 0);
     }
     repeats::ring_if_risen(storage, entry, id)?;
     storage.set_row(id, &(), entry.index, &coverage)?;

@@ -125,9 +125,15 @@ fn write_summary<S: Storage>(
     }
     .write(out);
     let millis = acknowledged.map_or(Ok(0), |time| held_millis(storage, room, message.time, time))?;
-    // A page to a named person gets through a hold.
-    if millis > 0 && storage.incident_record(id)?.is_none_or(|record| !record.is_named) {
+    if millis > 0 && !has_passed_hold(storage, room, id, facts)? {
         DataLine::IncidentHeld { id, millis }.write(out);
     }
     Ok(())
+}
+
+/// Returns whether an incident names a person, or has paged while its room was held.
+fn has_passed_hold<S: Storage>(storage: &S, room: AccountId, id: MessageId, facts: &Facts) -> Result<bool, S::Error> {
+    let paged = facts.first_event(IncidentEvent::Paged).map(|(_, time)| time);
+    let held_then = paged.map_or(Ok(0), |time| held_millis(storage, room, time, Millis(time.0 + 1)))?;
+    Ok(held_then > 0 || storage.incident_record(id)?.is_some_and(|record| record.is_named))
 }

@@ -7,6 +7,7 @@ use crate::pager::frozen;
 use crate::pager::health::listed_rooms;
 use crate::pager::intake::notifications::resolve_if_over;
 use crate::pager::schedule::duty_records;
+use crate::pager::schedule::held::Holding;
 use crate::rules::context::ApplyContext;
 use crate::{
     AccountId, BundlingPause, Incident, IncidentEvent, IncidentRecord, PageResult, PagingCondition, Room, RoomPaging,
@@ -274,7 +275,8 @@ pub(crate) fn reroute<S: Storage>(
             record.failures = 0;
         })?;
         if let Some(name) = storage.name_of(account)? {
-            let wait = if storage.duty(room.id)?.hold.is_some() { "waits until the hold ends, and then " } else { "" };
+            let is_held = Holding::read(storage, room.id)?.holds(storage, &incident)?;
+            let wait = if is_held { "waits until the hold ends, and then " } else { "" };
             let line = format!("{name} {cause}, so incident {} {wait}pages whoever is on call.", incident.id);
             entry.tell_room(storage, room.id, line, [incident.sender])?;
         }

@@ -7,6 +7,7 @@ use crate::limits::ORDERED_ALERTS_MAX;
 use crate::pager::frozen;
 use crate::pager::incidents::interruptions;
 use crate::pager::incidents::records::{alert_id, hash_text};
+use crate::pager::schedule::held::Holding;
 use crate::requests::integrations::access::{PAGING, room_for};
 use crate::rules::context::{ApplyContext, OrRefused};
 use crate::{
@@ -119,7 +120,7 @@ impl Intake<'_> {
             Decision::Record | Decision::PageOnce => {
                 let outcome = self.fire(storage, entry, Novelty::Ordinary)?;
                 if let Some(incident) = self.open_incident(storage)? {
-                    if decision == Decision::PageOnce && storage.duty(room)?.hold.is_none() {
+                    if decision == Decision::PageOnce && !Holding::read(storage, room)?.concerns(storage, &incident)? {
                         history.ends_after_page = Some(incident.id);
                     } else {
                         entry.resolve_incident(storage, &self.room, &incident, self.me.id)?;

@@ -3,6 +3,7 @@
 use super::page_summary::{self, PageSummary};
 use crate::pager::incidents::listing::beginning;
 use crate::pager::incidents::repeats;
+use crate::pager::schedule::held::Holding;
 use crate::{
     AccountId, Contact, Fact, Incident, MessageId, Name, PageResult, PhoneKey, PushKey, ServiceFailure, Step, Storage,
     Subscribed, Subscription,
@@ -65,7 +66,7 @@ pub(crate) fn confirm_page<S: Storage>(
     steps: &[Step],
     may_be_logged: bool,
 ) -> Result<Option<ConfirmedPage>, S::Error> {
-    let is_held = storage.duty(room)?.hold.is_some();
+    let holding = Holding::read(storage, room)?;
     let mut open = Vec::new();
     let mut incidents = Vec::new();
     let mut has_risen = false;
@@ -73,7 +74,7 @@ pub(crate) fn confirm_page<S: Storage>(
     for step in steps {
         let Some(incident) = storage.incident(step.incident)? else { continue };
         let is_needed = incident.step() == *step || may_be_logged && is_unanswered_since(storage, &incident, *step)?;
-        if is_needed && !(is_held && incident.can_be_held()) {
+        if is_needed && !holding.holds(storage, &incident)? {
             has_risen |= incident.steps > 0 && repeats::has_risen(storage, incident.id)?;
             open.push(*step);
             incidents.push(incident);

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::confirmation::latest_pages;
 use crate::limits::INCIDENTS_DURING_HOLD_MAX;
+use crate::pager::schedule::held::Holding;
 use crate::pager::schedule::room_schedule::{Schedule, everyone, schedule};
 use crate::pager::schedule::rosters::is_available;
 use crate::{AccountId, ContactMethod, Name, PageResult, Step, Storage};
@@ -43,11 +44,12 @@ pub(crate) fn find<S: Storage>(
 ) -> Result<Option<Unreached>, S::Error> {
     let Some(name) = storage.room(room)?.map(|room| room.name) else { return Ok(None) };
     let schedule = schedule(storage, room)?;
+    let holding = Holding::read(storage, room)?;
     let mut incidents = Vec::new();
     for record in storage.failed_incidents(room, INCIDENTS_DURING_HOLD_MAX)? {
         if let Some(incident) = storage.incident(record.id)?
             && incident.can_be_retried(&record)
-            && !(schedule.duty.hold.is_some() && incident.can_be_held())
+            && !holding.holds(storage, &incident)?
         {
             let count = record.failures.min(incident.steps) as usize;
             let mut failed = latest_pages(storage, incident.id)?;

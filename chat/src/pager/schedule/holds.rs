@@ -6,19 +6,20 @@
 use std::fmt::{self, Write};
 
 use super::duty_records;
-use crate::limits::{MEMBER_MAINTENANCE_HOURS_MAX, MENTIONS_MAX, PAGING_DURATION_MILLIS_MAX, PLANNED_MAINTENANCE_MAX};
+use super::held::{Holding, HoursFor};
+use crate::limits::{
+    INCIDENTS_MAX, MEMBER_MAINTENANCE_HOURS_MAX, MENTIONS_MAX, PAGING_DURATION_MILLIS_MAX, PLANNED_MAINTENANCE_MAX,
+};
 use crate::pager::arguments::{Period, Until, read_time};
 use crate::pager::fields::{OrEmpty, TOO_SHORT, optional, read_room};
 use crate::pager::incidents::events::register_room;
-use crate::pager::incidents::records;
 use crate::requests::numbers::{MAINTENANCE, SET};
 use crate::requests::rooms::membership::room_and_membership;
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::rules::rule::Rule;
 use crate::{
-    AccountId, Done, Duty, Effect, ErrCode, EventKind, Feature, Hold, HoldReason, Incident, Maintenance, Millis, Name,
-    OkLine, Outcome, PagingHours, Principal, Quota, Refusal, Room, RoomMember, Storage, TimeSpan, notice_time,
-    split_field,
+    AccountId, Done, Duty, Effect, ErrCode, EventKind, Feature, Hold, HoldReason, Maintenance, Millis, Name, OkLine,
+    Outcome, PagingHours, Principal, Quota, Refusal, Room, RoomMember, Storage, TimeSpan, notice_time, split_field,
 };
 
 const HOUR_MILLIS: u64 = 60 * 60 * 1_000;
@@ -46,6 +47,8 @@ pub enum HoldChange {
     Cancel(Millis),
     /// `set|#room|hours`: holds pages outside these hours.
     Hours(Option<PagingHours>),
+    /// `set|#room|hours_for`: what those hours hold.
+    HoursFor(HoursFor),
 }
 
 impl HoldRequest {
@@ -55,12 +58,13 @@ impl HoldRequest {
             HoldChange::Plan(_) | HoldChange::Cancel(_) => Feature::Schedules,
             HoldChange::Hours(Some(hours)) if hours.periods.len() > 1 => Feature::Schedules,
             HoldChange::Maintenance(_) | HoldChange::Hours(_) => Feature::Duties,
+            HoldChange::HoursFor(_) => Feature::HoursFor,
         }
     }
 
     fn permitted_room<S: Storage>(&self, storage: &S, me: &Principal) -> OrRefused<Room, S> {
         let (room, _) = room_and_membership(storage, me.id, &self.room)?;
-        if matches!(self.change, HoldChange::Hours(_)) && room.owner != Some(me.id) {
+        if matches!(self.change, HoldChange::Hours(_) | HoldChange::HoursFor(_)) && room.owner != Some(me.id) {
             return Err(Refused(ErrCode::Forbidden));
         }
         Ok(room)
@@ -77,7 +81,11 @@ impl Rule for Box<HoldRequest> {
                 Some((from, "0")) => HoldChange::Cancel(read_time(from)?),
                 Some((from, until)) => HoldChange::Plan(Period::read(from, until)?),
             },
-            SET => HoldChange::Hours(optional(value.strip_prefix("hours|")?, PagingHours::parse)?),
+            SET => match split_field(value)? {
+                ("hours", hours) => HoldChange::Hours(optional(hours, PagingHours::parse)?),
+                ("hours_for", word) => HoldChange::HoursFor(HoursFor::from_token(word)?),
+                _ => return None,
+            },
             _ => return None,
         };
         Some(Box::new(HoldRequest { room: read_room(room)?, change }))
@@ -91,6 +99,7 @@ impl Rule for Box<HoldRequest> {
             HoldChange::Plan(period) => write!(out, "{MAINTENANCE}|{room}|{period}"),
             HoldChange::Cancel(from) => write!(out, "{MAINTENANCE}|{room}|{from}|0"),
             HoldChange::Hours(hours) => write!(out, "{SET}|{room}|hours|{}", OrEmpty(hours)),
+            HoldChange::HoursFor(word) => write!(out, "{SET}|{room}|hours_for|{word}"),
         }
     }
 
@@ -111,6 +120,7 @@ impl Rule for Box<HoldRequest> {
         }
         let mut duty = storage.duty(room.id)?;
         let now = duty.time_at(entry.time);
+        let before = Holding::read(storage, room.id)?;
         let deed = match &self.change {
             HoldChange::Maintenance(Some(duration))
             | HoldChange::Plan(Period { until: Until::After(duration), .. })
@@ -148,9 +158,18 @@ impl Rule for Box<HoldRequest> {
                         if storage.has_feature(Feature::Schedules) {
                             hours = hours.replace('[', " (").replace(']', ")");
                         }
-                        format!("set the paging hours to {hours}. Outside them, pages are held")
+                        format!("set the paging hours to {hours}. Outside them, {} are held", before.hours_for.noun())
                     }
                     None => "removed the paging hours".to_owned(),
+                }
+            }
+            HoldChange::HoursFor(hours_for) if *hours_for == before.hours_for => return Ok(Outcome::RoomSet),
+            &HoldChange::HoursFor(hours_for) => {
+                storage.set_row(room.id, &(), entry.index, &hours_for)?;
+                Holding { hours_for, ..before }.release(storage, entry, room.id, before)?;
+                match hours_for {
+                    HoursFor::All => "let paging hours hold incidents of any severity".to_owned(),
+                    HoursFor::Warnings => "let paging hours hold only warnings".to_owned(),
                 }
             }
         };
@@ -168,7 +187,9 @@ impl Rule for Box<HoldRequest> {
                 "only the owner of the room may extend maintenance beyond {MEMBER_MAINTENANCE_HOURS_MAX} hours in all, which \
                  includes recent maintenance; choose a shorter duration, or ask the owner"
             ),
-            (ErrCode::Forbidden, HoldChange::Hours(_)) => "only the owner of the room may do that".to_owned(),
+            (ErrCode::Forbidden, HoldChange::Hours(_) | HoldChange::HoursFor(_)) => {
+                "only the owner of the room may do that".to_owned()
+            }
             (ErrCode::TooMany, _) => {
                 format!("a room can plan maintenance at most {PLANNED_MAINTENANCE_MAX} times ahead")
             }
@@ -188,7 +209,7 @@ impl Rule for Box<HoldRequest> {
         let room = self.room.as_str();
         (*outcome == Outcome::RoomSet).then(|| match self.change {
             HoldChange::Maintenance(_) | HoldChange::Plan(_) | HoldChange::Cancel(_) => OkLine::Maintenance { room },
-            HoldChange::Hours(_) => Done::Set { room }.into(),
+            HoldChange::Hours(_) | HoldChange::HoursFor(_) => Done::Set { room }.into(),
         })
     }
 
@@ -197,7 +218,7 @@ impl Rule for Box<HoldRequest> {
     }
 
     fn rows(&self) -> u32 {
-        MENTIONS_MAX as u32
+        (if matches!(self.change, HoldChange::HoursFor(_)) { INCIDENTS_MAX } else { MENTIONS_MAX }) as u32
     }
 }
 
@@ -352,33 +373,17 @@ pub(crate) fn change<S: Storage>(
         return Ok(());
     }
     let now = duty.time_at(entry.time);
+    let before = Holding::read(storage, room)?;
     if duty.maintenance.is_some() && hold.is_none_or(|hold| hold.reason != HoldReason::Maintenance) {
         end_maintenance(&mut duty, now);
-        let rest = if hold.is_some() { " Pages are held until the paging hours begin." } else { "" };
+        let rest = match (hold, before.hours_for) {
+            (None, _) => "",
+            (Some(_), HoursFor::All) => " Pages are held until the paging hours begin.",
+            (Some(_), HoursFor::Warnings) => " Warnings are held until the paging hours begin.",
+        };
         entry.tell_of_change(storage, room, format!("Maintenance has ended.{rest}"), None)?;
     }
-    if duty.hold.is_some() && hold.is_none() {
-        release(storage, entry, room)?;
-    }
+    Holding { reason: hold.map(|hold| hold.reason), ..before }.release(storage, entry, room, before)?;
     entry.announce_timer(room, 0);
     store(storage, entry, room, Duty { hold, ..duty }, now)
-}
-
-fn release<S: Storage>(storage: &mut S, entry: &ApplyContext<'_>, room: AccountId) -> Result<(), S::Error> {
-    for mut incident in storage.incidents(room)?.into_iter().filter(Incident::can_be_held) {
-        incident.is_escalation_pending = false;
-        entry.restart_paging(storage, &mut incident)?;
-        // The turn of a flapping alert would have run out during the hold.
-        if incident.last_paged.is_none() && records::of(storage, &incident)?.flapping.turn.is_some() {
-            records::update(storage, &incident, |record| record.flapping.turn = None)?;
-        }
-    }
-    Ok(())
-}
-
-impl Incident {
-    /// Returns whether a hold keeps this incident from paging.
-    pub fn can_be_held(&self) -> bool {
-        self.acknowledged_by.is_none() && self.only.is_none()
-    }
 }

@@ -6,6 +6,7 @@ pub(super) mod duty;
 pub(super) mod duty_records;
 pub(crate) mod entries;
 pub(super) mod handoffs;
+pub(super) mod held;
 pub(super) mod holds;
 pub(super) mod hours;
 pub(super) mod ops;

@@ -13,7 +13,8 @@ use crate::requests::arguments::{BadArguments, given, id, pair, required};
 use crate::requests::profiles::account_names;
 use crate::requests::{Op, OpKind, ReplyShape, Request};
 use crate::{
-    Change, ErrCode, LocalStart, Millis, Name, PagingHours, Refusal, RoomPaging, Shifts, TimeSpan, split_field,
+    Change, ErrCode, HoursFor, LocalStart, Millis, Name, PagingHours, Refusal, RoomPaging, Shifts, TimeSpan,
+    split_field,
 };
 
 const ABSENCE_FORM: &str = "absence|[from]|until";
@@ -149,7 +150,7 @@ fn change(change: ScheduleChange) -> Request {
 }
 
 /// The settings of `set` that belong to paging.
-pub(crate) const SETTINGS: [&str; 4] = ["rotation", "escalate", "ack_timeout", "hours"];
+pub(crate) const SETTINGS: [&str; 5] = ["rotation", "escalate", "ack_timeout", "hours", "hours_for"];
 
 pub(crate) const ONCALL: Op = Op {
     name: "oncall",
@@ -157,7 +158,7 @@ pub(crate) const ONCALL: Op = Op {
     kind: |_| OpKind::Read,
     help: "oncall|#room[|time]: who is on call; the owner sets that with set|#room|rotation|anna,bob|1w|2027-01-04T09:00[UTC]",
     examples: &["oncall|#ops"],
-    reply: ReplyShape::Pages(&["rotation", "override", "oncall", "maintenance", "hours", "hold"]),
+    reply: ReplyShape::Pages(&["rotation", "override", "oncall", "maintenance", "hours", "hours_for", "hold"]),
     read: |args| {
         let [room, time] = fields(args)?;
         let at = given(time).map(parse_time).transpose()?;
@@ -242,6 +243,11 @@ pub(crate) fn parse_setting(room: &str, what: &str, value: &str) -> Result<Reque
             PagingSetting::Rotation { names, shifts }
         }
         "hours" => return hold(room, HoldChange::Hours(given(value).map(PagingHours::new).transpose()?)),
+        "hours_for" => {
+            let hours_for = HoursFor::from_token(&value.to_ascii_lowercase());
+            let hours_for = hours_for.ok_or_else(|| Refusal::bad_request("hours_for is all or warnings"))?;
+            return hold(room, HoldChange::HoursFor(hours_for));
+        }
         "escalate" => PagingSetting::Escalate(TimeSpan::new(value)?),
         _ if value == RoomPaging::NEVER => PagingSetting::AckTimeout(None),
         _ => PagingSetting::AckTimeout(Some(TimeSpan::new(value)?)),

@@ -6,7 +6,7 @@ use super::absence_notices::has_backlog;
 use super::rosters;
 use crate::limits::PAGED_ALL_MAX;
 use crate::pager::notices::is_program;
-use crate::{Absence, AccountId, Duty, Name, RoomPaging, Roster, Storage};
+use crate::{Absence, AccountId, Duty, HoursFor, Name, RoomPaging, Roster, Storage};
 
 /// Everything from which a room's on-call order follows at any time.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -15,6 +15,8 @@ pub struct Schedule {
     pub paging: RoomPaging,
     /// The room's holds, and who was last announced as being on call.
     pub duty: Duty,
+    /// What its paging hours hold.
+    pub hours_for: HoursFor,
     /// The name of each account in the rotation, the overrides and the maintenance.
     pub names: BTreeMap<AccountId, Name>,
     /// The scheduled accounts that can be paged, because they are members of the room and are not suspended.
@@ -40,7 +42,7 @@ pub(crate) fn schedule_with<S: Storage>(
     paging: RoomPaging,
 ) -> Result<Schedule, S::Error> {
     let roster = rosters::read(storage, room, &paging)?;
-    with_names(storage, paging, storage.duty(room)?, roster)
+    with_names(storage, room, paging, storage.duty(room)?, roster)
 }
 
 /// Reads a schedule for a list of many rooms. Unless it has changed since its announcement, one row then replaces three for each person.
@@ -49,17 +51,23 @@ pub(super) fn schedule_for_list<S: Storage>(storage: &S, room: AccountId) -> Res
     let is_announced =
         duty.announced.version != 0 && duty.announced.version == duty.handoff_version && !has_backlog(storage)?;
     match storage.announced_roster(room)?.filter(|_| is_announced) {
-        Some(roster) => with_names(storage, storage.room_paging(room)?.unwrap_or_default(), duty, roster),
+        Some(roster) => with_names(storage, room, storage.room_paging(room)?.unwrap_or_default(), duty, roster),
         None => schedule(storage, room),
     }
 }
 
-fn with_names<S: Storage>(storage: &S, paging: RoomPaging, duty: Duty, roster: Roster) -> Result<Schedule, S::Error> {
+fn with_names<S: Storage>(
+    storage: &S,
+    room: AccountId,
+    paging: RoomPaging,
+    duty: Duty,
+    roster: Roster,
+) -> Result<Schedule, S::Error> {
     let Roster { available, absences, .. } = roster;
     let mut names = BTreeMap::new();
     let maintainers = duty.maintenance.iter().chain(&duty.planned).map(|maintenance| maintenance.by);
     add_names(storage, &mut names, paging.accounts().chain(maintainers))?;
-    Ok(Schedule { paging, duty, names, available, absences })
+    Ok(Schedule { paging, duty, hours_for: HoursFor::read(storage, room)?, names, available, absences })
 }
 
 pub(crate) fn add_names<S: Storage>(

@@ -22,6 +22,7 @@ impl Dialog {
         let reply = self.ask(format!("oncall|{room}")).await?;
         let mut order = Vec::new();
         let mut parts = Vec::new();
+        let mut held_by_hours = "pages";
         for line in reply.data_lines() {
             match line {
                 DataLine::OnCall { name, .. } => order.push(name),
@@ -29,7 +30,14 @@ impl Dialog {
                     parts.push(format!("maintenance by {by} {}", until_in_utc(until)))
                 }
                 DataLine::Hours { hours, .. } => parts.push(format!("paging hours: {hours}")),
-                DataLine::Hold { until, .. } => parts.push(format!("pages are held {}", until_in_utc(until))),
+                DataLine::HoursFor { scope } => {
+                    held_by_hours = scope;
+                    parts.push(format!("paging hours hold only {scope}"));
+                }
+                DataLine::Hold { reason, until } => {
+                    let held = if reason == chat::HoldReason::Hours.as_str() { held_by_hours } else { "pages" };
+                    parts.push(format!("{held} are held {}", until_in_utc(until)));
+                }
                 _ => {}
             }
         }

@@ -34,7 +34,7 @@ pub fn check_change(model: &Model, asked: &TypedRequest, answer: &str) -> Option
         ("link", [token, "accept"]) => (format!("|49|{}\n", link(token)), Some(last)),
         ("acknowledge", [ids, ..]) if ids.contains(',') => (format!("|36|{args}\n"), Some(last)),
         ("resolve", [ids]) if ids.contains(',') => (format!("|38|{args}\n"), Some(last)),
-        ("set", [_, "hours", _]) => (format!("|20|{args}\n"), None),
+        ("set", [_, "hours" | "hours_for", _]) => (format!("|20|{args}\n"), None),
         ("absence", ["preview" | "of", ..]) => return None,
         ("absence", [.., first, _]) => (format!("|66|{args}\n"), Some(last).filter(|_| *first != "remove")),
         ("device", ["label", label]) => (format!("|{label}\n"), None),

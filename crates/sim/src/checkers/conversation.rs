@@ -23,7 +23,7 @@ use super::{Invariant, Model, Paging, ensure, fail};
 use crate::world::Time;
 
 /// The first fields of the data lines that are compared with the model.
-const PREDICTED_LINES: &str = "activity alert card card_snooze chat contact device group hold hours incident incident_event \
+const PREDICTED_LINES: &str = "activity alert card card_snooze chat contact device group hold hours hours_for incident incident_event \
     incident_summary integration link maintenance member oncall override past person profile reach reading reset room rotation service \
     shift thread traits turns unmatched user";
 
@@ -31,7 +31,7 @@ const PREDICTED_LINES: &str = "activity alert card card_snooze chat contact devi
 const UNKNOWN_ACCOUNT: u64 = 0;
 
 /// The arguments that select a form of a request, which is counted on its own.
-const FORMS: [&str; 21] = [
+const FORMS: [&str; 22] = [
     "setup",
     "qr",
     "reading",
@@ -45,6 +45,7 @@ const FORMS: [&str; 21] = [
     "create",
     "revoke",
     "hours",
+    "hours_for",
     "resolved",
     "timeline",
     "cards",

@@ -533,7 +533,7 @@ impl Paging {
         let awaited = self.commits[&step.since].at..=checked;
         if self.reasons.decided_at(pager, page).is_some_and(|at| !awaited.contains(&at))
             || model.earliest_due(incident, step) > self.clocks_at(checked).1
-            || model.was_always_held(incident.room, step, &self.times_of(step, now))
+            || model.was_always_held(incident, step, &self.times_of(step, now))
         {
             return false;
         }

@@ -230,8 +230,11 @@ impl World {
         names.truncate(self.rng.usize(1..8));
         let names = names.join(",");
         let is_held = self.checkers.model.duty(id).hold.is_some();
-        match self.rng.u8(..20) {
+        match self.rng.u8(..22) {
             0..8 if is_held => format!("set|{room}|hours|"),
+            20.. if self.checkers.model.paging.has_one_scale => {
+                format!("set|{room}|hours_for|{}", self.pick(&["warnings", "warnings", "all"]))
+            }
             16 | 17 => format!("set|{room}|hours|{}", self.pick(&HOURS)),
             18 | 19 => self.draw_maintenance(room, id),
             0..5 => format!("set|{room}|rotation|{names}"),

@@ -72,7 +72,7 @@ pub(super) const SLASH_COMMANDS: &[(&str, &str, &str)] = &[
     ("/schedule", "[#ROOM]", "list your duties, or a room's with its backups"),
     ("/absence", "FIRST LAST", "be paged last on these days; /absence lists yours"),
     ("/maintenance", "2h|off", "hold the room's pages back for a while"),
-    ("/hours", "mon-fri 9-17", "page only at these times; /hours off removes them"),
+    ("/hours", "mon-fri 9-17", "set paging hours; also /hours warnings, all or off"),
     ("/integration", "", "list, create or revoke the keys of programs"),
 ];
 

@@ -1,6 +1,6 @@
 //! Describes the events and replies of on-call paging in words. This module is pure. Callers escape its lines for the terminal.
 
-use chat::{Code, DataLine, EventDetail, MessageEvent, Millis, OkLine, TriggerResult};
+use chat::{Code, DataLine, EventDetail, HoldReason, MessageEvent, Millis, OkLine, TriggerResult};
 use plainsong_client::{AckExpiry, ChatEvent, Incident, IncidentDetails, Reply};
 use plainsong_server::text::LINE_SEPARATOR;
 
@@ -180,6 +180,7 @@ fn describe_schedule(
     let mut order = Vec::new();
     let mut without_push = Vec::new();
     let mut details = Vec::new();
+    let mut held_by_hours = "pages";
     for line in reply.data_lines() {
         match line {
             DataLine::Rotation { names, shift, start, escalate, ack_timeout } => {
@@ -200,8 +201,13 @@ fn describe_schedule(
                 details.push(format!("  maintenance by {by} until {}", local(until)))
             }
             DataLine::Hours { hours, .. } => details.push(format!("  paging hours: {hours}")),
-            DataLine::Hold { until, .. } => {
-                details.push(format!("  pages are held until {}, unless they name a person", local(until)));
+            DataLine::HoursFor { scope } => {
+                held_by_hours = scope;
+                details.push(format!("  paging hours hold only {scope}"));
+            }
+            DataLine::Hold { reason, until } => {
+                let held = if reason == HoldReason::Hours.as_str() { held_by_hours } else { "pages" };
+                details.push(format!("  {held} are held until {}, unless they name a person", local(until)));
             }
             DataLine::OnCall { name, subscriptions } => {
                 order.push(name);

@@ -258,13 +258,19 @@ export const maintenance = inRoom(async (talk, acts, room, typed) => {
   return changeSchedule(talk, acts, ['maintenance', room, duration], `Pages in ${inside(room)} are held for ${formatDuration(duration)}.`);
 });
 
-/** `/hours [#room] [days] 9-17[; …] [zone] | off` */
+/** `/hours [#room] [days] 9-17[; …] [zone] | warnings | all | off` */
 export const hours = inRoom(async (talk, acts, room, typed) => {
   if (!typed) return showOnCall(talk, acts, room);
   if (/^off$/i.test(typed)) return changeSchedule(talk, acts, ['set', room, 'hours', ''], `${inside(room)} pages around the clock.`);
+  const scope = typed.toLowerCase();
+  if (scope === 'warnings' || scope === 'all') {
+    const held = scope === 'all' ? 'every severity' : 'only warnings';
+    return changeSchedule(talk, acts, ['set', room, 'hours_for', scope], `The paging hours of ${inside(room)} hold ${held}.`);
+  }
   const parsed = splitHours(typed);
-  if (!parsed) return 'Type days and hours, such as /hours mon-fri 9-17, or /hours off.';
+  if (!parsed) return 'Type days and hours, such as /hours mon-fri 9-17, or /hours off. With /hours warnings, they hold only warnings.';
   if (askAboutAfternoon(typed)) return askAboutAfternoon(typed);
   const setting = printHours(parsed);
-  return changeSchedule(talk, acts, ['set', room, 'hours', setting], `${inside(room)} pages only ${describeHours(setting)}.`);
+  const effect = talk.schedule.rooms.get(room)?.holdsOnlyWarnings ? 'pages for warnings' : 'pages';
+  return changeSchedule(talk, acts, ['set', room, 'hours', setting], `${inside(room)} ${effect} only ${describeHours(setting)}.`);
 });

@@ -3,7 +3,7 @@
 
 import { button, el } from '../views/dom.js';
 import { labelControl, textField } from '../views/forms.js';
-import { durationField, pair, showSavingForm, zoneChoice } from './fields.js';
+import { choice, durationField, pair, showSavingForm, zoneChoice } from './fields.js';
 import { hint } from './sections.js';
 import { PERIODS_MAX, WEEKDAYS, printHours, splitHours } from './typed.js';
 import { capitalise, toLocalInput } from './wording.js';
@@ -11,6 +11,8 @@ import { capitalise, toLocalInput } from './wording.js';
 const DAY = 86_400_000;
 const OFFICE_HOURS = { days: WEEKDAYS.slice(0, 5), from: '09:00', until: '17:00' };
 const WEEKEND = { days: WEEKDAYS.slice(5), from: '00:00', until: '24:00' };
+/** @type {Texts} */
+const SCOPES = { all: 'Incidents of any severity', warnings: 'Only warning and info' };
 const EFFECT =
   'Incidents still open and resolve, and those that are still triggered page together afterwards. A page to a named person always gets through.';
 
@@ -57,8 +59,8 @@ function periodFields(period, remove) {
   return { element, read: () => ({ days: days(), from: from.input.value, until: until.input.value.replace('00:00', '24:00') }) };
 }
 
-/** @param {Talk} talk @param {string} room @param {string} setting */
-export function editHours(talk, room, setting) {
+/** @param {Talk} talk @param {string} room @param {string} setting @param {boolean} holdsOnlyWarnings */
+export function editHours(talk, room, setting, holdsOnlyWarnings) {
   const before = splitHours(setting);
   /** @type {Set<ReturnType<typeof periodFields>>} */
   const rows = new Set();
@@ -82,11 +84,15 @@ export function editHours(talk, room, setting) {
 
   for (const period of before?.periods ?? [OFFICE_HOURS]) addPeriod(period);
   const zone = zoneChoice(before?.zone);
-  const about = hint(`Nobody is paged outside these hours, whatever the severity. ${EFFECT}`);
-  showSavingForm(`Paging hours of ${room}`, 'Save', [about, list, el('div', {}, more), labelControl('Time zone', zone)], async () => {
+  const savedScope = holdsOnlyWarnings ? 'warnings' : 'all';
+  const scope = choice(Object.keys(SCOPES), savedScope, (word) => SCOPES[word]);
+  const parts = [list, el('div', {}, more), labelControl('Time zone', zone), labelControl('Outside these hours, hold', scope), hint(EFFECT)];
+  showSavingForm(`Paging hours of ${room}`, 'Save', parts, async () => {
     const periods = [...rows].map(({ read }) => read());
     if (periods.some(({ days }) => !days.length)) return 'Choose at least one day.';
     if (periods.some(({ from, until }) => from === until)) return 'Choose two different times, or midnight twice for whole days.';
-    return talk.schedule.change(['set', room, 'hours', printHours({ periods, zone: zone.value })]);
+    // The scope comes first, so that new hours never hold an outage for a moment.
+    const problem = scope.value === savedScope ? '' : await talk.schedule.change(['set', room, 'hours_for', scope.value]);
+    return problem || talk.schedule.change(['set', room, 'hours', printHours({ periods, zone: zone.value })]);
   });
 }

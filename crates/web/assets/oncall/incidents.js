@@ -7,7 +7,7 @@
 import { asText, message, pieces, sentence } from '../connection/wire.js';
 import { Cards } from './cards.js';
 import { change, changeIncidents, sumUp } from './requests.js';
-import { currentHold } from './shifts.js';
+import { isHeld } from './shifts.js';
 
 const EVENTS = ['triggered', 'paged', 'page_result', 'acknowledged', 'escalated', 'resolved', 'expired'];
 /** The replies to these requests contain past events, in the same form as live ones. */
@@ -94,7 +94,7 @@ export class Incidents {
     const { me, schedule } = this.talk;
     const due = incident.state === 'triggered' && incident.card?.due;
     const room = schedule.rooms.get(incident.room);
-    if (!due || !room || (!due.only && currentHold(room, now))) return false;
+    if (!due || !room || (!due.only && isHeld(room, incident, now))) return false;
     const order = room.order.map(({ name }) => name);
     return me === (due.only || order.find((name) => !due.round.includes(name)) || order[0] || me);
   }

@@ -147,16 +147,17 @@ export function makeRoomSchedule(talk, acts, room) {
   }
 
   /** @param {RoomSchedule} schedule */
-  function makeHours({ hours }) {
+  function makeHours({ hours, holdsOnlyWarnings }) {
     const edit = button(hours ? 'Edit' : 'Set', {
       ariaLabel: `${hours ? 'Edit' : 'Set'} paging hours`,
-      onclick: () => editHours(talk, room, hours),
+      onclick: () => editHours(talk, room, hours, holdsOnlyWarnings),
     });
     const remove = hours && button('Remove', { ariaLabel: 'Remove paging hours', onclick: () => change(['set', room, 'hours', '']) });
     return section(
       'Paging hours',
       owner === talk.me ? group(edit, remove) : '',
       hint(hours ? describeHours(hours) : 'Incidents page around the clock.'),
+      hours && holdsOnlyWarnings ? hint('Only warnings wait for these hours.') : '',
     );
   }
 
@@ -220,7 +221,7 @@ export function makeRoomSchedule(talk, acts, room) {
       ...(hasShifts(schedule) ? [part('shifts', [periods(shifts), displayNames, shiftLimit], () => makeShifts(shifts))] : []),
       part('order', [order, displayNames, schedule.reach, schedule.outlook?.absences], () => makeOrder(schedule)),
       part('maintenance', [schedule.maintenance, schedule.outlook?.planned], () => makeMaintenance(schedule)),
-      part('hours', [schedule.hours, owner], () => makeHours(schedule)),
+      part('hours', [schedule.hours, schedule.holdsOnlyWarnings, owner], () => makeHours(schedule)),
       ...(names.length ? [settings] : []),
       part('monitors', mayAddKeys(), makeMonitors),
       ...(hasShifts(schedule) ? [part('calendar', mayAddKeys(), makeCalendar)] : []),

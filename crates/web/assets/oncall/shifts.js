@@ -1,6 +1,8 @@
 // @ts-check
 // Reads a room's schedule from the server, which alone computes handoffs, and answers questions about it. Pure.
 
+import { PAGER } from '../connection/wire.js';
+import { WARNING, urgencyOf } from './urgency.js';
 import { query } from './requests.js';
 
 const SHIFTS_MIN = 12;
@@ -23,6 +25,7 @@ const parseShift = ([, name, from, until]) => ({ name, from: Date.parse(from) ||
 function parseSchedule({ data, fields = [] }, now) {
   const [[, names, shift, start, escalate, ackTimeout]] = linesOf(data, 'rotation');
   const [[maintenance], [hours], [hold]] = ['maintenance', 'hours', 'hold'].map((kind) => linesOf(data, kind));
+  const holdsOnlyWarnings = linesOf(data, 'hours_for')[0]?.[1] === 'warnings';
   const order = linesOf(data, 'oncall').map(([, name, subscriptions]) => ({ name, hasPush: subscriptions !== '0' }));
   return {
     names: splitNames(names),
@@ -35,7 +38,8 @@ function parseSchedule({ data, fields = [] }, now) {
     shifts: [{ name: order[0]?.name ?? '', from: 0, until: parseEnd(fields[3]) }],
     maintenance: maintenance && { by: maintenance[1], until: parseEnd(maintenance[2]) },
     hours: hours?.[1] ?? '',
-    hold: hold && { reason: hold[1], until: parseEnd(hold[2]) },
+    holdsOnlyWarnings,
+    hold: hold && { reason: hold[1], until: parseEnd(hold[2]), isForWarnings: holdsOnlyWarnings && hold[1] === 'hours' },
     nextChange: Math.min(...[fields[3], maintenance?.[2], hours?.[2], hold?.[2]].map((field) => parseEnd(field))),
     heartbeats: [],
     fetchedAt: now,
@@ -193,4 +197,11 @@ export function findDoubleShift(shifts, { name, from, until }) {
   const own = shifts.find((shift) => shift.name === name && (shift.from === until || shift.until === from));
   const covered = shifts.find((shift) => shift.from <= from && from < shift.until);
   return own && covered && { own, covered };
+}
+
+/** Whether a room's hold is for alerts such as this incident's. @param {RoomSchedule | undefined} schedule @param {Incident} incident @param {number} now */
+export function isHeld(schedule, { severity, card }, now) {
+  const hold = currentHold(schedule, now);
+  if (hold?.reason !== 'hours') return Boolean(hold);
+  return card?.from !== PAGER && (!hold.isForWarnings || urgencyOf(severity?.rank) <= WARNING);
 }

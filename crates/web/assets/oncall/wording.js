@@ -6,7 +6,7 @@ import { inside } from '../connection/wire.js';
 import { clock } from '../store/log.js';
 import { toPlainText } from '../text/text.js';
 import { groupResults, isFailure, isPagingFailed } from './page-results.js';
-import { currentDuty, currentHold } from './shifts.js';
+import { currentDuty, currentHold, isHeld } from './shifts.js';
 import { printDays, splitHours } from './typed.js';
 
 /** Lists and pages show this many characters of an incident's text. */
@@ -92,7 +92,7 @@ export function describeIncident(talk, incident, now) {
   if (pending) return { state: 'held', label: isCurrent ? 'Sending…' : `${ACTION_NOUNS[pending]} not sent yet` };
   if (state === 'triggered' && !talk.hasQuorum) return { state: 'failed', label: 'Triggered, paging has stopped' };
   if (state === 'triggered' && !isPagingFailed(incident)) {
-    const hold = currentHold(talk.schedule.rooms.get(room), now);
+    const hold = isHeld(talk.schedule.rooms.get(room), incident, now);
     // An incident for a named person pages during a hold, and no reply tells it from one that had paged before the hold.
     if (name && (hold || !isCurrent)) return { state, label: `Triggered, last paged ${name === talk.me ? 'you' : named(name)}` };
     if (hold) return { state: 'held', label: 'Triggered, pages held' };
@@ -105,7 +105,7 @@ export function describeHold(schedule, now) {
   const hold = currentHold(schedule, now);
   if (!hold) return '';
   const end = hold.until === Infinity ? '' : ` until ${formatShortTime(hold.until, now)}`;
-  return `${hold.reason === 'hours' ? 'Outside paging hours' : 'Maintenance'}: pages are held${end}.`;
+  return `${hold.reason === 'hours' ? 'Outside paging hours' : 'Maintenance'}: ${hold.isForWarnings ? 'warnings' : 'pages'} are held${end}.`;
 }
 
 /** @param {string} text */

@@ -1,8 +1,8 @@
 //! Compares what the log says about a room's hold and its person on call with the schedule and the clock.
 
 use chat::{
-    AccountId, ContactMethod, DueWork, Feature, Handoff, LeaderEntry, LeaderRecord, LocalStart, Millis, Name,
-    PagingAnswer, PagingQuery, PagingWay, Query, Schedule, ScheduleNews, Text, convert_notice_times,
+    AccountId, ContactMethod, DueWork, Feature, Handoff, HoldReason, LeaderEntry, LeaderRecord, LocalStart, Millis,
+    Name, PagingAnswer, PagingQuery, PagingWay, Query, Schedule, ScheduleNews, Text, convert_notice_times,
 };
 
 use super::verdict::{Verdict, cluster_findings};
@@ -25,7 +25,8 @@ const FORWARDED_BYTES_MAX: usize = 1_000;
 #[derive(Debug, PartialEq, Eq)]
 struct Review {
     records: Vec<LeaderRecord>,
-    is_held: bool,
+    /// The strictest reason for a hold that is logged, or is about to be.
+    held_by: Option<HoldReason>,
     next: Option<Millis>,
 }
 
@@ -39,10 +40,11 @@ impl Pager {
             return;
         }
         let news = |at| work.announces_changes.then(|| find_news(&work.schedule, work.announced.as_ref(), at));
-        let Review { mut records, is_held, next } =
+        let Review { mut records, held_by, next } =
             review(&work.schedule, news, || ways_to_page(cx, &work.room), now(cx));
-        if is_held {
-            work.incidents.retain(|incident| !incident.can_be_held());
+        if let Some(reason) = held_by {
+            let passes = |id| reason == HoldReason::Hours && work.passing_hours.contains(&id);
+            work.incidents.retain(|incident| !incident.can_be_held() || passes(incident.id));
         }
         if records.iter().any(|record| matches!(record, LeaderRecord::Handoff(_))) {
             // A handoff posts the pending notice with its own lines.
@@ -197,7 +199,8 @@ fn review(
     let next =
         rotation.next_change(at).into_iter().chain(hold_changes).chain(planned.filter(|since| *since > at)).min();
     // The entry that ends a hold restarts the held incidents, so they wait for it.
-    Review { records, is_held: hold.or(duty.hold).is_some() || due.is_some(), next }
+    let reasons = hold.iter().chain(&duty.hold).map(|hold| hold.reason).chain(due.map(|_| HoldReason::Maintenance));
+    Review { records, held_by: reasons.min_by_key(|reason| *reason == HoldReason::Hours), next }
 }
 
 fn local_time(zone: &str, time: Millis) -> Option<LocalStart> {
@@ -207,7 +210,7 @@ fn local_time(zone: &str, time: Millis) -> Option<LocalStart> {
 
 #[cfg(test)]
 mod tests {
-    use chat::{Duty, Hold, HoldReason, PagingHours, RoomPaging, Shifts, TimeSpan};
+    use chat::{Duty, Hold, PagingHours, RoomPaging, Shifts, TimeSpan};
 
     use super::*;
 
@@ -229,7 +232,7 @@ mod tests {
         let schedule = weekly(Duty { on_call: Some(AccountId(1)), handoff_version: 7, ..Duty::default() });
         let due = time("2027-10-25T07:00Z");
         let early = review(&schedule, |_| None, Vec::new, Millis(due.0 - 1));
-        assert_eq!(early, Review { records: Vec::new(), is_held: false, next: Some(due) });
+        assert_eq!(early, Review { records: Vec::new(), held_by: None, next: Some(due) });
         let until = LocalStart::parse("2027-11-01T09:00[Europe/Berlin]");
         let handoff =
             Handoff { version: 7, account: Some(AccountId(2)), ways: Vec::new(), until, warning: None, news: None };

@@ -75,6 +75,8 @@ const READS_MAX: usize = 8;
 const WRITING_ROOMS_MAX: usize = 256;
 /// The pager asks for frequent ticks if a room is due within this many milliseconds, which is the interval of an idle replica's ticks.
 const SOON_MILLIS: u64 = 250;
+/// The features that can make a room due just by being enabled.
+const WAKING_FEATURES: [Feature; 3] = [Feature::Duties, Feature::Schedules, Feature::HoursFor];
 
 /// The leader's task that acts on the timers of incidents and job heartbeats.
 #[derive(Debug, Default)]
@@ -113,8 +115,8 @@ struct Leading {
     last_tick: (Instant, Millis),
     /// Whether any room uses paging.
     has_rooms: bool,
-    /// Which of [`Feature::Duties`] and [`Feature::Schedules`] the last search of the rooms had. With each, a rotation makes a room due.
-    searched_with: [bool; 2],
+    /// Which of [`WAKING_FEATURES`] the last search of the rooms had.
+    searched_with: [bool; WAKING_FEATURES.len()],
     /// The notices that each room in `oncall.rooms` may send to phones.
     notice_budgets: BTreeMap<AccountId, NoticeBudget>,
     /// The handoffs that wait for the verdicts of their rooms.
@@ -177,7 +179,7 @@ impl Pager {
             reading: BTreeMap::new(),
             last_tick: (cx.now.at, now(cx)),
             has_rooms: false,
-            searched_with: [false; 2],
+            searched_with: [false; _],
             notice_budgets: BTreeMap::new(),
             handoffs: BTreeMap::new(),
             retries: BTreeMap::new(),
@@ -353,7 +355,7 @@ impl LeaderTask for Pager {
                 // The clocks were set back, so any room can have timers that start in the future.
                 leading.scan_after = Some(AccountId(0));
             }
-            let features = [Feature::Duties, Feature::Schedules].map(|feature| cx.formats.allows(feature));
+            let features = WAKING_FEATURES.map(|feature| cx.formats.allows(feature));
             if std::mem::replace(&mut leading.searched_with, features) != features {
                 leading.scan_after = Some(AccountId(0));
             }

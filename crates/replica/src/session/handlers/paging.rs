@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use bytes::BytesMut;
 use chat::limits::SHIFTS_MAX;
 use chat::{
-    AccountId, Answer, DataLine, IncidentScope, MessageId, Millis, Name, OkLine, PagingAnswer, PagingQuery, Query,
-    Reply, Schedule,
+    AccountId, Answer, DataLine, HoursFor, IncidentScope, MessageId, Millis, Name, OkLine, PagingAnswer, PagingQuery,
+    Query, Reply, Schedule,
 };
 
 use super::context::{HandlerContext, HandlerResult};
@@ -69,8 +69,11 @@ fn write_holds(schedule: &Schedule, at: Millis, lines: &mut BytesMut) {
     if let Some(hours) = &duty.hours {
         DataLine::Hours { hours: &hours.to_string(), next_change: holds::next_change(hours, at) }.write(lines);
     }
+    if schedule.hours_for != HoursFor::All {
+        DataLine::HoursFor { scope: schedule.hours_for.as_str() }.write(lines);
+    }
     if let Some(hold) = holds::hold_at(duty, at) {
-        DataLine::Hold { reason: hold.reason.as_str(), until: holds::resumes_after(duty, hold) }.write(lines);
+        DataLine::Hold { reason: hold.reason.as_str(), until: holds::resumes_after(schedule, hold) }.write(lines);
     }
 }
 

@@ -52,6 +52,8 @@ impl Model {
     /// Takes the severity and the alerts of a monitor's trigger.
     pub(super) fn observe(&mut self, entry: Applying, id: u64, seen: Observation) {
         let limit = self.rest_of_limit(entry, id);
+        let room = self.paging.incidents[&id].room;
+        let held = Vec::from_iter(self.held_incidents(room).into_iter().filter(|held| *held == id && id != entry.id));
         let super::Incident { group, acknowledgement, severity, steps, .. } = self.incident_mut(id);
         let before = group.coverage.firing.clone();
         let (addition, _) =
@@ -92,6 +94,7 @@ impl Model {
                 self.interrupt(entry, id, addition == Addition::Worse);
             }
         }
+        self.release(entry, room, held);
         self.ring_if_risen(entry, id);
     }
 

@@ -3,10 +3,12 @@
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
+use chat::Urgency;
+
 use super::absences::parse_period;
 use super::calendar::{DAY, HOUR, Hours, format_minute, minutes_after, parse_time};
 use super::roster::parse_duration;
-use super::{Applying, Expected, Model, NEVER, OrRefused, Step, Transition, number};
+use super::{Applying, Expected, Incident, Model, NEVER, OrRefused, PAGER, Step, Transition, number};
 
 /// A clock that is further behind the last change than this many milliseconds was set back.
 const CLOCK_LAG_MAX: u64 = 60_000;
@@ -38,6 +40,7 @@ pub struct Duty {
     pub hold_version: u64,
     pub maintenance: Option<Maintenance>,
     pub hours: Option<Hours>,
+    pub holds_only_warnings: bool,
     pub planned: Vec<Maintenance>,
     /// Whether there was an announcement of format 17, and the backup as of the last one.
     pub is_announced: bool,
@@ -121,10 +124,15 @@ impl Model {
     }
 
     /// Returns whether a step has been held for as long as it was awaited, by the log or by all of these clocks.
-    pub fn was_always_held(&self, room: u64, step: &Step, clocks: &RangeInclusive<u64>) -> bool {
+    pub fn was_always_held(&self, incident: &Incident, step: &Step, clocks: &RangeInclusive<u64>) -> bool {
+        let room = incident.room;
         let duty = self.duty_at(room, step.until.min(step.held) - 1);
-        let is_held_by_clocks =
-            || duty.hold_version <= step.since && !self.duty_at(room, step.since).calls_for(None, clocks);
+        let is_held_by_clocks = || {
+            let then = self.duty_at(room, step.since);
+            let may_pass = (then.holds_only_warnings || self.is_cluster_report(incident))
+                && then.calls_for(Some(Hold::Hours), clocks);
+            duty.hold_version <= step.since && !then.calls_for(None, clocks) && !may_pass
+        };
         step.named.is_none() && (step.held == step.since || is_held_by_clocks())
     }
 
@@ -160,14 +168,28 @@ impl Model {
             if self.paging.roster(room).accounts().any(|account| self.rooms.has_changed(room, account, entry.id)) {
                 self.duty_mut(entry, room).handoff_version = entry.id;
             }
-            if self.duty(room).hold.is_some() {
-                let incidents =
-                    self.paging.incidents.values_mut().filter(|one| one.room == room && one.named.is_none());
-                for step in incidents.filter_map(|incident| incident.awaited_step()) {
+            for id in self.held_incidents(room) {
+                if let Some(step) = self.incident_mut(id).awaited_step() {
                     step.held = step.held.min(entry.id);
                 }
             }
         }
+    }
+
+    fn is_cluster_report(&self, incident: &Incident) -> bool {
+        let has_key = incident.alert.as_ref().is_some_and(|(owner, _)| *owner == incident.sender);
+        self.paging.has_one_scale && has_key && self.name_of(incident.sender) == PAGER
+    }
+
+    /// Returns the triggered incidents that the room's hold keeps from paging.
+    pub fn held_incidents(&self, room: u64) -> Vec<u64> {
+        let Duty { hold: Some(hold), holds_only_warnings, .. } = self.duty(room) else { return Vec::new() };
+        let passes = |one: &Incident| {
+            let is_more_than_warning = one.urgency() > Urgency::Warning;
+            hold == Hold::Hours && (holds_only_warnings && is_more_than_warning || self.is_cluster_report(one))
+        };
+        let triggered = self.paging.unresolved(room).filter(|one| one.named.is_none() && one.acknowledgement.is_none());
+        triggered.filter(|one| !passes(one)).map(|one| one.id).collect()
     }
 
     pub(super) fn end_maintenance_of(&mut self, entry: Applying, room: u64, account: u64) {
@@ -259,13 +281,27 @@ impl Model {
             let duty = self.duty_mut(entry, room);
             duty.hours = hours;
             duty.hold_version = entry.id;
+            let held = if duty.holds_only_warnings { "warnings" } else { "pages" };
             let name = self.name_of(me);
             let text = if self.paging.has_answers { &text.replace('[', " (").replace(']', ")") } else { text };
             let line = match text {
                 "" => format!("{name} removed the paging hours."),
-                _ => format!("{name} set the paging hours to {text}. Outside them, pages are held."),
+                _ => format!("{name} set the paging hours to {text}. Outside them, {held} are held."),
             };
             self.tell_of_change(entry, room, line);
+        }
+        Expected::RoomSet
+    }
+
+    pub(super) fn set_hours_for(&mut self, entry: Applying, me: u64, room: u64, only_warnings: bool) -> Expected {
+        if only_warnings != self.duty(room).holds_only_warnings {
+            let held = self.held_incidents(room);
+            let duty = self.duty_mut(entry, room);
+            duty.holds_only_warnings = only_warnings;
+            duty.hold_version = entry.id;
+            self.release(entry, room, held);
+            let what = if only_warnings { "only warnings" } else { "incidents of any severity" };
+            self.tell_of_change(entry, room, format!("{} let paging hours hold {what}.", self.name_of(me)));
         }
         Expected::RoomSet
     }
@@ -277,24 +313,25 @@ impl Model {
             return self.count("outdated_holds");
         }
         let hold = fields.get(1).map(|reason| if *reason == "hours" { Hold::Hours } else { Hold::Maintenance });
+        let held = self.held_incidents(room);
         let duty = self.duty_mut(entry, room);
         duty.hold = hold;
         duty.hold_version = entry.id;
         if duty.maintenance.is_some() && hold != Some(Hold::Maintenance) {
             duty.end_maintenance(duty.changed);
-            let rest = if hold.is_some() { " Pages are held until the paging hours begin." } else { "" };
+            let what = if before.holds_only_warnings { "Warnings" } else { "Pages" };
+            let rest = hold.map(|_| format!(" {what} are held until the paging hours begin.")).unwrap_or_default();
             self.tell_of_change(entry, room, format!("Maintenance has ended.{rest}"));
         }
-        if before.hold.is_some() && hold.is_none() {
-            self.release(entry, room);
-        }
+        self.release(entry, room, held);
         self.paging.transitions.push(Transition::Hold { room, since: before.hold_version });
     }
 
-    fn release(&mut self, entry: Applying, room: u64) {
-        self.paging.releases.insert(entry.id);
-        let held = self.paging.unresolved(room).filter(|one| one.named.is_none() && one.acknowledgement.is_none());
-        for id in Vec::from_iter(held.map(|incident| incident.id)) {
+    /// Restarts those of the incidents that were `held` and are not any more.
+    pub(super) fn release(&mut self, entry: Applying, room: u64, held: Vec<u64>) {
+        let still_held = self.held_incidents(room);
+        for id in held.into_iter().filter(|id| !still_held.contains(id)) {
+            self.paging.releases.insert(entry.id);
             let incident = self.incident_mut(id);
             incident.is_escalated = false;
             incident.restart(entry.id, entry.time);

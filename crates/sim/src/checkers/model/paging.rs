@@ -147,6 +147,7 @@ impl Model {
         let mut roster = self.paging.roster(room).clone();
         match fields[1..] {
             ["hours", hours] => return Ok(self.set_hours(entry, me, room, hours)),
+            ["hours_for", word] => return Ok(self.set_hours_for(entry, me, room, word == "warnings")),
             ["escalate", duration] => roster.escalate = parse_duration(duration),
             ["ack_timeout", duration] => roster.ack_timeout = parse_duration(duration),
             ["rotation", names, ref shifts @ ..] => {

@@ -93,12 +93,14 @@ impl Model {
         }
         if let Some(hours) = &duty.hours {
             lines.push(format!("hours|{}|{}", hours.text, format_time(hours.next_change(time))));
-            if !hours.contains(resumes) {
+            let ends_with_maintenance = duty.holds_only_warnings && resumes != time;
+            if !hours.contains(resumes) && !ends_with_maintenance {
                 resumes = hours.next_change(resumes);
                 // Seen from a past time, maintenance that began later can cover the start of the hours.
                 resumes = duty.maintenance_at(resumes).map_or(resumes, |maintenance| maintenance.until);
             }
         }
+        lines.extend(duty.holds_only_warnings.then(|| "hours_for|warnings".to_owned()));
         if let Some(hold) = duty.hold_at(time) {
             lines.push(format!(
                 "hold|{}|{}",

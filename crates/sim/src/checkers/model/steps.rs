@@ -276,7 +276,7 @@ impl Model {
         incident.restart(entry.id, entry.time);
         self.record_of(id).expect("rerouting needs format 16").failures = 0;
         let cause = if is_member { "is suspended" } else { "has left the room" };
-        let wait = if self.duty(room).hold.is_some() { "waits until the hold ends, and then " } else { "" };
+        let wait = if self.held_incidents(room).contains(&id) { "waits until the hold ends, and then " } else { "" };
         let line = format!("{} {cause}, so incident {id} {wait}pages whoever is on call.", self.name_of(account));
         self.tell_room(entry, room, line);
         self.count("rerouted_incidents");
@@ -289,7 +289,7 @@ impl Model {
             self.paging.failed_rooms.iter().map(|room| Problem::LastPageFailed(name(*room))).collect();
         for incident in self.paging.incidents.values().filter(|incident| incident.resolved == NEVER) {
             if incident.record.as_ref().is_some_and(|record| record.has_failed_round)
-                && self.duty(incident.room).hold.is_none()
+                && !self.held_incidents(incident.room).contains(&incident.id)
             {
                 problems.insert(Problem::RoundFailed(name(incident.room)));
             }

@@ -51,7 +51,7 @@ fn split_word(text: &str) -> (&str, &str) {
 
 /// Puts the keywords among a command's arguments into lower case. Times and time zones keep their case.
 pub(super) fn fold_keywords(rest: &str) -> String {
-    const KEYWORDS: [&str; 6] = ["all", "flaps", "now", "off", "severity", "shift"];
+    const KEYWORDS: [&str; 7] = ["all", "flaps", "now", "off", "severity", "shift", "warnings"];
     let words = rest
         .split(' ')
         .map(|word| KEYWORDS.into_iter().find(|keyword| keyword.eq_ignore_ascii_case(word)).unwrap_or(word));

@@ -58,7 +58,7 @@ fn usage(command: &str) -> String {
         }
         "/hours" => {
             "/hours mon-fri 9-17 [ZONE] holds pages back at all other times, and /hours off removes that; semicolons separate \
-             several periods"
+             several periods. After /hours warnings they hold only warnings, and after /hours all every severity"
         }
         _ => {
             "/override NAME 8h puts someone on call from now on, /override NAME shift until the shift ends, and /override NAME \
@@ -86,6 +86,12 @@ fn translate(command: &str, room: &str, rest: &str, zone: &TimeZone) -> Translat
             )
         }
         ("/hours", ["off"]) => change(format!("set|{room}|hours|"), format!("{room} pages at all hours")),
+        ("/hours", ["warnings"]) => {
+            change(format!("set|{room}|hours_for|warnings"), format!("the paging hours of {room} hold only warnings"))
+        }
+        ("/hours", ["all"]) => {
+            change(format!("set|{room}|hours_for|all"), format!("the paging hours of {room} hold every severity"))
+        }
         ("/maintenance", [from, until]) => {
             let from = parse_time(from, zone).ok_or_else(|| usage(command))?;
             if ["off", "0"].contains(until) {
@@ -96,7 +102,7 @@ fn translate(command: &str, room: &str, rest: &str, zone: &TimeZone) -> Translat
         }
         ("/hours", _) => {
             let hours = parse_hours(&rest, zone)?;
-            change(format!("set|{room}|hours|{hours}"), format!("{room} pages only {hours}"))
+            change(format!("set|{room}|hours|{hours}"), format!("{room} has the paging hours {hours}"))
         }
         ("/schedule", []) if room.is_empty() => Ok(("schedule".to_owned(), Step::Show)),
         ("/schedule", []) => Ok((format!("schedule|{room}"), Step::Show)),

@@ -52,7 +52,11 @@ pub fn holds(context: &mut AttackContext) -> anyhow::Result<()> {
     let maintenance = ["1h", "0"].map(|time| for_each(FULL_ROOMS, |room| format!("maintenance|#r{room}|{time}")));
     let hours = ["mon 02:00-02:01[Australia/Lord_Howe]", ""]
         .map(|hours| for_each(FULL_ROOMS, |room| format!("set|#r{room}|hours|{hours}")));
-    flood_logged_in(context, 12, "login|eve", &[maintenance, hours].concat())
+    let [outside, removed] = hours;
+    // Each `warnings` releases all incidents of a room.
+    let scopes =
+        ["warnings", "all"].map(|scope| for_each(FULL_ROOMS, |room| format!("set|#r{room}|hours_for|{scope}")));
+    flood_logged_in(context, 12, "login|eve", &[&maintenance[..], &[outside], &scopes, &[removed]].concat())
 }
 
 /// Acknowledges the most incidents allowed with each request, and reads their growing timelines and the resolved incidents.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use chat::{Duty, LocalStart, Override, RoomPaging, Shifts, TimeSpan};
+use chat::{LocalStart, Override, RoomPaging, Shifts, TimeSpan};
 use proptest::prelude::*;
 
 use super::*;
@@ -35,8 +35,7 @@ fn build(
         paging: RoomPaging { rotation: (0..rotation).map(AccountId).collect(), shifts, ..RoomPaging::default() },
         names: (0..).map(AccountId).zip(NAMES.map(Name::from_stored)).collect(),
         available: (0..5).filter(|account| !departed.contains(account)).map(AccountId).collect(),
-        duty: Duty::default(),
-        absences: [].into(),
+        ..Schedule::default()
     };
     for (id, &(is_override, account, start, hours)) in (1..).zip(entries) {
         // Some have begun before now.
