@@ -9,7 +9,8 @@ import { medianTimeUntil } from '../../crates/web/assets/look-back/figures.js';
 import { askAboutAfternoon } from '../../crates/web/assets/oncall/typed.js';
 import { formatTime } from '../../crates/web/assets/oncall/wording.js';
 import { warnAboutPeople } from '../../crates/web/assets/phones/reach.js';
-import { findIncidents, linkIncidents, withLocalTimes } from '../../crates/web/assets/text/notices.js';
+import { listGroups, sortByUrgency } from '../../crates/web/assets/oncall/titles.js';
+import { findIncidents, linkIncidents, linkSchedule, withLocalTimes } from '../../crates/web/assets/text/notices.js';
 
 process.env.TZ = 'Europe/Berlin';
 const THURSDAY = Date.parse('2027-01-07T12:00Z');
@@ -29,11 +30,28 @@ test('on a Thursday, next Thursday has a date', () => {
 test('only the ids of incidents become links, and a title stays text', () => {
   const text = 'Open incidents: 52 (triggered), 53 (acknowledged), and 7 more. Incident 60 has stopped paging after 300 steps.';
   assert.deepEqual(findIncidents(text), ['52', '53', '60']);
-  const links = linkIncidents([text], '#ops', { 52: '*down* https://evil.example' }).filter((part) => typeof part !== 'string');
+  const links = linkIncidents(['The alerts of incidents 52, 53.'], '#ops', { 52: '*down* https://evil.example' }).filter((part) => typeof part !== 'string');
   assert.deepEqual(links.slice(0, 2), [
     { tag: 'a', link: '#ops/52', inside: ['52 “\u2068*down* https://evil.example\u2069”'] },
     { tag: 'a', link: '#ops/53', inside: ['53'] },
   ]);
+});
+
+test('a handoff has one link', () => {
+  const text = 'bob is now on call. Open incidents: 52 (triggered), 53 (acknowledged), and 7 more.';
+  const links = [...linkIncidents([text], '#ops', { 52: 'down' }), ...linkSchedule(text, '#ops')].filter((part) => part.link);
+  assert.deepEqual(links, [{ tag: 'a', link: '#/oncall/incidents/ops', inside: ['See the incidents'] }]);
+});
+
+test('a storm names open incidents before resolved ones, and an unrated one before a warning', () => {
+  const incidents = [
+    ['resolved', 4],
+    ['resolved', 4],
+    ['triggered', 2],
+    ['acknowledged', 0],
+    ['triggered', 3],
+  ].map(([state, rank], id) => ({ id, state, text: `alert ${id}`, severity: { word: `${rank}`, rank } }));
+  assert.deepEqual(listGroups(sortByUrgency(incidents)), ['alert 4', 'alert 3', 'alert 2', 'and 2 more']);
 });
 
 test('hours that may end in the afternoon raise a question', () => {

@@ -1,6 +1,8 @@
-//! Before format 19, an unknown severity ranks below all others, and a trigger without one says nothing about it.
+//! Before format 19, an unknown severity ranks below all others, and a trigger without one says nothing about it. A handoff names
+//! the oldest incidents.
 
-use crate::{Coverage, Feature, MessageId, Rating, Severity, Storage, Urgency};
+use crate::pager::incidents::cards;
+use crate::{AccountId, Coverage, Feature, Incident, MessageId, Rating, Severity, Storage, Urgency};
 
 /// Rates a trigger's severity as the state's format does.
 pub(crate) fn rate<S: Storage>(storage: &S, severity: Option<&Severity>) -> Option<Rating> {
@@ -22,4 +24,13 @@ pub(crate) fn adopt<S: Storage>(storage: &S, id: MessageId, coverage: &mut Cover
         }
     }
     Ok(())
+}
+
+/// Returns the incidents that a handoff names in the state's format.
+pub(crate) fn named_in_handoff<S: Storage>(storage: &S, room: AccountId) -> Result<Vec<Incident>, S::Error> {
+    if storage.has_feature(Feature::OneScale) {
+        return Ok(cards::for_handoff(storage, room)?.into_iter().map(|(_, incident)| incident).collect());
+    }
+    let oldest = storage.incident_ids(room, MessageId(0), 20)?;
+    oldest.into_iter().filter_map(|id| storage.incident(id).transpose()).collect()
 }

@@ -1,5 +1,7 @@
 //! Reads incidents as people see them, for `incidents|ids|cards` and for pages.
 
+use std::cmp::Reverse;
+
 use bytes::BytesMut;
 
 use super::snoozes;
@@ -9,6 +11,8 @@ use crate::{
     AccountId, Alert, AlertList, AlertTracking, DataLine, Incident, IncidentEvent, MessageId, Name, Severity, Storage,
     Urgency,
 };
+
+const HANDOFF_INCIDENTS_MAX: usize = 3;
 
 /// What is known about an incident without reading its texts.
 pub(crate) struct Card {
@@ -77,6 +81,11 @@ impl Card {
         }
     }
 
+    /// Returns the key by which every list of incidents is sorted: the most urgent first, and then the oldest.
+    pub fn order(&self) -> impl Ord + use<> {
+        (!self.is_from_person, Reverse(self.urgency()), self.id)
+    }
+
     /// If the newest message was erased, the first one describes the incident again.
     pub fn alerts<S: Storage>(&self, storage: &S) -> Result<CardAlerts, S::Error> {
         for id in [self.current, self.id] {
@@ -96,6 +105,18 @@ impl Card {
         }
         Ok(CardAlerts::from_text(""))
     }
+}
+
+/// Returns the few unresolved incidents that a handoff names.
+pub(crate) fn for_handoff<S: Storage>(storage: &S, room: AccountId) -> Result<Vec<(Card, Incident)>, S::Error> {
+    let overflow = storage.paging_condition(room)?.overflow;
+    let mut cards = Vec::new();
+    for incident in storage.incidents(room)? {
+        cards.push((Card::of(storage, &incident, overflow)?, incident));
+    }
+    cards.sort_by_key(|(card, _)| card.order());
+    cards.truncate(HANDOFF_INCIDENTS_MAX);
+    Ok(cards)
 }
 
 impl CardAlerts {

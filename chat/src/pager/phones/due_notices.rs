@@ -1,12 +1,10 @@
 //! Reads the notices that the leader has yet to send to phones.
 
-use crate::pager::incidents::cards::Card;
+use crate::pager::incidents::cards;
 use crate::pager::schedule::handoffs::OPEN_INCIDENTS;
 use crate::pager::schedule::rosters::is_available;
 use crate::{AccountId, Duty, MessageId, Storage, Text, shorten};
 
-/// A notification names this many unresolved incidents, and counts the others.
-const TITLES_MAX: usize = 5;
 const TITLE_BYTES_MAX: usize = 80;
 
 /// A notice for people other than the one on call.
@@ -53,9 +51,8 @@ pub(crate) fn text_for_phone<S: Storage>(
 
 fn list_titles<S: Storage>(storage: &S, room: AccountId) -> Result<Vec<String>, S::Error> {
     let mut lines = Vec::new();
-    for id in storage.incident_ids(room, MessageId(0), TITLES_MAX)? {
-        let Some(incident) = storage.incident(id)? else { continue };
-        let alerts = Card::of(storage, &incident, None)?.alerts(storage)?;
+    for (card, incident) in cards::for_handoff(storage, room)? {
+        let alerts = card.alerts(storage)?;
         let state = if incident.acknowledged_by.is_some() { "Acknowledged" } else { "Triggered" };
         lines.push(format!("{state}: {}", shorten(&alerts.list.alerts[0].title, TITLE_BYTES_MAX)));
     }

@@ -1,7 +1,5 @@
 //! Decides what a page says about its incidents. Each of them is either listed or counted.
 
-use std::cmp::Reverse;
-
 use crate::pager::incidents::cards::{Card, CardAlerts};
 use crate::{AccountId, AlertList, Incident, MessageId, Severity, Storage, Urgency, shorten};
 
@@ -84,7 +82,7 @@ pub(crate) fn read<S: Storage>(storage: &S, room: AccountId, incidents: &[Incide
         cards.push(card);
     }
     summary.urgency = cards.iter().map(Card::urgency).max().unwrap_or_default();
-    cards.sort_by_key(|card| (!card.is_from_person, Reverse(card.urgency()), card.id));
+    cards.sort_by_key(Card::order);
     let (pages, alerts) = cards.split_at(cards.partition_point(|card| card.is_from_person));
     // A script that passes for a person must leave room for the alerts.
     let mut unlisted =

@@ -13,13 +13,12 @@ use crate::grammar::notice_time::to_the_minute;
 use crate::grammar::number;
 use crate::limits::MENTIONS_MAX;
 use crate::pager::fields::{OrEmpty, optional, read_account};
+use crate::pager::frozen;
 use crate::rules::context::ApplyContext;
 use crate::{
-    AccountId, ContactMethod, Duty, Feature, LocalStart, MessageId, Room, Storage, Subscribed, Text, notice_time,
+    AccountId, ContactMethod, Duty, Feature, Incident, LocalStart, MessageId, Room, Storage, Subscribed, Text,
+    notice_time,
 };
-
-/// A handoff names this many open incidents, and counts the others.
-const LISTED_INCIDENTS_MAX: usize = 20;
 
 /// The leader's finding that another account is on call.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -202,9 +201,8 @@ impl Handoff {
 /// Lists the unresolved incidents without their texts, of which no copy may outlive an erased incident.
 fn describe_incidents<S: Storage>(storage: &S, room: AccountId) -> Result<String, S::Error> {
     let mut listed = Vec::new();
-    for id in storage.incident_ids(room, MessageId(0), LISTED_INCIDENTS_MAX)? {
-        let is_acknowledged = storage.incident(id)?.is_some_and(|incident| incident.acknowledged_by.is_some());
-        listed.push(format!("{id} ({})", if is_acknowledged { "acknowledged" } else { "triggered" }));
+    for Incident { id, acknowledged_by, .. } in frozen::ratings::named_in_handoff(storage, room)? {
+        listed.push(format!("{id} ({})", if acknowledged_by.is_some() { "acknowledged" } else { "triggered" }));
     }
     Ok(match storage.incidents_count(room)?.saturating_sub(listed.len() as u64) {
         _ if listed.is_empty() => NO_INCIDENTS.to_owned(),

@@ -1,6 +1,6 @@
 //! Describes the events and replies of on-call paging in words. This module is pure. Callers escape its lines for the terminal.
 
-use chat::{Code, DataLine, EventDetail, HoldReason, MessageEvent, Millis, OkLine, TriggerResult};
+use chat::{Code, DataLine, EventDetail, HoldReason, MessageEvent, Millis, OkLine, Severity, TriggerResult, Urgency};
 use plainsong_client::{AckExpiry, ChatEvent, Incident, IncidentDetails, Reply};
 use plainsong_server::text::LINE_SEPARATOR;
 
@@ -112,9 +112,14 @@ pub(super) fn describe_reply(reply: &Reply, formatter: &MessageFormatter) -> Opt
     Some(lines)
 }
 
+/// Returns the urgency of a severity as the protocol prints it.
+pub(super) fn urgency_of(word: &str) -> Urgency {
+    Urgency::of_alert(Severity::parse(word).as_ref())
+}
+
 /// Puts the most serious incidents of a list first.
 pub(super) fn sort_by_severity(list: &Reply) -> Reply {
-    let ranks = list.incidents_with_details().map(|(_, details)| std::cmp::Reverse(details.severity_rank));
+    let ranks = list.incidents_with_details().map(|(_, details)| std::cmp::Reverse(urgency_of(&details.severity)));
     let mut groups = Vec::from_iter(ranks.zip(list.data.chunk_by(|_, next| !next.starts_with("incident|"))));
     groups.sort_by_key(|(rank, _)| *rank);
     Reply { data: groups.into_iter().flat_map(|(_, lines)| lines).cloned().collect(), ..list.clone() }

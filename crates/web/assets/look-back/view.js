@@ -1,6 +1,7 @@
 // @ts-check
 // The look back: the resolved incidents of a period, with their figures.
 
+import { urgencyOf } from '../oncall/urgency.js';
 import { makeTitles } from './titles.js';
 import { summarise } from '../oncall/wording.js';
 import { clock } from '../store/log.js';
@@ -64,7 +65,7 @@ function incidentList(talk, incidents, open) {
   );
   const more = button('Show more');
   function addRows() {
-    const sorted = order.value === 'severity' ? [...incidents].sort((a, b) => b.rank - a.rank) : incidents;
+    const sorted = order.value === 'severity' ? [...incidents].sort((a, b) => urgencyOf(b.rank) - urgencyOf(a.rank)) : incidents;
     const next = sorted.slice(rows.children.length, rows.children.length + ROWS_STEP);
     const added = makeTitles(talk, next).map((title, at) => incidentRow(next[at], title, open));
     rows.append(...added);

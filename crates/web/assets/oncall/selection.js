@@ -57,7 +57,7 @@ export class IncidentSelection {
   /** @param {Incident} a @param {Incident} b */
   compare(a, b) {
     const first = (/** @type {(incident: Incident) => number | boolean} */ score) => Number(score(b)) - Number(score(a));
-    if (this.order === 'severity') return first(({ severity }) => severity?.rank ?? 0) || b.id - a.id;
+    if (this.order === 'severity') return compareUrgency(a, b) || b.id - a.id;
     if (this.order !== 'state') return this.order === 'oldest' ? a.id - b.id : b.id - a.id;
     return (
       first(({ state }) => state === 'triggered') || compareUrgency(a, b) || first((one) => this.incidents.isPagingMe(one)) || a.id - b.id

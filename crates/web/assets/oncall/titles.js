@@ -2,14 +2,13 @@
 // The titles of incidents, and the order that pages, the banner and the list share. Pure.
 
 import { BREAK } from '../connection/wire.js';
+import { urgencyOf } from './urgency.js';
 import { summarise } from './wording.js';
 
 /** A line in which the server has printed an alert of Alertmanager. */
 const NOTIFICATION = /^(FIRING|RESOLVED) /;
 /** The banner names this many kinds of other incidents. */
 const GROUPS_SHOWN = 3;
-/** An alert without a known severity ranks just above a warning. */
-const UNRATED_RANK = 2.5;
 
 /** Makes a title of a text's first line, where no card is known. @param {string} text */
 export function titleOfText(text) {
@@ -28,9 +27,11 @@ export function titleOf({ text, card }) {
 /** @param {Incident} incident */
 const isFromPerson = ({ card }) => Boolean(card?.traits.includes('person'));
 
-/** Pages by people come first, and then the most severe. @param {Incident} a @param {Incident} b */
+/** Open incidents come first. Then come pages by people, and the most severe. @param {Incident} a @param {Incident} b */
 export const compareUrgency = (a, b) =>
-  Number(isFromPerson(b)) - Number(isFromPerson(a)) || (b.severity?.rank || UNRATED_RANK) - (a.severity?.rank || UNRATED_RANK);
+  Number(a.state === 'resolved') - Number(b.state === 'resolved') ||
+  Number(isFromPerson(b)) - Number(isFromPerson(a)) ||
+  urgencyOf(b.severity?.rank) - urgencyOf(a.severity?.rank);
 
 /** @param {Incident[]} incidents */
 export const sortByUrgency = (incidents) => incidents.toSorted((a, b) => compareUrgency(a, b) || a.id - b.id);
@@ -41,7 +42,7 @@ export function listGroups(incidents) {
   const groups = new Map();
   for (const incident of incidents) {
     const name = (!isFromPerson(incident) && incident.card?.alerts[0].name) || incident.text;
-    const key = `${incident.severity?.word} ${name}`;
+    const key = `${incident.state === 'resolved'} ${incident.severity?.word} ${name}`;
     const group = groups.get(key) ?? { first: incident, name, count: 0 };
     group.count++;
     if (groups.size < GROUPS_SHOWN) groups.set(key, group);

@@ -1,5 +1,6 @@
 //! Holds, and the handoffs that a room is told of.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
@@ -12,7 +13,6 @@ use super::{Applying, Expected, Incident, Model, NEVER, OrRefused, PAGER, Step, 
 
 /// A clock that is further behind the last change than this many milliseconds was set back.
 const CLOCK_LAG_MAX: u64 = 60_000;
-const LISTED_INCIDENTS_MAX: usize = 20;
 const SPENT_MAX: u64 = DAY + 60_000;
 
 /// Why pages are held.
@@ -402,15 +402,24 @@ impl Model {
 
     fn open_incidents(&self, room: u64) -> String {
         let mut all = Vec::new();
-        for one in self.paging.unresolved(room) {
+        let mut open = Vec::from_iter(self.paging.unresolved(room));
+        let mut listed_max = 20;
+        if self.paging.has_one_scale {
+            listed_max = 3;
+            open.sort_by_key(|one| match one.alert {
+                None if !self.paging.overflows.contains(&one.id) => (None, one.named == Some(one.sender)),
+                _ => (Some(Reverse(one.urgency())), false),
+            });
+        }
+        for one in open {
             all.push(format!(
                 "{} ({})",
                 one.id,
                 if one.acknowledgement.is_some() { "acknowledged" } else { "triggered" }
             ));
         }
-        if all.len() > LISTED_INCIDENTS_MAX {
-            let more = all.split_off(LISTED_INCIDENTS_MAX).len();
+        if all.len() > listed_max {
+            let more = all.split_off(listed_max).len();
             all.push(format!("and {more} more"));
         }
         if all.is_empty() { "No open incidents.".to_owned() } else { format!("Open incidents: {}.", all.join(", ")) }

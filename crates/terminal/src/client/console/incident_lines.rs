@@ -4,18 +4,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use chat::limits::INCIDENT_IDS_MAX;
-use chat::{EventDetail, MessageEvent, MessageId, Millis, Name};
+use chat::{EventDetail, MessageEvent, MessageId, Millis, Name, Urgency};
 use plainsong_client::{ChatEvent, Message, PageResult, Reply};
 use plainsong_server::text::LINE_SEPARATOR;
 
 use super::{Console, PendingRequest};
 use crate::client::cards::{describe_state, remedy, severity_label, summarize_notification, title_of_text};
-use crate::client::oncall::{describe_event, is_page_for};
+use crate::client::oncall::{describe_event, is_page_for, urgency_of};
 use crate::client::render::INDENT;
 
 /// The maximum number of incidents that are remembered. The oldest are forgotten first.
 const KNOWN_MAX: usize = 1000;
-/// The number of incidents of one combined page that get a line each.
+/// The number of incidents of one combined page that get a line each, for each urgency. They come oldest first, so a
+/// common limit could hide the critical one.
 const PAGED_LINES_MAX: usize = 10;
 
 /// What has been learned about recent incidents.
@@ -26,8 +27,8 @@ pub(super) struct KnownIncidents {
     senders: BTreeSet<(String, String)>,
     /// The last result that was shown, without its incident, and its time. A combined page has an event for each incident.
     last_result: Option<(Millis, String)>,
-    /// The time of the last page for this account, and the number of its incidents so far.
-    last_page: (Millis, usize),
+    /// The time of the last page for this account, and the urgencies of its incidents so far.
+    last_page: (Millis, BTreeMap<Urgency, usize>),
 }
 
 #[derive(Debug, Default)]
@@ -47,10 +48,15 @@ impl KnownIncidents {
         self.incidents.entry(id).or_default()
     }
 
-    /// Counts an incident of the page at `time`, and returns how many of them came before it.
-    fn count_paged(&mut self, time: Millis) -> usize {
-        let earlier = if self.last_page.0 == time { self.last_page.1 } else { 0 };
-        self.last_page = (time, earlier + 1);
+    /// Counts an incident of the page at `time`, and returns how many before it were at least as urgent.
+    fn count_paged(&mut self, time: Millis, id: MessageId) -> usize {
+        let urgency = urgency_of(&self.entry(id).severity);
+        if self.last_page.0 != time {
+            self.last_page = (time, BTreeMap::new());
+        }
+        let counts = &mut self.last_page.1;
+        let earlier = counts.range(urgency..).map(|(_, count)| count).sum();
+        *counts.entry(urgency).or_default() += 1;
         earlier
     }
 
@@ -154,7 +160,7 @@ impl Console {
         }
         match (event.what.as_str(), event.incident()) {
             ("paged", Some(id)) if is_page_for(&event.by, &me) => {
-                let earlier = self.known_incidents.count_paged(event.time);
+                let earlier = self.known_incidents.count_paged(event.time, id);
                 if earlier == PAGED_LINES_MAX {
                     self.print_alert(&format!("{time} {room}more incidents paged you; /incidents severity lists them"));
                 }

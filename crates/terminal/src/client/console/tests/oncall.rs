@@ -90,6 +90,8 @@ fn a_storm_tells_the_disks_of_one_host_apart_and_its_page_lists_only_ten_inciden
     let text = String::from_iter((1..=200).map(|id| alice.sees_event("#ops", &format!("paged|alice|{id}"))));
     assert!(text.contains("incident 1 paged you: DiskFull (/var, db1);"), "{text}");
     assert_eq!([text.matches("acknowledges it").count(), text.matches("more incidents paged you").count()], [10, 1]);
+    alice.sees_event("#ops", "severity|bob|201|critical|4");
+    assert!(alice.sees_event("#ops", "paged|alice|201").contains("incident 201 paged you"));
 }
 
 #[test]
