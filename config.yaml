@@ -209,7 +209,8 @@ push:
 # - `command` is a program that wakes people in another way, such as a call. The leader runs it for each page.
 # - `rooms` lists the rooms that these three serve, each in quotes, as in `["#ops"]`. They require at least one. Create these
 #   rooms and make them private, because every member can trigger pages, which may cost you money.
-# - `cluster_room` is the one of `rooms` in which the cluster reports its own lost replicas. It is the first by default, and `""` is none.
+# - `cluster_room` is the one of `rooms` in which the cluster reports lost replicas and low disk space. It is the first by default, and
+#   `""` is none.
 # - `min_seconds` is the shortest duration that a request may use, for example as `escalate`. It must be between 1 and 31622400 (366 days).
 # - `watchdog_url_file` is a file with the URL of a dead man's switch, such as a check at Healthchecks. The leader requests it every
 #   `watchdog_seconds` (1 to 86400), but only while paging works. The URL is a secret. `watchdog_url` takes the URL itself instead, but then

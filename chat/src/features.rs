@@ -191,6 +191,8 @@ features! {
     OneScale = 19,
     /// Paging hours can hold only warnings, and never hold the cluster's own incidents.
     HoursFor = 19,
+    /// Replicas tell each other when their disks have little space left, and the cluster opens an incident about that.
+    LowSpace = 19,
 }
 
 #[cfg(test)]

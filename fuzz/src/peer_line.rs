@@ -86,6 +86,7 @@ fn check_invariants(line: &PeerLine) {
         | PeerLine::StandIn(_)
         | PeerLine::Forget(_)
         | PeerLine::Typing(_)
+        | PeerLine::LowSpace(_)
         | PeerLine::Paging(_) => {}
         PeerLine::Fetch(fetch) => assert!(fetch.offset <= NUMBER_MAX),
         PeerLine::File(FileLine::Fetch { offset, .. } | FileLine::Part { offset, .. }) => {

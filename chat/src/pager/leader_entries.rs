@@ -115,7 +115,7 @@ pub enum LeaderRecord {
     Recovered,
     /// Further rooms are told of an absence.
     Backlog,
-    /// The cluster has lost replicas, or has them back.
+    /// The cluster's margin or its disk space has changed.
     Cluster(ClusterReport),
     /// The room is in `oncall.rooms`.
     Listed,
@@ -143,9 +143,9 @@ impl LeaderEntry {
             LeaderRecord::PageResult(PageReport { urgency: Some(_), .. }, _)
             | LeaderRecord::Withdraw
             | LeaderRecord::Recovered
-            | LeaderRecord::Cluster(_)
             | LeaderRecord::Listed
             | LeaderRecord::Grace(..) => Feature::ThreeRules,
+            LeaderRecord::Cluster(ClusterReport { condition, .. }) => condition.feature(),
             LeaderRecord::PageResult(..) | LeaderRecord::Reroute(_) => Feature::PageResults,
             LeaderRecord::Backlog => Feature::ShortSteps,
             LeaderRecord::Retried(..) => Feature::PageRetries,

@@ -78,7 +78,7 @@ pub use arguments::{
 };
 pub use due_work::DueWork;
 pub use frozen::arrivals::{AlertArrivals, HookHistory, ResolveCopy};
-pub use health::cluster_reports::{ClusterReport, Redundancy, ReportedState};
+pub use health::cluster_reports::{ClusterCondition, ClusterReport, ReportedIncident, ReportedState};
 pub use health::problems::PagingProblem;
 pub use health::readiness::{PagedPerson, PagedPhone, RoomReadiness, Team};
 pub use health::removal_impact::{ImpactKind, ImpactSearch, PagingImpact, PagingImpacts, PlannedRemoval};

@@ -142,6 +142,11 @@ impl Reserve {
         free.saturating_mul(disk.f_frsize) < FREE_MIN && !self.allocate(FREE_MIN, |_| Ok(())).unwrap_or(true)
     }
 
+    /// Returns whether the disk has so little space left that somebody should act. `was_low` is the previous answer.
+    pub fn is_low_on_space(&self, was_low: bool) -> bool {
+        super::space::is_low_on_space(&self.dir, was_low)
+    }
+
     /// Writes one byte to a temporary file and syncs it, so that the caller can time the disk. It takes as long as
     /// writing a log entry.
     pub fn probe(&self) -> io::Result<()> {

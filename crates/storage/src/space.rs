@@ -1,4 +1,4 @@
-//! How much space a replica takes and has left: for the metrics.
+//! How much space a replica takes and has left.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;
@@ -6,6 +6,23 @@ use std::path::Path;
 
 /// The unit of `MetadataExt::blocks`.
 const BLOCK_BYTES: u64 = 512;
+
+/// A disk has little space left when less than this percentage is free, unless that is at least [`LOW_BYTES_MAX`].
+const LOW_PERCENT: u64 = 15;
+const LOW_BYTES_MAX: u64 = 4 << 30;
+
+/// Returns whether the disk that holds `dir` has little space left. If it `was_low`, it needs a fifth more than the limit, so that
+/// temporary files do not make the answer flap.
+pub(crate) fn is_low_on_space(dir: &Path, was_low: bool) -> bool {
+    rustix::fs::statvfs(dir).is_ok_and(|disk| {
+        is_low(disk.f_bavail.saturating_mul(disk.f_frsize), disk.f_blocks.saturating_mul(disk.f_frsize), was_low)
+    })
+}
+
+fn is_low(free: u64, size: u64, was_low: bool) -> bool {
+    let limit = (size / 100 * LOW_PERCENT).min(LOW_BYTES_MAX);
+    free < if was_low { limit + limit / 5 } else { limit }
+}
 
 /// The disk usage of a data directory, in bytes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -37,6 +54,21 @@ fn taken(dir: &Path) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn space_is_low_by_its_share_of_a_small_disk_and_by_its_bytes_on_a_large_one() {
+        for (free_mib, size_mib, was_low, expected) in [
+            (1_400, 10_000, false, true),
+            (1_600, 10_000, false, false),
+            (1_600, 10_000, true, true),
+            (1_900, 10_000, true, false),
+            (5_000, 4_000_000, false, false),
+            (4_000, 4_000_000, false, true),
+            (0, 0, false, false),
+        ] {
+            assert_eq!(is_low(free_mib << 20, size_mib << 20, was_low), expected, "{free_mib} of {size_mib}");
+        }
+    }
 
     #[test]
     fn files_in_folders_count_and_a_missing_directory_takes_nothing() {

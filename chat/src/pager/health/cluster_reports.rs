@@ -1,4 +1,4 @@
-//! The incident and the notices with which `@pager` reports the cluster's own lost replicas.
+//! The incidents and the notices with which `@pager` reports the cluster's own margin and disk space.
 
 use std::fmt;
 
@@ -13,21 +13,38 @@ use crate::pager::intake::monitors::MonitorDetails;
 use crate::rules::context::{ApplyContext, OrRefused};
 use crate::storage::encoding::encode_fields;
 use crate::{
-    AccountId, Alert, AlertList, Dedup, Incident, IncidentRecord, Mentions, Millis, Name, Novelty, Room, Row, Severity,
-    Storage, Text, split_field,
+    AccountId, Alert, AlertList, Dedup, Feature, Incident, IncidentRecord, Mentions, Millis, Name, Novelty, Room, Row,
+    Severity, Storage, Text, split_field,
 };
 
-const DEDUP: &str = "lost-replica";
+/// Each subject has its own incident, so that an answer to one does not cover the other.
+const MARGIN_KEY: &str = "lost-replica";
+const SPACE_KEY: &str = "low-space";
 
 tokens! {
-    /// How well the cluster would take the next failure.
-    Redundancy {
-        /// It would stop. That is an incident.
+    /// What a report says about the cluster.
+    ClusterCondition {
+        /// The next failure would stop it. That is an incident.
         AtRisk = "at-risk",
         /// It would survive, although a replica is lost. That is a notice.
         Reduced = "reduced",
         /// It would survive again. That resolves the incident.
         Restored = "restored",
+        /// A disk has little space left. That is another incident.
+        LowSpace = "low-space",
+        /// All disks have enough again. That resolves it.
+        EnoughSpace = "enough-space",
+    }
+}
+
+impl ClusterCondition {
+    /// Returns the feature that its log entry needs.
+    pub fn feature(self) -> Feature {
+        if self.key() == SPACE_KEY { Feature::LowSpace } else { Feature::ThreeRules }
+    }
+
+    fn key(self) -> &'static str {
+        if matches!(self, Self::LowSpace | Self::EnoughSpace) { SPACE_KEY } else { MARGIN_KEY }
     }
 }
 
@@ -37,7 +54,7 @@ pub struct ClusterReport {
     /// The [`ReportedState::version`] that it has read.
     pub version: u64,
     /// What the entry does.
-    pub redundancy: Redundancy,
+    pub condition: ClusterCondition,
     /// A title, and a line with the remedy for each replica.
     pub text: Text,
 }
@@ -49,12 +66,21 @@ pub struct ReportedState {
     pub room: AccountId,
     /// The index of the last report, or 0.
     pub version: u64,
-    /// The newest text of the unresolved incident, if there is one.
-    pub open: Option<String>,
-    /// When the last incident was resolved.
-    pub resolved: Option<Millis>,
+    /// The incident about its margin.
+    pub margin: ReportedIncident,
+    /// The incident about its disk space.
+    pub space: ReportedIncident,
     /// The time of the last notice.
     pub noticed: Option<Millis>,
+}
+
+/// The newest incident about one subject.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ReportedIncident {
+    /// Its newest text, if it is unresolved.
+    pub open: Option<String>,
+    /// When it was resolved.
+    pub resolved: Option<Millis>,
 }
 
 #[derive(Default)]
@@ -75,26 +101,29 @@ encode_fields! { LastReport { version, noticed } }
 pub(crate) fn read_state<S: Storage>(storage: &S, name: &Name) -> Result<Option<ReportedState>, S::Error> {
     let Some(room) = storage.account_id(name)? else { return Ok(None) };
     let LastReport { version, noticed } = storage.row(room, &())?.unwrap_or_default();
-    let message = open_incident(storage, room)?.map(|incident| storage.message_in_mailbox(room, incident.last_message));
-    let open = message.transpose()?.map(|message| message.map(|message| message.text.to_string()).unwrap_or_default());
-    let resolved = latest_record(storage, room)?.and_then(|record| record.resolved);
-    Ok(Some(ReportedState { room, version, open, resolved, noticed }))
+    let read = |key| {
+        let newest = |incident: Incident| storage.message_in_mailbox(room, incident.last_message);
+        let message = open_incident(storage, room, key)?.map(newest).transpose()?;
+        let open = message.map(|message| message.map(|message| message.text.to_string()).unwrap_or_default());
+        Ok(ReportedIncident { open, resolved: latest_record(storage, room, key)?.and_then(|record| record.resolved) })
+    };
+    Ok(Some(ReportedState { room, version, margin: read(MARGIN_KEY)?, space: read(SPACE_KEY)?, noticed }))
 }
 
-fn latest_record<S: Storage>(storage: &S, room: AccountId) -> Result<Option<IncidentRecord>, S::Error> {
+fn latest_record<S: Storage>(storage: &S, room: AccountId, key: &str) -> Result<Option<IncidentRecord>, S::Error> {
     storage
         .first_account_named(&Name::pager())?
-        .map_or(Ok(None), |pager| storage.latest_incident_record(room, alert_id(pager, DEDUP)))
+        .map_or(Ok(None), |pager| storage.latest_incident_record(room, alert_id(pager, key)))
 }
 
 /// Returns whether the cluster has opened this incident about itself.
 pub(crate) fn is_report<S: Storage>(storage: &S, incident: &Incident) -> Result<bool, S::Error> {
-    Ok(incident.dedup.as_ref().is_some_and(|dedup| dedup.as_str() == DEDUP)
+    Ok(incident.dedup.as_ref().is_some_and(|dedup| [MARGIN_KEY, SPACE_KEY].contains(&dedup.as_str()))
         && storage.first_account_named(&Name::pager())? == Some(incident.sender))
 }
 
-fn open_incident<S: Storage>(storage: &S, room: AccountId) -> Result<Option<Incident>, S::Error> {
-    latest_record(storage, room)?.map_or(Ok(None), |record| storage.incident(record.id))
+fn open_incident<S: Storage>(storage: &S, room: AccountId, key: &str) -> Result<Option<Incident>, S::Error> {
+    latest_record(storage, room, key)?.map_or(Ok(None), |record| storage.incident(record.id))
 }
 
 impl ClusterReport {
@@ -103,7 +132,7 @@ impl ClusterReport {
         let (word, text) = split_field(rest)?;
         Some(Self {
             version: number::parse(version)?,
-            redundancy: Redundancy::from_token(word)?,
+            condition: ClusterCondition::from_token(word)?,
             text: Text::new(text).ok()?,
         })
     }
@@ -118,21 +147,23 @@ impl ClusterReport {
         if last.version != self.version {
             return Ok(());
         }
-        let noticed = if self.redundancy == Redundancy::Reduced { Some(entry.time) } else { last.noticed };
+        let noticed = if self.condition == ClusterCondition::Reduced { Some(entry.time) } else { last.noticed };
         storage.set_row(room.id, &(), entry.index, &LastReport { version: entry.index, noticed })?;
         register_room(storage, room.id)?;
-        match (self.redundancy, open_incident(storage, room.id)?) {
-            (Redundancy::AtRisk, open) => self.trigger(storage, entry, &room, open)?,
-            (Redundancy::Reduced, _) => {
+        match (self.condition, open_incident(storage, room.id, self.condition.key())?) {
+            (ClusterCondition::AtRisk | ClusterCondition::LowSpace, open) => {
+                self.trigger(storage, entry, &room, open)?
+            }
+            (ClusterCondition::Reduced, _) => {
                 let person = storage.duty(room.id)?.on_call.or(room.owner);
                 for line in self.text.as_str().split('\u{2028}') {
                     entry.tell_room(storage, room.id, line.to_owned(), person)?;
                 }
             }
-            (Redundancy::Restored, Some(incident)) => {
+            (ClusterCondition::Restored | ClusterCondition::EnoughSpace, Some(incident)) => {
                 entry.resolve_incident(storage, &room, &incident, incident.sender)?
             }
-            (Redundancy::Restored, None) => {}
+            (ClusterCondition::Restored | ClusterCondition::EnoughSpace, None) => {}
         }
         Ok(())
     }
@@ -148,7 +179,10 @@ impl ClusterReport {
         let pager = entry.pager(storage)?;
         let plan = match open {
             Some(incident) => TriggerPlan::Repeat(room.clone(), Box::new(incident)),
-            None => TriggerPlan::Open(room.clone(), Origin { dedup: Dedup::new(DEDUP).ok(), ..Origin::default() }),
+            None => TriggerPlan::Open(
+                room.clone(),
+                Origin { dedup: Dedup::new(self.condition.key()).ok(), ..Origin::default() },
+            ),
         };
         lifecycle::trigger(
             storage,
@@ -157,9 +191,11 @@ impl ClusterReport {
             plan,
             &AlertText { text: self.text.clone(), mentions: Mentions::default() },
         )?;
-        let Some(incident) = open_incident(storage, room.id)? else { return Ok(()) };
+        let Some(incident) = open_incident(storage, room.id, self.condition.key())? else { return Ok(()) };
         let alerts = Some(AlertList::new([Alert::from_text(self.text.as_str())], 0));
-        let details = MonitorDetails { alerts, severity: Severity::new("critical"), ..MonitorDetails::default() };
+        // A lost replica must ring at once after a page about the disks.
+        let severity = Severity::new(if self.condition == ClusterCondition::LowSpace { "error" } else { "critical" });
+        let details = MonitorDetails { alerts, severity, ..MonitorDetails::default() };
         let seen = details.observation(storage, Novelty::Ordinary, false);
         Ok(interruptions::receive(storage, entry, room, &pager.name, incident, seen)?)
     }
@@ -167,6 +203,6 @@ impl ClusterReport {
 
 impl fmt::Display for ClusterReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}|{}|{}", self.version, self.redundancy, self.text)
+        write!(f, "{}|{}|{}", self.version, self.condition, self.text)
     }
 }

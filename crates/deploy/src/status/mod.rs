@@ -161,7 +161,7 @@ pub(super) async fn reports(servers: &Servers, file: &Path) -> Result<Vec<(Strin
 }
 
 /// Returns the warnings that need the reports of all replicas: about a `tls_port` that is not open yet, certificates, a second cluster, lost
-/// files and paging.
+/// files, disk space and paging.
 fn warnings(reports: &[Report], findings: &[Finding]) -> String {
     let closed = comma_separated(reports.iter().filter(|report| report.lacks_tls).map(|report| report.answered_by));
     let next = "clients with this config reach it only after its restart (`plainsong upgrade --help`)";
@@ -172,6 +172,7 @@ fn warnings(reports: &[Report], findings: &[Finding]) -> String {
         .chain(certificates)
         .chain(second_cluster(reports))
         .chain(lost_files(reports))
+        .chain(low_space(reports))
         .chain(findings.iter().map(paging::line))
         .chain(paging::hold_lines(reports))
         .collect()
@@ -206,6 +207,14 @@ fn lost_files(reports: &[Report]) -> Option<String> {
     (count > 0).then(|| {
         format!("lost files of messages: {count}, which no replica has; `plainsong verify -i {id}` lists them\nnext: {next}\n")
     })
+}
+
+/// Returns a warning if any replica knows of a disk with little space left.
+fn low_space(reports: &[Report]) -> Option<String> {
+    let low = reports.iter().flat_map(|report| report.details("disk")).filter(|(_, value)| *value == "low");
+    let ids = BTreeSet::from_iter(low.map(|(id, _)| id));
+    let next = "free some or enlarge the disk, because alerts are refused once most disks are full";
+    (!ids.is_empty()).then(|| format!("warning: disk space is low on replica {}: {next}\n", comma_separated(ids)))
 }
 
 /// Returns a warning that names the clusters, if the replicas that have answered, and those that have dialed them, are not all in one.

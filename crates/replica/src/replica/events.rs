@@ -66,6 +66,8 @@ pub enum Event {
     Loaded(Reader, Vec<Entry>),
     /// The disk is full (`true`), or has space again (`false`). Writes that have begun can still be stored.
     DiskFull(bool),
+    /// The disk has little space left, or has enough again.
+    LowSpace(bool),
     /// The results of the state's jobs, in the order in which they were done.
     State(Vec<StateEvent>),
     /// The prefetch with this number has ended. It needed the disk, or found all in memory.

@@ -53,7 +53,7 @@ pub struct ReplicaSettings {
     pub paging: PagingSetup,
     /// How often the leader requests `oncall.watchdog_url`, or `None` if that is not set.
     pub watchdog: Option<Duration>,
-    /// The room in which lost replicas are reported, if any.
+    /// The room in which the cluster reports its margin and its disk space, if any.
     pub cluster_room: Option<chat::Name>,
     /// Whether advice must suit a container.
     pub is_in_container: bool,

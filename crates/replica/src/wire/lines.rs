@@ -57,6 +57,8 @@ pub enum PeerLine {
     Paging(Box<PagingLine>),
     /// It is sent only to replicas that read format 18.
     Typing(Box<TypingNotice>),
+    /// Whether the sender's disk has little space left. It is sent only to replicas that read format 19.
+    LowSpace(bool),
 }
 
 /// One replica's report on its connections to the other replicas.
@@ -172,6 +174,7 @@ variants!(PeerLine {
     "forget" Forget(line),
     "paging" Paging(line),
     "typing" Typing(notice),
+    "lowspace" LowSpace(is_low),
     else Frame
 });
 

@@ -106,6 +106,7 @@ fn samples() -> Vec<PeerLine> {
             PeerLine::Clock(1_795_000_000_000),
             PeerLine::Disk(2_000),
             PeerLine::Behind(true),
+            PeerLine::LowSpace(true),
             PeerLine::Release("0.3.0".into()),
             PeerLine::Ping(41),
             PeerLine::Pong(41),

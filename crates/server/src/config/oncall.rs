@@ -41,7 +41,7 @@ pub struct OnCallConfig {
     pub pushover: Option<ServiceConfig>,
     /// The rooms that the command and the services page for, as the file spells them.
     pub rooms: Vec<String>,
-    /// The room in which lost replicas are reported, or an empty text for none. It is printed only if it is set, because release 0.7.0
+    /// The room in which the cluster reports on itself, or an empty text for none. It is printed only if it is set, because release 0.7.0
     /// refuses this key.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cluster_room: Option<String>,
@@ -94,7 +94,7 @@ impl Default for OnCallConfig {
 }
 
 impl OnCallConfig {
-    /// Returns the room in which lost replicas are reported.
+    /// Returns the room in which the cluster reports its margin and its disk space.
     pub(crate) fn cluster_room_name(&self) -> Option<Name> {
         Name::fold_room(self.cluster_room.as_ref().or(self.rooms.first())?).ok()
     }

@@ -1,11 +1,11 @@
 //! Directed tests of paging: one for each failure that docs/reference/pager.md lists, and for the limits. All checkers run in them too.
 
 mod attempts;
+mod cluster_watch;
 mod copies;
 mod duty;
 mod floods;
 mod keys;
-mod lost_replicas;
 mod outages;
 mod phones;
 mod verdicts;

@@ -75,6 +75,15 @@ impl DiskMonitor {
         if !self.times.own().is_zero() {
             self.report_to(cx, id);
         }
+        report_space_to(cx, id);
+    }
+
+    /// Records whether this replica's disk has little space left, and tells the peers.
+    pub fn on_low_space(cx: &mut Context, is_low: bool) {
+        cx.cluster.disks.set_low_on_space(cx.id(), is_low);
+        for id in cx.cluster.links.ids() {
+            report_space_to(cx, id);
+        }
     }
 
     pub fn on_link_down(&mut self, id: ReplicaId) {
@@ -169,6 +178,12 @@ impl DiskMonitor {
         if cx.now.at.duration_since(since) >= STUCK_AFTER {
             registry.notify_all(&SessionUpdate::Drain(ByeCode::DiskFull));
         }
+    }
+}
+
+fn report_space_to(cx: &mut Context, id: ReplicaId) {
+    if cx.formats.is_known_by(id, Feature::LowSpace) {
+        cx.send_to_peer(id, PeerLine::LowSpace(cx.cluster.low_on_space().contains(&cx.id())));
     }
 }
 

@@ -114,6 +114,7 @@ impl Forgetting {
     /// Does the work that is due. Returns whether this replica, as the leader, must now stop for its turn.
     pub fn tick(&mut self, cx: &mut Context) -> bool {
         self.permissions.track_leadership(cx);
+        cx.cluster.is_any_forgetting = self.reports.is_any_in_turn(cx.now.at);
         if self.requested == Index(0) || cx.is_stopping {
             return false;
         }

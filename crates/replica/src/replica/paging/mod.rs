@@ -13,6 +13,7 @@
 //! one of its timers is due.
 
 pub mod channels;
+pub(super) mod cluster_watch;
 mod context;
 mod dispatcher;
 mod duty;
@@ -21,7 +22,6 @@ mod grace;
 mod journal;
 mod lane;
 mod last_poll;
-pub(super) mod lost_replicas;
 mod notice_budget;
 pub(super) mod page;
 mod plan;
@@ -32,6 +32,7 @@ mod sending;
 mod standby;
 #[cfg(test)]
 mod tests;
+mod trouble;
 pub(super) mod verdict;
 mod wakeups;
 pub(super) mod watch;

@@ -50,6 +50,7 @@ fn work(members: u64, rotation: &[u64], incidents: Vec<Incident>) -> DueWork {
         everyone: accounts(1..=members),
         incidents,
         snoozed: BTreeSet::new(),
+        passing_hours: BTreeSet::new(),
         after_failure: BTreeSet::new(),
         urgencies: BTreeMap::new(),
         pauses: Vec::new(),

@@ -56,6 +56,7 @@ impl Replica {
                 cx.cluster.disks.is_full = is_full;
                 self.leadership.hand_over_if_disk_unfit(cx);
             }
+            Event::LowSpace(is_low) => crate::replica::disks::DiskMonitor::on_low_space(cx, is_low),
             Event::State(events) => self.on_state_events(events),
             Event::Prefetched(number, needed_disk) => self.requests.reads.on_prefetched(number, needed_disk),
             Event::StateNeededDisk => self.requests.reads.prefetches.on_state_needed_disk(),

@@ -91,6 +91,7 @@ impl Replica {
             PeerLine::Ping(_) | PeerLine::Pong(_) | PeerLine::Links(_) => {}
             PeerLine::Clock(theirs) => cx.clocks.on_peer_clock(from.id, theirs, now),
             PeerLine::Disk(millis) => self.disks.on_peer_report(from.id, millis),
+            PeerLine::LowSpace(is_low) => self.cx.cluster.disks.set_low_on_space(from.id, is_low),
             PeerLine::Behind(is_behind) => self.requests.backpressure.on_report(from.id, is_behind, now),
             PeerLine::Release(release) => self.peers.on_release(from.id, release),
             PeerLine::Allow(format) => cx.allow_format(format),

@@ -12,7 +12,7 @@ use crate::replica::maintenance::expiry::Expiry;
 use crate::replica::maintenance::safeguards::SafeguardSearch;
 use crate::replica::notifications::Notifier;
 use crate::replica::paging::Pager;
-use crate::replica::paging::lost_replicas::LostReplicas;
+use crate::replica::paging::cluster_watch::ClusterWatch;
 use crate::replica::paging::watch::PagingWatch;
 use crate::replica::requests::{Requests, TaskRequest};
 use crate::replica::settings::ReplicaSettings;
@@ -24,7 +24,7 @@ pub(crate) struct LeaderTasks {
     pub notifier: TaskRunner<Notifier>,
     pub pager: TaskRunner<Pager>,
     pub paging_watch: TaskRunner<PagingWatch>,
-    pub lost_replicas: TaskRunner<LostReplicas>,
+    pub cluster_watch: TaskRunner<ClusterWatch>,
     pub forget_schedule: TaskRunner<ForgetSchedule>,
     pub safeguards: TaskRunner<SafeguardSearch>,
 }
@@ -36,7 +36,7 @@ impl LeaderTasks {
             notifier: TaskRunner::new(Notifier::new(settings.away, settings.push, now)),
             pager: TaskRunner::new(Pager::default()),
             paging_watch: TaskRunner::new(PagingWatch::new(now)),
-            lost_replicas: TaskRunner::new(LostReplicas::new(now)),
+            cluster_watch: TaskRunner::new(ClusterWatch::new(now)),
             forget_schedule: TaskRunner::new(ForgetSchedule::new(&settings.forgetting)),
             safeguards: TaskRunner::new(SafeguardSearch::default()),
         }
@@ -48,7 +48,7 @@ impl LeaderTasks {
             &mut self.notifier,
             &mut self.pager,
             &mut self.paging_watch,
-            &mut self.lost_replicas,
+            &mut self.cluster_watch,
             &mut self.forget_schedule,
             &mut self.safeguards,
         ]

@@ -1,4 +1,4 @@
-//! Notices that the disk is full, and that it has space again.
+//! Notices that the disk has little space left or is full, and that it has space again.
 //!
 //! The threads that write report when a write finds no space. Then the [`Reserve`] is released so that they can finish the work in
 //! progress, and the Replicator refuses new requests. A separate thread checks whether there is space again.
@@ -41,8 +41,10 @@ impl DiskSpace {
         space.check_space();
         let watched = Arc::clone(&space);
         let Worker { jobs, thread } = Worker::start("disk-space", move |queue: Receiver<()>| {
+            let mut is_low = watched.check_low_space(false);
             while queue.recv_timeout(INTERVAL) == Err(RecvTimeoutError::Timeout) {
                 watched.check_space();
+                is_low = watched.check_low_space(is_low);
             }
         })?;
         Ok((Self { space, _jobs: jobs }, thread))
@@ -77,6 +79,18 @@ impl SpaceMonitor {
         self.to.do_send(Event::DiskFull(true));
         std::thread::sleep(RELEASED_AFTER);
         self.reserve.release().inspect_err(|error| log::error!("{error}")).is_ok()
+    }
+
+    /// Returns whether the disk has little space left, and reports a change.
+    fn check_low_space(&self, was_low: bool) -> bool {
+        let is_low = self.reserve.is_low_on_space(was_low);
+        if is_low && !was_low {
+            log::warn!("the disk has little space left; free some, or enlarge it");
+        }
+        if is_low != was_low {
+            self.to.do_send(Event::LowSpace(is_low));
+        }
+        is_low
     }
 
     fn check_space(&self) {

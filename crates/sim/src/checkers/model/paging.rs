@@ -491,24 +491,24 @@ impl Model {
         Expected::Noted
     }
 
-    fn report_cluster(&mut self, entry: Applying, room: u64, version: u64, redundancy: &str, text: &str) {
-        const DEDUP: &str = "lost-replica";
+    fn report_cluster(&mut self, entry: Applying, room: u64, version: u64, condition: &str, text: &str) {
+        let dedup = if condition.ends_with("-space") { "low-space" } else { "lost-replica" };
         if self.paging.cluster_reports.get(&room).copied().unwrap_or_default() != version {
             return;
         }
         self.paging.cluster_reports.insert(room, entry.id);
         self.paging.rosters.entry(room).or_default();
-        if redundancy == "reduced" {
+        if condition == "reduced" {
             return text.split('\u{2028}').for_each(|line| self.tell_room(entry, room, line.to_owned()));
         }
         let sender = self.pager_account(entry);
-        match (redundancy, self.find_by_dedup(room, sender, DEDUP)) {
-            ("restored", open) => open.into_iter().for_each(|id| self.resolve(entry, sender, id)),
+        match (condition, self.find_by_dedup(room, sender, dedup)) {
+            ("restored" | "enough-space", open) => open.into_iter().for_each(|id| self.resolve(entry, sender, id)),
             (_, Some(id)) => _ = self.repeat_trigger(entry, sender, id, text),
             (_, None) => {
-                let alert = Some((sender, DEDUP.to_owned()));
+                let alert = Some((sender, dedup.to_owned()));
                 self.open_incident(entry, Incident { room, sender, alert, ..Incident::default() }, text);
-                let details = Details::with_severity("critical");
+                let details = Details::with_severity(if condition == "low-space" { "error" } else { "critical" });
                 self.observe(entry, entry.id, details.observation(Novelty::Ordinary, false));
             }
         }

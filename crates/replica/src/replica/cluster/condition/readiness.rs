@@ -53,10 +53,30 @@ impl<'a> Readiness<'a> {
 
     /// Returns how many replicas may fail, one after the other, before writes are impossible.
     pub fn spare(&self) -> usize {
+        self.spare_among(&self.ready())
+    }
+
+    /// Returns what [`Self::spare`] will be once the replicas that are in service have all entries and files.
+    pub fn spare_after_catching_up(&self) -> usize {
+        self.spare_among(&Vec::from_iter(self.in_service().map(|report| report.id)))
+    }
+
+    /// Returns whether there are more replicas than a write needs.
+    pub fn can_have_spare(&self) -> bool {
         let cluster = self.cluster;
-        let ready = self.ready();
+        let needed = if cluster.mode == Mode::Quorum { cluster.quorum_size(cluster.voting_ids().len()) } else { 1 };
+        cluster.addresses().len() > needed
+    }
+
+    /// Returns the replicas that are down, cut off, or have a disk that is full or too slow.
+    pub fn out_of_service(&self) -> Vec<ReplicaId> {
+        self.cluster.addresses().keys().copied().filter(|id| self.in_service().all(|report| report.id != *id)).collect()
+    }
+
+    fn spare_among(&self, ready: &[ReplicaId]) -> usize {
+        let cluster = self.cluster;
         match cluster.mode {
-            Mode::Quorum => cluster.network.failures_survived(&ready, cluster.quorum_size(cluster.voting_ids().len())),
+            Mode::Quorum => cluster.network.failures_survived(ready, cluster.quorum_size(cluster.voting_ids().len())),
             // One full disk stops all writes, until its replica crashes. So does a broken link, if the leader is at one of its ends.
             Mode::PrimaryBackup if cluster.are_too_many_full() || cluster.network.cuts().next().is_some() => 0,
             Mode::PrimaryBackup => ready.len().saturating_sub(1),
@@ -76,9 +96,13 @@ impl<'a> Readiness<'a> {
 
     /// Returns the replicas that are up, vote, have a working disk and are not far behind, whether they have all files or not.
     fn healthy(&self) -> impl Iterator<Item = &ReplicaReport> {
-        self.reports.iter().filter(|report| {
-            let has_disk = !report.full && self.cluster.disks.slow.get(&report.id) != Some(&true);
-            report.up && self.cluster.counts_towards_majority(report.id) && has_disk && !self.is_behind(report.applied)
-        })
+        self.in_service()
+            .filter(|report| self.cluster.counts_towards_majority(report.id) && !self.is_behind(report.applied))
+    }
+
+    fn in_service(&self) -> impl Iterator<Item = &ReplicaReport> {
+        self.reports
+            .iter()
+            .filter(|report| report.up && !report.full && self.cluster.disks.slow.get(&report.id) != Some(&true))
     }
 }

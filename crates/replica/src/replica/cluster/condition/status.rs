@@ -41,17 +41,18 @@ pub fn status(cluster: &Cluster, applied: Index, now: Instant) -> ClusterStatus 
     }
 }
 
-/// Lists the replicas whose disks are full or slow, and those that lack files or entries.
+/// Lists the replicas whose disks are full, low on space or slow, and those that lack files or entries.
 fn details(cluster: &Cluster, readiness: &Readiness<'_>) -> Vec<DetailStatus> {
     let reports = &readiness.reports;
     let is_behind = |report: &&ReplicaReport| {
         cluster.reachable_leader().is_some() && report.up && readiness.is_behind(report.applied)
     };
     let full = reports.iter().filter(|report| report.full).map(|report| (report.id, "disk", "full"));
+    let low = cluster.low_on_space().into_iter().filter(|id| !cluster.is_full(*id)).map(|id| (id, "disk", "low"));
     let slow = cluster.disks.slow.keys().map(|id| (*id, "disk", "slow"));
     let lacking = cluster.disks.lacking_files.iter().map(|id| (*id, "lacks", "files"));
     let behind = reports.iter().filter(is_behind).map(|report| (report.id, "lacks", "entries"));
-    let all = full.chain(slow).chain(lacking).chain(behind);
+    let all = full.chain(low).chain(slow).chain(lacking).chain(behind);
     let mut details: Vec<_> =
         all.map(|(id, what, value)| DetailStatus { id: id.0, what, value: value.into() }).collect();
     details.sort_by_key(|detail| detail.id);

@@ -33,6 +33,8 @@ pub struct Cluster {
     /// Whether this process has ever had a leader to send requests to.
     pub was_in_contact: bool,
     pub disks: DiskConditions,
+    /// Whether a replica has stopped for its turn to forget.
+    pub is_any_forgetting: bool,
     /// The details of `status` that the I/O layer has reported, by name. They are not sent to peers.
     pub host_details: BTreeMap<&'static str, Option<String>>,
     /// The state of the links between all replicas.
@@ -49,6 +51,8 @@ pub struct Cluster {
 pub struct DiskConditions {
     /// Whether this replica's disk is full.
     pub is_full: bool,
+    /// The replicas that last said that their disks have little space left.
+    low_on_space: BTreeSet<ReplicaId>,
     /// The replicas whose disks are slow, and for each, whether it is so slow that the others commit without waiting for it.
     pub slow: BTreeMap<ReplicaId, bool>,
     /// The time in which a majority of the disks has stored a write, or zero if that is too short to matter.
@@ -61,6 +65,15 @@ pub struct DiskConditions {
 }
 
 impl DiskConditions {
+    /// Records whether the disk of the replica `id` has little space left.
+    pub fn set_low_on_space(&mut self, id: ReplicaId, is_low: bool) {
+        if is_low {
+            self.low_on_space.insert(id);
+        } else {
+            self.low_on_space.remove(&id);
+        }
+    }
+
     /// Records whether the replica `id` lacks some of the files that are attached to messages.
     pub fn set_lacks_files(&mut self, id: ReplicaId, lacks: bool) {
         if lacks {
@@ -93,6 +106,7 @@ impl Cluster {
             was_in_contact: false,
             host_details: BTreeMap::new(),
             disks: DiskConditions::default(),
+            is_any_forgetting: false,
             network: LinkMap::default(),
             lag: LagTracker::default(),
             audit: DigestAudit::new(me.id),
@@ -298,6 +312,11 @@ impl Cluster {
         let full = up.iter().filter(|id| self.is_full(***id)).count();
         let needed = self.quorum_size(voting.len());
         up.len() >= needed && up.len() - full < needed
+    }
+
+    /// Returns the members whose disks have little space left.
+    pub fn low_on_space(&self) -> Vec<ReplicaId> {
+        self.disks.low_on_space.iter().copied().filter(|id| self.addresses.contains_key(id)).collect()
     }
 
     /// Returns whether the disk of a replica was last reported to be full.

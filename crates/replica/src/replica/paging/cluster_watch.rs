@@ -1,0 +1,181 @@
+//! Reports in `oncall.cluster_room` when the cluster has had no margin, or a disk has had little space, for most of a *delay*.
+//!
+//! Every replica keeps the times, so a change of the leader delays no report.
+
+use std::time::{Duration, Instant};
+
+use chat::{
+    Answer, ClusterCondition, ClusterReport, Command, Feature, LeaderEntry, LeaderRecord, Millis, PagingAnswer,
+    PagingQuery, Query, ReportedIncident, ReportedState, Text, comma_separated,
+};
+use plainsong_consensus::ReplicaId;
+
+use super::trouble::Trouble;
+use crate::replica::context::Context;
+use crate::replica::fair_use::user::User;
+use crate::replica::tasks::{Consistency, LeaderTask, TaskContext, TaskReply};
+
+/// The pause between two looks at the cluster.
+const SAMPLE_INTERVAL: Duration = Duration::from_millis(100);
+/// The pause between two comparisons with the state.
+const INTERVAL: Duration = Duration::from_secs(1);
+/// Nothing is reported for this long after an election, while links come up and silent replicas are noticed.
+const SETTLE: Duration = Duration::from_secs(3);
+const DELAY_MIN: Duration = Duration::from_secs(60);
+/// A replica that is catching up, or taking its turn to forget, counts as lost only after this many delays.
+const BUSY_DELAYS: u32 = 12;
+const NOTICE_INTERVAL: Duration = Duration::from_secs(24 * 60 * 60);
+
+#[derive(Debug)]
+pub(crate) struct ClusterWatch {
+    /// The margin is 0, although the cluster is large enough to have one.
+    no_margin: Trouble,
+    /// A replica is down, cut off, or has an unfit disk.
+    loss: Trouble,
+    low_space: Trouble,
+    /// When the cluster last had a margin, or was too small for one.
+    last_safe: Instant,
+    sampled: Instant,
+    /// When the next comparison is due.
+    due: Instant,
+    is_waiting: bool,
+}
+
+fn delay(cx: &Context) -> Duration {
+    DELAY_MIN.max(Duration::from_secs(5 * cx.settings.quota.paging_min_seconds.unwrap_or_default()))
+}
+
+impl ClusterWatch {
+    pub fn new(now: Instant) -> Self {
+        let [no_margin, loss, low_space] = Default::default();
+        Self { no_margin, loss, low_space, last_safe: now, sampled: now, due: now, is_waiting: false }
+    }
+
+    fn sample(&mut self, cx: &Context) {
+        let (now, delay, readiness) = (cx.now.at, delay(cx), cx.readiness());
+        let is_safe = readiness.spare() > 0 || !readiness.can_have_spare();
+        self.sampled = now;
+        if is_safe {
+            self.last_safe = now;
+        }
+        let is_busy = cx.cluster.is_any_forgetting || readiness.spare_after_catching_up() > 0;
+        let is_excused = is_busy && now < self.last_safe + BUSY_DELAYS * delay;
+        self.no_margin.record(!is_safe && !is_excused, now, delay);
+        self.loss.record(!readiness.out_of_service().is_empty() && !cx.cluster.is_any_forgetting, now, delay);
+        self.low_space.record(!cx.cluster.low_on_space().is_empty(), now, delay);
+    }
+
+    /// Returns the report that the room lacks, if any.
+    fn report(&self, cx: &Context, told: &ReportedState) -> Option<(ClusterCondition, String)> {
+        let (now, delay) = (cx.now.at, delay(cx));
+        let has_passed = |time: Option<Millis>, wait| {
+            time.is_none_or(|time| Duration::from_millis(time.0.abs_diff(cx.agreed_time())) >= wait)
+        };
+        let is_news = |told: &ReportedIncident, text: &String| {
+            told.open.as_ref().map_or(has_passed(told.resolved, delay), |open| open != text)
+        };
+        let is_safe = self.last_safe == self.sampled;
+        let at_risk = || describe_margin(cx, "and the next failure stops chat and paging");
+        if let Some(text) = self.no_margin.is_lasting(delay).then(at_risk).filter(|text| is_news(&told.margin, text)) {
+            return Some((ClusterCondition::AtRisk, text));
+        }
+        if told.margin.open.is_some() && is_safe && self.no_margin.is_over(now) {
+            return Some((ClusterCondition::Restored, "enough replicas are back".to_owned()));
+        }
+        if told.margin.open.is_none()
+            && is_safe
+            && self.loss.is_lasting(delay)
+            && has_passed(told.noticed, NOTICE_INTERVAL)
+        {
+            return Some((ClusterCondition::Reduced, describe_margin(cx, "but the cluster survives another failure.")));
+        }
+        let low =
+            self.low_space.is_lasting(delay).then(|| describe_space(cx)).filter(|text| is_news(&told.space, text));
+        let has_space = told.space.open.is_some() && self.low_space.is_over(now);
+        low.map(|text| (ClusterCondition::LowSpace, text))
+            .or_else(|| has_space.then(|| (ClusterCondition::EnoughSpace, "the disks have space again".to_owned())))
+    }
+}
+
+fn host_of(cx: &Context, id: ReplicaId) -> &str {
+    let address = cx.cluster.addresses().get(&id);
+    address.and_then(|address| address.clients.rsplit_once(':')).map_or("its host", |(host, _)| host)
+}
+
+fn describe_margin(cx: &Context, consequence: &str) -> String {
+    let (_, unfit) = cx.readiness().margin();
+    let title = match unfit[..] {
+        [] => "A link between Plainsong's replicas is broken".to_owned(),
+        [id] => format!("Plainsong's replica {id} is out of service"),
+        _ => format!("Plainsong's replicas {} are out of service", comma_separated(&unfit)),
+    };
+    let mut lines = vec![format!("{title}, {consequence}")];
+    for (id, host) in unfit.iter().map(|id| (id, host_of(cx, *id))) {
+        lines.push(match (cx.cluster.is_up(*id), cx.settings.is_in_container) {
+            (true, _) if cx.cluster.is_full(*id) => {
+                format!("The disk of replica {id} is full. Free some space on {host}.")
+            }
+            (true, _) => format!("Replica {id} is too far behind. Check the disk and the network of {host}."),
+            (false, true) => format!("Replica {id} is down or cut off. Restart its container at {host}."),
+            (false, false) => {
+                format!("Replica {id} is down or cut off. On {host}, run: systemctl restart plainsong@{id}")
+            }
+        });
+    }
+    for (one, other) in cx.cluster.network.cuts() {
+        lines.push(format!("Replicas {one} and {other} cannot reach each other. Check the network and the firewalls."));
+    }
+    if !cx.settings.is_in_container && !unfit.is_empty() {
+        lines.push("If a host is gone for good, run: plainsong host replace OLD_ADDRESS NEW_ADDRESS".to_owned());
+    }
+    lines.join("\u{2028}")
+}
+
+fn describe_space(cx: &Context) -> String {
+    let mut lines =
+        vec!["Plainsong is running out of disk space, and refuses alerts once most disks are full".to_owned()];
+    for id in cx.cluster.low_on_space() {
+        lines.push(format!(
+            "Replica {id} has little space left. Free some on {}, or enlarge its disk.",
+            host_of(cx, id)
+        ));
+    }
+    lines.join("\u{2028}")
+}
+
+impl LeaderTask for ClusterWatch {
+    type Tag = ();
+
+    fn tick(&mut self, cx: &mut TaskContext<'_, ()>) {
+        let now = cx.now.at;
+        let Some(room) = cx.settings.cluster_room.as_ref().filter(|_| self.sampled + SAMPLE_INTERVAL <= now).cloned()
+        else {
+            return;
+        };
+        self.sample(cx);
+        if !cx.is_active_leader() {
+            self.due = now + SETTLE;
+        } else if self.due <= now && !std::mem::replace(&mut self.is_waiting, true) {
+            cx.read((), Query::Paging(PagingQuery::Reported(room)), Consistency::Local, User::Replica);
+        }
+    }
+
+    fn on_reply(&mut self, cx: &mut TaskContext<'_, ()>, (): (), reply: TaskReply) {
+        if let TaskReply::Answer(Answer::Paging(PagingAnswer::Reported(Some(told))), _) = reply
+            && self.due <= cx.now.at
+            && cx.require_feature(Feature::ThreeRules)
+        {
+            // The cluster may have changed during the read, and the text describes it as it is now.
+            self.sample(cx);
+            if let Some((condition, text)) =
+                self.report(cx, &told).filter(|(what, _)| cx.require_feature(what.feature()))
+            {
+                let report = ClusterReport { version: told.version, condition, text: Text::from_stored(&text) };
+                let entry = LeaderEntry { room: told.room, record: LeaderRecord::Cluster(report) };
+                return cx.write((), &Command::Paging(entry));
+            }
+        }
+        self.is_waiting = false;
+        self.due = self.due.max(cx.now.at + INTERVAL);
+    }
+}
