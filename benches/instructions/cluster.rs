@@ -170,6 +170,7 @@ impl Host {
             watchdog: None,
             is_in_container: false,
             cluster_room: None,
+            ntfy_url: String::new(),
             formats,
             allowed: disk.state.format(),
         };

@@ -193,6 +193,8 @@ features! {
     HoursFor = 19,
     /// Replicas tell each other when their disks have little space left, and the cluster opens an incident about that.
     LowSpace = 19,
+    /// The log records both addresses of ntfy.
+    NtfyAddresses = 19,
 }
 
 #[cfg(test)]

@@ -163,6 +163,19 @@ describe('faults of ntfy', { concurrency: 3 }, () => {
     await awaitReady(cluster, again);
   });
 
+  it('a test counts only for the address of the phones together with that of the replicas', async (t) => {
+    const { anna, cluster, ntfy, oncall, addTopic } = await startTeam(t);
+    const other = await startNtfy();
+    t.after(other.stop);
+    await passTest(anna, await addTopic(anna));
+    await awaitReady(cluster, anna);
+    Object.assign(oncall.ntfy, { url: other.url, public_url: ntfy.url });
+    await restart(t, cluster);
+    await awaitProblem(cluster, /#ops cannot page: `oncall.ntfy.url` has changed since anna set up ntfy/);
+    oncall.ntfy.url = ntfy.url;
+    await awaitReady(cluster, await restart(t, cluster));
+  });
+
   it('a config that has lost its `oncall` section is noticed, until the room is retired', async (t) => {
     const { anna, cluster, addTopic } = await startTeam(t);
     await passTest(anna, await addTopic(anna));

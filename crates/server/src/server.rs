@@ -372,6 +372,7 @@ impl OpenReplica<'_> {
                 away: from_config::away(config),
                 push: from_config::push(config),
                 paging: config.oncall.setup(),
+                ntfy_url: config.oncall.ntfy().map(|ntfy| ntfy.url).unwrap_or_default(),
                 watchdog: config.oncall.watchdog().map(|(_, interval)| interval),
                 is_in_container: crate::config::is_in_image(),
                 cluster_room: config.oncall.cluster_room_name(),

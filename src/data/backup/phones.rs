@@ -34,7 +34,9 @@ pub(super) fn warnings<S: Storage>(
     for method in [ContactMethod::Ntfy, ContactMethod::Pushover] {
         let has_moved = |proven_at| match method {
             ContactMethod::Ntfy => {
-                servers.iter().rfind(|(since, _)| *since <= proven_at).map(|(_, then)| *then) != server(config)
+                let then = servers.iter().rfind(|(since, _)| *since <= proven_at).map(|(_, then)| *then);
+                let by_both = config.oncall.ntfy().map(|ntfy| NtfyServer::at_both(&ntfy.public_url, &ntfy.url));
+                then != server(config) && then != by_both
             }
             _ => saved.is_some_and(|saved| url(saved, method) != url(config, method)),
         };
@@ -84,5 +86,8 @@ mod tests {
         state.set_ntfy_servers(&NtfyServers(servers.into())).expect("stored");
         let without = config("{}");
         assert_eq!([&new, &old, &without].map(|now| people(&state, now).expect("text")), ["anna", "bob", "anna, bob"]);
+        let servers = ["https://new", "http://inner"].map(|url| NtfyServer::at_both("https://new", url));
+        state.set_ntfy_servers(&NtfyServers(vec![(0, servers[1]), (10, servers[0])])).expect("stored");
+        assert_eq!(people(&state, &new).expect("text"), "anna");
     }
 }

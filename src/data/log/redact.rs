@@ -65,7 +65,7 @@ fn ends_with_secret(command: &Command) -> bool {
             matches!(**change, ScheduleChange::FeedKey(Some(_)))
         }
         Command::Phone(entry) => {
-            !matches!(**entry, PhoneEntry::Acknowledged(_) | PhoneEntry::Covers(_) | PhoneEntry::Server(_))
+            !matches!(**entry, PhoneEntry::Acknowledged(_) | PhoneEntry::Covers(_) | PhoneEntry::Server(..))
         }
         Command::Import(record) => matches!(record.step, ImportStep::Account { .. }),
         Command::Delete { .. }

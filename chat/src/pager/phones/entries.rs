@@ -29,8 +29,8 @@ pub enum PhoneEntry {
     Acknowledged(PhonePage),
     /// A large page has these incidents.
     Covers(PageRecord),
-    /// Pages go to this ntfy server from now on.
-    Server(NtfyServer),
+    /// Pages go to this ntfy server from now on. If it is named by both addresses, the second field has only that of the phones.
+    Server(NtfyServer, Option<NtfyServer>),
 }
 
 impl PhoneEntry {
@@ -54,7 +54,10 @@ impl PhoneEntry {
                 let record = PageRecord::of_incidents(AccountId(storable(room)?), ids, Millis(storable(expires)?));
                 record.incidents.is_sorted().then_some(Self::Covers(record))
             }
-            ["server", hash] => number::parse(hash).map(|hash| Self::Server(NtfyServer(hash))),
+            ["server", hash] => number::parse(hash).map(|hash| Self::Server(NtfyServer(hash), None)),
+            ["server", both, public] => {
+                Some(Self::Server(NtfyServer(number::parse(both)?), Some(NtfyServer(number::parse(public)?))))
+            }
             _ => None,
         }
     }
@@ -68,7 +71,8 @@ impl PhoneEntry {
                 let ids = Vec::from_iter(incidents.iter().map(ToString::to_string)).join(",");
                 return write!(out, "{}|covers|{room}|{}|{ids}", Self::OP, expires.0);
             }
-            Self::Server(server) => return write!(out, "{}|server|{}", Self::OP, server.0),
+            Self::Server(server, None) => return write!(out, "{}|server|{}", Self::OP, server.0),
+            Self::Server(both, Some(public)) => return write!(out, "{}|server|{}|{}", Self::OP, both.0, public.0),
         };
         write!(out, "{}|{word}|{page}|{sender}|{}", Self::OP, receipt.as_ref().map_or("", ServiceId::as_str))
     }
@@ -83,7 +87,8 @@ impl PhoneEntry {
             {
                 Feature::Phones
             }
-            Self::Server(_) => Feature::Verdicts,
+            Self::Server(_, None) => Feature::Verdicts,
+            Self::Server(_, Some(_)) => Feature::NtfyAddresses,
             _ => Feature::PageRecords,
         }
     }
@@ -94,7 +99,7 @@ impl PhoneEntry {
             Self::Ringing(_) | Self::Silenced(_) => RINGING_PAGES_MAX,
             Self::Acknowledged(page) if page.is_large() => INCIDENTS_MAX,
             Self::Acknowledged(page) => page.incidents.len() + 1,
-            Self::Covers(_) | Self::Server(_) => 1,
+            Self::Covers(_) | Self::Server(..) => 1,
         }
     }
 
@@ -106,9 +111,10 @@ impl PhoneEntry {
                 taps::remember(storage, record.clone(), entry.time)?;
                 return Ok(Outcome::Noted);
             }
-            Self::Server(server) => {
-                if storage.has_feature(Feature::Verdicts) {
+            Self::Server(server, by_public_url) => {
+                if storage.has_feature(self.feature()) {
                     let mut servers = storage.ntfy_servers()?;
+                    servers.complete(by_public_url.unwrap_or(*server), *server);
                     servers.change_to(*server, entry.index);
                     storage.set_ntfy_servers(&servers)?;
                 }

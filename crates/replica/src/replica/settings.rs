@@ -51,6 +51,8 @@ pub struct ReplicaSettings {
     pub push: Option<Duration>,
     /// How this replica is set up for paging when it starts.
     pub paging: PagingSetup,
+    /// The address at which this replica reaches ntfy, or an empty text.
+    pub ntfy_url: String,
     /// How often the leader requests `oncall.watchdog_url`, or `None` if that is not set.
     pub watchdog: Option<Duration>,
     /// The room in which the cluster reports its margin and its disk space, if any.

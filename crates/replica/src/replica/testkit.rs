@@ -80,6 +80,7 @@ pub fn voter(of: u16, formats: Formats) -> (Replica, Now) {
         watchdog: None,
         is_in_container: false,
         cluster_room: None,
+        ntfy_url: String::new(),
         formats,
         allowed: Format(0),
     };

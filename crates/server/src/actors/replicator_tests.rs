@@ -74,6 +74,7 @@ fn prepare(dir: &Path) -> Prepared {
         watchdog: None,
         is_in_container: false,
         cluster_room: None,
+        ntfy_url: String::new(),
         formats: Formats::RELEASED,
         allowed: Format(0),
     };

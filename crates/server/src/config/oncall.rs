@@ -99,6 +99,12 @@ impl OnCallConfig {
         Name::fold_room(self.cluster_room.as_ref().or(self.rooms.first())?).ok()
     }
 
+    /// Returns how ntfy is reached, if it is set up.
+    #[must_use]
+    pub fn ntfy(&self) -> Option<PhoneService> {
+        self.services().into_iter().find(|service| service.method == ContactMethod::Ntfy)
+    }
+
     /// Returns the program to run for pages, if one is set.
     #[must_use]
     pub fn program(&self) -> Option<&Path> {
@@ -187,14 +193,13 @@ impl OnCallConfig {
             all += &format!("\n{method} {url} {}", token_file.is_some());
             all.extend((public_url != url).then(|| format!(" {public_url}")));
         }
-        let ntfy = services.iter().find(|service| service.method == ContactMethod::Ntfy);
         PagingSetup {
             digest: xxh3_64(all.as_bytes()),
             has_command: self.program().is_some(),
             command_problem: String::new(),
             services: services.iter().map(|service| service.method).collect(),
             unreadable_tokens: Vec::new(),
-            ntfy_url: ntfy.map(|ntfy| ntfy.public_url.clone()).unwrap_or_default(),
+            ntfy_url: self.ntfy().map(|ntfy| ntfy.public_url).unwrap_or_default(),
             rooms,
         }
     }

@@ -274,8 +274,8 @@ impl Obstacle {
         let (cause, remedy) = match self {
             Self::Outage(method, failure) => return describe_failure(method, failure),
             Self::OtherServer => (
-                format!("`oncall.ntfy.url` has changed since {names} set up ntfy"),
-                "they must subscribe at the new server, and acknowledge a test page",
+                format!("`oncall.ntfy.url` has changed since {names} set up ntfy, or `public_url` has"),
+                "they must acknowledge a test page, after subscribing at the new server if phones use another address",
             ),
             Self::InvalidKey => (
                 format!("the Pushover user key of {names} is invalid, or has no device"),

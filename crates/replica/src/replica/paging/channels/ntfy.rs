@@ -235,10 +235,15 @@ impl Ntfy {
 
 /// Has the leader log its server, unless that is the `logged` one.
 pub(super) fn record_server(cx: &mut Cx<'_>, logged: Option<NtfyServer>) {
-    let server = NtfyServer::at(&cx.paging_setups.own().ntfy_url);
-    let is_in_use = cx.is_active_leader() && cx.paging_setups.has_service(cx.id(), ContactMethod::Ntfy);
-    if is_in_use && logged != Some(server) && cx.require_feature(Feature::Verdicts) {
-        cx.write_unawaited(&Command::Phone(Box::new(PhoneEntry::Server(server))));
+    if !cx.is_active_leader() || !cx.paging_setups.has_service(cx.id(), ContactMethod::Ntfy) {
+        return;
+    }
+    let public_url = &cx.paging_setups.own().ntfy_url;
+    let (public, both) = (NtfyServer::at(public_url), NtfyServer::at_both(public_url, &cx.settings.ntfy_url));
+    let (server, public) =
+        if cx.require_feature(Feature::NtfyAddresses) { (both, Some(public)) } else { (public, None) };
+    if logged != Some(server) && cx.require_feature(Feature::Verdicts) {
+        cx.write_unawaited(&Command::Phone(Box::new(PhoneEntry::Server(server, public))));
     }
 }
 
