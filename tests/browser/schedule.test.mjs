@@ -30,7 +30,9 @@ test('on a Thursday, next Thursday has a date', () => {
 test('only the ids of incidents become links, and a title stays text', () => {
   const text = 'Open incidents: 52 (triggered), 53 (acknowledged), and 7 more. Incident 60 has stopped paging after 300 steps.';
   assert.deepEqual(findIncidents(text), ['52', '53', '60']);
-  const links = linkIncidents(['The alerts of incidents 52, 53.'], '#ops', { 52: '*down* https://evil.example' }).filter((part) => typeof part !== 'string');
+  const links = linkIncidents(['The alerts of incidents 52, 53.'], '#ops', { 52: '*down* https://evil.example' }).filter(
+    (part) => typeof part !== 'string',
+  );
   assert.deepEqual(links.slice(0, 2), [
     { tag: 'a', link: '#ops/52', inside: ['52 “\u2068*down* https://evil.example\u2069”'] },
     { tag: 'a', link: '#ops/53', inside: ['53'] },
@@ -44,6 +46,7 @@ test('a handoff has one link', () => {
 });
 
 test('a storm names open incidents before resolved ones, and an unrated one before a warning', () => {
+  /** @type {any[]} */
   const incidents = [
     ['resolved', 4],
     ['resolved', 4],

@@ -18,6 +18,7 @@ const OFFSET_CHANGE_HOURS_MAX: usize = 52;
 const IGNORED_EDGES_MAX: usize = 200;
 /// An override is compared with two rotations at so many of their handoffs.
 const COMPARED_TURNS_MAX: usize = 16;
+const SOON_MILLIS: u64 = 14 * 24 * 60 * 60 * 1_000;
 
 /// The time from one handoff, or start or end of an override, to the next. An absence begins or ends one if it changes who is on call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -121,6 +122,13 @@ impl<'a> Rotation<'a> {
     /// Returns that order, followed by `fallback` if it consists only of the overrides of people who have since become absent.
     pub fn order_with_fallback(&self, at: Millis, fallback: Option<AccountId>) -> Vec<AccountId> {
         self.in_order(at, fallback).collect()
+    }
+
+    /// Returns the accounts that are in the on-call order at some time in the two weeks from `at`.
+    pub fn on_duty_soon(&self, at: Millis) -> BTreeSet<AccountId> {
+        let soon = self.overrides.iter().filter(|one| at < one.until && one.from.0 < at.0.saturating_add(SOON_MILLIS));
+        let accounts = self.turns.accounts.iter().copied().chain(soon.map(|one| one.account));
+        accounts.filter(|account| self.available.contains(account)).collect()
     }
 
     /// Returns the first account of that order.

@@ -86,7 +86,13 @@ export function editHours(talk, room, setting, holdsOnlyWarnings) {
   const zone = zoneChoice(before?.zone);
   const savedScope = holdsOnlyWarnings ? 'warnings' : 'all';
   const scope = choice(Object.keys(SCOPES), savedScope, (word) => SCOPES[word]);
-  const parts = [list, el('div', {}, more), labelControl('Time zone', zone), labelControl('Outside these hours, hold', scope), hint(EFFECT)];
+  const parts = [
+    list,
+    el('div', {}, more),
+    labelControl('Time zone', zone),
+    labelControl('Outside these hours, hold', scope),
+    hint(EFFECT),
+  ];
   showSavingForm(`Paging hours of ${room}`, 'Save', parts, async () => {
     const periods = [...rows].map(({ read }) => read());
     if (periods.some(({ days }) => !days.length)) return 'Choose at least one day.';

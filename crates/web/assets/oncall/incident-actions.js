@@ -1,12 +1,12 @@
 // @ts-check
 // The buttons that act on incidents, with the questions that some of them ask first.
 
-import { describeGap, fetchReach } from '../phones/reach.js';
 import { confirmLoss, showForm } from '../views/dialogs.js';
 import { button, counting, el } from '../views/dom.js';
 import { labelControl } from '../views/forms.js';
-import { choice, durationField } from './fields.js';
-import { change, fetchMembers } from './requests.js';
+import { durationField } from './fields.js';
+import { fetchCandidates, personChoice } from './person-choice.js';
+import { change } from './requests.js';
 import { secondsIn } from './typed.js';
 
 /** The longest snooze across flaps. */
@@ -65,20 +65,16 @@ function askForSnooze(incidents) {
 
 /** @param {Talk} talk @param {Acts} acts @param {Incident} incident */
 async function askForPerson(talk, acts, { room }) {
-  const [{ members, problem }, reach] = await Promise.all([fetchMembers(talk, room), fetchReach(talk, room)]);
+  const { members, problem, reach } = await fetchCandidates(talk, room);
   const names = members.filter((name) => name !== talk.me && !talk.traits.isBot(name));
   if (problem || !names.length) return acts.fail(problem || 'Nobody else is in this room.');
-  const person = choice(names, names[0], (name) => {
-    const { displayName } = talk.people.get(name);
-    const gap = reach && (reach.people.some((one) => one.name === name) ? describeGap(reach, name) : 'No phone known');
-    return `${displayName ? `${displayName} (${name})` : name}${gap ? ` · ${gap}` : ''}`;
-  });
+  const { select: person, warning } = personChoice(talk, reach, names, names[0]);
   const note = el(
     'p',
     { className: 'hint' },
     'This person is paged now. An alert that they do not answer goes back to whoever is on call.',
   );
-  return ask('Hand over this incident', 'Hand over', [note, labelControl('Hand to', person)], () => [person.value]);
+  return ask('Hand over this incident', 'Hand over', [note, labelControl('Hand to', person), warning], () => [person.value]);
 }
 
 /** Resolves with the op of an action and the fields after its ids, or with nothing. @param {Talk} talk @param {Acts} acts @param {string} action @param {Incident[]} incidents */

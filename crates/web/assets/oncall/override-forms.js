@@ -3,8 +3,8 @@
 
 import { el, put } from '../views/dom.js';
 import { labelControl } from '../views/forms.js';
-import { choice, pair, showSavingForm, zoneChoice } from './fields.js';
-import { fetchMembers } from './requests.js';
+import { pair, showSavingForm, zoneChoice } from './fields.js';
+import { fetchCandidates, personChoice } from './person-choice.js';
 import { hint } from './sections.js';
 import { coverFields, findDoubleShift, remainingShifts } from './shifts.js';
 import { deviceZone } from './typed.js';
@@ -14,15 +14,16 @@ const HOUR = 3_600_000;
 
 /** @param {Talk} talk @param {Acts} acts @param {string} room */
 export async function addOverride(talk, acts, room) {
-  const { members, problem } = await fetchMembers(talk, room);
+  const { members, problem, reach } = await fetchCandidates(talk, room);
   if (problem) return acts.fail(problem);
-  const who = choice(members, talk.me);
+  const { select: who, warning } = personChoice(talk, reach, members, talk.me);
   const from = el('input', { type: 'datetime-local', required: true, value: toLocalInput(Date.now()) });
   const until = el('input', { type: 'datetime-local', required: true, value: toLocalInput(Date.now() + 8 * HOUR) });
   const zone = zoneChoice();
   const now = from.value;
   const parts = [
     labelControl('Who is on call', who),
+    warning,
     pair(labelControl('From', from), labelControl('Until', until)),
     labelControl('Time zone', zone),
   ];
@@ -38,11 +39,11 @@ export async function addOverride(talk, acts, room) {
 export async function coverShift(talk, acts, room, shift, proposed) {
   const schedule = talk.schedule.rooms.get(room);
   if (!schedule || shift.until === Infinity) return void addOverride(talk, acts, room);
-  const { members, problem } = await fetchMembers(talk, room);
+  const { members, problem, reach } = await fetchCandidates(talk, room);
   const others = [talk.me, ...schedule.names, ...members].filter((name) => name !== shift.name && members.includes(name));
   if (!others.length) return void acts.fail(problem || 'Nobody else is in this room.');
   const shifts = remainingShifts(schedule, Date.now());
-  const who = choice(others, proposed?.name ?? others[0]);
+  const { select: who, warning: phoneWarning } = personChoice(talk, reach, others, proposed?.name ?? others[0]);
   const swap = el('select');
   const swapField = labelControl(`In return, ${named(shift.name)} takes`, swap);
   const warning = el('p', { className: 'caution', role: 'status' });
@@ -52,7 +53,7 @@ export async function coverShift(talk, acts, room, shift, proposed) {
   const { dialog, submit } = showSavingForm(
     'Cover or swap a shift',
     'Cover shift',
-    [about, labelControl('Covered by', who), swapField, warning],
+    [about, labelControl('Covered by', who), swapField, warning, phoneWarning],
     async () => {
       const [name, other] = [who.value, returned()];
       const covered = coverFields(name, shift, Date.now());

@@ -11,7 +11,7 @@ import { choice } from './fields.js';
 import { coverShift } from './override-forms.js';
 import { addAbsence, showOwnCalendar } from './own-forms.js';
 import { buttonRow, drawParts, heartbeatList, hint, part, person, removeButton, row, rowList, section } from './sections.js';
-import { currentDuty, hasShifts, remainingBackups, remainingShifts } from './shifts.js';
+import { currentDuty, hasShifts, remainingBackups, remainingShifts, isOnDutySoon } from './shifts.js';
 import { setUpTimelines } from './timeline.js';
 import { describeHold, describePeriod, formatTime, named } from './wording.js';
 
@@ -103,7 +103,9 @@ function roomsPart(talk, acts, now) {
       name,
       displayName: name && talk.people.get(name).displayName,
       detail,
-      caution: [describeHold(schedule, now), warnAboutPeople(schedule.reach)].filter(Boolean).join(' '),
+      caution: [describeHold(schedule, now), warnAboutPeople(schedule.reach, (name) => isOnDutySoon(schedule, name, now))]
+        .filter(Boolean)
+        .join(' '),
     };
   });
   const note = rooms.length ? '' : describeNone(talk, 'None of your rooms has a rotation yet.');

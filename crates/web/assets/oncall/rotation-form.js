@@ -6,7 +6,8 @@ import { all, button, el, put, said, sync } from '../views/dom.js';
 import { labelControl } from '../views/forms.js';
 import { icon } from '../views/icons.js';
 import { durationField, pair, showSavingForm, zoneChoice } from './fields.js';
-import { NO_CONNECTION, fetchMembers } from './requests.js';
+import { fetchCandidates, labelPerson } from './person-choice.js';
+import { NO_CONNECTION } from './requests.js';
 import { hint, person, row, rowList } from './sections.js';
 import { fetchEntries, fetchSchedule, fetchShifts } from './shifts.js';
 import { describeEntry, describeHandover, describePeriod, named, splitStart, toLocalInput } from './wording.js';
@@ -17,8 +18,8 @@ const PREVIEW_MAX = 12;
 const NO_PREVIEW =
   'This server cannot preview shifts until it is upgraded. The list has the order of the first shift, and saving may change who is on call now.';
 
-/** A list of people that can be reordered, and a choice of those to add. @param {string[]} names is changed in place @param {string[]} members @param {() => void} changed */
-function orderField(names, members, changed) {
+/** A list of people that can be reordered, and a choice of those to add. @param {string[]} names is changed in place @param {string[]} members @param {(name: string) => string} label @param {() => void} changed */
+function orderField(names, members, label, changed) {
   const list = el('ol', { className: 'order', ariaLabel: 'On-call order' });
   const add = el('select', { ariaLabel: 'Add a person' });
 
@@ -66,7 +67,7 @@ function orderField(names, members, changed) {
     const others = members.filter((name) => !names.includes(name));
     add.replaceChildren(
       el('option', { value: '' }, others.length ? 'Add a person…' : 'All members are in the rotation'),
-      ...others.map((name) => el('option', { value: name }, name)),
+      ...others.map((name) => el('option', { value: name }, label(name))),
     );
   }
 
@@ -125,8 +126,8 @@ function timingFields(schedule) {
   };
 }
 
-/** `turns` is today's order, if the replica can tell it. @param {Talk} talk @param {string} room @param {RoomSchedule} schedule @param {{ names: string[], members: string[], turns?: string[] }} people */
-function showRotationForm(talk, room, schedule, { names, members, turns }) {
+/** `turns` is today's order, if the replica can tell it. @param {Talk} talk @param {string} room @param {RoomSchedule} schedule @param {{ names: string[], members: string[], reach?: import('../phones/reach.js').Reach, turns?: string[] }} people */
+function showRotationForm(talk, room, schedule, { names, members, reach, turns }) {
   const timing = timingFields(schedule);
   const escalate = durationField('Page the next person after', ['1m', '2m', '5m', '10m', '15m', '30m'], schedule.escalate);
   const ackTimeout = durationField('An acknowledgement lasts', ['30m', '1h', '4h', '1d', '0'], schedule.ackTimeout, {
@@ -192,7 +193,12 @@ function showRotationForm(talk, room, schedule, { names, members, turns }) {
     verdict,
     outdated,
   );
-  const parts = [orderField(names, members, preview), ...timing.elements, pair(escalate.element, ackTimeout.element), outcome];
+  const parts = [
+    orderField(names, members, (name) => labelPerson(talk, reach, name), preview),
+    ...timing.elements,
+    pair(escalate.element, ackTimeout.element),
+    outcome,
+  ];
   const save = async () =>
     (await saveRotation()) || (await saveSetting('escalate', escalate.read())) || saveSetting('ack_timeout', ackTimeout.read());
   const { form, submit } = showSavingForm(`Rotation of ${room}`, 'Save', parts, save);
@@ -202,14 +208,14 @@ function showRotationForm(talk, room, schedule, { names, members, turns }) {
 
 /** `proposed` replaces today's order in the form. @param {Talk} talk @param {Acts} acts @param {string} room @param {string[]} proposed */
 export async function editRotation(talk, acts, room, proposed = []) {
-  const [today, schedule, { members, owner, problem }] = await Promise.all([
+  const [today, schedule, { members, owner, problem, reach }] = await Promise.all([
     fetchShifts(talk, room, 1),
     fetchSchedule(talk, room, Date.now()),
-    fetchMembers(talk, room),
+    fetchCandidates(talk, room),
   ]);
   if (problem || !schedule) return acts.fail(problem || NO_CONNECTION);
   if (owner !== talk.me) return acts.fail(`Only the owner of the room, ${named(owner)}, can change its rotation.`);
   const turns = today.code ? undefined : today.turns;
   const names = [proposed, turns ?? schedule.names].find(({ length }) => length) ?? [talk.me];
-  showRotationForm(talk, room, schedule, { names: [...new Set(names)], members, turns });
+  showRotationForm(talk, room, schedule, { names: [...new Set(names)], members, reach, turns });
 }

@@ -205,3 +205,7 @@ export function isHeld(schedule, { severity, card }, now) {
   if (hold?.reason !== 'hours') return Boolean(hold);
   return card?.from !== PAGER && (!hold.isForWarnings || urgencyOf(severity?.rank) <= WARNING);
 }
+
+/** Whether the verdict looks at this person, who is then in the on-call order within two weeks. @param {RoomSchedule} schedule @param {string} name @param {number} now */
+export const isOnDutySoon = ({ names, overrides }, name, now) =>
+  names.includes(name) || overrides.some((one) => one.name === name && one.from < now + 14 * 86_400_000);

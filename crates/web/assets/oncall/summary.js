@@ -12,7 +12,9 @@ import { describeAge, describeOnCall, formatShortTime, summarise } from './wordi
 function drawLine({ schedule, incidents, open: chat }, now, bannerId) {
   const { open } = incidents;
   const hold = currentHold(schedule.current, now);
-  const held = hold && `${hold.isForWarnings ? 'Warnings' : 'Pages'} held${hold.until === Infinity ? '' : ` until ${formatShortTime(hold.until, now)}`}`;
+  const held =
+    hold &&
+    `${hold.isForWarnings ? 'Warnings' : 'Pages'} held${hold.until === Infinity ? '' : ` until ${formatShortTime(hold.until, now)}`}`;
   const untested = hasNoTestedPhone(schedule.current?.reach) && 'No phone tested';
   const line = [held, untested, describeOnCall(schedule.current, now)].filter(Boolean).join(' · ');
   $('oncallline').hidden = !line && !open.length;

@@ -57,12 +57,12 @@ export function hasNoTestedPhone(reach) {
   return people.some(({ methods }) => methods?.some(isPhone)) && !people.some(({ tested }) => tested.some(isPhone));
 }
 
-/** Names those in the schedule who lack something, if there are any. @param {Reach} [reach] */
-export function warnAboutPeople(reach) {
+/** Names those in the schedule who lack something, if there are any. @param {Reach} [reach] @param {(name: string) => boolean} [isOnDuty] */
+export function warnAboutPeople(reach, isOnDuty = () => true) {
   /** @type {Map<string, string[]>} */
   const lacking = new Map();
   for (const { name } of reach?.people ?? []) {
-    const gap = reach && describeGap(reach, name);
+    const gap = reach && isOnDuty(name) && describeGap(reach, name);
     if (gap) lacking.set(gap, [...(lacking.get(gap) ?? []), name]);
   }
   return [...lacking].map(([gap, names]) => `${gap}: ${names.join(', ')}.`).join(' ');

@@ -36,7 +36,9 @@ export function linkIncidents(parts, room, titles) {
     const letters = [...(titles[id] ?? '')];
     const title = letters.length > TITLE_LETTERS_MAX ? `${letters.slice(0, TITLE_LETTERS_MAX).join('')}…` : letters.join('');
     const label = [title ? `${id} “${inside(title)}”` : id];
-    return isHandoff ? { tag: 'span', look: 'named-incident', inside: label } : { tag: 'a', link: addressOf(room, Number(id)), inside: label };
+    return isHandoff
+      ? { tag: 'span', look: 'named-incident', inside: label }
+      : { tag: 'a', link: addressOf(room, Number(id)), inside: label };
   }
   return parts.flatMap((part) =>
     typeof part === 'string' ? part.split(INCIDENT).map((piece, at) => (at % 2 ? link(piece) : piece)) : part,

@@ -93,10 +93,13 @@ impl Verdict {
 
 impl Judge<'_> {
     fn examine(&self, verdict: &mut Verdict, team: &Team, problems: &[PagingProblem]) {
-        let order =
-            Rotation::new(&team.schedule).order_with_fallback(team.schedule.duty.time_at(self.now), Some(team.room));
-        let mut people = Vec::from_iter(team.people.iter().map(|(account, person)| (*account, person)));
-        people.retain(|(account, _)| order.is_empty() || order.contains(account) || order.contains(&team.room));
+        let (rotation, at) = (Rotation::new(&team.schedule), team.schedule.duty.time_at(self.now));
+        let (order, soon) = (rotation.order_with_fallback(at, Some(team.room)), rotation.on_duty_soon(at));
+        let is_paged = |account: &AccountId| order.is_empty() || order.contains(account) || order.contains(&team.room);
+        let mut on_duty = Vec::from_iter(team.people.iter().map(|(account, person)| (*account, person)));
+        on_duty.retain(|(account, _)| is_paged(account) || soon.contains(account));
+        let people = Vec::from_iter(on_duty.iter().copied().filter(|(account, _)| is_paged(account)));
+        let can_page = people.iter().any(|(_, person)| self.can_wake(person));
         if self.channels.is_empty() {
             verdict.add(
                 Level::Problem,
@@ -106,12 +109,11 @@ impl Judge<'_> {
         } else if people.is_empty() {
             verdict.add(Level::Problem, "it has nobody to page", "add people to the room, and set up a rotation");
         } else {
-            self.examine_phones(verdict, &people);
+            self.examine_phones(verdict, &on_duty, can_page);
         }
         verdict
             .private
             .extend(team.most_paged.as_ref().and_then(|incident| unanswered(&verdict.room, incident, order.len())));
-        let can_page = people.iter().any(|(_, person)| self.can_wake(person));
         let can_page_all = can_page && (order.is_empty() || people.iter().all(|(_, person)| self.can_wake(person)));
         let has_phone = people.iter().any(|(_, person)| self.has_working_phone(person));
         let is_past = |result, time| match result {
@@ -127,8 +129,8 @@ impl Judge<'_> {
         verdict.public.extend(problems.iter().map(|problem| Self::judge_failure(problem, is_past)));
     }
 
-    fn examine_phones(&self, verdict: &mut Verdict, people: &[(AccountId, &PagedPerson)]) {
-        let can_page = people.iter().any(|(_, person)| self.can_wake(person));
+    /// Looks at the `people` who are on duty now or soon. `can_page` is whether one of today's can be woken.
+    fn examine_phones(&self, verdict: &mut Verdict, people: &[(AccountId, &PagedPerson)], can_page: bool) {
         let mut affected = BTreeMap::<Obstacle, Vec<(AccountId, &PagedPerson)>>::new();
         for &(account, person) in people {
             // A broken command is a finding of its own.
