@@ -116,14 +116,15 @@ impl Judge<'_> {
             .private
             .extend(team.most_paged.as_ref().and_then(|incident| unanswered(&verdict.room, incident, order.len())));
         let can_page_all = can_page && (order.is_empty() || people.iter().all(|(_, person)| self.can_wake(person)));
-        let has_phone = people.iter().any(|(_, person)| self.has_working_phone(person));
+        let can_page_another =
+            people.iter().any(|(_, person)| self.has_working_phone(person)) || can_page && people.len() > 1;
         let is_past = |result, time| match result {
             PageResult::NoPhone | PageResult::Nobody | PageResult::NoCommand => {
                 can_page_all || can_page && !team.has_open_failure
             }
             // These concern one person, so the next alert passes on to somebody else.
             PageResult::NoContact | PageResult::Service(_, ServiceFailure::InvalidKey) => {
-                has_phone && !team.has_open_failure
+                can_page_another && !team.has_open_failure
             }
             _ => self.is_repaired(result, time),
         };
