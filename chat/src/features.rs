@@ -195,6 +195,8 @@ features! {
     LowSpace = 19,
     /// The log records both addresses of ntfy.
     NtfyAddresses = 19,
+    /// A recovery ends all acknowledgements, and that of a whole room covers only what was there when it began.
+    NarrowAnswers = 19,
 }
 
 #[cfg(test)]

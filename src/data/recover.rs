@@ -11,7 +11,7 @@ mod revived;
 
 use std::path::Path;
 
-use chat::{Command, Feature, LeaderEntry, Millis, comma_separated};
+use chat::{Command, Feature, LeaderEntry, Millis, StorageBase as _, comma_separated};
 use clap::Args;
 use plainsong_command::output::{self, confirm};
 use plainsong_command::{Failure, block_on, load};
@@ -56,9 +56,13 @@ pub fn run(args: &RecoverArgs, config: &Path) -> Result<(), Failure> {
         commands.push((Feature::Safeguards, Command::RevokeLinks));
     }
     if revived::has_paging(&opened)? {
-        output::print_stderr(
-            "All maintenance that has begun, and all snoozes, will end. Set those that you still need again.",
-        );
+        output::print_stderr(if opened.state.has_feature(Feature::NarrowAnswers) {
+            "All maintenance that has begun, and all acknowledgements and snoozes, will end. Set those that you still need again."
+        } else {
+            "All maintenance that has begun, and all snoozes, will end. Set those that you still need again.\n\
+             This data is from 0.8.0 or earlier, so acknowledged incidents stay acknowledged. Resolve those that are over, or the next \
+             outage of the same alert will not page."
+        });
         commands.push((Feature::ThreeRules, Command::Paging(LeaderEntry::RECOVERED)));
     }
     revived::append(&mut batch, &opened.recovered, ClusterId(random), now, &commands);

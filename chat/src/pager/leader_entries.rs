@@ -38,7 +38,7 @@
 //! |listed|7                        the room is in `oncall.rooms`
 //! |cluster|7|90|at-risk|text       the fields of a `ClusterReport`
 //! |backlog|0                       tells further rooms of an absence
-//! |recovered|0                     `plainsong recover` ends the maintenance and the snoozes of all rooms
+//! |recovered|0                     `plainsong recover` ends the maintenance and the answers of all rooms
 //! ```
 //!
 //! Each names the version of what it ends. So an entry has no effect if it is logged twice, by a leader that was replaced, or after a

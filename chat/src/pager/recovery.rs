@@ -1,11 +1,11 @@
-//! Ends maintenance and snoozes after `plainsong recover`, because the entries that ended them may be among the lost ones.
+//! Ends maintenance, acknowledgements and snoozes after `plainsong recover`, because the entries that ended them may be among the lost ones.
 
 use super::incidents::tracking;
 use super::schedule::holds;
 use crate::rules::context::ApplyContext;
 use crate::storage::encoding::encode_fields;
 use crate::storage::rows::CLUSTER;
-use crate::{AccountId, FlapSnooze, Incident, Millis, Row, Storage};
+use crate::{AccountId, Feature, FlapSnooze, Incident, Millis, Row, Storage};
 
 /// The entry of the last recovery.
 struct Recovery {
@@ -21,7 +21,7 @@ impl Row for Recovery {
 
 encode_fields! { Recovery { index, time } }
 
-/// It may take long, because no client is connected yet. An acknowledgement for the room's `ack_timeout` is no snooze, and stays.
+/// It may take long, because no client is connected yet. Before format 19, plain acknowledgements stay.
 pub(super) fn end_silences<S: Storage>(storage: &mut S, entry: &mut ApplyContext<'_>) -> Result<(), S::Error> {
     storage.set_row(CLUSTER, &(), entry.index, &Recovery { index: entry.index, time: entry.time })?;
     for room in storage.paging_rooms(CLUSTER, usize::MAX)? {
@@ -33,9 +33,8 @@ pub(super) fn end_silences<S: Storage>(storage: &mut S, entry: &mut ApplyContext
             if has_flap_snooze {
                 tracking::update(storage, incident.id, |tracking| tracking.snooze = None)?;
             }
-            if incident.acknowledged_by.is_some()
-                && incident.timer.is_some_and(|timer| has_flap_snooze || Some(timer.millis) != usual)
-            {
+            let is_snooze = incident.timer.is_some_and(|timer| has_flap_snooze || Some(timer.millis) != usual);
+            if incident.acknowledged_by.is_some() && (is_snooze || storage.has_feature(Feature::NarrowAnswers)) {
                 storage.set_incident(&Incident { timer: Some(entry.timer(1)), version: entry.index, ..incident })?;
             }
         }

@@ -1,4 +1,4 @@
-//! Ends what a recovery would revive: invitations, reset links, maintenance and snoozes. The entries that ended them may be lost.
+//! Ends what a recovery would revive: invitations, reset links, maintenance, acknowledgements and snoozes. The entries that ended them may be lost.
 //!
 //! Integration keys stay, because revoking them would silence all monitors just after a disaster.
 

@@ -111,6 +111,7 @@ fn the_upgrade_ends_no_answer_and_keeps_the_order() {
         (Plain, "fire, flaps, ok, upgrade, fire warning, quiet, fire v2, quiet"),
         (Group, "fire A urgent, ack, upgrade, fire A urgent v2, quiet"),
         (Job, "fire warning, cy#5|36|ID|9d, wait 90001, upgrade, quiet"),
+        (Plain, "fire, cy#5|36|ID, |recovered|0, quiet"),
     ];
     for (sender, steps) in cases {
         Story::new(sender, Feature::ThreeRules).play(steps);
@@ -164,10 +165,11 @@ fn what_is_more_urgent_than_the_last_page_rings_at_once() {
 }
 
 #[test]
-fn a_recovered_cluster_has_no_snoozes_and_no_maintenance() {
+fn a_recovered_cluster_has_no_answers_and_no_maintenance() {
     for steps in [
         "fire, ack, |recovered|0, pages",
-        "fire, cy#5|36|ID, |recovered|0, quiet",
+        "fire, cy#5|36|ID, |recovered|0, pages",
+        "ann#1|20|#ops|ack_timeout|0, fire, cy#5|36|ID, |recovered|0, pages",
         "fire, flaps, ok, |recovered|0, fire, pages, flaps, ok, fire, quiet",
         "cy#5|57|#ops|1h, |recovered|0",
     ] {
