@@ -4,7 +4,7 @@ use super::lifecycle;
 use crate::requests::rooms::membership::room_and_membership;
 use crate::rules::context::{ApplyContext, OrRefused};
 use crate::storage::encoding::encode_fields;
-use crate::{AccountId, Millis, Name, Outcome, Principal, Row, Storage, TimeSpan};
+use crate::{AccountId, Feature, Millis, Name, Outcome, Principal, Row, Storage, TimeSpan};
 
 /// Each replica can have one such entry in flight, so another write may wait for several of them.
 const INCIDENTS_PER_ENTRY: usize = 40;
@@ -17,7 +17,20 @@ struct Progress {
     time: Millis,
 }
 
-encode_fields! { Progress { count, time } }
+/// The incidents that it has yet to look at: those after the last one that it has acknowledged, up to its first entry.
+#[derive(Clone, Copy)]
+struct Remaining {
+    after: u64,
+    began: u64,
+}
+
+encode_fields! { Progress { count, time } Remaining { after, began } }
+
+impl Row for Remaining {
+    const TABLE: &'static str = "room_acknowledgement_ranges";
+    type Owner = AccountId;
+    type Key = AccountId;
+}
 
 impl Row for Progress {
     const TABLE: &'static str = "room_acknowledgements";
@@ -36,14 +49,22 @@ pub(crate) fn acknowledge_some<S: Storage>(
     duration: Option<&TimeSpan>,
 ) -> OrRefused<Outcome, S> {
     let (room, _) = room_and_membership(storage, me.id, room)?;
-    let mut incidents = storage.triggered_incidents(room.id, INCIDENTS_PER_ENTRY + 1)?;
-    let has_more = incidents.len() > INCIDENTS_PER_ENTRY;
-    incidents.truncate(INCIDENTS_PER_ENTRY);
     let earlier = storage
         .row::<Progress>(me.id, &room.id)?
         .filter(|earlier| entry.time.0.abs_diff(earlier.time.0) < CONTINUES_WITHIN_MILLIS);
+    let remaining = storage.row(me.id, &room.id)?.filter(|_| earlier.is_some());
+    let Remaining { after, began } = remaining.unwrap_or(Remaining { after: 0, began: entry.index });
+    let mut incidents = storage.triggered_incidents(room.id, usize::MAX)?;
+    incidents.retain(|incident| after < incident.id.0 && incident.id.0 < began);
+    let has_more = incidents.len() > INCIDENTS_PER_ENTRY;
+    incidents.truncate(INCIDENTS_PER_ENTRY);
     let count = earlier.map_or(0, |earlier| earlier.count) + incidents.len() as u64;
-    lifecycle::acknowledge_in_room(storage, entry, me, &room, incidents, duration, None)?;
+    match incidents.last().filter(|_| has_more && storage.has_feature(Feature::NarrowAnswers)) {
+        Some(last) => storage.set_row(me.id, &room.id, entry.index, &Remaining { after: last.id.0, began })?,
+        None => storage.remove_row::<Remaining>(me.id, &room.id)?,
+    }
+    // What has become worse since the request began pages again.
+    lifecycle::acknowledge_in_room(storage, entry, me, &room, incidents, duration, remaining.map(|_| began))?;
     if has_more {
         storage.set_row(me.id, &room.id, entry.index, &Progress { count, time: entry.time })?;
         return Ok(Outcome::Unfinished);
