@@ -169,16 +169,15 @@ impl KeyHistory {
     /// Deals with a sender's wrong clock. A time that lay in the future counts as its arrival, once the sender gives one that does not.
     fn correct_times(&mut self, mut new: Notification, latest: Latest) -> Notification {
         let now = new.statement.arrival.latest;
-        if let Some(recovery) =
-            self.recovery.as_mut().filter(|old| latest != Latest::Open && !old.is_within(MEMORY_MILLIS, now))
-        {
+        let is_forgotten = |old: &Statement| latest != Latest::Open && !old.is_within(MEMORY_MILLIS, now);
+        if let Some(recovery) = self.recovery.as_mut().filter(|old| is_forgotten(old)) {
             recovery.time = None;
         }
         let is_copy = |old: &Statement| old.fingerprint == new.statement.fingerprint;
+        let has_plausible_time = new.statement.time.is_some() && !new.statement.is_ahead_of(now);
         if let Some(original) = self.recoveries.iter().find(|old| new.says == Says::Recovered && is_copy(old)) {
             new.statement.time = original.time;
-        } else if new.statement.time.is_some() && !new.statement.is_ahead_of(now) && !self.triggers.iter().any(is_copy)
-        {
+        } else if has_plausible_time && !self.triggers.iter().any(is_copy) {
             // A delayed notification from a fast clock looks right too, so a trigger keeps a time that has come meanwhile.
             let trigger = self.trigger.iter_mut().filter(|trigger| trigger.is_ahead_of(now));
             for old in trigger.chain(&mut self.recovery).chain(&mut self.recoveries) {
@@ -195,25 +194,22 @@ impl KeyHistory {
         let said = new.statement;
         let is_repeat = self.trigger.is_some_and(|old| old.fingerprint == said.fingerprint);
         let ended_by = self.recovery.filter(|recovery| new.precedes(recovery, is_repeat));
+        let is_ordered_by_times = ended_by.is_some_and(|recovery| new.compare_times(&recovery).is_some());
+        let is_awaited_trigger = self.lacks_trigger && said.time > self.trigger.and_then(|old| old.time);
+        let is_copy_of_firing = is_repeat && self.is_firing;
+        let is_outdated = self.trigger.is_some_and(|old| new.precedes(&old, false));
         let has_had_incident = match (latest, ended_by) {
             (Latest::None, _) => false,
-            (Latest::Open, _) => ended_by.is_some() || self.trigger.is_some_and(|old| new.precedes(&old, false)),
-            (Latest::Resolved(_), Some(recovery)) if new.compare_times(&recovery).is_some() => {
-                !self.lacks_trigger || said.time <= self.trigger.and_then(|old| old.time)
-            }
-            (Latest::Resolved(at), Some(_)) => said.arrival.earliest.0 <= at.0.saturating_add_signed(PRECISION_MILLIS),
-            // A person has resolved the incident while this copy was waiting.
-            (Latest::Resolved(at), None) => {
-                is_repeat && self.is_firing && said.arrival.is_late && said.arrival.latest < at && at <= new.logged
-            }
+            (Latest::Open, _) => ended_by.is_some() || is_outdated,
+            (Latest::Resolved(_), Some(_)) if is_ordered_by_times => !is_awaited_trigger,
+            (Latest::Resolved(at), Some(_)) => said.arrived_by(at),
+            (Latest::Resolved(at), None) => is_copy_of_firing && new.has_waited_through(at),
         };
         if has_had_incident {
             return Decision::Ignore;
         }
         let decision = match (ended_by, self.original_of(new, latest)) {
-            (Some(recovery), _) if new.compare_times(&recovery).is_some() || recovery.arrival.is_late => {
-                Decision::Record
-            }
+            (Some(recovery), _) if is_ordered_by_times || recovery.arrival.is_late => Decision::Record,
             (Some(_), _) => Decision::PageOnce,
             (None, Some(original)) => Decision::Copy(self.novelty_of(new, latest), original),
             (None, None) => Decision::Fire(self.novelty_of(new, latest)),
@@ -242,9 +238,11 @@ impl KeyHistory {
             && recovery.is_some_and(|old| said.time < old.time)
             && self.trigger.is_some_and(|old| old.alerts == said.alerts);
         let is_newest = self.trigger.is_some_and(|old| new.compare_times(&old) == Some(Ordering::Greater));
-        if is_group && (is_over || is_known && (latest == Latest::Open || recovery.is_some())) {
+        let is_recent_repeat = is_known && (latest == Latest::Open || recovery.is_some());
+        let time_is_a_beginning = is_group || new.says == Says::Began;
+        if is_group && (is_over || is_recent_repeat) {
             Novelty::Echo
-        } else if is_newest && (is_group || new.says == Says::Began) {
+        } else if is_newest && time_is_a_beginning {
             Novelty::NewOutage
         } else {
             Novelty::Ordinary
@@ -276,15 +274,18 @@ impl KeyHistory {
         let is_copy = self.count_recovery(new);
         // A host that lags behind the others has opened the incident with its own copy of the trigger.
         let is_own = self.trigger.is_some_and(|trigger| trigger.arrival.has_same_receiver(said.arrival));
+        let may_end_undated = (!is_copy || is_own) && self.arrived_after_trigger(new) && !new.has_expired;
         let ends_outage = match self.trigger.and_then(|trigger| new.compare_times(&trigger)) {
             Some(order) => order.is_gt(),
-            None => (!is_copy || is_own) && self.arrived_after_trigger(new) && !new.has_expired,
+            None => may_end_undated,
         };
         let is_newest = !is_copy && !self.recovery.is_some_and(|old| new.precedes(&old, false));
-        if said.time > self.recovery.and_then(|old| old.time) {
+        let has_newest_time = said.time > self.recovery.and_then(|old| old.time);
+        if has_newest_time {
             self.lacks_trigger = !self.is_firing && !is_open;
         }
-        if is_newest || is_open && ends_outage && self.is_firing {
+        let closes_incident = is_open && ends_outage && self.is_firing;
+        if is_newest || closes_incident {
             self.recovery = Some(said);
         }
         if ends_outage || !is_open {
@@ -313,7 +314,8 @@ impl KeyHistory {
             let oldest = self.recoveries[0].arrival.latest;
             self.recoveries.retain(|old| old.arrival.latest != oldest);
         }
-        original.is_some() && new.may_have_copies() && (self.uses_several_hosts || new.sender != SenderKind::Plain)
+        let sends_to_all_hosts = self.uses_several_hosts || new.sender != SenderKind::Plain;
+        original.is_some() && new.may_have_copies() && sends_to_all_hosts
     }
 
     /// A sender that has given up takes its request for lost, and need not take it back. So that then counts only for an incident which
@@ -355,6 +357,12 @@ impl Notification {
         arrival.is_late && arrival.precedes(old.arrival, margin) && !is_in_future(old.arrival.earliest, self.logged)
     }
 
+    /// Returns whether it was waiting in a stalled host at the time `at`, such as that of a person's resolve.
+    fn has_waited_through(&self, at: Millis) -> bool {
+        let arrival = self.statement.arrival;
+        arrival.is_late && arrival.latest < at && at <= self.logged
+    }
+
     /// Returns whether this recovery may be another host's copy. A group's dated recovery counts however often it comes.
     fn may_have_copies(&self) -> bool {
         let is_exempt =
@@ -364,6 +372,10 @@ impl Notification {
 }
 
 impl Statement {
+    fn arrived_by(&self, time: Millis) -> bool {
+        self.arrival.earliest.0 <= time.0.saturating_add_signed(PRECISION_MILLIS)
+    }
+
     fn is_ahead_of(&self, now: Millis) -> bool {
         self.time.is_some_and(|time| is_in_future(time, now))
     }
