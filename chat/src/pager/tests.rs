@@ -17,6 +17,7 @@ mod schedules;
 mod short_steps;
 mod story;
 mod three_rules;
+mod urgency;
 
 use proptest::prelude::*;
 

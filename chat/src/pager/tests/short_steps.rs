@@ -24,6 +24,18 @@ fn a_room_is_acknowledged_in_steps_and_its_key_remembers_the_whole_count() {
 }
 
 #[test]
+fn a_room_is_acknowledged_as_it_was_at_the_first_step() {
+    let mut world = with_incidents(0, Feature::NarrowAnswers);
+    let ids = Vec::from_iter((0..50).map(|key| world.fire("Disk", "warning", &format!("k{key}"), &[1])));
+    assert_eq!(world.say("ann#1|36|#ops"), Outcome::Unfinished.to_string());
+    let worse = ["k0", "k49", "new"].map(|key| world.fire("Disk", "critical", key, &[1]));
+    assert_eq!(world.say("ann#1|36|#ops"), Outcome::Counted(50).to_string());
+    let Ok(triggered) = world.state.triggered_incidents(ROOM, usize::MAX);
+    assert_eq!(Vec::from_iter(triggered.iter().map(|one| one.id.0)), [ids[0], ids[49], worse[2]]);
+    assert_eq!(world.say("ann#1|36|#ops"), Outcome::Counted(3).to_string());
+}
+
+#[test]
 fn an_abandoned_acknowledgement_counts_neither_for_another_member_nor_much_later() {
     let mut world = with_incidents(70, Feature::ShortSteps);
     world.say("ann#1|36|#ops");

@@ -110,7 +110,8 @@ fn the_upgrade_ends_no_answer_and_keeps_the_order() {
         (Plain, "fire urgent, flaps, ok, upgrade, fire urgent, quiet"),
         (Plain, "fire, flaps, ok, upgrade, fire warning, quiet, fire v2, quiet"),
         (Group, "fire A urgent, ack, upgrade, fire A urgent v2, quiet"),
-        (Job, "fire warning, cy#5|36|ID|9d, wait 90001, upgrade, quiet"),
+        (Job, "fire warning, cy#5|36|ID|9d, wait 90001, quiet"),
+        (Job, "ok, fire warning, cy#5|36|ID|9d, wait 90001, upgrade, quiet"),
         (Plain, "fire, cy#5|36|ID, |recovered|0, quiet"),
     ];
     for (sender, steps) in cases {

@@ -185,3 +185,31 @@ fn a_failed_round_does_not_silence_the_watchdog_during_a_hold() {
     world.request("maintenance|#ops|1h");
     assert!(world.observe_watchdog());
 }
+
+#[test]
+fn somebody_without_a_phone_is_a_warning_from_two_weeks_before_their_override() {
+    let mut world = start_with_phones(12, &[Ntfy], false);
+    world.request("set|#ops|rotation|anna");
+    world.page_phones();
+    world.tap(0);
+    world.request("override|#ops|bob|1970-01-16T00:00:00Z|8h");
+    assert_eq!(world.verdict(), "ready");
+    world.request("override|#ops|carol|1970-01-14T00:00:00Z|8h");
+    assert_eq!(world.verdict(), "warning");
+}
+
+#[test]
+fn a_backup_without_a_contact_for_the_command_is_a_problem_only_while_its_incident_pages() {
+    for (rotation, stays) in [("anna,bob", false), ("bob", true)] {
+        let mut world = start_slow_team(13, scenario());
+        world.request(&format!("set|#ops|rotation|{rotation}"));
+        world.set_without_contact("bob");
+        let id = world.trigger();
+        world.await_results(1, MINUTE);
+        world.request(&format!("escalate|{id}"));
+        world.await_results(2, MINUTE);
+        assert_eq!(world.verdict(), "problem");
+        world.request(&format!("resolve|{id}"));
+        assert_eq!(world.verdict() == "problem", stays, "{rotation}");
+    }
+}
