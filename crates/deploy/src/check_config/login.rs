@@ -2,8 +2,8 @@
 
 use chat::{Grant, Password};
 use plainsong_command::Failure;
-use plainsong_server::company_login::{Provider, ProviderError};
-use plainsong_server::config::{Config, ConfigError, Signup};
+use plainsong_server::company_login::{INVALID_CLIENT, INVALID_GRANT, Provider, ProviderError};
+use plainsong_server::config::{Config, ConfigError, LoginConfig, Signup};
 
 use super::findings::{Finding, Level};
 
@@ -26,16 +26,43 @@ pub(super) async fn check(config: &Config) -> Result<Vec<Finding>, Failure> {
     } else {
         provider.page().await.map(drop)
     };
-    let name = &login.name;
-    let verdict = match result {
-        Err(ProviderError::Refused(code)) if code == "invalid_client" => Finding(
+    let advice = format!("register these redirect URIs at {}: {}", login.name, uris.join(" "));
+    Ok(vec![verdict(login, result), Finding(Level::Good, advice)])
+}
+
+fn verdict(LoginConfig { name, issuer, .. }: &LoginConfig, result: Result<(), ProviderError>) -> Finding {
+    match result {
+        Err(ProviderError::Refused(code)) if code == INVALID_CLIENT => Finding(
             Level::Problem,
-            format!("{name} refuses `login.client_id` or its secret (invalid_client), which may have expired"),
+            format!("{name} refuses `login.client_id` or its secret ({code}), which may have expired"),
+        ),
+        Err(ProviderError::Refused(code)) if code != INVALID_GRANT => Finding(
+            Level::Warning,
+            format!(
+                "the answer of {name} ({code}) does not show that the client's secret is right: sign in once to try it"
+            ),
         ),
         Ok(()) | Err(ProviderError::Refused(_)) => {
-            Finding(Level::Good, format!("the provider {name} answers at {}", login.issuer))
+            Finding(Level::Good, format!("the provider {name} answers at {issuer}"))
         }
-        Err(error) => Finding(Level::Problem, format!("nobody can sign in with {name} at {}: {error}", login.issuer)),
-    };
-    Ok(vec![verdict, Finding(Level::Good, format!("register these redirect URIs at {name}: {}", uris.join(" ")))])
+        Err(error) => Finding(Level::Problem, format!("nobody can sign in with {name} at {issuer}: {error}")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_refusal_of_the_code_confirms_the_secret() {
+        for (code, expected) in [
+            ("invalid_grant", Level::Good),
+            ("invalid_client", Level::Problem),
+            ("unauthorized_client", Level::Warning),
+            ("404", Level::Warning),
+        ] {
+            let Finding(level, text) = verdict(&LoginConfig::default(), Err(ProviderError::Refused(code.to_owned())));
+            assert_eq!((level, text.contains(code)), (expected, expected != Level::Good), "{text}");
+        }
+    }
 }

@@ -5,11 +5,12 @@ use bytes::Bytes;
 use chat::{CompanyIdentity, Grant, Hex, TicketHash};
 use http_body_util::Full;
 use hyper::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
-use hyper::{Request, Response};
+use hyper::{Request, Response, StatusCode};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
 use super::ProviderError::{self, Invalid, Refused};
+use super::{INVALID_CLIENT, INVALID_GRANT};
 use crate::config::{LoginConfig, is_https_url};
 
 /// Its tokens may name it without the scheme.
@@ -24,8 +25,22 @@ const QUOTED_CHARS_MAX: usize = 120;
 pub struct Endpoints {
     authorization: String,
     token: String,
-    /// Whether the client's secret goes into a header, or else into the form.
-    takes_basic: bool,
+}
+
+/// How the client's secret is sent. Discovery documents do not tell reliably which one a client must use.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum SecretForm {
+    /// `client_secret_basic`, in a header.
+    #[default]
+    Basic,
+    /// `client_secret_post`, in the body.
+    Post,
+}
+
+impl SecretForm {
+    pub fn other(self) -> Self {
+        if self == Self::Basic { Self::Post } else { Self::Basic }
+    }
 }
 
 impl Endpoints {
@@ -47,12 +62,7 @@ impl Endpoints {
             let url = document[name].as_str().filter(|url| url.len() <= URL_BYTES_MAX && is_https_url(url));
             url.map(str::to_owned).ok_or_else(|| Invalid(format!("the provider has no `{name}` with https://")))
         };
-        let methods = document["token_endpoint_auth_methods_supported"].as_array();
-        Ok(Self {
-            authorization: endpoint("authorization_endpoint")?,
-            token: endpoint("token_endpoint")?,
-            takes_basic: methods.is_none_or(|methods| methods.contains(&"client_secret_basic".into())),
-        })
+        Ok(Self { authorization: endpoint("authorization_endpoint")?, token: endpoint("token_endpoint")? })
     }
 
     pub fn page(&self, config: &LoginConfig) -> String {
@@ -63,7 +73,7 @@ impl Endpoints {
     pub fn token_request(
         &self,
         config: &LoginConfig,
-        secret: &str,
+        (secret, secret_form): (&str, SecretForm),
         grant: &Grant,
     ) -> hyper::http::Result<Request<Full<Bytes>>> {
         let mut request = Request::post(&self.token)
@@ -76,13 +86,40 @@ impl Endpoints {
             ("code_verifier", grant.verifier.as_str()),
             ("redirect_uri", &grant.redirect_uri),
         ]);
-        if self.takes_basic {
+        if secret_form == SecretForm::Basic {
             let login = format!("{}:{}", encoded(&config.client_id), encoded(secret));
             request = request.header(AUTHORIZATION, format!("Basic {}", Base64::encode_string(login.as_bytes())));
         } else {
             form.extend_pairs([("client_id", &*config.client_id), ("client_secret", secret)]);
         }
         request.body(form.finish().into())
+    }
+}
+
+/// Returns the error code of a refusal, or else its status. The description of the error is not read, because it may repeat the code.
+fn error_code(response: &Response<Bytes>) -> Option<String> {
+    let body: Value = serde_json::from_slice(response.body()).unwrap_or_default();
+    (!response.status().is_success()).then(|| quoted(body["error"].as_str().unwrap_or(response.status().as_str())))
+}
+
+/// Returns whether the token endpoint has accepted the client's secret, and so has looked at the code.
+pub fn confirms_secret(response: &Response<Bytes>) -> bool {
+    error_code(response).is_none_or(|code| code == INVALID_GRANT)
+}
+
+/// Returns whether the secret's other form is worth a try.
+pub fn may_want_other_form(response: &Response<Bytes>) -> bool {
+    let blames_client = |code: String| [INVALID_CLIENT, "unauthorized_client", "invalid_request"].contains(&&*code);
+    !confirms_secret(response)
+        && (response.status() == StatusCode::UNAUTHORIZED || error_code(response).is_some_and(blames_client))
+}
+
+/// Returns which of the answers to the secret's two forms counts. The second may only say that its form is not allowed.
+pub fn decisive(first: Response<Bytes>, second: Response<Bytes>) -> Response<Bytes> {
+    if confirms_secret(&second) || error_code(&second).is_some_and(|code| code == INVALID_CLIENT) {
+        second
+    } else {
+        first
     }
 }
 
@@ -93,29 +130,41 @@ pub fn read_identity(
     verifier: &str,
     now: i64,
 ) -> Result<CompanyIdentity, ProviderError> {
-    let body: Value = serde_json::from_slice(response.body()).unwrap_or_default();
-    if !response.status().is_success() {
-        // Its description of the error may repeat the code.
-        return Err(Refused(quoted(body["error"].as_str().unwrap_or(response.status().as_str()))));
+    if let Some(code) = error_code(response) {
+        return Err(Refused(code));
     }
+    let body: Value = serde_json::from_slice(response.body()).unwrap_or_default();
     let claims = body["id_token"]
         .as_str()
         .and_then(read_claims)
         .ok_or_else(|| Invalid("the provider has sent no readable ID token".to_owned()))?;
     let LoginConfig { issuer, client_id, .. } = config;
     let subject = claims["sub"].as_str().unwrap_or_default();
+    let is_for_us = match claims["aud"].as_array() {
+        Some(audiences) => {
+            audiences.contains(&json!(client_id)) && (audiences.len() == 1 || claims["azp"] == *client_id)
+        }
+        None => claims["aud"] == *client_id,
+    };
     let checks = [
         ("iss", claims["iss"] == *issuer || issuer == GOOGLE && claims["iss"] == "accounts.google.com"),
-        ("aud", claims["aud"] == *client_id || claims["aud"] == json!([client_id])),
+        ("aud", is_for_us),
         ("azp", claims["azp"].is_null() || claims["azp"] == *client_id),
-        ("exp", claims["exp"].as_f64().is_some_and(|expires| now - CLOCK_TOLERANCE_SECONDS < expires as i64)),
+        ("exp", claims["exp"].is_number()),
         ("nonce", claims["nonce"] == nonce_of(verifier)),
         ("sub", !subject.is_empty()),
     ];
-    match checks.into_iter().find(|(_, holds)| !holds) {
-        Some((claim, _)) => Err(Invalid(format!("the provider's ID token has a wrong `{claim}`"))),
-        None => Ok(CompanyIdentity(TicketHash(Sha256::digest(format!("{issuer}|{subject}")).into()))),
+    if let Some((claim, _)) = checks.into_iter().find(|(_, holds)| !holds) {
+        return Err(Invalid(format!("the provider's ID token has a wrong `{claim}`")));
     }
+    let expired_for = now.saturating_sub(claims["exp"].as_f64().unwrap_or_default() as i64);
+    if expired_for >= CLOCK_TOLERANCE_SECONDS {
+        // The token was made a moment ago.
+        return Err(Invalid(format!(
+            "the provider's new ID token expired {expired_for} s ago, so its clock and this replica's differ; tell the operator"
+        )));
+    }
+    Ok(CompanyIdentity(TicketHash(Sha256::digest(format!("{issuer}|{subject}")).into())))
 }
 
 fn read_claims(token: &str) -> Option<Value> {
@@ -149,8 +198,14 @@ mod tests {
     }
 
     fn identify(status: u16, claim: &str, value: Value) -> Result<CompanyIdentity, ProviderError> {
+        identify_by(status, &json!({ claim: value }))
+    }
+
+    fn identify_by(status: u16, changed: &Value) -> Result<CompanyIdentity, ProviderError> {
         let mut claims = json!({ "iss": GOOGLE, "aud": "chat", "exp": 1_060, "nonce": nonce_of("v"), "sub": "7" });
-        claims[claim] = value;
+        for (claim, value) in changed.as_object().expect("an object") {
+            claims[claim] = value.clone();
+        }
         let token = format!("h.{}.s", Base64UrlUnpadded::encode_string(claims.to_string().as_bytes()));
         let body = json!({ "id_token": token, "error": "invalid_grant", "error_description": "code 123 was used" });
         read_identity(&config(), &response(status, &body), "v", 1_000)
@@ -169,7 +224,6 @@ mod tests {
             ("aud", json!("wiki")),
             ("aud", json!(["chat", "wiki"])),
             ("azp", json!("wiki")),
-            ("exp", json!(970)),
             ("nonce", json!(nonce_of("w"))),
         ];
         for (claim, value) in
@@ -181,6 +235,52 @@ mod tests {
             );
         }
         assert_eq!(identify(400, "sub", json!("7")), Err(Refused("invalid_grant".to_owned())), "a used code");
+    }
+
+    #[test]
+    fn further_audiences_are_accepted_only_if_the_token_was_issued_to_this_client() {
+        for (audience, party, is_accepted) in [
+            (json!(["7741", "chat"]), json!("chat"), true),
+            (json!(["7741", "chat"]), json!("7741"), false),
+            (json!(["7741", "chat"]), Value::Null, false),
+            (json!(["7741", "wiki"]), json!("chat"), false),
+            (json!("7741"), json!("chat"), false),
+            (json!([]), json!("chat"), false),
+        ] {
+            let claims = json!({ "aud": audience, "azp": party });
+            assert_eq!(identify_by(200, &claims).is_ok(), is_accepted, "{claims}");
+        }
+    }
+
+    #[test]
+    fn an_expired_token_is_blamed_on_the_clocks() {
+        assert!(identify(200, "exp", json!(971)).is_ok());
+        let refusal = identify(200, "exp", json!(970)).expect_err("it has expired").to_string();
+        assert!(refusal.contains("expired 30 s ago, so its clock and this replica's differ"), "{refusal}");
+    }
+
+    #[test]
+    fn the_other_form_of_the_secret_is_tried_only_if_the_client_is_blamed() {
+        let refusal = |status, code: &str| response(status, &json!({ "error": code }));
+        for (status, code, is_tried) in [
+            (401, "access_denied", true),
+            (400, "invalid_client", true),
+            (403, "unauthorized_client", true),
+            (400, "invalid_request", true),
+            (400, "invalid_grant", false),
+            (401, "invalid_grant", false),
+            (404, "not_found", false),
+            (200, "", false),
+        ] {
+            assert_eq!(may_want_other_form(&refusal(status, code)), is_tried, "{status} {code}");
+        }
+        for (first, second, counts) in [
+            ("invalid_client", "invalid_grant", "invalid_grant"),
+            ("invalid_client", "invalid_request", "invalid_client"),
+            ("invalid_request", "invalid_client", "invalid_client"),
+        ] {
+            assert_eq!(error_code(&decisive(refusal(400, first), refusal(400, second))).as_deref(), Some(counts));
+        }
     }
 
     #[test]

@@ -5,7 +5,7 @@
 
 mod documents;
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
@@ -17,7 +17,12 @@ use rustls::pki_types::CertificateDer;
 
 use crate::config::LoginConfig;
 use crate::outbound::{HttpClient, with_causes};
-use documents::Endpoints;
+use documents::{Endpoints, SecretForm};
+
+/// The error code of OAuth for a code that is not valid. Only a client with the right secret gets it.
+pub const INVALID_GRANT: &str = "invalid_grant";
+/// The error code of OAuth for a wrong client id or secret.
+pub const INVALID_CLIENT: &str = "invalid_client";
 
 /// The time limit of one request. Two must fit into the 20 seconds for which the web client waits.
 const REQUEST_MAX: Duration = Duration::from_secs(8);
@@ -31,11 +36,20 @@ pub enum ProviderError {
     #[error("the provider cannot be reached: {0}")]
     Unavailable(String),
     /// It has refused a code, with this error code of OAuth.
-    #[error("the provider has refused the sign-in ({0}); start again, and tell the operator if that does not help")]
+    #[error("the provider has refused the sign-in ({0}); {advice}", advice = advice_for(.0))]
     Refused(String),
     /// Its answer does not fit the settings.
     #[error("{0}")]
     Invalid(String),
+}
+
+fn advice_for(code: &str) -> &'static str {
+    match code {
+        INVALID_GRANT => "its code has waited too long or was used already, so start again",
+        INVALID_CLIENT => "tell the operator that the client's secret is wrong or has expired",
+        "invalid_scope" => "tell the operator that the client must be allowed the scopes `openid` and `profile`",
+        _ => "start again, and tell the operator if that does not help",
+    }
 }
 
 /// A client of the provider.
@@ -43,13 +57,20 @@ pub struct Provider {
     config: LoginConfig,
     client: HttpClient,
     discovered: RefCell<Option<(Instant, Endpoints)>>,
+    /// The form in which the secret was last accepted.
+    secret_form: Cell<SecretForm>,
 }
 
 impl Provider {
     /// Creates a client that trusts `authorities` in addition to those of the system. It sends nothing yet.
     #[must_use]
     pub fn new(config: LoginConfig, authorities: Vec<CertificateDer<'static>>) -> Self {
-        Self { config, client: HttpClient::from_env(authorities), discovered: RefCell::default() }
+        Self {
+            config,
+            client: HttpClient::from_env(authorities),
+            discovered: RefCell::default(),
+            secret_form: Cell::default(),
+        }
     }
 
     /// Returns the URL at which a sign-in begins.
@@ -59,9 +80,23 @@ impl Provider {
 
     /// Redeems a code. The secret is read each time, so a new one needs no restart.
     pub async fn identify(&self, grant: &Grant) -> Result<CompanyIdentity, ProviderError> {
-        let secret = self.config.read_secret().map_err(ProviderError::Invalid)?;
-        let response = self.fetch(self.discover().await?.token_request(&self.config, &secret, grant)).await?;
+        let response = self.request_token(&self.discover().await?, grant).await?;
         documents::read_identity(&self.config, &response, grant.verifier.as_str(), Timestamp::now().as_second())
+    }
+
+    async fn request_token(&self, endpoints: &Endpoints, grant: &Grant) -> Result<Response<Bytes>, ProviderError> {
+        let secret = self.config.read_secret().map_err(ProviderError::Invalid)?;
+        let send = |form| self.fetch(endpoints.token_request(&self.config, (&secret, form), grant));
+        let form = self.secret_form.get();
+        let first = send(form).await?;
+        if !documents::may_want_other_form(&first) {
+            return Ok(first);
+        }
+        let second = send(form.other()).await?;
+        if documents::confirms_secret(&second) {
+            self.secret_form.set(form.other());
+        }
+        Ok(documents::decisive(first, second))
     }
 
     async fn discover(&self) -> Result<Endpoints, ProviderError> {
