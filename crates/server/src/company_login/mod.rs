@@ -78,6 +78,11 @@ impl Provider {
         Ok(self.discover().await?.page(&self.config))
     }
 
+    /// Returns that URL if it is known without asking the provider.
+    pub fn known_page(&self) -> Option<String> {
+        self.recently_discovered().map(|endpoints| endpoints.page(&self.config))
+    }
+
     /// Redeems a code. The secret is read each time, so a new one needs no restart.
     pub async fn identify(&self, grant: &Grant) -> Result<CompanyIdentity, ProviderError> {
         let response = self.request_token(&self.discover().await?, grant).await?;
@@ -99,8 +104,12 @@ impl Provider {
         Ok(documents::decisive(first, second))
     }
 
+    fn recently_discovered(&self) -> Option<Endpoints> {
+        self.discovered.borrow().clone().filter(|(at, _)| at.elapsed() < DISCOVERY_KEPT).map(|(_, endpoints)| endpoints)
+    }
+
     async fn discover(&self) -> Result<Endpoints, ProviderError> {
-        if let Some((_, endpoints)) = self.discovered.borrow().clone().filter(|(at, _)| at.elapsed() < DISCOVERY_KEPT) {
+        if let Some(endpoints) = self.recently_discovered() {
             return Ok(endpoints);
         }
         let url = format!("{}/.well-known/openid-configuration", self.config.issuer.trim_end_matches('/'));

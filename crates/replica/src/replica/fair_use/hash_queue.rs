@@ -14,6 +14,8 @@
 //! - Checks that [`LoginThrottle`] holds back keep their places, so an owner overtakes a guesser at the same address.
 //! - A full queue gives up the last job of the share with the most jobs.
 //! - A job whose connection is gone costs nothing: no hash, no turn and no share.
+//!
+//! Requests to the provider of the company login wait in a second queue of this type, in which each counts as one hash.
 
 use std::cell::Cell;
 use std::cmp::Reverse;
@@ -69,13 +71,10 @@ impl HashHistory {
     pub fn add(&mut self, done: &JobResult) {
         match done {
             JobResult::SlowDown | JobResult::Busy => self.was_refused = true,
-            JobResult::Hash(_) | JobResult::Right | JobResult::Wrong => {
+            JobResult::Hash(_) | JobResult::Right | JobResult::Wrong | JobResult::Provider(_) => {
                 *self = Self { times: self.times + 1, was_refused: false };
             }
-            JobResult::SearchResult(_)
-            | JobResult::TicketGenerated(_)
-            | JobResult::PushKey(_)
-            | JobResult::Provider(_) => {}
+            JobResult::SearchResult(_) | JobResult::TicketGenerated(_) | JobResult::PushKey(_) => {}
         }
     }
 }
@@ -89,6 +88,8 @@ pub enum HashPurpose {
     Change(AccountId),
     /// The creation of an account.
     Create,
+    /// A step of a company login, whose account is not known yet.
+    SignIn,
 }
 
 /// The unit among which the hashing threads are shared fairly.
@@ -148,7 +149,7 @@ impl HashRequest {
     fn pair(&self) -> Option<Pair> {
         match self.purpose {
             HashPurpose::Login(account) | HashPurpose::Change(account) => Some((account, self.origin)),
-            HashPurpose::Create => None,
+            HashPurpose::Create | HashPurpose::SignIn => None,
         }
     }
 

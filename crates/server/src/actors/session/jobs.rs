@@ -16,7 +16,8 @@ impl Session {
         match job {
             Job::Search(search) => self.links.matcher.queue(self.user(), slot, search, ctx.address().recipient()),
             Job::AskProvider(grant) => {
-                let job = SignInJob { slot, origin: self.peer.address.into(), grant, to: ctx.address().recipient() };
+                let request = self.queued_request(HashPurpose::SignIn);
+                let job = SignInJob { slot, request, grant, to: ctx.address().recipient() };
                 let queue =
                     self.links.sign_ins.as_ref().expect("only a cluster with a company login has redirect URIs");
                 queue.send(job).expect("a panic aborts the process");
@@ -37,9 +38,11 @@ impl Session {
     }
 
     fn queue_hash(&self, slot: Slot, purpose: HashPurpose, work: Work, ctx: &Context<Self>) {
-        let origin = self.peer.address.into();
-        let connection = self.peer.session.0;
-        let request = HashRequest { origin, purpose, connection, before: self.hashed };
+        let request = self.queued_request(purpose);
         self.links.hasher.do_send(HashJob { slot, request, work, to: ctx.address().recipient() });
+    }
+
+    fn queued_request(&self, purpose: HashPurpose) -> HashRequest {
+        HashRequest { origin: self.peer.address.into(), purpose, connection: self.peer.session.0, before: self.hashed }
     }
 }
