@@ -38,6 +38,7 @@ impl World {
             }
             SessionUpdate::Push { kind: PushKind::Seen | PushKind::Own | PushKind::Event, .. }
             | SessionUpdate::Typing(..)
+            | SessionUpdate::PasswordRetired(_)
             | SessionUpdate::EventsMissed(_) => {}
             SessionUpdate::Push { account, id, line, kind: PushKind::Received } => {
                 let is_logged_in = self.clients[client].principal.as_ref().is_some_and(|s| s.id == account);

@@ -119,6 +119,7 @@ impl SessionCore {
             SessionUpdate::Typing(account, line) => self.show_typing(account, &line),
             SessionUpdate::LoggedOut(account) => self.logged_out(account, ACCOUNT_CHANGED),
             SessionUpdate::TicketRevoked(account) => self.logged_out(account, TICKET_REVOKED),
+            SessionUpdate::PasswordRetired(account) => self.fall_back_to_ticket(account),
             SessionUpdate::Note(code, text) => self.note(code, text),
             SessionUpdate::Drain(why) => self.drain(why, bye_text(why)),
             SessionUpdate::DiskIsSlow => {
@@ -227,6 +228,20 @@ impl SessionCore {
             _ => {}
         }
         self.note(NoteCode::LoggedOut, why);
+    }
+
+    /// Turns a login by password into one by the connection's ticket.
+    fn fall_back_to_ticket(&mut self, account: AccountId) {
+        if self.account() != Some(account) || self.password_fingerprint.take().is_none() {
+            return;
+        }
+        let Some(ticket) = &mut self.ticket else { return self.logged_out(account, ACCOUNT_CHANGED) };
+        ticket.is_login = true;
+        // A read that waits for a slow client has begun with the rights of the password.
+        if matches!(self.step(), Some(Step::RunningHandler(handler) | Step::AwaitRoom(handler)) if handler.needs_login())
+        {
+            self.finish(&Reply::retry(chat::RetryCode::Busy, "the account's password has ended; repeat the request"));
+        }
     }
 
     fn drain(&mut self, why: ByeCode, text: &'static str) {

@@ -224,6 +224,8 @@ pub enum SessionUpdate {
     LoggedOut(AccountId),
     /// The session is logged out of this account, because its ticket was revoked.
     TicketRevoked(AccountId),
+    /// The password of this account has ended, so the session keeps only the rights of its ticket.
+    PasswordRetired(AccountId),
     /// A `note` line, which tells the client about its connection or the cluster, such as `NO_QUORUM` or `QUORUM_BACK`.
     Note(NoteCode, &'static str),
     /// The replica is stopping for this reason. The session must answer the requests in progress, start no more, and

@@ -405,7 +405,13 @@ impl Registry {
             }
             Effect::PasswordRetired { at, account } => {
                 let ends = |held: HeldTickets| held.own.is_none();
-                return self.log_out_others(account, self.requester(at), &SessionUpdate::LoggedOut(account), ends);
+                let requester = self.requester(at);
+                let logged_out = self.log_out_others(account, requester, &SessionUpdate::LoggedOut(account), ends);
+                let staying = self.by_account.get(&account).cloned().unwrap_or_default();
+                for session in staying.into_iter().filter(|session| Some(*session) != requester) {
+                    self.notify(session, SessionUpdate::PasswordRetired(account));
+                }
+                return logged_out;
             }
             Effect::TicketCreated { at, ticket } => {
                 if let Some(entry) = self.requester(at).and_then(|session| self.sessions.get_mut(&session)) {

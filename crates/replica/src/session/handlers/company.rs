@@ -1,18 +1,18 @@
 //! The handler for `company`. It keeps nothing between two requests, so any replica can finish a sign-in that began at another one.
 
 use chat::{
-    Command, CompanyAction, CompanyEntry, CompanyRequest, ErrCode, Grant, Name, OkLine, Outcome, Password,
-    PasswordFingerprint, PeopleAnswer, PeopleQuery, Principal, Refusal, Reply, RetryCode, SignIn,
+    Answer, Command, CompanyAction, CompanyEntry, CompanyRequest, ErrCode, Grant, Name, OkLine, Outcome, Password,
+    PasswordFingerprint, PeopleAnswer, PeopleQuery, Principal, Query, Refusal, Reply, RetryCode, SignIn,
 };
 
 use super::company_format::enable;
-use super::context::{HandlerContext, HandlerResult};
+use super::context::{HandlerContext, HandlerOutcome, HandlerResult};
 use super::links::check_link;
 use super::operations::unexpected_answer;
 use super::people::ask;
 use super::tickets::hash;
 use crate::session::jobs::{Job, JobResult, ProviderAnswer};
-use crate::session::messages::unknown;
+use crate::session::messages::{SessionOp, unknown};
 
 /// Handles `company`. `password` is that of the connection's login, unless it has used a ticket.
 pub async fn company(
@@ -41,15 +41,28 @@ pub async fn company(
         }
         CompanyRequest::SignOut => {
             let (Principal { name, id }, password) = logged_in()?;
-            submit(&ctx, &CompanyEntry { name, action: CompanyAction::SignOut(id, password) }).await?;
-            return Ok(ctx.done(OkLine::CompanySignOut));
+            let entry = CompanyEntry { name, action: CompanyAction::SignOut(id, password) };
+            submit(&ctx, &entry).await?;
+            return finish(&ctx, &entry, OkLine::CompanySignOut).await;
         }
     };
     submit(&ctx, &entry).await?;
     if !matches!(entry.action, CompanyAction::Login(_)) {
         log::info!("the account {} is now linked to the company login", entry.name);
     }
-    Ok(ctx.done(OkLine::CompanyPass { name: entry.name.as_str(), pass: pass.as_str() }))
+    finish(&ctx, &entry, OkLine::CompanyPass { name: entry.name.as_str(), pass: pass.as_str() }).await
+}
+
+/// Writes the final line. If the entry has replaced the connection's password, that stays logged in, as after `passwd`.
+async fn finish(ctx: &HandlerContext, entry: &CompanyEntry, line: OkLine<'_>) -> HandlerResult {
+    if !matches!(entry.action, CompanyAction::Link(..) | CompanyAction::SignOut(..)) {
+        return Ok(ctx.done(line));
+    }
+    // Any later change of the password logs the connection out.
+    let stored = ctx.answer(SessionOp::ReadLocal(Query::Account(entry.name.clone()))).await;
+    let Ok(Answer::Account(Some(account))) = stored else { return Err(unknown()) };
+    ctx.done(line);
+    Ok(HandlerOutcome::Password(PasswordFingerprint::of(account.password.as_ref())))
 }
 
 async fn start(ctx: &HandlerContext, uri: &str) -> HandlerResult {

@@ -117,6 +117,14 @@ fn linking_keeps_devices_only_if_a_password_has_guarded_them() {
 }
 
 #[test]
+fn the_connection_that_ends_its_password_stays_logged_in() {
+    let mut team = Team::new();
+    team.ok("login|bob|pw\ncompany|link|GRANT|b\nticket");
+    let pass = team.ok("company|login|GRANT|b");
+    team.ok(&format!("login|bob|{pass}\ncompany|signout\nticket"));
+}
+
+#[test]
 fn a_deleted_account_frees_its_identity_and_a_namesake_does_not_inherit_it() {
     let mut team = Team::new();
     let by_pass = team.link_bob();
