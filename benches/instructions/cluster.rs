@@ -191,7 +191,7 @@ impl Host {
             list: chat::limits::LIST_NAMES_DEFAULT,
             require_password: false,
             hides_names: false,
-            redirect_uris: [].into(),
+            company_login: Arc::default(),
             requests_per_second: None,
             quota: chat::Quota::NONE,
             push_hosts: chat::PushHosts::default(),

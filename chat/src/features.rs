@@ -197,6 +197,8 @@ features! {
     NtfyAddresses = 19,
     /// A recovery ends all acknowledgements, and that of a whole room covers only what was there when it began.
     NarrowAnswers = 19,
+    /// A link to the company login keeps its issuer and the person's name there.
+    CompanyLabels = 19,
 }
 
 #[cfg(test)]

@@ -96,6 +96,7 @@ pub use requests::change::Change;
 pub use requests::chats::ChatSummary;
 pub use requests::choices::{ChoiceAction, ChoiceRequest, LevelSummary};
 pub use requests::company::entry::{CompanyAction, CompanyEntry, SignIn};
+pub use requests::company::label::CompanyLabel;
 pub use requests::company::links::CompanyIdentity;
 pub use requests::company::{CompanyRequest, Grant};
 pub use requests::find::{Phrase, SEARCH_RESULTS_MAX, SearchQuery, SearchScope};

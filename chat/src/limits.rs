@@ -381,6 +381,9 @@ pub const INVITATION_MILLIS_MAX: u64 = 30 * RESET_LINK_MILLIS;
 /// The lifetime of a link that resets a password: one day.
 pub const RESET_LINK_MILLIS: u64 = 24 * 60 * 60 * 1_000;
 
+/// The maximum length of the name and of the issuer that are shown for a linked account.
+pub const COMPANY_TEXT_BYTES_MAX: usize = 128;
+
 /// For how long the pass of a company login counts as the account's password.
 pub const PASS_MILLIS: u64 = 10 * 60 * 1_000;
 

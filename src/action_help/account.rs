@@ -63,7 +63,8 @@ fn examples(action: AccountAction) -> &'static str {
         List => {
             "Example:\n  plainsong account list | cut -f 1,2\n\n\
              There are four columns, separated by tabs: the name, the last login, `active` or `suspended`, and the rooms. A login within \
-             an hour of the previous one is not recorded. An account that is in more than 24 rooms takes several lines."
+             an hour of the previous one is not recorded. An account that is in more than 24 rooms takes several lines. One with a \
+             company login has two more columns: its name at the provider, and the issuer."
         }
         Admin => "Examples:\n  plainsong account admin bob\n  plainsong account admin bob --remove",
         FirstAdmin => "Example:\n  plainsong account first-admin\n\nA new link revokes the previous one.",

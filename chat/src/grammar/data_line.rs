@@ -157,6 +157,8 @@ pub enum DataLine<'a> {
     Group { room: &'a str, members: u64, others: Vec<&'a str> },
     /// For `traits`: what is special about an account.
     Traits { name: &'a str, words: Vec<&'a str> },
+    /// For `traits`: what an account is linked to. `state` is `current`, or `former` if the issuer is no longer configured.
+    Company { name: &'a str, state: &'a str, issuer: &'a str, company_name: &'a str },
     /// For `mentions`: a name that has alerted no one.
     Unmatched { name: &'a str, has_account: bool },
     /// For `integration`: a key, which posts as `name`.
@@ -230,6 +232,7 @@ lines! { extensible DataLine {
         "entry" Entry { id, kind, name, from, until, author, replaced, state },
         "group" Group { room, members, others: Spaces },
     "traits" Traits { name, words: Spaces },
+    "company" Company { name, state, issuer, company_name },
     "unmatched" Unmatched { name, has_account: Outside },
     "integration" Integration { id, purpose, name, creator, created, used: OrDash },
     "reading" Reading { id, first, message: OrEmpty, recovered: OrDash },

@@ -4,7 +4,7 @@
 
 use super::groups::{self, GroupSummary};
 use crate::requests::admin::{can_see, is_newcomer, require_admin};
-use crate::requests::company::links::{account_of, check_pass, is_linked};
+use crate::requests::company::links::{account_of, check_pass, is_linked, label_of};
 use crate::requests::rooms::members_set_topic;
 use crate::requests::rooms::membership::room_and_membership;
 use crate::requests::visible::{VisibleMessage, visible_message};
@@ -13,8 +13,8 @@ use crate::rules::message_extras::resolve_mention;
 use crate::types::name::ALL;
 use crate::types::searchable::searchable;
 use crate::{
-    Account, AccountId, ActivityRecord, CompanyIdentity, Feature, Link, LinkId, LinkPurpose, LinkState, Mentions,
-    MessageId, Millis, Name, OPERATOR, PasswordHash, Profile, Storage, TicketHash,
+    Account, AccountId, ActivityRecord, CompanyIdentity, CompanyLabel, Feature, Link, LinkId, LinkPurpose, LinkState,
+    Mentions, MessageId, Millis, Name, OPERATOR, PasswordHash, Profile, Storage, TicketHash,
 };
 
 /// The maximum number of accounts that one search query examines.
@@ -79,8 +79,8 @@ impl PeopleQuery {
 pub enum PeopleAnswer {
     /// The accounts that were `found`. For a search, `next` is the name after which to continue, unless all were examined.
     People { found: Vec<AccountProfile>, next: Option<Name> },
-    /// The accounts that have traits, with the words for them.
-    Traits(Vec<(Name, Vec<&'static str>)>),
+    /// The accounts that have traits, with the words for them and the labels of their company logins.
+    Traits(Vec<(Name, Vec<&'static str>, Option<CompanyLabel>)>),
     /// The group chats that were `found`. `next` is the id after which to continue, unless all rooms were examined.
     Groups { found: Vec<GroupSummary>, next: Option<AccountId> },
     /// The account's own `profile`, and for each of its password `resets` the name of who made it, and the time.
@@ -149,12 +149,14 @@ pub(super) fn answer<S: Storage>(storage: &S, query: &PeopleQuery) -> OrRefused<
             for name in names {
                 let Some(named) = storage.account(name)? else { continue };
                 let mut words = traits_of(storage, &named, is_admin)?;
+                let mut label = None;
                 if (is_admin || named.id == *account) && is_linked(storage, named.id)? {
                     words.push("company");
+                    label = label_of(storage, named.id)?;
                 }
-                found.push((name.clone(), words));
+                found.push((name.clone(), words, label));
             }
-            found.retain(|(_, words)| !words.is_empty());
+            found.retain(|(_, words, _)| !words.is_empty());
             PeopleAnswer::Traits(found)
         }
         PeopleQuery::Groups { account, after } => groups::list(storage, *account, *after)?,

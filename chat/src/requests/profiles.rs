@@ -47,7 +47,7 @@ pub(super) const TRAITS: Op = Op {
     kind: |_| OpKind::Read,
     help: "traits|name or traits|name|name…: what is special about up to 100 accounts, such as being an imported bot",
     examples: &["traits|bob"],
-    reply: ReplyShape::Pages(&["traits"]),
+    reply: ReplyShape::Pages(&["company", "traits"]),
     read: |args| account_names(args).map(Request::Traits),
 };
 

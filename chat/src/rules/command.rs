@@ -390,6 +390,9 @@ impl Command {
         {
             *change = Change::Paging(monitor.request.clone());
         }
+        if let Command::Company(entry) = &mut self {
+            entry.label = None;
+        }
         if let Command::Send { context, .. } = &mut self {
             context.mentions = Mentions::default();
         }

@@ -4,9 +4,12 @@
 use std::fmt::{self, Write};
 
 use crate::grammar::number;
+use crate::requests::company::links::label_of;
 use crate::requests::numbers::{CREATE, DELETE, END, PASSWD, SET};
 use crate::types::room::{access_word, parse_access};
-use crate::{AccountId, ActivityRecord, Feature, Millis, Name, PasswordHash, Storage, role_word, split_field};
+use crate::{
+    AccountId, ActivityRecord, CompanyLabel, Feature, Millis, Name, PasswordHash, Storage, role_word, split_field,
+};
 
 /// A room in the list that an operator gets.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -94,6 +97,8 @@ pub struct AccountOverview {
     pub suspended: bool,
     /// The names of the account's rooms.
     pub rooms: Vec<String>,
+    /// What the account is linked to. It is printed as a second line, which earlier releases skip.
+    pub company: Option<CompanyLabel>,
 }
 
 /// The printed states of an account, indexed by whether it is suspended.
@@ -101,15 +106,29 @@ const STATES: [&str; 2] = ["active", "suspended"];
 
 impl fmt::Display for AccountOverview {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { name, login, suspended, rooms } = self;
+        let Self { name, login, suspended, rooms, company } = self;
         let login = login.map_or_else(|| NONE.to_owned(), |time| time.to_string());
-        write!(f, "account|{name}|{login}|{}|{}", STATES[usize::from(*suspended)], rooms.join(" "))
+        write!(f, "account|{name}|{login}|{}|{}", STATES[usize::from(*suspended)], rooms.join(" "))?;
+        company.iter().try_for_each(|label| write!(f, "\naccount|{name}|company|{label}"))
     }
 }
 
 impl AccountOverview {
-    /// Parses the `account|…` line that `Display` prints.
-    pub fn parse(line: &str) -> Option<Self> {
+    /// Parses the lines that `Display` has printed for some accounts, and skips those that it cannot read.
+    pub fn parse_all<'a>(lines: impl IntoIterator<Item = &'a str>) -> Vec<Self> {
+        let mut accounts: Vec<Self> = Vec::new();
+        for line in lines {
+            match (&line.split('|').collect::<Vec<_>>()[..], accounts.last_mut()) {
+                (["account", name, "company", label], Some(last)) if last.name == *name => {
+                    last.company = CompanyLabel::parse(label);
+                }
+                _ => accounts.extend(Self::parse(line)),
+            }
+        }
+        accounts
+    }
+
+    fn parse(line: &str) -> Option<Self> {
         let mut fields = line.strip_prefix("account|")?.splitn(4, '|');
         let mut field = || fields.next();
         Some(Self {
@@ -123,6 +142,7 @@ impl AccountOverview {
                 STATES.iter().position(|known| *known == state)? == 1
             },
             rooms: field()?.split_whitespace().map(str::to_owned).collect(),
+            company: None,
         })
     }
 }
@@ -174,8 +194,14 @@ fn overviews<S: Storage>(storage: &S, names: Vec<Name>) -> Result<Vec<AccountOve
             None
         };
         let suspended = storage.is_suspended(id)?;
-        let some =
-            |rooms: &[String]| AccountOverview { name: name.to_string(), login, suspended, rooms: rooms.to_vec() };
+        let company = label_of(storage, id)?;
+        let some = |rooms: &[String]| AccountOverview {
+            name: name.to_string(),
+            login,
+            suspended,
+            rooms: rooms.to_vec(),
+            company: company.clone(),
+        };
         // An account without rooms is listed too.
         listed.push(some(&rooms[..rooms.len().min(ROOMS_MAX)]));
         listed.extend(rooms.chunks(ROOMS_MAX).skip(1).map(some));

@@ -92,7 +92,7 @@ impl fmt::Display for DisplayName {
 }
 
 /// Drops invisible characters, composes accents, and replaces each run of white space with one space.
-fn normalize(typed: &str) -> String {
+pub(crate) fn normalize(typed: &str) -> String {
     let visible: String = typed.chars().filter(|char| !is_invisible(*char)).nfc().collect();
     visible.split_whitespace().collect::<Vec<_>>().join(" ")
 }

@@ -155,7 +155,7 @@ fn session_config() -> SessionConfig {
         list: 1000,
         require_password: false,
         hides_names: false,
-        redirect_uris: [].into(),
+        company_login: Arc::default(),
         requests_per_second: None,
         quota: chat::Quota::NONE,
         push_hosts: chat::PushHosts::new(&["push.example".to_owned()]).expect("a host name"),

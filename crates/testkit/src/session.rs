@@ -12,7 +12,7 @@ use chat::{
     Quota, RetryCode, answer, apply,
 };
 use plainsong_replica::session::core::SessionCore;
-use plainsong_replica::session::jobs::{Job, JobResult, ProviderAnswer};
+use plainsong_replica::session::jobs::{CompanyAccount, Job, JobResult, ProviderAnswer};
 use plainsong_replica::session::limits::window::MemoryBudget;
 use plainsong_replica::session::messages::{
     AsOf, ClusterStatus, LoginConfirmed, PushKind, ReplicaStatus, RetryLater, SessionId, SessionOp, SessionRequest,
@@ -33,7 +33,7 @@ pub fn config() -> SessionConfig {
         list: 1000,
         require_password: false,
         hides_names: false,
-        redirect_uris: [].into(),
+        company_login: Arc::default(),
         requests_per_second: None,
         quota: chat::Quota::NONE,
         push_hosts: chat::PushHosts::default(),
@@ -423,7 +423,11 @@ fn perform(job: Job) -> JobResult {
         // The first letter of a code stands for the person.
         Job::AskProvider(Some(grant)) => {
             let hash = chat::TicketHash([grant.code.as_str().as_bytes()[0]; 32]);
-            JobResult::Provider(ProviderAnswer::Identity(chat::CompanyIdentity(hash)))
+            let label = chat::CompanyLabel::new("https://id.example", &format!("{}@example.org", grant.code.as_str()));
+            JobResult::Provider(ProviderAnswer::Identity(CompanyAccount {
+                identity: chat::CompanyIdentity(hash),
+                label,
+            }))
         }
         Job::GenerateTicket => JobResult::TicketGenerated(fastrand::u128(..)),
         Job::Search(search) => JobResult::SearchResult(search.run_in_memory()),

@@ -6,10 +6,13 @@
 //! |75|zoe|redeem|90|<identity>:<SHA-256 of the pass>
 //! |75|bob|signout|12|<password fingerprint>
 //! ```
+//!
+//! Since [`crate::Feature::CompanyLabels`], a space and the label follow the pass. So `plainsong log` hides it together with that.
 
 use std::fmt;
 
-use super::links::{CompanyIdentity, CompanyLink, account_of, is_linked};
+use super::label::CompanyLabel;
+use super::links::{CompanyIdentity, CompanyLink, account_of, is_linked, label_of};
 use crate::grammar::number;
 use crate::limits::PASS_MILLIS;
 use crate::requests::accounts::change_own_password;
@@ -27,6 +30,8 @@ pub struct CompanyEntry {
     pub name: Name,
     /// What happens to it.
     pub action: CompanyAction,
+    /// What is shown of the link from now on. Without one, the account keeps its label.
+    pub label: Option<CompanyLabel>,
 }
 
 /// The kinds of a [`CompanyEntry`]. One with a fingerprint is refused unless the account still has that id and that password.
@@ -60,7 +65,8 @@ impl fmt::Display for CompanyEntry {
             CompanyAction::Link(id, password, sign_in) => write!(f, "link|{id}|{password}|{}", print(sign_in)),
             CompanyAction::Redeem(link, sign_in) => write!(f, "redeem|{link}|{}", print(sign_in)),
             CompanyAction::SignOut(id, password) => write!(f, "signout|{id}|{password}"),
-        }
+        }?;
+        self.label.iter().try_for_each(|label| write!(f, " {label}"))
     }
 }
 
@@ -73,6 +79,10 @@ impl CompanyEntry {
         };
         let account = |id| number::parse(id).map(AccountId);
         let (name, rest) = args.split_once('|')?;
+        let (rest, label) = match rest.split_once(' ') {
+            Some((rest, label)) => (rest, Some(CompanyLabel::parse(label)?)),
+            None => (rest, None),
+        };
         let action = match rest.split('|').collect::<Vec<_>>()[..] {
             ["login", hashes] => CompanyAction::Login(sign_in(hashes)?),
             ["link", id, password, hashes] => {
@@ -82,7 +92,7 @@ impl CompanyEntry {
             ["signout", id, password] => CompanyAction::SignOut(account(id)?, PasswordFingerprint::parse(password)?),
             _ => return None,
         };
-        Some(Self { name: Name::from_log(name).ok()?, action })
+        Some(Self { name: Name::from_log(name).ok()?, action, label })
     }
 
     /// Makes the checks that need no time.
@@ -111,6 +121,7 @@ impl CompanyEntry {
         self.check(storage, entry.quota)?;
         let pass_expires = Millis(entry.time.0.saturating_add(PASS_MILLIS));
         let new_link = |SignIn { identity, pass }| Some(CompanyLink { identity, pass, pass_expires });
+        let mut label = self.label.clone();
         let link = match self.action {
             CompanyAction::Login(sign_in) => new_link(sign_in),
             CompanyAction::Link(id, password, sign_in) => {
@@ -124,12 +135,16 @@ impl CompanyEntry {
             }
             CompanyAction::SignOut(id, _) => {
                 let kept = CompanyLink::of(storage, id)?;
+                label = label_of(storage, id)?;
                 change_own_password(storage, entry, id, &PasswordHash::of_linked_account(entry.index))?;
                 kept
             }
         };
         if let Some((link, account)) = link.zip(storage.account_id(&self.name)?) {
             link.store(storage, entry.index, account)?;
+            if let Some(label) = &label {
+                storage.set_row(account, &(), entry.index, label)?;
+            }
         }
         Ok(Outcome::Noted)
     }

@@ -1,5 +1,6 @@
 //! Stores which identity is linked to which account, and that account's newest pass.
 
+use super::label::CompanyLabel;
 use crate::rules::context::{OrRefused, Refused};
 use crate::storage::encoding::encode_fields;
 use crate::storage::rows::CLUSTER;
@@ -64,6 +65,11 @@ pub(crate) fn is_linked<S: Storage>(storage: &S, account: AccountId) -> Result<b
     Ok(CompanyLink::of(storage, account)?.is_some())
 }
 
+/// A link of format 18 has no label until its next sign-in.
+pub(crate) fn label_of<S: Storage>(storage: &S, account: AccountId) -> Result<Option<CompanyLabel>, S::Error> {
+    storage.row(account, &())
+}
+
 pub(crate) fn account_of<S: Storage>(storage: &S, identity: &CompanyIdentity) -> Result<Option<Account>, S::Error> {
     let Some(LinkedAccount(id)) = storage.row(CLUSTER, identity)? else { return Ok(None) };
     storage.name_of(id)?.map_or(Ok(None), |name| storage.account(&name))
@@ -90,5 +96,6 @@ pub(crate) fn end_pass<S: Storage>(storage: &mut S, index: u64, account: Account
 pub(crate) fn unlink<S: Storage>(storage: &mut S, account: AccountId) -> Result<(), S::Error> {
     let Some(link) = CompanyLink::of(storage, account)? else { return Ok(()) };
     storage.remove_row::<LinkedAccount>(CLUSTER, &link.identity)?;
+    storage.remove_row::<CompanyLabel>(account, &())?;
     storage.remove_row::<CompanyLink>(account, &())
 }

@@ -4,6 +4,7 @@
 //! the account's password for ten minutes. So no rule that needs the password has a second version.
 
 pub(crate) mod entry;
+pub(crate) mod label;
 pub(crate) mod links;
 
 use super::arguments::BadArguments;

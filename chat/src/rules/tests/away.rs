@@ -116,7 +116,7 @@ fn an_operator_sees_all_accounts_with_logins_and_rooms() {
             panic!("accounts")
         };
         for one in &listed {
-            assert_eq!(crate::AccountOverview::parse(&one.to_string()).as_ref(), Some(one));
+            assert_eq!(crate::AccountOverview::parse_all(one.to_string().lines()), std::slice::from_ref(one));
         }
         listed.iter().map(ToString::to_string).collect::<Vec<_>>()
     };

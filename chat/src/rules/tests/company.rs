@@ -3,7 +3,7 @@
 use super::followers::say_all;
 use super::*;
 use crate::limits::PASS_MILLIS;
-use crate::requests::company::links::{account_of, check_pass, is_linked};
+use crate::requests::company::links::{account_of, check_pass, is_linked, label_of};
 use crate::{CompanyIdentity, FeedKey, NEWEST_FORMAT, PasswordFingerprint, TicketHash};
 
 const BOB: AccountId = AccountId(2);
@@ -46,6 +46,7 @@ fn each_entry_is_read_back_as_it_was_printed() {
         format!("login|{hashes}"),
         format!("link|2|{password}|{hashes}"),
         format!("redeem|90|{hashes}"),
+        format!("redeem|90|{hashes} https://id.example Bob: the builder"),
         format!("signout|2|{password}"),
     ] {
         let line = format!("|75|bob|{action}");
@@ -109,4 +110,24 @@ fn signing_out_keeps_the_link_and_a_reset_ends_it() {
     assert_eq!(links(&world), (Some(BOB), Ok(true)));
     say_all(&mut world, &["operator|@k|13|bob|$new"]);
     assert_eq!(links(&world), (None, Ok(false)));
+}
+
+#[test]
+fn a_link_gets_its_label_at_a_sign_in_and_loses_it_with_the_link() {
+    let name = |world: &World| {
+        let Ok(label) = label_of(&world.state, BOB);
+        label.map(|label| label.name().to_owned())
+    };
+    for ending in ["operator|@k|13|bob|$new", "operator|@k|4|bob"] {
+        let mut world = link_bob(unlinked());
+        assert_eq!(name(&world), None);
+        let login = format!("|75|bob|login|{}", sign_in(1, 11));
+        let labelled = format!("{login} https://id.example bob@example.org");
+        assert_eq!(Command::parse(&labelled).map(|command| command.downgraded().to_string()).as_ref(), Some(&login));
+        let sign_out = format!("|75|bob|signout|2|{}", fingerprint(&world, "bob"));
+        say_all(&mut world, &[&labelled, &login, &sign_out]);
+        assert_eq!(name(&world).as_deref(), Some("bob@example.org"));
+        say_all(&mut world, &[ending]);
+        assert_eq!(name(&world), None);
+    }
 }

@@ -65,6 +65,7 @@ fn required_feature(command: &Command) -> Option<Feature> {
             step if step.needs_traces() => Feature::ImportTraces,
             _ => Feature::Import,
         },
+        Command::Company(entry) if entry.label.is_some() => Feature::CompanyLabels,
         Command::Company(_) => Feature::CompanyLogin,
         Command::Redeem(_) => Feature::Links,
         Command::Paging(entry) => entry.feature(),

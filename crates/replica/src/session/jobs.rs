@@ -1,6 +1,6 @@
 //! Work for other threads: passwords, keys, searches and the company login.
 
-use chat::{AccountId, CompanyIdentity, Device, Grant, Password, PasswordHash, PushKey};
+use chat::{AccountId, CompanyIdentity, CompanyLabel, Device, Grant, Password, PasswordHash, PushKey};
 
 use super::search::{Search, SearchResult};
 
@@ -41,12 +41,19 @@ pub enum JobResult {
     Provider(ProviderAnswer),
 }
 
+/// Somebody for whom the provider vouches.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CompanyAccount {
+    pub identity: CompanyIdentity,
+    pub label: CompanyLabel,
+}
+
 /// The result of [`Job::AskProvider`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ProviderAnswer {
     /// The URL at which a sign-in begins.
     Page(String),
-    Identity(CompanyIdentity),
+    Identity(CompanyAccount),
     /// The reason has no secret.
     Refused(String),
     Unavailable,

@@ -42,6 +42,7 @@
 mod allowed;
 mod barrier;
 mod barriers;
+mod company_login;
 pub mod core;
 mod deletion;
 pub mod delivery;
@@ -69,6 +70,7 @@ use std::num::NonZeroU32;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+pub use company_login::CompanyLogin;
 pub use host_setup::{HostSetup, Supervisor};
 pub use limits::listings::ListingPool;
 pub use link_tokens::hash_link_token;
@@ -87,8 +89,7 @@ pub struct SessionConfig {
     pub require_password: bool,
     /// Whether only logged-in connections may see account names (`accounts.names: members`).
     pub hides_names: bool,
-    /// The addresses to which the company login may send a browser. It is empty unless `login` is set.
-    pub redirect_uris: Arc<[String]>,
+    pub company_login: Arc<CompanyLogin>,
     pub requests_per_second: Option<NonZeroU32>,
     /// The limits on accounts and stored messages, as this replica would write them into a log entry if it were the leader.
     pub quota: chat::Quota,

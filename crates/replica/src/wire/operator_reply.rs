@@ -102,7 +102,7 @@ impl OperatorReply {
         let reply = match (request, status) {
             (OperatorRequest::Rooms(_), "ok") => Some(Self::Rooms(parse_all(rows, RoomOverview::parse))),
             (OperatorRequest::Accounts(_) | OperatorRequest::Admins(_) | OperatorRequest::AnyAccount, "ok") => {
-                Some(Self::Accounts(parse_all(rows, AccountOverview::parse)))
+                Some(Self::Accounts(AccountOverview::parse_all(rows.iter().map(String::as_str))))
             }
             (OperatorRequest::PagingVerdict, "ok") => Some(Self::PagingVerdict(parse_all(rows, Finding::parse))),
             (OperatorRequest::Leaders, "ok") => Some(Self::Leaders(parse_all(rows, LeaderChange::parse))),

@@ -2,10 +2,11 @@
 
 use base64ct::{Base64, Base64UrlUnpadded, Encoding as _};
 use bytes::Bytes;
-use chat::{CompanyIdentity, Grant, Hex, TicketHash};
+use chat::{CompanyIdentity, CompanyLabel, Grant, Hex, TicketHash};
 use http_body_util::Full;
 use hyper::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
 use hyper::{Request, Response, StatusCode};
+use plainsong_replica::session::jobs::CompanyAccount;
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
@@ -25,6 +26,7 @@ const QUOTED_CHARS_MAX: usize = 120;
 pub struct Endpoints {
     authorization: String,
     token: String,
+    user_info: Option<String>,
 }
 
 /// How the client's secret is sent. Discovery documents do not tell reliably which one a client must use.
@@ -62,7 +64,11 @@ impl Endpoints {
             let url = document[name].as_str().filter(|url| url.len() <= URL_BYTES_MAX && is_https_url(url));
             url.map(str::to_owned).ok_or_else(|| Invalid(format!("the provider has no `{name}` with https://")))
         };
-        Ok(Self { authorization: endpoint("authorization_endpoint")?, token: endpoint("token_endpoint")? })
+        Ok(Self {
+            authorization: endpoint("authorization_endpoint")?,
+            token: endpoint("token_endpoint")?,
+            user_info: endpoint("userinfo_endpoint").ok(),
+        })
     }
 
     pub fn page(&self, config: &LoginConfig) -> String {
@@ -94,6 +100,40 @@ impl Endpoints {
         }
         request.body(form.finish().into())
     }
+
+    /// Returns the request for the person's name, if the ID token has none and the provider can be asked.
+    pub fn name_request(&self, token: &Token) -> Option<hyper::http::Result<Request<Full<Bytes>>>> {
+        let (url, access) =
+            self.user_info.as_ref().zip(token.access.as_ref()).filter(|_| name_in(&token.claims).is_none())?;
+        Some(Request::get(url).header(AUTHORIZATION, format!("Bearer {access}")).body(Full::default()))
+    }
+}
+
+/// An answer of the token endpoint that has passed all checks.
+pub struct Token {
+    claims: Value,
+    access: Option<String>,
+}
+
+impl Token {
+    /// Returns for whom the provider vouches. `user_info` is the answer to [`Endpoints::name_request`]. Without any name, `sub` is shown.
+    pub fn account(&self, issuer: &str, user_info: Option<&Response<Bytes>>) -> CompanyAccount {
+        let subject = self.claims["sub"].as_str().unwrap_or_default();
+        let info = user_info.and_then(|response| serde_json::from_slice::<Value>(response.body()).ok());
+        let claims = info.as_ref().filter(|info| info["sub"] == subject).unwrap_or(&self.claims);
+        CompanyAccount {
+            identity: CompanyIdentity(TicketHash(Sha256::digest(format!("{issuer}|{subject}")).into())),
+            label: CompanyLabel::new(issuer, name_in(claims).unwrap_or(subject)),
+        }
+    }
+}
+
+/// `name` comes last, because a private and a work account often share it.
+fn name_in(claims: &Value) -> Option<&str> {
+    ["email", "preferred_username", "name"]
+        .into_iter()
+        .filter_map(|claim| claims[claim].as_str())
+        .find(|name| !name.trim().is_empty())
 }
 
 /// Returns the error code of a refusal, or else its status. The description of the error is not read, because it may repeat the code.
@@ -123,13 +163,13 @@ pub fn decisive(first: Response<Bytes>, second: Response<Bytes>) -> Response<Byt
     }
 }
 
-/// Returns for whom the token endpoint vouches. `now` is a Unix time in seconds.
-pub fn read_identity(
+/// Checks the answer of the token endpoint. `now` is a Unix time in seconds.
+pub fn read_token(
     config: &LoginConfig,
     response: &Response<Bytes>,
     verifier: &str,
     now: i64,
-) -> Result<CompanyIdentity, ProviderError> {
+) -> Result<Token, ProviderError> {
     if let Some(code) = error_code(response) {
         return Err(Refused(code));
     }
@@ -164,7 +204,7 @@ pub fn read_identity(
             "the provider's new ID token expired {expired_for} s ago, so its clock and this replica's differ; tell the operator"
         )));
     }
-    Ok(CompanyIdentity(TicketHash(Sha256::digest(format!("{issuer}|{subject}")).into())))
+    Ok(Token { claims, access: body["access_token"].as_str().map(str::to_owned) })
 }
 
 fn read_claims(token: &str) -> Option<Value> {
@@ -198,17 +238,17 @@ mod tests {
     }
 
     fn identify(status: u16, claim: &str, value: Value) -> Result<CompanyIdentity, ProviderError> {
-        identify_by(status, &json!({ claim: value }))
+        token_with(status, &json!({ claim: value })).map(|token| token.account(GOOGLE, None).identity)
     }
 
-    fn identify_by(status: u16, changed: &Value) -> Result<CompanyIdentity, ProviderError> {
+    fn token_with(status: u16, changed: &Value) -> Result<Token, ProviderError> {
         let mut claims = json!({ "iss": GOOGLE, "aud": "chat", "exp": 1_060, "nonce": nonce_of("v"), "sub": "7" });
         for (claim, value) in changed.as_object().expect("an object") {
             claims[claim] = value.clone();
         }
         let token = format!("h.{}.s", Base64UrlUnpadded::encode_string(claims.to_string().as_bytes()));
         let body = json!({ "id_token": token, "error": "invalid_grant", "error_description": "code 123 was used" });
-        read_identity(&config(), &response(status, &body), "v", 1_000)
+        read_token(&config(), &response(status, &body), "v", 1_000)
     }
 
     #[test]
@@ -248,7 +288,22 @@ mod tests {
             (json!([]), json!("chat"), false),
         ] {
             let claims = json!({ "aud": audience, "azp": party });
-            assert_eq!(identify_by(200, &claims).is_ok(), is_accepted, "{claims}");
+            assert_eq!(token_with(200, &claims).is_ok(), is_accepted, "{claims}");
+        }
+    }
+
+    #[test]
+    fn the_name_is_the_first_claim_that_tells_accounts_apart() {
+        for (claims, user_info, name) in [
+            (json!({ "email": "rob@work", "preferred_username": "rob", "name": "Rob" }), None, "rob@work"),
+            (json!({ "email": "", "preferred_username": "rob", "name": "Rob" }), None, "rob"),
+            (json!({ "name": "Rob" }), None, "Rob"),
+            (json!({}), Some(json!({ "sub": "7", "email": "rob@work" })), "rob@work"),
+            (json!({}), Some(json!({ "sub": "8", "email": "ann@work" })), "7"),
+        ] {
+            let user_info = user_info.map(|info| response(200, &info));
+            let account = token_with(200, &claims).expect("it is valid").account(GOOGLE, user_info.as_ref());
+            assert_eq!(account.label.name(), name, "{claims}");
         }
     }
 

@@ -9,10 +9,11 @@ use std::cell::{Cell, RefCell};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use chat::{CompanyIdentity, Grant};
+use chat::Grant;
 use http_body_util::Full;
 use hyper::{Request, Response, StatusCode};
 use jiff::Timestamp;
+use plainsong_replica::session::jobs::CompanyAccount;
 use rustls::pki_types::CertificateDer;
 
 use crate::config::LoginConfig;
@@ -26,6 +27,8 @@ pub const INVALID_CLIENT: &str = "invalid_client";
 
 /// The time limit of one request. Two must fit into the 20 seconds for which the web client waits.
 const REQUEST_MAX: Duration = Duration::from_secs(8);
+/// The time limit of the request for a name that the ID token lacks.
+const NAME_WAIT: Duration = Duration::from_secs(3);
 /// This is short, so that a person is told of the provider's outage, and not sent to an error page.
 const DISCOVERY_KEPT: Duration = Duration::from_secs(5);
 
@@ -84,9 +87,17 @@ impl Provider {
     }
 
     /// Redeems a code. The secret is read each time, so a new one needs no restart.
-    pub async fn identify(&self, grant: &Grant) -> Result<CompanyIdentity, ProviderError> {
-        let response = self.request_token(&self.discover().await?, grant).await?;
-        documents::read_identity(&self.config, &response, grant.verifier.as_str(), Timestamp::now().as_second())
+    pub async fn identify(&self, grant: &Grant) -> Result<CompanyAccount, ProviderError> {
+        let endpoints = self.discover().await?;
+        let response = self.request_token(&endpoints, grant).await?;
+        let token =
+            documents::read_token(&self.config, &response, grant.verifier.as_str(), Timestamp::now().as_second())?;
+        // A sign-in does not fail for want of a name.
+        let user_info = match endpoints.name_request(&token) {
+            Some(request) => tokio::time::timeout(NAME_WAIT, self.fetch(request)).await.ok().and_then(Result::ok),
+            None => None,
+        };
+        Ok(token.account(&self.config.issuer, user_info.as_ref()))
     }
 
     async fn request_token(&self, endpoints: &Endpoints, grant: &Grant) -> Result<Response<Bytes>, ProviderError> {

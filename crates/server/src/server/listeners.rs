@@ -14,7 +14,7 @@ use std::{fs, io};
 use actix::Addr;
 use plainsong_consensus::ReplicaId;
 use plainsong_replica::replica::events::Event;
-use plainsong_replica::session::{ListingPool, SessionConfig};
+use plainsong_replica::session::{CompanyLogin, ListingPool, SessionConfig};
 use tokio::sync::watch;
 
 use super::{OpenReplica, ServerError, from_config};
@@ -157,7 +157,10 @@ impl OpenReplica<'_> {
             list: config.limits.list as usize,
             require_password: config.accounts.require_password,
             hides_names: config.accounts.names == Audience::Members,
-            redirect_uris: config.redirect_uris().into(),
+            company_login: Arc::new(CompanyLogin {
+                redirect_uris: config.redirect_uris(),
+                issuer: config.login.as_ref().map(|login| login.issuer.clone()).unwrap_or_default(),
+            }),
             requests_per_second: None,
             quota: from_config::quota(config),
             push_hosts: from_config::push_hosts(config),

@@ -2,6 +2,7 @@
 // The admin panel's list of people, with the buttons that suspend an account and reset its password.
 
 import { drawName } from '../people/person-name.js';
+import { describeLabel } from '../people/traits.js';
 import { avatar } from '../views/avatar.js';
 import { confirmLoss } from '../views/dialogs.js';
 import { button, el, put, said, sync } from '../views/dom.js';
@@ -46,7 +47,10 @@ export function makePeopleTab(talk, { changed, fail }) {
   /** @param {string} name */
   function describeLogin(name) {
     const { provider } = talk.shell;
-    return talk.traits.has(name, 'company') ? `signs in with ${provider ?? 'a company login'}` : provider && 'still has a password';
+    if (!talk.traits.has(name, 'company')) return provider && 'still has a password';
+    const label = talk.traits.labelOf(name);
+    if (label?.isFormer) return `needs a reset: linked to ${describeLabel(label)}`;
+    return `signs in with ${provider ?? 'a company login'}${label ? ` as ${describeLabel(label)}` : ''}`;
   }
 
   /** @param {string} name */
@@ -79,7 +83,8 @@ export function makePeopleTab(talk, { changed, fail }) {
       text.lastChild,
       [
         person.isAdmin && 'admin',
-        kind || describeLogin(name),
+        kind,
+        (!kind || talk.traits.has(name, 'company')) && describeLogin(name),
         person.isSuspended && 'suspended',
         person.pausedUntil > Date.now() && 'paused',
       ]

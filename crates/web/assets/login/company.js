@@ -6,6 +6,7 @@ import { inside } from '../connection/wire.js';
 import { openDevices } from '../devices/dialog.js';
 import { askForTicket } from '../devices/new-ticket.js';
 import { openAddIntegration } from '../integrations/dialog.js';
+import { describeLabel } from '../people/traits.js';
 import { openPhoneGuide } from '../phones/guide.js';
 import { $, all, el, put } from '../views/dom.js';
 import { showRequestForm } from '../views/forms.js';
@@ -92,6 +93,9 @@ export function setUpCompanyLogin(talk, connection, { changed, fail }, callback)
     $('company').hidden = !provider;
     put($('company'), provider ? `Sign in with ${provider}` : '');
     $('in').classList.toggle('main', !provider);
+    const label = linked && talk.traits.labelOf(talk.me);
+    $('companyrow').hidden = !label;
+    put($('companyname'), label ? describeLabel(label) : '');
     $('newpassword').hidden = linked;
     $('linkcompany').hidden = !provider;
     put($('linkcompany'), provider && talk.me ? (linked ? 'Sign out everywhere' : `Link ${talk.me} to ${provider}`) : '');

@@ -11,7 +11,7 @@ use super::links::check_link;
 use super::operations::unexpected_answer;
 use super::people::ask;
 use super::tickets::hash;
-use crate::session::jobs::{Job, JobResult, ProviderAnswer};
+use crate::session::jobs::{CompanyAccount, Job, JobResult, ProviderAnswer};
 use crate::session::messages::{SessionOp, unknown};
 
 /// Handles `company`. `password` is that of the connection's login, unless it has used a ticket.
@@ -23,34 +23,46 @@ pub async fn company(
 ) -> HandlerResult {
     let logged_in =
         || Ok::<_, Refusal>((me.ok_or(Refusal::of(ErrCode::NotLoggedIn))?, password.ok_or(Refusal::by_ticket())?));
-    let (entry, pass) = match *request {
-        CompanyRequest::Start(uri) => return start(&ctx, &uri).await,
+    match *request {
+        CompanyRequest::Start(uri) => start(&ctx, &uri).await,
         CompanyRequest::Login(grant) => {
-            let (sign_in, pass, owner) = identify(&ctx, grant).await?;
-            (CompanyEntry { name: owner.ok_or_else(not_linked)?, action: CompanyAction::Login(sign_in) }, pass)
+            let person = redeem_code(&ctx, grant).await?;
+            let name = owner_of(&ctx, &person).await?.ok_or_else(|| not_linked(&person))?;
+            give_pass(&ctx, name, person, CompanyAction::Login).await
         }
         CompanyRequest::Link(grant) => {
             let (Principal { name, id }, password) = logged_in()?;
-            let (sign_in, pass) = identify_unlinked(&ctx, grant).await?;
-            (CompanyEntry { name, action: CompanyAction::Link(id, password, sign_in) }, pass)
+            let person = unlinked(&ctx, redeem_code(&ctx, grant).await?).await?;
+            give_pass(&ctx, name, person, |sign_in| CompanyAction::Link(id, password, sign_in)).await
         }
         CompanyRequest::Redeem(token, name, grant) => {
             let link = check_link(&ctx, &token, &name).await?.0.id;
-            let (sign_in, pass) = identify_unlinked(&ctx, grant).await?;
-            (CompanyEntry { name, action: CompanyAction::Redeem(link, sign_in) }, pass)
+            let person = unlinked(&ctx, redeem_code(&ctx, grant).await?).await?;
+            give_pass(&ctx, name, person, |sign_in| CompanyAction::Redeem(link, sign_in)).await
         }
         CompanyRequest::SignOut => {
             let (Principal { name, id }, password) = logged_in()?;
-            let entry = CompanyEntry { name, action: CompanyAction::SignOut(id, password) };
+            let entry = CompanyEntry { name, action: CompanyAction::SignOut(id, password), label: None };
             submit(&ctx, &entry).await?;
-            return finish(&ctx, &entry, OkLine::CompanySignOut).await;
+            finish(&ctx, &entry, OkLine::CompanySignOut).await
         }
-    };
-    submit(&ctx, &entry).await?;
+    }
+}
+
+/// Submits the entry that gives the account `name` a new pass, and answers with that.
+async fn give_pass(
+    ctx: &HandlerContext,
+    name: Name,
+    CompanyAccount { identity, label }: CompanyAccount,
+    action: impl FnOnce(SignIn) -> CompanyAction,
+) -> HandlerResult {
+    let pass = Password::pass(ctx.random_bits().await?);
+    let entry = CompanyEntry { name, action: action(SignIn { identity, pass: hash(&pass) }), label: Some(label) };
+    submit(ctx, &entry).await?;
     if !matches!(entry.action, CompanyAction::Login(_)) {
         log::info!("the account {} is now linked to the company login", entry.name);
     }
-    finish(&ctx, &entry, OkLine::CompanyPass { name: entry.name.as_str(), pass: pass.as_str() }).await
+    finish(ctx, &entry, OkLine::CompanyPass { name: entry.name.as_str(), pass: pass.as_str() }).await
 }
 
 /// Writes the final line. If the entry has replaced the connection's password, that stays logged in, as after `passwd`.
@@ -73,35 +85,34 @@ async fn start(ctx: &HandlerContext, uri: &str) -> HandlerResult {
 }
 
 fn check_redirect_uri(ctx: &HandlerContext, uri: &str) -> Result<(), Refusal> {
-    match &*ctx.config.redirect_uris {
+    match &*ctx.config.company_login.redirect_uris {
         [] => Err(forbidden("this cluster has no company login")),
         known if known.iter().any(|own| own == uri) => Ok(()),
         [first, ..] => Err(forbidden(&format!("the company login does not work at this address; open {first}"))),
     }
 }
 
-/// Redeems a code. Returns the sign-in, its pass, and the account that is linked to its identity.
-async fn identify(ctx: &HandlerContext, grant: Grant) -> Result<(SignIn, Password, Option<Name>), Reply<'static>> {
+async fn redeem_code(ctx: &HandlerContext, grant: Grant) -> Result<CompanyAccount, Reply<'static>> {
     check_redirect_uri(ctx, &grant.redirect_uri)?;
-    let ProviderAnswer::Identity(identity) = ask_provider(ctx, Some(Box::new(grant))).await? else {
-        return Err(unknown());
-    };
-    let pass = Password::pass(ctx.random_bits().await?);
-    match ask(ctx, PeopleQuery::Linked(identity), true).await? {
-        PeopleAnswer::Linked(owner) => {
-            Ok((SignIn { identity, pass: hash(&pass) }, pass, owner.map(|account| account.name)))
-        }
+    match ask_provider(ctx, Some(Box::new(grant))).await? {
+        ProviderAnswer::Identity(person) => Ok(person),
+        _ => Err(unknown()),
+    }
+}
+
+async fn owner_of(ctx: &HandlerContext, person: &CompanyAccount) -> Result<Option<Name>, Reply<'static>> {
+    match ask(ctx, PeopleQuery::Linked(person.identity), true).await? {
+        PeopleAnswer::Linked(owner) => Ok(owner.map(|account| account.name)),
         other => Err(unexpected_answer(&other)),
     }
 }
 
-async fn identify_unlinked(ctx: &HandlerContext, grant: Grant) -> Result<(SignIn, Password), Reply<'static>> {
-    match identify(ctx, grant).await? {
-        (sign_in, pass, None) => Ok((sign_in, pass)),
-        (.., Some(owner)) => {
-            Err(forbidden(&format!("this company account is already linked to {owner}; sign in with it")).into())
-        }
-    }
+/// Refuses a company account that is linked already.
+async fn unlinked(ctx: &HandlerContext, person: CompanyAccount) -> Result<CompanyAccount, Reply<'static>> {
+    let Some(owner) = owner_of(ctx, &person).await? else { return Ok(person) };
+    let name = person.label.name();
+    Err(forbidden(&format!("the company account {name} is already linked to {owner}; sign in with it, or use another"))
+        .into())
 }
 
 async fn ask_provider(ctx: &HandlerContext, grant: Option<Box<Grant>>) -> Result<ProviderAnswer, Reply<'static>> {
@@ -137,11 +148,9 @@ async fn submit(ctx: &HandlerContext, entry: &CompanyEntry) -> Result<(), Reply<
     }))
 }
 
-fn not_linked() -> Refusal {
-    Refusal::new(
-        ErrCode::NoSuchUser,
-        "no account is linked to this company account; link yours first, or ask for an invitation",
-    )
+fn not_linked(person: &CompanyAccount) -> Refusal {
+    let advice = "if you have a password, sign in with it and link your account in its settings, or else ask an admin for an invitation";
+    Refusal::new(ErrCode::NoSuchUser, format!("no account here is linked to {}; {advice}", person.label.name()))
 }
 
 fn forbidden(why: &str) -> Refusal {

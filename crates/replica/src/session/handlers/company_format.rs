@@ -13,14 +13,15 @@ pub(super) async fn enable(ctx: &HandlerContext) -> Result<(), Reply<'static>> {
     if ask(ctx, PeopleQuery::CanLink, true).await? != PeopleAnswer::CanLink(true) {
         let nothing = TicketHash([0; 32]);
         let action = CompanyAction::Login(SignIn { identity: CompanyIdentity(nothing), pass: nothing });
-        ctx.write(Command::Company(Box::new(CompanyEntry { name: Name::from_stored("nobody"), action }))).await?;
+        ctx.write(Command::Company(Box::new(CompanyEntry { name: Name::from_stored("nobody"), action, label: None })))
+            .await?;
     }
     Ok(())
 }
 
 /// Refuses to give a newcomer a password, if they can sign in through the provider.
 pub(super) async fn refuse_password(ctx: &HandlerContext) -> Result<(), Reply<'static>> {
-    if ctx.config.redirect_uris.is_empty() {
+    if ctx.config.company_login.redirect_uris.is_empty() {
         return Ok(());
     }
     match enable(ctx).await {

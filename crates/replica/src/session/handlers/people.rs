@@ -95,7 +95,17 @@ pub async fn traits(ctx: HandlerContext, account: AccountId, names: Vec<Name>) -
     for (number, page) in names.chunks(PAGE_PEOPLE).enumerate() {
         let answer = ask(&ctx, PeopleQuery::Traits { account, names: page.to_vec() }, number == 0).await?;
         let PeopleAnswer::Traits(found) = answer else { return Err(unexpected_answer(&answer)) };
-        for (name, words) in found {
+        for (name, words, label) in found {
+            // It comes first, because the web client of 0.8.0 takes an account's last line for its traits.
+            if let Some(label) = &label {
+                let state = if label.is_from(&ctx.config.company_login.issuer) { "current" } else { "former" };
+                ctx.print_data(&DataLine::Company {
+                    name: name.as_str(),
+                    state,
+                    issuer: label.issuer(),
+                    company_name: label.name(),
+                });
+            }
             ctx.print_data(&DataLine::Traits { name: name.as_str(), words });
             count += 1;
         }

@@ -3,8 +3,8 @@
 use chat::limits::PASS_MILLIS;
 use chat::{Command, Millis, NEWEST_FORMAT};
 
-use crate::session::SessionConfig;
 use crate::session::testkit::{World, config};
+use crate::session::{CompanyLogin, SessionConfig};
 
 struct Team(World);
 
@@ -25,9 +25,14 @@ impl Team {
 
     /// Returns the last line that a new connection gets. `GRANT` stands for the redirect URI and the verifier.
     fn say(&mut self, lines: &str) -> String {
-        let n =
-            self.0.connect(SessionConfig { redirect_uris: ["https://chat.example/".to_owned()].into(), ..config() });
-        self.0.say(n, &lines.replace("GRANT", "https://chat.example/|v")).lines().last().expect("an answer").to_owned()
+        self.say_at("https://id.example", lines).lines().last().expect("an answer").to_owned()
+    }
+
+    /// Returns all lines that a new connection gets from a replica with this provider.
+    fn say_at(&mut self, issuer: &str, lines: &str) -> String {
+        let login = CompanyLogin { redirect_uris: vec!["https://chat.example/".to_owned()], issuer: issuer.to_owned() };
+        let n = self.0.connect(SessionConfig { company_login: login.into(), ..config() });
+        self.0.say(n, &lines.replace("GRANT", "https://chat.example/|v"))
     }
 
     /// Returns the last field of the answer.
@@ -122,6 +127,22 @@ fn the_connection_that_ends_its_password_stays_logged_in() {
     team.ok("login|bob|pw\ncompany|link|GRANT|b\nticket");
     let pass = team.ok("company|login|GRANT|b");
     team.ok(&format!("login|bob|{pass}\ncompany|signout\nticket"));
+}
+
+#[test]
+fn only_the_person_and_admins_see_what_an_account_is_linked_to() {
+    let mut team = Team::new();
+    let by_pass = team.link_bob();
+    for (login, issuer, state) in [
+        (&*by_pass, "https://id.example", Some("current")),
+        ("login|ann|pw", "https://new.example", Some("former")),
+        ("create|eve", "https://id.example", None),
+    ] {
+        let answer = team.say_at(issuer, &format!("{login}\ntraits|bob"));
+        let expected = state.map(|state| format!("company|bob|{state}|https://id.example|b@example.org"));
+        assert_eq!(answer.lines().find(|line| line.starts_with("company|")), expected.as_deref(), "{answer}");
+    }
+    assert!(team.say("company|login|GRANT|stranger").contains("linked to stranger@example.org;"));
 }
 
 #[test]
