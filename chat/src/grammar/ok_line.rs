@@ -64,6 +64,8 @@ pub enum OkLine<'a> {
     Typing,
     /// The provider's page, with the client's id in its query.
     CompanyStart { url: &'a str },
+    /// The provider vouches for the company account `name`, which can be linked with the voucher.
+    CompanyIdentify { voucher: &'a str, name: &'a str },
     /// A company login has succeeded.
     CompanyPass { name: &'a str, pass: &'a str },
     /// All devices of a linked account are signed out.
@@ -239,6 +241,7 @@ lines! { extensible OkLine {
     "unarchive" Unarchive { room },
     "typing" Typing {},
     "company|start" CompanyStart { url },
+    "company|identify" CompanyIdentify { voucher, name },
     "company|pass" CompanyPass { name, pass },
     "company|signout" CompanySignOut {},
     "find" Find { count },

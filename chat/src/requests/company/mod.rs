@@ -18,6 +18,8 @@ pub enum CompanyRequest {
     Start(String),
     /// Gets a pass for the account that is linked to the identity.
     Login(Grant),
+    /// Names an identity that is not linked, and gets a *voucher*, which replaces the code in `Link` and `Redeem`.
+    Identify(Grant),
     /// Links the identity to the connection's account, and gets a pass.
     Link(Grant),
     /// Uses an invitation or a welcome link for the account with this name, links it, and gets a pass.
@@ -42,10 +44,12 @@ pub(super) const COMPANY: Op = Op {
     needs_login: false,
     kind: |_| OpKind::Unkeyed,
     help: "company|start|uri: the page of your company's login; company|login|uri|verifier|code: gets a pass, which counts as the \
-           password; 'link' or 'redeem|token|name' in place of 'login' links an account first; company|signout: signs out all devices",
+           password; 'link' or 'redeem|token|name' in place of 'login' links an account first, and 'identify' only names it; \
+           company|signout: signs out all devices",
     examples: &[
         "company|start|https://chat.example/",
         "company|login|https://chat.example/|verifier|code",
+        "company|identify|https://chat.example/|verifier|code",
         "company|link|https://chat.example/|verifier|code",
         "company|redeem|link-8fca93d98d5dc850aa8cd66303cb6580|bob|https://chat.example/|verifier|code",
         "company|signout",
@@ -60,6 +64,7 @@ fn parse(args: &str) -> Result<CompanyRequest, BadArguments> {
         ("", _) => return Err(BadArguments::Missing("action")),
         ("start", [uri]) => CompanyRequest::Start((*uri).to_owned()),
         ("login", _) => CompanyRequest::Login(parse_grant(rest)?),
+        ("identify", _) => CompanyRequest::Identify(parse_grant(rest)?),
         ("link", _) => CompanyRequest::Link(parse_grant(rest)?),
         ("redeem", [token, name, grant]) => {
             CompanyRequest::Redeem(LinkToken::new(token)?, Name::fold(name)?, parse_grant(grant)?)

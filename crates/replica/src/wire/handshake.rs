@@ -93,6 +93,11 @@ impl Credentials {
         Self { cluster_name: cluster_name.to_owned(), key: key(cluster_name, secret), as_written: None }
     }
 
+    /// Derives a key for another `purpose`. All replicas get the same one, and it reveals nothing of the key of the handshake.
+    pub fn key_for(&self, purpose: &str) -> [u8; 32] {
+        <Sha256 as sha2::Digest>::digest([&self.key, purpose.as_bytes()].concat()).into()
+    }
+
     /// Adds a second key for the untrimmed `secret`, as releases up to 0.2.0 use it.
     #[must_use]
     pub fn or_as_written(self, secret: &str) -> Self {

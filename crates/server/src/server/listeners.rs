@@ -160,6 +160,7 @@ impl OpenReplica<'_> {
             company_login: Arc::new(CompanyLogin {
                 redirect_uris: config.redirect_uris(),
                 issuer: config.login.as_ref().map(|login| login.issuer.clone()).unwrap_or_default(),
+                key: identity.access.credentials.key_for("vouchers"),
             }),
             requests_per_second: None,
             quota: from_config::quota(config),

@@ -2,7 +2,7 @@
 // The browser's side of the code flow of OpenID Connect. Pure.
 
 import { sentence } from '../connection/wire.js';
-import { explain } from '../people/requests.js';
+import { NEEDS_UPGRADE, explain } from '../people/requests.js';
 import { sha256 } from './sha256.js';
 
 /**
@@ -17,18 +17,21 @@ import { sha256 } from './sha256.js';
 const ATTEMPTS_MAX = 3;
 const ATTEMPT_PAUSE = 1000;
 
-/** @param {string} page is the provider's @param {Attempt} attempt */
-export function authorizationUrl(page, { state, verifier, uri }) {
+/** @param {string} page is the provider's @param {Attempt} attempt @param {boolean} [wantsAnother] than the account that is signed in there */
+export function authorizationUrl(page, { state, verifier, uri }, wantsAnother = false) {
+  // Google tells accounts apart only by their address. Other providers may refuse a scope that the client was not given.
+  const isGoogle = new URL(page).hostname === 'accounts.google.com';
   const digest = sha256(verifier).replace(/../g, (byte) => String.fromCharCode(parseInt(byte, 16)));
   const query = new URLSearchParams({
     response_type: 'code',
-    scope: 'openid profile',
+    scope: isGoogle ? 'openid profile email' : 'openid profile',
     redirect_uri: uri,
     state,
     nonce: sha256(`plainsong nonce|${verifier}`),
     code_challenge: btoa(digest).replace(/=/g, '').replace(/\+/g, '-').replace(/\//g, '_'),
     code_challenge_method: 'S256',
   });
+  if (wantsAnother) query.set('prompt', isGoogle ? 'select_account' : 'login');
   return `${page}&${query}`;
 }
 
@@ -45,11 +48,9 @@ export function readCallback(search, attempt) {
   const code = query.get('code') ?? '';
   const { purpose, uri, verifier } = attempt;
   if (/^[ -~]+$/.test(code)) return { purpose, grant: [uri, verifier, code], problem: '' };
-  return {
-    purpose,
-    grant: [],
-    problem: `Your company’s login has not signed you in (${query.get('error')?.match(/^\w{1,60}/) ?? 'no code'}).`,
-  };
+  const error = query.get('error')?.match(/^\w{1,60}/)?.[0] ?? 'no code';
+  const cause = error === 'invalid_scope' ? ' Tell the operator that the client must be allowed the scopes openid and profile.' : '';
+  return { purpose, grant: [], problem: `Your company’s login has not signed you in (${error}).${cause}` };
 }
 
 /** Sends a request by `send`, and explains a refusal. @param {() => Promise<Reply>} send @param {Texts} [own] */
@@ -59,12 +60,13 @@ export async function askCompany(send, own = {}) {
     await new Promise((resolve) => setTimeout(resolve, ATTEMPT_PAUSE));
     reply = await send();
   }
+  const reason = reply.reason ? `${reply.reason[0].toUpperCase()}${reply.reason.slice(1)}.` : sentence('FORBIDDEN');
   const problem = explain(reply, {
     BUSY: 'Your company’s login cannot be reached. Devices that are signed in keep working. Try again later, or ask an admin for a reset link.',
     UNKNOWN: 'The servers did not confirm it. Start again.',
-    NO_SUCH_USER:
-      'No account here is linked to that company account. If you have a password, sign in with it, and link your account in its settings. Otherwise ask an admin for an invitation.',
-    FORBIDDEN: reply.reason ? `${reply.reason[0].toUpperCase()}${reply.reason.slice(1)}.` : sentence('FORBIDDEN'),
+    BAD_REQUEST: NEEDS_UPGRADE,
+    NO_SUCH_USER: reason,
+    FORBIDDEN: reason,
     ...own,
   });
   return { ...reply, problem };

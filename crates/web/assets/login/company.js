@@ -10,12 +10,14 @@ import { describeLabel } from '../people/traits.js';
 import { openPhoneGuide } from '../phones/guide.js';
 import { $, all, el, put } from '../views/dom.js';
 import { showRequestForm } from '../views/forms.js';
+import { confirmAccount, offerAnotherAccount } from './company-account.js';
 import { askCompany } from './company-flow.js';
 import { passwordField } from './password-field.js';
 import { goToProvider, learnWaysIn, providerName } from './provider.js';
 import { PASSWORD_REFUSALS, currentPass, exchangeWithPassword, isLinked, requestWithPassword, storePass } from './with-password.js';
 
 /** @typedef {import('./company-flow.js').Callback} Callback */
+/** @typedef {import('./company-flow.js').Purpose} Purpose */
 
 /** Returns the function that draws the buttons. @param {Talk} talk @param {Connection} connection @param {Acts} acts @param {Callback} [callback] */
 export function setUpCompanyLogin(talk, connection, { changed, fail }, callback) {
@@ -37,26 +39,35 @@ export function setUpCompanyLogin(talk, connection, { changed, fail }, callback)
   async function finish({ purpose, grant, problem }) {
     if (!purpose || problem) return tell(problem);
     if ((purpose.account ?? '') !== talk.me) return tell('The account in this browser has changed meanwhile. Start again.');
-    if (purpose.kind === 'link') return askToLink(grant);
+    if (purpose.kind === 'link') return tell(await askToLink(purpose, grant));
     $('company').disabled = true;
     const reply = await askCompany(async () => (await talk.shell.exchange([['company', 'login', ...grant]]))[0]);
     $('company').disabled = false;
+    const isWrongAccount = reply.code === 'NO_SUCH_USER';
+    if (isWrongAccount && talk.me) return offerAnotherAccount(talk, purpose, reply.problem);
+    $('otheraccount').hidden = !isWrongAccount;
     if (!reply.fields) return tell(reply.problem);
     const [, , , name, pass] = reply.fields;
     if (!purpose.dialog) return connection.signIn('login', name, pass);
-    if (name !== talk.me) return tell(`That company account is linked to ${inside(name)}, and you are signed in as ${inside(talk.me)}.`);
+    if (name !== talk.me)
+      return offerAnotherAccount(
+        talk,
+        purpose,
+        `That company account is linked to ${inside(name)}, and you are signed in as ${inside(talk.me)}.`,
+      );
     storePass(talk, pass);
     const [dialog, ...args] = purpose.dialog;
     dialogs[dialog](...args);
   }
 
-  /** The password is asked for only now, because it must not be stored. @param {string[]} grant */
-  function askToLink(grant) {
+  /** The password is asked for only now, because it must not be stored. @param {Purpose} purpose @param {string[]} grant */
+  function askToLink(purpose, grant) {
     const { me } = talk;
     const password = passwordField(talk, ['devices']);
-    const note = el('p', {}, 'Your password then stops working. Your devices, phones and calendar link stay.');
-    showRequestForm(`Link ${inside(me)} to ${providerName(talk)}`, 'Link account', [note, password.row], async (dialog) => {
-      const send = async () => (await exchangeWithPassword(talk, password.read(), [['company', 'link', ...grant]]))[0];
+    const note = `Whoever has that account can then sign in as ${inside(me)}, and your password stops working. Your devices, phones and calendar link stay.`;
+    /** @param {string[]} confirmed @param {HTMLDialogElement} dialog */
+    async function link(confirmed, dialog) {
+      const send = async () => (await exchangeWithPassword(talk, password.read(), [['company', 'link', ...confirmed]]))[0];
       const { fields, problem } = await askCompany(send, PASSWORD_REFUSALS);
       if (!fields) return problem;
       dialog.close();
@@ -66,7 +77,9 @@ export function setUpCompanyLogin(talk, connection, { changed, fail }, callback)
       if (!password.read()) connection.signIn('login', me, fields[4]);
       fail(`You now sign in with ${providerName(talk)}.`);
       return '';
-    });
+    }
+    const title = `Link ${inside(me)} to ${providerName(talk)}`;
+    return confirmAccount(talk, purpose, grant, { title, action: 'Link account', parts: [el('p', {}, note), password.row], link });
   }
 
   function askToSignOutEverywhere() {
@@ -80,6 +93,7 @@ export function setUpCompanyLogin(talk, connection, { changed, fail }, callback)
   }
 
   $('company').onclick = async () => tell(await goToProvider(talk, { kind: 'login' }));
+  $('otheraccount').onclick = async () => tell(await goToProvider(talk, { kind: 'login' }, true));
   $('linkcompany').onclick = async () => {
     $('account').close();
     if (isLinked(talk)) askToSignOutEverywhere();
@@ -91,6 +105,7 @@ export function setUpCompanyLogin(talk, connection, { changed, fail }, callback)
     const { provider } = talk.shell;
     const linked = Boolean(talk.me) && isLinked(talk);
     $('company').hidden = !provider;
+    if (talk.me) $('otheraccount').hidden = true;
     put($('company'), provider ? `Sign in with ${provider}` : '');
     $('in').classList.toggle('main', !provider);
     const label = linked && talk.traits.labelOf(talk.me);

@@ -8,6 +8,7 @@ import { asDisplayName, checkDisplayName } from '../people/names.js';
 import { NEEDS_UPGRADE } from '../people/requests.js';
 import { $, button, el, isTouch, put } from '../views/dom.js';
 import { onSubmit, textField } from '../views/forms.js';
+import { confirmAccount } from './company-account.js';
 import { askCompany } from './company-flow.js';
 import { PASSWORD_HINT } from './new-password.js';
 import { setUpNotificationOffer } from './notification-offer.js';
@@ -185,19 +186,26 @@ export function setUpLinkPage(talk, connection, { changed, signOut }, callback) 
   }
 
   /**
-   * Goes to the provider or, after the return from there, uses the link. Resolves with the reason if that has failed.
+   * Goes to the provider or, after the return from there, asks whether to use the link. Resolves with the reason if that has failed.
    * @param {string} token @param {NonNullable<Redemption['link']>} link @param {string} typedName @param {string} displayName
    */
   async function redeemThroughProvider(token, link, typedName, displayName) {
     const account = asName(typedName.trim().replace(/^@/, ''));
     if (!account || account.startsWith('#')) return typedName.trim() ? sentence('BAD_NAME') : 'Choose an account name.';
     if (callback?.purpose?.token !== token) return goToProvider(talk, { kind: 'redeem', token, account, displayName });
-    const { grant, problem } = callback;
+    const { purpose, grant, problem } = callback;
     callback = undefined;
     if (problem) return problem;
-    const reply = await askCompany(async () => (await talk.shell.exchange([['company', 'redeem', token, account, ...grant]]))[0]);
-    if (reply.fields) enter(link, reply.fields[3], reply.fields[4], displayName);
-    return reply.problem;
+    /** @param {string[]} confirmed @param {HTMLDialogElement} dialog */
+    async function redeem(confirmed, dialog) {
+      const reply = await askCompany(async () => (await talk.shell.exchange([['company', 'redeem', token, account, ...confirmed]]))[0]);
+      if (!reply.fields) return reply.problem;
+      dialog.close();
+      enter(link, reply.fields[3], reply.fields[4], displayName);
+      return '';
+    }
+    const parts = [el('p', {}, `Whoever has that account can sign in here as ${inside(account)}.`)];
+    return confirmAccount(talk, purpose, grant, { title: 'Is this your company account?', action: 'Continue', parts, link: redeem });
   }
 
   /** Signs in to the link's account, and opens its first room. @param {NonNullable<Redemption['link']>} link @param {string} name @param {string} password @param {string} displayName */

@@ -24,7 +24,7 @@ export async function learnWaysIn({ shell }) {
 }
 
 /** Goes to the provider, or resolves with the reason why not. @param {Talk} talk @param {import('./company-flow.js').Purpose} purpose */
-export async function goToProvider({ shell }, purpose) {
+export async function goToProvider({ shell }, purpose, wantsAnother = false) {
   const uri = `${location.origin}/`;
   const { fields, problem } = await askCompany(async () => {
     const [status, start] = await shell.exchange([['status'], ['company', 'start', uri]]);
@@ -41,7 +41,7 @@ export async function goToProvider({ shell }, purpose) {
   } catch {
     return 'Allow this site to store data, and try again.';
   }
-  location.assign(authorizationUrl(fields[3], attempt));
+  location.assign(authorizationUrl(fields[3], attempt, wantsAnother));
   return '';
 }
 

@@ -11,6 +11,7 @@ use super::links::check_link;
 use super::operations::unexpected_answer;
 use super::people::ask;
 use super::tickets::hash;
+use crate::session::company_login::is_voucher;
 use crate::session::jobs::{CompanyAccount, Job, JobResult, ProviderAnswer};
 use crate::session::messages::{SessionOp, unknown};
 
@@ -30,14 +31,20 @@ pub async fn company(
             let name = owner_of(&ctx, &person).await?.ok_or_else(|| not_linked(&person))?;
             give_pass(&ctx, name, person, CompanyAction::Login).await
         }
+        CompanyRequest::Identify(grant) => {
+            let verifier = grant.verifier.clone();
+            let person = unlinked(&ctx, redeem_code(&ctx, grant).await?).await?;
+            let voucher = ctx.config.company_login.voucher(&person, &verifier, ctx.now().await?);
+            Ok(ctx.done(OkLine::CompanyIdentify { voucher: &voucher, name: person.label.name() }))
+        }
         CompanyRequest::Link(grant) => {
             let (Principal { name, id }, password) = logged_in()?;
-            let person = unlinked(&ctx, redeem_code(&ctx, grant).await?).await?;
+            let person = unlinked(&ctx, redeem_code_or_voucher(&ctx, grant).await?).await?;
             give_pass(&ctx, name, person, |sign_in| CompanyAction::Link(id, password, sign_in)).await
         }
         CompanyRequest::Redeem(token, name, grant) => {
             let link = check_link(&ctx, &token, &name).await?.0.id;
-            let person = unlinked(&ctx, redeem_code(&ctx, grant).await?).await?;
+            let person = unlinked(&ctx, redeem_code_or_voucher(&ctx, grant).await?).await?;
             give_pass(&ctx, name, person, |sign_in| CompanyAction::Redeem(link, sign_in)).await
         }
         CompanyRequest::SignOut => {
@@ -94,10 +101,24 @@ fn check_redirect_uri(ctx: &HandlerContext, uri: &str) -> Result<(), Refusal> {
 
 async fn redeem_code(ctx: &HandlerContext, grant: Grant) -> Result<CompanyAccount, Reply<'static>> {
     check_redirect_uri(ctx, &grant.redirect_uri)?;
+    // Linking uses a voucher up, but nothing would stop it from getting one pass after another.
+    if is_voucher(&grant.code) {
+        return Err(forbidden("a voucher can only link an account").into());
+    }
     match ask_provider(ctx, Some(Box::new(grant))).await? {
         ProviderAnswer::Identity(person) => Ok(person),
         _ => Err(unknown()),
     }
+}
+
+async fn redeem_code_or_voucher(ctx: &HandlerContext, grant: Grant) -> Result<CompanyAccount, Reply<'static>> {
+    if !is_voucher(&grant.code) {
+        return redeem_code(ctx, grant).await;
+    }
+    check_redirect_uri(ctx, &grant.redirect_uri)?;
+    let person = ctx.config.company_login.check_voucher(grant.code.as_str(), &grant.verifier, ctx.now().await?);
+    Ok(person
+        .ok_or_else(|| forbidden("this sign-in has waited for more than ten minutes, or is not valid; start again"))?)
 }
 
 async fn owner_of(ctx: &HandlerContext, person: &CompanyAccount) -> Result<Option<Name>, Reply<'static>> {

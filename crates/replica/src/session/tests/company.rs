@@ -30,7 +30,11 @@ impl Team {
 
     /// Returns all lines that a new connection gets from a replica with this provider.
     fn say_at(&mut self, issuer: &str, lines: &str) -> String {
-        let login = CompanyLogin { redirect_uris: vec!["https://chat.example/".to_owned()], issuer: issuer.to_owned() };
+        let login = CompanyLogin {
+            redirect_uris: vec!["https://chat.example/".to_owned()],
+            issuer: issuer.to_owned(),
+            key: [1; 32],
+        };
         let n = self.0.connect(SessionConfig { company_login: login.into(), ..config() });
         self.0.say(n, &lines.replace("GRANT", "https://chat.example/|v"))
     }
@@ -143,6 +147,31 @@ fn only_the_person_and_admins_see_what_an_account_is_linked_to() {
         assert_eq!(answer.lines().find(|line| line.starts_with("company|")), expected.as_deref(), "{answer}");
     }
     assert!(team.say("company|login|GRANT|stranger").contains("linked to stranger@example.org;"));
+}
+
+#[test]
+fn a_voucher_changes_nothing_until_it_links_one_account() {
+    let mut team = Team::new();
+    let invitation = team.ok("login|ann|pw\nadmin|invite|1d|5");
+    let before = team.0.replica.index;
+    let [bobs, zoes] = ["b", "z"].map(|code| {
+        let answer = team.say(&format!("company|identify|GRANT|{code}"));
+        let fields = answer.strip_prefix("ok|company|identify|");
+        fields.and_then(|it| it.strip_suffix(&format!("|{code}@example.org"))).expect(&answer).to_owned()
+    });
+    assert_eq!(team.0.replica.index, before);
+    team.refuses(&format!("login|bob|pw\ncompany|link|https://chat.example/|w|{bobs}"), "FORBIDDEN");
+    team.ok(&format!("login|bob|pw\ncompany|link|GRANT|{bobs}"));
+    team.ok(&format!("company|redeem|{invitation}|zoe|GRANT|{zoes}"));
+    for lines in [
+        format!("company|login|GRANT|{bobs}"),
+        format!("company|identify|GRANT|{bobs}"),
+        format!("company|redeem|{invitation}|yan|GRANT|{zoes}"),
+        "company|identify|GRANT|b".to_owned(),
+    ] {
+        team.refuses(&lines, "FORBIDDEN");
+    }
+    assert!(team.say("company|login|GRANT|z").starts_with("ok|company|pass|zoe|"));
 }
 
 #[test]
