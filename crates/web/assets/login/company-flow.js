@@ -10,12 +10,21 @@ import { sha256 } from './sha256.js';
  * @typedef {{ kind: 'login' | 'link' | 'redeem' | 'confirm', account?: string, token?: string, displayName?: string, dialog?: Reopening }} Purpose
  */
 /** The name of a dialog, and its arguments. @typedef {[string, ...any[]]} Reopening */
-/** What the tab remembers meanwhile. @typedef {{ purpose: Purpose, state: string, verifier: string, uri: string, hash: string }} Attempt */
+/**
+ * What the browser remembers meanwhile. `began` is a time in milliseconds.
+ * @typedef {{ purpose: Purpose, state: string, verifier: string, uri: string, hash: string, provider?: string, began: number }} Attempt
+ */
 /** Either a `grant`, which has the last fields of the request, or a `problem`. @typedef {{ purpose?: Purpose, grant: string[], problem: string }} Callback */
 
 /** A request is tried this often while it is refused before the code is spent. */
 const ATTEMPTS_MAX = 3;
 const ATTEMPT_PAUSE = 1000;
+/** This leaves time for a provider's mail that sets the first password. */
+const KEPT_MINUTES = 30;
+const KEPT_MAX = 5;
+
+/** Returns the attempts that can still be finished. @param {Attempt[]} stored @param {number} now */
+export const unexpired = (stored, now) => stored.filter(({ began }) => Math.abs(now - began) < KEPT_MINUTES * 60_000).slice(-KEPT_MAX);
 
 /** @param {string} page is the provider's @param {Attempt} attempt @param {boolean} [wantsAnother] than the account that is signed in there */
 export function authorizationUrl(page, { state, verifier, uri }, wantsAnother = false) {
@@ -38,13 +47,17 @@ export function authorizationUrl(page, { state, verifier, uri }, wantsAnother = 
 /**
  * Reads the query with which the provider has sent the browser back, if it is one. Anybody can make such an address, so only the code is
  * taken from it.
- * @param {string} search @param {Attempt | null} attempt @returns {Callback | undefined}
+ * @param {string} search @param {Attempt | undefined} attempt is the one with the query's state @returns {Callback | undefined}
  */
 export function readCallback(search, attempt) {
   const query = new URLSearchParams(search);
   if (!query.has('code') && !query.has('error')) return undefined;
   if (!attempt || query.get('state') !== attempt.state)
-    return { grant: [], problem: 'This sign-in did not begin in this tab. Start again.' };
+    return {
+      grant: [],
+      problem:
+        'This sign-in did not begin in this browser, has taken too long, or is over. Start again, from your invitation if you have one.',
+    };
   const code = query.get('code') ?? '';
   const { purpose, uri, verifier } = attempt;
   if (/^[ -~]+$/.test(code)) return { purpose, grant: [uri, verifier, code], problem: '' };

@@ -227,6 +227,8 @@ export function setUpLinkPage(talk, connection, { changed, signOut }, callback) 
   addEventListener('popstate', takeLink);
   addEventListener('hashchange', takeLink);
   takeLink();
+  // The provider may have continued in a new tab.
+  if (callback?.purpose?.token) withStorage((storage) => storage.setItem(STORED_TOKEN, `${callback?.purpose?.token}`));
   const stored = withStorage((storage) => storage.getItem(STORED_TOKEN));
   if (stored && !current) open(stored);
 

@@ -4,11 +4,25 @@
 import { fetchHeaders } from '../connection/addresses.js';
 import { webAddressesIn } from '../connection/wire.js';
 import { startWorker } from '../notifications/browser-push.js';
-import { askCompany, authorizationUrl, readCallback } from './company-flow.js';
+import { askCompany, authorizationUrl, readCallback, unexpired } from './company-flow.js';
 
-/** Unlike the tab's other keys, this one belongs to no account. */
-const STORED_ATTEMPT = 'plainsong-company';
+/** All tabs share the attempts, because a provider may continue in a new one. Unlike other keys, this one belongs to no account. */
+const STORED_ATTEMPTS = 'plainsong-company';
 const WORKER_WAIT = 5000;
+
+/** @typedef {import('./company-flow.js').Attempt} Attempt */
+
+/** Replaces the stored attempts, and drops the expired ones. Returns whether the browser allows that. @param {(stored: Attempt[]) => Attempt[]} change */
+function updateAttempts(change) {
+  try {
+    const attempts = change(unexpired(JSON.parse(localStorage.getItem(STORED_ATTEMPTS) ?? '[]'), Date.now()));
+    if (attempts.length) localStorage.setItem(STORED_ATTEMPTS, JSON.stringify(attempts));
+    else localStorage.removeItem(STORED_ATTEMPTS);
+    return true;
+  } catch {
+    return false;
+  }
+}
 
 /** @param {Talk} talk */
 export const providerName = (talk) => talk.shell.provider || 'your company';
@@ -35,25 +49,21 @@ export async function goToProvider({ shell }, purpose, wantsAnother = false) {
   // With the other addresses and a copy of the page, the return also works if this host dies meanwhile.
   await Promise.race([startWorker().catch(() => {}), new Promise((resolve) => setTimeout(resolve, WORKER_WAIT))]);
   const random = () => shell.key() + shell.key() + shell.key();
-  const attempt = { purpose, state: random(), verifier: random(), uri, hash: location.hash };
-  try {
-    sessionStorage.setItem(STORED_ATTEMPT, JSON.stringify({ ...attempt, provider: shell.provider }));
-  } catch {
-    return 'Allow this site to store data, and try again.';
-  }
+  const attempt = { purpose, state: random(), verifier: random(), uri, hash: location.hash, provider: shell.provider, began: Date.now() };
+  if (!updateAttempts((stored) => [...stored, attempt])) return 'Allow this site to store data, and try again.';
   location.assign(authorizationUrl(fields[3], attempt, wantsAnother));
   return '';
 }
 
 /** Takes the provider's answer out of the address, once. Call this before anything else reads the address. @param {Talk} talk */
 export function takeCallback({ shell }) {
-  let attempt = null;
-  try {
-    attempt = JSON.parse(`${sessionStorage.getItem(STORED_ATTEMPT)}`);
-    sessionStorage.removeItem(STORED_ATTEMPT);
-  } catch {
-    // Then no sign-in has begun here.
-  }
+  const state = new URLSearchParams(location.search).get('state');
+  /** @type {Attempt | undefined} */
+  let attempt;
+  updateAttempts((stored) => {
+    attempt = stored.find((other) => other.state === state);
+    return stored.filter((other) => other !== attempt);
+  });
   const callback = readCallback(location.search, attempt);
   if (callback) history.replaceState(null, '', location.pathname + (attempt?.hash ?? ''));
   shell.provider = attempt?.provider;
