@@ -7,6 +7,7 @@ mod context;
 mod leader_sample;
 mod paging_probe;
 mod probes;
+mod sign_in_probe;
 mod swarm;
 pub(super) mod verdict;
 
@@ -101,11 +102,14 @@ fn run_attack(attack: &'static Attack, program: &Path, args: &Args) -> anyhow::R
     let acme = format!("acme: {{ accept_terms: true, account_key: {key:?}, directory: 'https://{push_service}/' }}");
     let token_file = keys.path().join("token");
     std::fs::write(&token_file, "t".repeat(30))?;
-    let login = format!(
-        "login: {{ name: X, issuer: 'https://{push_service}', client_id: x, client_secret_file: {token_file:?} }}"
-    );
+    let ca = keys.path().join("ca.pem");
+    let is_provider_up = attack.probe == Probe::SignIns;
+    let provider = if is_provider_up { sign_in_probe::start_provider(&ca)? } else { push_service };
+    let login =
+        format!("login: {{ name: X, issuer: 'https://{provider}', client_id: x, client_secret_file: {token_file:?} }}");
     let extra = [
         attack.login.then_some(login),
+        is_provider_up.then(|| format!("tls: {{ ca: {ca:?} }}")),
         attack.pushes.then_some(push),
         attack.acme.then_some(acme),
         (attack.probe == Probe::Pages).then(|| paging_probe::config(push_service, &token_file)),

@@ -31,7 +31,7 @@ pub struct Attack {
     pub pushes: bool,
     /// Whether the replicas have an `http_port`, and automatic certificates from an authority that is down.
     pub acme: bool,
-    /// Whether the cluster has a company login, whose provider is down.
+    /// Whether the cluster has a company login, whose provider is down unless the probe signs in.
     pub login: bool,
 }
 
@@ -139,6 +139,12 @@ pub const ATTACKS: &[Attack] = &[
     beside_alerts("downloads", web::downloads),
     beside_alerts("alerts", web::alerts),
     Attack { login: true, ..beside_alerts("company", people::company) },
+    Attack {
+        login: true,
+        probe: Probe::SignIns,
+        bounds: &[("sign_ins", AtLeast(0.9 * super::sign_in_probe::SIGN_INS as f64))],
+        ..plain("company-visitors", people::company_visitors)
+    },
     Attack { acme: true, ..plain("challenges", web::challenges) },
     Attack { acme: true, ..plain("slow-challenges", web::slow_challenges) },
     beside_pages("triggers", oncall::triggers),

@@ -1,6 +1,7 @@
 //! The thread of an attacker. It has the lowest priority, takes at most half a core, and its connections stay open until the
 //! measurement ends.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 use std::path::PathBuf;
@@ -48,6 +49,9 @@ pub struct AttackContext {
     pub at: Ports,
     operator: OperatorAccess,
     source: Ipv4Addr,
+    /// How many consecutive addresses from `source` on the connections use in turn.
+    pub addresses: u32,
+    dialed: Cell<u32>,
     /// Counts of what happened, by name.
     pub counts: BTreeMap<&'static str, u64>,
     /// Connections that stay open until the measurement ends.
@@ -78,6 +82,8 @@ impl AttackContext {
             at,
             operator,
             source,
+            addresses: 1,
+            dialed: Cell::new(0),
             counts,
             held,
             time,
@@ -142,7 +148,8 @@ impl AttackContext {
     /// Opens a non-blocking connection from the attacker's address, without waiting for it to be established. `receive_bytes` sets the size
     /// of its receive buffer.
     pub fn dial(&self, to: SocketAddr, receive_bytes: Option<usize>) -> anyhow::Result<TcpStream> {
-        let socket = proc::socket_at(self.source, receive_bytes)?;
+        let offset = self.dialed.replace((self.dialed.get() + 1) % self.addresses);
+        let socket = proc::socket_at(Ipv4Addr::from_bits(self.source.to_bits() + offset), receive_bytes)?;
         socket.set_nonblocking(true)?;
         // A connection that this side closes is reset: its port is free again at once.
         socket.set_linger(Some(Duration::ZERO))?;

@@ -9,8 +9,8 @@ use anyhow::Context;
 use drill::{Cluster, LineClient, Reply, Status};
 
 use super::context::{AttackContext, SOURCE};
-use super::paging_probe;
 use super::verdict::Figures;
+use super::{paging_probe, sign_in_probe};
 use crate::{http, proc};
 
 /// How many honest users log in during an attack, from their own address and from the attacker's.
@@ -53,6 +53,8 @@ pub enum Probe {
     AlertsAndLogins,
     /// How soon the incidents of an honest team are paged.
     Pages,
+    /// Whether honest people can sign in through a slow provider.
+    SignIns,
 }
 
 /// Creates the accounts for [`Probe::Logins`], one after the other: each password takes its time.
@@ -102,6 +104,7 @@ impl Probe {
                 [alerts(cluster, time), logins.join().expect("a login does not panic")].concat()
             }
             Self::Pages => paging_probe::measure(cluster, leader, time)?,
+            Self::SignIns => sign_in_probe::measure(cluster, leader, time),
             Self::Restart => {
                 let is_up = |status: &Status| status.replica(follower).is_some_and(|replica| replica.up);
                 // By then the attacker's connections wait at all ports.

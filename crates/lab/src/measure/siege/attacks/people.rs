@@ -99,6 +99,15 @@ pub fn company(context: &mut AttackContext) -> anyhow::Result<()> {
     attack_all_replicas(context, 200, |_, _| Next::Send(lines.clone()))
 }
 
+/// From ten addresses, sends codes that the provider refuses.
+pub fn company_visitors(context: &mut AttackContext) -> anyhow::Result<()> {
+    let uri = format!("http://{}/", context.at.web[0]);
+    let lines = pipelined(&format!("company|login|{uri}|verifier|code\ncompany|identify|{uri}|verifier|code"));
+    context.addresses = 10;
+    Swarm { at: vec![context.at.clients[0]], connections: 200, reads: true }
+        .attack(context, |_, _| Next::Send(lines.clone()))
+}
+
 /// Creates accounts with an invitation that has leaked. Each costs a password hash.
 pub fn invitations(context: &mut AttackContext) -> anyhow::Result<()> {
     create_login_accounts(context)?;
