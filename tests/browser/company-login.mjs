@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -59,48 +60,75 @@ for (const [name, start] of [
     const signInWith = (page) => button(page, `Sign in with ${name}`).click();
 
     const checked = await run('check-config', '--online');
-    for (const part of [`ok: the provider ${name} answers`, uris.join(' '), 'anyone can still sign up'])
-      assert.ok(checked.includes(part), checked);
+    // Gitea answers a wrong code as it does a wrong secret.
+    const verdict = name === 'Gitea' ? 'warning: the answer of Gitea (unauthorized_client)' : `ok: the provider ${name} answers`;
+    for (const part of [verdict, uris.join(' '), 'anyone can still sign up']) assert.ok(checked.includes(part), checked);
     const [ann, byPassword] = [await addMember('ann'), await addMember('bob')];
     await run('account', 'admin', 'ann');
     await ann.ok('set|#ops|rotation|bob');
+    const withTicket = await Client.connect(cluster.replicas[1].port);
+    t.after(() => withTicket.close());
+    for (const line of [`login|bob|${PASSWORD}`, 'ticket', 'device|label|Laptop']) await withTicket.ok(line);
     const calendar = `${uris[0]}users/bob/oncall.ics?key=${(await byPassword.ok('schedule|key')).at(-1)}`;
 
-    // An equal name at the provider opens no account.
+    // A colleague is signed in at the provider in bob's browser.
     const bob = await visit(uris[0]);
     await signInWith(bob);
-    await provider.signIn(bob, 'bob');
-    await bob.getByText('No account here is linked').waitFor();
+    await provider.signIn(bob, 'eve');
+    await bob.getByText(`No account here is linked to ${provider.nameOf('eve')};`).waitFor();
+    await button(bob, 'Use another account').waitFor();
     await shoot(bob, 'form');
     await sign(bob, 'Sign in', 'bob');
     await bob.locator('#me').click();
     await button(bob, `Link bob to ${name}`).click();
+    const named = (page, user) => page.locator('.company-account').getByText(provider.nameOf(user)).waitFor();
+    await named(bob, 'eve');
+    if (provider.ignoresPrompt) await bob.context().clearCookies();
+    await button(bob, 'Use another account').click();
+    await provider.signIn(bob, 'bob');
+    await named(bob, 'bob');
+    assert.match(await answerTo(`login|bob|${PASSWORD}`), /^ok\|login/);
+    await box(bob, 'Your password').fill('a wrong one');
+    await button(bob, 'Link account').click();
+    await bob.getByText('Your password is wrong.').waitFor();
     await box(bob, 'Your password').fill(PASSWORD);
     await shoot(bob, 'link');
     await button(bob, 'Link account').click();
     await bob.getByText(`You now sign in with ${name}.`).waitFor();
     assert.match(await answerTo(`login|bob|${PASSWORD}`), /^err\|WRONG_PASSWORD/);
     assert.match(await byPassword.ask('chats'), /^err\|NOT_LOGGED_IN/);
+    await withTicket.ok('chats');
+    assert.match(await withTicket.ask('contact|qr'), /^err\|FORBIDDEN\|.*ticket/);
     assert.equal((await fetch(calendar)).status, 200);
+    assert.ok((await run('account', 'list')).includes(`\t${provider.nameOf('bob')}\t${provider.issuer}\n`));
 
-    // The page's replica dies while an invited person is at the provider.
-    const zoe = await visit(`${uris[2]}#link=${(await ann.ok('admin|invite|1d|1|#ops')).at(-1)}`);
-    await box(zoe, 'Account name').fill('zoe');
-    await signInWith(zoe);
-    await zoe.waitForURL(`${provider.issuer}/**`);
+    // The page's replica dies while an invited person is at the provider, which continues in a new tab.
+    const first = await visit(`${uris[2]}#link=${(await ann.ok('admin|invite|1d|1|#ops')).at(-1)}`);
+    await box(first, 'Account name').fill('zoe');
+    await signInWith(first);
+    await first.waitForURL(`${provider.issuer}/**`);
+    const zoe = await first.context().newPage();
+    await zoe.goto(first.url());
+    await first.close();
     await cluster.kill(cluster.replicas[2]);
     await ann.ok('chats');
     await provider.signIn(zoe, 'zoe');
+    await named(zoe, 'zoe');
+    await shoot(zoe, 'invitation');
+    assert.deepEqual(await ann.ok('whois|zoe'), ['0']);
+    await button(zoe, 'Continue').click();
     await zoe.getByPlaceholder('Message #ops').waitFor();
     assert.equal(new URL(zoe.url()).search, '');
 
     // A second device gets a newer pass, so the first one must visit the provider again.
     const second = await visit(`${uris[1]}?code=forged&state=forged`);
-    await second.getByText('did not begin in this tab').waitFor();
+    await second.getByText('did not begin in this browser').waitFor();
     await signInWith(second);
     await provider.signIn(second, 'bob');
     await box(second, 'Open').waitFor();
     await bob.locator('#me').click();
+    await bob.locator('#companyname').getByText(provider.nameOf('bob')).waitFor();
+    await shoot(bob, 'settings');
     await button(bob, 'Show devices').click();
     await button(bob, 'Add a terminal or IRC client').click();
     await box(bob, 'Name of the device').fill('IRC');
@@ -127,7 +155,8 @@ for (const [name, start] of [
     await sign(admin, 'Sign in', 'ann');
     await button(admin, 'Admin').click();
     await admin.getByText('admin · still has a password').waitFor();
-    await admin.getByText(`signs in with ${name}`).nth(1).waitFor();
+    await admin.getByText(new RegExp(`signs in with ${name} as .?${provider.nameOf('zoe')}`)).waitFor();
+    await shoot(admin, 'people');
     await zoe.reload();
     await zoe.locator('#me').click();
     await button(zoe, 'Sign out everywhere').click();
@@ -141,10 +170,20 @@ for (const [name, start] of [
     await button(bob, 'Acknowledge').first().click();
     await until('it is acknowledged', async () => (await ann.lines('incidents')).join().includes('|acknowledged|'));
     assert.match(await answerTo(`login|bob|${ticket}`), /^ok\|login/);
+    // A replica remembers the provider's page for a few seconds.
+    for (const { port } of cluster.replicas) {
+      await until('the outage is noticed', async () => {
+        const socket = connect(port, '127.0.0.1');
+        socket.write(`company|start|${uris[0]}\nquit\n`);
+        return (await text(socket)).includes('retry|BUSY');
+      });
+    }
     await signInWith(zoe);
     await zoe.getByText('Your company’s login cannot be reached').waitFor();
 
-    const secrets = sent.filter((line) => /^company\|(login|link|redeem)|ticket-pass-/.test(line)).map((line) => line.split('|').at(-1));
+    const secrets = sent
+      .filter((line) => /^company\|(login|identify|link|redeem)|ticket-pass-/.test(line))
+      .map((line) => line.split('|').at(-1));
     assert.ok(secrets.length > 6 && !secrets.includes('forged'));
     const printed = [await run('log', '-i', '1'), await run('report'), ...cluster.replicas.map(({ log }) => log)];
     const files = readdirSync(cluster.folder, { recursive: true }).map((file) => join(cluster.folder, file));

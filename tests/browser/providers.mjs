@@ -1,4 +1,5 @@
-// Two real OpenID Connect providers on loopback. Each start resolves with its `issuer`, a registered client, and `signIn` and `stop`.
+// Two real OpenID Connect providers on loopback. Each start resolves with its `issuer`, a registered client, `signIn`, `nameOf` and
+// `stop`.
 
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -33,7 +34,10 @@ export async function startOidcProvider(folder, uris) {
   const port = await freePort();
   const issuer = `https://127.0.0.1:${port}`;
   const client = { client_id: 'chat', client_secret: 'a~secret:with+signs%20', redirect_uris: uris };
-  const provider = new Provider(issuer, { clients: [client], pkce: { required: () => true }, claims: { profile: ['name'] } });
+  // The ID token has no name, so that must be asked for.
+  const findAccount = (_, id) => ({ accountId: id, claims: () => ({ sub: id, preferred_username: `${id}@id.example` }) });
+  const claims = { profile: ['preferred_username'] };
+  const provider = new Provider(issuer, { clients: [client], pkce: { required: () => true }, claims, findAccount });
   // Its pages load a font from the internet.
   provider.use(async (context, next) => {
     await next();
@@ -48,10 +52,11 @@ export async function startOidcProvider(folder, uris) {
     await page.getByRole('button', { name: 'Sign-in' }).click();
     await page.getByRole('button', { name: 'Continue' }).click();
   }
-  return { issuer, ...client, signIn, stop: () => server.close().closeAllConnections() };
+  const nameOf = (name) => `${name}@id.example`;
+  return { issuer, ...client, signIn, nameOf, stop: () => server.close().closeAllConnections() };
 }
 
-/** Gitea has the users bob and zoe. */
+/** Gitea has the users bob, eve and zoe. */
 export async function startGitea(folder, uris) {
   const port = await freePort();
   const issuer = `https://127.0.0.1:${port}`;
@@ -70,7 +75,7 @@ ROOT_URL = ${issuer}/\nDISABLE_SSH = true\nOFFLINE_MODE = true\n[database]\nDB_T
   const options = { cwd: folder, env: { PATH: process.env.PATH, HOME: folder, USER: 'git' }, stdio: 'ignore', ...user };
   const command = (words) => [join(folder, 'gitea'), ['--config', join(folder, 'app.ini'), ...words.split(' ')], options];
   execFileSync(...command('migrate'));
-  for (const name of ['bob', 'zoe'])
+  for (const name of ['bob', 'eve', 'zoe'])
     execFileSync(
       ...command(`admin user create --username ${name} --email ${name}@git.example --password ${PASSWORD} --must-change-password=false`),
     );
@@ -95,5 +100,5 @@ ROOT_URL = ${issuer}/\nDISABLE_SSH = true\nOFFLINE_MODE = true\n[database]\nDB_T
     if (!consented.has(name)) await page.locator('#authorize-app').click();
     consented.add(name);
   }
-  return { issuer, ...client, signIn, stop };
+  return { issuer, ...client, signIn, nameOf: (name) => name, ignoresPrompt: true, stop };
 }
