@@ -1,4 +1,6 @@
 //! Who gets a pass through the company login, and what it allows. The first letter of a code stands for the person at the provider.
+//!
+//! Holds: The company login opens only an account that was linked to it.
 
 use chat::limits::PASS_MILLIS;
 use chat::{Command, Millis, NEWEST_FORMAT};
