@@ -142,11 +142,8 @@ for (const { device, room, names, options } of TEAMS) {
     assert.match(await readFile(await download.path(), 'utf8'), new RegExp(`^"${third}","${room}",.*,1\r$`, 'm'));
 
     await page.evaluate((hash) => (location.hash = hash), room);
-    await page
-      .locator('#log')
-      .getByRole('link', { name: /Disk 3 is full/ })
-      .last()
-      .waitFor();
+    await page.locator('#log .named-incident').getByText('Disk 3 is full').last().waitFor();
+    await page.locator('#log').getByRole('link', { name: 'See the incidents' }).last().waitFor();
     await look('notices');
     await type('/hours mon-fri 9-5');
     await page.getByText('Do you mean 9-17?').waitFor();

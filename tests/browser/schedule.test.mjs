@@ -41,7 +41,9 @@ test('only the ids of incidents become links, and a title stays text', () => {
 
 test('a handoff has one link', () => {
   const text = 'bob is now on call. Open incidents: 52 (triggered), 53 (acknowledged), and 7 more.';
-  const links = [...linkIncidents([text], '#ops', { 52: 'down' }), ...linkSchedule(text, '#ops')].filter((part) => part.link);
+  const links = [...linkIncidents([text], '#ops', { 52: 'down' }), ...linkSchedule(text, '#ops')].filter(
+    (part) => typeof part !== 'string' && part.link,
+  );
   assert.deepEqual(links, [{ tag: 'a', link: '#/oncall/incidents/ops', inside: ['See the incidents'] }]);
 });
 
