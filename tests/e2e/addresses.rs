@@ -122,6 +122,8 @@ fn no_replica_can_join_at_or_move_to_the_address_of_another() {
         refused(&cluster, free, EXIT_CONFIG, &words);
     }
 
+    // With the shorter log, replica 3 cannot become the leader.
+    cluster.connect(1, PATIENCE).expect("it greets").request_ok("create|ann").expect("two of three");
     // A member that moves there is told so, and is where it was for the others.
     cluster.kill(2).expect("it ran");
     let first = cluster.placings()[0];
