@@ -38,6 +38,15 @@ export async function startOidcProvider(folder, uris) {
   const findAccount = (_, id) => ({ accountId: id, claims: () => ({ sub: id, preferred_username: `${id}@id.example` }) });
   const claims = { profile: ['preferred_username'] };
   const provider = new Provider(issuer, { clients: [client], pkce: { required: () => true }, claims, findAccount });
+  // Some providers accept only one form of the secret. This one changes its mind after each request, so both are needed.
+  let lastForm = '';
+  provider.use(async (context, next) => {
+    if (context.path !== '/token') return next();
+    const form = context.get('authorization') ? 'basic' : 'post';
+    if (form === lastForm) return Object.assign(context, { status: 401, body: { error: 'invalid_client' } });
+    lastForm = form;
+    return next();
+  });
   // Its pages load a font from the internet.
   provider.use(async (context, next) => {
     await next();
