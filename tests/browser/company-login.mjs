@@ -175,7 +175,7 @@ for (const [name, start] of [
       await until('the outage is noticed', async () => {
         const socket = connect(port, '127.0.0.1');
         socket.write(`company|start|${uris[0]}\nquit\n`);
-        return (await text(socket)).includes('retry|BUSY');
+        return (await text(socket).catch(() => '')).includes('retry|BUSY');
       });
     }
     await signInWith(zoe);
