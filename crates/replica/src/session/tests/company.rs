@@ -5,6 +5,7 @@
 use chat::limits::PASS_MILLIS;
 use chat::{Command, Millis, NEWEST_FORMAT};
 
+use crate::session::messages::SessionUpdate;
 use crate::session::testkit::{World, config};
 use crate::session::{CompanyLogin, SessionConfig};
 
@@ -133,6 +134,23 @@ fn the_connection_that_ends_its_password_stays_logged_in() {
     team.ok("login|bob|pw\ncompany|link|GRANT|b\nticket");
     let pass = team.ok("company|login|GRANT|b");
     team.ok(&format!("login|bob|{pass}\ncompany|signout\nticket"));
+}
+
+#[test]
+fn a_connection_that_outlasts_its_password_has_only_the_rights_of_its_ticket() {
+    for (login, refusal) in [("login|bob|pw\nticket", "err|FORBIDDEN|"), ("login|bob|pw", "err|NOT_LOGGED_IN|")] {
+        for request in ["contact|qr", "delete"] {
+            let Team(mut world) = Team::new();
+            let n = world.connect(config());
+            world.say(n, login);
+            let bob = world.replica.account("bob").expect("it exists");
+            world.conns[n].updates(SessionUpdate::PasswordRetired(bob));
+            let answer = world.say(n, request);
+            let last = answer.lines().last().expect("an answer");
+            assert!(last.starts_with(refusal), "{request}: {answer}");
+            assert_eq!(last.contains("ticket"), login.ends_with("ticket"), "{request}: {answer}");
+        }
+    }
 }
 
 #[test]
