@@ -2,10 +2,9 @@
 
 use std::fs::File;
 use std::io::{BufRead as _, BufReader};
-use std::os::fd::AsFd as _;
 use std::process::{Command, Stdio};
 
-use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
+use drill::linux::enter_network;
 
 /// Runs `play` in a new network namespace, with all threads and processes that it starts.
 pub fn enclosed<T: Send>(play: impl FnOnce() -> T + Send) -> T {
@@ -22,7 +21,7 @@ pub fn enclosed<T: Send>(play: impl FnOnce() -> T + Send) -> T {
     let place = File::open(format!("/proc/{}/ns/net", holder.id())).expect("the process lives");
     // The thread stays there, so it ends with the test.
     let enter = || {
-        move_into_link_name_space(place.as_fd(), Some(LinkNameSpaceType::Network)).expect("root may enter");
+        enter_network(&place).expect("root may enter");
         play()
     };
     let result = std::thread::scope(|scope| scope.spawn(enter).join());

@@ -22,7 +22,9 @@ while read -r word pid; do
 done
 [ -z "$pids" ] || kill -9 $pids 2>/dev/null
 [ -n "$keep" ] && exit
-while read -r _ _ _ _ at _; do case $at in "$1"/*) umount -l "$at" ;; esac; done </proc/self/mountinfo
+if [ -e /proc/self/mountinfo ]; then
+  while read -r _ _ _ _ at _; do case $at in "$1"/*) umount -l "$at" ;; esac; done </proc/self/mountinfo
+fi
 rm -rf -- "$1"
 "#;
 

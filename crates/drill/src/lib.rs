@@ -16,6 +16,7 @@ mod cluster;
 pub mod enclosure;
 mod error;
 pub mod judge;
+pub mod linux;
 pub mod load;
 pub mod network;
 pub mod page_command;

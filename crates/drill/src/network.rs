@@ -7,15 +7,12 @@
 
 use std::fs::{self, File};
 use std::net::{Ipv4Addr, SocketAddr, TcpStream};
-use std::os::fd::AsFd;
 use std::process::Command;
 use std::thread;
 use std::time::Duration;
 
-use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
-
 use super::enclosure::succeed;
-use super::{DrillError, Host};
+use super::{DrillError, Host, linux};
 
 /// The first three bytes of all addresses. Replica `n` has `.n`, and the guest host the number after the last replica.
 const PREFIX: [u8; 3] = [10, 77, 0];
@@ -61,7 +58,7 @@ impl Network {
         let place = format!("{NAMESPACES}/{}", name(self.guest()));
         // A separate thread enters the namespace, and ends. A socket stays in the namespace in which it was created.
         let connect = move || {
-            move_into_link_name_space(File::open(place)?.as_fd(), Some(LinkNameSpaceType::Network))?;
+            linux::enter_network(&File::open(place)?)?;
             TcpStream::connect_timeout(&to, timeout)
         };
         let connecting = thread::spawn(connect).join().expect("nothing in it panics");

@@ -6,10 +6,8 @@
 
 use std::collections::VecDeque;
 use std::fs;
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
 use std::ops::Range;
-use std::os::linux::net::SocketAddrExt as _;
-use std::os::unix::net::{self as unix, UnixDatagram};
 use std::sync::{Mutex, PoisonError};
 
 use socket2::{Domain, Socket, Type};
@@ -36,8 +34,8 @@ pub fn free_ports(count: usize) -> Result<Vec<u16>, DrillError> {
 }
 
 struct PortPool {
-    /// The name of an abstract socket is a lock that ends with its process.
-    locks: VecDeque<UnixDatagram>,
+    /// A block's first UDP port is its lock, which leaves no file, and ends with its process.
+    locks: VecDeque<UdpSocket>,
     /// What remains of the newest block.
     unused: Range<u16>,
 }
@@ -64,13 +62,12 @@ impl PortPool {
 }
 
 /// Locks a random block that nobody else has.
-fn lock_block() -> Option<(UnixDatagram, Range<u16>)> {
+fn lock_block() -> Option<(UdpSocket, Range<u16>)> {
     let last_start = ephemeral_start().saturating_sub(PORTS_PER_BLOCK);
     let mut starts = Vec::from_iter((PORT_MIN..=last_start).step_by(PORTS_PER_BLOCK.into()));
     fastrand::shuffle(&mut starts);
     starts.into_iter().find_map(|start| {
-        let name = unix::SocketAddr::from_abstract_name(format!("plainsong-ports-{start}")).ok()?;
-        Some((UnixDatagram::bind_addr(&name).ok()?, start..start + PORTS_PER_BLOCK))
+        Some((UdpSocket::bind((Ipv4Addr::LOCALHOST, start)).ok()?, start + 1..start + PORTS_PER_BLOCK))
     })
 }
 
@@ -119,6 +116,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
     fn a_probe_that_is_still_open_leaves_its_port_free() {
         let port = free_ports(1).expect("a free port")[0];
         let _inherited = bind_probe(port).expect("it was free");

@@ -6,9 +6,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
-use socket2::{Domain, Protocol, Socket, Type};
+use socket2::Socket;
 
-use super::DrillError;
+use super::{DrillError, linux};
 
 /// The longest packet: the kernel may join several into one.
 const PACKET_BYTES_MAX: usize = 64 << 10;
@@ -41,9 +41,7 @@ impl Recorder {
     /// [`DrillError::Skip`] where the kernel does not allow it.
     pub fn start(ports: Vec<u16>) -> Result<Self, DrillError> {
         let skip = |error| DrillError::Skip(format!("cannot record packets ({error})"));
-        let every = u16::try_from(libc::ETH_P_ALL).expect("a protocol of Ethernet").to_be();
-        // Without the head of the frame: packets begin with that of IP.
-        let socket = Socket::new(Domain::PACKET, Type::DGRAM, Some(Protocol::from(i32::from(every)))).map_err(skip)?;
+        let socket = linux::open_packet_socket().map_err(skip)?;
         socket.set_read_timeout(Some(POLL_INTERVAL)).map_err(skip)?;
         socket.set_recv_buffer_size(BACKLOG_BYTES).map_err(skip)?;
         let ended = Arc::new(AtomicBool::new(false));

@@ -11,8 +11,8 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use super::DrillError;
 use super::enclosure::{fill_disk, mount_small_disk, need, succeed};
+use super::{DrillError, linux};
 
 const STORAGE_MEGABYTES: u64 = 400;
 const DISK_MEGABYTES: u64 = 600;
@@ -97,11 +97,8 @@ impl ThinDisk {
     }
 
     fn punch(&self, block: u64) -> Result<(), DrillError> {
-        use rustix::fs::{FallocateFlags, fallocate};
         let disk = File::options().write(true).open(&self.disk).map_err(DrillError::io("open the thin disk"))?;
-        let flags = FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE;
-        fallocate(disk, flags, block * BLOCK_BYTES, BLOCK_BYTES)
-            .map_err(|errno| DrillError::io("thin out the disk")(errno.into()))
+        linux::punch_hole(&disk, block * BLOCK_BYTES, BLOCK_BYTES).map_err(DrillError::io("thin out the disk"))
     }
 }
 

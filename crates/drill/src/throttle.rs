@@ -4,7 +4,6 @@
 //! cgroup v1 that is `blkio.throttle`, with v2 `io.max`.
 
 use std::fs;
-use std::os::linux::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use super::{Cluster, DrillError};
@@ -82,9 +81,9 @@ fn move_to(group: &Path, cluster: &Cluster, ids: &[u16]) -> Result<(), DrillErro
 
 /// Returns `MAJOR:MINOR` of the disk that holds `dir`: limits are set on whole disks, not on partitions.
 fn whole_disk(dir: &Path) -> Result<String, String> {
-    let device = fs::metadata(dir).map_err(|error| error.to_string())?.st_dev();
-    let major = libc::major(device);
-    let minor = libc::minor(device);
+    let device = rustix::fs::stat(dir).map_err(|error| error.to_string())?.st_dev;
+    let major = rustix::fs::major(device);
+    let minor = rustix::fs::minor(device);
     let block = fs::canonicalize(format!("/sys/dev/block/{major}:{minor}"))
         .map_err(|_| format!("{} is not on a block device ({major}:{minor})", dir.display()))?;
     let disk =

@@ -60,9 +60,16 @@ impl Cluster {
 
     /// Returns a replica's resident memory, in bytes.
     pub fn resident_bytes(&self, id: u16) -> Result<u64, DrillError> {
-        let file = format!("/proc/{}/status", self.pid(id)?.as_raw_nonzero());
-        let text = fs::read_to_string(&file).map_err(DrillError::io(file))?;
-        resident_bytes_in(&text).ok_or(DrillError::WrongState { id, state: "ended" })
+        let pid = self.pid(id)?.as_raw_nonzero().to_string();
+        let bytes = if cfg!(target_os = "linux") {
+            let file = format!("/proc/{pid}/status");
+            resident_bytes_in(&fs::read_to_string(&file).map_err(DrillError::io(file))?)
+        } else {
+            let listed = std::process::Command::new("ps").args(["-o", "rss=", "-p", &pid]).output();
+            let kib = String::from_utf8_lossy(&listed.map_err(DrillError::io("run ps"))?.stdout).trim().parse::<u64>();
+            kib.ok().map(|kib| kib * 1024)
+        };
+        bytes.ok_or(DrillError::WrongState { id, state: "ended" })
     }
 
     /// Returns the last lines that each replica has logged.

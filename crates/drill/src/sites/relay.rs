@@ -6,8 +6,6 @@
 use std::fs::File;
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::Ipv4Addr;
-use std::os::fd::AsRawFd;
-use std::os::unix::fs::OpenOptionsExt;
 use std::sync::{Arc, Mutex, Weak};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -16,6 +14,7 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::io::Errno;
 
 use super::wan::{SITES, Wan};
+use crate::linux::create_tun_device;
 use crate::network::address;
 
 /// The name of the TUN device through which packets between replicas are routed, so that the drill can delay or drop them.
@@ -30,7 +29,7 @@ const IDLE_WAIT: Duration = Duration::from_millis(100);
 /// Creates a TUN device, and starts a thread that reads packets from it, lets the network model `wan` delay or drop them, and writes them
 /// back. The thread ends when `wan` is dropped.
 pub fn start(wan: &Arc<Mutex<Wan>>) -> io::Result<()> {
-    let device = create_device()?;
+    let device = create_tun_device(DEVICE)?;
     let wan = Arc::downgrade(wan);
     thread::spawn(move || {
         if let Err(error) = relay(&device, &wan) {
@@ -38,21 +37,6 @@ pub fn start(wan: &Arc<Mutex<Wan>>) -> io::Result<()> {
         }
     });
     Ok(())
-}
-
-#[allow(unsafe_code, reason = "neither rustix nor socket2 wraps TUNSETIFF")]
-fn create_device() -> io::Result<File> {
-    let device = File::options().read(true).write(true).custom_flags(libc::O_NONBLOCK).open("/dev/net/tun")?;
-    // A `struct ifreq` begins with the name, which is followed by the flags.
-    let mut request = [0_u8; size_of::<libc::ifreq>()];
-    let flags = (libc::IFF_TUN | libc::IFF_NO_PI) as libc::c_short;
-    request[..DEVICE.len()].copy_from_slice(DEVICE.as_bytes());
-    request[libc::IFNAMSIZ..][..2].copy_from_slice(&flags.to_ne_bytes());
-    // SAFETY: the descriptor is open, and the kernel reads and writes one `struct ifreq`, which is the size of `request`.
-    if unsafe { libc::ioctl(device.as_raw_fd(), libc::TUNSETIFF, request.as_mut_ptr()) } < 0 {
-        return Err(io::Error::last_os_error());
-    }
-    Ok(device)
 }
 
 fn relay(device: &File, wan: &Weak<Mutex<Wan>>) -> io::Result<()> {
