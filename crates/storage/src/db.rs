@@ -321,12 +321,23 @@ fn prepare(conn: &Connection) -> Result<(), StorageError> {
     conn.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_QPSG, true)?;
     // A damaged page must give an error, not a wild read; damaged schema text must not run functions.
     conn.execute_batch("PRAGMA cell_size_check = ON; PRAGMA trusted_schema = OFF;")?;
+    // On macOS, fsync leaves the data in the drive's cache. Other systems ignore these settings.
+    conn.execute_batch("PRAGMA fullfsync = ON; PRAGMA checkpoint_fullfsync = ON;")?;
     Ok(())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn commits_and_checkpoints_flush_the_drive_on_macos() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let writer = open_writer(&folder.path().join("log.db"), Sync::Full, IDLE_CACHE_KIB).expect("it opens");
+        for setting in ["fullfsync", "checkpoint_fullfsync"] {
+            assert_eq!(writer.query_row(&format!("PRAGMA {setting}"), [], |row| row.get(0)), Ok(true), "{setting}");
+        }
+    }
 
     #[test]
     fn a_copy_ends_although_its_source_commits_after_every_step() {
