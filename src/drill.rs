@@ -69,7 +69,12 @@ pub fn run(args: &DrillArgs) -> Result<(), Failure> {
 fn attempt(drill: &Drill, args: &DrillArgs) -> Result<bool, DrillError> {
     if drill.needs != Needs::Nothing && !args.enclosed {
         let is_network = matches!(drill.needs, Needs::Network | Needs::NetworkIfPermitted | Needs::Sites(_));
-        match enclosure::enter(is_network) {
+        let refusal = if plainsong_platform::is_linux() {
+            enclosure::enter(is_network)
+        } else {
+            DrillError::Skip("needs Linux, for namespaces of its own".to_owned())
+        };
+        match refusal {
             DrillError::Skip(why) if drill.needs == Needs::NetworkIfPermitted => {
                 eprintln!("plainsong: cannot cut network links: {why}");
             }

@@ -13,7 +13,7 @@ use super::supervisor_state::ChildEvent;
 use plainsong_server::config::is_built_in;
 
 /// The default of `RUST_LOG` for replicas, because a person reads the terminal. If fewer clients fit than the config
-/// allows, that does not matter for a cluster on one machine.
+/// allows, that does not matter for a cluster on one machine. The supervisor warns of a limit that is low enough to matter.
 const QUIET_LOG: &str = "warn,plainsong_server::descriptors=error";
 
 /// Starts a replica as a child process that runs this program. `file` is the config file, and `variables` are added to its

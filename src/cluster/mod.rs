@@ -25,6 +25,7 @@ use std::{io, thread};
 use plainsong_command::{Exit, Failure, block_on};
 use plainsong_deploy::setup::Offer;
 use plainsong_server::config::{Config, ReplicaConfig};
+use plainsong_server::machine_check;
 use rustix::process::Signal;
 use tokio::signal::unix::{self, SignalKind, signal};
 use tokio::sync::{mpsc, watch as latest};
@@ -54,6 +55,7 @@ pub fn run(file: &Path, config: &Config) -> Result<(), Failure> {
 }
 
 async fn supervise(file: &Path, config: &Config, lines: &LinePrinter) -> Result<(), Failure> {
+    let shortfalls = machine_check::check(config)?;
     let mut stop = StopSignals::listen()?;
     let (events_in, mut events) = mpsc::channel(EVENTS_MAX);
     let (offers_in, mut offers) = mpsc::channel(1);
@@ -64,7 +66,7 @@ async fn supervise(file: &Path, config: &Config, lines: &LinePrinter) -> Result<
 
     let mut state = SupervisorState::new(config);
     lines.print_line(&state.opening());
-    if let Some(text) = config.signup_warning() {
+    for text in config.signup_warning().into_iter().chain(shortfalls) {
         lines.print_line(&text);
     }
     for replica in &config.replicas {

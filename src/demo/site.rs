@@ -9,8 +9,8 @@ use std::path::{self, Path, PathBuf};
 
 use drill::{Cleanup, free_ports};
 use plainsong_command::{Exit, Failure};
+use plainsong_platform::disk::create_named_pipe;
 use plainsong_server::config::{Config, program_problem};
-use rustix::fs::{CWD, Mode, mkfifoat};
 use tokio::io::{AsyncBufReadExt as _, BufReader, Split};
 use tokio::net::unix::pipe;
 
@@ -36,6 +36,7 @@ pub(super) struct Site {
     pub config: Config,
     pub config_file: PathBuf,
     pages: Split<BufReader<pipe::Receiver>>,
+    _sender: pipe::Sender,
 }
 
 impl Site {
@@ -58,8 +59,9 @@ impl Site {
         let config_file = folder.join("config.yaml");
         let ports = free_ports(3 * REPLICAS.len()).map_err(|error| Failure::of(Exit::Unavailable, &error))?;
         fs::write(&config_file, config_text(&ports))?;
-        let pages = BufReader::new(create_pipe(&folder.join("pages"))?).split(0);
-        Ok((Self { config: Config::load(&config_file)?, config_file, pages }, cleanup))
+        let (receiver, _sender) = create_pipe(&folder.join("pages"))?;
+        let pages = BufReader::new(receiver).split(0);
+        Ok((Self { config: Config::load(&config_file)?, config_file, pages, _sender }, cleanup))
     }
 
     /// Returns the addresses at which clients reach the replicas.
@@ -80,10 +82,10 @@ impl Site {
     }
 }
 
-fn create_pipe(path: &Path) -> io::Result<pipe::Receiver> {
-    mkfifoat(CWD, path, Mode::RUSR | Mode::WUSR)?;
-    // As long as this process could also write, the pipe does not end with each command.
-    pipe::OpenOptions::new().read_write(true).open_receiver(path)
+/// Returns both ends of a new named pipe. As long as this process could also write, the pipe does not end with each command.
+fn create_pipe(path: &Path) -> io::Result<(pipe::Receiver, pipe::Sender)> {
+    create_named_pipe(path)?;
+    Ok((pipe::OpenOptions::new().open_receiver(path)?, pipe::OpenOptions::new().open_sender(path)?))
 }
 
 fn parse_page(record: &str) -> Option<Page> {

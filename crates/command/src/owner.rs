@@ -1,20 +1,16 @@
 //! Lets root act as the user that runs the replicas and owns their data directories. The service cannot open a file that root creates
 //! there, and may be unable to read a file that root can.
 //!
-//! These system calls change the user of the calling thread, and of the threads that it starts later. A command has no other threads when
-//! it calls them.
+//! A change of user affects the calling thread, and the threads that it starts later. A command has no other threads at that time.
 
 use std::fs::{self, File, Metadata};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{self, Path};
 use std::{io, thread};
 
+use plainsong_platform::users::{Keep, switch_to};
 use plainsong_server::config::Config;
 use rustix::process::{Gid, Uid, geteuid};
-use rustix::thread::{
-    CapabilitySet, CapabilitySets, capabilities, set_capabilities, set_keep_capabilities, set_thread_groups,
-    set_thread_res_gid, set_thread_res_uid,
-};
 
 use crate::{Exit, Failure};
 
@@ -30,12 +26,8 @@ impl FolderOwner {
         (geteuid().is_root() && found.uid() != 0).then(|| Self(Uid::from_raw(found.uid()), group(&found)))
     }
 
-    /// Switches to this user and the given groups, giving up root for good.
-    fn drop_privileges(self, groups: &[Gid]) -> rustix::io::Result<()> {
-        let Self(user, group) = self;
-        set_thread_groups(groups)?;
-        set_thread_res_gid(group, group, group)?;
-        set_thread_res_uid(user, user, user)
+    fn switch(self, keep: Keep<'_>) -> io::Result<()> {
+        switch_to(self.0, self.1, keep)
     }
 
     /// Returns the user's name and supplementary groups, if `/etc/passwd` lists the user.
@@ -52,7 +44,7 @@ fn group(of: &Metadata) -> Gid {
     Gid::from_raw(of.gid())
 }
 
-fn unchanged(folder: &Path, error: rustix::io::Errno) -> Failure {
+fn unchanged(folder: &Path, error: &io::Error) -> Failure {
     let folder = folder.display();
     Failure::new(Exit::NoInput, format!("cannot act as the owner of {folder} ({error}): run this as that user"))
 }
@@ -60,14 +52,8 @@ fn unchanged(folder: &Path, error: rustix::io::Errno) -> Failure {
 /// Makes the files that root creates from now on belong to the owner of `folder`. Root keeps its capabilities, so it
 /// can still read its own backup.
 pub fn write_as_owner(folder: &Path) -> Result<(), Failure> {
-    let Some(FolderOwner(user, group)) = FolderOwner::of(folder) else { return Ok(()) };
-    let change = || {
-        let rights = capabilities(None)?;
-        set_thread_res_gid(None, group, None)?;
-        set_thread_res_uid(None, user, None)?;
-        set_capabilities(None, rights)
-    };
-    change().map_err(|error| unchanged(folder, error))
+    let Some(owner) = FolderOwner::of(folder) else { return Ok(()) };
+    owner.switch(Keep::Everything).map_err(|error| unchanged(folder, &error))
 }
 
 /// Switches from root to the owner of the replica's folder. In a container, a new volume belongs to a user, and an old one to root. The
@@ -76,13 +62,7 @@ pub fn run_as_owner(file: &Path, config: &Config, id: u16) -> Result<(), Failure
     let folder = config.replica_dir(id);
     let Some(owner) = FolderOwner::of(&folder) else { return Ok(()) };
     let groups: Vec<Gid> = fs::metadata(file).iter().map(group).filter(|group| !group.is_root()).collect();
-    let change = || {
-        let kept = capabilities(None)?.permitted & CapabilitySet::NET_BIND_SERVICE;
-        set_keep_capabilities(true)?;
-        owner.drop_privileges(&groups)?;
-        set_capabilities(None, CapabilitySets { effective: kept, permitted: kept, inheritable: CapabilitySet::empty() })
-    };
-    change().map_err(|error| unchanged(&folder, error))
+    owner.switch(Keep::LowPorts(&groups)).map_err(|error| unchanged(&folder, &error))
 }
 
 /// Runs `attempt` as the owner of `folder`, if this process is root and can become that user.
@@ -90,7 +70,7 @@ pub fn as_owner<T: Send>(folder: &Path, attempt: impl FnOnce() -> T + Send) -> T
     let owner = FolderOwner::of(folder);
     let run = || {
         if let Some(owner) = owner {
-            let _ = owner.drop_privileges(&owner.account().map(|(_, groups)| groups).unwrap_or_default());
+            let _ = owner.switch(Keep::Groups(&owner.account().map(|(_, groups)| groups).unwrap_or_default()));
         }
         attempt()
     };
@@ -103,7 +83,7 @@ pub fn check_readable(data_dir: &Path, files: &[&Path]) -> Result<(), Failure> {
     let Some((name, groups)) = owner.account() else { return Ok(()) };
     let is_closed =
         |file: &&&Path| File::open(file).is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied);
-    let look = || owner.drop_privileges(&groups).ok().and_then(|()| files.iter().find(is_closed));
+    let look = || owner.switch(Keep::Groups(&groups)).ok().and_then(|()| files.iter().find(is_closed));
     let Some(file) = thread::scope(|scope| scope.spawn(look).join().expect("a panic aborts")) else { return Ok(()) };
     let file = file.display();
     let group = owner.1.as_raw();

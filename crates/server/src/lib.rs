@@ -10,7 +10,7 @@ pub mod config;
 pub mod descriptors;
 pub mod http;
 pub mod logging;
-pub mod memory;
+pub mod machine_check;
 pub mod mounts;
 pub mod outbound;
 pub mod panics;
@@ -19,6 +19,11 @@ pub mod text;
 #[cfg(test)]
 #[path = "../../../tests/tier/mod.rs"]
 mod tier;
+
+pub use plainsong_platform::memory;
+
+#[global_allocator]
+static ALLOCATOR: memory::Allocator = memory::Allocator;
 
 // What commands share with a replica.
 pub use actors::clients::irc::IrcListener;

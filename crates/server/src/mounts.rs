@@ -4,6 +4,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, io};
 
+use plainsong_platform::disk::{Mount, mounts};
+
 use crate::config::is_in_image;
 
 /// The folder that the manual mounts for backups.
@@ -12,17 +14,13 @@ const BACKUPS: &str = "/backups";
 /// Returns the mount point that keeps `path` when this container is replaced, if there is one.
 #[must_use]
 pub fn lasting_mount(path: &Path) -> Option<PathBuf> {
-    find_mount(&fs::read_to_string("/proc/self/mounts").ok()?, &path.canonicalize().ok()?)
+    find_mount(&mounts(), &path.canonicalize().ok()?)
 }
 
-fn find_mount(mounts: &str, path: &Path) -> Option<PathBuf> {
-    let mounts = mounts.lines().filter_map(|line| {
-        let mut fields = line.split(' ');
-        Some((PathBuf::from(fields.nth(1)?.replace("\\040", " ")), fields.next()?))
-    });
-    let (point, kind) =
-        mounts.filter(|(point, _)| path.starts_with(point)).max_by_key(|(point, _)| point.as_os_str().len())?;
-    (point != Path::new("/") && kind != "tmpfs").then_some(point)
+fn find_mount(mounts: &[Mount], path: &Path) -> Option<PathBuf> {
+    let above = mounts.iter().filter(|mount| path.starts_with(&mount.point));
+    let Mount { point, kind } = above.max_by_key(|mount| mount.point.as_os_str().len())?;
+    (point != Path::new("/") && kind != "tmpfs").then(|| point.clone())
 }
 
 /// Returns the age of the newest backup of a data directory. In the image, one that is gone does not count. On a host, a script may have
@@ -41,8 +39,9 @@ mod tests {
 
     #[test]
     fn only_a_mounted_disk_lasts() {
-        let mounts = "overlay / overlay rw 0 0\n/dev/a /my\\040backups ext4 rw 0 0\nshm /dev/shm tmpfs rw 0 0\n";
-        let found = ["/my backups/1", "/my backups2", "/dev/shm/1"].map(|path| find_mount(mounts, Path::new(path)));
+        let mounts = [("/", "overlay"), ("/my backups", "ext4"), ("/dev/shm", "tmpfs")];
+        let mounts = mounts.map(|(point, kind)| Mount { point: point.into(), kind: kind.to_owned() });
+        let found = ["/my backups/1", "/my backups2", "/dev/shm/1"].map(|path| find_mount(&mounts, Path::new(path)));
         assert_eq!(found, [Some("/my backups".into()), None, None]);
     }
 }

@@ -35,7 +35,7 @@ use plainsong_replica::replica::cluster::liveness::Liveness;
 use plainsong_replica::replica::cluster::releases::RELEASE;
 use plainsong_replica::replica::delivery::receipts::RECEIPTS_BYTES_MAX;
 use plainsong_replica::replica::events::StopReason;
-use plainsong_replica::session::HostSetup;
+use plainsong_replica::session::{HostSetup, Supervisor};
 use plainsong_replica::wire;
 use plainsong_replica::wire::operator::Addresses;
 use plainsong_storage::{BaseState, LogStore, Opened, Reserve, StateStore, StorageError};
@@ -67,7 +67,7 @@ use crate::actors::threads::watchdog::Watchdog;
 use crate::actors::threads::{compaction, store, transfer};
 use crate::actors::web::relay::Relay;
 use crate::config::{self, Config, ConfigError, CopiedFiles, ReplicaConfig, Replication};
-use crate::{acme, memory, panics};
+use crate::{acme, machine_check, memory, panics};
 use data_dir::{open, set_aside, set_aside_state};
 pub use error::ServerError;
 use host_files::HostFiles;
@@ -100,6 +100,9 @@ pub fn run(
     host_setup: HostSetup,
 ) -> Result<(), ServerError> {
     signals::outlive_log_rotation()?;
+    let shortfalls = machine_check::check(config)?;
+    // A supervisor warns once for all of its replicas.
+    let is_supervised = matches!(host_setup.supervisor, Supervisor::Cluster | Supervisor::Demo);
     let file = ConfigFile::new(file, config, host_setup);
     let Some(replica) = config.replica(id) else {
         return Err(ServerError::NoSuchReplica {
@@ -131,6 +134,9 @@ pub fn run(
     let is_hosted_unoptimised = cfg!(debug_assertions) && replica.exposed().is_some();
     let mut warnings =
         Vec::from_iter(warning.as_deref().into_iter().chain(is_hosted_unoptimised.then_some(NOT_OPTIMISED)));
+    if !is_supervised {
+        warnings.extend(shortfalls.iter().map(String::as_str));
+    }
     let mut rebuilds = 0;
     let mut failed_turns = None;
     let mut is_disk_full = false;

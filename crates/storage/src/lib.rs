@@ -43,7 +43,6 @@ mod number;
 mod replay;
 mod reserve;
 mod scratch;
-mod sigbus;
 mod snapshot;
 mod space;
 mod state;

@@ -18,7 +18,8 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use rustix::fs::{FallocateFlags, FsWord, fallocate, fstatfs, statvfs, syncfs};
+use plainsong_platform::disk::{delete_on_sigbus, reclaim_freed_space};
+use rustix::fs::{FallocateFlags, fallocate, statvfs};
 use rustix::io::Errno;
 use rustix::process::geteuid;
 
@@ -37,8 +38,6 @@ const BYTES_MIN: u64 = 1 << 20;
 const DISK_SHARE_DIVISOR: u64 = 8;
 /// A disk with fewer free bytes counts as full, even if no write has failed yet.
 const FREE_MIN: u64 = 256 << 10;
-/// The file system type that `statfs` reports for btrfs.
-const BTRFS_SUPER_MAGIC: FsWord = 0x9123_683e;
 /// The unit of `MetadataExt::blocks`.
 const BLOCK_BYTES: u64 = 512;
 
@@ -109,9 +108,9 @@ impl Reserve {
         fs::rename(self.dir.join(PART), self.dir.join(FILE))
     }
 
-    /// Installs a SIGBUS handler that releases the reserve when a write to mapped memory finds no disk space: see [`super::sigbus`].
+    /// Installs a SIGBUS handler that releases the reserve when a write to mapped memory finds no disk space.
     pub fn release_on_sigbus(&self) {
-        super::sigbus::install_sigbus_handler(&self.dir.join(FILE));
+        delete_on_sigbus(&self.dir.join(FILE));
     }
 
     /// Releases the reserved space, so that the work in progress can finish.
@@ -120,10 +119,7 @@ impl Reserve {
         super::dir::remove(&path)?;
         // Many file systems use freed blocks again only after this; those that copy on write, after more.
         sync_dir(&self.dir)?;
-        let is_btrfs = |dir: &File| fstatfs(dir).is_ok_and(|disk| disk.f_type == BTRFS_SUPER_MAGIC);
-        File::open(&self.dir)
-            .and_then(|dir| if is_btrfs(&dir) { Ok(syncfs(&dir)?) } else { Ok(()) })
-            .map_err(StorageError::io("sync", &self.dir))?;
+        File::open(&self.dir).and_then(|dir| reclaim_freed_space(&dir)).map_err(StorageError::io("sync", &self.dir))?;
         let wanted = self.wanted.load(Ordering::Relaxed).max(BYTES_MIN);
         self.wanted.store(wanted, Ordering::Relaxed);
         // The file's length records the wanted size. Without it, a restart would settle for whatever space is free.

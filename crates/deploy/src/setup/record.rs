@@ -48,8 +48,7 @@ fn path_of(file: &Path) -> PathBuf {
 
 /// Names this machine and the config `file`.
 pub(super) fn place_of(file: &Path) -> String {
-    let machine = fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
-    format!("{}:{}", machine.trim(), path::absolute(file).unwrap_or_default().display())
+    format!("{}:{}", plainsong_platform::host_name(), path::absolute(file).unwrap_or_default().display())
 }
 
 /// Returns the machine and the path from which the installed config `file` was last applied, unless that was this file itself.

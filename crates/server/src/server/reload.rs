@@ -8,20 +8,17 @@ use std::num::NonZeroU32;
 use std::path::Path;
 use std::sync::Arc;
 
-use plainsong_replica::replica::cluster::handshakes::HANDSHAKES_MAX;
 use plainsong_replica::replica::cluster::health::CONFIG_DETAIL;
 use plainsong_replica::replica::events::Event;
 use plainsong_replica::session::{HostSetup, SessionConfig};
 use tokio::sync::watch;
 
-use crate::actors::clients::client_listener::{ConnectionSettings, REFUSED_CONNECTIONS_MAX};
+use crate::actors::clients::client_listener::ConnectionSettings;
 use crate::actors::clients::connection_limits::ConnectionLimit;
-use crate::actors::links::peer_listener::ADMINS_MAX;
 use crate::config::{Config, Limits};
 use crate::descriptors;
 
 fn connection_settings(session: SessionConfig, limits: &Limits, config: &Config) -> ConnectionSettings {
-    let transient = transient_connections_max(config);
     ConnectionSettings {
         session: Arc::new(SessionConfig {
             line_bytes: limits.line_bytes as usize,
@@ -31,20 +28,10 @@ fn connection_settings(session: SessionConfig, limits: &Limits, config: &Config)
             ..session
         }),
         connection_limit: ConnectionLimit {
-            all: descriptors::make_room(limits.connections, config.replicas.len(), transient) as usize,
+            all: descriptors::make_room(limits.connections, config) as usize,
             per_address: NonZeroU32::new(limits.connections_per_address),
         },
     }
-}
-
-/// Returns the maximum number of connections that are neither clients nor links: handshakes, admin requests, and the refused connections
-/// of each client port. One more of each kind is accepted before it is counted.
-fn transient_connections_max(config: &Config) -> usize {
-    let has_irc = config.replicas.iter().any(|replica| replica.irc_port.is_some());
-    let has_http = config.replicas.iter().any(|replica| replica.http_port.is_some());
-    // `port`, `tls_port` and `web_port` always count.
-    let client_ports = 3 + usize::from(has_irc) + usize::from(has_http);
-    HANDSHAKES_MAX + ADMINS_MAX + client_ports * REFUSED_CONNECTIONS_MAX + 2
 }
 
 /// The config file that a replica was started with, and the limits that were last loaded from it.
@@ -193,15 +180,6 @@ fn needs_restart(running: &Config, read: &Config) -> Vec<&'static str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn descriptors_are_reserved_for_the_refused_connections_of_the_irc_port() {
-        let reserved = |ports: &str| {
-            let text = format!("replicas: [{{id: 1, host: localhost, port: 1, internal_port: 2, {ports}}}]");
-            transient_connections_max(&Config::parse(text.as_bytes()).expect("the config is valid"))
-        };
-        assert_eq!(reserved("web_port: 3, irc_port: 4"), reserved("web_port: 3") + REFUSED_CONNECTIONS_MAX);
-    }
 
     #[test]
     fn settings_that_need_a_restart_are_named() {

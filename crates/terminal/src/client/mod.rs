@@ -127,8 +127,7 @@ pub fn run(args: &ClientArgs, file: &Path) -> Result<(), Failure> {
 
 /// Returns the label under which this terminal appears among the account's devices.
 fn device_label() -> String {
-    let host = std::fs::read_to_string("/proc/sys/kernel/hostname");
-    host.map_or_else(|_| "Terminal".to_owned(), |host| format!("Terminal on {host}"))
+    format!("Terminal on {}", plainsong_platform::host_name())
 }
 
 async fn run_session(servers: Servers, login: Option<Login>, is_raw: bool) -> Result<(), Failure> {

@@ -6,12 +6,14 @@
 use std::cell::Cell;
 use std::io;
 use std::net::IpAddr;
+use std::os::fd::AsFd;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 use chat::{ByeCode, ServerLine};
+use plainsong_platform::tcp;
 use plainsong_replica::session::SessionConfig;
 use plainsong_replica::session::messages::SessionId;
 use socket2::{SockRef, TcpKeepalive};
@@ -263,11 +265,11 @@ fn refuse(stream: TcpStream, port: &PortProtocol, why: ConnectionRefusal, slots:
     }
 }
 
-pub(super) fn prepare(stream: &TcpStream) -> io::Result<()> {
+pub(crate) fn prepare(stream: &impl AsFd) -> io::Result<()> {
     let socket = SockRef::from(stream);
     let keepalive =
         TcpKeepalive::new().with_time(KEEPALIVE_IDLE).with_interval(KEEPALIVE_INTERVAL).with_retries(KEEPALIVE_PROBES);
     socket.set_tcp_nodelay(true)?;
-    socket.set_tcp_notsent_lowat(NOT_SENT_BYTES)?;
+    tcp::limit_unsent(stream, NOT_SENT_BYTES)?;
     socket.set_tcp_keepalive(&keepalive)
 }

@@ -244,7 +244,7 @@ impl Identity {
 pub(super) fn tune(stream: &TcpStream) -> io::Result<()> {
     stream.set_nodelay(true)?;
     let socket = socket2::SockRef::from(stream);
-    socket.set_tcp_user_timeout(Some(USER_TIMEOUT))?;
+    plainsong_platform::tcp::give_up_after(stream, Some(USER_TIMEOUT))?;
     let keepalive = socket2::TcpKeepalive::new().with_time(USER_TIMEOUT).with_interval(Duration::from_secs(1));
     socket.set_tcp_keepalive(&keepalive)
 }

@@ -9,7 +9,7 @@ use plainsong_replica::replica::fair_use::fair_queue::{FairQueue, micros};
 use plainsong_replica::replica::fair_use::user::User;
 use tokio::sync::oneshot;
 
-use super::worker::Worker;
+use super::worker::{Worker, lower_priority};
 use crate::actors::stopwatch::cpu_time;
 
 /// The thread's niceness. Its priority is below serving clients and searching, but above password hashing, for which an alert must not
@@ -48,8 +48,7 @@ impl BodyThread {
 }
 
 fn run(queue: &Receiver<(User, BodyJob)>) {
-    // On Linux, this is the priority of the calling thread. Without it, the thread only gets more time.
-    let _ = rustix::process::setpriority_process(None, NICENESS);
+    lower_priority(NICENESS, "long HTTP bodies");
     let mut jobs = FairQueue::default();
     while let Ok((user, job)) = queue.recv() {
         jobs.push(user, 1, job);

@@ -5,7 +5,6 @@ pub mod bodies;
 mod buffers;
 pub mod checkpoint;
 pub mod compaction;
-pub(super) mod disk_reads;
 pub mod disk_space;
 pub mod files;
 pub mod hasher;

@@ -7,11 +7,11 @@ use std::sync::mpsc::{Receiver, Sender};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use chat::Query;
+use plainsong_platform::threads::DiskReads;
 use plainsong_replica::replica::events::Event;
 use plainsong_storage::Prefetcher;
 
-use super::disk_reads::DiskReads;
-use super::worker::Worker;
+use super::worker::{Worker, lower_priority};
 use crate::actors::envelope::ActorSender;
 
 /// The threads' niceness. If the pages are already in memory, the threads only compute, and clients should come first.
@@ -53,7 +53,7 @@ impl PrefetchPool {
         let to = self.to.clone();
         let mut prefetcher = self.prefetcher.for_another_thread();
         let worker = Worker::start(&format!("prefetch-{}", self.started), move |queue: Receiver<PrefetchJob>| {
-            let _ = rustix::process::setpriority_process(None, NICENESS);
+            lower_priority(NICENESS, "reading ahead");
             let mut disk_reads = DiskReads::default();
             for PrefetchJob { number, query, thread } in queue {
                 if let Err(error) = prefetcher.prefetch(&query) {

@@ -234,7 +234,7 @@ mod tests {
     }
 
     #[tokio::test]
-    #[ignore = "slow"]
+    #[ignore = "needs Linux"]
     async fn a_program_that_hangs_is_killed_with_its_children() {
         let folder = tempfile::tempdir().expect("a folder");
         let pid = folder.path().join("pid");

@@ -34,9 +34,9 @@ pub fn next_job<Job>(queue: &Receiver<Job>, deadline: Option<Instant>) -> Result
     }
 }
 
-/// Adds to the niceness of the calling thread: on Linux, each thread has its own. `work` names what it does, for a warning.
+/// Adds to the niceness of the calling thread. `work` names what it does, for a warning.
 pub fn lower_priority(niceness: i32, work: &str) {
-    if let Err(error) = rustix::process::nice(niceness) {
+    if let Err(error) = plainsong_platform::threads::lower_priority(niceness) {
         log::warn!("a thread cannot get a low priority, so {work} will delay clients: {error}");
     }
 }

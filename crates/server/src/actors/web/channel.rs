@@ -9,14 +9,13 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
+use plainsong_platform::tcp;
 use plainsong_replica::replica::fair_use::user::User;
-use socket2::SockRef;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tokio_rustls::server::TlsStream;
 use tokio_util::either::Either;
 
-use crate::actors::clients::kernel;
 use crate::actors::session::turns::{self, SchedulerEntry};
 
 /// The minimum time that is charged for a byte of input. It is charged on reading, so that the loops above the socket have to yield.
@@ -56,15 +55,15 @@ impl Socket {
     /// Returns how many bytes the peer's kernel has acknowledged.
     ///
     /// # Errors
-    /// As [`kernel::Kernel::unacknowledged`].
+    /// As [`tcp::unacknowledged`].
     pub fn acknowledged(&self) -> io::Result<u64> {
-        Ok(self.taken.saturating_sub(kernel::unacknowledged(&self.stream)?))
+        Ok(self.taken.saturating_sub(tcp::unacknowledged(&self.stream)?))
     }
 
-    /// Sets how long the peer may accept no data before it is disconnected (`TCP_USER_TIMEOUT`). HTTP uses a limit. Sessions use `None`,
+    /// Sets how long the peer may accept no data before it is disconnected. HTTP uses a limit. Sessions use `None`,
     /// because their clients may read slowly.
     pub fn cut_slow_readers(&self, after: Option<Duration>) -> io::Result<()> {
-        SockRef::from(&self.stream).set_tcp_user_timeout(after)
+        tcp::give_up_after(&self.stream, after)
     }
 }
 

@@ -47,6 +47,7 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
+use plainsong_platform::tcp;
 use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::time::timeout;
@@ -61,7 +62,6 @@ use super::messages::ConditionRequest;
 use super::session::{Peer, Session, turns};
 use crate::actors::clients::client_listener::{REFUSED_LINGER, SessionFactory};
 use crate::actors::clients::connection_limits::ConnectionRefusal;
-use crate::actors::clients::kernel;
 use crate::actors::clients::refusal::refuse_connection;
 use crate::actors::stopwatch::slow_laps;
 use crate::actors::threads::files::FileThreads;
@@ -219,7 +219,7 @@ pub async fn serve(
 ) {
     let Ok(here) = stream.local_addr().map(|here| here.ip()) else { return };
     let descriptor = stream.as_raw_fd();
-    let waited = kernel::input(descriptor).unwrap_or_default().age;
+    let waited = tcp::input(descriptor).unwrap_or_default().age;
     let prelude = Cell::new(Prelude::Accepted { at: Instant::now(), waited });
     let accepted = match &listener.certificates {
         Some(certificates) => certificates.accept(stream).await,

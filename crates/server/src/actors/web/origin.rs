@@ -5,8 +5,8 @@ use std::os::fd::RawFd;
 use std::time::{Instant, SystemTime};
 
 use chat::{Arrival, Millis};
+use plainsong_platform::tcp;
 
-use crate::actors::clients::kernel;
 use crate::http::posts::arrival::{ArrivalClock, Prelude, Received};
 
 /// The client and the connection of one request. It must not outlive that connection.
@@ -20,13 +20,13 @@ pub(super) struct RequestOrigin {
 impl RequestOrigin {
     /// Dates a request whose head has just been read.
     pub fn new(client: IpAddr, socket: RawFd, prelude: Prelude, clock: &mut ArrivalClock) -> Self {
-        let age = kernel::input(socket).unwrap_or_default().age;
+        let age = tcp::input(socket).unwrap_or_default().age;
         Self { client, socket, received: clock.receive(prelude, age, Instant::now()) }
     }
 
     /// Describes the arrival of a request that is about to be submitted.
     pub fn stamp(self, clock_off: i64) -> Arrival {
-        let is_closed = kernel::input(self.socket).unwrap_or_default().is_closed;
+        let is_closed = tcp::input(self.socket).unwrap_or_default().is_closed;
         self.received.stamp(is_closed, Instant::now(), Millis::from_system_time(SystemTime::now()), clock_off)
     }
 }

@@ -8,6 +8,7 @@ use std::thread::JoinHandle;
 use std::time::Instant;
 
 use plainsong_consensus::{Boot, Entry, Member};
+use plainsong_platform::threads::DiskReads;
 use plainsong_replica::replica::events::{Event, StateEvent, StateJob};
 use plainsong_replica::replica::state_writer::StateWriter;
 use plainsong_storage::StateStore;
@@ -16,7 +17,6 @@ use super::applier::{Applier, SqliteBackend};
 use super::{GROUP_MAX, REST_AFTER, inline};
 use crate::actors::envelope::ActorSender;
 use crate::actors::threads::checkpoint::CheckpointThread;
-use crate::actors::threads::disk_reads::DiskReads;
 use crate::actors::threads::disk_space::DiskSpace;
 use crate::actors::threads::matcher::Matcher;
 use crate::actors::threads::worker::{Worker, next_job};

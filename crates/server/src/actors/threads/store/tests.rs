@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use actix::Arbiter;
 use plainsong_consensus::{Batch, Body, Boot, Entry, Index, Member, ReplicaId, Term};
+use plainsong_platform::threads::DiskReads;
 use plainsong_replica::machine::{self, MachineStorage};
 use plainsong_replica::replica::events::{Event, StateEvent, StateJob, StateQuery};
 use plainsong_replica::replica::fair_use::user::User;
@@ -18,7 +19,6 @@ use super::inline::{INLINE_ENTRIES_MAX, INLINE_MESSAGES_MAX, INLINE_PAUSE_MAX, I
 use super::*;
 use crate::actors::envelope::ActorSender;
 use crate::actors::testkit;
-use crate::actors::threads::disk_reads::DiskReads;
 use crate::actors::threads::disk_space::DiskSpace;
 
 fn listener() -> (ActorSender<Event>, UnboundedReceiver<Event>) {
@@ -297,7 +297,7 @@ async fn the_write_ahead_log_is_checkpointed_concurrently_with_writes() {
 }
 
 #[test]
-#[ignore = "needs a temporary directory on a disk"]
+#[ignore = "needs Linux, and a temporary directory on a disk"]
 fn prefetched_data_needs_no_disk_access() {
     // More than SQLite keeps in memory.
     const COUNT: u64 = 20_000;
@@ -315,6 +315,7 @@ fn prefetched_data_needs_no_disk_access() {
     let file = std::fs::File::open(dir.path().join("state.db")).expect("it is there");
     let evict = || {
         file.sync_all().expect("it is synced");
+        #[cfg(target_os = "linux")]
         rustix::fs::fadvise(&file, 0, None, rustix::fs::Advice::DontNeed).expect("Linux knows this");
     };
     let query = |before| {

@@ -4,7 +4,7 @@
 //! as btrfs, a store into a page that was written back needs new space. If the disk is full or a quota is used up, there is no error
 //! to return: the system sends SIGBUS, which ends the process.
 //!
-//! The signal handler deletes the replica's [reserve](super::Reserve) file, and the store is retried. The thread that monitors disk space
+//! The signal handler deletes the replica's reserve file, and the store is retried. The thread that monitors disk space
 //! finds the reserve gone, and the replica then treats its disk as full.
 
 use std::ffi::{CString, c_char, c_int, c_void};
@@ -23,7 +23,7 @@ static PAUSES: AtomicU32 = AtomicU32::new(0);
 
 /// Installs a SIGBUS handler that deletes the file `reserve` when a store into mapped memory finds no disk space.
 #[allow(unsafe_code, reason = "no library installs a handler for SIGBUS safely")]
-pub(super) fn install_sigbus_handler(reserve: &Path) {
+pub(crate) fn install_sigbus_handler(reserve: &Path) {
     let Ok(path) = CString::new(reserve.as_os_str().as_bytes()) else { return };
     // The previous path is never freed, because the handler may be reading it. One leaks for each start within a process.
     RESERVE.store(path.into_raw(), Ordering::Release);
