@@ -79,6 +79,7 @@ impl Raw {
 }
 
 #[test]
+#[ignore = "needs Linux, whose loopback has several addresses"]
 fn connections_count_for_the_address_of_the_irc_client() {
     let _turn = together();
     let cluster = cluster(1, "limits: { connections_per_address: 1 }\nweb: { proxies: [127.0.0.1] }");

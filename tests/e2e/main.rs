@@ -31,6 +31,7 @@ mod hooks;
 mod host_names;
 mod importing;
 mod irc;
+mod kernels;
 mod keys;
 mod leaders;
 mod members;

@@ -48,11 +48,22 @@ impl Site {
         told.unwrap_or_else(|error| panic!("{error}: {last}"));
     }
 
+    /// Returns the process ids in the replicas' lock files.
+    fn replicas(&self) -> Vec<Pid> {
+        let lock = |id| fs::read_to_string(self.0.data_dir(id).join("lock")).expect("it runs");
+        (1..=REPLICAS).filter_map(|id| Pid::from_raw(lock(id).split_whitespace().nth(1)?.parse().ok()?)).collect()
+    }
+
+    /// Returns a command that runs the program with a hard limit on open files.
+    fn limited(&self, files: u32, command: &str) -> Command {
+        let mut shell = Command::new("sh");
+        shell.args(["-c", &format!("ulimit -n {files} && exec \"$0\" {command}"), env!("CARGO_BIN_EXE_plainsong")]);
+        shell.current_dir(self.0.dir()).env_remove("RUST_LOG");
+        shell
+    }
+
     fn start(&self) -> Supervisor {
-        let mut command = self.command(&["cluster"]);
-        let mut child = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().expect("the program starts");
-        let lines = lines_of(child.stdout.take().expect("piped"));
-        Supervisor { child, lines, seen: Vec::new() }
+        Supervisor::start(self.command(&["cluster"]))
     }
 
     /// Replica 1 alone, with its log.
@@ -82,6 +93,12 @@ struct Supervisor {
 }
 
 impl Supervisor {
+    fn start(mut command: Command) -> Self {
+        let mut child = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().expect("the program starts");
+        let lines = lines_of(child.stdout.take().expect("piped"));
+        Self { child, lines, seen: Vec::new() }
+    }
+
     /// Waits for a line, said already or yet to come.
     #[track_caller]
     fn says(&mut self, words: &str) -> String {
@@ -108,14 +125,6 @@ impl Supervisor {
 
     fn pid(&self) -> Pid {
         Pid::from_child(&self.child)
-    }
-
-    /// The replicas' processes.
-    fn replicas(&self) -> Vec<Pid> {
-        let supervisor = self.child.id();
-        let children =
-            fs::read_to_string(format!("/proc/{supervisor}/task/{supervisor}/children")).expect("Linux's /proc");
-        children.split_whitespace().filter_map(|pid| Pid::from_raw(pid.parse().ok()?)).collect()
     }
 
     #[track_caller]
@@ -150,7 +159,7 @@ fn a_cluster_starts_survives_a_kill_and_ends_on_request() {
     assert!(status.status.success() && table.contains("survives 1 more failure"), "{table}");
     assert_eq!(table.lines().count(), usize::from(REPLICAS) + 2, "{table}");
 
-    let replicas = supervisor.replicas();
+    let replicas = site.replicas();
     assert_eq!(replicas.len(), usize::from(REPLICAS));
     kill_process(replicas[0], Signal::KILL).expect("it runs");
     supervisor.says("exited: signal 9 (killed); 2 still running");
@@ -185,12 +194,43 @@ fn the_startup_output_fits_one_screen_and_shows_how_to_connect() {
 }
 
 #[test]
+fn with_256_open_files_the_cluster_serves_and_warns_once() {
+    let site = Site::new();
+    let mut supervisor = Supervisor::start(site.limited(256, "cluster"));
+    supervisor.is_whole();
+    let greet = |_| site.0.connect(1, WAIT_MAX).expect("it greets");
+    for (number, mut client) in Vec::from_iter((0..50).map(greet)).into_iter().enumerate() {
+        client.request_with_retries(&format!("create|person{number}")).expect("it serves");
+    }
+    let warnings = supervisor.seen.iter().filter(|line| line.contains("`ulimit -Hn` is 256; raise it to 1024"));
+    assert_eq!(warnings.count(), 1, "{:?}", supervisor.seen);
+}
+
+#[test]
+fn with_256_open_files_the_demo_starts() {
+    let site = Site::new();
+    let mut command = site.limited(256, "demo");
+    command.stdin(Stdio::null());
+    Supervisor::start(command).says("http://");
+}
+
+#[test]
+fn with_too_few_open_files_each_command_says_so() {
+    let site = Site::new();
+    for command in ["cluster", "demo", "server -i 1"] {
+        let output = site.limited(100, command).output().expect("the program starts");
+        let error = String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.code() == Some(78) && error.contains("`ulimit -Hn` is 100"), "{command}: {error}");
+    }
+}
+
+#[test]
 #[ignore = "slow"]
 fn no_replica_outlives_a_killed_supervisor() {
     let site = Site::new();
     let mut supervisor = site.start();
     supervisor.is_whole();
-    let replicas = supervisor.replicas();
+    let replicas = site.replicas();
     assert_eq!(replicas.len(), usize::from(REPLICAS));
     kill_process(supervisor.pid(), Signal::KILL).expect("it runs");
     assert_ended(&replicas);

@@ -522,8 +522,9 @@ fn a_weak_secret_is_refused_for_a_new_cluster_and_causes_a_warning_for_an_existi
 fn stranger(folder: &Path, args: &[&str]) -> Output {
     // The other user may not be allowed into the folders above the program, so it is started through an open file.
     let program = std::fs::File::open(env!("CARGO_BIN_EXE_plainsong")).expect("the program is built");
-    let mut command = Command::new(format!("/proc/self/fd/{}", program.as_raw_fd()));
+    let mut command = Command::new(env!("CARGO_BIN_EXE_plainsong"));
     if rustix::process::geteuid().is_root() {
+        command = Command::new(format!("/dev/fd/{}", program.as_raw_fd()));
         command.uid(65_534).gid(65_534);
     }
     command.args(args).current_dir(folder).env_remove("RUST_LOG").output().expect("the program starts")

@@ -1,6 +1,6 @@
 //! `plainsong demo` without a terminal, and with a browser. `terminal/demo.rs` presses its keys.
 
-use std::fs;
+use std::fs::{self, File};
 use std::io::{BufRead as _, BufReader};
 use std::net::{SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
@@ -50,10 +50,12 @@ impl Demo {
         self.config.replicas.iter().map(|replica| replica.client_address().parse().expect("an address")).collect()
     }
 
-    /// Returns the process ids in the replicas' lock files.
-    fn processes(&self) -> Vec<String> {
-        let lock = |id| fs::read_to_string(self.config.replica_dir(id).join("lock")).expect("it runs");
-        (1..=3).map(|id| lock(id).split_whitespace().nth(1).expect("a process id").to_owned()).collect()
+    /// Opens the replicas' lock files.
+    fn locks(&self) -> Vec<File> {
+        let locks =
+            Vec::from_iter((1..=3).map(|id| File::open(self.config.replica_dir(id).join("lock")).expect("it runs")));
+        assert!(locks.iter().all(is_held));
+        locks
     }
 
     fn signal(&self, signal: Signal) {
@@ -68,9 +70,9 @@ impl Drop for Demo {
     }
 }
 
-/// A process that has died, but that nobody has collected, has no command line.
-fn is_running(pid: &str) -> bool {
-    fs::read(format!("/proc/{pid}/cmdline")).is_ok_and(|line| !line.is_empty())
+/// A replica holds its lock until it has died.
+fn is_held(lock: &File) -> bool {
+    lock.try_lock().is_err()
 }
 
 #[test]
@@ -87,11 +89,11 @@ fn without_a_terminal_the_demo_serves_its_team_until_it_is_signalled() {
         let history = client.request_ok("history|#ops").expect("the room has messages").data;
         assert!(history.iter().any(|line| line.ends_with("Release 4.2 is live.")), "{history:?}");
     }
-    let processes = demo.processes();
+    let locks = demo.locks();
     demo.signal(Signal::TERM);
     let status = wait_until("the demo ends", PATIENCE, || demo.child.try_wait().expect("our own child"));
     assert!(status.expect("it ends").success());
-    assert!(!processes.iter().any(|pid| is_running(pid)));
+    assert!(!locks.iter().any(is_held));
     assert_eq!(entries(demo.folder.path()), [] as [PathBuf; 0]);
 }
 
@@ -99,9 +101,9 @@ fn without_a_terminal_the_demo_serves_its_team_until_it_is_signalled() {
 #[ignore = "slow"]
 fn a_killed_demo_leaves_nothing_behind_and_does_not_disturb_another() {
     let [killed, other] = [Demo::start(), Demo::start()];
-    let processes = killed.processes();
+    let locks = killed.locks();
     killed.signal(Signal::KILL);
-    let is_gone = || entries(killed.folder.path()).is_empty() && !processes.iter().any(|pid| is_running(pid));
+    let is_gone = || entries(killed.folder.path()).is_empty() && !locks.iter().any(is_held);
     wait_until("its files and processes are gone", PATIENCE, || is_gone().then_some(())).expect("nothing is left");
     assert!(other.addresses().into_iter().all(|address| TcpStream::connect(address).is_ok()));
     other.signal(Signal::INT);

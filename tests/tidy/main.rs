@@ -1,4 +1,5 @@
-//! Checks the design rules that the compiler cannot: purity, imports, bounded writes, tested guarantees, one shared build, and links.
+//! Checks the design rules that the compiler cannot: purity, imports, bounded writes, portability, tested guarantees, one shared build,
+//! and links.
 //!
 //! Each rule returns its violations as messages. [`self_tests`] shows that each rule can fail.
 
@@ -178,6 +179,26 @@ fn impurities(source: &Source) -> Vec<String> {
 #[test]
 fn pure_code_performs_no_io() {
     assert_none(&sources().iter().flat_map(impurities).collect::<Vec<_>>());
+}
+
+/// Finds code that asks which system it runs on, or reads Linux's own file systems. Test code may do so.
+fn platform_dependencies(source: &Source) -> Vec<String> {
+    let is_manifest = source.path.ends_with("Cargo.toml");
+    let path = source.path.replace("Cargo.toml", "src/lib.rs");
+    if !is_product(&path) || path.starts_with("crates/platform/") {
+        return Vec::new();
+    }
+    let words = ["target_os", "target_vendor", "target_env", "os::linux", "\"/proc", "\"/sys/"];
+    let found = words.into_iter().flat_map(|word| source.text.match_indices(word));
+    found
+        .filter(|(at, _)| is_manifest || source.is_in_production(*at))
+        .map(|(at, word)| format!("{}: `{word}` differs between systems: move it into crates/platform", source.at(at)))
+        .collect()
+}
+
+#[test]
+fn only_one_crate_knows_the_platform() {
+    assert_none(&sources().iter().flat_map(platform_dependencies).collect::<Vec<_>>());
 }
 
 /// Finds requests that `measure siege` never sends. That load test checks that one client cannot stall the others.

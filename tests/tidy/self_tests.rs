@@ -24,6 +24,17 @@ fn a_wrong_import_is_found_with_its_line_and_reason() {
 }
 
 #[test]
+fn a_dependency_on_the_platform_is_found_outside_of_its_crate_and_of_tests() {
+    let count = |path, text| failures(crate::platform_dependencies, path, text).len();
+    for text in ["#[cfg(target_os = \"linux\")]\nfn a() {}", "fn a() { read(\"/proc/self/mounts\"); }"] {
+        assert_eq!([count("src/a.rs", text), count("crates/server/src/a.rs", text)], [1, 1]);
+        assert_eq!([count("crates/platform/src/a.rs", text), count("tests/e2e/a.rs", text)], [0, 0]);
+    }
+    assert_eq!(count("src/a.rs", "// target_os\n#[cfg(test)]\nfn a() { read(\"/proc\"); }"), 0);
+    assert_eq!(count("crates/server/Cargo.toml", "[target.'cfg(target_os = \"linux\")'.dependencies]"), 1);
+}
+
+#[test]
 fn a_cycle_of_imports_is_named_file_by_file() {
     let found = |texts: [&str; 4]| {
         let names = ["mod", "ask", "core", "line"];

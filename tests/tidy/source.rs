@@ -38,6 +38,13 @@ impl Source {
         &self.production
     }
 
+    /// Returns whether the line at a byte offset has code outside of tests. Unlike [`Source::production`], this also covers its strings.
+    pub fn is_in_production(&self, position: usize) -> bool {
+        let start = self.text[..position].rfind('\n').map_or(0, |end| end + 1);
+        let line = self.production.get(start..).and_then(|rest| rest.lines().next());
+        line.is_some_and(|line| !line.trim().is_empty())
+    }
+
     /// Formats a byte offset as `path:line`.
     pub fn at(&self, position: usize) -> String {
         format!("{}:{}", self.path, self.text[..position].matches('\n').count() + 1)

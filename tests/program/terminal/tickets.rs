@@ -1,8 +1,9 @@
 //! However the client ends, it revokes the tickets that it created for itself, and no others.
 
+use std::ffi::CStr;
 use std::fs::{self, File};
 use std::io::{BufRead as _, BufReader, Write as _};
-use std::os::fd::{AsRawFd as _, FromRawFd as _};
+use std::os::fd::AsRawFd as _;
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::os::unix::process::ExitStatusExt as _;
 use std::process::{Child, Command, ExitStatus, Stdio};
@@ -34,16 +35,17 @@ fn carol(cluster: &Cluster, wrapper: &[&str], secret: &str) -> Command {
 
 /// Starts a command in a pseudo-terminal. Dropping the returned file closes the terminal.
 fn spawn_in_terminal(mut command: Command) -> (Child, File) {
-    let window =
-        File::options().read(true).write(true).custom_flags(libc::O_NOCTTY).open("/dev/ptmx").expect("a terminal");
+    let open = |name: &str| File::options().read(true).write(true).custom_flags(libc::O_NOCTTY).open(name).expect(name);
+    let window = open("/dev/ptmx");
     #[allow(unsafe_code, reason = "the library for terminals kills a program before it closes its terminal")]
-    // SAFETY: the calls take no pointers, and the new descriptor has no other owner.
-    let terminal = unsafe {
-        assert_eq!(libc::unlockpt(window.as_raw_fd()), 0);
-        let peer = libc::ioctl(window.as_raw_fd(), libc::TIOCGPTPEER, libc::O_RDWR | libc::O_NOCTTY | libc::O_CLOEXEC);
-        assert!(peer >= 0);
-        File::from_raw_fd(peer)
+    // SAFETY: the descriptor is open, and the name is copied before any other call of `ptsname`, which only this function makes.
+    let name = unsafe {
+        assert_eq!((libc::grantpt(window.as_raw_fd()), libc::unlockpt(window.as_raw_fd())), (0, 0));
+        let name = libc::ptsname(window.as_raw_fd());
+        assert!(!name.is_null());
+        CStr::from_ptr(name).to_string_lossy().into_owned()
     };
+    let terminal = open(&name);
     let copy = || terminal.try_clone().expect("a descriptor");
     (command.stdin(copy()).stdout(copy()).stderr(copy()).spawn().expect("it starts"), window)
 }
