@@ -6,7 +6,8 @@ set -euo pipefail
 root=$(cd -- "$(dirname -- "${BASH_SOURCE[0]}")/.." && pwd)
 if [ -z "${PLAINSONG:-}" ]; then
   : "${drill_profile:=release}"
-  target=$(realpath -m -- "${CARGO_TARGET_DIR:-$root/target}")
+  target=${CARGO_TARGET_DIR:-$root/target}
+  [[ $target == /* ]] || target=$PWD/$target
   # In another directory, Cargo would miss .cargo/config.toml, and compile SQLite again.
   (cd -- "$root" && cargo build --profile "$drill_profile" --locked --target-dir "$target" --bin plainsong >&2) || exit 1
   PLAINSONG=$target/${drill_profile/dev/debug}/plainsong

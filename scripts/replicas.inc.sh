@@ -11,8 +11,11 @@ fail() { printf 'plainsong: %s\n' "$*" >&2; exit 1; }
 ps_() { "$PLAINSONG" --config "$CONFIG" "$@"; }
 ids() { ps_ check-config | sed -n 's/^replica \([0-9]*\): .*/\1/p'; }
 pid() { cut -d' ' -f2 "$DATA/$1/lock" 2>/dev/null; }
-runs() { # ID; a dead process that nobody has waited for has an empty command line
-  local pid; pid=$(pid "$1") && [ -n "$pid" ] && tr '\0' ' ' 2>/dev/null <"/proc/$pid/cmdline" | grep -q "server -i $1 "
+command_line() { # PID; a dead process that nobody has waited for has no arguments. Small Linux systems lack `ps`, and macOS lacks /proc.
+  if [ -d /proc/self ]; then tr '\0' ' ' 2>/dev/null <"/proc/$1/cmdline"; else ps -ww -o command= -p "$1"; fi
+}
+runs() { # ID
+  local pid; pid=$(pid "$1") && [ -n "$pid" ] && command_line "$pid" | grep -q "server -i $1 "
 }
 
 launch() { # ID
@@ -31,7 +34,7 @@ await() { # WHAT COMMAND…: polls, because neither a process nor a status table
 
 ps_ check-config >/dev/null || exit 78
 leads() { ps_ status >/dev/null 2>&1; }
-gone() { ! grep -q . "/proc/$1/cmdline" 2>/dev/null; }
+gone() { ! command_line "$1" | grep -q 'server -i '; }
 can_spare_one() { ps_ status --check --ignore-paging &>/dev/null || ps_ status --check &>/dev/null; } # 0.5.0 lacks the option.
 but() { ps_ check-config | sed -n "/^replica $1:/d; s/^replica [0-9]*: clients \([^,]*\),.*/--server=\1/p"; }
 caught_up() { # ID, as the others see it
