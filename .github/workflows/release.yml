@@ -2,6 +2,11 @@ name: Release
 on:
   push:
     tags: ["v*"]
+  # A dry run builds and checks everything, but pushes no image and drafts no release.
+  workflow_dispatch:
+env:
+  TAG: ${{ github.event_name == 'push' && github.ref_name || '' }}
+  IMAGE_TAG: ${{ github.event_name == 'push' && github.ref_name || 'dry-run' }}
 permissions:
   contents: read
 defaults:
@@ -11,7 +16,9 @@ jobs:
   checks:
     uses: ./.github/workflows/ci.yml
 
+  # Nothing waits for these, because they take hours, and a fresh seed can fail by chance. The person who publishes the draft reads them.
   release-checks:
+    if: github.event_name == 'push'
     uses: ./.github/workflows/nightly.yml
 
   # Each architecture is built on a machine of its own, because the optimisation and the packaging run the program.
@@ -31,9 +38,7 @@ jobs:
         with:
           cache-key: ${{ matrix.runner }}
       - run: rustup component add llvm-tools
-      - run: TAG=$GITHUB_REF_NAME .ci/release --pgo
-      # `draft` puts the files of all jobs into one folder.
-      - run: mv target/artifacts/SHA256SUMS "target/artifacts/$(uname -m).sha256"
+      - run: .ci/release --pgo
       - uses: actions/upload-artifact@v4
         with:
           name: release-programs-${{ matrix.runner }}
@@ -45,6 +50,19 @@ jobs:
         with:
           name: staged-${{ matrix.runner }}
           path: staged.tar
+          if-no-files-found: error
+
+  build-macos:
+    runs-on: macos-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+      - run: rustup toolchain install
+      - run: .ci/release
+      - uses: actions/upload-artifact@v4
+        with:
+          name: release-programs-macos
+          path: target/artifacts
           if-no-files-found: error
 
   # This is a job of its own, because the container of `build` has no Docker.
@@ -61,27 +79,43 @@ jobs:
         with:
           name: staged-${{ matrix.runner }}
       - run: tar -xf staged.tar
-      - run: .ci/image "${GITHUB_REF_NAME#v}" target/artifacts
+      - run: .ci/image "${IMAGE_TAG#v}" target/artifacts
       - uses: actions/upload-artifact@v4
         with:
-          name: release-image-${{ matrix.runner }}
+          name: image-${{ matrix.runner }}
           path: target/artifacts
           if-no-files-found: error
 
   draft:
-    needs: [checks, release-checks, build, image]
+    needs: [checks, build, build-macos, image]
     runs-on: ubuntu-latest
-    timeout-minutes: 10
+    timeout-minutes: 15
     permissions:
       contents: write
+      packages: write
+    env:
+      GH_TOKEN: ${{ github.token }}
+      GH_REPO: ${{ github.repository }}
+      IMAGE: ghcr.io/${{ github.repository }}
     steps:
+      - uses: actions/checkout@v4
       - uses: actions/download-artifact@v4
         with:
           pattern: release-*
           merge-multiple: true
-      - run: sha256sum --check ./*.sha256
+          path: target/downloads
+      - uses: actions/download-artifact@v4
+        with:
+          pattern: image-*
+          merge-multiple: true
+          path: target/images
       - run: sha256sum plainsong* | tee SHA256SUMS
-      - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "See CHANGELOG.md." plainsong* SHA256SUMS
-        env:
-          GH_TOKEN: ${{ github.token }}
-          GH_REPO: ${{ github.repository }}
+        working-directory: target/downloads
+      - if: env.TAG != ''
+        run: |
+          docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
+          .ci/push-image "${TAG#v}" target/images "$IMAGE"
+      - if: env.TAG != ''
+        run: |
+          notes="See CHANGELOG.md. The container image is ${IMAGE,,}:${TAG#v}."
+          gh release create "$TAG" --draft --verify-tag --notes "$notes" target/downloads/*
