@@ -180,6 +180,8 @@ fn taken_names_refuse_the_import_until_they_are_renamed_or_merged() {
     let mut anna = Person::new(&cluster, 1, "anna");
     let mut bob = Person::new(&cluster, 1, "bob");
     bob.expect("14|#ops", "ok|join|*");
+    assert!(!says(&cluster, 1, &["import", &export]).contains("the room #ops"), "an empty room is filled");
+    bob.sends("#ops", "in use");
     anna.sends("bob", "still unread");
     bob.hears();
     let refusal = says(&cluster, 1, &["import", &export]);

@@ -5,7 +5,8 @@
 use std::fmt;
 
 use crate::grammar::number;
-use crate::{AccountId, Envelope, ImportId, ImportTrace, MessageId, Millis, Name, Storage};
+use crate::requests::rooms::archive::{is_archived, is_paging};
+use crate::{AccountId, Envelope, HistoryPage, ImportId, ImportTrace, MessageId, Millis, Name, Storage};
 
 /// The maximum number of rows in a page, so that it fits a line of the protocol for operators.
 const ROWS_MAX: usize = 160;
@@ -28,6 +29,8 @@ pub enum SurveyList {
     Imports,
     /// All accounts and rooms, including deleted ones.
     Names,
+    /// The public rooms that have no messages, and neither page nor are archived. Release 0.8.0 lacks this list.
+    EmptyRooms,
     /// The members of a room.
     Members(AccountId),
     /// The traces of an import.
@@ -135,6 +138,7 @@ impl ImportSurvey {
         let list = match list {
             "imports" => SurveyList::Imports,
             "names" => SurveyList::Names,
+            "empty-rooms" => SurveyList::EmptyRooms,
             "members" => SurveyList::Members(AccountId(of)),
             "traces" => SurveyList::Traces(ImportId(of)),
             "messages" => SurveyList::Messages(MessageId(of)),
@@ -152,9 +156,11 @@ impl ImportSurvey {
                     page.next = import.0.wrapping_add(1);
                 }
             }
-            SurveyList::Names => {
+            SurveyList::Names | SurveyList::EmptyRooms => {
                 for id in storage.named_ids(AccountId(self.cursor), ROWS_MAX)? {
-                    page.rows.extend(holder(storage, id)?.map(SurveyRow::Name));
+                    if self.list == SurveyList::Names || is_empty_room(storage, id)? {
+                        page.rows.extend(holder(storage, id)?.map(SurveyRow::Name));
+                    }
                     page.next = id.0;
                 }
             }
@@ -195,6 +201,13 @@ impl ImportSurvey {
         }
         Ok(page)
     }
+}
+
+fn is_empty_room<S: Storage>(storage: &S, id: AccountId) -> Result<bool, S::Error> {
+    Ok(storage.room(id)?.is_some_and(|room| room.open)
+        && storage.history(id, None, HistoryPage::Before(MessageId::MAX), 1)?.is_empty()
+        && !is_paging(storage, id)?
+        && !is_archived(storage, id)?)
 }
 
 fn holder<S: Storage>(storage: &S, id: AccountId) -> Result<Option<NameHolder>, S::Error> {
@@ -241,6 +254,7 @@ impl fmt::Display for ImportSurvey {
         let (list, of) = match self.list {
             SurveyList::Imports => ("imports", 0),
             SurveyList::Names => ("names", 0),
+            SurveyList::EmptyRooms => ("empty-rooms", 0),
             SurveyList::Members(room) => ("members", room.0),
             SurveyList::Traces(import) => ("traces", import.0),
             SurveyList::Messages(last) => ("messages", last.0),

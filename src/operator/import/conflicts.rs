@@ -38,7 +38,10 @@ fn advice(Conflict { name, in_export, kind }: &Conflict) -> String {
     let for_room =
         format!("use {rename} to put the new messages into a new room, or --merge {word} to add them anyway");
     match kind {
-        ConflictKind::Taken if name.is_room() => format!("use {rename}"),
+        ConflictKind::Taken if name.is_room() => format!(
+            "only a public channel can fill a room, which must be public and have no messages and no paging; if you do not need the \
+            room, delete it with `plainsong room end {word}`, and otherwise use {rename}"
+        ),
         ConflictKind::Taken => format!("use {rename}, or --merge-accounts if it is the same person"),
         ConflictKind::Reserved => format!("it was deleted, and an import does not reuse its name; use {rename}"),
         ConflictKind::Reused => {

@@ -53,7 +53,7 @@ pub(crate) fn is_archived<S: Storage>(storage: &S, room: AccountId) -> Result<bo
 }
 
 /// Returns whether a room is set up for paging, or has an unresolved incident.
-fn is_paging<S: Storage>(storage: &S, room: AccountId) -> Result<bool, S::Error> {
+pub(crate) fn is_paging<S: Storage>(storage: &S, room: AccountId) -> Result<bool, S::Error> {
     Ok(storage.room_paging(room)?.is_some_and(|paging| !paging.rotation.is_empty())
         || storage.incidents_count(room)? > 0
         || storage.job_heartbeats_count(room)? > 0

@@ -51,7 +51,7 @@ pub(super) struct Checker<'a> {
     /// The accounts or rooms that have had each name, oldest first.
     by_name: BTreeMap<&'a Name, Vec<&'a NameHolder>>,
     pub conflicts: Vec<Conflict>,
-    /// The existing accounts that new people are merged into.
+    /// The existing accounts that new people are merged into, and the empty rooms that new channels fill.
     pub merged: BTreeSet<Name>,
 }
 
@@ -116,10 +116,15 @@ impl<'a> Checker<'a> {
         }
     }
 
-    pub fn check_new_room(&mut self, assigned: &Assigned) {
-        if self.holder(&assigned.name).is_some() {
-            self.add(assigned, ConflictKind::Taken);
+    /// Returns the existing room that a chat fills, if it `is_public`. Any other room of its name is a conflict, because whoever has created
+    /// it must not get a private history.
+    pub fn check_new_room(&mut self, assigned: &Assigned, is_public: bool) -> Option<AccountId> {
+        let room = self.holder(&assigned.name)?;
+        if is_public && self.inventory.empty_rooms.contains(&room) {
+            return Some(room);
         }
+        self.add(assigned, ConflictKind::Taken);
+        None
     }
 
     /// Checks that only the `members` of a private chat can read the existing room that gets its new messages.
@@ -138,7 +143,8 @@ impl<'a> Checker<'a> {
         }
     }
 
-    fn holder(&self, name: &Name) -> Option<AccountId> {
+    /// Returns the account or room that has this name now.
+    pub fn holder(&self, name: &Name) -> Option<AccountId> {
         self.by_name.get(name)?.last().filter(|holder| !holder.is_gone()).map(|holder| holder.id)
     }
 

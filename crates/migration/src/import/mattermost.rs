@@ -370,7 +370,7 @@ impl LineReader<'_> {
         let body = match message.plainsong.as_ref().and_then(|own| own.text.given()) {
             Some(text) => Body::Exact(text.to_owned()),
             None => {
-                let attachments = rich::select(&Value::Null, &message.props["attachments"], false, self.team);
+                let attachments = rich::select(&Value::Null, &message.props["attachments"], false, true, self.team);
                 let attachments = attachments.as_ref().and_then(message_text);
                 let texts: Vec<&str> = message.message.given().into_iter().chain(attachments.as_deref()).collect();
                 self.body(chat, texts.join("\n"))

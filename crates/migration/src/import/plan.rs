@@ -1,13 +1,14 @@
 //! Decides what an import does: its accounts, rooms and messages under their final names, and its report.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{Read as _, Write};
 use std::sync::Arc;
 
 use chat::limits::IMPORT_CLEAN_IDS_MAX;
 use chat::{
-    FileHash, FileKind, ImportId, ImportProgress, ImportSettings, ImportStep, ImportedMessage, Millis, Name, Reaction,
+    FileHash, FileKind, ImportId, ImportProgress, ImportSettings, ImportStep, ImportedMessage, MessageId, Millis, Name,
+    Reaction,
 };
 use sha2::{Digest as _, Sha256};
 
@@ -97,6 +98,8 @@ impl Source {
             settings: progress.settings,
             archive: &mut archive,
             missing_roots: &threads.without_root,
+            deleted_roots: threads.with_deleted_root(&team),
+            replaced_roots: BTreeSet::new(),
             newest_imported: NewestImported::find(inventory, id)?,
             reached: Millis(0),
             out: ScratchWriter::new()?,
@@ -113,7 +116,7 @@ impl Source {
             planner.add_message(message)
         })?;
         let Planner { roster, mut out, steps, threads, mut files, mut report, .. } = planner;
-        let Roster { accounts, rooms, identities, conflicts } = roster.finish(choices, progress.applied, &mut report);
+        let Roster { accounts, rooms, identities, conflicts } = roster.finish(choices, begun, &mut report);
         let identified = identities.len() as u64;
         for file in &mut files {
             file.record += 1 + report.accounts + report.rooms + identified;
@@ -168,6 +171,9 @@ struct Planner<'a> {
     settings: ImportSettings,
     archive: &'a mut Archive,
     missing_roots: &'a BTreeMap<u64, MissingRoot>,
+    /// The threads whose roots were deleted, and those of them in which a reply has taken that place.
+    deleted_roots: BTreeSet<u64>,
+    replaced_roots: BTreeSet<u64>,
     newest_imported: NewestImported<'a>,
     /// The latest time of a message so far. It is that of the current one, or of its root if it is an early reply.
     reached: Millis,
@@ -209,7 +215,7 @@ impl<'a> Planner<'a> {
             return Ok(());
         }
         let RosterBuilder { team, names, .. } = self.roster;
-        let Spooled { chat, micros, mut thread, replies_to, post, .. } = message;
+        let Spooled { chat, micros, mut thread, mut replies_to, post, .. } = message;
         let (files, paths, missing) = self.read_files(&post.files)?;
         let text = messages::text_of(&post.body, team, names);
         let text_bytes = usize::try_from(self.settings.text_bytes).unwrap_or(usize::MAX);
@@ -218,12 +224,20 @@ impl<'a> Planner<'a> {
             self.report.leave_out("empty-message");
             return Ok(());
         }
-        self.threads += u64::from(thread.is_some());
         let from = self.roster.use_name(Party::Person(post.author));
         let to = self.roster.use_name(team.recipient(chat, post.webhook_owner.unwrap_or(post.author)));
-        if let Some(thread) = replies_to {
-            self.link_to_earlier_root(thread, &to)?;
+        if let Some(number) = replies_to.filter(|number| !self.replaced_roots.contains(number)) {
+            if let Some(message) = self.earlier_root(number)? {
+                self.threads += 1;
+                self.write(&ImportStep::Thread { thread: number, to: to.clone(), message })?;
+            } else if self.deleted_roots.contains(&number) && thread.is_none() {
+                self.replaced_roots.insert(number);
+                thread = replies_to.take();
+            } else {
+                self.report.replies_without_root += u64::from(self.missing_roots.contains_key(&number));
+            }
         }
+        self.threads += u64::from(thread.is_some());
         if let Some(newest) = self.newest_imported.in_chat(&from, &to).filter(|newest| self.reached < *newest) {
             self.report.add_out_of_order(&from, &to, time, newest);
         }
@@ -257,21 +271,14 @@ impl<'a> Planner<'a> {
         Ok(())
     }
 
-    /// Prepares a reply to the recipient `to`, if an earlier import has stored the root of its thread.
-    fn link_to_earlier_root(&mut self, thread: u64, to: &Name) -> Result<()> {
+    /// Returns the root of a thread, if an earlier import has stored it, or the reply that has taken its place.
+    fn earlier_root(&self, thread: u64) -> Result<Option<MessageId>> {
         let RosterBuilder { known, inventory, .. } = self.roster;
-        let is_missing = self.missing_roots.contains_key(&thread);
-        let root = if known.is_later && !is_missing {
-            inventory.stamps.start_of(thread)?
-        } else {
-            known.roots.get(&thread).copied()
-        };
-        let Some(message) = root else {
-            self.report.replies_without_root += u64::from(is_missing);
-            return Ok(());
-        };
-        self.threads += 1;
-        self.write(&ImportStep::Thread { thread, to: to.clone(), message })
+        let has_root = !self.missing_roots.contains_key(&thread) || self.deleted_roots.contains(&thread);
+        match known.roots.get(&thread) {
+            None if known.is_later && has_root => inventory.stamps.start_of(thread),
+            root => Ok(root.copied()),
+        }
     }
 
     fn add_reactions(&mut self, reactions: &[(String, Vec<PersonId>)], to: &Name) -> Result<()> {

@@ -5,6 +5,7 @@ use std::io::{self, BufRead as _, BufReader};
 use chat::{ImportId, ImportRecord, ImportStep, PasswordHash};
 
 use super::plan::Plan;
+use super::roster::PlannedRoom;
 use crate::error::{MigrationError, Result};
 
 /// An iterator over the records of an import of chat history: the numbered steps to send to the cluster, in order. A
@@ -33,10 +34,10 @@ impl Plan {
             display_name: account.display_name.clone(),
             password: PasswordHash::unmatchable(),
         }));
-        head.extend(self.rooms.iter().filter(|room| room.is_new).map(|room| ImportStep::Room {
-            name: room.name.clone(),
-            topic: room.topic.clone(),
-            is_archived: room.is_archived,
+        // A room that is filled repeats that step in place of its creation and its opening, so the records keep their numbers.
+        head.extend(self.rooms.iter().filter(|room| room.is_new).map(|room| {
+            let PlannedRoom { name, topic, is_archived, filling, .. } = room.clone();
+            filling.unwrap_or(ImportStep::Room { name, topic, is_archived })
         }));
         head.extend(self.identities.iter().cloned());
 
@@ -45,12 +46,11 @@ impl Plan {
         };
         let messages = BufReader::new(self.messages.reader(0)).lines().map(parse);
 
-        let rooms: Vec<_> =
-            self.rooms.iter().map(|room| (room.name.clone(), room.members.clone(), room.is_open)).collect();
-        let members = rooms.into_iter().flat_map(|(room, members, is_open)| {
-            let open = is_open.then(|| ImportStep::Open(room.clone()));
-            members.into_iter().map(move |account| ImportStep::Member { room: room.clone(), account }).chain(open)
-        });
+        let members =
+            self.rooms.clone().into_iter().flat_map(|PlannedRoom { name, members, is_open, filling, .. }| {
+                let open = is_open.then(|| filling.unwrap_or_else(|| ImportStep::Open(name.clone())));
+                members.into_iter().map(move |account| ImportStep::Member { room: name.clone(), account }).chain(open)
+            });
         let tail = members.chain((0..self.clean_steps).map(|_| ImportStep::Clean));
 
         let steps = head.into_iter().map(Ok).chain(messages).chain(tail.map(Ok));

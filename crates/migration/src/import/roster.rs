@@ -7,7 +7,7 @@ use chat::{HolderState, ImportStep, Name, NameHolder, Text};
 
 use super::choices::Choices;
 use super::conflicts::{Checker, Conflict};
-use super::earlier::inventory::Inventory;
+use super::earlier::inventory::{EarlierImport, Inventory};
 use super::earlier::known::Known;
 use super::messages;
 use super::names::{Assigned, Names};
@@ -27,9 +27,12 @@ pub struct PlannedAccount {
     pub is_active: bool,
 }
 
+#[derive(Clone)]
 pub(super) struct PlannedRoom {
     pub name: Name,
     pub is_new: bool,
+    /// For a new room, the step that lets an existing empty one stand for it.
+    pub filling: Option<ImportStep>,
     pub is_archived: bool,
     pub topic: Option<Text>,
     /// Whether the import opens it.
@@ -76,8 +79,10 @@ impl<'a> RosterBuilder<'a> {
         self.names.of(party).expect("whatever appears in a message has a name").name.clone()
     }
 
-    /// Makes the roster. `applied` is the number of records that an earlier run has sent, whose names are not checked again.
-    pub fn finish(mut self, choices: &Choices, applied: u64, report: &mut Report) -> Roster {
+    /// Makes the roster. If an earlier run has `begun` the import, the names of the records that it has sent are not checked again.
+    pub fn finish(mut self, choices: &Choices, begun: Option<&EarlierImport>, report: &mut Report) -> Roster {
+        let applied = begun.map_or(0, |import| import.progress.applied);
+        let begin = begun.and_then(|import| import.begin);
         let Self { team, names, known, inventory, .. } = self;
         for (id, assigned) in names.chats.iter().enumerate() {
             // A room that nobody could read is reported even if it has no messages.
@@ -129,6 +134,7 @@ impl<'a> RosterBuilder<'a> {
             let mut room = PlannedRoom {
                 name: assigned.name.clone(),
                 is_new: false,
+                filling: None,
                 is_archived: team.archived.contains(&id),
                 topic: None,
                 is_open,
@@ -144,9 +150,18 @@ impl<'a> RosterBuilder<'a> {
                 }
             } else {
                 record += 1;
-                if record > applied {
-                    checker.check_new_room(assigned);
-                }
+                let filled = if record > applied {
+                    checker.check_new_room(assigned, is_open)
+                } else {
+                    checker.holder(&assigned.name).filter(|room| begin.is_some_and(|begin| room.0 < begin.0))
+                };
+                room.filling = filled.map(|id| ImportStep::Identify {
+                    name: assigned.name.clone(),
+                    origin: team.origin(party),
+                    earlier: Some(id),
+                    is_bot: false,
+                });
+                checker.merged.extend(filled.map(|_| assigned.name.clone()));
                 room.is_new = true;
                 room.topic = self.topic_of(id, report);
                 report.rooms += 1;

@@ -275,6 +275,9 @@ impl ChatReader<'_> {
 
     /// Converts a message, or returns under which name it is left out. `None` stands for its subtype.
     fn convert(&mut self, message: &mut Message) -> std::result::Result<(Place, Post), Option<&'static str>> {
+        if &*message.subtype == "tombstone" {
+            self.team.deleted_roots.extend(micros_of(&message.ts).map(|micros| (self.chat, micros)));
+        }
         if !IMPORTED_SUBTYPES.contains(&&*message.subtype) {
             return Err(None);
         }
@@ -289,11 +292,12 @@ impl ChatReader<'_> {
         let author = self.author(message).ok_or(Some("message-without-author"))?;
         let is_from_bot =
             &*message.subtype == "bot_message" || message.bot_id.is_set() || self.team.people[author].is_bot;
-        let is_typed = !is_from_bot && !message.text.trim().is_empty();
+        let has_text = !message.text.trim().is_empty();
         let mails = message.files.iter().filter_map(|file| file.plain_text.given());
         let mails = mails.map(|text| json!({ "blocks": [{ "type": "raw_text", "text": text }] }));
         let attachments = rich::items(&message.attachments).iter().cloned().chain(mails).collect();
-        let rich = rich::select(&message.blocks, &attachments, is_typed, self.team).map(|rich| rich.to_string());
+        let rich =
+            rich::select(&message.blocks, &attachments, has_text, is_from_bot, self.team).map(|rich| rich.to_string());
         self.team.leave_out("pin", rich::items(&message.pinned_to).len() as u64);
         let text = std::mem::take(&mut message.text.0);
         let mut post = Post {

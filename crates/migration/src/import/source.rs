@@ -97,6 +97,7 @@ impl Source {
     }
 
     fn stamp_posts(&mut self, names: &Names, inventory: &Inventory) -> Result<()> {
+        let mut without_root = self.threads.with_deleted_root(&self.team);
         self.spool.visit(|spooled| {
             let post = &spooled.post;
             let text = messages::text_of(&post.body, &self.team, names);
@@ -110,7 +111,7 @@ impl Source {
                 author: post.author,
                 user: post.webhook_owner.unwrap_or(post.author),
                 text: Fingerprint::of(&text),
-                thread: spooled.thread.unwrap_or(0),
+                thread: spooled.thread.or_else(|| without_root.take(&spooled.replies_to?)).unwrap_or(0),
                 reactions: post.reactions.iter().map(|(_, by)| by.len() as u64).sum(),
             })
         })

@@ -11,7 +11,7 @@ use sha2::{Digest as _, Sha256};
 
 use super::read_ahead::{Output, read_ahead};
 use super::sorter::Sorter;
-use super::team::{ChatId, PersonId, Post};
+use super::team::{ChatId, PersonId, Post, Team};
 use crate::error::Result;
 use crate::scratch::ScratchDb;
 
@@ -60,6 +60,14 @@ pub(super) struct Spooled {
 pub(super) struct IrregularThreads {
     pub with_early_reply: BTreeSet<u64>,
     pub without_root: BTreeMap<u64, MissingRoot>,
+}
+
+impl IrregularThreads {
+    /// Returns the threads whose roots were deleted. The first reply of each takes the place of its root.
+    pub fn with_deleted_root(&self, team: &Team) -> BTreeSet<u64> {
+        let deleted = self.without_root.iter().filter(|(_, root)| team.deleted_roots.contains(&(root.chat, root.key)));
+        deleted.map(|(thread, _)| *thread).collect()
+    }
 }
 
 /// What its replies say about a root that the export lacks.

@@ -34,6 +34,9 @@ pub(super) struct Team {
     /// The replies that were also sent to their channel, each with its time in microseconds.
     #[serde(skip)]
     pub broadcasts: BTreeSet<(ChatId, u64)>,
+    /// The deleted messages whose replies remain, each with its time in microseconds.
+    #[serde(skip)]
+    pub deleted_roots: BTreeSet<(ChatId, u64)>,
     /// How many things of each kind are not imported.
     #[serde(skip)]
     pub left_out: BTreeMap<String, u64>,

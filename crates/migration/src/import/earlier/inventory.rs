@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chat::{
-    AccountId, ImportId, ImportOrigin, ImportProgress, ImportSurvey, ImportTrace, MessageId, NameHolder, SurveyList,
-    SurveyPage, SurveyRow,
+    AccountId, HolderState, ImportId, ImportOrigin, ImportProgress, ImportSurvey, ImportTrace, MessageId, NameHolder,
+    SurveyList, SurveyPage, SurveyRow,
 };
 
 use super::stamps::{MessageStamp, Stamps};
@@ -29,6 +29,8 @@ pub struct Inventory {
     pub(in crate::import) holders: BTreeMap<AccountId, NameHolder>,
     /// The members of each room that has any. It is empty if there are no imports.
     pub(in crate::import) members: BTreeMap<AccountId, BTreeSet<AccountId>>,
+    /// The rooms that a public channel may fill.
+    pub(in crate::import) empty_rooms: BTreeSet<AccountId>,
     pub(in crate::import) stamps: Stamps,
 }
 
@@ -71,7 +73,13 @@ impl EarlierImport {
 impl Inventory {
     /// Returns the inventory of a new cluster.
     pub(in crate::import) fn empty() -> Result<Self, MigrationError> {
-        Ok(Self { imports: Vec::new(), holders: BTreeMap::new(), members: BTreeMap::new(), stamps: Stamps::new()? })
+        Ok(Self {
+            imports: Vec::new(),
+            holders: BTreeMap::new(),
+            members: BTreeMap::new(),
+            empty_rooms: BTreeSet::new(),
+            stamps: Stamps::new()?,
+        })
     }
 
     /// Reads the inventory for the export whose [`Source::id`](crate::import::Source::id) is `export`.
@@ -80,6 +88,12 @@ impl Inventory {
         let has_others = inventory.imports.iter().any(|import| import.id != export);
         if has_others {
             inventory.read_traces(cluster)?;
+        } else if let Some(own) = inventory.imports.first_mut() {
+            let first_traces = cluster.survey(ImportSurvey { list: SurveyList::Traces(own.id), cursor: 0 })?.rows;
+            own.begin = first_traces.iter().find_map(|row| match row {
+                SurveyRow::Trace { at, trace: ImportTrace::Begun, .. } => Some(*at),
+                _ => None,
+            });
         }
         // The names come after the traces, so that they include every id in those.
         visit_rows(cluster, SurveyList::Names, 0, |row| {
@@ -88,6 +102,15 @@ impl Inventory {
             }
             Ok(())
         })?;
+        if inventory.holders.values().any(|holder| holder.name.is_room() && holder.state == HolderState::Open) {
+            // A replica of an earlier release refuses this. No room is filled then, and the import reports the names as taken.
+            let _ = visit_rows(cluster, SurveyList::EmptyRooms, 0, |row| {
+                if let SurveyRow::Name(room) = row {
+                    inventory.empty_rooms.insert(room.id);
+                }
+                Ok(())
+            });
+        }
         for room in inventory.holders.values().filter(|holder| has_others && holder.name.is_room() && !holder.is_gone())
         {
             visit_rows(cluster, SurveyList::Members(room.id), 0, |row| {

@@ -5,12 +5,20 @@ use serde_json::{Value, json};
 
 use crate::import::team::Team;
 
-/// Returns a JSON object with the `blocks` and `attachments` to convert, if there are any. If a person has typed the text, Slack has added
-/// a formatted copy of it and previews of its links, which are dropped.
-pub(in crate::import) fn select(blocks: &Value, attachments: &Value, is_typed: bool, team: &mut Team) -> Option<Value> {
+/// Returns a JSON object with the `blocks` and `attachments` to convert, if there are any. It drops what Slack has added: the formatted copy
+/// of a text that a person has typed, and the previews of links, unless the message has nothing else.
+pub(in crate::import) fn select(
+    blocks: &Value,
+    attachments: &Value,
+    has_text: bool,
+    is_from_bot: bool,
+    team: &mut Team,
+) -> Option<Value> {
+    let is_typed = has_text && !is_from_bot;
     let blocks: Vec<&Value> = items(blocks).iter().filter(|block| !is_typed || block["type"] != "rich_text").collect();
+    let has_more = has_text || !blocks.is_empty() || !items(attachments).iter().all(is_link_preview);
     let (previews, attachments): (Vec<&Value>, Vec<&Value>) =
-        items(attachments).iter().partition(|attachment| is_typed && is_link_preview(attachment));
+        items(attachments).iter().partition(|attachment| has_more && is_link_preview(attachment));
     team.leave_out("link-preview", previews.len() as u64);
     for block in blocks.iter().copied().chain(attachments.iter().flat_map(|attachment| items(&attachment["blocks"]))) {
         if block["type"] != "divider" && message_text(&json!({ "blocks": block })).is_none() {

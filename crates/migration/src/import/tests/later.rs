@@ -429,3 +429,48 @@ proptest! {
         }
     }
 }
+
+/// Returns a cluster in which eve has created a public room.
+fn with_room(name: &str) -> Cluster {
+    let mut cluster = Cluster::new();
+    cluster.state.set_format(Feature::ArchivedRooms.format());
+    cluster.apply("|1|eve");
+    cluster.request("eve", &format!("14|{name}"));
+    cluster
+}
+
+#[test]
+fn a_public_channel_fills_an_empty_room_however_often_the_import_is_interrupted() {
+    let records = with_room("#ops").plan(&trial()).expect("a plan").record_count() as usize;
+    for first_run in 0..records {
+        let mut cluster = with_room("#ops");
+        cluster.request("eve", "20|#ops|topic|ours");
+        cluster.import_some(&trial(), first_run);
+        // Once the room's turn has come, it stays the one that is filled, and its owner's settings hold.
+        let is_closed = cluster.times().contains(&10);
+        if is_closed {
+            cluster.request("eve", "20|#ops|access|closed");
+        }
+        assert!(cluster.import(&trial()).contains("merged|#ops\n"));
+        let access = if is_closed { "closed" } else { "open" };
+        assert!(
+            describe(&cluster.state).rooms.contains(&format!("#ops {access} [eve anna bob cy] ours")),
+            "{first_run}"
+        );
+        assert_eq!(cluster.times(), [10, 20, 30, 40, 50]);
+    }
+    let mut cluster = with_room("#ops");
+    cluster.import(&trial());
+    cluster.import(&workspace(&USERS, &CHATS, &[&POSTS[..], &[(60, "ops", 'b')]].concat()));
+    assert_eq!(cluster.times(), [10, 20, 30, 40, 50, 60]);
+}
+
+#[test]
+fn no_other_room_is_filled() {
+    assert_eq!(with_room("#pay").conflicts(&trial()), ["#pay Taken"], "its channel is private");
+    for request in ["5|#ops|hello", "20|#ops|access|closed", "20|#ops|rotation|eve", "72|#ops"] {
+        let mut cluster = with_room("#ops");
+        cluster.request("eve", request);
+        assert_eq!(cluster.conflicts(&trial()), ["#ops Taken"], "{request}");
+    }
+}

@@ -237,3 +237,36 @@ fn an_import_that_the_previous_release_has_begun_is_completed_without_duplicates
         }
     }
 }
+
+/// Returns the messages of a thread whose root was deleted, up to this many replies.
+fn orphans(replies: usize) -> Vec<(&'static str, Value)> {
+    let tombstone =
+        json!({ "ts": "10", "subtype": "tombstone", "user": "USLACKBOT", "thread_ts": "10", "text": "deleted" });
+    let replies = ["20", "30", "40"].into_iter().take(replies).map(|ts| replied(ts, "b", "10", "a"));
+    [tombstone].into_iter().chain(replies).map(|message| ("ops", message)).collect()
+}
+
+#[test]
+fn the_replies_to_a_deleted_message_stay_one_thread() {
+    let all = period(&orphans(3));
+    assert_eq!(Cluster::new().plan(&all).expect("a plan").report.replies_without_root, 0);
+    for exports in [&[&all][..], &[&period(&orphans(1)), &all], &[&period(&orphans(2)), &all]] {
+        assert_eq!(describe(&cluster_with(exports).state).texts(), ["reply", "reply ^0", "reply ^0"]);
+    }
+    let before_deletion = period(&[("ops", said("10", "a", "question"))]);
+    let cluster = cluster_with(&[&before_deletion, &all]);
+    assert_eq!(describe(&cluster.state).texts(), ["question", "reply ^0", "reply ^0", "reply ^0"]);
+}
+
+#[test]
+fn a_message_that_was_imported_with_its_preview_is_not_imported_again() {
+    let posted = |attachment: Value| {
+        period(&[(
+            "ops",
+            json!({ "ts": "10", "user": "a", "bot_id": "B1", "text": "Deployed", "attachments": [attachment] }),
+        )])
+    };
+    let cluster = cluster_with(&[&posted(json!({ "title": "Sign up" }))]);
+    let again = cluster.plan(&posted(json!({ "title": "Sign up", "from_url": "https://a.example" })));
+    assert!(again.expect("a plan").adds_nothing());
+}

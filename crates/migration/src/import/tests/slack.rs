@@ -103,9 +103,17 @@ fn previews_and_copies_of_a_typed_text_are_dropped() {
         { "ts": "2", "user": "U1", "text": "", "blocks": copy(json!([{ "type": "user", "user_id": "U2" }])) },
         { "ts": "3", "bot_id": "B1", "text": "alert", "attachments": preview },
         { "ts": "4", "bot_id": "B1", "text": "*up*", "blocks": copy(json!([{ "type": "text", "text": "up" }])) },
+        { "ts": "5", "bot_id": "B1", "attachments": preview },
+        { "ts": "6", "bot_id": "B1", "attachments": [{ "text": "own" }, preview[0]] },
     ]));
-    let expected =
-        ["1000 anna>#ops: link", "2000 anna>#ops: @bob", "3000 b1>#ops: alert⏎Title⏎by @anna", "4000 b1>#ops: *up*"];
+    let expected = [
+        "1000 anna>#ops: link",
+        "2000 anna>#ops: @bob",
+        "3000 b1>#ops: alert",
+        "4000 b1>#ops: *up*",
+        "5000 b1>#ops: Title⏎by @anna",
+        "6000 b1>#ops: own",
+    ];
     assert_eq!(import(&files, SETTINGS).0.messages, expected);
 }
 
