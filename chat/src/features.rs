@@ -199,6 +199,8 @@ features! {
     NarrowAnswers = 19,
     /// A link to the company login keeps its issuer and the person's name there.
     CompanyLabels = 19,
+    /// The announcement of a changed schedule does not mention the person who has changed it.
+    OwnChanges = 19,
 }
 
 #[cfg(test)]

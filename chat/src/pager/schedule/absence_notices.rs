@@ -90,7 +90,7 @@ impl AbsenceNotice {
                 entry.tell_of_change(storage, room, line.clone(), mention)?;
             }
             if paging.accounts().any(|account| account == self.account) {
-                entry.review_duty(storage, room)?;
+                entry.review_duty(storage, room, Some(self.author))?;
             }
         }
         Ok((rooms.len() > limit).then_some(self))

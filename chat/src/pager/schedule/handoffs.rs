@@ -15,8 +15,9 @@ use crate::limits::MENTIONS_MAX;
 use crate::pager::fields::{OrEmpty, optional, read_account};
 use crate::pager::frozen;
 use crate::rules::context::ApplyContext;
+use crate::storage::encoding::encode_fields;
 use crate::{
-    AccountId, ContactMethod, Duty, Feature, Incident, LocalStart, MessageId, Room, Storage, Subscribed, Text,
+    AccountId, ContactMethod, Duty, Feature, Incident, LocalStart, MessageId, Room, Row, Storage, Subscribed, Text,
     notice_time,
 };
 
@@ -46,6 +47,20 @@ pub struct ScheduleNews {
     pub concerned: Vec<AccountId>,
     /// The lines that say so. They contain no `|`.
     pub text: Option<Text>,
+}
+
+/// Exists while a room has changes of its schedule that are not announced yet.
+struct UnannouncedChanges {
+    /// The account that has made all of them, if it is a single one.
+    author: Option<AccountId>,
+}
+
+encode_fields! { UnannouncedChanges { author } }
+
+impl Row for UnannouncedChanges {
+    const TABLE: &'static str = "unannounced_changes";
+    type Owner = AccountId;
+    type Key = ();
 }
 
 /// The beginning of the line in which a handoff lists the unresolved incidents.
@@ -157,10 +172,16 @@ impl Handoff {
         storage.set_duty(room.id, &next)?;
         // The entry may come from a leader that was replaced.
         entry.announce_timer(room.id, 0);
+        let changes = storage.row::<UnannouncedChanges>(room.id, &())?;
+        if changes.is_some() {
+            storage.remove_row::<UnannouncedChanges>(room.id, &())?;
+        }
         if self.version == 0 {
             return Ok(());
         }
-        let mention = self.account.or(room.owner).filter(|_| is_handoff);
+        let author = changes.and_then(|changes| changes.author);
+        concerned.retain(|account| Some(*account) != author);
+        let mention = self.account.or(room.owner).filter(|account| is_handoff && Some(*account) != author);
         entry.post_notice(storage, room, lines, mention, &concerned)
     }
 
@@ -232,8 +253,18 @@ pub(crate) fn record_told<S: Storage>(storage: &mut S, room: AccountId, id: Mess
 
 impl ApplyContext<'_> {
     /// Has the leader work out again who is on call, and outdates a handoff that it has already decided on. Call it before the change is
-    /// stored, because the first change in a room is compared with the schedule of this moment.
-    pub(super) fn review_duty<S: Storage>(&mut self, storage: &mut S, room: AccountId) -> Result<(), S::Error> {
+    /// stored, because the first change in a room is compared with the schedule of this moment. `author` has asked for it.
+    pub(super) fn review_duty<S: Storage>(
+        &mut self,
+        storage: &mut S,
+        room: AccountId,
+        author: Option<AccountId>,
+    ) -> Result<(), S::Error> {
+        if storage.has_feature(Feature::OwnChanges) {
+            let earlier = storage.row::<UnannouncedChanges>(room, &())?;
+            let author = author.filter(|_| earlier.is_none_or(|earlier| earlier.author == author));
+            storage.set_row(room, &(), self.index, &UnannouncedChanges { author })?;
+        }
         let duty = storage.duty(room)?;
         if duty.announced.version == 0
             && storage.has_feature(Feature::Schedules)
@@ -256,7 +287,7 @@ impl ApplyContext<'_> {
             && let Some(paging) = storage.room_paging(room)?
             && paging.accounts().any(|scheduled| scheduled == account)
         {
-            self.review_duty(storage, room)?;
+            self.review_duty(storage, room, None)?;
         }
         Ok(())
     }

@@ -90,7 +90,7 @@ fn announce<S: Storage>(
         return Ok(());
     }
     entry.tell_of_change(storage, room, format!("{} {deed}.", me.name), None)?;
-    entry.review_duty(storage, room)
+    entry.review_duty(storage, room, Some(me.id))
 }
 
 /// Makes the next step of each triggered incident due `millis` after its previous one, unless it is due at once.

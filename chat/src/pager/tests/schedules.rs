@@ -55,6 +55,26 @@ impl World {
 }
 
 #[test]
+fn nobody_is_mentioned_for_their_own_change_of_the_schedule() {
+    let mentions = |world: &mut World, on_call, news| world.announce(on_call, news).expect("it is announced").1;
+    for (format, of_handoff, of_override) in
+        [(18, vec![1, 2], vec![1, 2]), (Feature::OwnChanges.format(), vec![1], vec![2])]
+    {
+        let mut world = scheduled();
+        world.state.set_format(format);
+        world.request("bob", "override|#ops|bob|2030-01-01|1d");
+        assert_eq!(mentions(&mut world, "2", "1|1,2|bob covers."), of_handoff);
+        assert_eq!(mentions(&mut world, "1", "2||"), [1, 2], "the next handoff is nobody's change");
+        world.request("ann", "override|#ops|bob|2030-02-01|1d");
+        assert_eq!(mentions(&mut world, "1", "2|1,2|bob covers."), of_override);
+
+        world.request("ann", "override|#ops|bob|2030-03-01|1d");
+        world.request("bob", "override|#ops|ann|2030-04-01|1d");
+        assert_eq!(mentions(&mut world, "1", "2|1,2|They swap."), [1, 2], "each is told of the other's change");
+    }
+}
+
+#[test]
 fn an_announcement_reaches_the_backup_and_those_whose_shifts_change_even_in_a_muted_room() {
     let mut world = scheduled();
     world.add_phone("bob#2", 1);

@@ -135,11 +135,11 @@ fn wanted_feature(command: &Command) -> Option<Feature> {
         },
         Command::Change { change: Change::Paging(request), .. } => match **request {
             PagingRequest::Set { setting: PagingSetting::Rotation { .. }, .. } | PagingRequest::Override { .. } => {
-                Feature::ScheduleEntries
+                Feature::OwnChanges
             }
             _ => Feature::PageResults,
         },
-        Command::Change { change: Change::Schedule(_), .. } => Feature::ScheduleEntries,
+        Command::Change { change: Change::Schedule(_), .. } => Feature::OwnChanges,
         Command::Send { to, context, .. } if context.replies_to.is_some() && to.is_room() => Feature::Followers,
         Command::Send { context, .. } if context.mentions.has_alias_of_all() => Feature::AliasesOfAll,
         Command::Create { name, .. } | Command::Operator { name, change: AccountChange::Create(_), .. }

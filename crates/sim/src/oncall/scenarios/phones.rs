@@ -236,9 +236,9 @@ fn a_handoff_reaches_the_phone_once_and_does_not_ring() {
     }
     let is_handoff =
         |content: &Content| matches!(content, Content::Notice { text, .. } if text.contains("taking over from bob"));
-    // Each service first tells anna that she has lost her shift.
+    // Anna has made the override herself, so she is only told when her shift resumes, by each service.
     let notifications = Vec::from_iter(world.services.notifications.iter().map(|one| is_handoff(&one.content)));
-    assert_eq!(notifications, [false, false, true, true]);
+    assert_eq!(notifications, [true, true]);
     assert!(!world.is_ringing());
 }
 
