@@ -11,6 +11,8 @@ type Talk = import('./assets/store/talk.js').Talk;
 type Line = { id: number; from: string; to: string; text: string; time: number; isFolded?: boolean };
 /** A mention or a followed reply, with a shortened text. `subject` is the text of its `root`, and `wasNew` its state when it was fetched. */
 type ActivityItem = Line & { chat: string; isMention: boolean; wasNew: boolean; root: number; subject?: string };
+/** A chat with `count` unread messages that alert. `id` is its newest one, and `line` the newest that has been fetched. */
+type WaitingChat = { chat: string; id: number; count: number; line?: Line };
 /** `newest` and `time` are those of the last reply, and `names` begins with its sender. */
 type ThreadSummary = { replies: number; newest: number; time: number; names: string[]; isFollowing?: boolean };
 /** `calls` is the newest message in it that mentions this person. */
@@ -174,9 +176,9 @@ type RoomSchedule = {
 type WeeklyPeriod = { days: string[]; from: string; until: string };
 type PagingHours = { periods: WeeklyPeriod[]; zone: string };
 /** What a command asks a tab of the on-call view to show. */
-type OnCallOptions = { room?: string; order?: string; days?: number; lastDay?: number };
-/** A tab of the on-call view. `open` is called each time it comes into view. */
-type OnCallTab = { element: HTMLElement; open?(options: OnCallOptions): void; draw(): void };
+type OnCallOptions = { room?: string; opensSettings?: boolean; order?: string; days?: number; lastDay?: number };
+/** A tab of the on-call view. `open` and `close` are called each time it comes into view, or leaves it. */
+type OnCallTab = { element: HTMLElement; open?(options: OnCallOptions): void; close?(): void; draw(): void };
 type JobHeartbeat = { name: string; timeout: string; reportedAt: number; isDown: boolean };
 
 /** An account as `people` and `whois` describe it. `pausedUntil` is 0 unless its notifications are paused. */

@@ -13,6 +13,7 @@ import { Client } from '../push/client.mjs';
 import { freePort } from '../push/cluster.mjs';
 import { NtfyPhone, runServer, startNtfy } from '../push/ntfy.mjs';
 import { faults } from './faults.mjs';
+import { openSettings } from './menus.mjs';
 import { PASSWORD, box, button, open, replicas, sign, startReplicas, until, visit } from './real.mjs';
 
 /** @typedef {import('./real.mjs').Page} Page */
@@ -133,17 +134,14 @@ test('one critical alert among 40 warnings leads the page and the banner, and a 
   assert.equal(note.actions?.at(-1)?.url, `${runbooks}/DatabaseDown`);
   for (const page of [desk, small]) {
     await page.locator('.incident').getByText(title).waitFor();
-    await page
-      .locator('#incidents')
-      .getByText(page === desk ? '40 × DiskFilling' : '+40 more')
-      .waitFor();
-    await page.locator('#log').getByText('41 incidents: 41 triggered').waitFor();
+    await page.locator('#incidents').getByText('+40 more').waitFor();
+    await page.locator('#log').getByText('41 triggered incidents').waitFor();
     assert.equal(await page.locator('#log .incident-card:visible').count(), 1);
     await page.locator('.incident [name=acknowledge]:not([aria-disabled])').waitFor();
     await look(page, 'storm');
     const top = (await page.locator('#log').boundingBox())?.y ?? NaN;
-    if (page === small) assert.ok(top <= PHONE.viewport.height / 4, `the banner and the bars take ${top} px`);
-    await page.getByText(page === desk ? 'View all' : '+40 more').click();
+    assert.ok(top <= Number(page.viewportSize()?.height) / 5, `the banner and the bars take ${top} px`);
+    await page.getByText('+40 more').click();
     await page.locator('.incident-row').first().getByText(title).click();
     await page.getByRole('list', { name: 'Labels' }).getByText('orders').waitFor();
     await look(page, 'list');
@@ -163,8 +161,10 @@ test('one critical alert among 40 warnings leads the page and the banner, and a 
   metrics.add(sample('pg_up{instance="db1",cluster="orders"} 1')).add(sample('host_up{instance="test7"} 0'));
   await phone.awaitNote('test7');
   await desk.locator('.incident').getByText('No answer to pings (test7)').waitFor();
-  await button(desk.locator('.incident'), 'More').click();
-  await desk.locator('.incident').getByRole('button', { name: 'Snooze', exact: true, disabled: false }).click();
+  await desk.locator('.incident .cause').click();
+  const flapping = desk.locator('#log .incident-card:not(.storm)').filter({ hasText: '(test7)' }).last();
+  await button(flapping, 'More').click();
+  await flapping.getByRole('button', { name: 'Snooze', exact: true, disabled: false }).click();
   await desk.getByLabel('Also if it resolves').check();
   await look(desk, 'snooze');
   await button(desk.getByRole('dialog'), 'Snooze').click();
@@ -173,6 +173,8 @@ test('one critical alert among 40 warnings leads the page and the banner, and a 
     await page.getByText('ann has snoozed this alert until').waitFor();
     await page.getByText('Recovered: DatabaseDown').waitFor();
     assert.doesNotMatch(await page.locator('#log').innerText(), /FIRING|RESOLVED|g0\.expr/);
+    const resolved = await page.locator('#log .incident-card[data-state=resolved]:not(.storm)').first().boundingBox();
+    assert.ok(Number(resolved?.height) < 56, `a resolved card takes ${resolved?.height} px`);
     await look(page, 'resolved');
   }
   metrics.add(sample('host_up{instance="db2"} 0'));
@@ -269,8 +271,9 @@ test('a newcomer’s test page says its failure once, with the remedy', async (t
   const page = await enter('eve', '#new');
   await box(page, 'Message').fill('/oncall ');
   await button(page, 'Send').click();
+  await openSettings(page);
   await button(page, 'Test page').click();
-  await button(page.locator('.incident'), 'Set up your phone').waitFor();
+  await button(page.locator('#log'), 'Set up your phone').waitFor();
   await until('the notice is posted', async () => (await eve.lines('history|#new')).some((line) => line.includes('|@pager|')));
   await eve.send('#new', 'hello');
   await page.getByText('hello').waitFor();
@@ -292,7 +295,7 @@ test('a more urgent alert rings during a pause, and the banner counts those that
   await alert('SiteDown');
   await phone.awaitNote('SiteDown');
   await alert('QueueGrowing', 'warning');
-  await onCall.getByText('3 incidents need you').waitFor();
+  await onCall.getByText('+2 more').waitFor();
   await onCall.locator('.incident').getByText('SiteDown').waitFor();
   assert.match((await gail.lines('incidents')).join(), /\|triggered\|\|QueueGrowing/, 'it has paged nobody yet');
   await other.locator('#log').getByText('QueueGrowing').waitFor();

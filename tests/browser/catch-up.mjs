@@ -7,6 +7,7 @@ import { test } from 'node:test';
 
 import { Client } from '../push/client.mjs';
 import { faults } from './faults.mjs';
+import { useAction } from './menus.mjs';
 import { PASSWORD, box, button, chat, open, order, sign, startReplicas, until, url, visit } from './real.mjs';
 
 /** @typedef {import('./real.mjs').Page} Page */
@@ -56,7 +57,7 @@ async function expectTexts(elements, ...texts) {
 
 const row = (/** @type {Page} */ page, /** @type {string} */ text) =>
   page.locator('#log .line').filter({ has: page.locator('.text', { hasText: text }) });
-const badge = (/** @type {Page} */ page, /** @type {string} */ room) => page.locator(`#rooms [value="${room}"] .count`);
+const badge = (/** @type {Page} */ page, /** @type {string} */ room) => page.locator(`#lists nav [value="${room}"] .count`);
 const newItems = (/** @type {Page} */ page) => page.locator('#items .fresh .excerpt');
 
 test('each answer and mention is found on either device, and a bystander is left alone', async (t) => {
@@ -77,7 +78,7 @@ test('each answer and mention is found on either device, and a bystander is left
 
   await row(laptop, roots[2]).hover();
   assert.equal(await button(laptop.locator('#log'), 'Reply').count(), 0);
-  await button(laptop, 'Thread').click();
+  await button(laptop, 'Reply in thread').click();
   await box(laptop, 'Reply in thread').fill('I will have a look');
   await laptop.keyboard.press('Enter');
   await button(laptop, 'Unfollow').waitFor();
@@ -92,7 +93,7 @@ test('each answer and mention is found on either device, and a bystander is left
   await chat(bystander, 'bob').waitFor();
   for (const step of [() => {}, () => bystander.reload()]) {
     await step();
-    await expectTexts(bystander.locator('#activityentry .count, #rooms .count, #people .count'), '', '', '1');
+    await expectTexts(bystander.locator('#activityentry .count, #rooms .count, #people .count'), '1', '', '1');
   }
   await bystander.context().close();
 
@@ -221,19 +222,22 @@ test('after a day of traffic, what concerns the person is on the first screen', 
   }
   const [phone, laptop] = [await enter('hal', PHONE), await enter('hal')];
   for (const page of [phone, laptop]) {
-    await expectTexts(page.locator('#rooms .count, #people .count'), '@ 3', '@ 4', '•', '@ 4', '@ 40', '1');
+    const counts = page === phone ? ['1', '@ 3', '@ 4', '@ 4', '@ 40', '•'] : ['@ 3', '@ 4', '•', '@ 4', '@ 40', '1'];
+    await expectTexts(page.locator('#lists nav .count'), ...counts);
+    await page.locator(page === phone ? '#side' : '#activity').waitFor();
     assert.equal(await page.title(), '(52) Plainsong');
     await look(page, 'day');
     await page.goto(`${url(1)}#/activity`);
     await page.reload();
     await expectTexts(
       newItems(page),
+      'Lunch tomorrow?',
       '@hal can we restart db1?',
       '@hal please review the contract',
       'Thought 40 on proposal 9',
       ...[6, 3, 0].map((thread) => `Thought 3 on proposal ${thread}`),
     );
-    assert.ok(Number((await newItems(page).nth(2).boundingBox())?.y) < 600);
+    assert.ok(Number((await newItems(page).nth(3).boundingBox())?.y) < 700);
     await look(page, 'day-activity');
   }
   await button(phone, 'Mentions').click();
@@ -276,7 +280,7 @@ test('in random visits on two devices, nothing becomes read that was not on a sc
       for (const id of inView) shown.add(id);
     }
     await page.goto(new URL('#/activity', page.url()).href);
-    await page.getByText('Nothing yet.').waitFor();
+    await page.locator('#activity').waitFor();
     for (const [, name, , , read] of (await kim.lines('chats')).map((line) => line.split('|')).filter(([word]) => word === 'chat')) {
       assert.deepEqual(
         sent[name].filter((id) => id <= Number(read) && !shown.has(id)),
@@ -292,21 +296,22 @@ test('typing, an unread mark and an archived room reach the other replicas', asy
   const {
     clients: [, ned],
   } = await createTeam(t, '#old', 'max', 'ned');
+  await ned.ok('profile|name|Ned Ek');
   await ned.send('#old', 'Please review the contract');
   const [laptop, phone, other] = [await enter('max'), await enter('max', PHONE, 2), await enter('ned', DESKTOP, 3)];
   for (const page of [laptop, other]) await open(page, '#old');
   await expectTexts(badge(phone, '#old'), '');
   await until('ned is typing', async () => {
     await box(other, 'Message').press('a');
-    return /ned.? is typing/.test(await laptop.locator('#typing').innerText());
+    return /^Ned Ek @ned is typing/.test(await laptop.locator('#typing').innerText());
   });
   await look(laptop, 'typing');
   await box(other, 'Message').clear();
   await expectTexts(laptop.locator('#typing'), '');
 
   await box(laptop, 'Message').press('Shift+Tab');
-  assert.equal(await laptop.locator(':focus').getAttribute('aria-label'), 'Thread');
-  await button(laptop, 'Mark unread').click();
+  assert.equal(await laptop.locator(':focus').getAttribute('aria-label'), 'Reply in thread');
+  await useAction(laptop, 'Mark unread');
   await expectTexts(badge(phone, '#old'), '•');
   await phone.reload();
   await expectTexts(badge(phone, '#old'), '•');
@@ -321,6 +326,9 @@ test('typing, an unread mark and an archived room reach the other replicas', asy
   await expectTexts(other.locator('#rooms li'));
   await ned.refused('FORBIDDEN', 'send|#old|anyone?');
   await look(laptop, 'archived');
+  await open(laptop, 'ned');
+  assert.ok(Number((await box(laptop, 'Message').boundingBox())?.height) > 25, 'the next chat has a whole field');
+  await laptop.goBack();
   await button(laptop, 'Reopen room').click();
   await chat(other, '#old').waitFor();
   await ned.send('#old', 'Back again');

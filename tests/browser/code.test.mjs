@@ -51,3 +51,10 @@ test('skin tones and flags are shown as emoji', () => {
   learnEmoji('+1 👍');
   assert.equal(withEmoji(':+1::skin-tone-4: 👋:skin-tone-2: :flag-de: :flag-qq:'), '👍🏽 👋🏻 🇩🇪 :flag-qq:');
 });
+
+test('a list with a lead-in and indented items is a list, and indented text is still code', () => {
+  const tags = (/** @type {string[]} */ ...lines) =>
+    shape(lines.join('\u2028')).first.map((part) => (typeof part === 'string' ? 'text' : part.tag));
+  assert.deepEqual(tags('For the release:', '* Database', '  * migrate first', '  * keep the index', '* Website'), ['text', 'ul']);
+  assert.deepEqual(tags('steps:', '  - name: build', '    run: make', '    shell: sh'), ['code']);
+});

@@ -10,6 +10,7 @@ import { authority } from '../push/certificates.mjs';
 import { WITHIN } from '../push/wait.mjs';
 import { PASSWORD, startCluster } from './cluster.mjs';
 import { launch } from './launch.mjs';
+import { openAdmin } from './menus.mjs';
 
 test('invitations and reset links lead to the common name', async (context) => {
   const { cluster, addMember, end } = await startCluster(1, async (cluster) => {
@@ -42,7 +43,7 @@ test('invitations and reset links lead to the common name', async (context) => {
   await box('Name').fill('ann');
   await box('Password').fill(PASSWORD);
   await press('Sign in');
-  await press('Admin');
+  await openAdmin(page);
   for (const action of ['Invite people', /^Reset .*bob/]) {
     await press(action);
     await box('Your password').fill(PASSWORD);

@@ -11,6 +11,7 @@ import { test } from 'node:test';
 
 import { Client } from '../push/client.mjs';
 import { startCluster } from './cluster.mjs';
+import { openAdmin } from './menus.mjs';
 import { makeCertificates, startGitea, startOidcProvider } from './providers.mjs';
 import { PASSWORD, WITHIN, box, browser, button, sign, until } from './real.mjs';
 
@@ -153,7 +154,7 @@ for (const [name, start] of [
 
     const admin = await visit(uris[0]);
     await sign(admin, 'Sign in', 'ann');
-    await button(admin, 'Admin').click();
+    await openAdmin(admin);
     await admin.getByText('admin · still has a password').waitFor();
     await admin.getByText(new RegExp(`signs in with ${name} as .?${provider.nameOf('zoe')}`)).waitFor();
     await shoot(admin, 'people');

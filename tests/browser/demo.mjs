@@ -43,7 +43,7 @@ test('the link signs in without typing, and a page arrives after the leader is k
   await page.goto(link);
   await message(page, 'Release 4.2 is live.').waitFor();
   assert.equal(new URL(page.url()).hash, '#ops');
-  await button(page, 'Admin').waitFor();
+  await page.locator('#adminrow:not([hidden])').waitFor({ state: 'attached' });
   await page.getByRole('button', { name: /3 replies/ }).click();
   await page.getByText('It took 40 seconds on staging').waitFor();
 

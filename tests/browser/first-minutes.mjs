@@ -117,6 +117,7 @@ test('from an empty directory to an acknowledged page, and through the loss of r
   await look(ann, 'link');
   await createAccount(ann, 'ann');
   await sees(ann, '0 of 5 steps are done.');
+  assert.equal(await dialog(ann).locator('h3').first().textContent(), 'Import your history');
   await look(ann, 'checklist');
 
   await press(ann, 'Create an invitation');
@@ -173,7 +174,6 @@ test('from an empty directory to an acknowledged page, and through the loss of r
   await sees(ann, 'All done.');
   await look(ann, 'done');
   await press(ann, 'Close');
-  await ann.locator('#getstarted').waitFor({ state: 'hidden' });
   assert.doesNotMatch(second.shown, /#link=|no accounts/);
 
   await button(ann, 'Cluster').click();
@@ -191,7 +191,8 @@ test('from an empty directory to an acknowledged page, and through the loss of r
   await ann.evaluate(() => navigator.serviceWorker.ready);
   kill(one);
   await sees(ann, new RegExp(`took over from replica ${leader}`));
-  await bob.getByText('has taken over as leader').waitFor();
+  await bob.locator('#state[data-degraded]').waitFor();
+  assert.equal(await bob.locator('#leaderchange, #replicahealth').filter({ visible: true }).count(), 0);
   await sees(ann, 'The cluster can survive 1 more failure.');
   await row(`Replica ${leader}`).getByText('Down').waitFor();
   await row('You use this one').getByText('Up').waitFor();

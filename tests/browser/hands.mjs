@@ -4,6 +4,7 @@
 import { test } from 'node:test';
 
 import { FULL_ONLY } from '../tier/tier.mjs';
+import { useAction } from './menus.mjs';
 import { PASSWORD, PHONE, box, button, device, doors, line, script, until, visit } from './stage.mjs';
 
 /** @typedef {import('./stage.mjs').Page} Page */
@@ -78,7 +79,7 @@ export class Hand {
     // The buttons move to a new message when it is drawn, and are hidden until it is stored.
     await page.locator('.line:not(.sending)').getByText(text, { exact: true }).waitFor();
     if (this.isTouch) await line(page, text).tap();
-    await this.press(button(page, name));
+    await useAction(page, name, (target) => this.press(target));
   }
 
   /** @param {Page} page */

@@ -9,6 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { Client } from '../push/client.mjs';
 import { faults } from './faults.mjs';
 import { findId, importHistory, tagOf, textOf } from './long-history.mjs';
+import { useAction } from './menus.mjs';
 import { PASSWORD, button, proxies, replicas, sign, startReplicas, until, url, visit } from './real.mjs';
 
 /** @typedef {import('./real.mjs').Page} Page */
@@ -110,7 +111,7 @@ async function use(list, text, action) {
   await row(list, text)
     .and(list.locator(':not(.sending)'))
     .hover({ position: { x: 5, y: 15 } });
-  await button(row(list, text), action).click();
+  await useAction(list.page(), action);
 }
 
 /** @param {Client} member */
@@ -325,9 +326,9 @@ for (const [device, options] of Object.entries({ desk: {}, phone: PHONE })) {
     const [id] = await lee.ok(`trigger|${room}|||db3: /var is full`);
     await lee.ok(`acknowledge|${id}`);
     const { page, log, thread } = await enter(`kim-${device}`, room, options);
-    await button(log, 'Start a thread').waitFor();
+    await button(log.locator('.replies'), 'Reply in thread').waitFor();
     await until('the room is read', async () => (await countUnread(kim, room)) === 0);
-    await button(log, 'Start a thread').click();
+    await button(log.locator('.replies'), 'Reply in thread').click();
     await page
       .locator('#thread')
       .getByRole('heading', { name: `Incident ${id}` })
@@ -351,7 +352,7 @@ for (const [device, options] of Object.entries({ desk: {}, phone: PHONE })) {
     await look(page, `${device}-closed`);
     await write(page.locator('#message'), '/incidents');
     await page.getByRole('button', { name: 'db3: /var is full', expanded: false }).click();
-    await button(page, 'Discuss').click();
+    await button(page, 'Reply in thread').click();
     await see(thread, 'db3: /var is full');
   });
 }

@@ -8,6 +8,7 @@ import { test } from 'node:test';
 
 import { Client } from '../push/client.mjs';
 import { faults } from './faults.mjs';
+import { closeDialog, openSettings } from './menus.mjs';
 import { PASSWORD, box, button, open, replicas, sign, startReplicas, until, visit } from './real.mjs';
 
 const DAY = 86_400_000;
@@ -82,7 +83,7 @@ for (const { device, room, names, options } of TEAMS) {
       .getByText(new RegExp(`${third} is now on call until \\w+ \\d+ \\w+( \\d+)? 12:00`))
       .waitFor();
     await type('/schedule');
-    await page.locator('.whole').filter({ hasText: 'as backup' }).first().waitFor();
+    await lane('Backup').getByText(me).first().waitFor();
 
     await press(button(page, 'Add absence'));
     await page.getByLabel('First day').fill(dayFromNow(3));
@@ -104,7 +105,7 @@ for (const { device, room, names, options } of TEAMS) {
       'the timeline shows the swap',
       async () => `${(await lane('On call').getByRole('button').allTextContents()).slice(0, 4)}` === `${[third, second, third, second]}`,
     );
-    await page.getByRole('heading', { name: 'On call now' }).scrollIntoViewIfNeeded();
+    await page.locator('.timeline').scrollIntoViewIfNeeded();
     await look('timeline');
 
     await press(button(page, 'Add to my calendar'));
@@ -120,17 +121,17 @@ for (const { device, room, names, options } of TEAMS) {
     assert.equal((await fetch(link)).status, 401);
     await press(button(page, 'Close'));
 
-    await press(page.locator('.whole').filter({ hasText: third }).first());
+    await openSettings(page, press);
     await press(button(page, 'Plan maintenance'));
     await press(button(dialog(), 'Plan'));
-    await page.getByRole('list', { name: 'Pages held' }).waitFor();
-    await page.getByRole('heading', { name: 'Timeline' }).scrollIntoViewIfNeeded();
+    await page.locator('.timeline-lane.maintenance').waitFor();
     await look('panel');
     await press(button(page, 'Set paging hours'));
     await press(button(page, 'Add a period'));
     await look('hours');
     await press(button(page, 'Save'));
     await page.getByText(`Mon–Fri from 09:00 to 17:00, and Sat–Sun from 00:00 to 24:00 (${ZONE})`).waitFor();
+    await closeDialog(page, press);
 
     // The past stays as it was, although the new rotation says that somebody else has been on call.
     await owner.ok(`set|${room}|rotation|${second},${me}|1w|${dayFromNow(-3)}T03:00[UTC]`);

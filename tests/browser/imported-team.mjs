@@ -9,6 +9,7 @@ import { dirname, join } from 'node:path';
 import { after, test } from 'node:test';
 
 import { faults } from './faults.mjs';
+import { openAdmin } from './menus.mjs';
 import { PASSWORD, box, button, line, lines, open, order, proxies, say, sign, startReplicas, until, url, visit } from './real.mjs';
 
 /** @typedef {import('./real.mjs').Page} Page */
@@ -169,7 +170,7 @@ test('a new group chat notifies from its first message, and follows its members'
 
 test('an admin sees who has never signed in, and a welcome link leads a person to their history', async () => {
   const admin = await signIn('root', PHONE);
-  await button(admin, 'Admin').click();
+  await openAdmin(admin);
   await shows(admin, 'bot · suspended');
   await admin.getByRole('tab', { name: 'Newcomers' }).click();
   await shows(admin, '4 people have never signed in.');

@@ -13,6 +13,7 @@ import { NtfyPhone, runServer, startNtfy } from '../push/ntfy.mjs';
 import { Pushover, newKey } from '../push/pushover.mjs';
 import { faults } from './faults.mjs';
 import { addIntegration } from './integration-steps.mjs';
+import { closeDialog, openSettings } from './menus.mjs';
 import { PASSWORD, box, button, guest, lines, open, order, say, sign, startReplicas, until, visit } from './real.mjs';
 
 /** @typedef {import('./real.mjs').Page} Page */
@@ -72,7 +73,9 @@ test('a phone and a monitor are connected in the browser, and one tap acknowledg
   await box(ann, 'other duration').fill(`${ESCALATE}s`);
   await press(ann, 'Save');
   const untested = async () => `${await dialog(ann).locator('li:has-text("No phone") .name').allTextContents()}`;
+  await openSettings(ann);
   await until('nobody is tested', async () => (await untested()) === 'ann,bob');
+  await closeDialog(ann);
   await sees(ann, '#ops cannot page: no phone is set up for ann, bob.');
   await look(ann, 'cannot-page');
   await button(ann, 'On call').click();
@@ -96,11 +99,12 @@ test('a phone and a monitor are connected in the browser, and one tap acknowledg
   await sees(ann, 'Tested on');
   await look(ann, 'guide');
   await press(ann, 'Close');
+  await openSettings(ann);
   await until('only the backup is untested', async () => (await untested()) === 'bob');
+  await closeDialog(ann);
   await open(ann, '#ops');
 
   await openSchedule(bob);
-  await sees(bob, 'No phone');
   await sees(bob, '#ops: no phone is set up for bob.');
   await look(bob, 'schedule');
   await press(bob, 'Set up your phone');

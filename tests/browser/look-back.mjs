@@ -100,7 +100,7 @@ for (const [name, options] of Object.entries(DEVICES)) {
 
     await page.getByLabel('Order of resolved incidents').selectOption('By severity');
     await rows.first().click();
-    await button(dialog, 'Discuss').click();
+    await button(dialog, 'Reply in thread').click();
     await page.locator('#thread').getByText('restarting the').waitFor();
   });
 }

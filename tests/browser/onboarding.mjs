@@ -6,6 +6,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
+import { openAdmin, useAction } from './menus.mjs';
 import { PASSWORD, box, button, chat, line, open, order, say, startReplicas, until, visit } from './real.mjs';
 
 /** @typedef {import('./real.mjs').Page} Page */
@@ -34,7 +35,7 @@ const stored = (page) => page.evaluate(() => JSON.stringify([localStorage, sessi
 /** Uses a button of a message. @param {Page} page @param {string} text @param {string} name */
 async function use(page, text, name) {
   await page.locator('#log .line:not(.sending)').getByText(text, { exact: true }).hover();
-  await button(page, name).click();
+  await useAction(page, name);
 }
 
 /** @param {Page} page @param {string} name @param {string} password */
@@ -93,7 +94,7 @@ test('a team of six is set up with one shell command, and works in the browser',
     assert.equal(await button(ann, 'Sign up').count(), 0);
     await signIn(ann, 'ann', adminPassword);
     for (const room of ['#ops', '#general']) await open(ann, room);
-    await button(ann, 'Admin').click();
+    await openAdmin(ann);
     await button(ann, 'Invite people').click();
     await ann.getByLabel('Number of people').fill('5');
     await ann.getByRole('checkbox', { name: '#ops' }).check();
@@ -121,7 +122,7 @@ test('a team of six is set up with one shell command, and works in the browser',
       assert.doesNotMatch(await stored(page), /link-/);
     }
     await chat(team.zoe, '#ops').waitFor();
-    assert.equal(await button(team.zoe, 'Admin').count(), 0);
+    assert.equal(await team.zoe.locator('#adminrow[hidden]').count(), 1);
   });
   const { zoe, bob, cyd, mal } = team;
 
@@ -136,7 +137,7 @@ test('a team of six is set up with one shell command, and works in the browser',
   });
 
   await step('a revoked link says so to a person who is signed in, and leaves no trace', async () => {
-    await button(ann, 'Admin').click();
+    await openAdmin(ann);
     await until('six people are listed', async () => (await dialog(ann).getByRole('listitem').count()) === 6);
     await button(ann, 'Invite people').click();
     const { hash } = new URL(await createLink(ann, adminPassword));
@@ -175,7 +176,7 @@ test('a team of six is set up with one shell command, and works in the browser',
     await open(zoe, '#design');
     await say(zoe, '/invite bob');
     await chat(bob, '#design').waitFor();
-    await button(ann, 'Admin').click();
+    await openAdmin(ann);
     await button(ann, 'Suspend mal').click();
     await button(dialog(ann), 'Suspend').click();
     await told(mal, 'suspended');

@@ -7,6 +7,7 @@ import { test } from 'node:test';
 
 import { Client } from '../push/client.mjs';
 import { faults } from './faults.mjs';
+import { closeDialog, openSettings } from './menus.mjs';
 import { PASSWORD, box, button, open, order, replicas, sign, startReplicas, until, visit } from './real.mjs';
 
 /** @typedef {import('./real.mjs').Page} Page */
@@ -32,6 +33,8 @@ const dialog = (page) => page.getByRole('dialog').last();
 const tab = (page, name) => page.getByRole('tab', { name });
 /** @param {Page} page @param {string} text */
 const row = (page, text) => page.locator('.incident-row').filter({ hasText: text });
+/** @param {Page} page @param {string} name */
+const shift = (page, name) => page.locator('.timeline-lane.on-duty').first().getByRole('button', { name }).first();
 /** @param {Page} page @param {string} action */
 const forSelected = (page, action) => page.locator(`.list-controls [name=${action}]`);
 
@@ -120,6 +123,7 @@ async function addToRotation({ page, room, me, second, third, newcomer, send, lo
   const start = new Date(Date.now() - 51 * DAY).toISOString().slice(0, 10);
   await send(me, `set|${room}|rotation|${third},${me},${second}|1w|${start}T09:00[Europe/Berlin]`);
   await press(page.getByRole('button', { name: `On call: ${me}, until` }));
+  await openSettings(page, press);
   await press(button(page, 'Edit rotation'));
   await page.getByLabel('Add a person').selectOption(newcomer);
   const preview = page.getByRole('group', { name: 'Preview' });
@@ -136,12 +140,13 @@ async function addToRotation({ page, room, me, second, third, newcomer, send, lo
   await preview.getByText(`${me} stays on call until`).waitFor();
   await press(button(page, 'Save'));
   await preview.waitFor({ state: 'detached' });
+  await closeDialog(page, press);
   assert.deepEqual(await shiftNames(), [me, second, third, newcomer]);
 }
 
 /** @param {Team} team */
 async function swapAndCover({ page, other, me, second, third, newcomer, send, look, press, type, shiftNames }) {
-  await press(page.locator('.room-schedule .whole').filter({ hasText: newcomer }));
+  await press(shift(page, newcomer));
   await page.getByLabel('Covered by').selectOption(second);
   await page.getByLabel(`In return, ${newcomer} takes`).selectOption({ index: 1 });
   await look('swap');
@@ -151,13 +156,14 @@ async function swapAndCover({ page, other, me, second, third, newcomer, send, lo
   await look('panel');
   await page.goBack();
 
-  // Summer time ends during the second shift, which therefore has 169 hours.
-  await send(me, `set|${other}|rotation|${me},${third}|1w|2055-10-18T09:00[Europe/Berlin]`);
+  // The rotation has another time zone than the browser.
+  const [start, from, until] = [-2, 5, 12].map((days) => new Date(Date.now() + days * DAY).toISOString().slice(0, 10));
+  await send(me, `set|${other}|rotation|${me},${third}|1w|${start}T16:00[Asia/Tokyo]`);
   await type(`/shifts ${other}`);
-  await press(page.locator('.room-schedule .whole').filter({ hasText: third }).first());
+  await press(shift(page, third));
   await press(button(page, 'Cover shift'));
   await page.getByRole('button', { name: `Remove the override of ${me}` }).waitFor();
-  assert.deepEqual(await send(me, `oncall|${other}`, 'override'), [[me, '2055-10-25T07:00:00.000Z', '2055-11-01T08:00:00.000Z']]);
+  assert.deepEqual(await send(me, `oncall|${other}`, 'override'), [[me, `${from}T07:00:00.000Z`, `${until}T07:00:00.000Z`]]);
   await page.goBack();
 }
 
@@ -167,10 +173,7 @@ async function answerPages({ page, other, alert, look, press, unresolved }) {
   await alert('db1: disk 3 is full');
   await card.getByText('disk 3 is full').waitFor();
   await alert('replica lag is 40 s', 'warning', other);
-  await page
-    .getByText(/2 incidents need you|\+1 more/)
-    .filter({ visible: true })
-    .waitFor();
+  await page.getByText('+1 more').waitFor();
   await card.getByRole('button', { name: 'Acknowledge', disabled: false }).waitFor();
   await look('paged');
   // A second tap lands on the next card at the moment when it appears.
@@ -211,7 +214,7 @@ async function snoozeAndDiscuss({ page, me, send, look, press }) {
   await press(button(row(page, 'replica lag'), 'Resolve'));
   await row(page, 'replica lag').waitFor({ state: 'detached' });
   await press(row(page, 'disk 3').locator('.row-head'));
-  await press(button(page, 'Discuss'));
+  await press(button(page, 'Reply in thread'));
   await page.locator('#thread').getByText('db1: disk 3 is full').waitFor();
   await press(page.locator('#thread-close'));
 }
@@ -274,22 +277,22 @@ async function clearStorm({ page, alert, look, press, unresolved }) {
 async function holdPages({ page, room, other, me, newcomer, monitor, send, alert, look, press, type, openRoom }) {
   await send(monitor, `heartbeat|${room}|backup|25h`);
   await press(tab(page, 'Schedule'));
-  await press(page.locator('.whole').filter({ hasText: other }).first());
+  await openSettings(page, press, other);
   await press(button(page, 'Set paging hours'));
   await press(page.getByLabel('Wed', { exact: true }));
   await look('hours');
   await press(button(page, 'Save'));
   await page.getByText('Mon–Tue, Thu–Fri from 09:00 to 17:00 (Europe/Berlin)').waitFor();
   assert.equal((await send(me, `oncall|${other}`, 'hours'))[0][0], 'mon-tue,thu-fri 09:00-17:00[Europe/Berlin]');
-  await press(page.getByRole('link', { name: 'All rooms' }));
+  await closeDialog(page, press);
 
-  await press(page.locator('.whole').filter({ hasText: room }).first());
+  await openSettings(page, press, room);
   await press(button(page, 'Start maintenance'));
   await press(button(dialog(page), 'Start'));
   await button(page, 'End maintenance').waitFor();
   await page.getByText('Add an integration').scrollIntoViewIfNeeded();
   await look('settings');
-  await press(page.getByRole('link', { name: 'All rooms' }));
+  await closeDialog(page, press);
   await page.locator('#oncallview').getByText('Maintenance: pages are held until').waitFor();
   await look('schedule');
   await press(tab(page, 'Heartbeats'));
@@ -329,7 +332,7 @@ async function loseMajority({ page, newcomer, look, press, type, unresolved }) {
   await row(page, 'the shop is down').getByText('Acknowledgement not sent yet').waitFor();
   await look('outage');
   await press(tab(page, 'Schedule'));
-  await page.locator('#oncallview .whole').getByText(newcomer, { exact: true }).waitFor();
+  await page.locator('#oncallview').getByText(`On call: ${newcomer}`).waitFor();
 
   await order('restart', 2);
   await order('restart', 3);

@@ -7,6 +7,7 @@ import { test } from 'node:test';
 
 import { faults } from './faults.mjs';
 import { Hand, seen } from './hands.mjs';
+import { closeDialog, openSettings } from './menus.mjs';
 import { box, button, doors, fake, flush, script, until } from './stage.mjs';
 
 /** @typedef {import('./stage.mjs').Page} Page */
@@ -74,13 +75,11 @@ for (const [hand, colorScheme, where] of /** @type {const} */ ([
       [id, other].map((one) => fake.oncall.incidents.get(one)?.state),
       ['acknowledged', 'triggered'],
     );
-    // The banner of a phone is only for what pages.
     const inRoom = page.locator('#log .incident-card');
     await hand.press(button(inRoom, 'More'));
     await hand.press(button(inRoom, '4 more steps'));
     await inRoom.getByText('paged dave').waitFor();
     await look(page, 'acknowledged');
-    if (where === 'at a desk') await hand.press(button(page, 'Hide this incident'));
     await card(page, id).waitFor({ state: 'detached' });
 
     assert.equal(await page.evaluate('window.sounds'), undefined);
@@ -103,6 +102,7 @@ for (const [hand, colorScheme, where] of /** @type {const} */ ([
     for (const name of ['anna', 'bob', 'carol']) script(name)('join|#ops');
     script('bob')('ticket', 'push|point|auth|https://push.test', 'heartbeat|#ops|backup|2h', 'heartbeat|#ops|certificates');
     const page = await enter(hand, 'anna', '#ops', colorScheme);
+    const press = hand.press.bind(hand);
     await hand.press(page.locator('#here'));
     await button(page, 'Set up on-call').waitFor();
     await look(page, 'room');
@@ -120,16 +120,20 @@ for (const [hand, colorScheme, where] of /** @type {const} */ ([
     await dialog(page).getByText('between 60s and 366d').waitFor();
     await box(page, 'other duration').fill('90s');
     await hand.press(button(page, 'Save'));
+    await page.locator('dialog.question').waitFor({ state: 'detached' });
+    await openSettings(page, press);
     await page.getByText('90 seconds').waitFor();
     assert.deepEqual(fake.oncall.settings('#ops').rotation, ['anna,bob,carol', '1w', '2099-01-05T09:00[Europe/Berlin]']);
     assert.deepEqual(await page.locator('li:has(.warning) .name').allTextContents(), ['anna', 'carol']);
+    await look(page, 'settings');
+    await closeDialog(page, press);
 
     await hand.press(button(page, 'Add override'));
     await page.getByLabel('Who is on call').selectOption('carol');
     await page.getByLabel('Until').fill('2098-07-01T08:00');
     await look(page, 'override');
     await hand.press(button(page, 'Add'));
-    const first = page.locator('.room-schedule ol.rows > li').first();
+    const first = page.locator('.timeline-lane.on-duty li').first();
     await first.getByText('carol', { exact: true }).waitFor();
     await page.getByText('1 Jul 2098 08:00').first().waitFor();
     await look(page, 'panel');
@@ -141,6 +145,7 @@ for (const [hand, colorScheme, where] of /** @type {const} */ ([
     await hand.press(button(dialog(page), 'Remove'));
     await button(page, 'Remove the heartbeat backup').waitFor({ state: 'detached' });
     await page.goto(`${doors[0]}/#/oncall/schedule/ops`);
+    await openSettings(page, press);
     await hand.press(button(page, 'Test page'));
     await seen(button(page.locator('.incident'), 'Acknowledge'));
     assert.ok([...(fake.accounts.get('anna')?.keys.values() ?? [])].some(({ line }) => line.startsWith('trigger|#ops|anna||Test page')));

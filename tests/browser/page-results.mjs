@@ -8,6 +8,7 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 
 import { faults } from './faults.mjs';
+import { openSettings } from './menus.mjs';
 import { PASSWORD, box, button, lines, open, sign, startReplicas, visit } from './real.mjs';
 
 /** @typedef {import('./real.mjs').Page} Page */
@@ -27,20 +28,15 @@ async function send(name, ...requests) {
   );
 }
 
-/** The banner of a phone has only a title, so the card in the room shows the rest. @param {Page} page */
-const mainCard = (page) => (Number(page.viewportSize()?.width) < 700 ? '#log .incident-card' : '#incidentframe');
+/** The banner has only a title, so the card in the room shows the rest. */
+const CARD = '#log .incident-card';
 
-/** Waits until both the incident's card and the room's history show a text. @param {Page} page @param {string | RegExp} text */
-async function expectInBoth(page, text, selector = '*') {
-  for (const place of [mainCard(page), '#log']) await page.locator(`${place} ${selector}`).filter({ hasText: text }).first().waitFor();
-}
+/** @param {Page} page @param {string | RegExp} text */
+const expectOnCard = (page, text, selector = '*') => page.locator(`${CARD} ${selector}`).filter({ hasText: text }).first().waitFor();
 
 /** Waits until the result of a page is on the screen, and checks that it is there only once. @param {Page} page @param {string | RegExp} text @param {string} selector */
 async function expectOnce(page, text, selector) {
-  await page
-    .locator(`${mainCard(page)} ${selector}`)
-    .filter({ hasText: text })
-    .waitFor();
+  await page.locator(`${CARD} ${selector}`).filter({ hasText: text }).waitFor();
   assert.equal(await page.getByText(text).count(), 1);
 }
 
@@ -80,29 +76,30 @@ for (const [device, options] of Object.entries(DEVICES)) {
       await expectOnce(page, new RegExp(`page to ${anna} failed: .*status 1`), '.failure');
       await expectOnce(page, `no way to reach ${bob}: `, '.failure');
       await expectOnce(page, `page sent to ${carol}`, 'ol > li:not(.failure)');
-      await expectInBoth(page, `Triggered, paging ${carol}`);
+      await expectOnCard(page, `Triggered, paging ${carol}`);
     });
     await look(page, 'rotation');
 
     await button(page.locator('.incident'), 'Acknowledge').click();
-    await expectInBoth(page, 'Acknowledged by you until');
+    await expectOnCard(page, 'Acknowledged by you until');
     const details = await lines(1, `login|${carol}|${PASSWORD}`, `incidents|${room}|details`);
     const [, id, clock] = details.join('\n').match(/incident_details\|(\d+)\|[\d-]+T(\d\d:\d\d)/) ?? assert.fail(`${details}`);
-    await checkAcrossReload(() => expectInBoth(page, new RegExp(`Acknowledged by you until (\\w+ )?${clock}$`), '.incident-state'));
+    await checkAcrossReload(() => expectOnCard(page, new RegExp(`Acknowledged by you until (\\w+ )?${clock}$`), '.incident-state'));
     await look(page, 'acknowledged');
     await send(carol, `set|${room}|ack_timeout|0`, `acknowledge|${id}`);
-    await expectInBoth(page, `Acknowledged by ${carol} until resolved`);
-    await button(page.locator(mainCard(page)), 'Resolve').click();
+    await expectOnCard(page, `Acknowledged by ${carol} until resolved`);
+    await button(page.locator(CARD), 'Resolve').click();
 
     // In a room of its own, the test page does not have to wait for the pause after the last page.
     await send(anna, `join|${room}-test`, `set|${room}-test|rotation|${anna}`);
     await page.evaluate((hash) => (location.hash = hash), `${room}-test`);
     await page.getByPlaceholder(`Message ${room}-test`).waitFor();
     await page.locator('#oncall').click();
+    await openSettings(page);
     await button(page, 'Test page').click();
     await checkAcrossReload(async () => {
       await expectOnce(page, `page to ${anna} failed`, '.failure');
-      await button(page, '1 incident').waitFor();
+      await page.locator('#incidents').waitFor();
     });
     const notice = page.locator('#log .system').first();
     await notice.getByText('SYSTEM', { exact: true }).waitFor();
@@ -111,7 +108,6 @@ for (const [device, options] of Object.entries(DEVICES)) {
     assert.equal(await box(page, 'Message').getAttribute('placeholder'), `Message ${room}-test`);
     assert.equal(await page.locator('#problem').textContent(), '');
 
-    await page.locator('#oncall').waitFor();
     await page.locator('#here').click();
     await button(page, 'Leave room').click();
     await page.getByText('its incidents no longer page you').waitFor();

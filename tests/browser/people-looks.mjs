@@ -8,6 +8,7 @@ import { test } from 'node:test';
 import { FULL_ONLY } from '../tier/tier.mjs';
 import { faults } from './faults.mjs';
 import { Hand } from './hands.mjs';
+import { openAdmin } from './menus.mjs';
 import { PASSWORD, box, button, doors, fake, flush, line, script, stop, until, visit } from './stage.mjs';
 
 const RUNBOOK = 'Runbook:\u2028- turn debug off\u2028- rotate the log';
@@ -60,6 +61,8 @@ async function tour(hand, colorScheme) {
   await press('Dismiss');
   await line(page, 'lunch, @here?')[hand.isTouch ? 'tap' : 'hover']({ position: { x: 9, y: 9 } });
   await look('chat', page.getByRole('log').getByText('@mallory'));
+  await press('More actions');
+  await look('menu', button(page, 'Mark unread'));
   await press('Pin');
   await press('Pinned messages: 2');
   await look('pins', page.getByRole('dialog').getByText('rotate the log'));
@@ -90,7 +93,7 @@ async function tour(hand, colorScheme) {
   assert.deepEqual(await page.locator('.chip').allTextContents(), ['Alice Smith @alice']);
   await press('Cancel');
 
-  await press('Admin');
+  await openAdmin(page, (target) => hand.press(target));
   await look('people', button(page, 'Suspend mallory'));
   await press('Reset password of alice');
   await look('warning', page.getByText('Whoever opens this link'));

@@ -384,14 +384,14 @@ test('an on-call page rings until it is acknowledged, by a tap and a click or by
   await button(page, 'Set up a rotation').click();
   await page.getByLabel('Add a person').selectOption('lee-bot');
   await button(page, 'Save').click();
-  await button(page, 'Edit rotation').waitFor();
+  await page.locator('.timeline').waitFor();
   await open(page, '#lees');
   await page.getByText('On call: lee, until').waitFor();
 
   const first = await lee.trigger('disk 3 is full');
   const tag = `page #lees/${first.id}`;
   // The stand-in for the push service closes every connection, and the test delivers the push itself.
-  await page.locator('.incident').getByText('page to lee failed').waitFor();
+  await page.locator('#log').getByText('page to lee failed').waitFor();
   await lee.deliver(first);
   await lee.deliver(first);
   const direct = await lee.alert('lee', 'hello');

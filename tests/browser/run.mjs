@@ -9,6 +9,7 @@ import { test } from 'node:test';
 
 import { sentence } from '../../crates/web/assets/connection/wire.js';
 import { IS_FULL } from '../tier/tier.mjs';
+import { useAction } from './menus.mjs';
 import {
   PASSWORD, box, browser, button, chat, guest, line, lines, open, order, proxies, replicas, requests, say, serving, sign, startReplicas, status, until,
   url, visit,
@@ -360,7 +361,7 @@ test('an owner lets all messages of a room alert, and a direct message is taken 
   await chat(una, 'tom').click();
   await line(una, '🔑 hunter2').waitFor();
   await tom.getByText('sending').waitFor({ state: 'detached' });
-  await button(tom, 'Delete').press('Enter');
+  await useAction(tom, 'Delete', (target) => target.press('Enter'));
   await button(tom.getByRole('dialog'), 'Delete').click();
   for (const page of [tom, una]) await line(page, '🔑 hunter2').waitFor({ state: 'detached' });
   assert.deepEqual(said(await lines(3, `login|una|${PASSWORD}`, 'history|tom')), []);
@@ -447,7 +448,7 @@ test('everything works by keyboard alone', async () => {
   assert.equal(await box(page, 'Message').inputValue(), 'one\ntwo', 'to correct it');
   await page.keyboard.press('Control+a');
   await page.keyboard.press('Delete');
-  for (const key of ['Shift+Tab', ...Array(6).fill('ArrowRight'), 'Enter']) await page.keyboard.press(key);
+  for (const key of ['Shift+Tab', ...Array(2).fill('ArrowRight'), 'Enter', 'ArrowUp', 'Enter']) await page.keyboard.press(key);
   await page.getByText('Delete this message for everyone?').waitFor();
   await page.keyboard.press('Tab');
   await page.keyboard.press('Enter');

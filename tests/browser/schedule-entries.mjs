@@ -3,6 +3,7 @@
 import { test } from 'node:test';
 
 import { Client } from '../push/client.mjs';
+import { closeDialog, openSettings } from './menus.mjs';
 import { PASSWORD, button, open, replicas, say, sign, startReplicas, until, visit } from './real.mjs';
 
 const cluster = await startReplicas();
@@ -31,10 +32,13 @@ test('entries are named when they go out of date, and are removed alone', async 
   await page.getByRole('button', { name: 'Remove the override of bob' }).click();
   await until('only the swap is left', async () => (await overrides()) === 2);
 
+  await openSettings(page);
   await button(page, 'Edit rotation').click();
   await page.getByLabel('Add a person').selectOption('dave');
   await page.getByText('Out of date with this rotation: the swap of bob and anna').waitFor();
   await button(page, 'Save').click();
+  await page.locator('dialog.question').waitFor({ state: 'detached' });
+  await closeDialog(page);
   await page.getByText('Out of date: the rotation has changed').waitFor();
   await hears(anna, 'history|#ops', 'the swap of bob and anna');
   if (process.env.PLAINSONG_SHOTS) await page.screenshot({ path: `${process.env.PLAINSONG_SHOTS}/entries.png` });
@@ -46,7 +50,7 @@ test('entries are named when they go out of date, and are removed alone', async 
   await page.getByRole('dialog', { name: 'Add an override instead?' }).waitFor();
   await cluster.run('account', 'admin', 'anna');
   await page.reload();
-  await button(page, 'Admin').waitFor();
+  await page.locator('#adminrow:not([hidden])').waitFor({ state: 'attached' });
   await say(page, '/absence bob 3d');
   await hears(bob, 'activity', 'as entered by anna');
 });

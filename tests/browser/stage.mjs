@@ -249,6 +249,11 @@ export async function open(page, name) {
 
 /** Searches the messages. @param {Page} page @param {string} words */
 export async function search(page, words) {
+  // A phone has one field for chats and messages.
+  if (!(await page.getByRole('searchbox').isVisible())) {
+    await box(page, 'Open').fill(words);
+    return page.locator('#searchfor').click();
+  }
   await page.getByRole('searchbox').fill(words);
   await page.getByRole('searchbox').press('Enter');
 }

@@ -5,6 +5,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { seen } from './hands.mjs';
+import { useAction } from './menus.mjs';
 import { PASSWORD, PHONE, box, button, device, fake, flush, line, open, replaceTab, say, search, sign, stop, until, visit } from './stage.mjs';
 
 /** @typedef {import('./stage.mjs').Page} Page */
@@ -66,12 +67,13 @@ test('on a translated page, Delete was dead (the translation is imitated)', asyn
   const page = await guest('ann');
   await say(page, 'a mistake');
   await page.evaluate(() => {
-    const button = document.querySelector('.erase');
-    const font = Object.assign(document.createElement('font'), { textContent: 'Löschen' });
+    const button = document.querySelector('#tools [name=menu]');
+    const font = Object.assign(document.createElement('font'), { textContent: 'Mehr' });
     button?.replaceChildren(font);
   });
   await line(page, 'a mistake').hover({ position: { x: 2, y: 5 } });
-  await page.getByText('Löschen').click();
+  await page.getByText('Mehr').click();
+  await button(page, 'Delete').click();
   await button(page.getByRole('dialog'), 'Delete').click();
   await line(page, 'a mistake').waitFor({ state: 'detached' });
 });
@@ -378,7 +380,7 @@ test('nobody could point to a message', async () => {
   assert.equal(page.url(), address);
   await button(page, '↓ Newest').click();
   await line(page, 'line 699').hover({ position: { x: 2, y: 5 } });
-  await button(page, 'Copy link').click();
+  await useAction(page, 'Copy link');
   await until('the address names it', () => page.url().endsWith(`#ops/${fake.said[700].id}`));
   // Another account opens it.
   const phone = await device(PHONE);
@@ -396,7 +398,7 @@ test('the first and the last unread line were lost on a phone, and by keys', asy
   const phone = await guest('ann', '#ops', await device(PHONE));
   writer('bob', '#ops')(['one', '_two_, **three**', '> four']);
   await line(phone, 'one').tap();
-  await button(phone, 'Mark unread').tap();
+  await useAction(phone, 'Mark unread', (target) => target.tap());
   assert.ok(!(await isTooWide(phone)));
   await button(phone, 'Chats').tap();
   await phone.getByRole('navigation').getByRole('button', { name: '#ops •' }).tap();
@@ -407,7 +409,8 @@ test('the first and the last unread line were lost on a phone, and by keys', asy
   writer('dave', '#ops')(['five']);
   await line(page, 'five').waitFor();
   await box(page, 'Message').press('Shift+Tab');
-  for (const key of [...Array(4).fill('ArrowRight'), 'Enter']) await page.keyboard.press(key);
+  for (const key of [...Array(2).fill('ArrowRight'), 'Enter']) await page.keyboard.press(key);
+  await page.locator('dialog.menu [name=unread]').press('Enter');
   await open(page, '#other');
   await page.getByRole('navigation').getByRole('button', { name: '#ops •' }).waitFor();
 });

@@ -123,8 +123,8 @@ test('two or more lines behind a dash or a number are a list, and a diff is none
     [3, 4],
   );
   assert.deepEqual(all('li', '- a\n  - b\n  - c'), ['a\n', 'b\n', 'c']);
-  for (const text of ['- 5 degrees', '-a\n-b', '- old\n- older\n+ new', 'a:\n  - b\n  - c', '```\n- a\n- b\n```'])
-    assert.deepEqual(all('li', text), [], text);
+  assert.deepEqual(all('li', 'a:\n  - b\n  - c'), ['b\n', 'c']);
+  for (const text of ['- 5 degrees', '-a\n-b', '- old\n- older\n+ new', '```\n- a\n- b\n```']) assert.deepEqual(all('li', text), [], text);
 });
 
 test('text between two tildes on each side is struck', () => {

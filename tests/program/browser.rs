@@ -221,6 +221,12 @@ fn no_answer_or_mention_is_missed_among_threads_and_unread_messages() {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
+fn activity_lists_all_that_waits_and_clears_only_that() {
+    browse("inbox.mjs");
+}
+
+#[test]
 #[ignore = "needs Chromium and Gitea"]
 fn a_team_signs_in_through_two_real_providers() {
     browse("company-login.mjs");

@@ -159,7 +159,7 @@ impl Asset {
         let askers = if self.name == OUT { others.as_str() } else { "" };
         format!(
             "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data: blob:; manifest-src 'self'; \
-             base-uri 'none'; form-action 'none'; \
+             media-src blob:; base-uri 'none'; form-action 'none'; \
              frame-src 'self'{pages}{others}; frame-ancestors 'self'{pages}{askers}; connect-src 'self'{pages}{sockets}"
         )
     }

@@ -2,11 +2,13 @@
 // The mentions of this person, and the replies in the threads that they follow. Only the server knows which messages those are, so an
 // event is merely a reason to ask it. Pure.
 
+import { message } from '../connection/wire.js';
+
 /** The most items in one answer, and the most ids in one `seen`. */
 const ITEMS_MAX = 1000;
 const SEEN_MAX = 100;
 /** The search for new items ends after so many answers. */
-const ANSWERS_MAX = 5;
+const ANSWERS_MAX = 30;
 /** The number of items that the view fetches at a time. */
 const PAGE = 100;
 /** So many seen items are remembered, because an answer that is on its way may still call them new. */
@@ -29,6 +31,10 @@ export class Activity {
   isFetching = false;
   /** Whether `unseen` was fetched on this connection. */
   isKnown = false;
+  /** Whether there are older new items than those in `unseen`. */
+  isPartial = false;
+  /** For the open view, the newest message of each chat that it lists. @type {Map<string, { newest: number, line?: Line }>} */
+  previews = new Map();
 
   /** @param {Talk} talk */
   constructor(talk) {
@@ -50,14 +56,16 @@ export class Activity {
     this.staleAfter = Infinity;
   }
 
-  /** @param {number} after @param {string} position @param {string[][]} earlier the lines of earlier answers @param {number} answersLeft */
+  /** @param {number} after @param {string} position @param {ActivityItem[]} earlier the items of earlier answers @param {number} answersLeft */
   fetchUnseen(after, position, earlier, answersLeft) {
     const { talk } = this;
     talk.ask(['activity', position, ITEMS_MAX, 'new'], ({ code, data, fields = [] }) => {
-      const lines = [...earlier, ...data];
       const isSupported = !code && fields[4] !== 'upgrading';
-      const items = isSupported ? this.readItems(lines).filter(({ id }) => !this.seen.has(id)) : [];
-      if (fields[3] && answersLeft > 1 && items.length < ITEMS_MAX) return this.fetchUnseen(after, fields[3], lines, answersLeft - 1);
+      const found = isSupported ? [...earlier, ...this.readItems(data)] : [];
+      if (fields[3] && answersLeft > 1) return this.fetchUnseen(after, fields[3], found, answersLeft - 1);
+      const erased = new Set(talk.logs.erased);
+      const items = found.filter(({ id }) => !this.seen.has(id) && !erased.has(id));
+      this.isPartial = Boolean(fields[3]) || (after > 0 && this.isPartial);
       Object.assign(this, { isFetching: false, isKnown: true });
       talk.threads.setSupported(isSupported);
       const arrived = items.filter(({ id }) => !this.unseen.has(id));
@@ -106,6 +114,41 @@ export class Activity {
 
   closeList() {
     this.listed = undefined;
+    this.previews.clear();
+  }
+
+  /** Lists the chats whose red counts include more than items, each as its newest message. @returns {WaitingChat[]} */
+  listChats() {
+    const { alerts, chats } = this.talk;
+    const items = this.counts();
+    return [...alerts.counts(true)].flatMap(([name, count]) => {
+      const chat = chats.get(name);
+      if (!chat?.unread || (items.has(name) && alerts.level(name) !== 'all')) return [];
+      return { chat: name, id: chat.newest, count: Math.min(count, chat.unread), line: this.previews.get(name)?.line };
+    });
+  }
+
+  /** Fetches the newest message of a chat, unless it is known. @param {string} chat @param {number} id */
+  fetchPreview(chat, id) {
+    const { talk } = this;
+    if (this.previews.get(chat)?.newest === id || !talk.isIn) return;
+    const preview = { newest: id, line: this.previews.get(chat)?.line };
+    this.previews.set(chat, preview);
+    talk.ask([talk.threads.folds(chat) ? 'toplevel' : 'history', chat, id + 1, 1], ({ data }) => {
+      preview.line = data.map(message).find((found) => !talk.logs.erased.includes(found.id));
+    });
+  }
+
+  /** Marks these rows of the view as read, and nothing that they do not stand for. @param {import('./rows.js').ActivityRow[]} rows */
+  dismiss(rows) {
+    const { marks, threads } = this.talk;
+    for (const { chat, id, count } of rows) if (count) marks.send(threads.folds(chat) ? 'skim' : 'read', chat, id);
+    this.see(rows.flatMap((row) => this.listNew(row)));
+  }
+
+  /** Returns the ids of a row's new items, the newest first. @param {import('./rows.js').ActivityRow} row */
+  listNew(row) {
+    return row.ids.filter((id) => this.isNew({ ...row, id }));
   }
 
   /** Fetches the next page of the view. Returns whether it has asked for one. */
@@ -179,6 +222,7 @@ export class Activity {
       if (ids.includes(item.root)) item.subject = text;
       if (ids.includes(item.id)) item.text = text ?? '';
     }
+    for (const [chat, { line }] of this.previews) if (line && ids.includes(line.id)) this.previews.delete(chat);
     this.drop((item) => !item.text);
   }
 
@@ -192,5 +236,6 @@ export class Activity {
 
   down() {
     Object.assign(this, { isFetching: false, isPaging: false, isKnown: false });
+    for (const preview of this.previews.values()) preview.newest = 0;
   }
 }

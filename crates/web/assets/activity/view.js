@@ -4,11 +4,12 @@
 import { PAGER, addressOf, inside, viewIn } from '../connection/wire.js';
 import { drawName } from '../people/person-name.js';
 import { clock, shortDay } from '../store/log.js';
-import { formatBadge } from '../store/order.js';
+import { counted, formatBadge } from '../store/order.js';
 import { withLocalTimes } from '../text/notices.js';
+import { directionOf } from '../text/direction.js';
 import { flat } from '../text/text.js';
 import { avatar } from '../views/avatar.js';
-import { $, all, button, counting, el, put, said, sync } from '../views/dom.js';
+import { $, all, button, counting, el, isNarrow, put, said, sync } from '../views/dom.js';
 import { icon } from '../views/icons.js';
 import { FILTERS, arrangeItems } from './rows.js';
 
@@ -17,6 +18,8 @@ import { FILTERS, arrangeItems } from './rows.js';
 /** So many rows are added at a time. To find them, at most so many pages are fetched. */
 const ROWS = 30;
 const PAGES_MAX = 10;
+/** So many new rows are shown at once, because *Mark all as read* clears only those that are shown. */
+const NEW_ROWS_MAX = 300;
 
 /** @param {Talk} talk @param {Acts} acts */
 export function setUpActivity(talk, acts) {
@@ -25,6 +28,10 @@ export function setUpActivity(talk, acts) {
   let filter = 'All';
   let rowsMax = ROWS;
   let pagesLeft = PAGES_MAX;
+  /** @type {ActivityRow[]} */
+  let shownRows = [];
+  /** Whether the person has just signed in, and it is not known yet whether anything waits. */
+  let isArriving = false;
 
   /** @param {number} rows */
   function extendTo(rows) {
@@ -38,8 +45,16 @@ export function setUpActivity(talk, acts) {
     talk.show('');
   }
 
-  /** Returns the ids of a row's new items, the newest first. @param {ActivityRow} row */
-  const listNew = (row) => row.ids.filter((id) => talk.activity.isNew({ ...row, id }));
+  /** Opens the view in place of the welcome page, if something waits. A phone has its list there, which begins with such chats. */
+  function arrive() {
+    const { chats, activity, alerts } = talk;
+    if (talk.open || location.hash.length > 1 || history.state?.isSearch || isNarrow()) isArriving = false;
+    if (isArriving && chats.isListed && activity.isKnown && alerts.isKnown) {
+      isArriving = false;
+      if (alerts.badge && talk.threads.isSupported) show();
+    }
+    $('nothing').ariaBusy = `${isArriving && talk.isIn && talk.hasQuorum}`;
+  }
 
   function makeRow() {
     const head = el('span', { className: 'head' }, said('b', 'who', ''), ' ', el('small', { className: 'place' }));
@@ -48,7 +63,8 @@ export function setUpActivity(talk, acts) {
   }
 
   /** @param {ActivityRow} row @param {number} unseen */
-  function describeCause({ isMention, root, ids }, unseen) {
+  function describeCause({ isMention, root, ids, count }, unseen) {
+    if (count) return `· ${counted(count)} new ${count > 1 ? 'messages' : 'message'}`;
     if (isMention) return 'mentioned you';
     if (unseen) return `· ${counting(unseen, 'new reply', 'new replies')}`;
     return `· ${counting(Math.max(ids.length, talk.threads.summaries.get(root)?.replies ?? 0), 'reply', 'replies')}`;
@@ -56,26 +72,29 @@ export function setUpActivity(talk, acts) {
 
   /** @param {Row} node @param {ActivityRow} row */
   function updateRow(node, row) {
-    const { chat, from, time, text, root, subject } = row;
-    const newIds = listNew(row);
+    const { chat, from, time, text, root, subject, count } = row;
+    const newIds = talk.activity.listNew(row);
+    const isNew = Boolean(count || newIds.length);
     const cause = describeCause(row, newIds.length);
-    const where = chat.startsWith('#') ? inside(talk.groups.title(chat)) : 'a direct message';
+    const where = chat.startsWith('#') ? inside(talk.groups.title(chat)) : count ? 'your direct chat' : 'a direct message';
     const sign = JSON.stringify([row.id, newIds, cause, where, text, subject, talk.people.get(from).displayName]);
     if (node.sign === sign) return;
     node.sign = sign;
     const [item, who, place, context, excerpt, dismiss] = all('button, .who, .place, .subject, .excerpt', node);
-    const first = newIds.at(-1) ?? row.id;
+    // A chat opens at its first unread message by itself.
+    const first = count ? undefined : (newIds.at(-1) ?? row.id);
     item.onclick = () => (root && talk.threads.folds(chat) ? acts.showThread(chat, root, first) : acts.go(chat, first));
     dismiss.onclick = () => {
-      talk.activity.see(newIds);
-      item.focus();
+      talk.activity.dismiss([row]);
+      (count ? $('allread') : item).focus();
     };
-    node.classList.toggle('fresh', newIds.length > 0);
-    dismiss.hidden = !newIds.length;
+    node.classList.toggle('fresh', isNew);
+    dismiss.hidden = !isNew;
     item.firstChild.replaceWith(avatar(from));
     drawName(who, talk.people.get(from));
-    put(place, `${cause} in ${where} · ${shortDay(time)}, ${clock(time)}`);
+    put(place, `${cause} in ${where}${time ? ` · ${shortDay(time)}, ${clock(time)}` : ''}`);
     put(context, subject ? flat(subject) : root ? 'a deleted message' : '');
+    excerpt.dir = directionOf(text);
     put(excerpt, flat(from === PAGER ? withLocalTimes(text) : text, Infinity));
   }
 
@@ -86,15 +105,16 @@ export function setUpActivity(talk, acts) {
     if (!talk.isIn || !talk.hasQuorum) return 'Items may be missing here until the connection is back.';
     if (rows) return '';
     if (isPaging) return 'Loading…';
-    return next ? 'None among the recent items.' : 'Nothing yet. Mentions, and replies in threads that you follow, appear here.';
+    return next
+      ? 'None among the recent items.'
+      : 'Nothing yet. Direct messages, mentions, and replies in threads that you follow, appear here.';
   }
 
   function draw() {
     const { activity } = talk;
     $('activityentry').hidden = !talk.threads.isSupported;
     $('activityentry').ariaCurrent = isShown() ? 'true' : null;
-    const alerting = [...activity.unseen.values()].filter(({ chat }) => talk.alerts.level(chat) !== 'nothing');
-    put($('activityentry').lastChild, formatBadge(alerting.length, activity.unseen.size));
+    put($('activityentry').lastChild, formatBadge(talk.alerts.badge, activity.unseen.size));
     $('activity').hidden = !isShown();
     document.body.classList.toggle('catching-up', isShown());
     if (!isShown()) activity.closeList();
@@ -102,9 +122,11 @@ export function setUpActivity(talk, acts) {
       activity.openList();
       extendTo(ROWS);
     }
-    const rows = arrangeItems(activity.listed?.values() ?? [], filter);
+    const rows = activity.listed ? arrangeItems(activity.listed.values(), activity.listChats(), filter) : [];
     if ((activity.next === Infinity || (rows.length < rowsMax && pagesLeft > 0)) && activity.fetchOlder()) pagesLeft--;
-    const items = rows.slice(0, rowsMax);
+    const items = rows.filter(({ wasNew }, at) => at < (wasNew ? Math.max(rowsMax, NEW_ROWS_MAX) : rowsMax));
+    shownRows = items;
+    for (const { chat, id, count } of items) if (count) activity.fetchPreview(chat, id);
     if (isShown())
       talk.threads.fetchSummaries(
         items.flatMap((row) => (row.isMention ? [] : row.root)),
@@ -125,12 +147,16 @@ export function setUpActivity(talk, acts) {
       updateRow,
     );
     put($('activitystate'), isShown() ? describeState(items.length) : '');
-    $('olderitems').hidden = rows.length <= rowsMax && (!activity.next || activity.next === Infinity);
+    $('olderitems').hidden = rows.length === items.length && (!activity.next || activity.next === Infinity);
   }
 
   $('activityentry').onclick = show;
-  $('allread').onclick = () => talk.marks.markAllRead();
-  $('olderitems').onclick = () => extendTo(rowsMax + ROWS);
+  $('allread').onclick = () => {
+    talk.activity.dismiss(shownRows);
+    // Further new rows take the places of these.
+    if (shownRows.filter(({ wasNew }) => wasNew).length >= NEW_ROWS_MAX) talk.activity.openList();
+  };
+  $('olderitems').onclick = () => extendTo(shownRows.length + ROWS);
   for (const name of Object.keys(FILTERS)) {
     const onclick = () => {
       filter = name;
@@ -143,5 +169,5 @@ export function setUpActivity(talk, acts) {
     acts.changed();
   };
 
-  return { draw, show, isShown };
+  return { draw, show, isShown, arrive, onSignedIn: () => (isArriving = true) };
 }

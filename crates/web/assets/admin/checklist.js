@@ -19,7 +19,7 @@ import { fetchHostSetup, listPagingSteps } from './host-setup.js';
 import { askForInvitation } from './link-forms.js';
 import { fetchProgress } from './progress.js';
 
-/** The account whose sidebar offers the checklist is stored under this key. */
+/** The first admin, for whom the checklist opens by itself, is stored under this key. */
 export const CHECKLIST_OWNER = 'checklistOf';
 const REFRESH_EVERY = 1500;
 const GENERAL = '#general';
@@ -34,15 +34,19 @@ function step(title, isDone, ...parts) {
   return el('li', { className: isDone ? 'done' : '' }, mark, el('div', {}, el('h3', {}, title), ...parts));
 }
 
+/** It comes first, because names that are taken meanwhile stand in its way. Many teams have nothing to import, so it does not count. */
+function makeImportStep() {
+  const how =
+    'Coming from Slack or Mattermost? Run `plainsong import EXPORT.zip` before you invite anybody. It brings your people and rooms.';
+  const mark = el('span', { className: 'step-mark' }, icon('file'));
+  return el('li', { className: 'optional' }, mark, el('div', {}, el('h3', {}, 'Import your history'), hint(...drawCode(how))));
+}
+
 /** @param {Talk} talk @param {Acts} acts */
 function openChecklist(talk, acts) {
   const summary = el('p', { className: 'hint', role: 'status' }, 'Loading…');
   const list = el('ol');
-  const hide = button('Remove from the sidebar', {
-    className: 'quiet',
-    onclick: () => (talk.keep.set(CHECKLIST_OWNER), dialog.close(), acts.changed()),
-  });
-  const dialog = showDialog('wide checklist', 'Get started', summary, list, hide);
+  const dialog = showDialog('wide checklist', 'Get started', summary, list);
   const roomName = textField('Room for alerts', { value: 'ops', autocapitalize: 'none', spellcheck: false, oninput: acts.changed });
   const server = textField(
     'ntfy server',
@@ -183,12 +187,12 @@ function openChecklist(talk, acts) {
     }
     const count = done.filter(Boolean).length;
     put(summary, next < 0 ? 'All done. Your team can chat, and alerts reach a person.' : `${count} of ${done.length} steps are done.`);
-    return makers.map((make, at) => part(`${at}`, [done[at], at === next, room, at === 2 && [hasApp, isListed]], make));
+    const steps = makers.map((make, at) => part(`${at}`, [done[at], at === next, room, at === 2 && [hasApp, isListed]], make));
+    return [part('import', '', makeImportStep), ...steps];
   }
 
   function draw() {
     if (talk.isIn && talk.hasQuorum && performance.now() - refreshedAt >= REFRESH_EVERY) refresh();
-    hide.hidden = talk.keep.get(CHECKLIST_OWNER) !== talk.me;
     if (!progress) return;
     drawConfigSteps(progress);
     drawParts(list, listSteps(progress));
@@ -197,22 +201,22 @@ function openChecklist(talk, acts) {
   return { dialog, draw };
 }
 
-/** Returns the functions that open the checklist, and that draw it and its buttons. @param {Talk} talk @param {Acts} acts */
+/** Returns the function that draws the checklist and its buttons. @param {Talk} talk @param {Acts} acts */
 export function setUpChecklist(talk, acts) {
   /** @type {ReturnType<typeof openChecklist> | undefined} */
   let shown;
 
   function show() {
+    $('account').close();
     shown = openChecklist(talk, acts);
     acts.changed();
   }
   $('getstarted').onclick = $('welcomestart').onclick = show;
 
-  function draw() {
+  return function draw() {
     const { isAdmin } = talk.profile;
     const isOwn = isAdmin && talk.keep.get(CHECKLIST_OWNER) === talk.me;
-    $('getstarted').hidden = !isOwn;
-    $('welcomestart').hidden = !isAdmin || isOwn || talk.keep.get(FINISHED_BY) === talk.me;
+    $('welcomestart').hidden = !isAdmin || talk.keep.get(FINISHED_BY) === talk.me;
     // The first admin has just been created.
     if (isOwn && talk.tab.get(CHECKLIST_OWNER) !== talk.me && talk.chats.isListed) {
       talk.tab.set(CHECKLIST_OWNER, talk.me);
@@ -222,6 +226,5 @@ export function setUpChecklist(talk, acts) {
     if (shown?.dialog.open) shown.draw();
     else shown = undefined;
     talk.schedule.showAll('checklist', Boolean(shown));
-  }
-  return { show, draw };
+  };
 }

@@ -15,9 +15,10 @@ import { makeRoomsTab } from './rooms-tab.js';
 export function setUpAdmin(talk, acts) {
   /** @type {{ dialog: HTMLDialogElement, tab: AdminTab } | undefined} */
   let shown;
-  const checklist = setUpChecklist(talk, acts);
+  const drawChecklist = setUpChecklist(talk, acts);
 
   $('admin').onclick = () => {
+    $('account').close();
     const tabs = {
       People: makePeopleTab(talk, acts),
       Links: makeLinksTab(talk, acts),
@@ -32,14 +33,7 @@ export function setUpAdmin(talk, acts) {
       if (step) buttons.at((buttons.findIndex((one) => one === document.activeElement) + step) % buttons.length)?.click();
     };
     const invite = button('Invite people', { className: 'main', onclick: () => askForInvitation(talk, tabs.Links.load) });
-    const start = button('Get started', { onclick: () => (dialog.close(), checklist.show()) });
-    const dialog = showDialog(
-      'admin wide',
-      'Admin',
-      el('div', { className: 'setting' }, tabList, invite),
-      pane,
-      el('div', { className: 'buttons final' }, start),
-    );
+    const dialog = showDialog('admin wide', 'Admin', el('div', { className: 'setting' }, tabList, invite), pane);
 
     /** @param {AdminTab} tab @param {HTMLButtonElement} chosen */
     function select(tab, chosen) {
@@ -58,12 +52,12 @@ export function setUpAdmin(talk, acts) {
 
   return function draw() {
     const { isAdmin } = talk.profile;
-    $('admin').hidden = !isAdmin;
+    $('adminrow').hidden = !isAdmin;
     $('app').classList.toggle('moderating', isAdmin && talk.open.startsWith('#'));
     // Whoever uses a server on their own machine has probably started it.
     $('adminhint').hidden = isAdmin || !isOnThisMachine(location);
     put($('adminhint').children[0], `plainsong account admin ${talk.me}`);
-    checklist.draw();
+    drawChecklist();
     if (!isAdmin) shown?.dialog.close();
     if (shown?.dialog.open) shown.tab.draw();
     else shown = undefined;

@@ -8,7 +8,8 @@ import { icon } from '../views/icons.js';
 import { isPicture, setUpPictures } from './pictures.js';
 import { mayHaveLocation, preparePicture } from './prepare-picture.js';
 import { mayBeText } from './text-files.js';
-import { showTextFile } from './text-viewer.js';
+import { mayBeVideo } from './videos.js';
+import { showAttachment } from './viewer.js';
 import { CUT_OFF } from '../connection/requests.js';
 import { BLOCKED, BREAK, inside, sentence, unturned } from '../connection/wire.js';
 
@@ -365,8 +366,8 @@ export function setUpFiles(talk, panes, tab, link, { fail }) {
       if (typeof found === 'string') fail(found);
       else save(name, found);
     };
-    const viewer =
-      !isPicture(type) && mayBeText(name) ? [button('View', { onclick: () => showTextFile(name, (signal) => load(id, signal)) }), ' '] : [];
+    const label = mayBeVideo(name) ? 'Play' : !isPicture(type) && mayBeText(name) && 'View';
+    const viewer = label ? [button(label, { onclick: () => showAttachment(name, (signal) => load(id, signal)) }), ' '] : [];
     const row = [icon('file'), el('div', {}, said('span', '', name), ' ', el('small', {}, sizeOf(bytes))), ' ', ...viewer, saver];
     return isPicture(type) ? pictures.show(pane, id, { type, bytes, name }, sizeOf(bytes), row) : el('div', { className: 'file' }, ...row);
   }

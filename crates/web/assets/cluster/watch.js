@@ -1,7 +1,8 @@
 // @ts-check
-// Watches the cluster while it serves, when nobody would notice a failure. It colours the dot, says when the leader has changed, warns
-// admins of a replica that is down, and opens the view of the cluster.
+// Watches the cluster while it serves, when nobody would notice a failure. It colours the dot, warns admins of a replica that is down,
+// and opens the view of the cluster. In the demo, it also says when the leader has changed.
 
+import { fetchHostSetup } from '../admin/host-setup.js';
 import { $, put } from '../views/dom.js';
 import { LeaderHistory, describeDown, parseReport } from './report.js';
 import { openClusterView } from './view.js';
@@ -17,6 +18,8 @@ export function setUpClusterWatch(talk, { link }) {
   let report;
   let askedAt = -Infinity;
   let askedDial = 0;
+  /** Unknown until an admin has asked. The demo's user is one. @type {boolean | undefined} */
+  let isDemo;
   /** @type {ReturnType<typeof openClusterView> | undefined} */
   let view;
 
@@ -27,6 +30,10 @@ export function setUpClusterWatch(talk, { link }) {
 
   function ask() {
     [askedAt, askedDial] = [talk.now, link.dials];
+    if (isDemo === undefined && talk.profile.isAdmin) {
+      isDemo = false;
+      fetchHostSetup(talk).then((setup) => (isDemo = setup?.supervisor === 'demo'));
+    }
     talk.ask(
       ['status'],
       (reply) => {
@@ -51,7 +58,7 @@ export function setUpClusterWatch(talk, { link }) {
     const { change } = history;
     put(
       $('leaderchange'),
-      change && !view && Date.now() - change.time < CHANGE_SHOWN ? `Replica ${change.to} has taken over as leader.` : '',
+      isDemo && change && !view && Date.now() - change.time < CHANGE_SHOWN ? `Replica ${change.to} has taken over as leader.` : '',
     );
   };
 }

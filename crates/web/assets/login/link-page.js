@@ -53,7 +53,11 @@ export function setUpLinkPage(talk, connection, { changed, signOut }, callback) 
   const leave = button('', { onclick: () => (hasRooms() && !talk.login.account ? acceptAfterLogin() : close()) });
   const join = button('', { className: 'main', onclick: acceptAfterLogin });
   const offer = setUpNotificationOffer(talk, changed);
-  const page = el('main', { id: 'linkpage' }, el('div', { className: 'card' }, content, leave));
+  const page = el(
+    'main',
+    { id: 'linkpage' },
+    el('div', { className: 'card' }, el('p', { className: 'brand' }, 'Plainsong'), content, leave),
+  );
   /** @type {Redemption | undefined} */
   let current;
   /** The invitation that is accepted as soon as an account is signed in. @type {Redemption | undefined} */
@@ -113,7 +117,7 @@ export function setUpLinkPage(talk, connection, { changed, signOut }, callback) 
 
   /** @param {Redemption} redemption */
   async function check(redemption) {
-    content.replaceChildren(el('h1', {}, 'Plainsong'), el('p', { role: 'status' }, 'Checking the link…'));
+    content.replaceChildren(el('h1', {}, 'One moment'), el('p', { role: 'status' }, 'Checking the link…'));
     changed();
     await Promise.all([redemption.describe(), learnWaysIn(talk)]);
     show(redemption);

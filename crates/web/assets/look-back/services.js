@@ -2,7 +2,7 @@
 // The table of each person's hours on call and pages.
 
 import { save } from '../attachments/files.js';
-import { toLocalInput } from '../oncall/wording.js';
+import { named, toLocalInput } from '../oncall/wording.js';
 import { button, el, said } from '../views/dom.js';
 import { toCsv, toHours } from './csv.js';
 
@@ -15,7 +15,7 @@ export function serviceTable(services, { from, until }) {
     el(
       'tr',
       {},
-      el('th', { scope: 'row' }, said('span', '', name), ' ', said('small', '', room)),
+      el('th', { scope: 'row' }, said('span', '', named(name)), ' ', said('small', '', room)),
       ...[toHours(onCall).toFixed(1), toHours(backup).toFixed(1), `${pages}`].map((figure) => el('td', {}, figure)),
     ),
   );

@@ -51,7 +51,7 @@ function timelineParts(talk, timeline, discuss) {
     el('h3', {}, ...makeTitles(talk, [incident])),
     folded('Original message', () => [quote(incident.text)]),
     el('ul', {}, ...describeAnswers(incident).map((answer) => el('li', {}, answer))),
-    el('div', {}, el('div', { className: 'buttons' }, copyButton, button('Discuss', { onclick: discuss })), result),
+    el('div', {}, el('div', { className: 'buttons' }, copyButton, button('Reply in thread', { onclick: discuss })), result),
     ...describeGaps(timeline).map((gap) => el('p', { className: 'past-gap' }, gap)),
     el('ol', { ariaLabel: 'Timeline' }, ...entries.map((entry) => entryRow(entry, incident.time))),
   ];
@@ -70,6 +70,7 @@ export function openTimeline(talk, acts, id) {
     content.replaceChildren(el('p', { className: 'hint' }, 'Loading…'));
     try {
       const timeline = await readTimeline(talk, id);
+      await talk.people.learnNames(timeline.entries.map(({ name }) => name));
       content.replaceChildren(
         ...timelineParts(talk, timeline, () => {
           dialog.close();

@@ -130,6 +130,8 @@ export function setUpLookBack(talk, acts) {
         readResolved(talk, chosen, period, isWanted),
         readServices(talk, chosen, period, isWanted),
       ]);
+      const answers = incidents.flatMap(({ acknowledged, resolved }) => [acknowledged, resolved]);
+      await talk.people.learnNames([...services, ...answers].map((one) => one?.name));
       if (!isWanted()) return;
       const table = services.length ? serviceTable(services, period) : '';
       if (incidents.length)

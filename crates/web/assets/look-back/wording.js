@@ -2,7 +2,7 @@
 // Puts a timeline into words, and into Markdown. Pure.
 
 import { BREAK } from '../connection/wire.js';
-import { describeStep } from '../oncall/wording.js';
+import { describeStep, named } from '../oncall/wording.js';
 
 /** @typedef {import('./reads.js').Timeline} Timeline */
 
@@ -28,15 +28,15 @@ export function describeAnswers({ time, acknowledged, resolved, held = 0 }) {
   const hold = held ? ` and a hold of ${formatWait(held)}` : '';
   return [
     acknowledged
-      ? `Acknowledged by ${acknowledged.name} after ${formatWait(acknowledged.time - time - held)}${hold}`
+      ? `Acknowledged by ${named(acknowledged.name)} after ${formatWait(acknowledged.time - time - held)}${hold}`
       : 'No acknowledgement recorded',
-    resolved ? `Resolved by ${resolved.name} after ${formatWait(resolved.time - time)}` : 'Not resolved yet',
+    resolved ? `Resolved by ${named(resolved.name)} after ${formatWait(resolved.time - time)}` : 'Not resolved yet',
   ];
 }
 
 /** @param {import('./reads.js').Entry} entry */
 export function describeEntry({ time, what, name, outcome, reason = '' }) {
-  if (what === 'reply') return `${name} replied`;
+  if (what === 'reply') return `${named(name)} replied`;
   return describeStep({ time, what, name, result: outcome ? { name, outcome, reason } : undefined });
 }
 

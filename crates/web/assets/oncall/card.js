@@ -140,6 +140,7 @@ export function makeCard(
     const sign = [
       incidents.version,
       schedule.version,
+      talk.people.version,
       incidents.isCurrent,
       hasQuorum,
       Math.floor(now / 60_000),

@@ -11,7 +11,7 @@ import { chooseRoomToPage, knownOnCall } from './page-target.js';
 import { UNSUPPORTED } from './requests.js';
 import { coverFields, fetchShifts } from './shifts.js';
 import { askAboutAfternoon, parseDuration, parseLastDay, parseTime, printHours, splitHours } from './typed.js';
-import { describeHours, formatDuration, formatTime } from './wording.js';
+import { describeHours, formatDuration, formatTime, named } from './wording.js';
 
 const WAITING = 'There is no connection. This will be sent as soon as it is back';
 const ID = /^#?\d{1,15}$/;
@@ -172,7 +172,7 @@ async function coverCurrentShift(talk, acts, room, name) {
     talk,
     acts,
     ['override', room, ...coverFields(name, shift, Infinity)],
-    `${inside(name)} is on call until ${formatTime(shift.until, Date.now())}.`,
+    `${named(name)} is on call until ${formatTime(shift.until, Date.now())}.`,
     name,
   );
 }
@@ -182,13 +182,13 @@ export const override = inRoom(async (talk, acts, room, typed) => {
   const [who = '', ...times] = splitWords(typed);
   const name = asAccount(who);
   if (name && /^off$/i.test(times.join()))
-    return changeSchedule(talk, acts, ['override', room, name], `The overrides of ${inside(name)} are removed.`, name);
+    return changeSchedule(talk, acts, ['override', room, name], `The overrides of ${named(name)} are removed.`, name);
   if (name && /^shift$/i.test(times.join())) return coverCurrentShift(talk, acts, room, name);
   const end = times.pop() ?? '';
   const [from, duration, until] = [parseTime(times.join()), parseDuration(end), parseTime(end)];
   if (!name || !(duration || until) || (times.length && !from))
     return 'Type a name and a duration, such as /override bob 8h, /override bob shift or /override bob 2027-01-12T22:00 8h.';
-  const confirmation = `${inside(name)} is on call ${from && `from ${from} `}${duration ? `for ${formatDuration(duration)}` : `until ${until}`}.`;
+  const confirmation = `${named(name)} is on call ${from && `from ${from} `}${duration ? `for ${formatDuration(duration)}` : `until ${until}`}.`;
   return changeSchedule(talk, acts, ['override', room, name, from, duration || until], confirmation, name);
 });
 
@@ -218,7 +218,7 @@ async function planMaintenance(talk, acts, room, [start, end, more]) {
 async function offerOverride(talk, acts, name) {
   const rooms = talk.schedule.inUse.filter(([, { order }]) => order.some((one) => one.name === name)).map(([room]) => room);
   const room = rooms.includes(talk.open) ? talk.open : rooms[0];
-  const why = `An absence covers all rooms, so only ${inside(name)} or an admin can enter it.`;
+  const why = `An absence covers all rooms, so only ${named(name)} or an admin can enter it.`;
   if (!room) return `${why} You can add an override with /override.`;
   if (await question('Add an override instead?', 'Add override', [], `${why} An override puts somebody else on call in ${inside(room)}.`))
     addOverride(talk, acts, room);
@@ -237,7 +237,7 @@ export async function absence(talk, acts, typed) {
     return 'Type the first and the last day, such as /absence 2027-02-01 2027-02-07, or a duration, such as /absence 3d.';
   if (name !== talk.me && !talk.profile.isAdmin) return offerOverride(talk, acts, name);
   if (name !== talk.me)
-    return changeSchedule(talk, acts, ['absence', 'for', name, from, until], `${inside(name)} is absent during that time, and is told.`);
+    return changeSchedule(talk, acts, ['absence', 'for', name, from, until], `${named(name)} is absent during that time, and is told.`);
   return changeSchedule(talk, acts, ['absence', from, until], 'You come last in every on-call order during that time.');
 }
 
@@ -250,7 +250,7 @@ export async function showSchedules(talk, acts, typed) {
 
 /** `/maintenance [#room] duration | off` */
 export const maintenance = inRoom(async (talk, acts, room, typed) => {
-  if (!typed) return showOnCall(talk, acts, room);
+  if (!typed) return showSettings(acts, room);
   if (/^(off|0)$/i.test(typed)) return changeSchedule(talk, acts, ['maintenance', room, 0], `Maintenance in ${inside(room)} has ended.`);
   const duration = parseDuration(typed);
   if (!duration && splitWords(typed).length > 1) return planMaintenance(talk, acts, room, splitWords(typed));
@@ -260,7 +260,7 @@ export const maintenance = inRoom(async (talk, acts, room, typed) => {
 
 /** `/hours [#room] [days] 9-17[; …] [zone] | warnings | all | off` */
 export const hours = inRoom(async (talk, acts, room, typed) => {
-  if (!typed) return showOnCall(talk, acts, room);
+  if (!typed) return showSettings(acts, room);
   if (/^off$/i.test(typed)) return changeSchedule(talk, acts, ['set', room, 'hours', ''], `${inside(room)} pages around the clock.`);
   const scope = typed.toLowerCase();
   if (scope === 'warnings' || scope === 'all') {
@@ -274,3 +274,9 @@ export const hours = inRoom(async (talk, acts, room, typed) => {
   const effect = talk.schedule.rooms.get(room)?.holdsOnlyWarnings ? 'pages for warnings' : 'pages';
   return changeSchedule(talk, acts, ['set', room, 'hours', setting], `${inside(room)} ${effect} only ${describeHours(setting)}.`);
 });
+
+/** @param {Acts} acts @param {string} room */
+function showSettings(acts, room) {
+  acts.showOnCallView('Schedule', { room, opensSettings: true });
+  return '';
+}

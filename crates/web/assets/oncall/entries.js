@@ -2,9 +2,8 @@
 // The list of a room's overrides, swaps and absences, each of which can be removed.
 
 import { confirmLoss } from '../views/dialogs.js';
-import { button, el } from '../views/dom.js';
-import { addOverride } from './override-forms.js';
-import { hint, part, removeButton, row, rowList, section } from './sections.js';
+import { el } from '../views/dom.js';
+import { part, removeButton, row, rowList } from './sections.js';
 import { describeEntry, describePeriod, named } from './wording.js';
 
 /** @param {Talk} talk @param {string} room @param {ScheduleEntry} entry */
@@ -13,7 +12,7 @@ async function remove(talk, room, { id, kind, periods: [{ name }] }) {
   if (id) return talk.schedule.change(['schedule', room, 'remove', id]);
   const note = 'Until the server is upgraded, the overrides of a person can only be removed together.';
   const count = talk.schedule.rooms.get(room)?.overrides.filter((one) => one.name === name).length;
-  const isSure = count === 1 || (await confirmLoss(`Remove all ${count} overrides of ${name}?`, 'Remove', note));
+  const isSure = count === 1 || (await confirmLoss(`Remove all ${count} overrides of ${named(name)}?`, 'Remove', note));
   return isSure ? talk.schedule.change(['override', room, name]) : '';
 }
 
@@ -37,20 +36,10 @@ function makeRow(talk, acts, room, entry) {
   );
 }
 
-/** @param {Talk} talk @param {Acts} acts @param {string} room @param {RoomSchedule} schedule @param {string} title */
-export function entriesPart(talk, acts, room, schedule, title) {
+/** @param {Talk} talk @param {Acts} acts @param {string} room @param {RoomSchedule} schedule */
+export function entriesPart(talk, acts, room, schedule) {
   const entries = listEntries(schedule);
-  return part(`entries ${room}`, [entries, schedule.entries, talk.profile.isAdmin], () =>
-    section(
-      title,
-      button('Add override', { onclick: () => addOverride(talk, acts, room) }),
-      entries.length
-        ? rowList(entries.map((entry) => makeRow(talk, acts, room, entry)))
-        : hint(
-            schedule.entries === undefined && schedule.overrides.length
-              ? 'They are not loaded yet.'
-              : 'An override puts somebody on call for a while, for example to cover a night.',
-          ),
-    ),
+  return part('entries', [entries, talk.profile.isAdmin, talk.people.version], () =>
+    Object.assign(rowList(entries.map((entry) => makeRow(talk, acts, room, entry))), { ariaLabel: 'Overrides and absences' }),
   );
 }

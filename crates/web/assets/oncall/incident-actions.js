@@ -68,7 +68,7 @@ async function askForPerson(talk, acts, { room }) {
   const { members, problem, reach } = await fetchCandidates(talk, room);
   const names = members.filter((name) => name !== talk.me && !talk.traits.isBot(name));
   if (problem || !names.length) return acts.fail(problem || 'Nobody else is in this room.');
-  const { select: person, warning } = personChoice(talk, reach, names, names[0]);
+  const { select: person, warning } = personChoice(reach, names, names[0]);
   const note = el(
     'p',
     { className: 'hint' },

@@ -167,6 +167,7 @@ export function makeIncidentList(talk, acts, links) {
     const sign = [
       incidents.version,
       talk.schedule.version,
+      talk.people.version,
       incidents.isCurrent,
       incidents.isSupported,
       talk.hasQuorum,

@@ -7,6 +7,7 @@ import { setUpPageCard } from './page-card.js';
 import { editRotation } from './rotation-form.js';
 import { drawSummary } from './summary.js';
 import { setUpOnCallView } from './view.js';
+import { useDisplayNames } from './wording.js';
 
 /** The ages on cards are drawn at least this often. */
 const AGES_EVERY = 30_000;
@@ -21,12 +22,12 @@ function listMessagesInView() {
 
 /** `notify` shows a system notification for a page. @param {Talk} talk @param {Connection} connection @param {Acts} acts @param {(pages: Incident[]) => void} notify */
 export function setUpOnCall(talk, connection, acts, notify) {
+  useDisplayNames((name) => talk.people.get(name).displayName);
   const card = setUpPageCard(talk, acts, notify);
-
   const drawReminder = setUpPhoneReminder(talk, acts);
   const view = setUpOnCallView(talk, acts, ({ room, id }) => {
     acts.showThread(room, id);
-    // On a phone, the card would leave little room for the discussion.
+    // The thread has the card, so the banner need not repeat it.
     card.seek();
   });
 
@@ -38,7 +39,7 @@ export function setUpOnCall(talk, connection, acts, notify) {
     talk.schedule.update(Date.now());
     talk.incidents.fetchExpiries();
     talk.savedOnCall.update(Date.now());
-    drawSummary(talk, connection.isOffline, card.shownId());
+    drawSummary(talk, connection.isOffline, card.shownId() > 0);
   }
 
   /** With `names`, it opens the rotation's form with that order instead. @type {Acts['showOnCall']} */

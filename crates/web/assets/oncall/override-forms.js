@@ -16,7 +16,7 @@ const HOUR = 3_600_000;
 export async function addOverride(talk, acts, room) {
   const { members, problem, reach } = await fetchCandidates(talk, room);
   if (problem) return acts.fail(problem);
-  const { select: who, warning } = personChoice(talk, reach, members, talk.me);
+  const { select: who, warning } = personChoice(reach, members, talk.me);
   const from = el('input', { type: 'datetime-local', required: true, value: toLocalInput(Date.now()) });
   const until = el('input', { type: 'datetime-local', required: true, value: toLocalInput(Date.now() + 8 * HOUR) });
   const zone = zoneChoice();
@@ -43,7 +43,7 @@ export async function coverShift(talk, acts, room, shift, proposed) {
   const others = [talk.me, ...schedule.names, ...members].filter((name) => name !== shift.name && members.includes(name));
   if (!others.length) return void acts.fail(problem || 'Nobody else is in this room.');
   const shifts = remainingShifts(schedule, Date.now());
-  const { select: who, warning: phoneWarning } = personChoice(talk, reach, others, proposed?.name ?? others[0]);
+  const { select: who, warning: phoneWarning } = personChoice(reach, others, proposed?.name ?? others[0]);
   const swap = el('select');
   const swapField = labelControl(`In return, ${named(shift.name)} takes`, swap);
   const warning = el('p', { className: 'caution', role: 'status' });

@@ -2,27 +2,16 @@
 // The tabs that show the schedules and the job heartbeats of all rooms.
 
 import { openPhoneGuide } from '../phones/guide.js';
-import { warnAboutPeople } from '../phones/reach.js';
 import { showForm } from '../views/dialogs.js';
-import { button, el, said } from '../views/dom.js';
+import { button, el } from '../views/dom.js';
 import { labelControl } from '../views/forms.js';
-import { entriesPart, listEntries } from './entries.js';
+import { listEntries } from './entries.js';
 import { choice } from './fields.js';
-import { coverShift } from './override-forms.js';
 import { addAbsence, showOwnCalendar } from './own-forms.js';
-import { buttonRow, drawParts, heartbeatList, hint, part, person, removeButton, row, rowList, section } from './sections.js';
-import { currentDuty, hasShifts, remainingBackups, remainingShifts, isOnDutySoon } from './shifts.js';
-import { setUpTimelines } from './timeline.js';
-import { describeHold, describePeriod, formatTime, named } from './wording.js';
-
-/** *My shifts* has this many of each room, and as many times as backup. */
-const OWN_SHIFTS_SHOWN = 3;
-
-/** @param {() => ReturnType<typeof part>[]} listParts @returns {OnCallTab} */
-function makeTab(listParts) {
-  const element = el('div', { className: 'scroller cards' });
-  return { element, draw: () => drawParts(element, listParts()) };
-}
+import { makeRoomSchedule } from './room-schedule.js';
+import { openRoomSettings } from './room-settings.js';
+import { drawParts, heartbeatList, hint, part, removeButton, row, rowList, section } from './sections.js';
+import { describePeriod } from './wording.js';
 
 /** Says that there is nothing only once every room has been asked. @param {Talk} talk @param {string} text */
 function describeNone({ schedule, chats, hasQuorum }, text) {
@@ -30,8 +19,8 @@ function describeNone({ schedule, chats, hasQuorum }, text) {
   return hasQuorum ? 'Loading…' : 'This is not known until the servers answer.';
 }
 
-/** Opens the page of a room that the person chooses. @param {Talk} talk @param {Acts} acts */
-function chooseRoom(talk, acts) {
+/** Shows the schedule of a room that the person chooses. @param {Talk} talk @param {Acts} acts */
+function chooseRoom(talk, acts, opensSettings = false) {
   const rooms = talk.schedule.joined.sort();
   if (!rooms.length) return acts.fail('Each schedule belongs to a room, so create or join one first.');
   const room = choice(rooms, rooms[0]);
@@ -42,110 +31,94 @@ function chooseRoom(talk, acts) {
   form.onsubmit = (event) => {
     event.preventDefault();
     dialog.close();
-    acts.showOnCall(room.value);
+    acts.showOnCallView('Schedule', { room: room.value, opensSettings });
   };
 }
 
-/** @param {Talk} talk @param {Acts} acts @param {number} now */
-function ownShiftsPart(talk, acts, now) {
-  const own = talk.schedule.inUse
-    .flatMap(([room, schedule]) =>
-      [remainingShifts(schedule, now), remainingBackups(schedule, now)].flatMap((all, place) => {
-        const shifts = all.filter(({ name }) => name === talk.me).slice(0, OWN_SHIFTS_SHOWN);
-        return shifts.map((shift) => ({ room, shift, isBackup: place === 1, period: describePeriod(shift, now) }));
-      }),
-    )
-    .sort((a, b) => a.shift.from - b.shift.from);
-  const note = own.length
-    ? 'Choose a shift to hand it over or to swap it. As the backup, you are paged if the person on call does not answer.'
-    : describeNone(talk, 'You have no shifts coming up.');
-  return part('own', [own.map(({ room, isBackup, period }) => [room, isBackup, period]), note], () => {
-    const rows = own.map(({ room, shift, isBackup, period }) => {
-      const subject = el('span', { className: 'label' }, said('b', 'name', room), isBackup ? ' as backup' : '');
-      return buttonRow(subject, period, () => (isBackup ? acts.showOnCall(room) : coverShift(talk, acts, room, shift)));
-    });
-    const buttons = [
+/** Lists the person's absences that no room lists, so that each can be removed. @param {Talk} talk @param {Acts} acts @param {string[]} rooms */
+function absencesParts(talk, acts, rooms) {
+  const entries = rooms.flatMap((room) => [talk.schedule.rooms.get(room) ?? []].flat()).flatMap(listEntries);
+  const periods = (talk.schedule.absences ?? [])
+    .filter(({ id }) => !entries.some((entry) => entry.kind === 'absence' && entry.id === id))
+    .map((absence) => ({ id: absence.id, period: describePeriod(absence, Date.now()) }));
+  const remove = async (/** @type {string} */ id) => acts.fail(await talk.schedule.change(['absence', 'remove', id]));
+  const makeRow = (/** @type {typeof periods[0]} */ { id, period }) =>
+    row(
+      el('span', {}, period),
+      '',
+      removeButton(`Remove the absence ${period}`, () => remove(id)),
+    );
+  return periods.length ? [part('absences', periods, () => section('My absences', '', rowList(periods.map(makeRow))))] : [];
+}
+
+/** The room that the address names comes first, even if it has no schedule yet. @param {Talk} talk @param {Acts} acts @returns {OnCallTab} */
+export function makeScheduleTab(talk, acts) {
+  const element = el('div', { className: 'scroller cards' });
+  /** @type {Map<string, ReturnType<typeof makeRoomSchedule>>} */
+  const cards = new Map();
+  /** @type {ReturnType<typeof openRoomSettings> | undefined} */
+  let settings;
+  let first = '';
+
+  /** @param {string} room */
+  function openSettings(room) {
+    settings?.dialog.close();
+    settings = openRoomSettings(talk, acts, room);
+  }
+
+  /** @param {string} room */
+  function drawCard(room) {
+    const card = cards.get(room) ?? makeRoomSchedule(talk, acts, room, () => openSettings(room));
+    cards.set(room, card);
+    card.draw();
+    return part('room', room, () => card.element);
+  }
+
+  const makeButtons = () =>
+    el(
+      'div',
+      { className: 'buttons' },
+      talk.schedule.absences ? button('Add absence', { onclick: () => addAbsence(talk, acts) }) : '',
       button('Set up your phone', { onclick: () => openPhoneGuide(talk) }),
       button('Add to my calendar', { onclick: () => showOwnCalendar(talk) }),
-    ];
-    return section('My shifts', '', hint(note), rowList(rows), el('div', { className: 'buttons' }, ...buttons));
-  });
-}
-
-/** @param {Talk} talk @param {Acts} acts @param {Absence[]} absences @param {number} now */
-function absencesPart(talk, acts, absences, now) {
-  const periods = absences.map((absence) => ({ id: absence.id, period: describePeriod(absence, now) }));
-  return part('absences', periods, () => {
-    const remove = async (/** @type {string} */ id) => acts.fail(await talk.schedule.change(['absence', 'remove', id]));
-    const rows = periods.map(({ id, period }) =>
-      row(
-        el('span', {}, period),
-        '',
-        removeButton(`Remove the absence ${period}`, () => remove(id)),
-      ),
+      button('Set up a room', { onclick: () => chooseRoom(talk, acts) }),
     );
-    return section(
-      'My absences',
-      button('Add absence', { onclick: () => addAbsence(talk, acts) }),
-      rows.length ? rowList(rows) : hint('During a holiday, you come last in the on-call order of all your rooms.'),
-    );
-  });
+
+  function draw() {
+    const rooms = [...new Set([first, ...talk.schedule.inUse.map(([room]) => room)])].filter(Boolean);
+    const note = describeNone(talk, 'None of your rooms has a rotation yet.');
+    drawParts(element, [
+      ...(rooms.length ? rooms.map(drawCard) : [part('none', note, () => hint(note))]),
+      ...absencesParts(talk, acts, rooms),
+      part('own', Boolean(talk.schedule.absences), makeButtons),
+    ]);
+    if (settings?.dialog.open) settings.draw();
+  }
+
+  /** @param {OnCallOptions} options */
+  function open({ room = '', opensSettings }) {
+    first = room;
+    cards.clear();
+    element.replaceChildren();
+    if (opensSettings) openSettings(room);
+  }
+  return { element, open, draw, close: () => settings?.dialog.close() };
 }
 
-/** @param {Talk} talk @param {Acts} acts @param {number} now */
-function roomsPart(talk, acts, now) {
-  const rooms = talk.schedule.inUse.map(([room, schedule]) => {
-    const { name, until, next, backup } = currentDuty(schedule, now);
-    const end = until === Infinity ? '' : `until ${formatTime(until, now)}${next && `, then ${named(next)}`}`;
-    const detail = [end, backup && `Backup: ${named(backup)}`].filter(Boolean).join(' · ');
-    return {
-      room,
-      name,
-      displayName: name && talk.people.get(name).displayName,
-      detail,
-      caution: [describeHold(schedule, now), warnAboutPeople(schedule.reach, (name) => isOnDutySoon(schedule, name, now))]
-        .filter(Boolean)
-        .join(' '),
-    };
-  });
-  const note = rooms.length ? '' : describeNone(talk, 'None of your rooms has a rotation yet.');
-  return part('rooms', [rooms, note], () => {
-    const rows = rooms.map(({ room, name, detail, caution }) => {
-      const subject = el('span', { className: 'label' }, said('b', 'name', room), ' ', person(talk, name));
-      return buttonRow(subject, detail, () => acts.showOnCall(room), caution && el('span', { className: 'caution' }, caution));
-    });
-    return section('On call now', button('Set up a room', { onclick: () => chooseRoom(talk, acts) }), note ? hint(note) : rowList(rows));
-  });
-}
-
-/** @param {Talk} talk @param {Acts} acts */
-export function makeScheduleTab(talk, acts) {
-  const timelinePart = setUpTimelines(talk, acts);
-  return makeTab(() => {
-    const { inUse, absences } = talk.schedule;
-    const now = Date.now();
-    const scheduled = inUse.filter(([, schedule]) => hasShifts(schedule));
-    return [
-      roomsPart(talk, acts, now),
-      ...scheduled.flatMap(([room, schedule]) => [
-        timelinePart(room, schedule, now, (buttons, chart) => section(room, buttons, chart)),
-        ...(listEntries(schedule).length ? [entriesPart(talk, acts, room, schedule, `Overrides and absences in ${room}`)] : []),
-      ]),
-      ownShiftsPart(talk, acts, now),
-      ...(absences ? [absencesPart(talk, acts, absences, now)] : []),
-    ];
-  });
-}
-
-/** @param {Talk} talk @param {Acts} acts */
-export const makeHeartbeatTab = (talk, acts) =>
-  makeTab(() => {
+/** @param {Talk} talk @param {Acts} acts @returns {OnCallTab} */
+export function makeHeartbeatTab(talk, acts) {
+  const element = el('div', { className: 'scroller cards' });
+  function draw() {
     const rooms = talk.schedule.inUse.filter(([, { heartbeats }]) => heartbeats.length);
     const note = `A heartbeat opens an incident when a scheduled job stops reporting. ${rooms.length ? '' : describeNone(talk, 'Your rooms have none yet.')}`;
-    return [
+    drawParts(element, [
       ...rooms.map(([room, { heartbeats }]) =>
         part(room, [heartbeats, new Date().getDate()], () => section(room, '', heartbeatList(talk, acts, room, heartbeats))),
       ),
-      part('about', note, () => section('Watch a job', button('Set up a room', { onclick: () => chooseRoom(talk, acts) }), hint(note))),
-    ];
-  });
+      part('about', note, () =>
+        section('Watch a job', button('Set up a room', { onclick: () => chooseRoom(talk, acts, true) }), hint(note)),
+      ),
+    ]);
+  }
+  return { element, draw };
+}

@@ -1,11 +1,10 @@
 // @ts-check
-// The banner above the chats for an incident that pages this account or that the address names, and the sound of a page.
+// The one-line banner for an incident that pages this account, or that the address names and nobody has answered, and the sound of a page.
 
-import { inside } from '../connection/wire.js';
-import { $, counting, isNarrow, put } from '../views/dom.js';
+import { $, put } from '../views/dom.js';
 import { Alarm } from './alarm.js';
 import { makeCard } from './card.js';
-import { compareUrgency, listGroups, sortByUrgency } from './titles.js';
+import { compareUrgency, sortByUrgency } from './titles.js';
 
 /** A connection that catches up gets old pages, too. The sound waits this long for the events that follow them. */
 const SOUND_DELAY = 200;
@@ -26,9 +25,7 @@ export function setUpPageCard(talk, acts, notify) {
     const linked = talk.incidents.open.find(({ id }) => id === linkedId);
     const isShown = linked === card?.incident;
     if (linked?.state === 'triggered' && (isSeeking || isShown)) return linked;
-    return (
-      pages.find((page) => page === card?.incident && compareUrgency(page, pages[0]) <= 0) ?? pages[0] ?? (isNarrow() ? undefined : linked)
-    );
+    return pages.find((page) => page === card?.incident && compareUrgency(page, pages[0]) <= 0) ?? pages[0];
   }
 
   /** @param {boolean} isListShown whether the list of all incidents is shown, which a card would push down */
@@ -53,19 +50,14 @@ export function setUpPageCard(talk, acts, notify) {
       card?.element.classList.add('incident');
       $('incidentframe').replaceChildren(card?.element ?? '');
       // The focus does not go to the next incident's button, where a repeated key would act on it.
-      if (hadFocus && !isListShown) $(card ? 'allincidents' : talk.open ? 'log' : 'me').focus({ preventScroll: true });
+      if (hadFocus && !isListShown) $(card ? 'incidents' : talk.open ? 'log' : 'me').focus({ preventScroll: true });
     }
-    if (!card) return put($('otherincidents'), '');
+    if (!card) return;
     if (card.incident.id === linkedId) isSeeking = false;
-    card.draw(!isNarrow());
-    incidents.fetchSteps([card.incident]);
-    const rest = pages.filter((page) => page !== incident);
-    put($('morepages'), rest.length ? `+${rest.length} more` : '');
-    const others = listGroups(rest);
-    put($('otherincidents'), others.length ? `Also: ${others.map(inside).join(' · ')}` : '');
-    $('incidents').classList.toggle('urgent', isPagingMe);
-    put($('incidentcount').lastChild, isPagingMe ? `${counting(pages.length, 'incident needs', 'incidents need')} you` : 'Incident');
-    $('closeincident').hidden = pages.includes(card.incident);
+    card.draw(false);
+    const others = pages.filter((page) => page !== incident).length;
+    $('morepages').hidden = !others;
+    put($('morepages'), `+${others} more`);
   }
 
   /** Alerts for those of these incidents that still page this account. @param {number[]} ids */
@@ -87,8 +79,6 @@ export function setUpPageCard(talk, acts, notify) {
     acts.changed();
   }
 
-  $('allincidents').onclick = () => acts.showOnCallView('Incidents');
-  $('closeincident').onclick = () => seek();
   for (const type of ['click', 'keydown']) {
     addEventListener(type, () => (talk.schedule.inUse.length || talk.incidents.unresolved.size) && alarm.unlock());
   }

@@ -21,15 +21,12 @@ function gapOf(reach, name) {
   return reach.people.some((one) => one.name === name) ? describeGap(reach, name) : 'No phone known';
 }
 
-/** @param {Talk} talk @param {Reach | undefined} reach @param {string} name */
-export function labelPerson(talk, reach, name) {
-  const { displayName } = talk.people.get(name);
-  return [displayName ? `${displayName} (${name})` : name, gapOf(reach, name)].filter(Boolean).join(' · ');
-}
+/** @param {Reach | undefined} reach @param {string} name */
+export const labelPerson = (reach, name) => [named(name), gapOf(reach, name)].filter(Boolean).join(' · ');
 
-/** A choice of people, with a warning about the chosen one. @param {Talk} talk @param {Reach | undefined} reach @param {string[]} names @param {string} value */
-export function personChoice(talk, reach, names, value) {
-  const select = choice(names, value, (name) => labelPerson(talk, reach, name));
+/** A choice of people, with a warning about the chosen one. @param {Reach | undefined} reach @param {string[]} names @param {string} value */
+export function personChoice(reach, names, value) {
+  const select = choice(names, value, (name) => labelPerson(reach, name));
   const warning = el('p', { className: 'caution', ariaLive: 'polite' });
   function warn() {
     const gap = reach?.isListed && gapOf(reach, select.value);

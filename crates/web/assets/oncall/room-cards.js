@@ -3,7 +3,6 @@
 
 import { BREAK, PAGER } from '../connection/wire.js';
 import { findIncidents } from '../text/notices.js';
-import { isNarrow } from '../views/dom.js';
 import { makeCard } from './card.js';
 import { makeStormCard } from './storm-card.js';
 import { findStorms } from './storms.js';
@@ -24,8 +23,8 @@ function listTitles({ incidents }, notice) {
   );
 }
 
-/** `bannerId` returns the incident in the banner. @param {Talk} talk @param {Acts} acts @param {Pane} pane @param {() => number} bannerId */
-export function setUpRoomCards(talk, acts, pane, bannerId) {
+/** @param {Talk} talk @param {Acts} acts @param {Pane} pane */
+export function setUpRoomCards(talk, acts, pane) {
   /** @type {WeakMap<Row, ReturnType<typeof makeCard>>} */
   const cards = new WeakMap();
   let linkedId = 0;
@@ -93,7 +92,7 @@ export function setUpRoomCards(talk, acts, pane, bannerId) {
         if (original && item.quoted) item.quoted = { ...item.quoted, text: titleOf(original) };
         if (item.from === PAGER) item.titles = listTitles(talk, item.text);
         item.isIncident = Boolean(item.text && incidents.get(item.id));
-        if (item.isIncident && !pane.isThread) item.replies ??= 0;
+        if (item.isIncident && !pane.isThread && incidents.get(item.id)?.state !== 'resolved') item.replies ??= 0;
         if (item.isStorm) delete item.replies;
         if (!item.isIncident && item.text && monitors.has(item.from)) item.gist = summariseNotification(item.text);
       }
@@ -108,7 +107,7 @@ export function setUpRoomCards(talk, acts, pane, bannerId) {
       const known = cards.get(row);
       const card = known?.incident === incident ? known : makeCard(talk, acts, incident, { isLocked: Date.now() - time < RECENT });
       cards.set(row, card);
-      card.draw((id !== bannerId() || isNarrow()) && (pane.isThread || id !== talk.threads.log?.root), text);
+      card.draw(pane.isThread || id !== talk.threads.log?.root, text);
       return card.element;
     },
   };

@@ -1,240 +1,74 @@
 // @ts-check
-// One room's page of the tab *Schedule*: its shifts, holds and settings.
+// One room's card on the tab *Schedule*: who is on call, the timeline, and the overrides and absences.
 
-import { inside, sentence } from '../connection/wire.js';
-import { openAddIntegration, openIntegrations } from '../integrations/dialog.js';
-import { openPhoneGuide } from '../phones/guide.js';
-import { describeGap, describeTested, warnAboutRoom } from '../phones/reach.js';
+import { sentence } from '../connection/wire.js';
+import { warnAboutPeople, warnAboutRoom } from '../phones/reach.js';
 import { button, el } from '../views/dom.js';
 import { entriesPart } from './entries.js';
-import { editHours, editMaintenance, planMaintenance } from './hold-forms.js';
-import { coverShift } from './override-forms.js';
+import { addOverride } from './override-forms.js';
 import { NO_CONNECTION, UNSUPPORTED, fetchMembers } from './requests.js';
 import { editRotation } from './rotation-form.js';
-import { buttonRow, drawParts, hint, part, person, removeButton, row, rowList, section } from './sections.js';
-import { hasShifts, remainingShifts } from './shifts.js';
-import { setUpTimelines } from './timeline.js';
-import {
-  describeAbsence,
-  describeAge,
-  describeHold,
-  describeHours,
-  describePeriod,
-  formatDuration,
-  formatShortTime,
-  named,
-  splitStart,
-} from './wording.js';
+import { drawParts, hint, part } from './sections.js';
+import { hasShifts, isOnDutySoon } from './shifts.js';
+import { setUpTimeline } from './timeline.js';
+import { describeAge, describeHold, describeOnCall, named } from './wording.js';
 
-/** The page shows this many shifts, until all are asked for. */
-const SHIFTS_SHOWN = 5;
+/** Says why a room's schedule is not known. @param {Talk} talk @param {string} room */
+function describeMissing({ chats, incidents, isIn, hasQuorum }, room) {
+  if (chats.isListed && !chats.get(room)) return sentence('NOT_A_MEMBER');
+  if (!incidents.isSupported) return UNSUPPORTED;
+  return isIn && hasQuorum ? 'Loading…' : NO_CONNECTION;
+}
 
-/** @param {string} text */
-const address = (text) => el('code', { className: 'address' }, text);
-/** @param {(Node | string)[]} buttons */
-const group = (...buttons) => el('div', { className: 'buttons' }, ...buttons);
-
-/** @param {Talk} talk @param {Acts} acts @param {string} room */
-export function makeRoomSchedule(talk, acts, room) {
-  const body = el('div', { className: 'room-schedule scroller cards', role: 'region', ariaLabel: `On call in ${room}` });
-  const timelinePart = setUpTimelines(talk, acts);
-
-  let owner = '';
-  let isOwnerAsked = false;
-  let shiftLimit = SHIFTS_SHOWN;
-
-  /** @param {Fields} request */
-  const change = async (request) => acts.fail(await talk.schedule.change(request));
-  const mayAddKeys = () => owner === talk.me || talk.profile.isAdmin;
+/** @param {Talk} talk @param {Acts} acts @param {string} room @param {() => void} openSettings */
+export function makeRoomSchedule(talk, acts, room, openSettings) {
+  const settings = button('Settings', { ariaLabel: `Settings of ${room}`, ariaHasPopup: 'dialog', onclick: openSettings });
+  const body = el('div');
+  const head = el('div', { className: 'setting' }, el('h3', { dir: 'auto' }, room), settings);
+  const element = el('section', { className: 'room-schedule', ariaLabel: `On call in ${room}` }, head, body);
+  const timelinePart = setUpTimeline(talk, acts, room);
+  /** It is asked for only in a room without a rotation. @type {string | undefined} */
+  let owner;
 
   async function fetchOwner() {
-    isOwnerAsked = true;
+    owner = '';
     ({ owner } = await fetchMembers(talk, room));
     acts.changed();
   }
 
-  async function sendTestPage() {
-    const { problem, id } = await talk.incidents.trigger(room, talk.me, `Test page for ${talk.me}. No action is needed.`);
-    if (problem) acts.fail(problem);
-    else if (body.isConnected) acts.go(room, id);
+  /** @param {boolean} hasTimeline */
+  function makeOffer(hasTimeline) {
+    const rotation =
+      owner === talk.me ? button('Set up a rotation', { className: 'main', onclick: () => editRotation(talk, acts, room) }) : '';
+    const override = hasTimeline ? '' : button('Add override', { onclick: () => addOverride(talk, acts, room) });
+    const note = owner && !rotation ? hint(`Only the owner of the room, ${named(owner)}, can set up a rotation.`) : '';
+    return el('div', {}, note, el('div', { className: 'buttons' }, rotation, override));
   }
 
-  /** @param {RoomSchedule} schedule */
-  function makeOrder({ order, reach, outlook }) {
-    const now = Date.now();
-    const rows = order.map(({ name, hasPush }, place) => {
-      const tested = reach ? describeTested(reach, name) : '';
-      const absence = outlook?.absences.find((one) => one.name === name && one.from <= now);
-      // A replica before release 0.6.0 knows only who has Web Push.
-      const warnings = [describeAbsence(absence?.until ?? 0, now), reach ? describeGap(reach, name) : !hasPush && 'No push notifications'];
-      const detail = [['On call', 'Backup'][place], tested && `Tested: ${tested}`].filter(Boolean).join(' · ');
-      return row(person(talk, name), detail, ...warnings.map((warning) => (warning ? el('small', { className: 'warning' }, warning) : '')));
-    });
-    const caution = warnAboutRoom(reach);
-    return section(
-      'Paging order',
-      '',
-      order.length ? el('ol', { className: 'rows' }, ...rows) : hint('Nobody is on call, so an incident pages everyone in this room.'),
-      caution && hint(caution),
-      reach?.isListed && reach.services.includes('command')
-        ? hint('Pages also run the operator’s command, which may reach people in other ways.')
-        : '',
-      group(button('Set up your phone', { onclick: () => openPhoneGuide(talk) }), button('Test page', { onclick: sendTestPage })),
-    );
-  }
-
-  /** @param {RoomSchedule} schedule */
-  function makeSettings({ names, shift, start, escalate, ackTimeout }) {
-    const action = button(names.length ? 'Edit rotation' : 'Set up a rotation', {
-      className: names.length ? '' : 'main',
-      onclick: () => editRotation(talk, acts, room),
-    });
-    const { local, zone } = splitStart(start);
-    const facts = [
-      // The stored order is not today's, and would mislead.
-      ['People', names.toSorted().map(inside).join(', ') || 'None'],
-      ...(shift
-        ? [
-            ['Shift length', formatDuration(shift)],
-            ['First shift', `${local.replace('T', ' ')}, ${zone}`],
-          ]
-        : []),
-      ['Next page after', formatDuration(escalate)],
-      ['Acknowledgement lasts', ackTimeout === '0' ? 'until resolved' : formatDuration(ackTimeout)],
-    ];
-    return section(
-      'Rotation',
-      owner === talk.me ? action : '',
-      el('dl', {}, ...facts.flatMap(([term, value]) => [el('dt', {}, term), el('dd', {}, value)])),
-      owner && owner !== talk.me ? hint(`Only the owner of the room, ${inside(owner)}, can change these and the paging hours.`) : '',
-    );
-  }
-
-  /** @param {Shift[]} shifts */
-  function makeShifts(shifts) {
-    const rows = shifts
-      .slice(0, shiftLimit)
-      .map((shift) => buttonRow(person(talk, shift.name), describePeriod(shift, Date.now()), () => coverShift(talk, acts, room, shift)));
-    const showAll = () => {
-      shiftLimit = Infinity;
-      acts.changed();
-    };
-    return section(
-      'Shifts',
-      shifts.length > shiftLimit ? button('Show more', { onclick: showAll }) : '',
-      hint('Choose a shift to cover or swap it.'),
-      rowList(rows),
-    );
-  }
-
-  /** @param {RoomSchedule} schedule */
-  function makeMaintenance({ maintenance, outlook }) {
-    const onclick = () => editMaintenance(talk, room, Boolean(maintenance));
-    const end = button('End', { ariaLabel: 'End maintenance', onclick: () => change(['maintenance', room, 0]) });
-    const actions = maintenance
-      ? [button('Change', { ariaLabel: 'Change maintenance', onclick }), end]
-      : [button('Start', { ariaLabel: 'Start maintenance', onclick })];
-    const plan = outlook ? group(button('Plan maintenance', { onclick: () => planMaintenance(talk, room) })) : '';
-    const rows = (outlook?.planned ?? []).map((one) => {
-      const period = describePeriod(one, Date.now());
-      const cancel = () => change(['maintenance', room, new Date(one.from).toISOString(), 0]);
-      return row(el('span', {}, period), `by ${named(one.name)}`, removeButton(`Remove the maintenance ${period}`, cancel));
-    });
-    const about = maintenance
-      ? `Set by ${named(maintenance.by)}, until ${formatShortTime(maintenance.until, Date.now())}.`
-      : 'Holds pages back during planned work.';
-    return section('Maintenance', group(...actions), hint(about), rowList(rows), plan);
-  }
-
-  /** @param {RoomSchedule} schedule */
-  function makeHours({ hours, holdsOnlyWarnings }) {
-    const edit = button(hours ? 'Edit' : 'Set', {
-      ariaLabel: `${hours ? 'Edit' : 'Set'} paging hours`,
-      onclick: () => editHours(talk, room, hours, holdsOnlyWarnings),
-    });
-    const remove = hours && button('Remove', { ariaLabel: 'Remove paging hours', onclick: () => change(['set', room, 'hours', '']) });
-    return section(
-      'Paging hours',
-      owner === talk.me ? group(edit, remove) : '',
-      hint(hours ? describeHours(hours) : 'Incidents page around the clock.'),
-      hours && holdsOnlyWarnings ? hint('Only warnings wait for these hours.') : '',
-    );
-  }
-
-  /** @param {string} label @param {string} [kind] */
-  const integrationButton = (label, kind) => (mayAddKeys() ? button(label, { onclick: () => openAddIntegration(talk, room, kind) }) : '');
-
-  function makeMonitors() {
-    const about = 'Alertmanager, Grafana, Uptime Kuma or a script can page this room.';
-    if (!mayAddKeys()) return section('Monitors', '', hint(`${about} Its owner or an admin connects them.`));
-    return section(
-      'Monitors',
-      '',
-      hint(about),
-      group(
-        integrationButton('Add an integration'),
-        integrationButton('Watch a job', 'cron'),
-        button('Show keys', { onclick: () => openIntegrations(talk, room) }),
-      ),
-    );
-  }
-
-  function makeCalendar() {
-    const feed = `${location.origin}/rooms/${encodeURIComponent(room.slice(1))}/oncall.ics`;
-    return section(
-      'Calendar',
-      integrationButton('Create a link', 'calendar'),
-      hint('Subscribe to this address with your name and password. A calendar that cannot log in needs a link from the room’s owner.'),
-      address(feed),
-    );
-  }
-
-  /** @param {number} now */
-  function listParts(now) {
-    const schedule = talk.schedule.rooms.get(room);
-    const { isSupported, isCurrent } = talk.incidents;
-    if (!isSupported || !schedule) {
-      const isOutside = talk.chats.isListed && !talk.chats.get(room);
-      const text = isOutside
-        ? sentence('NOT_A_MEMBER')
-        : !isSupported
-          ? UNSUPPORTED
-          : talk.isIn && talk.hasQuorum
-            ? 'Loading…'
-            : NO_CONNECTION;
-      return [part('notice', text, () => hint(text))];
-    }
-    const { order, overrides, names, shift, start, escalate, ackTimeout } = schedule;
-    const shifts = remainingShifts(schedule, now);
-    const displayNames = [...order, ...overrides].map(({ name }) => talk.people.get(name).displayName);
-    const periods = (/** @type {Shift[]} */ list) => list.map((one) => [one.name, one.until, describePeriod(one, now)]);
+  /** @param {RoomSchedule} schedule @param {number} now */
+  function listParts(schedule, now) {
+    const duty = describeOnCall(schedule, now) || 'Nobody is on call, so an incident pages everyone in this room.';
     const cautions = [
-      isCurrent ? '' : `This is the schedule as of ${describeAge(talk.savedOnCall.currentAt, now)}.`,
+      talk.incidents.isCurrent ? '' : `This is the schedule as of ${describeAge(talk.savedOnCall.currentAt, now)}.`,
       describeHold(schedule, now),
+      warnAboutRoom(schedule.reach),
+      warnAboutPeople(schedule.reach, (name) => isOnDutySoon(schedule, name, now)),
     ];
-    const settings = part('settings', [names, shift, start, escalate, ackTimeout, owner], () => makeSettings(schedule));
+    if (!schedule.names.length && owner === undefined && talk.isIn && talk.hasQuorum) fetchOwner();
     return [
+      part('duty', duty, () => hint(duty)),
       ...cautions.filter(Boolean).map((text) => part('caution', text, () => el('p', { className: 'caution' }, text))),
-      ...(names.length ? [] : [settings]),
-      ...(hasShifts(schedule) ? [timelinePart(room, schedule, now, (buttons, chart) => section('Timeline', buttons, chart))] : []),
-      entriesPart(talk, acts, room, schedule, 'Overrides and absences'),
-      ...(hasShifts(schedule) ? [part('shifts', [periods(shifts), displayNames, shiftLimit], () => makeShifts(shifts))] : []),
-      part('order', [order, displayNames, schedule.reach, schedule.outlook?.absences], () => makeOrder(schedule)),
-      part('maintenance', [schedule.maintenance, schedule.outlook?.planned], () => makeMaintenance(schedule)),
-      part('hours', [schedule.hours, schedule.holdsOnlyWarnings, owner], () => makeHours(schedule)),
-      ...(names.length ? [settings] : []),
-      part('monitors', mayAddKeys(), makeMonitors),
-      ...(hasShifts(schedule) ? [part('calendar', mayAddKeys(), makeCalendar)] : []),
+      ...(schedule.names.length ? [] : [part('offer', [owner, hasShifts(schedule)], () => makeOffer(hasShifts(schedule)))]),
+      ...(hasShifts(schedule) ? [timelinePart(schedule, now)] : []),
+      entriesPart(talk, acts, room, schedule),
     ];
   }
 
   function draw() {
-    if (!talk.isIn || !talk.hasQuorum) isOwnerAsked = false;
-    else if (!isOwnerAsked) fetchOwner();
-    const heading = part('heading', '', () =>
-      el('div', { className: 'setting' }, el('h2', {}, room), el('a', { href: '#/oncall/schedule' }, 'All rooms')),
-    );
-    drawParts(body, [heading, ...listParts(Date.now())]);
+    const schedule = talk.incidents.isSupported ? talk.schedule.rooms.get(room) : undefined;
+    const missing = describeMissing(talk, room);
+    settings.hidden = !schedule;
+    drawParts(body, schedule ? listParts(schedule, Date.now()) : [part('notice', missing, () => hint(missing))]);
   }
-  return { element: body, draw };
+  return { element, draw };
 }

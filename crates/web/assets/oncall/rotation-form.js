@@ -194,7 +194,7 @@ function showRotationForm(talk, room, schedule, { names, members, reach, turns }
     outdated,
   );
   const parts = [
-    orderField(names, members, (name) => labelPerson(talk, reach, name), preview),
+    orderField(names, members, (name) => labelPerson(reach, name), preview),
     ...timing.elements,
     pair(escalate.element, ackTimeout.element),
     outcome,

@@ -21,7 +21,7 @@ export class Schedule {
   rooms = new Map();
   /** When each room was asked for, by the wall clock. A room that may have changed since is missing. @type {Map<string, number>} */
   checked = new Map();
-  /** The room whose own page is open. */
+  /** The room that the tab *Schedule* shows first. */
   shownRoom = '';
   /** The names of the open views that show all rooms. @type {Set<string>} */
   views = new Set();
@@ -79,7 +79,7 @@ export class Schedule {
     return Boolean(this.current?.names.includes(name) || this.current?.overrides.some((override) => override.name === name));
   }
 
-  /** @param {string} room is empty unless the page of a room is open */
+  /** @param {string} room is empty unless the address names one */
   showRoom(room) {
     if (room === this.shownRoom) return;
     this.shownRoom = room;
@@ -134,7 +134,11 @@ export class Schedule {
     const due = wanted.find((room) => room.startsWith('#') && talk.chats.get(room) && isDue(room));
     if (due || !isRested) return due;
     const listed = [...this.rooms].filter(([, { reach }]) => reach?.isListed).map(([room]) => room);
-    const shown = shownRoom ? [shownRoom] : isViewOpen ? [...inUse, ...listed] : hasNoTestedPhone(this.current?.reach) ? [talk.open] : [];
+    const shown = isViewOpen
+      ? [shownRoom, ...inUse, ...listed].filter((room) => talk.chats.get(room))
+      : hasNoTestedPhone(this.current?.reach)
+        ? [talk.open]
+        : [];
     shown.push(...inUse.filter((room) => lacksPhone(this.rooms.get(room)?.reach, talk.me)));
     return shown.sort((a, b) => ageOf(b) - ageOf(a)).find((room) => ageOf(room) >= SHOWN_FRESH);
   }
@@ -144,7 +148,7 @@ export class Schedule {
     const { talk } = this;
     Object.assign(this, { isFetching: true, fetchedAt: now });
     this.checked.set(room, now);
-    const isShown = this.isViewOpen || room === this.shownRoom;
+    const isShown = this.isViewOpen;
     const [schedule, heartbeats, reach, outlook, entries] = await Promise.all([
       fetchSchedule(talk, room, now, isShown),
       isShown ? fetchHeartbeats(talk, room) : undefined,

@@ -5,7 +5,6 @@ import { drawName } from '../people/person-name.js';
 import { avatar } from '../views/avatar.js';
 import { confirmLoss } from '../views/dialogs.js';
 import { button, el, incidentState, said, sync } from '../views/dom.js';
-import { icon } from '../views/icons.js';
 import { formatDuration, formatShortTime } from './wording.js';
 
 /** @param {...(string | Node)} content */
@@ -24,17 +23,6 @@ export const section = (title, action, ...content) =>
 export function person(talk, name) {
   if (!name) return el('span', { className: 'label' }, 'Nobody');
   return el('span', { className: 'label' }, avatar(name), drawName(said('span', 'name', ''), talk.people.get(name)));
-}
-
-/** A row that is one button. @param {Node} subject @param {string} detail @param {() => void} onclick @param {(Node | string)[]} more */
-export function buttonRow(subject, detail, onclick, ...more) {
-  const control = button(el('span', {}, subject, ' ', el('small', {}, detail), ' ', ...more), {
-    className: 'whole',
-
-    onclick,
-  });
-  control.append(icon('next'));
-  return el('li', {}, control);
 }
 
 /** @param {Talk} talk @param {Acts} acts @param {string} room @param {JobHeartbeat[]} heartbeats */

@@ -28,7 +28,8 @@ export function makeStormCard(talk, toggle) {
     );
     const failure = incidents.some(isPagingFailed) ? '. A page has failed' : '';
     element.dataset.state = states[0]?.state;
-    put(title, `${incidents.length} incidents: ${states.map(({ state, count }) => `${count} ${state}`).join(', ')}${failure}`);
+    const counts = states.map(({ state, count }) => `${count} ${state}`).join(', ');
+    put(title, `${states.length > 1 ? `${incidents.length} incidents: ${counts}` : `${counts} incidents`}${failure}`);
     put(kinds, listGroups(incidents).map(inside).join(' · '));
     put(fold, isUnfolded ? 'Hide them' : 'Show them');
     fold.ariaExpanded = `${isUnfolded}`;

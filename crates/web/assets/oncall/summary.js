@@ -8,8 +8,8 @@ import { isPagingFailed } from './page-results.js';
 import { currentDuty, currentHold } from './shifts.js';
 import { describeAge, describeOnCall, formatShortTime, summarise } from './wording.js';
 
-/** @param {Talk} talk @param {number} now @param {number} bannerId */
-function drawLine({ schedule, incidents, open: chat }, now, bannerId) {
+/** @param {Talk} talk @param {number} now @param {boolean} hasBanner */
+function drawLine({ schedule, incidents, open: chat }, now, hasBanner) {
   const { open } = incidents;
   const hold = currentHold(schedule.current, now);
   const held =
@@ -17,13 +17,14 @@ function drawLine({ schedule, incidents, open: chat }, now, bannerId) {
     `${hold.isForWarnings ? 'Warnings' : 'Pages'} held${hold.until === Infinity ? '' : ` until ${formatShortTime(hold.until, now)}`}`;
   const untested = hasNoTestedPhone(schedule.current?.reach) && 'No phone tested';
   const line = [held, untested, describeOnCall(schedule.current, now)].filter(Boolean).join(' · ');
-  $('oncallline').hidden = !line && !open.length;
   $('oncallline').classList.toggle('held', Boolean(hold || untested));
   $('oncall').hidden = !line;
   put($('oncall').lastChild, line);
 
   // The other failures are on their cards.
-  const failed = open.filter((incident) => isPagingFailed(incident) && incident.room !== chat && incident.id !== bannerId).length;
+  const failed = open.filter((incident) => isPagingFailed(incident) && incident.room !== chat).length;
+  // While the banner calls for an answer, a second bar would only take room from the chat.
+  $('oncallline').hidden = hasBanner || !(line || failed || open.some(({ room }) => room === chat));
   $('openincidents').hidden = !open.length;
   put(
     $('openincidents').firstChild,
@@ -60,10 +61,10 @@ function listWarnings({ hasQuorum, incidents, schedule, savedOnCall }, now) {
   ];
 }
 
-/** @param {Talk} talk @param {boolean} isOffline whether no replica has answered for a while @param {number} bannerId */
-export function drawSummary(talk, isOffline, bannerId) {
+/** @param {Talk} talk @param {boolean} isOffline whether no replica has answered for a while @param {boolean} hasBanner */
+export function drawSummary(talk, isOffline, hasBanner) {
   const now = Date.now();
-  drawLine(talk, now, bannerId);
+  drawLine(talk, now, hasBanner);
   put($('ownduty'), describeOwnDuty(talk, now));
   const warnings = isOffline || !talk.hasQuorum ? listWarnings(talk, now) : [];
   $('pagingstate').hidden = !warnings.length;

@@ -1,8 +1,9 @@
 // @ts-check
 // The timeline of a room's coming weeks, with rows for the person on call, the backup, absences and maintenance.
 
+import { drawName } from '../people/person-name.js';
 import { button, el } from '../views/dom.js';
-import { coverShift } from './override-forms.js';
+import { addOverride, coverShift } from './override-forms.js';
 import { part } from './sections.js';
 import { OUTLOOK, remainingBackups, remainingShifts } from './shifts.js';
 import { secondsIn } from './typed.js';
@@ -55,7 +56,7 @@ function makeLane(talk, span, { title, look, periods, choose }, now) {
   const bars = periods.map((period) => {
     const who = look === 'maintenance' ? 'Maintenance' : period.name ? named(period.name) : 'Nobody';
     const label = `${who}: ${describePeriod(period, now)}`;
-    const text = el('span', {}, who);
+    const text = look !== 'maintenance' && period.name ? drawName(el('span'), talk.people.get(period.name)) : el('span', {}, who);
     const bar = choose
       ? button(text, { ariaLabel: label, ariaHasPopup: 'dialog', onclick: () => choose(period) })
       : el('div', { role: 'img', ariaLabel: label }, text);
@@ -91,14 +92,15 @@ function listLanes(schedule, span, now) {
   return inSpan.filter(({ periods }) => periods.length);
 }
 
-/** Returns the function that describes a room's timeline, and remembers which weeks each room shows. @param {Talk} talk @param {Acts} acts */
-export function setUpTimelines(talk, acts) {
-  /** @type {Map<string, number>} */
-  const pages = new Map();
+/**
+ * Returns the function that describes a room's timeline, and remembers which weeks it shows.
+ * @param {Talk} talk @param {Acts} acts @param {string} room
+ */
+export function setUpTimeline(talk, acts, room) {
+  let page = 0;
 
-  /** `wrap` puts the buttons and the chart into a section. @param {string} room @param {RoomSchedule} schedule @param {number} now @param {(buttons: Node, chart: Node) => HTMLElement} wrap */
-  return (room, schedule, now, wrap) => {
-    const page = pages.get(room) ?? 0;
+  /** @param {RoomSchedule} schedule @param {number} now */
+  return (schedule, now) => {
     const span = chooseSpan(schedule, page, now);
     const lanes = listLanes(schedule, span, now);
     const hasLater = span.until < Math.min(now + OUTLOOK - (span.until - span.from), schedule.shifts.at(-1)?.until ?? 0);
@@ -107,20 +109,23 @@ export function setUpTimelines(talk, acts) {
         ariaLabel: `${label} in ${room}`,
         ariaDisabled: `${!isPossible}`,
         onclick() {
-          if (isPossible) pages.set(room, page + step);
+          if (isPossible) page += step;
           acts.changed();
         },
       });
     // The start of a period in progress can be the time of its request.
     const shown = lanes.map(({ look, periods }) => [look, periods.map(({ name, from, until }) => [name, from > now && from, until])]);
-    return part(`timeline ${room}`, [shown, span, hasLater, new Date(now).getHours()], () => {
+    return part('timeline', [shown, span, hasLater, talk.people.version, new Date(now).getHours()], () => {
       const choose = (/** @type {Shift} */ shift) => coverShift(talk, acts, room, shift);
       const rows = lanes.map((lane) => makeLane(talk, span, lane.look === 'on-duty' ? { ...lane, choose } : lane, now));
       const axis = makeAxis(span);
       if (page === 0) axis.append(place(el('i', { className: 'now' }), span, now, now));
-      return wrap(
-        el('div', { className: 'buttons' }, turn('Earlier', -1, page > 0), turn('Later', 1, hasLater)),
+      const cover = button('Add override', { onclick: () => addOverride(talk, acts, room) });
+      return el(
+        'div',
+        {},
         el('div', { className: 'timeline' }, axis, ...rows),
+        el('div', { className: 'buttons turning' }, turn('Earlier', -1, page > 0), turn('Later', 1, hasLater), cover),
       );
     });
   };

@@ -6,7 +6,6 @@ import { setUpLookBack } from '../look-back/view.js';
 import { $, all, button, el } from '../views/dom.js';
 import { makeIncidentList } from './incident-list.js';
 import { makeHeartbeatTab, makeScheduleTab } from './overview.js';
-import { makeRoomSchedule } from './room-schedule.js';
 import { drawParts } from './sections.js';
 import { findingParts } from './verdicts.js';
 
@@ -67,7 +66,7 @@ export function setUpOnCallView(talk, acts, discuss) {
   /** @returns {Record<string, OnCallTab>} */
   function makeTabs() {
     const made = {
-      Incidents: makeIncidentList(talk, acts, { Discuss: discuss, Timeline: ({ id }) => lookBack.openTimeline(id) }),
+      Incidents: makeIncidentList(talk, acts, { 'Reply in thread': discuss, Timeline: ({ id }) => lookBack.openTimeline(id) }),
       Schedule: makeScheduleTab(talk, acts),
       Heartbeats: makeHeartbeatTab(talk, acts),
       'Look back': makeLookBackTab(talk, lookBack),
@@ -86,6 +85,7 @@ export function setUpOnCallView(talk, acts, discuss) {
     const room = (name === 'Schedule' && readOptions().room) || '';
     talk.schedule.showRoom(room);
     talk.schedule.showAll('on call', Boolean(name));
+    if (!name || drawnAddress !== location.hash) drawn?.close?.();
     if (!name) {
       drawn = undefined;
       $('oncallpane').replaceChildren();
@@ -95,7 +95,7 @@ export function setUpOnCallView(talk, acts, discuss) {
 
     if (!drawn || drawnAddress !== location.hash) {
       drawnAddress = location.hash;
-      drawn = room ? /** @type {OnCallTab} */ (makeRoomSchedule(talk, acts, room)) : tabs[name];
+      drawn = tabs[name];
       $('oncallpane').ariaLabel = name;
       $('oncallpane').replaceChildren(el('h2', { className: 'unseen' }, name), verdicts, drawn.element);
       for (const tab of all('#oncalltabs button'))
@@ -106,10 +106,7 @@ export function setUpOnCallView(talk, acts, discuss) {
     }
     drawParts(
       verdicts,
-      findingParts(
-        [...talk.schedule.rooms].flatMap(([other, schedule]) => (room && other !== room ? [] : schedule)),
-        ({ isProblem }) => isProblem || name === 'Schedule',
-      ),
+      findingParts(talk.schedule.rooms.values(), ({ isProblem }) => isProblem || name === 'Schedule'),
     );
     drawn.draw();
   }

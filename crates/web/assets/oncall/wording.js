@@ -2,7 +2,7 @@
 // How times, durations, shifts and the states of incidents are put into words. Pure.
 
 import { codeOf } from '../connection/codes.js';
-import { inside } from '../connection/wire.js';
+import { describePerson } from '../people/names.js';
 import { clock } from '../store/log.js';
 import { toPlainText } from '../text/text.js';
 import { groupResults, isFailure, isPagingFailed } from './page-results.js';
@@ -17,8 +17,16 @@ const UNITS = { s: 'second', m: 'minute', h: 'hour', d: 'day', w: 'week' };
 /** @type {Texts} */
 const ACTION_NOUNS = { acknowledge: 'Acknowledgement', escalate: 'Escalation', resolve: 'Resolution' };
 
-/** Only a name beyond ASCII can turn its neighbours around. @param {string} name */
-export const named = (name) => (name === '@all' ? 'everyone' : /[^ -~]/.test(name) ? inside(name) : name);
+/** @type {(name: string) => string} */
+let findDisplayName = () => '';
+
+/** Lets all texts of on-call name people with their display names. @param {typeof findDisplayName} find */
+export function useDisplayNames(find) {
+  findDisplayName = find;
+}
+
+/** Names a person or a room. @param {string} name */
+export const named = (name) => (name === '@all' ? 'everyone' : describePerson(name, findDisplayName(name)));
 
 /** Formats a local time as `Mon 09:00` up to six days after today, and otherwise as `Mon 11 Jan 09:00`. @param {number} time @param {number} now */
 export function formatTime(time, now, needsDate = false) {

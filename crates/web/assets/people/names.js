@@ -1,7 +1,7 @@
 // @ts-check
 // The rules for display names, and how typed text is matched against a person's two names. Pure.
 
-import { BREAK, asText, quoted } from '../connection/wire.js';
+import { BREAK, asText, inside, quoted } from '../connection/wire.js';
 
 const DISPLAY_NAME_BYTES = 128;
 const DIRECTION_CONTROLS = /[\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]/g;
@@ -41,6 +41,12 @@ export const asDisplayName = (typed) => asText(typed).replaceAll(BREAK, ' ').rep
 export function checkDisplayName(displayName) {
   if (/[@＠﹫]/.test(displayName)) return 'A display name cannot contain @.';
   return new TextEncoder().encode(displayName).length > DISPLAY_NAME_BYTES ? 'This display name is too long.' : '';
+}
+
+/** Names a person in plain text, as the chat shows them. Only a name beyond ASCII can turn its neighbours around. @param {string} name */
+export function describePerson(name, displayName = '') {
+  const isolate = (/** @type {string} */ text) => (/[^ -~]/.test(text) ? inside(text) : text);
+  return displayName ? `${isolate(displayName)} @${isolate(name)}` : isolate(name);
 }
 
 /** Removes case and accents from a text, as the server does for `people`. @param {string} text */

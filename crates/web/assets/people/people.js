@@ -32,6 +32,8 @@ export class People {
   /** The names for the next lookups. @type {Set<string>} */
   wanted = new Set();
   isAsking = false;
+  /** Grows whenever a display name changes. */
+  version = 0;
 
   /** @param {Talk} talk */
   constructor(talk) {
@@ -95,6 +97,11 @@ export class People {
     );
   }
 
+  /** Looks up those of these accounts that are not known yet. @param {(string | undefined)[]} names */
+  learnNames(names) {
+    return this.lookUp([...new Set(names)].flatMap((name) => (name && /^[^#@]/.test(name) && !this.isKnown(name) ? name : [])));
+  }
+
   /** Looks up these accounts now, and resolves when they are in the cache. @param {string[]} names */
   async lookUp(names) {
     for (let at = 0; at < names.length; at += BATCH) {
@@ -120,6 +127,7 @@ export class People {
   update(people) {
     const { keep, me, now } = this.talk;
     const hasNewName = people.some(({ name, displayName }) => displayName !== this.peek(name));
+    this.version += Number(hasNewName);
     for (const person of people) {
       this.wanted.delete(person.name);
       this.cache.delete(person.name);

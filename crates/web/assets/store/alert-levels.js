@@ -23,6 +23,7 @@ export class Alerts {
   undecided = new Map();
   /** The chats whose levels are known. @type {Set<string>} */
   covered = new Set();
+  isKnown = false;
 
   /** @param {Talk} talk */
   constructor(talk) {
@@ -60,6 +61,7 @@ export class Alerts {
     talk.groups.isStale = true;
     this.count(({ data, code }) => {
       talk.canReact = !code;
+      this.isKnown = true;
       if (code) return;
       this.levels = new Map(data.map(([, name, level]) => [name, level]));
       const waiting = [...this.undecided.values()];
@@ -99,7 +101,7 @@ export class Alerts {
   /** The number of mentions and followed replies in each chat that the person has not seen. */
   itemCounts() {
     const { activity, threads } = this.talk;
-    return new Map([...[...this.unreadMentions()].filter(([name]) => !threads.folds(name)), ...activity.counts()]);
+    return new Map([...[...this.unreadMentions()].filter(([name]) => !threads.folds(name) || activity.isPartial), ...activity.counts()]);
   }
 
   get isMentioned() {

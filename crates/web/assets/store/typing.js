@@ -1,7 +1,8 @@
 // @ts-check
 // Who is typing. A *place* is the name of a chat, followed for a thread by a space and its root. Pure.
 
-import { chatOf, inside } from '../connection/wire.js';
+import { chatOf } from '../connection/wire.js';
+import { describePerson } from '../people/names.js';
 
 /** A notice is repeated after this time, and ends after twice as long, as in IRC. */
 const REPEAT = 3000;
@@ -62,7 +63,9 @@ export class Typing {
 
   /** @param {string} place */
   describe(place) {
-    const names = this.others.filter((other) => other.place === place && other.until).map(({ name }) => inside(name));
+    const names = this.others
+      .filter((other) => other.place === place && other.until)
+      .map(({ name }) => describePerson(name, this.talk.people.get(name).displayName));
     if (!names.length || !this.isOn) return '';
     return `${names.length > 2 ? 'Several people' : names.join(' and ')} ${names.length > 1 ? 'are' : 'is'} typing…`;
   }

@@ -20,7 +20,7 @@ export function highlightMentions(parts, names, me, everyone = ['all']) {
     for (const { start, end, name } of locateMentions(part, names)) {
       if (start < done) continue;
       const look = name === me || everyone.includes(name) ? 'mention self' : 'mention';
-      pieces.push(part.slice(done, start), { tag: 'span', look, inside: [part.slice(start, end)] });
+      pieces.push(part.slice(done, start), { tag: 'span', look, dir: 'ltr', inside: [part.slice(start, end)] });
       done = end;
     }
     return [...pieces, part.slice(done)].filter(Boolean);

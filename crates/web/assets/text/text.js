@@ -123,7 +123,8 @@ function tables(text) {
   const isInside = lines.map((line) => CELLS.test(line) || (/\S/.test(line) && !SENTENCE.test(line)));
   const [first, end] = [isInside.indexOf(true), isInside.lastIndexOf(true) + 1];
   const table = lines.slice(first, end);
-  if (table.filter((line) => COLUMNS.test(line)).length < 2 || table.every((line) => ITEM.test(line))) return prose(text);
+  // The indentation of a list's item is no column.
+  if (table.filter((line) => COLUMNS.test(line.replace(ITEM, ''))).length < 2 || table.every((line) => ITEM.test(line))) return prose(text);
   return [[lines.slice(0, first).join(''), inline], [table.join(''), tabled], [lines.slice(end).join(''), inline]];
 }
 

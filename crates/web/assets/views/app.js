@@ -23,7 +23,7 @@ import { drawAvatars } from './avatar.js';
 import { drawChatHeader } from './chat-header.js';
 import { setUpMessage } from './composer.js';
 import { confirmLoss, help, pickEmoji, question } from './dialogs.js';
-import { $, all, around, isTouch, remember, visible } from './dom.js';
+import { $, all, around, isNarrow, isTouch, remember, visible } from './dom.js';
 import { addIcons } from './icons.js';
 import { setUpTools } from './message-actions.js';
 import { setUpRows } from './message-list.js';
@@ -85,16 +85,10 @@ export function setUpApp(talk, connection, changed) {
     chatPane,
     changed,
     (item) => files.show(chatPane, item),
-    setUpRoomCards(talk, acts, chatPane, onCall.card.shownId),
+    setUpRoomCards(talk, acts, chatPane),
     router.seekElsewhere,
   );
-  const threadRows = setUpRows(
-    talk,
-    threadPane,
-    changed,
-    (item) => files.show(threadPane, item),
-    setUpRoomCards(talk, acts, threadPane, onCall.card.shownId),
-  );
+  const threadRows = setUpRows(talk, threadPane, changed, (item) => files.show(threadPane, item), setUpRoomCards(talk, acts, threadPane));
   const threadMessage = setUpMessage(talk, threadPane, tab, { ...acts, sent: sentInThread }, files, erase);
   const drawThread = setUpThreadPanel(talk, () => router.goToThread());
   const away = setUpAway(talk, link, changed);
@@ -128,6 +122,7 @@ export function setUpApp(talk, connection, changed) {
   function enter() {
     $('sign').reset();
     router.resume();
+    activity.onSignedIn();
   }
 
   /** The login has ended. `why` is the reason to show, or empty after *Sign out*. @param {string} why */
@@ -151,6 +146,7 @@ export function setUpApp(talk, connection, changed) {
   }
 
   function drawApp() {
+    activity.arrive();
     const { open } = talk;
     drawStatus(talk, connection, changed);
     drawAvatars(talk);
@@ -170,13 +166,14 @@ export function setUpApp(talk, connection, changed) {
     activity.draw();
     if (open) drawChatHeader(talk);
     drawThread();
+    // This shows or hides the message fields, which measure themselves.
+    drawPanels();
     message.draw();
     rows.draw();
     threadMessage.draw();
     threadRows.draw();
     if (isInThread()) moveThreadTools();
     else moveTools();
-    drawPanels();
     drawPins();
     drawAdmin();
     $('app').classList.toggle('old', !talk.canReact);
@@ -279,8 +276,8 @@ export function setUpApp(talk, connection, changed) {
     quote: (item, id) => (talk.threads.folds(talk.open) ? router.goToThread(item.id ?? Number(id)) : go(talk.open, Number(id))),
     who: ({ from }) => find(from),
   };
-  const moveTools = setUpTools(chatPane, deeds);
-  const moveThreadTools = setUpTools(threadPane, {
+  const moveTools = setUpTools(talk, chatPane, deeds);
+  const moveThreadTools = setUpTools(talk, threadPane, {
     ...deeds,
     reply: threadMessage.answer,
     edit: threadMessage.correct,
@@ -325,8 +322,11 @@ export function setUpApp(talk, connection, changed) {
     if (!talk.me || all('dialog[open]').length) return;
     if (isCommand && event.shiftKey && event.key.toLowerCase() === 'f') {
       event.preventDefault();
-      $('query').focus();
-      $('query').select();
+      if (isNarrow() && !search.isShown()) go('');
+      draw();
+      const field = $($('query').offsetParent ? 'query' : 'open');
+      field.focus();
+      field.select();
     }
     if (event.key === 'Escape' && talk.open && !isInThread()) $('message').focus();
     // No name and no search begins with it.

@@ -5,6 +5,7 @@ import { findCommands, runCommand } from './commands.js';
 import { pickEmoji } from './dialogs.js';
 import { setUpLongText } from './long-text.js';
 import { isComposing, isTouch, put } from './dom.js';
+import { directionOf } from '../text/direction.js';
 import { findEmoji } from '../text/emoji.js';
 import { endsInCode } from '../text/fences.js';
 import { findTypedMention } from '../text/mentions.js';
@@ -160,11 +161,12 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
     else tab.set(`draft ${chat}`, text);
     tab.set(`edit ${chat}`, edit);
     drawLongText(Boolean(edit));
+    message.dir = directionOf(message.value);
     pane.part('say').classList.toggle('in-code', isInCode());
     // While the field is measured, the chat above it must not grow: it would scroll away from its end.
     pane.part('say').style.minHeight = `${pane.part('say').offsetHeight}px`;
     message.style.height = 'auto';
-    message.style.height = `${message.scrollHeight}px`;
+    if (message.scrollHeight) message.style.height = `${message.scrollHeight}px`;
     pane.part('say').style.minHeight = '';
   };
   message.onkeydown = (event) => {

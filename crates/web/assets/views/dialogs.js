@@ -50,7 +50,7 @@ export function showForm(title, action, parts) {
  */
 export const question = (title, action, fields = [], note = '', isDestructive = false) =>
   new Promise((resolve) => {
-    const labels = fields.map(({ label, ...more }) => el('label', {}, label, el('input', { autocomplete: 'off', ...more })));
+    const labels = fields.map(({ label, ...more }) => el('label', {}, label, el('input', { autocomplete: 'off', dir: 'auto', ...more })));
     const { dialog, form, cancel, submit } = showForm(title, action, [el('p', { className: 'hint' }, note), ...labels]);
     const inputs = [...form.querySelectorAll('input')];
     submit.classList.toggle('bad', isDestructive);
@@ -74,6 +74,23 @@ function placeAt({ style, offsetWidth, offsetHeight }, button) {
   const above = button.top - GAP - offsetHeight;
   style.top = within(above < GAP ? button.bottom + GAP : above, innerHeight - offsetHeight);
   style.left = within(button.left, innerWidth - offsetWidth);
+}
+
+/**
+ * Offers actions in a popover at the button `opener`. Each has the icon of its name, unless it names another.
+ * @param {string} title @param {Element} opener @param {{ name: string, label: string, icon?: string }[]} entries @param {(name: string) => void} take
+ */
+export function showMenu(title, opener, entries, take) {
+  const place = opener.getBoundingClientRect();
+  const buttons = entries.map(({ name, label, icon: look = name }) =>
+    el('button', { name, onclick: () => (dialog.close(), take(name)) }, icon(look), label),
+  );
+  const dialog = showDialog('menu', title, ...buttons);
+  dialog.onkeydown = ({ key }) => {
+    const step = { ArrowUp: -1, ArrowDown: 1 }[key];
+    if (step) buttons.at((buttons.findIndex((one) => one === document.activeElement) + step) % buttons.length)?.focus();
+  };
+  placeAt(dialog, place);
 }
 
 /** Offers emoji in a popover at the button `opener`. @param {string} title @param {Element} opener @param {(emoji: string) => void} take */

@@ -7,6 +7,7 @@ import { icon } from './icons.js';
 import { drawName } from '../people/person-name.js';
 import { isFromBot } from '../text/bots.js';
 import { highlightMentions } from '../text/mention-highlights.js';
+import { directionOf } from '../text/direction.js';
 import { withEmoji } from '../text/emoji.js';
 import { linkIncidents, linkSchedule, withLocalTimes } from '../text/notices.js';
 import { clock, shortDay } from '../store/log.js';
@@ -120,6 +121,7 @@ function body(item, me) {
   const show = (/** @type {Part[]} */ parts) => highlightMentions(withLinks(parts), item.mentioned ?? [], me, item.everyone).map(made);
   const text = said('div', 'text', '');
   const place = isAction(item.text) ? said('span', '', '') : text;
+  place.dir = directionOf(item.text);
   place.append(...show(first));
   if (isFromPager && !last.length) place.append(...linkSchedule(item.text, item.to).map(made));
   if (place !== text) text.append(said('b', '', item.from), ' ', place);
@@ -187,7 +189,7 @@ function threadButton(replies, summary) {
   const { names = [], unseen, isUnread, time } = summary ?? {};
   const faces = names.length ? names.map(avatar) : [icon('thread')];
   return el('div', { className: 'replies' },
-    el('button', { type: 'button', name: 'replies', title: names.join(', ') }, ...faces, replies ? count : 'Start a thread'),
+    el('button', { type: 'button', name: 'replies', title: names.join(', ') }, ...faces, replies ? count : 'Reply in thread'),
     unseen ? el('span', { className: 'count urgent' }, `${unseen} new`) : isUnread ? el('span', { className: 'count' }, 'new') : '',
     time ? el('small', {}, `Last: ${shortDay(time)}, ${clock(time)}`) : '');
 }

@@ -20,7 +20,7 @@ export function labelControl(label, control, hint = '') {
 
 /** @param {string} label @param {Partial<HTMLInputElement>} properties */
 export function textField(label, properties, hint = '') {
-  const input = el('input', { autocomplete: 'off', ...properties });
+  const input = el('input', { autocomplete: 'off', dir: 'auto', ...properties });
   return { row: labelControl(label, input, hint), input };
 }
 

@@ -1,26 +1,34 @@
 // @ts-check
 // What a person can do with a message: one row of buttons, which moves to the line that has the pointer or the focus.
 
+import { showMenu } from './dialogs.js';
 import { $, all, around, isTouch, visible } from './dom.js';
 
 const LINE = '.line:not(.note)';
 
-/** Both panes share the buttons. Returns the function that draws them. @param {Pane} pane @param {Deeds} deeds */
-export function setUpTools(pane, deeds) {
+/** Both panes share the buttons. Returns the function that draws them. @param {Talk} talk @param {Pane} pane @param {Deeds} deeds */
+export function setUpTools(talk, pane, deeds) {
   const box = pane.part('log');
   const tools = $('tools');
 
-  /** Names the pin button after what it would do to the line that has the buttons. */
-  function labelPin() {
-    const [pin] = all('[name=pin]', tools);
-    const label = /** @type {Row | null} */ (tools.closest('.line'))?.item.isPinned ? 'Unpin' : 'Pin';
-    if (pin.title !== label) pin.title = pin.ariaLabel = label;
+  /** Offers what has no button of its own. @param {Row} row @param {HTMLElement} opener */
+  function openMenu({ item }, opener) {
+    const has = (/** @type {string} */ look) => $('app').classList.contains(look);
+    const entries = [
+      { name: 'thread', label: 'Reply in thread', isOffered: !pane.isThread && talk.canReact && !has('folding') },
+      { name: 'link', label: 'Copy link', isOffered: true },
+      { name: 'pin', label: item.isPinned ? 'Unpin' : 'Pin', isOffered: has('pinning') },
+      { name: 'unread', label: 'Mark unread', isOffered: !pane.isThread && !item.isMine },
+      { name: 'edit', label: 'Edit', isOffered: item.isMine && talk.canReact },
+      { name: 'erase', label: 'Delete', icon: 'trash', isOffered: item.isMine || has('moderating') },
+    ];
+    const offered = entries.filter(({ isOffered }) => isOffered);
+    showMenu('More actions', opener, offered, (name) => deeds[name](item, ''));
   }
 
   /** Puts the buttons into a line. Where they would cover its text, they stand above it, or below at the top. @param {Row} row */
   function place(row) {
     if (!row.contains(tools)) row.append(tools);
-    labelPin();
     const text = new Range();
     const [first] = all('.body > *', row);
     text.selectNodeContents(first);
@@ -42,6 +50,7 @@ export function setUpTools(pane, deeds) {
     const button = around(event, 'button');
     if (!row) return;
     const isOpen = tools.className && row.contains(tools);
+    if (button?.name === 'menu') openMenu(row, button);
     tools.className = '';
     if (button) return deeds[button.name]?.(row.item, button.value);
     if (around(event, '.who, .avatar') && !row.matches('.mine, .system')) return deeds.who(row.item, '');
@@ -49,7 +58,6 @@ export function setUpTools(pane, deeds) {
     if (!isTouch() || around(event, 'a, summary')) return;
     const wasAtEnd = pane.part('down').hidden;
     row.append(tools);
-    labelPin();
     tools.className = isOpen ? '' : 'picked';
     if (wasAtEnd) box.scrollTop = box.scrollHeight;
     tools.scrollIntoView({ block: 'nearest' });
@@ -78,7 +86,6 @@ export function setUpTools(pane, deeds) {
     if (!row?.isConnected) tools.className = '';
     if (!row?.isConnected || !(tools.className || row.matches(':hover, :focus-within') || all('dialog[open]')[0]))
       all(LINE, box).at(-1)?.append(tools);
-    labelPin();
   }
   pane.part('message').addEventListener('focus', rest);
   // The buttons are one stop of the Tab key, and the arrows lead to the others.

@@ -5,6 +5,7 @@ import { addressOf, chatOf, inside } from '../connection/wire.js';
 import { drawName } from '../people/person-name.js';
 import { clock, shortDay } from '../store/log.js';
 import { MessageSearch } from '../store/message-search.js';
+import { directionOf } from '../text/direction.js';
 import { flat } from '../text/text.js';
 import { avatar } from './avatar.js';
 import { $, all, around, counting, el, isTouch, put, said, sync, visible } from './dom.js';
@@ -19,7 +20,7 @@ function excerpt(text, words) {
   const patterns = words.map((word) => (/^[\p{L}\p{N}]/u.test(word) ? `(?<![a-z\\d])${word}` : `${word}\ufe0f?`));
   const parts = words.length ? line.split(new RegExp(`(${patterns.join('|')})`, 'iu')) : [line];
   if (parts[1] && parts[0].length > 2 * BEFORE) parts[0] = `…${[...parts[0]].slice(-BEFORE).join('')}`;
-  return el('span', { className: 'excerpt', dir: 'auto' }, ...parts.map((part, at) => (at % 2 ? el('mark', {}, part) : part)));
+  return el('span', { className: 'excerpt', dir: directionOf(line) }, ...parts.map((part, at) => (at % 2 ? el('mark', {}, part) : part)));
 }
 
 /** @param {MessageSearch} search */

@@ -5,7 +5,7 @@ import { asName } from '../connection/wire.js';
 import { fold } from '../people/names.js';
 import { arrange, formatBadge } from '../store/order.js';
 import { drawChatLabel } from './chat-label.js';
-import { $, around, el, put, sync, visible } from './dom.js';
+import { $, around, el, isNarrow, put, sync, visible } from './dom.js';
 import { showNewChat } from './new-chat.js';
 import { onKey, steer } from './suggestions.js';
 import { setUpUnreadHints } from './unread-hints.js';
@@ -202,6 +202,7 @@ export function setUpSide(talk, acts, search) {
       (name) => !talk.chats.get(name) && talk.directory.isReachable(name),
     );
     return {
+      foryou: [],
       rooms: like.slice(0, BEST),
       others: best([...accounts.map((name) => ({ name })), ...talk.directory.joinable]),
       people: [],
@@ -216,8 +217,16 @@ export function setUpSide(talk, acts, search) {
     const everyone = talk.directory.withoutChat.filter((name) => talk.people.isKnown(name)).map((name) => ({ name }));
     const marked = talk.unreadMarks.all;
     const isListed = (/** @type {Named} */ { name }) => !talk.directory.archived.has(name) || personal.has(name) || marked.has(name);
+    const chats = [...talk.chats.all.values()].filter(isListed);
+    // A phone shows few rows, and its list is left as soon as a chat is chosen.
+    const comesFirst = (/** @type {Named} */ { name }) => isNarrow() && personal.has(name);
+    const first = arrange(chats.filter(comesFirst), talk.groups);
     return {
-      ...arrange([...talk.chats.all.values()].filter(isListed), talk.groups),
+      foryou: [...first.people, ...first.rooms],
+      ...arrange(
+        chats.filter((chat) => !comesFirst(chat)),
+        talk.groups,
+      ),
       others: talk.directory.joinable.filter(isListed),
       everyone,
       rest: [],
@@ -233,6 +242,8 @@ export function setUpSide(talk, acts, search) {
     if (typed && lists.others.length) $('more').open = true;
     $('more').hidden = !lists.others.length;
     put($('more').children[0], typed ? 'More rooms and people' : 'Rooms to join');
+    $('first').hidden = !lists.foryou.length;
+    field.placeholder = isNarrow() ? 'Find a chat, or search messages' : 'Go to a room or person';
     $('team').hidden = !lists.everyone.length;
     const room = nameIn().replace(/^#?(?=.)/, '#');
     $('searchfor').hidden = !typed || nameIn()[0] === '#';

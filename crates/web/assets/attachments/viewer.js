@@ -1,13 +1,28 @@
 // @ts-check
-// Shows a text attachment in a dialog.
+// Shows a text or a video in a dialog. Its bytes decide which it is.
 
 import { copyButton } from '../views/copy-button.js';
 import { showDialog } from '../views/dialogs.js';
 import { el, put } from '../views/dom.js';
 import { ENCODINGS, SHOWN_BYTES, decodeText, guessEncoding } from './text-files.js';
+import { findVideoType } from './videos.js';
+
+const CANNOT_SHOW = 'This file cannot be shown here. Save it, and open it with another program.';
+
+/** @param {HTMLDialogElement} dialog @param {HTMLElement} state @param {Blob} video */
+function play(dialog, state, video) {
+  const player = el('video', { controls: true, autoplay: true, playsInline: true, src: URL.createObjectURL(video) });
+  player.onerror = () => {
+    player.remove();
+    put(state, CANNOT_SHOW);
+  };
+  dialog.addEventListener('close', () => URL.revokeObjectURL(player.src));
+  put(state, '');
+  dialog.append(player);
+}
 
 /** `load` resolves with the file, or with why there is none. @param {string} name @param {(signal: AbortSignal) => Promise<Blob | string>} load */
-export async function showTextFile(name, load) {
+export async function showAttachment(name, load) {
   const state = el('p', { className: 'hint', role: 'status' }, 'Loading…');
   const dialog = showDialog('text-file', name, state);
   const loading = new AbortController();
@@ -15,7 +30,9 @@ export async function showTextFile(name, load) {
   const file = await load(loading.signal);
   if (typeof file === 'string') return put(state, file);
   const bytes = new Uint8Array(await file.slice(0, SHOWN_BYTES).arrayBuffer());
-  if (decodeText(bytes) === undefined) return put(state, 'This file is not text. Save it, and open it with another program.');
+  const type = findVideoType(bytes);
+  if (type) return dialog.open && play(dialog, state, file.slice(0, file.size, type));
+  if (decodeText(bytes) === undefined) return put(state, CANNOT_SHOW);
   const isWhole = file.size <= SHOWN_BYTES;
   put(state, isWhole ? '' : `These are the first ${SHOWN_BYTES / 1024} KB. Save the file to read all of it.`);
   const code = el('code', { className: 'block', tabIndex: 0 });
