@@ -8,7 +8,7 @@ use std::sync::OnceLock;
 use crate::run;
 
 /// What `src/main.rs` imports.
-const LIBRARIES: [&str; 3] = ["plainsong", "plainsong_server", "rustix"];
+const LIBRARIES: [&str; 4] = ["plainsong", "plainsong_platform", "plainsong_server", "rustix"];
 
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -46,7 +46,7 @@ pub fn static_program() -> &'static Path {
 
 /// The files of [`LIBRARIES`] that this test was linked with. Only cargo knows which they are. It builds nothing, and prints one object a
 /// line.
-fn libraries() -> [PathBuf; 3] {
+fn libraries() -> [PathBuf; 4] {
     let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     cargo.args(["test", "--no-run", "--offline", "--test=package", "--message-format=json"]).current_dir(root());
     // What cargo tells tests about their package. Build scripts of some libraries watch these variables, and would run again.
