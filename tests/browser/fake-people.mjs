@@ -193,6 +193,7 @@ export class FakePeople {
   /** @type {Act} */
   do_admin(connection, [action, ...args], { name: me }) {
     if (!this.profileOf(me).isAdmin || (connection.isByTicket && ['invite', 'reset'].includes(action))) return FORBIDDEN;
+    if (action === 'setup') return 'err|BAD_REQUEST|this cluster in memory has no hosts';
     if (['reset', 'suspend', 'resume'].includes(action)) return this.changeAccount(action, args[0], me);
     if (action === 'erase' || action === 'owner') return this.changeRoom(connection, action, args, me);
     const valid = [...this.links.values()].filter((link) => this.stateOf(link) === 'valid');

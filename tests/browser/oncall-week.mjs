@@ -33,8 +33,8 @@ const dialog = (page) => page.getByRole('dialog').last();
 const tab = (page, name) => page.getByRole('tab', { name });
 /** @param {Page} page @param {string} text */
 const row = (page, text) => page.locator('.incident-row').filter({ hasText: text });
-/** @param {Page} page @param {string} name */
-const shift = (page, name) => page.locator('.timeline-lane.on-duty').first().getByRole('button', { name }).first();
+/** @param {Page | Locator} within @param {string} name */
+const shift = (within, name) => within.locator('.timeline-lane.on-duty').first().getByRole('button', { name }).first();
 /** @param {Page} page @param {string} action */
 const forSelected = (page, action) => page.locator(`.list-controls [name=${action}]`);
 
@@ -160,7 +160,7 @@ async function swapAndCover({ page, other, me, second, third, newcomer, send, lo
   const [start, from, until] = [-2, 5, 12].map((days) => new Date(Date.now() + days * DAY).toISOString().slice(0, 10));
   await send(me, `set|${other}|rotation|${me},${third}|1w|${start}T16:00[Asia/Tokyo]`);
   await type(`/shifts ${other}`);
-  await press(shift(page, third));
+  await press(shift(page.getByRole('region', { name: `On call in ${other}` }), third));
   await press(button(page, 'Cover shift'));
   await page.getByRole('button', { name: `Remove the override of ${me}` }).waitFor();
   assert.deepEqual(await send(me, `oncall|${other}`, 'override'), [[me, `${from}T07:00:00.000Z`, `${until}T07:00:00.000Z`]]);
