@@ -1,4 +1,5 @@
-//! Removes the comments of a script that have their lines to themselves. They are a quarter of what a first visit would download.
+//! Removes the comments of a script or a style sheet that have their lines to themselves. They are a quarter of what a first visit would
+//! download.
 //!
 //! This needs no parser, because the lint refuses a string with a line that begins like a comment.
 

@@ -1,4 +1,5 @@
-//! Prepares the web client's files for the library to embed: joins the scripts without their comments, and compresses each file once.
+//! Prepares the web client's files for the library to embed: joins the scripts and the styles without their comments, and compresses
+//! each file once.
 //!
 //! Every file below `assets` is found by itself, so a new one needs no entry anywhere. A script at the top of that folder is an entry
 //! point, and is served together with the scripts that it imports (see [`join`]). Scripts in subfolders have no URL of their own, and
@@ -27,7 +28,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     read_folder(Path::new("assets"), "", &mut sources)?;
 
     let mut served = join_scripts(&sources)?;
-    join_styles(&mut served);
+    join_styles(&mut served)?;
     let release = name_release(&served);
     pin_links(&mut served, &release)?;
     println!("cargo::rustc-env=PLAINSONG_WEB_RELEASE={release}");
@@ -82,10 +83,13 @@ fn join_scripts(sources: &Files) -> Result<Files, Box<dyn Error>> {
 }
 
 /// Appends the style sheets of the subfolders to `style.css` in the order of their paths, so that a page needs one request for all.
-fn join_styles(files: &mut Files) {
+fn join_styles(files: &mut Files) -> Result<(), Box<dyn Error>> {
     let parts = files.extract_if(.., |name, _| name.contains('/') && name.ends_with(".css"));
     let joined: Vec<u8> = parts.flat_map(|(_, bytes)| bytes).collect();
-    files.entry("style.css".to_owned()).or_default().extend(joined);
+    let sheet = files.entry("style.css".to_owned()).or_default();
+    sheet.extend(joined);
+    *sheet = comments::remove_comment_lines(str::from_utf8(sheet)?).into_bytes();
+    Ok(())
 }
 
 /// Returns the version with a digest of the files, because two builds of one version can have different files.
