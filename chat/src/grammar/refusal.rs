@@ -50,6 +50,16 @@ impl Refusal {
         Self::new(code, text)
     }
 
+    /// Creates the refusal of a message to the account or room `to`.
+    pub fn of_send(code: ErrCode, to: &str) -> Self {
+        match code {
+            ErrCode::Forbidden if to.starts_with('#') => {
+                Self::new(code, "this room is archived; its owner or an admin can reopen it")
+            }
+            _ => Self::about(code, to),
+        }
+    }
+
     /// Returns the refusal of a `create` without a password when the setting `accounts.require_password` is on.
     pub const fn password_required() -> Self {
         Self { code: ErrCode::Forbidden, text: Cow::Borrowed("every account needs a password here: 1|name|password") }

@@ -130,13 +130,8 @@ impl Outcome {
     /// have.
     pub fn reply<'a>(&'a self, command: &'a Command) -> Option<Reply<'a>> {
         let done = match (self, command) {
-            (Outcome::Refused(Refusal { code: code @ ErrCode::Forbidden, .. }), Command::Send { to, .. })
-                if to.is_room() =>
-            {
-                return Some(Refusal::new(*code, "this room is archived; its owner or an admin can reopen it").into());
-            }
             (Outcome::Refused(Refusal { code, .. }), Command::Send { to, .. }) => {
-                return Some(Refusal::about(*code, to.as_str()).into());
+                return Some(Refusal::of_send(*code, to.as_str()).into());
             }
             (Outcome::Refused(_), Command::Change { .. }) => return None,
             (Outcome::Refused(refusal), Command::Operator { name: room, change: AccountChange::Owner(owner), .. }) => {

@@ -264,7 +264,7 @@ impl Replies {
                 }
                 ReplyState::Erased => Reply::Ok(Done::Erase { count: value }),
                 ReplyState::Acked => Reply::Ok(Done::Ack { id: MessageId(value) }),
-                ReplyState::Refused(code) if name_bytes > 0 => Refusal::about(code, &self.written_name).into(),
+                ReplyState::Refused(code) if name_bytes > 0 => Refusal::of_send(code, &self.written_name).into(),
                 ReplyState::Refused(code) => Reply::err(code),
                 ReplyState::Retry(code) => {
                     let text = self.texts.iter().find(|(of, _)| *of == code).map_or("", |(_, text)| text);
@@ -342,6 +342,16 @@ mod tests {
 
     fn name(text: &str) -> Name {
         Name::fold(text).expect("a name")
+    }
+
+    #[test]
+    fn a_refused_message_names_its_cause() {
+        let mut replies = Replies::default();
+        for (slot, (to, cause)) in (0..).zip([("#ops", "this room is archived"), ("bob", "does not accept messages")]) {
+            replies.await_outcome(slot, None, Some(&Name::from_stored(to)), 10);
+            replies.answer(slot, Ok(&Outcome::refused(ErrCode::Forbidden)));
+            assert!(written(&mut replies).contains(cause), "{to}");
+        }
     }
 
     #[test]
