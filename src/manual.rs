@@ -55,7 +55,7 @@ fn page(mut all: clap::Command, subcommand: Option<&str>) -> io::Result<String> 
     let name = subcommand.unwrap_or_default();
     let found = if name.is_empty() { Some(&all) } else { all.find_subcommand(name) };
     let Some(found) = found.cloned() else {
-        let why = format!("unknown subcommand {name}: `plainsong help` lists them");
+        let why = format!("unknown subcommand {name}: `plainsong help --all` lists them");
         all.error(ErrorKind::InvalidSubcommand, why).exit();
     };
     let mut text = Vec::new();
