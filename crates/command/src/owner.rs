@@ -9,7 +9,7 @@ use std::path::{self, Path};
 use std::{io, thread};
 
 use plainsong_platform::users::{Keep, switch_to};
-use plainsong_server::config::Config;
+use plainsong_server::config::{Config, is_in_image};
 use rustix::process::{Gid, Uid, geteuid};
 
 use crate::{Exit, Failure};
@@ -61,8 +61,11 @@ pub fn write_as_owner(folder: &Path) -> Result<(), Failure> {
 pub fn run_as_owner(file: &Path, config: &Config, id: u16) -> Result<(), Failure> {
     let folder = config.replica_dir(id);
     let Some(owner) = FolderOwner::of(&folder) else { return Ok(()) };
-    let groups: Vec<Gid> = fs::metadata(file).iter().map(group).filter(|group| !group.is_root()).collect();
-    owner.switch(Keep::LowPorts(&groups)).map_err(|error| unchanged(&folder, &error))
+    owner.switch(Keep::LowPorts(&groups_of_config(file))).map_err(|error| unchanged(&folder, &error))
+}
+
+fn groups_of_config(file: &Path) -> Vec<Gid> {
+    fs::metadata(file).iter().map(group).filter(|group| !group.is_root()).collect()
 }
 
 /// Runs `attempt` as the owner of `folder`, if this process is root and can become that user.
@@ -77,10 +80,11 @@ pub fn as_owner<T: Send>(folder: &Path, attempt: impl FnOnce() -> T + Send) -> T
     thread::scope(|scope| scope.spawn(run).join().expect("a panic aborts"))
 }
 
-/// Fails if root can read one of these files, and the user that owns `data_dir` cannot.
-pub fn check_readable(data_dir: &Path, files: &[&Path]) -> Result<(), Failure> {
+/// Fails if root can read one of these files, and a replica cannot. It runs as the owner of `data_dir`, with the config at `config`.
+pub fn check_readable(config: &Path, data_dir: &Path, files: &[&Path]) -> Result<(), Failure> {
     let Some(owner) = FolderOwner::of(data_dir).filter(|_| data_dir.exists()) else { return Ok(()) };
-    let Some((name, groups)) = owner.account() else { return Ok(()) };
+    let in_image = is_in_image().then(|| (owner.0.as_raw().to_string(), groups_of_config(config)));
+    let Some((name, groups)) = in_image.or_else(|| owner.account()) else { return Ok(()) };
     let is_closed =
         |file: &&&Path| File::open(file).is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied);
     let look = || owner.switch(Keep::Groups(&groups)).ok().and_then(|()| files.iter().find(is_closed));
@@ -88,7 +92,7 @@ pub fn check_readable(data_dir: &Path, files: &[&Path]) -> Result<(), Failure> {
     let file = file.display();
     let group = owner.1.as_raw();
     let message = format!(
-        "{file}: the user {name}, which owns `data_dir`, cannot read it, so a replica would not start: `chgrp {group} {file}`, `chmod \
+        "{file}: the user {name}, which owns `data_dir`, cannot read it, so a replica would not work: `chgrp {group} {file}`, `chmod \
          g+r {file}`, and give that user access to its directory"
     );
     Err(Failure::new(Exit::Config, message))

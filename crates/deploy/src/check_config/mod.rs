@@ -74,14 +74,13 @@ pub(crate) fn warnings(file: &Path, config: &Config) -> Result<Vec<String>, Fail
         Err(_) if config.secret_file.as_os_str().is_empty() && File::open(config.data_dir.join("secret")).is_err() => {}
         Err(error) => return Err(error.into()),
     }
-    let tls = config.certificate().into_iter().flat_map(|tls| [&*tls.cert, &*tls.key]);
-    let account_key = config.acme.as_ref().map(|acme| &*acme.account_key);
-    account_key.map(AccountKey::read).transpose()?;
-    // A config outside `/etc` may be a draft, which the replicas' user does not need to read.
-    let installed = Some(file).filter(|file| file.starts_with("/etc"));
-    let needed: Vec<&Path> =
-        installed.into_iter().chain([&*config.secret_file]).chain(tls).chain(account_key).collect();
-    owner::check_readable(&config.data_dir, &needed)?;
+    config.acme.as_ref().map(|acme| AccountKey::read(&acme.account_key)).transpose()?;
+    // A config outside `/etc` may be a draft, which the replicas' user does not need to read. In the image, root reads it and the secret.
+    let read_first = [Some(file).filter(|file| file.starts_with("/etc")), Some(&*config.secret_file)];
+    let mut others = config.clone();
+    let others = others.paths_mut().filter(|(key, _)| !["data_dir", "log.archive", "secret_file"].contains(key));
+    let needed = read_first.into_iter().flatten().filter(|_| !is_in_image()).chain(others.map(|(_, path)| &**path));
+    owner::check_readable(file, &config.data_dir, &Vec::from_iter(needed))?;
     // Names are resolved in parallel: each may take seconds.
     let warnings = thread::scope(|scope| {
         let asked: Vec<_> =
