@@ -1,13 +1,23 @@
 //! What a replica does at its start in a container: it gets the secret while it is root, gives up root, and says who can reach it.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use plainsong_command::access::variable;
 use plainsong_command::{Exit, Failure, owner};
-use plainsong_server::config::{Config, IMAGE_VARIABLE, ReplicaConfig, Signup, URL_VARIABLE};
+use plainsong_deploy::host_setup::{COMPOSE_CONFIG, COMPOSE_VARIABLE};
+use plainsong_server::config::{Config, IMAGE_VARIABLE, PACKAGED_FILE, ReplicaConfig, Signup, URL_VARIABLE};
 
 /// The variable that lets a replica create a missing `secret_file`. It is for replicas that share that file, as those of `compose.yaml` do.
 const GENERATE_VARIABLE: &str = "PLAINSONG_GENERATE_SECRET";
+
+/// Returns the operator's own config in a container of `compose.yaml`, if there is one. It replaces the default, and no other that is `named`.
+pub(super) fn compose_config(named: Option<&Path>) -> Option<PathBuf> {
+    let own = Path::new("/").join(COMPOSE_CONFIG);
+    let is_default = named.is_none_or(|file| file == Path::new(PACKAGED_FILE));
+    // If it cannot be read, that is an error, and no reason to run with the defaults.
+    let exists = || !own.symlink_metadata().is_err_and(|error| error.kind() == std::io::ErrorKind::NotFound);
+    (is_default && variable(COMPOSE_VARIABLE).is_some() && exists()).then_some(own)
+}
 
 /// Prepares the process for running replica `id` of `config`, which was read from `file`.
 pub(super) fn prepare(file: &Path, config: &mut Config, id: u16) -> Result<(), Failure> {

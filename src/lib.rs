@@ -30,16 +30,16 @@ use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand, V
 
 pub use plainsong_command::Exit;
 use plainsong_command::{DataArg, Failure, access, follow_up, load, note_default_config, output, read_config};
-use plainsong_deploy::{check_config, host_setup, setup, status, upgrade};
+use plainsong_deploy::{check_config, host_setup, restore, setup, status, upgrade};
 use plainsong_replica::replica::cluster::releases::RELEASE;
 use plainsong_server::config::{Config, default_config_path};
 use plainsong_server::server;
 use plainsong_terminal::{client, send};
 
-/// The text at the end of `plainsong --help`. In all help texts, a paragraph is one line, which clap wraps to the width of the terminal,
-/// and examples fit in 80 columns.
+/// The text at the end of `plainsong help --all`. In all help texts, a paragraph is one line, which clap wraps to the width of the
+/// terminal, and examples fit in 80 columns.
 const EXAMPLES: &str = "\
-Getting started:
+Examples:
   plainsong demo          try it in a browser, with a failover and a page
   plainsong cluster       run a cluster here; then open http://127.0.0.1:8001
   plainsong client        chat in the terminal (or use: nc 127.0.0.1 5001)
@@ -67,28 +67,28 @@ enum CliCommand {
     #[command(after_help = "Examples:\n  plainsong server -i 3 --data /var/lib/plainsong\n  \
                             plainsong server -i 6 --join 10.0.0.1:7001   (any member's internal port)")]
     Server(ServerArgs),
-    /// Run all replicas in the config on this machine until you press Ctrl-C
+    /// Run a whole cluster on this machine until you press Ctrl-C
     #[command(after_help = "Examples:\n  plainsong cluster\n  plainsong cluster --config test.yaml --data /tmp/test")]
     Cluster(ClusterArgs),
-    /// Try Plainsong: a temporary cluster in which you chat, kill the leader and get paged
+    /// Try it in a browser: chat, kill the leader, and get paged
     #[command(after_help = demo::HELP)]
     Demo,
-    /// Write the config, secret and firewall rules of a production cluster with HTTPS
+    /// Write the config, secret and firewall rules of a real cluster
     #[command(after_help = setup::init::HELP)]
     Init(setup::init::InitArgs),
     /// Install the config on this host or another one, and start its replica as a service
     #[command(after_help = setup::install::HELP)]
     Setup(setup::install::SetupArgs),
-    /// Install the config on all hosts, and start or restart their replicas one at a time
+    /// Install the config on all hosts, or restore a lost cluster
     #[command(after_help = setup::apply::HELP)]
     Apply(setup::apply::ApplyArgs),
-    /// Add a host to the cluster, or replace a lost one
+    /// Add a host to the cluster, or replace or remove one
     #[command(after_help = setup::host::HELP)]
     Host(setup::host::HostArgs),
-    /// Chat from the terminal, with automatic failover to another replica
+    /// Chat from the terminal
     #[command(after_help = client::HELP)]
     Client(client::ClientArgs),
-    /// Send one message from a script; the exit code says whether it was stored
+    /// Send one message from a script, and wait until it is stored
     #[command(after_help = send::HELP)]
     Send(send::SendArgs),
     /// Run a gateway for IRC clients until it receives SIGTERM
@@ -127,28 +127,25 @@ enum CliCommand {
     #[command(after_help = "Example:\n  plainsong recover --force -i 1 --lost 2,3\n\n\
                             Choose the replica with the longest log. `plainsong log -i 1 --tail 1` prints the last entry of replica 1.")]
     Recover(data::recover::RecoverArgs),
-    /// Back up the files of a running replica, in case all disks are lost
+    /// Back up a running replica, in case all disks are lost
     #[command(
         after_help = "Examples:\n  plainsong backup -i 1 --to /backups/monday\n  plainsong backup -i 1 --to /backups --keep 14\n\n\
                             `plainsong apply --backups 14` takes a daily backup on every host."
     )]
     Backup(data::backup::BackupArgs),
     /// Restore a backup into the data directory of a replica
-    #[command(
-        after_help = "Example, after the loss of all replicas:\n  plainsong restore --from /backups/monday -i 1\n  \
-                            plainsong recover --force -i 1 --lost 2,3"
-    )]
-    Restore(data::backup::RestoreArgs),
+    #[command(after_help = restore::HELP)]
+    Restore(restore::RestoreArgs),
     /// Create a new cluster without waiting for all replicas in the config
     #[command(after_help = "Example:\n  plainsong found")]
     Found(operator::found::FoundArgs),
     /// Remove a running replica from the cluster
-    #[command(after_help = "Example:\n  plainsong leave -i 3")]
+    #[command(after_help = "Example:\n  plainsong leave -i 3\n\nWith the package, use `plainsong host remove`.")]
     Leave(operator::members::MemberArgs),
     /// Remove a replica from the cluster, even if it is down or lost
     #[command(after_help = "Examples:\n  plainsong remove -i 3\n  plainsong remove -i 3 --member 10.0.0.2:7002 --yes")]
     Remove(operator::members::MemberArgs),
-    /// Restart the replicas one at a time while the cluster keeps serving, for example to run a new release
+    /// Restart the replicas one at a time, as for a new release
     #[command(after_help = upgrade::HELP)]
     Upgrade(upgrade::UpgradeArgs),
     /// Show when and why the leader changed, or transfer leadership to another replica
@@ -157,10 +154,10 @@ enum CliCommand {
     /// Collect information for a bug report: the status, and each host's release, config and diagnostic log
     #[command(after_help = operator::report::HELP)]
     Report(operator::report::ReportArgs),
-    /// Create the first admin, or list, create, suspend or delete accounts, as the cluster's operator
+    /// Create the first admin, or manage accounts
     #[command(after_help = operator::account::HELP)]
     Account(operator::account::AccountArgs),
-    /// List all rooms, give one to another owner, or delete one, as the cluster's operator
+    /// List all rooms, give one to another owner, or delete one
     #[command(after_help = operator::room::HELP)]
     Room(operator::room::RoomArgs),
     /// Erase messages for everyone, as the cluster's operator
@@ -169,10 +166,10 @@ enum CliCommand {
     /// Remove deleted messages and files from the disks of all replicas
     #[command(after_help = operator::forget::HELP)]
     Forget(operator::forget::ForgetArgs),
-    /// Import a team's history from an export of Slack or Mattermost
+    /// Import a team's history from Slack or Mattermost
     #[command(after_help = operator::import::HELP)]
     Import(operator::import::ImportArgs),
-    /// Export the whole chat or one person's messages in Mattermost's format, or one room as Markdown
+    /// Export the whole chat, one person's messages, or one room
     #[command(after_help = data::export::HELP)]
     Export(data::export::ExportArgs),
     /// Measure how fast the cluster acknowledges messages
@@ -236,12 +233,19 @@ fn explain(error: clap::Error, arguments: &[OsString]) -> clap::Error {
     let is_help = |error: &clap::Error| {
         matches!(error.kind(), ErrorKind::DisplayHelp | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand)
     };
-    let with_help = command_groups::with_headings(action_help::with_pages(Cli::command()));
+    if arguments.ends_with(&["help".into(), "--all".into()]) {
+        return command_groups::with_all(Cli::command())
+            .try_get_matches_from(["plainsong", "--help"])
+            .err()
+            .unwrap_or(error);
+    }
+    let with_help = command_groups::with_common(action_help::with_pages(Cli::command()));
     with_help.try_get_matches_from(arguments).err().filter(is_help).unwrap_or(error)
 }
 
 fn execute(cli: Cli) -> Result<(), Failure> {
-    let file = cli.config.clone().unwrap_or_else(default_config_path);
+    let named = container::compose_config(cli.config.as_deref()).or(cli.config);
+    let file = named.clone().unwrap_or_else(default_config_path);
     // A replica has its own cache of addresses, and the commands that check and set up hosts need what DNS currently answers. The
     // demo leaves no files behind.
     if !matches!(
@@ -295,22 +299,22 @@ fn execute(cli: Cli) -> Result<(), Failure> {
         }
         CliCommand::Cluster(args) => cluster::run(&file, &load(&file, &args.data)?),
         CliCommand::Demo => demo::run(),
-        CliCommand::Init(args) => setup::init::run(&args, cli.config),
-        CliCommand::Setup(args) => setup::install::run(&args, cli.config.as_deref(), offer),
-        CliCommand::Apply(args) => setup::apply::run(&args, cli.config.as_deref(), offer),
-        CliCommand::Host(args) => setup::host::run(&args, cli.config.as_deref(), offer, operator::members::dismiss),
+        CliCommand::Init(args) => setup::init::run(&args, named),
+        CliCommand::Setup(args) => setup::install::run(&args, named.as_deref(), offer),
+        CliCommand::Apply(args) => setup::apply::run(&args, named.as_deref(), offer),
+        CliCommand::Host(args) => setup::host::run(&args, named.as_deref(), offer, operator::members::dismiss),
         CliCommand::Client(args) => client::run(&args, &file),
         CliCommand::Send(args) => send::run(&args, &file),
         CliCommand::Irc(args) => irc::run(&args, &file),
         CliCommand::Status(args) => status::run(&args, &file),
-        CliCommand::CheckConfig(args) => check_config::run(&args, cli.config),
+        CliCommand::CheckConfig(args) => check_config::run(&args, named),
         CliCommand::Log(args) => data::log::run(&args, &file),
         CliCommand::Replay(args) => data::replay::run(&args, &file),
         CliCommand::Verify(args) => data::verify::run(&args, &file),
         CliCommand::Rebuild(args) => data::rebuild::run(&args, &file),
         CliCommand::Recover(args) => data::recover::run(&args, &file),
         CliCommand::Backup(args) => data::backup::backup(&args, &file),
-        CliCommand::Restore(args) => data::backup::restore(&args, &file),
+        CliCommand::Restore(args) => restore::run(&args, &file),
         CliCommand::Found(args) => operator::found::run(&args, &load(&file, &args.data)?),
         CliCommand::Leave(args) => operator::members::remove(&args, &load(&file, &args.operator.data)?, true),
         CliCommand::Remove(args) => operator::members::remove(&args, &load(&file, &args.operator.data)?, false),

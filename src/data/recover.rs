@@ -3,19 +3,18 @@
 //! Promise: nothing is changed while another replica reports that the cluster serves, or could serve. Silence proves
 //! nothing: a wrong port looks like a lost disk. So the operator must name each replica that does not answer.
 //!
-//! `consensus::founding::refounding` decides the changes to the log, and explains them. They are written in one transaction, so after a
-//! crash the replica is either unchanged or fully recovered.
+//! `consensus::founding::refounding` decides the changes to the log, and explains them.
 
 mod others;
-mod revived;
 
 use std::path::Path;
 
-use chat::{Command, Feature, LeaderEntry, Millis, StorageBase as _, comma_separated};
+use chat::comma_separated;
 use clap::Args;
 use plainsong_command::output::{self, confirm};
 use plainsong_command::{Failure, block_on, load};
-use plainsong_consensus::{ClusterId, Index, Member, Recovered, refound};
+use plainsong_consensus::{Index, Member, Recovered};
+use plainsong_deploy::restore::Refounding;
 use plainsong_server::config::{Config, ConfigError};
 use plainsong_storage::LogReader;
 
@@ -44,38 +43,16 @@ pub fn run(args: &RecoverArgs, config: &Path) -> Result<(), Failure> {
     plainsong_command::owner::write_as_owner(&dir)?;
     let owner = LogReader::open(&dir)?.owner()?;
     let mut opened = plainsong_storage::open(&dir, owner.member.id, &owner.cluster)?;
-    let random = getrandom::u64().map_err(|_| cannot_proceed("no random numbers are available"))?;
-    let now = Millis::from_system_time(std::time::SystemTime::now());
-    let mut batch =
-        refound(&opened.recovered, now.0, ClusterId(random)).map_err(|error| cannot_proceed(error.to_string()))?;
+    let Refounding { cluster, notes, batch } = Refounding::of(&opened)?;
     let notice = ask_others(&opened.recovered, of_cluster(args, config, &owner.cluster)?.as_ref(), &args.lost)?;
     output::print_stderr(&(first_step(&args.lost) + &notice + &warning(&opened.recovered, &owner.cluster)));
-    let mut commands = Vec::new();
-    if revived::has_links(&opened)? {
-        output::print_stderr("All invitations and reset links will be revoked. Admins can create new ones.");
-        commands.push((Feature::Safeguards, Command::RevokeLinks));
-    }
-    if revived::has_paging(&opened)? {
-        output::print_stderr(if opened.state.has_feature(Feature::NarrowAnswers) {
-            "All maintenance that has begun, and all acknowledgements and snoozes, will end. Set those that you still need again."
-        } else {
-            "All maintenance that has begun, and all snoozes, will end. Set those that you still need again.\n\
-             This data is from 0.8.0 or earlier, so acknowledged incidents stay acknowledged. Resolve those that are over, or the next \
-             outage of the same alert will not page."
-        });
-        commands.push((Feature::ThreeRules, Command::Paging(LeaderEntry::RECOVERED)));
-    }
-    revived::append(&mut batch, &opened.recovered, ClusterId(random), now, &commands);
-    output::print_stderr(
-        "Tickets and integration keys that were revoked in lost entries will work again. Revoke them once more.",
-    );
+    output::print_stderr(&notes);
     confirm(&owner.cluster, args.yes)?;
     opened.log.write(&[batch])?;
     let me = opened.recovered.me.id;
     Ok(output::print(&format!(
-        "replica {me} is now a cluster of its own: {}\n\
-         start it, then start each other replica with an empty data directory: it catches up, and then votes again\n",
-        ClusterId(random)
+        "replica {me} is now a cluster of its own: {cluster}\n\
+         start it, then start each other replica with an empty data directory: it catches up, and then votes again\n"
     ))?)
 }
 
@@ -147,7 +124,7 @@ fn warning(disk: &Recovered, name: &str) -> String {
 mod tests {
     use super::*;
     use plainsong_consensus::{
-        Batch, Body, Entry, Format, Founding, FoundingState, Incarnation, Mode, ReplicaId, Term,
+        Batch, Body, ClusterId, Entry, Format, Founding, FoundingState, Incarnation, Mode, ReplicaId, Term,
     };
     use plainsong_replica::machine::apply;
 

@@ -109,6 +109,75 @@ fn replay_shows_an_earlier_mailbox_and_damage_is_reported_and_repaired() {
     assert!(!cluster.data_dir(victim).join("log.db").exists());
 }
 
+#[test]
+fn a_cluster_that_has_started_empty_says_so_and_is_restored_only_from_a_named_backup() {
+    let _turn = together();
+    let mut cluster = three();
+    let series = cluster.dir().join("series");
+    let folder = series.display().to_string();
+    // Two backups of one second would have the same name.
+    let back_up = |cluster: &Cluster, name: &str| {
+        let said = says(cluster, 0, &["backup", "-i", "1", "--to", &folder, "--keep", "9"]);
+        let newest = plainsong_storage::series::list(&series).pop().expect("it was taken");
+        fs::rename(newest, series.join(name)).expect("it is renamed");
+        said
+    };
+    let [real, empty] = ["2020-01-01-000000", "2020-01-02-000000"];
+    Person::new(&cluster, 1, "ann").sends("ann", "before the loss");
+    assert!(!back_up(&cluster, real).contains("another cluster"));
+    cluster.kill_all(&[1, 2, 3]).expect("they ran");
+    for id in 1..=3 {
+        cluster.empty(id).and_then(|()| cluster.spawn(id)).expect("it starts empty");
+    }
+    cluster.await_whole().expect("a new cluster is founded");
+    for said in [back_up(&cluster, empty), says(&cluster, 0, &["status", "--check"])] {
+        assert!(said.contains("another cluster") && said.contains(real) && !said.contains(empty), "{said}");
+    }
+
+    let restore = |cluster: &Cluster, code, from: &str, id: &str, more: &[&str]| {
+        says(cluster, code, &[&["restore", "--whole-cluster", "--from", from, "-i", id], more].concat())
+    };
+    let said = restore(&cluster, 1, &folder, "1", &["--yes"]);
+    assert!(said.contains(real) && said.contains(empty) && said.contains("name the one"), "{said}");
+    let named = format!("{folder}/{real}");
+    assert!(restore(&cluster, 75, &named, "1", &["--yes"]).contains("still runs"));
+    Person::new(&cluster, 2, "bob").sends("bob", "after the loss");
+    cluster.await_whole().expect("all have it");
+    cluster.kill_all(&[1, 2, 3]).expect("they ran");
+    let said = restore(&cluster, 1, &named, "2", &["--yes"]);
+    assert!(said.contains("newer than the backup") && said.contains("plainsong recover"), "{said}");
+    assert!(restore(&cluster, 1, &named, "2", &["--ignore-newer"]).contains("to confirm, use --yes"));
+    assert!(restore(&cluster, 0, &named, "2", &["--ignore-newer", "--dry-run"]).contains("days ago"));
+    assert!(cluster.data_dir(2).join("log.db").exists());
+    // The first replica's part is repeated, as after an interruption.
+    for id in ["3", "2", "1", "1"] {
+        restore(&cluster, 0, &named, id, &["--ignore-newer", "--yes"]);
+    }
+    for id in 1..=3 {
+        cluster.restart(id).expect("it starts");
+    }
+    cluster.await_whole().expect("all vote");
+    let log = says(&cluster, 0, &["log", "-i", "3"]);
+    assert!(log.contains("before the loss") && !log.contains("after the loss"), "{log}");
+    let aside = cluster.data_dir(2).join("set-aside-1-restore").display().to_string();
+    assert!(says(&cluster, 0, &["log", &aside]).contains("after the loss"));
+
+    fs::remove_dir_all(series.join(empty)).expect("it is deleted");
+    assert!(!back_up(&cluster, "2020-01-03-000000").contains("another cluster"), "it was restored from that one");
+    assert!(restore(&cluster, 0, &folder, "1", &["--dry-run"]).contains("2020-01-03-000000"));
+}
+
+#[test]
+fn a_single_replica_passes_the_check_unless_it_is_to_be_restarted() {
+    let _turn = together();
+    let cluster = start(1, "");
+    says(&cluster, 0, &["status", "--check"]);
+    assert!(says(&cluster, 1, &["status", "--check", "--backups"]).contains("a backup is overdue"));
+    assert!(
+        says(&cluster, 1, &["status", "--check", "--ignore-paging"]).contains("the next failure stops the cluster;")
+    );
+}
+
 /// Two of three disks are presumed lost, and the third is recovered. Then the other two return.
 #[test]
 #[ignore = "slow"]

@@ -3,7 +3,7 @@
 while [ "${1#-o}" != "$1" ]; do shift; done
 answer=/run/answer.$$
 mkfifo "$answer"
-case "$*" in *--from-stdin*) cat >"$answer.in" ;; esac
+case "$*" in *--from-stdin* | *--restore*) cat >"$answer.in" ;; esac
 # One line, in one write: several may ask at once.
 set -- "$answer" "${0##*/}" "$PWD" "$@"
 (IFS='|' && printf '%s\n' "$*") >/run/ask

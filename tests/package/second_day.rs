@@ -53,6 +53,9 @@ fn one_host_grows_pages_is_replaced_and_is_restored_by_the_manual() {
             site.check_pages("replaced");
         });
         assert!(acknowledged.load(Ordering::SeqCst) > 20, "the writer has stored too few messages");
+        restore_after_an_empty_start(&site);
+        site.check_messages(acknowledged.load(Ordering::SeqCst));
+        site.check_pages("started-empty");
         restore_on_empty_hosts(&mut site);
         site.check_messages(acknowledged.load(Ordering::SeqCst));
         with_writer(&mut site, &|site| {
@@ -156,6 +159,41 @@ fn replace_two_hosts(site: &mut Site<'_>) {
     site.check_backups();
 }
 
+/// All data is lost, the services start again as after a reboot, and the timer backs up the empty cluster.
+fn restore_after_an_empty_start(site: &Site<'_>) {
+    let laptop = site.operator();
+    let restore = format!("{} --yes", scripts("## Restoring the cluster")[0].1);
+    site.request("send|#ops|after the backups", "ok|");
+    laptop.check(&restore, 1, "has messages that are newer than the backup");
+    laptop.check(&format!("{restore} --via 'false {{host}}'"), 1, "add --skip 1");
+    let real = site.hosts[2].run("systemctl start plainsong-backup@3; ls /var/backups/plainsong | tail -n 1");
+    let real = real.trim();
+    for script in
+        ["systemctl stop plainsong@ID; rm -r /var/lib/plainsong/ID", "systemctl start --no-block plainsong@ID"]
+    {
+        for (host, id) in site.hosts.iter().zip(["1", "2", "3"]) {
+            host.run(&script.replace("ID", id));
+        }
+    }
+    site.eventually("plainsong status", &format!("{real} of replica 3"));
+    site.hosts[2].run("systemctl start plainsong-backup@3");
+    laptop.check("plainsong apply", 0, &format!("{real} of replica 3"));
+    let named = format!("host3.chat.example:/var/backups/plainsong/{real}");
+    laptop.check(&restore, 1, &named);
+
+    let restore = format!("plainsong apply --restore {named}");
+    laptop.check(&restore, 1, "to confirm, use --yes");
+    laptop.run("echo 'case $* in *host2*start*) exit 255; esac; exec ssh \"$@\"' > ../flaky");
+    let first =
+        laptop.check(&format!("{restore} --yes --via 'sh ../flaky admin@{{host}} sudo'"), 1, "a cluster of its own");
+    let second = laptop.check(&format!("{restore} --yes"), 0, "was interrupted");
+    assert!(second.contains("APPLIED") && !second.contains("overdue"), "{second}");
+    site.note("the restore after an empty start", &(first + &second));
+    for host in &site.hosts {
+        host.run("test -f /var/lib/plainsong/?/set-aside-*-restore/log.db; test ! -e /var/lib/plainsong/?/restoring");
+    }
+}
+
 fn restore_on_empty_hosts(site: &mut Site<'_>) {
     // The operator's copy of the directory is older than the backup.
     site.follow("## What a backup contains");
@@ -169,23 +207,20 @@ fn restore_on_empty_hosts(site: &mut Site<'_>) {
     let kept = fs::read(first.at("root/kept.tar")).expect("it exists");
     let addresses: Vec<_> = site.hosts.drain(..).map(|host| host.address).collect();
     site.rent(&addresses);
-    fs::write(site.hosts[0].at("root/kept.tar"), kept).expect("written");
-    site.hosts[0].run("tar -xf kept.tar");
     let laptop = site.operator();
-    laptop.run("find . -mindepth 1 -delete; tar -xzf ~/plainsong-config.tar.gz; rm ~/.ssh/known_hosts");
+    fs::write(laptop.at("var/tmp/kept.tar"), kept).expect("written");
+    laptop.run("find . -mindepth 1 -delete; tar -xzf ~/plainsong-config.tar.gz; rm ~/.ssh/known_hosts; tar -xf /var/tmp/kept.tar -C ..");
 
     laptop.check("plainsong apply --force", 1, "no host has its data");
-    let [copy, restore, start] = scripts("## Restoring the cluster")[..] else { panic!("three steps") };
-    site.run_at(copy.0, copy.1);
-    let printed = site.run_at(restore.0, restore.1);
-    for warning in [&format!("oncall.ntfy.url: \"http://{HUB}:1\" -> (not set)"), "phones of anna need a new test"] {
-        assert!(printed.contains(warning), "{printed}");
-    }
-    laptop.run("ssh admin@host1.chat.example sudo tar -cf - -C /root/backup/config . | tar -xf -");
+    let restore = scripts("## Restoring the cluster")[0].1.replace("/var/backups/plainsong", "../backup");
+    let difference =
+        format!("(backup -> now):\nplainsong:   oncall.ntfy.url: \"http://{HUB}:1\" -> (not set)\nplainsong: if");
+    laptop.check(&format!("{restore} --dry-run"), 0, &difference);
+    laptop.run("cp ../backup/config/* .");
     // Nothing listens at that ntfy server.
     laptop.check("plainsong check-config", 0, &format!("go to ntfy at http://{HUB}:1"));
     laptop.run("sed -i '/^  ntfy:/,+2d' config.yaml");
-    site.note("the restore", &(printed + &site.run_at(start.0, start.1)));
+    site.note("the restore", &laptop.check(&format!("{restore} --yes"), 0, "phones of anna need a new test"));
     site.request("contact|remove|ntfy", "ok|contact|remove");
     laptop.check("plainsong check-config", 0, "the leader requests the watchdog's URL");
     site.check_backups();

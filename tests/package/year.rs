@@ -281,7 +281,10 @@ fn loses_all(year: &Year) {
         let _ = host.run("rm -rf /var/lib/plainsong/*");
     }
     assert!(year.hosts.get(1).run("! plainsong apply 2>&1").contains("no host has its data"));
-    // As when root copies it back from another place.
-    year.hosts.get(1).run("cp -r /var/backups/plainsong/20* backup");
-    year.does("## Restoring the cluster");
+    let restore = scripts("## Restoring the cluster")[0].1;
+    let printed = year.hosts.get(1).run(&format!("{restore} --yes"));
+    assert!(
+        printed.contains("the backup is host1.chat.example:/var/backups") && printed.contains("APPLIED"),
+        "{printed}"
+    );
 }

@@ -15,7 +15,9 @@ const SERVICE_VARIABLE: &str = "INVOCATION_ID";
 /// The demo sets this variable for its replicas.
 pub const DEMO_VARIABLE: &str = "PLAINSONG_IN_DEMO";
 /// `compose.yaml` sets this variable.
-const COMPOSE_VARIABLE: &str = "PLAINSONG_IN_COMPOSE";
+pub const COMPOSE_VARIABLE: &str = "PLAINSONG_IN_COMPOSE";
+/// The operator's config for `compose.yaml`, which Git ignores. The path is the same in the clone and in the root of a container.
+pub const COMPOSE_CONFIG: &str = "packaging/settings/config.yaml";
 /// The config that a command finds in the current directory.
 const LOCAL_FILE: &str = "config.yaml";
 
@@ -72,7 +74,9 @@ fn in_container(file: &Path, id: u16) -> HostSetup {
         backup_command: format!("docker exec CONTAINER {backup}"),
     };
     if env::var_os(COMPOSE_VARIABLE).is_some() {
-        setup.file = "packaging/compose-config.yaml".to_owned();
+        setup.file = COMPOSE_CONFIG.to_owned();
+        let copy = format!("mkdir -p packaging/settings && cp packaging/compose-config.yaml {COMPOSE_CONFIG}");
+        setup.create_command = Some(copy).filter(|_| !file.ends_with(COMPOSE_CONFIG));
         setup.apply_command = "scripts/compose_restart.sh".to_owned();
         setup.backup_command = format!("docker compose exec -T replica{id} {backup}");
     } else if lasting_mount(file).is_none() {

@@ -1,11 +1,12 @@
-//! The commands that set up the hosts of a cluster, change them and check them: `init`, `setup`, `apply`, `host`, `upgrade`, `check-config`
-//! and `status`.
+//! The commands that set up the hosts of a cluster, change them and check them: `init`, `setup`, `apply`, `host`, `upgrade`, `check-config`,
+//! `status` and `restore`.
 
 // `println!` panics if the reader has closed the pipe. Use `plainsong_command::output`.
 #![cfg_attr(not(test), warn(clippy::print_stdout))]
 
 pub mod check_config;
 pub mod host_setup;
+pub mod restore;
 pub mod setup;
 pub mod status;
 pub mod upgrade;

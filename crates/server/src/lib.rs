@@ -12,6 +12,7 @@ pub mod http;
 pub mod logging;
 pub mod machine_check;
 pub mod mounts;
+pub mod other_backups;
 pub mod outbound;
 pub mod panics;
 pub mod server;

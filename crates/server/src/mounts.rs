@@ -9,7 +9,7 @@ use plainsong_platform::disk::{Mount, mounts};
 use crate::config::is_in_image;
 
 /// The folder that the manual mounts for backups.
-const BACKUPS: &str = "/backups";
+pub(crate) const BACKUPS: &str = "/backups";
 
 /// Returns the mount point that keeps `path` when this container is replaced, if there is one.
 #[must_use]

@@ -395,6 +395,8 @@ impl OpenReplica<'_> {
             config_file: self.file.path.to_owned(),
             replica_dir: config.replica_dir(me.id.0),
             copied: CopiedFiles::new(config),
+            other_backups: Default::default(),
+            can_ring: config.oncall.can_ring(),
         };
         actix_rt::spawn(host_files.report(events()));
         let no_thread = system("cannot start a thread");

@@ -300,6 +300,22 @@ fn assign_new_incarnation(folder: &Path, id: ReplicaId) -> Result<(), StorageErr
 
 /// Verifies a backup's databases against the lengths and checksums in its manifest, and returns a description of the backup.
 pub fn check_backup(from: &Path) -> Result<Backup, StorageError> {
+    let (backup, files) = read_manifest(from)?;
+    for (name, bytes, sum) in files {
+        let path = from.join(name);
+        if !path.exists() || checksum(&path)? != (bytes, sum) {
+            return Err(StorageError::BadBackup(path));
+        }
+    }
+    Ok(backup)
+}
+
+/// Returns what a backup's manifest says, without verifying it.
+pub fn describe_backup(from: &Path) -> Result<Backup, StorageError> {
+    read_manifest(from).map(|(backup, _)| backup)
+}
+
+fn read_manifest(from: &Path) -> Result<(Backup, Vec<FileChecksum>), StorageError> {
     let path = from.join(MANIFEST);
     let text = fs::read_to_string(&path).map_err(|error| match error.kind() {
         ErrorKind::NotFound => StorageError::NoBackup(from.to_owned()),
@@ -307,15 +323,8 @@ pub fn check_backup(from: &Path) -> Result<Backup, StorageError> {
         _ => StorageError::io("read", &path)(error),
     })?;
     let (mut backup, files) = parse(&text).ok_or_else(|| StorageError::BadBackup(path.clone()))?;
-    for (name, bytes, sum) in files {
-        let path = from.join(name);
-        if !path.exists() || checksum(&path)? != (bytes, sum) {
-            return Err(StorageError::BadBackup(path));
-        }
-        backup.bytes += bytes;
-    }
-    backup.bytes += backup.files.1;
-    Ok(backup)
+    backup.bytes = files.iter().fold(backup.files.1, |sum, (_, bytes, _)| sum.saturating_add(*bytes));
+    Ok((backup, files))
 }
 
 /// A file's name, its length, and its checksum.

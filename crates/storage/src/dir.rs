@@ -11,6 +11,7 @@
 //! data/3/outgoing.db    a snapshot for a replica that lacks compacted entries (.part while it is made)
 //! data/3/incoming.db    a fetched snapshot that will become state.db (.part and .as while it is fetched)
 //! data/3/forgotten      the newest `forget` entry that this directory has carried out
+//! data/3/restoring      the backup from which an unfinished `apply --restore` has filled this directory
 //! data/3/rewrite.part   a database while it is rewritten without removed content
 //! data/3/set-aside-…/   files that were replaced, kept for the operator
 //! data/3/plainsong-scratch-…/  files of a running tool
@@ -36,6 +37,9 @@ use super::{base_state, db, log, scratch};
 /// is refused; and SQLite drops a write-ahead log whose database is new.
 const INCARNATION_FILES: [&str; 7] =
     ["log.db", "state.db", "log.db-wal", "state.db-wal", "log.db-shm", "state.db-shm", base_state::FOLDER];
+
+/// The files that do not depend on the data.
+const OF_THE_HOST: [&str; 3] = [LOCK, "addresses", "reserve"];
 
 /// The files of the state, which can be derived again from the log.
 const STATE: [&str; 3] = ["state.db", "state.db-wal", "state.db-shm"];
@@ -97,6 +101,24 @@ impl DataDir {
         let folder = self.move_away(&INCARNATION_FILES, reason)?;
         self.boot = Boot(0);
         Ok(folder)
+    }
+
+    /// Like [`Self::set_aside`], but also moves the attached files and all else that belongs to the data, which another cluster would
+    /// delete or misread. Returns `None` if there is nothing to move.
+    pub fn set_aside_all(&mut self, reason: &str) -> Result<Option<PathBuf>, StorageError> {
+        super::state::forget_index(&self.path);
+        let mut names = Vec::new();
+        for entry in fs::read_dir(&self.path).map_err(StorageError::io("read", &self.path))? {
+            names.extend(entry.map_err(StorageError::io("read", &self.path))?.file_name().into_string());
+        }
+        names.retain(|name| !OF_THE_HOST.contains(&name.as_str()) && !name.starts_with(SET_ASIDE));
+        if names.is_empty() {
+            return Ok(None);
+        }
+        let names = Vec::from_iter(INCARNATION_FILES.into_iter().chain(names.iter().map(String::as_str)));
+        let folder = self.move_away(&names, reason)?;
+        self.boot = Boot(0);
+        Ok(Some(folder))
     }
 
     /// Moves only the state into a new folder, so that it is derived again from the log. Returns the folder. The state's store must have

@@ -43,6 +43,7 @@ mod number;
 mod replay;
 mod reserve;
 mod scratch;
+pub mod series;
 mod snapshot;
 mod space;
 mod state;
@@ -59,8 +60,8 @@ use plainsong_replica::machine::{Formats, MachineStorage as _};
 
 pub use archive::{FILE_ENTRIES_MAX as ARCHIVE_ENTRIES, History, archive};
 pub use backup::{
-    Backup, MissingAttachment, backup, backup_age, backup_place, check_backup, files_of, files_of_backup, is_backup,
-    messages_with_files, require_backup_space, restore, uses_of_files_in_backup,
+    Backup, MissingAttachment, backup, backup_age, backup_place, check_backup, describe_backup, files_of,
+    files_of_backup, is_backup, messages_with_files, require_backup_space, restore, uses_of_files_in_backup,
 };
 pub use base_state::{BaseState, ShouldStop, StateSource};
 pub use current_state::CurrentState;

@@ -38,8 +38,12 @@ impl Report {
             text.push('\n');
         }
         let files = self.files().map(|(count, bytes)| format!("files of messages: {count}, {}\n", size(bytes)));
-        text + &files.unwrap_or_default()
-            + &self.release_line(2..)
+        text + &files.unwrap_or_default() + &self.summary(replication)
+    }
+
+    /// Returns the lines about the cluster that follow the table.
+    pub fn summary(&self, replication: Replication) -> String {
+        self.release_line(2..)
             + &self.learner_line()
             + &self.forget_line()
             + &self.broken_link_lines()

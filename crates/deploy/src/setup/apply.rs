@@ -2,11 +2,12 @@
 //!
 //! It keeps no record of its progress. Each stage compares what it finds with the config, so an interrupted run is simply repeated.
 
-use std::path::Path;
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use chat::comma_separated;
-use clap::Args;
+use clap::{Args, ValueHint};
 use plainsong_command::access::{routes, via};
 use plainsong_command::report::Report;
 use plainsong_command::shell::SSH;
@@ -19,6 +20,7 @@ use super::inspection::have_lost_all_data;
 use super::local::Step;
 use super::options::{RolloutArgs, load_cluster};
 use super::paging::{self, VerdictBefore};
+use super::restore::Restore;
 use super::review::{self, Review};
 use super::target::Target;
 use super::watch::{offer_first_admin, query, wait_for};
@@ -37,7 +39,8 @@ Examples:
   plainsong apply --via 'ssh admin@{host} sudo'
   plainsong apply --dry-run
   plainsong apply --fetch
-  plainsong apply --backups 14";
+  plainsong apply --backups 14
+  plainsong apply --restore /var/backups/plainsong";
 
 /// How long replicas may take to notice files that need no restart.
 const NOTICED_WITHIN: Duration = Duration::from_secs(6);
@@ -49,6 +52,13 @@ pub struct ApplyArgs {
     /// Change no host, but bring the changes that this copy of the config has never seen from the hosts
     #[arg(long, conflicts_with_all = ["force", "backups"])]
     fetch: bool,
+    /// Bring a lost cluster back from this backup, or from the newest in this folder. It is looked for here, and then on the hosts;
+    /// HOST:PATH names one of them. What the hosts have is set aside
+    #[arg(long, value_name = "BACKUP", value_hint = ValueHint::DirPath, conflicts_with_all = ["fetch", "new_cluster"])]
+    restore: Option<PathBuf>,
+    /// Restore the backup although a host has newer messages
+    #[arg(long, requires = "restore")]
+    ignore_newer: bool,
     #[command(flatten)]
     options: RolloutArgs,
 }
@@ -56,7 +66,13 @@ pub struct ApplyArgs {
 /// Runs `plainsong apply`. `named` is the value of `--config`.
 pub fn run(args: &ApplyArgs, named: Option<&Path>, offer: FindOffer) -> Result<(), Failure> {
     let (file, config) = load_cluster(named)?;
-    let options = connect(&args.options, file, &config);
+    let options = RolloutArgs { is_restore: args.restore.is_some(), ..connect(&args.options, file, &config) };
+    if let Some(source) = &args.restore {
+        Restore { args: &options, file, config: &config, source, ignores_newer: args.ignore_newer }.run()?;
+        if options.dry_run {
+            return Ok(output::print(&format!("dry run: {UNCHANGED}\n"))?);
+        }
+    }
     if !args.fetch {
         return apply(&options, file, &config, Bundle::default(), offer);
     }
@@ -135,12 +151,22 @@ pub(super) fn apply(
         let next = "run `plainsong apply` when all hosts are back";
         return Err(Failure::new(Exit::Temporary, format!("{what}\na restart could stop the cluster now: {next}")));
     }
-    for target in targets.iter().filter(|target| target.found.snapshot.as_ref() != Some(&target.bundle.snapshot())) {
+    let is_committed =
+        |target: &&Target<'_>| target.found.snapshot == Some(target.bundle.snapshot()) && !target.found.is_restoring;
+    for target in targets.iter().filter(|target| !is_committed(target)) {
         target.take(Step::Commit)?;
     }
-    let ids = Vec::from_iter(targets.iter().map(Target::id));
-    let current = await_files(file, config, &ids)?;
-    backups::take_unproven(&targets, &reports, &current)?;
+    let ids = BTreeSet::from_iter(targets.iter().map(Target::id));
+    let own = status::files::OwnFiles::read(file, config);
+    let current = await_notice(file, "files", |report| {
+        ids.contains(&report.answered_by) && own.as_ref().is_some_and(|own| !own.missing_on(report).is_empty())
+    })?;
+    let backed_up = backups::take_unproven(&targets, &reports, &current)?;
+    if !backed_up.is_empty() {
+        await_notice(file, "backups", |report| {
+            backed_up.contains(&report.answered_by) && !status::backups::is_recent(report)
+        })?;
+    }
     if let Some(before) = verdict {
         before.compare(file, config)?;
     }
@@ -151,6 +177,7 @@ pub(super) fn apply(
             "replica {skipped} keeps its old files: run `plainsong apply` when its host is back, or else `plainsong host replace`"
         ));
     }
+    status::conclude(&[], file, args.is_restore)?;
     offer_first_admin(file, config, offer)
 }
 
@@ -169,9 +196,9 @@ pub(super) fn check<'a>(
         review.refuse_to_undo(&targets)?;
     }
     let found = Vec::from_iter(targets.iter().map(|target| &target.found));
-    if !args.new_cluster && have_lost_all_data(&found, review.knowledge.has_served()) {
+    if !args.new_cluster && !args.is_restore && have_lost_all_data(&found, review.knowledge.has_served()) {
         let why = "this cluster has run before, but no host has its data\n\
-            bring a backup back with `plainsong restore`, as \"Restoring the cluster\" in docs/hosting/backups.md shows\n\
+            bring a backup back with `plainsong apply --restore BACKUP`, as \"Restoring the cluster\" in docs/hosting/backups.md shows\n\
             to start an empty cluster instead, add --new-cluster";
         return Err(Failure::new(Exit::Failed, why));
     }
@@ -180,17 +207,17 @@ pub(super) fn check<'a>(
     Ok((targets, reports, review))
 }
 
-/// Waits until the replicas `ids` report the files that they have got, so that `plainsong status` agrees. Returns all reports.
-fn await_files(file: &Path, config: &Config, ids: &[u64]) -> Result<Vec<Report>, Failure> {
-    let own = status::files::OwnFiles::read(file, config);
+/// Waits until no replica `is_late` in reporting `what` it has got, so that `plainsong status` agrees. Returns all reports.
+fn await_notice(file: &Path, what: &str, is_late: impl Fn(&Report) -> bool) -> Result<Vec<Report>, Failure> {
     let mut reports = Vec::new();
-    let noticed =
-        wait_for("the replicas to notice their files", NOTICED_WITHIN, "`plainsong status` compares them", || {
-            reports = query(file)?;
-            let mut changed = reports.iter().filter(|report| ids.contains(&report.answered_by));
-            let late = changed.find(|report| own.as_ref().is_some_and(|own| !own.missing_on(report).is_empty()));
-            Ok(late.map(|report| format!("replica {} reports other files", report.answered_by)))
-        });
+    let goal = format!("the replicas to notice their {what}");
+    let noticed = wait_for(&goal, NOTICED_WITHIN, "`plainsong status` shows them", || {
+        reports = query(file)?;
+        Ok(reports
+            .iter()
+            .find(|report| is_late(report))
+            .map(|late| format!("replica {} reports other {what}", late.answered_by)))
+    });
     if let Err(failure) = noticed {
         output::print_stderr(&format!("warning: {failure}"));
     }

@@ -52,18 +52,18 @@ fn try_folder(folder: &Path) -> io::Result<()> {
 }
 
 /// Runs the service that the timer will run, on each host where it is not known to work with these settings. The replicas have answered
-/// `status` with `before` and `now`.
-pub(super) fn take_unproven(targets: &[Target<'_>], before: &[Report], now: &[Report]) -> Result<(), Failure> {
+/// `status` with `before` and `now`. Returns the replicas of those hosts.
+pub(super) fn take_unproven(targets: &[Target<'_>], before: &[Report], now: &[Report]) -> Result<Vec<u64>, Failure> {
     let folder = |files: &Bundle| files.backup_plan().filter(|plan| plan.is_daily).map(|plan| plan.folder);
     let is_proven = |target: &Target<'_>| {
-        let age = now.iter().find(|report| report.answered_by == target.id()).and_then(backups::age);
         files_in_force(target, targets, before).as_ref().and_then(folder) == folder(&target.bundle)
             && !target.found.has_failed_backup
-            && age.is_some_and(|age| age <= backups::OVERDUE_AFTER)
+            && now.iter().any(|report| report.answered_by == target.id() && backups::is_recent(report))
     };
     // A failure does not end the loop, because the next apply would take the other hosts' folders for proven.
     let mut failures = Vec::new();
-    for target in targets.iter().filter(|target| target.takes_backups() && !is_proven(target)) {
+    let unproven = Vec::from_iter(targets.iter().filter(|target| target.takes_backups() && !is_proven(target)));
+    for target in &unproven {
         let (unit, began) = (unit(target.replica.id), Instant::now());
         output::print_stderr(&format!("waiting for a backup on {}", target.replica.host));
         if !target.systemctl("start", &unit)? {
@@ -71,7 +71,7 @@ pub(super) fn take_unproven(targets: &[Target<'_>], before: &[Report], now: &[Re
         }
     }
     if failures.is_empty() {
-        return Ok(());
+        return Ok(unproven.iter().map(|target| target.id()).collect());
     }
     let why = format!(
         "the config is applied, but a backup has failed\n{}\ncorrect the cause, and repeat the command",

@@ -72,7 +72,7 @@ impl Deployment<'_> {
             ));
             self.copy(target)?;
             let began = Instant::now();
-            if !target.systemctl("restart", &unit(target))? {
+            if !target.systemctl("restart", &target.unit())? {
                 return Err(self.go_back(
                     target,
                     began,
@@ -172,7 +172,7 @@ impl Deployment<'_> {
 
     /// Handles a replica that has failed to start after `began`. Returns the failure to report.
     fn go_back(&self, failed: &Target<'_>, began: Instant, cause: &Failure) -> Failure {
-        let quote = failed.quote_error(&unit(failed), began);
+        let quote = failed.quote_error(&failed.unit(), began);
         let Some(old) = self.old_files(failed) else { return Failure::new(cause.exit(), format!("{cause}\n{quote}")) };
         let first = cause.to_string().lines().next().unwrap_or_default().to_owned();
         output::print_stderr(&format!("{first}\nputting the old files back"));
@@ -195,7 +195,7 @@ impl Deployment<'_> {
         let has_changed =
             |other: &&Target<'_>| other.id() != failed.id() && self.changed.borrow().contains(&other.id());
         let began = Instant::now();
-        let is_up = failed.systemctl("restart", &unit(failed))?;
+        let is_up = failed.systemctl("restart", &failed.unit())?;
         for other in self.targets.iter().filter(has_changed).filter(|_| !self.has_new_host()) {
             let Some(old) = self.old_files(other) else { continue };
             lines.extend(self.put_back(other, old)?);
@@ -204,7 +204,7 @@ impl Deployment<'_> {
         }
         lines.push(format!("the old files are back on {}", comma_separated(hosts)));
         if !is_up {
-            let quote = failed.quote_error(&unit(failed), began);
+            let quote = failed.quote_error(&failed.unit(), began);
             return Err(Failure::new(
                 Exit::Failed,
                 format!("replica {} does not start with them either\n{quote}", failed.id()),
@@ -249,8 +249,4 @@ impl Deployment<'_> {
         Ok((!kept.is_empty())
             .then(|| format!("your edits are now in {}: move them back to try again", comma_separated(kept))))
     }
-}
-
-fn unit(target: &Target<'_>) -> String {
-    format!("plainsong@{}", target.id())
 }

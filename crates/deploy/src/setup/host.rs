@@ -168,7 +168,7 @@ fn check_majority(config: &Config, reports: &[Report]) -> Result<(), Failure> {
          if they are lost for good, stop all replicas, and make a new cluster on the host of replica {id}:\n  \
          systemctl stop plainsong@{id}\n  plainsong recover --force -i {id} --lost {lost}\n  systemctl start plainsong@{id}\n\
          then replace one host at a time, and name the replicas that are still missing with --skip\n\
-         messages that have not reached replica {id} are lost, so read \"A lost majority\" in docs/hosting/recovery.md first"
+         messages that have not reached replica {id} are lost, so read \"A lost majority\" in docs/hosting/backups.md first"
     );
     Err(Failure::new(Exit::Failed, why))
 }

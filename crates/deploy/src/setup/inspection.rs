@@ -23,8 +23,10 @@ pub(super) struct Inspection {
     /// The files of the last apply that has succeeded there.
     pub snapshot: Option<Bundle>,
     pub has_data: bool,
-    /// Whether the data directory exists, but has been emptied.
+    /// Whether the data directory exists, but has no log.
     pub is_emptied: bool,
+    /// Whether its data comes from an `apply --restore` that has not ended yet.
+    pub is_restoring: bool,
     pub has_backups: bool,
     /// Whether the file with the cluster's secret is missing, as while that is being changed.
     pub lacks_secret: bool,
@@ -34,6 +36,10 @@ pub(super) struct Inspection {
 }
 
 impl Inspection {
+    pub fn is_empty(&self) -> bool {
+        !self.has_data || self.is_emptied
+    }
+
     /// Collects the files. `read` returns the text of one in the host's config folder.
     pub fn of_files(read: impl Fn(&str) -> Result<Option<String>, Failure>) -> Result<Self, Failure> {
         let mut files = Bundle::default();
@@ -70,7 +76,7 @@ impl Inspection {
 /// may know that one `has_served`.
 pub(super) fn have_lost_all_data(hosts: &[&Inspection], has_served: bool) -> bool {
     let has_traces = has_served || hosts.iter().any(|host| host.has_backups || host.snapshot.is_some());
-    has_traces && hosts.iter().all(|host| !host.has_data || host.is_emptied)
+    has_traces && hosts.iter().all(|host| host.is_empty())
 }
 
 #[cfg(test)]

@@ -44,7 +44,7 @@ pub struct SetupArgs {
     pub via: Option<String>,
     #[command(flatten)]
     pub(crate) services: ServiceArgs,
-    /// Only copy the files, and do not start the replica, for example before a restore
+    /// Only copy the files, and do not start the replica
     #[arg(long)]
     pub no_start: bool,
     /// Also undo changes on the host that this copy of the config has never seen
@@ -56,6 +56,9 @@ pub struct SetupArgs {
     /// Read the files from standard input. --via sets this on the other host
     #[arg(long, hide = true, conflicts_with = "via")]
     pub from_stdin: bool,
+    /// Do the task on standard input. `plainsong apply --restore` sets this on the other host
+    #[arg(long, hide = true, conflicts_with_all = ["via", "from_stdin", "relay"])]
+    pub restore: bool,
     /// Take only this step. `plainsong apply` sets this on the other host
     #[arg(long, hide = true, requires = "from_stdin")]
     pub step: Option<Step>,
@@ -66,6 +69,9 @@ pub fn run(args: &SetupArgs, named: Option<&Path>, offer: FindOffer) -> Result<(
     let no_firewall = args.services.no_firewall;
     if args.relay {
         return Ok(tunnel::relay(io::stdin().lock(), io::stdout())?);
+    }
+    if args.restore {
+        return super::restore_tasks::serve(args.id);
     }
     if args.from_stdin {
         return local::install(args.id, &Bundle::from_json(io::stdin().lock())?, args.step, no_firewall);

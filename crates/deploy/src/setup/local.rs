@@ -27,6 +27,7 @@ use super::rollout::{self, Peer};
 use super::service::{self, systemctl};
 use super::{backups, ufw};
 use crate::check_config;
+use crate::restore::replica::UNFINISHED_FILE;
 
 /// The service that loads the firewall rules, now and at each boot.
 const FIREWALL_UNIT: &str = "plainsong-firewall";
@@ -77,7 +78,13 @@ pub(super) fn install(id: u16, bundle: &Bundle, step: Option<Step>, no_firewall:
             return rules.map_or(Ok(()), check_rules);
         }
         Some(Step::CheckPorts) => return check_ports(file, replica).map_err(refuse),
-        Some(Step::Commit) => return commit(file, bundle),
+        Some(Step::Commit) => {
+            let unfinished = config.replica_dir(id).join(UNFINISHED_FILE);
+            if unfinished.exists() {
+                fs::remove_file(unfinished)?;
+            }
+            return commit(file, bundle);
+        }
         Some(Step::Copy) => match copy(file, id, bundle, rules.is_some())?[..] {
             [] => "the files are up to date".to_owned(),
             ref changed => format!("wrote {}", comma_separated(changed)),
@@ -122,7 +129,8 @@ pub(super) fn inspect(id: u16, bundle: &Bundle) -> Result<Inspection, Failure> {
     let backups = fs::read_dir(BackupPlan::parse(bundle.get(BACKUP_FILE).unwrap_or_default()).folder);
     Ok(Inspection {
         has_data: data.exists(),
-        is_emptied: fs::read_dir(&data).is_ok_and(|mut files| files.next().is_none()),
+        is_emptied: data.exists() && !data.join("log.db").exists(),
+        is_restoring: data.join(UNFINISHED_FILE).exists(),
         has_backups: backups.into_iter().flatten().flatten().any(|entry| plainsong_storage::is_backup(&entry.path())),
         lacks_secret: installed.as_ref().is_some_and(|config| config.read_secret().is_err()),
         digest: installed.map(|config| config.digest(file)),

@@ -26,6 +26,9 @@ pub struct RolloutArgs {
     /// Start an empty cluster, although one has run with this config or on these hosts
     #[arg(long)]
     pub new_cluster: bool,
+    /// Whether `--restore` is given.
+    #[arg(skip)]
+    pub(crate) is_restore: bool,
     #[command(flatten)]
     pub(crate) services: ServiceArgs,
     /// Leave out the hosts of these replicas, because they are down. No replica is restarted then

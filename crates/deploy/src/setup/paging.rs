@@ -35,9 +35,7 @@ fn has_paging(targets: &[Target<'_>]) -> bool {
 
 /// At a terminal, asks before `config` turns paging off.
 pub(super) fn confirm_removal(targets: &[Target<'_>], config: &Config) -> Result<(), Failure> {
-    let oncall = &config.oncall;
-    let can_ring = oncall.program().is_some() || oncall.ntfy.is_some() || oncall.pushover.is_some();
-    if can_ring || !has_paging(targets) || !io::stdin().is_terminal() {
+    if config.oncall.can_ring() || !has_paging(targets) || !io::stdin().is_terminal() {
         return Ok(());
     }
     output::print_stderr("this removes paging: with this config, no alert rings a phone");
@@ -55,7 +53,7 @@ impl VerdictBefore {
         Ok(Some(Self { findings: block_on(status::paging::findings(reports, Some(config)))?, has_changes }))
     }
 
-    /// Prints the new warnings, and fails if there is a new problem.
+    /// Waits until the verdict has settled, and fails if it has a new problem.
     pub fn compare(&self, file: &Path, config: &Config) -> Result<(), Failure> {
         let began = Instant::now();
         let mut news = Vec::new();
@@ -72,8 +70,8 @@ impl VerdictBefore {
                 _ => doubt.map(|finding| finding.cause.clone()),
             })
         })?;
-        output::print(&String::from_iter(news.iter().map(status::paging::line)))?;
         if news.iter().any(Finding::is_problem) {
+            output::print(&String::from_iter(news.iter().map(status::paging::line)))?;
             return Err(Failure::new(
                 Exit::Failed,
                 "the hosts keep the new files, but paging has a new problem: repair it, or apply the earlier config",

@@ -157,7 +157,6 @@ table inet plainsong {{
             .collect::<Vec<_>>()
             .join(",");
         let rules: String = self.firewall(config).lines().map(|line| format!("  {line}\n")).collect();
-        let last_id = config.replicas.last().map_or(1, |replica| replica.id);
         let first_admin = if is_new { "  plainsong account first-admin\n" } else { "" };
         let last = match self.proxies() {
             [] => format!("The chat is then at https://{name}"),
@@ -189,8 +188,6 @@ table inet plainsong {{
   plainsong apply
   plainsong check-config --online
 {first_admin}
-   To set up only one host, such as the last, run `plainsong setup -i {last_id} --via 'ssh {{host}}'` in place of the first.
-
 {last}
 "
         )

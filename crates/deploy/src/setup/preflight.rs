@@ -19,8 +19,9 @@ use super::local::{Step, find_replica};
 use super::options::RolloutArgs;
 use super::target::{Package, Target};
 use super::{firewall, rollout};
+use crate::restore::choice::RECOVER_ADVICE;
 
-/// Reaches and inspects every host. Returns this machine first: after a restore, it has the data.
+/// Reaches and inspects every host. Returns those with data first, because the others may have to join them.
 pub(super) fn inspect<'a>(
     args: &RolloutArgs,
     file: &Path,
@@ -37,17 +38,19 @@ pub(super) fn inspect<'a>(
         let mut bundle = Bundle::collect(file, config, replica)?;
         bundle.overlay(edits);
         let mut target = Target::reach(replica, shell, bundle, args.services.no_firewall).map_err(|failure| {
-            Failure::new(
-                failure.exit(),
-                format!("{failure}\nif that host is down, add --skip {} to go on without it", replica.id),
-            )
+            let id = replica.id;
+            let next = if args.is_restore {
+                format!("it may have newer messages than the backup\n{RECOVER_ADVICE}\nif it can never start with its data again, add --skip {id}")
+            } else {
+                format!("if that host is down, add --skip {id} to go on without it")
+            };
+            Failure::new(failure.exit(), format!("{failure}\n{next}"))
         })?;
         check_unattended(&target.shell, args.timeout)?;
         target.inspect(file, config)?;
         targets.push(target);
     }
-    // From another machine, the hosts with data come first for the same reason.
-    targets.sort_by_key(|target| (!target.shell.is_local(), !target.found.has_data));
+    targets.sort_by_key(|target| (target.found.is_empty(), !target.shell.is_local()));
     Ok(targets)
 }
 

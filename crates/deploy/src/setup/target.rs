@@ -88,6 +88,11 @@ impl<'a> Target<'a> {
         self.replica.id.into()
     }
 
+    /// Returns the name of its replica's service.
+    pub fn unit(&self) -> String {
+        format!("plainsong@{}", self.id())
+    }
+
     /// Finds out what the host has. `config`, which is to be applied, was read from `file`.
     pub fn inspect(&mut self, file: &Path, config: &Config) -> Result<(), Failure> {
         let is_installed =

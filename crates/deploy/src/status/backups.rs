@@ -1,14 +1,17 @@
 //! Describes the replicas' backups, from their answers to `status`. Release 0.5 does not report them, and is left out.
 
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 use std::time::Duration;
 
 use chat::comma_separated;
 use plainsong_command::report::Report;
 use plainsong_replica::replica::cluster::health::{BACKUP_DETAIL, CONFIG_DETAIL};
-use plainsong_server::config::{BACKUP_PLAN_DETAIL, is_in_image};
+use plainsong_server::config::{BACKUP_PLAN_DETAIL, Config, is_in_image};
+use plainsong_server::other_backups::{OTHER_BACKUPS_DETAIL, OtherBackups};
 
 /// The age from which a daily backup has been missed, with time to spare for a slow one.
-pub(crate) const OVERDUE_AFTER: Duration = Duration::from_hours(36);
+const OVERDUE_AFTER: Duration = Duration::from_hours(36);
 
 fn how_to_start() -> &'static str {
     if is_in_image() {
@@ -19,7 +22,7 @@ fn how_to_start() -> &'static str {
 }
 
 /// Returns the age of the answering replica's newest backup.
-pub(crate) fn age(report: &Report) -> Option<Duration> {
+fn age(report: &Report) -> Option<Duration> {
     report.own_detail(BACKUP_DETAIL)?.parse().ok().map(Duration::from_secs)
 }
 
@@ -36,6 +39,10 @@ pub(super) fn ages(reports: &[Report], are_expected: bool) -> Option<String> {
     Some(format!("last backup: {}", comma_separated(each)))
 }
 
+pub(crate) fn is_recent(report: &Report) -> bool {
+    age(report).is_some_and(|age| age <= OVERDUE_AFTER)
+}
+
 fn is_daily(report: &Report) -> bool {
     report.own_detail(BACKUP_PLAN_DETAIL) == Some("daily")
 }
@@ -43,7 +50,6 @@ fn is_daily(report: &Report) -> bool {
 /// Says which backups are overdue. Each replica with a daily timer must have a recent one. Without timers, any replica's backup counts,
 /// and it is no fault to have none, or to have turned them off, unless they `are_required`.
 pub(crate) fn overdue(reports: &[Report], are_required: bool) -> Option<String> {
-    let is_recent = |report: &Report| age(report).is_some_and(|age| age <= OVERDUE_AFTER);
     if reports.iter().any(is_daily) {
         let late = comma_separated(
             reports.iter().filter(|report| is_daily(report) && !is_recent(report)).map(|report| report.answered_by),
@@ -62,7 +68,34 @@ pub(crate) fn overdue(reports: &[Report], are_required: bool) -> Option<String> 
     })
 }
 
-fn ago(age: Duration) -> String {
+/// Returns a warning if the replicas have backups of another cluster. Those of this machine are also looked for directly, with
+/// its config, because in a container only root can read them.
+pub(super) fn other_clusters(reports: &[Report], own: Option<(&Path, &Config)>) -> Option<String> {
+    let mut holders = BTreeMap::<String, BTreeSet<u64>>::new();
+    for report in reports {
+        let id = report.answered_by;
+        let mut here = OtherBackups::default();
+        let seen = own.and_then(|(file, config)| here.find(file, &config.replica_dir(id.try_into().ok()?)));
+        let told = report.own_detail(OTHER_BACKUPS_DETAIL).unwrap_or_default().split_whitespace();
+        for name in told.chain(seen.unwrap_or_default().iter().map(String::as_str)) {
+            holders.entry(name.to_owned()).or_default().insert(id);
+        }
+    }
+    let each = holders.iter().map(|(name, ids)| format!("{name} of replica {}", comma_separated(ids)));
+    (!holders.is_empty()).then(|| of_another_cluster(&each.collect::<Vec<_>>().join("; ")))
+}
+
+/// Returns the warning about these `backups`, which are the newest of other clusters in their series.
+pub(crate) fn of_another_cluster(backups: &str) -> String {
+    let command = if is_in_image() { "plainsong restore --whole-cluster" } else { "plainsong apply --restore" };
+    format!(
+        "warning: among the backups are those of another cluster; its newest: {backups}\n\
+         if all data was lost, and this cluster has started empty, restore that backup with `{command}`; otherwise move the other \
+         cluster's backups away\n"
+    )
+}
+
+pub(crate) fn ago(age: Duration) -> String {
     match age.as_secs() / 3600 {
         0 => format!("{} min ago", age.as_secs() / 60),
         hours @ 1..48 => format!("{hours} h ago"),

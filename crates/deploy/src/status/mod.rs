@@ -48,7 +48,8 @@ pub struct StatusArgs {
     /// if it cannot serve clients
     #[arg(long)]
     pub check: bool,
-    /// Let problems with paging not affect the exit code, for scripts that ask whether a replica may be restarted
+    /// Let problems with paging not affect the exit code, for scripts that ask whether a replica may be restarted. With it, a
+    /// cluster of one replica always exits with 1
     #[arg(long, requires = "check")]
     pub ignore_paging: bool,
     /// Also exit with 1 if a backup is overdue, or there is none
@@ -76,7 +77,7 @@ pub fn run(args: &StatusArgs, file: &Path) -> Result<(), Failure> {
         } else {
             links::ADVICE
         };
-        let last_resort = "\nif a majority cannot return with its data, `plainsong recover` goes on from a survivor: see docs/hosting/recovery.md";
+        let last_resort = "\nif a majority cannot return with its data, `plainsong recover` goes on from a survivor: see docs/hosting/backups.md";
         let last_resort = if report.leader.is_none() { last_resort } else { "" };
         return Err(Failure::new(stopped, format!("the cluster does not serve: {next}{last_resort}")));
     }
@@ -95,7 +96,9 @@ pub fn run(args: &StatusArgs, file: &Path) -> Result<(), Failure> {
     if args.check && certificate_warnings(&all).iter().any(|warning| warning.is_automatic) {
         return Err(Failure::new(Exit::WARNING, "an automatic certificate is missing, refused or not renewed"));
     }
-    if args.check && report.survives == 0 {
+    // A single replica never has a margin, so that would hide every other finding. A script that restarts it must still be told.
+    let is_alone = config.is_some_and(|config| config.replicas.len() == 1) && report.replicas().count() == 1;
+    if args.check && report.survives == 0 && (!is_alone || args.ignore_paging) {
         let why = "the next failure stops the cluster; start the replicas that are down, fix full or slow disks, or wait \
                    until all have caught up";
         return Err(Failure::new(Exit::WARNING, why));
@@ -114,6 +117,20 @@ pub fn run(args: &StatusArgs, file: &Path) -> Result<(), Failure> {
         Some(why) => Err(Failure::new(Exit::WARNING, why)),
         None => Ok(()),
     }
+}
+
+/// Prints the findings of `plainsong status` at the end of a command that has changed the cluster, and the table too if it
+/// `shows_table`. `given` are the values of `--server`. What it finds does not make that command fail.
+pub(crate) fn conclude(given: &[String], file: &Path, shows_table: bool) -> Result<(), Failure> {
+    let servers = Servers::find(given, file)?;
+    let (report, all) = match block_on(wait_for_report(&servers, file))? {
+        Ok(reports) => reports,
+        Err(why) => return Ok(output::print(&format!("warning: {why}\n"))?),
+    };
+    let config = (file.is_file() || servers.is_complete).then(|| Config::load(file).ok()).flatten();
+    let findings = block_on(paging::findings(&all, config.as_ref()))?;
+    let cluster = if shows_table { report.table(servers.replication) } else { report.summary(servers.replication) };
+    Ok(output::print(&(cluster + &host_lines(&servers, file, &all).0 + &warnings(&all, &findings)))?)
 }
 
 /// Returns what `plainsong status` prints, for `plainsong report`. It names the replicas' release even if all run the same one.
@@ -190,8 +207,11 @@ fn host_lines(servers: &Servers, file: &Path, reports: &[Report]) -> (String, Ve
         config.is_some() && (is_for_hosts || path::absolute(file).is_ok_and(|file| file == Path::new(PACKAGED_FILE)));
     let differences = files::differences(reports, config.as_ref().map(|config| (file, config)));
     let overdue = backups::overdue(reports, false).map(|why| format!("warning: {why}"));
-    let lines = backups::ages(reports, is_installed).into_iter().chain(overdue).chain(differences.clone());
-    (lines.map(|line| line + "\n").collect(), differences)
+    let removal = config.as_ref().and_then(|config| paging::removal(reports, config, &config.digest(file)));
+    let lines =
+        backups::ages(reports, is_installed).into_iter().chain(overdue).chain(differences.clone()).chain(removal);
+    let others = backups::other_clusters(reports, config.as_ref().map(|config| (file, config)));
+    (lines.map(|line| line + "\n").chain(others).collect(), differences)
 }
 
 fn certificate_warnings(reports: &[Report]) -> Vec<certificates::CertificateWarning> {

@@ -8,11 +8,11 @@ use plainsong_command::output;
 use plainsong_command::report::Report;
 use plainsong_replica::finding::{Finding, Level};
 use plainsong_replica::replica::cluster::health::{
-    HOLD_DETAIL, PAGING_DETAIL, PAGING_SETUP_DETAIL, PAGING_WARNINGS_DETAIL,
+    CONFIG_DETAIL, HOLD_DETAIL, PAGING_DETAIL, PAGING_SETUP_DETAIL, PAGING_WARNINGS_DETAIL,
 };
 use plainsong_replica::wire::operator::OperatorRequest;
 use plainsong_replica::wire::operator_reply::OperatorReply;
-use plainsong_server::config::Config;
+use plainsong_server::config::{Config, RINGS_DETAIL};
 use plainsong_server::{PeerAccess, operator};
 use tokio::time::timeout;
 
@@ -74,6 +74,19 @@ fn problems(reports: &[Report]) -> Vec<&str> {
     of_rooms.chain(setup_problems(reports)).collect()
 }
 
+/// Returns a warning if `config`, which has this `digest`, rings no phone, and a replica runs with one that does. Release 0.8.0 does not
+/// tell, so there any other settings count. `scripts/compose_restart.sh` looks for the words "removes paging".
+pub(super) fn removal(reports: &[Report], config: &Config, digest: &str) -> Option<String> {
+    let differing = reports.iter().filter(|report| report.own_detail(CONFIG_DETAIL).is_some_and(|own| own != digest));
+    let doubt =
+        match differing.map(|report| report.own_detail(RINGS_DETAIL)).filter(|rings| *rings != Some("no")).max()? {
+            Some(_) => "",
+            None => ", if the replicas have it",
+        };
+    (!config.oncall.can_ring())
+        .then(|| format!("warning: this config removes paging{doubt}: with it, no alert rings a phone"))
+}
+
 /// Returns a line for each room's maintenance and paging hours. They never affect the exit code.
 pub(super) fn hold_lines(reports: &[Report]) -> impl Iterator<Item = String> {
     let best = reports.iter().max_by_key(|report| report.rank());
@@ -83,6 +96,21 @@ pub(super) fn hold_lines(reports: &[Report]) -> impl Iterator<Item = String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_config_removes_paging_if_it_rings_no_phone_and_a_replica_may() {
+        let removal = |details: &[&str], config: &str| {
+            let lines =
+                details.iter().map(|detail| format!("detail|1|{detail}")).chain(["ok|status|1|1|7|1".to_owned()]);
+            let report = Report::parse("00ff", &Vec::from_iter(lines)).expect("well-formed");
+            removal(&[report], &serde_yaml::from_str(config).expect("a config"), "new")
+                .map(|line| line.contains("if the"))
+        };
+        assert_eq!(removal(&["config|old", "rings|yes"], "{}"), Some(false));
+        assert_eq!(removal(&["config|old"], "{}"), Some(true));
+        assert_eq!(removal(&["config|old", "rings|yes"], "oncall: { command: page }"), None);
+        assert_eq!([removal(&["config|old", "rings|no"], "{}"), removal(&["config|new"], "{}")], [None, None]);
+    }
 
     #[test]
     fn room_problems_come_from_the_leader_and_setup_problems_from_any_replica() {

@@ -98,7 +98,8 @@ pub fn run(args: &UpgradeArgs, file: &Path) -> Result<(), Failure> {
         }
         routes::use_for_file(file);
         let servers = Servers::find(&args.servers, file)?;
-        return restart_in_turn(args, &servers, file, Purpose::Release, &|_| Ok(()), |place| Ok(place.fill_in(run)));
+        restart_in_turn(args, &servers, file, Purpose::Release, &|_| Ok(()), |place| Ok(place.fill_in(run)))?;
+        return status::conclude(&args.servers, file, false);
     }
     let config = Config::load(file)?;
     if !args.servers.is_empty()
@@ -113,7 +114,7 @@ pub fn run(args: &UpgradeArgs, file: &Path) -> Result<(), Failure> {
     routes::use_for(&config, args.via.as_deref());
     restart_services(&args, &config, file, Purpose::Release, &|_| Ok(()))?;
     via::remember(file, args.via.as_deref());
-    Ok(())
+    status::conclude(&[], file, false)
 }
 
 /// Restarts the services of the replicas in `config` one at a time. `prepare` gets the id of each just before its restart.

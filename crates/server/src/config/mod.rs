@@ -53,7 +53,7 @@ pub use host_names::{is_host, without_brackets, without_password};
 pub use hosts::{is_behind_nat, is_local};
 pub use login::LoginConfig;
 pub(crate) use login::is_https_url;
-pub use oncall::OnCallConfig;
+pub use oncall::{OnCallConfig, RINGS_DETAIL};
 pub use pasted_secrets::SETTINGS as SECRET_FILE_SETTINGS;
 pub use paths::resolve;
 pub use phones::{PhoneService, ServiceConfig};

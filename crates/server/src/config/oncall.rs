@@ -14,6 +14,8 @@ use super::check::Violation;
 use super::phones::read_token;
 use super::{PhoneService, Secret, ServiceConfig};
 
+/// The detail of `status` that says `yes` or `no` for [`OnCallConfig::can_ring`].
+pub const RINGS_DETAIL: &str = "rings";
 /// The largest `oncall.min_seconds`. It is 366 days, the longest duration that a request may use.
 const MIN_SECONDS_MAX: u64 = 366 * 24 * 60 * 60;
 const WATCHDOG_SECONDS_DEFAULT: u64 = 60;
@@ -162,6 +164,12 @@ impl OnCallConfig {
     pub fn token_files(&self) -> impl Iterator<Item = &PathBuf> {
         let files = self.ntfy.iter().chain(&self.pushover).map(|service| &service.token_file);
         files.chain([&self.watchdog_url_file]).filter(|file| !is_unset(file))
+    }
+
+    /// Returns whether a page has any way to a phone, apart from a browser's notification.
+    #[must_use]
+    pub fn can_ring(&self) -> bool {
+        self.program().is_some() || self.ntfy.is_some() || self.pushover.is_some()
     }
 
     /// Returns what this replica tells its peers about these settings.

@@ -248,6 +248,13 @@ impl StateStore {
         Ok(self.conn.query_row("SELECT count(*) FROM messages", [], |row| row.get::<_, Num>(0))?.0)
     }
 
+    /// Returns the id and the time of the last stored message, over all accounts and rooms.
+    pub fn newest_message(&self) -> Result<Option<(u64, u64)>, StorageError> {
+        self.buffer.borrow_mut().write(&self.conn)?;
+        let mut newest = self.conn.prepare("SELECT id, time FROM messages ORDER BY id DESC LIMIT 1")?;
+        Ok(newest.query_map([], |row| Ok((row.get::<_, Num>(0)?.0, row.get::<_, Num>(1)?.0)))?.next().transpose()?)
+    }
+
     fn try_commit(&mut self) -> Result<(), StorageError> {
         self.write()?;
         self.purge()?;

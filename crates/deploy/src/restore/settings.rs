@@ -1,5 +1,6 @@
 //! The folder `config` of a backup: the settings without their secrets, and a list of what the operator must keep elsewhere.
 
+use std::collections::BTreeMap;
 use std::fs::{self, DirBuilder, File};
 use std::io::{self, Write as _};
 use std::os::unix::fs::DirBuilderExt as _;
@@ -8,13 +9,14 @@ use std::path::{self, Path};
 use plainsong_command::settings_diff::{Settings, parse_unchecked};
 use plainsong_server::config::program_files::{self, INSTALLED_FOLDER};
 use plainsong_server::config::{BACKUP_FILE, Config, FIREWALL_FILE};
+use serde::{Deserialize, Serialize};
 
 const FOLDER: &str = "config";
 const CONFIG_FILE: &str = "config.yaml";
 const LIST_FILE: &str = "not-included.txt";
 
 /// Adds `config`, which was read from `file`, to a backup.
-pub(super) fn save(file: &Path, config: &Config, backup: &Path) -> io::Result<()> {
+pub fn save(file: &Path, config: &Config, backup: &Path) -> io::Result<()> {
     let write = |path: &Path, content: &[u8]| {
         let mut created = File::create_new(path)?;
         created.write_all(content)?;
@@ -52,31 +54,42 @@ fn secret_files(file: &Path, config: &Config) -> io::Result<String> {
     named.map(|path| Ok(format!("{}\n", path::absolute(path)?.display()))).collect()
 }
 
-/// Returns the config in a backup. Those of earlier releases have none.
-pub(super) fn saved(backup: &Path) -> Option<Config> {
-    parse_unchecked(&fs::read_to_string(backup.join(FOLDER).join(CONFIG_FILE)).ok()?)
-}
+/// The texts in a backup's folder `config`, by name. Backups of earlier releases have none.
+#[derive(Default, Deserialize, Serialize)]
+pub(crate) struct SavedSettings(BTreeMap<String, String>);
 
-/// Returns a warning that lists how `config`, which was read from `file`, and the files beside it differ from those in a backup.
-pub(super) fn differences(backup: &Path, file: &Path, config: &Config) -> Option<String> {
-    let folder = backup.join(FOLDER);
-    // Both are compared as a backup has them: without secrets, and with whole paths.
-    let now = parse_unchecked(&config.to_yaml(file).ok()?)?;
-    let mut lines = Settings::of(&saved(backup)?).changes(&Settings::of(&now));
-    for name in [FIREWALL_FILE, BACKUP_FILE] {
-        if fs::read(folder.join(name)).is_ok_and(|then| fs::read(file.with_file_name(name)).ok() != Some(then)) {
-            lines.push(format!("{name}: other content"));
-        }
+impl SavedSettings {
+    pub fn read(backup: &Path) -> Self {
+        let read = |name: &str| Some((name.to_owned(), fs::read_to_string(backup.join(FOLDER).join(name)).ok()?));
+        Self([CONFIG_FILE, FIREWALL_FILE, BACKUP_FILE].into_iter().filter_map(read).collect())
     }
-    (!lines.is_empty()).then(|| {
-        format!(
-            "the backup's settings differ from those of {} (backup -> now):\n  {}\n\
-             if this config is the older one, take them from {} before you start a replica",
-            file.display(),
-            lines.join("\n  "),
-            folder.display()
-        )
-    })
+
+    pub fn config(&self) -> Option<Config> {
+        parse_unchecked(self.0.get(CONFIG_FILE)?)
+    }
+
+    /// Returns a warning that lists how `config`, which was read from `file`, and the files beside it differ from these. `backup` says
+    /// where they are.
+    pub fn differences(&self, backup: &str, file: &Path, config: &Config) -> Option<String> {
+        // Both are compared as a backup has them: without secrets, and with the paths of a host.
+        let folder = format!(": {}", path::absolute(file).ok()?.with_file_name("").display());
+        let installed = |text: &str| parse_unchecked(&text.replace(&folder, ": "));
+        let [then, now] = [installed(self.0.get(CONFIG_FILE)?)?, installed(&config.to_yaml(file).ok()?)?];
+        let mut lines = Settings::of(&then).changes(&Settings::of(&now));
+        for (name, then) in self.0.iter().filter(|(name, _)| *name != CONFIG_FILE) {
+            if fs::read_to_string(file.with_file_name(name)).ok().as_ref() != Some(then) {
+                lines.push(format!("{name}: other content"));
+            }
+        }
+        (!lines.is_empty()).then(|| {
+            format!(
+                "the backup's settings differ from those of {} (backup -> now):\n  {}\n\
+                 if this config is the older one, take them from {backup}/{FOLDER} before you start a replica",
+                file.display(),
+                lines.join("\n  "),
+            )
+        })
+    }
 }
 
 /// Returns warnings about what the cluster of a backup had, and what this host and its `config` lack.
@@ -136,10 +149,11 @@ mod tests {
         assert_eq!(read(LIST_FILE), format!("{}\n{}\n", file.display(), script.display()));
         assert!(find_losses(backup.path(), &config).is_empty());
 
-        assert_eq!(differences(backup.path(), &file, &config), None);
+        let saved = SavedSettings::read(backup.path());
+        assert_eq!(saved.differences("", &file, &config), None);
         fs::write(&file, text.replace("#ops", "#old")).expect("written");
         let warning =
-            differences(backup.path(), &file, &Config::load(&file).expect("it is valid")).expect("a setting differs");
+            saved.differences("", &file, &Config::load(&file).expect("it is valid")).expect("a setting differs");
         assert!(
             warning.contains("\n  oncall.rooms: [\"#ops\"] -> [\"#old\"]\nif") && !warning.contains("hush"),
             "{warning}"

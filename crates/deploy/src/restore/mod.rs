@@ -1,0 +1,145 @@
+//! `plainsong restore`, and what it shares with `plainsong apply --restore`.
+//!
+//! | file | job |
+//! |---|---|
+//! | `choice` | finds the backup that a path means, and tells whether a replica has newer messages |
+//! | `replica` | sets a replica's data aside, and fills its directory from a backup |
+//! | `refounding` | makes a new cluster of that data |
+//! | `settings`, `phones` | compare the config with what the backup has |
+//! | `transfer` | carries a backup through a pipe |
+
+pub(crate) mod choice;
+mod phones;
+mod refounding;
+pub(crate) mod replica;
+pub mod settings;
+pub(crate) mod transfer;
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use clap::{Args, ValueHint};
+use plainsong_command::access::Servers;
+use plainsong_command::output::{self, confirm};
+use plainsong_command::{DataArg, Exit, Failure, block_on, load, owner};
+use plainsong_server::config::Config;
+use plainsong_storage::{check_backup, series};
+
+use crate::status;
+use choice::{Candidate, NewestMessage};
+pub use refounding::Refounding;
+use settings::SavedSettings;
+
+/// The text at the end of `--help`.
+pub const HELP: &str = "\
+With the package, `plainsong apply --restore BACKUP` restores the whole cluster. Without it, stop all replicas, and run this command with \
+--whole-cluster for each, with the first one in the config last.
+
+Examples:
+  plainsong restore --from /backups -i 1 --whole-cluster
+  plainsong restore --from /backups/monday -i 3   (the others still serve)";
+
+/// The arguments of `plainsong restore`.
+#[derive(Args, Debug)]
+pub struct RestoreArgs {
+    /// A backup, or the folder of a series, which stands for its newest backup
+    #[arg(long, value_name = "FOLDER", value_hint = ValueHint::DirPath)]
+    pub from: PathBuf,
+    /// The id of the replica to restore into. It need not be the replica that was backed up
+    #[arg(short, long, value_name = "ID")]
+    pub id: u16,
+    #[command(flatten)]
+    data: DataArg,
+    /// Set the replica's data aside. The first replica in the config then becomes a new cluster with the backup's data, and any other
+    /// stays empty. Without this option, the data directory must be empty
+    #[arg(long)]
+    pub whole_cluster: bool,
+    /// Go on although the replica has messages that are newer than the backup
+    #[arg(long, requires = "whole_cluster")]
+    pub ignore_newer: bool,
+    /// Check and show the backup, but change nothing
+    #[arg(long, requires = "whole_cluster")]
+    pub dry_run: bool,
+    /// Do not ask for confirmation
+    #[arg(short, long, requires = "whole_cluster")]
+    pub yes: bool,
+}
+
+/// Runs `plainsong restore`, and prints what to do next.
+pub fn run(args: &RestoreArgs, file: &Path) -> Result<(), Failure> {
+    let config = load(file, &args.data)?;
+    owner::write_as_owner(&config.replica_dir(args.id))?;
+    let backup = choice::choose(choice::find(&args.from)?, &args.from)?;
+    if let Some(folder) = backup.path.parent() {
+        warn_of_other_clusters(folder, &backup.path);
+    }
+    if let Some(warning) = SavedSettings::read(&backup.path).differences(&backup.place(), file, &config) {
+        output::print_stderr(&format!("warning: {warning}"));
+    }
+    if args.whole_cluster { replace(args, file, &config, &backup) } else { fill(args.id, &config, &backup) }
+}
+
+/// Prints a warning for the newest backup of each cluster in the series at `folder`, except that of `dir`. Returns those backups.
+pub fn warn_of_other_clusters(folder: &Path, dir: &Path) -> Vec<PathBuf> {
+    let others = series::of_other_clusters(&series::list(folder), dir).unwrap_or_default();
+    for other in &others {
+        output::print_stderr(status::backups::of_another_cluster(&other.display().to_string()).trim_end());
+    }
+    others
+}
+
+/// Takes one replica's part in the restore of the whole cluster.
+fn replace(args: &RestoreArgs, file: &Path, config: &Config, backup: &Candidate) -> Result<(), Failure> {
+    let (id, dir) = (args.id, config.replica_dir(args.id));
+    let first = config.replica(id).and(config.replicas.first()).map(|replica| replica.id);
+    let first = first.ok_or_else(|| Failure::new(Exit::Usage, format!("the config has no replica {id}")))?;
+    backup.check_cluster(config)?;
+    output::print(&backup.describe())?;
+    if !args.ignore_newer {
+        backup.refuse_if_older(&format!("replica {id}"), NewestMessage::of(&dir).as_ref())?;
+    }
+    check_backup(&backup.path)?;
+    if args.dry_run {
+        return Ok(output::print("dry run: nothing was changed\n")?);
+    }
+    let running = block_on(status::reports(&Servers::of_config(file)?, file))?.unwrap_or_default();
+    if let Some((_, report)) = running.first() {
+        let why = format!("nothing was changed: replica {} still runs; stop all replicas first", report.answered_by);
+        return Err(Failure::new(Exit::Temporary, why));
+    }
+    output::print_stderr(&format!("what replica {id} has will be set aside"));
+    confirm(&config.cluster, args.yes)?;
+    replica::set_aside(&dir, id)?;
+    if id != first {
+        return Ok(output::print(&format!("replica {id} is empty, and will copy the data of replica {first}\n"))?);
+    }
+    replica::found_cluster(&backup.path, id, config)?;
+    Ok(output::print("next: start this replica, and then any others, which must be empty\n")?)
+}
+
+/// Fills the empty directory of one replica.
+fn fill(id: u16, config: &Config, backup: &Candidate) -> Result<(), Failure> {
+    if let Err(failure) = backup.check_cluster(config) {
+        output::print_stderr(&failure.to_string());
+    }
+    // The cluster of the backup may have had more replicas than the config has.
+    let memberships = replica::fill(&backup.path, id, config)?.recovered.memberships;
+    let voters = memberships.last().into_iter().flat_map(|(_, membership)| &membership.voters);
+    let mut others: BTreeSet<u16> =
+        config.replicas.iter().map(|one| one.id).chain(voters.map(|one| one.id.0)).collect();
+    others.remove(&id);
+    let next = if others.is_empty() {
+        format!("next: plainsong recover --force -i {id}; then start it\n")
+    } else {
+        let lost: Vec<_> = others.iter().map(u16::to_string).collect();
+        format!(
+            "if the other replicas are serving: start this one; it catches up, and then votes again\n\
+             if all of them are lost: plainsong recover --force -i {id} --lost {}; start it; then start the others with empty data \
+             directories\n",
+            lost.join(",")
+        )
+    };
+    let again = "after `recover`, passwords that were changed since the backup are valid again; to change one: plainsong account \
+        password NAME\n";
+    Ok(output::print_advice(&(next + again))?)
+}
