@@ -1,15 +1,18 @@
 #!/usr/bin/env bash
 # Makes a changed config or a new image take effect in the replicas of compose.yaml. It checks the config, replaces one container at a time,
-# and stops at the first that fails, so the other two keep serving.
+# and stops at the first that fails, so the other two keep serving. It asks before it removes paging.
 #
-# Usage:   scripts/compose_restart.sh
+# Usage:   scripts/compose_restart.sh [--yes]
 set -euo pipefail
 cd -- "$(dirname -- "${BASH_SOURCE[0]}")/.."
 
 REPLICAS=(replica1 replica2 replica3)
 ATTEMPTS_MAX=60
 
-if [[ $# -gt 0 ]]; then
+answer=
+if [[ $* == --yes || $* == -y ]]; then
+  answer=yes
+elif [[ $# -gt 0 ]]; then
   sed -n '2,/^[^#]/s/^# \?//p' scripts/compose_restart.sh
   [[ $1 == -h || $1 == --help ]] || exit 64
   exit
@@ -26,7 +29,16 @@ await_spare() {
   return 1
 }
 
-docker compose run --rm -T --no-deps replica1 check-config
+docker compose run --rm -T --no-deps replica1 check-config </dev/null
+# This fails while the cluster is down, which the change may repair.
+status=$(docker compose run --rm -T --no-deps replica1 status 2>/dev/null </dev/null) || true
+if grep 'removes paging' <<<"$status" >&2; then
+  [[ -n $answer || ! -t 0 ]] || read -rp 'Type "yes" to continue: ' answer
+  if [[ $answer != yes ]]; then
+    echo 'Nothing was changed. Your settings belong in packaging/settings/config.yaml. To remove paging, use --yes.' >&2
+    exit 1
+  fi
+fi
 for replica in "${REPLICAS[@]}"; do
   # One that is down already costs nothing, and may be what the change repairs.
   if [[ -n $(docker compose ps --quiet --status running "$replica") ]]; then await_spare "$replica"; fi

@@ -85,17 +85,29 @@ fn change_a_setting_and_upgrade(engine: &Engine) {
     engine.run(BACKUP);
     let before = engine.run("docker compose ps --quiet");
     // Like most editors, `sed` replaces the file.
-    engine.run("sed -i '1i request_timeuot_ms: 4321' packaging/compose-config.yaml");
+    engine.run(section("## Changing", "mkdir"));
+    engine.run("sed -i '1i request_timeuot_ms: 4321' packaging/settings/config.yaml");
     for check in ["docker compose exec -T replica1 plainsong check-config", section("## Changing", "compose_restart")] {
         assert!(engine.run(&format!("! {check}")).contains("request_timeuot_ms"));
     }
     assert_eq!(engine.run("docker compose ps --quiet"), before);
+    engine.run(
+        "cd packaging/settings; sed -i s/timeuot/timeout/ config.yaml; (umask 077; echo tk_1 > token)
+         echo \"oncall: { rooms: ['#ops'], ntfy: { url: 'http://127.0.0.1:1', token_file: token } }\" >> config.yaml",
+    );
+    assert!(engine.run("! scripts/compose_restart.sh").contains("token: the user 65532"));
     engine.run(&format!(
-        "sed -i s/timeuot/timeout/ packaging/compose-config.yaml; {}",
+        "chgrp 65532 packaging/settings/token; chmod g+r packaging/settings/token; {}",
         section("## Upgrades", "compose build")
     ));
     assert_ne!(engine.run("docker compose ps --quiet"), before);
-    engine.await_success("docker compose exec -T replica2 plainsong status --check --backups --files");
+    engine.await_success("docker compose exec -T replica2 plainsong status --check --backups --files --ignore-paging");
+
+    let before = engine.run("docker compose ps --quiet");
+    assert!(
+        engine.run("mv packaging/settings aside; ! scripts/compose_restart.sh").contains("this config removes paging:")
+    );
+    assert_eq!(engine.run("mv aside packaging/settings; docker compose ps --quiet"), before);
 }
 
 fn assert_a_writer_loses_nothing(engine: &Engine) {
@@ -130,7 +142,17 @@ fn assert_a_writer_loses_nothing(engine: &Engine) {
     // The volumes must outlast the containers.
     engine.run("docker compose down && docker compose up --wait");
     engine.run(BACKUP);
-    engine.run(&format!("docker compose down --volumes; {}", section("## Backups", "compose run")));
+    let real = engine.run("ls backups | tail -n 1");
+    let real = real.trim();
+    engine.run("docker compose down --volumes; docker compose up --wait");
+    for command in [BACKUP, "docker compose exec -T replica2 plainsong status"] {
+        let printed = engine.run(command);
+        assert!(printed.contains("another cluster") && printed.contains(real), "{printed}");
+    }
+    let restore = section("## Restoring", "compose_restore");
+    assert!(engine.run(&format!("! {restore} --yes")).contains("name the one to restore"));
+    assert!(engine.run(&format!("! {restore} {real}")).contains("Nothing was changed"));
+    engine.run(&format!("{restore} --yes {real}"));
     await_whole_cluster();
     for id in IDS {
         let mailbox = read_mailbox(address(id), "bob").expect("the replica serves");
@@ -184,4 +206,10 @@ fn both_ways_to_build_make_the_same_image_with_the_pinned_toolchain() {
     assert_eq!(last_stage(from_source).replace("--from=build /staged", "target/staged"), last_stage(from_staged));
     let toolchain = include_str!("../../rust-toolchain.toml").split('"').nth(1).expect("it names a channel");
     assert!(from_source.contains(&format!("/rust:{toolchain}-")), "Dockerfile must use Rust {toolchain}");
+}
+
+/// Operators of earlier releases have edited this file, so any change would make their `git pull` fail.
+#[test]
+fn the_default_config_of_compose_never_changes() {
+    assert_eq!(crc32fast::hash(include_bytes!("../../packaging/compose-config.yaml")), 0x3d28_8d9c);
 }

@@ -20,6 +20,11 @@ pub fn section(heading: &str, words: &str) -> &'static str {
     scripts.find(|script| script.contains(words)).unwrap_or_else(|| panic!("no script has {words}"))
 }
 
+/// Answers the question of a restore in advance.
+fn unattended(script: &str) -> String {
+    script.replace(" -it", "").replace("--whole-cluster", "--whole-cluster --yes")
+}
+
 /// Returns the HTTP status with which the published `url` answers a page from `origin` that asks for a WebSocket.
 fn websocket_status(url: &str, origin: &str) -> u16 {
     use tungstenite::client::IntoClientRequest as _;
@@ -99,6 +104,14 @@ fn check_one_replica(engine: &Engine) {
     let kept = engine.run("docker exec plainsong plainsong check-config --print");
     assert!(kept.contains("request_timeout_ms: 4321") && kept.contains("names: members"), "{kept}");
     engine.await_success("docker exec plainsong plainsong status | grep 'min ago on replica 1'");
+    assert_eq!(
+        engine.run("docker inspect --format '{{.HostConfig.RestartPolicy.Name}}' plainsong"),
+        "unless-stopped\n"
+    );
+    engine.run("docker exec plainsong plainsong account create cyd --generate");
+    engine.run(&unattended(section("## Restoring", "--volumes-from")));
+    engine.await_success("docker exec plainsong plainsong status --check");
+    assert_eq!(engine.run("docker exec plainsong plainsong account list | cut -f1"), "ann\n");
     engine.run("docker rm -f plainsong && docker volume rm plainsong");
 }
 
@@ -194,7 +207,7 @@ fn check_three_hosts(engine: &Engine) {
     await_all();
 
     engine.run("docker rm -f host1 host2 host3 && docker volume rm host1 host2 host3");
-    on_host(engine, first, section("## Backups", "restore"));
+    on_host(engine, first, &unattended(section("## Restoring", "$ID")));
     for host in HOSTS {
         start(host);
     }
