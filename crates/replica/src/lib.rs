@@ -6,17 +6,13 @@
 //! - [`session`] handles one client connection.
 //! - [`replica`] connects sessions, consensus and storage on one replica.
 //! - [`machine`] applies committed log entries to the chat's state.
-//! - [`rotation`] works out who is on call, [`holds`] when pages are held, and [`quiet_hours`] whose notifications are paused.
-//! - [`finding`] describes a fault of paging to operators and members.
+//! - [`paging`] works out who is on call and when pages are held, and [`quiet_hours`] whose notifications are paused.
 //! - [`wire`] encodes and decodes the messages between replicas.
 
-pub mod finding;
-pub mod holds;
 pub mod machine;
+pub mod paging;
 pub mod quiet_hours;
 pub mod replica;
-pub mod rotation;
-mod schedule_changes;
 pub mod session;
 #[cfg(test)]
 #[path = "../../../tests/tier/mod.rs"]

@@ -19,7 +19,7 @@ use futures_util::future::join_all;
 use plainsong_command::access::{Servers, via};
 use plainsong_command::report::{Report, ask, links};
 use plainsong_command::{Exit, Failure, block_on, output};
-use plainsong_replica::finding::Finding;
+use plainsong_replica::paging::finding::Finding;
 use plainsong_replica::replica::cluster::foreign::FOREIGN_REPLICA_DETAIL;
 use plainsong_server::config::{Config, FIREWALL_FILE, PACKAGED_FILE};
 use tokio::time::{Instant, interval};

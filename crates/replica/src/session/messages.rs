@@ -152,7 +152,7 @@ pub enum SessionResponse {
     /// The answer to [`SessionOp::PagingServices`].
     PagingServices(Box<PagingServices>),
     /// The answer to [`SessionOp::PagingVerdict`], with the problems first.
-    PagingVerdict(Vec<crate::finding::Finding>),
+    PagingVerdict(Vec<crate::paging::finding::Finding>),
     /// Confirms the logout that [`SessionOp::Leave`] requested.
     Left,
     /// The time that [`SessionOp::Time`] requested.

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chat::Name;
-use plainsong_replica::finding::Finding;
 use plainsong_replica::machine::MachineStorage as _;
+use plainsong_replica::paging::finding::Finding;
 
 use super::COMMAND_ROOMS;
 use crate::checkers::{Problem, Untried, ensure};

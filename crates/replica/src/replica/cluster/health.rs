@@ -7,7 +7,7 @@ use plainsong_consensus::{Index, ReplicaId};
 
 use super::condition;
 use super::peers::Peers;
-use crate::finding::{Finding, ROOM_CANNOT_PAGE, ROOMS_CANNOT_PAGE};
+use crate::paging::finding::{Finding, ROOM_CANNOT_PAGE, ROOMS_CANNOT_PAGE};
 use crate::replica::context::Context;
 use crate::replica::disks::write_times::WriteTimes;
 use crate::replica::files::{FileStats, LOST_FILES_DETAIL};

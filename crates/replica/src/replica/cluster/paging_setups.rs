@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use chat::{ContactMethod, Name, comma_separated};
 use plainsong_consensus::ReplicaId;
 
-use crate::finding::{Finding, Level};
+use crate::paging::finding::{Finding, Level};
 use crate::wire::paging::{Channel, PagingSetup};
 
 /// Settings may differ for this long, because a change reaches one replica after the other.

@@ -7,12 +7,12 @@ use chat::{
 
 use super::verdict::{Verdict, cluster_findings};
 use super::{Cx, Pager, Tag, now};
-use crate::finding::Finding;
-use crate::holds::{hold_at, next_change};
+use crate::paging::finding::Finding;
+use crate::paging::holds::{hold_at, next_change};
+use crate::paging::rotation::Rotation;
+use crate::paging::schedule_changes::{find_news, personalise};
 use crate::replica::fair_use::user::User;
 use crate::replica::tasks::Consistency;
-use crate::rotation::Rotation;
-use crate::schedule_changes::{find_news, personalise};
 use crate::time_zones::{find_zone, signed, to_local};
 use crate::wire::paging::Channel;
 

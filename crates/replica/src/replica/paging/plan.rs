@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chat::{AccountId, DueWork, Incident, LeaderRecord, Millis, PageReport, PageResult, Step};
 
-use crate::rotation::Rotation;
+use crate::paging::rotation::Rotation;
 
 /// A timer that starts further in the future than this many milliseconds shows that the clocks were set back.
 pub(super) const CLOCK_TOLERANCE_MILLIS: u64 = 500;

@@ -11,7 +11,7 @@ use chat::{
 use super::channels::PUSHOVER_PAUSE;
 use super::context::Cx;
 use super::page::PageId;
-use crate::rotation::Rotation;
+use crate::paging::rotation::Rotation;
 use crate::wire::paging::PageRequest;
 
 /// The seconds before each retry. They stay short for 45 seconds, and start over when a probe finds that the service is back.

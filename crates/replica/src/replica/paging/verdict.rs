@@ -10,10 +10,10 @@ use chat::{
     RoomReadiness, ServiceFailure, Team, comma_separated,
 };
 
-use crate::finding::{Finding, Level, SEEN_BY};
+use crate::paging::finding::{Finding, Level, SEEN_BY};
+use crate::paging::rotation::Rotation;
 use crate::replica::cluster::paging_health::PagingHealth;
 use crate::replica::context::Context;
-use crate::rotation::Rotation;
 use crate::wire::paging::Channel;
 
 /// An incident that pages on after this many rounds shows that its pages wake nobody.

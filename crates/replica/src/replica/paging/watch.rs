@@ -10,7 +10,7 @@ use chat::{
 };
 
 use super::verdict::{Verdict, cluster_findings};
-use crate::finding::Finding;
+use crate::paging::finding::Finding;
 use crate::replica::context::Context;
 use crate::replica::events::Action;
 use crate::replica::fair_use::user::User;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use chat::{Feature, Name, ServiceFailure};
 use plainsong_consensus::{ChangeVerdict, ReplicaId};
 
-use crate::finding::Finding;
+use crate::paging::finding::Finding;
 use crate::replica::Replica;
 use crate::replica::cluster::operators;
 use crate::replica::paging::Cx;

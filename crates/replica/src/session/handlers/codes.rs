@@ -4,7 +4,7 @@
 use chat::{ContactMethod, DataLine, OkLine, PageResult, ServiceFailure};
 
 use super::context::{HandlerContext, HandlerResult};
-use crate::finding::{ROOM_CANNOT_PAGE, ROOMS_CANNOT_PAGE};
+use crate::paging::finding::{ROOM_CANNOT_PAGE, ROOMS_CANNOT_PAGE};
 
 /// The texts of `note|LOGGED_OUT`.
 pub const ACCOUNT_CHANGED: &str = "the account was deleted or suspended, or has another password; you are logged out";

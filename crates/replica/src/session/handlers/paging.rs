@@ -11,9 +11,9 @@ use chat::{
 
 use super::context::{HandlerContext, HandlerResult};
 use super::operations::refused;
-use crate::holds;
-use crate::rotation::{Period, Rotation};
-use crate::schedule_changes::HORIZON_MILLIS;
+use crate::paging::holds;
+use crate::paging::rotation::{Period, Rotation};
+use crate::paging::schedule_changes::HORIZON_MILLIS;
 use crate::session::messages::SessionOp;
 
 /// Handles `oncall`: prints a room's settings, and its on-call order at the time `at`, or now.

@@ -17,8 +17,8 @@ use super::context::{HandlerContext, HandlerResult};
 use super::integrations::hash;
 use super::operations::{refused, unexpected_answer};
 use super::paging::{name_in, read_schedule};
-use crate::rotation::{Rotation, Stretch};
-use crate::schedule_changes::{HORIZON_MILLIS, STEPS_MAX};
+use crate::paging::rotation::{Rotation, Stretch};
+use crate::paging::schedule_changes::{HORIZON_MILLIS, STEPS_MAX};
 use crate::session::messages::SessionOp;
 
 /// A list that covers all of an account's rooms takes no further room once it has this many lines.

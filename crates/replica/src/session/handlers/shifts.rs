@@ -6,7 +6,7 @@ use chat::{AccountId, Answer, DataLine, Millis, OkLine, PagingAnswer, PagingQuer
 use super::context::{HandlerContext, HandlerResult};
 use super::operations::refused;
 use super::paging::{name_in, write_rotation, write_shift};
-use crate::rotation::Rotation;
+use crate::paging::rotation::Rotation;
 
 pub async fn shifts(ctx: HandlerContext, account: AccountId, request: Box<ShiftsRequest>) -> HandlerResult {
     let now = ctx.now().await?;

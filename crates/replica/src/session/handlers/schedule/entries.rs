@@ -3,7 +3,7 @@
 use bytes::BytesMut;
 use chat::{Absence, AccountId, DataLine, Millis, Override, ScheduleEntries};
 
-use crate::rotation::Turns;
+use crate::paging::rotation::Turns;
 use crate::session::handlers::paging::name_in;
 
 /// Returns the lines of the entries that have not ended, and their number.

@@ -5,7 +5,7 @@ use std::ops::Range;
 use chat::limits::MENTIONS_MAX;
 use chat::{AccountId, Millis, Name, Override, Roster, Schedule, ScheduleNews, Text, comma_separated, notice_time};
 
-use crate::rotation::Rotation;
+use crate::paging::rotation::Rotation;
 
 /// How far ahead a change without an end is compared, and the coming duties are listed: 90 days.
 pub(crate) const HORIZON_MILLIS: u64 = 90 * 24 * 60 * 60 * 1_000;

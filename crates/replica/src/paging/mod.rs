@@ -1,0 +1,8 @@
+//! The pager's calculations that both sessions and the replica need. [`crate::replica::paging`] sends the pages.
+//!
+//! [`rotation`] works out who is on call, and [`holds`] when pages are held. [`finding`] describes a fault to operators and members.
+
+pub mod finding;
+pub mod holds;
+pub mod rotation;
+pub(crate) mod schedule_changes;
