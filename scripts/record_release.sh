@@ -8,5 +8,5 @@
 PLAINSONG_RELEASED=$(realpath -- "$PLAINSONG")
 export PLAINSONG_RELEASED
 cd -- "$root"
-cargo test --locked --test e2e -- --exact released::record released::pager::record --ignored --nocapture
+cargo test --locked --test e2e -- --exact operation::released::record operation::released::pager::record --ignored --nocapture
 du -ch "tests/released/$("$PLAINSONG_RELEASED" --version | cut -d' ' -f2)"/*

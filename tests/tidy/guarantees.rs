@@ -10,16 +10,16 @@ const SECTION: &str = "\n## Promises\n";
 
 /// The files that test the central guarantees on real replicas. A plain `cargo test` must run a test of each.
 pub const CENTRAL_TESTS: [&str; 10] = [
-    "tests/e2e/damage.rs",
-    "tests/e2e/disaster.rs",
-    "tests/e2e/failover.rs",
-    "tests/e2e/files.rs",
-    "tests/e2e/keys.rs",
-    "tests/e2e/members.rs",
-    "tests/e2e/oncall/visibility.rs",
-    "tests/e2e/outages.rs",
-    "tests/e2e/rolling.rs",
-    "tests/e2e/snapshots.rs",
+    "tests/e2e/storage/damage.rs",
+    "tests/e2e/storage/disaster.rs",
+    "tests/e2e/replication/failover.rs",
+    "tests/e2e/messaging/files.rs",
+    "tests/e2e/replication/keys.rs",
+    "tests/e2e/replication/members.rs",
+    "tests/e2e/paging/oncall/visibility.rs",
+    "tests/e2e/replication/outages.rs",
+    "tests/e2e/operation/rolling.rs",
+    "tests/e2e/replication/snapshots.rs",
 ];
 
 /// A `Holds:` line.

@@ -1,7 +1,7 @@
 //! The pager's logs that releases have written replay to the states that those releases had, although old rules share helpers with today's.
 //!
 //! `tests/released/pager` has a log of each release with a pager, and fingerprints of its state every few entries. The digest alone would
-//! miss a change that alters no reply, such as that of a timer. `tests/e2e/released/pager.rs` records both.
+//! miss a change that alters no reply, such as that of a timer. `tests/e2e/operation/released/pager.rs` records both.
 
 #[path = "../../../../../tests/released/pager/fingerprint.rs"]
 mod fingerprint;

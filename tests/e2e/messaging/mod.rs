@@ -1,0 +1,11 @@
+//! Rooms, files and people, through every port.
+
+pub mod erasing;
+pub mod files;
+pub mod irc;
+pub mod ownership;
+pub mod presence;
+pub mod profiles;
+pub mod protocol_examples;
+pub mod rooms;
+pub mod web;

@@ -1,0 +1,7 @@
+//! Upgrades, earlier releases, imports and the benchmark.
+
+pub mod bench;
+pub mod importing;
+pub mod released;
+pub mod rolling;
+pub mod upgrades;

@@ -1,0 +1,11 @@
+//! Incidents and pages.
+
+pub mod command;
+pub mod http;
+pub mod notifications;
+pub mod oncall;
+pub mod pager_messages;
+pub mod relay;
+pub mod rules;
+pub mod stalls;
+pub mod upgrade;

@@ -1,0 +1,10 @@
+//! Disks, damage, backups and removal.
+
+pub mod busy_replicas;
+pub mod damage;
+pub mod data_directories;
+pub mod disaster;
+pub mod disks;
+pub mod forgetting;
+pub mod search_index;
+pub mod slow_disks;
