@@ -20,7 +20,7 @@ export PLAINSONG PLAINSONG_BROWSER
 
 frames=$(mktemp -d)
 trap 'rm -rf "$frames"' EXIT
-node tests/browser/record-demo.mjs "$frames"
+node tests/browser/tools/record-demo.mjs "$frames"
 
 # The name of each frame is NUMBER-DURATION.png, with the duration in hundredths of a second.
 arguments=()

@@ -92,7 +92,7 @@ fn install(hosts: &Hosts, dns: &Dns) -> String {
 fn reaches_the_chat_in_a_browser(trusted: &Path, password: &str) {
     let folder = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/browser"));
     let mut node = Command::new("node");
-    node.arg("https.mjs").arg(trusted).args(ADDRESSES.map(|address| address.to_string()));
+    node.arg("connection/https.mjs").arg(trusted).args(ADDRESSES.map(|address| address.to_string()));
     run(node.current_dir(folder).env("PLAINSONG_PASSWORD", password));
 }
 

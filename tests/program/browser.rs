@@ -30,210 +30,210 @@ fn browse_with(node: &mut Command, file: &str) {
 fn the_readme_and_the_screens_lead_from_an_empty_directory_to_an_acknowledged_page() {
     let mut node = Command::new("unshare");
     node.args(["--net", "sh", "-c", "ip link set lo up && exec node \"$@\"", "sh"]).env("PLAINSONG_ISOLATED", "1");
-    browse_with(&mut node, "first-minutes.mjs");
+    browse_with(&mut node, "accounts/first-minutes.mjs");
 }
 
 #[test]
 #[ignore = "needs Chromium"]
 fn a_browser_shows_and_keeps_an_account_only_while_it_is_signed_in() {
-    browse("account.mjs");
+    browse("accounts/account.mjs");
 }
 
 #[test]
 #[ignore = "needs Chromium"]
 fn the_web_client_supports_everyday_use_by_a_team() {
-    browse("team.mjs");
+    browse("chat/team.mjs");
 }
 
 #[test]
 #[ignore = "needs Chromium"]
 fn a_browser_sends_and_shows_pictures_and_files() {
-    browse("files.mjs");
+    browse("chat/files.mjs");
 }
 
 #[test]
 #[ignore = "needs Chromium"]
 fn a_browser_signs_out_at_all_addresses_and_keeps_releases_apart() {
-    browse("addresses.mjs");
+    browse("connection/addresses.mjs");
 }
 
 #[test]
 #[ignore = "needs Chromium"]
 fn a_browser_leaves_a_replica_that_cannot_reach_the_leader() {
-    browse("moves.mjs");
+    browse("connection/cut-off-replica.mjs");
 }
 
 #[test]
 #[ignore = "needs Chromium"]
 fn the_web_client_preserves_the_content_of_pictures() {
-    browse("pictures.mjs");
+    browse("chat/pictures.mjs");
 }
 
 #[test]
 #[ignore = "needs Chromium"]
 fn the_web_client_keeps_order_and_shows_the_true_status_during_outages() {
-    browse("outages.mjs");
+    browse("connection/outages.mjs");
 }
 
 #[test]
 #[ignore = "needs Chromium"]
 fn the_web_client_handles_hundreds_of_chats() {
-    browse("chats.mjs");
+    browse("chat/many-chats.mjs");
 }
 
 #[test]
 #[ignore = "needs Chromium"]
 fn a_browser_works_on_slow_phones_and_after_sleep() {
-    browse("phones.mjs");
+    browse("connection/slow-phones.mjs");
 }
 
 #[test]
 #[ignore = "needs Chromium"]
 fn the_web_client_supports_a_team_on_its_first_day() {
-    browse("first.mjs");
+    browse("chat/first-day.mjs");
 }
 
 #[test]
 #[ignore = "needs Chromium"]
 fn the_web_client_supports_habits_from_other_chat_programs() {
-    browse("newcomers.mjs");
+    browse("chat/habits.mjs");
 }
 
 #[test]
 #[ignore = "needs Chromium"]
 fn a_browser_books_a_holiday_and_swaps_a_shift() {
-    browse("holiday.mjs");
-    browse("schedule-entries.mjs");
+    browse("oncall/holiday.mjs");
+    browse("oncall/schedule-entries.mjs");
 }
 
 #[test]
 #[ignore = "needs Chromium"]
 fn a_browser_signs_a_lost_device_out() {
-    browse("devices.mjs");
+    browse("accounts/devices.mjs");
 }
 
 #[test]
 #[ignore = "needs Chromium"]
 fn a_browser_sets_up_a_rotation_and_acknowledges_incidents() {
-    browse("oncall.mjs");
+    browse("oncall/basics.mjs");
 }
 
 #[test]
 #[ignore = "needs Chromium"]
 fn every_state_of_the_web_client_is_accessible_and_fits_its_screen() {
-    browse("looks.mjs");
+    browse("chat/accessibility.mjs");
 }
 
 #[test]
 #[ignore = "needs Chromium"]
 fn the_states_of_names_links_admins_and_pins_are_accessible_and_fit_their_screen() {
-    browse("people-looks.mjs");
+    browse("chat/accessibility-of-people.mjs");
 }
 
 #[test]
 #[ignore = "needs Chromium"]
 fn the_web_client_works_in_a_real_browser_while_replicas_die_and_hang() {
-    browse("run.mjs");
+    browse("chat/run.mjs");
 }
 
 #[test]
 #[ignore = "needs Chromium"]
 fn a_team_of_six_is_set_up_with_one_shell_command_and_a_browser() {
-    browse("onboarding.mjs");
+    browse("accounts/onboarding.mjs");
 }
 
 #[test]
 #[ignore = "needs Chromium"]
 fn an_imported_team_finds_its_accounts_and_group_chats() {
-    browse("imported-team.mjs");
+    browse("accounts/imported-team.mjs");
 }
 
 #[test]
 #[ignore = "needs Chromium, curl, nginx, Alertmanager and Apprise"]
 fn the_recipes_that_a_browser_shows_for_integrations_work() {
-    browse("integrations.mjs");
+    browse("oncall/integrations.mjs");
 }
 
 #[test]
 #[ignore = "needs Chromium"]
 fn an_integration_key_works_only_where_it_belongs() {
-    browse("integration-keys.mjs");
+    browse("oncall/integration-keys.mjs");
 }
 
 #[test]
 #[ignore = "needs Chromium"]
 fn a_browser_shows_the_result_of_each_page() {
-    browse("page-results.mjs");
+    browse("oncall/page-results.mjs");
 }
 
 #[test]
 #[ignore = "needs Chromium"]
 fn a_browser_serves_a_team_through_a_week_on_call() {
-    browse("oncall-week.mjs");
+    browse("oncall/week.mjs");
 }
 
 #[test]
 #[ignore = "needs Chromium"]
 fn a_browser_looks_back_at_a_week_of_incidents() {
-    browse("look-back.mjs");
+    browse("oncall/look-back.mjs");
 }
 
 #[test]
 #[ignore = "needs Chromium"]
 fn replicas_keep_the_past_of_incidents() {
-    browse("incident-archive.mjs");
+    browse("oncall/incident-archive.mjs");
 }
 
 #[test]
 #[ignore = "needs Chromium"]
 fn a_browser_opens_old_messages_and_threads() {
-    browse("history.mjs");
+    browse("chat/history.mjs");
 }
 
 #[test]
 #[ignore = "needs Chromium"]
 fn a_browser_hands_out_links_to_the_common_name() {
-    browse("common-name.mjs");
+    browse("connection/common-name.mjs");
 }
 
 #[test]
 #[ignore = "needs Chromium"]
 fn a_push_rings_in_a_real_browser_and_a_tap_opens_its_chat() {
-    browse("push.mjs");
+    browse("connection/push.mjs");
 }
 
 #[test]
 #[ignore = "needs Chromium, ntfy and Alertmanager"]
 fn a_phone_that_is_added_in_the_browser_acknowledges_after_the_leader_has_died() {
-    browse("lock-screen.mjs");
+    browse("oncall/lock-screen.mjs");
 }
 
 #[test]
 #[ignore = "needs Chromium, ntfy, Prometheus and Alertmanager"]
 fn a_critical_alert_in_a_storm_leads_the_page_and_the_banner() {
-    browse("cards.mjs");
+    browse("oncall/cards.mjs");
 }
 
 #[test]
 #[ignore = "needs Chromium"]
 fn no_answer_or_mention_is_missed_among_threads_and_unread_messages() {
-    browse("catch-up.mjs");
+    browse("chat/catch-up.mjs");
 }
 
 #[test]
 #[ignore = "needs Chromium"]
 fn activity_lists_all_that_waits_and_clears_only_that() {
-    browse("inbox.mjs");
+    browse("chat/inbox.mjs");
 }
 
 #[test]
 #[ignore = "needs Chromium and Gitea"]
 fn a_team_signs_in_through_two_real_providers() {
-    browse("company-login.mjs");
+    browse("accounts/company-login.mjs");
 }
 
 #[test]
 #[ignore = "needs the previous release, Chromium and nginx"]
 fn web_clients_keep_working_behind_nginx_while_the_cluster_is_upgraded() {
-    browse("upgrade.mjs");
+    browse("connection/upgrade.mjs");
 }

@@ -122,5 +122,5 @@ fn the_demo_names_the_variable_if_it_cannot_create_its_folder() {
 #[ignore = "needs Chromium"]
 fn the_link_of_the_demo_signs_in_and_its_alert_pages_the_browser() {
     let browser = std::env::var_os("PLAINSONG_BROWSER").map_or_else(|| find_program(&["chromium"]), PathBuf::from);
-    run_tests(Command::new("node").env("PLAINSONG_BROWSER", browser), "browser", &["demo.mjs"]);
+    run_tests(Command::new("node").env("PLAINSONG_BROWSER", browser), "browser", &["accounts/demo.mjs"]);
 }

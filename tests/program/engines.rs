@@ -1,4 +1,4 @@
-//! One day's use of the web client in real Firefox and in WebKit, which stands in for Safari. `tests/browser/story.mjs` tells the story.
+//! One day's use of the web client in real Firefox and in WebKit, which stands in for Safari. `tests/browser/chat/other-engines.mjs` tells the story.
 //!
 //! Each browser runs with its replicas in a network namespace that has only loopback. `.ci/packages` installs the browsers and their
 //! WebDriver servers.
@@ -23,7 +23,7 @@ fn isolated() -> Command {
 fn tell_story(engine: &str, driver: PathBuf) {
     let mut node = isolated();
     node.arg("node").envs([("PLAINSONG_ISOLATED", "1"), ("PLAINSONG_ENGINE", engine)]).env("PLAINSONG_DRIVER", driver);
-    run_tests(&mut node, "browser", &["story.mjs"]);
+    run_tests(&mut node, "browser", &["chat/other-engines.mjs"]);
 }
 
 #[test]

@@ -12,7 +12,7 @@ import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { PASSWORD } from '../browser/cluster.mjs';
+import { PASSWORD } from '../browser/support/cluster.mjs';
 import { authority } from './certificates.mjs';
 import { Client } from './client.mjs';
 import { command, freePort } from './cluster.mjs';

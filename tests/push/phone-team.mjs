@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { startCluster } from '../browser/cluster.mjs';
+import { startCluster } from '../browser/support/cluster.mjs';
 import { NtfyPhone, startNtfy } from './ntfy.mjs';
 import { Pushover, newKey } from './pushover.mjs';
 import { until } from './wait.mjs';

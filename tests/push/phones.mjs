@@ -7,7 +7,7 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 
-import { PASSWORD } from '../browser/cluster.mjs';
+import { PASSWORD } from '../browser/support/cluster.mjs';
 import { Client } from './client.mjs';
 import { command, freePort } from './cluster.mjs';
 import { awaitLine, closedNtfy, passTest, startTeam } from './phone-team.mjs';

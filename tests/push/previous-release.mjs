@@ -13,7 +13,7 @@ import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { promisify, stripVTControlCharacters } from 'node:util';
 
-import { PASSWORD, startCluster } from '../browser/cluster.mjs';
+import { PASSWORD, startCluster } from '../browser/support/cluster.mjs';
 import { Client } from './client.mjs';
 import { freePort } from './cluster.mjs';
 import { NtfyPhone, startNtfy } from './ntfy.mjs';

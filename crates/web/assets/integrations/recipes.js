@@ -1,6 +1,6 @@
 // @ts-check
 // The recipes that connect programs to a room. docs/integrations explains how they get past a host that is down, and
-// tests/browser/recipes.test.mjs checks that it has the same ones. Pure.
+// tests/browser/logic/recipes.test.mjs checks that it has the same ones. Pure.
 
 import { hashOf } from '../connection/wire.js';
 import { HOOK_KINDS } from './hook-recipes.js';

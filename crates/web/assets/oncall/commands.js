@@ -1,6 +1,6 @@
 // @ts-check
 // The slash commands for on-call. Each resolves with the reason if it has failed, and otherwise with an empty text.
-// tests/browser/slash-commands.txt has the arguments on which this client and the terminal client agree.
+// tests/browser/logic/slash-commands.txt has the arguments on which this client and the terminal client agree.
 
 import { asName, asText, inside } from '../connection/wire.js';
 import { foldName } from '../text/mentions.js';

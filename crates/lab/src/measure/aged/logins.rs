@@ -86,7 +86,7 @@ pub fn by_terminal(aged: &mut Aged) -> anyhow::Result<()> {
 pub fn by_browser(aged: &mut Aged) -> anyhow::Result<()> {
     let address = aged.cluster.port(1, "web_port").context("it has a web port")?;
     let mut command = Command::new("node");
-    command.arg(concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/browser/long-absence.mjs"));
+    command.arg(concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/browser/tools/long-absence.mjs"));
     command.args([&format!("http://{address}/"), ABSENT, PASSWORD, "#r00"]);
     aged.run_to_end(command)
 }

@@ -28,7 +28,7 @@ impl TestUser {
 
 #[test]
 fn commands_take_the_same_arguments_as_in_the_web_client() {
-    let table = include_str!("../../../../../../tests/browser/slash-commands.txt");
+    let table = include_str!("../../../../../../tests/browser/logic/slash-commands.txt");
     let rows = Vec::from_iter(table.lines().filter(|row| row.starts_with('/')));
     assert!(rows.len() > 50);
     for row in rows {

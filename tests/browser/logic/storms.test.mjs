@@ -1,0 +1,28 @@
+// @ts-check
+// Which incidents of a room share one row.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { findStorms } from '../../../crates/web/assets/oncall/storms.js';
+
+/** @type {Record<string, { from: string, text: string }>} */
+const MESSAGES = {
+  f: { from: 'prometheus', text: 'FIRING DiskFull' },
+  r: { from: 'prometheus', text: 'RESOLVED DiskFull' },
+  n: { from: '@pager', text: 'ann ended maintenance.' },
+  p: { from: 'ann', text: 'I am on it' },
+};
+
+/** Each letter is a message, 50 seconds after the previous one. Returns the positions in each storm. @param {string} letters */
+function stormsIn(letters) {
+  const items = [...letters].map((letter, id) => /** @type {Item} */ ({ ...MESSAGES[letter], id, time: id * 50_000 }));
+  return findStorms(items, ({ id }) => letters[id] === 'f').map((storm) => storm.map(({ id }) => id).join(''));
+}
+
+test('a storm takes four incidents and their recoveries, and ends at a pause or at a message of a person', () => {
+  assert.deepEqual(stormsIn('fff'), []);
+  assert.deepEqual(stormsIn('fnfrffpr'), ['024537']);
+  assert.deepEqual(stormsIn('fnnffff'), ['3456']);
+  assert.deepEqual(stormsIn('fpffff'), ['2345']);
+});
