@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Claim:   with `replication: primary-backup`, a total stop loses no acknowledged message, whatever the order in which
-#          three replicas fail and return. The last replica to fail is the first to lead.
+# Runs the drill cold_start_orders, whose claim `plainsong drill --help` states.
+#
 # Method:  each of the three replicas is once the last to fail, for each of the six orders of return. They are killed
 #          with kill -9 one after the other while a client writes, and then started one after the other.
 # Pass:    as kill_leader; no replica acknowledges anything before the last to fail is back; that one leads first; and

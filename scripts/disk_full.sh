@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
-# Claim:   a leader with a full disk hands leadership over, or refuses requests with DISK_FULL, while the others serve.
-#          If the disks of a majority are full, writes are refused and reads continue. When there is space again, all
-#          replicas continue by themselves.
+# Runs the drill disk_full, whose claim `plainsong drill --help` states.
+#
 # Method:  each replica has its data on a small disk in memory, in a separate mount namespace. Ballast fills the
 #          leader's disk, then two more; then it is removed. Needs root, otherwise the drill is skipped.
 # Pass:    as kill_leader; replicas with free space answer reads, and no read is stale; and all vote again

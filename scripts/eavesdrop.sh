@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Claim:   a recording of the network between the replicas' hosts contains no text, no name and no password hash.
+# Runs the drill eavesdrop, whose claim `plainsong drill --help` states.
+#
 # Method:  a network namespace for each replica, joined by a router that records every packet. A client writes, an
 #          account with a password is created, and the leader is killed, so that new links are made. Then the traffic
 #          between the internal ports is searched for these texts. As a check, the same recording must contain the

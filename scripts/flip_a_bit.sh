@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Claim:   a single flipped bit in any file of a stopped replica is detected, and refused or repaired. It is never shown
-#          to a client, and never copied to other replicas.
+# Runs the drill flip_a_bit, whose claim `plainsong drill --help` states.
+#
 # Method:  log.db, state.db and their write-ahead logs, each at a random place and in a stored text (--seed N): stop a
 #          follower, flip the bit, start it, and read from it. If it refuses to start, it is started blank.
 # Pass:    as kill_leader, read from every replica, and from the damaged one each time.

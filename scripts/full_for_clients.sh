@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Claim:   one full disk costs clients one change of replica, and no wrong answer.
+# Runs the drill full_for_clients, whose claim `plainsong drill --help` states.
+#
 # Method:  three clients send 20 messages a second each, without keys. A refused message goes to the next replica. Ballast fills the disk
 #          of the leader, then of a follower. At the end a disk is full, and another replica is killed: `status` has said that the
 #          cluster does not survive it. Needs root, otherwise the drill is skipped.

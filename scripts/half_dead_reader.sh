@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Claim:   a message counts as delivered only when its reader's kernel has acknowledged it. Until then it stays
-#          undelivered, and comes again.
+# Runs the drill half_dead_reader, whose claim `plainsong drill --help` states.
+#
 # Method:  a reader on a separate host is logged in. First its packets to the replica are dropped, then those from the
 #          replica, too, while a writer continues. Another connection of the same account checks what is undelivered.
 #          Each time the links come back, and the old connection continues. At the end, the reader's host disappears,

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Claim:   acknowledged messages survive the crash of all replicas at once, in whatever order they return.
+# Runs the drill kill_all, whose claim `plainsong drill --help` states.
+#
 # Method:  three replicas; kill -9 to all while a client writes; start them in each of the six orders; the client
 #          continues.
 # Pass:    as kill_leader; and all three vote again each time (recovered_ms).

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Claim:   when the follower through which a client writes is killed, the client must reconnect, and no message is lost.
-#          The follower catches up by itself after a restart.
+# Runs the drill kill_follower, whose claim `plainsong drill --help` states.
+#
 # Method:  kill -9 while the client writes. The client connects to another replica, and repeats the open request under
 #          its key. The follower is started again.
 # Pass:    as kill_leader; and the follower votes again (recovered_ms after its start).

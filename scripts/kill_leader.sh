@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Claim:   when the leader is killed with kill -9, and then its successor, no acknowledged message is lost, doubled or
-#          reordered. The three replicas that are left of five continue by themselves.
+# Runs the drill kill_leader, whose claim `plainsong drill --help` states.
+#
 # Method:  a client writes keyed messages through a follower, one after the other; the leader dies in the middle, and
 #          later its successor; then the recipient's mailbox is read back from every survivor.
 # Pass:    acked = sent, lost = doubled = reordered = unexpected = 0, and the writer got through after each kill.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Claim:   any two of five replicas may die at the same moment: here the leader, and the replica through which the
-#          client writes.
+# Runs the drill kill_two, whose claim `plainsong drill --help` states.
+#
 # Method:  kill -9 to both at the same time. The client continues through the other three. Both replicas are started
 #          again.
 # Pass:    as kill_leader; and both vote again (recovered_ms).

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Claim:   when the leader is killed during escalations, no page is missed, and none is more than 2 s late.
+# Runs the drill paging_failover, whose claim `plainsong drill --help` states.
+#
 # Method:  six incidents that nobody acknowledges page a rotation of four accounts, one step every 2 s, through an
 #          oncall.command that records its calls. The leader is killed with kill -9 and started again, 50 times. Every
 #          second kill interrupts a command, and the others come at random moments.

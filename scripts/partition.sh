@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Claim:   a leader that is cut off with one other replica acknowledges nothing, and the other three continue. When the
-#          links are back, the requests that the cut-off side still holds do no harm.
+# Runs the drill partition, whose claim `plainsong drill --help` states.
+#
 # Method:  a network namespace for each replica, joined by a router that drops packets between the two sides for 10 s
 #          (--seconds N). The client first writes through the cut-off side. Then it writes more messages than keys are
 #          remembered, so that a key could not stop a late repeat. Needs root and iproute2, otherwise the drill is

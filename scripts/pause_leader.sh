@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Claim:   a leader that is stopped for a while is replaced, and does not answer with old data when it continues.
+# Runs the drill pause_leader, whose claim `plainsong drill --help` states.
+#
 # Method:  SIGSTOP for 10 s (--seconds N), while the others serve. A read is sent to the stopped leader, and then it is
 #          continued. It still believes that it leads, and its own mailboxes are old.
 # Pass:    as kill_leader; and the read shows everything that was acknowledged before it was sent, or is refused

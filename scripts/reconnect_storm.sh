@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Claim:   when the leader dies and 500 clients reconnect at the same moment, all of them are served, and each request
-#          is done once.
+# Runs the drill reconnect_storm, whose claim `plainsong drill --help` states.
+#
 # Method:  kill -9 the leader; 500 connections at once to the other four replicas, each with a login and a keyed
 #          message, without waiting for each other. A refused client tries again under its key.
 # Pass:    as kill_leader, counted over all writers; clients=500 (storm_ms: until the last one had its ok).

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Claim:   when the leader is removed from the cluster, and then its successor, no acknowledged message is lost, doubled
-#          or reordered. Each removed replica exits by itself, and the other three continue.
+# Runs the drill remove_leader, whose claim `plainsong drill --help` states.
+#
 # Method:  a client writes keyed messages through followers; `plainsong leave` takes the leader out, twice; then the
 #          mailbox is read back from every survivor.
 # Pass:    acked = sent, lost = doubled = reordered = unexpected = 0; both processes have ended; three members are left.

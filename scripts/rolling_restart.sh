@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Claim:   replicas can be restarted one after the other, as for an upgrade, and no client request is refused.
+# Runs the drill rolling_restart, whose claim `plainsong drill --help` states.
+#
 # Method:  SIGTERM (a leader hands over first), start, wait until it is up and votes with no lag; the leader last. A
 #          client writes keyed messages through the others meanwhile, one after the other.
 # Pass:    as kill_leader; and no request at a replica that was not restarted was refused (refused=0).

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Claim:   a slow disk of one replica, even the leader's, delays no client; only a majority of slow disks does.
+# Runs the drill slow_disk, whose claim `plainsong drill --help` states.
+#
 # Method:  a cgroup of the drill limits the block writes of a follower, then of the leader, then of three replicas
 #          (cgroup v1 blkio.throttle or v2 io.max). Needs root and such a controller, otherwise the drill is skipped.
 # Pass:    as kill_leader; 100 messages within 10 s while a follower is slow; and with a slow majority, messages are

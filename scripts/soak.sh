@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Claim:   whatever happens to one or two of five replicas, in whatever order, no message of 50 clients is lost, doubled
-#          or reordered, and each is answered.
+# Runs the drill soak, whose claim `plainsong drill --help` states.
+#
 # Method:  50 clients chat at random, each message under a key, for 600 s (--seconds N). Every few seconds, one or two
 #          replicas are killed, stopped, restarted, or cut off. (Cuts need network namespaces. If these are not
 #          permitted, the line says partitions=skipped.) Then every mailbox is read from every replica.

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Claim:   a power cut after a failed fsync loses no acknowledged message.
+# Runs the drill thin_disk, whose claim `plainsong drill --help` states.
+#
 # Method:  three replicas have their data on one ext4 file system, whose thin storage is full for a moment. Their fsyncs fail, and
 #          they end. Linux keeps what was not written in memory, as if it had been written. The replicas start again, and acknowledge
 #          messages. Then the file system goes on with what its storage has. Needs root, otherwise the drill is skipped.

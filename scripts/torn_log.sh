@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Claim:   if a replica's log is truncated at any place, the replica does not act as if it still had the lost entries.
-#          The others fill it again.
+# Runs the drill torn_log, whose claim `plainsong drill --help` states.
+#
 # Method:  four times: kill -9 a follower while the client writes, truncate its write-ahead log at a random place
 #          (--seed N), and start it.
 # Pass:    as kill_leader, read from every replica; and it votes again each time (set_aside: how often it started again

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Claim:   with `replication: primary-backup`, three replicas survive any two crashes, one after the other.
+# Runs the drill two_of_three, whose claim `plainsong drill --help` states.
+#
 # Method:  for each of the six orders: kill -9 to one replica, then to another, while a client writes. The last one must
 #          acknowledge the client's messages alone. Then it dies, too, and all are started, the last to die as the last.
 # Pass:    as kill_leader: no acknowledged message is lost, doubled or reordered, read from every replica; and all three

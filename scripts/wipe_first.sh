@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Claim:   an emptied replica that starts before the others does not found a new cluster.
+# Runs the drill wipe_first, whose claim `plainsong drill --help` states.
+#
 # Method:  kill -9 all; remove the data of replica 1, which founds clusters; start it alone for 2 s and ask it to create
 #          an account; start the others.
 # Pass:    as kill_leader; it answers retry while it is alone; the cluster id of every greeting is the old one.

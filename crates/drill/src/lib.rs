@@ -77,7 +77,7 @@ pub enum Needs {
 pub struct Drill {
     /// The drill's name on the command line.
     pub name: &'static str,
-    /// One sentence that describes the drill.
+    /// What holds if the drill passes.
     pub claim: &'static str,
     /// What the drill needs of the machine.
     pub needs: Needs,

@@ -50,32 +50,34 @@ const DISTANT: Drill = Drill {
 pub static DRILLS: &[Drill] = &[
     Drill {
         name: "kill_leader",
-        claim: "Kill the leader, then its successor, while a client writes through followers",
+        claim: "When the leader is killed with kill -9, and then its successor, no acknowledged message is lost, doubled or reordered. \
+                The three replicas that are left of five continue by themselves",
         play: crash::kill_leader,
         ..PLAIN
     },
     Drill {
         name: "kill_follower",
-        claim: "Kill the follower through which a client writes, and start it again",
+        claim: "When the follower through which a client writes is killed, the client must reconnect, and no message is lost. The \
+                follower catches up by itself after a restart",
         play: crash::kill_follower,
         ..PLAIN
     },
     Drill {
         name: "kill_two",
-        claim: "Kill the leader and the client's own replica at the same moment, and start them again",
+        claim: "Any two of five replicas may die at the same moment: here the leader, and the replica through which the client writes",
         play: crash::kill_two,
         ..PLAIN
     },
     Drill {
         name: "kill_all",
-        claim: "Kill all three replicas at once, once for each order of their return",
+        claim: "Acknowledged messages survive the crash of all replicas at once, in whatever order they return",
         replicas: 3,
         play: crash::kill_all,
         ..PLAIN
     },
     Drill {
         name: "two_of_three",
-        claim: "Kill two of three replicas, one after the other, in each of the six orders: the last one continues to serve",
+        claim: "With `replication: primary-backup`, three replicas survive any two crashes, one after the other",
         replicas: 3,
         config: "replication: primary-backup",
         play: views::two_of_three,
@@ -83,7 +85,8 @@ pub static DRILLS: &[Drill] = &[
     },
     Drill {
         name: "cold_start_orders",
-        claim: "Kill all three replicas, with each of them last in turn, and restart them in each of the six orders",
+        claim: "With `replication: primary-backup`, a total stop loses no acknowledged message, whatever the order in which three \
+                replicas fail and return. The last replica to fail is the first to lead",
         replicas: 3,
         config: "replication: primary-backup",
         play: views::cold_start_orders,
@@ -91,33 +94,34 @@ pub static DRILLS: &[Drill] = &[
     },
     Drill {
         name: "rolling_restart",
-        claim: "Restart every replica in turn, the leader last, while a client writes through the others",
+        claim: "Replicas can be restarted one after the other, as for an upgrade, and no client request is refused",
         play: rolling::rolling_restart,
         ..PLAIN
     },
     Drill {
         name: "pause_leader",
-        claim: "Stop the leader's process for a while; a read that waits at it must not be stale",
+        claim: "A leader that is stopped for a while is replaced, and does not answer with old data when it continues",
         play: silence::pause_leader,
         ..PLAIN
     },
     Drill {
         name: "partition",
-        claim: "Cut the leader and one follower off from the other three replicas",
+        claim: "A leader that is cut off with one other replica acknowledges nothing, and the other three continue. When the links are \
+                back, the requests that the cut-off side still holds do no harm",
         needs: Needs::Network,
         play: silence::partition,
         ..PLAIN
     },
     Drill {
         name: "partition_one_way",
-        claim: "Drop all packets to the leader, then all packets from the leader",
+        claim: "A leader is replaced if it receives nothing, or if nothing from it arrives",
         needs: Needs::Network,
         play: silence::partition_one_way,
         ..PLAIN
     },
     Drill {
         name: "eavesdrop",
-        claim: "Record the traffic between the hosts of the replicas while the leader is killed",
+        claim: "A recording of the network between the replicas' hosts contains no text, no name and no password hash",
         needs: Needs::Network,
         replicas: 3,
         play: eavesdrop::eavesdrop,
@@ -125,13 +129,15 @@ pub static DRILLS: &[Drill] = &[
     },
     Drill {
         name: "slow_disk",
-        claim: "Slow down the disk of a follower, then of the leader",
+        claim: "A slow disk of one replica, even the leader's, delays no client; only a majority of slow disks does",
         play: disk::slow_disk,
         ..PLAIN
     },
     Drill {
         name: "disk_full",
-        claim: "Fill the leader's disk, then those of a majority, and free space again",
+        claim: "A leader with a full disk hands leadership over, or refuses requests with DISK_FULL, while the others serve. If the \
+                disks of a majority are full, writes are refused and reads continue. When there is space again, all replicas continue \
+                by themselves",
         needs: Needs::SmallDisks,
         pace: Pace { text_bytes: 4000, ..Pace::STEADY },
         play: disk::disk_full,
@@ -139,7 +145,7 @@ pub static DRILLS: &[Drill] = &[
     },
     Drill {
         name: "full_for_clients",
-        claim: "Fill the disk of the leader, then of a follower, while clients without keys write",
+        claim: "One full disk costs clients one change of replica, and no wrong answer",
         needs: Needs::SmallDisks,
         replicas: 3,
         play: full::one_is_full,
@@ -147,7 +153,7 @@ pub static DRILLS: &[Drill] = &[
     },
     Drill {
         name: "quota_for_clients",
-        claim: "Use up the disk quota of the leader, then of a follower, while clients without keys write",
+        claim: "A disk quota that is used up costs clients one change of replica, and no wrong answer",
         needs: Needs::Quotas,
         replicas: 3,
         play: full::one_is_full,
@@ -155,7 +161,9 @@ pub static DRILLS: &[Drill] = &[
     },
     Drill {
         name: "full_stops_all",
-        claim: "Fill one disk in primary-backup mode: writes are refused with DISK_FULL, and reads are answered",
+        claim: "In the mode primary-backup, one full disk stops all writes: they are refused with DISK_FULL within a second. All \
+                replicas answer reads. When there is space again, everything continues. A disk that is nearly full refuses files, and \
+                no message",
         needs: Needs::SmallDisks,
         replicas: 3,
         config: "replication: primary-backup",
@@ -164,7 +172,7 @@ pub static DRILLS: &[Drill] = &[
     },
     Drill {
         name: "thin_disk",
-        claim: "Let the fsyncs of all three replicas fail, start them again, and cut the power later",
+        claim: "A power cut after a failed fsync loses no acknowledged message",
         needs: Needs::ThinDisk,
         replicas: 3,
         play: disk::thin_disk,
@@ -172,7 +180,7 @@ pub static DRILLS: &[Drill] = &[
     },
     Drill {
         name: "thin_disk_alone",
-        claim: "Let an fsync of a single-replica cluster fail, start it again, and cut the power later",
+        claim: "A power cut after a failed fsync loses no acknowledged message of a single replica",
         needs: Needs::ThinDisk,
         replicas: 1,
         play: disk::thin_disk,
@@ -180,49 +188,54 @@ pub static DRILLS: &[Drill] = &[
     },
     Drill {
         name: "torn_log",
-        claim: "Truncate the write-ahead log of a killed replica at random places",
+        claim: "If a replica's log is truncated at any place, the replica does not act as if it still had the lost entries. The others \
+                fill it again",
         play: damage::torn_log,
         ..PLAIN
     },
     Drill {
         name: "flip_a_bit",
-        claim: "Flip one bit in a file of a stopped replica, file by file",
+        claim: "A single flipped bit in any file of a stopped replica is detected, and refused or repaired. It is never shown to a \
+                client, and never copied to other replicas",
         play: damage::flip_a_bit,
         ..PLAIN
     },
     Drill {
         name: "wipe_one",
-        claim: "Empty the disk of one replica, and then kill others, so that its vote is needed",
+        claim: "The others fill a replica with an emptied disk, and then it counts like any other",
         play: wipe::wipe_one,
         ..PLAIN
     },
     Drill {
         name: "wipe_first",
-        claim: "Stop all replicas, wipe the first one, and start it before the others",
+        claim: "An emptied replica that starts before the others does not found a new cluster",
         play: wipe::wipe_first,
         ..PLAIN
     },
     Drill {
         name: "join_under_load",
-        claim: "Let two replicas join while a client writes, and then kill others, so that their votes are needed",
+        claim: "Two replicas that join a cluster of five while a client writes become full voters, and no acknowledged message is \
+                lost, doubled or reordered",
         play: members::join_under_load,
         ..PLAIN
     },
     Drill {
         name: "remove_leader",
-        claim: "Remove the leader from the cluster, and then its successor",
+        claim: "When the leader is removed from the cluster, and then its successor, no acknowledged message is lost, doubled or \
+                reordered. Each removed replica exits by itself, and the other three continue",
         play: members::remove_leader,
         ..PLAIN
     },
     Drill {
         name: "replace_all",
-        claim: "Replace all five replicas, one by one, while a client writes",
+        claim: "All five replicas of a cluster can be replaced, one by one, under load, and no acknowledged message is lost, doubled \
+                or reordered",
         play: members::replace_all,
         ..PLAIN
     },
     Drill {
         name: "snapshot_kill",
-        claim: "Kill a replica at twenty random moments while it receives a snapshot",
+        claim: "A replica may be killed at any moment while it is filled with a snapshot",
         config: snapshot::CONFIG,
         pace: Pace { between: Duration::ZERO, ..Pace::STEADY },
         play: snapshot::snapshot_kill,
@@ -230,27 +243,29 @@ pub static DRILLS: &[Drill] = &[
     },
     Drill {
         name: "slow_reader",
-        claim: "Push megabytes to a client that does not read, and let it read at the end",
+        claim: "A client that does not read costs no memory, delays no other client, and misses nothing when it reads again",
         pace: Pace { between: Duration::ZERO, text_bytes: 4000 },
         play: crowd::slow_reader,
         ..PLAIN
     },
     Drill {
         name: "half_dead_reader",
-        claim: "Drop a reader's packets, in one direction and in both, and remove its host at the end",
+        claim: "A message counts as delivered only when its reader's kernel has acknowledged it. Until then it stays undelivered, and \
+                comes again",
         needs: Needs::Network,
         play: absent::half_dead_reader,
         ..PLAIN
     },
     Drill {
         name: "reconnect_storm",
-        claim: "Kill the leader, and let 500 clients reconnect at the same moment",
+        claim: "When the leader dies and 500 clients reconnect at the same moment, all of them are served, and each request is done \
+                once",
         play: crowd::reconnect_storm,
         ..PLAIN
     },
     Drill {
         name: "paging_failover",
-        claim: "Kill the leader 50 times while incidents escalate: no page is missed, or more than 2 s late",
+        claim: "When the leader is killed during escalations, no page is missed, and none is more than 2 s late",
         config: paging::CONFIG,
         prepare: install_command,
         pace: Pace { between: Duration::from_millis(100), text_bytes: 0 },
@@ -260,58 +275,66 @@ pub static DRILLS: &[Drill] = &[
     },
     Drill {
         name: "distant_sites",
-        claim: "Measure messages and failovers at three sites that are 20, 90 and 160 ms apart",
+        claim: "At three sites that are 20, 90 and 160 ms apart, a message takes at most 1.3 times the physical minimum and 20 ms, and \
+                most failovers take one term",
         play: distant::latency_and_failover,
         ..DISTANT
     },
     Drill {
         name: "distant_catch_up",
-        claim: "Start the replica at the far site after it has missed 30,000 messages",
+        claim: "A distant replica that has missed 30,000 messages needs at most 15 s and 14 MB, and no election. Meanwhile it counts \
+                as no spare",
         play: distant::catch_up,
         ..DISTANT
     },
     Drill {
         name: "distant_loss",
-        claim: "Start the replica at the far site after it has missed 2,000 messages, with 1 % packet loss",
+        claim: "With 1 % packet loss, 2,000 missed messages take at most 20 s, and `status --check` raises no false alarm",
         play: distant::catch_up_with_loss,
         ..DISTANT
     },
     Drill {
         name: "distant_cuts",
-        claim: "Cut each link between the sites in turn, and send from every host",
+        claim: "With any link cut, `send` succeeds on every host within 5 s, and `status --check` names the link within 10 s. The \
+                leader hands over, so that a POST succeeds at both ends of the link, and leads again after the repair",
         play: distant::cut_each_link,
         ..DISTANT
     },
     Drill {
         name: "distant_avoided",
-        claim: "Cut a link of the leader while the third replica is in avoid_as_leader",
+        claim: "With a link cut, the leader does not hand over to a replica in avoid_as_leader",
         config: "avoid_as_leader: [3]",
         play: distant::cut_without_hand_over,
         ..DISTANT
     },
-    Drill { name: "distant_upload", claim: "Upload a file of 5 MB at the far site", play: distant::upload, ..DISTANT },
+    Drill {
+        name: "distant_upload",
+        claim: "A file of 5 MB takes at most 7 s at the far site, and every replica returns the same file",
+        play: distant::upload,
+        ..DISTANT
+    },
     Drill {
         name: "distant_commands",
-        claim: "Move the leader between the sites, and run the operator's commands while a site is unreachable",
+        claim: "`leader --to` says what it did, and `account`, `leader` and `status` answer within 3 s while a site is unreachable",
         play: distant::operator_commands,
         ..DISTANT
     },
     Drill {
         name: "distant_dns",
-        claim: "Restart replicas and run commands while the first nameserver is dead, and without DNS",
+        claim: "Restarted replicas serve, and commands answer, with a dead first nameserver and without any",
         play: distant::dns_outages,
         ..DISTANT
     },
     Drill {
         name: "distant_400_ms",
-        claim: "Create a cluster whose sites are all 400 ms apart, and kill its leader",
+        claim: "Sites that are 400 ms apart found a cluster, serve, and replace their leader",
         needs: Needs::Sites(distant::FAR_APART),
         play: distant::longest_round_trips,
         ..DISTANT
     },
     Drill {
         name: "distant_paging",
-        claim: "Kill the leader 50 times while incidents escalate, at three sites that are 20, 90 and 160 ms apart",
+        claim: "At three distant sites, with 50 kills of the leader, no page is missed, and none is more than 2 s late",
         config: paging::CONFIG,
         prepare: install_command,
         play: paging::kill_leaders_while_paging,
@@ -319,7 +342,8 @@ pub static DRILLS: &[Drill] = &[
     },
     Drill {
         name: "distant_retries",
-        claim: "Let the leader's paging command fail, also with a cut link or a dark site: another site sends the page",
+        claim: "A page that fails on the leader goes out within 30 s and without an election, also with a cut link or an unreachable \
+                site",
         config: distant::PAGE_RETRIES_CONFIG,
         prepare: install_command,
         play: distant::page_from_other_sites,
@@ -327,14 +351,15 @@ pub static DRILLS: &[Drill] = &[
     },
     Drill {
         name: "distant_senders",
-        claim: "Send alerts with the recipes for curl, Alertmanager and nginx while each site is dark in turn",
+        claim: "With each site unreachable in turn, the recipes for curl, Alertmanager and nginx deliver once, within 15 s",
         prepare: distant::configure_https,
         play: distant::send_past_dark_sites,
         ..DISTANT
     },
     Drill {
         name: "soak",
-        claim: "Let 50 clients chat at random while replicas are killed, stopped, cut off and restarted at random",
+        claim: "Whatever happens to one or two of five replicas, in whatever order, no message of 50 clients is lost, doubled or \
+                reordered, and each is answered",
         needs: Needs::NetworkIfPermitted,
         pace: Pace { between: Duration::from_millis(100), text_bytes: 0 },
         lasting: Duration::from_secs(600),
