@@ -1,14 +1,27 @@
 #!/usr/bin/env bash
-# Compares two builds: rate, median and 99th percentile in µs, and the servers' CPU in µs per acknowledged message.
+# Compares the rate of two builds, and their servers' CPU time for each acknowledged message.
 #
-# Method:  three replicas of each on fresh disks, in turn, so that what else the machine does touches both; $ROUNDS
-#          rounds (3), a line each. The load generator is $LG: `lg chat --eps … --n … --conns … --pids …`, one JSON line.
-# Usage:   LG=lg scripts/perf_vs.sh PROGRAM_A PROGRAM_B [IN_FLIGHT:CONNECTIONS…]   (1:1 16:16 1000:1000 1000:10)
-# Prints:  perf|plainsong-a|1000:1000|rate=31200|p50_us=28166|p99_us=84795|srv_us_op=41.4
-#          and for each load vs|1000:1000|rate=1.55|srv_us_op=0.71, which is B by A, the medians.
+# Method:  three replicas of each on fresh disks, in turn, so that what else the machine does touches both; $ROUNDS rounds (3).
+# Usage:   scripts/perf_vs.sh PROGRAM_A PROGRAM_B [IN_FLIGHT:CONNECTIONS…]   (1:1 16:16 1000:1000 1000:10)
+#          The load comes from `measure compare`, which has those loads and 256:256. $LG can name another generator:
+#          `lg chat --eps … --n … --conns … --pids …` must print one line of JSON.
+# Prints:  for each load vs|1000:1000|rate=1.55|srv_us_op=0.71, which is B by A, the medians. With $LG, also a line for each run:
+#          perf|plainsong-a|1000:1000|rate=31200|p50_us=28166|p99_us=84795|srv_us_op=41.4
 set -euo pipefail
 a=$1 b=$2; shift 2
 [ $# -gt 0 ] || set -- 1:1 16:16 1000:1000 1000:10
+
+if [ -z "${LG:-}" ]; then
+  a=$(realpath -- "$a") b=$(realpath -- "$b")
+  cd -- "$(dirname -- "${BASH_SOURCE[0]}")/.."
+  for load; do
+    PLAINSONG=$b cargo run --locked --quiet --release --package lab --bin measure -- \
+      compare --only-baseline --baseline "$a" --rounds "${ROUNDS:-3}" --load "${load/://}" |
+      sed -E "s/.*rate_ratio=([^|]*).*cpu_ratio=([^|]*).*/vs|$load|rate=\1|srv_us_op=\2/"
+  done
+  exit
+fi
+
 work=$(mktemp -d) pids=()
 trap 'kill -9 "${pids[@]}" 2>/dev/null || true; rm -rf "$work"' EXIT
 

@@ -36,6 +36,9 @@ pub struct Args {
     /// Another build of Plainsong to compare with, such as the last release.
     #[arg(long, value_name = "PROGRAM")]
     baseline: Option<PathBuf>,
+    /// Compares only with the baseline, so that Prosody and Redis are not needed.
+    #[arg(long, requires = "baseline", conflicts_with = "chart")]
+    only_baseline: bool,
     /// Draws the rates into this SVG file.
     #[arg(long, value_name = "FILE", requires = "build")]
     chart: Option<PathBuf>,
@@ -76,9 +79,11 @@ pub fn run(args: &Args) -> anyhow::Result<()> {
     let mut of_baseline = Vec::new();
     for round in 1..=args.rounds {
         eprintln!("round {round} of {}", args.rounds);
-        of_prosody.push(measure_prosody(workloads, time)?);
-        of_redis.push(measure_redis("redis", Protocol::Redis, workloads, time)?);
-        of_redis_chat.push(measure_redis("redis-chat", Protocol::RedisChat, workloads, time)?);
+        if !args.only_baseline {
+            of_prosody.push(measure_prosody(workloads, time)?);
+            of_redis.push(measure_redis("redis", Protocol::Redis, workloads, time)?);
+            of_redis_chat.push(measure_redis("redis-chat", Protocol::RedisChat, workloads, time)?);
+        }
         let mut builds = vec![("plainsong", &program, &mut of_plainsong)];
         builds.extend(baseline.as_ref().map(|baseline| ("baseline", baseline, &mut of_baseline)));
         // The order matters: in a virtual machine, memory that the first build has just freed is cheaper than untouched memory.
@@ -89,13 +94,12 @@ pub fn run(args: &Args) -> anyhow::Result<()> {
             rounds.push(measure_plainsong(name, program, workloads, time)?);
         }
     }
-    print_ratios(workloads, &of_plainsong, "prosody", &of_prosody);
-    print_ratios(workloads, &of_plainsong, "redis", &of_redis);
-    print_ratios(workloads, &of_plainsong, "redis-chat", &of_redis_chat);
-    if baseline.is_some() {
-        print_ratios(workloads, &of_plainsong, "baseline", &of_baseline);
+    let others =
+        [("prosody", &of_prosody), ("redis", &of_redis), ("redis-chat", &of_redis_chat), ("baseline", &of_baseline)];
+    for (name, rounds) in others.into_iter().filter(|(_, rounds)| !rounds.is_empty()) {
+        print_ratios(workloads, &of_plainsong, name, rounds);
     }
-    if args.load.is_none() {
+    if args.load.is_none() && !args.only_baseline {
         footprint::measure()?;
     }
     if let (Some(path), Some(build)) = (&args.chart, &args.build) {
