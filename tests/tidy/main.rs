@@ -28,31 +28,14 @@ const THIN_ACTORS: [&str; 5] = [
 /// The modules that each module of `plainsong-replica` may import. Cargo enforces the layers between crates.
 const MAY_IMPORT: &[(&str, &[&str], &str)] = &[
     ("machine", &[], "applying an entry depends only on the entry and the state"),
-    ("finding", &[], "a finding is only text"),
     ("time_zones", &[], "converting a time needs only the time zone database"),
-    ("rotation", &["time_zones"], "the on-call order depends only on a schedule and the time"),
-    ("schedule_changes", &["rotation"], "a comparison depends only on two schedules and the time"),
+    ("paging", &["time_zones"], "the on-call order and the holds depend only on a room's settings and the time"),
     ("quiet_hours", &["time_zones"], "a pause depends only on a profile and the time"),
-    ("holds", &["time_zones"], "a hold depends only on a room's settings and the time"),
-    (
-        "session",
-        &["finding", "holds", "quiet_hours", "rotation", "schedule_changes", "time_zones"],
-        "a session knows nothing of replication",
-    ),
-    ("wire", &["finding", "machine"], "the messages between replicas do not depend on what a replica does with them"),
+    ("session", &["paging", "quiet_hours", "time_zones"], "a session knows nothing of replication"),
+    ("wire", &["machine", "paging"], "the messages between replicas do not depend on what a replica does with them"),
     (
         "replica",
-        &[
-            "finding",
-            "holds",
-            "machine",
-            "quiet_hours",
-            "rotation",
-            "schedule_changes",
-            "session",
-            "time_zones",
-            "wire",
-        ],
+        &["machine", "paging", "quiet_hours", "session", "time_zones", "wire"],
         "the replica connects the other modules",
     ),
 ];
