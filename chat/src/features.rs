@@ -172,6 +172,12 @@ features! {
     Rows = 18,
     /// Three rules decide what pages: which notifications count, what an answer covers, and what a pause holds back.
     ThreeRules = 18,
+    /// The cluster opens incidents about itself, records which rooms are listed for phones, and spares heartbeats after its own outage.
+    SelfMonitoring = 18,
+    /// A member's departure from a room is recorded, so that what they have planned there ends.
+    Departures = 18,
+    /// Retention leaves the message of an unresolved incident.
+    KeptIncidents = 18,
     /// Long work of the pager is split over several entries.
     ShortSteps = 18,
     /// Accounts are linked to identities at an OpenID Connect provider.

@@ -28,7 +28,7 @@ pub(super) fn record<S: Storage>(
     room: AccountId,
     member: &RoomMember,
 ) -> Result<(), S::Error> {
-    if !storage.has_feature(Feature::ThreeRules) || storage.room_paging(room)?.is_none() {
+    if !storage.has_feature(Feature::Departures) || storage.room_paging(room)?.is_none() {
         return Ok(());
     }
     for key in [member.account, room] {

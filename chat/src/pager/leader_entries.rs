@@ -142,9 +142,8 @@ impl LeaderEntry {
         match self.record {
             LeaderRecord::PageResult(PageReport { urgency: Some(_), .. }, _)
             | LeaderRecord::Withdraw
-            | LeaderRecord::Recovered
-            | LeaderRecord::Listed
-            | LeaderRecord::Grace(..) => Feature::ThreeRules,
+            | LeaderRecord::Recovered => Feature::ThreeRules,
+            LeaderRecord::Listed | LeaderRecord::Grace(..) => Feature::SelfMonitoring,
             LeaderRecord::Cluster(ClusterReport { condition, .. }) => condition.feature(),
             LeaderRecord::PageResult(..) | LeaderRecord::Reroute(_) => Feature::PageResults,
             LeaderRecord::Backlog => Feature::ShortSteps,

@@ -40,7 +40,7 @@ tokens! {
 impl ClusterCondition {
     /// Returns the feature that its log entry needs.
     pub fn feature(self) -> Feature {
-        if self.key() == SPACE_KEY { Feature::LowSpace } else { Feature::ThreeRules }
+        if self.key() == SPACE_KEY { Feature::LowSpace } else { Feature::SelfMonitoring }
     }
 
     fn key(self) -> &'static str {

@@ -15,7 +15,7 @@ encode_fields! { IdRange { from, to } Delivery { at, n, time, account, range } }
 /// Sets a delivery aside if its message is an unresolved incident, and returns whether it is.
 pub(crate) fn defer<S: Storage>(storage: &mut S, index: u64, delivery: &Delivery) -> Result<bool, S::Error> {
     let id = delivery.range.to;
-    let is_kept = storage.has_feature(Feature::ThreeRules) && storage.incident(id)?.is_some();
+    let is_kept = storage.has_feature(Feature::KeptIncidents) && storage.incident(id)?.is_some();
     if is_kept {
         storage.set_row(id, &(), index, delivery)?;
     }

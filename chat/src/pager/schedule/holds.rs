@@ -283,7 +283,7 @@ pub(crate) fn begin_planned<S: Storage>(
     let Maintenance { by, until, .. } = duty.planned.remove(position);
     let now = duty.time_at(entry.time).max(since);
     // Its member may have departed before the upgrade.
-    let is_void = storage.has_feature(Feature::ThreeRules) && !super::rosters::is_available(storage, room.id, by)?;
+    let is_void = storage.has_feature(Feature::Departures) && !super::rosters::is_available(storage, room.id, by)?;
     // It must not shorten maintenance that is in progress, and it may have passed while the cluster was down.
     if !is_void && until > duty.maintenance_at(now).map_or(now, |running| running.until) {
         let line = match with_maintenance(duty.clone(), room, Maintenance { by, since: now, until }) {

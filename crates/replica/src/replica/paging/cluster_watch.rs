@@ -163,7 +163,7 @@ impl LeaderTask for ClusterWatch {
     fn on_reply(&mut self, cx: &mut TaskContext<'_, ()>, (): (), reply: TaskReply) {
         if let TaskReply::Answer(Answer::Paging(PagingAnswer::Reported(Some(told))), _) = reply
             && self.due <= cx.now.at
-            && cx.require_feature(Feature::ThreeRules)
+            && cx.require_feature(Feature::SelfMonitoring)
         {
             // The cluster may have changed during the read, and the text describes it as it is now.
             self.sample(cx);

@@ -32,7 +32,7 @@ impl LastOutage {
     pub fn judge(&self, cx: &Cx<'_>, job: &JobHeartbeat) -> LeaderRecord {
         let silence = Duration::from_millis(self.ended.0.saturating_sub(job.since.0));
         if silence > OUTAGE_MIN.max(Duration::from_millis(job.timeout.millis()))
-            && cx.formats.allows(Feature::ThreeRules)
+            && cx.formats.allows(Feature::SelfMonitoring)
         {
             LeaderRecord::Grace(job.name.clone(), job.version)
         } else {

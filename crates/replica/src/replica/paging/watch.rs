@@ -117,7 +117,7 @@ impl PagingWatch {
         if let Some(team) = teams.find(|team| !team.was_listed || team.has_failed_unlisted)
             && !self.is_writing
             && cx.is_active_leader()
-            && cx.require_feature(Feature::ThreeRules)
+            && cx.require_feature(Feature::SelfMonitoring)
         {
             self.is_writing = true;
             cx.write(Purpose::Write, &Command::Paging(LeaderEntry { room: team.room, record: LeaderRecord::Listed }));
