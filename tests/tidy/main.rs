@@ -265,6 +265,14 @@ fn links_in_documents_are_valid() {
 }
 
 #[test]
+fn list_items_begin_their_lines() {
+    let pages = sources().iter().filter(|source| source.path.ends_with(".md"));
+    let merged =
+        |page: &'static Source| markdown::merged_items(&markdown::prose(&page.text)).into_iter().map(|at| page.at(at));
+    assert_none(&Vec::from_iter(pages.flat_map(merged).map(|at| format!("{at}: this list item must begin a line"))));
+}
+
+#[test]
 fn documents_named_in_code_exist() {
     assert_none(&links::broken_references(sources()));
 }

@@ -40,6 +40,12 @@ fn blank(text: &str) -> String {
     text.bytes().map(|byte| if byte == b'\n' { '\n' } else { ' ' }).collect()
 }
 
+/// Returns the offsets of the dashes of list items that a reflow has run into the sentence before them.
+pub fn merged_items(prose: &str) -> Vec<usize> {
+    let dashes = [". - ", ". -\n", ": - ", ": -\n"].into_iter().flat_map(|dash| prose.match_indices(dash));
+    dashes.map(|(at, _)| at + 2).collect()
+}
+
 /// Returns the targets of links and images, with their offsets.
 pub fn links(prose: &str) -> Vec<(usize, &str)> {
     let target = |(at, _): (usize, &str)| Some((at, prose[at + 2..].split_once(')')?.0));

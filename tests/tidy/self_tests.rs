@@ -184,3 +184,10 @@ fn a_feature_that_only_tests_enable_is_reported() {
     // A build script may still use the library with the program's features.
     assert_eq!(count("chat|\nlibc|std\nlibc|extra_traits,std"), 1);
 }
+
+#[test]
+fn a_list_item_inside_a_paragraph_is_found() {
+    let found = |text| crate::markdown::merged_items(&crate::markdown::prose(text));
+    assert_eq!(found("One. - `two`. -\n  three"), [5, 14]);
+    assert!(found("One.\n- `a. - b`\n  - two: -1\n").is_empty());
+}
