@@ -59,7 +59,7 @@ fn has_later_format(cluster: &Cluster, id: u16) -> bool {
 #[ignore = "slow"]
 fn a_rolling_upgrade_can_be_rolled_back_until_a_new_feature_is_used() {
     let _turn = together();
-    let later = shell_line_of("upgrades::a_later_release");
+    let later = shell_line_of("operation::upgrades::a_later_release");
     let options = ClusterOptions { replicas: 3, ..ClusterOptions::default() };
     let mut installed = Installed::start(binary(), &later, &options, |_| {});
     let crew = Crew::start(&installed.cluster, &[("writer", &[3, 2, 1])]);

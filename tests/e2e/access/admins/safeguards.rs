@@ -30,7 +30,7 @@ fn invitations_obey_the_limits() {
 
 /// Starts a cluster whose other release, which `install(id, true)` chooses, is the earlier one.
 fn founded_with_format_15(replicas: u16) -> Installed {
-    let earlier = shell_line_of("oncall::upgrade::a_release_with_format_15");
+    let earlier = shell_line_of("paging::oncall::upgrade::a_release_with_format_15");
     let options = ClusterOptions { replicas, ..ClusterOptions::default() };
     let mut installed = Installed::start(binary(), &earlier, &options, |_| ());
     let ids = installed.cluster.ids();

@@ -44,7 +44,7 @@ fn assert_pages_as_before(cluster: &Cluster, team: &mut Team, id: u16, name: &st
 #[test]
 #[ignore = "slow"]
 fn results_begin_when_the_last_replica_is_upgraded() {
-    upgrade_from(&shell_line_of("oncall::upgrade::a_release_with_format_15"));
+    upgrade_from(&shell_line_of("paging::oncall::upgrade::a_release_with_format_15"));
 }
 
 #[test]
