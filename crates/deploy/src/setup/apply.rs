@@ -177,7 +177,11 @@ pub(super) fn apply(
             "replica {skipped} keeps its old files: run `plainsong apply` when its host is back, or else `plainsong host replace`"
         ));
     }
-    status::conclude(&[], file, args.is_restore)?;
+    if args.is_restore {
+        output::print(&status::conclusion(&[], file, true)?)?;
+    } else {
+        status::conclude(&[], file)?;
+    }
     offer_first_admin(file, config, offer)
 }
 

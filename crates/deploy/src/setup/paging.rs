@@ -53,7 +53,7 @@ impl VerdictBefore {
         Ok(Some(Self { findings: block_on(status::paging::findings(reports, Some(config)))?, has_changes }))
     }
 
-    /// Waits until the verdict has settled, and fails if it has a new problem.
+    /// Prints the new warnings, and fails if there is a new problem.
     pub fn compare(&self, file: &Path, config: &Config) -> Result<(), Failure> {
         let began = Instant::now();
         let mut news = Vec::new();
@@ -70,8 +70,8 @@ impl VerdictBefore {
                 _ => doubt.map(|finding| finding.cause.clone()),
             })
         })?;
+        output::print(&String::from_iter(news.iter().map(status::paging::line)))?;
         if news.iter().any(Finding::is_problem) {
-            output::print(&String::from_iter(news.iter().map(status::paging::line)))?;
             return Err(Failure::new(
                 Exit::Failed,
                 "the hosts keep the new files, but paging has a new problem: repair it, or apply the earlier config",

@@ -119,18 +119,23 @@ pub fn run(args: &StatusArgs, file: &Path) -> Result<(), Failure> {
     }
 }
 
-/// Prints the findings of `plainsong status` at the end of a command that has changed the cluster, and the table too if it
-/// `shows_table`. `given` are the values of `--server`. What it finds does not make that command fail.
-pub(crate) fn conclude(given: &[String], file: &Path, shows_table: bool) -> Result<(), Failure> {
+/// Returns the findings of `plainsong status` for the end of a command that has changed the cluster, with the table if it `has_table`.
+/// `given` are the values of `--server`. What it finds does not make that command fail.
+pub(crate) fn conclusion(given: &[String], file: &Path, has_table: bool) -> Result<String, Failure> {
     let servers = Servers::find(given, file)?;
     let (report, all) = match block_on(wait_for_report(&servers, file))? {
         Ok(reports) => reports,
-        Err(why) => return Ok(output::print(&format!("warning: {why}\n"))?),
+        Err(why) => return Ok(format!("warning: {why}\n")),
     };
     let config = (file.is_file() || servers.is_complete).then(|| Config::load(file).ok()).flatten();
     let findings = block_on(paging::findings(&all, config.as_ref()))?;
-    let cluster = if shows_table { report.table(servers.replication) } else { report.summary(servers.replication) };
-    Ok(output::print(&(cluster + &host_lines(&servers, file, &all).0 + &warnings(&all, &findings)))?)
+    let cluster = if has_table { report.table(servers.replication) } else { report.summary(servers.replication) };
+    Ok(cluster + &host_lines(&servers, file, &all).0 + &warnings(&all, &findings))
+}
+
+/// Prints those findings to standard error, because scripts read the other lines of `apply` and `upgrade`.
+pub(crate) fn conclude(given: &[String], file: &Path) -> Result<(), Failure> {
+    conclusion(given, file, false).map(|findings| output::print_stderr(&findings))
 }
 
 /// Returns what `plainsong status` prints, for `plainsong report`. It names the replicas' release even if all run the same one.

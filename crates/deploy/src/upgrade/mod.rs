@@ -99,7 +99,7 @@ pub fn run(args: &UpgradeArgs, file: &Path) -> Result<(), Failure> {
         routes::use_for_file(file);
         let servers = Servers::find(&args.servers, file)?;
         restart_in_turn(args, &servers, file, Purpose::Release, &|_| Ok(()), |place| Ok(place.fill_in(run)))?;
-        return status::conclude(&args.servers, file, false);
+        return status::conclude(&args.servers, file);
     }
     let config = Config::load(file)?;
     if !args.servers.is_empty()
@@ -114,7 +114,7 @@ pub fn run(args: &UpgradeArgs, file: &Path) -> Result<(), Failure> {
     routes::use_for(&config, args.via.as_deref());
     restart_services(&args, &config, file, Purpose::Release, &|_| Ok(()))?;
     via::remember(file, args.via.as_deref());
-    status::conclude(&[], file, false)
+    status::conclude(&[], file)
 }
 
 /// Restarts the services of the replicas in `config` one at a time. `prepare` gets the id of each just before its restart.
