@@ -1,11 +1,11 @@
 //! The C library's lookups of hosts and users.
 
 /// Keeps a statically linked GNU C library, as `scripts/package.sh` uses, from loading the plugins in /etc/nsswitch.conf. They load the
-/// machine's own C library, and if that is of another release, the program crashes. From now on, such a build looks up hosts only in
+/// machine's own C library, and if that is of another release, the program crashes. From now on, the program looks up hosts only in
 /// /etc/hosts and by DNS, and users only in /etc/passwd. Call it before any thread starts.
 #[allow(unsafe_code, reason = "no library wraps this call")]
 pub fn disable_plugins() {
-    #[cfg(all(target_env = "gnu", target_feature = "crt-static"))]
+    #[cfg(target_env = "gnu")]
     {
         use std::ffi::{c_char, c_int};
 
