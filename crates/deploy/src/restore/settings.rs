@@ -94,9 +94,9 @@ impl SavedSettings {
 
 /// Returns warnings about what the cluster of a backup had, and what this host and its `config` lack.
 pub(super) fn find_losses(backup: &Path, config: &Config) -> Vec<String> {
-    let file = backup.join(FOLDER).join(CONFIG_FILE);
+    const WHERE: &str = "the backup has its settings in config/config.yaml";
     // Backups of earlier releases have no settings.
-    let text = fs::read_to_string(&file).unwrap_or_default();
+    let text = fs::read_to_string(backup.join(FOLDER).join(CONFIG_FILE)).unwrap_or_default();
     let saved: Config = serde_yaml::from_str(&text).unwrap_or_default();
     let mut losses = Vec::new();
     for (key, then, now) in [
@@ -104,18 +104,12 @@ pub(super) fn find_losses(backup: &Path, config: &Config) -> Vec<String> {
         ("away.command", &saved.away.command, &config.away.command),
     ] {
         if !then.as_os_str().is_empty() && now.as_os_str().is_empty() {
-            losses.push(format!(
-                "the cluster had `{key}`, and this config has none: its settings are in {}",
-                file.display()
-            ));
+            losses.push(format!("the cluster had `{key}`, and this config has none: {WHERE}"));
         }
     }
     for method in saved.oncall.services().iter().map(|service| service.method) {
         if config.oncall.services().iter().all(|service| service.method != method) {
-            losses.push(format!(
-                "the cluster had `oncall.{method}`, and this config has none: its settings are in {}",
-                file.display()
-            ));
+            losses.push(format!("the cluster had `oncall.{method}`, and this config has none: {WHERE}"));
         }
     }
     if text.contains("`watchdog_url` is a secret") && config.oncall.watchdog_url.is_empty() {
