@@ -120,7 +120,7 @@ fn an_installation_keeps_its_files_until_it_is_purged() {
     };
 
     let said = root.run("dpkg --install /next.deb");
-    assert!(said.contains("systemctl restart plainsong@ID"), "{said}");
+    assert!(said.contains("plainsong upgrade"), "{said}");
     assert_eq!(root.asked(), "daemon-reload\n", "an upgrade restarts no replica");
     keeps("upgrade");
 
