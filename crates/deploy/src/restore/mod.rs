@@ -81,6 +81,8 @@ pub fn run(args: &RestoreArgs, file: &Path) -> Result<(), Failure> {
 
 /// Prints a warning for the newest backup of each cluster in the series at `folder`, except that of `dir`. Returns those backups.
 pub fn warn_of_other_clusters(folder: &Path, dir: &Path) -> Vec<PathBuf> {
+    // A backup in the current directory has an empty parent.
+    let folder = if folder.as_os_str().is_empty() { Path::new(".") } else { folder };
     let others = series::of_other_clusters(&series::list(folder), dir).unwrap_or_default();
     for other in &others {
         output::print_stderr(status::backups::of_another_cluster(&other.display().to_string()).trim_end());
