@@ -27,6 +27,8 @@ pub struct Case {
 const MANY: u64 = 2_000;
 /// The number of entries in a batch of a busy replica.
 const BATCH: u64 = 200;
+/// How many single entries are averaged. A fresh page of the allocator costs a quarter of one, and falls on any of them by chance.
+const SINGLES: u64 = 64;
 const TEXT: &str =
     "xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx";
 const ACCOUNTS: u64 = 100;
@@ -39,10 +41,10 @@ pub const CASES: &[Case] = &[
     Case { name: "replica_single", units: SINGLE.units(), unit: "message", run: |meter| SINGLE.run(meter) },
     Case { name: "replica_many", units: MANY_AT_ONCE.units(), unit: "message", run: |meter| MANY_AT_ONCE.run(meter) },
     Case { name: "parse_line", units: MANY, unit: "line", run: parse_line },
-    Case { name: "leader_proposes", units: BATCH, unit: "entry", run: |meter| lead(meter, BATCH) },
-    Case { name: "leader_proposes_one", units: 1, unit: "entry", run: |meter| lead(meter, 1) },
-    Case { name: "follower_appends", units: BATCH, unit: "entry", run: |meter| follow(meter, BATCH) },
-    Case { name: "follower_appends_one", units: 1, unit: "entry", run: |meter| follow(meter, 1) },
+    Case { name: "leader_proposes", units: BATCH, unit: "entry", run: |meter| lead(meter, 1, BATCH) },
+    Case { name: "leader_proposes_one", units: SINGLES, unit: "entry", run: |meter| lead(meter, SINGLES, 1) },
+    Case { name: "follower_appends", units: BATCH, unit: "entry", run: |meter| follow(meter, 1, BATCH) },
+    Case { name: "follower_appends_one", units: SINGLES, unit: "entry", run: |meter| follow(meter, SINGLES, 1) },
     Case { name: "log_append", units: MANY, unit: "entry", run: |meter| log(meter, MANY / BATCH, BATCH) },
     Case { name: "log_append_one", units: 20, unit: "entry", run: |meter| log(meter, 20, 1) },
     Case { name: "apply", units: MANY, unit: "entry", run: apply_entries },
@@ -115,19 +117,19 @@ fn parse_line(meter: &Meter) {
     assert_eq!(meter.measure(|| parse(input)), MANY);
 }
 
-fn lead(meter: &Meter, count: u64) {
+fn lead(meter: &Meter, rounds: u64, count: u64) {
     let mut cores = Cores::elected();
-    for round in 0..3 {
+    for round in 0..2 + rounds {
         let payloads = (0..count).map(|n| payload_of(cores.leader(), round * count + n + 1)).collect();
-        cores.replicate(payloads, |work| if round == 2 { meter.measure(work) } else { work() }, |work| work());
+        cores.replicate(payloads, |work| if round >= 2 { meter.measure(work) } else { work() }, |work| work());
     }
 }
 
-fn follow(meter: &Meter, count: u64) {
+fn follow(meter: &Meter, rounds: u64, count: u64) {
     let mut cores = Cores::elected();
-    for round in 0..3 {
+    for round in 0..2 + rounds {
         let payloads = (0..count).map(|n| payload_of(cores.leader(), round * count + n + 1)).collect();
-        cores.replicate(payloads, |work| work(), |work| if round == 2 { meter.measure(work) } else { work() });
+        cores.replicate(payloads, |work| work(), |work| if round >= 2 { meter.measure(work) } else { work() });
     }
 }
 
