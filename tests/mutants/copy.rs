@@ -13,7 +13,7 @@ use crate::insert::insert;
 use crate::list::Mutant;
 
 /// The libraries in the copy. Each is in the folder `crates/<name>`, except for `chat`.
-const LIBRARIES: [&str; 13] = [
+const LIBRARIES: [&str; 14] = [
     "chat",
     "bounds",
     "client",
@@ -22,6 +22,7 @@ const LIBRARIES: [&str; 13] = [
     "deploy",
     "irc",
     "migration",
+    "platform",
     "replica",
     "server",
     "storage",
