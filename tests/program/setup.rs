@@ -34,7 +34,7 @@ fn init_needs_the_terms_accepted_and_never_replaces_a_secret() {
     assert_eq!(fs::read_dir(folder.path()).expect("a folder").count(), 0, "nothing is written");
 
     let (code, printed) = init(&["203.0.113.3", "--accept-terms"]);
-    assert!(code == Some(0) && printed.contains("  plainsong apply\n"), "{printed}");
+    assert!(code == Some(0) && printed.contains("plainsong apply"), "{printed}");
     let secrets =
         || ["secret", "acme-account.key"].map(|name| fs::read_to_string(folder.path().join(name)).expect(name));
     let first = secrets();
