@@ -29,10 +29,13 @@ await_spare() {
   return 1
 }
 
-docker compose run --rm -T --no-deps replica1 check-config </dev/null
+summary=$(docker compose run --rm -T --no-deps replica1 check-config </dev/null)
+echo "$summary"
 # This fails while the cluster is down, which the change may repair.
 status=$(docker compose run --rm -T --no-deps replica1 status 2>/dev/null </dev/null) || true
-if grep 'removes paging' <<<"$status" >&2; then
+if [[ -z $status && $summary != *$'\npages in '* ]]; then
+  echo 'warning: with this config, no alert rings a phone, and no replica answers to say whether one did before' >&2
+elif grep 'removes paging' <<<"$status" >&2; then
   [[ -n $answer || ! -t 0 ]] || read -rp 'Type "yes" to continue: ' answer
   if [[ $answer != yes ]]; then
     echo 'Nothing was changed. Your settings belong in packaging/settings/config.yaml. To remove paging, use --yes.' >&2
