@@ -126,6 +126,7 @@ pub use rules::operator::{AccountChange, AccountOverview, RoomOverview};
 pub use rules::outcome::Outcome;
 pub use rules::quota::Quota;
 pub use rules::retention::legacy::protect_earlier_history;
+pub use rules::rule::{ChangeKind, Cost};
 pub use rules::{apply, predict_outcome};
 pub use storage::Storage;
 pub use storage::accounts::{Account, AccountStorage};

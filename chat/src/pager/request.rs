@@ -26,7 +26,7 @@ use crate::requests::arguments::given;
 use crate::requests::numbers::{ACKNOWLEDGE, ESCALATE, HEARTBEAT, OVERRIDE, RESOLVE, SET, TRIGGER};
 use crate::rules::command::parse_ids;
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::rules::rule::Rule;
+use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::{
     Change, Dedup, Done, ErrCode, Feature, JobName, LocalStart, Mentions, MessageId, Millis, Name, OkLine, Outcome,
     Principal, Quota, Refusal, Request, RoomPaging, Shifts, Storage, Text, TimeSpan, split_field,
@@ -151,6 +151,8 @@ impl From<PagingRequest> for Request {
 }
 
 impl Rule for Box<PagingRequest> {
+    const KIND: ChangeKind = ChangeKind::Oncall;
+
     fn read(op: &str, args: &str) -> Option<Self> {
         let (first, rest) = split_field(args).unwrap_or((args, ""));
         let request = match op {
@@ -311,13 +313,26 @@ impl Rule for Box<PagingRequest> {
         self.room() == Some(name) || self.names().contains(name)
     }
 
-    fn rows(&self) -> u32 {
-        match &**self {
+    fn feature(&self) -> Option<Feature> {
+        Some(if self.several_ids().is_some() { Feature::IncidentBatches } else { Feature::Paging })
+    }
+
+    fn wanted_feature(&self) -> Option<Feature> {
+        Some(match **self {
+            PagingRequest::Set { setting: PagingSetting::Rotation { .. }, .. } | PagingRequest::Override { .. } => {
+                Feature::OwnChanges
+            }
+            _ => Feature::PageResults,
+        })
+    }
+
+    fn cost(&self) -> Cost {
+        Cost::PerRow(match &**self {
             PagingRequest::Acknowledge { which: IncidentSelector::Triggered(_), .. }
-            | PagingRequest::Set { setting: PagingSetting::Escalate(_), .. } => INCIDENTS_MAX as u32,
-            PagingRequest::Set { .. } | PagingRequest::Override { .. } => ROTATION_NAMES_MAX as u32,
-            _ => self.several_ids().map_or(MENTIONS_MAX, |ids| ids.len() * MENTIONS_MAX) as u32,
-        }
+            | PagingRequest::Set { setting: PagingSetting::Escalate(_), .. } => INCIDENTS_MAX,
+            PagingRequest::Set { .. } | PagingRequest::Override { .. } => ROTATION_NAMES_MAX,
+            _ => self.several_ids().map_or(MENTIONS_MAX, |ids| ids.len() * MENTIONS_MAX),
+        })
     }
 }
 

@@ -158,7 +158,7 @@ fn a_room_remembers_only_the_newest_page_of_each_account_for_bundling() {
 #[test]
 fn a_request_that_retimes_all_incidents_is_charged_for_all_of_them() {
     let Ok(Request::Change(change)) = requests::parse("set|#ops|escalate|1m", true).request else { panic!("a change") };
-    assert!(change.rows() as usize >= INCIDENTS_MAX);
+    assert!(change.cost().rows() >= INCIDENTS_MAX);
 }
 
 #[test]

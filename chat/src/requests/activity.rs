@@ -18,10 +18,10 @@ use crate::grammar::number;
 use crate::limits::{ACTIVITY_ITEMS_MAX, ITEM_RECORDS_KEPT, SEEN_IDS_MAX};
 use crate::rules::command::parse_ids;
 use crate::rules::context::{ApplyContext, OrRefused, catch_refusal};
-use crate::rules::rule::Rule;
+use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::{
-    AccountId, Effect, ErrCode, EventKind, HistoryPage, IdRange, ItemCause, ItemRecord, MessageId, MessageIds, Name,
-    OkLine, Outcome, Principal, Quota, ReadMark, Refusal, Storage, split_field,
+    AccountId, Effect, ErrCode, EventKind, Feature, HistoryPage, IdRange, ItemCause, ItemRecord, MessageId, MessageIds,
+    Name, OkLine, Outcome, Principal, Quota, ReadMark, Refusal, Storage, split_field,
 };
 
 /// About one in so many new records removes the account's oldest ones. It is prime, so that ids at regular intervals do not miss it.
@@ -147,6 +147,8 @@ fn skim<S: Storage>(
 }
 
 impl Rule for SeenChange {
+    const KIND: ChangeKind = ChangeKind::Message;
+
     fn read(op: &str, args: &str) -> Option<Self> {
         match op {
             numbers::SEEN => parse_ids(args).filter(|ids| ids.as_slice().len() <= SEEN_IDS_MAX).map(Self::Items),
@@ -204,7 +206,11 @@ impl Rule for SeenChange {
         matches!(self, Self::Skim(room, _) if room == name)
     }
 
-    fn rows(&self) -> u32 {
-        SEEN_IDS_MAX as u32
+    fn feature(&self) -> Option<Feature> {
+        Some(Feature::Followers)
+    }
+
+    fn cost(&self) -> Cost {
+        Cost::PerRow(SEEN_IDS_MAX)
     }
 }

@@ -20,9 +20,9 @@ use super::tickets::devices::LabelChange;
 use super::tickets::push::PushChange;
 use super::unread_marks::UnreadRequest;
 use crate::rules::context::{ApplyContext, OrRefused};
-use crate::rules::rule::Rule;
+use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::{
-    ContactChange, ErrCode, HoldRequest, IncidentAnswer, MonitorRequest, Name, OkLine, Outcome, PagingRequest,
+    ContactChange, ErrCode, Feature, HoldRequest, IncidentAnswer, MonitorRequest, Name, OkLine, Outcome, PagingRequest,
     Principal, Quota, Refusal, RoomChange, ScheduleChange, Storage,
 };
 
@@ -71,9 +71,24 @@ macro_rules! changes {
                 match self { $(Self::$variant(change) => change.concerns(name),)* }
             }
 
-            /// Returns an upper bound on the rows that the change reads or writes.
-            pub fn rows(&self) -> u32 {
-                match self { $(Self::$variant(change) => change.rows(),)* }
+            /// Returns what the change is about.
+            pub fn kind(&self) -> ChangeKind {
+                match self { $(Self::$variant(_) => <$type>::KIND,)* }
+            }
+
+            /// Returns the newest feature without which the change cannot enter the log.
+            pub fn feature(&self) -> Option<Feature> {
+                match self { $(Self::$variant(change) => change.feature(),)* }
+            }
+
+            /// Returns the newest feature whose rules the change should get.
+            pub fn wanted_feature(&self) -> Option<Feature> {
+                match self { $(Self::$variant(change) => change.wanted_feature(),)* }
+            }
+
+            /// Returns what it can cost to apply the change.
+            pub fn cost(&self) -> Cost {
+                match self { $(Self::$variant(change) => change.cost(),)* }
             }
         }
     };

@@ -10,10 +10,10 @@ use super::rooms::membership::room_and_membership;
 use super::{Op, OpKind, ReplyShape, Request};
 use crate::limits::CHOICES_MAX;
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::rules::rule::Rule;
+use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::{
     AccountId, Choice, DataLine, Effect, ErrCode, EventKind, Feature, Level, MessageId, Name, OkLine, Outcome,
-    Principal, Quota, Refusal, Room, Storage, split_field,
+    Principal, Quota, Refusal, Room, Storage, may_be_group, split_field,
 };
 
 pub(super) const NOTIFY: Op = Op {
@@ -156,6 +156,8 @@ impl ChoiceRequest {
 }
 
 impl Rule for ChoiceRequest {
+    const KIND: ChangeKind = ChangeKind::Choice;
+
     fn read(op: &str, args: &str) -> Option<Self> {
         let (about, action) = match op {
             NOTIFIES => {
@@ -237,8 +239,16 @@ impl Rule for ChoiceRequest {
         self.about == *name
     }
 
-    fn rows(&self) -> u32 {
-        CHOICES_MAX as u32
+    fn feature(&self) -> Option<Feature> {
+        Some(Feature::Choices)
+    }
+
+    fn wanted_feature(&self) -> Option<Feature> {
+        may_be_group(&self.about).then_some(Feature::GroupChats)
+    }
+
+    fn cost(&self) -> Cost {
+        Cost::Flat(CHOICES_MAX)
     }
 }
 

@@ -9,8 +9,8 @@ use super::{Op, OpKind, ReplyShape, Request, numbers};
 use crate::grammar::number;
 use crate::limits::PINS_MAX;
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::rules::rule::Rule;
-use crate::{ErrCode, EventKind, Fact, MessageId, Name, OkLine, Outcome, Principal, Quota, Refusal, Storage};
+use crate::rules::rule::{ChangeKind, Cost, Rule};
+use crate::{ErrCode, EventKind, Fact, Feature, MessageId, Name, OkLine, Outcome, Principal, Quota, Refusal, Storage};
 
 pub(super) const PIN: Op = Op {
     name: "pin",
@@ -67,6 +67,8 @@ impl PinRequest {
 }
 
 impl Rule for PinRequest {
+    const KIND: ChangeKind = ChangeKind::Message;
+
     fn read(op: &str, args: &str) -> Option<Self> {
         let is_pinned = match op {
             numbers::PIN => true,
@@ -118,7 +120,11 @@ impl Rule for PinRequest {
         false
     }
 
-    fn rows(&self) -> u32 {
-        PINS_MAX as u32
+    fn feature(&self) -> Option<Feature> {
+        Some(Feature::Pins)
+    }
+
+    fn cost(&self) -> Cost {
+        Cost::Flat(PINS_MAX)
     }
 }

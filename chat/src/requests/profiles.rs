@@ -9,7 +9,7 @@ use crate::grammar::control::Quoted;
 use crate::grammar::number;
 use crate::limits::{DISPLAY_NAME_BYTES_MAX, PASSWORD_RESETS_MAX, PAUSE_MILLIS_MAX, PEOPLE_MAX};
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::rules::rule::Rule;
+use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::{
     AccountId, DisplayName, Effect, ErrCode, EventKind, Feature, Millis, Name, OkLine, Outcome, PasswordReset,
     Principal, QuietHours, Quota, Refusal, Storage, TimeSpan, Until, split_field,
@@ -119,6 +119,8 @@ impl ProfileChange {
 }
 
 impl Rule for ProfileChange {
+    const KIND: ChangeKind = ChangeKind::Choice;
+
     fn read(op: &str, args: &str) -> Option<Self> {
         let (what, value) = split_field(args).filter(|_| op == numbers::PROFILE)?;
         Some(match (what, value) {
@@ -192,8 +194,12 @@ impl Rule for ProfileChange {
         false
     }
 
-    fn rows(&self) -> u32 {
-        2
+    fn feature(&self) -> Option<Feature> {
+        Some(Feature::Profiles)
+    }
+
+    fn cost(&self) -> Cost {
+        Cost::Flat(2)
     }
 }
 

@@ -7,8 +7,10 @@ use std::fmt::{self, Write};
 
 use super::choices::{ChoiceAction, ChoiceRequest};
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::rules::rule::Rule;
-use crate::{AccountId, Choice, ErrCode, Name, OkLine, Outcome, Principal, Quota, Refusal, Storage, split_field};
+use crate::rules::rule::{ChangeKind, Cost, Rule};
+use crate::{
+    AccountId, Choice, ErrCode, Feature, Name, OkLine, Outcome, Principal, Quota, Refusal, Storage, split_field,
+};
 
 /// The word that precedes the wrapped request in the log.
 const TIDY: &str = "tidy";
@@ -40,6 +42,8 @@ impl PruneBlocks {
 }
 
 impl Rule for PruneBlocks {
+    const KIND: ChangeKind = ChangeKind::Choice;
+
     fn read(op: &str, args: &str) -> Option<Self> {
         let (op, args) = split_field(args).filter(|_| op == TIDY)?;
         ChoiceRequest::read(op, args).map(Self)
@@ -88,7 +92,11 @@ impl Rule for PruneBlocks {
         self.0.concerns(name)
     }
 
-    fn rows(&self) -> u32 {
-        4 * self.0.rows()
+    fn feature(&self) -> Option<Feature> {
+        Some(Feature::PruneBlocks)
+    }
+
+    fn cost(&self) -> Cost {
+        Cost::Flat(4 * self.0.cost().rows())
     }
 }

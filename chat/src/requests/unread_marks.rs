@@ -11,11 +11,11 @@ use super::rooms::membership::room_and_membership;
 use super::{Op, OpKind, ReplyShape, Request, numbers};
 use crate::grammar::number;
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::rules::rule::Rule;
+use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::storage::encoding::encode_fields;
 use crate::{
-    AccountId, Effect, ErrCode, EventKind, MessageId, Name, OkLine, Outcome, Principal, Quota, Refusal, Row, Storage,
-    split_field,
+    AccountId, Effect, ErrCode, EventKind, Feature, MessageId, Name, OkLine, Outcome, Principal, Quota, Refusal, Row,
+    Storage, split_field,
 };
 
 const MARKS_MAX: usize = 100;
@@ -96,6 +96,8 @@ impl UnreadRequest {
 }
 
 impl Rule for UnreadRequest {
+    const KIND: ChangeKind = ChangeKind::Message;
+
     fn read(op: &str, args: &str) -> Option<Self> {
         let (chat, from) = split_field(args).filter(|_| op == numbers::UNREAD)?;
         let from = if from == "off" { None } else { Some(MessageId(number::parse(from)?)) };
@@ -138,7 +140,11 @@ impl Rule for UnreadRequest {
         self.chat == *name
     }
 
-    fn rows(&self) -> u32 {
-        MARKS_MAX as u32
+    fn feature(&self) -> Option<Feature> {
+        Some(Feature::UnreadMarks)
+    }
+
+    fn cost(&self) -> Cost {
+        Cost::Flat(MARKS_MAX)
     }
 }

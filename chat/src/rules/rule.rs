@@ -3,10 +3,43 @@
 use std::fmt::{self, Write};
 
 use super::context::{ApplyContext, OrRefused};
-use crate::{ErrCode, Name, OkLine, Outcome, Principal, Quota, Refusal, Storage};
+use crate::{ErrCode, Feature, Name, OkLine, Outcome, Principal, Quota, Refusal, Storage};
+
+/// What a change is about. `plainsong log --kind` selects entries by it, and describes each.
+#[expect(missing_docs, reason = "the program's help describes them")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ChangeKind {
+    Admin,
+    Choice,
+    Message,
+    Oncall,
+    Push,
+    Room,
+    Ticket,
+}
+
+/// An upper bound on the rows that a change reads or writes, and how its user is charged for them in advance.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Cost {
+    /// The bound is small or rarely reached, so all such changes are charged alike.
+    Flat(usize),
+    /// The client decides how many rows the change touches, and can reach the bound with every request.
+    PerRow(usize),
+}
+
+impl Cost {
+    /// Returns the bound.
+    pub fn rows(self) -> usize {
+        let (Self::Flat(rows) | Self::PerRow(rows)) = self;
+        rows
+    }
+}
 
 /// Defines one type of state change: how it is logged, validated, applied and answered.
 pub(crate) trait Rule: Sized {
+    /// What the change is about.
+    const KIND: ChangeKind;
+
     /// Parses exactly the form that [`Rule::write`] writes. Returns `None` for anything else.
     fn read(op: &str, args: &str) -> Option<Self>;
 
@@ -29,6 +62,14 @@ pub(crate) trait Rule: Sized {
     /// Returns whether the change affects the account or room `name`.
     fn concerns(&self, name: &Name) -> bool;
 
-    /// Returns an upper bound on the rows that the change reads or writes.
-    fn rows(&self) -> u32;
+    /// Returns the newest feature without which the change cannot enter the log, or `None` if every release knows it.
+    fn feature(&self) -> Option<Feature>;
+
+    /// Returns the newest feature whose rules the change should get, although it also works without them.
+    fn wanted_feature(&self) -> Option<Feature> {
+        None
+    }
+
+    /// Returns what it can cost to apply the change.
+    fn cost(&self) -> Cost;
 }

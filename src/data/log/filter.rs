@@ -1,6 +1,6 @@
 //! Selects the entries that `plainsong log` prints. Pure.
 
-use chat::{AccountChange, Change, Command, Erasure, Millis, Name};
+use chat::{AccountChange, ChangeKind, Command, Erasure, Millis, Name};
 use clap::{Args, ValueEnum};
 use plainsong_command::time::past;
 use plainsong_consensus::{Body, Entry, Index};
@@ -134,7 +134,7 @@ fn kind(body: &Body, command: Option<&Command>) -> EntryKind {
             Command::Send { .. } => EntryKind::Send,
             Command::Erase { .. } => EntryKind::Erase,
             Command::Passwd { .. } => EntryKind::Passwd,
-            Command::Ticket { .. } | Command::Change { change: Change::Label(_), .. } => EntryKind::Ticket,
+            Command::Ticket { .. } => EntryKind::Ticket,
             Command::Operator { .. }
             | Command::OperatorErase(_)
             | Command::Forget
@@ -142,27 +142,18 @@ fn kind(body: &Body, command: Option<&Command>) -> EntryKind {
             | Command::FirstAdminLink(_)
             | Command::Import(_) => EntryKind::Operator,
             Command::Ack { .. } => EntryKind::Ack,
-            Command::Change { change: Change::Room(_) | Change::Integration(_) | Change::Archive(_), .. } => {
-                EntryKind::Room
-            }
-            Command::Change {
-                change: Change::Message(_) | Change::Pin(_) | Change::Follow(_) | Change::Seen(_) | Change::Unread(_),
-                ..
-            } => EntryKind::Message,
-            Command::Change { change: Change::Choice(_) | Change::PruneBlocks(_) | Change::Profile(_), .. } => {
-                EntryKind::Choice
-            }
-            Command::Change { change: Change::Admin(_) | Change::NewLink(_) | Change::Acceptance(_), .. }
-            | Command::Redeem(_)
-            | Command::Company(_) => EntryKind::Admin,
-            Command::Change { change: Change::Push(_), .. } | Command::Pushed(_) => EntryKind::Push,
-            Command::Change {
-                change:
-                    Change::Paging(_) | Change::Monitor(_) | Change::Answer(_) | Change::Hold(_) | Change::Schedule(_),
-                ..
-            }
-            | Command::Paging(_) => EntryKind::Oncall,
-            Command::Change { change: Change::Contact(_), .. } | Command::Phone(_) => EntryKind::Oncall,
+            Command::Change { change, .. } => match change.kind() {
+                ChangeKind::Admin => EntryKind::Admin,
+                ChangeKind::Choice => EntryKind::Choice,
+                ChangeKind::Message => EntryKind::Message,
+                ChangeKind::Oncall => EntryKind::Oncall,
+                ChangeKind::Push => EntryKind::Push,
+                ChangeKind::Room => EntryKind::Room,
+                ChangeKind::Ticket => EntryKind::Ticket,
+            },
+            Command::Redeem(_) | Command::Company(_) => EntryKind::Admin,
+            Command::Pushed(_) => EntryKind::Push,
+            Command::Paging(_) | Command::Phone(_) => EntryKind::Oncall,
             Command::Mark { .. } => EntryKind::Mark,
             Command::ActivityRecord { .. } => EntryKind::Notice,
             Command::Expire(_) => EntryKind::Expire,

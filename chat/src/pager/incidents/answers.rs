@@ -17,7 +17,7 @@ use crate::pager::fields::{NO_INCIDENT, TOO_SHORT};
 use crate::requests::numbers::{ACKNOWLEDGE, ESCALATE};
 use crate::rules::command::parse_ids;
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::rules::rule::Rule;
+use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::{
     AccountId, ErrCode, Feature, IncidentEvent, MessageId, MessageIds, Name, OkLine, Outcome, Principal, Quota,
     Refusal, Room, Storage, TimeSpan,
@@ -66,6 +66,8 @@ fn hand_over<S: Storage>(
 }
 
 impl Rule for Box<IncidentAnswer> {
+    const KIND: ChangeKind = ChangeKind::Oncall;
+
     fn read(op: &str, args: &str) -> Option<Self> {
         if op != ACKNOWLEDGE && op != ESCALATE {
             return None;
@@ -156,12 +158,14 @@ impl Rule for Box<IncidentAnswer> {
         matches!(&**self, IncidentAnswer::HandOver(_, to) if to == name)
     }
 
-    fn rows(&self) -> u32 {
-        match &**self {
-            IncidentAnswer::Snooze(ids, _) | IncidentAnswer::Seen(ids, _) => {
-                (ids.as_slice().len() * MENTIONS_MAX) as u32
-            }
-            IncidentAnswer::HandOver(..) => MENTIONS_MAX as u32,
-        }
+    fn feature(&self) -> Option<Feature> {
+        Some(Feature::Answers)
+    }
+
+    fn cost(&self) -> Cost {
+        Cost::PerRow(match &**self {
+            IncidentAnswer::Snooze(ids, _) | IncidentAnswer::Seen(ids, _) => ids.as_slice().len() * MENTIONS_MAX,
+            IncidentAnswer::HandOver(..) => MENTIONS_MAX,
+        })
     }
 }

@@ -21,7 +21,7 @@ use crate::pager::notices;
 use crate::pager::request::PagingRequest;
 use crate::requests::integrations::access::{PAGING, room_for};
 use crate::rules::context::{ApplyContext, OrRefused};
-use crate::rules::rule::Rule;
+use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::{
     AccountId, AlertList, Arrival, ErrCode, Feature, Incident, Millis, Name, Novelty, Observation, OkLine, Outcome,
     Principal, Quota, Rating, Refusal, Severity, Storage, TimeSpan, split_field,
@@ -138,26 +138,9 @@ impl MonitorDetails {
     }
 }
 
-impl MonitorRequest {
-    /// Returns the feature that the log needs for this request.
-    pub fn feature(&self) -> Feature {
-        if self.details.is_reminder {
-            Feature::OneScale
-        } else if self.details.is_new || self.details.has_own_key {
-            Feature::ThreeRules
-        } else if self.details.is_hook {
-            Feature::HookOrder
-        } else if self.details.alerts.is_some() {
-            Feature::Alerts
-        } else if self.details.arrival.is_some() {
-            Feature::ArrivalOrder
-        } else {
-            Feature::IncidentRecords
-        }
-    }
-}
-
 impl Rule for Box<MonitorRequest> {
+    const KIND: ChangeKind = ChangeKind::Oncall;
+
     fn read(op: &str, args: &str) -> Option<Self> {
         let (details, request) = MonitorDetails::split((op == MONITOR).then_some(args)?)?;
         let (op, args) = split_field(request)?;
@@ -223,7 +206,23 @@ impl Rule for Box<MonitorRequest> {
         self.request.concerns(name)
     }
 
-    fn rows(&self) -> u32 {
-        self.request.rows() + self.details.alerts.as_ref().map_or(0, |list| list.alerts.len() as u32 / 8)
+    fn feature(&self) -> Option<Feature> {
+        Some(if self.details.is_reminder {
+            Feature::OneScale
+        } else if self.details.is_new || self.details.has_own_key {
+            Feature::ThreeRules
+        } else if self.details.is_hook {
+            Feature::HookOrder
+        } else if self.details.alerts.is_some() {
+            Feature::Alerts
+        } else if self.details.arrival.is_some() {
+            Feature::ArrivalOrder
+        } else {
+            Feature::IncidentRecords
+        })
+    }
+
+    fn cost(&self) -> Cost {
+        Cost::PerRow(self.request.cost().rows() + self.details.alerts.as_ref().map_or(0, |list| list.alerts.len() / 8))
     }
 }

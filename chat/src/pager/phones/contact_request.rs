@@ -16,10 +16,10 @@ use crate::pager::notices::Loss;
 use crate::requests::arguments::BadArguments;
 use crate::requests::{Op, OpKind, ReplyShape, Request, numbers};
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::rules::rule::Rule;
+use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::{
-    Contact, ContactMethod, ContactState, Contacts, ErrCode, Hex, Millis, Name, OkLine, Outcome, PasswordFingerprint,
-    PhoneKey, PhoneLedger, Principal, Quota, Refusal, ServiceId, Storage, SubscriptionId,
+    Contact, ContactMethod, ContactState, Contacts, ErrCode, Feature, Hex, Millis, Name, OkLine, Outcome,
+    PasswordFingerprint, PhoneKey, PhoneLedger, Principal, Quota, Refusal, ServiceId, Storage, SubscriptionId,
 };
 
 const DAY_MILLIS: u64 = 24 * 60 * 60 * 1_000;
@@ -111,6 +111,8 @@ pub enum ContactAction {
 }
 
 impl Rule for ContactChange {
+    const KIND: ChangeKind = ChangeKind::Oncall;
+
     fn read(op: &str, args: &str) -> Option<Self> {
         if op != numbers::CONTACT {
             return None;
@@ -262,8 +264,12 @@ impl Rule for ContactChange {
         false
     }
 
-    fn rows(&self) -> u32 {
-        crate::limits::TICKETS_PER_ACCOUNT_MAX as u32
+    fn feature(&self) -> Option<Feature> {
+        Some(Feature::Phones)
+    }
+
+    fn cost(&self) -> Cost {
+        Cost::Flat(crate::limits::TICKETS_PER_ACCOUNT_MAX)
     }
 }
 

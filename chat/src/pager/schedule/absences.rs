@@ -22,14 +22,14 @@ use crate::pager::fields::{OrEmpty, TOO_SHORT, optional, read_room};
 use crate::requests::admin::require_admin;
 use crate::requests::numbers::{ABSENCE, SCHEDULE, SWAP};
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::rules::rule::Rule;
+use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::{
     Absence, ErrCode, Feature, FeedKey, Name, OkLine, Outcome, PasswordFingerprint, Principal, Quota, Refusal, Storage,
     TicketHash,
 };
 
 /// A change of an absence lists each of the account's rooms. This is the default limit on them.
-const ABSENCE_ROWS: u32 = 1_000;
+const ABSENCE_ROWS: usize = 1_000;
 
 /// A change that `absence`, `swap` or `schedule` asks for.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -44,18 +44,6 @@ pub enum ScheduleChange {
     FeedKey(Option<TicketHash>),
     /// Removes the room's override or swap with this id.
     RemoveEntry(Name, u64),
-}
-
-impl ScheduleChange {
-    /// Returns the feature without which the change cannot enter the log.
-    pub fn feature(&self) -> Feature {
-        match self {
-            Self::RemoveEntry(..) | Self::AddAbsence(Some(_), _) | Self::RemoveAbsence(Some(_), _) => {
-                Feature::ScheduleEntries
-            }
-            _ => Feature::Schedules,
-        }
-    }
 }
 
 /// Returns the account whose absences `me` wants to change or preview. Only an admin may name one, because an absence covers all rooms.
@@ -118,6 +106,8 @@ fn store_absences<S: Storage>(storage: &mut S, who: &Principal, absences: &[Abse
 }
 
 impl Rule for Box<ScheduleChange> {
+    const KIND: ChangeKind = ChangeKind::Oncall;
+
     fn read(op: &str, args: &str) -> Option<Self> {
         if ![ABSENCE, SWAP, SCHEDULE].contains(&op) {
             return None;
@@ -263,11 +253,24 @@ impl Rule for Box<ScheduleChange> {
         }
     }
 
-    fn rows(&self) -> u32 {
-        match &**self {
+    fn feature(&self) -> Option<Feature> {
+        Some(match **self {
+            ScheduleChange::RemoveEntry(..)
+            | ScheduleChange::AddAbsence(Some(_), _)
+            | ScheduleChange::RemoveAbsence(Some(_), _) => Feature::ScheduleEntries,
+            _ => Feature::Schedules,
+        })
+    }
+
+    fn wanted_feature(&self) -> Option<Feature> {
+        Some(Feature::OwnChanges)
+    }
+
+    fn cost(&self) -> Cost {
+        Cost::PerRow(match &**self {
             ScheduleChange::AddAbsence(..) | ScheduleChange::RemoveAbsence(..) => ABSENCE_ROWS,
-            ScheduleChange::Swap(..) | ScheduleChange::RemoveEntry(..) => ROTATION_NAMES_MAX as u32,
+            ScheduleChange::Swap(..) | ScheduleChange::RemoveEntry(..) => ROTATION_NAMES_MAX,
             ScheduleChange::FeedKey(_) => 1,
-        }
+        })
     }
 }

@@ -16,7 +16,7 @@ use crate::pager::incidents::events::register_room;
 use crate::requests::numbers::{MAINTENANCE, SET};
 use crate::requests::rooms::membership::room_and_membership;
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::rules::rule::Rule;
+use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::{
     AccountId, Done, Duty, Effect, ErrCode, EventKind, Feature, Hold, HoldReason, Maintenance, Millis, Name, OkLine,
     Outcome, PagingHours, Principal, Quota, Refusal, Room, RoomMember, Storage, TimeSpan, notice_time, split_field,
@@ -52,16 +52,6 @@ pub enum HoldChange {
 }
 
 impl HoldRequest {
-    /// Returns the feature that this request belongs to.
-    pub fn feature(&self) -> Feature {
-        match &self.change {
-            HoldChange::Plan(_) | HoldChange::Cancel(_) => Feature::Schedules,
-            HoldChange::Hours(Some(hours)) if hours.periods.len() > 1 => Feature::Schedules,
-            HoldChange::Maintenance(_) | HoldChange::Hours(_) => Feature::Duties,
-            HoldChange::HoursFor(_) => Feature::HoursFor,
-        }
-    }
-
     fn permitted_room<S: Storage>(&self, storage: &S, me: &Principal) -> OrRefused<Room, S> {
         let (room, _) = room_and_membership(storage, me.id, &self.room)?;
         if matches!(self.change, HoldChange::Hours(_) | HoldChange::HoursFor(_)) && room.owner != Some(me.id) {
@@ -72,6 +62,8 @@ impl HoldRequest {
 }
 
 impl Rule for Box<HoldRequest> {
+    const KIND: ChangeKind = ChangeKind::Oncall;
+
     fn read(op: &str, args: &str) -> Option<Self> {
         let (room, value) = split_field(args)?;
         let change = match op {
@@ -115,7 +107,7 @@ impl Rule for Box<HoldRequest> {
         entry: &mut ApplyContext<'_>,
     ) -> OrRefused<Outcome, S> {
         let room = self.permitted_room(storage, me)?;
-        if !storage.has_feature(self.feature()) {
+        if self.feature().is_some_and(|feature| !storage.has_feature(feature)) {
             return Err(Refused(ErrCode::BadRequest));
         }
         let mut duty = storage.duty(room.id)?;
@@ -217,8 +209,17 @@ impl Rule for Box<HoldRequest> {
         self.room == *name
     }
 
-    fn rows(&self) -> u32 {
-        (if matches!(self.change, HoldChange::HoursFor(_)) { INCIDENTS_MAX } else { MENTIONS_MAX }) as u32
+    fn feature(&self) -> Option<Feature> {
+        Some(match &self.change {
+            HoldChange::Plan(_) | HoldChange::Cancel(_) => Feature::Schedules,
+            HoldChange::Hours(Some(hours)) if hours.periods.len() > 1 => Feature::Schedules,
+            HoldChange::Maintenance(_) | HoldChange::Hours(_) => Feature::Duties,
+            HoldChange::HoursFor(_) => Feature::HoursFor,
+        })
+    }
+
+    fn cost(&self) -> Cost {
+        Cost::Flat(if matches!(self.change, HoldChange::HoursFor(_)) { INCIDENTS_MAX } else { MENTIONS_MAX })
     }
 }
 

@@ -125,11 +125,11 @@ fn each_detail_of_a_monitors_request_waits_for_its_format() {
         ("hook|new|", Feature::ThreeRules),
         ("keyed|", Feature::ThreeRules),
     ] {
-        let Some(Command::Change { change: Change::Monitor(request), .. }) =
+        let Some(Command::Change { change: change @ Change::Monitor(_), .. }) =
             Command::parse(&format!("bob#2|monitor||||{details}38|#ops|k"))
         else {
             panic!("{details}")
         };
-        assert_eq!(request.feature(), feature, "{details}");
+        assert_eq!(change.feature(), Some(feature), "{details}");
     }
 }

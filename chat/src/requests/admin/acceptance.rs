@@ -9,10 +9,10 @@ use crate::requests::numbers::LINK;
 use crate::requests::rooms::changes::ROWS_MAX;
 use crate::requests::rooms::plan::check_limits;
 use crate::rules::context::{ApplyContext, OrRefused, Refused, catch_refusal};
-use crate::rules::rule::Rule;
+use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::{
-    Departure, ErrCode, Link, LinkId, LinkPurpose, LinkState, Name, OkLine, Outcome, Principal, Quota, Refusal, Room,
-    Storage,
+    Departure, ErrCode, Feature, Link, LinkId, LinkPurpose, LinkState, Name, OkLine, Outcome, Principal, Quota,
+    Refusal, Room, Storage,
 };
 
 /// An account's request to join the rooms of this invitation. The replica that proposes it has checked the token.
@@ -44,6 +44,8 @@ impl Acceptance {
 }
 
 impl Rule for Acceptance {
+    const KIND: ChangeKind = ChangeKind::Admin;
+
     fn read(op: &str, args: &str) -> Option<Self> {
         number::parse(args).filter(|_| op == LINK).map(|id| Self(LinkId(id)))
     }
@@ -94,7 +96,11 @@ impl Rule for Acceptance {
         false
     }
 
-    fn rows(&self) -> u32 {
-        LINK_ROOMS_MAX as u32 * ROWS_MAX
+    fn feature(&self) -> Option<Feature> {
+        Some(Feature::Welcomes)
+    }
+
+    fn cost(&self) -> Cost {
+        Cost::Flat(LINK_ROOMS_MAX * ROWS_MAX)
     }
 }

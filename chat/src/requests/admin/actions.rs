@@ -9,9 +9,10 @@ use crate::requests::accounts::set_suspended;
 use crate::requests::numbers::ADMIN;
 use crate::requests::rooms::plan::other_member;
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::rules::rule::Rule;
+use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::{
-    AccountId, ErrCode, Link, LinkId, MessageId, Name, OkLine, Outcome, Principal, Quota, Refusal, Storage, split_field,
+    AccountId, ErrCode, Feature, Link, LinkId, MessageId, Name, OkLine, Outcome, Principal, Quota, Refusal, Storage,
+    split_field,
 };
 
 /// An action that only an admin may take. Its log entry names the admin.
@@ -61,6 +62,8 @@ impl AdminAction {
 }
 
 impl Rule for AdminAction {
+    const KIND: ChangeKind = ChangeKind::Admin;
+
     fn read(op: &str, args: &str) -> Option<Self> {
         let (action, args) = split_field(args).filter(|_| op == ADMIN)?;
         let account = |name| Name::from_log(name).ok();
@@ -150,8 +153,12 @@ impl Rule for AdminAction {
         }
     }
 
-    fn rows(&self) -> u32 {
-        STORED_LINKS_MAX as u32
+    fn feature(&self) -> Option<Feature> {
+        Some(Feature::Profiles)
+    }
+
+    fn cost(&self) -> Cost {
+        Cost::Flat(STORED_LINKS_MAX)
     }
 }
 

@@ -18,10 +18,10 @@ use crate::limits::{
 use crate::requests::integrations::access::refuse_program;
 use crate::requests::numbers::ADMIN;
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::rules::rule::Rule;
+use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::{
-    AccountId, ErrCode, Link, LinkId, LinkPurpose, LinkState, Millis, Name, OkLine, Outcome, PasswordFingerprint,
-    Principal, Quota, Refusal, Storage, TicketHash, TimeSpan, split_field,
+    AccountId, ErrCode, Feature, Link, LinkId, LinkPurpose, LinkState, Millis, Name, OkLine, Outcome,
+    PasswordFingerprint, Principal, Quota, Refusal, Storage, TicketHash, TimeSpan, split_field,
 };
 
 /// The link that an admin asks for.
@@ -104,6 +104,8 @@ impl NewLink {
 }
 
 impl Rule for Box<NewLink> {
+    const KIND: ChangeKind = ChangeKind::Admin;
+
     fn read(op: &str, args: &str) -> Option<Self> {
         let (kind, args) = split_field(args).filter(|_| op == ADMIN)?;
         let fields: Vec<&str> = args.split('|').collect();
@@ -222,8 +224,12 @@ impl Rule for Box<NewLink> {
         }
     }
 
-    fn rows(&self) -> u32 {
-        2 * STORED_LINKS_MAX.max(VALID_LINKS_MAX + WELCOME_LINKS_MAX) as u32
+    fn feature(&self) -> Option<Feature> {
+        Some(if matches!(self.request, LinkRequest::Welcome(_)) { Feature::Welcomes } else { Feature::Links })
+    }
+
+    fn cost(&self) -> Cost {
+        Cost::Flat(2 * STORED_LINKS_MAX.max(VALID_LINKS_MAX + WELCOME_LINKS_MAX))
     }
 }
 

@@ -17,7 +17,7 @@ use crate::requests::accounts::check_new_account;
 use crate::requests::numbers::INTEGRATION;
 use crate::requests::rooms::membership::room;
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::rules::rule::Rule;
+use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::{
     Account, AccountId, ActivityRecord, ErrCode, Feature, Integration, IntegrationFilter, IntegrationId, KeyPurpose,
     KeyReadings, MessageId, Name, OkLine, Outcome, PasswordFingerprint, PasswordHash, Principal, Quota, Reading,
@@ -50,14 +50,6 @@ pub enum IntegrationAction {
 }
 
 impl IntegrationChange {
-    /// Returns the feature that the log needs for this change.
-    pub fn feature(&self) -> Feature {
-        match self.action {
-            IntegrationAction::RecordReading(..) => Feature::KeyReadings,
-            _ => Feature::Integrations,
-        }
-    }
-
     /// Parses the arguments of the web port's `integration|#ops|reading|57|alert|61`. Returns `None` for any other form.
     pub(crate) fn parse_reading(args: &str) -> Option<Box<Self>> {
         <Box<Self>>::read(INTEGRATION, args)
@@ -162,6 +154,8 @@ fn find_own_key<S: Storage>(storage: &S, me: &Principal, name: &Name, id: Integr
 }
 
 impl Rule for Box<IntegrationChange> {
+    const KIND: ChangeKind = ChangeKind::Room;
+
     fn read(op: &str, args: &str) -> Option<Self> {
         let fields: Vec<&str> = (op == INTEGRATION).then_some(args)?.split('|').collect();
         let (room, fields) = fields.split_first()?;
@@ -269,8 +263,15 @@ impl Rule for Box<IntegrationChange> {
         self.room == *name || matches!(&self.action, IntegrationAction::Create(new) if new.name == *name)
     }
 
-    fn rows(&self) -> u32 {
-        ROOM_KEYS_MAX as u32
+    fn feature(&self) -> Option<Feature> {
+        Some(match self.action {
+            IntegrationAction::RecordReading(..) => Feature::KeyReadings,
+            _ => Feature::Integrations,
+        })
+    }
+
+    fn cost(&self) -> Cost {
+        Cost::Flat(ROOM_KEYS_MAX)
     }
 }
 

@@ -15,9 +15,9 @@ use super::{Op, OpKind, ReplyShape, Request};
 use crate::grammar::number;
 use crate::limits::REACTIONS_MAX;
 use crate::rules::context::{ApplyContext, OrRefused, catch_refusal};
-use crate::rules::rule::Rule;
+use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::{
-    AccountId, ErrCode, MessageId, Name, OkLine, Outcome, Principal, Quota, Reaction, Refusal, Storage, Text,
+    AccountId, ErrCode, Feature, MessageId, Name, OkLine, Outcome, Principal, Quota, Reaction, Refusal, Storage, Text,
     split_field,
 };
 
@@ -94,6 +94,8 @@ pub enum MessageChange {
 }
 
 impl Rule for MessageRequest {
+    const KIND: ChangeKind = ChangeKind::Message;
+
     fn read(op: &str, args: &str) -> Option<Self> {
         if op == UNSENDS {
             return Some(Self { id: MessageId(number::parse(args)?), change: MessageChange::Unsend });
@@ -174,8 +176,15 @@ impl Rule for MessageRequest {
         false
     }
 
-    fn rows(&self) -> u32 {
-        2 * REACTIONS_MAX as u32
+    fn feature(&self) -> Option<Feature> {
+        Some(match self.change {
+            MessageChange::Edit(_) | MessageChange::React(_) | MessageChange::Unreact(_) => Feature::MessageFacts,
+            MessageChange::Unsend => Feature::Unsend,
+        })
+    }
+
+    fn cost(&self) -> Cost {
+        Cost::Flat(2 * REACTIONS_MAX)
     }
 }
 

@@ -10,7 +10,7 @@ use crate::requests::arguments::required;
 use crate::requests::change::Change;
 use crate::requests::{Op, OpKind, ReplyShape, Request, numbers};
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::rules::rule::Rule;
+use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::{
     AccountId, Choice, Effect, ErrCode, EventKind, Feature, IntegrationFilter, KeyPurpose, Name, OkLine, Outcome,
     Principal, Quota, Refusal, Room, Storage,
@@ -97,6 +97,8 @@ impl ArchiveRequest {
 }
 
 impl Rule for ArchiveRequest {
+    const KIND: ChangeKind = ChangeKind::Room;
+
     fn read(op: &str, args: &str) -> Option<Self> {
         let archives = match op {
             numbers::ARCHIVE => true,
@@ -146,7 +148,11 @@ impl Rule for ArchiveRequest {
         self.room == *name
     }
 
-    fn rows(&self) -> u32 {
-        super::changes::ROWS_MAX
+    fn feature(&self) -> Option<Feature> {
+        Some(Feature::ArchivedRooms)
+    }
+
+    fn cost(&self) -> Cost {
+        Cost::Flat(super::changes::ROWS_MAX)
     }
 }

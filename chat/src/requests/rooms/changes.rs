@@ -14,12 +14,12 @@ use crate::requests::choices;
 use crate::requests::integrations::access::refuse_program;
 use crate::requests::numbers::{END, JOIN, LEAVE, SET};
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::rules::rule::Rule;
+use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::types::room::{access_word, parse_access, parse_topic_by, parse_yes_or_no, topic_by_word, yes_or_no};
 use crate::{
     AccountId, Choice, Departure, Done, Effect, ErrCode, EventKind, Feature, Level, MemberRecord, MessageId, Millis,
     Name, OkLine, Outcome, Principal, Quota, Refusal, Room, RoomChange, RoomMember, Storage, Text, UNKNOWN_ADDER,
-    split_field,
+    may_be_group, split_field,
 };
 
 /// A request to change one room.
@@ -32,7 +32,7 @@ pub struct RoomRequest {
 }
 
 /// The estimate of the most rows that a room request reads. A `join` reads all other memberships of the account.
-pub(crate) const ROWS_MAX: u32 = 1_000;
+pub(crate) const ROWS_MAX: usize = 1_000;
 
 /// Stands in place of an owner's name to offer the room to its next member; see [`RoomChange::Offer`].
 pub(super) const NEXT_MEMBER: &str = "*";
@@ -41,6 +41,8 @@ pub(super) const NEXT_MEMBER: &str = "*";
 const AGAIN: &str = "again";
 
 impl Rule for RoomRequest {
+    const KIND: ChangeKind = ChangeKind::Room;
+
     fn read(op: &str, args: &str) -> Option<Self> {
         let (room, rest) = split_field(args).map_or((args, None), |(room, rest)| (room, Some(rest)));
         let person = |name: &str| Name::from_log(name).ok();
@@ -154,8 +156,29 @@ impl Rule for RoomRequest {
         self.room == *name || other == Some(name)
     }
 
-    fn rows(&self) -> u32 {
-        ROWS_MAX
+    fn feature(&self) -> Option<Feature> {
+        use RoomChange::{End, Inherit, Join, Leave, MembersSetTopic, Notify, Offer, Open, Owner, Readd, Topic};
+        match self.change {
+            Join(_) | Leave(_) | Topic(_) | Open(_) | Owner(_) | End => None,
+            Notify(_) => Some(Feature::Choices),
+            Offer => Some(Feature::RoomOffers),
+            Inherit(_) | Readd(_) => Some(Feature::MemberRecords),
+            MembersSetTopic(_) => Some(Feature::MembersSetTopic),
+        }
+    }
+
+    /// A plain `join` asks for none, because the previous release can be installed again only until a new format is allowed.
+    fn wanted_feature(&self) -> Option<Feature> {
+        match self.change {
+            RoomChange::Notify(_) if may_be_group(&self.room) => Some(Feature::GroupChats),
+            RoomChange::Join(Some(_)) | RoomChange::Leave(_) => Some(Feature::RoomOrigins),
+            RoomChange::Offer => Some(Feature::MemberRecords),
+            _ => None,
+        }
+    }
+
+    fn cost(&self) -> Cost {
+        Cost::Flat(ROWS_MAX)
     }
 }
 

@@ -17,7 +17,7 @@ use crate::requests::activity::store_item;
 use crate::requests::choices::has_blocked;
 use crate::requests::numbers;
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::rules::rule::Rule;
+use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::{
     AccountId, Effect, ErrCode, EventKind, Fact, Feature, HistoryPage, IncidentEvent, ItemCause, ItemRecord,
     MessageExtras, MessageId, Name, OkLine, Outcome, Principal, Quota, Refusal, Room, Storage, ThreadRecord,
@@ -232,6 +232,8 @@ impl FollowRequest {
 }
 
 impl Rule for FollowRequest {
+    const KIND: ChangeKind = ChangeKind::Message;
+
     fn read(op: &str, args: &str) -> Option<Self> {
         let id = number::parse(args).filter(|_| matches!(op, numbers::FOLLOW | numbers::UNFOLLOW))?;
         Some(Self { id: MessageId(id), follows: op == numbers::FOLLOW })
@@ -270,7 +272,11 @@ impl Rule for FollowRequest {
         false
     }
 
-    fn rows(&self) -> u32 {
-        THREAD_WALK_MAX as u32
+    fn feature(&self) -> Option<Feature> {
+        Some(Feature::Followers)
+    }
+
+    fn cost(&self) -> Cost {
+        Cost::Flat(THREAD_WALK_MAX)
     }
 }

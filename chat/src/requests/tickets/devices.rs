@@ -13,10 +13,10 @@ use crate::limits::DISPLAY_NAME_BYTES_MAX;
 use crate::requests::arguments::{BadArguments, required};
 use crate::requests::{Op, OpKind, ReplyShape, Request, numbers};
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::rules::rule::Rule;
+use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::{
-    ContactMethod, DisplayName, Effect, ErrCode, MessageId, Name, OkLine, Outcome, Principal, Quota, Refusal, Storage,
-    TicketDetails, TicketId, split_field,
+    ContactMethod, DisplayName, Effect, ErrCode, Feature, MessageId, Name, OkLine, Outcome, Principal, Quota, Refusal,
+    Storage, TicketDetails, TicketId, split_field,
 };
 
 pub(in crate::requests) const DEVICE: Op = Op {
@@ -120,6 +120,8 @@ impl LabelChange {
 }
 
 impl Rule for LabelChange {
+    const KIND: ChangeKind = ChangeKind::Ticket;
+
     fn read(op: &str, args: &str) -> Option<Self> {
         let (ticket, label) = split_field(args).filter(|_| op == numbers::DEVICE)?;
         Some(Self { ticket: TicketId(number::parse(ticket)?), label: DisplayName::parse(label)? })
@@ -157,7 +159,11 @@ impl Rule for LabelChange {
         false
     }
 
-    fn rows(&self) -> u32 {
-        2
+    fn feature(&self) -> Option<Feature> {
+        Some(Feature::Devices)
+    }
+
+    fn cost(&self) -> Cost {
+        Cost::Flat(2)
     }
 }

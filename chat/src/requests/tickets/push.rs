@@ -14,10 +14,10 @@ use crate::requests::arguments::BadArguments;
 use crate::requests::numbers::PUSH as PUSHES;
 use crate::requests::{Op, OpKind, ReplyShape, Request};
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::rules::rule::Rule;
+use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::{
-    AccountId, Device, Effect, ErrCode, MessageId, Name, OkLine, Outcome, Principal, PushKey, Quota, Refusal, Storage,
-    Subscribed, Subscription, SubscriptionId, TicketHash, split_field,
+    AccountId, Device, Effect, ErrCode, Feature, MessageId, Name, OkLine, Outcome, Principal, PushKey, Quota, Refusal,
+    Storage, Subscribed, Subscription, SubscriptionId, TicketHash, split_field,
 };
 
 const KEY: &str = "key";
@@ -65,6 +65,8 @@ pub enum PushChange {
 }
 
 impl Rule for PushChange {
+    const KIND: ChangeKind = ChangeKind::Push;
+
     fn read(op: &str, args: &str) -> Option<Self> {
         Some(match split_field(args).filter(|_| op == PUSHES)? {
             (KEY, key) => Self::Key(PushKey::parse(key)?),
@@ -114,8 +116,12 @@ impl Rule for PushChange {
         false
     }
 
-    fn rows(&self) -> u32 {
-        2 * crate::limits::TICKETS_PER_ACCOUNT_MAX as u32
+    fn feature(&self) -> Option<Feature> {
+        Some(Feature::WebPush)
+    }
+
+    fn cost(&self) -> Cost {
+        Cost::Flat(2 * crate::limits::TICKETS_PER_ACCOUNT_MAX)
     }
 }
 

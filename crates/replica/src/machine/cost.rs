@@ -35,7 +35,7 @@ pub fn affected_messages_max<S: MachineStorage>(storage: &S, entry: &Entry) -> R
         // A message to a room.
         Some(Command::Send { .. }) => 1,
         Some(Command::Import(record)) => record.step.rows().into(),
-        Some(Command::Change { change, .. }) => change.rows().into(),
+        Some(Command::Change { change, .. }) => change.cost().rows() as u64,
         Some(Command::Erase { ids, .. }) => ids.as_slice().len() as u64,
         Some(Command::OperatorErase(erasure)) => erasure.ids().len() as u64,
         Some(Command::Ack { principal, ranges, .. }) => marked(storage.chat(), principal.id, &ranges)?,

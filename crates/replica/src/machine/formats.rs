@@ -11,7 +11,8 @@
 //!
 //! # To add a kind of entry
 //! 1. Add a [`Feature`] with the unreleased format. Its tables belong in `state/tables` of `plainsong-storage`.
-//! 2. Let `required_feature` return it for the new command. Until its format is allowed, such a request is refused.
+//! 2. Return it from the change's `Rule::feature`, or from `required_feature` for another command. Until its format is allowed, such a
+//!    request is refused.
 //!
 //! A feature can also change the rules for requests that exist already: they ask [`chat::StorageBase::has_feature`]. Then `wanted_feature`
 //! returns it. Until its format is allowed, such a request has the effect that it had before.
@@ -21,10 +22,7 @@
 
 use std::sync::OnceLock;
 
-use chat::{
-    AccountChange, ActivityKind, Change, ChoiceRequest, Command, Feature, ImportStep, LinkRequest, MessageChange,
-    MessageExtras, NEWEST_FORMAT, PagingRequest, PagingSetting, RoomChange, RoomRequest, may_be_group,
-};
+use chat::{AccountChange, ActivityKind, Command, Feature, ImportStep, MessageExtras, NEWEST_FORMAT};
 use plainsong_consensus::{Format, Founding};
 
 /// The log formats that a build knows beyond version 0.2.0, and which commands depend on them.
@@ -53,7 +51,7 @@ fn required_feature(command: &Command) -> Option<Feature> {
         Command::Send { context, .. } if context.is_broadcast => Feature::Followers,
         Command::Send { context, .. } if context.file.is_some() => Feature::Files,
         Command::Send { context, .. } if *context != MessageExtras::default() => Feature::MessageFacts,
-        Command::Change { change, .. } => feature_of_change(change)?,
+        Command::Change { change, .. } => change.feature()?,
         Command::Pushed(_) => Feature::WebPush,
         Command::Forget => Feature::Forget,
         Command::RevokeLinks => Feature::Safeguards,
@@ -82,64 +80,10 @@ fn required_feature(command: &Command) -> Option<Feature> {
     })
 }
 
-/// The match is exhaustive, so that a new kind of change does not compile without a feature.
-fn feature_of_change(change: &Change) -> Option<Feature> {
-    use RoomChange::{End, Inherit, Join, Leave, MembersSetTopic, Notify, Offer, Open, Owner, Readd, Topic};
-    Some(match change {
-        Change::Room(request) => match request.change {
-            Join(_) | Leave(_) | Topic(_) | Open(_) | Owner(_) | End => return None,
-            Notify(_) => Feature::Choices,
-            Offer => Feature::RoomOffers,
-            Inherit(_) | Readd(_) => Feature::MemberRecords,
-            MembersSetTopic(_) => Feature::MembersSetTopic,
-        },
-        Change::Message(request) => match request.change {
-            MessageChange::Edit(_) | MessageChange::React(_) | MessageChange::Unreact(_) => Feature::MessageFacts,
-            MessageChange::Unsend => Feature::Unsend,
-        },
-        Change::Choice(_) => Feature::Choices,
-        Change::PruneBlocks(_) => Feature::PruneBlocks,
-        Change::Integration(change) => change.feature(),
-        Change::Push(_) => Feature::WebPush,
-        Change::Paging(request) if request.several_ids().is_some() => Feature::IncidentBatches,
-        Change::Paging(_) => Feature::Paging,
-        Change::Monitor(request) => request.feature(),
-        Change::Answer(_) => Feature::Answers,
-        Change::Hold(request) => request.feature(),
-        Change::Schedule(change) => change.feature(),
-        Change::Contact(_) => Feature::Phones,
-        Change::Label(_) => Feature::Devices,
-        Change::NewLink(link) if matches!(link.request, LinkRequest::Welcome(_)) => Feature::Welcomes,
-        Change::NewLink(_) => Feature::Links,
-        Change::Acceptance(_) => Feature::Welcomes,
-        Change::Profile(_) | Change::Admin(_) => Feature::Profiles,
-        Change::Unread(_) => Feature::UnreadMarks,
-        Change::Archive(_) => Feature::ArchivedRooms,
-        Change::Pin(_) => Feature::Pins,
-        Change::Follow(_) | Change::Seen(_) => Feature::Followers,
-    })
-}
-
-/// Returns the newest feature whose rules `command` should get. A plain `join` asks for none, because the previous release can be
-/// installed again only until a new format is allowed.
+/// Returns the newest feature whose rules `command` should get.
 fn wanted_feature(command: &Command) -> Option<Feature> {
     Some(match command {
-        Command::Change { change: Change::Choice(ChoiceRequest { about, .. }), .. } if may_be_group(about) => {
-            Feature::GroupChats
-        }
-        Command::Change { change: Change::Room(RoomRequest { room, change }), .. } => match change {
-            RoomChange::Notify(_) if may_be_group(room) => Feature::GroupChats,
-            RoomChange::Join(Some(_)) | RoomChange::Leave(_) => Feature::RoomOrigins,
-            RoomChange::Offer => Feature::MemberRecords,
-            _ => return None,
-        },
-        Command::Change { change: Change::Paging(request), .. } => match **request {
-            PagingRequest::Set { setting: PagingSetting::Rotation { .. }, .. } | PagingRequest::Override { .. } => {
-                Feature::OwnChanges
-            }
-            _ => Feature::PageResults,
-        },
-        Command::Change { change: Change::Schedule(_), .. } => Feature::OwnChanges,
+        Command::Change { change, .. } => change.wanted_feature()?,
         Command::Send { to, context, .. } if context.replies_to.is_some() && to.is_room() => Feature::Followers,
         Command::Send { context, .. } if context.mentions.has_alias_of_all() => Feature::AliasesOfAll,
         Command::Create { name, .. } | Command::Operator { name, change: AccountChange::Create(_), .. }

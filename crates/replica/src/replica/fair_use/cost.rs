@@ -1,7 +1,7 @@
 //! Estimates the cost of a write in microseconds, because it enters the log before its real cost is known. Its user is charged the rest
 //! when it is applied.
 
-use chat::{AccountChange, Change, Command, ImportStep};
+use chat::{AccountChange, Command, Cost, ImportStep};
 
 use crate::replica::delivery::fanout::FANOUT_CONNECTIONS_MIN;
 
@@ -33,7 +33,10 @@ pub fn estimate(command: &Command, bytes: usize, readers: u32) -> u32 {
             let followers = if context.replies_to.is_some() { MANY_ROWS } else { 0 };
             message_pushes(readers.saturating_sub(1) as usize) + mentions + followers
         }
-        Command::Change { change, .. } => estimate_change(change),
+        Command::Change { change, .. } => match change.cost() {
+            Cost::Flat(_) => MANY_ROWS,
+            Cost::PerRow(rows) => MANY_ROWS.max(FEW_ROWS * rows),
+        },
         Command::Delete { .. } | Command::Ticket { .. } | Command::Redeem(_) | Command::Company(_) => MANY_ROWS,
         Command::Operator { change: AccountChange::Close | AccountChange::CloseById(_), .. } => MANY_ROWS,
         Command::Erase { ids, .. } => ids.as_slice().len(),
@@ -50,33 +53,6 @@ pub fn estimate(command: &Command, bytes: usize, readers: u32) -> u32 {
         _ => 0,
     };
     u32::try_from(FEW_ROWS + bytes / BYTES + command.key().map_or(0, |_| KEY) + more).unwrap_or(u32::MAX)
-}
-
-/// The match is exhaustive, so that a new kind of change cannot get too low an estimate by default.
-fn estimate_change(change: &Change) -> usize {
-    match change {
-        // The client decides how many rows these touch, and can reach the bound with every request.
-        Change::Paging(_) | Change::Answer(_) | Change::Monitor(_) | Change::Seen(_) | Change::Schedule(_) => {
-            MANY_ROWS.max(FEW_ROWS * change.rows() as usize)
-        }
-        Change::Room(_)
-        | Change::Message(_)
-        | Change::Choice(_)
-        | Change::PruneBlocks(_)
-        | Change::Push(_)
-        | Change::Hold(_)
-        | Change::Profile(_)
-        | Change::Pin(_)
-        | Change::Archive(_)
-        | Change::Unread(_)
-        | Change::Follow(_)
-        | Change::Integration(_)
-        | Change::Admin(_)
-        | Change::NewLink(_)
-        | Change::Acceptance(_)
-        | Change::Label(_)
-        | Change::Contact(_) => MANY_ROWS,
-    }
 }
 
 /// Estimates the work of pushing a message to this many connections, in microseconds. More connections never cost less.
