@@ -127,7 +127,7 @@ impl LeaderEntry {
     /// The entry that `plainsong recover` appends.
     pub const RECOVERED: Self = Self { room: CLUSTER, record: LeaderRecord::Recovered };
 
-    /// The entry that answers [`crate::PagingAnswer::Backlog`].
+    /// The entry that answers [`crate::Due::Backlog`].
     pub const BACKLOG: Self = Self { room: CLUSTER, record: LeaderRecord::Backlog };
 
     /// The ops of the entries that store a message.

@@ -37,7 +37,8 @@
 //!
 //! [`health`] reads whether a room can page, and [`notices`] tell the room when that changes.
 //!
-//! Each folder has the types, rules and queries of its subject. [`request`], [`leader_entries`] and [`queries`] dispatch to them.
+//! Each folder has the types, rules and queries of its subject. [`request`] and [`leader_entries`] dispatch to them, and [`queries`]
+//! collects what answers a read.
 //!
 //! # The rules store deadlines, and the leader acts
 //!
@@ -63,7 +64,7 @@ mod intake;
 mod leader_entries;
 mod notices;
 mod phones;
-mod queries;
+pub(crate) mod queries;
 mod recovery;
 mod request;
 mod schedule;
@@ -107,9 +108,9 @@ pub use phones::ntfy_servers::{NtfyServer, NtfyServers};
 pub use phones::page_result::{Degraded, PageResult, ServiceFailure};
 pub use phones::page_summary::{PageLine, PageSummary};
 pub use phones::phone_page::{PageRecord, PhonePage, RingingPage};
-pub use phones::queries::{ContactAnswer, ContactQuery, OwnContacts, RingingStatus};
+pub use phones::queries::{OwnContacts, RingingStatus};
 pub use phones::unreached::{Unreached, UnreachedIncident};
-pub use queries::{PagingAnswer, PagingQuery};
+pub use queries::Due;
 pub use request::PagingRequest;
 pub use schedule::absences::ScheduleChange;
 pub use schedule::duty::{Announced, Duty, Hold, HoldReason, Maintenance, PersonalNotice};
@@ -119,7 +120,6 @@ pub use schedule::held::HoursFor;
 pub use schedule::holds::{HoldChange, HoldRequest};
 pub use schedule::hours::{PagingHours, WeeklyPeriod};
 pub use schedule::ops::ScheduleRequest;
-pub use schedule::queries::{DutyAnswer, DutyQuery};
 pub use schedule::room_schedule::Schedule;
 pub use schedule::settings::{
     Absence, DutyEvent, DutyEventKind, DutyRecord, FeedKey, Override, RoomPaging, Roster, Shifts,
@@ -132,9 +132,7 @@ pub use storage::paging_records::PagingRecordStorage;
 pub use storage::schedules::ScheduleStorage;
 pub use values::{Dedup, JobName, LocalStart, TimeSpan};
 
-pub(crate) use health::removal_impact::search as search_impact;
-pub(crate) use phones::queries::{answer as answer_about_contacts, current as current_contacts};
-pub(crate) use queries::answer;
+pub(crate) use phones::queries::current as current_contacts;
 
 /// The pager's requests, for the table of ops.
 pub(crate) mod ops {

@@ -19,6 +19,7 @@ mod story;
 mod three_rules;
 mod urgency;
 
+use crate::{Due, DueWork, Read, reads};
 use proptest::prelude::*;
 
 use crate::limits::{INCIDENT_STEPS_MAX, INCIDENTS_MAX, OVERRIDES_MAX};
@@ -76,11 +77,16 @@ impl World {
         }
     }
 
-    fn read_paging(&self, query: PagingQuery) -> PagingAnswer {
-        let Ok(Answer::Paging(found)) = answer(&self.state, &Query::Paging(query)) else {
-            panic!("the query is refused")
+    fn read<R: Read>(&self, read: R) -> R::Answer {
+        self.state.read(read).expect("the read is not refused")
+    }
+
+    /// Returns the room's timers that are due at the time of the entry `index`.
+    fn due_at(&self, index: u64) -> DueWork {
+        let Due::Work(work) = self.read(reads::FindDueWork { room: ROOM, now: time_of(index) }) else {
+            panic!("there is no room")
         };
-        found
+        *work
     }
 
     /// Applies a request as ann or bob would type it, and returns the outcome.
@@ -260,10 +266,9 @@ fn the_oldest_thousand_incidents_of_all_rooms_are_listed() {
         world.request("ann", if n % 4 == 0 { "trigger|#dev|||cpu" } else { "trigger|#ops|||disk" });
         ids.push(MessageId(world.index));
     }
-    let query = Query::Paging(PagingQuery::IncidentIds { account: AccountId(1), scope: crate::IncidentScope::All });
     assert_eq!(
-        answer(&world.state, &query),
-        Ok(Answer::Paging(PagingAnswer::IncidentIds(ids[..INCIDENTS_MAX].to_vec())))
+        world.read(reads::SelectIncidents { account: AccountId(1), scope: crate::IncidentScope::All }),
+        ids[..INCIDENTS_MAX]
     );
 }
 

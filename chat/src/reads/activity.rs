@@ -21,18 +21,7 @@ const WORK_PER_ITEM: usize = 16;
 const TEXT_BYTES_MAX: usize = 400;
 const ROOT_BYTES_MAX: usize = 120;
 
-/// Asks for the first part of the answer to an `activity` request.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ActivityQuery {
-    /// The account that asks.
-    pub account: AccountId,
-    /// The only room to search, if any.
-    pub room: Option<AccountId>,
-    /// The items that are wanted.
-    pub wanted: ActivityRequest,
-}
-
-/// The answer to an [`ActivityQuery`].
+/// The first part of the answer to an `activity` request.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ActivityPage {
     /// The items, the newest first.
@@ -105,8 +94,12 @@ impl Merge {
     }
 }
 
-pub(super) fn activity<S: Storage>(storage: &S, query: &ActivityQuery) -> Result<ActivityPage, S::Error> {
-    let ActivityQuery { account, room: only_room, wanted: ActivityRequest { range, limit, only_new } } = *query;
+pub(super) fn activity<S: Storage>(
+    storage: &S,
+    account: AccountId,
+    only_room: Option<AccountId>,
+    ActivityRequest { range, limit, only_new }: ActivityRequest,
+) -> Result<ActivityPage, S::Error> {
     let after = |id: MessageId| IdRange::new(range.from.max(id.next()), range.to);
     let mut merge = Merge::default();
     let mut seen_marks = BTreeMap::new();

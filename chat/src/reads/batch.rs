@@ -1,8 +1,21 @@
 //! Collects the messages of one answer, within limits on their number, their bytes, and the facts that are read about them.
 
+use bytes::Bytes;
+
 use super::metadata::{MetadataLines, append_message_line};
 use crate::limits::{QUERY_FACTS_MAX, QUERY_FIRST_MESSAGES, QUERY_PAGE_MESSAGES};
-use crate::{IdRange, Message, MessageId, RenderedMessage};
+use crate::{IdRange, Message, MessageId};
+
+/// A message formatted as the `msg|…` or `past|…` line that is sent to a client, with its LF, and the message's id.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RenderedMessage {
+    /// The message's id.
+    pub id: MessageId,
+    /// The line with its LF.
+    pub line: Bytes,
+    /// Whether the account received the message, rather than sent it. Only a received message can be marked as delivered.
+    pub received: bool,
+}
 
 /// A batch that collects rendered messages until a limit is reached.
 pub(crate) struct MessageBatch {

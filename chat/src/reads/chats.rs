@@ -11,8 +11,8 @@ use crate::limits::{CHATS_MESSAGES_MAX, CHATS_PEOPLE_MAX, UNREAD_MAX};
 use crate::requests::rooms::membership::room_and_membership;
 use crate::rules::context::{OrRefused, Refused};
 use crate::{
-    AccountId, Answer, ChatSummary, ErrCode, HistoryPosition, MailboxItem, MessageId, Name, Principal, ReadMark, Room,
-    Storage, UnreadKind, UnreadTally,
+    AccountId, ChatSummary, ErrCode, HistoryPosition, MailboxItem, MessageId, Name, Principal, ReadMark, Room, Storage,
+    UnreadKind, UnreadTally,
 };
 
 /// Lists an account's chats, the most recently active first: its rooms, and the partners of its newest or unread direct messages. With
@@ -180,13 +180,23 @@ fn unread<S: Storage>(
     Ok(unread)
 }
 
-/// Answers a `read` request with the current read mark, and the id to which it should move, which is never smaller.
+/// What a `read` request would change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ReadPosition {
+    /// How far the account has read the chat.
+    pub current_mark: ReadMark,
+    /// The greater of that id and the requested one, which can be beyond the newest log entry. Only the caller can check that.
+    pub up_to: MessageId,
+    /// The requested id, if that would move only the seen mark.
+    pub sees_up_to: Option<MessageId>,
+}
+
 pub(super) fn read<S: Storage>(
     storage: &S,
     account: AccountId,
     chat: &Name,
     up_to: HistoryPosition,
-) -> OrRefused<Answer, S> {
+) -> OrRefused<ReadPosition, S> {
     let (mailbox, with, chat, current_mark) = if chat.is_room() {
         let (room, me) = room_and_membership(storage, account, chat)?;
         (room.id, None, room.id, me.read)
@@ -200,7 +210,7 @@ pub(super) fn read<S: Storage>(
     };
     let sees_up_to =
         storage.seen_mark(chat, account)?.filter(|seen| *seen < up_to && up_to <= current_mark).and(Some(up_to));
-    Ok(Answer::Read {
+    Ok(ReadPosition {
         current_mark: ReadMark { account, chat, up_to: current_mark },
         up_to: up_to.max(current_mark),
         sees_up_to,

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::requests::choices::{default_of, has_blocked, level_in};
 use crate::requests::rooms::membership::room_and_membership;
 use crate::rules::context::OrRefused;
-use crate::{AccountId, Answer, Choice, IdRange, Level, LevelSummary, MessageId, Name, Principal, RoomMember, Storage};
+use crate::{AccountId, Choice, IdRange, Level, LevelSummary, MessageId, Name, Principal, RoomMember, Storage};
 
 /// The maximum number of mentions that are counted for an account, and for each of its rooms.
 const MENTIONS_COUNTED_MAX: usize = 1_000;
@@ -60,9 +60,9 @@ pub(super) fn levels<S: Storage>(storage: &S, me: &Principal) -> Result<Vec<Leve
 }
 
 /// Returns the notification level of a member of a room, and the room's default. Refuses an account that is not a member.
-pub(super) fn room_levels<S: Storage>(storage: &S, account: AccountId, name: &Name) -> OrRefused<Answer, S> {
+pub(super) fn room_levels<S: Storage>(storage: &S, account: AccountId, name: &Name) -> OrRefused<(Level, Level), S> {
     let id = room_and_membership(storage, account, name)?.0.id;
-    Ok(Answer::RoomLevels { own: level_in(storage, account, name, id)?, default: default_of(storage, name, id)? })
+    Ok((level_in(storage, account, name, id)?, default_of(storage, name, id)?))
 }
 
 /// Returns the messages after `after` that mention the account by name. They are keyed by their room, or by the account itself for direct

@@ -1,7 +1,7 @@
 //! The queries about group chats.
 
 use crate::requests::rooms::groups::{is_group, may_be_group};
-use crate::{AccountId, Name, PeopleAnswer, Storage};
+use crate::{AccountId, Name, Storage};
 
 /// The maximum number of possible group chats that one query examines. Their lines fit into one page of the output.
 const EXAMINED_MAX: usize = 12;
@@ -20,7 +20,11 @@ pub struct GroupSummary {
 }
 
 /// Lists a page of the account's group chats whose ids follow `after`.
-pub(super) fn list<S: Storage>(storage: &S, account: AccountId, after: AccountId) -> Result<PeopleAnswer, S::Error> {
+pub(super) fn list<S: Storage>(
+    storage: &S,
+    account: AccountId,
+    after: AccountId,
+) -> Result<(Vec<GroupSummary>, Option<AccountId>), S::Error> {
     let mut found = Vec::new();
     let mut examined = 0;
     for (id, _) in storage.rooms_of(account, usize::MAX)?.into_iter().filter(|(id, _)| *id > after) {
@@ -32,10 +36,10 @@ pub(super) fn list<S: Storage>(storage: &S, account: AccountId, after: AccountId
         }
         examined += 1;
         if examined == EXAMINED_MAX {
-            return Ok(PeopleAnswer::Groups { found, next: Some(id) });
+            return Ok((found, Some(id)));
         }
     }
-    Ok(PeopleAnswer::Groups { found, next: None })
+    Ok((found, None))
 }
 
 /// Returns the members of a room if it is a group chat, and otherwise nobody.

@@ -1,6 +1,6 @@
 //! Answers `history`, and reads the messages that a connection has missed.
 
-use bytes::BytesMut;
+use bytes::{Bytes, BytesMut};
 
 use super::batch::MessageBatch;
 use super::by_time::Timeline;
@@ -11,9 +11,24 @@ use crate::requests::rooms::membership::room_and_membership;
 use crate::requests::successors;
 use crate::rules::context::OrRefused;
 use crate::{
-    AccountId, Answer, ConversationEvent, Feature, HistoryPage, HistoryPosition, IdRange, MessageId, Name,
-    RenderedMessage, Storage,
+    AccountId, ConversationEvent, Feature, HistoryPage, HistoryPosition, IdRange, MessageId, Name, RenderedMessage,
+    Storage,
 };
+
+/// One page of past messages.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct HistoryLines {
+    /// The `event` lines with metadata such as edits and reactions.
+    pub about: Bytes,
+    /// The messages.
+    pub messages: Vec<RenderedMessage>,
+    /// The newer messages that did not fit.
+    pub rest: Vec<MessageId>,
+    /// The number of messages at the start of `rest` whose `event` lines are printed already.
+    pub noted: usize,
+    /// The account or room that stores the messages.
+    pub mailbox: Option<AccountId>,
+}
 
 /// Selects all messages of an answer to `history`, and renders its first page.
 pub(super) fn history<S: Storage>(
@@ -23,7 +38,7 @@ pub(super) fn history<S: Storage>(
     page: HistoryPage<HistoryPosition>,
     limit: usize,
     bytes_max: usize,
-) -> OrRefused<Answer, S> {
+) -> OrRefused<Option<HistoryLines>, S> {
     let (mailbox, with) = match with {
         Some(room) if room.is_room() => (room_and_membership(storage, account, room)?.0.id, None),
         with => (account, with),
@@ -44,9 +59,25 @@ pub(super) fn history<S: Storage>(
     Ok(render(storage, account, Some(mailbox), &ids, noted, successors, bytes_max)?)
 }
 
+/// Renders a later page, or returns `None` if it would be inconsistent with the first.
+pub(super) fn print<S: Storage>(
+    storage: &S,
+    reader: AccountId,
+    mailbox: Option<AccountId>,
+    ids: &[MessageId],
+    noted: usize,
+    bytes_max: usize,
+) -> Result<Option<HistoryLines>, S::Error> {
+    match mailbox {
+        // The reader was removed from the room meanwhile, and messages may have been corrected since.
+        Some(room) if room != reader && storage.member(room, reader)?.is_none() => Ok(None),
+        _ => render(storage, reader, mailbox, ids, noted, Vec::new(), bytes_max),
+    }
+}
+
 /// Renders one page of the messages `ids`. The `event` lines of all messages come first, then as many messages as fit, but at least one.
 /// `noted` is the number of messages whose `event` lines were in an earlier page.
-pub(super) fn render<S: Storage>(
+fn render<S: Storage>(
     storage: &S,
     reader: AccountId,
     mailbox: Option<AccountId>,
@@ -54,7 +85,7 @@ pub(super) fn render<S: Storage>(
     mut noted: usize,
     successors: Vec<ConversationEvent>,
     bytes_max: usize,
-) -> Result<Answer, S::Error> {
+) -> Result<Option<HistoryLines>, S::Error> {
     let mut about = BytesMut::new();
     for event in successors.iter() {
         about.extend_from_slice(&event.line());
@@ -62,7 +93,7 @@ pub(super) fn render<S: Storage>(
     let mut facts_read = 0;
     while noted < ids.len() && about.len() < bytes_max && facts_read < QUERY_FACTS_MAX {
         let Some(MetadataLines { lines, facts }) = metadata::lines_in(storage, reader, mailbox, ids[noted])? else {
-            return Ok(Answer::HistoryChanged);
+            return Ok(None);
         };
         about.extend_from_slice(&lines);
         noted += 1;
@@ -74,16 +105,16 @@ pub(super) fn render<S: Storage>(
         if noted < ids.len() || at > 0 && bytes >= bytes_max {
             let about = about.freeze();
             let rest = ids[at..].to_vec();
-            return Ok(Answer::History { about, messages, rest, noted: noted - at, mailbox });
+            return Ok(Some(HistoryLines { about, messages, rest, noted: noted - at, mailbox }));
         }
         let Some(message) = metadata::in_mailbox(storage, reader, mailbox, *id)? else {
-            return Ok(Answer::HistoryChanged);
+            return Ok(None);
         };
         let line = past_line(&message);
         bytes += line.len();
         messages.push(RenderedMessage { id: *id, line, received: false });
     }
-    Ok(Answer::History { about: about.freeze(), messages, rest: Vec::new(), noted: 0, mailbox })
+    Ok(Some(HistoryLines { about: about.freeze(), messages, rest: Vec::new(), noted: 0, mailbox }))
 }
 
 /// The minimum number of ids that `feed` reads from each mailbox.
@@ -96,7 +127,7 @@ pub(super) fn feed<S: Storage>(
     account: AccountId,
     after: MessageId,
     mut batch: MessageBatch,
-) -> Result<Answer, S::Error> {
+) -> Result<(Vec<RenderedMessage>, Option<IdRange>), S::Error> {
     let own = storage.history(account, None, HistoryPage::Before(MessageId::MAX), 1)?.pop().unwrap_or_default();
     let mut mailboxes = vec![(account, after)];
     let mut newest = own;
@@ -132,5 +163,17 @@ pub(super) fn feed<S: Storage>(
         }
     }
     let rest = IdRange::new(read_to.next(), newest);
-    Ok(Answer::Received { messages: batch.messages, rest: Some(rest).filter(|rest| !rest.is_empty()) })
+    Ok((batch.messages, Some(rest).filter(|rest| !rest.is_empty())))
+}
+
+/// Counts up to `limit` messages after `after` that are stored for an account or a room. Also returns the id of the last.
+pub(super) fn count<S: Storage>(
+    storage: &S,
+    name: &Name,
+    after: MessageId,
+    limit: usize,
+) -> Result<(usize, MessageId), S::Error> {
+    let page = |id| storage.history(id, None, HistoryPage::After(after), limit);
+    let ids = storage.account_id(name)?.map(page).transpose()?.unwrap_or_default();
+    Ok((ids.len(), ids.last().copied().unwrap_or(after)))
 }

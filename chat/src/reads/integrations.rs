@@ -4,15 +4,6 @@ use crate::requests::integrations::access::managed_room;
 use crate::rules::context::{OrRefused, Refused};
 use crate::{AccountId, ErrCode, Integration, IntegrationFilter, KeyReadings, Name, Storage, TicketHash};
 
-/// A query about integration keys.
-#[derive(Clone, Debug)]
-pub enum IntegrationQuery {
-    /// Lists the keys of a room for an account that manages them.
-    List(AccountId, Name),
-    /// Looks up the key with this hash. It is refused with `FORBIDDEN` if the key's program is suspended.
-    Key(TicketHash),
-}
-
 /// A key, with the names for the ids that it stores.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NamedIntegration {
@@ -28,26 +19,30 @@ pub struct NamedIntegration {
     pub readings: Option<KeyReadings>,
 }
 
-pub(super) fn answer<S: Storage>(storage: &S, query: &IntegrationQuery) -> OrRefused<Vec<NamedIntegration>, S> {
-    let filter = match query {
-        IntegrationQuery::List(account, room) => IntegrationFilter::Room(managed_room(storage, *account, room)?.id),
-        IntegrationQuery::Key(hash) => IntegrationFilter::Hash(*hash),
-    };
+pub(super) fn list<S: Storage>(storage: &S, account: AccountId, room: &Name) -> OrRefused<Vec<NamedIntegration>, S> {
     let mut found = Vec::new();
-    for integration in storage.integrations(filter)? {
-        if matches!(query, IntegrationQuery::Key(_)) && storage.is_suspended(integration.program)? {
-            return Err(Refused(ErrCode::Forbidden));
-        }
-        if let Some(room) = storage.name_of(integration.room)?
-            && let Some(program) = storage.name_of(integration.program)?
-            && let Some(creator) = storage.name_of(integration.creator)?
-        {
-            let readings = match query {
-                IntegrationQuery::List(..) => storage.key_readings(integration.id)?,
-                IntegrationQuery::Key(_) => None,
-            };
-            found.push(NamedIntegration { integration, room, program, creator, readings });
-        }
+    for integration in storage.integrations(IntegrationFilter::Room(managed_room(storage, account, room)?.id))? {
+        let readings = storage.key_readings(integration.id)?;
+        found.extend(named(storage, integration, readings)?);
     }
     Ok(found)
+}
+
+pub(super) fn find<S: Storage>(storage: &S, hash: TicketHash) -> OrRefused<Option<NamedIntegration>, S> {
+    match storage.integrations(IntegrationFilter::Hash(hash))?.into_iter().next() {
+        Some(integration) if storage.is_suspended(integration.program)? => Err(Refused(ErrCode::Forbidden)),
+        Some(integration) => Ok(named(storage, integration, None)?),
+        None => Ok(None),
+    }
+}
+
+fn named<S: Storage>(
+    storage: &S,
+    integration: Integration,
+    readings: Option<KeyReadings>,
+) -> Result<Option<NamedIntegration>, S::Error> {
+    let Some(room) = storage.name_of(integration.room)? else { return Ok(None) };
+    let Some(program) = storage.name_of(integration.program)? else { return Ok(None) };
+    let Some(creator) = storage.name_of(integration.creator)? else { return Ok(None) };
+    Ok(Some(NamedIntegration { integration, room, program, creator, readings }))
 }

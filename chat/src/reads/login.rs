@@ -2,29 +2,51 @@
 
 use crate::rules::context::{OrRefused, Refused};
 use crate::{
-    Account, AccountId, Answer, Credential, ErrCode, LoggedIn, Name, PasswordFingerprint, Principal, Storage,
-    Subscribed, TicketHash, TicketId,
+    Account, AccountId, ErrCode, Name, PasswordFingerprint, PasswordHash, Principal, Storage, Subscribed, Subscription,
+    TicketHash, TicketId,
 };
 
-/// Returns whether the credential with which a login was checked is still valid.
-pub(super) fn is_credential_valid<S: Storage>(
-    storage: &S,
-    account: &Account,
-    credential: Option<&Credential>,
-) -> Result<bool, S::Error> {
-    match credential {
-        None => Ok(true),
-        Some(Credential::Password(mark)) => Ok(PasswordFingerprint::of(account.password.as_ref()) == *mark),
-        Some(Credential::Ticket(ticket)) => storage.has_ticket(account.id, ticket),
-    }
+/// The credential with which a login was checked. It is checked again at the end, because checking a password takes time, in which it can
+/// be replaced.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Credential {
+    /// The password with this fingerprint.
+    Password(PasswordFingerprint),
+    /// The ticket with this hash.
+    Ticket(TicketHash),
 }
 
-/// Returns what a session needs to know about an account that logs in.
-pub(super) fn logged_in<S: Storage>(
+/// What a connection needs to know about an account that has just logged in.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct LoggedIn {
+    /// The number of undelivered messages.
+    pub undelivered: u64,
+    /// The rooms of which the account is a member, and whose new messages are therefore sent to the connection.
+    pub rooms: Vec<Name>,
+    /// The ticket with which it logs in.
+    pub ticket: Option<TicketId>,
+}
+
+/// Checks once more that the account `name` may log in with this credential, and returns what its session needs to know.
+pub(super) fn finish<S: Storage>(
     storage: &S,
+    name: &Name,
     account: AccountId,
     credential: Option<&Credential>,
-) -> Result<LoggedIn, S::Error> {
+) -> OrRefused<LoggedIn, S> {
+    let password =
+        storage.account(name)?.filter(|found| found.id == account).ok_or(Refused(ErrCode::NoSuchUser))?.password;
+    if password.as_ref().is_some_and(PasswordHash::is_suspended) {
+        return Err(Refused(ErrCode::Forbidden));
+    }
+    let is_valid = match credential {
+        None => true,
+        Some(Credential::Password(mark)) => PasswordFingerprint::of(password.as_ref()) == *mark,
+        Some(Credential::Ticket(ticket)) => storage.has_ticket(account, ticket)?,
+    };
+    if !is_valid {
+        return Err(Refused(ErrCode::WrongPassword));
+    }
     let mut rooms = Vec::new();
     for (room, _) in storage.rooms_of(account, usize::MAX)? {
         rooms.extend(storage.name_of(room)?);
@@ -41,18 +63,21 @@ fn ticket_id<S: Storage>(storage: &S, account: AccountId, hash: &TicketHash) -> 
 }
 
 /// Answers with the account of this name if it has this ticket, and refuses otherwise.
-pub(super) fn by_ticket<S: Storage>(storage: &S, name: &Name, ticket: &TicketHash) -> OrRefused<Answer, S> {
+pub(super) fn by_ticket<S: Storage>(
+    storage: &S,
+    name: &Name,
+    ticket: &TicketHash,
+) -> OrRefused<(Principal, TicketId), S> {
     let Account { id, name, .. } = storage.account(name)?.ok_or(Refused(ErrCode::NoSuchUser))?;
     let ticket = ticket_id(storage, id, ticket)?.ok_or(Refused(ErrCode::WrongPassword))?;
-    Ok(Answer::Ticket(Principal { name, id }, ticket))
+    Ok((Principal { name, id }, ticket))
 }
 
-/// Answers with the cluster's push key and, if `login` is given, the subscription of that login.
+/// Returns the Web Push subscription of the login with this ticket, if one is given.
 pub(super) fn subscription<S: Storage>(
     storage: &S,
     login: Option<(AccountId, TicketHash)>,
-) -> Result<Answer, S::Error> {
+) -> Result<Option<Subscription>, S::Error> {
     let found = login.map(|(account, ticket)| storage.subscriptions(Subscribed::Login(account, ticket))).transpose()?;
-    let subscription = found.into_iter().flatten().next().map(Box::new);
-    Ok(Answer::Subscription { key: storage.push_key()?, subscription })
+    Ok(found.into_iter().flatten().next())
 }

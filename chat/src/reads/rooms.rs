@@ -3,7 +3,7 @@
 use crate::requests::rooms::archive::is_archived;
 use crate::requests::rooms::membership::room;
 use crate::rules::context::{OrRefused, Refused};
-use crate::{AccountId, Answer, ErrCode, MemberSummary, Name, Room, RoomMember, Storage};
+use crate::{AccountId, ErrCode, MemberSummary, Name, Room, RoomMember, Storage};
 
 /// Reads up to `limit` rooms whose names follow `after`. Returns those that the account may see, and the name after which to continue, or
 /// `None` if there are no more.
@@ -34,7 +34,7 @@ pub(super) fn archived<S: Storage>(
     account: AccountId,
     after: Option<&Name>,
     limit: usize,
-) -> Result<Answer, S::Error> {
+) -> Result<(Vec<Room>, Option<Name>), S::Error> {
     let (all, next) = rooms(storage, account, after, limit)?;
     let mut rooms = Vec::new();
     for room in all {
@@ -42,7 +42,7 @@ pub(super) fn archived<S: Storage>(
             rooms.push(room);
         }
     }
-    Ok(Answer::Rooms { rooms, next })
+    Ok((rooms, next))
 }
 
 /// Answers `members` with a page of the room's members, the owner first, and their total number.
@@ -52,7 +52,7 @@ pub(super) fn members<S: Storage>(
     name: &Name,
     after: Option<&Name>,
     limit: usize,
-) -> OrRefused<Answer, S> {
+) -> OrRefused<(Vec<MemberSummary>, u64), S> {
     let room = room(storage, name)?;
     if !room.open && storage.member(room.id, account)?.is_none() {
         return Err(Refused(ErrCode::NotAMember));
@@ -69,5 +69,5 @@ pub(super) fn members<S: Storage>(
     let others = storage.members(room.id, after, limit.saturating_add(1))?;
     page.extend(others.into_iter().filter(|member| room.owner != Some(member.account)).map(shown(false)));
     page.truncate(limit);
-    Ok(Answer::Members { members: page, all: room.members })
+    Ok((page, room.members))
 }

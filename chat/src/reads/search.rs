@@ -8,8 +8,7 @@ use crate::requests::rooms::membership::room_and_membership;
 use crate::requests::visible::visible_message;
 use crate::rules::context::{OrRefused, catch_refusal};
 use crate::{
-    AccountId, Answer, Feature, HistoryPage, HistoryPosition, MessageId, Name, Principal, SearchQuery, SearchScope,
-    Storage,
+    AccountId, Feature, HistoryPage, HistoryPosition, MessageId, Name, Principal, SearchQuery, SearchScope, Storage,
 };
 
 /// The maximum number of candidates that one step of a search returns.
@@ -64,7 +63,7 @@ pub(super) fn among<S: Storage>(
     me: &Principal,
     wanted: &SearchQuery,
     ids: &[MessageId],
-) -> Result<Answer, S::Error> {
+) -> Result<(Vec<MessageId>, Vec<MessageId>), S::Error> {
     let mut found = Vec::new();
     let mut bytes = 0;
     let mut ids = ids.iter().copied();
@@ -79,7 +78,7 @@ pub(super) fn among<S: Storage>(
             found.push(id);
         }
     }
-    Ok(Answer::SearchResult { found, rest: ids.collect() })
+    Ok((found, ids.collect()))
 }
 
 /// Lists the newest message ids strictly between `after` and `before`, newest first, as candidates of a search. If there may be more, the
@@ -88,7 +87,7 @@ pub(super) fn newest<S: Storage>(
     storage: &S,
     mailboxes: &[AccountId],
     (after, before): (MessageId, MessageId),
-) -> Result<Answer, S::Error> {
+) -> Result<(Vec<MessageId>, Option<MessageId>), S::Error> {
     let mut ids = Vec::new();
     let mut known = after;
     let each = (STEP_IDS / mailboxes.len().max(1)).clamp(2, STEP_MESSAGES);
@@ -110,5 +109,5 @@ pub(super) fn newest<S: Storage>(
     ids.retain(|id| *id >= known);
     let more = ids.get(STEP_MESSAGES - 1).copied().or((known > after).then_some(known));
     ids.truncate(STEP_MESSAGES);
-    Ok(Answer::Candidates { ids, more })
+    Ok((ids, more))
 }

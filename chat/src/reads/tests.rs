@@ -2,12 +2,13 @@
 
 use proptest::prelude::*;
 
-use super::*;
+use super::batch::MessageBatch;
 use crate::limits::QUERY_PAGE_MESSAGES;
 use crate::prelude::*;
 use crate::{
-    Account, AccountId, Credential, Feature, IdRange, LoggedIn, MapStorage, MessageId, Millis, Name,
-    PasswordFingerprint, Regex, RenderedMessage, ShownRanges, Text, TicketHash,
+    Account, AccountId, Credential, ErrCode, Feature, HistoryLines, HistoryPage, IdRange, LoggedIn, MapStorage,
+    MessageId, Millis, Name, PasswordFingerprint, Regex, RenderedMessage, ShownRanges, Text, TicketHash, Undelivered,
+    reads,
 };
 
 const BOB: AccountId = AccountId(2);
@@ -47,11 +48,9 @@ fn deliver(
     bytes_max: usize,
 ) -> (Vec<u64>, u64, bool) {
     let again_after = again_after.map(MessageId);
-    let query = Query::Undelivered { account: BOB, shown, again_after, counts_left: true, limit, bytes_max };
-    match answer(state, &query) {
-        Ok(Answer::Undelivered { messages, left, cut }) => (ids(&messages), left, cut),
-        Ok(other) => panic!("{other:?}"),
-    }
+    let query = reads::ReadUndelivered { account: BOB, shown, again_after, counts_left: true, limit, bytes_max };
+    let Undelivered { messages, left, cut } = state.read(query).expect("it is allowed");
+    (ids(&messages), left, cut)
 }
 
 const ALL: usize = usize::MAX;
@@ -118,7 +117,7 @@ fn a_byte_limit_cuts_after_the_message_that_reaches_it() {
 #[test]
 fn remaining_messages_are_counted_only_on_request() {
     let state = mailbox([10, 20, 30]);
-    let query = |counts_left| Query::Undelivered {
+    let query = |counts_left| reads::ReadUndelivered {
         account: BOB,
         shown: shown(10, 0, 0),
         again_after: None,
@@ -127,9 +126,7 @@ fn remaining_messages_are_counted_only_on_request() {
         bytes_max: ALL,
     };
     for (counts_left, expected) in [(true, 1), (false, 0)] {
-        let Ok(Answer::Undelivered { messages, left, .. }) = answer(&state, &query(counts_left)) else {
-            panic!("another answer")
-        };
+        let Undelivered { messages, left, .. } = state.read(query(counts_left)).expect("it is allowed");
         assert_eq!((ids(&messages), left), (vec![20], expected));
     }
 }
@@ -174,8 +171,8 @@ fn a_session_that_fell_behind_is_fed_page_by_page() {
         (30, ALL, ALL, (vec![], None)),
         (0, 0, ALL, (vec![], Some((10, 30)))),
     ] {
-        let query = Query::Feed { account: BOB, after: MessageId(after), limit, bytes_max };
-        let Ok(Answer::Received { messages, rest }) = answer(&state, &query) else { panic!("another answer") };
+        let query = reads::ReadFeed { account: BOB, after: MessageId(after), limit, bytes_max };
+        let (messages, rest) = state.read(query.clone()).expect("it is allowed");
         assert_eq!((ids(&messages), rest.map(|rest| (rest.from.0, rest.to.0))), expected, "{query:?}");
     }
 }
@@ -194,15 +191,15 @@ fn a_step_of_an_ack_ends_with_the_last_message_that_it_may_mark() {
         (30, 2, Some(20)),
         (9, 1, None),
     ] {
-        let query = Query::AckStep { account: BOB, shown, to: MessageId(to), limit };
-        assert_eq!(answer(&state, &query), Ok(Answer::AckStep(expected.map(MessageId))), "{query:?}");
+        let query = reads::FindAckStep { account: BOB, shown, to: MessageId(to), limit };
+        assert_eq!(state.read(query.clone()), Ok(expected.map(MessageId)), "{query:?}");
     }
 }
 
 #[test]
 fn the_feed_returns_messages_as_protocol_lines() {
-    let query = Query::Feed { account: BOB, after: MessageId(0), limit: 1, bytes_max: 1 };
-    let Ok(Answer::Received { messages, .. }) = answer(&mailbox([10]), &query) else { panic!("another answer") };
+    let query = reads::ReadFeed { account: BOB, after: MessageId(0), limit: 1, bytes_max: 1 };
+    let (messages, _) = mailbox([10]).read(query).expect("it is allowed");
     assert_eq!(messages[0].line, "msg|10|ann|bob|1970-01-01T00:00:00.010Z|x\n");
     assert_eq!(messages[0].line.len(), LINE_BYTES);
 }
@@ -211,30 +208,30 @@ fn the_feed_returns_messages_as_protocol_lines() {
 fn an_oversized_history_returns_the_remaining_ids_for_a_later_query() {
     let mut state = mailbox([10, 20, 30, 40]);
     let page = HistoryPage::Before(MessageId(40)).into();
-    let query = Query::History { account: BOB, with: None, page, limit: 9, bytes_max: 1 };
-    let Ok(Answer::History { messages, rest, noted, mailbox: Some(BOB), .. }) = answer(&state, &query) else {
-        panic!("another answer")
+    let query = reads::ReadHistory { account: BOB, with: None, page, limit: 9, bytes_max: 1 };
+    let Ok(Some(HistoryLines { messages, rest, noted, mailbox: Some(BOB), .. })) = state.read(query.clone()) else {
+        panic!("no page")
     };
     assert_eq!(messages[0].line, "past|10|ann|bob|1970-01-01T00:00:00.010Z|x\n");
     assert_eq!((messages.len(), &rest[..]), (1, &[MessageId(20), MessageId(30)][..]));
-    let query = Query::HistoryRest { account: BOB, mailbox: Some(BOB), ids: rest, noted, bytes_max: ALL };
-    let Ok(Answer::History { messages, rest, mailbox: Some(BOB), .. }) = answer(&state, &query) else {
-        panic!("another answer")
+    let query = reads::PrintMessages { account: BOB, mailbox: Some(BOB), ids: rest, noted, bytes_max: ALL };
+    let Ok(Some(HistoryLines { messages, rest, mailbox: Some(BOB), .. })) = state.read(query.clone()) else {
+        panic!("no page")
     };
     assert_eq!((ids(&messages), rest), (vec![20, 30], vec![]));
     let Ok(()) = state.erase(BOB, MessageId(30));
-    assert_eq!(answer(&state, &query), Ok(Answer::HistoryChanged), "half of it would be of another moment");
+    assert_eq!(state.read(query), Ok(None), "half of it would be of another moment");
     let nobody = AccountId(77);
-    let query = Query::History { account: nobody, with: None, page, limit: 9, bytes_max: ALL };
+    let query = reads::ReadHistory { account: nobody, with: None, page, limit: 9, bytes_max: ALL };
     assert_eq!(
-        answer(&state, &query),
-        Ok(Answer::History {
+        state.read(query),
+        Ok(Some(HistoryLines {
             about: bytes::Bytes::new(),
             messages: vec![],
             rest: vec![],
             noted: 0,
             mailbox: Some(nobody)
-        })
+        }))
     );
 }
 
@@ -244,8 +241,9 @@ fn a_page_of_history_has_a_message_even_if_its_event_lines_fill_it() {
     state.set_format(Feature::MessageFacts.format());
     let Ok(()) = state.set_fact(MessageId(10), &crate::Fact::Edited(Millis(11)), true);
     let page = HistoryPage::Before(MessageId::MAX).into();
-    let query = Query::History { account: BOB, with: None, page, limit: 9, bytes_max: 1 };
-    let Ok(Answer::History { about, messages, rest, .. }) = answer(&state, &query) else { panic!("another answer") };
+    let query = reads::ReadHistory { account: BOB, with: None, page, limit: 9, bytes_max: 1 };
+    let HistoryLines { about, messages, rest, .. } =
+        state.read(query).expect("it is allowed").expect("nothing has changed");
     assert!(!about.is_empty());
     assert_eq!((ids(&messages), rest), (vec![10], vec![]));
 }
@@ -277,8 +275,8 @@ fn list_shows_some_and_counts_all() {
         ("a", None, 0, "", 3),
     ] {
         let regex = Some(regex).filter(|regex| !regex.is_empty()).map(|regex| Regex::new(regex).expect("a regex"));
-        let query = Query::List { regex, after: after.map(Name::from_stored), limit };
-        let Ok(Answer::List { names, matching }) = answer(&state, &query) else { panic!("another answer") };
+        let query = reads::ListNames { regex, after: after.map(Name::from_stored), limit };
+        let (names, matching) = state.read(query.clone()).expect("it is allowed");
         let names: Vec<&str> = names.iter().map(Name::as_str).collect();
         assert_eq!((names.join(" ").as_str(), matching), (shown, total), "{query:?}");
     }
@@ -289,19 +287,24 @@ fn a_login_checks_the_account_id() {
     let state = mailbox([10, 20]);
     let bob = Name::from_stored("bob");
     assert_eq!(
-        answer(&state, &Query::Login(bob.clone(), BOB, Some(Credential::Password(PasswordFingerprint::of(None))))),
-        Ok(Answer::Login(LoggedIn { undelivered: 2, rooms: vec![], ticket: None }))
+        state.read(reads::FinishLogin {
+            name: bob.clone(),
+            account: BOB,
+            credential: Some(Credential::Password(PasswordFingerprint::of(None)))
+        }),
+        Ok(LoggedIn { undelivered: 2, rooms: vec![], ticket: None })
     );
-    let refused = |name: &Name, id, credential| answer(&state, &Query::Login(name.clone(), id, credential));
-    assert_eq!(refused(&bob, AccountId(1), None), Ok(Answer::Refused(ErrCode::NoSuchUser)));
-    assert_eq!(refused(&Name::from_stored("eve"), BOB, None), Ok(Answer::Refused(ErrCode::NoSuchUser)));
+    let refused =
+        |name: &Name, id, credential| state.read(reads::FinishLogin { name: name.clone(), account: id, credential });
+    assert_eq!(refused(&bob, AccountId(1), None), Err(ErrCode::NoSuchUser));
+    assert_eq!(refused(&Name::from_stored("eve"), BOB, None), Err(ErrCode::NoSuchUser));
     let replaced = PasswordFingerprint::of(Some(&crate::PasswordHash::from_stored("$old")));
     for credential in [Credential::Password(replaced), Credential::Ticket(TicketHash([1; 32]))] {
-        assert_eq!(refused(&bob, BOB, Some(credential)), Ok(Answer::Refused(ErrCode::WrongPassword)), "{credential:?}");
+        assert_eq!(refused(&bob, BOB, Some(credential)), Err(ErrCode::WrongPassword), "{credential:?}");
     }
-    let Ok(Answer::Account(Some(account))) = answer(&state, &Query::Account(bob)) else { panic!("bob lives") };
+    let Ok(Some(account)) = state.read(reads::FindAccount { name: bob }) else { panic!("bob lives") };
     assert_eq!(account.id, BOB);
-    assert_eq!(answer(&state, &Query::Account(Name::from_stored("eve"))), Ok(Answer::Account(None)));
+    assert_eq!(state.read(reads::FindAccount { name: Name::from_stored("eve") }), Ok(None));
 }
 
 proptest! {

@@ -8,7 +8,7 @@ use crate::limits::THREAD_WALK_MAX;
 use crate::requests::threads::followers::record_of;
 use crate::requests::threads::links::{find_mailbox, find_root, reply_page, select, walk};
 use crate::rules::context::{OrRefused, Refused};
-use crate::{AccountId, Answer, DataLine, ErrCode, HistoryPage, MessageId, Millis, Name, Storage};
+use crate::{AccountId, DataLine, ErrCode, HistoryPage, MessageId, Millis, Name, Storage};
 
 /// The details name up to so many senders, from so many of the newest replies.
 const NAMES_MAX: usize = 5;
@@ -55,6 +55,19 @@ impl ThreadSummary {
     }
 }
 
+/// A page of a thread.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ThreadPage {
+    /// The first message, which may be gone.
+    pub root: MessageId,
+    /// The account or room that stores the messages.
+    pub mailbox: AccountId,
+    /// The messages.
+    pub ids: Vec<MessageId>,
+    /// The position of the next page, if there is one.
+    pub next: Option<MessageId>,
+}
+
 /// Selects a page of the thread that contains `id`.
 pub(super) fn thread<S: Storage>(
     storage: &S,
@@ -62,7 +75,7 @@ pub(super) fn thread<S: Storage>(
     id: MessageId,
     page: HistoryPage<MessageId>,
     limit: usize,
-) -> OrRefused<Answer, S> {
+) -> OrRefused<ThreadPage, S> {
     let mailbox = find_mailbox(storage, account, id, &mut 0)?.ok_or(Refused(ErrCode::NoSuchMessage))?;
     let root = find_root(storage, id, &mut 0)?;
     // One more than the limit shows whether there is another page.
@@ -75,7 +88,7 @@ pub(super) fn thread<S: Storage>(
         HistoryPage::After(_) => selected.last(),
     };
     let next = edge.copied().filter(|_| has_more);
-    Ok(Answer::Thread { root, mailbox, ids: keep_visible(storage, mailbox, selected)?, next })
+    Ok(ThreadPage { root, mailbox, ids: keep_visible(storage, mailbox, selected)?, next })
 }
 
 /// Counts the replies in the threads of the first of `ids`, until it has done about as much work as one long thread takes.
@@ -84,7 +97,7 @@ pub(super) fn reply_counts<S: Storage>(
     account: AccountId,
     ids: &[MessageId],
     with_details: bool,
-) -> Result<Answer, S::Error> {
+) -> Result<(Vec<ThreadSummary>, Vec<MessageId>), S::Error> {
     let mut counts = Vec::new();
     let mut rest = BTreeSet::from_iter(ids.iter().copied());
     let mut work = 0;
@@ -106,7 +119,7 @@ pub(super) fn reply_counts<S: Storage>(
             counts.push(ThreadSummary { root, replies: replies.len() as u64, details });
         }
     }
-    Ok(Answer::ReplyCounts { counts, rest: rest.into_iter().collect() })
+    Ok((counts, rest.into_iter().collect()))
 }
 
 /// `replies` are those that the walk has found. Adds the number of rows that it reads to `work`.

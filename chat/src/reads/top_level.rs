@@ -9,7 +9,7 @@ use super::imports::QuietMessages;
 use crate::limits::UNREAD_MAX;
 use crate::requests::rooms::membership::room_and_membership;
 use crate::rules::context::{OrRefused, catch_refusal};
-use crate::{AccountId, Answer, HistoryPage, MessageId, Name, Storage, UnreadKind, UnreadTally};
+use crate::{AccountId, HistoryPage, MessageId, Name, Storage, UnreadKind, UnreadTally};
 
 /// The number of messages that one query examines.
 const SCAN_MAX: usize = 500;
@@ -21,7 +21,7 @@ pub(super) fn top_level<S: Storage>(
     name: &Name,
     page: HistoryPage,
     limit: usize,
-) -> OrRefused<Answer, S> {
+) -> OrRefused<(AccountId, Vec<MessageId>, Option<MessageId>), S> {
     let (room, _) = room_and_membership(storage, account, name)?;
     let mut candidates = storage.history(room.id, None, page, SCAN_MAX + 1)?;
     if let HistoryPage::Before(_) = page {
@@ -39,7 +39,7 @@ pub(super) fn top_level<S: Storage>(
             break;
         }
     }
-    Ok(Answer::TopLevel { room: room.id, ids, next })
+    Ok((room.id, ids, next))
 }
 
 /// Counts the unread top-level messages in the first of these rooms. `begun` is the unfinished tally of the first one.
@@ -48,7 +48,7 @@ pub(super) fn count_unread<S: Storage>(
     account: AccountId,
     rooms: &[Name],
     mut begun: Option<UnreadTally>,
-) -> Result<Answer, S::Error> {
+) -> Result<(Vec<u64>, Option<UnreadTally>), S::Error> {
     let mut counts = Vec::new();
     let mut left = SCAN_MAX;
     for name in rooms {
@@ -69,11 +69,11 @@ pub(super) fn count_unread<S: Storage>(
             }
         }
         if !is_finished(&tally) {
-            return Ok(Answer::UnreadCounts { counts, begun: Some(tally) });
+            return Ok((counts, Some(tally)));
         }
         counts.push(tally.count);
     }
-    Ok(Answer::UnreadCounts { counts, begun: None })
+    Ok((counts, None))
 }
 
 /// Adds up to `limit` further messages to a tally. Returns how many it has examined.

@@ -2,16 +2,27 @@
 
 use super::batch::MessageBatch;
 use super::metadata;
-use crate::{AccountId, Answer, IdRange, MessageId, RenderedMessage, ShownRanges, Storage};
+use crate::{AccountId, IdRange, MessageId, RenderedMessage, ShownRanges, Storage};
 
-pub(super) fn undelivered<S: Storage>(
+/// A page of undelivered messages.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Undelivered {
+    /// The messages.
+    pub messages: Vec<RenderedMessage>,
+    /// The number of further ones that the connection has not been sent, or 0 if it was not requested.
+    pub left: u64,
+    /// Whether the limit on bytes was reached before that on messages, so that the rest needs another read.
+    pub cut: bool,
+}
+
+pub(super) fn read<S: Storage>(
     storage: &S,
     account: AccountId,
     shown: &ShownRanges,
     again_after: Option<MessageId>,
     counts_left: bool,
     mut batch: MessageBatch,
-) -> Result<Answer, S::Error> {
+) -> Result<Undelivered, S::Error> {
     let wanted = match again_after {
         Some(after) => vec![IdRange::new(after.next(), MessageId::MAX)],
         None => shown.gaps(),
@@ -29,7 +40,7 @@ pub(super) fn undelivered<S: Storage>(
         Some(last) if batch.bytes_left == 0 && batch.messages_left > 0 => has_more(storage, account, &wanted, last.id)?,
         _ => false,
     };
-    Ok(Answer::Undelivered { messages: batch.messages, left, cut })
+    Ok(Undelivered { messages: batch.messages, left, cut })
 }
 
 /// Counts the undelivered messages that are neither in `shown` nor in `messages`.
@@ -69,15 +80,15 @@ pub(super) fn ack_step<S: Storage>(
     shown: &ShownRanges,
     to: MessageId,
     limit: usize,
-) -> Result<Answer, S::Error> {
+) -> Result<Option<MessageId>, S::Error> {
     let mut left = limit;
     for range in shown.ranges_up_to(to) {
         let mut ids = storage.undelivered_ids(account, range.from.previous(), left)?;
         ids.retain(|id| range.contains(*id));
         left -= ids.len();
         if left == 0 {
-            return Ok(Answer::AckStep(ids.pop()));
+            return Ok(ids.pop());
         }
     }
-    Ok(Answer::AckStep(None))
+    Ok(None)
 }

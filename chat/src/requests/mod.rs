@@ -104,8 +104,7 @@ impl fmt::Display for Ops {
 #[expect(missing_docs, reason = "the protocol page describes the arguments")]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Request {
-    /// `list` (op 0): lists the account names that match the pattern, or all names if there is none. It becomes
-    /// [`crate::Query::List`].
+    /// `list` (op 0): lists the account names that match the pattern, or all names if there is none.
     List { pattern: Option<Pattern>, after: Option<Name> },
     /// `create` (op 1): creates an account and logs in to it. The session checks whether a password is required; see
     /// [`Refusal::password_required`].
@@ -120,16 +119,15 @@ pub enum Request {
     Send { to: Name, text: Text },
     /// `deliver` (op 6): fetches the account's undelivered messages, oldest first. Without a limit, it asks for all.
     Deliver { limit: Option<NonZeroU32> },
-    /// `history` (op 7) of a direct chat or a room, which becomes [`crate::Query::History`]. Without a name, it covers all direct messages.
+    /// `history` (op 7) of a direct chat or a room. Without a name, it covers all direct messages.
     History { with: Option<Name>, page: HistoryPage<HistoryPosition>, limit: u32 },
-    /// `erase` (op 8): removes messages from the account's own history, or from a room for everybody. It becomes
-    /// [`crate::Command::Erase`].
+    /// `erase` (op 8): removes messages from the account's own history, or from a room for everybody. It becomes [`crate::Command::Erase`].
     Erase { ids: MessageIds },
     /// `ack|0` (op 9), which only switches the connection to manual acknowledgement: messages then count as delivered only when the client
     /// sends an `ack` for them. It is answered with `ok|ack|0`.
     Manual,
-    /// `ack` (op 9) with an id other than 0: marks the messages up to `id` that the connection was sent as delivered.
-    /// It switches the connection to manual acknowledgement, and becomes [`crate::Command::Ack`].
+    /// `ack` (op 9) with an id other than 0: marks the messages up to `id` that the connection was sent as delivered. It switches the
+    /// connection to manual acknowledgement, and becomes [`crate::Command::Ack`].
     Ack { id: MessageId },
     /// `who` (op 10): lists the accounts that are online. The session answers it, because the replicated state does not know who is online.
     Who { pattern: Option<Pattern> },
@@ -139,111 +137,104 @@ pub enum Request {
     Ping { text: Option<Text> },
     /// `passwd` (op 13): sets a new password for the account that is logged in.
     Passwd { new: Password },
-    /// A change to a room, a message, an incident or the account's settings, or an admin's action (ops 14, 15, 20, 21, 23 to 25, 28 to
-    /// 30, 32, 34 to 38, 40, 43 to 45, 48, 59, 60, 62, 66 to 68), which becomes [`crate::Command::Change`].
+    /// A change to a room, a message, an incident or the account's settings, or an admin's action (ops 14, 15, 20, 21, 23 to 25, 28 to 30,
+    /// 32, 34 to 38, 40, 43 to 45, 48, 59, 60, 62, 66 to 68), which becomes [`crate::Command::Change`].
     Change(Change),
-    /// `reply` (op 26) or `broadcast` (op 65): sends a reply to the message `id`, in the same chat. It becomes [`crate::Query::Partner`],
-    /// and then [`crate::Command::Send`].
+    /// `reply` (op 26) or `broadcast` (op 65): sends a reply to the message `id`, in the same chat. It becomes [`crate::Command::Send`].
     Reply { id: MessageId, text: Text, is_broadcast: bool },
-    /// `find` (op 27): a full-text search of messages. It becomes [`crate::Query::SearchScope`], and further queries.
+    /// `find` (op 27): a full-text search of messages.
     Find(SearchQuery),
-    /// `notify` (op 28) without arguments: lists the account's notification levels and unread mentions. It becomes
-    /// [`crate::Query::Levels`].
+    /// `notify` (op 28) without arguments: lists the account's notification levels and unread mentions.
     Levels,
     /// `notify` with only a room: asks for the account's notification level in that room, and for the room's default.
-    /// It becomes [`crate::Query::RoomLevels`].
     RoomLevels(Name),
-    /// `block` (op 29) without a name: lists the blocked accounts. It becomes [`crate::Query::Blocked`].
+    /// `block` (op 29) without a name: lists the blocked accounts.
     Blocked,
-    /// `rooms` (op 16): lists the rooms whose names match the pattern. It becomes [`crate::Query::Rooms`].
+    /// `rooms` (op 16): lists the rooms whose names match the pattern.
     Rooms { pattern: Option<Pattern>, after: Option<Name> },
-    /// `members` (op 17): lists the members of a room. It becomes [`crate::Query::Members`].
+    /// `members` (op 17): lists the members of a room.
     Members { room: Name, after: Option<Name> },
-    /// `chats` (op 18): lists the account's rooms and direct conversations. It becomes [`crate::Query::Chats`].
+    /// `chats` (op 18): lists the account's rooms and direct conversations.
     Chats { after: Option<Name>, limit: u32, counts_top_level: bool },
-    /// `read` (op 19): marks a direct chat or a room as read up to a position. It becomes [`crate::Query::Read`], and
-    /// then [`crate::Command::Mark`].
+    /// `read` (op 19): marks a direct chat or a room as read up to a position. It becomes [`crate::Command::Mark`].
     Read { chat: Name, up_to: HistoryPosition },
     /// `ticket` (op 22), which becomes [`crate::Command::Ticket`]. It creates a ticket, or revokes the connection's own ticket if `ends` is
     /// set.
     Ticket { ends: bool },
-    /// `ticket|end|name|sha256` (op 22), which becomes [`crate::Query::Ticket`], and then [`crate::Command::Ticket`]. It revokes the ticket
-    /// with this hash, and needs no login.
+    /// `ticket|end|name|sha256` (op 22), which becomes [`crate::Command::Ticket`]. It revokes the ticket with this hash, and needs no
+    /// login.
     Revoke { name: Name, ticket: TicketHash },
-    /// `push` (op 31): manages Web Push notifications. It becomes [`crate::Query::Subscription`], and then perhaps
-    /// [`crate::Command::Change`].
+    /// `push` (op 31): manages Web Push notifications. It may become [`crate::Command::Change`].
     Push(PushRequest),
-    /// `oncall` (op 33): asks who is on call in a room at the time `at`, or now if that is `None`. It becomes
-    /// [`crate::PagingQuery::Schedule`].
+    /// `oncall` (op 33): asks who is on call in a room at the time `at`, or now if that is `None`.
     OnCall { room: Name, at: Option<Millis> },
-    /// `shifts` (op 58): lists the coming shifts of a room. It becomes [`crate::PagingQuery::Shifts`].
+    /// `shifts` (op 58): lists the coming shifts of a room.
     Shifts(Box<ShiftsRequest>),
     /// `absence` (op 66) or `schedule` (op 68), in a form that is not a [`Change`] yet.
     Schedule(Box<ScheduleRequest>),
-    /// `incidents` (op 39): lists unresolved incidents. It becomes [`crate::PagingQuery::IncidentIds`].
+    /// `incidents` (op 39): lists unresolved incidents.
     Incidents { scope: IncidentScope, with_details: bool },
-    /// `incidents` (op 39) with `resolved` or `timeline`. It becomes [`crate::PagingQuery::LookBack`].
+    /// `incidents` (op 39) with `resolved` or `timeline`.
     LookBack(LookBack),
     /// `incidents` (op 39) with `cards`: shows the alerts of these incidents, resolved or not.
     Cards(MessageIds),
-    /// `heartbeat` (op 40) with only a room: lists the scheduled jobs that the room monitors. It becomes
-    /// [`crate::PagingQuery::JobHeartbeats`].
+    /// `heartbeat` (op 40) with only a room: lists the scheduled jobs that the room monitors.
     JobHeartbeats(Name),
-    /// `people` (op 41): lists the accounts whose name or display name contains `text`. It becomes [`crate::PeopleQuery::Search`].
+    /// `people` (op 41): lists the accounts whose name or display name contains `text`.
     People { after: Option<Name>, text: String },
-    /// `whois` (op 42): looks up accounts by name. It becomes [`crate::PeopleQuery::Named`].
+    /// `whois` (op 42): looks up accounts by name.
     Whois(Vec<Name>),
-    /// `profile` (op 43) without arguments: shows the account's own settings. It becomes [`crate::PeopleQuery::OwnProfile`].
+    /// `profile` (op 43) without arguments: shows the account's own settings.
     Profile,
-    /// `pins` (op 46): prints the pinned messages of a room. It becomes [`crate::PeopleQuery::Pins`].
+    /// `pins` (op 46): prints the pinned messages of a room.
     Pins(Name),
-    /// `mentions` (op 47): lists the `@` names in a message that match no one. It becomes [`crate::PeopleQuery::Unmatched`].
+    /// `mentions` (op 47): lists the `@` names in a message that match no one.
     Mentions(MessageId),
     /// `admin|invite`, `admin|reset` or `admin|welcome` (op 48), which becomes [`Change::NewLink`] once a token has been drawn.
     CreateLink(LinkRequest),
-    /// `admin|links` (op 48): lists the valid links. It becomes [`crate::PeopleQuery::Links`].
+    /// `admin|links` (op 48): lists the valid links.
     Links,
     /// `admin|setup` (op 48): says where this replica's config is, and how a change of it takes effect.
     HostSetup,
-    /// `link` (op 49): describes the link with this token. It becomes [`crate::PeopleQuery::Link`].
+    /// `link` (op 49): describes the link with this token.
     Link(LinkToken),
     /// `link|token|accept` (op 49), which needs a login. It becomes [`Change::Acceptance`] once the token has been checked.
     Accept(LinkToken),
-    /// `admin|newcomers` (op 48): lists the people who have never logged in. It becomes [`crate::PeopleQuery::Newcomers`].
+    /// `admin|newcomers` (op 48): lists the people who have never logged in.
     Newcomers { after: Option<Name> },
     /// `redeem` (op 50): uses a link, and logs in. It becomes [`crate::Command::Redeem`].
     Redeem { token: LinkToken, name: Name, password: Password },
-    /// `thread` (op 51): prints a page of the thread that contains the message `id`. It becomes [`crate::Query::Thread`].
+    /// `thread` (op 51): prints a page of the thread that contains the message `id`.
     Thread { id: MessageId, page: HistoryPage<MessageId>, limit: u32 },
-    /// `threads` (op 52): counts the replies in the threads of these messages. It becomes [`crate::Query::ReplyCounts`].
+    /// `threads` (op 52): counts the replies in the threads of these messages.
     Threads { ids: Vec<MessageId>, with_details: bool },
-    /// `toplevel` (op 64): prints a page of a room without the replies that stay in their threads. It becomes [`crate::Query::TopLevel`].
+    /// `toplevel` (op 64): prints a page of a room without the replies that stay in their threads.
     TopLevel { room: Name, page: HistoryPage<MessageId>, limit: u32 },
-    /// `activity` (op 61): lists the mentions and replies that concern the account. It becomes [`crate::Query::Activity`].
+    /// `activity` (op 61): lists the mentions and replies that concern the account.
     Activity(ActivityRequest),
     /// `skim` (op 63): moves a room's read mark, but leaves its items new. It becomes a `read`, or else [`Change::Seen`].
     Skim { room: Name, up_to: MessageId },
-    /// `integration` (op 53) with only a room, or with `readings`: lists its keys. It becomes [`crate::Query::Integrations`].
+    /// `integration` (op 53) with only a room, or with `readings`: lists its keys.
     Integrations { room: Name, with_readings: bool },
     /// `integration|#room|create` (op 53), which becomes [`Change::Integration`] once a key has been drawn.
     CreateIntegration { room: Name, purpose: KeyPurpose, name: Name },
     /// `contact` (op 54): lists, changes or tests the ways in which the account is paged.
     Contact(ContactRequest),
-    /// `device` (op 69): lists, labels or removes the account's tickets and phones. It begins with [`crate::Query::Devices`].
+    /// `device` (op 69): lists, labels or removes the account's tickets and phones.
     Device(DeviceRequest),
-    /// `groups` (op 55): lists the account's group chats. It becomes [`crate::PeopleQuery::Groups`].
+    /// `groups` (op 55): lists the account's group chats.
     Groups,
-    /// `traits` (op 56): says what is special about these accounts. It becomes [`crate::PeopleQuery::Traits`].
+    /// `traits` (op 56): says what is special about these accounts.
     Traits(Vec<Name>),
     /// `codes` (op 70): lists the texts of reasons with their codes.
     Codes,
-    /// `unread` (op 71) without arguments. It becomes [`crate::Query::UnreadMarks`].
+    /// `unread` (op 71) without arguments.
     UnreadMarks,
-    /// `archive` (op 72) without a room. It becomes [`crate::Query::ArchivedRooms`].
+    /// `archive` (op 72) without a room.
     ArchivedRooms { after: Option<Name> },
     /// `typing|on` or `typing|off` (op 74).
     WatchTyping(bool),
-    /// `typing|active` or `typing|done` (op 74). It becomes [`crate::Query::Audience`], and then a [`crate::TypingNotice`].
+    /// `typing|active` or `typing|done` (op 74). It becomes a [`crate::TypingNotice`].
     Typing { chat: Name, root: Option<MessageId>, is_active: bool },
     /// `company` (op 75): a step of the company login.
     Company(Box<company::CompanyRequest>),

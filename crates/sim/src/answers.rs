@@ -1,6 +1,6 @@
 //! Passes the replicas' answers to clients on to the checkers.
 
-use chat::{Answer, MessageId, NoteCode, Outcome, Principal, RetryCode};
+use chat::{Answer, MessageId, NoteCode, Outcome, Principal, RetryCode, Undelivered};
 use plainsong_consensus::Index;
 use plainsong_replica::session::messages::{
     AsOf, FileDurability, PushKind, SessionId, SessionOp, SessionResponse, SessionUpdate,
@@ -196,7 +196,7 @@ impl World {
         let now = self.now;
         let model = &self.checkers.model;
         match (kind, answer) {
-            (Kind::LookUp { name }, Answer::Account(account)) => {
+            (Kind::LookUp { name }, Answer::FindAccount(account)) => {
                 let found = account.as_ref().map(|a| a.id.0);
                 let expected_account = model.account(name.as_str(), at);
                 ensure!(
@@ -215,7 +215,7 @@ impl World {
                     None => self.create(client, name, false),
                 }
             }
-            (Kind::Undelivered { account }, Answer::Undelivered { messages, left, .. }) => {
+            (Kind::Undelivered { account }, Answer::ReadUndelivered(Undelivered { messages, left, .. })) => {
                 let all: Vec<u64> = model.undelivered(account.0, at).map(|m| m.id).collect();
                 let actual: Vec<u64> = messages.iter().map(|m| m.id.0).collect();
                 let is_correct = all.starts_with(&actual) && actual.len() as u64 + left == all.len() as u64;
@@ -224,7 +224,7 @@ impl World {
                     self.clients[client].read_to = last.id;
                 }
             }
-            (Kind::Received { account, token }, Answer::Received { messages, .. }) => {
+            (Kind::Received { account, token }, Answer::ReadFeed((messages, _))) => {
                 let all: Vec<u64> = model.received(account, at).map(|m| m.id).collect();
                 let messages: Vec<_> = messages.iter().filter(|m| m.received).collect();
                 let actual: Vec<u64> = messages.iter().map(|m| m.id.0).collect();
@@ -239,7 +239,7 @@ impl World {
                 }
             }
             (kind @ Kind::History { .. }, answer) => self.check_history(client, kind, answer, at),
-            (Kind::List, Answer::List { names, matching }) => {
+            (Kind::List, Answer::ListNames((names, matching))) => {
                 let actual: Vec<&str> = names.iter().map(|n| n.as_str()).collect();
                 let all = model.names(at);
                 let is_correct = actual == all[..all.len().min(ALL)] && matching == all.len() as u64;

@@ -4,8 +4,8 @@
 use std::collections::VecDeque;
 
 use chat::{
-    AccountId, Command, File, HistoryPage, IdRange, Key, MessageId, MessageIds, Name, PasswordHash, Principal, Query,
-    ShownRanges, Text,
+    AccountId, Command, File, HistoryPage, IdRange, Key, MessageId, MessageIds, Name, PasswordHash, Principal,
+    ShownRanges, Text, reads,
 };
 use plainsong_consensus::Index;
 use plainsong_replica::replica::events::Event as ReplicaEvent;
@@ -356,7 +356,7 @@ impl World {
             88..91 => self.mark(client, principal.id),
             91..95 => self.submit(
                 client,
-                vec![(SessionOp::Read(Query::List { regex: None, after: None, limit: ALL }), Kind::List)],
+                vec![(SessionOp::Read(reads::ListNames { regex: None, after: None, limit: ALL }.into()), Kind::List)],
             ),
             95 => self.submit(client, vec![(SessionOp::Leave, Kind::Leave)]),
             96 | 97 => self.create_witness(client),
@@ -375,7 +375,10 @@ impl World {
     }
 
     pub fn look_up(&mut self, client: usize, name: Name) {
-        self.submit(client, vec![(SessionOp::Read(Query::Account(name.clone())), Kind::LookUp { name })]);
+        self.submit(
+            client,
+            vec![(SessionOp::Read(reads::FindAccount { name: name.clone() }.into()), Kind::LookUp { name })],
+        );
     }
 
     pub fn create(&mut self, client: usize, name: Name, witness: bool) {
@@ -459,19 +462,22 @@ impl World {
     fn read_witness(&mut self, client: usize) {
         let Some(account) = self.checkers.history.witness().map(|(_, account)| account) else { return };
         let token = self.checkers.history.begin_read(self.now);
-        let query = Query::Feed { account: AccountId(account), after: MessageId(0), limit: ALL, bytes_max: usize::MAX };
+        let query =
+            reads::ReadFeed { account: AccountId(account), after: MessageId(0), limit: ALL, bytes_max: usize::MAX }
+                .into();
         self.submit(client, vec![(SessionOp::Read(query), Kind::Received { account, token })]);
     }
 
     fn read_mail(&mut self, client: usize, account: AccountId) {
-        let query = Query::Undelivered {
+        let query = reads::ReadUndelivered {
             account,
             shown: ShownRanges::default(),
             again_after: Some(MessageId(0)),
             counts_left: true,
             limit: PAGE,
             bytes_max: usize::MAX,
-        };
+        }
+        .into();
         self.submit(client, vec![(SessionOp::Read(query), Kind::Undelivered { account })]);
     }
 

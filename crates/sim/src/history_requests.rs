@@ -1,6 +1,8 @@
 //! Client requests about stored data: reading the history, erasing messages and changing the password.
 
-use chat::{AccountId, Answer, Command, HistoryPage, Key, MessageId, MessageIds, PasswordHash, Principal, Query};
+use chat::{
+    AccountId, Answer, Command, HistoryLines, HistoryPage, Key, MessageId, MessageIds, PasswordHash, Principal, reads,
+};
 use plainsong_consensus::Index;
 use plainsong_replica::session::messages::SessionOp;
 
@@ -29,7 +31,10 @@ impl World {
         let kind = Kind::History { account, with: with.clone(), page, limit };
         self.submit(
             client,
-            vec![(SessionOp::Read(Query::History { account, with, page: page.into(), limit, bytes_max }), kind)],
+            vec![(
+                SessionOp::Read(reads::ReadHistory { account, with, page: page.into(), limit, bytes_max }.into()),
+                kind,
+            )],
         );
     }
 
@@ -79,7 +84,10 @@ impl World {
 
     /// Checks that a page of history matches the model at the index at which it was read.
     pub fn check_history(&mut self, client: usize, kind: Kind, answer: Answer, at: Index) {
-        let (Kind::History { account, with, page, limit }, Answer::History { messages, rest, .. }) = (kind, answer)
+        let (
+            Kind::History { account, with, page, limit },
+            Answer::ReadHistory(Some(HistoryLines { messages, rest, .. })),
+        ) = (kind, answer)
         else {
             fail(Invariant::Mailbox, "a history is answered with something else");
         };

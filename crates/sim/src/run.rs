@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use chat::{AccountId, Answer, MessageId, Name, Query};
+use chat::{AccountId, MessageId, Name, reads};
 use plainsong_consensus::{ReplicaId, Term};
 use plainsong_replica::machine::MachineStorage;
 
@@ -287,8 +287,8 @@ impl World {
             let mut next = Some(MessageId(0));
             // Even without these limits, a page ends after a certain number of edits, reactions and mentions.
             while let Some(after) = next {
-                let query = Query::Feed { account, after, limit: usize::MAX, bytes_max: usize::MAX };
-                let Ok(Answer::Received { messages, rest }) = chat::answer(first.chat(), &query) else {
+                let query = reads::ReadFeed { account, after, limit: usize::MAX, bytes_max: usize::MAX };
+                let Ok((messages, rest)) = first.chat().read(query) else {
                     fail(Invariant::Mailbox, format!("{name} cannot be read"));
                 };
                 actual.extend(messages.iter().filter(|m| m.received).map(|m| m.id.0));

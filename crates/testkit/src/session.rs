@@ -9,7 +9,7 @@ use std::time::Instant;
 use chat::prelude::*;
 use chat::{
     AccountId, Answer, Command, Effect, LoggedIn, MessageId, Millis, Name, Outcome, Password, PasswordHash, Query,
-    Quota, RetryCode, answer, apply,
+    Quota, RetryCode, answer, apply, reads,
 };
 use plainsong_replica::session::core::SessionCore;
 use plainsong_replica::session::jobs::{CompanyAccount, Job, JobResult, ProviderAnswer};
@@ -91,14 +91,11 @@ impl Replica {
             }
             SessionOp::Read(query) | SessionOp::ReadLocal(query) => SessionResponse::Answer(self.answer(&query)),
             SessionOp::Enter { name, account, credential } => {
-                SessionResponse::LoginConfirmed(match self.answer(&Query::Login(name, account, credential)) {
-                    Answer::Login(LoggedIn { undelivered, .. }) => {
-                        self.speakers.insert(session, account);
-                        Ok(LoginConfirmed { pushes_after: MessageId(self.index), undelivered })
-                    }
-                    Answer::Refused(why) => Err(why),
-                    answer => panic!("{answer:?} is no answer to a login"),
-                })
+                let found = self.storage.read(reads::FinishLogin { name, account, credential });
+                SessionResponse::LoginConfirmed(found.map(|LoggedIn { undelivered, .. }| {
+                    self.speakers.insert(session, account);
+                    LoginConfirmed { pushes_after: MessageId(self.index), undelivered }
+                }))
             }
             SessionOp::Leave => {
                 self.speakers.remove(&session);
@@ -248,11 +245,11 @@ pub fn word(what: &SessionOp) -> &'static str {
             | Command::Phone(_)
             | Command::Expire(_),
         ) => "mark?",
-        SessionOp::Read(Query::Feed { .. }) => "sync",
-        SessionOp::Read(Query::History { .. }) => "history",
+        SessionOp::Read(Query::ReadFeed(_)) => "sync",
+        SessionOp::Read(Query::ReadHistory(_)) => "history",
         SessionOp::Read(_) => "read",
-        SessionOp::ReadLocal(Query::Feed { .. }) => "feed",
-        SessionOp::ReadLocal(Query::HistoryRest { .. }) => "rest",
+        SessionOp::ReadLocal(Query::ReadFeed(_)) => "feed",
+        SessionOp::ReadLocal(Query::PrintMessages(_)) => "rest",
         SessionOp::ReadLocal(_) => "page",
         SessionOp::Enter { .. } => "enter",
         SessionOp::KeepFile(..) => "keep",

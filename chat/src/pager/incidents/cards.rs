@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use bytes::BytesMut;
+use bytes::{Bytes, BytesMut};
 
 use super::snoozes;
 use crate::pager::notices::is_program;
@@ -211,7 +211,7 @@ pub(crate) fn lines<S: Storage>(
     account: AccountId,
     ids: &[MessageId],
     bytes_max: usize,
-) -> Result<(BytesMut, u64, Vec<MessageId>), S::Error> {
+) -> Result<(Bytes, u64, Vec<MessageId>), S::Error> {
     /// Each id can be that of a message with thousands of reactions.
     const QUERY_CARDS_MAX: usize = 16;
     let mut lines = BytesMut::new();
@@ -223,5 +223,5 @@ pub(crate) fn lines<S: Storage>(
             break;
         }
     }
-    Ok((lines, count, rest.collect()))
+    Ok((lines.freeze(), count, rest.collect()))
 }

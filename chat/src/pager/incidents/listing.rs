@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use bytes::BytesMut;
+use bytes::{Bytes, BytesMut};
 
 use crate::limits::{INCIDENTS_DURING_HOLD_MAX, INCIDENTS_MAX, PAGE_TEXT_CHARS_MAX};
 use crate::requests::rooms::membership::room_and_membership;
@@ -71,7 +71,7 @@ pub(crate) fn lines<S: Storage>(
     ids: &[MessageId],
     with_details: bool,
     bytes_max: usize,
-) -> Result<(BytesMut, u64, Vec<MessageId>), S::Error> {
+) -> Result<(Bytes, u64, Vec<MessageId>), S::Error> {
     let mut lines = BytesMut::new();
     let mut count = 0;
     let mut rest = ids.iter().copied();
@@ -95,7 +95,7 @@ pub(crate) fn lines<S: Storage>(
             }
         }
     }
-    Ok((lines, count, rest.collect()))
+    Ok((lines.freeze(), count, rest.collect()))
 }
 
 /// Returns as much of a text as lists and pages include.

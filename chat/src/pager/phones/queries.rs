@@ -4,38 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::taps::{awaits_test, covered_incidents, recipient, waiting_incidents};
 use crate::pager::incidents::records::unanswered_flap;
+use crate::pager::schedule::room_schedule::{everyone, schedule};
 use crate::requests::rooms::membership::room_and_membership;
 use crate::rules::context::OrRefused;
 use crate::{
-    AccountId, Contact, ContactMethod, ContactState, HoldReason, Incident, Name, NtfyServer, PhoneKey, PhonePage,
-    RingingPage, ServiceId, Storage, Subscribed,
+    AccountId, Contact, ContactMethod, ContactState, HoldReason, Incident, Name, PhoneKey, PhonePage, RingingPage,
+    ServiceId, Storage, Subscribed,
 };
-
-/// A query about contacts.
-#[derive(Clone, Debug)]
-pub enum ContactQuery {
-    /// Reads an account's contacts, and checks whether it is in any of these rooms.
-    Own(AccountId, Vec<Name>),
-    /// For a member: reads the contacts of the people in a room's schedule.
-    Reach(AccountId, Name),
-    /// Reads the cluster's key and the ringing pages. The answer also covers these pages, with their ids, which the state has dropped.
-    Ringing(Vec<(u64, RingingPage)>),
-    /// Reads the Pushover phones of the people whom these rooms page.
-    PushoverUsers(Vec<Name>),
-}
-
-/// The answer to the [`ContactQuery`] of the same name.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum ContactAnswer {
-    /// An account's contacts.
-    Own(OwnContacts),
-    /// Each scheduled account that can be paged, with its contacts.
-    Reach(Vec<(Name, Vec<Contact>)>),
-    /// The key, the ntfy server in use, and the ringing pages.
-    Ringing(Option<PhoneKey>, Option<NtfyServer>, Vec<RingingStatus>),
-    /// The phones, in the order of their accounts.
-    PushoverUsers(Vec<Contact>),
-}
 
 /// What is needed to list or to use an account's contacts.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -61,34 +36,35 @@ pub struct RingingStatus {
     pub late: Option<ServiceId>,
 }
 
-pub(crate) fn answer<S: Storage>(storage: &S, query: &ContactQuery) -> OrRefused<ContactAnswer, S> {
-    let key = storage.phone_ledger()?.map(|ledger| ledger.key);
-    Ok(match query {
-        ContactQuery::Own(account, rooms) => {
-            let mut own = OwnContacts { contacts: current(storage, *account)?, is_member: false, key };
-            for name in rooms {
-                if let Some(room) = storage.account_id(name)? {
-                    own.is_member |= storage.member(room, *account)?.is_some();
-                }
-            }
-            ContactAnswer::Own(own)
+pub(crate) fn phone_key<S: Storage>(storage: &S) -> Result<Option<PhoneKey>, S::Error> {
+    Ok(storage.phone_ledger()?.map(|ledger| ledger.key))
+}
+
+pub(crate) fn own_contacts<S: Storage>(
+    storage: &S,
+    account: AccountId,
+    rooms: &[Name],
+) -> Result<OwnContacts, S::Error> {
+    let mut own = OwnContacts { contacts: current(storage, account)?, is_member: false, key: phone_key(storage)? };
+    for name in rooms {
+        if let Some(room) = storage.account_id(name)? {
+            own.is_member |= storage.member(room, account)?.is_some();
         }
-        ContactQuery::Reach(account, room) => {
-            let schedule = crate::pager::schedule::room_schedule::schedule(
-                storage,
-                room_and_membership(storage, *account, room)?.0.id,
-            )?;
-            let mut people = Vec::new();
-            for (account, name) in schedule.names.into_iter().filter(|(id, _)| schedule.available.contains(id)) {
-                people.push((name, current(storage, account)?));
-            }
-            ContactAnswer::Reach(people)
-        }
-        ContactQuery::PushoverUsers(rooms) => ContactAnswer::PushoverUsers(pushover_users(storage, rooms)?),
-        ContactQuery::Ringing(displaced) => {
-            ContactAnswer::Ringing(key, storage.ntfy_servers()?.current(), ringing(storage, displaced)?)
-        }
-    })
+    }
+    Ok(own)
+}
+
+pub(crate) fn reach<S: Storage>(
+    storage: &S,
+    account: AccountId,
+    room: &Name,
+) -> OrRefused<Vec<(Name, Vec<Contact>)>, S> {
+    let schedule = schedule(storage, room_and_membership(storage, account, room)?.0.id)?;
+    let mut people = Vec::new();
+    for (account, name) in schedule.names.into_iter().filter(|(id, _)| schedule.available.contains(id)) {
+        people.push((name, current(storage, account)?));
+    }
+    Ok(people)
 }
 
 /// Returns an account's contacts. They include Web Push while it has a subscription, as tested if the tested one still exists.
@@ -118,13 +94,13 @@ pub(crate) fn current<S: Storage>(storage: &S, account: AccountId) -> Result<Vec
     Ok(contacts.list)
 }
 
-fn pushover_users<S: Storage>(storage: &S, rooms: &[Name]) -> Result<Vec<Contact>, S::Error> {
+pub(crate) fn pushover_users<S: Storage>(storage: &S, rooms: &[Name]) -> Result<Vec<Contact>, S::Error> {
     let mut accounts = BTreeSet::new();
     for name in rooms {
         let Some(room) = storage.account_id(name)? else { continue };
-        let schedule = crate::pager::schedule::room_schedule::schedule(storage, room)?;
+        let schedule = schedule(storage, room)?;
         if !schedule.has_rotation() {
-            accounts.extend(crate::pager::schedule::room_schedule::everyone(storage, room)?);
+            accounts.extend(everyone(storage, room)?);
         }
         accounts.extend(schedule.available);
     }
@@ -161,7 +137,10 @@ fn has_unanswered_flap<S: Storage>(storage: &S, page: &PhonePage) -> Result<bool
     Ok(false)
 }
 
-fn ringing<S: Storage>(storage: &S, displaced: &[(u64, RingingPage)]) -> Result<Vec<RingingStatus>, S::Error> {
+pub(crate) fn ringing<S: Storage>(
+    storage: &S,
+    displaced: &[(u64, RingingPage)],
+) -> Result<Vec<RingingStatus>, S::Error> {
     let mut rooms = BTreeMap::new();
     let mut pages = Vec::new();
     for (id, ringing) in displaced.iter().cloned().chain(storage.ringing_pages()?) {

@@ -118,7 +118,7 @@ impl Schedule {
 }
 
 /// Reads a room's entries for a member. A `draft` takes the place of the rotation.
-pub(super) fn read<S: Storage>(
+pub(crate) fn read<S: Storage>(
     storage: &S,
     account: AccountId,
     room: &Name,

@@ -6,11 +6,9 @@ use std::ops::Range;
 use bytes::{Bytes, BytesMut};
 
 use super::absences::absentee;
-use super::entries::{self, ScheduleEntries};
 use super::room_schedule::{Schedule, schedule_for_list};
 use super::rosters::scheduled_rooms;
 use crate::limits::SHIFTS_MAX;
-use crate::pager::arguments::DraftRotation;
 use crate::requests::rooms::membership::room_and_membership;
 use crate::rules::context::OrRefused;
 use crate::{
@@ -21,78 +19,50 @@ use crate::{
 /// One answer counts at most this many pages.
 const COUNTED_PAGES_MAX: usize = 1_000;
 
-/// A query about people's duties.
-#[derive(Clone, Debug)]
-pub enum DutyQuery {
-    /// Lists the absences of the accounts with these names.
-    Absences(Vec<Name>),
-    /// Lists the rooms in which an account, or for an admin the named one, is scheduled after this time.
-    Rooms(Principal, Option<Name>, Millis),
-    /// For a member: reads the schedule of one of those rooms.
-    Schedule(AccountId, Name),
-    /// For a member: prints the recorded duties and pages of a room, from the start of a period on.
-    Past(AccountId, Name, Range<Millis>),
-    /// For a member: reads a room's entries that end after this time, perhaps with another rotation.
-    Entries(AccountId, Name, Option<Box<DraftRotation>>, Millis),
-    /// Checks that this is the hash of the key for the calendar of the account with this name.
-    FeedKey(Name, TicketHash),
+pub(crate) fn absences<S: Storage>(storage: &S, names: &[Name]) -> Result<Vec<(Name, Absence)>, S::Error> {
+    let mut found = Vec::new();
+    for name in names {
+        let Some(account) = storage.account_id(name)? else { continue };
+        let mut absences = storage.absences(account)?;
+        absences.sort_by_key(|absence| absence.from);
+        found.extend(absences.into_iter().map(|absence| (name.clone(), absence)));
+    }
+    Ok(found)
 }
 
-/// The answer to the [`DutyQuery`] of the same name.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum DutyAnswer {
-    /// The absences, also some that have ended. Those of one account are in the order of their starts.
-    Absences(Vec<(Name, Absence)>),
-    /// The account, and the names of its rooms.
-    Rooms(AccountId, Vec<Name>),
-    /// The schedule.
-    Schedule(Box<Schedule>),
-    /// The lines, the number of duties in them, and the start of the rest of the period, if they do not cover all of it.
-    Past(Bytes, u64, Option<Millis>),
-    /// The entries.
-    Entries(Box<ScheduleEntries>),
-    /// The account, if the key is valid.
-    FeedKey(Option<Principal>),
+pub(crate) fn rooms_of<S: Storage>(
+    storage: &S,
+    me: &Principal,
+    name: Option<&Name>,
+    now: Millis,
+) -> OrRefused<(AccountId, Vec<Name>), S> {
+    let account = absentee(storage, me, name)?.id;
+    Ok((account, scheduled_rooms(storage, account, now)?))
 }
 
-pub(crate) fn answer<S: Storage>(storage: &S, query: &DutyQuery) -> OrRefused<DutyAnswer, S> {
-    Ok(match query {
-        DutyQuery::Absences(names) => {
-            let mut found = Vec::new();
-            for name in names {
-                let Some(account) = storage.account_id(name)? else { continue };
-                let mut absences = storage.absences(account)?;
-                absences.sort_by_key(|absence| absence.from);
-                found.extend(absences.into_iter().map(|absence| (name.clone(), absence)));
-            }
-            DutyAnswer::Absences(found)
-        }
-        DutyQuery::Rooms(me, name, now) => {
-            let account = absentee(storage, me, name.as_ref())?.id;
-            DutyAnswer::Rooms(account, scheduled_rooms(storage, account, *now)?)
-        }
-        DutyQuery::Schedule(account, room) => DutyAnswer::Schedule(Box::new(schedule_for_list(
-            storage,
-            room_and_membership(storage, *account, room)?.0.id,
-        )?)),
-        DutyQuery::Past(account, room, period) => {
-            past(storage, room_and_membership(storage, *account, room)?.0.id, period.clone())?
-        }
-        DutyQuery::Entries(account, room, draft, now) => {
-            DutyAnswer::Entries(Box::new(entries::read(storage, *account, room, draft.as_deref(), *now)?))
-        }
-        DutyQuery::FeedKey(name, hash) => {
-            let Some(account) = storage.account(name)? else { return Ok(DutyAnswer::FeedKey(None)) };
-            // A suspension changes the fingerprint too.
-            let valid =
-                FeedKey { hash: *hash, password_fingerprint: PasswordFingerprint::of(account.password.as_ref()) };
-            let is_valid = storage.feed_key(account.id)? == Some(valid);
-            DutyAnswer::FeedKey(is_valid.then_some(Principal { name: account.name, id: account.id }))
-        }
-    })
+pub(crate) fn duties<S: Storage>(storage: &S, account: AccountId, room: &Name) -> OrRefused<Schedule, S> {
+    Ok(schedule_for_list(storage, room_and_membership(storage, account, room)?.0.id)?)
 }
 
-fn past<S: Storage>(storage: &S, room: AccountId, period: Range<Millis>) -> Result<DutyAnswer, S::Error> {
+pub(crate) fn check_feed_key<S: Storage>(
+    storage: &S,
+    name: &Name,
+    hash: TicketHash,
+) -> Result<Option<Principal>, S::Error> {
+    let Some(account) = storage.account(name)? else { return Ok(None) };
+    // A suspension changes the fingerprint too.
+    let valid = FeedKey { hash, password_fingerprint: PasswordFingerprint::of(account.password.as_ref()) };
+    let is_valid = storage.feed_key(account.id)? == Some(valid);
+    Ok(is_valid.then_some(Principal { name: account.name, id: account.id }))
+}
+
+pub(crate) fn past<S: Storage>(
+    storage: &S,
+    account: AccountId,
+    room: &Name,
+    period: Range<Millis>,
+) -> OrRefused<(Bytes, u64, Option<Millis>), S> {
+    let room = room_and_membership(storage, account, room)?.0.id;
     let handoffs = storage.duty_records(room, DutyEventKind::Handoff, period.clone(), SHIFTS_MAX + 1)?;
     let pages = storage.duty_records(room, DutyEventKind::Page, period.clone(), COUNTED_PAGES_MAX + 1)?;
     let first_left_out = handoffs.get(SHIFTS_MAX).into_iter().chain(pages.get(COUNTED_PAGES_MAX));
@@ -127,5 +97,5 @@ fn past<S: Storage>(storage: &S, room: AccountId, period: Range<Millis>) -> Resu
     for (account, count) in counts {
         DataLine::Pages { name: &name(Some(account))?, count }.write(&mut lines);
     }
-    Ok(DutyAnswer::Past(lines.freeze(), count, next))
+    Ok((lines.freeze(), count, next))
 }

@@ -40,26 +40,15 @@ impl World {
     pub(super) fn summary(&self) -> PageSummary {
         let Ok(incidents) = self.state.triggered_incidents(ROOM, usize::MAX);
         let steps = incidents.iter().map(Incident::step).collect();
-        match self.read_paging(PagingQuery::ConfirmPage {
-            room: ROOM,
-            account: AccountId(1),
-            steps,
-            may_be_logged: false,
-        }) {
-            PagingAnswer::ConfirmPage(Some(page)) => page.summary,
-            other => panic!("{other:?}"),
-        }
+        self.read(reads::ConfirmPage { room: ROOM, account: AccountId(1), steps, may_be_logged: false })
+            .expect("a page")
+            .summary
     }
 
     pub(super) fn card(&self, account: u64, id: u64) -> String {
-        match self.read_paging(PagingQuery::Cards {
-            account: AccountId(account),
-            ids: vec![MessageId(id)],
-            bytes_max: 1,
-        }) {
-            PagingAnswer::IncidentLines(lines, ..) => String::from_utf8_lossy(&lines).into_owned(),
-            other => panic!("{other:?}"),
-        }
+        let (lines, ..) =
+            self.read(reads::PrintCards { account: AccountId(account), ids: vec![MessageId(id)], bytes_max: 1 });
+        String::from_utf8_lossy(&lines).into_owned()
     }
 }
 

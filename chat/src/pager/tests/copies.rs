@@ -71,13 +71,13 @@ fn alerts_beyond_the_limit_join_one_incident_that_is_listed_and_pages_again() {
     }
     assert_eq!(world.unresolved(), INCIDENTS_MAX as u64 + 1);
     let account = AccountId(1);
-    let listed = world.read_paging(PagingQuery::IncidentIds { account, scope: IncidentScope::All });
-    assert!(matches!(listed, PagingAnswer::IncidentIds(ids) if ids.contains(&MessageId(id))));
-    let page = world.read_paging(PagingQuery::ConfirmPage {
+    let listed = world.read(reads::SelectIncidents { account, scope: IncidentScope::All });
+    assert!(listed.contains(&MessageId(id)));
+    let page = world.read(reads::ConfirmPage {
         room: ROOM,
         account,
         steps: vec![world.incident(id).step()],
         may_be_logged: false,
     });
-    assert!(matches!(page, PagingAnswer::ConfirmPage(Some(page)) if page.text.ends_with("heartbeat backup failed")));
+    assert!(matches!(page, Some(page) if page.text.ends_with("heartbeat backup failed")));
 }

@@ -39,15 +39,11 @@ impl World {
 
     fn holds_in_status(&self, listed: &[&str]) -> Vec<String> {
         let rooms = listed.iter().map(|name| Name::from_stored(name)).collect();
-        let answer = self.read_paging(PagingQuery::Readiness { rooms, now: time_of(self.index) });
-        let PagingAnswer::Readiness(_, holds) = answer else { panic!("another answer") };
-        holds
+        self.read(reads::ReadReadiness { rooms, now: time_of(self.index) }).1
     }
 
     fn due_ids(&self) -> Vec<u64> {
-        let work = self.read_paging(PagingQuery::DueWork { room: ROOM, now: time_of(self.index) });
-        let PagingAnswer::DueWork(Some(work)) = work else { panic!("another answer") };
-        work.incidents.iter().map(|incident| incident.id.0).collect()
+        self.due_at(self.index).incidents.iter().map(|incident| incident.id.0).collect()
     }
 }
 
@@ -144,7 +140,7 @@ fn a_hold_lets_only_named_pages_through_and_its_end_starts_one_round_for_all() {
     let escalated = world.open("trigger|#ops|||old");
     world.log_result(escalated, "1|accepted||");
     let fresh = world.open("trigger|#ops|||new");
-    let planned = PagingQuery::ConfirmPage {
+    let planned = reads::ConfirmPage {
         room: ROOM,
         account: AccountId(1),
         steps: vec![world.incident(fresh).step()],
@@ -153,7 +149,7 @@ fn a_hold_lets_only_named_pages_through_and_its_end_starts_one_round_for_all() {
     let outdated_end = format!("|hold|3|{}", world.duty().hold_version);
     assert!(world.may_hold("bob", "1m"));
     world.say(&outdated_end);
-    assert_eq!(world.read_paging(planned), PagingAnswer::ConfirmPage(None));
+    assert_eq!(world.read(planned), None);
     let named = world.open("trigger|#ops|cy||wake up");
     assert_eq!(world.due_ids(), [named]);
     world.request("ann", &format!("acknowledge|{named}"));
@@ -172,8 +168,7 @@ fn each_named_page_gets_through_a_hold_in_a_full_room() {
     let named = ["cy", "ann"].map(|name| world.open(&format!("trigger|#ops|{name}||wake up")));
     assert_eq!(world.due_ids(), named);
     assert_eq!(named.map(|id| world.incident(id).only), [Some(AccountId(5)), Some(AccountId(1))]);
-    let list = world.read_paging(PagingQuery::IncidentIds { account: AccountId(5), scope: crate::IncidentScope::All });
-    let PagingAnswer::IncidentIds(ids) = list else { panic!("another answer") };
+    let ids = world.read(reads::SelectIncidents { account: AccountId(5), scope: crate::IncidentScope::All });
     assert_eq!(ids[INCIDENTS_MAX..], [overflow, named[0]].map(MessageId));
     for _ in world.unresolved()..1_200 {
         world.open("trigger|#ops|cy||again");

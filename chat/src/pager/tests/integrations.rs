@@ -49,8 +49,8 @@ fn a_program_gets_no_password_membership_or_message() {
         assert_eq!(world.request("ann", request), "err|NOT_A_MEMBER", "{request}");
     }
     let (with, page) = (Some(Name::from_stored("#ops")), HistoryPage::After(crate::HistoryPosition::Id(MessageId(0))));
-    let history = Query::History { account: AccountId(8), with, page, limit: 9, bytes_max: 999 };
-    assert_eq!(answer(&world.state, &history), Ok(Answer::Refused(ErrCode::NotAMember)));
+    let history = reads::ReadHistory { account: AccountId(8), with, page, limit: 9, bytes_max: 999 };
+    assert_eq!(world.state.read(history), Err(ErrCode::NotAMember));
 }
 
 #[test]

@@ -7,11 +7,7 @@ impl World {
     /// Answers a request of ann, in pages of two incidents.
     fn look_back(&self, line: &str) -> LookBackAnswer {
         let Ok(Request::LookBack(wanted)) = requests::parse(line, true).request else { panic!("{line}") };
-        match self.read_paging(PagingQuery::LookBack { account: AccountId(1), wanted, limit: 2, bytes_max: usize::MAX })
-        {
-            PagingAnswer::LookBack(answer) => answer,
-            other => panic!("{other:?}"),
-        }
+        self.read(reads::PrintLookBack { account: AccountId(1), wanted, limit: 2, bytes_max: usize::MAX })
     }
 
     fn timeline(&self, id: u64) -> (String, (u64, u64, bool)) {

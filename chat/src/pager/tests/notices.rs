@@ -126,8 +126,7 @@ fn all_leaves_out_programs_and_any_number_of_suspended_members() {
     world.say("cy#5|20|#ops|inherit|no");
     world.add_phone("cy#5", 1);
     world.open("trigger|#ops|||disk");
-    let work = world.read_paging(PagingQuery::DueWork { room: ROOM, now: time_of(world.index) });
-    assert!(matches!(work, PagingAnswer::DueWork(Some(work)) if work.everyone == [1, 5].map(AccountId)));
+    assert_eq!(world.due_at(world.index).everyone, [1, 5].map(AccountId));
 }
 
 #[test]

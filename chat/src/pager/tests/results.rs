@@ -9,9 +9,8 @@ impl World {
     }
 
     pub(super) fn problems(&self) -> Vec<PagingProblem> {
-        let query = PagingQuery::Readiness { rooms: vec![Name::from_stored("#ops")], now: time_of(self.index) };
-        let PagingAnswer::Readiness(mut rooms, _) = self.read_paging(query) else { panic!("another answer") };
-        rooms.remove(0).problems
+        let query = reads::ReadReadiness { rooms: vec![Name::from_stored("#ops")], now: time_of(self.index) };
+        self.read(query).0.remove(0).problems
     }
 
     /// Lets an alert fire for 100 seconds and rest for ten. Returns whom it has paged. With `is_slow`, the page ends after the resolve.

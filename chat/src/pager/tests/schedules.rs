@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::limits::ABSENCES_MAX;
-use crate::{DutyAnswer, DutyQuery, Fact, LookBack, LookBackAnswer, Millis, TicketHash};
+use crate::{Fact, LookBack, LookBackAnswer, Millis, TicketHash};
 
 const HOUR: u64 = 3_600;
 
@@ -28,17 +28,14 @@ impl World {
         })
     }
 
-    fn read_duties(&self, query: DutyQuery) -> DutyAnswer {
-        let PagingAnswer::Duties(answer) = self.read_paging(PagingQuery::Duties(query)) else {
-            panic!("another answer")
-        };
-        answer
-    }
-
     /// Returns the recorded lines up to now, with the length of each duty in whole hours in place of its times.
     fn past(&self, from: Millis) -> Vec<String> {
-        let query = DutyQuery::Past(AccountId(1), Name::from_stored("#ops"), from..time_of(self.index + 1));
-        let DutyAnswer::Past(lines, ..) = self.read_duties(query) else { panic!("another answer") };
+        let query = reads::PrintPastDuties {
+            account: AccountId(1),
+            room: Name::from_stored("#ops"),
+            period: from..time_of(self.index + 1),
+        };
+        let (lines, ..) = self.read(query);
         let describe = |line| match crate::DataLine::parse(line) {
             Some(crate::DataLine::Duty { on_call, backup, from, until: Some(until) }) => {
                 format!("{on_call} {backup} {}", (until.0 - from.0) / 1_000 / HOUR)
@@ -162,8 +159,8 @@ fn the_time_before_an_acknowledgement_names_its_hold_unless_the_page_got_through
     world.request("ann", "acknowledge|#ops");
     let lines = ids.map(|id| {
         let wanted = LookBack::Timeline(MessageId(id));
-        let answer = world.read_paging(PagingQuery::LookBack { account: AccountId(1), wanted, limit: 1, bytes_max: 1 });
-        let PagingAnswer::LookBack(LookBackAnswer::Timeline { lines, .. }) = answer else { panic!("another answer") };
+        let answer = world.read(reads::PrintLookBack { account: AccountId(1), wanted, limit: 1, bytes_max: 1 });
+        let LookBackAnswer::Timeline { lines, .. } = answer else { panic!("another answer") };
         String::from_utf8_lossy(&lines).lines().find(|line| line.starts_with("incident_held")).map(str::to_owned)
     });
     assert_eq!(lines, [Some(format!("incident_held|{}|{held}", ids[0])), None]);
@@ -193,9 +190,8 @@ fn planned_maintenance_holds_nothing_until_it_begins_and_cannot_evade_the_limit(
 fn the_key_of_a_calendar_works_only_while_its_account_is_unchanged() {
     let mut world = scheduled();
     let hash = TicketHash([7; 32]);
-    let is_valid = |world: &World, name| {
-        world.read_duties(DutyQuery::FeedKey(Name::from_stored(name), hash)) != DutyAnswer::FeedKey(None)
-    };
+    let is_valid =
+        |world: &World, name| world.read(reads::CheckFeedKey { name: Name::from_stored(name), hash }).is_some();
     for ending in ["bob#2|68|key|", "operator|@a|13|bob|$new", "operator|@b|suspend|bob"] {
         world.say(&format!("bob#2|68|key|{hash}"));
         assert_eq!([is_valid(&world, "bob"), is_valid(&world, "ann")], [true, false]);
@@ -235,8 +231,8 @@ fn a_list_of_duties_reads_the_present_schedule_before_and_after_each_announcemen
         for _ in 0..2 {
             let Ok(present) = crate::pager::schedule::room_schedule::schedule(&world.state, ROOM);
             assert_eq!(
-                world.read_duties(DutyQuery::Schedule(AccountId(1), room.clone())),
-                DutyAnswer::Schedule(Box::new(present)),
+                world.read(reads::ReadDuties { account: AccountId(1), room: room.clone() }),
+                Box::new(present),
                 "{change}"
             );
             world.announce("1", "||");

@@ -69,10 +69,10 @@ impl World {
 
     /// Looks for the backlog as a new leader does.
     fn finds_backlog(&self) -> bool {
-        let scan = PagingQuery::Rooms { after: AccountId(0), limit: 1, names: Vec::new() };
-        let PagingAnswer::Rooms(rooms, _) = self.read_paging(scan) else { panic!("another answer") };
+        let scan = reads::ListPagingRooms { after: AccountId(0), limit: 1, names: Vec::new() };
+        let (rooms, _) = self.read(scan);
         assert_eq!(rooms.len(), 1);
-        self.read_paging(PagingQuery::DueWork { room: rooms[0], now: time_of(self.index) }) == PagingAnswer::Backlog
+        self.read(reads::FindDueWork { room: rooms[0], now: time_of(self.index) }) == Due::Backlog
     }
 }
 

@@ -93,10 +93,7 @@ impl Story {
     }
 
     pub fn work(&self) -> DueWork {
-        match self.world.read_paging(PagingQuery::DueWork { room: ROOM, now: time_of(self.world.index + 1) }) {
-            PagingAnswer::DueWork(Some(work)) => *work,
-            other => panic!("{other:?}"),
-        }
+        self.world.due_at(self.world.index + 1)
     }
 
     fn lead(&mut self) {

@@ -56,9 +56,8 @@ impl Story {
     }
 
     fn problems(&self) -> (Vec<PagingProblem>, Team) {
-        let query = PagingQuery::Readiness { rooms: vec![Name::from_stored("#ops")], now: time_of(self.world.index) };
-        let PagingAnswer::Readiness(mut rooms, _) = self.world.read_paging(query) else { panic!("another answer") };
-        let room = rooms.remove(0);
+        let query = reads::ReadReadiness { rooms: vec![Name::from_stored("#ops")], now: time_of(self.world.index) };
+        let room = self.world.read(query).0.remove(0);
         (room.problems, room.team.expect("it exists"))
     }
 }
@@ -138,8 +137,8 @@ fn a_rise_rings_the_same_person_again_and_neither_restarts_nor_advances_the_roun
     story.play("wait 100, fire error, pages");
     assert_eq!(story.open().map(|one| one.round), Some(vec![AccountId(1)]));
     let steps = story.work().incidents.iter().map(Incident::step).collect();
-    let query = PagingQuery::ConfirmPage { room: ROOM, account: AccountId(1), steps, may_be_logged: false };
-    assert!(matches!(story.world.read_paging(query), PagingAnswer::ConfirmPage(Some(page)) if !page.is_repeat));
+    let query = reads::ConfirmPage { room: ROOM, account: AccountId(1), steps, may_be_logged: false };
+    assert!(matches!(story.world.read(query), Some(page) if !page.is_repeat));
     story.page(2);
     let after = story.open().expect("an incident");
     assert_eq!((after.round, after.steps, after.timer), (before.round, before.steps, before.timer));
@@ -213,13 +212,13 @@ fn what_passes_paging_hours_counts_for_the_verdict_and_for_the_look_back() {
         }
         story.play("wait 60, ack");
         let id = story.open().expect("an incident").id;
-        let query = PagingQuery::LookBack {
+        let query = reads::PrintLookBack {
             account: AccountId(1),
             wanted: LookBack::Timeline(id),
             limit: 1,
             bytes_max: usize::MAX,
         };
-        assert_eq!(format!("{:?}", story.world.read_paging(query)).contains("incident_held|"), !passes);
+        assert_eq!(format!("{:?}", story.world.read(query)).contains("incident_held|"), !passes);
     }
 }
 

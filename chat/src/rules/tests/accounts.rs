@@ -1,7 +1,7 @@
 //! Tickets, and what operators do to accounts.
 
 use super::*;
-use crate::{Answer, Query, TicketHash, answer};
+use crate::{TicketHash, reads};
 
 /// The hash of some ticket.
 fn ticket(n: u64) -> String {
@@ -10,11 +10,7 @@ fn ticket(n: u64) -> String {
 
 fn speaks(world: &World, name: &str, n: u64) -> Result<Principal, ErrCode> {
     let hash = TicketHash::parse(&ticket(n)).expect("a hash");
-    match answer(&world.state, &Query::Ticket(Name::from_stored(name), hash)) {
-        Ok(Answer::Ticket(principal, _)) => Ok(principal),
-        Ok(Answer::Refused(code)) => Err(code),
-        other => panic!("{other:?}"),
-    }
+    world.state.read(reads::CheckTicket { name: Name::from_stored(name), hash }).map(|(principal, _)| principal)
 }
 
 fn ann() -> Result<Principal, ErrCode> {

@@ -2,7 +2,7 @@
 
 use super::followers::{say_all, team};
 use super::*;
-use crate::{ActivityPage, ActivityQuery, ActivityRequest, Answer, EventKind, NEWEST_FORMAT, Query};
+use crate::{ActivityPage, ActivityRequest, EventKind, NEWEST_FORMAT, reads};
 
 const EVERYTHING: ActivityRequest =
     ActivityRequest { range: IdRange { from: MessageId(0), to: MessageId::MAX }, limit: 50, only_new: false };
@@ -16,9 +16,8 @@ fn after(lines: &[&str]) -> World {
 
 /// Returns ann's page.
 fn page(world: &World, room: Option<u64>, wanted: ActivityRequest) -> ActivityPage {
-    let query = ActivityQuery { account: AccountId(1), room: room.map(AccountId), wanted };
-    let Ok(Answer::Activity(page)) = crate::answer(&world.state, &Query::Activity(query)) else { panic!("no page") };
-    page
+    let query = reads::ListActivity { account: AccountId(1), room: room.map(AccountId), wanted };
+    world.state.read(query).expect("it is allowed")
 }
 
 fn ids(page: &ActivityPage) -> Vec<u64> {

@@ -1,7 +1,7 @@
 //! Suspended accounts, logins, and what waits for accounts that are away.
 
 use super::*;
-use crate::{ActivityRecord, Answer, Credential, Feature, PasswordFingerprint, Query, UnreadSummary, answer};
+use crate::{ActivityRecord, Credential, Feature, PasswordFingerprint, UnreadSummary, reads};
 
 /// Accounts ann#1, bob#2, cyd#3, and the room #ops#4 with all of them.
 fn team() -> World {
@@ -13,15 +13,10 @@ fn team() -> World {
     world
 }
 
-fn asked(world: &World, query: &Query) -> Answer {
-    let Ok(answer) = answer(&world.state, query);
-    answer
-}
-
 /// `bob 3 ann,cyd`
 fn waits(world: &World, account: u64) -> String {
-    match asked(world, &Query::UnreadSummary(AccountId(account))) {
-        Answer::UnreadSummary(Some(UnreadSummary { name, messages, from, .. })) => {
+    match world.state.read(reads::SummarizeUnread { account: AccountId(account) }) {
+        Ok(Some(UnreadSummary { name, messages, from, .. })) => {
             format!("{name} {messages} {}", from.iter().map(Name::as_str).collect::<Vec<_>>().join(","))
         }
         _ => String::new(),
@@ -44,13 +39,13 @@ fn a_suspended_account_keeps_its_data_but_cannot_take_part() {
     let login = |world: &World, hash: &str| {
         let hash = PasswordHash::from_stored(hash);
         let credential = Some(Credential::Password(PasswordFingerprint::of(Some(&hash))));
-        asked(world, &Query::Login(Name::from_stored("bob"), AccountId(2), credential))
+        world.state.read(reads::FinishLogin { name: Name::from_stored("bob"), account: AccountId(2), credential })
     };
-    assert_eq!(login(&world, "$hash"), Answer::Refused(ErrCode::Forbidden));
+    assert_eq!(login(&world, "$hash"), Err(ErrCode::Forbidden));
     assert_eq!(world.say("operator|@3|13|bob|$new"), "ok|passwd");
-    assert_eq!(login(&world, "$new"), Answer::Refused(ErrCode::Forbidden), "a new password does not resume it");
+    assert_eq!(login(&world, "$new"), Err(ErrCode::Forbidden), "a new password does not resume it");
     assert_eq!(world.say("operator|@4|resume|bob"), "ok|noted");
-    assert!(matches!(login(&world, "$new"), Answer::Login(_)));
+    assert!(login(&world, "$new").is_ok());
     assert_eq!(world.say("bob#2|5|#ops|hi"), format!("ok|sent|{}", world.index), "it is in its rooms");
     assert_eq!(world.say("operator|@5|suspend|eve"), "err|NO_SUCH_USER");
     // Without a password, it comes back without one.
@@ -90,14 +85,11 @@ fn the_away_command_runs_once_until_the_account_is_active_again() {
     assert_eq!(world.say(&format!("|called|2:{},99:1", world.index)), "ok|noted");
     world.say("ann#1|5|bob|two");
     assert_eq!(waits(&world, 2), "", "it is called already");
-    assert_eq!(
-        asked(&world, &Query::AccountActivity(ActivityRecord::Away)),
-        Answer::AccountActivity(vec![AccountId(2)])
-    );
+    assert_eq!(world.state.read(reads::ListAccountsWith { record: ActivityRecord::Away }), Ok(vec![AccountId(2)]));
     assert_eq!(world.say("|back|2:0"), "ok|noted");
     assert_eq!(waits(&world, 2), "bob 1 ann", "the first one was told");
     let ids = [world.index, world.index - 1].map(MessageId).to_vec();
-    let Answer::Recent(recent) = asked(&world, &Query::Recent(ids)) else { panic!("messages") };
+    let Ok(recent) = world.state.read(reads::FindRecent { ids }) else { panic!("messages") };
     assert_eq!(recent.iter().map(|one| (one.from.0, one.to.clone())).collect::<Vec<_>>(), [(1, vec![AccountId(2)])]);
 }
 
@@ -110,9 +102,7 @@ fn an_operator_sees_all_accounts_with_logins_and_rooms() {
     world.say("|login|1:7");
     let time = Millis(1_795_185_601_123);
     let list = |after: Option<&str>, limit| {
-        let Answer::AllAccounts(listed) =
-            asked(&world, &Query::AllAccounts { after: after.map(Name::from_stored), limit })
-        else {
+        let Ok(listed) = world.state.read(reads::ListAllAccounts { after: after.map(Name::from_stored), limit }) else {
             panic!("accounts")
         };
         for one in &listed {
@@ -137,8 +127,8 @@ fn a_recent_room_message_concerns_the_accounts_that_it_mentions() {
         ("ann#1|&all|5|#ops|@all lunch", &[1, 2, 3]),
     ] {
         world.say(line);
-        let query = Query::Recent(vec![MessageId(world.index)]);
-        let Answer::Recent(recent) = asked(&world, &query) else { panic!("{query:?}") };
+        let query = reads::FindRecent { ids: vec![MessageId(world.index)] };
+        let Ok(recent) = world.state.read(query) else { panic!("{line}") };
         assert_eq!(recent[0].to.iter().map(|account| account.0).collect::<Vec<_>>(), expected, "{line}");
     }
 }

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::limits::{ERASE_IDS_MAX, SENDER_SCAN_MAX};
-use crate::{Answer, ErasureCursor, ErasureSearch, ErasureTarget, Feature, Query, answer};
+use crate::{ErasureCursor, ErasureSearch, ErasureTarget, Feature, reads};
 
 const ANN: u64 = 1;
 const BOB: u64 = 2;
@@ -45,8 +45,8 @@ fn events(world: &World) -> Vec<String> {
 fn search(world: &World, target: &ErasureTarget, mut cursor: ErasureCursor) -> (Vec<u64>, ErasureCursor) {
     let mut found = Vec::new();
     for _ in 0..10 {
-        let query = Query::Erasable(ErasureSearch { target: target.clone(), cursor });
-        let Ok(Answer::Erasable(page)) = answer(&world.state, &query) else { panic!("{query:?} is refused") };
+        let query = reads::FindErasable { search: ErasureSearch { target: target.clone(), cursor } };
+        let page = world.state.read(query).expect("it is allowed");
         assert!(page.ids.len() <= ERASE_IDS_MAX);
         found.extend(page.ids.iter().map(|id| id.0));
         cursor = page.cursor;

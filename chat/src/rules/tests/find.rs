@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::requests::parse;
-use crate::{Answer, Query, Request, answer};
+use crate::{Request, reads};
 
 /// What ann#2 finds.
 fn found(world: &World, typed: &str) -> Vec<u64> {
@@ -12,22 +12,20 @@ fn found(world: &World, typed: &str) -> Vec<u64> {
 fn found_by(world: &World, (name, id): (&str, u64), typed: &str) -> Vec<u64> {
     let Ok(Request::Find(wanted)) = parse(&format!("27|{typed}"), true).request else { panic!("{typed}") };
     let principal = Principal { id: AccountId(id), name: Name::from_stored(name) };
-    let Ok(Answer::SearchScope(scope)) = answer(&world.state, &Query::SearchScope(principal.clone(), wanted.clone()))
+    let Ok(scope) = world.state.read(reads::FindSearchScope { principal: principal.clone(), wanted: wanted.clone() })
     else {
         return Vec::new();
     };
     let mailboxes = scope.mailboxes;
     let after = scope.after;
     let before = scope.before;
-    let Ok(Answer::Candidates { mut ids, more: None }) =
-        answer(&world.state, &Query::Newest { mailboxes, after, before })
-    else {
+    let Ok((mut ids, None)) = world.state.read(reads::ListNewest { mailboxes, after, before }) else {
         panic!("there are few messages")
     };
     let mut all = Vec::new();
     while !ids.is_empty() {
-        let query = Query::Among { principal: principal.clone(), wanted: wanted.clone(), ids };
-        let Ok(Answer::SearchResult { found, rest }) = answer(&world.state, &query) else { panic!("{query:?}") };
+        let query = reads::CheckCandidates { principal: principal.clone(), wanted: wanted.clone(), ids };
+        let (found, rest) = world.state.read(query).expect("it is allowed");
         assert!(found.len() <= 5 || typed != "long", "{} long texts in one step", found.len());
         all.extend(found.iter().map(|id| id.0));
         ids = rest;
@@ -122,8 +120,8 @@ fn the_steps_of_a_search_list_every_message_of_a_busy_and_a_quiet_chat_once() {
         let mut listed = Vec::new();
         let mut next = Some(MessageId(world.index + 1));
         while let Some(before) = next {
-            let query = Query::Newest { mailboxes: mailboxes.clone(), after: MessageId(0), before };
-            let Ok(Answer::Candidates { ids, more }) = answer(&world.state, &query) else { panic!("{query:?}") };
+            let query = reads::ListNewest { mailboxes: mailboxes.clone(), after: MessageId(0), before };
+            let (ids, more) = world.state.read(query).expect("it is allowed");
             assert!(more < next, "each step makes progress");
             listed.extend(ids.iter().map(|id| id.0));
             next = more;

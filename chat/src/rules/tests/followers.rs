@@ -5,7 +5,7 @@ use crate::limits::{FOLLOWERS_MAX, ITEM_RECORDS_KEPT, THREAD_WALK_MAX};
 use crate::requests::numbers::{BLOCK, UNFOLLOW};
 use crate::requests::threads::followers::record_of;
 use crate::requests::threads::links::{find_mailbox, find_root};
-use crate::{ActivityItem, ActivityQuery, ActivityRequest, Answer, ItemCause, ItemRecord, Query};
+use crate::{ActivityItem, ActivityRequest, ItemCause, ItemRecord, reads};
 
 const ANN: u64 = 1;
 const BOB: u64 = 2;
@@ -40,8 +40,8 @@ pub(super) fn say_all(world: &mut World, lines: &[&str]) {
 
 fn items(world: &World, account: u64) -> Vec<String> {
     let wanted = ActivityRequest { range: IdRange::after(MessageId(0)), limit: 50, only_new: false };
-    let query = Query::Activity(ActivityQuery { account: AccountId(account), room: None, wanted });
-    let Ok(Answer::Activity(page)) = crate::answer(&world.state, &query) else { panic!("no items") };
+    let query = reads::ListActivity { account: AccountId(account), room: None, wanted };
+    let page = world.state.read(query).expect("it is allowed");
     let describe = |ActivityItem { message, is_mention, is_new, .. }| {
         format!("{} {}{}", message.id, if is_mention { "mention" } else { "reply" }, if is_new { "" } else { " seen" })
     };
@@ -51,16 +51,13 @@ fn items(world: &World, account: u64) -> Vec<String> {
 fn top_level(world: &World) -> Vec<u64> {
     let room = Name::from_stored("#ops");
     let page = HistoryPage::Before(MessageId::MAX);
-    let query = Query::TopLevel { account: AccountId(DAN), room, page, limit: 50 };
-    let Ok(Answer::TopLevel { ids, .. }) = crate::answer(&world.state, &query) else { panic!("no page") };
+    let query = reads::SelectTopLevel { account: AccountId(DAN), room, page, limit: 50 };
+    let (_, ids, _) = world.state.read(query).expect("it is allowed");
     ids.iter().map(|id| id.0).collect()
 }
 
 fn waiting_for_away(world: &World, account: u64) -> u64 {
-    let Ok(Answer::UnreadSummary(summary)) = crate::answer(&world.state, &Query::UnreadSummary(AccountId(account)))
-    else {
-        panic!("no summary")
-    };
+    let summary = world.state.read(reads::SummarizeUnread { account: AccountId(account) }).expect("it is allowed");
     summary.map_or(0, |summary| summary.messages)
 }
 

@@ -2,7 +2,7 @@
 
 use super::people::play;
 use super::*;
-use crate::{Answer, Feature, Level, Query, answer};
+use crate::{Feature, Level, reads};
 
 const BOB: AccountId = AccountId(2);
 const ROOM: AccountId = AccountId(6);
@@ -19,17 +19,15 @@ fn world(format: u64, room: &str) -> World {
 }
 
 fn level_of_bob(world: &World, room: &str) -> Level {
-    match answer(&world.state, &Query::RoomLevels(BOB, Name::from_stored(room))) {
-        Ok(Answer::RoomLevels { own, .. }) => own,
-        other => panic!("{other:?}"),
-    }
+    world.state.read(reads::ReadRoomLevels { account: BOB, room: Name::from_stored(room) }).expect("bob is a member").0
 }
 
 fn waiting_for_bob(world: &World) -> u64 {
-    match answer(&world.state, &Query::UnreadSummary(BOB)) {
-        Ok(Answer::UnreadSummary(summary)) => summary.map_or(0, |summary| summary.messages),
-        other => panic!("{other:?}"),
-    }
+    world
+        .state
+        .read(reads::SummarizeUnread { account: BOB })
+        .expect("it is allowed")
+        .map_or(0, |summary| summary.messages)
 }
 
 #[test]
@@ -67,7 +65,7 @@ fn a_group_chat_outlasts_changes_of_its_people_until_it_is_opened() {
 fn a_new_account_does_not_turn_a_room_into_a_group_chat() {
     let mut world = world(Feature::GroupChats.format(), "#ann-bob-wedding");
     play(&mut world, &["|1|wedding"]);
-    assert_eq!(answer(&world.state, &Query::GroupMembers(ROOM)), Ok(Answer::Listeners(Vec::new())));
+    assert_eq!(world.state.read(reads::ListGroupMembers { room: ROOM }), Ok(Vec::new()));
 }
 
 #[test]
@@ -75,9 +73,7 @@ fn a_message_in_a_group_chat_waits_for_those_who_have_chosen_no_lower_level() {
     let mut world = world(Feature::Profiles.format(), "#ann-bob-cy");
     play(&mut world, &["ann#1|5|#ann-bob-cy|lunch?"]);
     assert_eq!(waiting_for_bob(&world), 1);
-    let Ok(Answer::Recent(recent)) = answer(&world.state, &Query::Recent(vec![MessageId(world.index)])) else {
-        panic!("the answer has another type")
-    };
+    let recent = world.state.read(reads::FindRecent { ids: vec![MessageId(world.index)] }).expect("it is allowed");
     assert_eq!(recent[0].to, [1, 2, 3].map(AccountId));
     play(&mut world, &["bob#2|28|#ann-bob-cy|mentioned"]);
     assert_eq!(waiting_for_bob(&world), 0);

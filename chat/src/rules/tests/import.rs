@@ -4,7 +4,7 @@ use proptest::collection::vec;
 
 use super::*;
 use crate::limits::{CHATS_MESSAGES_MAX, UNREAD_MAX};
-use crate::{Answer, Feature, HistoryPosition, ImportId, ImportRecord, Query, answer};
+use crate::{Feature, HistoryLines, HistoryPosition, ImportId, ImportRecord, reads};
 
 const IMPORT: ImportId = ImportId(0xab);
 
@@ -33,15 +33,8 @@ impl World {
         self.import(&format!("message|{from}|{to}|{}|||||old", Millis(time)))
     }
 
-    fn ask(&self, query: &Query) -> Answer {
-        let Ok(answer) = answer(&self.state, query);
-        answer
-    }
-
     fn unread_of_ann(&self) -> Vec<(String, u64)> {
-        let Answer::Chats(chats) = self.ask(&Query::Chats { principal: ann(), after: None, limit: 9 }) else {
-            panic!()
-        };
+        let Ok(chats) = self.state.read(reads::ListChats { principal: ann(), after: None, limit: 9 }) else { panic!() };
         chats.into_iter().map(|chat| (chat.name.to_string(), chat.unread)).collect()
     }
 }
@@ -165,7 +158,7 @@ fn imported_direct_messages_are_not_unread_and_others_stay_so() {
     assert_eq!(world.waiting(1), [live, later]);
     assert_eq!(world.unread_of_ann(), [("bob".to_owned(), 2), ("cyd".to_owned(), 0)]);
     assert_eq!(world.state.quiet_ranges(AccountId(1), 9).map(|ranges| ranges.len()), Ok(2));
-    let Answer::UnreadSummary(Some(summary)) = world.ask(&Query::UnreadSummary(AccountId(1))) else { panic!() };
+    let Ok(Some(summary)) = world.state.read(reads::SummarizeUnread { account: AccountId(1) }) else { panic!() };
     assert_eq!(summary.messages, 2);
 }
 
@@ -226,8 +219,8 @@ fn check_reads_by_time(kinds: &[u8], asked: u64, limit: usize) {
         of.iter().filter(|(_, time)| is_wanted(*time)).map(|(id, _)| *id).collect()
     };
     let history = |page| {
-        let query = Query::History { account: AccountId(1), with: None, page, limit, bytes_max: usize::MAX };
-        let Answer::History { messages, .. } = world.ask(&query) else { panic!() };
+        let query = reads::ReadHistory { account: AccountId(1), with: None, page, limit, bytes_max: usize::MAX };
+        let Ok(Some(HistoryLines { messages, .. })) = world.state.read(query) else { panic!() };
         messages.iter().map(|message| message.id).collect::<Vec<_>>()
     };
     let later = ids(&direct, &|it| it > time);

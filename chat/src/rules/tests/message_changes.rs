@@ -1,7 +1,7 @@
 //! Tests of edits, reactions, replies, mentions, blocks and notification levels.
 
 use super::*;
-use crate::{Answer, Effect, Fact, Feature, Query, answer};
+use crate::{Effect, Fact, Feature, HistoryLines, reads};
 
 /// Accounts ann#2, bob#3 and cyd#4, and #ops with the first two in it. The next entry is 7.
 fn world() -> World {
@@ -22,14 +22,15 @@ fn play(world: &mut World, lines: &[(&str, &str)]) {
 /// The lines of `history` with a chat, without times.
 fn past(world: &World, reader: u64, chat: &str) -> Vec<String> {
     let page = HistoryPage::Before(crate::HistoryPosition::Id(MessageId(u64::MAX)));
-    let query = Query::History {
+    let query = reads::ReadHistory {
         account: AccountId(reader),
         with: Some(Name::from_stored(chat)),
         page,
         limit: 9,
         bytes_max: 1 << 16,
     };
-    let Ok(Answer::History { about, messages, .. }) = answer(&world.state, &query) else { panic!("no history") };
+    let HistoryLines { about, messages, .. } =
+        world.state.read(query).expect("it is allowed").expect("nothing has changed");
     let lines = [about].into_iter().chain(messages.into_iter().map(|message| message.line));
     lines.flat_map(|lines| short(&lines)).collect()
 }
@@ -94,14 +95,13 @@ fn a_member_removed_during_a_long_history_sees_no_later_edit() {
     play(&mut world, &[("ann#2|5|#ops|one", "ok|sent|7"), ("ann#2|5|#ops|two", "ok|sent|8")]);
     let account = AccountId(3);
     let page = HistoryPage::Before(crate::HistoryPosition::Id(MessageId(u64::MAX)));
-    let query = Query::History { account, with: Some(Name::from_stored("#ops")), page, limit: 9, bytes_max: 1 };
-    let Ok(Answer::History { rest: ids, noted, mailbox, .. }) = answer(&world.state, &query) else {
-        panic!("no history")
-    };
-    let rest = Query::HistoryRest { account, mailbox, ids, noted, bytes_max: 1 };
-    assert!(matches!(answer(&world.state, &rest), Ok(Answer::History { .. })));
+    let query = reads::ReadHistory { account, with: Some(Name::from_stored("#ops")), page, limit: 9, bytes_max: 1 };
+    let HistoryLines { rest: ids, noted, mailbox, .. } =
+        world.state.read(query).expect("it is allowed").expect("nothing has changed");
+    let rest = reads::PrintMessages { account, mailbox, ids, noted, bytes_max: 1 };
+    assert!(matches!(world.state.read(rest.clone()), Ok(Some(_))));
     play(&mut world, &[("ann#2|15|#ops|bob", "ok|left"), ("ann#2|23|8|secret", "ok|noted")]);
-    assert_eq!(answer(&world.state, &rest), Ok(Answer::HistoryChanged));
+    assert_eq!(world.state.read(rest), Ok(None));
 }
 
 #[test]
@@ -197,17 +197,17 @@ fn a_retried_reply_gets_its_first_answer_after_the_original_is_erased() {
     play(&mut world, &[("ann#2|5|#ops|up?", "ok|sent|7"), reply, ("ann#2|8|7", "ok|erased|1")]);
     let partner = |key: &str| {
         let query =
-            Query::Partner { account: AccountId(3), id: MessageId(7), key: Some(Key::new(key).expect("a key")) };
-        answer(&world.state, &query)
+            reads::FindPartner { account: AccountId(3), id: MessageId(7), key: Some(Key::new(key).expect("a key")) };
+        world.state.read(query)
     };
-    assert_eq!(partner("k"), Ok(Answer::Partner(Name::from_stored("#ops"))));
-    assert_eq!(partner("other"), Ok(Answer::Refused(ErrCode::NoSuchMessage)));
+    assert_eq!(partner("k"), Ok(Name::from_stored("#ops")));
+    assert_eq!(partner("other"), Err(ErrCode::NoSuchMessage));
     play(&mut world, &[reply]);
 }
 
 fn levels(world: &World, name: &str, id: u64) -> Vec<String> {
     let principal = Principal { name: Name::from_stored(name), id: AccountId(id) };
-    let Ok(Answer::Levels(levels)) = answer(&world.state, &Query::Levels(principal)) else { panic!("no levels") };
+    let levels = world.state.read(reads::ListLevels { principal }).expect("it is allowed");
     levels.iter().map(ToString::to_string).collect()
 }
 
@@ -278,8 +278,8 @@ fn a_blocked_account_can_neither_message_the_blocker_nor_add_it_to_rooms() {
         (predicted("ann#2|25|12|x"), predicted("ann#2|24|11|x"), predicted("bob#3|24|12|x")),
         (None, None, None)
     );
-    let Ok(blocked) = answer(&world.state, &Query::Blocked(AccountId(3)));
-    assert_eq!(blocked, Answer::Blocked(vec![Name::from_stored("ann")]));
+    let blocked = world.state.read(reads::ListBlocked { account: AccountId(3) });
+    assert_eq!(blocked, Ok(vec![Name::from_stored("ann")]));
     play(&mut world, &[("bob#3|30|ann", "ok|noted"), ("ann#2|5|bob|hi", "ok|sent|14")]);
 }
 
@@ -300,14 +300,14 @@ fn a_file_is_visible_only_to_readers_of_its_message_and_is_erased_with_it() {
         ["event|#ops|file|ann|7|66|image/png|a|b.png", "past|7|ann|#ops|the load @bob"]
     );
     let of = |world: &World, account: u64| {
-        answer(&world.state, &Query::File { account: AccountId(account), id: MessageId(7) })
+        world.state.read(reads::FindFile { account: AccountId(account), id: MessageId(7) })
     };
-    assert!(matches!(of(&world, 3), Ok(Answer::File(file)) if file.name.as_str() == "a|b.png"));
-    assert_eq!(of(&world, 4), Ok(Answer::Refused(ErrCode::NoSuchMessage)));
-    let all = |world: &World| answer(&world.state, &Query::Files { after: None, limit: 9 });
-    assert_eq!(all(&world), Ok(Answer::Files { files: vec![(crate::FileHash([10; 32]), 66)], is_purging: false }));
+    assert!(matches!(of(&world, 3), Ok(file) if file.name.as_str() == "a|b.png"));
+    assert_eq!(of(&world, 4), Err(ErrCode::NoSuchMessage));
+    let all = |world: &World| world.state.read(reads::ListFiles { after: None, limit: 9 });
+    assert_eq!(all(&world), Ok((vec![(crate::FileHash([10; 32]), 66)], false)));
     play(&mut world, &[("ann#2|23|7|it", "ok|noted"), ("ann#2|8|7", "ok|erased|1")]);
-    assert_eq!(all(&world), Ok(Answer::Files { files: vec![], is_purging: false }));
+    assert_eq!(all(&world), Ok((vec![], false)));
 }
 
 /// Otherwise an account at the limit could not block or mute anyone else.
@@ -351,10 +351,10 @@ fn a_page_of_messages_with_many_reactions_ends_early_and_says_where_to_go_on() {
     let account = AccountId(3);
     let ids = vec![MessageId(7), MessageId(8)];
     let bytes_max = usize::MAX;
-    let Ok(page) = answer(&world.state, &Query::HistoryRest { account, mailbox: None, ids, noted: 0, bytes_max });
-    assert!(matches!(&page, Answer::History { noted: 1, rest, .. } if rest.len() == 2), "{page:?}");
-    let Ok(fed) = answer(&world.state, &Query::Feed { account, after: MessageId(0), limit: 9, bytes_max });
-    assert!(matches!(&fed, Answer::Received { messages, rest: Some(_) } if messages.len() == 1), "{fed:?}");
+    let page = world.state.read(reads::PrintMessages { account, mailbox: None, ids, noted: 0, bytes_max });
+    assert!(matches!(&page, Ok(Some(HistoryLines { noted: 1, rest, .. })) if rest.len() == 2), "{page:?}");
+    let fed = world.state.read(reads::ReadFeed { account, after: MessageId(0), limit: 9, bytes_max });
+    assert!(matches!(&fed, Ok((messages, Some(_))) if messages.len() == 1), "{fed:?}");
 }
 
 #[test]

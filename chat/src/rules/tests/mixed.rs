@@ -6,14 +6,15 @@ mod actions;
 mod oracle;
 
 use std::collections::BTreeSet;
+use std::fmt::Debug;
 
 use fastrand::Rng;
 
 use super::*;
 use crate::requests::{self, Request};
 use crate::{
-    Answer, Feature, IntegrationAction, IntegrationChange, Mentions, MessageExtras, NewIntegration, NewLink,
-    PagingAnswer, PagingQuery, PeopleAnswer, PeopleQuery, Query, ShownRanges, TicketHash, answer,
+    Feature, IntegrationAction, IntegrationChange, Mentions, MessageExtras, NewIntegration, NewLink, Read,
+    ReadPosition, ShownRanges, TicketHash, reads,
 };
 use oracle::Oracle;
 
@@ -62,10 +63,10 @@ impl Run {
         outcome
     }
 
-    /// Runs a query on behalf of `me`, and checks what its answer reveals.
-    fn read(&mut self, me: &Principal, query: &Query) -> Answer {
-        let Ok(answer) = answer(&self.world.state, query);
-        self.oracle.check_answer(me, query, &answer);
+    /// Runs a read on behalf of `me`, and checks what its answer reveals.
+    fn read<R: Read<Answer: Debug> + Clone>(&mut self, me: &Principal, read: R) -> Option<R::Answer> {
+        let answer = self.world.state.read(read.clone()).ok();
+        self.oracle.check_answer(me, &read.into(), &answer);
         answer
     }
 
@@ -90,7 +91,7 @@ impl Run {
                 Command::Send { principal, key, to, text, context }
             }
             Request::Reply { id, text, is_broadcast } => {
-                let Answer::Partner(to) = self.read(me, &Query::Partner { account, id, key: None }) else { return };
+                let Some(to) = self.read(me, reads::FindPartner { account, id, key: None }) else { return };
                 Command::Send {
                     principal,
                     key,
@@ -129,7 +130,8 @@ impl Run {
                 Command::Redeem(crate::Redemption { link: link.id, name, password })
             }
             Request::Read { chat, up_to } => {
-                let Answer::Read { current_mark, up_to, .. } = self.read(me, &Query::Read { account, chat, up_to })
+                let Some(ReadPosition { current_mark, up_to, .. }) =
+                    self.read(me, reads::FindReadPosition { account, chat, up_to })
                 else {
                     return;
                 };
@@ -142,37 +144,50 @@ impl Run {
             }
             Request::Deliver { .. } | Request::Login { .. } => return self.read_missed(me),
             Request::History { with, page, .. } => {
-                return self.read_all(me, Query::History { account, with, page, limit: LIMIT, bytes_max: BYTES });
+                return drop(self.read(me, reads::ReadHistory { account, with, page, limit: LIMIT, bytes_max: BYTES }));
             }
             Request::Find(wanted) => {
                 // The search index may offer any candidate.
                 let ids = (1..=self.world.index).rev().map(MessageId).collect();
-                return self.read_all(me, Query::Among { principal, wanted, ids });
+                return self.print(me, reads::CheckCandidates { principal, wanted, ids }, |(found, _)| (None, found));
             }
-            Request::Chats { after, .. } => return self.read_all(me, Query::Chats { principal, after, limit: LIMIT }),
+            Request::Chats { after, .. } => {
+                return drop(self.read(me, reads::ListChats { principal, after, limit: LIMIT }));
+            }
             Request::Thread { id, page, .. } => {
-                return self.read_all(me, Query::Thread { account, id, page, limit: LIMIT });
+                return self.print(me, reads::SelectThread { account, id, page, limit: LIMIT }, |page| {
+                    (Some(page.mailbox), page.ids)
+                });
             }
             Request::TopLevel { room, page, .. } => {
-                return self.read_all(me, Query::TopLevel { account, room, page, limit: LIMIT });
+                return self.print(
+                    me,
+                    reads::SelectTopLevel { account, room, page, limit: LIMIT },
+                    |(room, ids, _)| (Some(room), ids),
+                );
             }
             Request::Activity(wanted) => {
-                return self.read_all(me, Query::Activity(crate::ActivityQuery { account, room: None, wanted }));
+                return drop(self.read(me, reads::ListActivity { account, room: None, wanted }));
             }
             Request::Skim { room, up_to } => {
                 Command::Change { principal, key, change: Change::Seen(crate::SeenChange::Skim(room, up_to)) }
             }
-            Request::Pins(room) => return self.read_all(me, Query::People(PeopleQuery::Pins { account, room })),
+            Request::Pins(room) => {
+                return self.print(me, reads::SelectPins { account, room }, |pins| (Some(pins.room), pins.ids));
+            }
             Request::Incidents { scope, .. } => {
-                return self.read_all(me, Query::Paging(PagingQuery::IncidentIds { account, scope }));
+                let Some(ids) = self.read(me, reads::SelectIncidents { account, scope }) else { return };
+                return drop(
+                    self.read(me, reads::PrintIncidents { account, ids, with_details: true, bytes_max: BYTES }),
+                );
             }
             Request::Cards(ids) => {
-                let query = PagingQuery::Cards { account, ids: ids.as_slice().to_vec(), bytes_max: BYTES };
-                return self.read_all(me, Query::Paging(query));
+                return drop(
+                    self.read(me, reads::PrintCards { account, ids: ids.as_slice().to_vec(), bytes_max: BYTES }),
+                );
             }
             Request::LookBack(wanted) => {
-                let query = PagingQuery::LookBack { account, wanted, limit: LIMIT, bytes_max: BYTES };
-                return self.read_all(me, Query::Paging(query));
+                return drop(self.read(me, reads::PrintLookBack { account, wanted, limit: LIMIT, bytes_max: BYTES }));
             }
             // These neither change a chat nor show a message.
             Request::List { .. }
@@ -218,22 +233,15 @@ impl Run {
         self.commit(&command);
     }
 
-    /// Runs a query, and then fetches the messages whose ids it returns.
-    fn read_all(&mut self, me: &Principal, query: Query) {
-        let account = me.id;
-        let rest = |mailbox, ids| Query::HistoryRest { account, mailbox, ids, noted: 0, bytes_max: BYTES };
-        let next = match self.read(me, &query) {
-            Answer::SearchResult { found, .. } => rest(None, found),
-            Answer::Thread { mailbox, ids, .. } | Answer::TopLevel { room: mailbox, ids, .. } => {
-                rest(Some(mailbox), ids)
-            }
-            Answer::People(PeopleAnswer::Pins { room, ids, .. }) => rest(Some(room), ids),
-            Answer::Paging(PagingAnswer::IncidentIds(ids)) => {
-                Query::Paging(PagingQuery::IncidentLines { account, ids, with_details: true, bytes_max: BYTES })
-            }
-            _ => return,
-        };
-        self.read(me, &next);
+    /// Runs a read, and then fetches the messages that it has selected. `selected` returns their mailbox and their ids.
+    fn print<R: Read<Answer: Debug> + Clone>(
+        &mut self,
+        me: &Principal,
+        read: R,
+        selected: impl FnOnce(R::Answer) -> (Option<AccountId>, Vec<MessageId>),
+    ) {
+        let Some((mailbox, ids)) = self.read(me, read).map(selected) else { return };
+        self.read(me, reads::PrintMessages { account: me.id, mailbox, ids, noted: 0, bytes_max: BYTES });
     }
 
     fn read_missed(&mut self, me: &Principal) {
@@ -241,7 +249,7 @@ impl Run {
         let shown = ShownRanges::default();
         self.read(
             me,
-            &Query::Undelivered {
+            reads::ReadUndelivered {
                 account,
                 shown,
                 again_after: None,
@@ -250,8 +258,8 @@ impl Run {
                 bytes_max: BYTES,
             },
         );
-        self.read(me, &Query::Feed { account, after: MessageId(0), limit: LIMIT, bytes_max: BYTES });
-        self.read(me, &Query::UnreadSummary(account));
+        self.read(me, reads::ReadFeed { account, after: MessageId(0), limit: LIMIT, bytes_max: BYTES });
+        self.read(me, reads::SummarizeUnread { account });
     }
 }
 

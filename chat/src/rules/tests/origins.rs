@@ -4,7 +4,7 @@
 
 use super::*;
 use crate::limits::{ADDED_ROOMS_MAX, LEAVE_BATCH_ROOMS_MAX};
-use crate::{Answer, Feature, HistoryPosition, Query, answer};
+use crate::{Feature, HistoryLines, HistoryPosition, reads};
 
 /// Accounts eve#2, ann#3, bob#4 and cyd#5, in a state that has taken the step.
 fn world() -> World {
@@ -170,8 +170,8 @@ fn told(world: &World, reader: u64, page: HistoryPage) -> (Vec<String>, Vec<Stri
     let account = AccountId(reader);
     let with = Some(Name::from_stored("ann"));
     let page = HistoryPage::<HistoryPosition>::from(page);
-    let Ok(answer) = answer(&world.state, &Query::History { account, with, page, limit: 2, bytes_max: 1 << 16 });
-    let Answer::History { about, .. } = answer else { panic!("{answer:?}") };
+    let answer = world.state.read(reads::ReadHistory { account, with, page, limit: 2, bytes_max: 1 << 16 });
+    let Ok(Some(HistoryLines { about, .. })) = answer else { panic!("{answer:?}") };
     let line = |event: &crate::ConversationEvent| String::from_utf8_lossy(&event.line()).trim_end().to_owned();
     let pushed = world.effects.iter().filter_map(|effect| match effect {
         Effect::NameReused { reader: of, event } if of.0 == reader => Some(line(event)),

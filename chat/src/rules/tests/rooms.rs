@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::limits::{ADDED_ROOMS_MAX, CHATS_MESSAGES_MAX, EVENT_IDS_MAX, LEAVE_BATCH_ROOMS_MAX};
-use crate::{Answer, EventKind, HistoryPosition, Query, Room, ServerLine, answer};
+use crate::{EventKind, HistoryLines, HistoryPosition, ReadPosition, Room, ServerLine, reads};
 
 /// Accounts ann#1, bob#2, cyd#3, and #ops with the first two in it. The next entry is 7.
 fn ops() -> World {
@@ -44,11 +44,6 @@ fn principal(name: &str, id: u64) -> Principal {
     Principal { name: Name::from_stored(name), id: AccountId(id) }
 }
 
-fn ask(world: &World, query: &Query) -> Answer {
-    let Ok(answer) = answer(&world.state, query);
-    answer
-}
-
 /// The lines of `chats`.
 fn chats(world: &World, principal: Principal, limit: usize) -> Vec<String> {
     chats_after(world, principal, None, limit)
@@ -56,7 +51,7 @@ fn chats(world: &World, principal: Principal, limit: usize) -> Vec<String> {
 
 fn chats_after(world: &World, principal: Principal, after: Option<&str>, limit: usize) -> Vec<String> {
     let after = after.map(Name::from_stored);
-    let Answer::Chats(chats) = ask(world, &Query::Chats { principal, after, limit }) else { panic!("another answer") };
+    let Ok(chats) = world.state.read(reads::ListChats { principal, after, limit }) else { panic!("another answer") };
     let line = |chat: &crate::ChatSummary| match chat.line() {
         ServerLine::Chat { name, newest, read, unread, topic } => {
             format!("{name} {} {read} {unread} {topic}", newest.map_or(0, |(id, _)| id.0))
@@ -70,14 +65,9 @@ fn chats_after(world: &World, principal: Principal, after: Option<&str>, limit: 
 fn members(world: &World, account: u64, after: Option<&str>, limit: usize) -> Result<(String, u64), ErrCode> {
     let room = Name::from_stored("#ops");
     let after = after.map(Name::from_stored);
-    match ask(world, &Query::Members { account: AccountId(account), room, after, limit }) {
-        Answer::Members { members, all } => {
-            let names = members.iter().map(|member| format!("{}{}", if member.owner { "*" } else { "" }, member.name));
-            Ok((names.collect::<Vec<_>>().join(" "), all))
-        }
-        Answer::Refused(why) => Err(why),
-        other => panic!("{other:?}"),
-    }
+    let (members, all) = world.state.read(reads::ListMembers { account: AccountId(account), room, after, limit })?;
+    let names = members.iter().map(|member| format!("{}{}", if member.owner { "*" } else { "" }, member.name));
+    Ok((names.collect::<Vec<_>>().join(" "), all))
 }
 
 #[test]
@@ -308,10 +298,9 @@ fn the_read_mark_starts_at_the_newest_message_on_joining_and_never_moves_back() 
     let read = |up_to| {
         let account = AccountId(3);
         let chat = Name::from_stored("#ops");
-        match ask(&world, &Query::Read { account, chat, up_to }) {
-            Answer::Read { current_mark, up_to, .. } => (up_to.0, up_to > current_mark.up_to),
-            other => panic!("{other:?}"),
-        }
+        let ReadPosition { current_mark, up_to, .. } =
+            world.state.read(reads::FindReadPosition { account, chat, up_to }).expect("it is allowed");
+        (up_to.0, up_to > current_mark.up_to)
     };
     assert_eq!(read(HistoryPosition::Id(MessageId(1))), (9, false), "a smaller id answers with the mark that stands");
     assert_eq!(read(HistoryPosition::Id(MessageId(99))), (99, true));
@@ -384,13 +373,17 @@ fn a_member_sees_the_history_from_before_it_joined_by_id_or_time() {
     }
     let history = |world: &World, account, page| {
         let with = Some(Name::from_stored("#ops"));
-        match ask(world, &Query::History { account: AccountId(account), with, page, limit: 3, bytes_max: usize::MAX }) {
-            Answer::History { messages, mailbox: Some(OPS), .. } => {
-                Ok(messages.iter().map(|message| message.id.0).collect())
-            }
-            Answer::Refused(why) => Err(why),
-            other => panic!("{other:?}"),
-        }
+        let Some(HistoryLines { messages, mailbox: Some(OPS), .. }) = world.state.read(reads::ReadHistory {
+            account: AccountId(account),
+            with,
+            page,
+            limit: 3,
+            bytes_max: usize::MAX,
+        })?
+        else {
+            panic!("no page of the room")
+        };
+        Ok(messages.iter().map(|message| message.id.0).collect())
     };
     assert_eq!(history(&world, 3, HistoryPage::After(MessageId(0)).into()), Err(ErrCode::NotAMember));
     world.say("cyd#3|14|#ops");

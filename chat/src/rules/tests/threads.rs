@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::limits::THREAD_WALK_MAX;
-use crate::{Answer, ErrCode, Fact, Feature, HistoryPage, Query};
+use crate::{ErrCode, Fact, Feature, HistoryPage, ThreadPage, reads};
 
 const ANN: u64 = 1;
 const BOB: u64 = 2;
@@ -29,22 +29,22 @@ fn world(chat: &str, originals: &[u64]) -> World {
 type Page = (u64, Vec<u64>, Option<u64>);
 
 fn read(world: &World, account: u64, id: u64, page: HistoryPage<MessageId>, limit: usize) -> Option<Page> {
-    match crate::answer(&world.state, &Query::Thread { account: AccountId(account), id: MessageId(id), page, limit }) {
-        Ok(Answer::Thread { root, ids, next, .. }) => {
+    match world.state.read(reads::SelectThread { account: AccountId(account), id: MessageId(id), page, limit }) {
+        Ok(ThreadPage { root, ids, next, .. }) => {
             Some((root.0, ids.iter().map(|id| id.0).collect(), next.map(|id| id.0)))
         }
-        Ok(Answer::Refused(ErrCode::NoSuchMessage)) => None,
+        Err(ErrCode::NoSuchMessage) => None,
         other => panic!("{other:?}"),
     }
 }
 
 fn count(world: &World, account: u64, ids: &[u64]) -> Vec<(u64, u64)> {
-    let query = Query::ReplyCounts {
+    let query = reads::CountReplies {
         account: AccountId(account),
         ids: ids.iter().copied().map(MessageId).collect(),
         with_details: false,
     };
-    let Ok(Answer::ReplyCounts { counts, .. }) = crate::answer(&world.state, &query) else { panic!("no counts") };
+    let (counts, _) = world.state.read(query).expect("it is allowed");
     counts.into_iter().map(|thread| (thread.root.0, thread.replies)).collect()
 }
 

@@ -1,7 +1,7 @@
 //! Which unread marks are listed, and who may see that somebody types.
 
 use super::followers::{say_all, team};
-use crate::{AccountId, Answer, Audience, MessageId, NEWEST_FORMAT, Name, Query, answer};
+use crate::{AccountId, Audience, MessageId, NEWEST_FORMAT, Name, reads};
 
 #[test]
 fn a_mark_replaces_the_last_one_of_its_chat_and_ends_with_the_membership() {
@@ -10,9 +10,7 @@ fn a_mark_replaces_the_last_one_of_its_chat_and_ends_with_the_membership() {
         &mut world,
         &["bob#2|71|#ops|7", "bob#2|71|ann|3", "bob#2|71|ann|4", "bob#2|71|cyd|4", "bob#2|71|cyd|off", "bob#2|15|#ops"],
     );
-    let Ok(Answer::UnreadMarks(marks)) = answer(&world.state, &Query::UnreadMarks(AccountId(2))) else {
-        panic!("no marks")
-    };
+    let marks = world.state.read(reads::ListUnreadMarks { account: AccountId(2) }).expect("it is allowed");
     assert_eq!(marks, [(Name::from_stored("ann"), MessageId(4))]);
 }
 
@@ -29,8 +27,9 @@ fn a_block_hides_typing_in_both_directions_and_a_stranger_reaches_no_room() {
         (2, "#ops", room([1, 2])),
         (4, "#ops", None),
     ] {
-        let Ok(found) = answer(&world.state, &Query::Audience(AccountId(account), Name::from_stored(chat)));
-        let audience = if let Answer::Audience(audience) = found { audience } else { None };
+        let found =
+            world.state.read(reads::FindAudience { account: AccountId(account), chat: Name::from_stored(chat) });
+        let audience = found.unwrap_or_default();
         assert_eq!(audience, expected, "{account} in {chat}");
     }
 }

@@ -1,7 +1,7 @@
 //! Starts barriers: the requests that read or change the connection's state, and so run alone. Most of them have an `async` handler
 //! ([`super::handlers`]).
 
-use chat::{Answer, Command, ErrCode, Key, KeyLogin, LineItem, Name, Outcome, Principal, Query, Reply, Request};
+use chat::{Answer, Command, ErrCode, Key, KeyLogin, LineItem, Name, Outcome, Principal, Reply, Request, reads};
 
 use super::barrier::{Deliver, Step};
 use super::core::SessionCore;
@@ -77,20 +77,19 @@ impl SessionCore {
                 self.start_handler(|ctx| members(ctx, id, room, after));
             }
             (Request::Chats { after, limit, counts_top_level }, Some(principal)) => {
-                let account = principal.id;
-                let query = Query::Chats { principal, after, limit: limit as usize };
-                self.start_handler(|ctx| chats(ctx, account, query, counts_top_level));
+                let query = reads::ListChats { principal, after, limit: limit as usize };
+                self.start_handler(|ctx| chats(ctx, query, counts_top_level));
             }
             (Request::Read { chat, up_to }, Some(Principal { id, .. })) => {
                 self.start_handler(|ctx| read(ctx, id, chat, up_to));
             }
             (Request::History { with, page, limit }, Some(Principal { id: account, .. })) => {
-                let query = Query::History { account, with, page, limit: limit as usize, bytes_max };
-                self.start_handler(|ctx| history(ctx, account, query));
+                let query = reads::ReadHistory { account, with, page, limit: limit as usize, bytes_max };
+                self.start_handler(|ctx| history(ctx, query));
             }
             (Request::Thread { id, page, limit }, Some(Principal { id: account, .. })) => {
-                let query = Query::Thread { account, id, page, limit: limit as usize };
-                self.start_handler(|ctx| thread(ctx, account, query));
+                let query = reads::SelectThread { account, id, page, limit: limit as usize };
+                self.start_handler(|ctx| thread(ctx, query));
             }
             (Request::Threads { ids, with_details }, Some(Principal { id, .. })) => {
                 self.start_handler(|ctx| threads(ctx, id, ids, with_details))
@@ -241,7 +240,7 @@ impl SessionCore {
                 self.barrier().step = Step::Deliver(deliver);
                 self.deliver_answered(answer);
             }
-            (Step::Predict(command), Ok(SessionResponse::Answer(Answer::Predicted(outcome)))) => {
+            (Step::Predict(command), Ok(SessionResponse::Answer(Answer::Predict(outcome)))) => {
                 self.on_write_checked(command, outcome)
             }
             (step, done) => self.on_unexpected_answer(&step, &done),

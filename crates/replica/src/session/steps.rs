@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use bytes::BytesMut;
-use chat::{ByeCode, Command, Key, NoteCode, Query, Reply, ServerLine};
+use chat::{ByeCode, Command, Key, NoteCode, Reply, ServerLine, reads};
 
 use super::barrier::{Barrier, Step};
 use super::core::{SessionCore, SessionPhase};
@@ -93,8 +93,8 @@ impl SessionCore {
 
     /// Asks, for the current barrier, whether `command` would be refused. The barrier then waits for the answer in `step`.
     pub(super) fn predict_next(&mut self, command: Command, step: Step) {
-        let query = Query::Predict(Box::new((command, self.config.quota)));
-        self.ask_next(SessionOp::Read(query), step);
+        let query = reads::Predict { write: Box::new((command, self.config.quota)) };
+        self.ask_next(SessionOp::Read(query.into()), step);
     }
 
     /// Starts a background job for the current barrier, which then waits for the result in `step`.

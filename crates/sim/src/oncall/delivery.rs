@@ -1,7 +1,7 @@
 //! Runs the commands and pushes of pages, and shows their beginnings and ends to the checker.
 
 use chat::prelude::*;
-use chat::{Answer, Name, PageResult, PagingAnswer, Subscribed, SubscriptionId};
+use chat::{Answer, Due, Name, PageResult, Subscribed, SubscriptionId};
 use plainsong_replica::machine::MachineStorage as _;
 use plainsong_replica::replica::events::{Event as ReplicaEvent, StateEvent};
 use plainsong_replica::replica::notifications::pushes::PushEnd;
@@ -114,10 +114,12 @@ impl World {
         for event in self.hosts[host].replica.iter().flat_map(|process| &process.mailbox) {
             let ReplicaEvent::State(events) = event else { continue };
             for event in events {
-                let StateEvent::Answer(_, Answer::Paging(answer), as_of) = event else { continue };
+                let StateEvent::Answer(_, answer, as_of) = event else { continue };
                 match answer {
-                    PagingAnswer::DueWork(_) => self.checkers.paging.record_due_work(self.pager(host), as_of.0),
-                    PagingAnswer::ConfirmPage(Some(page)) => self.checkers.paging.record_confirmation(page),
+                    Answer::FindDueWork(Due::Work(_) | Due::NoRoom) => {
+                        self.checkers.paging.record_due_work(self.pager(host), as_of.0)
+                    }
+                    Answer::ConfirmPage(Some(page)) => self.checkers.paging.record_confirmation(page),
                     _ => {}
                 }
             }

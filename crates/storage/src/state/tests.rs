@@ -9,8 +9,8 @@ use chat::{
     AccountChange, AccountId, AgreedTime, Change, ChoiceAction, ChoiceRequest, Command, Credential, Effect, Erasure,
     ErasureCursor, ErasureSearch, ErasureTarget, Feature, File, FileHash, FileKind, FileName, HistoryPage,
     HistoryPosition, IdRange, Key, Level, Mentions, MessageChange, MessageExtras, MessageId, MessageIds,
-    MessageRequest, Millis, Name, OPERATOR, PasswordFingerprint, PasswordHash, Principal, Query, Quota, Reaction,
-    ReadMark, RoomChange, RoomRequest, ShownRanges, Text, TicketHash,
+    MessageRequest, Millis, Name, OPERATOR, PasswordFingerprint, PasswordHash, Principal, Query, Quota, Reaction, Read,
+    ReadMark, RoomChange, RoomRequest, ShownRanges, Text, TicketHash, reads,
 };
 use fastrand::Rng;
 use rusqlite::StatementStatus;
@@ -152,10 +152,7 @@ fn apply_both(model: &mut MapMachine, state: &mut StateStore, entry: &Entry) -> 
 /// Returns the first page of the messages that the account has sent. Its cursor is left out, because it depends on pending purges.
 fn erasable_of<S: chat::Storage>(storage: &S, typed: &str) -> Vec<MessageId> {
     let search = ErasureSearch { target: ErasureTarget::SentBy(name(typed)), cursor: ErasureCursor::default() };
-    match chat::answer(storage, &Query::Erasable(search)).expect("the storage answers") {
-        chat::Answer::Erasable(page) => page.ids,
-        _ => Vec::new(),
-    }
+    reads::FindErasable { search }.run(storage).expect("the storage answers").unwrap_or_default().ids
 }
 
 /// Compares everything that can be asked.
@@ -179,29 +176,29 @@ fn compare(model: &MapMachine, state: &StateStore) {
         let should = model.chat().key(OPERATOR, &key).expect("a map does not fail");
         assert_eq!(state.key(OPERATOR, &key).expect("the state answers"), should);
     }
-    same(Query::List { regex: None, after: None, limit: 3 });
-    same(Query::List { regex: None, after: Some(name("bob")), limit: 100 });
+    same(reads::ListNames { regex: None, after: None, limit: 3 }.into());
+    same(reads::ListNames { regex: None, after: Some(name("bob")), limit: 100 }.into());
     let middle = id_of(model.mode(), Index(model.applied().0 / 2));
-    same(Query::AllRooms { after: None, limit: 9 });
+    same(reads::ListAllRooms { after: None, limit: 9 }.into());
     for room in ROOMS {
         let target = ErasureTarget::RoomBefore(name(room), script::time_at(Index(model.applied().0 / 2)));
-        same(Query::Erasable(ErasureSearch { target, cursor: ErasureCursor::default() }));
+        same(reads::FindErasable { search: ErasureSearch { target, cursor: ErasureCursor::default() } }.into());
     }
     let both = (model.chat(), state);
     for typed in NAMES {
         assert_eq!(erasable_of(state, typed), erasable_of(model.chat(), typed), "{typed}");
         let kept = (both.0.is_name_reserved(&name(typed)), both.1.is_name_reserved(&name(typed)));
         assert_eq!(kept.1.expect("the state answers"), kept.0.expect("a map does not fail"), "{typed}");
-        same(Query::Account(name(typed)));
+        same(reads::FindAccount { name: name(typed) }.into());
         for n in 0..3 {
-            same(Query::Ticket(name(typed), TicketHash([n; 32])));
+            same(reads::CheckTicket { name: name(typed), hash: TicketHash([n; 32]) }.into());
         }
         let Some(account) = model.chat().account(&name(typed)).expect("a map does not fail") else {
             continue;
         };
         let credential = [Credential::Ticket(TicketHash([1; 32])), Credential::Password(PasswordFingerprint::of(None))];
         for credential in credential.map(Some).into_iter().chain([None]) {
-            same(Query::Login(account.name.clone(), account.id, credential));
+            same(reads::FinishLogin { name: account.name.clone(), account: account.id, credential }.into());
         }
         let empty_rooms_of = (both.0.empty_rooms_of(account.id, 9), both.1.empty_rooms_of(account.id, 9));
         assert_eq!(
@@ -216,10 +213,10 @@ fn compare(model: &MapMachine, state: &StateStore) {
             let bytes_max = 4_000;
             let account = account.id;
             let counts_left = true;
-            same(Query::Undelivered { account, shown, again_after, counts_left, limit, bytes_max });
+            same(reads::ReadUndelivered { account, shown, again_after, counts_left, limit, bytes_max }.into());
         }
         for after in [MessageId(0), middle, MessageId(u64::MAX)] {
-            same(Query::Feed { account: account.id, after, limit: 1_000, bytes_max: usize::MAX });
+            same(reads::ReadFeed { account: account.id, after, limit: 1_000, bytes_max: usize::MAX }.into());
         }
         for with in NAMES.iter().map(|typed| Some(name(typed))).chain([None]) {
             for page in
@@ -227,26 +224,28 @@ fn compare(model: &MapMachine, state: &StateStore) {
             {
                 let account = account.id;
                 let with = with.clone();
-                same(Query::History { account, with, page: page.into(), limit: 40, bytes_max: usize::MAX });
+                same(reads::ReadHistory { account, with, page: page.into(), limit: 40, bytes_max: usize::MAX }.into());
             }
         }
         let principal = Principal { name: account.name.clone(), id: account.id };
         for after in [None, Some(name("bob")), Some(name(ROOMS[0]))] {
-            same(Query::Chats { principal: principal.clone(), after, limit: 1_000 });
+            same(reads::ListChats { principal: principal.clone(), after, limit: 1_000 }.into());
         }
-        same(Query::UnreadCounts { account: account.id, rooms: ROOMS.map(name).into(), begun: None });
-        same(Query::Rooms { account: account.id, after: Some(name("#a")), limit: 9 });
+        same(reads::CountUnread { account: account.id, rooms: ROOMS.map(name).into(), begun: None }.into());
+        same(reads::ListRooms { account: account.id, after: Some(name("#a")), limit: 9 }.into());
         for room in ROOMS {
             let account = account.id;
             let room = name(room);
             let after = Some(name("bob"));
-            same(Query::Members { account, room: room.clone(), after, limit: 3 });
+            same(reads::ListMembers { account, room: room.clone(), after, limit: 3 }.into());
             let with = Some(room.clone());
             let limit = 30;
             let bytes_max = usize::MAX;
-            same(Query::History { account, with, page: HistoryPage::After(middle).into(), limit, bytes_max });
+            same(
+                reads::ReadHistory { account, with, page: HistoryPage::After(middle).into(), limit, bytes_max }.into(),
+            );
             let up_to = HistoryPosition::Time(Millis(1_700_000_000_000 + model.applied().0 * 25));
-            same(Query::Read { account, chat: room, up_to });
+            same(reads::FindReadPosition { account, chat: room, up_to }.into());
         }
         for n in 0..30 {
             let key = Key::new(&format!("k{n}")).expect("a key");

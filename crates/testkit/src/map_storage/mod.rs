@@ -81,6 +81,12 @@ impl MapStorage {
         Self::default()
     }
 
+    /// Returns the answer to a read, or the code of its refusal.
+    pub fn read<R: chat::Read>(&self, read: R) -> Result<R::Answer, chat::ErrCode> {
+        let Ok(answer) = read.run(self);
+        answer
+    }
+
     /// Sets the log format under which later commands are applied.
     pub fn set_format(&mut self, format: u64) {
         self.format = format;

@@ -74,7 +74,7 @@ impl Oracle {
         self.copies = copies;
     }
 
-    pub fn check_answer(&mut self, reader: &Principal, query: &Query, answer: &Answer) {
+    pub fn check_answer(&mut self, reader: &Principal, query: &crate::Query, answer: &dyn Debug) {
         for after_marker in format!("{answer:?}").split(MARKER).skip(1) {
             let digits: String = after_marker.chars().take_while(char::is_ascii_digit).collect();
             let (from, to) = self.envelopes[&MessageId(digits.parse().expect("an id follows the marker"))];

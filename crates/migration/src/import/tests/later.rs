@@ -1,8 +1,6 @@
 //! Imports into a cluster that has accounts already, or an earlier export of the same workspace.
 
-use chat::{
-    Answer, Feature, ImportId, ImportProgress, ImportRecord, ImportStep, ImportSurvey, Principal, Query, SurveyPage,
-};
+use chat::{Feature, ImportId, ImportProgress, ImportRecord, ImportStep, ImportSurvey, Principal, SurveyPage, reads};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use serde_json::json;
@@ -29,8 +27,8 @@ impl Destination for Cluster {
     }
 
     fn survey(&self, survey: ImportSurvey) -> Result<SurveyPage> {
-        let query = Query::ImportSurvey(ImportSurvey::parse(&survey.to_string()).expect("a survey"));
-        let Answer::ImportSurvey(page) = chat::answer(&self.state, &query)? else { panic!("{query:?}") };
+        let query = reads::SurveyImports { survey: ImportSurvey::parse(&survey.to_string()).expect("a survey") };
+        let page = self.state.read(query).expect("it is allowed");
         Ok(SurveyPage::parse(&page.to_string()).expect("a page"))
     }
 }
@@ -184,8 +182,8 @@ fn messages_added_to_a_room_are_not_unread() {
     for mut cluster in Cluster::new().after_trial(&trial()) {
         cluster.request("bob", "5|#ops|unread");
         cluster.import(&later(&USERS, &[], &[(60, "ops", 'b'), (61, "pay", 'b'), (62, "ops", 'b')]));
-        let query = Query::Chats { principal: cluster.principal("anna"), after: None, limit: 9 };
-        let Ok(Answer::Chats(chats)) = chat::answer(&cluster.state, &query) else { panic!("{query:?}") };
+        let query = reads::ListChats { principal: cluster.principal("anna"), after: None, limit: 9 };
+        let chats = cluster.state.read(query).expect("it is allowed");
         assert_eq!(chats.iter().map(|chat| chat.unread).sum::<u64>(), 1);
     }
 }

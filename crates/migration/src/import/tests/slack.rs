@@ -337,16 +337,13 @@ fn an_archived_channel_and_a_broadcast_are_kept_and_leave_the_records_their_numb
     let mut state = apply(&after);
     state.set_format(chat::NEWEST_FORMAT);
     let Ok(Some(account)) = state.account_id(&chat::Name::from_stored("anna")) else { panic!("no account") };
-    let Ok(chat::Answer::Rooms { mut rooms, .. }) =
-        chat::answer(&state, &chat::Query::ArchivedRooms { account, after: None, limit: 9 })
-    else {
-        panic!("no rooms")
-    };
-    let query = chat::Query::TopLevel {
+    let (mut rooms, _) =
+        state.read(chat::reads::ListArchivedRooms { account, after: None, limit: 9 }).expect("it is allowed");
+    let query = chat::reads::SelectTopLevel {
         account,
         room: rooms.remove(0).name,
         page: chat::HistoryPage::After(chat::MessageId(0)),
         limit: 9,
     };
-    assert!(matches!(chat::answer(&state, &query), Ok(chat::Answer::TopLevel { ids, .. }) if ids.len() == 2));
+    assert!(matches!(state.read(query), Ok((_, ids, _)) if ids.len() == 2));
 }

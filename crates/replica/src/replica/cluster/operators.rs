@@ -1,7 +1,7 @@
 //! Handles administrative requests from operators and other replicas: for the members' addresses, to change the membership or an account,
 //! and to found the cluster. Each request has a number, which its answer carries.
 
-use chat::{Answer, Command, Feature, ImpactKind, MessageId, Name, Outcome, Query, Refusal, Reply};
+use chat::{Answer, Command, Feature, ImpactKind, MessageId, Name, Outcome, Read, Refusal, Reply, reads};
 use plainsong_consensus::{ChangeVerdict, Index, Input, Mode};
 
 use super::members;
@@ -55,8 +55,8 @@ pub(crate) fn on_request(
         | OperatorRequest::FileUsage => {
             unreachable!("it is routed to the part that owns its subject")
         }
-        OperatorRequest::ImportSurvey(survey) => read(cx, requests, number, Query::ImportSurvey(survey)),
-        OperatorRequest::ImportStatus(inquiry) => read(cx, requests, number, Query::ImportStatus(inquiry)),
+        OperatorRequest::ImportSurvey(survey) => read(cx, requests, number, reads::SurveyImports { survey }),
+        OperatorRequest::ImportStatus(inquiry) => read(cx, requests, number, reads::ReadImportStatus { inquiry }),
         OperatorRequest::Account(Command::Forget) if cx.node.mode() == Mode::PrimaryBackup => {
             let code = chat::ErrCode::Forbidden.as_str().to_owned();
             let reply = OperatorReply::Refused { code, text: NO_CUT_IN_PRIMARY_BACKUP.to_owned() };
@@ -64,23 +64,25 @@ pub(crate) fn on_request(
         }
         OperatorRequest::Account(command) => change_account(cx, requests, number, command),
         OperatorRequest::Rooms(after) => {
-            read(cx, requests, number, Query::AllRooms { after: Name::fold_room(&after).ok(), limit: LISTED });
+            read(cx, requests, number, reads::ListAllRooms { after: Name::fold_room(&after).ok(), limit: LISTED });
         }
         OperatorRequest::Accounts(after) => {
             // The list shows the last login of each account, and the log can record logins only in this format.
             cx.request_format(format_of(Feature::Activity));
-            read(cx, requests, number, Query::AllAccounts { after: Name::fold(&after).ok(), limit: LISTED });
+            read(cx, requests, number, reads::ListAllAccounts { after: Name::fold(&after).ok(), limit: LISTED });
         }
-        OperatorRequest::AnyAccount => read(cx, requests, number, Query::AllAccounts { after: None, limit: 1 }),
+        OperatorRequest::AnyAccount => read(cx, requests, number, reads::ListAllAccounts { after: None, limit: 1 }),
         OperatorRequest::Admins(after) => {
-            read(cx, requests, number, Query::Admins { after: Name::fold(&after).ok(), limit: LISTED })
+            read(cx, requests, number, reads::ListAdmins { after: Name::fold(&after).ok(), limit: LISTED })
         }
         OperatorRequest::Count(name, after) => match Name::fold_either(&name) {
-            Ok(name) => read(cx, requests, number, Query::Count { name, after: MessageId(after), limit: COUNTED }),
+            Ok(name) => {
+                read(cx, requests, number, reads::CountMessages { name, after: MessageId(after), limit: COUNTED })
+            }
             Err(bad) => answer(cx, number, ChangeVerdict::Later, Some(OperatorReply::Impossible(bad.to_string()))),
         },
-        OperatorRequest::Erasable(search) => read(cx, requests, number, Query::Erasable(search)),
-        OperatorRequest::PagingImpact(search) => read(cx, requests, number, Query::PagingImpact(search)),
+        OperatorRequest::Erasable(search) => read(cx, requests, number, reads::FindErasable { search }),
+        OperatorRequest::PagingImpact(search) => read(cx, requests, number, reads::PredictPagingImpact { search }),
         OperatorRequest::Leaders => {
             let changes = leadership.history.changes().cloned().collect();
             answer(cx, number, ChangeVerdict::Done(cx.node.commit()), Some(OperatorReply::Leaders(changes)));
@@ -157,7 +159,8 @@ pub(crate) fn on_account_changed(
     }
 }
 
-fn read(cx: &mut Context, requests: &mut Requests, number: u64, query: Query) {
+fn read(cx: &mut Context, requests: &mut Requests, number: u64, read: impl Read) {
+    let query = read.into();
     let read = QueuedRead { waiter: ReadWaiter::Operator(number), arrived: cx.now.at, query, user: User::Replica };
     requests.read(cx, read);
 }
@@ -165,19 +168,19 @@ fn read(cx: &mut Context, requests: &mut Requests, number: u64, query: Query) {
 /// Sends an operator the state's answer to a query: a count, or a page of a list.
 pub(crate) fn on_listed(cx: &mut Context, number: u64, found: Answer, applied: Index) {
     let reply = match found {
-        Answer::AllRooms(rooms) => OperatorReply::Rooms(rooms),
-        Answer::AllAccounts(accounts) => OperatorReply::Accounts(accounts),
-        Answer::Count { messages, last } => OperatorReply::Count { messages: messages as u64, last },
-        Answer::Erasable(page) => OperatorReply::Erasable(page),
-        Answer::PagingImpact(mut found) => {
+        Answer::ListAllRooms(rooms) => OperatorReply::Rooms(rooms),
+        Answer::ListAllAccounts(accounts) | Answer::ListAdmins(accounts) => OperatorReply::Accounts(accounts),
+        Answer::CountMessages((messages, last)) => OperatorReply::Count { messages: messages as u64, last },
+        Answer::FindErasable(page) => OperatorReply::Erasable(page),
+        Answer::PredictPagingImpact(mut found) => {
             if cx.voters_without(format_of(Feature::Safeguards)).is_empty() {
                 // The deletion will enable the format first.
                 found.impacts.retain(|impact| impact.kind != ImpactKind::HistoryEnds);
             }
             OperatorReply::PagingImpact(found)
         }
-        Answer::ImportSurvey(page) => OperatorReply::ImportSurvey(page),
-        Answer::ImportStatus(status) => OperatorReply::ImportStatus(status),
+        Answer::SurveyImports(page) => OperatorReply::ImportSurvey(page),
+        Answer::ReadImportStatus(status) => OperatorReply::ImportStatus(status),
         Answer::Refused(code) => Reply::from(Refusal::of(code)).into(),
         _ => unreachable!("operators ask for nothing else"),
     };

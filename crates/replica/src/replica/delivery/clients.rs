@@ -3,7 +3,8 @@
 use std::time::{Duration, Instant};
 
 use chat::{
-    AccountId, ActivityKind, Answer, ByeCode, Command, Effect, ErrCode, Feature, LoggedIn, Name, Outcome, TicketId,
+    AccountId, ActivityKind, Answer, ByeCode, Command, Effect, ErrCode, Feature, LoggedIn, Name, Outcome, ReadPosition,
+    TicketId,
 };
 use plainsong_consensus::Index;
 
@@ -173,9 +174,9 @@ impl Clients {
         applied: Index,
     ) {
         match &answer {
-            Answer::Predicted(Some(Outcome::Refused(_))) => self.metrics.refused += 1,
+            Answer::Predict(Some(Outcome::Refused(_))) => self.metrics.refused += 1,
             // Every port checks a ticket with this read.
-            Answer::Ticket(principal, ticket) => self.record_ticket_use(cx, principal.id, *ticket),
+            Answer::CheckTicket((principal, ticket)) => self.record_ticket_use(cx, principal.id, *ticket),
             _ => {}
         }
         self.complete(cx, &mut answer, applied);
@@ -189,16 +190,16 @@ impl Clients {
     /// Adds the values that this replica knows, but its state does not.
     fn complete(&self, cx: &Context, answer: &mut Answer, applied: Index) {
         match answer {
-            Answer::Members { members, .. } => {
+            Answer::ListMembers((members, _)) => {
                 for member in members {
                     member.online = self.online.is_online(member.name.as_str(), |id| cx.cluster.is_silent(id));
                 }
             }
-            Answer::Activity(page) if !cx.formats.allows(Feature::Followers) => {
+            Answer::ListActivity(page) if !cx.formats.allows(Feature::Followers) => {
                 page.is_upgrading = !cx.voters_without(format_of(Feature::Followers)).is_empty();
             }
             // A read mark cannot be newer than the newest entry.
-            Answer::Read { current_mark, up_to, .. } => {
+            Answer::FindReadPosition(ReadPosition { current_mark, up_to, .. }) => {
                 *up_to = cx.message_id_at(applied).min(*up_to).max(current_mark.up_to)
             }
             _ => {}
@@ -214,7 +215,7 @@ impl Clients {
         applied: Index,
     ) -> Result<LoginConfirmed, ErrCode> {
         match answer {
-            Answer::Login(LoggedIn { undelivered, rooms, ticket }) if self.registry.contains(session) => {
+            Answer::FinishLogin(LoggedIn { undelivered, rooms, ticket }) if self.registry.contains(session) => {
                 if let Some(previous) = self.registry.log_in(session, name, account, rooms) {
                     self.announce_logout(cx, &previous);
                 }

@@ -1,6 +1,6 @@
 //! Tests of what a replica does while disks are full.
 
-use chat::{Query, RetryCode};
+use chat::{RetryCode, reads};
 
 use crate::machine::Formats;
 use crate::replica::events::{Action, Event};
@@ -73,7 +73,8 @@ fn reads_at_a_full_follower_are_refused_at_once_unless_nothing_new_can_come() {
         slot += 1;
         let reports = vec![report(1, true), report(2, others_full), report(3, others_full)];
         replica.handle(now, Event::Lines(member(2), vec![PeerLine::Report(reports)]));
-        let request = SessionRequest { slot: Slot(slot), arrived: now.at, what: SessionOp::Read(Query::Names) };
+        let request =
+            SessionRequest { slot: Slot(slot), arrived: now.at, what: SessionOp::Read(reads::SnapshotNames {}.into()) };
         replica.handle(now, Event::Submit(SESSION, vec![request]));
         let (_, actions) = run_until_idle(replica, now);
         let updates = actions.into_iter().filter_map(|action| match action {

@@ -94,7 +94,7 @@ mod tests {
     const OTHER: User = User::Pages;
 
     fn query(number: u64, user: User) -> StateQuery {
-        StateQuery { number, user, query: chat::Query::Names }
+        StateQuery { number, user, query: chat::reads::SnapshotNames {}.into() }
     }
 
     /// Returns a queue in which query 2 of `SLOW` waits for a pause of 40 ms, and the time at which that pause began.

@@ -39,7 +39,7 @@ pub(crate) mod table;
 
 use std::time::{Duration, Instant};
 
-use chat::{Answer, Effect, Fact, Feature, FileHash, Query, RetryCode};
+use chat::{Answer, Effect, Fact, Feature, FileHash, RetryCode, reads};
 use plainsong_consensus::{ChangeVerdict, ReplicaId};
 
 use super::cluster::operators;
@@ -240,14 +240,14 @@ impl FileReplication {
         if cx.formats.allows(Feature::Files)
             && let Some(after) = self.table.begin_sweep_page(cx.node.applied(), now)
         {
-            let query = Query::Files { after, limit: table::PAGE };
+            let query = reads::ListFiles { after, limit: table::PAGE }.into();
             requests.read(cx, QueuedRead { waiter: ReadWaiter::Files, arrived: now, query, user: User::Replica });
         }
     }
 
     /// Handles a page of the files that messages refer to, and deletes those on the disk that the page shows to be unreferenced.
     pub fn on_listed(&mut self, cx: &mut Context, answer: &Answer) {
-        if let Answer::Files { files, is_purging } = answer {
+        if let Answer::ListFiles((files, is_purging)) = answer {
             for hash in self.table.on_page_listed(files, *is_purging, cx.now.at) {
                 cx.act(Action::File(FileJob::Remove(hash)));
             }

@@ -4,7 +4,7 @@
 //! where there is an imported room, a suspended account or an admin. The commands that create those ask for the format, and this task
 //! looks for the ones that an earlier release has created.
 
-use chat::{Answer, Feature, Name, Query};
+use chat::{Answer, Feature, Name, Query, reads};
 
 use crate::machine::format_of;
 use crate::replica::fair_use::user::User;
@@ -54,15 +54,15 @@ impl LeaderTask for SafeguardSearch {
             return;
         };
         *self = match (list, answer) {
-            (List::Admins, Answer::AllAccounts(admins)) if !admins.is_empty() => Self::Found,
+            (_, Answer::ListAdmins(admins)) if !admins.is_empty() => Self::Found,
             (List::Admins, _) if cx.formats.allows(Feature::Import) => read_page(cx, List::Rooms, None),
             (List::Admins, _) => read_page(cx, List::Accounts, None),
-            (_, Answer::AllRooms(rooms)) => match rooms.last() {
+            (_, Answer::ListAllRooms(rooms)) => match rooms.last() {
                 _ if rooms.iter().any(|room| room.creator.is_none()) => Self::Found,
                 Some(last) => read_page(cx, List::Rooms, Some(&last.name)),
                 None => read_page(cx, List::Accounts, None),
             },
-            (_, Answer::AllAccounts(accounts)) => match accounts.last() {
+            (_, Answer::ListAllAccounts(accounts)) => match accounts.last() {
                 _ if accounts.iter().any(|account| account.suspended) => Self::Found,
                 Some(last) => read_page(cx, List::Accounts, Some(&last.name)),
                 None => Self::NothingFound,
@@ -77,10 +77,10 @@ impl LeaderTask for SafeguardSearch {
 
 fn read_page(cx: &mut TaskContext<'_, List>, list: List, after: Option<&str>) -> SafeguardSearch {
     let after = after.map(Name::from_stored);
-    let query = match list {
-        List::Admins => Query::Admins { after, limit: 1 },
-        List::Rooms => Query::AllRooms { after, limit: PAGE_SIZE },
-        List::Accounts => Query::AllAccounts { after, limit: PAGE_SIZE },
+    let query: Query = match list {
+        List::Admins => reads::ListAdmins { after, limit: 1 }.into(),
+        List::Rooms => reads::ListAllRooms { after, limit: PAGE_SIZE }.into(),
+        List::Accounts => reads::ListAllAccounts { after, limit: PAGE_SIZE }.into(),
     };
     cx.read(list, query, Consistency::Linearizable, User::Replica);
     SafeguardSearch::Running

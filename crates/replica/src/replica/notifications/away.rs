@@ -17,7 +17,7 @@ use std::time::{Duration, Instant};
 
 use chat::{
     AccountId, ActivityKind, ActivityRecord, Answer, Command, Effect, MessageId, Millis, Query, RecentMessage,
-    UnreadSummary,
+    UnreadSummary, reads,
 };
 use plainsong_consensus::Index;
 
@@ -168,11 +168,12 @@ impl AwayOutput {
         }
         let check = schedule.lane(Lane::AwayLookups).take(now, |_| true)?;
         let query = match check {
-            Check::NotifiedAccounts => Query::AccountActivity(ActivityRecord::Away),
-            Check::PastMessages { before: Index(before), .. } => {
-                Query::Recent((before.saturating_sub(SCAN_STEP)..before).rev().map(Index).map(id_at).collect())
+            Check::NotifiedAccounts => reads::ListAccountsWith { record: ActivityRecord::Away }.into(),
+            Check::PastMessages { before: Index(before), .. } => reads::FindRecent {
+                ids: (before.saturating_sub(SCAN_STEP)..before).rev().map(Index).map(id_at).collect(),
             }
-            Check::Mentioned(message) => Query::Recent(vec![message]),
+            .into(),
+            Check::Mentioned(message) => reads::FindRecent { ids: vec![message] }.into(),
             _ => unreachable!("{check:?} belongs to another lane"),
         };
         Some((check, query))
@@ -185,7 +186,7 @@ impl AwayOutput {
         }
         while let Some(check) = schedule.lane(Lane::AwayCommands).take(now, |_| true) {
             let account = match check {
-                Check::Group(room) => return Some((check, Query::GroupMembers(room))),
+                Check::Group(room) => return Some((check, reads::ListGroupMembers { room }.into())),
                 Check::Unread(account) => account,
                 _ => unreachable!("{check:?} belongs to another lane"),
             };
@@ -197,7 +198,7 @@ impl AwayOutput {
                 None => activity.last(account).map(|at| at + self.after),
             };
             match retry_at.filter(|until| *until > now) {
-                None => return Some((check, Query::UnreadSummary(account))),
+                None => return Some((check, reads::SummarizeUnread { account }.into())),
                 Some(later) => schedule.add(Check::Unread(account), later),
             }
         }
@@ -216,7 +217,7 @@ impl AwayOutput {
         match (check, answer) {
             // Another replica leads now, but this one may lead again.
             _ if !self.is_enabled => schedule.add(check, at.now),
-            (Check::NotifiedAccounts, Answer::AccountActivity(accounts)) => {
+            (Check::NotifiedAccounts, Answer::ListAccountsWith(accounts)) => {
                 for account in accounts {
                     let has_acted = activity.last(account).is_some();
                     let record = NotifiedAccount { has_acted, is_logged: true, ..NotifiedAccount::default() };
@@ -224,20 +225,22 @@ impl AwayOutput {
                 }
                 schedule.add(Check::PastMessages { before: Index(at.applied.0 + 1), step: 0 }, at.now);
             }
-            (Check::PastMessages { before: Index(before), step }, Answer::Recent(messages)) => {
+            (Check::PastMessages { before: Index(before), step }, Answer::FindRecent(messages)) => {
                 let is_far_enough = messages.last().is_some_and(|oldest| self.is_outdated(age(oldest.time, at)));
                 self.alert_recipients(schedule, activity, messages, at);
                 if before > SCAN_STEP && step < SCAN_STEPS_MAX && !is_far_enough {
                     schedule.add(Check::PastMessages { before: Index(before - SCAN_STEP), step: step + 1 }, at.now);
                 }
             }
-            (Check::Mentioned(_), Answer::Recent(messages)) => self.alert_recipients(schedule, activity, messages, at),
-            (Check::Group(_), Answer::Listeners(members)) => {
+            (Check::Mentioned(_), Answer::FindRecent(messages)) => {
+                self.alert_recipients(schedule, activity, messages, at)
+            }
+            (Check::Group(_), Answer::ListGroupMembers(members)) => {
                 for member in members {
                     schedule.add(Check::Unread(member), at.now);
                 }
             }
-            (Check::Unread(_), Answer::UnreadSummary(unread)) => return self.begin_command(schedule, unread?, at),
+            (Check::Unread(_), Answer::SummarizeUnread(unread)) => return self.begin_command(schedule, unread?, at),
             (check, _) => unreachable!("the answer to {check:?} has another type"),
         }
         None

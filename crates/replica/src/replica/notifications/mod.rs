@@ -110,7 +110,7 @@ impl LeaderTask for Notifier {
 
 #[cfg(test)]
 mod tests {
-    use chat::{Answer, MessageId, Query, UnreadSummary};
+    use chat::{Answer, MessageId, Query, UnreadSummary, reads};
     use plainsong_consensus::{Body, Entry, Index, ReplicaId};
 
     use super::*;
@@ -142,7 +142,7 @@ mod tests {
             newest: MessageId(5),
             pause: chat::Pause::default(),
         };
-        let reply = TaskReply::Answer(Answer::UnreadSummary(Some(unread)), Index(2));
+        let reply = TaskReply::Answer(Answer::SummarizeUnread(Some(unread)), Index(2));
         replica.tasks.notifier.run(&mut replica.cx, &mut replica.requests, &replica.clients.online, |notifier, cx| {
             notifier.on_reply(cx, Check::Unread(BOB), reply);
         });
@@ -200,7 +200,9 @@ mod tests {
                         replica.handle(now, Event::Stored(batch.ticket));
                     }
                     Action::ApplyAtOnce(_) | Action::State(StateJob::Apply(_)) => jobs.push("apply"),
-                    Action::Prefetch(_, Query::UnreadSummary(BOB)) => jobs.push("query"),
+                    Action::Prefetch(_, Query::SummarizeUnread(reads::SummarizeUnread { account: BOB })) => {
+                        jobs.push("query")
+                    }
                     _ => {}
                 }
             }

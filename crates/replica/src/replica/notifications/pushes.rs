@@ -18,7 +18,7 @@ mod slots;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use chat::{AccountId, Answer, Effect, EventKind, MessageId, Pushed, Query, SubscriptionId, Unpushed};
+use chat::{AccountId, Answer, Effect, EventKind, MessageId, Pushed, Query, SubscriptionId, Unpushed, reads};
 
 use super::activity::Activity;
 use super::due_queue::DueQueue;
@@ -138,13 +138,17 @@ impl PushOutput {
         }
         let check = self.take_queued(schedule, now).or_else(|| self.take_due(schedule, now))?;
         let query = match check {
-            Check::Subscriptions(after) => Query::Subscriptions { after, limit: BATCH },
-            Check::Listeners(room, to_all) => Query::Listeners { room, to_all },
+            Check::Subscriptions(after) => reads::ListSubscriptions { after, limit: BATCH }.into(),
+            Check::Listeners(room, to_all) => reads::ListListeners { room, to_all }.into(),
             Check::Unpushed(subscriber) => {
                 if let Some(host) = self.host_of(subscriber).cloned() {
                     self.slots.insert(subscriber, host);
                 }
-                Query::Unpushed(subscriber.1, self.browsers.get(&subscriber).map(Browser::sent).unwrap_or_default())
+                reads::FindUnpushed {
+                    id: subscriber.1,
+                    sent: self.browsers.get(&subscriber).map(Browser::sent).unwrap_or_default(),
+                }
+                .into()
             }
             _ => unreachable!("{check:?} belongs to another lane"),
         };
@@ -219,7 +223,7 @@ impl PushOutput {
     ) -> Option<Box<OutgoingPush>> {
         match (check, answer) {
             _ if !self.is_enabled => {}
-            (Check::Subscriptions(_), Answer::Subscriptions(found)) => {
+            (Check::Subscriptions(_), Answer::ListSubscriptions(found)) => {
                 if let Some((_, last)) = found.get(BATCH - 1) {
                     schedule.add(Check::Subscriptions(*last), at.now);
                 }
@@ -228,15 +232,15 @@ impl PushOutput {
                     schedule.add(Check::Unpushed(subscriber), at.now);
                 }
             }
-            (Check::Listeners(room, _), Answer::Listeners(accounts)) => {
+            (Check::Listeners(room, _), Answer::ListListeners(accounts)) => {
                 for account in accounts {
                     self.schedule_browsers(schedule, account, room, at.now);
                 }
             }
-            (Check::Unpushed(subscriber), Answer::Unpushed(None)) => {
+            (Check::Unpushed(subscriber), Answer::FindUnpushed(None)) => {
                 self.browsers.remove(&subscriber);
             }
-            (Check::Unpushed(subscriber), Answer::Unpushed(Some(found))) => {
+            (Check::Unpushed(subscriber), Answer::FindUnpushed(Some(found))) => {
                 return self.begin_push(schedule, activity, subscriber, *found, at).map(Box::new);
             }
             (check, _) => unreachable!("the answer to {check:?} has another type"),

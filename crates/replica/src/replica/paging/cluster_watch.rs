@@ -5,8 +5,8 @@
 use std::time::{Duration, Instant};
 
 use chat::{
-    Answer, ClusterCondition, ClusterReport, Command, Feature, LeaderEntry, LeaderRecord, Millis, PagingAnswer,
-    PagingQuery, Query, ReportedIncident, ReportedState, Text, comma_separated,
+    ClusterCondition, ClusterReport, Command, Feature, LeaderEntry, LeaderRecord, Millis, ReportedIncident,
+    ReportedState, Text, comma_separated, reads,
 };
 use plainsong_consensus::ReplicaId;
 
@@ -156,12 +156,12 @@ impl LeaderTask for ClusterWatch {
         if !cx.is_active_leader() {
             self.due = now + SETTLE;
         } else if self.due <= now && !std::mem::replace(&mut self.is_waiting, true) {
-            cx.read((), Query::Paging(PagingQuery::Reported(room)), Consistency::Local, User::Replica);
+            cx.read((), reads::ReadReported { room }, Consistency::Local, User::Replica);
         }
     }
 
     fn on_reply(&mut self, cx: &mut TaskContext<'_, ()>, (): (), reply: TaskReply) {
-        if let TaskReply::Answer(Answer::Paging(PagingAnswer::Reported(Some(told))), _) = reply
+        if let Some(Some(told)) = reply.answer::<reads::ReadReported>()
             && self.due <= cx.now.at
             && cx.require_feature(Feature::SelfMonitoring)
         {

@@ -2,7 +2,7 @@
 
 use chat::{
     AccountId, ContactMethod, DueWork, Feature, Handoff, HoldReason, LeaderEntry, LeaderRecord, LocalStart, Millis,
-    Name, PagingAnswer, PagingQuery, PagingWay, Query, Schedule, ScheduleNews, Text, convert_notice_times,
+    Name, PagingWay, Schedule, ScheduleNews, Text, convert_notice_times, reads,
 };
 
 use super::verdict::{Verdict, cluster_findings};
@@ -12,7 +12,7 @@ use crate::paging::holds::{hold_at, next_change};
 use crate::paging::rotation::Rotation;
 use crate::paging::schedule_changes::{find_news, personalise};
 use crate::replica::fair_use::user::User;
-use crate::replica::tasks::Consistency;
+use crate::replica::tasks::{Consistency, TaskReply};
 use crate::time_zones::{find_zone, signed, to_local};
 use crate::wire::paging::Channel;
 
@@ -60,8 +60,7 @@ impl Pager {
                     if is_listed && cx.formats.allows(Feature::Verdicts) =>
                 {
                     if leading.handoffs.insert(room, handoff).is_none() {
-                        let query =
-                            Query::Paging(PagingQuery::Readiness { rooms: vec![work.room.clone()], now: now(cx) });
+                        let query = reads::ReadReadiness { rooms: vec![work.room.clone()], now: now(cx) };
                         cx.read(Tag::Handoff(room), query, Consistency::Local, User::Replica);
                     }
                 }
@@ -74,11 +73,11 @@ impl Pager {
     }
 
     /// Logs a listed room's handoff, with a warning if its verdict calls for one.
-    pub(super) fn log_handoff(&mut self, cx: &Cx<'_>, room: AccountId, answer: Option<PagingAnswer>) {
+    pub(super) fn log_handoff(&mut self, cx: &Cx<'_>, room: AccountId, reply: TaskReply) {
         let Some(mut handoff) = self.leading.as_mut().and_then(|leading| leading.handoffs.remove(&room)) else {
             return;
         };
-        if let Some(PagingAnswer::Readiness(rooms, _)) = answer {
+        if let Some((rooms, _)) = reply.answer::<reads::ReadReadiness>() {
             let of_room = Verdict::of(cx, &rooms[0]).for_handoff(handoff.account).cloned();
             let finding = of_room.or_else(|| cluster_findings(cx, cx.now.at).into_iter().find(Finding::is_problem));
             handoff.warning = finding.and_then(|finding| Text::new(&finding.to_string()).ok());

@@ -41,8 +41,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use chat::{
-    AccountId, Answer, Command, DueWork, Effect, Feature, Handoff, Incident, LeaderEntry, Millis, PagingAnswer,
-    PagingQuery, Query, Step, Timer,
+    AccountId, Command, Due, DueWork, Effect, Feature, Handoff, Incident, LeaderEntry, Millis, Step, Timer, reads,
 };
 use plainsong_consensus::Term;
 
@@ -232,7 +231,7 @@ impl Pager {
                     leading.skip_turn(room);
                 } else {
                     leading.reading.insert(room, false);
-                    let query = Query::Paging(PagingQuery::DueWork { room, now });
+                    let query = reads::FindDueWork { room, now };
                     cx.read(Tag::DueWork(leading.term, room), query, Consistency::Local, fair_share_of(is_listed));
                 }
             }
@@ -254,21 +253,21 @@ impl Pager {
         }
     }
 
-    fn on_due_work(&mut self, cx: &mut Cx<'_>, term: Term, room: AccountId, answer: Option<PagingAnswer>) {
+    fn on_due_work(&mut self, cx: &mut Cx<'_>, term: Term, room: AccountId, due: Option<Due>) {
         let now = now(cx);
         let Some(leading) = self.leading_in(term) else { return };
         if leading.reading.remove(&room) == Some(true) {
             leading.wake(room, now);
         }
-        match answer {
+        match due {
             // The answer does not show the room's newest entries. The room is read again when they are applied.
-            Some(PagingAnswer::DueWork(Some(_))) if self.journal.is_writing(room) => {}
-            Some(PagingAnswer::DueWork(Some(mut work))) => {
+            Some(Due::Work(_)) if self.journal.is_writing(room) => {}
+            Some(Due::Work(mut work)) => {
                 self.review_duty(cx, room, &mut work);
                 self.act_on(cx, term, room, &work);
             }
-            Some(PagingAnswer::Backlog) => self.journal.push(LeaderEntry::BACKLOG, false),
-            Some(_) => self.dispatcher.abandon_broadcasts(Some(room)),
+            Some(Due::Backlog) => self.journal.push(LeaderEntry::BACKLOG, false),
+            Some(Due::NoRoom) => self.dispatcher.abandon_broadcasts(Some(room)),
             None => self.retry_room(room),
         }
         if let Some(leading) = &mut self.leading {
@@ -361,8 +360,7 @@ impl LeaderTask for Pager {
                 leading.scan_after = Some(AccountId(0));
             }
             if let Some(after) = leading.scan_after.take() {
-                let query =
-                    Query::Paging(PagingQuery::Rooms { after, limit: SCAN_ROOMS, names: cx.paging_setups.rooms() });
+                let query = reads::ListPagingRooms { after, limit: SCAN_ROOMS, names: cx.paging_setups.rooms() };
                 cx.read(Tag::Scan(leading.term, after), query, Consistency::Local, User::Replica);
             }
             for (room, timer) in std::mem::take(&mut leading.announced) {
@@ -374,36 +372,31 @@ impl LeaderTask for Pager {
 
     fn on_reply(&mut self, cx: &mut Cx<'_>, tag: Tag, reply: TaskReply) {
         self.follow_leadership(cx);
-        if let Tag::Phone(tag) = tag {
-            self.channels.on_reply(cx, tag, reply);
-            return self.confirm_polled_pages(cx);
-        }
-        let was_refused = matches!(reply, TaskReply::Refused);
-        let answer = if let TaskReply::Answer(Answer::Paging(answer), _) = reply { Some(answer) } else { None };
-        match (tag, answer) {
-            (Tag::Scan(term, after), Some(PagingAnswer::Rooms(rooms, listed_rooms))) => {
-                if let Some(leading) = self.leading_in(term) {
+        match tag {
+            Tag::Phone(tag) => {
+                self.channels.on_reply(cx, tag, reply);
+                return self.confirm_polled_pages(cx);
+            }
+            Tag::Scan(term, after) => {
+                let (rooms, listed_rooms) = reply.answer::<reads::ListPagingRooms>().unzip();
+                if let Some((leading, listed_rooms)) = self.leading_in(term).zip(listed_rooms) {
                     leading.listed_rooms = listed_rooms.into_iter().collect();
                 }
-                self.on_rooms(term, after, Some(rooms), now(cx))
+                self.on_rooms(term, after, rooms, now(cx))
             }
-            (Tag::Scan(term, after), _) => self.on_rooms(term, after, None, now(cx)),
-            (Tag::DueWork(term, room), answer) => self.on_due_work(cx, term, room, answer),
-            (Tag::Confirm(term, id), Some(PagingAnswer::ConfirmPage(page))) if self.leading_in(term).is_some() => {
-                match page {
-                    Some(page) => self.send_page(cx, id, *page),
-                    None => self.end_page(cx, id, PageEnd::Obsolete),
-                }
-            }
-            (Tag::Confirm(_, id), _) => self.end_page(cx, id, PageEnd::Abandoned),
-            (Tag::Handoff(room), answer) => self.log_handoff(cx, room, answer),
-            (Tag::Unreached(term, key), answer) => self.on_unreached(cx, term, key, answer),
-            (Tag::ConfirmAttempt(id), answer) => self.on_attempt_confirmed(cx, id, answer),
-            (Tag::ConfirmCommand(page), answer) => self.on_command_confirmed(cx, &page, answer),
-            (Tag::Phone(_), _) => unreachable!("it is handled above"),
-            (Tag::Write(entry), _) => {
+            Tag::DueWork(term, room) => self.on_due_work(cx, term, room, reply.answer::<reads::FindDueWork>()),
+            Tag::Confirm(term, id) => match self.leading_in(term).and(reply.answer::<reads::ConfirmPage>()) {
+                Some(Some(page)) => self.send_page(cx, id, *page),
+                Some(None) => self.end_page(cx, id, PageEnd::Obsolete),
+                None => self.end_page(cx, id, PageEnd::Abandoned),
+            },
+            Tag::Handoff(room) => self.log_handoff(cx, room, reply),
+            Tag::Unreached(term, key) => self.on_unreached(cx, term, key, reply),
+            Tag::ConfirmAttempt(id) => self.on_attempt_confirmed(cx, id, reply),
+            Tag::ConfirmCommand(page) => self.on_command_confirmed(cx, &page, reply),
+            Tag::Write(entry) => {
                 let room = entry.room;
-                self.journal.on_reply(entry, was_refused && self.leading.is_some());
+                self.journal.on_reply(entry, matches!(reply, TaskReply::Refused) && self.leading.is_some());
                 if !self.journal.is_writing(room) {
                     self.wake_room(room, now(cx));
                 }
@@ -417,7 +410,7 @@ impl LeaderTask for Pager {
 fn confirm(cx: &mut Cx<'_>, tag: Tag, request: PageRequest, is_listed: bool) {
     let PageRequest { room, account, steps, .. } = request;
     let may_be_logged = matches!(tag, Tag::ConfirmCommand(_));
-    let query = Query::Paging(PagingQuery::ConfirmPage { room, account, steps, may_be_logged });
+    let query = reads::ConfirmPage { room, account, steps, may_be_logged };
     cx.read(tag, query, Consistency::Linearizable, fair_share_of(is_listed));
 }
 

@@ -11,9 +11,7 @@
 
 use std::collections::BTreeSet;
 
-use chat::{
-    AccountId, ContactMethod, Feature, LeaderEntry, PageResult, PagingAnswer, PagingQuery, Query, ServiceFailure,
-};
+use chat::{AccountId, ContactMethod, Feature, LeaderEntry, PageResult, ServiceFailure, reads};
 use plainsong_consensus::Term;
 
 use super::dispatcher::OpenPage;
@@ -21,7 +19,7 @@ use super::page::PageId;
 use super::retry_plan::{Pass, Retries, RetryKey, can_pass, retry_records};
 use super::{Cx, Pager, Tag, confirm, now};
 use crate::replica::fair_use::user::User;
-use crate::replica::tasks::Consistency;
+use crate::replica::tasks::{Consistency, TaskReply};
 use crate::wire::paging::{Channel, PageRequest};
 
 /// The maximum number of retries in flight for one room and service.
@@ -64,22 +62,16 @@ impl Pager {
             } else if !self.journal.is_writing(room) && retries.due.take_if(|due| *due <= cx.now.at).is_some() {
                 retries.pass = Some(Pass::default());
                 retries.passes += 1;
-                let query = Query::Paging(PagingQuery::Unreached { room, method });
+                let query = reads::FindUnreached { room, method };
                 cx.read(Tag::Unreached(leading.term, (room, method)), query, Consistency::Local, User::Replica);
             }
         }
     }
 
-    pub(super) fn on_unreached(
-        &mut self,
-        cx: &Cx<'_>,
-        term: Term,
-        key @ (room, method): RetryKey,
-        answer: Option<PagingAnswer>,
-    ) {
+    pub(super) fn on_unreached(&mut self, cx: &Cx<'_>, term: Term, key @ (room, method): RetryKey, reply: TaskReply) {
         let Some(leading) = self.leading.as_mut().filter(|leading| leading.term == term) else { return };
         let retries = leading.retries.get_mut(&key).expect("they are kept during a pass");
-        if let Some(PagingAnswer::Unreached(unreached)) = answer {
+        if let Some(unreached) = reply.answer::<reads::FindUnreached>() {
             let may_get_failures =
                 self.dispatcher.is_paging(room) || self.journal.is_writing(room) || retries.due.is_some();
             let Some(unreached) = unreached.filter(|unreached| may_get_failures || !unreached.incidents.is_empty())

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use chat::{ConfirmedPage, ContactState, PageResult, PagingAnswer, PhonePage, ServiceFailure, SubscriptionId};
+use chat::{ConfirmedPage, ContactState, PageResult, PhonePage, ServiceFailure, SubscriptionId, reads};
 use plainsong_consensus::ReplicaId;
 
 use super::channels::command::WaitingCommand;
@@ -13,6 +13,7 @@ use super::page::{Page, PageId};
 use super::{Cx, Pager, Tag, confirm, now};
 use crate::replica::events::Action;
 use crate::replica::notifications::pushes::PushEnd;
+use crate::replica::tasks::TaskReply;
 use crate::wire::paging::{AttemptEnd, AttemptId, Channel, PageRequest};
 
 /// How long a page with phones still waits for its other channels once one has accepted it. That is enough for another replica to step in
@@ -127,14 +128,10 @@ impl Pager {
         }
     }
 
-    pub(super) fn on_command_confirmed(
-        &mut self,
-        cx: &mut Cx<'_>,
-        page: &WaitingCommand,
-        answer: Option<PagingAnswer>,
-    ) {
+    pub(super) fn on_command_confirmed(&mut self, cx: &mut Cx<'_>, page: &WaitingCommand, reply: TaskReply) {
         let id = page.id;
-        if let Some(PagingAnswer::ConfirmPage(Some(confirmed))) = answer {
+        let answer = reply.answer::<reads::ConfirmPage>();
+        if let Some(Some(confirmed)) = answer {
             if let Some(open) = self.dispatcher.page(id).filter(|open| !open.report.result.is_accepted()) {
                 open.keep_confirmed(&confirmed.steps, confirmed.summary.urgency);
             }
@@ -229,9 +226,9 @@ impl Pager {
         }
     }
 
-    pub(super) fn on_attempt_confirmed(&mut self, cx: &mut Cx<'_>, id: PageId, answer: Option<PagingAnswer>) {
-        match answer {
-            Some(PagingAnswer::ConfirmPage(Some(confirmed))) => {
+    pub(super) fn on_attempt_confirmed(&mut self, cx: &mut Cx<'_>, id: PageId, reply: TaskReply) {
+        match reply.answer::<reads::ConfirmPage>() {
+            Some(Some(confirmed)) => {
                 let (channel, request) = self.standby.request(id);
                 // Only Web Push needs `escalate`, and the leader has sent that.
                 let page = Arc::new(new_page(id, &request, &confirmed, Duration::ZERO));

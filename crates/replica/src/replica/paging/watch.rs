@@ -5,8 +5,8 @@
 use std::time::{Duration, Instant};
 
 use chat::{
-    Answer, Command, Effect, EventKind, Feature, LeaderEntry, LeaderRecord, Millis, Name, PagingAnswer, PagingProblem,
-    PagingQuery, Query, RoomReadiness, ServiceFailure,
+    Command, Effect, EventKind, Feature, LeaderEntry, LeaderRecord, Millis, Name, PagingProblem, RoomReadiness,
+    ServiceFailure, reads,
 };
 
 use super::verdict::{Verdict, cluster_findings};
@@ -80,8 +80,8 @@ impl PagingWatch {
     }
 
     fn read(&self, cx: &mut TaskContext<'_, Purpose>, purpose: Purpose, consistency: Consistency) {
-        let query = PagingQuery::Readiness { rooms: self.rooms.clone(), now: Millis(cx.agreed_time()) };
-        cx.read(purpose, Query::Paging(query), consistency, User::Replica);
+        let query = reads::ReadReadiness { rooms: self.rooms.clone(), now: Millis(cx.agreed_time()) };
+        cx.read(purpose, query, consistency, User::Replica);
     }
 
     /// Returns the findings for one listed room or for all, with the problems first.
@@ -188,7 +188,7 @@ impl LeaderTask for PagingWatch {
             Purpose::Watchdog(_) => self.watchdog_due = again,
             Purpose::Write => self.is_writing = false,
         }
-        let TaskReply::Answer(Answer::Paging(PagingAnswer::Readiness(rooms, holds)), _) = reply else { return };
+        let Some((rooms, holds)) = reply.answer::<reads::ReadReadiness>() else { return };
         match purpose {
             Purpose::Status => {
                 self.judge(cx, &rooms);

@@ -53,7 +53,7 @@ impl<Read> Default for Prefetches<Read> {
 impl<Read> Prefetches<Read> {
     /// Returns whether `query` should be prefetched, because the state's thread may have to read from the disk for it.
     pub fn is_needed(&self, query: &Query) -> bool {
-        self.without_disk < CACHED_STREAK_MAX && !matches!(query, Query::Names)
+        self.without_disk < CACHED_STREAK_MAX && !matches!(query, Query::SnapshotNames(_))
     }
 
     pub fn push(&mut self, user: User, query: Query, read: Read) {
@@ -127,12 +127,12 @@ impl<Read> UserPrefetches<Read> {
 mod tests {
     use core::net::IpAddr;
 
-    use chat::{AccountId, Name};
+    use chat::{AccountId, Name, reads};
 
     use super::*;
 
     fn query() -> Query {
-        Query::Login(Name::from_stored("ann"), AccountId(1), None)
+        reads::FinishLogin { name: Name::from_stored("ann"), account: AccountId(1), credential: None }.into()
     }
 
     fn begun<Read>(prefetches: &mut Prefetches<Read>) -> Vec<u64> {

@@ -201,11 +201,13 @@ impl ReadQueue {
 
 #[cfg(test)]
 mod tests {
+    use chat::reads;
+
     use super::*;
 
     fn read(slot: u64, arrived: Instant) -> QueuedRead {
         let waiter = ReadWaiter::Session { session: SessionId(1), slot: Slot(slot), login: None };
-        QueuedRead { waiter, arrived, query: Query::Names, user: User::Replica }
+        QueuedRead { waiter, arrived, query: reads::SnapshotNames {}.into(), user: User::Replica }
     }
 
     fn slot(waiter: &ReadWaiter) -> u64 {
@@ -253,7 +255,7 @@ mod tests {
         let mut reads = ReadQueue::default();
         let answered =
             |reads: &mut ReadQueue| -> Vec<u64> { (0..query(reads, Index(0))).map(|_| oldest(reads)).collect() };
-        let look_up = Query::Account(Name::from_stored("ann"));
+        let look_up: Query = reads::FindAccount { name: Name::from_stored("ann") }.into();
         for slot in 1..=3 {
             reads.push_local(QueuedRead { query: look_up.clone(), ..read(slot, now) });
         }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use chat::{Change, Command, Millis, Outcome, Query};
+use chat::{Change, Command, Millis, Outcome, reads};
 
 use crate::replica::Replica;
 use crate::replica::delivery::receipts::{ReceiptBatch, ReceiptRequest};
@@ -47,7 +47,10 @@ impl Replica {
             SessionOp::Enter { name, account, credential } => {
                 // The leader learns of the presence before the read that ends the login, because they travel in this order.
                 clients.announce_login(cx, &name);
-                requests.read(cx, read(Query::Login(name.clone(), account, credential), Some((name, account))));
+                requests.read(
+                    cx,
+                    read(reads::FinishLogin { name: name.clone(), account, credential }.into(), Some((name, account))),
+                );
             }
             SessionOp::Mark { account, ranges, messages, awaited } => {
                 let request = ReceiptRequest { session, slot, awaited };

@@ -13,7 +13,7 @@ use std::fmt::Debug;
 use std::ops::Deref;
 use std::time::Instant;
 
-use chat::{Answer, Command, Effect, Feature, Name, Outcome, Query};
+use chat::{Answer, Command, Effect, Feature, Name, Outcome, Query, Read};
 use plainsong_consensus::{Index, ReplicaId};
 
 use super::context::Context;
@@ -52,6 +52,13 @@ pub(crate) enum TaskReply {
     Refused,
 }
 
+impl TaskReply {
+    /// Returns the answer to a read of the type `R`, or `None` if the read was refused or has timed out.
+    pub fn answer<R: Read>(self) -> Option<R::Answer> {
+        if let Self::Answer(answer, _) = self { R::unpack(answer).ok() } else { None }
+    }
+}
+
 /// How current the state must be for a read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Consistency {
@@ -79,9 +86,9 @@ impl<Tag> Deref for TaskContext<'_, Tag> {
 
 impl<Tag> TaskContext<'_, Tag> {
     /// Sends a query to the state, and counts its time against the fair share of `user`. The reply carries `tag`.
-    pub fn read(&mut self, tag: Tag, query: Query, consistency: Consistency, user: User) {
+    pub fn read(&mut self, tag: Tag, read: impl Into<Query>, consistency: Consistency, user: User) {
         let waiter = ReadWaiter::Task(self.register(tag));
-        let read = QueuedRead { waiter, arrived: self.cx.now.at, query, user };
+        let read = QueuedRead { waiter, arrived: self.cx.now.at, query: read.into(), user };
         match consistency {
             Consistency::Local => self.requests.reads.push_local(read),
             Consistency::Linearizable => self.requests.read(self.cx, read),

@@ -5,7 +5,7 @@
 //! `ack` itself, with its key. So `ok` means the same as for a short one, and a repeat under the same key continues where the first attempt
 //! ended.
 
-use chat::{Answer, Key, MessageId, Outcome, Principal, Query, Reply, RetryCode};
+use chat::{Answer, Key, MessageId, Outcome, Principal, Reply, RetryCode, reads};
 
 use super::unacked::ACK_MESSAGES_MAX;
 use crate::session::barrier::{AckInProgress, Step};
@@ -40,28 +40,28 @@ impl SessionCore {
 
     fn continue_ack(&mut self, acking: AckInProgress) {
         let AckInProgress { principal, shown, id, .. } = &acking;
-        let query = Query::AckStep { account: principal.id, shown: *shown, to: *id, limit: ACK_MESSAGES_MAX };
-        self.ask_next(SessionOp::ReadLocal(query), Step::Ack(acking));
+        let query = reads::FindAckStep { account: principal.id, shown: *shown, to: *id, limit: ACK_MESSAGES_MAX };
+        self.ask_next(SessionOp::ReadLocal(query.into()), Step::Ack(acking));
     }
 
     pub(crate) fn ack_answered(&mut self, mut acking: AckInProgress, result: Result<SessionResponse, RetryLater>) {
         // Each step has the whole time of a request.
         self.barrier().arrived = self.now;
         match result {
-            Ok(SessionResponse::Answer(Answer::Predicted(None)) | SessionResponse::Outcome(Outcome::Acked(_))) => {
+            Ok(SessionResponse::Answer(Answer::Predict(None)) | SessionResponse::Outcome(Outcome::Acked(_))) => {
                 self.continue_ack(acking)
             }
-            Ok(SessionResponse::Answer(Answer::AckStep(Some(to)))) => {
+            Ok(SessionResponse::Answer(Answer::FindAckStep(Some(to)))) => {
                 acking.is_begun = true;
                 self.ask_next(SessionOp::Write(acking.command(None, to)), Step::Ack(acking));
             }
-            Ok(SessionResponse::Answer(Answer::AckStep(None))) => {
+            Ok(SessionResponse::Answer(Answer::FindAckStep(None))) => {
                 if let Some(barrier) = self.barrier.take() {
                     let key = barrier.key.as_ref();
                     self.write(key, barrier.cost, acking.command(key, acking.id));
                 }
             }
-            Ok(SessionResponse::Answer(Answer::Predicted(Some(outcome))) | SessionResponse::Outcome(outcome)) => {
+            Ok(SessionResponse::Answer(Answer::Predict(Some(outcome))) | SessionResponse::Outcome(outcome)) => {
                 let command = acking.command(None, acking.id);
                 self.finish(&outcome.reply(&command).unwrap_or(unknown()));
             }

@@ -35,7 +35,7 @@ pub(super) mod tests;
 pub(super) mod unacked;
 
 use bytes::Bytes;
-use chat::{AccountId, Answer, Done, IdRange, MessageId, NoteCode, Query, RenderedMessage, Reply};
+use chat::{AccountId, Answer, Done, IdRange, MessageId, NoteCode, Query, RenderedMessage, Reply, Undelivered, reads};
 
 use super::barrier::{Deliver, DeliverStep, Step};
 use super::core::{SessionCore, SessionPhase};
@@ -141,13 +141,13 @@ impl SessionCore {
     fn received(&self, bytes_max: usize) -> Query {
         let account = self.mailbox.account;
         let after = self.mailbox.shown.pushed_to;
-        Query::Feed { account, after, limit: PAGE_MESSAGES, bytes_max }
+        reads::ReadFeed { account, after, limit: PAGE_MESSAGES, bytes_max }.into()
     }
 
     pub(super) fn on_refetch_answered(&mut self, result: Result<SessionResponse, RetryLater>) {
         let Some(feed) = self.mailbox.feed.take() else { return };
         match result {
-            Ok(SessionResponse::Answer(Answer::Received { messages, rest })) => {
+            Ok(SessionResponse::Answer(Answer::ReadFeed((messages, rest)))) => {
                 self.take_received(&messages, rest, feed.missed_to);
             }
             Ok(other) => debug_assert!(false, "{other:?} is no feed"),
@@ -225,11 +225,11 @@ impl SessionCore {
     pub(super) fn deliver_answered(&mut self, answer: Answer) {
         let Some(deliver) = self.deliver() else { return };
         match (&deliver.step, answer) {
-            (DeliverStep::Sync, Answer::Received { messages, rest }) => {
+            (DeliverStep::Sync, Answer::ReadFeed((messages, rest))) => {
                 deliver.step = DeliverStep::Feed { to: rest.map_or(MessageId(0), |rest| rest.to) };
                 self.take_received(&messages, rest, MessageId(0));
             }
-            (DeliverStep::Asked { limit }, Answer::Undelivered { messages, left, cut }) => {
+            (DeliverStep::Asked { limit }, Answer::ReadUndelivered(Undelivered { messages, left, cut })) => {
                 let more = cut || messages.len() >= *limit;
                 self.print_page(&messages, left, more);
             }
@@ -292,8 +292,8 @@ impl SessionCore {
         deliver.step = DeliverStep::Asked { limit };
         // The number of messages left is only needed if the request's own limit ends it.
         let counts_left = limit as u64 == deliver.room;
-        let query = Query::Undelivered { account, shown, again_after, counts_left, limit, bytes_max };
-        self.ask_page(SessionOp::ReadLocal(query));
+        let query = reads::ReadUndelivered { account, shown, again_after, counts_left, limit, bytes_max };
+        self.ask_page(SessionOp::ReadLocal(query.into()));
     }
 
     fn print_page(&mut self, messages: &[RenderedMessage], left: u64, more: bool) {

@@ -3,19 +3,17 @@
 use bytes::BytesMut;
 use chat::limits::ACTIVITY_ITEMS_MAX;
 use chat::{
-    AccountId, ActivityPage, ActivityQuery, ActivityRequest, Answer, Change, DataLine, HistoryPosition, IdRange,
-    MessageId, Name, OkLine, Principal, Query, ReadMark, Reply, SeenChange,
+    AccountId, ActivityPage, ActivityRequest, Change, DataLine, HistoryPosition, IdRange, MessageId, Name, OkLine,
+    Principal, ReadMark, ReadPosition, Reply, SeenChange, reads,
 };
 
 use super::changes::handle_change;
 use super::context::{HandlerContext, HandlerResult};
-use super::operations::refused;
 use super::rooms::store_read_mark;
-use crate::session::messages::SessionOp;
 
 /// A search for items that can take several queries.
 struct ItemSearch {
-    query: ActivityQuery,
+    query: reads::ListActivity,
     examined: usize,
     /// The id before which there may be further items.
     next: Option<MessageId>,
@@ -24,16 +22,12 @@ struct ItemSearch {
 
 impl ItemSearch {
     fn new(account: AccountId, room: Option<AccountId>, wanted: ActivityRequest) -> Self {
-        Self { query: ActivityQuery { account, room, wanted }, examined: 0, next: None, is_upgrading: false }
+        Self { query: reads::ListActivity { account, room, wanted }, examined: 0, next: None, is_upgrading: false }
     }
 
-    /// Runs the next query with `read`, and returns the lines of its items.
-    async fn step(&mut self, ctx: &HandlerContext, read: fn(Query) -> SessionOp) -> Result<BytesMut, Reply<'static>> {
-        let ActivityPage { items, examined, next, is_upgrading } =
-            match ctx.answer(read(Query::Activity(self.query))).await? {
-                Answer::Activity(page) => page,
-                other => return Err(refused(&other)),
-            };
+    /// Runs the next query, and returns the lines of its items.
+    async fn step(&mut self, ctx: &HandlerContext, is_first: bool) -> Result<BytesMut, Reply<'static>> {
+        let ActivityPage { items, examined, next, is_upgrading } = ctx.read_step(is_first, self.query.clone()).await?;
         self.examined += examined;
         self.next = next;
         self.is_upgrading = is_upgrading;
@@ -55,10 +49,10 @@ impl ItemSearch {
 pub async fn activity(ctx: HandlerContext, account: AccountId, wanted: ActivityRequest) -> HandlerResult {
     ctx.needs_login();
     let mut search = ItemSearch::new(account, None, wanted);
-    ctx.print_in_pieces(search.step(&ctx, SessionOp::Read).await?.freeze()).await?;
+    ctx.print_in_pieces(search.step(&ctx, true).await?.freeze()).await?;
     while !search.is_over() {
         ctx.room().await?;
-        ctx.print_in_pieces(search.step(&ctx, SessionOp::ReadLocal).await?.freeze()).await?;
+        ctx.print_in_pieces(search.step(&ctx, false).await?.freeze()).await?;
     }
     let ItemSearch { query, next, is_upgrading, .. } = search;
     Ok(ctx.done(OkLine::Activity { count: (wanted.limit - query.wanted.limit) as u64, next, is_upgrading }))
@@ -67,11 +61,9 @@ pub async fn activity(ctx: HandlerContext, account: AccountId, wanted: ActivityR
 /// Handles `skim`. Unless it passes a new item, it is a `read`, which shares its log entry with others, and needs no new format.
 pub async fn skim(ctx: HandlerContext, principal: Principal, room: Name, up_to: MessageId) -> HandlerResult {
     ctx.needs_login();
-    let query = Query::Read { account: principal.id, chat: room.clone(), up_to: HistoryPosition::Id(up_to) };
-    let (current_mark, up_to) = match ctx.read(query).await? {
-        Answer::Read { current_mark, up_to, .. } => (current_mark, up_to),
-        other => return Err(refused(&other)),
-    };
+    let query =
+        reads::FindReadPosition { account: principal.id, chat: room.clone(), up_to: HistoryPosition::Id(up_to) };
+    let ReadPosition { current_mark, up_to, .. } = ctx.read(query).await?;
     if up_to > current_mark.up_to {
         let mark = ReadMark { up_to, ..current_mark };
         if may_pass_new_item(&ctx, mark).await? {
@@ -85,7 +77,7 @@ pub async fn skim(ctx: HandlerContext, principal: Principal, room: Name, up_to: 
 async fn may_pass_new_item(ctx: &HandlerContext, mark: ReadMark) -> Result<bool, Reply<'static>> {
     let wanted = ActivityRequest { range: IdRange::new(MessageId(0), mark.up_to), limit: 1, only_new: true };
     let mut search = ItemSearch::new(mark.account, Some(mark.chat), wanted);
-    while search.step(ctx, SessionOp::ReadLocal).await?.is_empty() {
+    while search.step(ctx, false).await?.is_empty() {
         if search.is_over() {
             return Ok(search.next.is_some());
         }
@@ -96,10 +88,7 @@ async fn may_pass_new_item(ctx: &HandlerContext, mark: ReadMark) -> Result<bool,
 /// Handles `unread` without arguments.
 pub async fn unread_marks(ctx: HandlerContext, account: AccountId) -> HandlerResult {
     ctx.needs_login();
-    let marks = match ctx.read(Query::UnreadMarks(account)).await? {
-        Answer::UnreadMarks(marks) => marks,
-        other => return Err(refused(&other)),
-    };
+    let marks = ctx.read(reads::ListUnreadMarks { account }).await?;
     for (chat, from) in &marks {
         ctx.print_data(&DataLine::Unread { chat: chat.as_str(), from: *from });
     }

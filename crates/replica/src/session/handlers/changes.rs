@@ -3,13 +3,13 @@
 
 use bytes::BytesMut;
 use chat::{
-    AccountId, Answer, Change, Command, ErrCode, Key, Mentions, MessageExtras, MessageId, Name, OkLine, Outcome,
-    Principal, Query, Refusal, Reply, RoomChange, RoomRequest, ServerLine, Text,
+    AccountId, Change, Command, ErrCode, Key, Mentions, MessageExtras, MessageId, Name, OkLine, Outcome, Principal,
+    Refusal, Reply, RoomChange, RoomRequest, ServerLine, Text, reads,
 };
 
 use super::context::{HandlerContext, HandlerOutcome, HandlerResult};
 use super::lines::ListingKind;
-use super::operations::{refused, unexpected_answer, written};
+use super::operations::{unexpected_answer, written};
 use crate::session::messages::{SessionOp, unknown};
 
 /// The most log entries for one change. A full room needs 26, unless other requests keep adding to its work.
@@ -78,9 +78,9 @@ async fn refuse_misnamed(ctx: &HandlerContext, command: &Command) -> Result<(), 
         return Ok(());
     };
     let Err(misnamed) = room.check_new_name() else { return Ok(()) };
-    let query = Query::Members { account: principal.id, room: room.clone(), after: None, limit: 0 };
-    match ctx.answer(SessionOp::ReadLocal(query)).await? {
-        Answer::Refused(ErrCode::NoSuchRoom) => Err(Refusal::from(misnamed).into()),
+    let query = reads::ListMembers { account: principal.id, room: room.clone(), after: None, limit: 0 };
+    match ctx.try_read(SessionOp::ReadLocal, query).await? {
+        Err(ErrCode::NoSuchRoom) => Err(Refusal::from(misnamed).into()),
         _ => Ok(()),
     }
 }
@@ -94,10 +94,7 @@ pub async fn reply(
     text: Text,
     is_broadcast: bool,
 ) -> HandlerResult {
-    let to = match ctx.read(Query::Partner { account: principal.id, id, key: key.clone() }).await? {
-        Answer::Partner(to) => to,
-        other => return Err(refused(&other)),
-    };
+    let to = ctx.read(reads::FindPartner { account: principal.id, id, key: key.clone() }).await?;
     let context =
         MessageExtras { mentions: Mentions::of(text.as_str()), replies_to: Some(id), is_broadcast, file: None };
     let command = Command::Send { principal, key, to, text, context };
@@ -107,31 +104,20 @@ pub async fn reply(
 
 pub async fn levels(ctx: HandlerContext, principal: Principal) -> HandlerResult {
     ctx.needs_login();
-    match ctx.read(Query::Levels(principal)).await? {
-        Answer::Levels(levels) => {
-            let lines: String = levels.iter().map(|level| format!("{level}\n")).collect();
-            Ok(HandlerOutcome::Lines(BytesMut::from(lines.as_str()), ListingKind::Levels))
-        }
-        other => Err(refused(&other)),
-    }
+    let levels = ctx.read(reads::ListLevels { principal }).await?;
+    let lines: String = levels.iter().map(|level| format!("{level}\n")).collect();
+    Ok(HandlerOutcome::Lines(BytesMut::from(lines.as_str()), ListingKind::Levels))
 }
 
 /// Handles `notify|#room`: answers with the account's notification level in the room, and the room's default.
 pub async fn room_levels(ctx: HandlerContext, account: AccountId, room: Name) -> HandlerResult {
     ctx.needs_login();
-    match ctx.read(Query::RoomLevels(account, room.clone())).await? {
-        Answer::RoomLevels { own, default } => Ok(ctx.done(OkLine::RoomLevels { room: room.as_str(), own, default })),
-        other => Err(refused(&other)),
-    }
+    let (own, default) = ctx.read(reads::ReadRoomLevels { account, room: room.clone() }).await?;
+    Ok(ctx.done(OkLine::RoomLevels { room: room.as_str(), own, default }))
 }
 
 pub async fn blocked(ctx: HandlerContext, account: AccountId) -> HandlerResult {
     ctx.needs_login();
-    match ctx.read(Query::Blocked(account)).await? {
-        Answer::Blocked(names) => {
-            let lines = written(names.iter().map(|name| ServerLine::User(name.as_str())));
-            Ok(HandlerOutcome::Lines(lines, ListingKind::Blocked))
-        }
-        other => Err(refused(&other)),
-    }
+    let names = ctx.read(reads::ListBlocked { account }).await?;
+    Ok(HandlerOutcome::Lines(written(names.iter().map(|name| ServerLine::User(name.as_str()))), ListingKind::Blocked))
 }

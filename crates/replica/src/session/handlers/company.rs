@@ -1,19 +1,17 @@
 //! The handler for `company`. It keeps nothing between two requests, so any replica can finish a sign-in that began at another one.
 
 use chat::{
-    Answer, Command, CompanyAction, CompanyEntry, CompanyRequest, ErrCode, Grant, Name, OkLine, Outcome, Password,
-    PasswordFingerprint, PeopleAnswer, PeopleQuery, Principal, Query, Refusal, Reply, RetryCode, SignIn,
+    Command, CompanyAction, CompanyEntry, CompanyRequest, ErrCode, Grant, Name, OkLine, Outcome, Password,
+    PasswordFingerprint, Principal, Refusal, Reply, RetryCode, SignIn, reads,
 };
 
 use super::company_format::enable;
 use super::context::{HandlerContext, HandlerOutcome, HandlerResult};
 use super::links::check_link;
-use super::operations::unexpected_answer;
-use super::people::ask;
 use super::tickets::hash;
 use crate::session::company_login::is_voucher;
 use crate::session::jobs::{CompanyAccount, Job, JobResult, ProviderAnswer};
-use crate::session::messages::{SessionOp, unknown};
+use crate::session::messages::unknown;
 
 /// Handles `company`. `password` is that of the connection's login, unless it has used a ticket.
 pub async fn company(
@@ -78,8 +76,8 @@ async fn finish(ctx: &HandlerContext, entry: &CompanyEntry, line: OkLine<'_>) ->
         return Ok(ctx.done(line));
     }
     // Any later change of the password logs the connection out.
-    let stored = ctx.answer(SessionOp::ReadLocal(Query::Account(entry.name.clone()))).await;
-    let Ok(Answer::Account(Some(account))) = stored else { return Err(unknown()) };
+    let stored = ctx.read_local(reads::FindAccount { name: entry.name.clone() }).await;
+    let Ok(Some(account)) = stored else { return Err(unknown()) };
     ctx.done(line);
     Ok(HandlerOutcome::Password(PasswordFingerprint::of(account.password.as_ref())))
 }
@@ -122,10 +120,7 @@ async fn redeem_code_or_voucher(ctx: &HandlerContext, grant: Grant) -> Result<Co
 }
 
 async fn owner_of(ctx: &HandlerContext, person: &CompanyAccount) -> Result<Option<Name>, Reply<'static>> {
-    match ask(ctx, PeopleQuery::Linked(person.identity), true).await? {
-        PeopleAnswer::Linked(owner) => Ok(owner.map(|account| account.name)),
-        other => Err(unexpected_answer(&other)),
-    }
+    Ok(ctx.read(reads::FindLinked { identity: person.identity }).await?.map(|account| account.name))
 }
 
 /// Refuses a company account that is linked already.

@@ -1,16 +1,15 @@
 //! Enables the log format of the company login. From then on, newcomers get no password.
 
 use chat::{
-    Command, CompanyAction, CompanyEntry, CompanyIdentity, ErrCode, Name, PeopleAnswer, PeopleQuery, Refusal, Reply,
-    RetryCode, SignIn, TicketHash,
+    Command, CompanyAction, CompanyEntry, CompanyIdentity, ErrCode, Name, Refusal, Reply, RetryCode, SignIn,
+    TicketHash, reads,
 };
 
 use super::context::HandlerContext;
-use super::people::ask;
 
 /// Enables the log format by an entry without effect, so that no code is spent on that. Fails with `UPGRADING` until it is enabled.
 pub(super) async fn enable(ctx: &HandlerContext) -> Result<(), Reply<'static>> {
-    if ask(ctx, PeopleQuery::CanLink, true).await? != PeopleAnswer::CanLink(true) {
+    if !ctx.read(reads::CanLink {}).await? {
         let nothing = TicketHash([0; 32]);
         let action = CompanyAction::Login(SignIn { identity: CompanyIdentity(nothing), pass: nothing });
         ctx.write(Command::Company(Box::new(CompanyEntry { name: Name::from_stored("nobody"), action, label: None })))

@@ -2,15 +2,15 @@
 
 use bytes::BytesMut;
 use chat::{
-    Answer, Change, Contact, ContactAction, ContactAnswer, ContactChange, ContactMethod, ContactQuery, ContactRequest,
-    ContactState, DataLine, ErrCode, Name, OkLine, Outcome, OwnContacts, PageFields, PageResult, PasswordFingerprint,
-    PhoneKey, PhonePage, Principal, Query, Refusal, Reply, ServiceId, TicketHash,
+    Change, Contact, ContactAction, ContactChange, ContactMethod, ContactRequest, ContactState, DataLine, ErrCode,
+    Name, OkLine, Outcome, OwnContacts, PageFields, PageResult, PasswordFingerprint, PhoneKey, PhonePage, Principal,
+    Refusal, Reply, ServiceId, TicketHash, reads,
 };
 use qrcodegen::{QrCode, QrCodeEcc};
 
 use super::changes::attempt;
 use super::context::{HandlerContext, HandlerResult};
-use super::operations::{refused, unexpected_answer};
+use super::operations::unexpected_answer;
 use super::tickets::push;
 use crate::session::messages::{PagingServices, PhoneTest, SessionOp, SessionResponse, unknown};
 
@@ -84,18 +84,11 @@ async fn apply(ctx: &HandlerContext, me: &Principal, change: &Change) -> Result<
     }
 }
 
-async fn read_own(ctx: &HandlerContext, me: &Principal, rooms: &[Name]) -> Result<OwnContacts, Reply<'static>> {
-    match ctx.read(Query::Contacts(ContactQuery::Own(me.id, rooms.to_vec()))).await? {
-        Answer::Contacts(ContactAnswer::Own(own)) => Ok(own),
-        other => Err(refused(&other)),
-    }
-}
-
 /// A topic gives access to pages and their buttons after the ticket has been revoked, so only a login by password sees addresses.
 async fn list(ctx: HandlerContext, me: &Principal, services: &PagingServices, shows_addresses: bool) -> HandlerResult {
     ctx.needs_login();
     ctx.room().await?;
-    let contacts = read_own(&ctx, me, &[]).await?.contacts;
+    let contacts = ctx.read(reads::ReadContacts { account: me.id, rooms: Vec::new() }).await?.contacts;
     let mut lines = BytesMut::new();
     for method in &services.methods {
         let url = if *method == ContactMethod::Ntfy { &services.ntfy_url } else { "" };
@@ -115,7 +108,7 @@ async fn qr_code(ctx: HandlerContext, me: &Principal, services: &PagingServices)
     ctx.needs_login();
     require_service(services, ContactMethod::Ntfy)?;
     ctx.room().await?;
-    let contacts = read_own(&ctx, me, &[]).await?.contacts;
+    let contacts = ctx.read(reads::ReadContacts { account: me.id, rooms: Vec::new() }).await?.contacts;
     let Some(phone) = contacts.into_iter().find(|contact| contact.method == ContactMethod::Ntfy) else {
         return Err(Refusal::new(ErrCode::Forbidden, "you have no ntfy topic; 'contact|ntfy' creates one").into());
     };
@@ -146,10 +139,7 @@ async fn read_reach(
 ) -> Result<Vec<(Name, Vec<Contact>)>, Reply<'static>> {
     ctx.needs_login();
     ctx.room().await?;
-    match ctx.read(Query::Contacts(ContactQuery::Reach(me.id, room.clone()))).await? {
-        Answer::Contacts(ContactAnswer::Reach(people)) => Ok(people),
-        other => Err(refused(&other)),
-    }
+    ctx.read(reads::ReadReach { account: me.id, room: room.clone() }).await
 }
 
 async fn verdict(ctx: HandlerContext, me: &Principal, services: &PagingServices, room: Name) -> HandlerResult {
@@ -193,7 +183,8 @@ async fn test_phone(
     method: ContactMethod,
 ) -> Result<PageResult, Reply<'static>> {
     require_service(services, method)?;
-    let OwnContacts { contacts, is_member, key } = read_own(ctx, me, &services.rooms).await?;
+    let OwnContacts { contacts, is_member, key } =
+        ctx.read(reads::ReadContacts { account: me.id, rooms: services.rooms.clone() }).await?;
     let change = Change::Contact(ContactChange { method, action: ContactAction::Test { is_member } });
     let (Some(contact), Some(key)) = (contacts.into_iter().find(|contact| contact.method == method), key) else {
         return Err(change.refusal(ErrCode::Forbidden).into());

@@ -237,7 +237,7 @@ impl std::fmt::Debug for RunningHandler {
 #[cfg(test)]
 mod tests {
     use bytes::Bytes;
-    use chat::{AccountId, Answer, MessageId, Query, RenderedMessage};
+    use chat::{AccountId, Answer, HistoryLines, HistoryPage, MessageId, RenderedMessage, reads};
 
     use super::*;
     use crate::session::handlers::history;
@@ -249,8 +249,14 @@ mod tests {
 
     #[test]
     fn a_history_that_waits_for_the_peer_keeps_its_ids_and_no_page() {
-        let mut handler =
-            RunningHandler::new(&Arc::new(config()), None, |ctx| history(ctx, AccountId(1), Query::Names));
+        let query = reads::ReadHistory {
+            account: AccountId(1),
+            with: None,
+            page: HistoryPage::After(MessageId(0)).into(),
+            limit: 101,
+            bytes_max: 1,
+        };
+        let mut handler = RunningHandler::new(&Arc::new(config()), None, |ctx| history(ctx, query));
         let mut output = BytesMut::new();
         assert!(
             handler.resume(HandlerSignal::Free, &mut output).is_pending()
@@ -261,9 +267,8 @@ mod tests {
         let line = Bytes::from("past|1|…\n".repeat(1_000));
         let messages = vec![RenderedMessage { id: MessageId(1), line: line.clone(), received: true }];
         let rest = (2..102).map(MessageId).collect();
-        let page =
-            Answer::History { about: bytes::Bytes::new(), messages, rest, noted: 0, mailbox: Some(AccountId(1)) };
-        let answer = HandlerSignal::Answered(Ok(SessionResponse::Answer(page)));
+        let page = HistoryLines { about: bytes::Bytes::new(), messages, rest, noted: 0, mailbox: Some(AccountId(1)) };
+        let answer = HandlerSignal::Answered(Ok(SessionResponse::Answer(Answer::ReadHistory(Some(page)))));
         assert!(
             handler.resume(answer, &mut output).is_pending()
                 && matches!(handler.take_awaited(), HandlerSignal::WantsRoom)

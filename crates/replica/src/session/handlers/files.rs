@@ -4,25 +4,23 @@
 //! [`SessionConfig::send_only`]: crate::session::SessionConfig::send_only
 
 use chat::{
-    Answer, Command, ErrCode, File, Key, Mentions, MessageExtras, Name, OkLine, Outcome, Principal, Query, Refusal,
-    Text,
+    Command, ErrCode, File, Key, Mentions, MessageExtras, Name, OkLine, Outcome, Principal, Refusal, Text, reads,
 };
 
 use super::context::{HandlerContext, HandlerResult};
-use super::operations::{refused, unexpected_answer};
+use super::operations::{explain, unexpected_answer};
 use crate::session::messages::{FileDurability, FileRequest, SessionOp, SessionResponse, unknown};
 
 pub async fn file(ctx: HandlerContext, principal: Principal, asked: FileRequest) -> HandlerResult {
     match asked {
         FileRequest::Of(id) => {
             ctx.needs_login();
-            let file = match ctx.read(Query::File { account: principal.id, id }).await? {
-                Answer::File(file) => file,
-                Answer::Refused(code @ ErrCode::NoSuchMessage) => {
-                    return Err(Refusal::new(code, "no message that you can read has this id and a file").into());
-                }
-                other => return Err(refused(&other)),
-            };
+            let file = ctx.read(reads::FindFile { account: principal.id, id }).await.map_err(|reply| {
+                explain(
+                    reply,
+                    Refusal::new(ErrCode::NoSuchMessage, "no message that you can read has this id and a file"),
+                )
+            })?;
             ctx.keep(&file, FileDurability::This).await?;
             Ok(ctx.done(OkLine::File { file }))
         }

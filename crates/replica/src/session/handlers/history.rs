@@ -8,14 +8,14 @@
 
 use std::cmp::Reverse;
 
+use bytes::Bytes;
 use chat::{
-    AccountId, Answer, Change, ChoiceAction, ChoiceRequest, Command, Done, MessageId, Name, OkLine, PeopleAnswer,
-    PeopleQuery, Principal, Query, Reply, RetryCode, SEARCH_RESULTS_MAX, SearchQuery, SearchScope,
+    AccountId, Change, ChoiceAction, ChoiceRequest, Command, Done, HistoryLines, MessageId, Name, OkLine, Pins,
+    Principal, Reply, RetryCode, SEARCH_RESULTS_MAX, SearchQuery, SearchScope, reads,
 };
 
 use super::context::{HandlerContext, HandlerResult};
-use super::operations::{refused, unexpected_answer};
-use crate::session::messages::SessionOp;
+use super::operations::unexpected_answer;
 use crate::session::search::{Search, SearchResult};
 
 /// The maximum number of messages that a search scans because they are not indexed yet, and likewise of those that have changed since.
@@ -24,44 +24,40 @@ const UNINDEXED_MAX: usize = 10_000;
 /// The number of changed messages that one query returns.
 const CHANGED_STEP: usize = 1_000;
 
-pub async fn history(ctx: HandlerContext, account: AccountId, query: Query) -> HandlerResult {
+pub async fn history(ctx: HandlerContext, query: reads::ReadHistory) -> HandlerResult {
     ctx.needs_login();
-    let count = print(&ctx, account, SessionOp::Read(query)).await?;
+    let count = print(&ctx, query.account, ctx.read(query).await?).await?;
     Ok(ctx.done(Done::History { count }))
 }
 
 /// Handles `pins`: prints the pinned messages of a room.
 pub async fn pins(ctx: HandlerContext, account: AccountId, name: Name) -> HandlerResult {
     ctx.needs_login();
-    let (room, ids, members_set_topic) =
-        match ctx.read(Query::People(PeopleQuery::Pins { account, room: name.clone() })).await? {
-            Answer::People(PeopleAnswer::Pins { room, ids, members_set_topic }) => (room, ids, members_set_topic),
-            other => return Err(refused(&other)),
-        };
-    let mut count = 0;
-    if !ids.is_empty() {
-        let page = Query::HistoryRest { account, mailbox: Some(room), ids, noted: 0, bytes_max: ctx.room().await? };
-        count = print(&ctx, account, SessionOp::ReadLocal(page)).await?;
-    }
+    let Pins { room, ids, members_set_topic } = ctx.read(reads::SelectPins { account, room: name.clone() }).await?;
+    let count = print_selected(&ctx, account, Some(room), ids).await?;
     Ok(ctx.done(OkLine::Pins { room: name.as_str(), count, members_set_topic }))
 }
 
-/// Writes the metadata of the messages, such as edits and reactions, and then the messages. Returns the number of messages.
-pub(super) async fn print(
+/// Prints the messages that an earlier read has selected in `mailbox`, and returns their number.
+pub(super) async fn print_selected(
     ctx: &HandlerContext,
     account: AccountId,
-    mut next: SessionOp,
+    mailbox: Option<AccountId>,
+    ids: Vec<MessageId>,
+) -> Result<u64, Reply<'static>> {
+    let nothing_yet = HistoryLines { about: Bytes::new(), messages: Vec::new(), rest: ids, noted: 0, mailbox };
+    print(ctx, account, Some(nothing_yet)).await
+}
+
+/// Prints a page, and then reads and prints the rest. The metadata of all messages, such as edits and reactions, comes first. Returns the
+/// number of messages.
+async fn print(
+    ctx: &HandlerContext,
+    account: AccountId,
+    mut page: Option<HistoryLines>,
 ) -> Result<u64, Reply<'static>> {
     let mut count = 0;
-    loop {
-        let (about, messages, ids, noted, mailbox) = match ctx.answer(next).await? {
-            Answer::History { about, messages, rest, noted, mailbox } => (about, messages, rest, noted, mailbox),
-            Answer::HistoryChanged => {
-                let text = "a message was removed, or you left its room, during this reply; repeat the request";
-                return Err(Reply::retry(RetryCode::Busy, text));
-            }
-            other => return Err(refused(&other)),
-        };
+    while let Some(HistoryLines { about, messages, rest: ids, noted, mailbox }) = page {
         count += messages.len() as u64;
         // The metadata can be more than a page, for example with many reactions by long names.
         ctx.print_in_pieces(about).await?;
@@ -73,18 +69,23 @@ pub(super) async fn print(
         }
         ctx.holds(size_of_val(&*ids));
         let bytes_max = ctx.room().await?;
-        next = SessionOp::ReadLocal(Query::HistoryRest { account, mailbox, ids, noted, bytes_max });
+        page = ctx.read_local(reads::PrintMessages { account, mailbox, ids, noted, bytes_max }).await?;
     }
+    Err(Reply::retry(
+        RetryCode::Busy,
+        "a message was removed, or you left its room, during this reply; repeat the request",
+    ))
 }
 
 pub async fn find(ctx: HandlerContext, principal: Principal, wanted: SearchQuery) -> HandlerResult {
     ctx.needs_login();
-    let mut scope = scope(&ctx, &principal, &wanted).await?;
+    let read_scope = || ctx.read(reads::FindSearchScope { principal: principal.clone(), wanted: wanted.clone() });
+    let mut scope = read_scope().await?;
     if !scope.tracks_changes {
         // The state records changes for the index from format 2 on. This request brings that format, and changes nothing else.
         let nothing = ChoiceRequest { about: principal.name.clone(), action: ChoiceAction::Block(false) };
         ctx.write(Command::Change { principal: principal.clone(), key: None, change: Change::Choice(nothing) }).await?;
-        scope = self::scope(&ctx, &principal, &wanted).await?;
+        scope = read_scope().await?;
     }
     let mut before = scope.before;
     let mut proposed = ctx.search(Search::Messages(scope.clone().into(), wanted.clone(), before)).await?;
@@ -118,20 +119,8 @@ pub async fn find(ctx: HandlerContext, principal: Principal, wanted: SearchQuery
         proposed = ctx.search(Search::Messages(scope.clone().into(), wanted.clone(), before)).await?;
     }
     ids.drain(..ids.len().saturating_sub(SEARCH_RESULTS_MAX));
-    let next = Query::HistoryRest { account: principal.id, mailbox: None, ids, noted: 0, bytes_max: ctx.room().await? };
-    let count = print(&ctx, principal.id, SessionOp::ReadLocal(next)).await?;
+    let count = print_selected(&ctx, principal.id, None, ids).await?;
     Ok(ctx.done(OkLine::Find { count }))
-}
-
-async fn scope(
-    ctx: &HandlerContext,
-    principal: &Principal,
-    wanted: &SearchQuery,
-) -> Result<SearchScope, Reply<'static>> {
-    match ctx.read(Query::SearchScope(principal.clone(), wanted.clone())).await? {
-        Answer::SearchScope(scope) => Ok(scope),
-        other => Err(refused(&other)),
-    }
 }
 
 /// Returns the matching messages among those that are too new to be in the search index.
@@ -145,7 +134,8 @@ async fn newest(
     let mut found = Vec::new();
     let mut looked_at = 0;
     while looked_at < UNINDEXED_MAX {
-        let (ids, more) = candidates(ctx, Query::Newest { mailboxes: scope.mailboxes.clone(), after, before }).await?;
+        let (ids, more) =
+            ctx.read_local(reads::ListNewest { mailboxes: scope.mailboxes.clone(), after, before }).await?;
         looked_at += ids.len().max(1);
         found.extend(among(ctx, principal, wanted, ids).await?);
         match more {
@@ -167,7 +157,7 @@ async fn changed(
 ) -> Result<Vec<MessageId>, Reply<'static>> {
     let mut found = Vec::new();
     for after in (changes..changes + UNINDEXED_MAX as u64).step_by(CHANGED_STEP) {
-        let (mut ids, _) = candidates(ctx, Query::Changed { after, limit: CHANGED_STEP }).await?;
+        let mut ids = ctx.read_local(reads::ListChanged { after, limit: CHANGED_STEP }).await?;
         let is_last = ids.len() < CHANGED_STEP;
         // Those after `searched_to` were found already. Newer ones would be of a later moment.
         ids.retain(|id| *id <= searched_to);
@@ -181,13 +171,6 @@ async fn changed(
     Err(index_is_behind())
 }
 
-async fn candidates(ctx: &HandlerContext, query: Query) -> Result<(Vec<MessageId>, Option<MessageId>), Reply<'static>> {
-    match ctx.answer(SessionOp::ReadLocal(query)).await? {
-        Answer::Candidates { ids, more } => Ok((ids, more)),
-        other => Err(refused(&other)),
-    }
-}
-
 /// Returns the messages among `ids` that match `wanted`. The ids must be newest first, because it stops when it has enough results.
 async fn among(
     ctx: &HandlerContext,
@@ -197,14 +180,10 @@ async fn among(
 ) -> Result<Vec<MessageId>, Reply<'static>> {
     let mut all = Vec::new();
     while !ids.is_empty() && all.len() < SEARCH_RESULTS_MAX {
-        let query = Query::Among { principal: principal.clone(), wanted: wanted.clone(), ids };
-        match ctx.answer(SessionOp::ReadLocal(query)).await? {
-            Answer::SearchResult { found, rest } => {
-                all.extend(found);
-                ids = rest;
-            }
-            other => return Err(refused(&other)),
-        }
+        let query = reads::CheckCandidates { principal: principal.clone(), wanted: wanted.clone(), ids };
+        let (found, rest) = ctx.read_local(query).await?;
+        all.extend(found);
+        ids = rest;
     }
     Ok(all)
 }

@@ -1,18 +1,14 @@
 //! The handler for `admin|setup`, from which clients word the steps that an admin must take on a host.
 
-use chat::{AccountId, DataLine, ErrCode, ONLY_ADMINS, OkLine, PeopleAnswer, PeopleQuery, Refusal};
+use chat::{AccountId, DataLine, ErrCode, ONLY_ADMINS, OkLine, Refusal, reads};
 
 use super::context::{HandlerContext, HandlerResult};
-use super::operations::unexpected_answer;
-use super::people::ask;
 
 /// Handles `admin|setup`. Paths tell something about a host, so only admins get them.
 pub async fn host_setup(ctx: HandlerContext, account: AccountId) -> HandlerResult {
     ctx.needs_login();
-    match ask(&ctx, PeopleQuery::OwnProfile(account), true).await? {
-        PeopleAnswer::OwnProfile { profile, .. } if profile.is_admin => {}
-        PeopleAnswer::OwnProfile { .. } => return Err(Refusal::new(ErrCode::Forbidden, ONLY_ADMINS).into()),
-        other => return Err(unexpected_answer(&other)),
+    if !ctx.read(reads::ReadProfile { account }).await?.0.is_admin {
+        return Err(Refusal::new(ErrCode::Forbidden, ONLY_ADMINS).into());
     }
     let setup = &ctx.config.host_setup;
     let facts = [

@@ -4,16 +4,15 @@
 
 use bytes::BytesMut;
 use chat::{
-    AccountId, Answer, Change, Command, DataLine, ErrCode, Integration, IntegrationAction, IntegrationChange,
-    IntegrationId, IntegrationKey, IntegrationQuery, KeyLogin, KeyPurpose, KeyReadings, Name, NamedIntegration,
-    NewIntegration, ONLY_KEY_MANAGERS, OkLine, Outcome, PasswordFingerprint, Principal, Query, Refusal, TicketHash,
+    AccountId, Change, Command, DataLine, ErrCode, Integration, IntegrationAction, IntegrationChange, IntegrationId,
+    IntegrationKey, KeyLogin, KeyPurpose, KeyReadings, Name, NamedIntegration, NewIntegration, ONLY_KEY_MANAGERS,
+    OkLine, Outcome, PasswordFingerprint, Principal, Refusal, TicketHash, reads,
 };
-use chat::{DutyAnswer, DutyQuery, PagingAnswer, PagingQuery};
 use sha2::{Digest, Sha256};
 
 use super::changes::attempt;
 use super::context::{HandlerContext, HandlerOutcome, HandlerResult};
-use super::operations::{refused, unexpected_answer};
+use super::operations::{explain, unexpected_answer};
 
 pub(super) fn hash(key: &IntegrationKey) -> TicketHash {
     TicketHash(Sha256::digest(key.as_str()).into())
@@ -50,11 +49,8 @@ pub async fn list_integrations(
     with_readings: bool,
 ) -> HandlerResult {
     ctx.needs_login();
-    let keys = match ctx.read(Query::Integrations(IntegrationQuery::List(account, room.clone()))).await? {
-        Answer::Integrations(keys) => keys,
-        Answer::Refused(code @ ErrCode::Forbidden) => return Err(Refusal::new(code, ONLY_KEY_MANAGERS).into()),
-        other => return Err(refused(&other)),
-    };
+    let keys = ctx.read(reads::ListIntegrations { account, room: room.clone() }).await;
+    let keys = keys.map_err(|reply| explain(reply, Refusal::new(ErrCode::Forbidden, ONLY_KEY_MANAGERS)))?;
     let count = keys.len() as u64;
     let mut lines = BytesMut::new();
     for NamedIntegration { integration, program, creator, readings, .. } in keys {
@@ -74,12 +70,9 @@ pub async fn accept_key(ctx: HandlerContext, login: KeyLogin) -> HandlerResult {
     if let Some(name) = login.chat.as_ref().filter(|chat| login.purpose == KeyPurpose::Calendar && !chat.is_room()) {
         return accept_feed_key(ctx, name.clone(), hash(&login.key)).await;
     }
-    let found = match ctx.read(Query::Integrations(IntegrationQuery::Key(hash(&login.key)))).await? {
-        Answer::Integrations(found) => found.into_iter().next().ok_or_else(IntegrationKey::unknown)?,
-        Answer::Refused(ErrCode::Forbidden) => return Err(Refusal::suspended().into()),
-        other => return Err(refused(&other)),
-    };
-    let NamedIntegration { integration, room, program, .. } = found;
+    let found = ctx.read(reads::FindIntegration { hash: hash(&login.key) }).await;
+    let found = found.map_err(|reply| explain(reply, Refusal::suspended()))?;
+    let NamedIntegration { integration, room, program, .. } = *found.ok_or_else(IntegrationKey::unknown)?;
     if login.purpose != integration.purpose {
         let text = format!("this is a {} key, but this URL needs a {} key", integration.purpose, login.purpose);
         return Err(Refusal::new(ErrCode::Forbidden, text).into());
@@ -100,10 +93,7 @@ pub async fn accept_key(ctx: HandlerContext, login: KeyLogin) -> HandlerResult {
 
 /// Lets the session of an HTTP request for a person's own calendar act as that person. The request can ask for nothing else.
 async fn accept_feed_key(ctx: HandlerContext, name: Name, hash: TicketHash) -> HandlerResult {
-    let principal = match ctx.read(Query::Paging(PagingQuery::Duties(DutyQuery::FeedKey(name, hash)))).await? {
-        Answer::Paging(PagingAnswer::Duties(DutyAnswer::FeedKey(found))) => found,
-        other => return Err(refused(&other)),
-    };
+    let principal = ctx.read(reads::CheckFeedKey { name, hash }).await?;
     let text =
         "this link was replaced or removed, or its account has a new password; create another under \"My shifts\"";
     let principal = principal.ok_or(Refusal::new(ErrCode::WrongPassword, text))?;

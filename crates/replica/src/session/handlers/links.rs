@@ -6,7 +6,7 @@ use chat::limits::{VALID_LINKS_MAX, WELCOME_LINKS_MAX};
 use chat::{
     Acceptance, AccountId, Change, Command, DataLine, ErrCode, Link, LinkId, LinkKind, LinkPurpose, LinkRequest,
     LinkState, LinkToken, Name, NamedLink, NewLink, OkLine, Outcome, Password, PasswordFingerprint, PasswordHash,
-    PeopleAnswer, PeopleQuery, Principal, Redemption, Refusal, Reply, RetryCode,
+    Principal, Redemption, Refusal, Reply, RetryCode, reads,
 };
 
 use super::changes::{attempt, handle_change};
@@ -14,7 +14,7 @@ use super::company_format::refuse_password;
 use super::context::{HandlerContext, HandlerResult, LoginMethod};
 use super::login::enter;
 use super::operations::unexpected_answer;
-use super::people::ask;
+use super::people::only_admins;
 use crate::session::link_tokens::hash_link_token;
 
 /// Handles the requests that create a link. `password_fingerprint` identifies the password with which the connection logged in, and is
@@ -52,10 +52,7 @@ pub async fn list_links(ctx: HandlerContext, admin: AccountId) -> HandlerResult 
     let mut after = LinkId(0);
     let mut count = 0;
     while count < VALID_LINKS_MAX + WELCOME_LINKS_MAX {
-        let page = match ask(&ctx, PeopleQuery::Links { admin, after, now }, count == 0).await? {
-            PeopleAnswer::Links(page) => page,
-            other => return Err(unexpected_answer(&other)),
-        };
+        let page = ctx.read_page(count == 0, reads::ListLinks { admin, after, now }).await.map_err(only_admins)?;
         let Some(last) = page.last() else { break };
         after = last.link.id;
         count += page.len();
@@ -79,10 +76,7 @@ fn joined(names: &[Name]) -> String {
 
 /// Returns the link that has this token, and its present state.
 async fn look_up(ctx: &HandlerContext, token: &LinkToken) -> Result<(NamedLink, LinkState), Reply<'static>> {
-    let found = match ask(ctx, PeopleQuery::Link(hash_link_token(token)), true).await? {
-        PeopleAnswer::Links(mut found) => found.pop().ok_or_else(LinkToken::unknown)?,
-        other => return Err(unexpected_answer(&other)),
-    };
+    let found = *ctx.read(reads::FindLink { hash: hash_link_token(token) }).await?.ok_or_else(LinkToken::unknown)?;
     let state = found.link.state(ctx.now().await?);
     Ok((found, state))
 }

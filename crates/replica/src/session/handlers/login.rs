@@ -5,13 +5,13 @@
 //! `replica/fair_use/login_throttle.rs` slows all of them down.
 
 use chat::{
-    Account, AccountId, Answer, Credential, ErrCode, Name, Password, PasswordFingerprint, PasswordHash, PeopleAnswer,
-    PeopleQuery, Principal, Query, Refusal, Reply,
+    Account, AccountId, Credential, ErrCode, Name, Password, PasswordFingerprint, PasswordHash, Principal, Refusal,
+    Reply, reads,
 };
 use sha2::{Digest, Sha256};
 
 use super::context::{CompletedLogin, HandlerContext, HandlerOutcome, HandlerResult, LoginMethod};
-use super::operations::{refused, unexpected_answer};
+use super::operations::unexpected_answer;
 use super::tickets;
 use crate::session::messages::{SessionOp, SessionResponse};
 
@@ -25,10 +25,7 @@ pub async fn login(ctx: HandlerContext, name: Name, given: Option<Password>) -> 
         Some(ticket) if ticket.is_ticket() => return by_ticket(&ctx, name, ticket).await,
         given => given,
     };
-    let account = match ctx.read(Query::Account(name.clone())).await? {
-        Answer::Account(account) => account,
-        other => return Err(refused(&other)),
-    };
+    let account = ctx.read(reads::FindAccount { name: name.clone() }).await?;
     let Some(Account { id, name, password: stored }) = account else {
         return refuse(&ctx, Refusal::of(ErrCode::NoSuchUser), placeholder_account(&name, "password"), given).await;
     };
@@ -56,28 +53,24 @@ pub async fn login(ctx: HandlerContext, name: Name, given: Option<Password>) -> 
 }
 
 async fn by_pass(ctx: &HandlerContext, name: Name, pass: Password) -> HandlerResult {
-    let query = PeopleQuery::Pass { name: name.clone(), hash: tickets::hash(&pass), now: ctx.now().await? };
-    match ctx.read(Query::People(query)).await? {
-        Answer::People(PeopleAnswer::Linked(Some(Account { id, name, password }))) => {
+    let query = reads::CheckPass { name: name.clone(), hash: tickets::hash(&pass), now: ctx.now().await? };
+    match ctx.try_read(SessionOp::Read, query).await? {
+        Ok(Account { id, name, password }) => {
             enter(ctx, Principal { name, id }, LoginMethod::Password(PasswordFingerprint::of(password.as_ref()))).await
         }
-        Answer::Refused(code) => refuse(ctx, Refusal::of(code), placeholder_account(&name, "ticket"), None).await,
-        other => Err(unexpected_answer(&other)),
+        Err(code) => refuse(ctx, Refusal::of(code), placeholder_account(&name, "ticket"), None).await,
     }
 }
 
 async fn by_ticket(ctx: &HandlerContext, name: Name, ticket: Password) -> HandlerResult {
-    let principal = match ctx.read(Query::Ticket(name.clone(), tickets::hash(&ticket))).await? {
-        Answer::Ticket(principal, _) => principal,
-        Answer::Refused(code) => {
-            return refuse(ctx, Refusal::of(code), placeholder_account(&name, "ticket"), None).await;
-        }
-        other => return Err(unexpected_answer(&other)),
+    let query = reads::CheckTicket { name: name.clone(), hash: tickets::hash(&ticket) };
+    let principal = match ctx.try_read(SessionOp::Read, query).await? {
+        Ok((principal, _)) => principal,
+        Err(code) => return refuse(ctx, Refusal::of(code), placeholder_account(&name, "ticket"), None).await,
     };
     // For all other connections, `enter` refuses a suspended account.
     if ctx.config.require_password || ctx.config.send_only {
-        let account = ctx.answer(SessionOp::ReadLocal(Query::Account(principal.name.clone()))).await?;
-        let Answer::Account(account) = account else { return Err(unexpected_answer(&account)) };
+        let account = ctx.read_local(reads::FindAccount { name: principal.name.clone() }).await?;
         let password = account.and_then(|account| account.password);
         if password.as_ref().is_some_and(PasswordHash::is_suspended) {
             return Err(Refusal::suspended().into());

@@ -1,11 +1,9 @@
 //! The handler for the forms of `incidents` that look back: `resolved` and `timeline`.
 
 use chat::limits::RESOLVED_INCIDENTS_LISTED_MAX;
-use chat::{AccountId, Answer, LookBack, LookBackAnswer, OkLine, PagingAnswer, PagingQuery, Query, Reply, RetryCode};
+use chat::{AccountId, LookBack, LookBackAnswer, OkLine, Reply, RetryCode, reads};
 
 use super::context::{HandlerContext, HandlerResult};
-use super::operations::refused;
-use crate::session::messages::SessionOp;
 
 /// Prints a timeline, or a list as fast as the client takes it. Only the first read needs to be linearizable.
 pub async fn look_back(ctx: HandlerContext, account: AccountId, mut wanted: LookBack) -> HandlerResult {
@@ -14,13 +12,8 @@ pub async fn look_back(ctx: HandlerContext, account: AccountId, mut wanted: Look
     loop {
         let bytes_max = ctx.room().await?;
         let limit = (RESOLVED_INCIDENTS_LISTED_MAX - listed) as usize;
-        let read = if listed == 0 { SessionOp::Read } else { SessionOp::ReadLocal };
-        let query = PagingQuery::LookBack { account, wanted: wanted.clone(), limit, bytes_max };
-        let answer = match ctx.answer(read(Query::Paging(query))).await? {
-            Answer::Paging(PagingAnswer::LookBack(answer)) => answer,
-            other => return Err(refused(&other)),
-        };
-        let next = match answer {
+        let query = reads::PrintLookBack { account, wanted: wanted.clone(), limit, bytes_max };
+        let next = match ctx.read_step(listed == 0, query).await? {
             LookBackAnswer::NeedsUpgrade => {
                 return Err(Reply::retry(RetryCode::Upgrading, "the list of resolved incidents needs log format 16"));
             }

@@ -1,10 +1,10 @@
 //! Handlers for `list` and `who`, which list account names. Regexes are matched on another thread.
 
-use chat::{Answer, Done, Name, Pattern, Query, ServerLine};
+use chat::{Done, Name, Pattern, ServerLine, reads};
 
 use super::context::{HandlerContext, HandlerOutcome, HandlerResult};
 use super::lines::ListingKind;
-use super::operations::{refused, unexpected_answer, written};
+use super::operations::{unexpected_answer, written};
 use crate::session::limits::WHO_PAGE_NAMES;
 use crate::session::messages::{SessionOp, SessionResponse};
 use crate::session::search::{Search, SearchResult};
@@ -12,10 +12,7 @@ use crate::session::search::{Search, SearchResult};
 /// Handles `list`: lists the matching names of all accounts.
 pub async fn list(ctx: HandlerContext, pattern: Option<Pattern>, after: Option<Name>) -> HandlerResult {
     // Fetch the changes of names that the state's database file does not contain yet.
-    let now = match ctx.read(Query::Names).await? {
-        Answer::Names(now) => now,
-        other => return Err(refused(&other)),
-    };
+    let now = ctx.read(reads::SnapshotNames {}).await?;
     match ctx.search(Search::All { pattern, after, limit: ctx.config.list, now }).await? {
         SearchResult::Names { names, matching } => {
             let lines = written(names.iter().map(|name| ServerLine::User(name.as_str())));

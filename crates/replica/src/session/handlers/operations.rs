@@ -1,7 +1,10 @@
 //! The reads, writes and background jobs that request handlers can await.
 
 use bytes::{Bytes, BytesMut};
-use chat::{AccountId, Answer, Command, Millis, Outcome, Password, PasswordHash, Query, Reply, RetryCode, ServerLine};
+use chat::{
+    AccountId, Answer, Command, ErrCode, Millis, Outcome, Password, PasswordHash, Query, Read, Refusal, Reply,
+    RetryCode, ServerLine, reads,
+};
 
 use super::context::HandlerContext;
 use crate::session::jobs::{Job, JobResult};
@@ -26,25 +29,50 @@ impl HandlerContext {
         Ok(())
     }
 
-    /// Runs a linearizable read.
-    pub(super) async fn read(&self, query: Query) -> Result<Answer, Reply<'static>> {
-        self.answer(SessionOp::Read(query)).await
+    /// Runs a linearizable read. A refusal is returned as the final line.
+    pub(super) async fn read<R: Read>(&self, read: R) -> Result<R::Answer, Reply<'static>> {
+        self.try_read(SessionOp::Read, read).await?.map_err(Reply::err)
     }
 
-    pub(super) async fn answer(&self, what: SessionOp) -> Result<Answer, Reply<'static>> {
-        match self.ask(what).await? {
-            SessionResponse::Answer(answer) => Ok(answer),
-            other => Err(unexpected_answer(&other)),
+    /// Like [`Self::read`], but from this replica's present state.
+    pub(super) async fn read_local<R: Read>(&self, read: R) -> Result<R::Answer, Reply<'static>> {
+        self.try_read(SessionOp::ReadLocal, read).await?.map_err(Reply::err)
+    }
+
+    /// Runs one of a request's several reads. Only the first is linearizable, because the later ones see a state that is at least as new.
+    pub(super) async fn read_step<R: Read>(&self, is_first: bool, read: R) -> Result<R::Answer, Reply<'static>> {
+        let how = if is_first { SessionOp::Read } else { SessionOp::ReadLocal };
+        self.try_read(how, read).await?.map_err(Reply::err)
+    }
+
+    /// Like [`Self::read_step`], but a later read first waits for room in the output.
+    pub(super) async fn read_page<R: Read>(&self, is_first: bool, read: R) -> Result<R::Answer, Reply<'static>> {
+        if !is_first {
+            self.room().await?;
+        }
+        self.read_step(is_first, read).await
+    }
+
+    /// Runs a read as the operation `how`, and leaves a refusal to the caller.
+    pub(super) fn try_read<R: Read>(
+        &self,
+        how: fn(Query) -> SessionOp,
+        read: R,
+    ) -> impl Future<Output = Result<Result<R::Answer, ErrCode>, Reply<'static>>> {
+        let response = self.ask(how(read.into()));
+        async {
+            match response.await? {
+                SessionResponse::Answer(Answer::Refused(code)) => Ok(Err(code)),
+                SessionResponse::Answer(answer) => R::unpack(answer).map(Ok).map_err(|other| unexpected_answer(&other)),
+                other => Err(unexpected_answer(&other)),
+            }
         }
     }
 
     /// Checks a write against the state without submitting it. Returns its outcome if it would change nothing, or
     /// `None` if it has to be submitted. Most refused writes therefore cost no log entry.
     pub(super) async fn predict_outcome(&self, command: Command) -> Result<Option<Outcome>, Reply<'static>> {
-        match self.read(Query::Predict(Box::new((command, self.config.quota)))).await? {
-            Answer::Predicted(outcome) => Ok(outcome),
-            other => Err(refused(&other)),
-        }
+        self.read(reads::Predict { write: Box::new((command, self.config.quota)) }).await
     }
 
     pub(super) async fn write(&self, command: Command) -> Result<Outcome, Reply<'static>> {
@@ -117,12 +145,9 @@ fn job_failure_reply(done: JobResult) -> Reply<'static> {
     }
 }
 
-/// Builds the reply for a read that was refused.
-pub(super) fn refused(answer: &Answer) -> Reply<'static> {
-    match answer {
-        Answer::Refused(code) => Reply::err(*code),
-        other => unexpected_answer(other),
-    }
+/// Gives a reply the text of `refusal`, if it has the same code.
+pub(super) fn explain(reply: Reply<'static>, refusal: Refusal) -> Reply<'static> {
+    if matches!(&reply, Reply::Err { code, .. } if *code == refusal.code.into()) { refusal.into() } else { reply }
 }
 
 /// Builds the `UNKNOWN` reply for an answer of the wrong type, which only a bug in this process can cause. That reply is true in any case.

@@ -4,17 +4,12 @@ use std::collections::BTreeMap;
 
 use bytes::BytesMut;
 use chat::limits::SHIFTS_MAX;
-use chat::{
-    AccountId, Answer, DataLine, HoursFor, IncidentScope, MessageId, Millis, Name, OkLine, PagingAnswer, PagingQuery,
-    Query, Reply, Schedule,
-};
+use chat::{AccountId, DataLine, HoursFor, IncidentScope, MessageId, Millis, Name, OkLine, Reply, Schedule, reads};
 
 use super::context::{HandlerContext, HandlerResult};
-use super::operations::refused;
 use crate::paging::holds;
 use crate::paging::rotation::{Period, Rotation};
 use crate::paging::schedule_changes::HORIZON_MILLIS;
-use crate::session::messages::SessionOp;
 
 /// Handles `oncall`: prints a room's settings, and its on-call order at the time `at`, or now.
 pub async fn oncall(ctx: HandlerContext, account: AccountId, room: Name, at: Option<Millis>) -> HandlerResult {
@@ -113,23 +108,16 @@ pub async fn incidents(
     with_details: bool,
 ) -> HandlerResult {
     ctx.needs_login();
-    let mut ids = match ctx.read(Query::Paging(PagingQuery::IncidentIds { account, scope })).await? {
-        Answer::Paging(PagingAnswer::IncidentIds(ids)) => ids,
-        other => return Err(refused(&other)),
-    };
+    let mut ids = ctx.read(reads::SelectIncidents { account, scope }).await?;
     let mut count = 0;
     while !ids.is_empty() {
         ctx.holds(size_of_val(&*ids));
         let bytes_max = ctx.room().await?;
-        let query = Query::Paging(PagingQuery::IncidentLines { account, ids, with_details, bytes_max });
-        match ctx.answer(SessionOp::ReadLocal(query)).await? {
-            Answer::Paging(PagingAnswer::IncidentLines(lines, listed, rest)) => {
-                count += listed;
-                ctx.print_lines(&lines);
-                ids = rest;
-            }
-            other => return Err(refused(&other)),
-        }
+        let (lines, listed, rest) =
+            ctx.read_local(reads::PrintIncidents { account, ids, with_details, bytes_max }).await?;
+        count += listed;
+        ctx.print_lines(&lines);
+        ids = rest;
     }
     Ok(ctx.done(OkLine::Incidents { count }))
 }
@@ -138,18 +126,13 @@ pub async fn incidents(
 pub async fn cards(ctx: HandlerContext, account: AccountId, mut ids: Vec<MessageId>) -> HandlerResult {
     ctx.needs_login();
     let mut count = 0;
-    let mut read: fn(Query) -> SessionOp = SessionOp::Read;
+    let mut is_first = true;
     while !ids.is_empty() {
         let bytes_max = ctx.room().await?;
-        match ctx.answer(read(Query::Paging(PagingQuery::Cards { account, ids, bytes_max }))).await? {
-            Answer::Paging(PagingAnswer::IncidentLines(lines, listed, rest)) => {
-                count += listed;
-                ids = rest;
-                ctx.print_in_pieces(lines).await?;
-            }
-            other => return Err(refused(&other)),
-        }
-        read = SessionOp::ReadLocal;
+        let (lines, listed, rest) = ctx.read_step(is_first, reads::PrintCards { account, ids, bytes_max }).await?;
+        count += listed;
+        (ids, is_first) = (rest, false);
+        ctx.print_in_pieces(lines).await?;
     }
     Ok(ctx.done(OkLine::Incidents { count }))
 }
@@ -157,10 +140,7 @@ pub async fn cards(ctx: HandlerContext, account: AccountId, mut ids: Vec<Message
 /// Handles `heartbeat|#room`: lists the room's job heartbeats.
 pub async fn job_heartbeats(ctx: HandlerContext, account: AccountId, room: Name) -> HandlerResult {
     ctx.needs_login();
-    let heartbeats = match ctx.read(Query::Paging(PagingQuery::JobHeartbeats { account, room: room.clone() })).await? {
-        Answer::Paging(PagingAnswer::JobHeartbeats(heartbeats)) => heartbeats,
-        other => return Err(refused(&other)),
-    };
+    let heartbeats = ctx.read(reads::ListJobHeartbeats { account, room: room.clone() }).await?;
     let count = heartbeats.len();
     let mut lines = BytesMut::new();
     for heartbeat in heartbeats {
@@ -185,8 +165,5 @@ pub(super) async fn read_schedule(
     ctx.needs_login();
     // Messages may have filled the output while the time was requested.
     ctx.room().await?;
-    match ctx.read(Query::Paging(PagingQuery::Schedule { account, room: room.clone() })).await? {
-        Answer::Paging(PagingAnswer::Schedule(schedule, subscriptions)) => Ok((schedule, subscriptions)),
-        other => Err(refused(&other)),
-    }
+    ctx.read(reads::ReadSchedule { account, room: room.clone() }).await
 }

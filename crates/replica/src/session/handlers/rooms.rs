@@ -1,13 +1,13 @@
 //! Handlers for `rooms` and `members`, which list rooms and their members, and for `chats` and `read`, which track what is unread.
 
 use chat::{
-    AccountId, Answer, ChatSummary, DataLine, Done, HistoryPosition, MemberSummary, Name, OkLine, Outcome, Pattern,
-    Query, ReadMark, Reply, Room,
+    AccountId, ChatSummary, DataLine, Done, HistoryPosition, MemberSummary, Name, OkLine, Outcome, Pattern, ReadMark,
+    ReadPosition, Reply, Room, reads,
 };
 
 use super::context::{HandlerContext, HandlerOutcome, HandlerResult};
 use super::lines::ListingKind;
-use super::operations::{refused, unexpected_answer, written};
+use super::operations::{unexpected_answer, written};
 use super::top_level::recount_unread;
 use crate::session::limits::ROOMS_PER_PAGE;
 use crate::session::messages::{SessionOp, SessionResponse};
@@ -17,12 +17,9 @@ use crate::session::search::{Search, SearchResult};
 const ARCHIVED_ROOMS_MAX: usize = 100;
 
 pub async fn members(ctx: HandlerContext, account: AccountId, room: Name, after: Option<Name>) -> HandlerResult {
-    match ctx.read(Query::Members { account, room: room.clone(), after, limit: ctx.config.list }).await? {
-        Answer::Members { members, all } => {
-            Ok(HandlerOutcome::Lines(written(members.iter().map(MemberSummary::line)), ListingKind::Members(room, all)))
-        }
-        other => Err(refused(&other)),
-    }
+    let (members, all) =
+        ctx.read(reads::ListMembers { account, room: room.clone(), after, limit: ctx.config.list }).await?;
+    Ok(HandlerOutcome::Lines(written(members.iter().map(MemberSummary::line)), ListingKind::Members(room, all)))
 }
 
 /// Handles `rooms`. It reads the rooms in pages, so that a long list blocks neither the state nor the thread that matches regexes.
@@ -30,17 +27,15 @@ pub async fn rooms(
     ctx: HandlerContext,
     account: AccountId,
     pattern: Option<Pattern>,
-    after: Option<Name>,
+    mut after: Option<Name>,
 ) -> HandlerResult {
     ctx.needs_login();
     let mut found = Vec::new();
     let mut matching = 0;
-    let mut next = SessionOp::Read(Query::Rooms { account, after, limit: ROOMS_PER_PAGE });
+    let mut is_first = true;
     loop {
-        let (mut page, after) = match ctx.answer(next).await? {
-            Answer::Rooms { rooms, next } => (rooms, next),
-            other => return Err(refused(&other)),
-        };
+        let (mut page, next) =
+            ctx.read_step(is_first, reads::ListRooms { account, after, limit: ROOMS_PER_PAGE }).await?;
         if let Some(pattern) = &pattern {
             let names: Vec<Name> = page.iter().map(|room| room.name.clone()).collect();
             let names = match ctx.search(Search::Among(pattern.clone(), names)).await? {
@@ -51,10 +46,10 @@ pub async fn rooms(
         }
         matching += page.len() as u64;
         found.extend(page.into_iter().take(ctx.config.list.saturating_sub(found.len())));
-        if after.is_none() {
+        if next.is_none() {
             return Ok(HandlerOutcome::Lines(written(found.iter().map(Room::line)), ListingKind::Rooms(matching)));
         }
-        next = SessionOp::ReadLocal(Query::Rooms { account, after, limit: ROOMS_PER_PAGE });
+        (after, is_first) = (next, false);
     }
 }
 
@@ -62,19 +57,15 @@ pub async fn rooms(
 pub async fn archived_rooms(ctx: HandlerContext, account: AccountId, mut after: Option<Name>) -> HandlerResult {
     ctx.needs_login();
     let mut found = Vec::new();
-    let mut read: fn(Query) -> SessionOp = SessionOp::Read;
+    let mut is_first = true;
     let is_cut = loop {
-        match ctx.answer(read(Query::ArchivedRooms { account, after, limit: ROOMS_PER_PAGE })).await? {
-            Answer::Rooms { rooms, next } => {
-                found.extend(rooms.into_iter().map(|room| room.name));
-                after = next;
-            }
-            other => return Err(refused(&other)),
-        }
-        if after.is_none() || found.len() > ARCHIVED_ROOMS_MAX {
+        let (rooms, next) =
+            ctx.read_step(is_first, reads::ListArchivedRooms { account, after, limit: ROOMS_PER_PAGE }).await?;
+        found.extend(rooms.into_iter().map(|room| room.name));
+        if next.is_none() || found.len() > ARCHIVED_ROOMS_MAX {
             break found.len() > ARCHIVED_ROOMS_MAX;
         }
-        read = SessionOp::ReadLocal;
+        (after, is_first) = (next, false);
     };
     found.truncate(ARCHIVED_ROOMS_MAX);
     for room in &found {
@@ -84,25 +75,20 @@ pub async fn archived_rooms(ctx: HandlerContext, account: AccountId, mut after: 
     Ok(ctx.done(OkLine::ArchivedRooms { count: found.len() as u64, next_after }))
 }
 
-pub async fn chats(ctx: HandlerContext, account: AccountId, query: Query, counts_top_level: bool) -> HandlerResult {
-    match ctx.read(query).await? {
-        Answer::Chats(mut chats) => {
-            if counts_top_level {
-                recount_unread(&ctx, account, &mut chats).await?;
-            }
-            Ok(HandlerOutcome::Lines(written(chats.iter().map(ChatSummary::line)), ListingKind::Chats))
-        }
-        other => Err(refused(&other)),
+pub async fn chats(ctx: HandlerContext, query: reads::ListChats, counts_top_level: bool) -> HandlerResult {
+    let account = query.principal.id;
+    let mut chats = ctx.read(query).await?;
+    if counts_top_level {
+        recount_unread(&ctx, account, &mut chats).await?;
     }
+    Ok(HandlerOutcome::Lines(written(chats.iter().map(ChatSummary::line)), ListingKind::Chats))
 }
 
 /// Handles `read`: moves the account's read mark in a chat. A mark never moves back, and one that does not move costs no log entry.
 pub async fn read(ctx: HandlerContext, account: AccountId, chat: Name, up_to: HistoryPosition) -> HandlerResult {
     ctx.needs_login();
-    let (current_mark, up_to, sees_up_to) = match ctx.read(Query::Read { account, chat: chat.clone(), up_to }).await? {
-        Answer::Read { current_mark, up_to, sees_up_to } => (current_mark, up_to, sees_up_to),
-        other => return Err(refused(&other)),
-    };
+    let ReadPosition { current_mark, up_to, sees_up_to } =
+        ctx.read(reads::FindReadPosition { account, chat: chat.clone(), up_to }).await?;
     if let Some(up_to) = (up_to > current_mark.up_to).then_some(up_to).or(sees_up_to) {
         store_read_mark(&ctx, ReadMark { up_to, ..current_mark }).await?;
     }

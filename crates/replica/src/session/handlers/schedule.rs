@@ -7,15 +7,14 @@ use std::ops::Range;
 use bytes::BytesMut;
 use chat::limits::SHIFTS_MAX;
 use chat::{
-    Absence, AccountId, Answer, Change, DataLine, DutyAnswer, DutyQuery, ErrCode, IntegrationKey, Millis, Name, OkLine,
-    Outcome, PagingAnswer, PagingQuery, Period, Principal, Query, Refusal, Reply, Schedule, ScheduleChange,
-    ScheduleRequest,
+    Absence, AccountId, Change, DataLine, ErrCode, IntegrationKey, Millis, Name, OkLine, Outcome, Period, Principal,
+    Read, Refusal, Reply, Schedule, ScheduleChange, ScheduleRequest, reads,
 };
 
 use super::changes::attempt;
 use super::context::{HandlerContext, HandlerResult};
 use super::integrations::hash;
-use super::operations::{refused, unexpected_answer};
+use super::operations::unexpected_answer;
 use super::paging::{name_in, read_schedule};
 use crate::paging::rotation::{Rotation, Stretch};
 use crate::paging::schedule_changes::{HORIZON_MILLIS, STEPS_MAX};
@@ -34,8 +33,8 @@ pub async fn schedule(ctx: HandlerContext, me: Principal, request: Box<ScheduleR
         ScheduleRequest::Preview(name, period) => Box::pin(preview(ctx, me, name, period, now)).await,
         ScheduleRequest::Room(room) => Box::pin(room_duties(ctx, me.id, room, now)).await,
         ScheduleRequest::Entries(room, draft) => {
-            let query = DutyQuery::Entries(me.id, room.clone(), draft.map(Box::new), now);
-            Box::pin(list_entries(ctx, query, room, now)).await
+            Box::pin(list_entries(ctx, reads::ReadEntries { account: me.id, room, draft: draft.map(Box::new), now }))
+                .await
         }
         ScheduleRequest::Own => Box::pin(own_duties(ctx, me, now)).await,
         ScheduleRequest::Past(room, period) => {
@@ -53,21 +52,16 @@ pub async fn own_calendar(ctx: HandlerContext, me: Principal, name: Name) -> Han
     schedule(ctx, me, Box::new(ScheduleRequest::Own)).await
 }
 
-async fn ask(ctx: &HandlerContext, query: DutyQuery) -> Result<DutyAnswer, Reply<'static>> {
+/// Runs a linearizable read, as soon as the output has room for a page.
+async fn ask<R: Read>(ctx: &HandlerContext, read: R) -> Result<R::Answer, Reply<'static>> {
     ctx.room().await?;
-    match ctx.read(Query::Paging(PagingQuery::Duties(query))).await? {
-        Answer::Paging(PagingAnswer::Duties(answer)) => Ok(answer),
-        other => Err(refused(&other)),
-    }
+    ctx.read(read).await
 }
 
 /// Prints the absences of each account that have not ended: `all` of them, or else only one that is in progress.
 async fn absences(ctx: HandlerContext, names: Vec<Name>, now: Millis, all: bool) -> HandlerResult {
     ctx.holds(size_of_val(&*names));
-    let mut found = match ask(&ctx, DutyQuery::Absences(names)).await? {
-        DutyAnswer::Absences(found) => found,
-        other => return Err(unexpected_answer(&other)),
-    };
+    let mut found = ask(&ctx, reads::ListAbsences { names }).await?;
     found.retain(|(_, absence)| absence.until > now && (all || absence.from <= now));
     found.dedup_by(|(name, _), (previous, _)| !all && name == previous);
     let count = found.len() as u64;
@@ -89,11 +83,9 @@ async fn room_duties(ctx: HandlerContext, account: AccountId, room: Name, now: M
     Ok(ctx.done(OkLine::Schedule { room: room.as_str(), count }))
 }
 
-async fn list_entries(ctx: HandlerContext, query: DutyQuery, room: Name, now: Millis) -> HandlerResult {
-    let (lines, count) = match ask(&ctx, query).await? {
-        DutyAnswer::Entries(entries) => entries::entry_lines(&entries, now),
-        other => return Err(unexpected_answer(&other)),
-    };
+async fn list_entries(ctx: HandlerContext, query: reads::ReadEntries) -> HandlerResult {
+    let (room, now) = (query.room.clone(), query.now);
+    let (lines, count) = entries::entry_lines(&*ask(&ctx, query).await?, now);
     ctx.print_in_pieces(lines.into()).await?;
     Ok(ctx.done(OkLine::Schedule { room: room.as_str(), count }))
 }
@@ -131,21 +123,16 @@ async fn for_each_room(
     describe: impl Fn(&Name, Schedule, AccountId) -> (BytesMut, u64),
 ) -> Result<u64, Reply<'static>> {
     let account = me.id;
-    let (scheduled, rooms) = match ask(ctx, DutyQuery::Rooms(me, name, now)).await? {
-        DutyAnswer::Rooms(scheduled, rooms) => (scheduled, rooms),
-        other => return Err(unexpected_answer(&other)),
-    };
+    let (scheduled, rooms) = ask(ctx, reads::ListScheduledRooms { principal: me, name, now }).await?;
     ctx.holds(size_of_val(&*rooms));
     let mut total = 0;
     for room in rooms {
         ctx.room().await?;
-        let query = Query::Paging(PagingQuery::Duties(DutyQuery::Schedule(account, room.clone())));
+        let query = reads::ReadDuties { account, room: room.clone() };
         // Only a member may read a schedule.
-        let (lines, count) = match ctx.answer(SessionOp::ReadLocal(query)).await? {
-            Answer::Paging(PagingAnswer::Duties(DutyAnswer::Schedule(schedule))) => {
-                describe(&room, *schedule, scheduled)
-            }
-            _ => continue,
+        let (lines, count) = match ctx.try_read(SessionOp::ReadLocal, query).await? {
+            Ok(schedule) => describe(&room, *schedule, scheduled),
+            Err(_) => continue,
         };
         ctx.print_in_pieces(lines.into()).await?;
         total += count;
@@ -212,10 +199,7 @@ fn cover_lines(schedule: &Schedule, room: &Name, account: AccountId, absence: Ab
 }
 
 async fn past(ctx: HandlerContext, account: AccountId, room: Name, period: Range<Millis>) -> HandlerResult {
-    let (lines, count, next) = match ask(&ctx, DutyQuery::Past(account, room, period)).await? {
-        DutyAnswer::Past(lines, count, next) => (lines, count, next),
-        other => return Err(unexpected_answer(&other)),
-    };
+    let (lines, count, next) = ask(&ctx, reads::PrintPastDuties { account, room, period }).await?;
     ctx.print_in_pieces(lines).await?;
     Ok(ctx.done(OkLine::SchedulePast { count, next }))
 }

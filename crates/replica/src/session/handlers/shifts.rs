@@ -1,10 +1,9 @@
 //! The handler for `shifts`, which lists the coming shifts of a room's rotation, or of one that is not saved yet.
 
 use bytes::BytesMut;
-use chat::{AccountId, Answer, DataLine, Millis, OkLine, PagingAnswer, PagingQuery, Query, Schedule, ShiftsRequest};
+use chat::{AccountId, DataLine, Millis, OkLine, Schedule, ShiftsRequest, reads};
 
 use super::context::{HandlerContext, HandlerResult};
-use super::operations::refused;
 use super::paging::{name_in, write_rotation, write_shift};
 use crate::paging::rotation::Rotation;
 
@@ -15,18 +14,15 @@ pub async fn shifts(ctx: HandlerContext, account: AccountId, request: Box<Shifts
     ctx.room().await?;
     let ShiftsRequest { room, count, draft } = *request;
     let is_draft = draft.is_some();
-    let query = PagingQuery::Shifts { account, room: room.clone(), draft: draft.map(Box::new) };
-    let (lines, count) = match ctx.read(Query::Paging(query)).await? {
-        Answer::Paging(PagingAnswer::Shifts(mut schedule, members)) => {
-            let now = schedule.duty.time_at(now);
-            if is_draft {
-                let turn = Rotation::new(&schedule).turn(now);
-                schedule.paging.rotation.rotate_right(turn);
-            }
-            shift_lines(&schedule, &members, now, count)
-        }
-        other => return Err(refused(&other)),
-    };
+    let (mut schedule, members) =
+        ctx.read(reads::ReadShifts { account, room: room.clone(), draft: draft.map(Box::new) }).await?;
+    let now = schedule.duty.time_at(now);
+    if is_draft {
+        let turn = Rotation::new(&schedule).turn(now);
+        schedule.paging.rotation.rotate_right(turn);
+    }
+    let (lines, count) = shift_lines(&schedule, &members, now, count);
+    drop((schedule, members));
     ctx.print_in_pieces(lines.into()).await?;
     Ok(ctx.done(OkLine::Shifts { room: room.as_str(), count }))
 }

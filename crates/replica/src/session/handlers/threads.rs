@@ -1,26 +1,17 @@
 //! Handlers for `thread` and `threads`.
 
 use bytes::BytesMut;
-use chat::{AccountId, Answer, MessageId, OkLine, Query};
+use chat::{AccountId, MessageId, OkLine, ThreadPage, reads};
 
 use super::context::{HandlerContext, HandlerResult};
-use super::history::print;
-use super::operations::refused;
-use crate::session::messages::SessionOp;
+use super::history::print_selected;
 
 /// Handles `thread`: prints a page of a thread like one of `history`.
-pub async fn thread(ctx: HandlerContext, account: AccountId, query: Query) -> HandlerResult {
+pub async fn thread(ctx: HandlerContext, query: reads::SelectThread) -> HandlerResult {
     ctx.needs_login();
-    let (root, mailbox, ids, next) = match ctx.read(query).await? {
-        Answer::Thread { root, mailbox, ids, next } => (root, mailbox, ids, next),
-        other => return Err(refused(&other)),
-    };
-    let mut count = 0;
-    if !ids.is_empty() {
-        ctx.holds(size_of_val(&*ids));
-        let page = Query::HistoryRest { account, mailbox: Some(mailbox), ids, noted: 0, bytes_max: ctx.room().await? };
-        count = print(&ctx, account, SessionOp::ReadLocal(page)).await?;
-    }
+    let account = query.account;
+    let ThreadPage { root, mailbox, ids, next } = ctx.read(query).await?;
+    let count = print_selected(&ctx, account, Some(mailbox), ids).await?;
     Ok(ctx.done(OkLine::Thread { root, count, next }))
 }
 
@@ -28,18 +19,15 @@ pub async fn thread(ctx: HandlerContext, account: AccountId, query: Query) -> Ha
 pub async fn threads(
     ctx: HandlerContext,
     account: AccountId,
-    ids: Vec<MessageId>,
+    mut ids: Vec<MessageId>,
     with_details: bool,
 ) -> HandlerResult {
     ctx.needs_login();
     ctx.holds(size_of_val(&*ids));
     let mut printed = Vec::new();
-    let mut next = SessionOp::Read(Query::ReplyCounts { account, ids, with_details });
+    let mut is_first = true;
     loop {
-        let (counts, ids) = match ctx.answer(next).await? {
-            Answer::ReplyCounts { counts, rest } => (counts, rest),
-            other => return Err(refused(&other)),
-        };
+        let (counts, rest) = ctx.read_page(is_first, reads::CountReplies { account, ids, with_details }).await?;
         let mut lines = BytesMut::new();
         for thread in counts {
             if !printed.contains(&thread.root) {
@@ -48,10 +36,9 @@ pub async fn threads(
             }
         }
         ctx.print_in_pieces(lines.freeze()).await?;
-        if ids.is_empty() {
+        if rest.is_empty() {
             return Ok(ctx.done(OkLine::Threads { count: printed.len() as u64 }));
         }
-        ctx.room().await?;
-        next = SessionOp::ReadLocal(Query::ReplyCounts { account, ids, with_details });
+        (ids, is_first) = (rest, false);
     }
 }

@@ -8,14 +8,14 @@ pub(super) mod devices;
 pub(super) mod push;
 
 use chat::{
-    Answer, Command, Done, Name, Outcome, Password, PasswordFingerprint, Principal, Query, Refusal, Reply, TicketHash,
-    TicketText,
+    Command, Done, Name, Outcome, Password, PasswordFingerprint, Principal, Refusal, Reply, TicketHash, TicketText,
+    reads,
 };
 use sha2::{Digest, Sha256};
 
 use super::context::{HandlerContext, HandlerOutcome, HandlerResult};
-use super::operations::{refused, unexpected_answer};
-use crate::session::messages::{SessionOp, SessionResponse};
+use super::operations::unexpected_answer;
+use crate::session::messages::SessionOp;
 
 /// What a request does with a ticket.
 pub enum TicketAction {
@@ -43,10 +43,8 @@ pub async fn ticket(ctx: HandlerContext, principal: Principal, wanted: TicketAct
         }
         // The same ticket again, if it is still valid.
         TicketAction::Same(ticket) => {
-            return match ctx.read(Query::Ticket(principal.name, hash(&ticket))).await? {
-                Answer::Ticket(..) => Ok(show(&ctx, Some(ticket))),
-                other => Err(refused(&other)),
-            };
+            ctx.read(reads::CheckTicket { name: principal.name, hash: hash(&ticket) }).await?;
+            return Ok(show(&ctx, Some(ticket)));
         }
         TicketAction::New { password_fingerprint } => password_fingerprint,
     };
@@ -59,9 +57,7 @@ pub async fn ticket(ctx: HandlerContext, principal: Principal, wanted: TicketAct
 
 /// Revokes a ticket of which the client has only the hash. The answer is the same if there is none, and costs no log entry.
 pub async fn revoke(ctx: HandlerContext, name: Name, ticket: TicketHash) -> HandlerResult {
-    if let SessionResponse::Answer(Answer::Ticket(principal, _)) =
-        ctx.ask(SessionOp::Read(Query::Ticket(name, ticket))).await?
-    {
+    if let Ok((principal, _)) = ctx.try_read(SessionOp::Read, reads::CheckTicket { name, hash: ticket }).await? {
         ctx.write(Command::Ticket { principal, password_fingerprint: None, ticket, ends: true }).await?;
     }
     Ok(show(&ctx, None))

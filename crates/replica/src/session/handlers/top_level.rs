@@ -2,12 +2,10 @@
 
 use std::collections::VecDeque;
 
-use chat::{AccountId, Answer, ChatSummary, HistoryPage, Name, OkLine, Query, Reply};
+use chat::{AccountId, ChatSummary, HistoryPage, Name, OkLine, Reply, reads};
 
 use super::context::{HandlerContext, HandlerResult};
-use super::history::print;
-use super::operations::refused;
-use crate::session::messages::SessionOp;
+use super::history::print_selected;
 
 /// The most queries of one `toplevel`, each of which examines 500 messages.
 const QUERIES_MAX: usize = 50;
@@ -27,12 +25,8 @@ pub async fn top_level(
     let mut found = Vec::new();
     let mut queries = 0;
     let (mailbox, next) = loop {
-        let read = if queries == 0 { SessionOp::Read } else { SessionOp::ReadLocal };
-        let query = Query::TopLevel { account, room: room.clone(), page, limit: limit - found.len() };
-        let (mailbox, ids, next) = match ctx.answer(read(query)).await? {
-            Answer::TopLevel { room, ids, next } => (room, ids, next),
-            other => return Err(refused(&other)),
-        };
+        let query = reads::SelectTopLevel { account, room: room.clone(), page, limit: limit - found.len() };
+        let (mailbox, ids, next) = ctx.read_step(queries == 0, query).await?;
         found.extend(ids);
         ctx.holds(size_of_val(&*found));
         queries += 1;
@@ -42,12 +36,8 @@ pub async fn top_level(
             (HistoryPage::After(_), Some(next)) => HistoryPage::After(next),
         };
     };
-    let mut count = 0;
-    if !found.is_empty() {
-        found.sort_unstable();
-        let rest = Query::HistoryRest { account, mailbox, ids: found, noted: 0, bytes_max: ctx.room().await? };
-        count = print(&ctx, account, SessionOp::ReadLocal(rest)).await?;
-    }
+    found.sort_unstable();
+    let count = print_selected(&ctx, account, mailbox, found).await?;
     Ok(ctx.done(OkLine::TopLevel { count, next }))
 }
 
@@ -69,15 +59,11 @@ pub(super) async fn recount_unread(
         if rooms.is_empty() {
             break;
         }
-        match ctx.answer(SessionOp::ReadLocal(Query::UnreadCounts { account, rooms, begun: unfinished })).await? {
-            Answer::UnreadCounts { counts, begun } => {
-                for (chat, count) in unread.drain(..counts.len()).zip(counts) {
-                    chat.unread = count;
-                }
-                unfinished = begun;
-            }
-            other => return Err(refused(&other)),
+        let (counts, begun) = ctx.read_local(reads::CountUnread { account, rooms, begun: unfinished }).await?;
+        for (chat, count) in unread.drain(..counts.len()).zip(counts) {
+            chat.unread = count;
         }
+        unfinished = begun;
     }
     Ok(())
 }

@@ -1,9 +1,8 @@
 //! Handlers for `typing`. They need no leader, and no majority.
 
-use chat::{Answer, MessageId, Name, OkLine, Principal, Query, TypingNotice};
+use chat::{MessageId, Name, OkLine, Principal, TypingNotice, reads};
 
 use super::context::{HandlerContext, HandlerResult};
-use super::operations::refused;
 use crate::session::messages::SessionOp;
 
 /// Handles `typing|on` and `typing|off`.
@@ -21,11 +20,8 @@ pub async fn typing(
     is_active: bool,
 ) -> HandlerResult {
     ctx.needs_login();
-    let audience = match ctx.answer(SessionOp::ReadLocal(Query::Audience(me.id, chat))).await? {
-        Answer::Audience(audience) => audience,
-        other => return Err(refused(&other)),
-    };
-    if let Some(audience) = audience {
+
+    if let Some(audience) = ctx.read_local(reads::FindAudience { account: me.id, chat }).await? {
         ctx.ask(SessionOp::Typing(Box::new(TypingNotice { by: me.name, is_active, root, audience }))).await?;
     }
     Ok(ctx.done(OkLine::Typing))

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use chat::{
-    Answer, Handoff, Hold, HoldReason, IncidentScope, LeaderEntry, LeaderRecord, PageReport, PageResult, PagingQuery,
-    PagingWay, Request, requests,
+    Answer, Handoff, Hold, HoldReason, IncidentScope, LeaderEntry, LeaderRecord, PageReport, PageResult, PagingWay,
+    Request, requests,
 };
 
 use super::*;
@@ -171,28 +171,28 @@ fn compare_paging(model: &MapMachine, state: &StateStore) {
         expected
     };
     let account = AccountId(2);
-    let look_back = |wanted| same(Query::Paging(PagingQuery::LookBack { account, wanted, limit: 5, bytes_max: 9_999 }));
-    same(Query::Paging(PagingQuery::Rooms { after: AccountId(0), limit: 9, names: ROOMS.map(name).into() }));
+    let look_back = |wanted| same(reads::PrintLookBack { account, wanted, limit: 5, bytes_max: 9_999 }.into());
+    same(reads::ListPagingRooms { after: AccountId(0), limit: 9, names: ROOMS.map(name).into() }.into());
     for room in ROOMS.iter().filter_map(|room| model.chat().account_id(&name(room)).ok()?) {
-        same(Query::Paging(PagingQuery::Unreached { room, method: chat::ContactMethod::Ntfy }));
+        same(reads::FindUnreached { room, method: chat::ContactMethod::Ntfy }.into());
     }
-    same(Query::Paging(PagingQuery::IncidentIds { account, scope: IncidentScope::All }));
-    same(Query::Paging(PagingQuery::Readiness { rooms: Vec::new(), now: now(model) }));
-    same(Query::Paging(PagingQuery::Readiness { rooms: ROOMS.map(name).into(), now: now(model) }));
+    same(reads::SelectIncidents { account, scope: IncidentScope::All }.into());
+    same(reads::ReadReadiness { rooms: Vec::new(), now: now(model) }.into());
+    same(reads::ReadReadiness { rooms: ROOMS.map(name).into(), now: now(model) }.into());
     let ids = (0..=model.applied().0).chain([u64::MAX]).map(MessageId).collect();
-    same(Query::Paging(PagingQuery::IncidentLines { account, ids, with_details: true, bytes_max: 400 }));
+    same(reads::PrintIncidents { account, ids, with_details: true, bytes_max: 400 }.into());
     for id in (0..=model.applied().0).map(MessageId) {
         look_back(chat::LookBack::Timeline(id));
-        same(Query::Paging(PagingQuery::Cards { account, ids: vec![id], bytes_max: 400 }));
+        same(reads::PrintCards { account, ids: vec![id], bytes_max: 400 }.into());
         assert_eq!(state.incident_record(id).ok(), model.chat().incident_record(id).ok());
     }
     for room in &ROOMS[..2] {
-        same(Query::Paging(PagingQuery::Schedule { account, room: name(room) }));
+        same(reads::ReadSchedule { account, room: name(room) }.into());
         let before = chat::IncidentPosition { time: Millis(now(model).0 - 5_000), id: MessageId(0) };
         look_back(chat::LookBack::Resolved { room: name(room), from: Millis(before.time.0 - 70_000), before });
-        same(Query::Paging(PagingQuery::JobHeartbeats { account, room: name(room) }));
+        same(reads::ListJobHeartbeats { account, room: name(room) }.into());
         let page = HistoryPage::Before(HistoryPosition::Id(MessageId(u64::MAX)));
-        same(Query::History { account, with: Some(name(room)), page, limit: 99, bytes_max: usize::MAX });
+        same(reads::ReadHistory { account, with: Some(name(room)), page, limit: 99, bytes_max: usize::MAX }.into());
         let Some(room) = room_id(model, room) else { continue };
         assert_eq!(state.incidents(room).ok(), model.chat().incidents(room).ok());
         assert_eq!(state.paging_condition(room).ok(), model.chat().paging_condition(room).ok());
@@ -200,7 +200,7 @@ fn compare_paging(model: &MapMachine, state: &StateStore) {
             assert_eq!(state.page_record(room, digest).ok(), model.chat().page_record(room, digest).ok());
         }
         for now in [Millis(0), now(model), Millis(u64::MAX)] {
-            same(Query::Paging(PagingQuery::DueWork { room, now }));
+            same(reads::FindDueWork { room, now }.into());
         }
     }
 }

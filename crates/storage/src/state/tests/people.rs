@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use chat::{LinkId, NewLink, PeopleQuery, Redemption, Request, requests};
+use chat::{LinkId, NewLink, Redemption, Request, requests};
 
 use super::*;
 
@@ -92,19 +92,19 @@ fn compare_people(model: &MapMachine, state: &StateStore) {
     };
     assert_eq!(state.links().ok(), model.chat().links().ok());
     assert_eq!(state.admins().ok(), model.chat().admins().ok());
-    same(Query::People(PeopleQuery::Search { after: None, text: "zoe".to_owned(), limit: 9 }));
-    same(Query::People(PeopleQuery::Named(NAMES.map(name).into())));
+    same(reads::SearchPeople { after: None, text: "zoe".to_owned(), limit: 9 }.into());
+    same(reads::FindPeople { names: NAMES.map(name).into() }.into());
     for byte in 0..9 {
-        same(Query::People(PeopleQuery::Link(TicketHash([byte; 32]))));
+        same(reads::FindLink { hash: TicketHash([byte; 32]) }.into());
     }
     for typed in NAMES {
         let Ok(Some(account)) = model.chat().account_id(&name(typed)) else { continue };
-        same(Query::People(PeopleQuery::Newcomers { admin: account, after: None, limit: 9 }));
-        same(Query::People(PeopleQuery::Traits { account, names: NAMES.map(name).into() }));
-        same(Query::People(PeopleQuery::OwnProfile(account)));
-        same(Query::People(PeopleQuery::Links { admin: account, after: LinkId(0), now: now(model) }));
+        same(reads::ListNewcomers { admin: account, after: None, limit: 9 }.into());
+        same(reads::ListTraits { account, names: NAMES.map(name).into() }.into());
+        same(reads::ReadProfile { account }.into());
+        same(reads::ListLinks { admin: account, after: LinkId(0), now: now(model) }.into());
         for room in &ROOMS[..2] {
-            same(Query::People(PeopleQuery::Pins { account, room: name(room) }));
+            same(reads::SelectPins { account, room: name(room) }.into());
         }
     }
 }
@@ -174,8 +174,8 @@ fn the_name_of_a_room_is_examined_once_and_again_after_a_rollback() {
             chat::apply(&mut state, index, Millis(index), true, &Quota::NONE, &command, &mut Vec::new())
                 .expect("the state takes it");
         }
-        let members = chat::answer(&state, &Query::GroupMembers(ROOM)).expect("it answers");
-        assert_eq!(members, chat::Answer::Listeners(Vec::from_iter(is_group.then_some(AccountId(1)))));
+        let members = reads::ListGroupMembers { room: ROOM }.run(&state).expect("it answers");
+        assert_eq!(members, Ok(Vec::from_iter(is_group.then_some(AccountId(1)))));
         let cached = state.is_named_after_people(ROOM, &|| panic!("the name is examined again"));
         assert_eq!(cached.expect("it answers"), is_group);
         state.rollback().expect("it rolls back");

@@ -3,7 +3,7 @@
 use std::convert::Infallible;
 use std::time::{Duration, Instant};
 
-use chat::{Answer, Request, SearchQuery, SearchScope};
+use chat::{Request, SearchQuery, SearchScope};
 use rusqlite::Connection;
 
 use super::*;
@@ -80,8 +80,8 @@ impl World {
     fn scope(&self, (name, id): (&str, u64), typed: &str) -> (Principal, SearchQuery, SearchScope) {
         let principal = Principal { id: AccountId(id), name: Name::from_stored(name) };
         let wanted = wanted(typed);
-        let query = Query::SearchScope(principal.clone(), wanted.clone());
-        let Ok(Answer::SearchScope(scope)) = chat::answer(&self.state, &query) else { panic!("no scope") };
+        let query = reads::FindSearchScope { principal: principal.clone(), wanted: wanted.clone() };
+        let Ok(Ok(scope)) = query.run(&self.state) else { panic!("no scope") };
         (principal, wanted, scope)
     }
 
@@ -89,8 +89,8 @@ impl World {
         let mut confirmed = Vec::new();
         while !ids.is_empty() {
             let answer =
-                chat::answer(&self.state, &Query::Among { principal: principal.clone(), wanted: wanted.clone(), ids });
-            let Ok(Answer::SearchResult { found, rest }) = answer else { panic!("{answer:?}") };
+                reads::CheckCandidates { principal: principal.clone(), wanted: wanted.clone(), ids }.run(&self.state);
+            let Ok(Ok((found, rest))) = answer else { panic!("{answer:?}") };
             confirmed.extend(found.iter().map(|id| id.0));
             ids = rest;
         }

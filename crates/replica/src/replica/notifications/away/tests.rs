@@ -76,9 +76,9 @@ impl Leader {
         let mut leader = Self::just_started(now);
         assert_eq!(leader.next(now), Some(Check::NotifiedAccounts));
         assert_eq!(leader.next(now), None, "one check at a time");
-        leader.answer(Check::NotifiedAccounts, Answer::AccountActivity(accounts.to_vec()), now);
+        leader.answer(Check::NotifiedAccounts, Answer::ListAccountsWith(accounts.to_vec()), now);
         while let Some(check) = leader.next(now) {
-            leader.answer(check, Answer::Recent(Vec::new()), now);
+            leader.answer(check, Answer::FindRecent(Vec::new()), now);
         }
         leader
     }
@@ -99,14 +99,14 @@ impl Leader {
     fn next_account(&mut self, now: Instant) -> Option<AccountId> {
         let check = self.next(now)?;
         let Check::Unread(account) = check else { panic!("{check:?}") };
-        self.answer(check, Answer::UnreadSummary(None), now);
+        self.answer(check, Answer::SummarizeUnread(None), now);
         Some(account)
     }
 
     /// Answers that the account has had unread messages, up to message 5, for so long. Returns whether the command runs.
     fn answer_unread(&mut self, account: AccountId, age: Duration, now: Instant) -> bool {
         let unread = unread_summary(account, age);
-        self.answer(Check::Unread(account), Answer::UnreadSummary(Some(unread)), now).is_some()
+        self.answer(Check::Unread(account), Answer::SummarizeUnread(Some(unread)), now).is_some()
     }
 
     fn end_command(&mut self, result: AwayCommandResult, now: Instant) -> Option<String> {
@@ -154,7 +154,7 @@ fn the_command_waits_for_the_end_of_a_pause() {
     assert_eq!(leader.next(now), Some(Check::Unread(BOB)));
     let pause = chat::Pause { until: Some(Millis(WALL.0 + 5 * 60_000)), quiet_hours: None };
     let unread = UnreadSummary { pause, ..unread_summary(BOB, 10 * MINUTE) };
-    assert!(leader.answer(Check::Unread(BOB), Answer::UnreadSummary(Some(unread)), now).is_none());
+    assert!(leader.answer(Check::Unread(BOB), Answer::SummarizeUnread(Some(unread)), now).is_none());
     assert_eq!(leader.next(now + 4 * MINUTE), None);
     assert_eq!(leader.next(now + 5 * MINUTE), Some(Check::Unread(BOB)));
     assert!(leader.answer_unread(BOB, 15 * MINUTE, now + 5 * MINUTE));
@@ -170,7 +170,7 @@ fn a_mention_of_a_whole_room_alerts_its_members() {
     leader.0.on_refused(check, start);
     let now = start + scheduler::RETRY_PAUSE;
     assert_eq!(leader.next(now), Some(check), "it is asked again");
-    leader.answer(check, Answer::Recent(vec![recent(now - start, 5, ANN, &[ANN, BOB])]), now);
+    leader.answer(check, Answer::FindRecent(vec![recent(now - start, 5, ANN, &[ANN, BOB])]), now);
     assert_eq!(leader.next_account(start + 10 * MINUTE), Some(BOB));
     assert_eq!(leader.next_account(start + 60 * MINUTE), None, "its sender is not alerted");
 }
@@ -180,7 +180,7 @@ fn a_leader_that_has_just_started_finds_the_unread_messages_of_the_last_minutes(
     let start = Instant::now() + 60 * MINUTE;
     let mut leader = Leader::just_started(start);
     assert_eq!(leader.next(start), Some(Check::NotifiedAccounts));
-    leader.answer(Check::NotifiedAccounts, Answer::AccountActivity(Vec::new()), start);
+    leader.answer(Check::NotifiedAccounts, Answer::ListAccountsWith(Vec::new()), start);
     let mut scanned = Vec::new();
     while let Some(check @ Check::PastMessages { before: Index(before), .. }) = leader.next(start) {
         scanned.push(before);
@@ -189,7 +189,7 @@ fn a_leader_that_has_just_started_finds_the_unread_messages_of_the_last_minutes(
             745 => vec![recent(9 * MINUTE, 700, ANN, &[OPS])],
             _ => vec![recent(30 * MINUTE, 400, OPS, &[ANN])],
         };
-        leader.answer(check, Answer::Recent(messages), start);
+        leader.answer(check, Answer::FindRecent(messages), start);
     }
     assert_eq!(scanned, [1_001, 745, 489], "an earlier leader has handled older messages");
     assert_eq!(leader.next_account(start + MINUTE), Some(OPS));
@@ -311,7 +311,7 @@ fn many_messages_in_a_group_chat_cause_one_check_of_its_members() {
     assert_eq!(leader.next(start + 9 * MINUTE), None);
     let now = start + 10 * MINUTE;
     assert_eq!(leader.next(now), Some(Check::Group(OPS)));
-    leader.answer(Check::Group(OPS), Answer::Listeners(vec![BOB]), now);
+    leader.answer(Check::Group(OPS), Answer::ListGroupMembers(vec![BOB]), now);
     assert_eq!(leader.next_account(now), Some(BOB));
     assert_eq!(leader.next(now + 60 * MINUTE), None);
 }

@@ -1,7 +1,7 @@
 //! Tests of Web Push against a real state, with a clock that goes in steps of 100 ms.
 
 use chat::prelude::*;
-use chat::{Command, Feature, Millis, Outcome, Quota, Subscribed};
+use chat::{Command, Feature, Millis, Outcome, Quota, Subscribed, reads};
 use plainsong_consensus::Index;
 use plainsong_testkit::MapStorage;
 
@@ -390,19 +390,18 @@ fn a_blocked_account_is_in_no_push_count_or_away_command() {
         leader.apply(line);
     }
     assert_eq!(leader.run(60), NONE);
-    let ask = |leader: &Leader, query| chat::answer(&leader.state, &query).unwrap_or_else(|never| match never {});
-    assert_eq!(ask(&leader, Query::UnreadSummary(AccountId(3))), Answer::UnreadSummary(None));
+    assert_eq!(leader.state.read(reads::SummarizeUnread { account: AccountId(3) }), Ok(None));
     leader.apply("cyd#4|&bob|5|#ops|help");
     leader.apply("ann#2|&bob|5|#ops|d");
     leader.now += READ_WITHIN;
     let Some(PushContent::Message(message, unread)) = leader.ask().map(|push| push.content) else { panic!("no push") };
     assert_eq!((message.text.as_str(), unread.count, unread.badge, unread.chats.len()), ("help", 1, 1, 1));
-    let Answer::UnreadSummary(Some(waiting)) = ask(&leader, Query::UnreadSummary(AccountId(3))) else {
+    let Ok(Some(waiting)) = leader.state.read(reads::SummarizeUnread { account: AccountId(3) }) else {
         panic!("nothing waits")
     };
     assert_eq!((waiting.messages, waiting.from), (1, vec![message.from]));
     let bob = chat::Principal { name: waiting.name, id: waiting.account };
-    assert!(format!("{:?}", ask(&leader, Query::Levels(bob))).contains("mentions: 1,"));
+    assert!(format!("{:?}", leader.state.read(reads::ListLevels { principal: bob })).contains("mentions: 1,"));
 }
 
 #[test]

@@ -22,8 +22,8 @@ pub(super) mod web_push;
 use std::time::{Duration, Instant};
 
 use chat::{
-    AccountId, Answer, Contact, ContactAnswer, ContactMethod, ContactQuery, Feature, Name, Outcome, PageRecord,
-    PageResult, PhoneEntry, PhoneKey, PhonePage,
+    AccountId, Answer, Contact, ContactMethod, Feature, Name, Outcome, PageRecord, PageResult, PhoneEntry, PhoneKey,
+    PhonePage, reads,
 };
 
 use super::context::{Cx, PhoneTag};
@@ -133,7 +133,7 @@ impl Channels {
         if !self.is_reading && self.next_read.is_none_or(|due| due <= at) {
             self.is_reading = true;
             self.next_read = Some(at + INTERVAL);
-            read(cx, PhoneTag::Ringing, ContactQuery::Ringing(self.pushover.displaced()));
+            read(cx, PhoneTag::Ringing, reads::ReadRinging { displaced: self.pushover.displaced() });
             for entry in std::mem::take(&mut self.unwritten) {
                 write(cx, entry);
             }
@@ -153,17 +153,15 @@ impl Channels {
             self.ntfy.on_tap_logged(page);
         }
         match (tag, reply) {
-            (_, TaskReply::Answer(Answer::Contacts(ContactAnswer::Ringing(key, server, pages)), _)) => {
+            (_, TaskReply::Answer(Answer::ReadRinging((key, server, pages)), _)) => {
                 if let Some(key) = key {
                     self.signer = Some(Signer { key, cluster: cx.node.cluster() });
                     self.pushover.follow(cx, pages);
                 }
                 ntfy::record_server(cx, server);
             }
-            (_, TaskReply::Answer(Answer::Contacts(ContactAnswer::PushoverUsers(phones)), _)) => {
-                self.pushover.probe(&phones, cx.now.at)
-            }
-            (PhoneTag::Recipient(content, only), TaskReply::Answer(Answer::Contacts(ContactAnswer::Own(own)), _)) => {
+            (_, TaskReply::Answer(Answer::ListPushoverUsers(phones), _)) => self.pushover.probe(&phones, cx.now.at),
+            (PhoneTag::Recipient(content, only), TaskReply::Answer(Answer::ReadContacts(own), _)) => {
                 for Contact { method, address, .. } in own.contacts.into_iter().filter(Contact::rings) {
                     match method {
                         _ if only.is_some_and(|only| only != method)
@@ -226,5 +224,5 @@ impl Channels {
 }
 
 fn find_recipient(cx: &mut Cx<'_>, account: AccountId, content: Content, only: Option<ContactMethod>) {
-    read(cx, PhoneTag::Recipient(content, only), ContactQuery::Own(account, Vec::new()));
+    read(cx, PhoneTag::Recipient(content, only), reads::ReadContacts { account, rooms: Vec::new() });
 }

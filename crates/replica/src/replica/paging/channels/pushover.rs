@@ -9,8 +9,8 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use chat::{
-    Command, Contact, ContactMethod, ContactQuery, PhoneEntry, PhonePage, RingingPage, RingingStatus, ServiceFailure,
-    ServiceId,
+    Command, Contact, ContactMethod, PhoneEntry, PhonePage, RingingPage, RingingStatus, ServiceFailure, ServiceId,
+    reads,
 };
 use plainsong_consensus::ReplicaId;
 
@@ -125,7 +125,7 @@ impl Pushover {
             self.next_probe = Some(at + FAILING_PROBE_INTERVAL);
         } else if *self.next_probe.get_or_insert(at + PROBE_INTERVAL) <= at && !self.is_probing {
             self.next_probe = Some(at + PROBE_INTERVAL);
-            read(cx, PhoneTag::PushoverUsers, ContactQuery::PushoverUsers(cx.paging_setups.rooms()));
+            read(cx, PhoneTag::PushoverUsers, reads::ListPushoverUsers { rooms: cx.paging_setups.rooms() });
         }
     }
 

@@ -1,6 +1,6 @@
 //! What the channels of ntfy and Pushover have in common.
 
-use chat::{Command, ContactMethod, ContactQuery, PhoneEntry, Query, ServiceFailure};
+use chat::{Command, ContactMethod, PhoneEntry, Read, ServiceFailure};
 
 use super::calls::PhoneAction;
 use crate::replica::events::Action;
@@ -35,8 +35,8 @@ pub(super) fn act(cx: &mut Cx<'_>, action: PhoneAction) {
     cx.act(Action::Phone(Box::new(action)));
 }
 
-pub(super) fn read(cx: &mut Cx<'_>, tag: PhoneTag, query: ContactQuery) {
-    cx.read(Tag::Phone(tag), Query::Contacts(query), Consistency::Local, User::Replica);
+pub(super) fn read(cx: &mut Cx<'_>, tag: PhoneTag, read: impl Read) {
+    cx.read(Tag::Phone(tag), read, Consistency::Local, User::Replica);
 }
 
 pub(super) fn write(cx: &mut Cx<'_>, entry: PhoneEntry) {

@@ -49,10 +49,7 @@ pub(super) fn entry_lines(ScheduleEntries { schedule, origins }: &ScheduleEntrie
 
 #[cfg(test)]
 mod tests {
-    use chat::{
-        Answer, Command, DutyAnswer, DutyQuery, Name, Outcome, PagingAnswer, PagingQuery, Principal, Query, Quota,
-        Request,
-    };
+    use chat::{Command, Name, Outcome, Principal, Quota, Request, reads};
     use plainsong_testkit::MapStorage;
     use proptest::prelude::*;
 
@@ -85,11 +82,8 @@ mod tests {
 
     fn entries_after(requests: &[impl AsRef<str>]) -> ScheduleEntries {
         let query =
-            Query::Paging(PagingQuery::Duties(DutyQuery::Entries(AccountId(1), Name::from_stored("#ops"), None, NOW)));
-        match chat::answer(&state_after(requests), &query) {
-            Ok(Answer::Paging(PagingAnswer::Duties(DutyAnswer::Entries(entries)))) => *entries,
-            other => panic!("{other:?}"),
-        }
+            reads::ReadEntries { account: AccountId(1), room: Name::from_stored("#ops"), draft: None, now: NOW };
+        *state_after(requests).read(query).expect("anna is a member")
     }
 
     #[test]

@@ -2,14 +2,13 @@
 
 use bytes::BytesMut;
 use chat::{
-    Answer, Change, Command, Contact, ContactAction, ContactChange, ContactMethod, DataLine, DeviceId, DeviceRequest,
-    Devices, DisplayName, ErrCode, LabelChange, ListedTicket, Millis, OkLine, Outcome, PasswordFingerprint, Principal,
-    Query, Refusal, Reply, ScheduleChange, TicketHash,
+    Change, Command, Contact, ContactAction, ContactChange, ContactMethod, DataLine, DeviceId, DeviceRequest, Devices,
+    DisplayName, ErrCode, LabelChange, ListedTicket, Millis, OkLine, Outcome, PasswordFingerprint, Principal, Refusal,
+    Reply, ScheduleChange, TicketHash, reads,
 };
 
 use crate::session::handlers::changes::handle_change;
 use crate::session::handlers::context::{HandlerContext, HandlerResult};
-use crate::session::handlers::operations::refused;
 use crate::session::messages::{SessionOp, SessionResponse, unknown};
 
 /// The connection that asks.
@@ -69,10 +68,7 @@ pub async fn device(ctx: HandlerContext, owner: DeviceOwner, request: DeviceRequ
         ctx.needs_login();
         ctx.room().await?;
     }
-    let devices = match ctx.read(Query::Devices(owner.principal.id)).await? {
-        Answer::Devices(devices) => devices,
-        other => return Err(refused(&other)),
-    };
+    let devices = ctx.read(reads::ListDevices { account: owner.principal.id }).await?;
     match request {
         DeviceRequest::List => Ok(ctx.done(print(&ctx, &owner, &listed(&devices, &services.methods)))),
         DeviceRequest::Label { label, is_suggestion } => {

@@ -2,12 +2,11 @@
 //! web client subscribes after each login, so a repeated subscription costs no log entry.
 
 use chat::{
-    Answer, Change, Command, Device, ErrCode, OkLine, Outcome, Principal, PushChange, PushKey, PushRequest, Pushed,
-    Query, Refusal, Reply, Subscription, TicketHash,
+    Change, Command, Device, ErrCode, OkLine, Outcome, Principal, PushChange, PushKey, PushRequest, Pushed, Refusal,
+    Reply, Subscription, TicketHash, reads,
 };
 
 use crate::session::handlers::context::{HandlerContext, HandlerResult};
-use crate::session::handlers::operations::refused;
 use crate::session::jobs::{Job, JobResult};
 use crate::session::messages::{PushTest, PushTestResult, SessionOp, SessionResponse, unknown};
 
@@ -82,10 +81,7 @@ async fn read(
     principal: &Principal,
     ticket: Option<TicketHash>,
 ) -> Result<(Option<PushKey>, Option<Box<Subscription>>), Reply<'static>> {
-    match ctx.read(Query::Subscription(ticket.map(|ticket| (principal.id, ticket)))).await? {
-        Answer::Subscription { key, subscription } => Ok((key, subscription)),
-        other => Err(refused(&other)),
-    }
+    ctx.read(reads::FindSubscription { login: ticket.map(|ticket| (principal.id, ticket)) }).await
 }
 
 async fn change(ctx: &HandlerContext, principal: &Principal, change: PushChange) -> Result<(), Reply<'static>> {

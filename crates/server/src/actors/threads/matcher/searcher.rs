@@ -1,7 +1,7 @@
 //! Runs one search, within its time limits.
 //!
 //! A `list` reads the names from the state's file while the state's thread writes it ([`NamesReader`]). It is linearizable, because the
-//! state's thread first reports what the file does not contain yet ([`chat::Query::Names`]).
+//! state's thread first reports what the file does not contain yet ([`chat::reads::SnapshotNames`]).
 
 use std::time::{Duration, Instant};
 
@@ -73,7 +73,7 @@ mod tests {
     use std::sync::mpsc::sync_channel;
 
     use actix::Arbiter;
-    use chat::{AccountId, Answer, Command, MessageId, Millis, Name, Pattern, Principal, Query, Quota, Request};
+    use chat::{AccountId, Command, MessageId, Millis, Name, Pattern, Principal, Quota, Read, Request, reads};
     use plainsong_consensus::ReplicaId;
     use plainsong_replica::replica::fair_use::user::User;
     use plainsong_replica::session::messages::Slot;
@@ -104,8 +104,11 @@ mod tests {
         run(&names, &mut index, &mut Indexer::default(), &job, &mut SearchQueue::new(inbox)).expect("it searches");
 
         let Ok(Request::Find(wanted)) = chat::requests::parse("27|disk", true).request else { panic!("no search") };
-        let query = Query::SearchScope(Principal { id: AccountId(1), name: Name::from_stored("ann") }, wanted.clone());
-        let Ok(Answer::SearchScope(scope)) = chat::answer(state, &query) else { panic!("no scope") };
+        let query = reads::FindSearchScope {
+            principal: Principal { id: AccountId(1), name: Name::from_stored("ann") },
+            wanted: wanted.clone(),
+        };
+        let Ok(Ok(scope)) = query.run(state) else { panic!("no scope") };
         let proposed = index.find_candidates(&scope, &wanted, scope.before, |_| Ok::<(), SearchAbort>(()));
         assert_eq!(proposed.ok().map(|proposed| proposed.ids), Some(vec![MessageId(2)]));
     }

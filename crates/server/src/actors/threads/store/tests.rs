@@ -145,10 +145,10 @@ async fn neither_entries_nor_other_users_wait_behind_all_queries() {
     let ask = |user, number, query| access.send(StateJob::Query(StateQuery { number, user, query }));
     // A hundred look-ups each.
     for number in 0..MANY {
-        ask(eve, number, chat::Query::Recent((0..100).map(chat::MessageId).collect()));
+        ask(eve, number, chat::reads::FindRecent { ids: (0..100).map(chat::MessageId).collect() }.into());
     }
     for number in MANY..MANY + 10 {
-        ask(ann, number, chat::Query::Names);
+        ask(ann, number, chat::reads::SnapshotNames {}.into());
     }
     access.send(StateJob::Apply(entries(me, 1, 1)));
     drop(held);
@@ -320,7 +320,8 @@ fn prefetched_data_needs_no_disk_access() {
     };
     let query = |before| {
         let page = chat::HistoryPage::Before(chat::MessageId(before)).into();
-        chat::Query::History { account: chat::AccountId(1), with: None, page, limit: 50, bytes_max: usize::MAX }
+        chat::reads::ReadHistory { account: chat::AccountId(1), with: None, page, limit: 50, bytes_max: usize::MAX }
+            .into()
     };
     let mut disk_reads = DiskReads::default();
     let mut answer_needs_disk = |before| {
