@@ -1,19 +1,15 @@
 //! Starts barriers: the requests that read or change the connection's state, and so run alone. Most of them have an `async` handler
 //! ([`super::handlers`]).
 
-use chat::{Answer, Command, ErrCode, Key, KeyLogin, LineItem, Name, Outcome, Principal, Reply, Request, reads};
+use chat::{Answer, Command, ErrCode, Key, KeyLogin, LineItem, Name, Outcome, Reply, Request, TicketHash, reads};
 
 use super::barrier::{Deliver, Step};
 use super::core::SessionCore;
-use super::handlers::codes::codes;
-use super::handlers::tickets::hash;
+use super::handlers::tickets::devices::{self, DeviceOwner};
+use super::handlers::tickets::{self, hash, push};
 use super::handlers::{
-    DeviceOwner, accept, accept_key, activity, archived_rooms, blocked, calendar, cards, chats, company, contact,
-    create, create_integration, create_link, describe_link, device, file, find, groups, handle_change, help, history,
-    host_setup, incidents, job_heartbeats, levels, list, list_integrations, list_links, login, logout, look_back,
-    members, mentions, newcomers, oncall, own_calendar, passwd, people, pins, profile, push, read, redeem, reply,
-    revoke, room_levels, rooms, schedule, shifts, skim, status, thread, threads, ticket, top_level, traits, typing,
-    unread_marks, watch_typing, who, whois,
+    activity, changes, codes, company, contacts, create, files, help, history, host_setup, integrations, links, login,
+    look_back, names, paging, people, rooms, schedule, shifts, status, threads, top_level, typing,
 };
 use super::jobs::JobResult;
 use super::messages::{FileRequest, RetryLater, SessionResponse, unknown};
@@ -26,160 +22,143 @@ impl SessionCore {
         let bytes_max = if self.barrier_op.expects_page(&request) { self.expect_page() } else { 0 };
         let is_login_attempt =
             matches!(request, Request::Create { .. } | Request::Login { .. } | Request::Redeem { .. });
-        self.open_barrier(key.clone(), cost, is_login_attempt);
-        match (request, self.principal.clone()) {
-            (Request::Create { name, password }, _) => self.start_handler(|ctx| create(ctx, name, password)),
-            (Request::Login { name, password }, _) => self.start_handler(|ctx| login(ctx, name, password)),
-            (Request::Redeem { token, name, password }, _) => {
-                self.start_handler(|ctx| redeem(ctx, token, name, password))
+        self.open_barrier(key, cost, is_login_attempt);
+        let password = self.password_fingerprint;
+        match request {
+            Request::Create { name, password } => self.start(|ctx| create::create(ctx, name, password)),
+            Request::Login { name, password } => self.start(|ctx| login::login(ctx, name, password)),
+            Request::Redeem { token, name, password } => self.start(|ctx| links::redeem(ctx, token, name, password)),
+            Request::Company(request) => {
+                let me = self.principal.clone();
+                self.start(|ctx| company::company(ctx, me, password, request));
             }
-            (Request::Company(request), me) => {
-                let password = self.password_fingerprint;
-                self.start_handler(|ctx| company(ctx, me, password, request));
-            }
-            (Request::Link(token), _) => self.start_handler(|ctx| describe_link(ctx, token)),
-            (Request::Revoke { name, ticket }, _) => self.start_handler(|ctx| revoke(ctx, name, ticket)),
-            (Request::List { pattern, after }, _) => self.start_handler(|ctx| list(ctx, pattern, after)),
-            (Request::Who { pattern }, _) => self.start_handler(|ctx| who(ctx, pattern)),
-            (Request::Help, _) => self.start_handler(|ctx| help(ctx, bytes_max)),
-            (Request::Codes, _) => self.start_handler(codes),
-            (Request::Status, _) => self.start_handler(status),
-            (Request::Logout, Some(principal)) => self.start_handler(|ctx| logout(ctx, principal.name)),
-            (Request::Passwd { new }, Some(principal)) => {
-                let password_fingerprint = self.password_fingerprint;
-                self.start_handler(|ctx| passwd(ctx, principal, password_fingerprint, new));
-            }
-            (Request::Ticket { ends }, Some(principal)) => {
-                let wanted = self.ticket_action(ends);
-                self.start_handler(|ctx| ticket(ctx, principal, wanted));
-            }
-            (Request::Push(request), Some(principal)) => {
-                let ticket = self.ticket.as_ref().map(|ticket| hash(&ticket.text));
-                self.start_handler(|ctx| push(ctx, principal, ticket, request));
-            }
-            (Request::Contact(request), Some(principal)) => {
-                let password = self.password_fingerprint;
-                let ticket = self.ticket.as_ref().map(|ticket| hash(&ticket.text));
-                self.start_handler(|ctx| contact(ctx, principal, password, ticket, request));
-            }
-            (Request::Device(request), Some(principal)) => {
-                let ticket = self.ticket.as_ref().map(|ticket| hash(&ticket.text));
-                let owner = DeviceOwner { principal, password: self.password_fingerprint, ticket };
-                self.start_handler(|ctx| device(ctx, owner, request));
-            }
-            (Request::Change(change), Some(principal)) => {
-                self.start_handler(|ctx| handle_change(ctx, principal, key, change));
-            }
-            (Request::Rooms { pattern, after }, Some(Principal { id, .. })) => {
-                self.start_handler(|ctx| rooms(ctx, id, pattern, after));
-            }
-            (Request::Members { room, after }, Some(Principal { id, .. })) => {
-                self.start_handler(|ctx| members(ctx, id, room, after));
-            }
-            (Request::Chats { after, limit, counts_top_level }, Some(principal)) => {
-                let query = reads::ListChats { principal, after, limit: limit as usize };
-                self.start_handler(|ctx| chats(ctx, query, counts_top_level));
-            }
-            (Request::Read { chat, up_to }, Some(Principal { id, .. })) => {
-                self.start_handler(|ctx| read(ctx, id, chat, up_to));
-            }
-            (Request::History { with, page, limit }, Some(Principal { id: account, .. })) => {
-                let query = reads::ReadHistory { account, with, page, limit: limit as usize, bytes_max };
-                self.start_handler(|ctx| history(ctx, query));
-            }
-            (Request::Thread { id, page, limit }, Some(Principal { id: account, .. })) => {
-                let query = reads::SelectThread { account, id, page, limit: limit as usize };
-                self.start_handler(|ctx| thread(ctx, query));
-            }
-            (Request::Threads { ids, with_details }, Some(Principal { id, .. })) => {
-                self.start_handler(|ctx| threads(ctx, id, ids, with_details))
-            }
-            (Request::TopLevel { room, page, limit }, Some(Principal { id, .. })) => {
-                self.start_handler(|ctx| top_level(ctx, id, room, page, limit as usize))
-            }
-            (Request::Activity(wanted), Some(Principal { id, .. })) => {
-                self.start_handler(|ctx| activity(ctx, id, wanted))
-            }
-            (Request::Skim { room, up_to }, Some(principal)) => {
-                self.start_handler(|ctx| skim(ctx, principal, room, up_to))
-            }
-            (Request::Reply { id, text, is_broadcast }, Some(principal)) => {
-                self.start_handler(|ctx| reply(ctx, principal, key, id, text, is_broadcast))
-            }
-            (Request::Find(wanted), Some(principal)) => self.start_handler(|ctx| find(ctx, principal, wanted)),
-            (Request::UnreadMarks, Some(Principal { id, .. })) => self.start_handler(|ctx| unread_marks(ctx, id)),
-            (Request::ArchivedRooms { after }, Some(Principal { id, .. })) => {
-                self.start_handler(|ctx| archived_rooms(ctx, id, after))
-            }
-            (Request::WatchTyping(is_on), Some(_)) => self.start_handler(|ctx| watch_typing(ctx, is_on)),
-            (Request::Typing { chat, root, is_active }, Some(principal)) => {
-                self.start_handler(|ctx| typing(ctx, principal, chat, root, is_active))
-            }
-            (Request::Levels, Some(principal)) => self.start_handler(|ctx| levels(ctx, principal)),
-            (Request::RoomLevels(room), Some(Principal { id, .. })) => {
-                self.start_handler(|ctx| room_levels(ctx, id, room))
-            }
-            (Request::Blocked, Some(Principal { id, .. })) => self.start_handler(|ctx| blocked(ctx, id)),
-            (Request::OnCall { room, at }, Some(Principal { id, .. })) => {
-                self.start_handler(|ctx| oncall(ctx, id, room, at))
-            }
-            (Request::Incidents { scope, with_details }, Some(Principal { id, .. })) => {
-                self.start_handler(|ctx| incidents(ctx, id, scope, with_details))
-            }
-            (Request::Cards(ids), Some(Principal { id, .. })) => {
-                self.start_handler(|ctx| cards(ctx, id, ids.as_slice().to_vec()))
-            }
-            (Request::LookBack(wanted), Some(Principal { id, .. })) => {
-                self.start_handler(|ctx| look_back(ctx, id, wanted))
-            }
-            (Request::Shifts(request), Some(Principal { id, .. })) => {
-                self.start_handler(|ctx| shifts(ctx, id, request))
-            }
-            (Request::Schedule(request), Some(principal)) => {
-                self.start_handler(|ctx| schedule(ctx, principal, request))
-            }
-            (Request::JobHeartbeats(room), Some(Principal { id, .. })) => {
-                self.start_handler(|ctx| job_heartbeats(ctx, id, room))
-            }
-            (Request::People { after, text }, Some(_)) => self.start_handler(|ctx| people(ctx, after, text)),
-            (Request::Whois(names), Some(_)) => self.start_handler(|ctx| whois(ctx, names)),
-            (Request::Profile, Some(Principal { id, .. })) => self.start_handler(|ctx| profile(ctx, id)),
-            (Request::Pins(room), Some(Principal { id, .. })) => self.start_handler(|ctx| pins(ctx, id, room)),
-            (Request::Mentions(message), Some(Principal { id, .. })) => {
-                self.start_handler(|ctx| mentions(ctx, id, message))
-            }
-            (Request::Groups, Some(Principal { id, .. })) => self.start_handler(|ctx| groups(ctx, id)),
-            (Request::Traits(names), Some(Principal { id, .. })) => self.start_handler(|ctx| traits(ctx, id, names)),
-            (Request::Newcomers { after }, Some(Principal { id, .. })) => {
-                self.start_handler(|ctx| newcomers(ctx, id, after))
-            }
-            (Request::Accept(token), Some(principal)) => self.start_handler(|ctx| accept(ctx, principal, token)),
-            (Request::Links, Some(Principal { id, .. })) => self.start_handler(|ctx| list_links(ctx, id)),
-            (Request::HostSetup, Some(Principal { id, .. })) => self.start_handler(|ctx| host_setup(ctx, id)),
-            (Request::CreateLink(request), Some(principal)) => {
-                let password_fingerprint = self.password_fingerprint;
-                self.start_handler(|ctx| create_link(ctx, principal, password_fingerprint, request));
-            }
-            (Request::Integrations { room, with_readings }, Some(Principal { id, .. })) => {
-                self.start_handler(|ctx| list_integrations(ctx, id, room, with_readings))
-            }
-            (Request::CreateIntegration { room, purpose, name }, Some(principal)) => {
-                let password_fingerprint = self.password_fingerprint;
-                self.start_handler(|ctx| create_integration(ctx, principal, password_fingerprint, room, purpose, name));
-            }
-            (Request::Delete, Some(principal)) => self.begin_delete(principal),
-            (Request::Deliver { limit }, Some(_)) => self.barrier().step = Step::Deliver(Deliver::new(limit)),
-            (
-                Request::Send { .. }
-                | Request::Erase { .. }
-                | Request::Ack { .. }
-                | Request::Manual
-                | Request::Ping { .. }
-                | Request::Quit,
-                _,
-            ) => unreachable!("the request is pipelined"),
-            (_, None) => unreachable!("the request was checked to need a login"),
+            Request::Link(token) => self.start(|ctx| links::describe_link(ctx, token)),
+            Request::Revoke { name, ticket } => self.start(|ctx| tickets::revoke(ctx, name, ticket)),
+            Request::List { pattern, after } => self.start(|ctx| names::list(ctx, pattern, after)),
+            Request::Who { pattern } => self.start(|ctx| names::who(ctx, pattern)),
+            Request::Help => self.start(|ctx| help::help(ctx, bytes_max)),
+            Request::Codes => self.start(codes::codes),
+            Request::Status => self.start(status::status),
+            request => self.begin_logged_in(request, bytes_max),
         }
+    }
+
+    /// Starts the handler of a request that needs a login. `bytes_max` is the size of the page that is reserved for its reply.
+    fn begin_logged_in(&mut self, request: Request, bytes_max: usize) {
+        let me = self.principal.clone().expect("the request was checked to need a login");
+        let account = me.id;
+        let password = self.password_fingerprint;
+        match request {
+            Request::Logout => self.start(|ctx| login::logout(ctx, me.name)),
+            Request::Passwd { new } => self.start(|ctx| create::passwd(ctx, me, password, new)),
+            Request::Ticket { ends } => {
+                let wanted = self.ticket_action(ends);
+                self.start(|ctx| tickets::ticket(ctx, me, wanted));
+            }
+            Request::Push(request) => {
+                let ticket = self.ticket_hash();
+                self.start(|ctx| push::push(ctx, me, ticket, request));
+            }
+            Request::Contact(request) => {
+                let ticket = self.ticket_hash();
+                self.start(|ctx| contacts::contact(ctx, me, password, ticket, request));
+            }
+            Request::Device(request) => {
+                let owner = DeviceOwner { principal: me, password, ticket: self.ticket_hash() };
+                self.start(|ctx| devices::device(ctx, owner, request));
+            }
+            Request::Change(change) => {
+                let key = self.barrier().key.clone();
+                self.start(|ctx| changes::handle_change(ctx, me, key, change));
+            }
+            Request::Rooms { pattern, after } => self.start(|ctx| rooms::rooms(ctx, account, pattern, after)),
+            Request::Members { room, after } => self.start(|ctx| rooms::members(ctx, account, room, after)),
+            Request::Chats { after, limit, counts_top_level } => {
+                let query = reads::ListChats { principal: me, after, limit: limit as usize };
+                self.start(|ctx| rooms::chats(ctx, query, counts_top_level));
+            }
+            Request::Read { chat, up_to } => self.start(|ctx| rooms::read(ctx, account, chat, up_to)),
+            Request::History { with, page, limit } => {
+                let query = reads::ReadHistory { account, with, page, limit: limit as usize, bytes_max };
+                self.start(|ctx| history::history(ctx, query));
+            }
+            Request::Thread { id, page, limit } => {
+                self.start(|ctx| {
+                    threads::thread(ctx, reads::SelectThread { account, id, page, limit: limit as usize })
+                });
+            }
+            Request::Threads { ids, with_details } => {
+                self.start(|ctx| threads::threads(ctx, account, ids, with_details))
+            }
+            Request::TopLevel { room, page, limit } => {
+                self.start(|ctx| top_level::top_level(ctx, account, room, page, limit as usize))
+            }
+            Request::Activity(wanted) => self.start(|ctx| activity::activity(ctx, account, wanted)),
+            Request::Skim { room, up_to } => self.start(|ctx| activity::skim(ctx, me, room, up_to)),
+            Request::Reply { id, text, is_broadcast } => {
+                self.start(|ctx| changes::reply(ctx, me, id, text, is_broadcast))
+            }
+            Request::Find(wanted) => self.start(|ctx| history::find(ctx, me, wanted)),
+            Request::UnreadMarks => self.start(|ctx| activity::unread_marks(ctx, account)),
+            Request::ArchivedRooms { after } => self.start(|ctx| rooms::archived_rooms(ctx, account, after)),
+            Request::WatchTyping(is_on) => self.start(|ctx| typing::watch_typing(ctx, is_on)),
+            Request::Typing { chat, root, is_active } => {
+                self.start(|ctx| typing::typing(ctx, me, chat, root, is_active))
+            }
+            Request::Levels => self.start(|ctx| changes::levels(ctx, me)),
+            Request::RoomLevels(room) => self.start(|ctx| changes::room_levels(ctx, account, room)),
+            Request::Blocked => self.start(|ctx| changes::blocked(ctx, account)),
+            Request::OnCall { room, at } => self.start(|ctx| paging::oncall(ctx, account, room, at)),
+            Request::Incidents { scope, with_details } => {
+                self.start(|ctx| paging::incidents(ctx, account, scope, with_details))
+            }
+            Request::Cards(ids) => self.start(|ctx| paging::cards(ctx, account, ids.as_slice().to_vec())),
+            Request::LookBack(wanted) => self.start(|ctx| look_back::look_back(ctx, account, wanted)),
+            Request::Shifts(request) => self.start(|ctx| shifts::shifts(ctx, account, request)),
+            Request::Schedule(request) => self.start(|ctx| schedule::schedule(ctx, me, request)),
+            Request::JobHeartbeats(room) => self.start(|ctx| paging::job_heartbeats(ctx, account, room)),
+            Request::People { after, text } => self.start(|ctx| people::people(ctx, after, text)),
+            Request::Whois(names) => self.start(|ctx| people::whois(ctx, names)),
+            Request::Profile => self.start(|ctx| people::profile(ctx, account)),
+            Request::Pins(room) => self.start(|ctx| history::pins(ctx, account, room)),
+            Request::Mentions(id) => self.start(|ctx| people::mentions(ctx, account, id)),
+            Request::Groups => self.start(|ctx| people::groups(ctx, account)),
+            Request::Traits(names) => self.start(|ctx| people::traits(ctx, account, names)),
+            Request::Newcomers { after } => self.start(|ctx| people::newcomers(ctx, account, after)),
+            Request::Accept(token) => self.start(|ctx| links::accept(ctx, me, token)),
+            Request::Links => self.start(|ctx| links::list_links(ctx, account)),
+            Request::HostSetup => self.start(|ctx| host_setup::host_setup(ctx, account)),
+            Request::CreateLink(request) => self.start(|ctx| links::create_link(ctx, me, password, request)),
+            Request::Integrations { room, with_readings } => {
+                self.start(|ctx| integrations::list_integrations(ctx, account, room, with_readings))
+            }
+            Request::CreateIntegration { room, purpose, name } => {
+                self.start(|ctx| integrations::create_integration(ctx, me, password, room, purpose, name))
+            }
+            Request::Delete => self.begin_delete(me),
+            Request::Deliver { limit } => self.barrier().step = Step::Deliver(Deliver::new(limit)),
+            Request::Create { .. }
+            | Request::Login { .. }
+            | Request::Redeem { .. }
+            | Request::Company(_)
+            | Request::Link(_)
+            | Request::Revoke { .. }
+            | Request::List { .. }
+            | Request::Who { .. }
+            | Request::Help
+            | Request::Codes
+            | Request::Status => unreachable!("the request needs no login"),
+            Request::Send { .. }
+            | Request::Erase { .. }
+            | Request::Ack { .. }
+            | Request::Manual
+            | Request::Ping { .. }
+            | Request::Quit => unreachable!("the request is pipelined"),
+        }
+    }
+
+    fn ticket_hash(&self) -> Option<TicketHash> {
+        self.ticket.as_ref().map(|ticket| hash(&ticket.text))
     }
 
     /// Starts a request of the HTTP listener about a file. Returns `false` if it must wait until earlier requests are answered.
@@ -190,7 +169,7 @@ impl SessionCore {
         self.next_line_is_blocked = !self.replies.is_empty();
         if !self.next_line_is_blocked {
             self.open_barrier(key, 0, false);
-            self.start_handler(|ctx| file(ctx, principal, asked));
+            self.start(|ctx| files::file(ctx, principal, asked));
         }
         !self.next_line_is_blocked
     }
@@ -208,9 +187,9 @@ impl SessionCore {
         self.expect_page();
         self.open_barrier(None, 0, false);
         if name.is_room() {
-            self.start_handler(|ctx| calendar(ctx, principal.id, name));
+            self.start(|ctx| paging::calendar(ctx, principal.id, name));
         } else {
-            self.start_handler(|ctx| own_calendar(ctx, principal, name));
+            self.start(|ctx| schedule::own_calendar(ctx, principal, name));
         }
         true
     }
@@ -220,7 +199,7 @@ impl SessionCore {
         self.next_line_is_blocked = !self.replies.is_empty();
         if !self.next_line_is_blocked {
             self.open_barrier(None, 0, false);
-            self.start_handler(|ctx| accept_key(ctx, login));
+            self.start(|ctx| integrations::accept_key(ctx, login));
         }
         !self.next_line_is_blocked
     }

@@ -89,11 +89,11 @@ async fn refuse_misnamed(ctx: &HandlerContext, command: &Command) -> Result<(), 
 pub async fn reply(
     ctx: HandlerContext,
     principal: Principal,
-    key: Option<Key>,
     id: MessageId,
     text: Text,
     is_broadcast: bool,
 ) -> HandlerResult {
+    let key = ctx.key.clone();
     let to = ctx.read(reads::FindPartner { account: principal.id, id, key: key.clone() }).await?;
     let context =
         MessageExtras { mentions: Mentions::of(text.as_str()), replies_to: Some(id), is_broadcast, file: None };

@@ -240,7 +240,7 @@ mod tests {
     use chat::{AccountId, Answer, HistoryLines, HistoryPage, MessageId, RenderedMessage, reads};
 
     use super::*;
-    use crate::session::handlers::history;
+    use crate::session::handlers::history::history;
     use crate::session::testkit::config;
 
     /// With more, a connection that holds much besides would never have room for the next page: see

@@ -13,7 +13,7 @@ use crate::session::messages::SessionResponse;
 
 impl SessionCore {
     /// Starts the `async` handler for the barrier request that was just opened.
-    pub(crate) fn start_handler<F>(&mut self, create_future: impl FnOnce(HandlerContext) -> F)
+    pub(crate) fn start<F>(&mut self, create_future: impl FnOnce(HandlerContext) -> F)
     where
         F: Future<Output = HandlerResult> + 'static,
     {

@@ -4,8 +4,8 @@
 //! that logged in with a ticket gets no other ticket, and can neither set a password nor delete the account. But what it has done
 //! in rooms stays: it can add members, and make another account the owner.
 
-pub(super) mod devices;
-pub(super) mod push;
+pub(in crate::session) mod devices;
+pub(in crate::session) mod push;
 
 use chat::{
     Command, Done, Name, Outcome, Password, PasswordFingerprint, Principal, Refusal, Reply, TicketHash, TicketText,
