@@ -9,9 +9,9 @@
 //! ```text
 //! bytes -> Framer -> line -> requests::parse -> Request                the session's side
 //!                                                 |
-//!  Command (printed as one line of the log)  <----+---->  Query
+//!  Command (printed as one line of the log)  <----+---->  Read
 //!     |                                                     |
-//!   apply(storage) -> Outcome + Effects                   answer(storage) -> Answer
+//!   apply(storage) -> Outcome + Effects                   run(storage) -> its Answer
 //!     |                                                     |
 //!   Reply / ServerLine -> bytes  <--------------------------+
 //! ```
