@@ -1,4 +1,4 @@
-//! Every example of `docs/reference/protocol.md`, played against real replicas from the first line to the last.
+//! Every example of `docs/reference/protocol.md` and its further pages, played against real replicas from the first line to the last.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,13 @@ use drill::{Cluster, LineClient, STATUS_WAIT, wait_until};
 use crate::support::harness::{PATIENCE, alone, five};
 use crate::support::transcript::{Names, Step, steps};
 
-const PAGE: &str = include_str!("../../../docs/reference/protocol.md");
+/// Each page with its name. The examples of one continue those of the page before it.
+const PAGES: [(&str, &str); 4] = [
+    ("protocol.md", include_str!("../../../docs/reference/protocol.md")),
+    ("protocol-rooms.md", include_str!("../../../docs/reference/protocol-rooms.md")),
+    ("protocol-paging.md", include_str!("../../../docs/reference/protocol-paging.md")),
+    ("protocol-people.md", include_str!("../../../docs/reference/protocol-people.md")),
+];
 
 /// The page at work: its terminals, and what was done to its cluster.
 struct Stage {
@@ -153,9 +159,6 @@ impl Stage {
 fn every_example_of_the_protocol_page_is_true() {
     // A busy disk delays elections, which changes the notes that an outage causes.
     let _turn = alone();
-    let steps = steps(PAGE).expect("the page is in form");
-    let heard = steps.iter().filter(|(_, step)| matches!(step, Step::Heard(_))).count();
-    assert!(heard > 40, "the page has lost its examples");
     let mut stage = Stage {
         cluster: five(),
         names: Names::default(),
@@ -165,9 +168,14 @@ fn every_example_of_the_protocol_page_is_true() {
         away: Vec::new(),
         early_refusal: None,
     };
-    for (number, step) in steps {
-        println!("docs/reference/protocol.md:{number}: {step:?}");
-        stage.play(step);
+    for (name, page) in PAGES {
+        let steps = steps(page).unwrap_or_else(|why| panic!("{name}: {why}"));
+        let heard = steps.iter().filter(|(_, step)| matches!(step, Step::Heard(_))).count();
+        assert!(heard > 10, "{name} has lost its examples");
+        for (number, step) in steps {
+            println!("{name}:{number}: {step:?}");
+            stage.play(step);
+        }
+        assert!(stage.away.is_empty() && stage.terminals.is_empty(), "{name} leaves something open");
     }
-    assert!(stage.away.is_empty() && stage.terminals.is_empty(), "the page leaves something open");
 }
