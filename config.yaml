@@ -205,6 +205,7 @@ push:
 # On-call paging; see docs/hosting/paging.md. Without this section, pages go out only through Web Push. Give all replicas the same values;
 # `plainsong status` says if they differ.
 # - `ntfy: { url: "https://ntfy.sh", token_file: ntfy-token }` lets people add a phone with the ntfy app. The token is optional.
+#   `public_url` is the address for phones, if that differs from the `url` that the replicas use.
 # - `pushover: { token_file: pushover-token }` does the same for Pushover, with the API token of your application. It can have a `url`.
 # - `command` is a program that wakes people in another way, such as a call. The leader runs it for each page.
 # - `rooms` lists the rooms that these three serve, each in quotes, as in `["#ops"]`. They require at least one. Create these
