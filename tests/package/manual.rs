@@ -1,10 +1,10 @@
-//! Runs the commands of docs/hosting as they are printed there.
+//! Runs the commands of docs/hosting and docs/reference/other-setups.md as they are printed there.
 
 use crate::hosts::Hosts;
 
 const INSTALL: &str = include_str!("../../docs/hosting/install.md");
 const PROXY: &str = include_str!("../../docs/hosting/proxy.md");
-const PAGES: [&str; 11] = [
+const PAGES: [&str; 12] = [
     INSTALL,
     include_str!("../../docs/hosting/accounts.md"),
     include_str!("../../docs/hosting/backups.md"),
@@ -16,6 +16,7 @@ const PAGES: [&str; 11] = [
     include_str!("../../docs/hosting/securing.md"),
     include_str!("../../docs/hosting/troubleshooting.md"),
     include_str!("../../docs/hosting/upgrades.md"),
+    include_str!("../../docs/reference/other-setups.md"),
 ];
 
 /// Returns the scripts below a heading or a bold beginning of a paragraph, each with the place that its first line names.
