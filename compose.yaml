@@ -1,6 +1,6 @@
 # Three replicas on this machine: run `docker compose up`, and open http://localhost:8001. The first run builds the image.
 # Their settings are in packaging/settings/config.yaml, or without that file in packaging/compose-config.yaml.
-# docs/hosting/containers.md explains the rest, and how to use three hosts.
+# docs/reference/one-machine.md explains the rest, and docs/hosting/containers.md how to use three hosts.
 name: plainsong
 
 x-replica: &replica

@@ -85,9 +85,10 @@ fn change_a_setting_and_upgrade(engine: &Engine) {
     engine.run(BACKUP);
     let before = engine.run("docker compose ps --quiet");
     // Like most editors, `sed` replaces the file.
-    engine.run(section("## Changing", "mkdir"));
+    engine.run(section("### Changing", "mkdir"));
     engine.run("sed -i '1i request_timeuot_ms: 4321' packaging/settings/config.yaml");
-    for check in ["docker compose exec -T replica1 plainsong check-config", section("## Changing", "compose_restart")] {
+    for check in ["docker compose exec -T replica1 plainsong check-config", section("### Changing", "compose_restart")]
+    {
         assert!(engine.run(&format!("! {check}")).contains("request_timeuot_ms"));
     }
     assert_eq!(engine.run("docker compose ps --quiet"), before);
@@ -98,7 +99,7 @@ fn change_a_setting_and_upgrade(engine: &Engine) {
     assert!(engine.run("! scripts/compose_restart.sh").contains("token: the user 65532"));
     engine.run(&format!(
         "chgrp 65532 packaging/settings/token; chmod g+r packaging/settings/token; {}",
-        section("## Upgrades", "compose build")
+        section("### Upgrading", "compose build")
     ));
     assert_ne!(engine.run("docker compose ps --quiet"), before);
     engine.await_success("docker compose exec -T replica2 plainsong status --check --backups --files --ignore-paging");
@@ -149,7 +150,7 @@ fn assert_a_writer_loses_nothing(engine: &Engine) {
         let printed = engine.run(command);
         assert!(printed.contains("another cluster") && printed.contains(real), "{printed}");
     }
-    let restore = section("## Restoring", "compose_restore");
+    let restore = section("### Restoring", "compose_restore");
     assert!(engine.run(&format!("! {restore} --yes")).contains("name the one to restore"));
     assert!(engine.run(&format!("! {restore} {real}")).contains("Nothing was changed"));
     engine.run(&format!("{restore} --yes {real}"));

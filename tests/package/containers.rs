@@ -1,4 +1,5 @@
-//! Follows docs/hosting/containers.md with a real engine, and with the image that the release workflow saves.
+//! Follows docs/hosting/containers.md and docs/reference/one-machine.md with a real engine, and with the image that the release workflow
+//! saves.
 
 use std::fs;
 
@@ -8,14 +9,16 @@ use crate::PATIENCE;
 use crate::engine::{Engine, SOURCE, with_engine};
 use crate::program::package;
 
-const PAGE: &str = include_str!("../../docs/hosting/containers.md");
+const PAGES: [&str; 2] =
+    [include_str!("../../docs/hosting/containers.md"), include_str!("../../docs/reference/one-machine.md")];
 const SECRET: &str = "9f86d081884c7d659a2feaa0c55ad015";
 /// The addresses of the manual's three hosts, in a network of the test.
 const HOSTS: [(u8, &str); 3] = [(1, "10.0.0.11"), (2, "10.0.0.12"), (3, "10.0.0.13")];
 
 /// Returns the first script after `heading` in the manual that contains `words`.
 pub fn section(heading: &str, words: &str) -> &'static str {
-    let (_, text) = PAGE.split_once(heading).unwrap_or_else(|| panic!("the page lacks {heading}"));
+    let found = PAGES.iter().find_map(|page| page.split_once(heading));
+    let (_, text) = found.unwrap_or_else(|| panic!("no page has {heading}"));
     let mut scripts = text.split("```sh\n").skip(1).filter_map(|block| Some(block.split_once("\n```")?.0));
     scripts.find(|script| script.contains(words)).unwrap_or_else(|| panic!("no script has {words}"))
 }
@@ -109,7 +112,7 @@ fn check_one_replica(engine: &Engine) {
         "unless-stopped\n"
     );
     engine.run("docker exec plainsong plainsong account create cyd --generate");
-    engine.run(&unattended(section("## Restoring", "--volumes-from")));
+    engine.run(&unattended(section("## One replica", "--volumes-from")));
     engine.await_success("docker exec plainsong plainsong status --check");
     assert_eq!(engine.run("docker exec plainsong plainsong account list | cut -f1"), "ann\n");
     engine.run("docker rm -f plainsong && docker volume rm plainsong");
