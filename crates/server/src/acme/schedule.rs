@@ -21,7 +21,8 @@ const OUTAGE_WAIT_MAX: u64 = 60 * 60;
 /// The longest `Retry-After` that is honoured. It is the longest period of any of the rate limits.
 const RETRY_AFTER_MAX: u64 = 7 * 24 * 60 * 60;
 
-/// Returns when a certificate is renewed: after half of its lifetime, which leaves the other half for retries.
+/// Returns when a certificate is renewed: after half of its lifetime, which leaves the other half for retries. The authority's
+/// own suggestion (ARI) is not requested.
 pub(super) fn renewal_time(validity: Validity) -> u64 {
     validity.end.saturating_sub(validity.lifetime / 2)
 }
