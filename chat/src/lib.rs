@@ -16,7 +16,7 @@
 //!   Reply / ServerLine -> bytes  <--------------------------+
 //! ```
 //!
-//! `docs/reference/glossary.md` defines the words.
+//! `docs/reference/glossary.md` defines the manual's terms.
 
 mod credentials;
 mod features;

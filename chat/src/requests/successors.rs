@@ -1,4 +1,5 @@
-//! Builds the `created` events that mark where a conversation passes from a deleted account to a new account with the same name.
+//! Builds the `created` events that mark where a conversation passes from a deleted account to a new account with the same name,
+//! its *successor*.
 //!
 //! Messages show only names. Without a line between them, the reader could take the new account for the earlier one.
 

@@ -1,5 +1,6 @@
 //! Collects delivery receipts and read marks of many sessions for a moment, and puts them into one command. One receipt
-//! for each message would double the log.
+//! for each message would double the log. A *delivery receipt* records that a client has received certain direct messages, and not
+//! that a person has read them.
 //!
 //! A single read mark goes at once. Marks that come soon after it go together: if 300 members of a room read the same
 //! line, that causes two entries. Both kinds share a command if both wait.

@@ -2,6 +2,8 @@
 //!
 //! A vote counts when it is on a disk, and a new term would void it. So a replica that has taken part in an election does not campaign
 //! until the votes can have arrived. Replicas with faster disks campaign first.
+//!
+//! With slow disks, an election takes up to six fsyncs plus a second. One in a hundred takes longer, because votes can tie.
 
 use std::time::{Duration, Instant};
 

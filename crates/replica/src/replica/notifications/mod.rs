@@ -7,7 +7,8 @@
 //!  Web Push                    after seconds; for each of his browsers and each chat
 //! ```
 //!
-//! While an account has paused its notifications, both outputs postpone its checks. Pages do not pass through this module.
+//! While an account has paused its notifications, both outputs postpone its checks. If the leader changes meanwhile, the away command
+//! may run only after the next message. Pages do not pass through this module.
 //!
 //! The scheduler decides whom a message alerts, and keeps all checks in one schedule. An output decides how long to wait, how many
 //! notifications may be under way, and what to record in the log. Only the leader notifies. If it dies before its entry is committed, the
