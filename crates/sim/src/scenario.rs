@@ -11,7 +11,7 @@ use plainsong_consensus::{Format, Mode, ReplicaId};
 use plainsong_replica::replica::maintenance::log_retention::LogRetentionLimits;
 
 use super::faults::{ALL, Fault};
-use super::oncall::OnCall;
+use super::oncall::{OnCall, STEADY_CLOCK_SPREAD};
 use super::sites::Sites;
 use super::world::{MS, SECOND, Time};
 
@@ -156,7 +156,7 @@ impl Scenario {
             delivery_time: MS..[20 * MS, 500 * MS, 3 * SECOND][rng.usize(..3)],
             is_unreliable: rng.bool(),
             // The closer the clocks are, the more exactly the checker knows what is due.
-            clock_spread: if rng.u8(..4) == 0 { 5_000 } else { 20 },
+            clock_spread: if rng.u8(..4) == 0 { 5_000 } else { STEADY_CLOCK_SPREAD },
             has_faults: rng.u8(..4) > 0,
             unconfigured: if rng.u8(..4) == 0 { vec![rng.usize(..self.hosts)] } else { Vec::new() },
             without_contact: (rng.u8(..4) == 0).then_some("pim"),

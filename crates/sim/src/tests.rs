@@ -177,10 +177,12 @@ fn terminals_send_every_request_of_the_table() {
 }
 
 /// The minimum average of each on-call case per world.
-const MINIMUM_ON_CALL_ACTIVITY: [(&str, f64); 54] = [
+const MINIMUM_ON_CALL_ACTIVITY: [(&str, f64); 55] = [
     ("pages", 15.0),
     ("pushes", 1.0),
     ("bundles", 1.0),
+    // They are checked only while the clocks are steady.
+    ("pauses", 8.0),
     ("first_steps", 10.0),
     ("later_steps", 4.0),
     ("new_rounds", 1.0),

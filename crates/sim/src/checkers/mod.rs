@@ -226,7 +226,7 @@ impl Checkers {
                 self.paging.record_membership_change();
             }
             let transitions = self.model.paging.take_transitions();
-            self.paging.check_commit(&self.model, self.model.id_at(entry.index), entry.time, transitions);
+            self.paging.check_commit(&self.model, self.model.id_at(entry.index), transitions);
             for id in self.model.take_marked() {
                 self.retention.record_delivery(id);
                 self.deliveries.check_mark(&self.model, id);

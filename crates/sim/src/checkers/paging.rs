@@ -32,7 +32,7 @@ use plainsong_replica::replica::paging::{Page, PageId};
 
 use super::model::{Incident, LoggedStep, Model, PAGER, Step, Target, Transition};
 use super::{Invariant, ensure, fail};
-use crate::oncall::COMMAND_ROOMS;
+use crate::oncall::{COMMAND_ROOMS, STEADY_CLOCK_SPREAD};
 use crate::run::Summary;
 use crate::world::{MS, SECOND, Time, true_clock_at};
 use attempts::{Attempt, AttemptRun};
@@ -43,8 +43,6 @@ use results::{CONNECTION_WAIT_MAX, HANDLED_MAX};
 const COMMANDS_MAX: usize = 8;
 /// How long an event can wait for the turn of a process that is not paused.
 const TURN_DELAY_MAX: Time = 10 * MS;
-/// By how many milliseconds the clocks can go back before a leader notices.
-const CLOCK_TOLERANCE: u64 = 500;
 /// How long a step may be due, in addition to two pauses for bundling, before the watchdog must learn of it.
 const OVERDUE_AFTER: Time = 60 * SECOND;
 /// How long a leader waits for the answer of a replica that it cannot reach.
@@ -124,8 +122,6 @@ impl SentPage {
 /// The moment at which an entry was committed.
 struct Commit {
     at: Time,
-    /// The time that the leader has given the entry, in milliseconds.
-    stamp: u64,
     /// When each host last had a turn.
     turns: Vec<Time>,
 }
@@ -167,7 +163,6 @@ impl Paging {
     pub fn record_turn(&mut self, now: Time, host: usize, clock_error: i64) {
         self.turns.resize(self.turns.len().max(host + 1), 0);
         self.turns[host] = now;
-        self.reasons.record_clock(now, host, clock_error);
         let (lowest, highest) = self.clock_errors.unwrap_or((clock_error, clock_error));
         self.clock_errors = Some((lowest.min(clock_error), highest.max(clock_error)));
     }
@@ -194,6 +189,11 @@ impl Paging {
     /// Returns the time of the latest turn.
     fn now(&self) -> Time {
         self.turns.iter().copied().max().unwrap_or(0)
+    }
+
+    /// Returns whether the clocks have been close together so far, and none has jumped.
+    fn has_steady_clocks(&self) -> bool {
+        self.clock_errors.is_none_or(|(lowest, highest)| highest - lowest <= STEADY_CLOCK_SPREAD)
     }
 
     /// Returns the earliest and the latest time, in milliseconds, that a clock can have shown at the true time `at`.
@@ -233,9 +233,9 @@ impl Paging {
     }
 
     /// Checks what the entry with this id, which has just been committed, has done to incidents.
-    pub fn check_commit(&mut self, model: &Model, id: u64, stamp: u64, transitions: Vec<Transition>) {
+    pub fn check_commit(&mut self, model: &Model, id: u64, transitions: Vec<Transition>) {
         let now = self.now();
-        self.commits.insert(id, Commit { at: now, stamp, turns: self.turns.clone() });
+        self.commits.insert(id, Commit { at: now, turns: self.turns.clone() });
         let (_, clock) = self.clocks_at(now);
         for transition in transitions {
             match transition {
@@ -562,7 +562,9 @@ impl Paging {
     /// Checks that a leader pauses between two pages of a room to an account, and counts no more incidents than can be waiting.
     fn check_bundling(&mut self, model: &Model, sent: &SentPage) {
         let previous = self.previous_page((sent.pager, sent.id), sent.room, sent.account);
-        if let Some(previous) = previous.filter(|previous| previous.term == sent.term).cloned() {
+        if let Some(previous) =
+            previous.filter(|previous| previous.term == sent.term && self.has_steady_clocks()).cloned()
+        {
             self.check_pause(model, &previous, sent);
         }
         if sent.count > 1 {

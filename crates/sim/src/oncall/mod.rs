@@ -33,6 +33,8 @@ pub const SERVICES: [ContactMethod; 2] = [ContactMethod::Ntfy, ContactMethod::Pu
 pub const NTFY_URL: &str = "https://ntfy.example";
 /// The value of `oncall.watchdog_seconds`.
 pub const WATCHDOG_INTERVAL: Time = SECOND;
+/// By how many milliseconds steady clocks differ at most.
+pub const STEADY_CLOCK_SPREAD: i64 = 20;
 
 /// The parameters of a world with on-call paging.
 #[derive(Clone, Debug)]

@@ -11,16 +11,14 @@ use chat::{BundlingPause, ServiceFailure, Urgency};
 use plainsong_replica::replica::paging::channels::{CallAnswer, CallResult};
 use plainsong_replica::replica::paging::{PageId, PageReason};
 
-use super::{CLOCK_TOLERANCE, Pager, Paging, SentPage};
+use super::{Pager, Paging, SentPage};
 use crate::checkers::ensure;
 use crate::checkers::model::{Incident, LoggedStep, Model, Report, Target};
 use crate::oncall::COMMAND_ROOMS;
-use crate::world::{MS, SECOND, Time, true_clock_at};
+use crate::world::Time;
 
 /// The longest pause after a failed page or before a test, in milliseconds.
 const SHORT_PAUSE_MAX: u64 = 10_000;
-/// The time within which replicas agree on the time again after a clock has changed.
-const CLOCKS_SETTLE: Time = 3 * SECOND;
 
 #[derive(Default)]
 pub struct Reasons {
@@ -31,9 +29,6 @@ pub struct Reasons {
     /// The last entry in the state from which each process has last read its due work. After a restart, that can be old.
     read_as_of: BTreeMap<String, u64>,
     ntfy: BTreeMap<String, NtfyLimits>,
-    /// The present error of each host's clock.
-    clock_errors: BTreeMap<usize, i64>,
-    clock_changed_at: Option<Time>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -60,12 +55,6 @@ impl Reasons {
     /// Returns when a process has decided on a page. That can be long before it gets a connection.
     pub fn decided_at(&self, pager: Pager, page: PageId) -> Option<Time> {
         self.due.get(&(pager.origin(), page)).map(|due| due.at)
-    }
-
-    pub fn record_clock(&mut self, now: Time, host: usize, error: i64) {
-        if self.clock_errors.insert(host, error).is_some_and(|before| before.abs_diff(error) > 1) {
-            self.clock_changed_at = Some(now);
-        }
     }
 
     /// Returns whether a process, or any, has skipped a page to ntfy since a time, for this cause or for any.
@@ -187,7 +176,8 @@ impl Paging {
         ensure!(Bundling, self.count_check("delays", is_over), "{incident:?} is more urgent than {pause:?}, and waits");
     }
 
-    /// Checks that a leader has waited after its previous page to an account, unless the new one is more urgent.
+    /// Checks that a leader has waited after its previous page to an account, unless the new one is more urgent. A clock that jumps
+    /// can shorten a pause, so this needs steady clocks.
     pub(super) fn check_pause(&mut self, model: &Model, previous: &SentPage, sent: &SentPage) {
         let [before, due] = [previous, sent].map(|page| self.reasons.due[&(page.pager.origin(), page.id)]);
         let incident = model.paging.incident(due.incident).expect("it is committed");
@@ -204,20 +194,13 @@ impl Paging {
             [previous.urgency, before.urgency].into_iter().chain(for_all.map(|(_, urgency)| *urgency).take(1));
         if earlier.any(|urgency| !must_wait(due.urgency, urgency)) {
             self.count("urgent_pages");
-        } else if due.clock < before.clock + pause && due.at < before.at + pause * MS {
-            let error = |due: Due| due.clock.cast_signed() - true_clock_at(due.at);
-            // A leader can change to its peers' clocks and back between two pages. Only the entries in between show that.
-            let mut stamps = self.commits.range(previous.committed + 1..).map(|(_, commit)| commit.stamp);
-            let has_jumped = error(before).abs_diff(error(due)) > CLOCK_TOLERANCE
-                || stamps.any(|stamp| stamp + pause <= due.clock)
-                || self.reasons.clock_changed_at.is_some_and(|at| at + CLOCKS_SETTLE >= before.at);
+        } else {
             ensure!(
                 Bundling,
-                self.count_check("pauses", has_jumped),
+                due.clock >= before.clock + pause,
                 "{due:?} follows {before:?} within {pause} ms: {previous:?}"
             );
-        } else {
-            self.count_check("pauses", false);
+            self.count("pauses");
         }
     }
 }
