@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use plainsong_command::output::{self, confirm};
 use plainsong_command::report::Report;
 use plainsong_command::{Exit, Failure, block_on};
-use plainsong_replica::paging::finding::{Finding, SEEN_BY};
+use plainsong_replica::paging::finding::Finding;
 use plainsong_server::config::Config;
 
 use super::record;
@@ -60,8 +60,7 @@ impl VerdictBefore {
         wait_for("the pager's verdict", 2 * SETTLED_WITHIN, "`plainsong status` shows it", || {
             news = self.news(block_on(status::paging::findings(&query(file)?, Some(config)))?);
             // Beside a command, a failing service stays a warning.
-            let doubt =
-                news.iter().find(|finding| finding.cause.contains(SEEN_BY) && config.oncall.program().is_none());
+            let doubt = news.iter().find(|finding| finding.is_failed_probe && config.oncall.program().is_none());
             Ok(match began.elapsed() {
                 waited if self.has_changes && waited < FIRST_VERDICT => {
                     Some("the replicas probe their services".to_owned())

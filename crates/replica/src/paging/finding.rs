@@ -8,9 +8,6 @@ use chat::DataLine;
 pub(crate) const ROOMS_CANNOT_PAGE: &str = "{} rooms cannot page";
 pub(crate) const ROOM_CANNOT_PAGE: &str = "a room cannot page";
 
-/// Marks the warning about a failed probe, which becomes a problem if it lasts on all replicas.
-pub const SEEN_BY: &str = "seen by replica";
-
 /// How serious a finding is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Level {
@@ -39,12 +36,14 @@ pub struct Finding {
     pub cause: String,
     /// What to do about it.
     pub remedy: String,
+    /// Whether it warns of a failed probe, which becomes a problem if it lasts on all replicas. Only operators are told.
+    pub is_failed_probe: bool,
 }
 
 impl Finding {
     /// Creates a finding from two clauses without full stops.
     pub fn new(level: Level, cause: impl Into<String>, remedy: impl Into<String>) -> Self {
-        Self { level, cause: cause.into(), remedy: remedy.into() }
+        Self { level, cause: cause.into(), remedy: remedy.into(), is_failed_probe: false }
     }
 
     /// Returns whether it fails the checks.

@@ -104,7 +104,7 @@ impl OperatorReply {
             (OperatorRequest::Accounts(_) | OperatorRequest::Admins(_) | OperatorRequest::AnyAccount, "ok") => {
                 Some(Self::Accounts(AccountOverview::parse_all(rows.iter().map(String::as_str))))
             }
-            (OperatorRequest::PagingVerdict, "ok") => Some(Self::PagingVerdict(parse_all(rows, Finding::parse))),
+            (OperatorRequest::PagingVerdict, "ok") => Some(Self::PagingVerdict(parse_findings(rows, rest))),
             (OperatorRequest::Leaders, "ok") => Some(Self::Leaders(parse_all(rows, LeaderChange::parse))),
             (OperatorRequest::Count(..), "ok") => Self::parse_count(rest),
             (OperatorRequest::Erasable(_), "ok") => ErasurePage::parse(rest).map(Self::Erasable),
@@ -145,6 +145,15 @@ impl From<Reply<'_>> for OperatorReply {
 }
 
 /// Prints the reply's lines, without the last LF.
+/// Parses findings, with the list of their kinds. Release 0.8.0 sends no such list, so its fixed wording has to tell.
+fn parse_findings(rows: &[String], kinds: &str) -> Vec<Finding> {
+    let parse = |(row, kind): (&String, &str)| {
+        let is_failed_probe = kind == "probe" || kinds.is_empty() && row.contains("(seen by replica ");
+        Some(Finding { is_failed_probe, ..Finding::parse(row)? })
+    };
+    rows.iter().zip(kinds.split(',').chain(std::iter::repeat(""))).filter_map(parse).collect()
+}
+
 impl fmt::Display for OperatorReply {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fn write_rows(f: &mut fmt::Formatter<'_>, rows: &[impl fmt::Display]) -> fmt::Result {
@@ -164,7 +173,8 @@ impl fmt::Display for OperatorReply {
             }
             Self::PagingVerdict(findings) => {
                 write_rows(f, &Vec::from_iter(findings.iter().map(Finding::line)))?;
-                f.write_str("ok")
+                let kinds = findings.iter().map(|finding| if finding.is_failed_probe { "probe" } else { "other" });
+                write!(f, "ok|{}", Vec::from_iter(kinds).join(","))
             }
             Self::Leaders(changes) => {
                 write_rows(f, changes)?;
@@ -230,6 +240,18 @@ mod tests {
         let count = OperatorRequest::Count("#ops".to_owned(), 0);
         assert_eq!(parse(&count, "ok|7|41"), OperatorReply::Count { messages: 7, last: MessageId(41) });
         assert_eq!(parse(&count, "err|bad name"), OperatorReply::Impossible("bad name".to_owned()));
+    }
+
+    #[test]
+    fn a_failed_probe_is_known_by_its_kind_or_by_the_words_of_release_0_8_0() {
+        let probes = |reply| match reply {
+            OperatorReply::PagingVerdict(findings) => Vec::from_iter(findings.iter().map(|it| it.is_failed_probe)),
+            other => panic!("{other:?}"),
+        };
+        let request = OperatorRequest::PagingVerdict;
+        let rows = ["finding|warning|a|b", "finding|warning|c (seen by replica 1)|d"].map(str::to_owned);
+        assert_eq!(probes(parse(&request, &format!("{}\nok|probe,other", rows.join("\n")))), [true, false]);
+        assert_eq!(probes(OperatorReply::parse(&request, &rows, "ok")), [false, true]);
     }
 
     #[test]

@@ -10,7 +10,7 @@ use chat::{
     RoomReadiness, ServiceFailure, Team, comma_separated,
 };
 
-use crate::paging::finding::{Finding, Level, SEEN_BY};
+use crate::paging::finding::{Finding, Level};
 use crate::paging::rotation::Rotation;
 use crate::replica::cluster::paging_health::PagingHealth;
 use crate::replica::context::Context;
@@ -171,7 +171,8 @@ impl Judge<'_> {
             {
                 let (cause, remedy) = describe_failure(method, failure);
                 let replicas = comma_separated(failures().map(|(_, id, _)| id));
-                verdict.add(Level::Warning, &format!("{cause} ({SEEN_BY} {replicas})"), &remedy);
+                verdict.add(Level::Warning, &format!("{cause} (seen by replica {replicas})"), &remedy);
+                verdict.private.last_mut().expect("it was added").is_failed_probe = true;
             }
         }
     }

@@ -45,6 +45,8 @@ fn a_blip_one_replicas_route_and_one_of_two_methods_are_only_warnings() {
     };
     world.set_service_everywhere(Ntfy, Fails(NoAnswer));
     assert_eq!(observe(&mut world, 30), "warning");
+    let findings = world.paging_findings(world.current_leader(), Some("#ops"));
+    assert_eq!(Vec::from_iter(findings.iter().map(|finding| finding.is_failed_probe)), [true]);
     world.set_service_everywhere(Ntfy, Works);
     assert_eq!(observe(&mut world, 30), "ready");
     world.set_service(world.current_leader(), Ntfy, Hangs);
