@@ -245,12 +245,13 @@ type Pusher = {
   storeLogin(login: WorkerLogin): void;
 };
 
-/** What the parts of the page ask of the whole. `fail` tells a problem, `sent` shows the newest line. */
+/** What the parts of the page ask of the whole. `fail` tells a problem, `showNotice` anything else, and `sent` shows the newest line. */
 type Acts = {
   changed(): void;
   fail(problem: string): void;
   go(name: string, id?: number): void;
   sent(): void;
+  showNotice(text: string): void;
   signOut(): void;
   showOnCall(room: string, names?: string[]): unknown;
   showOnCallView(tab: string, options?: OnCallOptions): void;

@@ -17,7 +17,7 @@ export function setUpCatchUpKeys(talk, acts, showActivity) {
     const next = [...chats.slice(at), ...chats.slice(0, at)].find(isUnread);
     if (next) acts.go(next.name);
     else if (talk.activity.unseen.size) showActivity();
-    else acts.fail('No other chat has unread messages.');
+    else acts.showNotice('No other chat has unread messages.');
   }
 
   async function markAllRead() {

@@ -13,7 +13,7 @@ const NOTE =
   'You see the public rooms, and the private rooms that you are in. To delete a message, open its room and choose Delete on the message.';
 
 /** @param {Talk} talk @param {Acts} acts @param {string} room */
-async function askForOwner(talk, { fail }, room) {
+async function askForOwner(talk, { fail, showNotice }, room) {
   const { owner, others, problem } = await listMembers(talk, room);
   if (problem || !others.length) return fail(problem || `${inside(room)} has no other member who could own it.`);
   const select = el('select', {}, ...others.map((name) => el('option', { value: name }, talk.people.label(name))));
@@ -27,7 +27,7 @@ async function askForOwner(talk, { fail }, room) {
     const refusal = await handOver(talk, room, name);
     if (refusal) return refusal;
     dialog.close();
-    fail(`${inside(name)} owns ${inside(room)} now.`);
+    showNotice(`${inside(name)} owns ${inside(room)} now.`);
     return '';
   });
 }

@@ -60,7 +60,7 @@ export function save(name, blob) {
 }
 
 /** @param {Talk} talk @param {Pane[]} panes the chat's, and the thread's @param {Keep} tab @param {Link} link @param {Acts} page */
-export function setUpFiles(talk, panes, tab, link, { fail }) {
+export function setUpFiles(talk, panes, tab, link, { fail, showNotice }) {
   let isBusy = false;
   const isServed = () => talk.isIn && talk.hasQuorum;
   const focus = (/** @type {Pane} */ pane) => isTouch() || pane.part('message').focus();
@@ -165,7 +165,7 @@ export function setUpFiles(talk, panes, tab, link, { fail }) {
     if (!bytes.byteLength) return `${name} is empty.`;
     const original = { body: new Blob([bytes]), name: upload.name };
     Object.assign(upload, original);
-    if (!drawn && mayHaveLocation(file)) fail(`${name} will be sent as it is, and may tell where it was taken.`);
+    if (!drawn && mayHaveLocation(file)) showNotice(`${name} will be sent as it is, and may tell where it was taken.`);
     if (!drawn || drawn === file) return '';
     const ending = drawn.type === 'image/jpeg' ? '.jpg' : drawn.type.replace('image/', '.');
     const small = { body: drawn, name: drawn.type === file.type ? upload.name : fileName(upload.name.replace(/(\.\w+)?$/, ending)) };

@@ -20,7 +20,7 @@ import { PASSWORD_REFUSALS, currentPass, exchangeWithPassword, isLinked, request
 /** @typedef {import('./company-flow.js').Purpose} Purpose */
 
 /** Returns the function that draws the buttons. @param {Talk} talk @param {Connection} connection @param {Acts} acts @param {Callback} [callback] */
-export function setUpCompanyLogin(talk, connection, { changed, fail }, callback) {
+export function setUpCompanyLogin(talk, connection, { changed, fail, showNotice }, callback) {
   /** @type {Record<string, (...args: any[]) => unknown>} */
   const dialogs = {
     devices: () => openDevices(talk),
@@ -75,7 +75,7 @@ export function setUpCompanyLogin(talk, connection, { changed, fail }, callback)
       talk.traits.refresh([me]);
       // An account that had no password has lost its tickets.
       if (!password.read()) connection.signIn('login', me, fields[4]);
-      fail(`You now sign in with ${providerName(talk)}.`);
+      showNotice(`You now sign in with ${providerName(talk)}.`);
       return '';
     }
     const title = `Link ${inside(me)} to ${providerName(talk)}`;

@@ -18,7 +18,7 @@ const ID = /^#?\d{1,15}$/;
 
 /** Says so if a command has to wait for the connection. Only those about incidents outlast a reload. @param {Talk} talk @param {Acts} acts */
 function warnIfOffline(talk, acts, isStored = true) {
-  if (!talk.isIn || !talk.hasQuorum) acts.fail(`${WAITING}${isStored ? '' : ', if you leave this tab open'}.`);
+  if (!talk.isIn || !talk.hasQuorum) acts.showNotice(`${WAITING}${isStored ? '' : ', if you leave this tab open'}.`);
 }
 
 /** @param {string} typed */
@@ -38,7 +38,7 @@ export async function page(talk, acts, typed) {
   warnIfOffline(talk, acts);
   acts.sent();
   const result = await talk.incidents.trigger(target, name, text);
-  if (!result.problem && target !== talk.open) acts.fail(`You triggered an incident in ${inside(target)}.`);
+  if (!result.problem && target !== talk.open) acts.showNotice(`You triggered an incident in ${inside(target)}.`);
   return result.problem;
 }
 
@@ -56,8 +56,8 @@ async function actOnIds(talk, acts, op, words, ...more) {
   warnIfOffline(talk, acts);
   const { problem, count } = await talk.incidents.act(op, ids, Date.now(), ...more);
   if (problem) return problem;
-  if (ids.length > 1) acts.fail(`You ${op}d ${count} of ${countIncidents(ids.length)}.`);
-  else acts.fail(count ? `You ${op}d incident ${ids[0]}.` : `Incident ${ids[0]} is already resolved.`);
+  if (ids.length > 1) acts.showNotice(`You ${op}d ${count} of ${countIncidents(ids.length)}.`);
+  else acts.showNotice(count ? `You ${op}d incident ${ids[0]}.` : `Incident ${ids[0]} is already resolved.`);
   return '';
 }
 
@@ -70,7 +70,7 @@ async function actOnSeen(talk, acts, op, room, duration) {
   const { problem, count } = await talk.incidents.act(op, ids, Date.now(), duration);
   const rest = matching.length > ids.length ? ` That leaves ${matching.length - ids.length} that you had not seen: type /incidents.` : '';
   if (!problem)
-    acts.fail(
+    acts.showNotice(
       matching.length
         ? `You ${op}d ${countIncidents(count)}.${rest}`
         : `No incident in ${inside(room)} is ${op === 'resolve' ? 'unresolved' : 'triggered'}.`,
@@ -136,7 +136,7 @@ const inRoom = (run) => async (talk, acts, typed) => {
 async function changeSchedule(talk, acts, request, confirmation, account) {
   warnIfOffline(talk, acts, false);
   const problem = await talk.schedule.change(request, account);
-  if (!problem) acts.fail(confirmation);
+  if (!problem) acts.showNotice(confirmation);
   return problem;
 }
 
@@ -156,7 +156,7 @@ export async function showIncidents(talk, acts, typed) {
   if (problem || !/^(severity)?$/i.test(rest)) return problem || 'Type /incidents, /incidents #ops or /incidents severity.';
   incidents.list(room);
   if (incidents.open.length) acts.showOnCallView('Incidents', { room, order: rest.toLowerCase() || undefined });
-  else if (talk.isIn && talk.hasQuorum) acts.fail('There are no unresolved incidents.');
+  else if (talk.isIn && talk.hasQuorum) acts.showNotice('There are no unresolved incidents.');
   else return 'The incidents cannot be listed without a connection.';
   return '';
 }

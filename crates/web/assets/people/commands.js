@@ -7,7 +7,7 @@ import { describePause, tomorrowMorning } from './quiet-hours.js';
 /** @type {Command} */
 export async function resume(talk, acts) {
   const problem = await talk.profile.pause('');
-  if (!problem) acts.fail('The pause has ended.');
+  if (!problem) acts.showNotice('The pause has ended.');
   return problem;
 }
 
@@ -19,7 +19,7 @@ export async function pause(talk, acts, typed) {
     : parseDuration(typed) || parseTime(typed);
   if (!until) return 'Type /pause 1h30m, /pause tomorrow or /pause off.';
   const problem = await talk.profile.pause(until);
-  if (!problem) acts.fail(`${describePause(talk.profile, Date.now()) || 'Notifications paused'}. On-call pages still get through.`);
+  if (!problem) acts.showNotice(`${describePause(talk.profile, Date.now()) || 'Notifications paused'}. On-call pages still get through.`);
   return problem;
 }
 
@@ -30,6 +30,6 @@ export async function quiet(talk, acts, typed) {
   if (!hours && !/^off$/i.test(typed)) return 'Type /quiet 22-7, /quiet 22:30-7 Europe/Berlin or /quiet off.';
   const problem = await talk.profile.setQuietHours(hours ? { ...hours, until: hours.until.replace('24:', '00:') } : null);
   if (!problem)
-    acts.fail(hours ? `Your quiet hours are from ${hours.from} to ${hours.until} (${hours.zone}).` : 'Your quiet hours are off.');
+    acts.showNotice(hours ? `Your quiet hours are from ${hours.from} to ${hours.until} (${hours.zone}).` : 'Your quiet hours are off.');
   return problem;
 }

@@ -116,7 +116,7 @@ export class Search {
       const added = pick(now)
         .filter((name) => !alerted.includes(name))
         .map((name) => inside(`@${name}`));
-      if (added.length) this.talk.fail(`Saved, but an edit notifies no one. To notify ${added.join(', ')}, send a new message.`);
+      if (added.length) this.talk.showNotice(`Saved, but an edit notifies no one. To notify ${added.join(', ')}, send a new message.`);
     });
   }
 

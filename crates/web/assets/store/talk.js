@@ -234,7 +234,12 @@ this.typing.tick();
 
   /** @param {string} problem */
   fail(problem) {
-    this.problem = problem;
+    this.showNotice(problem);
+  }
+
+  /** The page shows it in the same place as a problem. @param {string} text */
+  showNotice(text) {
+    this.problem = text;
     this.shell.changed();
   }
 

@@ -63,6 +63,7 @@ export function setUpApp(talk, connection, changed) {
     fail,
     go,
     sent,
+    showNotice,
     signOut,
     showThread,
     showOnCall: (...all) => onCall.showRoom(...all),
@@ -156,7 +157,7 @@ export function setUpApp(talk, connection, changed) {
     $('nothing').hidden = Boolean(open || onCall.view.shownTab()) || search.isShown() || activity.isShown();
     const id = messageIn(location.hash);
     router.updateAddress();
-    if (talk.problem) fail(talk.problem);
+    if (talk.problem) showNotice(talk.problem);
     if (talk.outside) offer(talk.outside, id);
     talk.problem = talk.outside = '';
     drawCluster();
@@ -184,11 +185,16 @@ export function setUpApp(talk, connection, changed) {
   /** It leaves the page with a dialog in which it stands. */
   const place = $('problem');
 
-  /** Tells it for a while. @param {string} problem */
+  /** @param {string} problem */
   function fail(problem) {
+    showNotice(problem);
+  }
+
+  /** Shows a text for a while, in place of the previous one. @param {string} text */
+  function showNotice(text) {
     // An open dialog would cover it.
     (all('dialog[open]').at(-1) ?? $('app')).append(place);
-    place.textContent = problem;
+    place.textContent = text;
     clearTimeout(place.timer);
     place.timer = window.setTimeout(() => (place.textContent = ''), 8000);
   }
@@ -271,7 +277,7 @@ export function setUpApp(talk, connection, changed) {
         () => true,
         () => false,
       );
-      fail(isCopied ? 'Link copied.' : 'Copy the link to this message from the address bar.');
+      showNotice(isCopied ? 'Link copied.' : 'Copy the link to this message from the address bar.');
     },
     quote: (item, id) => (talk.threads.folds(talk.open) ? router.goToThread(item.id ?? Number(id)) : go(talk.open, Number(id))),
     who: ({ from }) => find(from),

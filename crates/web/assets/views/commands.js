@@ -32,7 +32,7 @@ async function invite(talk, acts, typed) {
   if (!names.length && room !== talk.open) return 'Type the names of the people after /invite.';
   if (!names.length) askForPeople(talk, acts);
   const problem = await addPeople(talk, room, names);
-  if (!problem && names.length) acts.fail(`Added ${names.map(inside).join(', ')} to ${inside(room)}.`);
+  if (!problem && names.length) acts.showNotice(`Added ${names.map(inside).join(', ')} to ${inside(room)}.`);
   return problem;
 }
 

@@ -22,7 +22,7 @@ import { showRequestForm, textField } from './forms.js';
 
 /** @param {Talk} talk @param {Acts} acts */
 export function setUpPanels(talk, acts) {
-  const { changed, fail, signOut } = acts;
+  const { changed, fail, showNotice, signOut } = acts;
   const defaultLevel = setUpDefaultLevel(talk, acts);
   const drawProfile = setUpProfileSettings(talk, acts);
   const room = $('room');
@@ -128,7 +128,7 @@ export function setUpPanels(talk, acts) {
     const old = textField('Old password', { type: 'password', autocomplete: 'current-password' });
     const fresh = textField('New password', { type: 'password', autocomplete: 'new-password' }, PASSWORD_HINT);
     const note = 'This signs out your other devices. They get no notifications, not even on-call pages, until you sign in on them again.';
-    const done = (/** @type {string} */ problem) => fail(problem || 'Your password was changed. Other devices have to sign in again.');
+    const done = (/** @type {string} */ problem) => (problem ? fail(problem) : showNotice('Your password was changed. Other devices have to sign in again.'));
     showRequestForm('Change password', 'Change', [el('p', { className: 'hint' }, note), old.row, fresh.row], async () => {
       const problem = isPassword(old.input.value) ? checkNewPassword(fresh.input.value) : 'The old password is wrong.';
       if (!problem) talk.login.setPassword(old.input.value, fresh.input.value, done);
