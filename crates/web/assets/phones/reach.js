@@ -4,6 +4,8 @@
 import { query } from '../oncall/requests.js';
 import { METHOD_NAMES } from './contacts.js';
 
+const NO_PHONE = 'No phone';
+
 /**
  * `services` names what serves the rooms in `oncall.rooms`: `command`, `ntfy` and `pushover`.
  * @typedef {{ isListed: boolean, services: string[], people: { name: string, methods?: string[], tested: string[] }[], findings?: Finding[] }} Reach
@@ -47,7 +49,7 @@ export function describeGap({ isListed, services, people }, name) {
   const counts = (/** @type {string} */ method) => !ringsPhones || method !== 'push';
   if (tested.some(counts)) return '';
   if (methods.some(counts)) return 'Not tested';
-  return ringsPhones ? 'No phone' : 'No device';
+  return ringsPhones ? NO_PHONE : 'No device';
 }
 
 /** Whether a room relies on phones of which none has ever answered a page. @param {Reach} [reach] */
@@ -70,4 +72,4 @@ export function warnAboutPeople(reach, isOnDuty = () => true) {
 
 /** Whether a room would ring the phone of a person who has none. @param {Reach | undefined} reach @param {string} name */
 export const lacksPhone = (reach, name) =>
-  Boolean(reach?.people.some((one) => one.name === name && one.methods) && describeGap(reach, name) === 'No phone');
+  Boolean(reach?.people.some((one) => one.name === name && one.methods) && describeGap(reach, name) === NO_PHONE);
