@@ -5,6 +5,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { findStorms } from '../../../crates/web/assets/oncall/storms.js';
+import { parseAlertLine } from '../../../crates/web/assets/text/alerts.js';
 
 /** @type {Record<string, { from: string, text: string }>} */
 const MESSAGES = {
@@ -25,4 +26,11 @@ test('a storm takes four incidents and their recoveries, and ends at a pause or 
   assert.deepEqual(stormsIn('fnfrffpr'), ['024537']);
   assert.deepEqual(stormsIn('fnnffff'), ['3456']);
   assert.deepEqual(stormsIn('fpffff'), ['2345']);
+});
+
+test('only the first word of a text gives the state of an alert', () => {
+  assert.deepEqual(parseAlertLine('FIRING DiskFull'), { isFiring: true, rest: 'DiskFull' });
+  assert.deepEqual(parseAlertLine('RESOLVED DiskFull'), { isFiring: false, rest: 'DiskFull' });
+  for (const text of ['FIRING', 'firing DiskFull', 'FIRINGS today', 'see\nFIRING DiskFull'])
+    assert.equal(parseAlertLine(text), undefined, text);
 });

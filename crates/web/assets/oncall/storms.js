@@ -2,6 +2,7 @@
 // Finds the *storms* among a room's messages: many incidents of monitors in quick succession, with their recoveries. Pure.
 
 import { PAGER } from '../connection/wire.js';
+import { parseAlertLine } from '../text/alerts.js';
 import { isFromBot } from '../text/bots.js';
 import { titleOfText } from './titles.js';
 
@@ -15,12 +16,12 @@ export function findStorms(items, isAlert) {
   const runs = [];
   /** The last run of each sender and title. @type {Map<string, typeof runs[0]>} */
   const byTitle = new Map();
-  const keyOf = (/** @type {Item} */ { from, text }) =>
-    `${from} ${text.startsWith('FIRING ') || text.startsWith('RESOLVED ') ? titleOfText(text) : ''}`;
+  const keyOf = (/** @type {Item} */ { from, text }) => `${from} ${parseAlertLine(text) ? titleOfText(text) : ''}`;
   let lastAlertAt = -Infinity;
   for (const item of items) {
-    if (item.text?.startsWith('RESOLVED ') && !isAlert(item)) byTitle.get(keyOf(item))?.recoveries.push(item);
     if (!item.text) continue;
+    const line = parseAlertLine(item.text);
+    if (line && !line.isFiring && !isAlert(item)) byTitle.get(keyOf(item))?.recoveries.push(item);
     // After a person has written, new incidents must not vanish into a row further up.
     if (!isAlert(item) && item.from !== PAGER && !isFromBot(item)) lastAlertAt = -Infinity;
     if (!isAlert(item)) continue;

@@ -2,19 +2,18 @@
 // The titles of incidents, and the order that pages, the banner and the list share. Pure.
 
 import { BREAK } from '../connection/wire.js';
+import { parseAlertLine } from '../text/alerts.js';
 import { urgencyOf } from './urgency.js';
 import { summarise } from './wording.js';
 
-/** A line in which the server has printed an alert of Alertmanager. */
-const NOTIFICATION = /^(FIRING|RESOLVED) /;
 /** The banner names this many kinds of other incidents. */
 const GROUPS_SHOWN = 3;
 
 /** Makes a title of a text's first line, where no card is known. @param {string} text */
 export function titleOfText(text) {
-  const [first] = text.trim().split(BREAK);
-  if (!NOTIFICATION.test(first)) return summarise(text).split('\n')[0];
-  return first.replace(NOTIFICATION, '').split(/; | \(\w+=| runbook: | https?:\/\/\S*(?:$| runbook: | http)/)[0];
+  const alert = parseAlertLine(text.trim().split(BREAK)[0]);
+  if (!alert) return summarise(text).split('\n')[0];
+  return alert.rest.split(/; | \(\w+=| runbook: | https?:\/\/\S*(?:$| runbook: | http)/)[0];
 }
 
 /** The title of an incident in every view, with the number of its alerts as a page has it. @param {Pick<Incident, 'text' | 'card'>} incident */
@@ -54,8 +53,10 @@ export function listGroups(incidents) {
 
 /** Sums up a monitor's later notification in one line. Any other text gives an empty one. @param {string} text */
 export function summariseNotification(text) {
-  if (!NOTIFICATION.test(text)) return '';
-  const [firing, resolved] = ['FIRING ', 'RESOLVED '].map((state) => text.split(BREAK).filter((line) => line.startsWith(state)).length);
+  if (!parseAlertLine(text)) return '';
+  const alerts = text.split(BREAK).flatMap((line) => parseAlertLine(line) ?? []);
+  const firing = alerts.filter(({ isFiring }) => isFiring).length;
+  const resolved = alerts.length - firing;
   const title = titleOfText(text);
   if (firing + resolved === 1) return `${firing ? 'Update' : 'Recovered'}: ${title}`;
   return `${title.split(': ')[0]}: ${[firing && `${firing} active`, resolved && `${resolved} recovered`].filter(Boolean).join(', ')}`;

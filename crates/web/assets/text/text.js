@@ -1,6 +1,7 @@
 // @ts-check
 // How a text is shown: actions, code, tables, quotes, lists, alerts, notices, links, emoji, long texts. Pure: it makes no elements.
 
+import { ALERT_STATE } from './alerts.js';
 import { withEmoji } from './emoji.js';
 import { readBlock } from './fences.js';
 import { LABELLED_LINK, showLabelledLink } from './labelled-links.js';
@@ -16,9 +17,9 @@ const LETTERS_MAX = 2400;
 /** So much of a message is quoted. */
 const QUOTED = 200;
 
-// The state of an alert at the start of a line, or a link.
-// No character behind its host changes the direction of writing, and the punctuation of Chinese and Japanese is not part of it.
-const ADDRESS = /(?<=^|\n)(?:FIRING|RESOLVED)(?= )|(?:https?:\/\/|(?<=^|[\s,([{"'])www\.)[^\s<>"/?#]+(?:[/?#](?:\{[^\s{}<>]*\}|[^\s<>"\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069\u3001-\u3011\uff01\uff08-\uff0c\uff1a-\uff1f])*)?/giu;
+// No character behind the host of a link changes the direction of writing, and the punctuation of Chinese and Japanese is not part of it.
+const LINK = /(?:https?:\/\/|(?<=^|[\s,([{"'])www\.)[^\s<>"/?#]+(?:[/?#](?:\{[^\s{}<>]*\}|[^\s<>"\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069\u3001-\u3011\uff01\uff08-\uff0c\uff1a-\uff1f])*)?/u;
+const ADDRESS = new RegExp(`${ALERT_STATE.source}|${LINK.source}`, 'giu');
 // Bold, italic, struck or a room, behind a space or a bracket. Bold text ends at the next `*`, so that nothing is searched twice.
 const WORDS = /(?<=^|[\s,([{"'])(?:(?=[*_~]+[\p{L}\p{N}\p{So}"'(@#`:])(?:(?<star>\*\*?)(?<bold>(?:[^*`\n]|`[^`\n]+`)+)(?<!\s)\k<star>|_(?<italic>(?:[^_`\n]|`[^`\n]+`)+)(?<!\s)_|(?<tilde>~~?)(?<struck>[^~\n]+)(?<!\s)\k<tilde>)(?=$|[\s.,:;!?)\]}"'])|#[\p{L}\p{N}][\p{L}\p{M}\p{N}._-]*)/u;
 const PART = new RegExp(`\`(?<code>[^\`\\n]+)\`|${LABELLED_LINK.source}|${WORDS.source}|${ADDRESS.source}`, 'giu');
