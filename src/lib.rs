@@ -30,9 +30,9 @@ use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand, V
 
 pub use plainsong_command::Exit;
 use plainsong_command::{DataArg, Failure, access, follow_up, load, note_default_config, output, read_config};
-use plainsong_deploy::{check_config, host_setup, restore, setup, status, upgrade};
+use plainsong_deploy::{check_config, host_setup, members, restore, setup, status, upgrade};
 use plainsong_replica::replica::cluster::releases::RELEASE;
-use plainsong_server::config::{Config, default_config_path};
+use plainsong_server::config::default_config_path;
 use plainsong_server::server;
 use plainsong_terminal::{client, send};
 
@@ -141,10 +141,10 @@ enum CliCommand {
     Found(operator::found::FoundArgs),
     /// Remove a running replica from the cluster
     #[command(after_help = "Example:\n  plainsong leave -i 3\n\nWith the package, use `plainsong host remove`.")]
-    Leave(operator::members::MemberArgs),
+    Leave(members::MemberArgs),
     /// Remove a replica from the cluster, even if it is down or lost
     #[command(after_help = "Examples:\n  plainsong remove -i 3\n  plainsong remove -i 3 --member 10.0.0.2:7002 --yes")]
-    Remove(operator::members::MemberArgs),
+    Remove(members::MemberArgs),
     /// Restart the replicas one at a time, as for a new release
     #[command(after_help = upgrade::HELP)]
     Upgrade(upgrade::UpgradeArgs),
@@ -277,7 +277,6 @@ fn execute(cli: Cli) -> Result<(), Failure> {
     ) {
         access::routes::use_for_file(&file);
     }
-    let offer = |config: &Config| operator::first_admin::offer(config, None);
     match cli.command {
         CliCommand::Server(args) => {
             let mut config = read_config(&file, &args.data)?;
@@ -300,9 +299,9 @@ fn execute(cli: Cli) -> Result<(), Failure> {
         CliCommand::Cluster(args) => cluster::run(&file, &load(&file, &args.data)?),
         CliCommand::Demo => demo::run(),
         CliCommand::Init(args) => setup::init::run(&args, named),
-        CliCommand::Setup(args) => setup::install::run(&args, named.as_deref(), offer),
-        CliCommand::Apply(args) => setup::apply::run(&args, named.as_deref(), offer),
-        CliCommand::Host(args) => setup::host::run(&args, named.as_deref(), offer, operator::members::dismiss),
+        CliCommand::Setup(args) => setup::install::run(&args, named.as_deref()),
+        CliCommand::Apply(args) => setup::apply::run(&args, named.as_deref()),
+        CliCommand::Host(args) => setup::host::run(&args, named.as_deref()),
         CliCommand::Client(args) => client::run(&args, &file),
         CliCommand::Send(args) => send::run(&args, &file),
         CliCommand::Irc(args) => irc::run(&args, &file),
@@ -316,8 +315,8 @@ fn execute(cli: Cli) -> Result<(), Failure> {
         CliCommand::Backup(args) => data::backup::backup(&args, &file),
         CliCommand::Restore(args) => restore::run(&args, &file),
         CliCommand::Found(args) => operator::found::run(&args, &load(&file, &args.data)?),
-        CliCommand::Leave(args) => operator::members::remove(&args, &load(&file, &args.operator.data)?, true),
-        CliCommand::Remove(args) => operator::members::remove(&args, &load(&file, &args.operator.data)?, false),
+        CliCommand::Leave(args) => members::remove(&args, &load(&file, &args.operator.data)?, true),
+        CliCommand::Remove(args) => members::remove(&args, &load(&file, &args.operator.data)?, false),
         CliCommand::Upgrade(args) => upgrade::run(&args, &file),
         CliCommand::Leader(args) => operator::leader::run(&args, &load(&file, &args.data)?),
         CliCommand::Report(args) => operator::report::run(&args, &load(&file, &args.data)?, &file),

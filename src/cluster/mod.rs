@@ -23,7 +23,7 @@ use std::time::Duration;
 use std::{io, thread};
 
 use plainsong_command::{Exit, Failure, block_on};
-use plainsong_deploy::setup::Offer;
+use plainsong_deploy::first_admin::{self, Offer};
 use plainsong_server::config::{Config, ReplicaConfig};
 use plainsong_server::machine_check;
 use rustix::process::Signal;
@@ -34,7 +34,6 @@ use tokio::time::timeout;
 
 use self::lines::LinePrinter;
 use self::supervisor_state::{ChildEvent, SupervisorState};
-use crate::operator::first_admin;
 
 /// How long replicas may take to exit after SIGTERM. They transfer leadership and finish the requests in flight within the request timeout,
 /// and this limit is several times that timeout's default.

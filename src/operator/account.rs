@@ -19,15 +19,16 @@ use std::path::{Path, PathBuf};
 use chat::{AccountChange, Name, Password, PasswordHash};
 use clap::{Args, ValueEnum, ValueHint};
 use plainsong_command::access::first_line;
+use plainsong_command::operator::OperatorArgs;
+use plainsong_command::operator::client::ask_any;
 use plainsong_command::{Exit, Failure, block_on, output};
+use plainsong_deploy::first_admin;
 use plainsong_replica::wire::operator::OperatorRequest;
 use plainsong_server::config::Config;
 use plainsong_server::hash_password;
 use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr};
 
-use super::members::OperatorArgs;
-use super::operator_client::ask_any;
-use super::{deletion, erasure, first_admin, operate};
+use super::{deletion, erasure, operate};
 
 pub(crate) const HELP: &str = "\
 This command needs the cluster's secret, so run it as the user that runs the replicas. Any member of the cluster can carry out the \

@@ -2,14 +2,14 @@
 //! They therefore report how much they deleted, what that does to paging, and which command shows the deleted messages again.
 
 use chat::{AccountChange, MessageId, Name, PlannedRemoval};
+use plainsong_command::operator::OperatorArgs;
+use plainsong_command::operator::client::ask_any;
 use plainsong_command::{Failure, block_on, output};
 use plainsong_consensus::{ChangeVerdict, Index};
 use plainsong_replica::wire::operator::OperatorRequest;
 use plainsong_replica::wire::operator_reply::OperatorReply;
 use plainsong_server::config::Config;
 
-use super::members::OperatorArgs;
-use super::operator_client::ask_any;
 use super::paging_impact::{self, ImpactReport};
 use super::{operate, quoted};
 

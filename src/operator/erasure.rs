@@ -12,6 +12,8 @@ use chat::{
     AccountChange, Command, Done, Erasure, ErasureCursor, ErasurePage, ErasureSearch, ErasureTarget, MessageId,
     MessageIds, Millis, Name, PlannedRemoval, Reply,
 };
+use plainsong_command::operator::client::ask_any;
+use plainsong_command::operator::{OperatorArgs, Submitted, describe, explain_if_outdated, submit};
 use plainsong_command::progress::ProgressLine;
 use plainsong_command::{Exit, Failure, block_on, output};
 use plainsong_replica::wire::operator::OperatorRequest;
@@ -19,10 +21,8 @@ use plainsong_replica::wire::operator_reply::OperatorReply;
 use plainsong_server::config::Config;
 use plainsong_server::random_key;
 
-use super::members::OperatorArgs;
-use super::operator_client::ask_any;
+use super::operate;
 use super::paging_impact::{self, ImpactReport};
-use super::{Submitted, describe, explain_if_outdated, operate, submit};
 
 /// The number of messages that one log entry erases from a large set.
 const BATCH_MESSAGES: usize = 256;

@@ -9,6 +9,8 @@ use chat::Command;
 use clap::Args;
 use futures_util::future::join_all;
 use plainsong_client::Resolver;
+use plainsong_command::operator::client::{Recipients, ask_all};
+use plainsong_command::operator::{OperatorArgs, explain_if_outdated, submit};
 use plainsong_command::{Exit, Failure, block_on, output};
 use plainsong_consensus::{Address, Index, ReplicaId};
 use plainsong_replica::wire::forget::NO_CUT_IN_PRIMARY_BACKUP;
@@ -20,9 +22,6 @@ use plainsong_server::{PeerAccess, operator};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::members::OperatorArgs;
-use super::operator_client::{Recipients, ask_all};
-use super::{explain_if_outdated, submit};
 use watch::{Observation, Verdict, Watch};
 
 pub(crate) const HELP: &str = "\

@@ -7,15 +7,15 @@
 use std::time::{Duration, Instant};
 
 use clap::Args;
+use plainsong_command::operator::client::{MemberAnswer, Recipients, ask_all, ask_for_change};
+use plainsong_command::operator::load_access;
 use plainsong_command::output::{self, confirm};
 use plainsong_command::{DataArg, Failure, block_on};
 use plainsong_consensus::{ChangeRefusal, ChangeVerdict, ReplicaId};
+use plainsong_deploy::members::verdict_to_failure;
 use plainsong_replica::wire::operator::OperatorRequest;
 use plainsong_server::config::{Config, ReplicaConfig};
 use plainsong_server::operator;
-
-use super::members::{load_access, verdict_to_failure};
-use super::operator_client::{MemberAnswer, Recipients, ask_all, ask_for_change};
 
 /// How long to wait for the cluster to be founded, which takes some fsyncs and messages after the request.
 const FOUNDED_WITHIN: Duration = Duration::from_secs(10);

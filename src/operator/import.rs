@@ -16,6 +16,7 @@ use std::time::{Duration, SystemTime};
 
 use chat::{ImportProgress, ImportSettings, Millis, Name};
 use clap::{Args, ValueHint};
+use plainsong_command::operator::OperatorArgs;
 use plainsong_command::progress::ProgressLine;
 use plainsong_command::time::utc;
 use plainsong_command::{Exit, Failure, output};
@@ -24,7 +25,6 @@ use plainsong_replica::replica::files::FileStats;
 use plainsong_server::config::Config;
 use plainsong_server::text::size;
 
-use super::members::OperatorArgs;
 use cluster::Cluster;
 use passwords::Passwords;
 

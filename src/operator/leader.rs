@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use clap::Args;
+use plainsong_command::operator::client::{MemberAnswer, Recipients, STRAGGLERS_WAIT, ask_all, ask_any};
+use plainsong_command::operator::load_access;
 use plainsong_command::{DataArg, Exit, Failure, block_on, output};
 use plainsong_consensus::{ChangeVerdict, ReplicaId, Term};
 use plainsong_replica::wire::operator::{LeaderChange, OperatorRequest};
@@ -12,9 +14,6 @@ use plainsong_server::PeerAccess;
 use plainsong_server::config::{Config, ReplicaConfig};
 use plainsong_server::operator::{self, OperatorAnswer};
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
-
-use super::members::load_access;
-use super::operator_client::{MemberAnswer, Recipients, STRAGGLERS_WAIT, ask_all, ask_any};
 
 pub(crate) const HELP: &str = "\
 This command needs the cluster's secret, so run it as the user that runs the replicas. Each replica remembers the last 100 changes of \

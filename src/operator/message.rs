@@ -2,12 +2,12 @@
 
 use chat::{MessageId, MessageIds, Millis, Name};
 use clap::{Args, Subcommand};
+use plainsong_command::operator::OperatorArgs;
 use plainsong_command::time::utc;
 use plainsong_command::{Exit, Failure};
 use plainsong_server::config::Config;
 
 use super::erasure;
-use super::members::OperatorArgs;
 
 pub(crate) const HELP: &str = "\
 This command needs the cluster's secret, so run it as the user that runs the replicas. Any member of the cluster can carry it out.

@@ -3,14 +3,13 @@
 use std::collections::BTreeMap;
 
 use chat::{AccountId, ImpactKind, ImpactSearch, PagingImpact, PlannedRemoval};
+use plainsong_command::operator::OperatorArgs;
+use plainsong_command::operator::client::ask_any;
 use plainsong_command::{Exit, Failure, block_on, output};
 use plainsong_replica::wire::operator::OperatorRequest;
 use plainsong_replica::wire::operator_reply::OperatorReply;
 use plainsong_server::config::Config;
 use plainsong_server::text::LINE_SEPARATOR;
-
-use super::members::OperatorArgs;
-use super::operator_client::ask_any;
 
 /// The maximum number of impacts of one kind that are listed. The others are counted.
 const LISTED_MAX: usize = 20;

@@ -2,13 +2,13 @@
 
 use chat::{AccountChange, Name, RoomOverview};
 use clap::{Args, Subcommand};
+use plainsong_command::operator::{OperatorArgs, explain_if_outdated};
 use plainsong_command::{Failure, output};
 use plainsong_replica::wire::operator::OperatorRequest;
 use plainsong_replica::wire::operator_reply::OperatorReply;
 use plainsong_server::config::Config;
 
-use super::members::OperatorArgs;
-use super::{deletion, explain_if_outdated, operate, print_all};
+use super::{deletion, operate, print_all};
 
 pub(crate) const HELP: &str = "\
 This command needs the cluster's secret, so run it as the user that runs the replicas. Any member of the cluster can answer it.

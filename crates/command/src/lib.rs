@@ -7,6 +7,7 @@ pub mod access;
 pub mod escape;
 mod exit;
 pub mod follow_up;
+pub mod operator;
 mod options;
 pub mod output;
 pub mod owner;

@@ -1,12 +1,12 @@
 //! `plainsong account list`.
 
 use chat::AccountOverview;
+use plainsong_command::operator::OperatorArgs;
 use plainsong_command::{Failure, output};
 use plainsong_replica::wire::operator::OperatorRequest;
 use plainsong_replica::wire::operator_reply::OperatorReply;
 use plainsong_server::config::Config;
 
-use crate::operator::members::OperatorArgs;
 use crate::operator::print_all;
 
 /// Prints all accounts or only the admins, fetching one page of the list after another.

@@ -4,6 +4,8 @@ use std::fs::File;
 use std::time::Duration;
 
 use chat::{FileHash, ImportId, ImportInquiry, ImportProgress, ImportSurvey, RetryCode, SurveyPage};
+use plainsong_command::operator::client::{MemberAnswer, Recipients, ask_all, ask_any, ask_for_change, upload};
+use plainsong_command::operator::{ENABLED_WITHIN, OperatorArgs, describe, explain_if_outdated};
 use plainsong_command::{Exit, Failure, block_on};
 use plainsong_migration::import::Destination;
 use plainsong_replica::wire::operator::OperatorRequest;
@@ -12,10 +14,6 @@ use plainsong_server::PeerAccess;
 use plainsong_server::config::Config;
 use plainsong_server::operator::{ImportStream, OperatorAnswer, OperatorConnection};
 use tokio::time::{Instant, sleep};
-
-use crate::operator::members::OperatorArgs;
-use crate::operator::operator_client::{MemberAnswer, Recipients, ask_all, ask_any, ask_for_change, upload};
-use crate::operator::{ENABLED_WITHIN, describe, explain_if_outdated};
 
 /// How long a request that changes something is repeated while the cluster cannot carry it out.
 const WRITE_PATIENCE: Duration = Duration::from_secs(30);

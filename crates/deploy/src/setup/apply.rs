@@ -24,7 +24,7 @@ use super::restore::Restore;
 use super::review::{self, Review};
 use super::target::Target;
 use super::watch::{offer_first_admin, query, wait_for};
-use super::{FindOffer, backups, fetch, preflight, rollout};
+use super::{backups, fetch, preflight, rollout};
 use crate::status;
 
 /// The text at the end of `--help`.
@@ -64,7 +64,7 @@ pub struct ApplyArgs {
 }
 
 /// Runs `plainsong apply`. `named` is the value of `--config`.
-pub fn run(args: &ApplyArgs, named: Option<&Path>, offer: FindOffer) -> Result<(), Failure> {
+pub fn run(args: &ApplyArgs, named: Option<&Path>) -> Result<(), Failure> {
     let (file, config) = load_cluster(named)?;
     let options = RolloutArgs { is_restore: args.restore.is_some(), ..connect(&args.options, file, &config) };
     if let Some(source) = &args.restore {
@@ -74,7 +74,7 @@ pub fn run(args: &ApplyArgs, named: Option<&Path>, offer: FindOffer) -> Result<(
         }
     }
     if !args.fetch {
-        return apply(&options, file, &config, Bundle::default(), offer);
+        return apply(&options, file, &config, Bundle::default());
     }
     let mut targets = preflight::inspect(&options, file, &config, &Bundle::default())?;
     fetch::run(file, &mut targets, options.dry_run)?;
@@ -101,13 +101,7 @@ fn is_elsewhere(targets: &[Target<'_>]) -> bool {
 }
 
 /// Applies `config`, which is what `file` says after the `edits`. Those are written once all checks have passed.
-pub(super) fn apply(
-    args: &RolloutArgs,
-    file: &Path,
-    config: &Config,
-    mut edits: Bundle,
-    offer: FindOffer,
-) -> Result<(), Failure> {
+pub(super) fn apply(args: &RolloutArgs, file: &Path, config: &Config, mut edits: Bundle) -> Result<(), Failure> {
     if let Some(count) = args.services.backups {
         edits.set_backups(file, count)?;
     }
@@ -182,7 +176,7 @@ pub(super) fn apply(
     } else {
         status::conclude(&[], file)?;
     }
-    offer_first_admin(file, config, offer)
+    offer_first_admin(file, config)
 }
 
 /// Checks the files, the cluster and every host. Returns the hosts, and the replicas' answers to `status`.

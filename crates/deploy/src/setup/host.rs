@@ -15,9 +15,9 @@ use super::bundle::{self, Bundle, CONFIG_FILE};
 use super::changes::{self, HostChange};
 use super::hosts::{look_up, parse_addresses};
 use super::options::{RolloutArgs, load_cluster};
-use super::removal::{self, Dismiss};
+use super::removal;
 use super::watch::{query, wait_for};
-use super::{FindOffer, edit, firewall, rollout};
+use super::{edit, firewall, rollout};
 
 /// The text at the end of `--help`.
 pub const HELP: &str = "\
@@ -87,11 +87,11 @@ enum HostAction {
 }
 
 /// Runs `plainsong host`. `named` is the value of `--config`.
-pub fn run(args: &HostArgs, named: Option<&Path>, offer: FindOffer, dismiss: Dismiss) -> Result<(), Failure> {
+pub fn run(args: &HostArgs, named: Option<&Path>) -> Result<(), Failure> {
     let (file, config) = load_cluster(named)?;
     let usage = |why: String| Failure::new(Exit::Usage, why);
     let (change, options) = match &args.action {
-        HostAction::Remove { host, options } => return removal::run(options, file, &config, host, offer, dismiss),
+        HostAction::Remove { host, options } => return removal::run(options, file, &config, host),
         HostAction::Add { hosts, options } => (changes::add(&config, hosts, &look_up).map_err(usage)?, options),
         HostAction::Replace { old_address, new_address, options } => {
             let parse = |text| {
@@ -125,8 +125,7 @@ pub fn run(args: &HostArgs, named: Option<&Path>, offer: FindOffer, dismiss: Dis
             .filter_map(|host| changes::dns_obstacle(host, &look_up(&host.name).unwrap_or_default()));
         Ok(wrong.reduce(|one, other| format!("{one}; {other}")))
     })?;
-    apply(options, file, &changed, edits, offer)
-        .map_err(|failure| advise_to_skip(failure, &options.skip, &also_lost))?;
+    apply(options, file, &changed, edits).map_err(|failure| advise_to_skip(failure, &options.skip, &also_lost))?;
     if options.dry_run {
         return Ok(());
     }

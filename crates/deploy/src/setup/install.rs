@@ -10,7 +10,6 @@ use plainsong_command::shell::Shell;
 use plainsong_command::shell::template::{ReplicaLocation, has_placeholder};
 use plainsong_server::config::PACKAGED_FILE;
 
-use super::FindOffer;
 use super::bundle::Bundle;
 use super::local::{self, Step, find_replica};
 use super::options::{ServiceArgs, load_cluster};
@@ -65,7 +64,7 @@ pub struct SetupArgs {
 }
 
 /// Runs `plainsong setup`. `named` is the value of `--config`.
-pub fn run(args: &SetupArgs, named: Option<&Path>, offer: FindOffer) -> Result<(), Failure> {
+pub fn run(args: &SetupArgs, named: Option<&Path>) -> Result<(), Failure> {
     let no_firewall = args.services.no_firewall;
     if args.relay {
         return Ok(tunnel::relay(io::stdin().lock(), io::stdout())?);
@@ -102,5 +101,5 @@ pub fn run(args: &SetupArgs, named: Option<&Path>, offer: FindOffer) -> Result<(
     targets[0].install_as(&targets[0].bundle, &revision, args.no_start.then_some(Step::Copy))?;
     review.finish(&revision, !args.no_start);
     via::remember(file, args.via.as_deref().filter(|via| has_placeholder(via)));
-    if args.no_start { Ok(()) } else { offer_first_admin(file, &config, offer) }
+    if args.no_start { Ok(()) } else { offer_first_admin(file, &config) }
 }

@@ -47,16 +47,3 @@ mod service;
 mod target;
 mod ufw;
 mod watch;
-
-use plainsong_server::config::Config;
-
-/// Asks a cluster that serves for an [`Offer`]. Returns `None` if it has accounts.
-pub type FindOffer = fn(&Config) -> Option<Offer>;
-
-/// What a cluster without accounts tells its operator.
-pub struct Offer {
-    /// How to create the first admin.
-    pub text: String,
-    /// It follows the text, on a line of its own.
-    pub link: Option<String>,
-}

@@ -11,22 +11,13 @@ use plainsong_server::config::{Config, ReplicaConfig};
 use super::apply::{UNCHANGED, apply, check, connect};
 use super::bundle::{Bundle, CONFIG_FILE};
 use super::changes::{HostChange, find_owner};
+use super::edit;
 use super::host::{edit_files, remind_of_common_name};
 use super::hosts::{look_up, parse_addresses};
 use super::options::RolloutArgs;
-use super::{FindOffer, edit};
+use crate::members::dismiss;
 
-/// Asks the cluster to remove the replica with this id. A repeat succeeds.
-pub type Dismiss = fn(&Config, u16) -> Result<(), Failure>;
-
-pub(super) fn run(
-    options: &RolloutArgs,
-    file: &Path,
-    config: &Config,
-    host: &str,
-    offer: FindOffer,
-    dismiss: Dismiss,
-) -> Result<(), Failure> {
+pub(super) fn run(options: &RolloutArgs, file: &Path, config: &Config, host: &str) -> Result<(), Failure> {
     let replica = find(config, host).map_err(|why| Failure::new(Exit::Usage, why))?;
     let ReplicaConfig { id, host, .. } = replica;
     let mut changed = config.clone();
@@ -77,7 +68,7 @@ pub(super) fn run(
     {
         output::print_stderr(&format!("if {host} still exists, run `{stop}` there"));
     }
-    apply(&RolloutArgs { yes: options.yes || left < 3, ..options }, file, &changed, edits, offer)?;
+    apply(&RolloutArgs { yes: options.yes || left < 3, ..options }, file, &changed, edits)?;
     remind_of_common_name(&changed, &change);
     Ok(output::print(&format!(
         "next: erase the disk of {host}, which still has all messages and the cluster's secret\n"

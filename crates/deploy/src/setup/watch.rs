@@ -9,7 +9,8 @@ use plainsong_command::report::Report;
 use plainsong_command::{Exit, Failure, block_on, output};
 use plainsong_server::config::Config;
 
-use super::{FindOffer, Offer, rollout};
+use super::rollout;
+use crate::first_admin::{Offer, offer};
 use crate::status;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -46,7 +47,7 @@ pub(super) fn wait_for(
 }
 
 /// Offers a link for the first admin if the cluster serves, or is about to, and has no accounts.
-pub(super) fn offer_first_admin(file: &Path, config: &Config, offer: FindOffer) -> Result<(), Failure> {
+pub(super) fn offer_first_admin(file: &Path, config: &Config) -> Result<(), Failure> {
     let deadline = Instant::now() + FOUNDING_MAX;
     loop {
         let reports = query(file).unwrap_or_default();
@@ -59,7 +60,7 @@ pub(super) fn offer_first_admin(file: &Path, config: &Config, offer: FindOffer) 
         }
         thread::sleep(POLL_INTERVAL);
     }
-    let Some(Offer { text, link }) = offer(config) else { return Ok(()) };
+    let Some(Offer { text, link }) = offer(config, None) else { return Ok(()) };
     output::print_stderr(&text);
     Ok(link.map_or(Ok(()), |link| output::print(&format!("{link}\n")))?)
 }

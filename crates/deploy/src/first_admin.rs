@@ -6,21 +6,26 @@
 use std::io::{self, IsTerminal as _};
 
 use chat::{Command, LinkToken};
+use plainsong_command::operator::client::ask_any;
+use plainsong_command::operator::{OperatorArgs, Submitted, explain_if_outdated, submit};
 use plainsong_command::{Exit, Failure, block_on, output};
-use plainsong_deploy::setup::Offer;
 use plainsong_replica::session::hash_link_token;
 use plainsong_replica::wire::operator::OperatorRequest;
 use plainsong_replica::wire::operator_reply::OperatorReply;
 use plainsong_server::config::Config;
 
-use super::members::OperatorArgs;
-use super::operator_client::ask_any;
-use super::{Submitted, explain_if_outdated, submit};
-
 const WITHOUT_BROWSER: &str = "`plainsong account create NAME --admin`";
 
+/// What a cluster without accounts tells its operator.
+pub struct Offer {
+    /// How to create the first admin.
+    pub text: String,
+    /// It follows the text, on a line of its own.
+    pub link: Option<String>,
+}
+
 /// Runs `plainsong account first-admin`.
-pub(super) fn run(operator: &OperatorArgs, config: &Config) -> Result<(), Failure> {
+pub fn run(operator: &OperatorArgs, config: &Config) -> Result<(), Failure> {
     let link = create_link(operator, config, None)?;
     output::print_stderr(
         "whoever opens this link becomes the first admin; it works once, within an hour\n\
@@ -30,7 +35,7 @@ pub(super) fn run(operator: &OperatorArgs, config: &Config) -> Result<(), Failur
 }
 
 /// Returns an offer if the cluster, which must be serving, says that it has no accounts. A link leads to the address `site`, if given.
-pub(crate) fn offer(config: &Config, site: Option<String>) -> Option<Offer> {
+pub fn offer(config: &Config, site: Option<String>) -> Option<Offer> {
     let operator = OperatorArgs::default();
     let contacts = operator.contacts(config);
     let answered =

@@ -9,26 +9,28 @@ use std::time::Duration;
 use chat::{FileHash, RetryCode};
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
-use plainsong_command::{Exit, Failure};
 use plainsong_consensus::ChangeVerdict;
 use plainsong_replica::wire::operator::OperatorRequest;
 use plainsong_server::PeerAccess;
 use plainsong_server::operator::{self, LinkError, OperatorAnswer, OperatorConnection};
 use tokio::time::{Instant, timeout_at};
 
+use crate::{Exit, Failure};
+
 /// How long to wait for the other members after one has answered. A request takes four round trips, of up to 400 ms each.
-pub(super) const STRAGGLERS_WAIT: Duration = Duration::from_millis(1_800);
+pub const STRAGGLERS_WAIT: Duration = Duration::from_millis(1_800);
 
 /// The answer of one member.
-pub(super) struct MemberAnswer {
+pub struct MemberAnswer {
     /// The internal address of the replica that answered.
     pub member: String,
+    /// What it has said.
     pub answer: OperatorAnswer,
 }
 
 /// Sends a read-only admin request to all addresses in `contacts`. Returns the first answer whose verdict is not `Later`, or else any
 /// answer.
-pub(super) async fn ask_any(
+pub async fn ask_any(
     contacts: &[String],
     access: &PeerAccess,
     request: &OperatorRequest,
@@ -48,7 +50,8 @@ pub(super) async fn ask_any(
 
 /// Which members [`ask_all`] asks.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Recipients {
+pub enum Recipients {
+    /// Only the addresses that the caller gives.
     Contacts,
     /// The addresses that the caller gives, and also the members that their answers name, because the config may lack
     /// some.
@@ -57,7 +60,7 @@ pub(super) enum Recipients {
 
 /// Sends a request to all recipients at once. Returns the answers as soon as one satisfies `is_enough`, or [`STRAGGLERS_WAIT`] after the
 /// first one. Fails if there is none.
-pub(super) async fn ask_all(
+pub async fn ask_all(
     contacts: &[String],
     recipients: Recipients,
     access: &PeerAccess,
@@ -94,7 +97,8 @@ pub(super) async fn ask_all(
 }
 
 /// The answer to an admin request that changes something.
-pub(super) struct ChangeAnswer {
+pub struct ChangeAnswer {
+    /// The answer of the member that was asked last.
     pub answered: MemberAnswer,
     /// Whether another replica was asked before, and may already have made the change.
     pub is_repeat: bool,
@@ -102,7 +106,7 @@ pub(super) struct ChangeAnswer {
 
 /// Sends an admin request that changes something to whichever of `contacts` responds first. If that fails, it tries the
 /// quickest of the rest, which is safe because repeating a change has no further effect.
-pub(super) async fn ask_for_change(
+pub async fn ask_for_change(
     contacts: &[String],
     access: &PeerAccess,
     request: &OperatorRequest,
@@ -111,7 +115,7 @@ pub(super) async fn ask_for_change(
 }
 
 /// Uploads a file with this hash and length to whichever of `contacts` responds first, or to the next if that fails.
-pub(super) async fn upload(
+pub async fn upload(
     contacts: &[String],
     access: &PeerAccess,
     file: &File,

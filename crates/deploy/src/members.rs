@@ -3,18 +3,14 @@
 //! `leave` is for a running replica, and is refused if it does not answer. `remove` also removes a lost one. Both first
 //! say how many failures the rest survives. At a terminal they ask for confirmation; `--yes` skips the question.
 
-use std::io::{self, IsTerminal as _};
-use std::sync::OnceLock;
-
 use clap::Args;
-use plainsong_command::{DataArg, Exit, Failure, block_on, output};
+use plainsong_command::operator::OperatorArgs;
+use plainsong_command::operator::client::{MemberAnswer, Recipients, ask_all, ask_any, ask_for_change};
+use plainsong_command::{Exit, Failure, block_on, output};
 use plainsong_consensus::majority::{majority, spare};
 use plainsong_consensus::{ChangeRefusal, ChangeVerdict, MemberChange, ReplicaId};
 use plainsong_replica::wire::operator::{Addresses, OperatorRequest};
-use plainsong_server::PeerAccess;
-use plainsong_server::config::{Config, ConfigError, ReplicaConfig};
-
-use super::operator_client::{MemberAnswer, Recipients, ask_all, ask_any, ask_for_change};
+use plainsong_server::config::Config;
 
 /// The arguments of `plainsong leave` and `plainsong remove`.
 #[derive(Args, Debug)]
@@ -22,72 +18,9 @@ pub struct MemberArgs {
     /// The id of the replica to remove
     #[arg(short, long, value_name = "ID")]
     pub id: u16,
+    /// How to reach the members.
     #[command(flatten)]
     pub operator: OperatorArgs,
-}
-
-/// The options of a command that asks members for a change.
-#[derive(Args, Debug, Default)]
-pub struct OperatorArgs {
-    /// Contact the member with this internal address instead of those in the config; may be repeated
-    #[arg(long = "member", value_name = "HOST:PORT", value_parser = plainsong_command::access::internal_address)]
-    pub members: Vec<String>,
-    /// Do not ask for confirmation (the command asks only in a terminal)
-    #[arg(short, long)]
-    pub yes: bool,
-    #[command(flatten)]
-    pub data: DataArg,
-    #[arg(skip)]
-    access: OnceLock<PeerAccess>,
-}
-
-impl OperatorArgs {
-    /// Returns what proves to the members that an operator is asking. Its key is derived only once, because that is slow on purpose.
-    pub(crate) fn access(&self, config: &Config) -> Result<PeerAccess, Failure> {
-        if let Some(known) = self.access.get() {
-            return Ok(known.clone());
-        }
-        let loaded = load_access(config)?;
-        Ok(self.access.get_or_init(|| loaded).clone())
-    }
-
-    /// Returns the internal addresses of the members to ask: those of `--member`, or else those in the config.
-    pub(crate) fn contacts(&self, config: &Config) -> Vec<String> {
-        match &self.members[..] {
-            [] => config.replicas.iter().map(ReplicaConfig::internal_address).collect(),
-            named => named.to_vec(),
-        }
-    }
-
-    /// Asks the operator whether to continue, and fails unless the answer is yes. A script is not asked.
-    pub(crate) fn confirm(&self) -> Result<(), Failure> {
-        self.confirm_with("continue?")
-    }
-
-    /// Returns whether the command asks for confirmation.
-    pub(super) fn is_asked(&self) -> bool {
-        !self.yes && io::stdin().is_terminal()
-    }
-
-    /// Fails unless the operator answers this question with yes. A script is not asked.
-    pub(crate) fn confirm_with(&self, question: &str) -> Result<(), Failure> {
-        if !self.is_asked() {
-            return Ok(());
-        }
-        match output::ask(&format!("{question} [y/N] "))?.trim() {
-            "y" | "Y" | "yes" => Ok(()),
-            _ => Err(Failure::new(Exit::Failed, "nothing was done: to confirm, answer y or use --yes")),
-        }
-    }
-}
-
-/// Loads the cluster's secret, which proves to the members that an operator is asking.
-pub(crate) fn load_access(config: &Config) -> Result<PeerAccess, Failure> {
-    PeerAccess::of(config).map_err(|error| match error {
-        // Without files of a replica, none runs here.
-        ConfigError::NoSecret { .. } => Failure::of(Exit::Unavailable, &error),
-        _ => error.into(),
-    })
 }
 
 /// Removes a replica from the cluster, for `plainsong leave` and `plainsong remove`. With `runs`, which `leave` sets,
@@ -142,12 +75,14 @@ pub fn remove(args: &MemberArgs, config: &Config, runs: bool) -> Result<(), Fail
 }
 
 /// Removes a replica for `plainsong host remove`, which has asked the operator.
-pub fn dismiss(config: &Config, id: u16) -> Result<(), Failure> {
-    remove(&MemberArgs { id, operator: OperatorArgs { yes: true, ..OperatorArgs::default() } }, config, false)
+pub(crate) fn dismiss(config: &Config, id: u16) -> Result<(), Failure> {
+    let mut operator = OperatorArgs::default();
+    operator.yes = true;
+    remove(&MemberArgs { id, operator }, config, false)
 }
 
 /// Converts the verdict on an unsuccessful membership change into a failure.
-pub(crate) fn verdict_to_failure(verdict: ChangeVerdict) -> Failure {
+pub fn verdict_to_failure(verdict: ChangeVerdict) -> Failure {
     match verdict {
         ChangeVerdict::Refused(why) => {
             let is_soon_over = matches!(why, ChangeRefusal::ChangeInProgress | ChangeRefusal::FoundingInProgress);
@@ -200,21 +135,5 @@ mod tests {
             done(6, &members, "h:2"),
             "replica 6 is no longer a member; members: 1, 2, 3, 4, 5 (according to h:2)\n"
         );
-    }
-
-    #[test]
-    fn a_command_reads_the_secret_and_derives_its_key_only_once() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let [file, secret] = ["config.yaml", "secret"].map(|name| folder.path().join(name));
-        let replicas = "replicas: [{ id: 1, host: 127.0.0.1, port: 1, internal_port: 2 }]";
-        std::fs::write(&file, format!("secret_file: secret\n{replicas}")).expect("written");
-        let mut written = tempfile::NamedTempFile::new_in(folder.path()).expect("a private file");
-        io::Write::write_all(&mut written, &[b's'; 32]).expect("written");
-        written.persist(&secret).expect("renamed");
-        let config = plainsong_command::load(&file, &DataArg::default()).expect("a config");
-        let operator = OperatorArgs::default();
-        assert!(operator.access(&config).is_ok());
-        std::fs::remove_file(secret).expect("removed");
-        assert!(operator.access(&config).is_ok() && load_access(&config).is_err());
     }
 }
