@@ -153,6 +153,7 @@ impl Scenario {
         let on_call = OnCall {
             has_command,
             has_phones,
+            has_senders: has_senders(seed),
             delivery_time: MS..[20 * MS, 500 * MS, 3 * SECOND][rng.usize(..3)],
             is_unreliable: rng.bool(),
             // The closer the clocks are, the more exactly the checker knows what is due.
@@ -239,6 +240,11 @@ impl Scenario {
             mode: Mode::Quorum,
         }
     }
+}
+
+/// Returns whether a world with on-call paging has monitors that post to the web ports. No other feature is chosen by this divisor.
+pub fn has_senders(seed: u64) -> bool {
+    seed % 7 < 3
 }
 
 /// Draws the log retention limits. The caller passes a clone of its generator, so that recorded seeds keep their other parameters.

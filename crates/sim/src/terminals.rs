@@ -10,6 +10,7 @@ mod paging;
 #[cfg(test)]
 mod scenarios;
 mod script;
+mod senders;
 mod team;
 mod threads;
 mod typing;
@@ -25,6 +26,8 @@ use plainsong_replica::session::delivery::backlog::Backlog;
 use plainsong_replica::session::jobs::{Job, JobResult};
 use plainsong_replica::session::messages::{SessionId, SessionUpdate, Slot};
 use plainsong_replica::session::{ListingPool, SessionConfig};
+
+pub use senders::Senders;
 
 use super::checkers::{Conversation, Principal, TypedRequest};
 use super::world::{Event, MS, SECOND, Time, World};
@@ -126,6 +129,10 @@ pub struct Terminal {
 }
 
 impl Terminal {
+    fn new(home: usize) -> Self {
+        Self { home, connection: None, keyed_sends: Vec::new(), ticket: None }
+    }
+
     pub fn is_connected(&self) -> bool {
         self.connection.is_some()
     }
@@ -133,7 +140,7 @@ impl Terminal {
 
 /// Creates the terminals of a world.
 pub fn create_terminals() -> Vec<Terminal> {
-    (0..TERMINALS).map(|home| Terminal { home, connection: None, keyed_sends: Vec::new(), ticket: None }).collect()
+    (0..TERMINALS).map(Terminal::new).collect()
 }
 
 /// Returns whether a session belongs to a terminal.

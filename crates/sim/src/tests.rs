@@ -9,7 +9,7 @@ use plainsong_consensus::Mode;
 
 use crate::faults::Fault;
 use crate::run::{Summary, add, excessive_excuses, run, run_scenario};
-use crate::scenario::{FORGET_FROM, ON_CALL_FROM, PRIMARY_BACKUP_FROM, Scenario, TEAM_INTERVAL};
+use crate::scenario::{FORGET_FROM, ON_CALL_FROM, PRIMARY_BACKUP_FROM, Scenario, TEAM_INTERVAL, has_senders};
 use crate::seeds::{capture_panics, regression_seeds, replay_command, try_seed};
 use crate::sites::Sites;
 use crate::tier::runs;
@@ -177,7 +177,7 @@ fn terminals_send_every_request_of_the_table() {
 }
 
 /// The minimum average of each on-call case per world.
-const MINIMUM_ON_CALL_ACTIVITY: [(&str, f64); 55] = [
+const MINIMUM_ON_CALL_ACTIVITY: [(&str, f64); 58] = [
     ("pages", 15.0),
     ("pushes", 1.0),
     ("bundles", 1.0),
@@ -219,6 +219,9 @@ const MINIMUM_ON_CALL_ACTIVITY: [(&str, f64); 55] = [
     ("copies", 1.0),
     ("outdated_resolves", 0.5),
     ("outdated_hooks", 0.05),
+    ("lasting_outages", 5.0),
+    ("late_triggers_of_lasting_outages", 1.0),
+    ("recoveries", 1.0),
     ("steps_before_format_16", 0.25),
     ("handoffs", 5.0),
     ("forwarded_notices", 2.0),
@@ -257,6 +260,29 @@ fn on_call_promises_hold_under_all_faults() {
         println!("too little activity: fewer than {least} {name} per world");
     }
     assert!(too_low.is_empty());
+}
+
+/// The promises of rule 1 that `checkers/paging/outages.rs` verifies, and the effects of late requests that the model does.
+const CASES_OF_RULE_1: &str = "lasting_outages late_triggers_of_lasting_outages outages_after_a_fast_clock echoes \
+    recorded_outages triggers_of_recorded_outages triggers_after_dated_recoveries overtaken_triggers outages_within_a_stall \
+    outages_that_page_once incidents_ended_by_their_page recoveries keyed_recoveries late_recoveries \
+    recoveries_after_a_fast_clock outdated_dated_recoveries overtaken_recoveries copied_recoveries abandoned_recoveries \
+    abandoned_recoveries_with_their_triggers overtaken_acknowledgements late_reports outdated_reports expired_reports";
+
+/// Some of these cases are too rare for a minimum per world.
+#[test]
+#[ignore = "slow"]
+fn senders_meet_every_case_of_rule_1() {
+    let mut missing = Vec::from_iter(CASES_OF_RULE_1.split_whitespace());
+    for seed in on_call_seeds(1, 10 * SEEDS_WITH_ON_CALL).filter(|seed| has_senders(*seed)) {
+        let summary = run_all(std::iter::once(seed));
+        missing.retain(|case| !summary.contains_key(&format!("oncall_{case}")));
+        if missing.is_empty() {
+            break;
+        }
+    }
+    println!("cases that no sender has met: {missing:?}; see crates/sim/src/terminals/senders.rs");
+    assert!(missing.is_empty());
 }
 
 /// After a membership change, the log holds all addresses. If all hosts then move, the corrected config files must take precedence.

@@ -27,7 +27,7 @@ use super::operator::Operator;
 use super::push::PushService;
 use super::scenario::Scenario;
 use super::sites::{Sites, Traffic};
-use super::terminals::{Terminal, TerminalEvent, create_terminals};
+use super::terminals::{Senders, Terminal, TerminalEvent, create_terminals};
 use super::trace::Trace;
 
 /// Simulated microseconds.
@@ -77,6 +77,7 @@ pub enum Event {
     Cut { client: usize, session: SessionId },
     Fault,
     PagingFault,
+    Senders,
     Removal,
     Forget,
     Operator,
@@ -130,6 +131,7 @@ pub struct World {
     pub lossy_heartbeats_until: Time,
     pub clients: Vec<Client>,
     pub terminals: Vec<Terminal>,
+    pub senders: Senders,
     /// A counter that provides unique numbers for sessions, admin requests and message texts.
     pub sessions: u64,
     /// Membership changes that were requested and are not answered yet.
@@ -205,6 +207,7 @@ impl World {
             lossy_heartbeats_until: 0,
             clients: (0..scenario.clients).map(Client::new).collect(),
             terminals: create_terminals(),
+            senders: Senders::default(),
             sessions: 0,
             admin_requests: Vec::new(),
             operator: Operator::default(),
@@ -246,6 +249,9 @@ impl World {
         self.after(500 * MS, Event::Fault);
         if scenario.changes {
             self.after(SECOND, Event::Removal);
+        }
+        if scenario.on_call.as_ref().is_some_and(|on_call| on_call.has_senders) {
+            self.start_senders();
         }
         if scenario.on_call.is_some_and(|on_call| on_call.has_faults) {
             self.after(2 * SECOND, Event::PagingFault);
@@ -342,6 +348,7 @@ impl World {
             | Event::Cut { .. }
             | Event::Fault
             | Event::PagingFault
+            | Event::Senders
             | Event::Tap(_)
             | Event::Removal
             | Event::Forget
@@ -403,6 +410,7 @@ impl World {
             Event::Cut { client, session } => self.on_client_disconnected(client, session),
             Event::Fault => self.inject_random_fault(),
             Event::PagingFault => self.inject_paging_fault(),
+            Event::Senders => self.run_senders(),
             Event::Forget => self.request_random_forget(),
             Event::Operator => self.run_operator(),
             Event::Removal => self.request_random_removal(),

@@ -85,7 +85,9 @@ impl TypedRequest {
         let line = line.strip_prefix("monitor|").and_then(|rest| rest.splitn(4, '|').last()).unwrap_or(line);
         let line = line.strip_prefix("hook|").unwrap_or(line);
         let line = line.strip_prefix("new|").unwrap_or(line);
+        let line = line.strip_prefix("keyed|").unwrap_or(line);
         let line = line.strip_prefix("severity=").and_then(|rest| rest.split_once('|')).map_or(line, |(_, rest)| rest);
+        let line = line.strip_prefix("arrival=").and_then(|rest| rest.split_once('|')).map_or(line, |(_, rest)| rest);
         let line = line.strip_prefix("alerts=").and_then(|rest| rest.split_once('|')).map_or(line, |(_, rest)| rest);
         line.splitn(3, '|').collect()
     }

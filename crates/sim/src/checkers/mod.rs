@@ -48,7 +48,7 @@ pub use history::{History, Token};
 pub use ledger::Ledger;
 pub use model::{EntryResult, Expected, HistoryMessage, Model, Problem, Timer, calendar};
 pub use notifications::check_notifications;
-pub use paging::{Channel, Pager, Paging, Untried, check_incident_events};
+pub use paging::{Channel, Pager, Paging, Post, SenderTime, Untried, check_incident_events};
 pub use requests::Requests;
 pub use retention::Retention;
 pub use service::Service;
@@ -91,6 +91,7 @@ pub enum Invariant {
     Forgetting,
     Pushes,
     Incidents,
+    Outages,
     NoSkips,
     Acknowledgements,
     Heartbeats,
@@ -137,6 +138,7 @@ impl fmt::Display for Invariant {
             Invariant::Forgetting => "each replica forgets, and only when the cluster can spare it",
             Invariant::Pushes => "each message that alerts is pushed to each subscription that is older",
             Invariant::Incidents => "incidents and their pages are what the requests made them",
+            Invariant::Outages => "every outage that still lasts pages, and a recovery ends only what began before it",
             Invariant::NoSkips => "no account in the on-call order is skipped",
             Invariant::Acknowledgements => "only a page that was on its way follows an acknowledgement",
             Invariant::Heartbeats => "a missed heartbeat makes one incident, and not before its timeout",

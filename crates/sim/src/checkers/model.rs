@@ -50,6 +50,7 @@ pub use incidents::{Incident, Incidents, LoggedStep, Step, Target, Timer, Transi
 use links::Link;
 use notices::Loss;
 pub use notices::PAGER;
+pub use notifications::Notified;
 pub use operator::OPERATOR;
 pub use paging::OVERFLOW;
 use paging::{Applying, LEADER_ENTRIES};
@@ -169,7 +170,7 @@ struct Account {
     profile: Timeline<Profile>,
 }
 
-const NEVER: u64 = u64::MAX;
+pub(super) const NEVER: u64 = u64::MAX;
 /// The number of low bits of an id that hold the log index. In primary-backup mode, the higher bits hold the view's number.
 const INDEX_BITS: u32 = 40;
 

@@ -10,7 +10,8 @@
 //!   exactly the model's events. No timer may end before some clock has shown its deadline.
 //!
 //! Bundling, the limit on commands, and that each subscription gets a push are checked too. `oncall/ending.rs` checks that nothing
-//! stays undone. [`attempts`] checks the pages that other replicas send for the leader, and [`results`] how pages end.
+//! stays undone. [`attempts`] checks the pages that other replicas send for the leader, [`results`] how pages end, and
+//! [`outages`] what a monitor's notifications do.
 //!
 //! Holds: No account in the on-call order is skipped.
 //! Holds: At most one page follows an acknowledgement.
@@ -18,6 +19,7 @@
 
 mod attempts;
 mod duty;
+mod outages;
 mod phones;
 mod reasons;
 mod results;
@@ -36,6 +38,7 @@ use crate::oncall::{COMMAND_ROOMS, STEADY_CLOCK_SPREAD};
 use crate::run::Summary;
 use crate::world::{MS, SECOND, Time, true_clock_at};
 use attempts::{Attempt, AttemptRun};
+pub use outages::{Post, SenderTime};
 pub use results::Untried;
 use results::{CONNECTION_WAIT_MAX, HANDLED_MAX};
 
@@ -141,6 +144,7 @@ pub struct Paging {
     /// Whether the `oncall` section has a command.
     pub has_command: bool,
     reasons: reasons::Reasons,
+    outages: outages::Outages,
     phones: phones::Phones,
     /// All processes, by their origin.
     pagers: BTreeMap<String, Pager>,
@@ -260,6 +264,10 @@ impl Paging {
                 Transition::Hold { room, since } => self.check_hold(model, room, since),
                 Transition::Handoff { room, since } => self.check_handoff(model, room, since),
                 Transition::Tap { page, acknowledged } => self.check_tap(&page, &acknowledged),
+                Transition::Notified(notified) if self.has_steady_clocks() => {
+                    self.check_notification(model, id, notified)
+                }
+                Transition::Notified(_) => {}
                 Transition::Other(case) => self.count(case),
             }
         }

@@ -1,5 +1,6 @@
 //! Simulates on-call paging. Terminals set up rotations, trigger incidents and report heartbeats, while the leader's commands and
-//! pushes are slow, fail, or die with their process. Two worlds in three also have ntfy and Pushover ([`services`]).
+//! pushes are slow, fail, or die with their process. Two worlds in three also have ntfy and Pushover ([`services`]). In
+//! three of seven, monitors post notifications that come late and in copies (`terminals/senders.rs`).
 //!
 //! Only the worlds of seeds from [`ON_CALL_FROM`](super::scenario::ON_CALL_FROM) on do this. `checkers/paging.rs` states what must hold.
 
@@ -47,6 +48,8 @@ pub struct OnCall {
     pub clock_spread: i64,
     /// Whether commands break on some hosts, and accounts are suspended.
     pub has_faults: bool,
+    /// Whether monitors post to the web ports, so that their notifications come late and in copies.
+    pub has_senders: bool,
     /// Whether the `oncall` section has a command.
     pub has_command: bool,
     /// Whether it has ntfy and Pushover.

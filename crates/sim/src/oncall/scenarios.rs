@@ -39,6 +39,7 @@ fn scenario() -> Scenario {
         is_unreliable: false,
         clock_spread: 1,
         has_faults: false,
+        has_senders: false,
         has_command: true,
         has_phones: false,
         unconfigured: Vec::new(),

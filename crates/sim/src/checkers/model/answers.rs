@@ -276,6 +276,7 @@ impl Model {
         if entry.time < until && self.rooms.member_ids(room).any(|member| member == by) && !self.rooms.is_suspended(by)
         {
             self.acknowledge(entry, by, id, Some(until - entry.time), NEVER);
+            self.resolve_if_over(entry, id);
             self.count("snoozed_flaps");
         } else {
             let group = &mut self.incident_mut(id).group;

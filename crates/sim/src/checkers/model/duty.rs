@@ -183,13 +183,18 @@ impl Model {
 
     /// Returns the triggered incidents that the room's hold keeps from paging.
     pub fn held_incidents(&self, room: u64) -> Vec<u64> {
-        let Duty { hold: Some(hold), holds_only_warnings, .. } = self.duty(room) else { return Vec::new() };
-        let passes = |one: &Incident| {
-            let is_more_than_warning = one.urgency() > Urgency::Warning;
-            hold == Hold::Hours && (holds_only_warnings && is_more_than_warning || self.is_cluster_report(one))
-        };
+        if self.duty(room).hold.is_none() {
+            return Vec::new();
+        }
         let triggered = self.paging.unresolved(room).filter(|one| one.named.is_none() && one.acknowledgement.is_none());
-        triggered.filter(|one| !passes(one)).map(|one| one.id).collect()
+        triggered.filter(|one| self.is_hold_for(one)).map(|one| one.id).collect()
+    }
+
+    /// Returns whether the room has a hold for alerts such as this incident's.
+    pub fn is_hold_for(&self, incident: &Incident) -> bool {
+        let Duty { hold: Some(hold), holds_only_warnings, .. } = self.duty(incident.room) else { return false };
+        let is_too_urgent = holds_only_warnings && incident.urgency() > Urgency::Warning;
+        hold != Hold::Hours || !is_too_urgent && !self.is_cluster_report(incident)
     }
 
     pub(super) fn end_maintenance_of(&mut self, entry: Applying, room: u64, account: u64) {

@@ -10,6 +10,7 @@ use super::alerts::Record;
 use super::answers::Group;
 use super::duty::Duty;
 use super::notices::Notice;
+use super::notifications::Notified;
 use super::roster::{DEFAULT_ROSTER, Roster};
 use super::steps::{Problem, Report};
 use super::{Model, NEVER, PhonePage, Timeline};
@@ -126,6 +127,8 @@ pub struct Incident {
     pub is_escalated: bool,
     /// Whether the retention waits for it to be resolved.
     pub has_expired: bool,
+    /// Whether its outage is over, so that it ends with its first page.
+    pub ends_after_page: bool,
     /// The id of the entry that resolved it.
     pub resolved: u64,
 }
@@ -238,6 +241,7 @@ pub enum Transition {
         page: PhonePage,
         acknowledged: Vec<u64>,
     },
+    Notified(Notified),
     /// The name of a case that is only counted.
     Other(&'static str),
 }

@@ -26,7 +26,7 @@ impl Model {
         for (at, event) in self.paging.events_between(incident, now).filter(|(_, event)| event.contains(&id)) {
             let fields: Vec<&str> = event.splitn(4, '|').collect();
             if fields.get(2) == Some(&id.as_str()) {
-                let page = events.pop_if(|last| last.at == *at && last.what == "paged");
+                let page = events.pop_if(|last| fields[0] == "page_result" && last.at == *at && last.what == "paged");
                 let what = page.map_or(fields[0], |page| page.what);
                 events.push(Event { at: *at, what, name: fields[1], result: fields.get(3).unwrap_or(&"|") });
             }

@@ -1,38 +1,62 @@
-//! Carries out the requests about a deduplication key.
+//! Carries out the requests about a deduplication key or a job.
 //!
 //! The decisions come from the product's own [`KeyHistory`] and [`chat::Coverage`], because a copy would share their mistakes. Property
-//! tests check those against what the senders meant. The model checks that replicas feed them, store them and act on them rightly.
+//! tests and `checkers/paging/outages.rs` check those against what the senders meant. The model checks that replicas feed them, store
+//! them and act on them rightly.
 
 use chat::{
     AlertList, Arrival, Decision, KeyHistory, Latest, Millis, Notification, Novelty, Observation, Rating, Says,
     SenderKind, Severity, Statement, TriggerResult,
 };
 
+use super::incidents::Transition;
 use super::paging::Applying;
-use super::{Expected, Model, number};
+use super::{Expected, Model, NEVER};
+use crate::checkers::tickets::sha256;
+
+/// A request is late if its entry is this many milliseconds newer than its arrival.
+const LATE_MILLIS: u64 = 2_500;
 
 /// What the web port adds to a request.
 #[derive(Default)]
 pub(super) struct Details {
-    /// Monitors use the time as the fingerprint too.
+    fingerprint: Option<u64>,
     time: Option<u64>,
     is_hook: bool,
     is_new: bool,
+    has_own_key: bool,
     severity: Option<Severity>,
+    arrival: Option<Arrival>,
     alerts: Option<AlertList>,
 }
 
+/// What a request that has an arrival has done.
+#[derive(Debug)]
+pub struct Notified {
+    pub room: u64,
+    pub alert: (u64, String),
+    pub arrival: Arrival,
+    /// The alert's newest incident before the request.
+    pub previous: Option<u64>,
+    /// Its unresolved incident before and after the request.
+    pub before: Option<u64>,
+    pub after: Option<u64>,
+}
+
 impl Model {
-    /// Applies `time|time||[hook|][new|][severity=word|][alerts=bytes:list|]request`.
+    /// Applies `fingerprint|time||[hook|][new|][keyed|][severity=word|][arrival=word|][alerts=bytes:list|]request`.
     pub(super) fn monitor_request(&mut self, entry: Applying, me: u64, args: &str) -> Expected {
         let fields = Vec::from_iter(args.split('|'));
         let room_at = fields.iter().position(|field| field.starts_with('#')).expect("monitors name a room");
         let value = |name| fields[..room_at].iter().find_map(|field| field.strip_prefix(name));
         let details = Details {
-            time: Some(number(fields[1])),
+            fingerprint: fields[0].parse().ok(),
+            time: fields[1].parse().ok(),
             is_hook: value("hook").is_some(),
             is_new: value("new").is_some(),
+            has_own_key: value("keyed").is_some(),
             severity: value("severity=").and_then(Severity::parse),
+            arrival: value("arrival=").and_then(Arrival::parse),
             alerts: value("alerts=").and_then(|field| AlertList::parse(field.split_once(':')?.1)),
         };
         if let Ok(room) = self.room_of_monitor(me, fields[room_at]) {
@@ -41,7 +65,7 @@ impl Model {
         self.ordered_request(entry, me, fields[room_at - 1], &fields[room_at..].join("|"), &details)
     }
 
-    /// Applies any on-call request. None is late, so only those with a key can be outdated.
+    /// Applies any on-call request. Only those about a key or a job can be outdated.
     pub(super) fn ordered_request(
         &mut self,
         entry: Applying,
@@ -51,63 +75,101 @@ impl Model {
         details: &Details,
     ) -> Expected {
         let fields = Vec::from_iter(args.split('|'));
-        let (says, dedup) = match (op, &fields[..]) {
-            ("35", [_, _, dedup, ..]) => (if details.is_new { Says::Began } else { Says::Firing }, *dedup),
-            ("36", [_, dedup]) => (Says::Acknowledged, *dedup),
-            ("38", [_, dedup]) => (Says::Recovered, *dedup),
-            _ => (Says::Firing, ""),
+        let (says, name, text) = match (op, &fields[..]) {
+            ("35", [_, _, dedup, _, text]) => (if details.is_new { Says::Began } else { Says::Firing }, *dedup, *text),
+            ("36", [_, dedup]) => (Says::Acknowledged, *dedup, ""),
+            ("38", [_, dedup]) => (Says::Recovered, *dedup, ""),
+            ("40", [_, job, "fail", _, text]) => (Says::Firing, *job, *text),
+            ("40", [_, job, ..]) => (Says::Recovered, *job, ""),
+            _ => (Says::Firing, "", ""),
         };
         let Some(room) =
-            self.room_of_monitor(me, fields[0]).ok().filter(|_| self.paging.has_three_rules && !dedup.is_empty())
+            self.room_of_monitor(me, fields[0]).ok().filter(|_| self.paging.has_three_rules && !name.is_empty())
         else {
             return self.paging_request(entry, me, op, args);
         };
-        let key = (room, (me, dedup.to_owned()));
-        let (id, latest) = self.latest_incident(room, &key.1).map_or((0, Latest::None), |one| {
-            (
-                one.id,
-                one.record
-                    .as_ref()
-                    .and_then(|record| record.resolved_at)
-                    .map_or(Latest::Open, |at| Latest::Resolved(Millis(at))),
-            )
+        let is_job = op == "40";
+        let alert = (if is_job { room } else { me }, name.to_owned());
+        let previous = self.latest_incident(room, &alert);
+        let latest = previous.map_or(Latest::None, |incident| {
+            let resolved_at = incident.record.as_ref().and_then(|record| record.resolved_at);
+            resolved_at.map_or(Latest::Open, |at| Latest::Resolved(Millis(at)))
         });
-        let notification = details.notification(says, Millis(entry.time));
+        let previous = previous.map(|incident| incident.id);
+        let before = self.find_by_dedup(room, alert.0, name);
+        let timeout = self.paging.heartbeats.get(&alert).map(|heartbeat| heartbeat.timeout);
+        let notification = details.notification(says, text, is_job, timeout, entry.time);
+        let arrival = notification.statement.arrival;
+        let key = (room, alert.clone());
         let history: KeyHistory = self.paging.keys.get(&key).cloned().unwrap_or_default();
         let (decision, mut history) = history.decide(notification, latest);
         let reply = match decision {
-            Decision::Ignore if says == Says::Recovered => {
+            Decision::Ignore if is_job => {
+                self.count(if notification.has_expired { "expired_reports" } else { "outdated_reports" });
+                Expected::Counted(self.paging.jobs(room).count() as u64)
+            }
+            Decision::Ignore if op == "35" => {
+                self.count("outdated_hooks");
+                Expected::Triggered(previous.unwrap_or(0), "same")
+            }
+            Decision::Ignore => {
                 self.count("outdated_resolves");
                 Expected::Counted(0)
             }
-            Decision::Ignore => {
-                self.count("outdated_hooks");
-                Expected::Triggered(id, "same")
-            }
             Decision::Copy(_, original) => {
                 self.count("copies");
-                Expected::Triggered(id, original.result.as_str())
+                Expected::Triggered(previous.unwrap_or(0), original.result.as_str())
             }
             _ => self.paging_request(entry, me, op, args),
         };
-        if let (Expected::Triggered(_, word), Some(id)) = (&reply, self.find_by_dedup(room, me, dedup)) {
-            match decision {
-                Decision::Fire(novelty) => {
-                    history.remember_reply(&notification, TriggerResult::from_token(word).expect("a result"));
-                    self.observe(entry, id, details.observation(novelty, false));
-                }
-                Decision::Copy(novelty, _) => self.observe(entry, id, details.observation(novelty, true)),
-                Decision::Record => {
-                    self.observe(entry, id, details.observation(Novelty::Ordinary, false));
-                    self.resolve(entry, me, id);
-                }
-                Decision::Ignore | Decision::PageOnce | Decision::Accept => {}
-            }
+        if matches!(reply, Expected::Refused(_)) {
+            return reply;
         }
-        if !matches!(reply, Expected::Refused(_)) {
-            self.paging.keys.insert(key, history);
+        if let Some(id) = self.find_by_dedup(room, alert.0, name) {
+            if let (Decision::Fire(_), Expected::Triggered(_, word)) = (decision, &reply) {
+                history.remember_reply(&notification, TriggerResult::from_token(word).expect("a result"));
+            }
+            self.act_on_trigger(entry, me, id, decision, details);
+        }
+        if decision == Decision::Accept
+            && arrival.is_late
+            && let Some(heartbeat) = self.paging.heartbeats.get_mut(&alert)
+        {
+            heartbeat.stamp = arrival.latest.0.min(entry.time);
+            self.count("late_reports");
+        }
+        self.paging.keys.insert(key, history);
+        if details.arrival.is_some() {
+            let after = self.find_by_dedup(room, alert.0, name);
+            let notified = Notified { room, alert, arrival, previous, before, after };
+            self.paging.transitions.push(Transition::Notified(notified));
         }
         reply
+    }
+
+    /// Applies the decision about a trigger to the incident that it has opened or joined.
+    fn act_on_trigger(&mut self, entry: Applying, me: u64, id: u64, decision: Decision, details: &Details) {
+        let seen = match decision {
+            Decision::Fire(novelty) => details.observation(novelty, false),
+            Decision::Copy(novelty, _) => details.observation(novelty, true),
+            Decision::Record | Decision::PageOnce => details.observation(Novelty::Ordinary, false),
+            Decision::Ignore | Decision::Accept => return,
+        };
+        self.observe(entry, id, seen);
+        let pages_once = decision == Decision::PageOnce && !self.is_hold_for(&self.paging.incidents[&id]);
+        self.incident_mut(id).ends_after_page = pages_once;
+        if matches!(decision, Decision::Record | Decision::PageOnce) && !pages_once {
+            self.resolve(entry, me, id);
+        }
+    }
+
+    /// Resolves an incident that has just paged or was snoozed, if its outage was over when it was opened.
+    pub(super) fn resolve_if_over(&mut self, entry: Applying, id: u64) {
+        let incident = &self.paging.incidents[&id];
+        if incident.ends_after_page && incident.resolved == NEVER {
+            self.resolve(entry, incident.sender, id);
+            self.count("incidents_ended_by_their_page");
+        }
     }
 }
 
@@ -116,19 +178,33 @@ impl Details {
         Self { severity: Severity::new(word), ..Self::default() }
     }
 
-    fn notification(&self, says: Says, logged: Millis) -> Notification {
-        let sender = match self.time {
+    /// Returns the arrival as an entry with the time `logged` shows it.
+    fn arrival_at(&self, logged: u64) -> Arrival {
+        let Some(arrival) = self.arrival else {
+            return Arrival { earliest: Millis(logged), latest: Millis(logged), ..Arrival::default() };
+        };
+        let [earliest, latest] = [arrival.earliest, arrival.latest].map(|time| time.min(Millis(logged + LATE_MILLIS)));
+        Arrival { earliest, latest, is_late: arrival.is_late || latest.0 + LATE_MILLIS < logged, ..arrival }
+    }
+
+    /// `timeout` is that of the job's heartbeat, if it has one.
+    fn notification(&self, says: Says, text: &str, is_job: bool, timeout: Option<u64>, logged: u64) -> Notification {
+        let sender = match self.fingerprint {
+            _ if is_job => SenderKind::Job,
             None => SenderKind::Plain,
             Some(_) if self.is_hook => SenderKind::Hook,
             Some(_) => SenderKind::Group,
         };
+        let arrival = self.arrival_at(logged);
+        let hash_of_text = || u64::from_str_radix(&sha256(text)[..16], 16).expect("it is hexadecimal");
         let statement = Statement {
-            fingerprint: self.time.unwrap_or(u64::MAX),
+            fingerprint: self.fingerprint.unwrap_or_else(hash_of_text),
             alerts: self.alerts.as_ref().map_or(0, AlertList::hash_of_firing),
             time: self.time.map(Millis),
-            arrival: Arrival { earliest: logged, latest: logged, ..Arrival::default() },
+            arrival,
         };
-        Notification { sender, says, statement, has_own_key: false, has_expired: false, logged }
+        let has_expired = arrival.is_late && timeout.is_some_and(|timeout| arrival.latest.0 + timeout <= logged);
+        Notification { sender, says, statement, has_own_key: self.has_own_key, has_expired, logged: Millis(logged) }
     }
 
     pub(super) fn observation(&self, novelty: Novelty, is_copy: bool) -> Observation<'_> {

@@ -116,6 +116,9 @@ impl Model {
         if let Some(report) = report {
             self.record_of(id).expect("results need format 16").last_step = since;
             self.show_result(entry, id, target, report);
+            if report.is_accepted() || !report.is_listed {
+                self.resolve_if_over(entry, id);
+            }
         }
         let origin = entry.origin.to_owned();
         let logged = LoggedStep { incident: id, step, target, origin, report: report.cloned(), is_late };
@@ -147,6 +150,9 @@ impl Model {
             return;
         }
         self.show_result(entry, id, target, report);
+        if is_awaited {
+            self.resolve_if_over(entry, id);
+        }
     }
 
     fn paged_name(&self, target: Target) -> &str {
