@@ -31,6 +31,8 @@ impl Model {
                 events.push(Event { at: *at, what, name: fields[1], result: fields.get(3).unwrap_or(&"|") });
             }
         }
+        // An entry can log the late result of one step together with the next step.
+        events.sort_by_key(|event| (event.at, event.what != "paged"));
         events
     }
 
