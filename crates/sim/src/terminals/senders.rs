@@ -130,7 +130,6 @@ impl World {
     /// Changes or repeats the state of an alert, and posts that.
     fn send_notification(&mut self, sender: usize) {
         let profile = &PROFILES[sender];
-        let is_delivered = self.has_delivered(profile);
         let alert = &mut self.senders.alerts[sender];
         let was_firing = alert.is_firing;
         let says = match (was_firing, self.rng.u8(..10)) {
@@ -149,7 +148,7 @@ impl World {
         alert.value += u64::from(alert.is_firing && self.rng.u8(..4) == 0);
         if profile.is_dated && alert.is_firing != was_firing {
             let is_first = alert.changed == SenderTime::None;
-            let stays_fast = matches!(alert.changed, SenderTime::Fast(_)) && (self.rng.u8(..3) > 0 || !is_delivered);
+            let stays_fast = matches!(alert.changed, SenderTime::Fast(_)) && self.rng.u8(..3) > 0;
             alert.changed = if profile.has_fast_clock && (is_first || stays_fast) {
                 SenderTime::Fast(self.now + FAST_CLOCK_ERROR)
             } else {
@@ -186,13 +185,6 @@ impl World {
             let place = port.queue.partition_point(|(other, ..)| other.arrived <= arrived);
             port.queue.insert(place, (post, profile, alert.value));
         }
-    }
-
-    /// Returns whether no post of a sender is on its way. Only then is its clock corrected.
-    fn has_delivered(&self, profile: &Profile) -> bool {
-        let mut waiting = self.senders.ports.iter().flat_map(|port| &port.queue);
-        let mut sessions = self.terminals[TERMINALS..].iter().filter_map(|terminal| terminal.connection.as_ref());
-        waiting.all(|(_, from, _)| from.key != profile.key) && sessions.all(|session| !session.input_closed)
     }
 
     /// Takes the next step towards submitting the posts that have arrived: it connects, logs in, or submits them and quits.
