@@ -207,6 +207,8 @@ features! {
     CompanyLabels = 19,
     /// The announcement of a changed schedule does not mention the person who has changed it.
     OwnChanges = 19,
+    /// A time from a monitor's fast clock is also corrected if a notification with a right time has overtaken it.
+    OvertakenTimes = 19,
 }
 
 #[cfg(test)]

@@ -11,8 +11,8 @@ use crate::pager::schedule::held::Holding;
 use crate::requests::integrations::access::{PAGING, room_for};
 use crate::rules::context::{ApplyContext, OrRefused};
 use crate::{
-    AccountId, AlertId, AlertList, Dedup, Incident, IncidentRecord, IncidentSelector, JobAction, JobHeartbeat, JobName,
-    MessageId, Millis, Outcome, PagingRequest, Principal, Room, Storage, TriggerResult,
+    AccountId, AlertId, AlertList, Dedup, Feature, Incident, IncidentRecord, IncidentSelector, JobAction, JobHeartbeat,
+    JobName, MessageId, Millis, Outcome, PagingRequest, Principal, Room, Storage, TriggerResult,
 };
 
 /// A request, with what the web port knows about it.
@@ -90,8 +90,11 @@ impl Intake<'_> {
                 _ => (MessageId(0), Latest::None),
             },
         };
-        let notification = self.notification(storage, entry.time)?;
+        let mut notification = self.notification(storage, entry.time)?;
         let (history, has_row) = read_history(storage, room, key)?;
+        if storage.has_feature(Feature::OvertakenTimes) {
+            history.correct_overtaken(&mut notification.statement);
+        }
         let (decision, mut history) = history.decide(notification, latest);
         let outcome = match decision {
             Decision::Ignore => match self.request {

@@ -166,6 +166,17 @@ impl KeyHistory {
         }
     }
 
+    /// Corrects the time of a notification that has waited while its sender's fast clock was corrected, as [`Self::correct_times`] would
+    /// have if the two had been logged in order. From `Feature::OvertakenTimes` on, this precedes [`Self::decide`].
+    pub fn correct_overtaken(&self, new: &mut Statement) {
+        let shows_correction = |old: &Statement| {
+            !old.is_ahead_of(old.arrival.latest) && old.time.is_some() && new.arrival.precedes(old.arrival, 0)
+        };
+        if self.triggers.iter().chain(&self.recoveries).any(shows_correction) {
+            new.correct_future_time();
+        }
+    }
+
     /// Deals with a sender's wrong clock. A time that lay in the future counts as its arrival, once the sender gives one that does not.
     fn correct_times(&mut self, mut new: Notification, latest: Latest) -> Notification {
         let now = new.statement.arrival.latest;
@@ -181,10 +192,7 @@ impl KeyHistory {
             // A delayed notification from a fast clock looks right too, so a trigger keeps a time that has come meanwhile.
             let trigger = self.trigger.iter_mut().filter(|trigger| trigger.is_ahead_of(now));
             for old in trigger.chain(&mut self.recovery).chain(&mut self.recoveries) {
-                if old.is_ahead_of(old.arrival.latest) {
-                    // Many senders round their times down to a second.
-                    old.time = Some(Millis(old.arrival.earliest.0.saturating_sub(LATE_MILLIS)));
-                }
+                old.correct_future_time();
             }
         }
         new
@@ -378,6 +386,13 @@ impl Statement {
 
     fn is_ahead_of(&self, now: Millis) -> bool {
         self.time.is_some_and(|time| is_in_future(time, now))
+    }
+
+    fn correct_future_time(&mut self) {
+        if self.is_ahead_of(self.arrival.latest) {
+            // Many senders round their times down to a second.
+            self.time = Some(Millis(self.arrival.earliest.0.saturating_sub(LATE_MILLIS)));
+        }
     }
 
     fn is_within(&self, millis: u64, now: Millis) -> bool {

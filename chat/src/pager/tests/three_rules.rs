@@ -40,6 +40,30 @@ fn every_outage_that_lasts_pages_and_a_recovery_ends_only_what_began_before_it()
 }
 
 #[test]
+fn a_time_from_a_fast_clock_counts_as_its_arrival_if_a_right_time_has_overtaken_it() {
+    // The steps before the late notification arrives, those while it waits, the notification, and the result in formats 18 and 19.
+    for (before, meanwhile, late, expected) in [
+        ("fire @900", "fire @5 h2", "ok @910", ["none", "pages"]),
+        ("wait 0", "ok @5 h2", "fire @900", ["pages", "none"]),
+        // Nothing shows that the clock was corrected, or the late time is right.
+        ("wait 0", "fire @900 h2", "ok @910", ["none", "none"]),
+        ("fire @900", "ok h2, fire @905 h2", "ok @910", ["none", "none"]),
+        ("wait 60", "fire @10 h2", "ok @5", ["pages", "pages"]),
+        // The clock has only now become fast.
+        ("wait 60, fire @59, ok @60", "wait 0", "fire @900", ["pages", "pages"]),
+    ] {
+        for (rules, expected) in [Feature::ThreeRules, Feature::OvertakenTimes].into_iter().zip(expected) {
+            let mut story = Story::new(Hook, rules);
+            story.play(before);
+            let arrived = story.world.index;
+            story.play(&format!("wait 5, {meanwhile}"));
+            story.notify(late, Some(arrived));
+            story.play(expected);
+        }
+    }
+}
+
+#[test]
 fn an_answer_covers_what_was_firing_at_that_severity() {
     let cases = [
         (Plain, "fire warning, ack, fire warning v2, quiet, fire critical, pages"),

@@ -98,10 +98,13 @@ impl Model {
         let previous = previous.map(|incident| incident.id);
         let before = self.find_by_dedup(room, alert.0, name);
         let timeout = self.paging.heartbeats.get(&alert).map(|heartbeat| heartbeat.timeout);
-        let notification = details.notification(says, text, is_job, timeout, entry.time);
+        let mut notification = details.notification(says, text, is_job, timeout, entry.time);
         let arrival = notification.statement.arrival;
         let key = (room, alert.clone());
         let history: KeyHistory = self.paging.keys.get(&key).cloned().unwrap_or_default();
+        if self.paging.has_one_scale {
+            history.correct_overtaken(&mut notification.statement);
+        }
         let (decision, mut history) = history.decide(notification, latest);
         let reply = match decision {
             Decision::Ignore if is_job => {
