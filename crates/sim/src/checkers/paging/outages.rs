@@ -8,6 +8,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use chat::limits::RESOLVE_COPIES_MAX;
 use chat::{Arrival, Says, SenderKind};
 
 use super::Paging;
@@ -257,7 +258,13 @@ impl Story<'_> {
         let prompt = || self.triggers().filter(|trigger| !trigger.arrival.is_late);
         let has_shown_copies =
             prompt().any(|one| prompt().any(|other| one.after == other.after && !one.has_same_host(other)));
+        // A host that has joined in later loses its count when the oldest recoveries are forgotten.
+        let first = self.recoveries().next()?;
+        let has_got_first =
+            |host: &Logged| self.recoveries().any(|one| one.post.sent == first.post.sent && one.has_same_host(host));
+        let is_counted = self.recoveries().count() <= RESOLVE_COPIES_MAX || has_got_first(opener) && has_got_first(new);
         let is_copy = new.post.time == SenderTime::None
+            && is_counted
             && new.arrival.receiver != 0
             && !new.has_same_host(opener)
             && has_original(new)
