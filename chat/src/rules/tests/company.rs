@@ -1,10 +1,11 @@
 //! The entries of the company login. A session has checked each before, so most refusals here mean that another entry came in between.
 
 use super::followers::say_all;
+use super::people::{create_link, world_with_admin};
 use super::*;
-use crate::limits::PASS_MILLIS;
+use crate::limits::{COMPANY_TEXT_BYTES_MAX, PASS_MILLIS};
 use crate::requests::company::links::{account_of, check_pass, is_linked, label_of};
-use crate::{CompanyIdentity, FeedKey, NEWEST_FORMAT, PasswordFingerprint, TicketHash};
+use crate::{CompanyIdentity, CompanyLabel, FeedKey, NEWEST_FORMAT, PasswordFingerprint, TicketHash};
 
 const BOB: AccountId = AccountId(2);
 
@@ -78,10 +79,35 @@ fn an_entry_that_another_has_overtaken_changes_nothing() {
         (format!("ann|link|7|{ann}|{}", sign_in(2, 11)), "err|NOT_LOGGED_IN"),
         (format!("ann|signout|1|{ann}"), "err|FORBIDDEN"),
         (format!("bob|link|2|{bob}|{}", sign_in(2, 11)), "err|FORBIDDEN"),
+        (format!("bob|link|2|{outdated}|{}", sign_in(2, 11)), "err|NOT_LOGGED_IN"),
         (format!("bob|signout|2|{outdated}"), "err|NOT_LOGGED_IN"),
     ] {
         assert_eq!(world.say(&format!("|75|{entry}")), refusal, "{entry}");
         assert_eq!(world.state, before, "{entry}");
+    }
+}
+
+#[test]
+fn an_invitation_or_a_welcome_link_does_not_link_an_identity_a_second_time() {
+    for (request, name) in [("invite|1d|1|", "zoe"), ("welcome|here", "here")] {
+        let mut world = world_with_admin();
+        world.state.set_format(NEWEST_FORMAT);
+        let mut world = link_bob(world);
+        let link = create_link(&mut world, request);
+        let before = world.state.clone();
+        assert_eq!(world.say(&format!("|75|{name}|redeem|{link}|{}", sign_in(1, 11))), "err|FORBIDDEN", "{request}");
+        assert_eq!(world.state, before, "{request}");
+        say_all(&mut world, &[&format!("|75|{name}|redeem|{link}|{}", sign_in(2, 11))]);
+    }
+}
+
+#[test]
+fn a_label_has_only_what_fits_into_a_field() {
+    let label = CompanyLabel::new("https://id.example", "a\u{7}b");
+    assert_eq!((label.issuer(), label.name()), ("https://id.example", "a b"));
+    let [longest, too_long] = [0, 1].map(|more| "x".repeat(COMPANY_TEXT_BYTES_MAX + more));
+    for (name, is_read) in [("a\u{7}b", false), ("a|b", false), (&longest, true), (&too_long, false)] {
+        assert_eq!(CompanyLabel::parse(&format!("https://id.example {name}")).is_some(), is_read, "{name}");
     }
 }
 

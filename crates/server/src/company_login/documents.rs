@@ -229,6 +229,13 @@ fn quoted(text: &str) -> String {
 mod tests {
     use super::*;
 
+    impl Endpoints {
+        /// Returns endpoints that all have this URL, which needs no TLS.
+        pub fn at(url: &str) -> Self {
+            Self { authorization: url.to_owned(), token: url.to_owned(), user_info: Some(url.to_owned()) }
+        }
+    }
+
     fn config() -> LoginConfig {
         LoginConfig { issuer: GOOGLE.into(), client_id: "chat".into(), ..LoginConfig::default() }
     }
@@ -348,5 +355,24 @@ mod tests {
         assert_eq!(read(302, GOOGLE, "https://a.example/t"), None);
         assert_eq!(read(200, "https://a.example", "https://a.example/t"), None);
         assert_eq!(read(200, GOOGLE, "http://a.example/t"), None);
+        let long = format!("https://a.example/{}", "t".repeat(URL_BYTES_MAX));
+        assert_eq!(read(200, GOOGLE, &long), None);
+    }
+
+    #[test]
+    fn only_google_may_name_itself_without_the_scheme() {
+        let claims = json!({ "iss": "accounts.google.com" });
+        let token = format!("h.{}.s", Base64UrlUnpadded::encode_string(claims.to_string().as_bytes()));
+        let other = LoginConfig { issuer: "https://id.example".into(), ..config() };
+        let refusal = read_token(&other, &response(200, &json!({ "id_token": token })), "v", 1_000).err();
+        assert_eq!(refusal, Some(Invalid("the provider's ID token has a wrong `iss`".to_owned())));
+    }
+
+    #[test]
+    fn the_provider_is_asked_for_a_name_only_if_the_token_has_none() {
+        for (claims, is_asked) in [(json!({}), true), (json!({ "name": "Rob" }), false)] {
+            let token = Token { claims, access: Some("a".to_owned()) };
+            assert_eq!(Endpoints::at("https://id.example/").name_request(&token).is_some(), is_asked);
+        }
     }
 }

@@ -4,6 +4,8 @@
 //! replaces the check of its signature.
 
 mod documents;
+#[cfg(test)]
+mod tests;
 
 use std::cell::{Cell, RefCell};
 use std::time::{Duration, Instant};
