@@ -1,10 +1,12 @@
 //! What rule 1 decides where the open incidents do not show it: whether a trigger is ignored, a copy, or recorded.
 //!
 //! A step is `fire` or `ok`, the millisecond of its arrival, and details: `@20` for the sender's time in seconds, `h2` for the host, `v2`
-//! for another text, `late`, and `abandoned`.
+//! for another text, `late`, `abandoned` and `keyed`. Rarer ones are `a2` for other alerts, `f7` for a fingerprint, `~500` for the latest
+//! millisecond at which it can have arrived, and `>200` for that of its entry. The steps `open` and `resolve` are not the sender's.
 
 use super::*;
-use crate::SenderKind::{Hook, Plain};
+use crate::SenderKind::{Group, Hook, Job, Plain};
+use crate::limits::{RESOLVE_COPIES_MAX, SEEN_NOTIFICATIONS_MAX};
 use crate::pager::incidents::records::hash_text;
 use crate::pager::intake::arrival::{LATE_MILLIS, as_of_entry};
 use crate::pager::intake::outages::{Decision, KeyHistory, Latest, Notification, Says, Statement};
@@ -13,23 +15,24 @@ fn notification(sender: SenderKind, step: &str) -> Notification {
     let words = Vec::from_iter(step.split(' '));
     let number = |prefix| words.iter().find_map(|word| word.strip_prefix(prefix)?.parse::<u64>().ok());
     let arrived = time_of(60_000 + number("").expect("a millisecond"));
+    let time_after = |prefix| number(prefix).map_or(arrived, |millis| time_of(60_000 + millis));
     let arrival = Arrival {
         receiver: number("h").unwrap_or(1),
         position: arrived.0,
         earliest: arrived,
-        latest: arrived,
+        latest: time_after("~"),
         is_late: words.contains(&"late"),
         is_abandoned: words.contains(&"abandoned"),
     };
     let time = number("@").map(|seconds| time_of(seconds * 1_000));
-    let fingerprint = hash_text(&format!("{} {time:?} {:?}", words[0], number("v")));
+    let fingerprint = number("f").unwrap_or(hash_text(&format!("{} {time:?} {:?}", words[0], number("v"))));
     Notification {
         sender,
         says: if words[0] == "ok" { Says::Recovered } else { Says::Firing },
-        statement: Statement { fingerprint, alerts: 0, time, arrival },
-        has_own_key: false,
+        statement: Statement { fingerprint, alerts: number("a").unwrap_or(0), time, arrival },
+        has_own_key: words.contains(&"keyed"),
         has_expired: false,
-        logged: arrived,
+        logged: time_after(">"),
     }
 }
 
@@ -38,16 +41,26 @@ fn decide(sender: SenderKind, steps: &str) -> &'static str {
     let mut history = KeyHistory::default();
     let mut latest = Latest::None;
     let mut last = "";
-    for new in steps.split(", ").map(|step| notification(sender, step)) {
+    for step in steps.split(", ") {
+        let new = notification(sender, step);
+        let resolved = Latest::Resolved(new.logged);
+        if step.starts_with("open") || step.starts_with("resolve") {
+            latest = if step.starts_with("open") { Latest::Open } else { resolved };
+            continue;
+        }
         let decision;
         (decision, history) = history.decide(new, latest);
-        let resolved = Latest::Resolved(new.logged);
         (last, latest) = match decision {
             Decision::Ignore => ("ignore", latest),
             Decision::Copy(..) => ("copy", latest),
-            Decision::Fire(_) => {
+            Decision::Fire(novelty) => {
                 history.remember_reply(&new, TriggerResult::New);
-                ("fire", Latest::Open)
+                let word = match novelty {
+                    Novelty::Ordinary => "fire",
+                    Novelty::NewOutage => "new outage",
+                    Novelty::Echo => "echo",
+                };
+                (word, Latest::Open)
             }
             Decision::PageOnce => ("page once", Latest::Open),
             Decision::Record => ("record", resolved),
@@ -101,6 +114,119 @@ fn an_abandoned_recovery_ends_only_an_incident_whose_triggers_have_all_waited_wi
     assert_eq!(decide(Plain, "fire 0, fire 1 late, ok 2 late abandoned"), "ignore");
 }
 
+#[track_caller]
+fn assert_decisions(cases: &[(SenderKind, &str, &str)]) {
+    for (sender, steps, expected) in cases {
+        assert_eq!(decide(*sender, steps), *expected, "{sender:?}: {steps}");
+    }
+}
+
+#[test]
+fn a_time_in_the_future_is_corrected_only_by_a_new_time_that_is_right() {
+    assert_decisions(&[
+        (Hook, "fire 0 @900, fire 1 v2, ok 2 @890", "ignore"),
+        (Hook, "fire 0 @70, ok 1 @80, fire 15000 @70 h2", "ignore"),
+        // The time of this trigger has come meanwhile.
+        (Hook, "fire 0 @70, ok 15000 @65", "ignore"),
+        // A recovery's copy gets its corrected time, but a trigger with the same fingerprint does not.
+        (Group, "fire 0 @900, ok 1 @910, fire 5000 @65, ok 5001 @910 h2", "ignore"),
+        (Hook, "ok 0 @20 f7, fire 1 @30 f7, ok 2 @25", "ignore"),
+    ]);
+}
+
+#[test]
+fn a_trigger_is_a_copy_for_an_hour_and_only_if_its_sender_makes_copies() {
+    assert_decisions(&[
+        (Plain, "fire 0, fire 1", "fire"),
+        (Hook, "fire 0 @10, fire 3599999 @10", "copy"),
+        (Hook, "fire 0 @10, fire 3600000 @10", "fire"),
+        (Hook, "fire 0 @10, resolve 1, fire 2 @10 h2, fire 3 @10 h3", "copy"),
+        // Without an incident, any recovery leaves a doubt.
+        (Hook, "fire 0 @30, resolve 1, ok 2 @20, fire 3 @30 h2", "fire"),
+    ]);
+}
+
+#[test]
+fn only_a_groups_known_alerts_can_be_an_echo() {
+    let copies = "fire 1 @20, ".repeat(SEEN_NOTIFICATIONS_MAX);
+    assert_decisions(&[
+        (Group, "fire 0 @10, ok 1, fire 2 @10", "echo"),
+        (Group, "fire 0 @10, ok 1 @20, fire 2 @15", "echo"),
+        (Group, &format!("fire 0 @10, {copies}fire 2 @10 v2"), "echo"),
+        (Group, "fire 0 @10, ok 1 @20, fire 2", "fire"),
+        (Group, "fire 0 @10, ok 1 @20, fire 2 @15 a2", "new outage"),
+        (Group, "fire 0 @10, ok 1 @20, fire 2 @15, fire 3 @16", "new outage"),
+        (Hook, "fire 0 @10, fire 1 @10 v2", "fire"),
+    ]);
+}
+
+#[test]
+fn a_recovery_is_a_copy_only_if_another_host_can_have_got_the_same_one() {
+    assert_decisions(&[
+        (Hook, "fire 0, ok 1, ok 2 h2", "ignore"),
+        (Hook, "fire 0 @10, ok 1 @20, ok 2 @20 h2", "ignore"),
+        (Group, "fire 0 @10, ok 1 @20, ok 2 @20 h2", "accept"),
+        (Hook, "fire 0, ok 1, fire 2, ok 3 h2 v2", "accept"),
+        (Hook, "fire 0, ok 1, fire 2, ok 3 h2 keyed", "accept"),
+        (Hook, "fire 0, ok 1 keyed, fire 2, ok 3 h2", "accept"),
+        (Hook, "fire 0, ok 1, fire 2, ok 3 h0", "accept"),
+        (Plain, "fire 0, fire 1, ok 2, fire 3, ok 4 h2", "accept"),
+    ]);
+}
+
+#[test]
+fn the_copy_of_a_recovery_outdates_triggers_only_if_it_has_closed_an_incident() {
+    assert_decisions(&[
+        (Hook, "fire 0, ok 1, fire 2 h2, ok 100 h2, fire 50 h3 v2 late", "ignore"),
+        (Hook, "fire 0, ok 1, fire 2 h2, resolve 3, ok 100 h2, fire 50 h3 v2 late", "fire"),
+        (Hook, "fire 0, ok 1, fire 2, ok 100 h2, fire 50 h3 v2 late", "fire"),
+    ]);
+}
+
+#[test]
+fn a_trigger_from_before_the_recovery_of_an_incident_is_ignored() {
+    assert_decisions(&[
+        (Hook, "fire 0 @10, resolve 1, ok 2 @20, fire 3 @15", "ignore"),
+        (Hook, "ok 100 h2, fire 0 late >150, ok 200 @20, fire 300 @15", "ignore"),
+        // While an incident is open, the recovery's time is not forgotten.
+        (Hook, "ok 0 @20, fire 1, fire 3700000 @10", "ignore"),
+    ]);
+}
+
+#[test]
+fn a_late_recovery_must_be_known_to_follow_the_trigger() {
+    assert_decisions(&[
+        (Job, "open 0, ok 1 late", "accept"),
+        (Plain, "open 0, ok 1 late", "ignore"),
+        (Plain, "fire 100 h0, ok 110 h0 late", "ignore"),
+        (Plain, "fire 0 late, ok 100 h2 late abandoned", "ignore"),
+        (Plain, "fire 0 late, fire 1, ok 2 late abandoned", "ignore"),
+        (Plain, "ok 100 h2, fire 0 late, ok 1 late abandoned", "ignore"),
+    ]);
+}
+
+#[test]
+fn a_late_trigger_is_ignored_only_if_it_has_waited_through_the_end_of_its_incident() {
+    assert_decisions(&[
+        (Plain, "fire 0, resolve 100, fire 50 h2 late >200", "ignore"),
+        (Plain, "fire 0, resolve 100, fire 50 h2 >200", "fire"),
+        (Plain, "fire 0, resolve 100, fire 150 h2 late >200", "fire"),
+        // The doubt about its arrival is against a repeat.
+        (Group, "fire 0 @10, ok 100 @20, fire 50 ~500 @10 h2 late", "ignore"),
+        (Group, "fire 0 @10, ok 100 @20, fire 50 ~500 @10 h2 late v2", "echo"),
+        // The clocks were set back.
+        (Plain, "fire 0, resolve 100, fire 50 h2 late", "fire"),
+        (Plain, "fire 0, ok 10000, fire 100 h2 late v2", "fire"),
+    ]);
+}
+
+#[test]
+fn a_key_remembers_a_bounded_number_of_recoveries() {
+    let recoveries = (0..2 * RESOLVE_COPIES_MAX).map(|at| notification(Hook, &format!("ok {at}")));
+    let history = recoveries.fold(KeyHistory::default(), |history, new| history.decide(new, Latest::None).1);
+    assert_eq!(history.recoveries.len(), RESOLVE_COPIES_MAX);
+}
+
 #[test]
 fn a_host_with_a_fast_clock_cannot_date_an_arrival_far_after_its_entry() {
     let arrival = notification(Plain, "fire 3600000").statement.arrival;
@@ -124,6 +250,8 @@ fn each_detail_of_a_monitors_request_waits_for_its_format() {
         ("hook|", Feature::HookOrder),
         ("hook|new|", Feature::ThreeRules),
         ("keyed|", Feature::ThreeRules),
+        ("alerts=0:|", Feature::Alerts),
+        ("reminder|", Feature::OneScale),
     ] {
         let Some(Command::Change { change: change @ Change::Monitor(_), .. }) =
             Command::parse(&format!("bob#2|monitor||||{details}38|#ops|k"))
