@@ -5,21 +5,33 @@
 //! | `fire`, `ok` | a trigger and a recovery. The words after them add details |
 //! | `@20`, `h2` | the sender's time, in seconds since the story began, and the receiving host |
 //! | `A`, `-B` | a firing and a resolved alert of a group |
+//! | `?`, `+3` | an alert without an identity, and three that are only counted |
 //! | `new`, `keyed`, `reminder`, `v2` | the three flags, and another value in the text |
 //! | `warning` or another word | a severity |
 //! | `ack`, `flaps`, `resolve` | cy acknowledges the newest incident for eight hours, snoozes its flaps for four, or resolves it |
+//! | `paged 1`, `failed 1`, `exhaust` | a page to this account ends the step, or the incident takes all its steps |
+//! | `hold` | maintenance begins |
 //! | `wait 60`, `upgrade` | seconds pass, and the newest format begins |
 //! | `pages`, `waits`, `quiet`, `none` | the incident must be due, an echo, acknowledged, or absent |
 //!
 //! Any other step is a log entry.
 
 use super::*;
+use crate::pager::incidents::archives;
 use crate::pager::incidents::records::hash_text;
 
 pub(super) struct Story {
     pub world: World,
     sender: SenderKind,
-    newest: u64,
+    pub newest: u64,
+}
+
+impl World {
+    /// Begins maintenance without an end.
+    pub(super) fn hold(&mut self) {
+        let Ok(duty) = self.state.duty(ROOM);
+        self.say(&format!("|hold|3|{}|maintenance|{}", duty.hold_version, i64::MAX));
+    }
 }
 
 impl Story {
@@ -38,6 +50,10 @@ impl Story {
                 ["ack"] => _ = world.say(&format!("cy#5|36|{newest}|8h")),
                 ["flaps"] => _ = world.say(&format!("cy#5|36|{newest}|4h|flaps")),
                 ["resolve"] => _ = world.say(&format!("cy#5|38|{newest}")),
+                ["paged", account] => self.end_step(account, "accepted"),
+                ["failed", account] => self.end_step(account, "exited:1"),
+                ["exhaust"] => (0..INCIDENT_STEPS_MAX).for_each(|_| world.page(*newest, 1)),
+                ["hold"] => world.hold(),
                 ["wait", seconds] => world.wait(seconds.parse().expect("a number")),
                 ["upgrade"] => world.state.set_format(NEWEST_FORMAT),
                 ["pages" | "waits" | "quiet" | "none"] => assert_eq!(self.state(), step, "step {at} of: {steps}"),
@@ -45,6 +61,20 @@ impl Story {
             }
             self.lead();
         }
+    }
+
+    /// Plays a story under the newest rules.
+    #[track_caller]
+    pub fn after(sender: SenderKind, steps: &str) -> Self {
+        let mut story = Self::new(sender, Feature::OneScale);
+        story.play(steps);
+        story
+    }
+
+    fn end_step(&mut self, account: &str, result: &str) {
+        let Incident { id, version, .. } = self.world.incident(self.newest);
+        let Ok(urgency) = archives::urgency(&self.world.state, id);
+        self.world.say(&format!("|page-result|3|{account}|{result}|listed||1,2,5|{urgency}|{id}:{version}"));
     }
 
     /// Applies a notification. If it has waited in a frozen host, `arrived` is the index at which it got there.
@@ -61,6 +91,8 @@ impl Story {
         for word in &words[1..] {
             match (*word, word.as_bytes()) {
                 ("new" | "keyed" | "reminder", _) => line += &format!("{word}|"),
+                ("?", _) => alerts += "firing=\ttitle=?\t",
+                (_, [b'+', ..]) => alerts += &format!("unlisted={}\t", &word[1..]),
                 (_, [name]) => alerts += &format!("firing={name}\ttitle={word}\t"),
                 (_, [b'-', name]) => alerts += &format!("resolved={name}\ttitle={word}\t"),
                 (_, [_, b'a'..=b'z', ..]) => line += &format!("severity={word}|"),
