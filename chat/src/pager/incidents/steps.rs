@@ -174,9 +174,10 @@ fn record_late_result<S: Storage>(
 }
 
 impl Incident {
-    /// Returns whether its last page has failed, and nobody has acknowledged or escalated it since.
+    /// Returns whether its last page has failed, and nobody has acknowledged or escalated it since. An acknowledgement resets the
+    /// record's failures, and an escalation the steps.
     pub(crate) fn can_be_retried(&self, record: &IncidentRecord) -> bool {
-        record.failures > 0 && self.steps > 0 && self.acknowledged_by.is_none() && self.timer.is_some()
+        record.failures > 0 && self.steps > 0 && self.timer.is_some()
     }
 }
 
