@@ -39,6 +39,17 @@ fn an_invitation_names_each_room_once() {
 }
 
 #[test]
+fn the_readings_of_keys_are_listed_only_on_request() {
+    for (line, expected) in [("integration|#ops", false), ("integration|#ops|readings", true)] {
+        let request = requests::parse(line, true).request;
+        assert!(
+            matches!(request, Ok(Request::Integrations { with_readings, .. }) if with_readings == expected),
+            "{line}"
+        );
+    }
+}
+
+#[test]
 fn an_entry_with_another_op_or_beyond_a_limit_is_not_read() {
     let secrets = format!("{}|{:064}", PasswordFingerprint::of(None), 0);
     let invite = |count| format!("ann#1|48|invite|1d|1|{}|{secrets}", rooms(count, " "));
