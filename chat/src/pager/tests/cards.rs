@@ -41,6 +41,9 @@ fn a_card_is_due_only_while_it_waits_for_nothing_but_its_page() {
     let mut snoozed = Story::after(Plain, "fire, flaps, ok");
     snoozed.notify("fire", None);
     assert!(snoozed.shown("card_due", 1).is_empty());
+    // The leader logs a snooze only in place of the first page.
+    snoozed.play("failed 1, pages");
+    assert_eq!(snoozed.shown("card_due", 2), ["ann"]);
 }
 
 #[test]
@@ -56,6 +59,8 @@ fn a_card_marks_the_alerts_that_have_joined_and_leads_with_one_that_has_interrup
         ("fire A, ack, fire A B", &["new B", "firing A"]),
         ("fire A, flaps, ok, fire A B", &["new B", "firing A"]),
         ("fire A, fire A B C, fire A -B C", &["firing A", "new C", "resolved -B"]),
+        // A resolved alert comes last, even if it shares its identity with a new one.
+        ("fire A, ack, fire A B -B", &["new B", "firing A", "resolved -B"]),
         // A new alert stays on the card until it has paged or recovered.
         ("fire A, fire A B, fire A -B, fire A v2", &["firing A"]),
         ("fire A, ack, fire A B, ack, fire A B C, fire A v2", &["new C", "firing A", "firing B"]),

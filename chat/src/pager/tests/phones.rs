@@ -1,7 +1,10 @@
 //! Contacts, test pages, and what a tap on a phone can acknowledge.
 
+use std::collections::BTreeMap;
+
 use super::*;
 use crate::limits::{ACCOUNT_TEST_PAGES_MAX, INCIDENT_EVENTS_MAX, OTHER_TEST_PAGES_MAX, RINGING_PAGES_MAX};
+use crate::pager::phones::taps::waiting_incidents;
 use crate::{Contact, ContactState, Contacts, PhonePage};
 
 const CY: AccountId = AccountId(5);
@@ -60,6 +63,70 @@ fn a_tap_on_a_real_page_counts_as_a_test_from_format_17_on() {
         world.state.set_format(feature.format());
         assert_eq!(world.tap(&page), "ok|counted|1");
         assert_eq!(world.phone().tested.is_some(), is_tested);
+    }
+}
+
+#[test]
+fn a_tap_on_a_real_page_proves_the_phone_as_of_that_page() {
+    let (mut world, first, early) = paged();
+    world.state.set_format(Feature::Schedules.format());
+    let second = world.open("trigger|#ops|||load");
+    let late = world.phone_page(&[second]);
+    for (page, proven_at) in [(&early, first), (&late, second), (&early, second)] {
+        world.tap(page);
+        assert_eq!(world.phone().proven_at(), proven_at);
+    }
+}
+
+#[test]
+fn a_tap_on_an_earlier_real_page_does_not_answer_a_test_page() {
+    let (mut world, _, page) = paged();
+    world.state.set_format(Feature::Schedules.format());
+    world.say("cy#5|54|test|ntfy|member");
+    let test = PhonePage::test(CY, &world.phone(), world.index, time_of(world.index));
+    assert_eq!([world.tap(&page), world.tap(&test)], ["ok|counted|1", "ok|counted|1"]);
+}
+
+#[test]
+fn the_incidents_of_a_page_are_recorded_from_format_17_on_and_only_for_a_room_that_exists() {
+    for (feature, room, is_recorded) in [
+        (Feature::PageRecords, ROOM, true),
+        (Feature::Phones, ROOM, false),
+        (Feature::PageRecords, AccountId(99), false),
+    ] {
+        let (mut world, id, page) = paged();
+        world.state.set_format(feature.format());
+        world.say(&format!("|phone|covers|{room}|{}|{id}", page.expires.0));
+        let record = PageRecord::of_incidents(room, vec![MessageId(id)], page.expires);
+        assert_eq!(
+            world.state.page_record(room, record.digest),
+            Ok(is_recorded.then_some(record)),
+            "{feature:?}, {room}"
+        );
+    }
+}
+
+#[test]
+fn a_page_stops_ringing_during_maintenance_and_once_its_phone_is_disabled() {
+    let causes: [fn(&mut World); 2] = [World::hold, |world| _ = world.say("operator|@k|13|cy|$new")];
+    for (at, cause) in causes.iter().enumerate() {
+        let (mut world, _, page) = paged();
+        world.say(&format!("|phone|ringing|{page}|1|receipt"));
+        let rings = |world: &World| world.read(reads::ReadRinging { displaced: Vec::new() }).2[0].awaited.is_some();
+        assert!(rings(&world));
+        cause(&mut world);
+        assert!(!rings(&world), "cause {at}");
+    }
+}
+
+#[test]
+fn a_search_for_waiting_incidents_ends_at_its_limit_and_reads_the_whole_room_only_for_a_large_page() {
+    for (count, cached_rooms) in [(2, 0), (40, 1)] {
+        let (mut world, ..) = paged();
+        let ids = Vec::from_iter((0..count).map(|_| world.open("trigger|#ops|||more")));
+        let mut rooms = BTreeMap::new();
+        let waiting = waiting_incidents(&world.state, &world.phone_page(&ids), &mut rooms, |_| true, 1);
+        assert_eq!((waiting, rooms.len()), (Ok(vec![MessageId(ids[0])]), cached_rooms), "{count} incidents");
     }
 }
 
