@@ -240,6 +240,18 @@ fn an_index_that_does_not_match_the_state_is_rebuilt() {
     }
 }
 
+#[test]
+fn an_index_with_messages_that_the_state_has_lost_is_rebuilt() {
+    let later =
+        World::new(&["|expire|0|0", "|1|ann", "|1|bob", "ann#2|5|bob|disk", "ann#2|5|bob|disk"]).in_small_parts();
+    later.index();
+    let mut world = World::new(&["|expire|0|0", "|1|ann", "|1|bob"]);
+    fs::copy(later.dir.path().join(FILE), world.dir.path().join(FILE)).expect("it is copied");
+    world.index();
+    world.play(&["ann#2|5|bob|queue"]);
+    assert_eq!(world.found(&mut world.index(), ANN, "queue"), [4]);
+}
+
 /// The new incarnation's log may differ from the old one if the cluster was recovered from an earlier state.
 #[test]
 fn a_new_incarnation_has_a_new_index() {
