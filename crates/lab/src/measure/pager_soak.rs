@@ -51,6 +51,8 @@ const REPLICAS: u16 = 3;
 const PEERS: u16 = 3;
 /// Every second room gets its alerts as PagerDuty events.
 const ROOMS: [&str; 4] = ["hook1", "event1", "hook2", "event2"];
+/// Two long faults in a row leave the cluster without a margin, which it reports in this room. Those incidents belong to no alert.
+const CLUSTER_ROOM: &str = "cluster";
 const ROTATION: [&str; 2] = ["anna", "bob"];
 const ESCALATE: Duration = Duration::from_secs(60);
 /// The time limit for a request to a program that may be frozen.
@@ -64,7 +66,8 @@ pub fn run(args: &Args) -> anyhow::Result<()> {
     println!("seed {seed}: the faults take {} s", length.as_secs());
 
     let mut ntfy = Program::ntfy(&args.ntfy)?;
-    let rooms = ROOMS.map(|room| format!("#{room}"));
+    // The first listed room gets the cluster's reports.
+    let rooms = Vec::from_iter(all_rooms().map(|room| format!("#{room}")));
     let extra = format!("oncall: {{ rooms: {rooms:?}, ntfy: {{ url: 'http://{}' }} }}", ntfy.address);
     let options = ClusterOptions { replicas: REPLICAS, extra };
     let mut cluster =
@@ -93,7 +96,11 @@ pub fn run(args: &Args) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Returns the topic of each person, and the page key of each room.
+fn all_rooms() -> impl Iterator<Item = &'static str> {
+    [CLUSTER_ROOM].into_iter().chain(ROOMS)
+}
+
+/// Returns the topic of each person, and the page key of each of the [`ROOMS`].
 fn create_team(cluster: &Cluster) -> anyhow::Result<(Vec<String>, Vec<String>)> {
     let mut client = cluster.connect(cluster.await_leader()?, ANSWER_WAIT)?;
     let mut ask = |request: &str| {
@@ -104,15 +111,17 @@ fn create_team(cluster: &Cluster) -> anyhow::Result<(Vec<String>, Vec<String>)> 
     for name in ROTATION {
         ask(&format!("create|{name}"))?;
         topics.push(ask("contact|ntfy")?);
-        for room in ROOMS {
+        for room in all_rooms() {
             ask(&format!("join|#{room}"))?;
         }
     }
     ask(&format!("login|{}", ROTATION[0]))?;
-    let mut keys = Vec::new();
-    for room in ROOMS {
+    for room in all_rooms() {
         ask(&format!("set|#{room}|rotation|{}", ROTATION.join(",")))?;
         ask(&format!("set|#{room}|escalate|{}s", ESCALATE.as_secs()))?;
+    }
+    let mut keys = Vec::new();
+    for room in ROOMS {
         keys.push(ask(&format!("integration|#{room}|create|page|alertmanager-{room}"))?);
     }
     Ok((topics, keys))

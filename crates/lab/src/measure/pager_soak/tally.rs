@@ -73,7 +73,7 @@ impl fmt::Display for Tally {
     }
 }
 
-/// Returns all incidents, oldest first.
+/// Returns all incidents of the rooms that get alerts, oldest first.
 pub fn read_incidents(cluster: &Cluster) -> anyhow::Result<Vec<Incident>> {
     let mut client = LineClient::visit(cluster.address(cluster.await_leader()?), ROTATION[0], ANSWER_WAIT)?;
     let mut lines = Vec::new();
@@ -81,10 +81,10 @@ pub fn read_incidents(cluster: &Cluster) -> anyhow::Result<Vec<Incident>> {
         let reply = client.request_ok(&format!("incidents|#{room}|resolved|2000-01-01|2200-01-01"))?;
         ensure!(reply.last.ends_with('|'), "#{room} has more incidents than one reply lists");
         lines.extend(reply.data);
-    }
-    for line in client.request_ok("incidents")?.data {
-        let id = line.split('|').nth(1).context("an incident has an id")?;
-        lines.push(client.request_ok(&format!("incidents|{id}|timeline"))?.data.swap_remove(0));
+        for line in client.request_ok(&format!("incidents|#{room}"))?.data {
+            let id = line.split('|').nth(1).context("an incident has an id")?;
+            lines.push(client.request_ok(&format!("incidents|{id}|timeline"))?.data.swap_remove(0));
+        }
     }
     let mut incidents = Vec::new();
     for line in lines {
