@@ -169,6 +169,24 @@ fn file_of(cluster: &Cluster, id: u16, hash: &str) -> PathBuf {
     cluster.data_dir(id).join("files").join(hash)
 }
 
+fn metrics(cluster: &Cluster, id: u16) -> Option<String> {
+    String::from_utf8(ask(web(cluster, id), "GET /metrics", "", b"")?.2).ok()
+}
+
+/// Deletes every copy of these files, until all replicas report them as lost. The replicas repair each other, so a copy can come back
+/// before the last one is deleted.
+fn lose(cluster: &Cluster, files: &[&[u8]]) {
+    let copies_at = |id| files.iter().map(move |bytes| file_of(cluster, id, &hash(bytes)));
+    let lost = format!("\nplainsong_files_lost {}\n", files.len());
+    let reports_loss = |id| metrics(cluster, id).is_some_and(|text| text.contains(&lost));
+    wait_until("all replicas report the loss", PATIENCE, || {
+        let deleted =
+            cluster.ids().into_iter().flat_map(copies_at).filter(|copy| fs::remove_file(copy).is_ok()).count();
+        (deleted == 0 && cluster.ids().into_iter().all(reports_loss)).then_some(())
+    })
+    .expect("no copy is left");
+}
+
 #[test]
 fn a_flipped_bit_is_never_shown_and_the_file_comes_from_another_replica() {
     let _turn = together();
@@ -189,8 +207,13 @@ fn a_flipped_bit_is_never_shown_and_the_file_comes_from_another_replica() {
     let damaged = file_of(&cluster, 2, &hash(&bytes));
     let mut other = bytes.clone();
     other[300_000] ^= 1;
-    fs::write(&damaged, &other).expect("written");
-    assert!(says(&cluster, 65, &["verify", "-i", "2"]).contains("missing or damaged"));
+    // The replica's daily check of its files begins soon after its start, and can repair the file before `verify` reads it.
+    let found = wait_until("verify finds the damage", PATIENCE, || {
+        fs::write(&damaged, &other).expect("written");
+        Some(run(&cluster, &["verify", "-i", "2"])).filter(|verified| !verified.status.success())
+    })
+    .expect("it does");
+    assert!(found.status.code() == Some(65) && said(&found).contains("missing or damaged"), "{found:?}");
     let (status, head, shown) = ask(web(&cluster, 2), &format!("GET /files/{id}"), "", b"").expect("it serves");
     assert!(status == 200 && shown == bytes, "{head}");
     assert_eq!(fs::read(&damaged).expect("it is there again"), bytes);
@@ -384,19 +407,12 @@ fn a_missing_file_is_fetched_and_a_lost_one_does_not_abort_a_backup() {
     fs::remove_file(file(2)).expect("it was there");
     all_have_it().expect("it is fetched again");
 
-    for replica in 1..=3 {
-        fs::remove_file(file(replica)).expect("it was there");
-    }
+    lose(&cluster, &[bytes]);
     let made = run(&cluster, &["backup", "-i", "3", "--to", &cluster.dir().join("backup").display().to_string()]);
     let names_it = String::from_utf8_lossy(&made.stderr).contains(&format!("message {id} in #ops, from ann: f1.bin"));
     assert!(made.status.success() && names_it, "{made:?}");
-    let metrics = || String::from_utf8(ask(web(&cluster, 3), "GET /metrics", "", b"")?.2).ok();
-    let is_lost = || metrics().filter(|text| text.contains("\nplainsong_files_lost 1\n"));
-    assert!(
-        wait_until("it is lost", PATIENCE, is_lost)
-            .expect("all were asked")
-            .contains("\nplainsong_backup_age_seconds ")
-    );
+    let has_backup = || metrics(&cluster, 3).filter(|text| text.contains("\nplainsong_backup_age_seconds "));
+    wait_until("the backup is counted", PATIENCE, has_backup).expect("it was made");
 
     // From an earlier backup.
     fs::write(file(1), bytes).expect("written");
@@ -437,9 +453,7 @@ fn a_lost_file_is_reported_until_it_is_put_back_or_its_message_is_erased() {
             .unwrap_or_else(|late| panic!("{late}: {:?}", check()));
     };
     await_check(0, "survives 1");
-    for copy in &copies {
-        fs::remove_file(copy).expect("it was there");
-    }
+    lose(&cluster, &contents);
     await_check(1, "lost files of messages: 2");
     assert!(says(&cluster, 0, &["status"]).contains("lost files of messages: "));
     assert!(says(&cluster, 65, &["verify", "-i", "2"]).contains(&format!("message {first} in #ops, from ann: f0.bin")));
