@@ -105,8 +105,9 @@ impl Internet {
         let init =
             line.trim().parse().unwrap_or_else(|_| panic!("it does not boot: {:?}", fs::read_to_string(console)));
         let machine = Machine { address, own_address, init, holder, user: "root", folder: "." };
-        ip(&format!("link add to{init} type veth peer name eth0 netns {init}"));
-        ip("neigh flush dev hub");
+        // A replacement keeps the MAC address, because the other machines cache it for longer than ssh waits.
+        let mac = address.octets().map(|octet| format!("{octet:02x}")).join(":");
+        ip(&format!("link add to{init} type veth peer name eth0 address 02:00:{mac} netns {init}"));
         wait_until("ssh runs", PATIENCE, || (machine.tries("systemctl is-active ssh").0 == Some(0)).then_some(()))
             .expect("it boots");
         machine.run(
