@@ -77,7 +77,7 @@ impl Replica {
 }
 
 impl Cluster {
-    /// Starts all replicas and waits until they agree on a leader and each one votes.
+    /// Starts all replicas and waits until they are [ready](Self::await_ready).
     pub fn start(binary: &Path, options: &ClusterOptions) -> Result<Self, DrillError> {
         Self::start_on(binary, options, &Host::loopback(options.replicas), |_| Ok(()))
     }
@@ -134,7 +134,7 @@ impl Cluster {
         for id in self.ids() {
             self.await_greeting(id)?;
         }
-        self.await_whole()
+        self.await_ready()
     }
 
     /// Returns the path of the shared config file.

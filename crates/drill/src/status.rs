@@ -37,6 +37,8 @@ pub struct Status {
     pub spare: u64,
     /// Whether the disk of any replica is full.
     pub is_disk_full: bool,
+    /// Whether any replica is reported as catching up, which it can be with a lag of a single entry.
+    pub is_catching_up: bool,
 }
 
 impl Status {
@@ -57,8 +59,9 @@ impl Status {
         };
         let id = |number: u64| u16::try_from(number).map_err(|_| bad());
         let leader = Some(id(leader)?).filter(|&id| id != 0);
-        let is_disk_full = reply.data.iter().any(|line| line.starts_with("detail|") && line.ends_with("|disk|full"));
-        Ok(Self { replicas, this: id(this)?, leader, term, spare, is_disk_full })
+        let has_detail = |end| reply.data.iter().any(|line| line.starts_with("detail|") && line.ends_with(end));
+        let (is_disk_full, is_catching_up) = (has_detail("|disk|full"), has_detail("|lacks|entries"));
+        Ok(Self { replicas, this: id(this)?, leader, term, spare, is_disk_full, is_catching_up })
     }
 
     /// Returns the status of replica `id`, if it is listed.
@@ -106,6 +109,15 @@ mod tests {
         assert_eq!((status.this, status.leader, status.term, status.spare), (1, Some(2), 7, 0));
         assert_eq!(status.replica(1).expect("listed").lag, 61);
         assert!(!status.is_whole());
+    }
+
+    #[test]
+    fn a_replica_is_catching_up_if_a_detail_says_so() {
+        for (detail, expected) in [("detail|2|lacks|entries", true), ("detail|2|release|0.9.0", false)] {
+            let lines = ["replica|1|leader|h:5001|up|2|0", "replica|2|follower|h:5002|up|1|1", detail];
+            let status = Status::parse(&reply(&lines, "ok|status|1|1|1|0")).expect("it is well-formed");
+            assert_eq!(status.is_catching_up, expected, "{detail}");
+        }
     }
 
     #[test]

@@ -131,7 +131,7 @@ fn a_cluster_that_has_started_empty_says_so_and_is_restored_only_from_a_named_ba
     for id in 1..=3 {
         cluster.empty(id).and_then(|()| cluster.spawn(id)).expect("it starts empty");
     }
-    cluster.await_whole().expect("a new cluster is founded");
+    cluster.await_ready().expect("a new cluster is founded");
     for said in [back_up(&cluster, empty), says(&cluster, 0, &["status", "--check"])] {
         assert!(said.contains("another cluster") && said.contains(real) && !said.contains(empty), "{said}");
     }

@@ -58,6 +58,16 @@ impl Cluster {
         self.await_state("every replica is up and votes", Status::is_whole).map(drop)
     }
 
+    /// Waits like [`Cluster::await_whole`], and until no replica reports another or itself as down or catching up. Only then does
+    /// `plainsong status --check` pass, whichever replica it asks.
+    pub fn await_ready(&self) -> Result<(), DrillError> {
+        self.await_whole()?;
+        let is_ready = |id| self.status(id).is_ok_and(|status| status.is_whole() && !status.is_catching_up);
+        wait_until("all replicas report that all are ready", STATUS_WAIT, || {
+            self.running().into_iter().all(is_ready).then_some(())
+        })
+    }
+
     /// Returns a replica's resident memory, in bytes.
     pub fn resident_bytes(&self, id: u16) -> Result<u64, DrillError> {
         let pid = self.pid(id)?.as_raw_nonzero().to_string();
