@@ -14,7 +14,7 @@ use drill::{Cluster, ClusterOptions, Host, wait_until};
 use sha2::{Digest as _, Sha256};
 
 use crate::access::accounts::ticket;
-use crate::messaging::web::{basic, http, post, web};
+use crate::messaging::web::{basic, get, http, post, web};
 use crate::support::harness::{PATIENCE, binary, run, said, says, together, with_web_ports};
 use crate::support::person::Person;
 use crate::tier::runs;
@@ -169,16 +169,12 @@ fn file_of(cluster: &Cluster, id: u16, hash: &str) -> PathBuf {
     cluster.data_dir(id).join("files").join(hash)
 }
 
-fn metrics(cluster: &Cluster, id: u16) -> Option<String> {
-    String::from_utf8(ask(web(cluster, id), "GET /metrics", "", b"")?.2).ok()
-}
-
 /// Deletes every copy of these files, until all replicas report them as lost. The replicas repair each other, so a copy can come back
 /// before the last one is deleted.
 fn lose(cluster: &Cluster, files: &[&[u8]]) {
     let copies_at = |id| files.iter().map(move |bytes| file_of(cluster, id, &hash(bytes)));
     let lost = format!("\nplainsong_files_lost {}\n", files.len());
-    let reports_loss = |id| metrics(cluster, id).is_some_and(|text| text.contains(&lost));
+    let reports_loss = |id| get(web(cluster, id), "/metrics", "").2.contains(&lost);
     wait_until("all replicas report the loss", PATIENCE, || {
         let deleted =
             cluster.ids().into_iter().flat_map(copies_at).filter(|copy| fs::remove_file(copy).is_ok()).count();
@@ -262,8 +258,8 @@ fn a_file_is_shown_only_to_those_who_can_read_its_message_and_never_runs() {
     ] {
         assert!(head.contains(&part.to_lowercase()), "{part} is not in\n{head}");
     }
-    let eve = crate::messaging::web::get(at, &format!("/files/{id}"), &basic("eve:secret-of-eve"));
-    let nobody = crate::messaging::web::get(at, &format!("/files/{id}"), "");
+    let eve = get(at, &format!("/files/{id}"), &basic("eve:secret-of-eve"));
+    let nobody = get(at, &format!("/files/{id}"), "");
     assert_eq!((eve.0, nobody.0), (404, 401));
     let mut bob = Person::at(&cluster, 3);
     bob.expect("2|bob|secret-of-bob", "ok|login|bob|*");
@@ -293,8 +289,7 @@ fn a_file_is_shown_only_to_those_who_can_read_its_message_and_never_runs() {
     assert!(says(&cluster, 0, &["status"]).contains("files of messages: 3, 3 MiB"));
     // A page of another replica may do it, and no other page.
     let origin = format!("Origin: http://{}\r\n", web(&cluster, 1));
-    let (status, head, _) =
-        crate::messaging::web::get(at, &format!("/files/{id}"), &format!("{origin}{}", basic("ann:secret-of-ann")));
+    let (status, head, _) = get(at, &format!("/files/{id}"), &format!("{origin}{}", basic("ann:secret-of-ann")));
     assert!(status == 200 && head.contains("access-control-allow-origin: http://"), "{head}");
     assert_eq!(
         post(at, "/rooms/ops?file=x", &format!("Origin: http://evil.example\r\n{}", basic("ann:secret-of-ann")), "x").0,
@@ -411,7 +406,8 @@ fn a_missing_file_is_fetched_and_a_lost_one_does_not_abort_a_backup() {
     let made = run(&cluster, &["backup", "-i", "3", "--to", &cluster.dir().join("backup").display().to_string()]);
     let names_it = String::from_utf8_lossy(&made.stderr).contains(&format!("message {id} in #ops, from ann: f1.bin"));
     assert!(made.status.success() && names_it, "{made:?}");
-    let has_backup = || metrics(&cluster, 3).filter(|text| text.contains("\nplainsong_backup_age_seconds "));
+    let has_backup =
+        || get(web(&cluster, 3), "/metrics", "").2.contains("\nplainsong_backup_age_seconds ").then_some(());
     wait_until("the backup is counted", PATIENCE, has_backup).expect("it was made");
 
     // From an earlier backup.
