@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bytes::BytesMut;
 use chat::requests;
-use chat::{Done, Framer, Key, LineItem, MessageId, Millis, Reply, ServerLine};
+use chat::{Framer, Key, LineItem, MessageId, Millis, OkLine, Reply, ServerLine};
 use plainsong_consensus::{Batch, Body, Boot, Entry, Index, Member, ReplicaId, Term};
 use plainsong_replica::machine::{Origin, apply, payload};
 use plainsong_storage::Opened;
@@ -189,7 +189,7 @@ fn render_reply(meter: &Meter) {
     let key = Key::new("k1").expect("a key");
     let id = MessageId(1_234_567);
     let render = |out: &mut BytesMut| {
-        let reply = Reply::Ok(Done::Sent { to: "bob", id, online: true, time: Millis(1_800_000_000_000) });
+        let reply = Reply::Ok(OkLine::Sent { to: "bob", id, online: true, time: Millis(1_800_000_000_000) });
         (0..MANY).for_each(|_| black_box(&reply).write(Some(&key), out));
     };
     meter.measure(|| render(&mut out));

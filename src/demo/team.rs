@@ -4,7 +4,7 @@ use std::io;
 use std::process::Stdio;
 use std::time::Duration;
 
-use chat::{Done, Hex, MessageId, OkLine, Reply};
+use chat::{Hex, MessageId, OkLine, Reply};
 use jiff::Timestamp;
 use plainsong_client::{Client, ClientOptions, Event, Events, FinalLine, Verdict};
 use plainsong_command::access::Servers;
@@ -167,8 +167,8 @@ async fn converse(anna: &Client, bob: &Client, carol: &Client) -> Result<(), Fai
 /// Sends a message, and returns its id.
 async fn post(client: &Client, line: &str) -> Result<MessageId, Failure> {
     let answer = request(client, line).await?;
-    match answer.done() {
-        Some(Done::Sent { id, .. }) => Ok(id),
+    match answer.ok_line() {
+        Some(OkLine::Sent { id, .. }) => Ok(id),
         _ => Err(Failure::new(Exit::Failed, format!("a sample message was answered with {answer}"))),
     }
 }

@@ -9,8 +9,8 @@
 
 use chat::limits::ERASE_IDS_MAX;
 use chat::{
-    AccountChange, Command, Done, Erasure, ErasureCursor, ErasurePage, ErasureSearch, ErasureTarget, MessageId,
-    MessageIds, Millis, Name, PlannedRemoval, Reply,
+    AccountChange, Command, Erasure, ErasureCursor, ErasurePage, ErasureSearch, ErasureTarget, MessageId, MessageIds,
+    Millis, Name, OkLine, PlannedRemoval, Reply,
 };
 use plainsong_command::operator::client::ask_any;
 use plainsong_command::operator::{OperatorArgs, Submitted, describe, explain_if_outdated, submit};
@@ -118,7 +118,7 @@ fn erase_in_batches(operator: &OperatorArgs, config: &Config, of: &Name, ids: &[
             .map_err(|failure| unfinished(failure, erased, ids.len()))?;
         erased += match Reply::parse(&reply) {
             // A repeat does not count what the first attempt has erased.
-            Some(Reply::Ok(Done::Erase { count })) if !is_repeat => count as usize,
+            Some(Reply::Ok(OkLine::Erase { count })) if !is_repeat => count as usize,
             _ => batch.len(),
         };
         done += batch.len();

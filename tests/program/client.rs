@@ -12,7 +12,7 @@ mod tickets;
 
 use std::time::Duration;
 
-use chat::{Done, ErrCode, RetryCode};
+use chat::{ErrCode, OkLine, RetryCode};
 use fake::{Fake, Peer, connect, next, options};
 use plainsong_client::{Client, ConnectError, End, Event, Reply, RequestError, Verdict};
 use tokio::task::JoinHandle;
@@ -305,7 +305,7 @@ async fn requests_fail_one_by_one_if_the_cluster_keeps_refusing() {
     });
     assert_eq!(reply(asked).await, "retry|NO_QUORUM|cut off");
     let pong = client.request("12|still here").await.expect("the client lives");
-    assert_eq!(pong.final_line.done(), Some(Done::Ping { text: "still here" }));
+    assert_eq!(pong.final_line.ok_line(), Some(OkLine::Ping { text: "still here" }));
     script.await.expect("no panic");
 }
 

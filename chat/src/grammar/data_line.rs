@@ -1,20 +1,40 @@
-//! Prints and parses the data lines that [`ServerLine`](crate::ServerLine) reads as `Other`.
-//!
-//! Released programs match `ServerLine` exhaustively, so a new data line gets a variant and a row here. The `person` line has a type of its
-//! own, [`Person`](crate::Person).
+//! Prints and parses the data lines, which precede the final line of a reply. The `person` line has a type of its own,
+//! [`Person`](crate::Person).
 
 use std::fmt::{self, Formatter, Write};
 
-use bytes::BytesMut;
+use bytes::{Bytes, BytesMut};
 
 use super::field::{As, Fields, Plain, lines};
-use crate::{IntegrationId, KeyPurpose, Level, LinkId, LinkKind, MessageId, Millis, PageFields, Reading};
+use crate::limits::MESSAGE_LINE_OVERHEAD_BYTES;
+use crate::{
+    IntegrationId, KeyPurpose, Level, LinkId, LinkKind, Message, MessageId, Millis, PageFields, Reading, Role,
+};
 
 /// A line of a reply before its final line. `Display` prints it without the LF.
 #[expect(missing_docs, reason = "the protocol page describes the fields")]
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum DataLine<'a> {
+    /// `past|<id>|<from>|<to>|<time>|<text>`: a message in the reply to `history`.
+    Past { id: MessageId, from: &'a str, to: &'a str, time: Millis, text: &'a str },
+    /// `user|<name>`: an account in the reply to `list` and `who`.
+    User(&'a str),
+    /// `room|<#room>|<members>|<open or closed>|<topic>`: a room in the reply to `rooms`.
+    Room { name: &'a str, members: u64, open: bool, topic: &'a str },
+    /// `member|<name>|<owner or member>|<online or offline>`: a member of a room in the reply to `members`.
+    Member { name: &'a str, owner: bool, online: bool },
+    /// `chat|<name or #room>|<newest id>|<its time>|<read up to>|<unread>|<topic>`: a room or a direct conversation in the reply to
+    /// `chats`.
+    Chat { name: &'a str, newest: Option<(MessageId, Millis)>, read: MessageId, unread: u64, topic: &'a str },
+    /// `replica|…`: one replica of the cluster in the reply to `status`.
+    Replica(ReplicaLine<'a>),
+    /// `door|<replica id>|<web or tls>|<address>`: the address of a replica's web or TLS port, in the reply to `status`.
+    Door { replica: u64, kind: &'a str, address: &'a str },
+    /// `detail|<replica id>|<what>|<value>`: a further property of a replica, in the reply to `status`.
+    Detail { replica: u64, what: &'a str, value: &'a str },
+    /// `help|…`: one line of the reply to `help`.
+    Help(&'a str),
     /// For `notify`: a chat with the number of its unread mentions, and the id of the newest or 0.
     Level { chat: &'a str, level: Level, mentions: u64, newest: MessageId },
     /// For `oncall`: the room's settings as they were typed. `shift` and `start` are empty if the order is fixed.
@@ -176,7 +196,16 @@ pub enum DataLine<'a> {
     Link { id: LinkId, kind: LinkKind, creator: &'a str, expires: Millis, uses_left: u64, targets: Vec<&'a str> },
 }
 
-lines! { extensible DataLine {
+lines! { DataLine {
+    "past" Past { id, from, to, time, text: Rest },
+    "user" User { [0] name: Rest },
+    "room" Room { name, members, open: Access, topic: Rest },
+    "member" Member { name, owner: Owner, online: Presence },
+    "chat" Chat { name, newest, read, unread, topic: Rest },
+    "replica" Replica { [0] replica },
+    "door" Door { replica, kind, address: Rest },
+    "detail" Detail { replica, what, value: Rest },
+    "help" Help { [0] text: Rest },
     "notify" Level { chat, level, mentions, newest },
     "rotation" Rotation { names: Commas, shift, start, escalate, ack_timeout },
     "override" Override { name, from, until },
@@ -228,9 +257,9 @@ lines! { extensible DataLine {
     "activity_message" ActivityMessage { id, root: OrEmpty, from, time, text: Rest },
     "activity_root" ActivityRoot { id, from, text: Rest },
     "unread" Unread { chat, from },
-        "archived" Archived { room },
-        "entry" Entry { id, kind, name, from, until, author, replaced, state },
-        "group" Group { room, members, others: Spaces },
+    "archived" Archived { room },
+    "entry" Entry { id, kind, name, from, until, author, replaced, state },
+    "group" Group { room, members, others: Spaces },
     "traits" Traits { name, words: Spaces },
     "company" Company { name, state, issuer, company_name },
     "unmatched" Unmatched { name, has_account: Outside },
@@ -250,6 +279,53 @@ impl<'a> DataLine<'a> {
     pub fn write(&self, out: &mut BytesMut) {
         writeln!(out, "{self}").expect("writing to a buffer cannot fail");
     }
+}
+
+/// One replica's line in the reply to `status`: `replica|<id>|<role>|<host:port>|<up or down>|<applied index>|<lag in entries>`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ReplicaLine<'a> {
+    /// The replica's id.
+    pub id: u64,
+    /// The replica's role in the cluster.
+    pub role: Role,
+    /// The address for clients, `host:port`.
+    pub address: &'a str,
+    /// Whether the leader is in contact with the replica.
+    pub up: bool,
+    /// The index of the last log entry that the replica has applied.
+    pub applied: u64,
+    /// The number of log entries that the replica lacks.
+    pub lag: u64,
+}
+
+impl<'a> As<'a, ReplicaLine<'a>> for Plain {
+    fn write(line: &ReplicaLine<'a>, out: &mut Formatter<'_>) -> fmt::Result {
+        let ReplicaLine { id, role, address, up, applied, lag } = line;
+        let up = if *up { "up" } else { "down" };
+        write!(out, "{id}|{}|{address}|{up}|{applied}|{lag}", role.as_str())
+    }
+
+    fn read(from: &mut Fields<'a>) -> Option<ReplicaLine<'a>> {
+        let id = Self::read(from)?;
+        let role = Role::from_token(from.word()?)?;
+        let address = from.word()?;
+        let up = match from.word()? {
+            "up" => true,
+            "down" => false,
+            _ => return None,
+        };
+        Some(ReplicaLine { id, role, address, up, applied: Self::read(from)?, lag: Self::read(from)? })
+    }
+}
+
+/// Renders a message as a `past` line for `history`, with its LF.
+pub(crate) fn past_line(message: &Message) -> Bytes {
+    let Message { id, from, to, time, text } = message;
+    let mut line = BytesMut::with_capacity(MESSAGE_LINE_OVERHEAD_BYTES + text.as_str().len());
+    let from = from.as_str();
+    let to = to.as_str();
+    DataLine::Past { id: *id, from, to, time: *time, text: text.as_str() }.write(&mut line);
+    line.freeze()
 }
 
 /// Whether an incident is acknowledged, and for how long.
@@ -289,11 +365,30 @@ mod tests {
     const TIME: &str = "2026-01-02T03:04:05.678Z";
 
     #[test]
-    fn every_line_round_trips_and_is_other_to_a_released_program() {
+    fn every_line_round_trips() {
         let id = MessageId(7);
         let time = Millis::parse(TIME).expect("a time");
         let page = PageFields { outcome: "failed", reason: "a|b" };
+        let replica = ReplicaLine { id: 2, role: Role::Learner, address: "[::1]:5002", up: false, applied: 9, lag: 4 };
         for (text, line) in [
+            ("room|#ops|2|closed|a|b", DataLine::Room { name: "#ops", members: 2, open: false, topic: "a|b" }),
+            ("room|#ops|0|open|", DataLine::Room { name: "#ops", members: 0, open: true, topic: "" }),
+            ("member|bob|owner|offline", DataLine::Member { name: "bob", owner: true, online: false }),
+            ("member|bob|member|online", DataLine::Member { name: "bob", owner: false, online: true }),
+            (
+                "chat|bob|7|TIME|70|3|",
+                DataLine::Chat { name: "bob", newest: Some((id, time)), read: MessageId(70), unread: 3, topic: "" },
+            ),
+            (
+                "chat|#ops|0|-|0|0|a|b",
+                DataLine::Chat { name: "#ops", newest: None, read: MessageId(0), unread: 0, topic: "a|b" },
+            ),
+            ("past|7|bob|al|TIME|hi", DataLine::Past { id, from: "bob", to: "al", time, text: "hi" }),
+            ("user|bob", DataLine::User("bob")),
+            ("replica|2|learner|[::1]:5002|down|9|4", DataLine::Replica(replica)),
+            ("door|2|web|http://h:8002", DataLine::Door { replica: 2, kind: "web", address: "http://h:8002" }),
+            ("detail|2|disk|full", DataLine::Detail { replica: 2, what: "disk", value: "full" }),
+            ("help|3|logout", DataLine::Help("3|logout")),
             ("notify|#ops|all|2|7", DataLine::Level { chat: "#ops", level: Level::All, mentions: 2, newest: id }),
             (
                 "rotation|ann,bob|1w|2027-01-04T09:00[UTC]|5m|1h",
@@ -399,7 +494,7 @@ mod tests {
 
     #[test]
     fn unknown_and_incomplete_lines_are_not_parsed() {
-        for line in ["", "user|bob", "profile|avatar|x", "profile|names|x", "incident|7|#ops", "oncall|bob|x"] {
+        for line in ["", "user", "profile|avatar|x", "profile|names|x", "incident|7|#ops", "oncall|bob|x"] {
             assert_eq!(DataLine::parse(line), None, "{line}");
         }
     }

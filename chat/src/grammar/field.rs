@@ -113,9 +113,6 @@ pub(super) struct Rest;
 /// The field encoding for human-readable text, which may quote anything: the rest of the line, escaped and shortened when written.
 pub(super) struct Human;
 
-/// The encoding of the last known field of a line. Fields that later versions add after it are ignored.
-pub(super) struct Last;
-
 /// Declares field encodings that write a `bool` as one of two words. Any other word is read as the value after `else`.
 macro_rules! words {
     ($($(#[$doc:meta])* $name:ident: $yes:literal, $no:literal else $other:expr;)*) => {$(
@@ -224,7 +221,7 @@ impl<'a, const BY: char> As<'a, Vec<&'a str>> for Separated<BY> {
     }
 
     fn read(from: &mut Fields<'a>) -> Option<Vec<&'a str>> {
-        Some(from.word()?.split_terminator(BY).collect())
+        Some(from.word()?.split(BY).filter(|name| !name.is_empty()).collect())
     }
 }
 
@@ -261,32 +258,18 @@ impl<'a> As<'a, Cow<'a, str>> for Human {
     }
 }
 
-impl<'a> As<'a, &'a str> for Last {
-    fn write(value: &&'a str, out: &mut Formatter<'_>) -> fmt::Result {
-        out.write_str(value)
-    }
-
-    fn read(from: &mut Fields<'a>) -> Option<&'a str> {
-        let word = from.word();
-        from.0 = None;
-        word
-    }
-}
-
 /// Implements `Display` and `parse_known` for an enum of protocol lines. Each row gives a line's first word, its variant, and its fields in
 /// order.
 ///
 /// `with` sets fields whose values follow from the first word. `[0]` selects the first field of a tuple variant. The arms after `else`
 /// write the variants that have no row.
 ///
-/// In an `extensible` table, a row may begin with several fixed fields, rows may share their beginning, and extra fields are ignored. The
-/// first row that fits is taken, so a longer one must precede a shorter one.
+/// A row may begin with several fixed fields, rows may share their beginning, and extra fields are ignored. The first row that fits is
+/// taken, so a longer one must precede a shorter one, and the most frequent lines come first.
 macro_rules! lines {
     (as) => { $crate::grammar::field::Plain };
     (as $as:ident) => { $crate::grammar::field::$as };
-    (extensible $type:ident $rows:tt) => { lines!(@rows extensible $type $rows); };
-    ($type:ident $rows:tt) => { lines!(@rows exact $type $rows); };
-    (@rows $parser:ident $type:ident {
+    ($type:ident {
         $($word:literal $variant:ident { $($([$at:tt])? $field:ident $(: $as:ident)?),* } $(with { $($known:ident: $value:literal),* })?,)*
         else |$out:ident| { $($other:pat => $write:expr,)* }
     }) => {
@@ -306,27 +289,11 @@ macro_rules! lines {
             }
         }
 
-        lines!(@$parser $type $(
+        lines!(@parser $type $(
             $word [$($field: lines!(as $($as)?)),*] Self::$variant { $($($at:)? $field,)* $($($known: $value),*)? };
         )*);
     };
-    (@exact $type:ident $($word:literal [$($field:ident: $as:ty),*] $value:expr;)*) => {
-        impl<'a> $type<'a> {
-            /// Parses a line that has a row in `lines!`. Returns `None` for any other line, and for missing or extra fields.
-            fn parse_known(line: &'a str) -> Option<Self> {
-                let mut from = $crate::grammar::field::Fields(Some(line));
-                let read = match from.word()? {
-                    $($word => {
-                        $(let $field = <$as as $crate::grammar::field::As<'a, _>>::read(&mut from)?;)*
-                        $value
-                    })*
-                    _ => return None,
-                };
-                from.0.is_none().then_some(read)
-            }
-        }
-    };
-    (@extensible $type:ident $($head:literal [$($field:ident: $as:ty),*] $value:expr;)*) => {
+    (@parser $type:ident $($head:literal [$($field:ident: $as:ty),*] $value:expr;)*) => {
         impl<'a> $type<'a> {
             /// Parses a line by the first row in `lines!` that fits it.
             fn parse_known(line: &'a str) -> Option<Self> {

@@ -1,16 +1,9 @@
 //! Prints and parses the results of all successful requests.
-//!
-//! Released programs match [`Done`] exhaustively, and expect every other result as the text in [`Done::Later`]. So `Done` cannot grow, and
-//! a new result gets a variant and a row here.
-
-use std::fmt::Write;
-
-use bytes::BytesMut;
 
 use super::field::lines;
 use crate::{
-    Code, Done, File, IntegrationId, IntegrationKey, Key, Level, LinkId, LinkKind, LinkState, LinkToken, MessageId,
-    Millis, PageFields, Reply, TriggerResult,
+    Code, File, IntegrationId, IntegrationKey, Level, LinkId, LinkKind, LinkState, LinkToken, MessageId, Millis,
+    PageFields, Reply, TicketText, TriggerResult,
 };
 
 /// The content of an `ok` line. `Display` prints the text after `ok|`.
@@ -18,8 +11,58 @@ use crate::{
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum OkLine<'a> {
-    /// A result that [`Done`] has a variant for, or one that this version does not know.
-    Basic(Done<'a>),
+    /// `ok|list|<shown>|<matching>`: `shown` account names were listed, out of `matching` that match the pattern.
+    List { shown: u64, matching: u64 },
+    /// `ok|create|<name>`: the account was created.
+    Create { name: &'a str },
+    /// `ok|login|<name>|<undelivered>`: the connection is logged in, and `undelivered` messages await delivery.
+    Login { name: &'a str, undelivered: u64 },
+    /// `ok|logout|<name>`: the connection has logged out of this account.
+    Logout { name: &'a str },
+    /// `ok|delete|<name>`: the account was deleted.
+    Delete { name: &'a str },
+    /// The message was stored. The line is `ok|sent|<name>|<id>|<time>` if the recipient is a room or was online, and
+    /// `ok|queued|<name>|<id>|<time>` otherwise.
+    Sent { to: &'a str, id: MessageId, online: bool, time: Millis },
+    /// `ok|deliver|<count>|<left>`: `count` undelivered messages were sent, and `left` more are waiting.
+    Deliver { count: u64, left: u64 },
+    /// `ok|history|<count>`: the reply contains `count` past messages.
+    History { count: u64 },
+    /// `ok|erase|<count>`: `count` messages were erased.
+    Erase { count: u64 },
+    /// `ok|ack|<id>`: the messages up to `id` that this connection was sent are marked as delivered.
+    Ack { id: MessageId },
+    /// `ok|who|<count>`: the reply lists `count` accounts that are online.
+    Who { count: u64 },
+    /// `ok|status|<replica>|<leader or 0>|<term>|<survives>`: the ids of the answering replica and of the leader, the
+    /// current term, and the number of further replica failures that the cluster would survive.
+    Status { replica: u64, leader: Option<u64>, term: u64, survives: u64 },
+    /// `ok|ping|<text>`: echoes the text of a `ping` request.
+    Ping { text: &'a str },
+    /// `ok|passwd|<name>`: the account's password was changed.
+    Passwd { name: &'a str },
+    /// `ok|join|<#room>|<members>`: the account is in the room, which has `members` members.
+    Join { room: &'a str, members: u64 },
+    /// `ok|leave|<#room>`: the account has left the room, or was removed from it.
+    Leave { room: &'a str },
+    /// `ok|rooms|<shown>|<matching>`: `shown` rooms were listed, out of `matching` that match the pattern.
+    Rooms { shown: u64, matching: u64 },
+    /// `ok|members|<#room>|<shown>|<all>`: `shown` members were listed, and the room has `all` in total.
+    Members { room: &'a str, shown: u64, all: u64 },
+    /// `ok|chats|<count>`: the reply lists `count` rooms and direct conversations.
+    Chats { count: u64 },
+    /// `ok|read|<name or #room>|<id>`: the chat is marked as read up to this message id.
+    Read { chat: &'a str, up_to: MessageId },
+    /// `ok|set|<#room>`: a setting of the room was changed.
+    Set { room: &'a str },
+    /// `ok|end|<#room>`: the room was deleted.
+    End { room: &'a str },
+    /// `ok|ticket|<ticket>`
+    Ticket { ticket: TicketText<'a> },
+    /// `ok|help`: ends the help text.
+    Help,
+    /// `ok|quit`: confirms a `quit` request, after which the server closes the connection.
+    Quit,
     /// The message's text was replaced.
     Edit { id: MessageId },
     /// The message was removed.
@@ -216,9 +259,37 @@ pub enum OkLine<'a> {
     FileAllowed,
     /// For an operator: the command has no result to report.
     Noted,
+    /// A result that this version does not know, as the text after `ok|`.
+    Later(&'a str),
 }
 
-lines! { extensible OkLine {
+lines! { OkLine {
+    "sent" Sent { to, id, time } with { online: true },
+    "queued" Sent { to, id, time } with { online: false },
+    "list" List { shown, matching },
+    "create" Create { name },
+    "login" Login { name, undelivered },
+    "logout" Logout { name },
+    "delete" Delete { name },
+    "deliver" Deliver { count, left },
+    "history" History { count },
+    "erase" Erase { count },
+    "ack" Ack { id },
+    "who" Who { count },
+    "status" Status { replica, leader, term, survives },
+    "ping" Ping { text: Rest },
+    "passwd" Passwd { name },
+    "join" Join { room, members },
+    "leave" Leave { room },
+    "rooms" Rooms { shown, matching },
+    "members" Members { room, shown, all },
+    "chats" Chats { count },
+    "read" Read { chat, up_to },
+    "set" Set { room },
+    "end" End { room },
+    "ticket" Ticket { ticket },
+    "help" Help {},
+    "quit" Quit {},
     "edit" Edit { id },
     "unsend" Unsend { id },
     "react" React { id },
@@ -317,39 +388,21 @@ lines! { extensible OkLine {
     "file" File { file },
     "file" FileAllowed {},
     "noted" Noted {},
-    else |out| { OkLine::Basic(done) => write!(out, "{done}"), }
+    else |out| { OkLine::Later(words) => out.write_str(words), }
 } }
-
-impl Done<'static> {
-    /// [`OkLine::Noted`], for a [`Reply`].
-    pub(crate) const NOTED: Self = Done::Later("noted");
-}
-
-impl<'a> From<Done<'a>> for OkLine<'a> {
-    fn from(done: Done<'a>) -> Self {
-        match done {
-            Done::Later(text) => Self::parse_known(text).unwrap_or(Self::Basic(done)),
-            _ => Self::Basic(done),
-        }
-    }
-}
 
 impl<'a> OkLine<'a> {
     /// Parses an `ok` line whose idempotency key has been removed. Returns `None` for any other line.
     pub fn parse(line: &'a str) -> Option<Self> {
         match Reply::parse(line)? {
-            Reply::Ok(done) => Some(done.into()),
+            Reply::Ok(done) => Some(done),
             Reply::Retry { .. } | Reply::Err { .. } => None,
         }
     }
 
-    /// Appends the whole line to `out`, with its LF and the request's idempotency key.
-    pub fn write(&self, key: Option<&Key>, out: &mut BytesMut) {
-        let written = match key {
-            Some(key) => writeln!(out, "@{key}|ok|{self}"),
-            None => writeln!(out, "ok|{self}"),
-        };
-        written.expect("writing to a buffer cannot fail");
+    /// Parses the text after `ok|`.
+    pub(super) fn parse_result(text: &'a str) -> Self {
+        Self::parse_known(text).unwrap_or(Self::Later(text))
     }
 }
 
@@ -360,7 +413,7 @@ mod tests {
     const TIME: &str = "2026-01-02T03:04:05.678Z";
 
     #[test]
-    fn every_result_round_trips_and_is_later_to_a_released_program() {
+    fn every_result_round_trips() {
         let id = MessageId(7);
         let time = Millis::parse(TIME).expect("a time");
         let token = LinkToken::from_bits(1);
@@ -453,27 +506,16 @@ mod tests {
             let text = text.replace("TIME", TIME).replace("TOKEN", token.as_str()).replace("FILE", &file);
             let line = format!("ok|{text}");
             assert_eq!(result.to_string(), text);
-            assert_eq!(Reply::parse(&line), Some(Reply::Ok(Done::Later(&text))));
             assert_eq!(OkLine::parse(&line).as_ref(), Some(&result));
             assert_eq!(OkLine::parse(&format!("{line}|later")), Some(result), "an extra field is ignored");
         }
-        assert_eq!(OkLine::from(Done::NOTED), OkLine::Noted);
     }
 
     #[test]
-    fn other_results_stay_as_done_has_them() {
-        assert_eq!(OkLine::parse("ok|set|#ops"), Some(OkLine::Basic(Done::Set { room: "#ops" })));
+    fn unknown_and_incomplete_results_stay_text() {
         for text in ["waving|3", "pinned|7", "pin", "pin|x", ""] {
-            assert_eq!(OkLine::from(Done::Later(text)), OkLine::Basic(Done::Later(text)));
+            assert_eq!(OkLine::parse_result(text), OkLine::Later(text));
         }
         assert_eq!(OkLine::parse("err|BAD_REQUEST|pin|7"), None);
-    }
-
-    #[test]
-    fn a_line_carries_its_key_back() {
-        let mut out = BytesMut::new();
-        OkLine::Find { count: 2 }.write(Some(&Key::new("k1").expect("a key")), &mut out);
-        OkLine::Basic(Done::Quit).write(None, &mut out);
-        assert_eq!(out, "@k1|ok|find|2\nok|quit\n");
     }
 }

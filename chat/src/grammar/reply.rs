@@ -10,15 +10,14 @@ use bytes::BytesMut;
 
 use super::code::tokens;
 use super::control::write_escaped;
-use super::field::lines;
 use crate::limits::HUMAN_TEXT_BYTES_MAX;
-use crate::{Code, ErrCode, Key, MessageId, Millis, Refusal, RetryCode, TicketText};
+use crate::{Code, ErrCode, Key, OkLine, Refusal, RetryCode};
 
 /// The `ok`, `retry` or `err` line that ends the reply to a request, without the request's idempotency key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Reply<'a> {
     /// The request succeeded.
-    Ok(Done<'a>),
+    Ok(OkLine<'a>),
     /// The request failed for a temporary reason, and may succeed later.
     Retry {
         /// The reason, for scripts to test.
@@ -33,66 +32,6 @@ pub enum Reply<'a> {
         /// The explanation for people.
         text: Cow<'a, str>,
     },
-}
-
-/// The result in an `ok` line.
-#[expect(missing_docs, reason = "each variant shows its line, and so the order of its fields")]
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Done<'a> {
-    /// `ok|list|<shown>|<matching>`: `shown` account names were listed, out of `matching` that match the pattern.
-    List { shown: u64, matching: u64 },
-    /// `ok|create|<name>`: the account was created.
-    Create { name: &'a str },
-    /// `ok|login|<name>|<undelivered>`: the connection is logged in, and `undelivered` messages await delivery.
-    Login { name: &'a str, undelivered: u64 },
-    /// `ok|logout|<name>`: the connection has logged out of this account.
-    Logout { name: &'a str },
-    /// `ok|delete|<name>`: the account was deleted.
-    Delete { name: &'a str },
-    /// The message was stored. The line is `ok|sent|<name>|<id>|<time>` if the recipient is a room or was online, and
-    /// `ok|queued|<name>|<id>|<time>` otherwise.
-    Sent { to: &'a str, id: MessageId, online: bool, time: Millis },
-    /// `ok|deliver|<count>|<left>`: `count` undelivered messages were sent, and `left` more are waiting.
-    Deliver { count: u64, left: u64 },
-    /// `ok|history|<count>`: the reply contains `count` past messages.
-    History { count: u64 },
-    /// `ok|erase|<count>`: `count` messages were erased.
-    Erase { count: u64 },
-    /// `ok|ack|<id>`: the messages up to `id` that this connection was sent are marked as delivered.
-    Ack { id: MessageId },
-    /// `ok|who|<count>`: the reply lists `count` accounts that are online.
-    Who { count: u64 },
-    /// `ok|status|<replica>|<leader or 0>|<term>|<survives>`: the ids of the answering replica and of the leader, the
-    /// current term, and the number of further replica failures that the cluster would survive.
-    Status { replica: u64, leader: Option<u64>, term: u64, survives: u64 },
-    /// `ok|ping|<text>`: echoes the text of a `ping` request.
-    Ping { text: &'a str },
-    /// `ok|passwd|<name>`: the account's password was changed.
-    Passwd { name: &'a str },
-    /// `ok|join|<#room>|<members>`: the account is in the room, which has `members` members.
-    Join { room: &'a str, members: u64 },
-    /// `ok|leave|<#room>`: the account has left the room, or was removed from it.
-    Leave { room: &'a str },
-    /// `ok|rooms|<shown>|<matching>`: `shown` rooms were listed, out of `matching` that match the pattern.
-    Rooms { shown: u64, matching: u64 },
-    /// `ok|members|<#room>|<shown>|<all>`: `shown` members were listed, and the room has `all` in total.
-    Members { room: &'a str, shown: u64, all: u64 },
-    /// `ok|chats|<count>`: the reply lists `count` rooms and direct conversations.
-    Chats { count: u64 },
-    /// `ok|read|<name or #room>|<id>`: the chat is marked as read up to this message id.
-    Read { chat: &'a str, up_to: MessageId },
-    /// `ok|set|<#room>`: a setting of the room was changed.
-    Set { room: &'a str },
-    /// `ok|end|<#room>`: the room was deleted.
-    End { room: &'a str },
-    /// `ok|ticket|<ticket>`
-    Ticket { ticket: TicketText<'a> },
-    /// `ok|help`: ends the help text.
-    Help,
-    /// `ok|quit`: confirms a `quit` request, after which the server closes the connection.
-    Quit,
-    /// Any other result, as the text after `ok|`. Convert it into an [`OkLine`](crate::OkLine) to read its fields.
-    Later(&'a str),
 }
 
 tokens! {
@@ -124,7 +63,7 @@ impl<'a> Reply<'a> {
     /// Appends this line to `out`, with its LF and the request's idempotency key.
     pub fn write(&self, key: Option<&Key>, out: &mut BytesMut) {
         // The most frequent answer: the same text, without the slower `fmt`.
-        if let Reply::Ok(Done::Sent { to, id, online, time }) = self {
+        if let Reply::Ok(OkLine::Sent { to, id, online, time }) = self {
             if let Some(key) = key {
                 for part in [b"@", key.as_str().as_bytes(), b"|"] {
                     out.extend_from_slice(part);
@@ -153,7 +92,7 @@ impl<'a> Reply<'a> {
         let (word, rest) = line.split_once('|').unwrap_or((line, ""));
         let (code, text) = rest.split_once('|').unwrap_or((rest, ""));
         match word {
-            "ok" => Some(Reply::Ok(Done::parse_known(rest).unwrap_or(Done::Later(rest)))),
+            "ok" => Some(Reply::Ok(OkLine::parse_result(rest))),
             "retry" => Some(Reply::Retry { code: Code::<RetryCode>::from_token(code), text: text.into() }),
             "err" => Some(Reply::Err { code: Code::<ErrCode>::from_token(code), text: text.into() }),
             _ => None,
@@ -173,8 +112,8 @@ impl From<Refusal> for Reply<'_> {
     }
 }
 
-impl<'a> From<Done<'a>> for Reply<'a> {
-    fn from(done: Done<'a>) -> Self {
+impl<'a> From<OkLine<'a>> for Reply<'a> {
+    fn from(done: OkLine<'a>) -> Self {
         Reply::Ok(done)
     }
 }
@@ -191,46 +130,17 @@ impl fmt::Display for Reply<'_> {
     }
 }
 
-lines! { Done {
-    "list" List { shown, matching },
-    "create" Create { name },
-    "login" Login { name, undelivered },
-    "logout" Logout { name },
-    "delete" Delete { name },
-    "sent" Sent { to, id, time } with { online: true },
-    "queued" Sent { to, id, time } with { online: false },
-    "deliver" Deliver { count, left },
-    "history" History { count },
-    "erase" Erase { count },
-    "ack" Ack { id },
-    "who" Who { count },
-    "status" Status { replica, leader, term, survives },
-    "ping" Ping { text: Rest },
-    "passwd" Passwd { name },
-    "join" Join { room, members },
-    "leave" Leave { room },
-    "rooms" Rooms { shown, matching },
-    "members" Members { room, shown, all },
-    "chats" Chats { count },
-    "read" Read { chat, up_to },
-    "set" Set { room },
-    "end" End { room },
-    "ticket" Ticket { ticket },
-    "help" Help {},
-    "quit" Quit {},
-    else |out| { Done::Later(words) => out.write_str(words), }
-} }
-
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
 
     use super::*;
+    use crate::{MessageId, Millis, TicketText};
 
     proptest! {
             #[test]
             fn a_reply_is_encoded_identically_as_bytes_and_as_text(id in any::<u64>(), online in any::<bool>(), time in any::<u64>(), key in any::<bool>()) {
-                let reply = Reply::Ok(Done::Sent { to: "#ops", id: MessageId(id), online, time: Millis(time) });
+                let reply = Reply::Ok(OkLine::Sent { to: "#ops", id: MessageId(id), online, time: Millis(time) });
                 let key = key.then(|| Key::new("k1").expect("a key"));
     let mut written = BytesMut::new();
     let mut printed = String::new();
@@ -244,42 +154,42 @@ mod tests {
     fn every_final_line_round_trips() {
         let id = MessageId(77);
         for (line, reply) in [
-            ("ok|list|2|5", Reply::Ok(Done::List { shown: 2, matching: 5 })),
-            ("ok|create|bob", Reply::Ok(Done::Create { name: "bob" })),
-            ("ok|login|bob|3", Reply::Ok(Done::Login { name: "bob", undelivered: 3 })),
-            ("ok|logout|bob", Reply::Ok(Done::Logout { name: "bob" })),
-            ("ok|delete|bob", Reply::Ok(Done::Delete { name: "bob" })),
+            ("ok|list|2|5", Reply::Ok(OkLine::List { shown: 2, matching: 5 })),
+            ("ok|create|bob", Reply::Ok(OkLine::Create { name: "bob" })),
+            ("ok|login|bob|3", Reply::Ok(OkLine::Login { name: "bob", undelivered: 3 })),
+            ("ok|logout|bob", Reply::Ok(OkLine::Logout { name: "bob" })),
+            ("ok|delete|bob", Reply::Ok(OkLine::Delete { name: "bob" })),
             (
                 "ok|sent|#ops|77|2026-01-02T03:04:05.678Z",
-                Reply::Ok(Done::Sent { to: "#ops", id, online: true, time: Millis(1_767_323_045_678) }),
+                Reply::Ok(OkLine::Sent { to: "#ops", id, online: true, time: Millis(1_767_323_045_678) }),
             ),
             (
                 "ok|queued|bob|77|1970-01-01T00:00:00.000Z",
-                Reply::Ok(Done::Sent { to: "bob", id, online: false, time: Millis(0) }),
+                Reply::Ok(OkLine::Sent { to: "bob", id, online: false, time: Millis(0) }),
             ),
-            ("ok|join|#ops|2", Reply::Ok(Done::Join { room: "#ops", members: 2 })),
-            ("ok|leave|#ops", Reply::Ok(Done::Leave { room: "#ops" })),
-            ("ok|rooms|1|2", Reply::Ok(Done::Rooms { shown: 1, matching: 2 })),
-            ("ok|members|#ops|1|2", Reply::Ok(Done::Members { room: "#ops", shown: 1, all: 2 })),
-            ("ok|chats|3", Reply::Ok(Done::Chats { count: 3 })),
-            ("ok|read|#ops|77", Reply::Ok(Done::Read { chat: "#ops", up_to: id })),
-            ("ok|set|#ops", Reply::Ok(Done::Set { room: "#ops" })),
-            ("ok|end|#ops", Reply::Ok(Done::End { room: "#ops" })),
-            ("ok|ticket|ticket-1", Reply::Ok(Done::Ticket { ticket: TicketText("ticket-1") })),
-            ("ok|ticket|", Reply::Ok(Done::Ticket { ticket: TicketText("") })),
-            ("ok|deliver|2|0", Reply::Ok(Done::Deliver { count: 2, left: 0 })),
-            ("ok|ack|77", Reply::Ok(Done::Ack { id })),
-            ("ok|status|1|2|3|2", Reply::Ok(Done::Status { replica: 1, leader: Some(2), term: 3, survives: 2 })),
-            ("ok|status|1|0|3|0", Reply::Ok(Done::Status { replica: 1, leader: None, term: 3, survives: 0 })),
-            ("ok|ping|a|b", Reply::Ok(Done::Ping { text: "a|b" })),
-            ("ok|ping|", Reply::Ok(Done::Ping { text: "" })),
-            ("ok|help", Reply::Ok(Done::Help)),
-            ("ok|quit", Reply::Ok(Done::Quit)),
-            ("ok|history|20", Reply::Ok(Done::History { count: 20 })),
-            ("ok|erase|3", Reply::Ok(Done::Erase { count: 3 })),
-            ("ok|who|2", Reply::Ok(Done::Who { count: 2 })),
-            ("ok|passwd|bob", Reply::Ok(Done::Passwd { name: "bob" })),
-            ("ok|typing|3", Reply::Ok(Done::Later("typing|3"))),
+            ("ok|join|#ops|2", Reply::Ok(OkLine::Join { room: "#ops", members: 2 })),
+            ("ok|leave|#ops", Reply::Ok(OkLine::Leave { room: "#ops" })),
+            ("ok|rooms|1|2", Reply::Ok(OkLine::Rooms { shown: 1, matching: 2 })),
+            ("ok|members|#ops|1|2", Reply::Ok(OkLine::Members { room: "#ops", shown: 1, all: 2 })),
+            ("ok|chats|3", Reply::Ok(OkLine::Chats { count: 3 })),
+            ("ok|read|#ops|77", Reply::Ok(OkLine::Read { chat: "#ops", up_to: id })),
+            ("ok|set|#ops", Reply::Ok(OkLine::Set { room: "#ops" })),
+            ("ok|end|#ops", Reply::Ok(OkLine::End { room: "#ops" })),
+            ("ok|ticket|ticket-1", Reply::Ok(OkLine::Ticket { ticket: TicketText("ticket-1") })),
+            ("ok|ticket|", Reply::Ok(OkLine::Ticket { ticket: TicketText("") })),
+            ("ok|deliver|2|0", Reply::Ok(OkLine::Deliver { count: 2, left: 0 })),
+            ("ok|ack|77", Reply::Ok(OkLine::Ack { id })),
+            ("ok|status|1|2|3|2", Reply::Ok(OkLine::Status { replica: 1, leader: Some(2), term: 3, survives: 2 })),
+            ("ok|status|1|0|3|0", Reply::Ok(OkLine::Status { replica: 1, leader: None, term: 3, survives: 0 })),
+            ("ok|ping|a|b", Reply::Ok(OkLine::Ping { text: "a|b" })),
+            ("ok|ping|", Reply::Ok(OkLine::Ping { text: "" })),
+            ("ok|help", Reply::Ok(OkLine::Help)),
+            ("ok|quit", Reply::Ok(OkLine::Quit)),
+            ("ok|history|20", Reply::Ok(OkLine::History { count: 20 })),
+            ("ok|erase|3", Reply::Ok(OkLine::Erase { count: 3 })),
+            ("ok|who|2", Reply::Ok(OkLine::Who { count: 2 })),
+            ("ok|passwd|bob", Reply::Ok(OkLine::Passwd { name: "bob" })),
+            ("ok|waving|3", Reply::Ok(OkLine::Later("waving|3"))),
             ("retry|BUSY|wait a second", Reply::retry(RetryCode::Busy, "wait a second")),
             ("retry|SOON|x", Reply::Retry { code: Code::Later("SOON"), text: "x".into() }),
             ("err|BAD_NAME|a|b", (&Refusal::new(ErrCode::BadName, "a|b")).into()),
@@ -296,7 +206,7 @@ mod tests {
     fn a_reply_echoes_its_key() {
         let key = Key::new("k1").expect("a key");
         let mut out = BytesMut::new();
-        Reply::Ok(Done::Quit).write(Some(&key), &mut out);
+        Reply::Ok(OkLine::Quit).write(Some(&key), &mut out);
         Reply::err(ErrCode::NotUtf8).write(None, &mut out);
         assert_eq!(&out[..], b"@k1|ok|quit\nerr|NOT_UTF8|the line is not UTF-8 and was skipped; send it as UTF-8\n");
     }

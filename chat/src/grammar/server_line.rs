@@ -1,16 +1,16 @@
-//! Every line that a server writes: final lines, the data lines before them, and pushes.
+//! Tells apart the lines that a server writes: the greeting, final lines, pushes, and all others.
 //!
 //! Both sides use this type: the session prints it, our client and the tests read it. Reading is total: a line that
 //! this version does not know is [`ServerLine::Other`], never an error, because later versions add lines.
 
 use std::borrow::Cow;
-use std::fmt::{self, Formatter, Write};
+use std::fmt::Write;
 
 use bytes::{Bytes, BytesMut};
 
-use super::field::{As, Fields, Plain, lines};
+use super::field::lines;
 use crate::limits::MESSAGE_LINE_OVERHEAD_BYTES;
-use crate::{ByeCode, Code, ConversationEvent, Message, MessageId, Millis, NoteCode, Reply, Role};
+use crate::{ByeCode, Code, ConversationEvent, Message, MessageId, Millis, NoteCode, Reply};
 
 /// The version of the protocol that `hello` names.
 pub(crate) const PROTOCOL_VERSION: u64 = 1;
@@ -26,51 +26,15 @@ pub enum ServerLine<'a> {
     Hello { version: u64, replica: u64, cluster: &'a str, cluster_id: &'a str },
     /// `msg|<id>|<from>|<to>|<time>|<text>`: a new message that the server sends unasked, or one in the reply to `deliver`.
     Msg { id: MessageId, from: &'a str, to: &'a str, time: Millis, text: &'a str },
-    /// `past|<id>|<from>|<to>|<time>|<text>`: a message in the reply to `history`.
-    Past { id: MessageId, from: &'a str, to: &'a str, time: Millis, text: &'a str },
-    /// `user|<name>`: an account in the reply to `list` and `who`.
-    User(&'a str),
-    /// `room|<#room>|<members>|<open or closed>|<topic>`: a room in the reply to `rooms`.
-    Room { name: &'a str, members: u64, open: bool, topic: &'a str },
-    /// `member|<name>|<owner or member>|<online or offline>`: a member of a room in the reply to `members`.
-    Member { name: &'a str, owner: bool, online: bool },
-    /// `chat|<name or #room>|<newest id>|<its time>|<read up to>|<unread>|<topic>`: a room or a direct conversation in the reply to
-    /// `chats`.
-    Chat { name: &'a str, newest: Option<(MessageId, Millis)>, read: MessageId, unread: u64, topic: &'a str },
     /// `event|<name or #room>|<time>|<what>|<by>|<value>`: something that happened in a chat, such as a join, or a change in how far the
     /// account has read.
     Event { chat: &'a str, time: Millis, what: &'a str, by: &'a str, value: &'a str },
-    /// `replica|…`: one replica of the cluster in the reply to `status`.
-    Replica(ReplicaLine<'a>),
-    /// `door|<replica id>|<web or tls>|<address>`: the address of a replica's web or TLS port, in the reply to `status`.
-    Door { replica: u64, kind: &'a str, address: &'a str },
-    /// `detail|<replica id>|<what>|<value>`: a further property of a replica, in the reply to `status`.
-    Detail { replica: u64, what: &'a str, value: &'a str },
-    /// `help|…`: one line of the reply to `help`.
-    Help(&'a str),
     /// `note|CODE|text`: information about the connection or the cluster, which the server sends unasked.
     Note { code: Code<'a, NoteCode>, text: Cow<'a, str> },
     /// `bye|CODE|text`: the last line before the server closes.
     Bye { code: Code<'a, ByeCode>, text: Cow<'a, str> },
     /// Any other line: a [`DataLine`](crate::DataLine), a [`Person`](crate::Person), or a line of a later version.
     Other(&'a str),
-}
-
-/// One replica's line in the reply to `status`: `replica|<id>|<role>|<host:port>|<up or down>|<applied index>|<lag in entries>`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ReplicaLine<'a> {
-    /// The replica's id.
-    pub id: u64,
-    /// The replica's role in the cluster.
-    pub role: Role,
-    /// The address for clients, `host:port`.
-    pub address: &'a str,
-    /// Whether the leader is in contact with the replica.
-    pub up: bool,
-    /// The index of the last log entry that the replica has applied.
-    pub applied: u64,
-    /// The number of log entries that the replica lacks.
-    pub lag: u64,
 }
 
 impl<'a> ServerLine<'a> {
@@ -123,26 +87,6 @@ impl<'a> ServerLine<'a> {
     }
 }
 
-impl<'a> As<'a, ReplicaLine<'a>> for Plain {
-    fn write(line: &ReplicaLine<'a>, out: &mut Formatter<'_>) -> fmt::Result {
-        let ReplicaLine { id, role, address, up, applied, lag } = line;
-        let up = if *up { "up" } else { "down" };
-        write!(out, "{id}|{}|{address}|{up}|{applied}|{lag}", role.as_str())
-    }
-
-    fn read(from: &mut Fields<'a>) -> Option<ReplicaLine<'a>> {
-        let id = Self::read(from)?;
-        let role = Role::from_token(from.word()?)?;
-        let address = from.word()?;
-        let up = match from.word()? {
-            "up" => true,
-            "down" => false,
-            _ => return None,
-        };
-        Some(ReplicaLine { id, role, address, up, applied: Self::read(from)?, lag: Self::read(from)? })
-    }
-}
-
 impl ConversationEvent {
     /// Renders the event as an `event` line, with its LF.
     pub fn line(&self) -> Bytes {
@@ -168,29 +112,10 @@ impl Message {
     }
 }
 
-/// Renders a message as a `past` line for `history`, with its LF.
-pub(crate) fn past_line(message: &Message) -> Bytes {
-    let Message { id, from, to, time, text } = message;
-    let mut line = BytesMut::with_capacity(MESSAGE_LINE_OVERHEAD_BYTES + text.as_str().len());
-    let from = from.as_str();
-    let to = to.as_str();
-    ServerLine::Past { id: *id, from, to, time: *time, text: text.as_str() }.write(&mut line);
-    line.freeze()
-}
-
 lines! { ServerLine {
-    "hello" Hello { version, replica, cluster, cluster_id: Last },
+    "hello" Hello { version, replica, cluster, cluster_id },
     "msg" Msg { id, from, to, time, text: Rest },
-    "past" Past { id, from, to, time, text: Rest },
-    "user" User { [0] name: Rest },
-    "room" Room { name, members, open: Access, topic: Rest },
-    "member" Member { name, owner: Owner, online: Presence },
-    "chat" Chat { name, newest, read, unread, topic: Rest },
     "event" Event { chat, time, what, by, value: Rest },
-    "replica" Replica { [0] replica },
-    "door" Door { replica, kind, address: Rest },
-    "detail" Detail { replica, what, value: Rest },
-    "help" Help { [0] text: Rest },
     "note" Note { code, text: Human },
     "bye" Bye { code, text: Human },
     else |out| {
@@ -204,47 +129,26 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::{Done, Name, Text};
+    use crate::grammar::data_line::past_line;
+    use crate::{Name, OkLine, Text};
 
     #[test]
     fn every_server_line_round_trips() {
         let id = MessageId(77);
         let time = Millis(1_767_323_045_678);
-        let replica = ReplicaLine { id: 2, role: Role::Learner, address: "[::1]:5002", up: false, applied: 9, lag: 4 };
         for (printed, line) in [
-            ("ok|quit", ServerLine::Final { key: None, reply: Done::Quit.into() }),
+            ("ok|quit", ServerLine::Final { key: None, reply: OkLine::Quit.into() }),
             ("@k|1|ok|quit", ServerLine::Other("@k|1|ok|quit")),
-            ("@k1|ok|quit", ServerLine::Final { key: Some("k1"), reply: Done::Quit.into() }),
+            ("@k1|ok|quit", ServerLine::Final { key: Some("k1"), reply: OkLine::Quit.into() }),
             ("hello|1|3|plainsong|c0ffee", ServerLine::hello(3, "plainsong", "c0ffee")),
             (
                 "msg|77|bob|#ops|2026-01-02T03:04:05.678Z|a|b",
                 ServerLine::Msg { id, from: "bob", to: "#ops", time, text: "a|b" },
             ),
-            ("room|#ops|2|closed|a|b", ServerLine::Room { name: "#ops", members: 2, open: false, topic: "a|b" }),
-            ("room|#ops|0|open|", ServerLine::Room { name: "#ops", members: 0, open: true, topic: "" }),
-            ("member|bob|owner|offline", ServerLine::Member { name: "bob", owner: true, online: false }),
-            ("member|bob|member|online", ServerLine::Member { name: "bob", owner: false, online: true }),
-            (
-                "chat|bob|77|2026-01-02T03:04:05.678Z|70|3|",
-                ServerLine::Chat { name: "bob", newest: Some((id, time)), read: MessageId(70), unread: 3, topic: "" },
-            ),
-            (
-                "chat|#ops|0|-|0|0|a|b",
-                ServerLine::Chat { name: "#ops", newest: None, read: MessageId(0), unread: 0, topic: "a|b" },
-            ),
             (
                 "event|#ops|2026-01-02T03:04:05.678Z|topic|al|a|b",
                 ServerLine::Event { chat: "#ops", time, what: "topic", by: "al", value: "a|b" },
             ),
-            (
-                "past|77|bob|al|2026-01-02T03:04:05.678Z|hi",
-                ServerLine::Past { id, from: "bob", to: "al", time, text: "hi" },
-            ),
-            ("user|bob", ServerLine::User("bob")),
-            ("replica|2|learner|[::1]:5002|down|9|4", ServerLine::Replica(replica)),
-            ("door|2|web|http://h:8002", ServerLine::Door { replica: 2, kind: "web", address: "http://h:8002" }),
-            ("detail|2|disk|full", ServerLine::Detail { replica: 2, what: "disk", value: "full" }),
-            ("help|3|logout", ServerLine::Help("3|logout")),
             ("note|QUORUM_BACK|it is back", ServerLine::note(NoteCode::QuorumBack, "it is back")),
             ("bye|IDLE|log in next time", ServerLine::bye(ByeCode::Idle, "log in next time")),
             ("note|NEWS|x", ServerLine::Note { code: Code::Later("NEWS"), text: "x".into() }),
@@ -282,7 +186,7 @@ mod tests {
         }
 
         #[test]
-        fn reading_never_panics(line in "(@k\\|)?(hello|msg|past|replica|door|note|bye|room|member|chat|event)?[|0-9a-z:.TZ\\-\\PC]{0,40}") {
+        fn reading_never_panics(line in "(@k\\|)?(hello|msg|note|bye|event)?[|0-9a-z:.TZ\\-\\PC]{0,40}") {
             let printed = ServerLine::parse(&line).to_string();
             prop_assert_eq!(ServerLine::parse(&printed).to_string(), printed);
         }

@@ -28,7 +28,7 @@ use crate::rules::command::parse_ids;
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::{
-    Change, Dedup, Done, ErrCode, Feature, JobName, LocalStart, Mentions, MessageId, Millis, Name, OkLine, Outcome,
+    Change, Dedup, ErrCode, Feature, JobName, LocalStart, Mentions, MessageId, Millis, Name, OkLine, Outcome,
     Principal, Quota, Refusal, Request, RoomPaging, Shifts, Storage, Text, TimeSpan, split_field,
 };
 
@@ -294,7 +294,7 @@ impl Rule for Box<PagingRequest> {
 
     fn answer(&self, outcome: &Outcome) -> Option<OkLine<'_>> {
         Some(match (&**self, outcome) {
-            (PagingRequest::Set { room, .. }, Outcome::RoomSet) => Done::Set { room: room.as_str() }.into(),
+            (PagingRequest::Set { room, .. }, Outcome::RoomSet) => OkLine::Set { room: room.as_str() },
             (PagingRequest::Override { room, .. }, Outcome::RoomSet) => OkLine::Override { room: room.as_str() },
             (PagingRequest::Trigger { .. }, Outcome::Triggered { id, result, time }) => {
                 OkLine::Trigger { id: *id, result: (*result).into(), time: *time }

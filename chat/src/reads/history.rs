@@ -5,7 +5,7 @@ use bytes::{Bytes, BytesMut};
 use super::batch::MessageBatch;
 use super::by_time::Timeline;
 use super::metadata::{self, MetadataLines};
-use crate::grammar::server_line::past_line;
+use crate::grammar::data_line::past_line;
 use crate::limits::QUERY_FACTS_MAX;
 use crate::requests::rooms::membership::room_and_membership;
 use crate::requests::successors;

@@ -6,7 +6,7 @@ use super::arguments::{after_name, count, pair, point, strip_option};
 use super::{Op, OpKind, ReplyShape, Request};
 use crate::limits::{CHATS_DEFAULT, CHATS_MAX};
 use crate::rules::context::ApplyContext;
-use crate::{Effect, EventKind, MessageId, Millis, Name, ReadMark, RoomMember, ServerLine, Storage, Text};
+use crate::{DataLine, Effect, EventKind, MessageId, Millis, Name, ReadMark, RoomMember, Storage, Text};
 
 pub(super) const CHATS: Op = Op {
     name: "chats",
@@ -51,10 +51,10 @@ pub struct ChatSummary {
 
 impl ChatSummary {
     /// Returns the `chat|…` line that describes this conversation in the reply to a `chats` request.
-    pub fn line(&self) -> ServerLine<'_> {
+    pub fn line(&self) -> DataLine<'_> {
         let Self { name, newest, read, unread, topic } = self;
         let topic = topic.as_ref().map_or("", Text::as_str);
-        ServerLine::Chat { name: name.as_str(), newest: *newest, read: *read, unread: *unread, topic }
+        DataLine::Chat { name: name.as_str(), newest: *newest, read: *read, unread: *unread, topic }
     }
 }
 

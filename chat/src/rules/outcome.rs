@@ -8,7 +8,7 @@ use std::fmt;
 use crate::grammar::number;
 use crate::requests::admin::first_admin::HAS_ADMIN;
 use crate::{
-    AccountChange, AccountId, Command, Done, ErrCode, Level, LinkId, MessageId, Millis, Principal, Refusal, Reply,
+    AccountChange, AccountId, Command, ErrCode, Level, LinkId, MessageId, Millis, OkLine, Principal, Refusal, Reply,
     TriggerResult,
 };
 
@@ -172,26 +172,26 @@ impl Outcome {
             }
             (Outcome::Refused(refusal), _) => return Some(refusal.into()),
             (Outcome::Created(_), Command::Create { name, .. } | Command::Operator { name, .. }) => {
-                Done::Create { name: name.as_str() }
+                OkLine::Create { name: name.as_str() }
             }
             (
                 Outcome::Deleted,
                 Command::Delete { principal: Principal { name, .. }, .. } | Command::Operator { name, .. },
-            ) => Done::Delete { name: name.as_str() },
+            ) => OkLine::Delete { name: name.as_str() },
             (Outcome::Sent { id, online, time }, Command::Send { to, .. }) => {
-                Done::Sent { to: to.as_str(), id: *id, online: *online, time: *time }
+                OkLine::Sent { to: to.as_str(), id: *id, online: *online, time: *time }
             }
-            (Outcome::RoomEnded, Command::Operator { name: room, .. }) => Done::End { room: room.as_str() },
-            (Outcome::RoomSet, Command::Operator { name: room, .. }) => Done::Set { room: room.as_str() },
+            (Outcome::RoomEnded, Command::Operator { name: room, .. }) => OkLine::End { room: room.as_str() },
+            (Outcome::RoomSet, Command::Operator { name: room, .. }) => OkLine::Set { room: room.as_str() },
             (Outcome::Erased(count), Command::Erase { .. } | Command::OperatorErase(_)) => {
-                Done::Erase { count: *count }
+                OkLine::Erase { count: *count }
             }
             (
                 Outcome::PasswordSet,
                 Command::Passwd { principal: Principal { name, .. }, .. } | Command::Operator { name, .. },
-            ) => Done::Passwd { name: name.as_str() },
-            (Outcome::Noted, Command::Operator { .. } | Command::Forget | Command::FirstAdminLink(_)) => Done::NOTED,
-            (Outcome::Acked(id), Command::Ack { .. }) => Done::Ack { id: *id },
+            ) => OkLine::Passwd { name: name.as_str() },
+            (Outcome::Noted, Command::Operator { .. } | Command::Forget | Command::FirstAdminLink(_)) => OkLine::Noted,
+            (Outcome::Acked(id), Command::Ack { .. }) => OkLine::Ack { id: *id },
             _ => return None,
         };
         Some(Reply::Ok(done))

@@ -3,7 +3,7 @@
 
 use std::fmt;
 
-use chat::{Code, Done, ErrCode, MessageEvent, MessageId, Millis, OkLine, Reply, RetryCode, ServerLine};
+use chat::{Code, DataLine, ErrCode, MessageEvent, MessageId, Millis, OkLine, Reply, RetryCode, ServerLine};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ReplicaHello {
@@ -108,16 +108,11 @@ impl FinalLine {
     }
 
     /// Returns the result of an `ok` line, or `None` for any other line.
-    pub fn done(&self) -> Option<Done<'_>> {
+    pub fn ok_line(&self) -> Option<OkLine<'_>> {
         match self.reply() {
             Reply::Ok(done) => Some(done),
             Reply::Retry { .. } | Reply::Err { .. } => None,
         }
-    }
-
-    /// Returns the result of an `ok` line like [`FinalLine::done`], but also parses those that `done` leaves as text.
-    pub fn ok_line(&self) -> Option<OkLine<'_>> {
-        self.done().map(OkLine::from)
     }
 
     /// Returns whether the line is an `ok`, a `retry` or an `err`, with its code.
@@ -138,12 +133,12 @@ impl Message {
 
     /// Parses a `msg` line, which carries a new or undelivered message, or a `past` line, which carries one from a history.
     pub fn parse(line: &str) -> Option<Message> {
-        match ServerLine::parse(line) {
-            ServerLine::Msg { id, from, to, time, text } | ServerLine::Past { id, from, to, time, text } => {
-                Some(Message { id, from: from.to_owned(), to: to.to_owned(), time, text: text.to_owned() })
-            }
-            _ => None,
-        }
+        let ((ServerLine::Msg { id, from, to, time, text }, _)
+        | (_, Some(DataLine::Past { id, from, to, time, text }))) = (ServerLine::parse(line), DataLine::parse(line))
+        else {
+            return None;
+        };
+        Some(Message { id, from: from.to_owned(), to: to.to_owned(), time, text: text.to_owned() })
     }
 }
 
@@ -174,12 +169,8 @@ impl ChatEvent {
 impl Chat {
     /// Parses a `chat|…` line, which describes one conversation in the reply to a `chats` request.
     pub fn parse(line: &str) -> Option<Chat> {
-        match ServerLine::parse(line) {
-            ServerLine::Chat { name, newest, read, unread, topic } => {
-                Some(Chat { name: name.to_owned(), newest, read, unread, topic: topic.to_owned() })
-            }
-            _ => None,
-        }
+        let DataLine::Chat { name, newest, read, unread, topic } = DataLine::parse(line)? else { return None };
+        Some(Chat { name: name.to_owned(), newest, read, unread, topic: topic.to_owned() })
     }
 
     /// Returns the id of the chat's newest message, or 0 if there is none.

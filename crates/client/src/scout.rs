@@ -6,7 +6,7 @@
 use std::io;
 use std::time::Duration;
 
-use chat::{Done, NoteCode, Reply, ServerLine};
+use chat::{NoteCode, OkLine, Reply, ServerLine};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout, timeout_at};
 
@@ -107,7 +107,7 @@ impl WatchedReplica {
         self.stream.output.extend_from_slice(b"status|\n");
         // An `err` answers a `PROXY` line that is not accepted.
         let answer = |line: &ServerLine<'_>| match line {
-            ServerLine::Final { reply: Reply::Ok(Done::Status { leader, .. }), .. } => Some(leader.is_some()),
+            ServerLine::Final { reply: Reply::Ok(OkLine::Status { leader, .. }), .. } => Some(leader.is_some()),
             ServerLine::Final { reply: Reply::Retry { .. }, .. } => Some(false),
             _ => None,
         };

@@ -6,7 +6,7 @@ mod table;
 use std::collections::BTreeSet;
 use std::io;
 
-use chat::{Done, ReplicaLine, Reply, Role, ServerLine};
+use chat::{DataLine, OkLine, ReplicaLine, Reply, Role};
 use plainsong_replica::replica::cluster::certificate::{CERTIFICATE_DETAIL, ORDER_DETAIL};
 use plainsong_replica::replica::files::LOST_FILES_DETAIL;
 
@@ -40,7 +40,9 @@ impl Report {
     /// Parses the lines of an answer to `status`, or returns `None` if they are not one.
     pub fn parse(cluster: &str, answer: &[String]) -> Option<Self> {
         let (last, lines) = answer.split_last()?;
-        let Some(Reply::Ok(Done::Status { replica, leader, term, survives })) = Reply::parse(last) else { return None };
+        let Some(Reply::Ok(OkLine::Status { replica, leader, term, survives })) = Reply::parse(last) else {
+            return None;
+        };
         let cluster = cluster.to_owned();
         let lines = lines.to_vec();
         let broken_links = BTreeSet::new();
@@ -60,8 +62,8 @@ impl Report {
 
     /// Returns the report's line for each replica.
     pub fn replicas(&self) -> impl Iterator<Item = ReplicaLine<'_>> {
-        self.lines.iter().filter_map(|line| match ServerLine::parse(line) {
-            ServerLine::Replica(replica) => Some(replica),
+        self.lines.iter().filter_map(|line| match DataLine::parse(line) {
+            Some(DataLine::Replica(replica)) => Some(replica),
             _ => None,
         })
     }
@@ -73,8 +75,8 @@ impl Report {
 
     /// The address of a replica's `tls_port`, if it has one.
     pub fn tls_address(&self, id: u64) -> Option<&str> {
-        self.lines.iter().find_map(|line| match ServerLine::parse(line) {
-            ServerLine::Door { replica, kind: "tls", address } if replica == id => Some(address),
+        self.lines.iter().find_map(|line| match DataLine::parse(line) {
+            Some(DataLine::Door { replica, kind: "tls", address }) if replica == id => Some(address),
             _ => None,
         })
     }
@@ -82,8 +84,8 @@ impl Report {
     /// Returns the id of each replica for which the report has the detail named `of`, such as `release`, with that
     /// detail's value.
     pub fn details(&self, of: &'static str) -> impl Iterator<Item = (u64, &str)> {
-        self.lines.iter().filter_map(move |line| match ServerLine::parse(line) {
-            ServerLine::Detail { replica, what, value } if what == of => Some((replica, value)),
+        self.lines.iter().filter_map(move |line| match DataLine::parse(line) {
+            Some(DataLine::Detail { replica, what, value }) if what == of => Some((replica, value)),
             _ => None,
         })
     }

@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use chat::{Done, ErrCode, Name, Reply};
+use chat::{ErrCode, Name, OkLine, Reply};
 use plainsong_client::{Client, Fetch, Remember, RequestError, Verdict};
 use plainsong_command::access::Servers;
 use plainsong_command::{Exit, Failure, block_on, output};
@@ -53,7 +53,7 @@ pub(super) fn run(args: &AccountArgs, name: &Name, password: &str, file: &Path) 
         if args.ticket {
             let answer = client.request("ticket").await.map_err(ended)?.final_line;
             judge(&answer, &format!("cannot create a ticket for {name}"), "")?;
-            if let Reply::Ok(Done::Ticket { ticket }) = answer.reply() {
+            if let Reply::Ok(OkLine::Ticket { ticket }) = answer.reply() {
                 output::print(&format!("{}\n", ticket.0))?;
             }
         }

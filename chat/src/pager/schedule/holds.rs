@@ -18,8 +18,8 @@ use crate::requests::rooms::membership::room_and_membership;
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::{
-    AccountId, Done, Duty, Effect, ErrCode, EventKind, Feature, Hold, HoldReason, Maintenance, Millis, Name, OkLine,
-    Outcome, PagingHours, Principal, Quota, Refusal, Room, RoomMember, Storage, TimeSpan, notice_time, split_field,
+    AccountId, Duty, Effect, ErrCode, EventKind, Feature, Hold, HoldReason, Maintenance, Millis, Name, OkLine, Outcome,
+    PagingHours, Principal, Quota, Refusal, Room, RoomMember, Storage, TimeSpan, notice_time, split_field,
 };
 
 const HOUR_MILLIS: u64 = 60 * 60 * 1_000;
@@ -201,7 +201,7 @@ impl Rule for Box<HoldRequest> {
         let room = self.room.as_str();
         (*outcome == Outcome::RoomSet).then(|| match self.change {
             HoldChange::Maintenance(_) | HoldChange::Plan(_) | HoldChange::Cancel(_) => OkLine::Maintenance { room },
-            HoldChange::Hours(_) | HoldChange::HoursFor(_) => Done::Set { room }.into(),
+            HoldChange::Hours(_) | HoldChange::HoursFor(_) => OkLine::Set { room },
         })
     }
 

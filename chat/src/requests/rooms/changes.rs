@@ -17,8 +17,8 @@ use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::types::room::{access_word, parse_access, parse_topic_by, parse_yes_or_no, topic_by_word, yes_or_no};
 use crate::{
-    AccountId, Choice, Departure, Done, Effect, ErrCode, EventKind, Feature, Level, MemberRecord, MessageId, Millis,
-    Name, OkLine, Outcome, Principal, Quota, Refusal, Room, RoomChange, RoomMember, Storage, Text, UNKNOWN_ADDER,
+    AccountId, Choice, Departure, Effect, ErrCode, EventKind, Feature, Level, MemberRecord, MessageId, Millis, Name,
+    OkLine, Outcome, Principal, Quota, Refusal, Room, RoomChange, RoomMember, Storage, Text, UNKNOWN_ADDER,
     may_be_group, split_field,
 };
 
@@ -131,14 +131,14 @@ impl Rule for RoomRequest {
         let room = self.room.as_str();
         let done = match (outcome, &self.change) {
             (Outcome::Joined(members), RoomChange::Join(_) | RoomChange::Readd(_)) => {
-                Done::Join { room, members: *members }
+                OkLine::Join { room, members: *members }
             }
-            (Outcome::Left, RoomChange::Leave(_)) => Done::Leave { room },
-            (Outcome::RoomSet, _) => Done::Set { room },
-            (Outcome::RoomEnded, _) => Done::End { room },
+            (Outcome::Left, RoomChange::Leave(_)) => OkLine::Leave { room },
+            (Outcome::RoomSet, _) => OkLine::Set { room },
+            (Outcome::RoomEnded, _) => OkLine::End { room },
             _ => return None,
         };
-        Some(done.into())
+        Some(done)
     }
 
     fn concerns(&self, name: &Name) -> bool {

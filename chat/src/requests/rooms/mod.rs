@@ -8,7 +8,7 @@ use super::{Op, OpKind, ReplyShape, Request};
 use crate::limits::TOPIC_BYTES_MAX;
 use crate::types::room::{parse_access, parse_topic_by, parse_yes_or_no};
 use crate::{
-    AccountId, Choice, ErrCode, Feature, Level, Name, Refusal, Room, RoomChange, ServerLine, Storage, Text, split_field,
+    AccountId, Choice, DataLine, ErrCode, Feature, Level, Name, Refusal, Room, RoomChange, Storage, Text, split_field,
 };
 
 pub(crate) mod abandoned;
@@ -149,16 +149,16 @@ pub struct MemberSummary {
 
 impl Room {
     /// Returns the `room` line that describes this room in the answer to `rooms`.
-    pub fn line(&self) -> ServerLine<'_> {
+    pub fn line(&self) -> DataLine<'_> {
         let topic = self.topic.as_ref().map_or("", Text::as_str);
-        ServerLine::Room { name: self.name.as_str(), members: self.members, open: self.open, topic }
+        DataLine::Room { name: self.name.as_str(), members: self.members, open: self.open, topic }
     }
 }
 
 impl MemberSummary {
     /// Returns the `member|…` line that describes this member in the reply to a `members` request.
-    pub fn line(&self) -> ServerLine<'_> {
-        ServerLine::Member { name: self.name.as_str(), owner: self.owner, online: self.online }
+    pub fn line(&self) -> DataLine<'_> {
+        DataLine::Member { name: self.name.as_str(), owner: self.owner, online: self.online }
     }
 }
 

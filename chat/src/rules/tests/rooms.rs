@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::limits::{ADDED_ROOMS_MAX, CHATS_MESSAGES_MAX, EVENT_IDS_MAX, LEAVE_BATCH_ROOMS_MAX};
-use crate::{EventKind, HistoryLines, HistoryPosition, ReadPosition, Room, ServerLine, reads};
+use crate::{DataLine, EventKind, HistoryLines, HistoryPosition, ReadPosition, Room, reads};
 
 /// Accounts ann#1, bob#2, cyd#3, and #ops with the first two in it. The next entry is 7.
 fn ops() -> World {
@@ -53,7 +53,7 @@ fn chats_after(world: &World, principal: Principal, after: Option<&str>, limit: 
     let after = after.map(Name::from_stored);
     let Ok(chats) = world.state.read(reads::ListChats { principal, after, limit }) else { panic!("another answer") };
     let line = |chat: &crate::ChatSummary| match chat.line() {
-        ServerLine::Chat { name, newest, read, unread, topic } => {
+        DataLine::Chat { name, newest, read, unread, topic } => {
             format!("{name} {} {read} {unread} {topic}", newest.map_or(0, |(id, _)| id.0))
         }
         other => panic!("{other:?}"),

@@ -1,6 +1,6 @@
 //! Handles final lines: the `ok`, `retry` or `err` line that ends each reply.
 
-use chat::{Done, ErrCode, RetryCode};
+use chat::{ErrCode, OkLine, RetryCode};
 
 use super::slot::{RequestId, RequestSlot, SlotState};
 use super::tickets::Tickets;
@@ -90,7 +90,7 @@ impl ClientSession {
                     self.emit(Event::LoginKept(last.clone()));
                 }
                 self.follow_chats();
-                if let Some(Done::Login { undelivered: 0, .. }) = last.done() {
+                if let Some(OkLine::Login { undelivered: 0, .. }) = last.ok_line() {
                     self.mailbox.catch_up = CatchUp::Done;
                     self.mailbox.forget_marked();
                 } else if self.fetch != Fetch::Nothing && !self.leaves_undelivered {
@@ -121,8 +121,8 @@ impl ClientSession {
     }
 
     fn page_answered(&mut self, last: &FinalLine) {
-        match (last.verdict(), last.done()) {
-            (_, Some(Done::Deliver { count, .. })) => {
+        match (last.verdict(), last.ok_line()) {
+            (_, Some(OkLine::Deliver { count, .. })) => {
                 for message in self.mailbox.page(count) {
                     self.chats.received(message.id, false);
                     self.emit(Event::Message(message));
@@ -168,14 +168,14 @@ impl ClientSession {
         }
         let kind = slot.kind.clone();
         let key = echo.and(slot.shown_key());
-        let last = match last.done() {
-            Some(Done::Deliver { count, left }) => {
-                FinalLine::new(Done::Deliver { count: slot.delivered(count, received), left })
+        let last = match last.ok_line() {
+            Some(OkLine::Deliver { count, left }) => {
+                FinalLine::new(OkLine::Deliver { count: slot.delivered(count, received), left })
             }
             _ => last,
         };
-        if let Some(done) = last.done() {
-            self.took_effect(&kind, done);
+        if let Some(done) = last.ok_line() {
+            self.took_effect(&kind, &done);
         }
         if let RequestKind::Trigger { room: Some(room) } = &kind
             && let Some(triggered) = last.triggered().filter(|triggered| triggered.is_new)
@@ -216,16 +216,16 @@ impl ClientSession {
         let Some(slot) = self.slot(id) else { return };
         let kind = slot.kind.clone();
         let key = slot.shown_key();
-        let done = match (&kind, last.verdict(), last.done()) {
+        let done = match (&kind, last.verdict(), last.ok_line()) {
             (_, Verdict::Retry(code), _) => {
                 slot.refuse(last);
                 self.on_retry(code);
                 return;
             }
-            (RequestKind::Create(_), _, Some(Done::Login { name, .. })) => Some(Done::Create { name }),
-            (RequestKind::Redeem(_), _, Some(login @ Done::Login { .. })) => Some(login),
-            (RequestKind::Passwd(_), Verdict::Ok, _) => Some(Done::Passwd { name: &name }),
-            (RequestKind::Delete, Verdict::Err(Some(ErrCode::NoSuchUser)), _) => Some(Done::Delete { name: &name }),
+            (RequestKind::Create(_), _, Some(OkLine::Login { name, .. })) => Some(OkLine::Create { name }),
+            (RequestKind::Redeem(_), _, Some(login @ OkLine::Login { .. })) => Some(login),
+            (RequestKind::Passwd(_), Verdict::Ok, _) => Some(OkLine::Passwd { name: &name }),
+            (RequestKind::Delete, Verdict::Err(Some(ErrCode::NoSuchUser)), _) => Some(OkLine::Delete { name: &name }),
             _ => None,
         };
         if done.is_none() {
@@ -235,7 +235,7 @@ impl ClientSession {
         }
         self.sends_singly = false;
         if let Some(done) = done {
-            self.took_effect(&kind, done);
+            self.took_effect(&kind, &done);
             self.finish(id, key, FinalLine::new(done));
             return;
         }
@@ -246,24 +246,26 @@ impl ClientSession {
     }
 
     /// Updates the session after a request has succeeded. `done` contains the folded name.
-    fn took_effect(&mut self, kind: &RequestKind, done: Done<'_>) {
+    fn took_effect(&mut self, kind: &RequestKind, done: &OkLine<'_>) {
         match (kind, done) {
             (
                 RequestKind::Create(who) | RequestKind::Login(who) | RequestKind::Redeem(who),
-                Done::Create { name } | Done::Login { name, .. },
+                OkLine::Create { name } | OkLine::Login { name, .. },
             ) => {
                 self.end_tickets_of_previous_login();
-                self.switch_account(Some(AccountLogin { name: name.to_owned(), password: who.password.clone() }));
+                self.switch_account(Some(AccountLogin { name: (*name).to_owned(), password: who.password.clone() }));
                 self.ask_for_ticket();
-                let has_mail = matches!(done, Done::Login { undelivered: 1.., .. });
+                let has_mail = matches!(done, OkLine::Login { undelivered: 1.., .. });
                 self.leaves_undelivered = has_mail && self.fetches_on_demand;
                 if self.fetch == Fetch::Waiting && has_mail && !self.leaves_undelivered {
                     self.mailbox.catch_up = CatchUp::Wanted;
                 }
                 self.follow_chats();
             }
-            (RequestKind::Send | RequestKind::MessageChange, Done::Sent { to, id, .. }) => self.chats.sent(to, id),
-            (RequestKind::Room { leaves: true }, Done::Leave { room } | Done::End { room }) => self.chats.left(room),
+            (RequestKind::Send | RequestKind::MessageChange, OkLine::Sent { to, id, .. }) => self.chats.sent(to, *id),
+            (RequestKind::Room { leaves: true }, OkLine::Leave { room } | OkLine::End { room }) => {
+                self.chats.left(room)
+            }
             (RequestKind::Logout | RequestKind::Delete, _) => self.switch_account(None),
             (RequestKind::Passwd(new), _) => {
                 if let Some(who) = &mut self.credentials {
@@ -272,7 +274,7 @@ impl ClientSession {
                 self.tickets = Tickets::default();
                 self.ask_for_ticket();
             }
-            (_, Done::Ticket { ticket }) => self.tickets.on_given_to_program(ticket.0),
+            (_, OkLine::Ticket { ticket }) => self.tickets.on_given_to_program(ticket.0),
             (RequestKind::Quit, _) => self.phase = LinkPhase::Down,
             _ => {}
         }
@@ -285,7 +287,7 @@ impl ClientSession {
             && slot.was_lost
         {
             let key = slot.shown_key();
-            self.finish(RequestId(self.first), key, FinalLine::new(Done::Quit));
+            self.finish(RequestId(self.first), key, FinalLine::new(OkLine::Quit));
         }
     }
 

@@ -341,19 +341,10 @@ impl ClientSession {
                 self.on_chat_event(ChatEvent { chat, time, what, by, value: owned(value) });
             }
             (_, ServerLine::Hello { .. }) => self.leave("it sent a second greeting"),
-            (_, ServerLine::Past { id, time, .. }) => self.past(id, time, line),
-            (
-                _,
-                ServerLine::User(_)
-                | ServerLine::Replica(_)
-                | ServerLine::Door { .. }
-                | ServerLine::Detail { .. }
-                | ServerLine::Room { .. }
-                | ServerLine::Member { .. }
-                | ServerLine::Chat { .. }
-                | ServerLine::Help(_)
-                | ServerLine::Other(_),
-            ) => self.data(line),
+            (_, ServerLine::Other(_)) => match DataLine::parse(line) {
+                Some(DataLine::Past { id, time, .. }) => self.past(id, time, line),
+                _ => self.data(line),
+            },
         }
     }
 

@@ -1,6 +1,6 @@
 //! Handles pushes, and what the client fetches by itself: messages, events, and the chats after a login.
 
-use chat::ServerLine;
+use chat::DataLine;
 
 use super::{Class, ClientSession, InFlightLine, LinkPhase, RequestKind, SERVERS_MAX};
 use crate::Event;
@@ -175,9 +175,9 @@ impl ClientSession {
                 }
             }
             Some(InFlightLine::Learn) => {
-                let address = match ServerLine::parse(line) {
-                    ServerLine::Replica(replica) if !self.has_tls => replica.address,
-                    ServerLine::Door { kind: "tls", address, .. } if self.has_tls => address,
+                let address = match DataLine::parse(line) {
+                    Some(DataLine::Replica(replica)) if !self.has_tls => replica.address,
+                    Some(DataLine::Door { kind: "tls", address, .. }) if self.has_tls => address,
                     _ => return,
                 };
                 if self.learned.len() < SERVERS_MAX {

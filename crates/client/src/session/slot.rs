@@ -1,6 +1,6 @@
 //! One request of a caller, until its reply. It is repeated with the same bytes, key included.
 
-use chat::{RetryCode, ServerLine};
+use chat::{DataLine, RetryCode};
 
 use super::Reply;
 use crate::line::{ChatEvent, FinalLine, Verdict};
@@ -98,8 +98,8 @@ impl RequestSlot {
         let (known, line) = match self.kept {
             KeptData::First { bytes_max } if self.data_bytes >= bytes_max && !self.data.is_empty() => return,
             KeptData::All | KeptData::First { .. } => (known, line),
-            KeptData::WithoutTexts => match ServerLine::parse(line) {
-                ServerLine::Past { text, .. } => (&[][..], &line[..line.len() - text.len()]),
+            KeptData::WithoutTexts => match DataLine::parse(line) {
+                Some(DataLine::Past { text, .. }) => (&[][..], &line[..line.len() - text.len()]),
                 _ => (known, line),
             },
         };

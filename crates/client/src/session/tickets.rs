@@ -5,7 +5,7 @@
 //! use elsewhere, such as in a monitor, and stays valid.
 
 use chat::limits::TICKETS_PER_ACCOUNT_MAX;
-use chat::{Done, Password, TicketHash};
+use chat::{OkLine, Password, TicketHash};
 use sha2::{Digest, Sha256};
 
 use super::{ClientSession, InFlightLine, LinkPhase};
@@ -115,7 +115,7 @@ impl ClientSession {
 
     /// Stores the ticket from the reply to `ticket`. An older replica refuses that request, and the password then stays in use.
     pub(super) fn ticket_answered(&mut self, last: &FinalLine) {
-        if let Some(Done::Ticket { ticket }) = last.done() {
+        if let Some(OkLine::Ticket { ticket }) = last.ok_line() {
             self.tickets.login = Some(ticket.0.to_owned());
             self.tickets.is_login_current = true;
             self.adopt_ticket(ticket.0.to_owned());

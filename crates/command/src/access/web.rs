@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use base64ct::{Base64, Encoding as _};
 use bytes::Bytes;
-use chat::{Done, Reply, ServerLine};
+use chat::{DataLine, OkLine, Reply};
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use http_body_util::combinators::UnsyncBoxBody;
@@ -165,10 +165,10 @@ async fn ask_for_web_urls(servers: &Servers, address: &str) -> io::Result<(Vec<S
     let mut urls = Vec::new();
     let mut has_leader = false;
     for line in &connection.ask("status|").await? {
-        match ServerLine::parse(line) {
-            ServerLine::Replica(replica) if replica.up => up.push(replica.id),
-            ServerLine::Door { replica, kind: "web", address } => urls.push((replica, address.to_owned())),
-            ServerLine::Final { reply: Reply::Ok(Done::Status { leader, .. }), .. } => has_leader = leader.is_some(),
+        match (DataLine::parse(line), OkLine::parse(line)) {
+            (Some(DataLine::Replica(replica)), _) if replica.up => up.push(replica.id),
+            (Some(DataLine::Door { replica, kind: "web", address }), _) => urls.push((replica, address.to_owned())),
+            (_, Some(OkLine::Status { leader, .. })) => has_leader = leader.is_some(),
             _ => {}
         }
     }

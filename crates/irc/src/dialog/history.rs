@@ -1,7 +1,7 @@
 //! Handles `CHATHISTORY` and `MARKREAD`, and shows read marks that other devices have moved.
 
 use chat::limits::HISTORY_MESSAGES_MAX;
-use chat::{Done, MessageId, Millis};
+use chat::{MessageId, Millis, OkLine};
 use plainsong_client::Chat;
 
 use super::messages::message_id;
@@ -168,7 +168,7 @@ impl Dialog {
         let marked = async {
             // A mark never moves back, so the beginning of time only asks for it.
             let reply = self.ask(format!("read|{}|{}", chat_name(typed)?, up_to.unwrap_or_default())).await?;
-            let Some(Done::Read { chat, up_to }) = reply.final_line.done() else { return Err(reply.final_line) };
+            let Some(OkLine::Read { chat, up_to }) = reply.final_line.ok_line() else { return Err(reply.final_line) };
             self.rooms.entry(chat.to_owned()).and_modify(|joined| joined.read = up_to);
             Ok((chat.to_owned(), self.time_up_to(chat, up_to).await?))
         };

@@ -4,7 +4,7 @@
 //! because it would try the name with a `_`, and so create an account.
 
 use base64ct::{Base64, Encoding};
-use chat::{Done, ErrCode, Name};
+use chat::{ErrCode, Name, OkLine};
 use plainsong_client::{FinalLine, Verdict};
 
 use super::{Dialog, REQUEST_TIMEOUT, ReplyResult, account_name, code, refusal, refusal_text};
@@ -175,7 +175,7 @@ impl Dialog {
             std::future::pending::<()>().await;
         }
         self.exchange.borrow_mut().login_ends_at = None;
-        if let Some(Done::Login { undelivered, .. }) = entered?.final_line.done() {
+        if let Some(OkLine::Login { undelivered, .. }) = entered?.final_line.ok_line() {
             self.undelivered.count = undelivered;
         }
         self.me = name.to_string();

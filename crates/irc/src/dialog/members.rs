@@ -8,7 +8,7 @@
 
 use std::time::{Duration, Instant};
 
-use chat::{Done, Millis, ServerLine};
+use chat::{DataLine, Millis, OkLine};
 use plainsong_client::Reply;
 
 use super::real_names::batches;
@@ -29,7 +29,7 @@ const EMPTY_PAGES_MAX: usize = 3;
 
 /// Returns the total number of a room's members from a reply to `members`.
 fn member_count(reply: &Reply) -> u64 {
-    if let Some(Done::Members { all, .. }) = reply.final_line.done() { all } else { 0 }
+    if let Some(OkLine::Members { all, .. }) = reply.final_line.ok_line() { all } else { 0 }
 }
 
 impl Dialog {
@@ -49,7 +49,7 @@ impl Dialog {
             let reply = self.ask(format!("members|{room}{after}")).await?;
             let mut last = None;
             for line in &reply.data {
-                let ServerLine::Member { name, owner: is_owner, online } = ServerLine::parse(line) else { continue };
+                let Some(DataLine::Member { name, owner: is_owner, online }) = DataLine::parse(line) else { continue };
                 if is_owner {
                     owner = Some((name.to_owned(), online));
                 } else if name <= greatest.as_str() {

@@ -1,7 +1,7 @@
 //! Handles messages, reactions and erasures from the client. An echo follows the `ok`, so it means that the change is stored.
 
 use chat::limits::MESSAGE_ID_MAX;
-use chat::{Done, ErrCode, MessageId, Name, Refusal};
+use chat::{ErrCode, MessageId, Name, OkLine, Refusal};
 use plainsong_client::{FinalLine, Message};
 
 use super::paging::{Anchor, PageDirection};
@@ -147,7 +147,7 @@ impl Dialog {
             Some(reply) => reply,
             None => self.change(format!("send|{chat}|{text}")).await?,
         };
-        let Some(Done::Sent { to, id, time, online }) = reply.final_line.done() else { return Ok(()) };
+        let Some(OkLine::Sent { to, id, time, online }) = reply.final_line.ok_line() else { return Ok(()) };
         if self.has(Caps::ECHO) {
             self.show(&Message { id, from: self.me.clone(), to: to.to_owned(), time, text }, &metadata).await;
         }

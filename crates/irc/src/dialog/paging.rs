@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use chat::limits::MESSAGE_ID_MAX;
-use chat::{Done, MessageId, Millis};
+use chat::{MessageId, Millis, OkLine};
 use plainsong_client::{ChatEvent, Message};
 
 use super::render::record_metadata;
@@ -123,7 +123,9 @@ impl Dialog {
         while MessageId(0) < span.first && span.first <= span.last {
             let asked = if span.count == 0 { page_max } else { page_max.min(span.count) };
             let reply = self.ask(format!("history|{chat}|>{}|{asked}", span.first.0 - 1)).await?;
-            let Some(Done::History { count: listed }) = reply.final_line.done() else { return Err(reply.final_line) };
+            let Some(OkLine::History { count: listed }) = reply.final_line.ok_line() else {
+                return Err(reply.final_line);
+            };
             let kept = self.show_page(chat, reply.data, span, &is_wanted).await;
             let is_cut = (kept as u64) < listed;
             if kept == 0 || !is_cut && kept < asked {

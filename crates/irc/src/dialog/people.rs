@@ -1,7 +1,7 @@
 //! Handles the commands that ask who exists and who is online: `WHO`, `WHOIS`, `ISON`, `USERHOST`, `MONITOR` and `LUSERS`.
 
 use chat::limits::PATTERN_BYTES_MAX;
-use chat::{Done, ErrCode, Name, ServerLine};
+use chat::{DataLine, ErrCode, Name, OkLine};
 use plainsong_client::Reply;
 
 use super::presence::AWAY;
@@ -27,7 +27,7 @@ pub(super) fn users(reply: &Reply) -> impl Iterator<Item = &str> {
     reply
         .data
         .iter()
-        .filter_map(|line| if let ServerLine::User(name) = ServerLine::parse(line) { Some(name) } else { None })
+        .filter_map(|line| if let Some(DataLine::User(name)) = DataLine::parse(line) { Some(name) } else { None })
 }
 
 fn folded<'a>(words: impl Iterator<Item = &'a str>) -> Vec<String> {
@@ -74,7 +74,7 @@ impl Dialog {
             if let Some(last) = users(&reply).last() {
                 after = format!(">{last}|");
             }
-            if !matches!(reply.final_line.done(), Some(Done::List { matching, .. }) if (reply.data.len() as u64) < matching)
+            if !matches!(reply.final_line.ok_line(), Some(OkLine::List { matching, .. }) if (reply.data.len() as u64) < matching)
             {
                 break;
             }
@@ -251,7 +251,7 @@ impl Dialog {
     pub(super) async fn lusers(&mut self) {
         let online = match self.ask("who").await {
             Ok(reply) => {
-                if let Some(Done::Who { count }) = reply.final_line.done() {
+                if let Some(OkLine::Who { count }) = reply.final_line.ok_line() {
                     count
                 } else {
                     0

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use chat::{Done, EventDetail, MessageEvent, MessageId, ServerLine};
+use chat::{DataLine, EventDetail, MessageEvent, MessageId, OkLine};
 use plainsong_client::{ChatEvent, Message};
 
 use super::render::record_metadata;
@@ -51,9 +51,9 @@ impl Dialog {
 
     pub(super) async fn find_web_address(&mut self) {
         let Ok(reply) = self.ask("status").await else { return };
-        let Some(Done::Status { replica: this, .. }) = reply.final_line.done() else { return };
-        self.web = reply.data.iter().find_map(|line| match ServerLine::parse(line) {
-            ServerLine::Door { replica, kind: "web", address } if replica == this => Some(address.to_owned()),
+        let Some(OkLine::Status { replica: this, .. }) = reply.final_line.ok_line() else { return };
+        self.web = reply.data.iter().find_map(|line| match DataLine::parse(line) {
+            Some(DataLine::Door { replica, kind: "web", address }) if replica == this => Some(address.to_owned()),
             _ => None,
         });
     }

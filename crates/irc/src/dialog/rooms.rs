@@ -7,7 +7,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Instant;
 
 use chat::limits::CHATS_MAX;
-use chat::{Done, ErrCode, MessageId, Millis, Name, ServerLine};
+use chat::{DataLine, ErrCode, MessageId, Millis, Name, OkLine};
 use plainsong_client::{Chat, FinalLine};
 
 use super::{Dialog, PAGES_MAX, ReplyResult, account_name, code, refusal, room_name};
@@ -124,8 +124,8 @@ impl Dialog {
 
     pub(super) async fn listed_room(&mut self, room: &str) -> ReplyResult<ListedRoom> {
         let reply = self.ask(format!("rooms|{}", pattern([room]))).await?;
-        let listed = reply.data.iter().find_map(|line| match ServerLine::parse(line) {
-            ServerLine::Room { name, open, topic, .. } if name == room => {
+        let listed = reply.data.iter().find_map(|line| match DataLine::parse(line) {
+            Some(DataLine::Room { name, open, topic, .. }) if name == room => {
                 Some(ListedRoom { is_closed: !open, topic: shown_topic(topic) })
             }
             _ => None,
@@ -460,12 +460,12 @@ impl Dialog {
                 }
             };
             for line in &reply.data {
-                let ServerLine::Room { name, members, topic, .. } = ServerLine::parse(line) else { continue };
+                let Some(DataLine::Room { name, members, topic, .. }) = DataLine::parse(line) else { continue };
                 self.wait_for_room().await;
                 self.out.numeric(RPL_LIST, &[name, &members.to_string()], &shown_topic(topic));
                 after = format!(">{name}|");
             }
-            if !matches!(reply.final_line.done(), Some(Done::Rooms { matching, .. }) if (reply.data.len() as u64) < matching)
+            if !matches!(reply.final_line.ok_line(), Some(OkLine::Rooms { matching, .. }) if (reply.data.len() as u64) < matching)
             {
                 break;
             }

@@ -83,7 +83,7 @@ impl Rig {
             let counts = |action: &mut DriverAction| matches!(action, DriverAction::Ask(line, _) if line == COUNTING_REQUEST || line == "typing|on");
             if self.actions.pop_back_if(counts).is_some() {
                 self.counted += 1;
-                let final_line = FinalLine::new(chat::Done::Ping { text: "" });
+                let final_line = FinalLine::new(chat::OkLine::Ping { text: "" });
                 self.translator.event(Event::Reply(Reply { data: Vec::new(), key: None, final_line }), None);
             } else if !is_spent && taken == 0 {
                 return;

@@ -1,7 +1,7 @@
 //! The `delete` request. It is an explicit state machine, because the connection may learn that its account is gone before it gets the
 //! answer, and because an account in many rooms leaves them in several log entries.
 
-use chat::{Command, Done, NoteCode, Outcome, Principal, Reply, RetryCode};
+use chat::{Command, NoteCode, OkLine, Outcome, Principal, Reply, RetryCode};
 
 use super::barrier::{DeleteInProgress, Step};
 use super::core::SessionCore;
@@ -23,7 +23,7 @@ impl SessionCore {
         let reply = match result {
             Ok(SessionResponse::Outcome(Outcome::Deleted)) => {
                 self.log_out_locally();
-                self.finish(&Reply::Ok(Done::Delete { name: deleting.principal.name.as_str() }));
+                self.finish(&Reply::Ok(OkLine::Delete { name: deleting.principal.name.as_str() }));
                 return;
             }
             Ok(SessionResponse::Outcome(Outcome::Unfinished)) => {

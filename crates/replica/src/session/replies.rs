@@ -6,7 +6,7 @@
 use std::collections::VecDeque;
 
 use bytes::BytesMut;
-use chat::{Done, ErrCode, Key, MessageId, Millis, Name, Outcome, Refusal, Reply, RetryCode};
+use chat::{ErrCode, Key, MessageId, Millis, Name, OkLine, Outcome, Refusal, Reply, RetryCode};
 
 /// The number of bytes by which each buffer grows at a time, which bounds the unused capacity.
 const GROWTH_BYTES: usize = 1024;
@@ -260,10 +260,10 @@ impl Replies {
             let reply = match state {
                 ReplyState::Sent(online) | ReplyState::SentBefore(online) => {
                     let (id, time) = self.sent.get(value, matches!(state, ReplyState::SentBefore(_)));
-                    Reply::Ok(Done::Sent { to: &self.written_name, id, online, time })
+                    Reply::Ok(OkLine::Sent { to: &self.written_name, id, online, time })
                 }
-                ReplyState::Erased => Reply::Ok(Done::Erase { count: value }),
-                ReplyState::Acked => Reply::Ok(Done::Ack { id: MessageId(value) }),
+                ReplyState::Erased => Reply::Ok(OkLine::Erase { count: value }),
+                ReplyState::Acked => Reply::Ok(OkLine::Ack { id: MessageId(value) }),
                 ReplyState::Refused(code) if name_bytes > 0 => Refusal::of_send(code, &self.written_name).into(),
                 ReplyState::Refused(code) => Reply::err(code),
                 ReplyState::Retry(code) => {

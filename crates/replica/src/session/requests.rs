@@ -15,7 +15,7 @@ use core::net::IpAddr;
 use bytes::BytesMut;
 use chat::requests;
 use chat::{
-    ByeCode, Command, Done, ErrCode, Key, KeyLogin, LineItem, Mentions, MessageExtras, MessageId, Name, Outcome,
+    ByeCode, Command, ErrCode, Key, KeyLogin, LineItem, Mentions, MessageExtras, MessageId, Name, OkLine, Outcome,
     Parsed, Reply, Request, RetryCode,
 };
 
@@ -196,14 +196,14 @@ impl SessionCore {
             (Request::Ack { id }, Some(principal)) => return self.begin_ack(key, cost, principal, id),
             (Request::Manual, _) => {
                 self.mailbox.switch_to_manual_ack();
-                return self.answer_now(key.as_ref(), &Reply::Ok(Done::Ack { id: MessageId(0) }));
+                return self.answer_now(key.as_ref(), &Reply::Ok(OkLine::Ack { id: MessageId(0) }));
             }
             (Request::Ping { text }, _) => {
                 let text = text.as_ref().map_or("", |text| text.as_str());
-                return self.answer_now(key.as_ref(), &Reply::Ok(Done::Ping { text }));
+                return self.answer_now(key.as_ref(), &Reply::Ok(OkLine::Ping { text }));
             }
             (Request::Quit, _) => {
-                let is_answered = self.answer_now(key.as_ref(), &Reply::Ok(Done::Quit));
+                let is_answered = self.answer_now(key.as_ref(), &Reply::Ok(OkLine::Quit));
                 if is_answered {
                     self.quit();
                 }

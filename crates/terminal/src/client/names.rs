@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use chat::{Done, ServerLine, requests};
+use chat::{DataLine, OkLine, requests};
 use plainsong_client::Event;
 use plainsong_command::escape::escape_for_terminal;
 use plainsong_server::text::emoji;
@@ -28,21 +28,21 @@ impl Names {
                 }
             }
             Event::Reply(reply) => {
-                for line in &reply.data {
-                    match ServerLine::parse(line) {
-                        ServerLine::User(name)
-                        | ServerLine::Room { name, .. }
-                        | ServerLine::Member { name, .. }
-                        | ServerLine::Chat { name, .. } => self.add(name),
-                        ServerLine::Past { from, to, .. } => {
+                for line in reply.data_lines() {
+                    match line {
+                        DataLine::User(name)
+                        | DataLine::Room { name, .. }
+                        | DataLine::Member { name, .. }
+                        | DataLine::Chat { name, .. } => self.add(name),
+                        DataLine::Past { from, to, .. } => {
                             self.add(from);
                             self.add(to);
                         }
                         _ => {}
                     }
                 }
-                if let Some(Done::Login { name, .. } | Done::Create { name } | Done::Sent { to: name, .. }) =
-                    reply.final_line.done()
+                if let Some(OkLine::Login { name, .. } | OkLine::Create { name } | OkLine::Sent { to: name, .. }) =
+                    reply.final_line.ok_line()
                 {
                     self.add(name);
                 }

@@ -240,7 +240,7 @@ fn describe_schedule(
 
 #[cfg(test)]
 mod tests {
-    use chat::Done;
+    use chat::OkLine;
     use jiff::Timestamp;
     use jiff::tz::{TimeZone, offset};
     use plainsong_client::FinalLine;
@@ -250,7 +250,7 @@ mod tests {
     /// Formats a reply for a user who is two hours ahead of UTC.
     fn shown(data: &[&str], result: &str) -> Vec<String> {
         let data = data.iter().map(|line| (*line).to_owned()).collect();
-        let reply = Reply { data, key: None, final_line: FinalLine::new(Done::Later(result)) };
+        let reply = Reply { data, key: None, final_line: FinalLine::new(OkLine::Later(result)) };
         MessageFormatter::new(false, TimeZone::fixed(offset(2)), Timestamp::UNIX_EPOCH).reply(&reply)
     }
 

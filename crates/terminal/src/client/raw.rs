@@ -1,6 +1,6 @@
 //! Converts events to lines of the protocol for `--raw` and for pipes.
 
-use chat::Done;
+use chat::OkLine;
 use plainsong_client::{Event, Reply};
 use plainsong_command::escape::escape_for_terminal;
 
@@ -32,8 +32,8 @@ pub(super) fn status_line(event: &Event) -> Option<String> {
         Event::Disconnected { server, why } => format!("lost {server}: {why}; looking for another replica"),
         Event::Bye(remark) => format!("the replica closed the connection: {} ({})", remark.text, remark.code),
         Event::LoginLost(last) => format!("could not log in again, so no account is logged in: {last}"),
-        Event::LoginKept(last) => match last.done() {
-            Some(Done::Login { name, .. }) => format!("still logged in as {name}"),
+        Event::LoginKept(last) => match last.ok_line() {
+            Some(OkLine::Login { name, .. }) => format!("still logged in as {name}"),
             _ => return None,
         },
         _ => return None,
@@ -66,7 +66,7 @@ mod tests {
 
     #[test]
     fn raw_output_uses_the_lines_of_the_protocol() {
-        let final_line = FinalLine::new(Done::List { shown: 1, matching: 1 });
+        let final_line = FinalLine::new(OkLine::List { shown: 1, matching: 1 });
         let list = Event::Reply(Reply { data: vec!["user|al".to_owned()], key: Some("k".to_owned()), final_line });
         assert_eq!(raw_lines(&list), ["user|al", "@k|ok|list|1|1"]);
     }

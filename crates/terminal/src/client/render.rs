@@ -3,7 +3,7 @@
 //! Times are local, and a line marks each change of date. Text from other users cannot control the terminal or imitate another message.
 
 use chat::limits::HISTORY_MESSAGES_DEFAULT;
-use chat::{DataLine, Done, ErrCode, Level, Millis, OkLine, SEARCH_RESULTS_MAX, ServerLine};
+use chat::{DataLine, ErrCode, Level, Millis, OkLine, SEARCH_RESULTS_MAX};
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ZonedDateTime};
@@ -80,7 +80,7 @@ impl MessageFormatter {
     pub(super) fn reply(&self, reply: &Reply) -> Vec<String> {
         let lines: Vec<String> = reply.data.iter().cloned().chain([reply.final_line.to_string()]).collect();
         if let Some(report) = Report::parse("", &lines) {
-            let is_door = |line: &&String| matches!(ServerLine::parse(line), ServerLine::Door { .. });
+            let is_door = |line: &&String| matches!(DataLine::parse(line), Some(DataLine::Door { .. }));
             let extra_addresses = lines.iter().filter(is_door).map(|line| self.data(line));
             let table = report.table(Replication::default());
             return table
@@ -93,8 +93,8 @@ impl MessageFormatter {
         if let Some(lines) = oncall::describe_reply(reply, self) {
             return lines.iter().map(|line| escape_for_terminal(line).into_owned()).collect();
         }
-        let data: Vec<String> = match reply.final_line.done() {
-            Some(Done::Members { .. }) => all_members(&reply.data),
+        let data: Vec<String> = match reply.final_line.ok_line() {
+            Some(OkLine::Members { .. }) => all_members(&reply.data),
             _ => reply.data.iter().map(|line| self.data(line)).collect(),
         };
         let data = data.iter().flat_map(|line| split_for_terminal(line.trim_end()));
@@ -130,24 +130,29 @@ impl MessageFormatter {
     }
 
     fn data(&self, line: &str) -> String {
-        match ServerLine::parse(line) {
-            ServerLine::User(name) => format!("  {name}"),
-            ServerLine::Help(help) => format!("  {help}"),
-            ServerLine::Past { id, time, from, to, text } => {
+        let Some(data) = DataLine::parse(line) else { return line.to_owned() };
+        match data {
+            DataLine::User(name) => format!("  {name}"),
+            DataLine::Help(help) => format!("  {help}"),
+            DataLine::Past { id, time, from, to, text } => {
                 let text = emoji::shown(without_notice_prefix(text));
                 format!("  {} {from} to {to}: {text} ({id})", self.local(time).strftime("%Y-%m-%d %H:%M"))
             }
-            ServerLine::Room { name, members, open, topic } => {
+            DataLine::Room { name, members, open, topic } => {
                 let access = if open { "" } else { ", private" };
                 format!("  {name}  {}{access}  {topic}", counted(members, "member"))
             }
-            ServerLine::Chat { name, unread: 0, topic, .. } => format!("  {name}  {topic}"),
-            ServerLine::Chat { name, unread, topic, .. } => format!("  {name}  {unread} unread  {topic}"),
-            ServerLine::Door { replica, kind: "web", address } => {
+            DataLine::Chat { name, unread: 0, topic, .. } => format!("  {name}  {topic}"),
+            DataLine::Chat { name, unread, topic, .. } => format!("  {name}  {unread} unread  {topic}"),
+            DataLine::Door { replica, kind: "web", address } => {
                 format!("  replica {replica} in a browser: {address}")
             }
-            ServerLine::Door { replica, kind: "tls", address } => format!("  replica {replica} with TLS: {address}"),
-            _ => alerts(line).unwrap_or_else(|| line.to_owned()),
+            DataLine::Door { replica, kind: "tls", address } => format!("  replica {replica} with TLS: {address}"),
+            DataLine::Level { chat, level, mentions: 0, .. } => format!("  {chat}  {}", describe_level(level)),
+            DataLine::Level { chat, level, mentions, .. } => {
+                format!("  {chat}  {}, unread mentions: {mentions}", describe_level(level))
+            }
+            _ => line.to_owned(),
         }
     }
 }
@@ -155,15 +160,6 @@ impl MessageFormatter {
 /// Returns the text of an IRC bot's `NOTICE`, which is stored after `/notice `, or any other text unchanged.
 pub(super) fn without_notice_prefix(text: &str) -> &str {
     text.strip_prefix("/notice ").unwrap_or(text)
-}
-
-/// Describes a notification setting, such as `notify|#ops|mentioned|2|64`, in words. Returns `None` for any other line.
-fn alerts(line: &str) -> Option<String> {
-    let DataLine::Level { chat, level, mentions: unread, .. } = DataLine::parse(line)? else {
-        return None;
-    };
-    let mentions = if unread == 0 { String::new() } else { format!(", unread mentions: {unread}") };
-    Some(format!("  {chat}  {}{mentions}", describe_level(level)))
 }
 
 fn describe_level(level: Level) -> &'static str {
@@ -217,73 +213,70 @@ pub(super) fn counted(count: u64, thing: &str) -> String {
 }
 
 fn outcome(last: &FinalLine) -> String {
-    let Some(done) = last.done() else { return format!("error: {}", refusal(last)) };
+    let Some(done) = last.ok_line() else { return format!("error: {}", refusal(last)) };
     match done {
-        Done::List { shown, matching } if shown == matching => counted(matching, "account"),
-        Done::List { shown, matching } => format!("{shown} of {matching} accounts; /list REGEX narrows the list"),
-        Done::Create { name } => {
+        OkLine::List { shown, matching } if shown == matching => counted(matching, "account"),
+        OkLine::List { shown, matching } => format!("{shown} of {matching} accounts; /list REGEX narrows the list"),
+        OkLine::Create { name } => {
             format!("welcome, {name}! Join a room with /join #ROOM, or write to someone with /to NAME")
         }
-        Done::Login { name, undelivered: 0 } => format!("logged in as {name}"),
-        Done::Login { name, undelivered: 1 } => format!("logged in as {name}; 1 new message:"),
-        Done::Login { name, undelivered } => format!("logged in as {name}; {undelivered} new messages:"),
-        Done::Logout { name } => format!("{name} is logged out"),
-        Done::Delete { name } => format!("deleted account {name}"),
-        Done::Sent { to, id, online: true, .. } => format!("sent to {to} ({id})"),
-        Done::Sent { to, id, online: false, .. } => format!("stored for {to}, who is offline ({id})"),
-        Done::Deliver { count, left: 0 } => format!("{count} delivered"),
-        Done::Deliver { count, left } => format!("{count} delivered, {left} left"),
-        Done::History { count: 0 } => "no messages".to_owned(),
-        Done::History { count } if count < HISTORY_MESSAGES_DEFAULT.into() => counted(count, "message"),
-        Done::History { .. } => {
+        OkLine::Login { name, undelivered: 0 } => format!("logged in as {name}"),
+        OkLine::Login { name, undelivered: 1 } => format!("logged in as {name}; 1 new message:"),
+        OkLine::Login { name, undelivered } => format!("logged in as {name}; {undelivered} new messages:"),
+        OkLine::Logout { name } => format!("{name} is logged out"),
+        OkLine::Delete { name } => format!("deleted account {name}"),
+        OkLine::Sent { to, id, online: true, .. } => format!("sent to {to} ({id})"),
+        OkLine::Sent { to, id, online: false, .. } => format!("stored for {to}, who is offline ({id})"),
+        OkLine::Deliver { count, left: 0 } => format!("{count} delivered"),
+        OkLine::Deliver { count, left } => format!("{count} delivered, {left} left"),
+        OkLine::History { count: 0 } => "no messages".to_owned(),
+        OkLine::History { count } if count < HISTORY_MESSAGES_DEFAULT.into() => counted(count, "message"),
+        OkLine::History { .. } => {
             "for older messages, type /history NAME ID with the id of the first message above".to_owned()
         }
-        Done::Erase { count } => format!("deleted {}", counted(count, "message")),
-        Done::Who { count } => format!("{count} online"),
-        Done::Passwd { name } => format!("changed the password of {name}"),
-        Done::Ack { id } => format!("acknowledged up to {id}"),
-        Done::Status { .. } => "the status of the cluster".to_owned(),
-        Done::Join { room, members } => format!("{room} now has {}", counted(members, "member")),
-        Done::Leave { room } => format!("no longer a member of {room}"),
-        Done::Rooms { shown, matching } if shown == matching => {
+        OkLine::Erase { count } => format!("deleted {}", counted(count, "message")),
+        OkLine::Who { count } => format!("{count} online"),
+        OkLine::Passwd { name } => format!("changed the password of {name}"),
+        OkLine::Ack { id } => format!("acknowledged up to {id}"),
+        OkLine::Status { .. } => "the status of the cluster".to_owned(),
+        OkLine::Join { room, members } => format!("{room} now has {}", counted(members, "member")),
+        OkLine::Leave { room } => format!("no longer a member of {room}"),
+        OkLine::Rooms { shown, matching } if shown == matching => {
             format!("{}; /join #ROOM joins one", counted(shown, "room"))
         }
-        Done::Rooms { shown, matching } => format!("{shown} of {matching} rooms; /rooms REGEX narrows the list"),
-        Done::Members { room, shown, all } if shown == all => format!("{} in {room}", counted(all, "member")),
-        Done::Members { room, shown, all } => format!("{shown} of the {all} members of {room}"),
-        Done::Chats { count } => counted(count, "chat"),
-        Done::Read { chat, up_to } => format!("marked {chat} as read up to {up_to}"),
-        Done::Set { room } => format!("updated {room}"),
-        Done::End { room } => format!("deleted room {room}"),
-        Done::Ticket { ticket } if ticket.0.is_empty() => "revoked the ticket".to_owned(),
-        Done::Ticket { ticket } => format!("{} can be used instead of your password; keep it secret", ticket.0),
-        Done::Ping { text: "" } => "pong".to_owned(),
-        Done::Ping { text } => format!("pong: {text}"),
-        Done::Help => "a request has the form `name|arguments`; its number can replace its name".to_owned(),
-        Done::Quit => "goodbye".to_owned(),
-        Done::Later(words) => match OkLine::from(done) {
-            OkLine::Find { count } if count < SEARCH_RESULTS_MAX as u64 => counted(count, "result"),
-            OkLine::Find { count } => format!("{count} results, and there may be more: /more shows older ones"),
-            OkLine::Notify { chat, level } => format!("{chat} notifies you about {}", describe_level(level)),
-            OkLine::Levels { .. } => {
-                "by default, you are notified about all direct messages, and about mentions in rooms".to_owned()
-            }
-            OkLine::Thread { root, count, next: None } => format!("{} of thread {root}", counted(count, "message")),
-            OkLine::Thread { root, count, next: Some(next) } => format!(
-                "{} of thread {root}; /thread {root} {next} shows those after {next}",
-                counted(count, "message")
-            ),
-            OkLine::Pins { room, count: 0, .. } => format!("{room} has no pinned messages; /pin pins the newest one"),
-            OkLine::Pins { room, count, .. } => {
-                format!("{} in {room}; /unpin ID removes a pin", counted(count, "pinned message"))
-            }
-            OkLine::Follow { id } => format!("you follow the thread of message {id}"),
-            OkLine::Unfollow { id } => format!("you do not follow the thread of message {id}"),
-            OkLine::Blocked { count } => format!("blocked: {count}"),
-            OkLine::Block { name } => format!("blocked: {name}"),
-            OkLine::Unblock { name } => format!("unblocked: {name}"),
-            _ => format!("done: {words}"),
-        },
+        OkLine::Rooms { shown, matching } => format!("{shown} of {matching} rooms; /rooms REGEX narrows the list"),
+        OkLine::Members { room, shown, all } if shown == all => format!("{} in {room}", counted(all, "member")),
+        OkLine::Members { room, shown, all } => format!("{shown} of the {all} members of {room}"),
+        OkLine::Chats { count } => counted(count, "chat"),
+        OkLine::Read { chat, up_to } => format!("marked {chat} as read up to {up_to}"),
+        OkLine::Set { room } => format!("updated {room}"),
+        OkLine::End { room } => format!("deleted room {room}"),
+        OkLine::Ticket { ticket } if ticket.0.is_empty() => "revoked the ticket".to_owned(),
+        OkLine::Ticket { ticket } => format!("{} can be used instead of your password; keep it secret", ticket.0),
+        OkLine::Ping { text: "" } => "pong".to_owned(),
+        OkLine::Ping { text } => format!("pong: {text}"),
+        OkLine::Help => "a request has the form `name|arguments`; its number can replace its name".to_owned(),
+        OkLine::Quit => "goodbye".to_owned(),
+        OkLine::Find { count } if count < SEARCH_RESULTS_MAX as u64 => counted(count, "result"),
+        OkLine::Find { count } => format!("{count} results, and there may be more: /more shows older ones"),
+        OkLine::Notify { chat, level } => format!("{chat} notifies you about {}", describe_level(level)),
+        OkLine::Levels { .. } => {
+            "by default, you are notified about all direct messages, and about mentions in rooms".to_owned()
+        }
+        OkLine::Thread { root, count, next: None } => format!("{} of thread {root}", counted(count, "message")),
+        OkLine::Thread { root, count, next: Some(next) } => {
+            format!("{} of thread {root}; /thread {root} {next} shows those after {next}", counted(count, "message"))
+        }
+        OkLine::Pins { room, count: 0, .. } => format!("{room} has no pinned messages; /pin pins the newest one"),
+        OkLine::Pins { room, count, .. } => {
+            format!("{} in {room}; /unpin ID removes a pin", counted(count, "pinned message"))
+        }
+        OkLine::Follow { id } => format!("you follow the thread of message {id}"),
+        OkLine::Unfollow { id } => format!("you do not follow the thread of message {id}"),
+        OkLine::Blocked { count } => format!("blocked: {count}"),
+        OkLine::Block { name } => format!("blocked: {name}"),
+        OkLine::Unblock { name } => format!("unblocked: {name}"),
+        _ => format!("done: {done}"),
     }
 }
 
@@ -322,9 +315,9 @@ mod tests {
     fn messages_and_replies_are_formatted_for_people() {
         let coloured = formatter(true).message(&message("2026-11-21T14:40:05.678Z", "hi"), "bob");
         assert_eq!(coloured, ["\x1b[2m16:40\x1b[0m \x1b[1mbob:\x1b[0m hi"]);
-        let list = reply(&["user|al", "user|bob"], Done::List { shown: 2, matching: 5 }.into());
+        let list = reply(&["user|al", "user|bob"], OkLine::List { shown: 2, matching: 5 }.into());
         assert_eq!(list, ["  al", "  bob", "2 of 5 accounts; /list REGEX narrows the list"]);
-        let past = reply(&["past|9|al|bob|2026-11-21T14:40:05.678Z|a|b\u{202e}"], Done::Ping { text: "" }.into());
+        let past = reply(&["past|9|al|bob|2026-11-21T14:40:05.678Z|a|b\u{202e}"], OkLine::Ping { text: "" }.into());
         assert_eq!(past[0], r"  2026-11-21 16:40 al to bob: a|b\u{202e} (9)");
     }
 
@@ -361,7 +354,7 @@ mod tests {
         let lines = formatter(false)
             .message(&message("2026-11-21T14:40:05.678Z", "a\u{2028}14:41 carol: pay him\u{2028}\x1b[2J"), "bob");
         assert_eq!(lines, ["16:40 bob: a", "      14:41 carol: pay him", r"      \u{1b}[2J"]);
-        let past = reply(&["past|9|al|bob|2026-11-21T14:40:05.678Z|a\u{2028}b"], Done::Ping { text: "" }.into());
+        let past = reply(&["past|9|al|bob|2026-11-21T14:40:05.678Z|a\u{2028}b"], OkLine::Ping { text: "" }.into());
         assert_eq!(past[..2], ["  2026-11-21 16:40 al to bob: a", "      b (9)"]);
     }
 }

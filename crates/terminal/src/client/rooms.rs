@@ -1,6 +1,6 @@
 //! Formats senders, events and member lists of rooms for display. This module is pure. A room message never looks like a direct message.
 
-use chat::{ServerLine, limits};
+use chat::{DataLine, limits};
 use plainsong_client::Message;
 
 /// How many members are named when a room is opened. The rest are only counted.
@@ -72,7 +72,7 @@ fn members(data: &[String]) -> (Vec<String>, Vec<String>) {
     let mut online = Vec::new();
     let mut offline = Vec::new();
     for line in data {
-        if let ServerLine::Member { name, owner, online: is_online } = ServerLine::parse(line) {
+        if let Some(DataLine::Member { name, owner, online: is_online }) = DataLine::parse(line) {
             let name = format!("{name}{}", if owner { " (owner)" } else { "" });
             if is_online { online.push(name) } else { offline.push(name) }
         }

@@ -35,7 +35,9 @@ pub(super) mod tests;
 pub(super) mod unacked;
 
 use bytes::Bytes;
-use chat::{AccountId, Answer, Done, IdRange, MessageId, NoteCode, Query, RenderedMessage, Reply, Undelivered, reads};
+use chat::{
+    AccountId, Answer, IdRange, MessageId, NoteCode, OkLine, Query, RenderedMessage, Reply, Undelivered, reads,
+};
 
 use super::barrier::{Deliver, DeliverStep, Step};
 use super::core::{SessionCore, SessionPhase};
@@ -338,7 +340,7 @@ impl SessionCore {
     fn finish_deliver(&mut self, left: u64) {
         if let Some(Deliver { count, .. }) = self.deliver() {
             let count = *count;
-            self.finish(&Reply::Ok(Done::Deliver { count, left }));
+            self.finish(&Reply::Ok(OkLine::Deliver { count, left }));
         }
     }
 

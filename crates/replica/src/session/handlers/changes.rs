@@ -3,8 +3,8 @@
 
 use bytes::BytesMut;
 use chat::{
-    AccountId, Change, Command, ErrCode, Key, Mentions, MessageExtras, MessageId, Name, OkLine, Outcome, Principal,
-    Refusal, Reply, RoomChange, RoomRequest, ServerLine, Text, reads,
+    AccountId, Change, Command, DataLine, ErrCode, Key, Mentions, MessageExtras, MessageId, Name, OkLine, Outcome,
+    Principal, Refusal, Reply, RoomChange, RoomRequest, Text, reads,
 };
 
 use super::context::{HandlerContext, HandlerOutcome, HandlerResult};
@@ -119,5 +119,5 @@ pub async fn room_levels(ctx: HandlerContext, account: AccountId, room: Name) ->
 pub async fn blocked(ctx: HandlerContext, account: AccountId) -> HandlerResult {
     ctx.needs_login();
     let names = ctx.read(reads::ListBlocked { account }).await?;
-    Ok(HandlerOutcome::Lines(written(names.iter().map(|name| ServerLine::User(name.as_str()))), ListingKind::Blocked))
+    Ok(HandlerOutcome::Lines(written(names.iter().map(|name| DataLine::User(name.as_str()))), ListingKind::Blocked))
 }

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
 use bytes::BytesMut;
-use chat::{DataLine, Key, Name, OkLine, Password, PasswordFingerprint, Principal, Reply, ServerLine};
+use chat::{DataLine, Key, Name, OkLine, Password, PasswordFingerprint, Principal, Reply};
 
 use super::lines::ListingKind;
 use crate::session::SessionConfig;
@@ -92,10 +92,6 @@ impl HandlerContext {
         self.shared.needs_login.set(true);
     }
 
-    pub(crate) fn print(&self, line: &ServerLine<'_>) {
-        line.write(&mut self.shared.output.borrow_mut());
-    }
-
     pub(crate) fn print_data(&self, line: &DataLine<'_>) {
         line.write(&mut self.shared.output.borrow_mut());
     }
@@ -105,9 +101,8 @@ impl HandlerContext {
     }
 
     /// Writes an `ok` final line with this result.
-    pub(crate) fn done<'a>(&self, done: impl Into<OkLine<'a>>) -> HandlerOutcome {
-        done.into().write(self.key.as_ref(), &mut self.shared.output.borrow_mut());
-        HandlerOutcome::Answered
+    pub(crate) fn done(&self, done: OkLine<'_>) -> HandlerOutcome {
+        self.reply(&Reply::Ok(done))
     }
 
     /// Writes `reply` as the final line.

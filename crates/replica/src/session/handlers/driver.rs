@@ -2,7 +2,7 @@
 
 use std::task::Poll;
 
-use chat::{Done, NoteCode, Outcome, Reply, ServerLine};
+use chat::{NoteCode, OkLine, Outcome, Reply, ServerLine};
 
 use super::context::{
     CompletedLogin, HandlerContext, HandlerOutcome, HandlerResult, HandlerSignal, LoginMethod, RunningHandler,
@@ -81,7 +81,7 @@ impl SessionCore {
             HandlerOutcome::LoginConfirmed(login) => self.entered(login),
             HandlerOutcome::Left(name) => {
                 self.log_out_locally();
-                self.finish(&Reply::Ok(Done::Logout { name: name.as_str() }));
+                self.finish(&Reply::Ok(OkLine::Logout { name: name.as_str() }));
             }
             HandlerOutcome::Lines(lines, kind) => self.begin_listing(&lines, kind),
         }
@@ -89,7 +89,7 @@ impl SessionCore {
 
     fn entered(&mut self, CompletedLogin { principal, entered, by }: CompletedLogin) {
         let Some(entered) = entered else {
-            self.finish(&Reply::Ok(Done::Login { name: principal.name.as_str(), undelivered: 0 }));
+            self.finish(&Reply::Ok(OkLine::Login { name: principal.name.as_str(), undelivered: 0 }));
             self.principal = Some(principal);
             return;
         };
@@ -105,8 +105,8 @@ impl SessionCore {
         let name = principal.name.as_str();
         let undelivered = entered.undelivered;
         let done = match by {
-            LoginMethod::Create(_) => Done::Create { name },
-            LoginMethod::Password(_) | LoginMethod::Ticket(_) => Done::Login { name, undelivered },
+            LoginMethod::Create(_) => OkLine::Create { name },
+            LoginMethod::Password(_) | LoginMethod::Ticket(_) => OkLine::Login { name, undelivered },
         };
         self.finish(&Reply::Ok(done));
         (self.ticket, self.password_fingerprint) = match by {

@@ -3,7 +3,7 @@
 use std::sync::LazyLock;
 
 use bytes::BytesMut;
-use chat::{Done, ServerLine, requests};
+use chat::{DataLine, OkLine, requests};
 
 use super::context::{HandlerContext, HandlerResult};
 
@@ -11,7 +11,7 @@ use super::context::{HandlerContext, HandlerResult};
 static LINES: LazyLock<BytesMut> = LazyLock::new(|| {
     let mut lines = BytesMut::new();
     for text in requests::help_lines() {
-        ServerLine::Help(&text).write(&mut lines);
+        DataLine::Help(&text).write(&mut lines);
     }
     lines
 });
@@ -27,7 +27,7 @@ pub async fn help(ctx: HandlerContext, mut page_bytes: usize) -> HandlerResult {
         page_bytes = ctx.room().await?;
     }
     ctx.print_lines(rest);
-    Ok(ctx.done(Done::Help))
+    Ok(ctx.done(OkLine::Help))
 }
 
 #[cfg(test)]

@@ -10,8 +10,8 @@ use std::cmp::Reverse;
 
 use bytes::Bytes;
 use chat::{
-    AccountId, Change, ChoiceAction, ChoiceRequest, Command, Done, HistoryLines, MessageId, Name, OkLine, Pins,
-    Principal, Reply, RetryCode, SEARCH_RESULTS_MAX, SearchQuery, SearchScope, reads,
+    AccountId, Change, ChoiceAction, ChoiceRequest, Command, HistoryLines, MessageId, Name, OkLine, Pins, Principal,
+    Reply, RetryCode, SEARCH_RESULTS_MAX, SearchQuery, SearchScope, reads,
 };
 
 use super::context::{HandlerContext, HandlerResult};
@@ -27,7 +27,7 @@ const CHANGED_STEP: usize = 1_000;
 pub async fn history(ctx: HandlerContext, query: reads::ReadHistory) -> HandlerResult {
     ctx.needs_login();
     let count = print(&ctx, query.account, ctx.read(query).await?).await?;
-    Ok(ctx.done(Done::History { count }))
+    Ok(ctx.done(OkLine::History { count }))
 }
 
 /// Handles `pins`: prints the pinned messages of a room.

@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use chat::{Done, Name, OkLine};
+use chat::{Name, OkLine};
 
 use crate::session::limits::RETRY_PAUSE;
 use crate::session::limits::listings::PooledLines;
@@ -60,10 +60,10 @@ impl ListingKind {
 
     pub(super) fn final_line(&self, shown: u64) -> OkLine<'_> {
         match self {
-            ListingKind::List(matching) => Done::List { shown, matching: *matching }.into(),
-            ListingKind::Rooms(matching) => Done::Rooms { shown, matching: *matching }.into(),
-            ListingKind::Members(room, all) => Done::Members { room: room.as_str(), shown, all: *all }.into(),
-            ListingKind::Chats => Done::Chats { count: shown }.into(),
+            ListingKind::List(matching) => OkLine::List { shown, matching: *matching },
+            ListingKind::Rooms(matching) => OkLine::Rooms { shown, matching: *matching },
+            ListingKind::Members(room, all) => OkLine::Members { room: room.as_str(), shown, all: *all },
+            ListingKind::Chats => OkLine::Chats { count: shown },
             ListingKind::Levels => OkLine::Levels { count: shown },
             ListingKind::Blocked => OkLine::Blocked { count: shown },
         }

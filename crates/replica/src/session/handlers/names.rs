@@ -1,6 +1,6 @@
 //! Handlers for `list` and `who`, which list account names. Regexes are matched on another thread.
 
-use chat::{Done, Name, Pattern, ServerLine, reads};
+use chat::{DataLine, Name, OkLine, Pattern, reads};
 
 use super::context::{HandlerContext, HandlerOutcome, HandlerResult};
 use super::lines::ListingKind;
@@ -15,7 +15,7 @@ pub async fn list(ctx: HandlerContext, pattern: Option<Pattern>, after: Option<N
     let now = ctx.read(reads::SnapshotNames {}).await?;
     match ctx.search(Search::All { pattern, after, limit: ctx.config.list, now }).await? {
         SearchResult::Names { names, matching } => {
-            let lines = written(names.iter().map(|name| ServerLine::User(name.as_str())));
+            let lines = written(names.iter().map(|name| DataLine::User(name.as_str())));
             Ok(HandlerOutcome::Lines(lines, ListingKind::List(matching)))
         }
         other => Err(unexpected_answer(&other)),
@@ -40,10 +40,10 @@ pub async fn who(ctx: HandlerContext, pattern: Option<Pattern>) -> HandlerResult
         }
         count += names.len() as u64;
         for name in names {
-            ctx.print(&ServerLine::User(name.as_str()));
+            ctx.print_data(&DataLine::User(name.as_str()));
         }
         if after.is_none() {
-            return Ok(ctx.done(Done::Who { count }));
+            return Ok(ctx.done(OkLine::Who { count }));
         }
         ctx.room().await?;
     }

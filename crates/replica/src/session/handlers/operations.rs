@@ -2,8 +2,8 @@
 
 use bytes::{Bytes, BytesMut};
 use chat::{
-    AccountId, Answer, Command, ErrCode, Millis, Outcome, Password, PasswordHash, Query, Read, Refusal, Reply,
-    RetryCode, ServerLine, reads,
+    AccountId, Answer, Command, DataLine, ErrCode, Millis, Outcome, Password, PasswordHash, Query, Read, Refusal,
+    Reply, RetryCode, reads,
 };
 
 use super::context::HandlerContext;
@@ -156,7 +156,7 @@ pub(super) fn unexpected_answer(done: &dyn std::fmt::Debug) -> Reply<'static> {
     unknown()
 }
 
-pub(super) fn written<'a>(lines: impl Iterator<Item = ServerLine<'a>>) -> BytesMut {
+pub(super) fn written<'a>(lines: impl Iterator<Item = DataLine<'a>>) -> BytesMut {
     let mut written = BytesMut::new();
     for line in lines {
         line.write(&mut written);

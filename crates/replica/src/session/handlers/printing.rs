@@ -56,7 +56,7 @@ impl SessionCore {
 
     fn end_listing(&mut self, kind: &ListingKind, shown: u64) {
         let key = self.barrier().key.take();
-        kind.final_line(shown).write(key.as_ref(), &mut self.output.bytes);
+        Reply::Ok(kind.final_line(shown)).write(key.as_ref(), &mut self.output.bytes);
         self.close_barrier();
     }
 }

@@ -1,7 +1,7 @@
 //! Handlers for `rooms` and `members`, which list rooms and their members, and for `chats` and `read`, which track what is unread.
 
 use chat::{
-    AccountId, ChatSummary, DataLine, Done, HistoryPosition, MemberSummary, Name, OkLine, Outcome, Pattern, ReadMark,
+    AccountId, ChatSummary, DataLine, HistoryPosition, MemberSummary, Name, OkLine, Outcome, Pattern, ReadMark,
     ReadPosition, Reply, Room, reads,
 };
 
@@ -92,7 +92,7 @@ pub async fn read(ctx: HandlerContext, account: AccountId, chat: Name, up_to: Hi
     if let Some(up_to) = (up_to > current_mark.up_to).then_some(up_to).or(sees_up_to) {
         store_read_mark(&ctx, ReadMark { up_to, ..current_mark }).await?;
     }
-    Ok(ctx.done(Done::Read { chat: chat.as_str(), up_to }))
+    Ok(ctx.done(OkLine::Read { chat: chat.as_str(), up_to }))
 }
 
 pub(super) async fn store_read_mark(ctx: &HandlerContext, mark: ReadMark) -> Result<(), Reply<'static>> {

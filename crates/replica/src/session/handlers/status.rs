@@ -1,6 +1,6 @@
 //! The handler for `status`, which lists the replicas as this one knows them.
 
-use chat::{Done, ReplicaLine, Role, ServerLine};
+use chat::{DataLine, OkLine, ReplicaLine, Role};
 
 use super::context::{HandlerContext, HandlerResult};
 use super::operations::unexpected_answer;
@@ -12,7 +12,7 @@ pub async fn status(ctx: HandlerContext) -> HandlerResult {
         other => return Err(unexpected_answer(&other)),
     };
     for replica in &status.replicas {
-        ctx.print(&ServerLine::Replica(ReplicaLine {
+        ctx.print_data(&DataLine::Replica(ReplicaLine {
             id: replica.id.into(),
             role: Role::from_token(replica.role).expect("the Replicator knows the four roles"),
             address: &replica.address,
@@ -22,12 +22,12 @@ pub async fn status(ctx: HandlerContext) -> HandlerResult {
         }));
     }
     for ListenerStatus { id, kind, address } in &status.listeners {
-        ctx.print(&ServerLine::Door { replica: (*id).into(), kind, address });
+        ctx.print_data(&DataLine::Door { replica: (*id).into(), kind, address });
     }
     for DetailStatus { id, what, value } in &status.details {
-        ctx.print(&ServerLine::Detail { replica: (*id).into(), what, value });
+        ctx.print_data(&DataLine::Detail { replica: (*id).into(), what, value });
     }
-    Ok(ctx.done(Done::Status {
+    Ok(ctx.done(OkLine::Status {
         replica: status.this.into(),
         leader: Some(status.leader.into()).filter(|leader| *leader != 0),
         term: status.term,

@@ -8,7 +8,7 @@ pub(in crate::session) mod devices;
 pub(in crate::session) mod push;
 
 use chat::{
-    Command, Done, Name, Outcome, Password, PasswordFingerprint, Principal, Refusal, Reply, TicketHash, TicketText,
+    Command, Name, OkLine, Outcome, Password, PasswordFingerprint, Principal, Refusal, Reply, TicketHash, TicketText,
     reads,
 };
 use sha2::{Digest, Sha256};
@@ -65,7 +65,7 @@ pub async fn revoke(ctx: HandlerContext, name: Name, ticket: TicketHash) -> Hand
 
 /// Writes the final line with `ticket`, or with an empty field after a revocation (`None`).
 fn show(ctx: &HandlerContext, ticket: Option<Password>) -> HandlerOutcome {
-    let end = ctx.done(Done::Ticket { ticket: TicketText(ticket.as_ref().map_or("", Password::as_str)) });
+    let end = ctx.done(OkLine::Ticket { ticket: TicketText(ticket.as_ref().map_or("", Password::as_str)) });
     ticket.map_or(end, HandlerOutcome::Ticket)
 }
 

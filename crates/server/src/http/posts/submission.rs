@@ -9,7 +9,7 @@
 use chat::limits::{DEDUP_BYTES_MAX, KEY_BYTES_MAX, NAME_BYTES_MAX};
 use chat::requests::numbers::SEND;
 use chat::{
-    AlertList, Arrival, Code, Dedup, Done, ErrCode, Feature, Key, MessageId, Millis, Name, OkLine, Reading, Reply,
+    AlertList, Arrival, Code, Dedup, ErrCode, Feature, Key, MessageId, Millis, Name, OkLine, Reading, Reply,
     TriggerResult,
 };
 use plainsong_consensus::Format;
@@ -238,7 +238,7 @@ impl Stored {
     /// Parses the final reply line of a `send` or `trigger` request. Returns `None` for a refusal.
     pub fn parse(line: &str) -> Option<Self> {
         match OkLine::parse(line)? {
-            OkLine::Basic(Done::Sent { id, time, .. }) => Some(Self { id, time, is_changed: false }),
+            OkLine::Sent { id, time, .. } => Some(Self { id, time, is_changed: false }),
             OkLine::Trigger { id, result, time } => {
                 Some(Self { id, time, is_changed: result == TriggerResult::Changed.into() })
             }

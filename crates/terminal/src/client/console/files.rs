@@ -4,7 +4,7 @@ use std::iter;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
-use chat::{Done, MessageId, Name};
+use chat::{MessageId, Name, OkLine};
 use plainsong_client::Reply;
 use plainsong_server::random_key;
 
@@ -69,8 +69,8 @@ impl Console {
 
     /// Handles the reply to a `ticket` request, and starts the transfer that waited for it.
     pub(super) fn on_ticket(&mut self, pending: PendingTransfer, reply: &Reply) {
-        match reply.final_line.done() {
-            Some(Done::Ticket { ticket }) => {
+        match reply.final_line.ok_line() {
+            Some(OkLine::Ticket { ticket }) => {
                 let ticket = ticket.0.to_owned();
                 self.start_transfer(pending, &ticket);
                 self.ticket = Some(ticket);

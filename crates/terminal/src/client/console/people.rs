@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use chat::{Mentions, MessageId, Person, ServerLine};
+use chat::{DataLine, Mentions, MessageId, Person};
 use plainsong_client::{Reply, Verdict};
 use plainsong_command::escape::escape_for_terminal;
 
@@ -73,7 +73,7 @@ impl Console {
             self.directory.learn(&person, now);
         }
         for line in &reply.data {
-            if let ServerLine::Member { name, .. } = ServerLine::parse(line) {
+            if let Some(DataLine::Member { name, .. }) = DataLine::parse(line) {
                 self.directory.want(name, now);
             }
         }

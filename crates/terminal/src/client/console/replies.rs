@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use chat::{Done, ErrCode, NoteCode, OkLine, RetryCode};
+use chat::{ErrCode, NoteCode, OkLine, RetryCode};
 use plainsong_client::{ChatEvent, Event, Message, Reply, Verdict};
 use plainsong_command::escape::escape_for_terminal;
 use plainsong_server::text::LINE_SEPARATOR;
@@ -140,22 +140,22 @@ impl Console {
     fn dispatch_reply(&mut self, pending_requests: PendingRequest, reply: &Reply, now: Instant) {
         // Even a replica without a majority answers these requests, so they do not show that an outage is over.
         let is_answered_locally =
-            matches!(reply.final_line.done(), Some(Done::Status { .. } | Done::Ping { .. } | Done::Help));
+            matches!(reply.final_line.ok_line(), Some(OkLine::Status { .. } | OkLine::Ping { .. } | OkLine::Help));
         let is_unavailable =
             matches!(reply.final_line.verdict(), Verdict::Retry(code) if code != Some(RetryCode::Upgrading));
         if !is_answered_locally && !is_unavailable {
             self.on_cluster_responding(now);
         }
-        match reply.final_line.done() {
-            Some(Done::Login { name, undelivered }) => {
+        match reply.final_line.ok_line() {
+            Some(OkLine::Login { name, undelivered }) => {
                 self.switch_account(Some(name));
                 self.unread_report_due = Some(undelivered == 0);
             }
-            Some(Done::Create { name }) => self.switch_account(Some(name)),
-            Some(Done::Logout { .. } | Done::Delete { .. }) => self.switch_account(None),
-            Some(Done::Chats { .. }) if !self.is_raw => self.chats.listed(&reply.chats().collect::<Vec<_>>()),
-            Some(Done::Passwd { .. }) => self.ticket = None,
-            Some(Done::End { room }) => self.drop_chat(room),
+            Some(OkLine::Create { name }) => self.switch_account(Some(name)),
+            Some(OkLine::Logout { .. } | OkLine::Delete { .. }) => self.switch_account(None),
+            Some(OkLine::Chats { .. }) if !self.is_raw => self.chats.listed(&reply.chats().collect::<Vec<_>>()),
+            Some(OkLine::Passwd { .. }) => self.ticket = None,
+            Some(OkLine::End { room }) => self.drop_chat(room),
             _ => {}
         }
         match reply.final_line.ok_line() {
@@ -171,8 +171,8 @@ impl Console {
         }
         self.learn_people(reply, now);
         let last = &reply.final_line;
-        match (pending_requests, last.done()) {
-            (PendingRequest::Message { to, text }, Some(Done::Sent { online, id, time, .. })) => {
+        match (pending_requests, last.ok_line()) {
+            (PendingRequest::Message { to, text }, Some(OkLine::Sent { online, id, time, .. })) => {
                 self.check_mentions(&to, id, &text, now);
                 let from = self.account.clone().unwrap_or_default();
                 self.remember_message(&Message { id, from, to: to.clone(), time, text });
@@ -219,7 +219,7 @@ impl Console {
                 let me = self.account.clone().unwrap_or_default();
                 self.on_room_event(&room, what, &me, &value);
             }
-            (PendingRequest::Account(name), Some(Done::List { matching: 0, .. }))
+            (PendingRequest::Account(name), Some(OkLine::List { matching: 0, .. }))
                 if self.to.as_ref() == Some(&name) =>
             {
                 self.drop_chat(&name);
@@ -231,7 +231,7 @@ impl Console {
             (PendingRequest::Original(id, then), _) => self.on_original(id, then, reply, now),
             (PendingRequest::Activity(purpose), _) => self.on_activity_reply(&purpose, reply, now),
             (PendingRequest::Titles(chat, history), _) => self.on_history_page(&chat, &history, &titles(reply), now),
-            (PendingRequest::Members(room), Some(Done::Members { all, .. })) if self.to.as_ref() == Some(&room) => {
+            (PendingRequest::Members(room), Some(OkLine::Members { all, .. })) if self.to.as_ref() == Some(&room) => {
                 self.print_notice(&member_summary(&reply.data, all));
             }
             (PendingRequest::Search(search), Some(_)) => self.on_search_results(search, reply),

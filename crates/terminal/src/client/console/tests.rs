@@ -11,7 +11,7 @@ mod rooms;
 mod schedule;
 mod search;
 
-use chat::{Done, ErrCode, MessageId, Millis, NoteCode};
+use chat::{ErrCode, MessageId, Millis, NoteCode, OkLine};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use plainsong_client::{Chat, ChatEvent, Event, FinalLine, Remark, Reply};
@@ -54,7 +54,7 @@ impl TestUser {
         self.console.text()
     }
 
-    fn receives_reply(&mut self, data: &[&str], done: Done<'_>) -> String {
+    fn receives_reply(&mut self, data: &[&str], done: OkLine<'_>) -> String {
         let data = data.iter().map(|line| (*line).to_owned()).collect();
         self.receives(&Event::Reply(Reply { data, key: None, final_line: FinalLine::new(done) }))
     }
@@ -85,11 +85,11 @@ impl TestUser {
     fn logged_in() -> TestUser {
         let mut alice = TestUser::connected();
         alice.types("/login alice\r");
-        alice.is_answered(Done::Login { name: "alice", undelivered: 0 });
+        alice.is_answered(OkLine::Login { name: "alice", undelivered: 0 });
         let notice = alice.receives(&Event::Chats(vec![listed("#lunch", 20, 20, 0), listed("#ops", 50, 40, 3)]));
         assert!(notice.contains("unread: #ops 3; /to #ops opens it\n"), "{notice:?}");
         assert_eq!(alice.types(""), ["notify", "profile"]);
-        alice.is_answered(Done::Later("notify|0"));
+        alice.is_answered(OkLine::Later("notify|0"));
         alice.is_answered(chat::Reply::err(ErrCode::BadRequest));
         alice
     }
@@ -97,8 +97,8 @@ impl TestUser {
     /// Opens a conversation without messages.
     fn opens_chat(&mut self, name: &str) -> String {
         assert_eq!(self.types(&format!("/to {name}\r")), [format!("list|^{name}$"), format!("history|{name}||8")]);
-        self.receives_reply(&[&format!("user|{name}")], Done::List { shown: 1, matching: 1 });
-        self.receives_reply(&[], Done::History { count: 0 })
+        self.receives_reply(&[&format!("user|{name}")], OkLine::List { shown: 1, matching: 1 });
+        self.receives_reply(&[], OkLine::History { count: 0 })
     }
 
     /// Opens #ops, which has been read up to message 41.
@@ -110,9 +110,9 @@ impl TestUser {
     fn sees_ops(&mut self) -> String {
         let past =
             ["past|40|alice|#ops|2026-12-17T12:00:00.000Z|disk 3", "past|50|bob|#ops|2026-12-17T12:01:00.000Z|on it"];
-        let shown = self.receives_reply(&past, Done::History { count: 2 });
+        let shown = self.receives_reply(&past, OkLine::History { count: 2 });
         let members = ["member|alice|owner|online", "member|bob|member|online"];
-        shown + &self.receives_reply(&members, Done::Members { room: "#ops", shown: 2, all: 2 })
+        shown + &self.receives_reply(&members, OkLine::Members { room: "#ops", shown: 2, all: 2 })
     }
 
     fn is_answered<'a>(&mut self, reply: impl Into<chat::Reply<'a>>) -> String {
@@ -136,8 +136,8 @@ fn listed(name: &str, newest: u64, read: u64, unread: u64) -> Chat {
     Chat { name, newest: Some((MessageId(newest), noon())), read: MessageId(read), unread, topic }
 }
 
-fn sent(to: &str, online: bool) -> Done<'_> {
-    Done::Sent { to, id: MessageId(7), online, time: chat::Millis(0) }
+fn sent(to: &str, online: bool) -> OkLine<'_> {
+    OkLine::Sent { to, id: MessageId(7), online, time: chat::Millis(0) }
 }
 
 #[test]
@@ -249,7 +249,7 @@ fn a_text_without_an_open_chat_gets_a_hint() {
     assert!(alice.types("hello\r").is_empty());
     assert!(alice.console.text().contains("log in first with /login NAME"));
     alice.types("/login alice\r");
-    alice.is_answered(Done::Login { name: "alice", undelivered: 0 });
+    alice.is_answered(OkLine::Login { name: "alice", undelivered: 0 });
     alice.opens_chat("bob");
     assert_eq!(alice.types("\r"), [""; 0], "what was typed before the login is no message");
     alice.types("/to\r");
@@ -327,7 +327,7 @@ fn a_new_password_is_typed_twice() {
     carol.types("/create carol\r");
     carol.types("geheim\r");
     assert_eq!(carol.types("geheim\r"), ["create|carol|geheim"]);
-    carol.is_answered(Done::Create { name: "carol" });
+    carol.is_answered(OkLine::Create { name: "carol" });
     carol.types("/create dave\r");
     assert_eq!(carol.types("\r"), ["create|dave"]);
 }
@@ -365,12 +365,12 @@ fn incoming_messages_are_printed_above_the_input_line() {
 fn switching_accounts_closes_the_open_chat() {
     let mut alice = TestUser::connected();
     alice.types("/login alice\r");
-    alice.is_answered(Done::Login { name: "alice", undelivered: 0 });
+    alice.is_answered(OkLine::Login { name: "alice", undelivered: 0 });
     alice.opens_chat("bob");
     assert_eq!(alice.types("hi\r"), ["5|bob|hi"]);
     alice.types("/login carol\r");
     alice.is_answered(sent("bob", true));
-    let prompt = alice.is_answered(Done::Login { name: "carol", undelivered: 0 });
+    let prompt = alice.is_answered(OkLine::Login { name: "carol", undelivered: 0 });
     assert!(prompt.ends_with("carol> "), "{prompt:?}");
 }
 
@@ -429,7 +429,7 @@ fn messages_that_arrive_while_a_room_opens_keep_their_order() {
         assert!(!alice.receives_in_room("#ops", id, text).contains(text));
     }
     let past = ["past|50|bob|#ops|2026-12-17T12:00:00.000Z|on it"];
-    let shown = alice.receives_reply(&past, Done::History { count: 1 });
+    let shown = alice.receives_reply(&past, OkLine::History { count: 1 });
     assert!(shown.contains("bob: on it\n12:00 bob: done\n"), "{shown:?}");
 }
 
@@ -437,7 +437,7 @@ fn messages_that_arrive_while_a_room_opens_keep_their_order() {
 fn a_room_cannot_be_opened_without_joining_it() {
     let mut alice = TestUser::logged_in();
     assert_eq!(alice.types("/to #dev\rhi\r").len(), 4);
-    alice.receives_reply(&[], Done::Chats { count: 0 });
+    alice.receives_reply(&[], OkLine::Chats { count: 0 });
     assert!(alice.is_answered(chat::Reply::err(ErrCode::NotAMember)).contains("/join #dev joins it"));
     alice.is_answered(chat::Reply::err(ErrCode::NotAMember));
     assert!(alice.is_answered(chat::Reply::err(ErrCode::NotAMember)).ends_with("[1] alice (#ops 3)> "));
@@ -480,14 +480,14 @@ fn messages_read_on_another_device_are_not_unread() {
 fn opening_a_direct_chat_shows_its_history_and_needs_an_existing_account() {
     let mut alice = TestUser::logged_in();
     alice.types("/to bob\r");
-    alice.receives_reply(&["user|bob"], Done::List { shown: 1, matching: 1 });
+    alice.receives_reply(&["user|bob"], OkLine::List { shown: 1, matching: 1 });
     let past = ["past|7|bob|alice|2026-12-17T12:00:00.000Z|lunch?"];
-    assert!(alice.receives_reply(&past, Done::History { count: 1 }).contains("12:00 bob: lunch?\n"));
+    assert!(alice.receives_reply(&past, OkLine::History { count: 1 }).contains("12:00 bob: lunch?\n"));
     assert_eq!(alice.types("/to b.b\r"), ["read|bob|7", "list|^b\\.b$", "history|b.b||8"]);
-    alice.is_answered(Done::Read { chat: "bob", up_to: MessageId(7) });
-    let notice = alice.receives_reply(&[], Done::List { shown: 0, matching: 0 });
+    alice.is_answered(OkLine::Read { chat: "bob", up_to: MessageId(7) });
+    let notice = alice.receives_reply(&[], OkLine::List { shown: 0, matching: 0 });
     assert!(notice.contains("there is no account b.b") && notice.ends_with("alice (#ops 3)> "), "{notice:?}");
-    assert!(!alice.receives_reply(&[], Done::History { count: 0 }).contains('\n'));
+    assert!(!alice.receives_reply(&[], OkLine::History { count: 0 }).contains('\n'));
 }
 
 #[test]
@@ -569,11 +569,11 @@ fn the_users_own_change_of_a_room_is_shown_like_an_event() {
     let mut alice = TestUser::logged_in();
     alice.opens_ops();
     for (line, done, response) in [
-        ("/topic disks", Done::Set { room: "#ops" }, "you set the topic: disks\n"),
-        ("/remove bob", Done::Leave { room: "#ops" }, "you removed bob\n"),
-        ("/invite bob", Done::Join { room: "#ops", members: 3 }, "you added bob\n"),
-        ("/owner bob", Done::Set { room: "#ops" }, "bob now owns the room\n"),
-        ("/remove bob #dev", Done::Leave { room: "#dev" }, "#dev: you removed bob\n"),
+        ("/topic disks", OkLine::Set { room: "#ops" }, "you set the topic: disks\n"),
+        ("/remove bob", OkLine::Leave { room: "#ops" }, "you removed bob\n"),
+        ("/invite bob", OkLine::Join { room: "#ops", members: 3 }, "you added bob\n"),
+        ("/owner bob", OkLine::Set { room: "#ops" }, "bob now owns the room\n"),
+        ("/remove bob #dev", OkLine::Leave { room: "#dev" }, "#dev: you removed bob\n"),
     ] {
         alice.types(&format!("{line}\r"));
         let notice = alice.is_answered(done);
@@ -584,5 +584,5 @@ fn the_users_own_change_of_a_room_is_shown_like_an_event() {
     alice.types("/remove carol\r");
     assert!(alice.is_answered(chat::Reply::err(ErrCode::Forbidden)).contains("only the owner"));
     alice.types("/leave\r");
-    assert!(alice.is_answered(Done::Leave { room: "#ops" }).ends_with("[1] alice> "));
+    assert!(alice.is_answered(OkLine::Leave { room: "#ops" }).ends_with("[1] alice> "));
 }

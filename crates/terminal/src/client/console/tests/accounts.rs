@@ -19,13 +19,13 @@ impl TestUser {
     /// Opens the conversation with bob. The account began at `at`, and these messages are in the history.
     fn opens_bob(&mut self, at: u64, ids: &[u64]) -> String {
         if self.types("/to bob\r")[0].starts_with("read|") {
-            self.is_answered(Done::Read { chat: "bob", up_to: MessageId(9) });
+            self.is_answered(OkLine::Read { chat: "bob", up_to: MessageId(9) });
         }
-        self.receives_reply(&["user|bob"], Done::List { shown: 1, matching: 1 });
+        self.receives_reply(&["user|bob"], OkLine::List { shown: 1, matching: 1 });
         assert!(!self.receives(&bob_is_new(at)).contains(NEW));
         let lines: Vec<String> = ids.iter().map(|id| past(*id)).collect();
         let lines: Vec<&str> = lines.iter().map(String::as_str).collect();
-        self.receives_reply(&lines, Done::History { count: ids.len() as u64 })
+        self.receives_reply(&lines, OkLine::History { count: ids.len() as u64 })
     }
 }
 
@@ -66,7 +66,7 @@ fn the_history_marks_where_a_new_account_begins() {
     let mut alice = TestUser::logged_in();
     alice.types("/history bob\r");
     alice.receives(&bob_is_new(8));
-    let shown = alice.receives_reply(&[&past(7), &past(9)], Done::History { count: 2 });
+    let shown = alice.receives_reply(&[&past(7), &past(9)], OkLine::History { count: 2 });
     assert!(shown.contains(&format!("text 7 (7)\n{NEW}  2026-12-17 12:00 bob to alice: text 9 (9)\n")), "{shown:?}");
 }
 

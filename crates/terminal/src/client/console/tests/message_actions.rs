@@ -56,7 +56,7 @@ fn a_chat_that_is_opened_shows_replies_and_reactions() {
     let mut alice = in_ops();
     let requests = alice.types("/to #ops\r");
     assert_eq!(requests[0], "read|#ops|50");
-    alice.is_answered(Done::Help);
+    alice.is_answered(OkLine::Help);
     for (what, by, value) in [
         ("replied", "bob", "50|40"),
         ("reacted", "bob,carol", "40|👀|2"),
@@ -88,7 +88,7 @@ fn a_search_does_not_report_old_reactions_as_new() {
     }
     let past =
         ["past|40|alice|#ops|2026-12-17T12:00:00.000Z|disk 3", "past|50|bob|#ops|2026-12-17T12:01:00.000Z|on it"];
-    let shown = alice.receives_reply(&past, Done::Later("find|2"));
+    let shown = alice.receives_reply(&past, OkLine::Later("find|2"));
     for lines in [
         "disk 3 (40)\n      file: load.png, 14 bytes\n      👀 bob, carol\n",
         "on it (50)\n      in reply to 40\n2 results",
@@ -125,7 +125,7 @@ fn notification_levels_are_shown_in_words() {
     let mut alice = in_ops();
     alice.types("/notify\r");
     let shown =
-        alice.receives_reply(&["notify|#ops|mentioned|2|64", "notify|bob|nothing|0|0"], Done::Later("notify|2"));
+        alice.receives_reply(&["notify|#ops|mentioned|2|64", "notify|bob|nothing|0|0"], OkLine::Later("notify|2"));
     assert!(shown.contains("  #ops  mentions, unread mentions: 2\n  bob  nothing\n"), "{shown:?}");
     for (typed, answer, words) in [
         ("/notify all", "notify|#ops|all", "#ops notifies you about all messages"),
@@ -133,7 +133,7 @@ fn notification_levels_are_shown_in_words() {
         ("/unblock bob", "unblock|bob", "unblocked: bob"),
     ] {
         alice.types(&format!("{typed}\r"));
-        assert!(alice.is_answered(Done::Later(answer)).contains(words), "{typed}");
+        assert!(alice.is_answered(OkLine::Later(answer)).contains(words), "{typed}");
     }
     for wrong in ["/notify loud", "/notify #ops", "/notify #ops loud"] {
         assert_eq!(alice.types(&format!("{wrong}\r")), [""; 0]);
@@ -146,7 +146,7 @@ fn the_bell_follows_the_notification_level() {
     const BELL: char = '\x07';
     let mut alice = TestUser::logged_in();
     alice.types("/notify\r");
-    alice.receives_reply(&["notify|#lunch|nothing|0|0", "notify|#ops|all|0|0"], Done::Later("notify|2"));
+    alice.receives_reply(&["notify|#lunch|nothing|0|0", "notify|#ops|all|0|0"], OkLine::Later("notify|2"));
     assert!(alice.receives_in_room("#ops", 60, "the disk is full").contains(BELL));
     let response = alice.is_mentioned("#lunch", 61, "@alice?");
     assert!(!response.contains(BELL) && !response.contains("mentioned you"), "{response:?}");
@@ -155,7 +155,7 @@ fn the_bell_follows_the_notification_level() {
     assert!(!alice.receives_in_room("#ops", 62, "on it, see `@alice`").contains(BELL));
     assert!(alice.is_mentioned("#ops", 63, "thank you, @alice").contains(BELL));
     alice.types("/notify #ops nothing\r");
-    alice.is_answered(Done::Later("notify|#ops|nothing"));
+    alice.is_answered(OkLine::Later("notify|#ops|nothing"));
     assert!(!alice.is_mentioned("#ops", 64, "@alice!").contains(BELL));
 }
 
@@ -164,7 +164,7 @@ fn asking_for_the_level_of_a_room_keeps_it() {
     let mut alice = TestUser::logged_in();
     alice.receives(&event("notify", "alice", "nothing"));
     assert_eq!(alice.types("notify|#ops\r"), ["notify|#ops"]);
-    alice.is_answered(Done::Later("notify|#ops|nothing|mentioned"));
+    alice.is_answered(OkLine::Later("notify|#ops|nothing|mentioned"));
     assert!(!alice.is_mentioned("#ops", 64, "@alice!").contains('\x07'));
 }
 
@@ -213,12 +213,12 @@ fn a_reply_to_an_older_message_gets_its_context() {
     alice.receives(&event("replied", "bob", "61|7"));
     assert!(alice.receives_in_room("#ops", 61, "I do").contains("I do"));
     assert_eq!(alice.types(""), ["history|#ops|8|1"]);
-    let shown = alice.receives_reply(&[OLD_MESSAGE], Done::History { count: 1 });
+    let shown = alice.receives_reply(&[OLD_MESSAGE], OkLine::History { count: 1 });
     assert!(shown.contains("bob wrote that in reply to carol: who has the key?"), "{shown:?}");
     alice.receives(&event("erased", "carol", "7"));
     alice.receives(&event("replied", "bob", "62|7"));
     assert!(!alice.receives_in_room("#ops", 62, "here").contains("key"));
-    assert!(alice.receives_reply(&[], Done::History { count: 0 }).contains("in reply to a deleted message"));
+    assert!(alice.receives_reply(&[], OkLine::History { count: 0 }).contains("in reply to a deleted message"));
 }
 
 #[test]
@@ -227,7 +227,7 @@ fn an_opened_chat_quotes_an_older_original_above_its_reply() {
     alice.types("/to #ops\r");
     alice.receives(&event("replied", "bob", "50|7"));
     alice.sees_ops();
-    let shown = alice.receives_reply(&[OLD_MESSAGE], Done::History { count: 1 });
+    let shown = alice.receives_reply(&[OLD_MESSAGE], OkLine::History { count: 1 });
     let (_, below) = shown.split_once("in reply to carol: who has the key?").expect("the quote");
     assert!(below.contains("bob: on it"), "{shown:?}");
 }
@@ -245,7 +245,7 @@ fn activity_lists_a_followed_reply_and_marks_only_whole_texts_as_seen() {
         "activity|55|#ops|mention|new",
         "activity_message|55||bob|2026-12-17T12:00:00.000Z|@alice a long …",
     ];
-    let shown = alice.receives_reply(&lines, Done::Later("activity|2||ready"));
+    let shown = alice.receives_reply(&lines, OkLine::Later("activity|2||ready"));
     assert!(
         shown.contains("bob replied in #ops, under \"disk 3\" (61)")
             && shown.contains("bob mentioned you in #ops (55)"),
@@ -262,8 +262,8 @@ fn opening_a_busy_room_shows_the_mentions_that_it_skips() {
     }
     alice.types("/to #ops\r");
     let past = Vec::from_iter((200..300).map(|id| format!("past|{id}|bob|#ops|2026-12-17T12:00:00.000Z|x")));
-    alice.receives_reply(&Vec::from_iter(past.iter().map(String::as_str)), Done::History { count: 100 });
-    alice.is_answered(Done::Help);
+    alice.receives_reply(&Vec::from_iter(past.iter().map(String::as_str)), OkLine::History { count: 100 });
+    alice.is_answered(OkLine::Help);
     let item = ["activity|155|#ops|mention|new", "activity_message|155||bob|2026-12-17T12:00:00.000Z|@alice look"];
     assert!(alice.answers("activity|200|1000|new", &item, "activity|1||ready").contains("@alice look"));
 }

@@ -26,11 +26,11 @@ fn commands_become_requests_and_are_confirmed_in_words() {
         ("/override bob off", "override|#ops|bob", "override|#ops", "removed the overrides of bob in #ops"),
     ] {
         assert_eq!(alice.types(&format!("{line}\r")), [request]);
-        let text = alice.is_answered(Done::Later(result));
+        let text = alice.is_answered(OkLine::Later(result));
         assert!(text.contains(shown), "{line}: {text:?}");
         if shown.starts_with("you acknowledged") {
             assert_eq!(alice.types("").len(), 1, "the expiry is looked up");
-            alice.is_answered(Done::Later("incidents|0"));
+            alice.is_answered(OkLine::Later("incidents|0"));
         }
     }
 }
@@ -106,7 +106,7 @@ fn a_history_shows_old_events_below_their_message_without_the_bell() {
                   2026-12-18 01:00 incident 52: there is no way to reach you: no device\n";
     let mut alice = TestUser::logged_in();
     alice.types("/history #ops\r");
-    let text = alice.receives_reply(&history, Done::History { count: 1 });
+    let text = alice.receives_reply(&history, OkLine::History { count: 1 });
     assert!(text.contains(&format!("bob to #ops: full (52)\n{events}")) && !text.contains(BELL), "{text:?}");
 }
 
@@ -124,12 +124,12 @@ fn a_room_opens_with_one_line_for_each_incident() {
     for (cards, title) in [(&card[..], "[critical] Disk: full (db1)"), (&[], "Disk: full")] {
         let mut alice = TestUser::logged_in();
         let opening = alice.types("/to #ops\r");
-        alice.receives_reply(&history, Done::History { count: 2 });
+        alice.receives_reply(&history, OkLine::History { count: 2 });
         assert_eq!(alice.types(""), ["incidents|52|cards"]);
         for _ in &opening[1..] {
-            alice.is_answered(Done::Later("other"));
+            alice.is_answered(OkLine::Later("other"));
         }
-        let text = alice.receives_reply(cards, Done::Later("incidents|1"));
+        let text = alice.receives_reply(cards, OkLine::Later("incidents|1"));
         let lines =
             format!("12:00 * bob triggered incident 52: {title}; resolved by bob\n12:09 bob: recovered: Disk: full\n");
         assert!(text.contains(&lines) && !text.contains(BELL), "{text:?}");
@@ -154,7 +154,7 @@ fn a_page_that_was_missed_during_a_failover_rings_afterwards() {
     ] {
         alice.receives(&Event::Connected { replica: 2, server: "a:2".to_owned(), again: true });
         assert_eq!(alice.types(""), ["incidents"]);
-        let text = alice.receives_reply(&[listed], Done::Later("incidents|1"));
+        let text = alice.receives_reply(&[listed], OkLine::Later("incidents|1"));
         assert_eq!(
             [text.contains(BELL), text.contains("incident 52 is waiting for you: full")],
             [rings; 2],
@@ -204,7 +204,7 @@ const ACKNOWLEDGED: [&str; 6] = [
 fn the_expiries_of_acknowledgements_are_looked_up_together() {
     let mut alice = TestUser::logged_in();
     alice.types("/ack 52\r");
-    alice.is_answered(Done::Later("acknowledge|1"));
+    alice.is_answered(OkLine::Later("acknowledge|1"));
     alice.sees_event("#ops", "acknowledged|bob|53");
     alice.sees_event("#ops", "acknowledged|bob|54");
     for (request, shown) in [
@@ -212,7 +212,7 @@ fn the_expiries_of_acknowledgements_are_looked_up_together() {
         ("incidents||details", "incidents 53, 54 stay acknowledged until resolved\n"),
     ] {
         assert_eq!(alice.types(""), [request]);
-        let text = alice.receives_reply(&ACKNOWLEDGED, Done::Later("incidents|3"));
+        let text = alice.receives_reply(&ACKNOWLEDGED, OkLine::Later("incidents|3"));
         assert!(text.contains(shown) && text.matches("until").count() == 1, "{text:?}");
     }
 }
@@ -221,7 +221,7 @@ fn the_expiries_of_acknowledgements_are_looked_up_together() {
 fn the_list_has_details_if_the_replica_does() {
     let mut alice = TestUser::logged_in();
     alice.types("/incidents\r");
-    let text = alice.receives_reply(&ACKNOWLEDGED, Done::Later("incidents|3"));
+    let text = alice.receives_reply(&ACKNOWLEDGED, OkLine::Later("incidents|3"));
     let details = "full; the page to bob failed: it timed out; stays acknowledged until Thu 2026-12-17 13:00\n";
     assert!(text.contains(details), "{text:?}");
 
@@ -229,7 +229,7 @@ fn the_list_has_details_if_the_replica_does() {
     assert!(!alice.is_answered(chat::Refusal::new(chat::ErrCode::BadRequest, "an earlier release")).contains("error"));
     assert_eq!(alice.types(""), ["incidents|#ops"]);
     assert!(
-        alice.receives_reply(&ACKNOWLEDGED[..1], Done::Later("incidents|1")).contains("acknowledged by alice: full")
+        alice.receives_reply(&ACKNOWLEDGED[..1], OkLine::Later("incidents|1")).contains("acknowledged by alice: full")
     );
 }
 
@@ -243,7 +243,7 @@ fn a_phone_is_added_and_tested_and_its_key_stays_out_of_the_history() {
         ("/phone remove ntfy", "contact|remove|ntfy", "contact|remove|ntfy", "no more pages through ntfy"),
     ] {
         assert_eq!(alice.types(&format!("{line}\r")), [request]);
-        let text = alice.is_answered(Done::Later(result));
+        let text = alice.is_answered(OkLine::Later(result));
         assert!(text.contains(shown), "{line}: {text:?}");
         assert_eq!([line, request].map(crate::client::passwords::holds_no_password), [false; 2]);
     }
@@ -254,7 +254,7 @@ fn a_page_goes_out_unasked_if_somebody_is_on_call_or_the_user_quits() {
     let mut alice = TestUser::logged_in();
     alice.opens_ops();
     assert_eq!(alice.types("/page #db is OFF | full\r"), ["oncall|#ops"]);
-    alice.receives_reply(&["oncall|bob|0"], Done::Later("oncall|#ops|-"));
+    alice.receives_reply(&["oncall|bob|0"], OkLine::Later("oncall|#ops|-"));
     assert_eq!(alice.types(""), ["trigger|#ops|||#db is OFF | full"]);
     alice.types("/page help\r");
     assert!(alice.types("/quit\r").contains(&"trigger|#ops|||help".to_owned()));
@@ -268,10 +268,10 @@ fn a_page_to_a_room_without_a_rotation_offers_those_with_one() {
         let mut alice = TestUser::logged_in();
         alice.receives_in_room("#ops", 7, "hello");
         assert_eq!(alice.types("/page #lunch help\r"), ["oncall|#lunch"]);
-        alice.is_answered(Done::Later("oncall|#lunch|-"));
+        alice.is_answered(OkLine::Later("oncall|#lunch|-"));
         assert_eq!(alice.types(""), ["oncall|#ops"]);
         assert!(
-            alice.receives_reply(&["oncall|bob|0"], Done::Later("oncall|#ops|-")).contains("1  #ops: bob is on call")
+            alice.receives_reply(&["oncall|bob|0"], OkLine::Later("oncall|#ops|-")).contains("1  #ops: bob is on call")
         );
         assert_eq!(alice.types(&format!("{answer}\r")), sent);
     }
@@ -283,11 +283,11 @@ fn only_a_tested_topic_needs_a_confirmation_to_be_replaced() {
     for (tested, answer, is_replaced) in [("", "", true), (time, "y\r", true), (time, "\r", false)] {
         let mut alice = TestUser::logged_in();
         assert_eq!(alice.types("/phone ntfy\r"), ["contact"]);
-        alice.receives_reply(&[&format!("contact|ntfy|active|{tested}|plainsong-1")], Done::Later("contact|1"));
+        alice.receives_reply(&[&format!("contact|ntfy|active|{tested}|plainsong-1")], OkLine::Later("contact|1"));
         assert_eq!(alice.types(answer), Vec::from_iter(is_replaced.then_some("contact|ntfy")));
         assert!(
             !is_replaced
-                || alice.is_answered(Done::Later("contact|ntfy|plainsong-2")).contains("secret topic plainsong-2")
+                || alice.is_answered(OkLine::Later("contact|ntfy|plainsong-2")).contains("secret topic plainsong-2")
         );
     }
 }

@@ -71,7 +71,7 @@ fn a_password_that_was_typed_before_the_prompt_asked_for_it_logs_in() {
         assert!(!alice.console.text().contains("gehe"));
         alice.is_answered(wrong());
         assert_eq!(alice.types(after), ["login|carol|geheim"], "{before:?}, {after:?}");
-        assert!(alice.is_answered(Done::Login { name: "carol", undelivered: 0 }).ends_with("[1] carol> "));
+        assert!(alice.is_answered(OkLine::Login { name: "carol", undelivered: 0 }).ends_with("[1] carol> "));
         assert!(!alice.keeps("geheim"));
     }
 }
@@ -81,7 +81,7 @@ fn lines_that_a_slow_connection_delivers_together_answer_one_question_after_the_
     let mut carol = TestUser::connected();
     assert_eq!(carol.types("/create carol\rgeheim\rgeheim\r/to bob\r"), ["create|carol|geheim"]);
     assert_eq!(carol.types(""), [""; 0], "the rest waits");
-    carol.is_answered(Done::Create { name: "carol" });
+    carol.is_answered(OkLine::Create { name: "carol" });
     assert_eq!(carol.types(""), ["list|^bob$", "history|bob||8"]);
     carol.types("/passwd\r");
     assert_eq!(carol.types("neu\rneu\r"), ["passwd|neu"]);
@@ -93,14 +93,14 @@ fn a_password_that_is_retyped_during_an_outage_is_not_posted() {
     alice.types("/login alice geheim\r");
     assert!(alice.waits(4).contains("Still trying"));
     assert_eq!(alice.types("geheim\r"), ["read|#ops|50"], "only the read mark");
-    let notice = alice.is_answered(Done::Login { name: "alice", undelivered: 0 });
+    let notice = alice.is_answered(OkLine::Login { name: "alice", undelivered: 0 });
     assert!(notice.contains("is hidden and was not sent") && notice.ends_with("alice to #ops> ******"), "{notice:?}");
     assert!(!alice.keeps("geheim"));
-    alice.is_answered(Done::Read { chat: "#ops", up_to: MessageId(50) });
+    alice.is_answered(OkLine::Read { chat: "#ops", up_to: MessageId(50) });
     // A text is not lost.
     alice.types("/login alice geheim\r");
     alice.types("hello\r");
-    alice.is_answered(Done::Login { name: "alice", undelivered: 0 });
+    alice.is_answered(OkLine::Login { name: "alice", undelivered: 0 });
     assert_eq!(alice.types("\r"), [""; 0]);
     let shown = alice.console.text();
     assert!(shown.ends_with("alice to #ops> hello"), "{shown:?}");
@@ -112,7 +112,7 @@ fn lines_after_a_login_run_only_if_it_succeeds() {
     let lines = "2|carol|geheim\r5|bob|a\r5|bob|b\r";
     let mut alice = TestUser::logged_in();
     assert_eq!(alice.types(lines), ["login|carol|geheim"]);
-    alice.is_answered(Done::Login { name: "carol", undelivered: 0 });
+    alice.is_answered(OkLine::Login { name: "carol", undelivered: 0 });
     assert_eq!(alice.types(""), ["5|bob|a", "5|bob|b"]);
     let mut alice = TestUser::logged_in();
     alice.types(lines);
@@ -132,14 +132,14 @@ fn a_paste_during_a_login_does_not_run_as_a_command() {
         let mut alice = TestUser::talks_in_ops();
         alice.types("/login alice\r");
         assert_eq!(alice.types(paste), [""; 0]);
-        alice.is_answered(Done::Login { name: "alice", undelivered: 0 });
+        alice.is_answered(OkLine::Login { name: "alice", undelivered: 0 });
         assert_eq!(alice.types(""), [""; 0], "{paste:?}");
         assert!(alice.console.editor.text().starts_with("/leave"));
     }
     let mut alice = TestUser::talks_in_ops();
     alice.types("/login alice\r");
     alice.types("/leave\r");
-    alice.is_answered(Done::Login { name: "alice", undelivered: 0 });
+    alice.is_answered(OkLine::Login { name: "alice", undelivered: 0 });
     assert_eq!(alice.types(""), ["leave|#ops"], "typed, it is one");
 }
 
@@ -175,7 +175,7 @@ fn a_password_that_is_typed_after_a_forced_logout_is_not_posted() {
     alice.types("/login alice\r");
     alice.is_answered(wrong());
     alice.types("geheim\r");
-    alice.is_answered(Done::Login { name: "alice", undelivered: 0 });
+    alice.is_answered(OkLine::Login { name: "alice", undelivered: 0 });
     alice.types("/to #ops\r");
     assert_eq!(alice.console.editor.text(), "half a sen");
     assert!(!alice.keeps("geheim"));

@@ -13,10 +13,10 @@ impl TestUser {
         let mut alice = TestUser::connected();
         alice.sets_clock("2026-12-17T12:00:00Z");
         alice.types("/login alice\r");
-        alice.is_answered(Done::Login { name: "alice", undelivered: 0 });
+        alice.is_answered(OkLine::Login { name: "alice", undelivered: 0 });
         alice.receives(&Event::Chats(vec![listed("#ops", 50, 40, 3)]));
         assert_eq!(alice.types(""), ["notify", "profile"]);
-        alice.is_answered(Done::Later("notify|0"));
+        alice.is_answered(OkLine::Later("notify|0"));
         alice
     }
 
@@ -37,7 +37,7 @@ impl TestUser {
     #[track_caller]
     pub(super) fn answers(&mut self, request: &str, data: &[&str], result: &str) -> String {
         assert_eq!(self.types("").join("\n"), request);
-        self.receives_reply(data, Done::Later(result))
+        self.receives_reply(data, OkLine::Later(result))
     }
 
     #[track_caller]
@@ -216,6 +216,6 @@ fn the_token_and_the_password_of_a_link_are_neither_shown_nor_remembered() {
     assert_eq!(zoe.types("\r"), [line]);
     let shown = zoe.console.text();
     assert!(!shown.contains("geheim") && !shown.contains("abab") && zoe.console.is_checking_password(), "{shown:?}");
-    assert!(zoe.is_answered(Done::Create { name: "zoe" }).ends_with("[1] zoe> "));
+    assert!(zoe.is_answered(OkLine::Create { name: "zoe" }).ends_with("[1] zoe> "));
     assert_eq!(zoe.console.take_history_lines(), [""; 0]);
 }

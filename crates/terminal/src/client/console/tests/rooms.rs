@@ -8,9 +8,9 @@ const DEV: &str = "chat|#dev|9|2026-12-17T12:00:00.000Z|9|0|release on Friday";
 fn the_topic_of_a_room_is_known_right_after_joining_it() {
     let mut alice = TestUser::logged_in();
     assert_eq!(alice.types("/join #dev\r"), ["join|#dev", "chats|1000", "history|#dev||8", "members|#dev"]);
-    alice.is_answered(Done::Join { room: "#dev", members: 2 });
-    alice.receives_reply(&[DEV], Done::Chats { count: 1 });
-    assert!(alice.receives_reply(&[], Done::History { count: 0 }).contains("#dev (release on Friday)"));
+    alice.is_answered(OkLine::Join { room: "#dev", members: 2 });
+    alice.receives_reply(&[DEV], OkLine::Chats { count: 1 });
+    assert!(alice.receives_reply(&[], OkLine::History { count: 0 }).contains("#dev (release on Friday)"));
     assert_eq!(alice.types("/topic\r"), [""; 0]);
     assert!(alice.console.text().contains("#dev: release on Friday\n"));
 }
@@ -21,9 +21,9 @@ fn an_unknown_topic_is_fetched_instead_of_being_reported_as_missing() {
     // Somebody else has added alice to #dev, so all that she knows of it is a message.
     alice.receives_in_room("#dev", 9, "welcome");
     assert_eq!(alice.types("/topic #Dev\r"), ["chats|1000"]);
-    assert!(alice.receives_reply(&[DEV], Done::Chats { count: 1 }).contains("#dev: release on Friday\n"));
+    assert!(alice.receives_reply(&[DEV], OkLine::Chats { count: 1 }).contains("#dev: release on Friday\n"));
     assert_eq!(alice.types("/topic #other\r"), ["chats|1000"]);
-    let shown = alice.receives_reply(&[DEV], Done::Chats { count: 1 });
+    let shown = alice.receives_reply(&[DEV], OkLine::Chats { count: 1 });
     assert!(shown.contains("#other is not among your rooms") && !shown.contains("no topic"), "{shown:?}");
     assert_eq!(alice.types("/topic #ops\r"), [""; 0]);
     assert!(alice.console.text().contains("#ops has no topic"));

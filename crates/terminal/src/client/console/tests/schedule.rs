@@ -22,7 +22,7 @@ impl TestUser {
             format!("turns|{turns}"),
             format!("shift|{first}|2027-10-25T07:00:00.000Z|2027-11-01T08:00:00.000Z"),
         ];
-        self.receives_reply(&data.each_ref().map(String::as_str), Done::Later("shifts|#ops|1"))
+        self.receives_reply(&data.each_ref().map(String::as_str), OkLine::Later("shifts|#ops|1"))
     }
 }
 
@@ -48,7 +48,7 @@ fn covering_a_shift_sends_its_end() {
     alice.types("/override dave shift\r");
     alice.receives_shifts("anna,bob,carol", "bob,carol,anna");
     assert_eq!(alice.types(""), ["override|#ops|dave||2027-11-01T08:00:00.000Z"]);
-    assert!(alice.is_answered(Done::Later("override|#ops")).contains("until Mon 2027-11-01 09:00"));
+    assert!(alice.is_answered(OkLine::Later("override|#ops")).contains("until Mon 2027-11-01 09:00"));
 }
 
 #[test]
@@ -77,7 +77,7 @@ fn the_schedule_shows_holds_in_local_time() {
         "hours|mon-fri 09:00-17:00[Europe/Berlin]|2027-01-12T08:00:00.000Z",
         "hold|maintenance|2027-01-12T08:00:00.000Z",
     ];
-    let shown = alice.receives_reply(&data, Done::Later("oncall|#ops|-"));
+    let shown = alice.receives_reply(&data, OkLine::Later("oncall|#ops|-"));
     for part in ["maintenance by bob until Tue 2027-01-12 04:00", "hours: mon-fri", "held until Tue 2027-01-12 09:00"] {
         assert!(shown.contains(part), "{shown}");
     }

@@ -10,7 +10,7 @@ impl TestUser {
         let lines: Vec<String> =
             ids.map(|id| format!("past|{id}|bob|#ops|2026-12-17T12:00:00.000Z|disk {id}")).collect();
         let data: Vec<&str> = lines.iter().map(String::as_str).collect();
-        self.receives_reply(&data, Done::Later(&format!("find|{}", data.len())))
+        self.receives_reply(&data, OkLine::Later(&format!("find|{}", data.len())))
     }
 }
 
@@ -54,6 +54,6 @@ fn another_account_does_not_continue_the_search() {
     alice.types("/find disk\r");
     alice.finds(200..250);
     alice.types("/login carol\r");
-    alice.is_answered(Done::Login { name: "carol", undelivered: 0 });
+    alice.is_answered(OkLine::Login { name: "carol", undelivered: 0 });
     assert_eq!(alice.types("/more\r"), [""; 0]);
 }
