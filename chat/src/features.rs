@@ -209,6 +209,9 @@ features! {
     OwnChanges = 19,
     /// A time from a monitor's fast clock is also corrected if a notification with a right time has overtaken it.
     OvertakenTimes = 19,
+
+    /// A hook's trigger that is no known copy counts, although its sender's clock was set back or it looks like an earlier one.
+    UnseenTriggers = 20,
 }
 
 #[cfg(test)]

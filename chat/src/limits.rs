@@ -303,7 +303,7 @@ pub const RESOLVED_RECORDS_MAX: usize = 1_000;
 /// The number of alerts in a room whose last requests are remembered, to put late ones in order.
 pub const ORDERED_ALERTS_MAX: usize = 2_500;
 
-/// The number of a hook's recent resolves that are remembered for each alert, including their copies.
+/// The number of recent resolves, and of a hook's undated triggers, that are remembered for each alert, including their copies.
 pub const RESOLVE_COPIES_MAX: usize = 16;
 
 /// The number of triggers, and of resolves, whose copies are recognised for each alert.

@@ -39,7 +39,7 @@ impl Rating {
     }
 
     /// Returns whether `other` is known to be no worse. An unknown word can mean anything up to `critical`.
-    fn covers(self, other: Self) -> bool {
+    pub fn covers(self, other: Self) -> bool {
         let worst_case = if other.0 > Self::NONE.0 { Some(Urgency::Error) } else { other.urgency() };
         self == other || worst_case < self.urgency()
     }

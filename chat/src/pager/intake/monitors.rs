@@ -6,7 +6,7 @@
 //! monitor||||arrival=7.90.1500.1500.1.0|38|#ops|db1             and so does an `Arrival`
 //! monitor||||alerts=19:firing=→title=down→|35|#ops||db1||down   and an `AlertList`, after its length
 //! monitor|7301|1798513200000||hook|38|#ops|db1                  a hook's time is that of a change of state
-//! monitor|7301|||hook|keyed|38|#ops|db1                         the flags `new`, `keyed` and `reminder` follow it
+//! monitor|7301|||hook|keyed|38|#ops|db1                         the flags `new`, `keyed`, `reminder` and `numbered` follow it
 //! ```
 
 use std::fmt::{self, Write};
@@ -53,6 +53,8 @@ pub(crate) struct MonitorDetails {
     pub has_own_key: bool,
     /// Whether the sender only repeats that the alert fires, without saying how bad it is.
     pub is_reminder: bool,
+    /// Whether the fingerprint of a trigger without a time differs for each event.
+    pub is_numbered: bool,
     pub severity: Option<Severity>,
     pub arrival: Option<Arrival>,
     pub alerts: Option<AlertList>,
@@ -79,6 +81,7 @@ impl MonitorDetails {
         let (is_new, request) = split_flag(request, "new|");
         let (has_own_key, request) = split_flag(request, "keyed|");
         let (is_reminder, request) = split_flag(request, "reminder|");
+        let (is_numbered, request) = split_flag(request, "numbered|");
         let (severity, request) = request.strip_prefix("severity=").map_or(Some(("", request)), split_field)?;
         let (arrival, request) = request.strip_prefix("arrival=").map_or(Some(("", request)), split_field)?;
         let (alerts, request) = match request.strip_prefix("alerts=") {
@@ -97,6 +100,7 @@ impl MonitorDetails {
             is_new,
             has_own_key,
             is_reminder,
+            is_numbered,
             severity: optional(severity, Severity::parse)?,
             arrival: optional(arrival, Arrival::parse)?,
             alerts,
@@ -149,11 +153,15 @@ impl Rule for Box<MonitorRequest> {
 
     fn write(&self, out: &mut impl Write) -> fmt::Result {
         let MonitorDetails { fingerprint, time, timeout, severity, arrival, alerts, .. } = &self.details;
-        let MonitorDetails { is_hook, is_new, has_own_key, is_reminder, .. } = self.details;
+        let MonitorDetails { is_hook, is_new, has_own_key, is_reminder, is_numbered, .. } = self.details;
         write!(out, "{MONITOR}|{}|{}|{}|", OrEmpty(fingerprint), OrEmpty(&time.map(|time| time.0)), OrEmpty(timeout))?;
-        for (is_set, flag) in
-            [(is_hook, "hook|"), (is_new, "new|"), (has_own_key, "keyed|"), (is_reminder, "reminder|")]
-        {
+        for (is_set, flag) in [
+            (is_hook, "hook|"),
+            (is_new, "new|"),
+            (has_own_key, "keyed|"),
+            (is_reminder, "reminder|"),
+            (is_numbered, "numbered|"),
+        ] {
             if is_set {
                 out.write_str(flag)?;
             }
@@ -207,7 +215,9 @@ impl Rule for Box<MonitorRequest> {
     }
 
     fn feature(&self) -> Option<Feature> {
-        Some(if self.details.is_reminder {
+        Some(if self.details.is_numbered {
+            Feature::UnseenTriggers
+        } else if self.details.is_reminder {
             Feature::OneScale
         } else if self.details.is_new || self.details.has_own_key {
             Feature::ThreeRules

@@ -90,7 +90,7 @@ impl Intake<'_> {
                 _ => (MessageId(0), Latest::None),
             },
         };
-        let mut notification = self.notification(storage, entry.time)?;
+        let mut notification = self.notification(storage, open.as_ref(), entry.time)?;
         let (history, has_row) = read_history(storage, room, key)?;
         if storage.has_feature(Feature::OvertakenTimes) {
             history.correct_overtaken(&mut notification.statement);
@@ -140,7 +140,12 @@ impl Intake<'_> {
         Ok(outcome)
     }
 
-    fn notification<S: Storage>(&self, storage: &S, logged: Millis) -> Result<Notification, S::Error> {
+    fn notification<S: Storage>(
+        &self,
+        storage: &S,
+        open: Option<&Incident>,
+        logged: Millis,
+    ) -> Result<Notification, S::Error> {
         let details = self.details;
         let (says, text) = match self.request {
             PagingRequest::Trigger { alert, .. } | PagingRequest::Heartbeat { action: JobAction::Fail(alert), .. } => {
@@ -164,7 +169,25 @@ impl Intake<'_> {
         };
         let has_expired = arrival.is_late
             && self.heartbeat(storage)?.is_some_and(|job| arrival.latest.0 + job.timeout.millis() <= logged.0);
-        Ok(Notification { sender, says, statement, has_own_key: details.has_own_key, has_expired, logged })
+        let is_worse = match (open, details.observation(storage, Novelty::Ordinary, false).rating) {
+            (Some(incident), Some(rating)) if sender == SenderKind::Hook && says != Says::Recovered => {
+                !interruptions::read_coverage(storage, self.room.id, incident.id)?.firing.rating.covers(rating)
+            }
+            _ => false,
+        };
+        let MonitorDetails { has_own_key, is_numbered, .. } = *details;
+        let counts_if_unseen = storage.has_feature(Feature::UnseenTriggers);
+        Ok(Notification {
+            sender,
+            says,
+            statement,
+            has_own_key,
+            has_expired,
+            is_numbered,
+            is_worse,
+            counts_if_unseen,
+            logged,
+        })
     }
 
     /// Opens or joins an incident, and gives it the severity and the alerts.

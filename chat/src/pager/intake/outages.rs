@@ -2,7 +2,8 @@
 //!
 //! [`KeyHistory::decide`] is the whole rule, for every sender. Two notifications are compared by their sender's times. Where those do not
 //! tell, the one that is logged later is newer, unless it is [late](Arrival::is_late): then their arrivals are compared. In doubt, a
-//! trigger pages, and a recovery closes nothing.
+//! trigger pages, and a recovery closes nothing. A sender's clock can be set back, so its times never fully dismiss a trigger that is
+//! *unseen*, which means that no copy of it is remembered.
 
 use std::cmp::Ordering;
 
@@ -11,7 +12,7 @@ use crate::limits::{RESOLVE_COPIES_MAX, SEEN_NOTIFICATIONS_MAX};
 use crate::storage::encoding::encode_fields;
 use crate::{AccountId, AlertId, Arrival, Encoding, MessageId, Millis, Row, TriggerResult};
 
-/// For how long a repeated trigger is a copy, and a recovery's time outdates triggers. That bounds the harm of a clock that is set back.
+/// For how long a repeated trigger is a copy, and a recovery's time outdates triggers.
 const MEMORY_MILLIS: u64 = 60 * 60 * 1_000;
 /// How far the hosts that receive a notification, and the peers that send it, are expected to lag behind each other.
 const LAG_MILLIS: u64 = 2 * 60 * 1_000;
@@ -68,6 +69,12 @@ pub struct Notification {
     pub has_own_key: bool,
     /// Whether it is a job's report that has waited for longer than the job may stay silent.
     pub has_expired: bool,
+    /// Whether its fingerprint differs for each event, although it has no time.
+    pub is_numbered: bool,
+    /// Whether it may be more urgent than the open incident.
+    pub is_worse: bool,
+    /// Whether `Feature::UnseenTriggers` is enabled.
+    pub counts_if_unseen: bool,
     /// The time of its log entry.
     pub logged: Millis,
 }
@@ -135,7 +142,7 @@ pub struct KeyHistory {
     pub(crate) lacks_trigger: bool,
     /// Whether one incident has had triggers through several hosts. Until then, a plain sender may choose any one host for each request.
     pub(crate) uses_several_hosts: bool,
-    /// The latest distinct triggers that have a time.
+    /// The latest distinct triggers that have a time, and a hook's others once for every copy.
     pub(crate) triggers: Vec<Statement>,
     /// The latest recoveries, each once for every copy.
     pub(crate) recoveries: Vec<Statement>,
@@ -150,7 +157,11 @@ impl KeyHistory {
     pub fn decide(mut self, notification: Notification, latest: Latest) -> (Decision, Self) {
         let new = self.correct_times(notification, latest);
         let decision = match new.says {
-            Says::Firing | Says::Began => self.on_trigger(&new, latest),
+            Says::Firing | Says::Began if new.is_doubted_hook() => match new.statement.time {
+                Some(time) => self.on_dated_hook(new, time, latest),
+                None => self.on_undated_hook(&new, latest),
+            },
+            Says::Firing | Says::Began => self.on_trigger(&new, latest, true),
             Says::Recovered => self.on_recovery(&new, latest == Latest::Open),
             Says::Acknowledged if self.arrived_after_trigger(&new) => Decision::Accept,
             Says::Acknowledged => Decision::Ignore,
@@ -198,7 +209,52 @@ impl KeyHistory {
         new
     }
 
-    fn on_trigger(&mut self, new: &Notification, latest: Latest) -> Decision {
+    /// Lets an unseen trigger count against its time, if it is worse or has arrived long after a recovery.
+    fn on_dated_hook(&mut self, mut new: Notification, time: Millis, latest: Latest) -> Decision {
+        let said = new.statement;
+        if let Some(original) = self.triggers.iter().find(|old| old.fingerprint == said.fingerprint) {
+            new.statement.time = original.time;
+            return self.on_trigger(&new, latest, true);
+        }
+        let is_open = latest == Latest::Open;
+        let mut long_past = self.recoveries.iter().chain(&self.recovery).filter(|old| said.arrived_long_after(old));
+        // An open incident keeps its time, or a delayed recovery of an earlier outage could end it.
+        let has_recovered = long_past
+            .clone()
+            .any(|old| self.trigger.is_some_and(|trigger| trigger.arrival.latest < old.arrival.latest));
+        if !is_open && long_past.any(|old| old.time > said.time && old.time == self.recovery.and_then(|it| it.time)) {
+            self.move_times_before(time);
+        }
+        match self.on_trigger(&new, latest, true) {
+            Decision::Ignore if is_open && (has_recovered || new.is_worse) => {
+                self.record_trigger(said, true);
+                Decision::Fire(if has_recovered { Novelty::NewOutage } else { Novelty::Ordinary })
+            }
+            Decision::Ignore => {
+                push(&mut self.triggers, said);
+                Decision::Ignore
+            }
+            decision => decision,
+        }
+    }
+
+    /// Follows a clock that was set back to `time`. The copies of what is remembered get these times too, and so stay outdated.
+    fn move_times_before(&mut self, time: Millis) {
+        let triggers = self.trigger.iter_mut().chain(&mut self.triggers).map(|old| (old, 2));
+        let recoveries = self.recovery.iter_mut().chain(&mut self.recoveries).map(|old| (old, 1));
+        for (old, millis) in triggers.chain(recoveries) {
+            old.time = old.time.min(Some(Millis(time.0.saturating_sub(millis))));
+        }
+    }
+
+    /// Equal triggers without a time or a number can be separate events, so only the hosts' counts show a copy. An open incident stands for
+    /// all of them.
+    fn on_undated_hook(&mut self, new: &Notification, latest: Latest) -> Decision {
+        let is_copy = new.is_numbered || count_at_host(&mut self.triggers, new);
+        self.on_trigger(new, latest, is_copy || latest == Latest::Open)
+    }
+
+    fn on_trigger(&mut self, new: &Notification, latest: Latest, may_be_copy: bool) -> Decision {
         let said = new.statement;
         let is_repeat = self.trigger.is_some_and(|old| old.fingerprint == said.fingerprint);
         let ended_by = self.recovery.filter(|recovery| new.precedes(recovery, is_repeat));
@@ -216,7 +272,7 @@ impl KeyHistory {
         if has_had_incident {
             return Decision::Ignore;
         }
-        let decision = match (ended_by, self.original_of(new, latest)) {
+        let decision = match (ended_by, self.original_of(new, latest).filter(|_| may_be_copy)) {
             (Some(recovery), _) if is_ordered_by_times || recovery.arrival.is_late => Decision::Record,
             (Some(_), _) => Decision::PageOnce,
             (None, Some(original)) => Decision::Copy(self.novelty_of(new, latest), original),
@@ -279,12 +335,15 @@ impl KeyHistory {
 
     fn on_recovery(&mut self, new: &Notification, is_open: bool) -> Decision {
         let said = new.statement;
-        let is_copy = self.count_recovery(new);
+        let sends_to_all_hosts = self.uses_several_hosts || new.sender != SenderKind::Plain;
+        let is_copy = count_at_host(&mut self.recoveries, new) && sends_to_all_hosts;
         // A host that lags behind the others has opened the incident with its own copy of the trigger.
         let is_own = self.trigger.is_some_and(|trigger| trigger.arrival.has_same_receiver(said.arrival));
         let may_end_undated = (!is_copy || is_own) && self.arrived_after_trigger(new) && !new.has_expired;
+        // The sender's clock may have been set back while this waited in a stalled host.
+        let is_overtaken = new.is_doubted_hook() && self.triggers.iter().any(|old| old.arrived_long_after(&said));
         let ends_outage = match self.trigger.and_then(|trigger| new.compare_times(&trigger)) {
-            Some(order) => order.is_gt(),
+            Some(order) => order.is_gt() && !is_overtaken,
             None => may_end_undated,
         };
         let is_newest = !is_copy && !self.recovery.is_some_and(|old| new.precedes(&old, false));
@@ -304,28 +363,6 @@ impl KeyHistory {
         if counts { Decision::Accept } else { Decision::Ignore }
     }
 
-    /// Remembers a recovery. Returns whether it is a copy, because another host has lately received it more often. A trigger is never
-    /// dismissed for that, because it may be the only report of a new outage.
-    fn count_recovery(&mut self, new: &Notification) -> bool {
-        let mut said = new.statement;
-        let is_equal =
-            |old: &&Statement| old.fingerprint == said.fingerprint && old.is_within(LAG_MILLIS, said.arrival.latest);
-        let at_host = |host| self.recoveries.iter().filter(is_equal).filter(move |old| old.arrival.receiver == host);
-        let received = at_host(said.arrival.receiver).count();
-        let original = self.recoveries.iter().find_map(|old| at_host(old.arrival.receiver).nth(received)).copied();
-        // A copy is forgotten together with its original, or the hosts' counts would drift apart.
-        said.arrival.latest = original.unwrap_or(said).arrival.latest;
-        if said.time.is_some() || new.may_have_copies() {
-            self.recoveries.push(said);
-        }
-        if self.recoveries.len() > RESOLVE_COPIES_MAX {
-            let oldest = self.recoveries[0].arrival.latest;
-            self.recoveries.retain(|old| old.arrival.latest != oldest);
-        }
-        let sends_to_all_hosts = self.uses_several_hosts || new.sender != SenderKind::Plain;
-        original.is_some() && new.may_have_copies() && sends_to_all_hosts
-    }
-
     /// A sender that has given up takes its request for lost, and need not take it back. So that then counts only for an incident which
     /// has come through the same stall.
     fn arrived_after_trigger(&self, new: &Notification) -> bool {
@@ -343,6 +380,11 @@ impl KeyHistory {
 }
 
 impl Notification {
+    /// Returns whether neither its time nor its likeness to an earlier one is taken as proof.
+    fn is_doubted_hook(&self) -> bool {
+        self.counts_if_unseen && self.sender == SenderKind::Hook
+    }
+
     /// Compares it with `old` by the sender's times, if they tell.
     fn compare_times(&self, old: &Statement) -> Option<Ordering> {
         let order = self.statement.time?.cmp(&old.time?);
@@ -371,7 +413,7 @@ impl Notification {
         arrival.is_late && arrival.latest < at && at <= self.logged
     }
 
-    /// Returns whether this recovery may be another host's copy. A group's dated recovery counts however often it comes.
+    /// Returns whether this may be another host's copy. A group's dated recovery counts however often it comes.
     fn may_have_copies(&self) -> bool {
         let is_exempt =
             self.sender == SenderKind::Job || self.sender == SenderKind::Group && self.statement.time.is_some();
@@ -382,6 +424,10 @@ impl Notification {
 impl Statement {
     fn arrived_by(&self, time: Millis) -> bool {
         self.arrival.earliest.0 <= time.0.saturating_add_signed(PRECISION_MILLIS)
+    }
+
+    fn arrived_long_after(&self, other: &Self) -> bool {
+        self.arrival.latest.0 > other.arrival.latest.0.saturating_add(LAG_MILLIS)
     }
 
     fn is_ahead_of(&self, now: Millis) -> bool {
@@ -398,6 +444,26 @@ impl Statement {
     fn is_within(&self, millis: u64, now: Millis) -> bool {
         self.arrival.latest.0.abs_diff(now.0) < millis
     }
+}
+
+/// Adds a notification to those that are `received`. Returns whether it is a copy, because another host has lately got it more often.
+fn count_at_host(received: &mut Vec<Statement>, new: &Notification) -> bool {
+    let mut said = new.statement;
+    let is_equal =
+        |old: &&Statement| old.fingerprint == said.fingerprint && old.is_within(LAG_MILLIS, said.arrival.latest);
+    let at_host = |host| received.iter().filter(is_equal).filter(move |old| old.arrival.receiver == host);
+    let count = at_host(said.arrival.receiver).count();
+    let original = received.iter().find_map(|old| at_host(old.arrival.receiver).nth(count)).copied();
+    // A copy is forgotten together with its original, or the hosts' counts would drift apart.
+    said.arrival.latest = original.unwrap_or(said).arrival.latest;
+    if said.time.is_some() || new.may_have_copies() {
+        received.push(said);
+    }
+    if received.len() > RESOLVE_COPIES_MAX {
+        let oldest = received[0].arrival.latest;
+        received.retain(|old| old.arrival.latest != oldest);
+    }
+    original.is_some() && new.may_have_copies()
 }
 
 fn push<T>(latest: &mut Vec<T>, item: T) {

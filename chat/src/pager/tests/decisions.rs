@@ -1,8 +1,9 @@
 //! What rule 1 decides where the open incidents do not show it: whether a trigger is ignored, a copy, or recorded.
 //!
 //! A step is `fire` or `ok`, the millisecond of its arrival, and details: `@20` for the sender's time in seconds, `h2` for the host, `v2`
-//! for another text, `late`, `abandoned` and `keyed`. Rarer ones are `a2` for other alerts, `f7` for a fingerprint, `~500` for the latest
-//! millisecond at which it can have arrived, and `>200` for that of its entry. The steps `open` and `resolve` are not the sender's.
+//! for another text, `late`, `abandoned`, `keyed`, `numbered` and `worse`. Rarer ones are `a2` for other alerts, `f7` for a fingerprint,
+//! `~500` for the latest millisecond at which it can have arrived, and `>200` for that of its entry.
+//! The steps `open` and `resolve` are not the sender's.
 
 use super::*;
 use crate::SenderKind::{Group, Hook, Job, Plain};
@@ -32,6 +33,9 @@ fn notification(sender: SenderKind, step: &str) -> Notification {
         statement: Statement { fingerprint, alerts: number("a").unwrap_or(0), time, arrival },
         has_own_key: words.contains(&"keyed"),
         has_expired: false,
+        is_numbered: words.contains(&"numbered"),
+        is_worse: words.contains(&"worse"),
+        counts_if_unseen: true,
         logged: time_after(">"),
     }
 }
@@ -147,6 +151,63 @@ fn a_trigger_is_a_copy_for_an_hour_and_only_if_its_sender_makes_copies() {
 }
 
 #[test]
+fn an_unseen_trigger_counts_against_its_time_if_it_arrives_over_two_minutes_after_the_recovery() {
+    let set_back = "fire 0 @40, ok 1000 @50, fire 121001 @10";
+    assert_decisions(&[
+        (Hook, set_back, "fire"),
+        (Hook, "fire 0 @40, ok 1000 @50, fire 121000 @10", "ignore"),
+        (Hook, "ok 1000 @50, fire 121001 @10", "fire"),
+        // The first arrival of each counts, and only that of the newest recovery.
+        (Hook, "fire 0 @40, ok 1000 @50, ok 100000 @50, fire 121001 @10", "fire"),
+        (Hook, "fire 0 @40, ok 1000 @50, fire 121000 @10, fire 130000 @10 h2", "ignore"),
+        (Hook, "fire 0 @40, ok 1000 @50, fire 2000 @10 late >200000", "ignore"),
+        (Hook, "fire 0 @40, ok 1000 @50, fire 200000 @40 h2", "ignore"),
+        (Hook, "ok 0 @20, fire 1 @40, ok 100000 @50, fire 130000 @10", "ignore"),
+        // From then on, the new times count, and the copies of the old ones do nothing.
+        (Hook, &format!("{set_back}, ok 122000 @50 h2"), "ignore"),
+        (Hook, &format!("{set_back}, fire 122000 @40 h2 worse"), "ignore"),
+        (Hook, &format!("{set_back}, fire 122000 @40 h2, ok 123000 @20"), "accept"),
+        (Hook, &format!("{set_back}, ok 123000 @20, fire 124000 @30"), "fire"),
+        (Hook, &format!("{set_back}, ok 123000 @20, fire 124000 @40 h2"), "ignore"),
+    ]);
+}
+
+#[test]
+fn an_unseen_trigger_with_an_older_time_joins_an_open_incident_if_it_is_worse_or_follows_a_recovery() {
+    assert_decisions(&[
+        (Hook, "fire 0 @40, fire 1 @10 worse", "fire"),
+        (Hook, "fire 0 @40, fire 200000 @10", "ignore"),
+        (Hook, "fire 0 @40, fire 1 @10, fire 2 @10 h2 worse", "ignore"),
+        (Hook, "fire 0 @40, ok 1 @50, fire 2 @10 worse", "ignore"),
+        (Hook, "fire 0 @40, fire 1 @10 worse, ok 2 @20", "ignore"),
+        // The clock was set back during the outage, so its recovery has ended nothing.
+        (Hook, "fire 0 @40, ok 1 @10, fire 120002 @20", "new outage"),
+        (Hook, "fire 0 @40, ok 1 @10, fire 120002 @20, fire 120003 @21", "ignore"),
+        (Hook, "ok 0 @30, fire 1 @40, fire 120002 @20, ok 120003 @25", "ignore"),
+        // It was set back while the recovery waited.
+        (Hook, "fire 0 @40, fire 120002 @10 h2, ok 1 @50 late >130000", "ignore"),
+        (Hook, "fire 0 @40, fire 120001 @10 h2, ok 1 @50 late >130000", "accept"),
+    ]);
+}
+
+#[test]
+fn after_a_persons_resolve_an_undated_trigger_is_a_copy_only_if_another_host_has_had_it_more_often() {
+    assert_decisions(&[
+        (Hook, "fire 0, resolve 1, fire 2", "fire"),
+        (Hook, "fire 0, fire 1", "copy"),
+        (Hook, "fire 0, resolve 1, fire 2 h2, fire 3 h3", "copy"),
+        (Hook, "fire 0, resolve 1, fire 2 h2, fire 3 h2", "fire"),
+        (Hook, "fire 0, fire 1 h2, resolve 2, fire 3, resolve 4, fire 5 h2", "copy"),
+        (Hook, "fire 0, fire 1, fire 2 h2, resolve 3, fire 4 h2", "copy"),
+        (Hook, "fire 0, resolve 100000, fire 120000 h2", "fire"),
+        (Hook, "fire 0 keyed, resolve 1, fire 2 h2 keyed", "fire"),
+        (Hook, "fire 0 numbered, resolve 1, fire 2 numbered", "copy"),
+        (Hook, "fire 0 @10, resolve 1, fire 2 @10", "copy"),
+        (Group, "fire 0, resolve 1, fire 2", "copy"),
+    ]);
+}
+
+#[test]
 fn only_a_groups_known_alerts_can_be_an_echo() {
     let copies = "fire 1 @20, ".repeat(SEEN_NOTIFICATIONS_MAX);
     assert_decisions(&[
@@ -252,6 +313,7 @@ fn each_detail_of_a_monitors_request_waits_for_its_format() {
         ("keyed|", Feature::ThreeRules),
         ("alerts=0:|", Feature::Alerts),
         ("reminder|", Feature::OneScale),
+        ("hook|numbered|", Feature::UnseenTriggers),
     ] {
         let Some(Command::Change { change: change @ Change::Monitor(_), .. }) =
             Command::parse(&format!("bob#2|monitor||||{details}38|#ops|k"))

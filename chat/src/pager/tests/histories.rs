@@ -58,7 +58,7 @@ fn run(sender: SenderKind, is_dated: bool) -> (Vec<Vec<Delivery>>, u64) {
     for seed in 0..HISTORIES {
         let changes = 1 + seed % 6;
         let deliveries = draw(&mut Rng::with_seed(seed), sender, is_dated, changes);
-        let mut story = Story::new(sender, Feature::ThreeRules);
+        let mut story = Story::new(sender, Feature::UnseenTriggers);
         for one in &deliveries {
             story.world.index = story.world.index.max(one.logged);
             story.notify(&one.step, Some(one.arrived).filter(|arrived| *arrived < one.logged));

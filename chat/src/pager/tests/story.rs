@@ -6,7 +6,7 @@
 //! | `@20`, `h2` | the sender's time, in seconds since the story began, and the receiving host |
 //! | `A`, `-B` | a firing and a resolved alert of a group |
 //! | `?`, `+3` | an alert without an identity, and three that are only counted |
-//! | `new`, `keyed`, `reminder`, `v2` | the three flags, and another value in the text |
+//! | `new`, `keyed`, `reminder`, `numbered`, `v2` | the flags, and another value in the text |
 //! | `warning` or another word | a severity |
 //! | `ack`, `flaps`, `resolve` | cy acknowledges the newest incident for eight hours, snoozes its flaps for four, or resolves it |
 //! | `paged 1`, `failed 1`, `exhaust` | a page to this account ends the step, or the incident takes all its steps |
@@ -66,7 +66,7 @@ impl Story {
     /// Plays a story under the newest rules.
     #[track_caller]
     pub fn after(sender: SenderKind, steps: &str) -> Self {
-        let mut story = Self::new(sender, Feature::OneScale);
+        let mut story = Self::new(sender, Feature::UnseenTriggers);
         story.play(steps);
         story
     }
@@ -90,7 +90,7 @@ impl Story {
         let mut alerts = String::new();
         for word in &words[1..] {
             match (*word, word.as_bytes()) {
-                ("new" | "keyed" | "reminder", _) => line += &format!("{word}|"),
+                ("new" | "keyed" | "reminder" | "numbered", _) => line += &format!("{word}|"),
                 ("?", _) => alerts += "firing=\ttitle=?\t",
                 (_, [b'+', ..]) => alerts += &format!("unlisted={}\t", &word[1..]),
                 (_, [name]) => alerts += &format!("firing={name}\ttitle={word}\t"),

@@ -35,8 +35,29 @@ fn every_outage_that_lasts_pages_and_a_recovery_ends_only_what_began_before_it()
         (Group, "fire A @0, resolve, fire A @0 h2, none, wait 120, fire A @0, pages"),
     ];
     for (sender, steps) in cases {
-        Story::new(sender, Feature::OneScale).play(steps);
+        for rules in [Feature::OneScale, Feature::UnseenTriggers] {
+            Story::new(sender, rules).play(steps);
+        }
     }
+}
+
+#[test]
+fn a_clock_that_is_set_back_and_a_repeated_event_page_from_format_20_on() {
+    for (steps, expected) in [
+        ("wait 700, fire warning @700, ack, fire critical @100", ["quiet", "pages"]),
+        ("wait 700, fire warning @700, flaps, fire @100", ["quiet", "pages"]),
+        ("wait 700, fire error @700, ack, fire warning @100, fire error @101", ["quiet", "quiet"]),
+        ("wait 700, fire warning @700, ack, fire reminder @100", ["quiet", "quiet"]),
+        ("wait 700, fire @690, ok @700, wait 121, fire @221", ["none", "pages"]),
+        ("wait 700, fire @700, ack, ok @100, wait 121, fire @221", ["quiet", "pages"]),
+        ("fire, resolve, fire", ["none", "pages"]),
+        ("fire, ack, fire, fire h2", ["quiet", "quiet"]),
+    ] {
+        for (rules, expected) in [Feature::OneScale, Feature::UnseenTriggers].into_iter().zip(expected) {
+            Story::new(Hook, rules).play(&format!("{steps}, {expected}"));
+        }
+    }
+    Story::after(Hook, "fire numbered, resolve, fire numbered, none");
 }
 
 #[test]

@@ -313,6 +313,7 @@ impl Model {
         self.paging.has_answers |= entry.body.allows().is_some_and(|format| format >= Format(17));
         self.paging.has_three_rules |= entry.body.allows().is_some_and(|format| format >= Format(18));
         self.paging.has_one_scale |= entry.body.allows().is_some_and(|format| format >= Format(19));
+        self.paging.has_unseen_triggers |= entry.body.allows().is_some_and(|format| format >= Format(20));
         self.paging.has_results |= entry.body.allows().is_some_and(|format| format >= Format(16));
         self.rooms.has_safeguards = self.paging.has_results;
         self.paging.results_since =

@@ -106,8 +106,9 @@ impl Notification {
                 // Without an id, only the copies of this notification share its incident.
                 let dedup = self.dedup().or_else(|| fit_dedup(&format!("hook:{}", self.fingerprint)))?;
                 let alerts = Some(AlertList::new([self.alert.clone()], 0));
+                let is_numbered = self.is_unique && self.time.is_none();
                 Some(IncidentChange {
-                    prefix: MonitorPrefix { severity: self.alert.severity.clone(), alerts, ..prefix },
+                    prefix: MonitorPrefix { severity: self.alert.severity.clone(), alerts, is_numbered, ..prefix },
                     request: format!("trigger|{room}||{dedup}|{}", fit_parts(self.parts.clone(), text_bytes)),
                 })
             }

@@ -56,10 +56,12 @@ pub struct MonitorPrefix {
     pub is_hook: bool,
     /// Whether the sender says that the alert was well just before.
     pub is_new: bool,
-    /// Whether a recovery came with an `Idempotency-Key`.
+    /// Whether the request came with an `Idempotency-Key`.
     pub has_own_key: bool,
     /// Whether the sender only repeats that the alert fires, without saying how bad it is.
     pub is_reminder: bool,
+    /// Whether the fingerprint of a trigger without a time differs for each event.
+    pub is_numbered: bool,
     /// The severity of a trigger, or of a job's failure.
     pub severity: Option<Severity>,
     /// When the request arrived, if the log can record that.
@@ -70,7 +72,7 @@ pub struct MonitorPrefix {
 
 impl MonitorPrefix {
     /// The maximum length of a trigger's prefix, whose two numbers have up to 19 digits.
-    pub const BYTES_MAX: usize = "monitor||||hook|new|keyed|reminder|severity=|arrival=|alerts=99999:|".len()
+    pub const BYTES_MAX: usize = "monitor||||hook|new|keyed|reminder|numbered|severity=|arrival=|alerts=99999:|".len()
         + chat::limits::ALERT_LIST_BYTES_MAX
         + Arrival::BYTES_MAX
         + 2 * 19
@@ -81,7 +83,14 @@ impl MonitorPrefix {
     pub fn with_flags(self, has_own_key: bool, format: Format) -> Self {
         let has_flags = format >= format_of(Feature::ThreeRules);
         let is_reminder = self.is_reminder && format >= format_of(Feature::OneScale);
-        Self { is_new: self.is_new && has_flags, has_own_key: has_own_key && has_flags, is_reminder, ..self }
+        let is_numbered = self.is_numbered && format >= format_of(Feature::UnseenTriggers);
+        Self {
+            is_new: self.is_new && has_flags,
+            has_own_key: has_own_key && has_flags,
+            is_reminder,
+            is_numbered,
+            ..self
+        }
     }
 }
 
@@ -89,10 +98,14 @@ impl fmt::Display for MonitorPrefix {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let time = self.time.map(|time| time.0);
         write!(f, "monitor|{}|{}|{}", or_empty(self.fingerprint), or_empty(time), or_empty(self.timeout.as_ref()))?;
-        let Self { is_hook, is_new, has_own_key, is_reminder, .. } = *self;
-        for (is_set, flag) in
-            [(is_hook, "|hook"), (is_new, "|new"), (has_own_key, "|keyed"), (is_reminder, "|reminder")]
-        {
+        let Self { is_hook, is_new, has_own_key, is_reminder, is_numbered, .. } = *self;
+        for (is_set, flag) in [
+            (is_hook, "|hook"),
+            (is_new, "|new"),
+            (has_own_key, "|keyed"),
+            (is_reminder, "|reminder"),
+            (is_numbered, "|numbered"),
+        ] {
             if is_set {
                 f.write_str(flag)?;
             }

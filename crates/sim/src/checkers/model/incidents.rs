@@ -265,6 +265,8 @@ pub struct Incidents {
     pub has_three_rules: bool,
     /// Whether it has allowed format 19.
     pub has_one_scale: bool,
+    /// Whether it has allowed format 20.
+    pub has_unseen_triggers: bool,
     pub(super) results_since: Option<u64>,
     /// The ids of the overflow incidents.
     pub overflows: BTreeSet<u64>,

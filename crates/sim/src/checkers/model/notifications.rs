@@ -99,6 +99,10 @@ impl Model {
         let before = self.find_by_dedup(room, alert.0, name);
         let timeout = self.paging.heartbeats.get(&alert).map(|heartbeat| heartbeat.timeout);
         let mut notification = details.notification(says, text, is_job, timeout, entry.time);
+        let rating = Rating::of(details.severity.as_ref());
+        notification.is_worse =
+            before.is_some_and(|id| !self.paging.incidents[&id].group.coverage.firing.rating.covers(rating));
+        notification.counts_if_unseen = self.paging.has_unseen_triggers;
         let arrival = notification.statement.arrival;
         let key = (room, alert.clone());
         let history: KeyHistory = self.paging.keys.get(&key).cloned().unwrap_or_default();
@@ -207,7 +211,17 @@ impl Details {
             arrival,
         };
         let has_expired = arrival.is_late && timeout.is_some_and(|timeout| arrival.latest.0 + timeout <= logged);
-        Notification { sender, says, statement, has_own_key: self.has_own_key, has_expired, logged: Millis(logged) }
+        Notification {
+            sender,
+            says,
+            statement,
+            has_own_key: self.has_own_key,
+            has_expired,
+            is_numbered: false,
+            is_worse: false,
+            counts_if_unseen: false,
+            logged: Millis(logged),
+        }
     }
 
     pub(super) fn observation(&self, novelty: Novelty, is_copy: bool) -> Observation<'_> {
