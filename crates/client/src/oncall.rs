@@ -6,7 +6,7 @@
 
 use chat::{DataLine, ErrCode, MessageId, Millis, OkLine, Refusal, TriggerResult};
 
-use crate::{ChatEvent, Client, FinalLine, Reply, RequestError, Verdict};
+use crate::{ChatEvent, Client, FinalLine, Reply, RequestError};
 
 /// An unresolved incident, as the reply to `incidents` lists it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -219,11 +219,10 @@ impl Client {
     }
 
     /// Lists incidents like [`Client::incidents`], with the result of each one's last page and the expiry of its acknowledgement.
-    /// [`Reply::incidents_with_details`] returns them. A replica before release 0.6.0 lists them without these details.
+    /// [`Reply::incidents_with_details`] returns them.
     pub async fn incidents_with_details(&self, room: Option<&str>) -> Result<Reply, RequestError> {
         let line = room.map_or(Ok(""), room_field).map(|room| format!("incidents|{room}|details"));
-        let reply = self.request_checked(line).await?;
-        if matches!(reply.final_line.verdict(), Verdict::Err(_)) { self.incidents(room).await } else { Ok(reply) }
+        self.request_checked(line).await
     }
 
     /// Requests a room's rotation, its overrides and its present on-call order, which are the lines of [`Reply::data`].

@@ -11,8 +11,8 @@ use crate::mailbox::CatchUp;
 use crate::options::Fetch;
 use crate::request::{AccountLogin, RequestKind};
 
-/// The number of `UPGRADING` refusals of a request from which each is reported. A cluster whose replicas all know the request refuses it
-/// once or twice, while it enables the log format.
+/// The number of `UPGRADING` refusals of a request from which each is reported. An upgrade that has just reached the last replica ends
+/// before that.
 const UPGRADE_REFUSALS_REPORTED: u32 = 5;
 
 /// The number of `UPGRADING` refusals after which a request is given up. The pauses between them add up to between 4 and 10 seconds.

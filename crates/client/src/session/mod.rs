@@ -69,7 +69,7 @@ enum InFlightLine {
     Ticket,
     /// A `ticket|end`, which revokes one of the client's own tickets.
     TicketEnd,
-    /// The suggestion of a label for a new ticket. An older replica refuses it.
+    /// The suggestion of a label for a new ticket.
     Label,
     /// A `deliver` for a page of undelivered messages.
     Page,

@@ -113,7 +113,7 @@ impl ClientSession {
         self.flights.iter().any(|flight| matches!(flight, InFlightLine::Ticket | InFlightLine::TicketEnd))
     }
 
-    /// Stores the ticket from the reply to `ticket`. An older replica refuses that request, and the password then stays in use.
+    /// Stores the ticket from the reply to `ticket`. After a refusal, the password stays in use.
     pub(super) fn ticket_answered(&mut self, last: &FinalLine) {
         if let Some(OkLine::Ticket { ticket }) = last.ok_line() {
             self.tickets.login = Some(ticket.0.to_owned());

@@ -174,12 +174,7 @@ impl Tunnel {
         });
         self.serve(BufReader::new(child.stdout.take().expect("it is a pipe")));
         let printed = printed.recv_timeout(ERRORS_WITHIN).unwrap_or_default();
-        let why = match printed.lines().map(str::trim).rfind(|line| !line.is_empty()) {
-            _ if printed.contains("'--relay'") => {
-                "the host has release 0.6.0 or earlier, so run this command on a host"
-            }
-            last => last.unwrap_or("the command has ended"),
-        };
+        let why = printed.lines().map(str::trim).rfind(|line| !line.is_empty()).unwrap_or("the command has ended");
         self.state.send_replace(State::Ended(why.to_owned()));
         lock(&self.opening).clear();
         let _ = child.kill().and_then(|()| child.wait());

@@ -182,7 +182,7 @@ mod tests {
         };
         assert_eq!(response(&[(1, "0.2.0"), (2, "0.2.0"), (3, "0.2.0")]), "");
         assert_eq!(response(&[(1, "0.2.0"), (2, "0.3.0"), (3, "0.2.0")]), "releases: 0.2.0 on 1, 3; 0.3.0 on 2");
-        assert_eq!(response(&[(1, "0.3.0")]), "", "an earlier release does not say it");
+        assert_eq!(response(&[(1, "0.3.0")]), "", "the others are down");
     }
 
     /// The cluster had a single replica, and two more were then added to its config.

@@ -102,7 +102,7 @@ impl Dialog {
         }
     }
 
-    /// Says how long an incident stays acknowledged, if it still is and the replica can tell.
+    /// Says how long an incident stays acknowledged, if it still is.
     pub(super) async fn show_ack_expiry(&mut self, id: MessageId, time: Millis) {
         let Ok(reply) = self.ask(format!("incidents|{id}|details")).await else { return };
         if let Some((incident, IncidentDetails { ack_expiry: Some(expiry), .. })) =
@@ -122,11 +122,7 @@ impl Dialog {
 
     async fn try_list_incidents(&mut self, typed: &str) -> ReplyResult<()> {
         let room = if typed.is_empty() { String::new() } else { room_name(typed)?.to_string() };
-        let reply = match self.ask(format!("incidents|{room}|details")).await {
-            // A replica before release 0.6.0 has no details.
-            Err(last) if code(&last).is_some() => self.ask(format!("incidents|{room}")).await?,
-            answered => answered?,
-        };
+        let reply = self.ask(format!("incidents|{room}|details")).await?;
         let mut shown = 0_u64;
         for (incident, details) in reply.incidents_with_details() {
             self.show_listed(&room, &incident, &details).await;

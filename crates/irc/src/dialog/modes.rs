@@ -1,6 +1,6 @@
 //! Handles `MODE`. Every room is `+n`, a private one is `+i`, and its owner is `+o`. A room is `+t` unless all members can set its topic.
 
-use chat::{ErrCode, Refusal, RetryCode};
+use chat::{ErrCode, Refusal};
 use plainsong_client::{FinalLine, Verdict};
 
 use super::{Dialog, ReplyResult, account_name, refusal, room_name};
@@ -38,14 +38,12 @@ impl Dialog {
         }
     }
 
-    /// Asks whether only the owner can set a room's topic. That is assumed if the replica refuses to say, because it runs an earlier
-    /// release or the account is not in the room.
+    /// Asks whether only the owner can set a room's topic. That is assumed if the replica refuses to say, because the account is not in
+    /// the room.
     pub(super) async fn fetch_topic_lock(&mut self, room: &str) -> ReplyResult<bool> {
         match self.ask_for(format!("pins|{room}"), ReplyPart::WithoutTexts).await {
             Ok(reply) => Ok(reply.final_line.members_can_set_topic() != Some(true)),
-            Err(last) if matches!(last.verdict(), Verdict::Err(_) | Verdict::Retry(Some(RetryCode::Upgrading))) => {
-                Ok(true)
-            }
+            Err(last) if matches!(last.verdict(), Verdict::Err(_)) => Ok(true),
             Err(last) => Err(last),
         }
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use chat::limits::INCIDENT_IDS_MAX;
-use chat::{ErrCode, MessageId, OkLine, RetryCode};
+use chat::{ErrCode, MessageId, OkLine};
 use plainsong_client::{IncidentDetails, Verdict};
 
 use super::{Dialog, ReplyResult, room_name};
@@ -86,14 +86,14 @@ impl Dialog {
         Ok(())
     }
 
-    /// Returns `false` if the cluster needs a request for each id, as it does before release 0.6.0.
+    /// Returns `false` if the list of ids is too long for the replica's `limits.line_bytes`.
     async fn acknowledge_together(&mut self, room: &str, ids: &[MessageId]) -> ReplyResult<bool> {
         let list = Vec::from_iter(ids.iter().map(ToString::to_string)).join(",");
         let count = match self.change(format!("acknowledge|{list}")).await {
             Ok(reply) => reply.final_line.incidents_matched().ok_or(reply.final_line)?,
             Err(last) => match last.verdict() {
                 Verdict::Err(Some(ErrCode::NoSuchMessage)) => 0,
-                Verdict::Err(_) | Verdict::Retry(Some(RetryCode::Upgrading)) if ids.len() > 1 => return Ok(false),
+                Verdict::Err(Some(ErrCode::TooLong)) if ids.len() > 1 => return Ok(false),
                 _ => return Err(last),
             },
         };

@@ -11,7 +11,6 @@ impl Dialog {
     /// Asks the replica for typing notices.
     pub(super) async fn watch_typing(&mut self) {
         self.watches_typing = true;
-        // A replica of release 0.7.0 refuses it.
         let _ = self.ask("typing|on").await;
     }
 

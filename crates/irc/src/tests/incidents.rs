@@ -32,7 +32,7 @@ fn a_confirmation_names_no_id_or_room_that_the_list_did_not_have() {
     rig.send("ACK #ops");
     rig.answers("incidents|#ops", "incident|52|#ops|triggered|bob|full\nok|incidents|900");
     rig.answers("acknowledge|52,998", "ok|acknowledge|1");
-    rig.answers("incidents|998|details", "err|BAD_REQUEST|an earlier release");
+    rig.answers("incidents|998|details", "ok|incidents|0");
     rig.send("RESOLVE 999");
     rig.answers("incidents", "incident|52|#ops|acknowledged|alice|full\nok|incidents|900");
     rig.answers("resolve|999", "ok|resolve|1");
@@ -78,13 +78,12 @@ fn the_acknowledgements_of_one_request_need_one_lookup() {
 }
 
 #[test]
-fn the_list_has_details_if_the_replica_does_and_says_if_it_is_cut() {
+fn the_list_has_details_and_says_if_it_is_cut() {
     let mut rig = Rig::alice("batch");
     rig.send("INCIDENTS #Ops");
     rig.answers("incidents|#ops|details", &format!("{ACKNOWLEDGED}\nok|incidents|900"));
     rig.send("INCIDENTS");
-    rig.answers("incidents||details", "err|BAD_REQUEST|an earlier release");
-    rig.answers("incidents|", "incident|52|#ops|triggered|bob|full\nok|incidents|1");
+    rig.answers("incidents||details", "incident|52|#ops|triggered|bob|full\nok|incidents|1");
     let expected = [
         "#ops :incident 52 in #ops, acknowledged by bob until 2026-11-21 14:40 UTC (there is no way to reach bob: no device): a / b",
         "#ops :900 unresolved incidents; the list ends after the oldest 1",
@@ -115,7 +114,7 @@ fn only_a_user_in_the_schedule_is_warned_after_parting() {
 }
 
 #[test]
-fn acknowledging_a_room_first_shows_unseen_incidents_and_works_with_an_earlier_release() {
+fn acknowledging_a_room_first_shows_unseen_incidents_and_splits_a_list_that_is_too_long() {
     let list = "incident|52|#ops|triggered||full\nincident|53|#ops|triggered||slow\nok|incidents|2";
     let mut rig = Rig::alice("batch");
     rig.send("ACK #ops");
@@ -124,10 +123,10 @@ fn acknowledging_a_room_first_shows_unseen_incidents_and_works_with_an_earlier_r
     assert_eq!(rig.lines()[1], ":chat.irc NOTICE #ops :incident 53 in #ops, triggered: slow");
     rig.send("ACK #ops");
     rig.answers("incidents|#ops", list);
-    rig.answers("acknowledge|52,53", "err|BAD_REQUEST|an earlier release");
+    rig.answers("acknowledge|52,53", "err|TOO_LONG|the line is too long");
     rig.answers("acknowledge|52", "ok|acknowledge|1");
     rig.answers("acknowledge|53", "ok|acknowledge|1");
-    rig.answers("incidents|53|details", "err|BAD_REQUEST|an earlier release");
+    rig.answers("incidents|53|details", "ok|incidents|0");
     assert_eq!(rig.lines(), [52, 53].map(|id| format!(":chat.irc NOTICE #ops :alice acknowledged incident {id}")));
 }
 

@@ -10,7 +10,6 @@ use super::replica::FakeReplica;
 
 const MEMBERS: &str = "member|bob|owner|online\nmember|alice|member|online\nok|members|#ops|2|2";
 const ROOM: &str = "room|#ops|2|open|\nok|rooms|1|1";
-const REFUSALS: [&str; 2] = ["err|BAD_REQUEST|no such op", "retry|UPGRADING|missing: 3"];
 
 #[test]
 fn connections_share_the_real_name_of_a_newcomer_for_a_short_time() {
@@ -63,37 +62,32 @@ fn a_lookup_that_is_too_long_for_the_replica_is_split() {
 
 #[test]
 fn account_names_are_the_real_names_if_the_replica_refuses_lookups() {
-    for refusal in REFUSALS {
-        let mut rig = Rig::alice("batch");
-        rig.send("WHO #ops\nWHOIS bob\nCAP REQ extended-join");
-        rig.answers("members|#ops", MEMBERS);
-        rig.answers("whois|alice|bob", refusal);
-        rig.answers("list|^(?:bob)$", "user|bob\nok|list|1|1");
-        rig.answers("who|^(?:bob)$", "user|bob\nok|who|1");
-        rig.answers("whois|bob", refusal);
-        let lines = rig.lines();
-        assert_eq!(lines[1], ":chat.irc 352 alice #ops u plainsong chat.irc bob H@ :0 bob");
-        assert_eq!(lines[3], ":chat.irc 311 alice bob u plainsong * :bob");
-        rig.pushes("event|#ops|TIME|joined|carol|");
-        rig.pushes("event|#ops|TIME|joined|dave|");
-        rig.answers("whois|carol", refusal);
-        assert_eq!(rig.lines(), [":carol JOIN #ops carol :carol", ":dave JOIN #ops dave :dave"]);
-    }
+    let refusal = "retry|NO_QUORUM|no majority";
+    let mut rig = Rig::alice("batch");
+    rig.send("WHO #ops\nWHOIS bob\nCAP REQ extended-join");
+    rig.answers("members|#ops", MEMBERS);
+    rig.answers("whois|alice|bob", refusal);
+    rig.answers("list|^(?:bob)$", "user|bob\nok|list|1|1");
+    rig.answers("who|^(?:bob)$", "user|bob\nok|who|1");
+    rig.answers("whois|bob", refusal);
+    let lines = rig.lines();
+    assert_eq!(lines[1], ":chat.irc 352 alice #ops u plainsong chat.irc bob H@ :0 bob");
+    assert_eq!(lines[3], ":chat.irc 311 alice bob u plainsong * :bob");
+    rig.pushes("event|#ops|TIME|joined|carol|");
+    rig.pushes("event|#ops|TIME|joined|dave|");
+    rig.answers("whois|carol", refusal);
+    assert_eq!(rig.lines(), [":carol JOIN #ops carol :carol", ":dave JOIN #ops dave :dave"]);
 }
 
 #[test]
 fn every_room_has_mode_t_if_the_replica_refuses_pins() {
-    for refusal in REFUSALS {
-        let mut rig = Rig::alice("batch");
-        rig.send("MODE #ops\nMODE #ops +nt");
-        rig.answers("rooms|^(?:#ops)$", ROOM);
-        rig.answers("pins|#ops", refusal);
-        rig.answers("pins|#ops", refusal);
-        assert_eq!(rig.lines(), [":chat.irc 324 alice #ops +nt"]);
-        rig.send("MODE #ops -t");
-        rig.answers("set|#ops|topic_by|members", refusal);
-        assert!(rig.lines()[0].starts_with(":chat.irc 400 alice MODE :"));
-    }
+    let refusal = "err|NOT_A_MEMBER|not a member";
+    let mut rig = Rig::alice("batch");
+    rig.send("MODE #ops\nMODE #ops +nt");
+    rig.answers("rooms|^(?:#ops)$", ROOM);
+    rig.answers("pins|#ops", refusal);
+    rig.answers("pins|#ops", refusal);
+    assert_eq!(rig.lines(), [":chat.irc 324 alice #ops +nt"]);
 }
 
 #[test]

@@ -103,13 +103,12 @@ impl Inventory {
             Ok(())
         })?;
         if inventory.holders.values().any(|holder| holder.name.is_room() && holder.state == HolderState::Open) {
-            // A replica of an earlier release refuses this. No room is filled then, and the import reports the names as taken.
-            let _ = visit_rows(cluster, SurveyList::EmptyRooms, 0, |row| {
+            visit_rows(cluster, SurveyList::EmptyRooms, 0, |row| {
                 if let SurveyRow::Name(room) = row {
                     inventory.empty_rooms.insert(room.id);
                 }
                 Ok(())
-            });
+            })?;
         }
         for room in inventory.holders.values().filter(|holder| has_others && holder.name.is_room() && !holder.is_gone())
         {
