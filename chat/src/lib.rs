@@ -54,7 +54,7 @@ pub mod prelude {
 }
 
 pub use credentials::find_password_command;
-pub use features::{Feature, NEWEST_FORMAT};
+pub use features::{FLOOR_FORMAT, Feature, NEWEST_FORMAT, OLDEST_PEER_RELEASE};
 pub use grammar::code::{ByeCode, Code, ErrCode, NoteCode, RetryCode};
 pub use grammar::comma_separated;
 pub use grammar::data_line::{Acknowledgement, DataLine, ReplicaLine};

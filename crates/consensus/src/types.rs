@@ -218,11 +218,6 @@ pub struct Founding {
     pub format: Format,
 }
 
-impl Founding {
-    /// The first log format in which the founding record names a format. Builds with an older format cannot read such a record.
-    pub const WITH_FORMAT: Format = Format(3);
-}
-
 /// The content of an entry. To the core a command is opaque bytes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Body {

@@ -8,7 +8,7 @@ use std::time::Duration;
 use chat::Quota;
 use fastrand::Rng;
 use plainsong_consensus::mode::Core;
-use plainsong_consensus::{Address, ClusterId, Incarnation, Index, Member, ReplicaId, Run, Settings, Snapshot};
+use plainsong_consensus::{Address, ClusterId, Format, Incarnation, Index, Member, ReplicaId, Run, Settings, Snapshot};
 use plainsong_replica::machine::{self, MachineStorage};
 use plainsong_replica::replica::events::{Event as ReplicaEvent, LogJob};
 use plainsong_replica::wire::operator::Addresses;
@@ -181,7 +181,7 @@ impl World {
             config_digest: 7,
             joins: self.hosts[host].joins,
             fresh_cluster: ClusterId(self.rng.u64(1..)),
-            reads: self.formats(host).newest,
+            reads: if self.scenario.has_old_data { Format(0) } else { self.formats(host).newest },
         };
         let config = ProcessConfig {
             quota: self.hosts[host].quota,

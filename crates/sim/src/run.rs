@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chat::{AccountId, MessageId, Name, reads};
 use plainsong_consensus::{ReplicaId, Term};
+use plainsong_replica::machine::FLOOR;
 use plainsong_replica::machine::MachineStorage;
 
 use super::checkers::{Invariant, ensure, fail};
@@ -111,7 +112,7 @@ pub fn run_scenario(seed: u64, scenario: Option<Scenario>, trace: Trace) -> (Sum
         ("expired", model.expired),
         ("shown", world.checkers.deliveries.shown),
         // Worlds in which entries of a newer release were allowed.
-        ("upgraded", world.hosts[0].stores.state.format().0),
+        ("upgraded", u64::from(world.scenario.upgrades && world.hosts[0].stores.state.format() > FLOOR)),
         // The error of the newest entry's timestamp.
         ("wrong_ms", world.stamped_ahead_ms().unsigned_abs()),
     ];

@@ -7,7 +7,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use fastrand::Rng;
-use plainsong_consensus::{Format, Mode, ReplicaId};
+use plainsong_consensus::{Mode, ReplicaId};
 use plainsong_replica::replica::maintenance::log_retention::LogRetentionLimits;
 
 use super::faults::{ALL, Fault};
@@ -52,8 +52,8 @@ pub struct Scenario {
     pub moves: bool,
     /// Whether replicas are upgraded and downgraded.
     pub upgrades: bool,
-    /// The newest format that the older release reads.
-    pub older_format: Format,
+    /// Whether the cluster is founded with format 0, like the data of the first release.
+    pub has_old_data: bool,
     /// Whether fsyncs fail, followed by power loss.
     pub bad_disks: bool,
     /// Whether terminals use many rooms, and switch accounts on one connection.
@@ -126,7 +126,7 @@ impl Scenario {
             changes: false,
             moves: false,
             upgrades: false,
-            older_format: Format(0),
+            has_old_data: false,
             bad_disks: false,
             restless_terminals: false,
             large_state: false,
@@ -164,8 +164,6 @@ impl Scenario {
         };
         Self {
             on_call: Some(on_call),
-            // Both releases page. The first has no retries or verdicts, and the second records no results either.
-            older_format: Format(if seed % 5 == 1 { 16 } else { 15 }),
             clients: 2,
             think_max: rng.u64(100 * MS..400 * MS),
             fault_pause_max: 2 * self.fault_pause_max,
@@ -176,12 +174,12 @@ impl Scenario {
         }
     }
 
-    /// Adds a team to every third world without on-call paging. Its older release has admins and imports, but the earlier rules for rooms.
+    /// Adds a team to every third world without on-call paging.
     pub fn with_team_of(self, seed: u64) -> Self {
         if seed >= ON_CALL_FROM || !seed.is_multiple_of(TEAM_INTERVAL) {
             return self;
         }
-        Self { team: true, older_format: Format(15), ..self }
+        Self { team: true, ..self }
     }
 
     /// Adds `plainsong forget` if the seed is in that range. A round of turns takes some seconds, so the world lasts longer.
@@ -224,7 +222,7 @@ impl Scenario {
             changes: false,
             moves: false,
             upgrades: false,
-            older_format: Format(0),
+            has_old_data: false,
             bad_disks: false,
             restless_terminals: false,
             large_state: false,

@@ -177,7 +177,7 @@ fn terminals_send_every_request_of_the_table() {
 }
 
 /// The minimum average of each on-call case per world.
-const MINIMUM_ON_CALL_ACTIVITY: [(&str, f64); 58] = [
+const MINIMUM_ON_CALL_ACTIVITY: [(&str, f64); 57] = [
     ("pages", 15.0),
     ("pushes", 1.0),
     ("bundles", 1.0),
@@ -222,7 +222,6 @@ const MINIMUM_ON_CALL_ACTIVITY: [(&str, f64); 58] = [
     ("lasting_outages", 5.0),
     ("late_triggers_of_lasting_outages", 1.0),
     ("recoveries", 1.0),
-    ("steps_before_format_16", 0.25),
     ("handoffs", 5.0),
     ("forwarded_notices", 2.0),
     ("notices_for_others", 2.0),

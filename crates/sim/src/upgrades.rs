@@ -1,24 +1,22 @@
-//! Simulates rolling upgrades and downgrades between two releases. The newer one supports one more kind of entry.
+//! Simulates rolling upgrades and downgrades between today's release and one that reads no format after [`FLOOR`].
 //!
 //! Holds: A new release can be installed on one replica at a time.
 
 use chat::Command;
 use plainsong_consensus::{Body, Entry, Format};
-use plainsong_replica::machine::{Formats, MachineStorage as _, payload};
+use plainsong_replica::machine::{FLOOR, Formats, MachineStorage as _, payload};
 
 use super::checkers::ensure;
 use super::world::{MS, World, id};
 
 /// The time within which a host restarts after another build was installed.
 const INSTALLED_WITHIN: u64 = 300 * MS;
-/// The formats of the newer release. In it, `erase` needs format 1, so that even the simplest clients need the upgrade.
+/// The formats of the newer release. In it, `erase` needs the newest format, so that even the simplest clients need the upgrade.
 const NEWER: Formats = Formats { needs, ..Formats::RELEASED };
 
 fn needs(command: &Command) -> Format {
     match command {
-        Command::Erase { .. } => Format(1),
-        // The model does not know the frozen rules for these.
-        Command::Change { change: chat::Change::Monitor(_) | chat::Change::Answer(_), .. } => Format(19),
+        Command::Erase { .. } => Formats::RELEASED.newest,
         _ => (Formats::RELEASED.needs)(command),
     }
 }
@@ -29,7 +27,7 @@ impl World {
         match self.scenario.upgrades {
             false => Formats::RELEASED,
             true if self.hosts[host].is_newer => NEWER,
-            true => Formats { newest: self.scenario.older_format, ..NEWER },
+            true => Formats { newest: FLOOR, ..NEWER },
         }
     }
 
@@ -57,11 +55,10 @@ impl World {
         let machine = &mut self.hosts[host];
         let applied = machine.saved.applied();
         let last = machine.disk.last();
-        let older = self.scenario.older_format;
-        let allows = |entry: &Entry| entry.body.allows().is_some_and(|format| format > older);
+        let allows = |entry: &Entry| entry.body.allows().is_some_and(|format| format > FLOOR);
         let waits = (applied.0 + 1..=last.0)
             .any(|index| machine.disk.entry(plainsong_consensus::Index(index)).is_some_and(allows));
-        machine.is_newer |= waits || machine.saved.format() > older;
+        machine.is_newer |= waits || machine.saved.format() > FLOOR;
     }
 
     /// Upgrades and restarts one of two hosts if it cannot read the other's format. Returns whether it did, in which case their

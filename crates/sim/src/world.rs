@@ -172,6 +172,7 @@ impl World {
         let drawn = Scenario {
             changes: seed % 8 == 2,
             upgrades: seed % 8 == 5,
+            has_old_data: seed % 16 == 13,
             bad_disks: [3, 4, 17].contains(&(seed % 32)),
             restless_terminals: seed % 8 == 6,
             large_state: seed % 8 == 7,

@@ -2,6 +2,7 @@
 
 use plainsong_consensus::founding::Introduction;
 use plainsong_consensus::{Boot, ClusterId, Format, FoundingState, Incarnation, Index, Member, ReplicaId, Run};
+use plainsong_replica::machine::FLOOR;
 use plainsong_replica::wire::handshake::{Hello, LinkKind};
 
 /// Returns the member with this id and a fixed incarnation.
@@ -23,7 +24,7 @@ pub fn hello(from: u16, to: u16) -> Hello {
             config_digest: 0xb00c,
             joins: false,
             last: Index(41),
-            reads: Format(2),
+            reads: FLOOR,
             uses: Format(1),
         },
         nonce: 0x1234,

@@ -3,14 +3,10 @@
 use std::fs;
 use std::net::TcpStream;
 use std::os::unix::fs::PermissionsExt as _;
-use std::path::Path;
 
 use drill::{Cluster, ClusterOptions, wait_until};
 
-use crate::released_programs::released_program;
-use crate::support::harness::{PATIENCE, binary, says, together};
-use crate::support::load::Crew;
-use crate::support::scripted::Installed;
+use crate::support::harness::{PATIENCE, binary, together};
 
 const PLAIN: &str = "0123456789abcdef0123456789abcdef\n";
 const WITH_MARK: &str = "\u{feff}0123456789abcdef0123456789abcdef\r\n";
@@ -42,34 +38,4 @@ fn hosts_whose_secret_files_look_the_same_found_a_cluster() {
     cluster.await_whole().expect("they are one cluster");
     let log = |id| fs::read_to_string(cluster.log_file(id)).expect("its log");
     assert!((1..=3).all(|id| !log(id).contains("the proof of `secret` is wrong")), "{}", cluster.log_tails());
-}
-
-/// Release 0.2.0 takes these characters for a part of the secret.
-#[test]
-#[ignore = "nightly: it builds release 0.2.0"]
-fn a_cluster_whose_secret_has_white_space_is_upgraded_one_replica_at_a_time() {
-    let _turn = together();
-    let released = released_program("0.2.0");
-    // The one in the middle dials an earlier release and is dialed by one.
-    for (text, order) in [(WITH_MARK, [2, 1, 3]), (WITH_SPACE, [3, 2, 1])] {
-        upgrade(&released, text, order);
-    }
-}
-
-fn upgrade(released: &Path, secret: &str, order: [u16; 3]) {
-    let this_build = format!("exec {} \"$@\"", binary().display());
-    let mut installed = Installed::start(released, &this_build, &options(), |cluster| save(cluster, secret));
-    let crew = Crew::start(&installed.cluster, &[("writer", &[3, 2, 1])]);
-    for id in order {
-        installed.install(id, true);
-        crew.gets_on();
-        says(&installed.cluster, 0, &["room", "list"]);
-    }
-    // Then the file can be corrected, host by host.
-    save(&installed.cluster, PLAIN);
-    for id in order {
-        installed.install(id, true);
-        crew.gets_on();
-    }
-    crew.finish();
 }

@@ -1,4 +1,4 @@
-//! A later release is installed on one replica at a time, under load, and can be rolled back until one of its new features is used.
+//! A later release is installed on one replica at a time, under load, and can be rolled back until the last replica has it.
 //!
 //! This test program acts as the later release ([`a_later_release`]): it runs the product as if `erase` needed a new format.
 //! A wrapper script chooses which release each replica starts.
@@ -19,7 +19,7 @@ use crate::support::person::Person;
 use crate::support::scripted::Installed;
 
 const LATER_FORMAT: Format = Format(chat::NEWEST_FORMAT + 1);
-const LATER: Formats = Formats { newest: LATER_FORMAT, needs, wants: needs };
+const LATER: Formats = Formats { newest: LATER_FORMAT, needs };
 
 fn needs(command: &Command) -> Format {
     if matches!(command, Command::Erase { .. }) { LATER_FORMAT } else { Format(0) }
@@ -32,18 +32,8 @@ const ARGUMENTS: &str = "PLAINSONG_ARGUMENTS";
 #[test]
 #[ignore = "helper: another test starts it as a replica"]
 fn a_later_release() {
-    run_with_formats(LATER);
-}
-
-/// Returns the line of shell that starts a replica through an ignored test which calls [`run_with_formats`].
-pub fn shell_line_of(test: &str) -> String {
-    let this = std::env::current_exe().expect("this program");
-    format!("{ARGUMENTS}=\"$*\" exec {} --exact {test} --ignored --nocapture", this.display())
-}
-
-pub fn run_with_formats(formats: Formats) {
     let arguments = std::env::var(ARGUMENTS).expect("the script sets it");
-    formats.override_for_test();
+    LATER.override_for_test();
     plainsong_server::logging::init();
     let exit = plainsong::run(["plainsong"].into_iter().chain(arguments.split(' ')));
     std::process::exit(exit as i32);
@@ -57,9 +47,13 @@ fn has_later_format(cluster: &Cluster, id: u16) -> bool {
 
 #[test]
 #[ignore = "slow"]
-fn a_rolling_upgrade_can_be_rolled_back_until_a_new_feature_is_used() {
+fn a_rolling_upgrade_can_be_rolled_back_until_the_last_replica_is_upgraded() {
     let _turn = together();
-    let later = shell_line_of("operation::upgrades::a_later_release");
+    let this = std::env::current_exe().expect("this program");
+    let later = format!(
+        "{ARGUMENTS}=\"$*\" exec {} --exact operation::upgrades::a_later_release --ignored --nocapture",
+        this.display()
+    );
     let options = ClusterOptions { replicas: 3, ..ClusterOptions::default() };
     let mut installed = Installed::start(binary(), &later, &options, |_| {});
     let crew = Crew::start(&installed.cluster, &[("writer", &[3, 2, 1])]);
@@ -76,25 +70,19 @@ fn upgrade(installed: &mut Installed, crew: &Crew) {
     let first = ann.sends("ann", "to be erased").1;
     let answer = ann.asks(&format!("8|{first}"));
     assert!(answer.starts_with("retry|UPGRADING|") && answer.ends_with("missing: 3"), "{answer}");
-    // Nothing new was used, so it can be removed and installed again.
     installed.install(1, false);
     crew.gets_on();
-    for id in [3, 1] {
-        installed.install(id, true);
-        crew.gets_on();
-    }
-    assert!(!(1..=3).any(|id| has_later_format(&installed.cluster, id)), "it comes with the first use");
+    installed.install(3, true);
+    crew.gets_on();
+    assert!(!(1..=3).any(|id| has_later_format(&installed.cluster, id)), "replica 1 cannot read it");
+    installed.install(1, true);
+    let grown = || (1..=3).all(|id| has_later_format(&installed.cluster, id)).then_some(());
+    wait_until("all states have the new format", PATIENCE, grown).expect("the leader enables it unasked");
     let (mut ann, _) = Person::back(&installed.cluster, 2, "ann");
-    let erased = wait_until("the first use is allowed", PATIENCE, || match ann.asks(&format!("8|{first}")) {
-        answer if answer.starts_with("retry|UPGRADING|") => None,
-        answer => Some(answer),
-    });
-    assert_eq!(erased.expect("all voters read it"), "ok|erase|1");
+    assert_eq!(ann.insists(&format!("8|{first}")), "ok|erase|1");
     crew.gets_on();
     // From now on the release before is refused, and the data is as it was.
     installed.cluster.terminate(3).expect("it ran");
-    let grown = || (1..=3).all(|id| has_later_format(&installed.cluster, id)).then_some(());
-    wait_until("all states have the new format", PATIENCE, grown).expect("they have applied its first use");
     installed.choose(3, false);
     installed.cluster.spawn(3).expect("it is run");
     let ended = installed.cluster.await_end(3, PATIENCE).expect("it does not serve");

@@ -8,4 +8,3 @@ pub mod pager_messages;
 pub mod relay;
 pub mod rules;
 pub mod stalls;
-pub mod upgrade;

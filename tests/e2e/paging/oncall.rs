@@ -11,5 +11,4 @@ mod refusals;
 mod rotations;
 mod steps;
 mod team;
-mod upgrade;
 mod visibility;

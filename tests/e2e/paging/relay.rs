@@ -14,12 +14,10 @@ use serde_json::json;
 
 use crate::messaging::web::{basic, get, http, post, web};
 use crate::paging::http::{Team, triggered};
-use crate::released_programs::released_program;
 use crate::storage::slow_disks;
 use crate::support::harness::{
     PATIENCE, alone_if_timed, await_log, binary, is_timed, run, said, soon, together, with_web_ports,
 };
-use crate::support::scripted::Installed;
 
 const INCIDENTS: &str = "/rooms/ops/incidents";
 /// How long a monitor waits for its response.
@@ -219,28 +217,6 @@ fn a_replica_that_stops_passes_on_the_alert_that_it_is_receiving() {
     wait_until("the web port closes", PATIENCE, || TcpStream::connect(at).err()).expect("the replica stops");
     let id = finish();
     assert_eq!(cluster.await_end(3, PATIENCE).expect("it ends").code(), Some(0));
-    assert_eq!(team.incidents(), [format!("{id} triggered")]);
-}
-
-#[test]
-#[ignore = "nightly: it builds release 0.5.0"]
-fn a_peer_of_the_earlier_release_is_skipped() {
-    let _turn = together();
-    let released = released_program("0.5.0");
-    let this_build = format!("exec {} \"$@\"", binary().display());
-    let options = ClusterOptions { replicas: 3, ..ClusterOptions::default() };
-    let add_web_ports = |cluster: &Cluster| cluster.add_ports("web_port").expect("free ports");
-    let mut installed = Installed::start(&released, &this_build, &options, add_web_ports);
-    installed.install(2, true);
-    installed.install(3, true);
-    let cluster = &installed.cluster;
-    let mut team = create_team(cluster);
-    let at = web(cluster, 3);
-    assert_all_routes_work(at, &mut team);
-    let finish = begin_trigger(at, &team);
-    cluster.ask_to_end(3).expect("it runs");
-    wait_until("the web port closes", PATIENCE, || TcpStream::connect(at).err()).expect("the replica stops");
-    let id = finish();
     assert_eq!(team.incidents(), [format!("{id} triggered")]);
 }
 

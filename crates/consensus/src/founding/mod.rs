@@ -207,8 +207,7 @@ impl Founder {
     fn record_with(&self, others: &[&Introduction]) -> Founding {
         let mut members: Vec<Member> = others.iter().map(|peer| peer.member).chain([self.me]).collect();
         members.sort_unstable();
-        let read_by_all = others.iter().map(|peer| peer.reads).fold(self.reads, Format::min);
-        let format = if read_by_all < Founding::WITH_FORMAT { Format(0) } else { read_by_all };
+        let format = others.iter().map(|peer| peer.reads).fold(self.reads, Format::min);
         Founding { cluster: self.fresh, mode: self.mode, members, format }
     }
 
@@ -310,7 +309,6 @@ mod tests {
             record.format.0
         };
         assert_eq!([[5, 4, 5], [4, 5, 5], [3, 4, 4]].map(record), [4, 4, 3]);
-        assert_eq!(record([4, 2, 4]), 0, "that one reads no record with a format");
     }
 
     #[test]

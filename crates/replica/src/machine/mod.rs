@@ -34,7 +34,7 @@ pub mod view;
 
 pub use apply::{Applied, ErrorOf, MachineStorage, apply};
 pub use cost::{affected_messages_max, request_name};
-pub use formats::{Formats, format_of};
+pub use formats::{FLOOR, Formats, format_of};
 #[cfg(test)]
 pub use map::MapMachine;
 pub use payload::Origin;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use chat::{Command, MessageId, RetryCode, comma_separated};
+use chat::MessageId;
 use plainsong_consensus::mode::Core;
 use plainsong_consensus::{Address, Format, Index, Input, Mode, NodeRole, ReplicaId, Term};
 
@@ -14,7 +14,6 @@ use super::cluster::paging_setups::PagingSetups;
 use super::events::Action;
 use super::maintenance::clocks::Clocks;
 use super::settings::{Now, ReplicaSettings};
-use crate::session::messages::RetryLater;
 use crate::wire::PeerLine;
 
 /// After this time without the leader that others still follow, plus a round trip, this replica counts as cut off. If the leader has died
@@ -76,9 +75,9 @@ impl Context {
         self.node.status().role == NodeRole::Leader
     }
 
-    /// Returns whether this replica is the leader, and is not shutting down.
+    /// Returns whether this replica is the leader, has begun to serve, and is not shutting down.
     pub fn is_active_leader(&self) -> bool {
-        self.is_leader() && !self.is_stopping
+        self.is_leader() && !self.formats.is_below_floor() && !self.is_stopping
     }
 
     /// Returns the current term and the leader to send requests to, or `None` if no leader is reachable.
@@ -146,46 +145,6 @@ impl Context {
     /// Returns the voters that are not known to read log entries of the version `format`.
     pub fn voters_without(&self, format: Format) -> Vec<ReplicaId> {
         self.formats.voters_without(format, self.node.log().voters())
-    }
-
-    /// Asks for the format that a command needs, or in which it has better rules. Returns a refusal only if the command cannot enter the
-    /// log without that format.
-    pub fn request_format_for(&mut self, command: &Command) -> Option<RetryLater> {
-        let wanted = self.formats.wanted_format(command)?;
-        let required = self.formats.required_format(command);
-        // During an upgrade, a format that is only wanted must not hold up an older one that is required.
-        let format = if self.voters_without(wanted).is_empty() { wanted } else { required? };
-        self.request_format(format).filter(|_| required.is_some())
-    }
-
-    /// Asks the leader to allow `format`, if all voters read it. Returns the refusal for clients until it is allowed.
-    pub fn request_format(&mut self, format: Format) -> Option<RetryLater> {
-        if format <= self.formats.allowed {
-            return None;
-        }
-        let missing = self.voters_without(format);
-        let text = if missing.is_empty() {
-            match self.destination() {
-                Some((_, leader)) if leader == self.id() => self.allow_format(format),
-                Some((_, leader)) => self.send_to_peer(leader, PeerLine::Allow(format)),
-                None => {}
-            }
-            "the cluster is enabling this new request; nothing was done, try again".to_owned()
-        } else {
-            let ids = comma_separated(missing.iter());
-            format!(
-                "the first request of this kind needs all replicas, with a release that knows it; nothing was done; missing: {ids}"
-            )
-        };
-        Some(RetryLater { code: RetryCode::Upgrading, text })
-    }
-
-    /// Appends an entry that allows `format`, if this replica leads and all voters can read it.
-    pub fn allow_format(&mut self, format: Format) {
-        if self.formats.try_allow(format, self.node.status(), self.node.log().voters()) {
-            log::info!("all voters can read format {format}: the log may contain it from now on");
-            self.step(Input::Allow(format));
-        }
     }
 }
 

@@ -82,7 +82,7 @@ pub fn voter(of: u16, formats: Formats) -> (Replica, Now) {
         cluster_room: None,
         ntfy_url: String::new(),
         formats,
-        allowed: Format(0),
+        allowed: formats.newest,
     };
     let now = Now { at: Instant::now(), wall: 1_800_000_000_000 };
     (Replica::new(settings, node, now), now)

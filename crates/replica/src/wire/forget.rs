@@ -8,7 +8,7 @@ use super::fields::{PeerField, PeerFields, put};
 pub const NO_CUT_IN_PRIMARY_BACKUP: &str =
     "a cluster with `replication: primary-backup` keeps its whole log, so it cannot forget";
 
-/// A message between replicas about forgetting. It is sent only to replicas that read the format of the `forget` entry.
+/// A message between replicas about forgetting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ForgetLine {
     /// The progress of the sender, or of a replica that the sender has heard from.

@@ -12,14 +12,9 @@
 //! only the two ends of the TLS session know. A relay that ends TLS on both sides has two sessions, so the proofs that it passes on
 //! are wrong.
 //!
-//! # Two forms of one secret
-//! Editors leave a byte order mark or white space around a secret. They do not count. But releases up to 0.2.0 take them for a part
-//! of it, so a replica with such a secret has two keys ([`Credentials`]). It accepts a proof with either, and then proves itself with
-//! the same one. When it dials, it proves the secret without these characters, and dials again with the other key if that is refused.
-//!
 //! # What a peer without the secret gets
 //! - If it dials, nothing that depends on the secret, because the dialer proves first.
-//! - If it is dialed, because it has the address of a dead replica, it gets one proof with each key, which no other replica accepts. It
+//! - If it is dialed, because it has the address of a dead replica, it gets one proof, which no other replica accepts. It
 //!   can try guesses of the secret on that proof. So the key of the HMAC is the Argon2id hash of the secret ([`Credentials`]): each guess
 //!   costs 19 MiB and some 20 ms.
 //!
@@ -33,10 +28,10 @@
 //! The proof does not help between two clusters with the same name and secret. There, an empty replica with a wrong address can be taken
 //! for a missing replica of the other cluster.
 
-use std::{fmt, iter};
+use std::fmt;
 
 use argon2::Argon2;
-use chat::Hex;
+use chat::{Hex, OLDEST_PEER_RELEASE};
 use hmac::{Hmac, KeyInit, Mac};
 use plainsong_consensus::founding::Introduction;
 use plainsong_consensus::{FoundingState, Member, ReplicaId};
@@ -44,6 +39,7 @@ use sha2::Sha256;
 use subtle::ConstantTimeEq;
 
 use super::fields::{PeerFields, hex, print};
+use crate::machine::FLOOR;
 
 /// The version of the protocol between replicas. A peer with another version is refused.
 pub const VERSION: u32 = 2;
@@ -70,9 +66,6 @@ variants!(LinkKind {
 pub const DUPLICATE_ID: &str = "TWIN|";
 /// The first word of a refusal that ends the refused process, because its replica was removed from the cluster.
 pub const REMOVED: &str = "REMOVED|";
-/// The start of the refusal that a peer gets if it fails to prove the cluster's secret. The peer then tries again with the untrimmed form
-/// of its secret, so this text must not change.
-pub const WRONG_SECRET: &str = "the proof of `secret` is wrong";
 /// The first word of a refusal that only asks for TLS. It needs no proof, because a forged one does no harm.
 pub const ENCRYPT: &str = "ENCRYPT|";
 
@@ -81,8 +74,6 @@ pub const ENCRYPT: &str = "ENCRYPT|";
 pub struct Credentials {
     pub cluster_name: String,
     key: MacKey,
-    /// The key of the secret with its surrounding white space or byte order mark, if it has any.
-    as_written: Option<MacKey>,
 }
 
 type MacKey = [u8; 32];
@@ -90,24 +81,12 @@ type MacKey = [u8; 32];
 impl Credentials {
     /// Derives the key from the cluster's name and secret. This takes about 20 ms, so call it once for each process.
     pub fn new(cluster_name: &str, secret: &str) -> Self {
-        Self { cluster_name: cluster_name.to_owned(), key: key(cluster_name, secret), as_written: None }
+        Self { cluster_name: cluster_name.to_owned(), key: key(cluster_name, secret) }
     }
 
     /// Derives a key for another `purpose`. All replicas get the same one, and it reveals nothing of the key of the handshake.
     pub fn key_for(&self, purpose: &str) -> [u8; 32] {
         <Sha256 as sha2::Digest>::digest([&self.key, purpose.as_bytes()].concat()).into()
-    }
-
-    /// Adds a second key for the untrimmed `secret`, as releases up to 0.2.0 use it.
-    #[must_use]
-    pub fn or_as_written(self, secret: &str) -> Self {
-        Self { as_written: Some(key(&self.cluster_name, secret)), ..self }
-    }
-
-    /// Returns credentials with only the key of the untrimmed secret, or `None` if there is no such key.
-    pub fn as_written(&self) -> Option<Self> {
-        let key = self.as_written?;
-        Some(Self { cluster_name: self.cluster_name.clone(), key, as_written: None })
     }
 }
 
@@ -159,7 +138,12 @@ pub enum LinkRefusal {
     )]
     Outdated(ReplicaId),
     #[error(
-        "{WRONG_SECRET}: give every replica the same `secret` or `secret_file`, or, with neither, the same \
+        "replica {0} runs a release before {OLDEST_PEER_RELEASE}, which cannot run beside the newer one: upgrade all replicas to \
+         {OLDEST_PEER_RELEASE} first, or stop all replicas once, and start them with the newer release"
+    )]
+    BelowFloor(ReplicaId),
+    #[error(
+        "the proof of `secret` is wrong: give every replica the same `secret` or `secret_file`, or, with neither, the same \
          `data_dir`"
     )]
     WrongSecret,
@@ -240,6 +224,7 @@ impl Hello {
         }
         match (self.who.cluster, mine.who.cluster) {
             (Some(theirs), Some(ours)) if theirs != ours => Err(LinkRefusal::OtherCluster),
+            _ if self.who.reads < FLOOR => Err(LinkRefusal::BelowFloor(id)),
             _ if !self.who.can_follow(&mine.who) => Err(LinkRefusal::Outdated(id)),
             _ if !mine.who.can_follow(&self.who) => Err(LinkRefusal::Outdated(mine.who.member.id)),
             _ => Ok(()),
@@ -281,37 +266,29 @@ pub enum Side {
 #[derive(Clone)]
 pub struct Transcript {
     mac: Hmac<Sha256>,
-    /// The transcript under the key of the untrimmed secret. The first proof of either side decides which of the two keys remains.
-    as_written: Option<Hmac<Sha256>>,
 }
 
 impl Transcript {
     /// Starts an empty transcript. If the connection is encrypted, `session` is the value that only the two ends of the TLS session know.
     pub fn new(credentials: &Credentials, session: Option<[u8; 32]>) -> Self {
-        let begin = |key: &MacKey| {
-            let mut mac = Hmac::<Sha256>::new_from_slice(key).expect("HMAC takes a key of any length");
-            if let Some(session) = session {
-                // No line begins like this.
-                mac.update(b"|tls|");
-                mac.update(&session);
-            }
-            mac
-        };
-        Self { mac: begin(&credentials.key), as_written: credentials.as_written.as_ref().map(begin) }
+        let mut mac = Hmac::<Sha256>::new_from_slice(&credentials.key).expect("HMAC takes a key of any length");
+        if let Some(session) = session {
+            // No line begins like this.
+            mac.update(b"|tls|");
+            mac.update(&session);
+        }
+        Self { mac }
     }
 
     /// Adds a line that has no proof, of either side.
     pub fn add(&mut self, line: &str) {
-        for mac in iter::once(&mut self.mac).chain(&mut self.as_written) {
-            mac.update(line.as_bytes());
-            mac.update(b"\n");
-        }
+        self.mac.update(line.as_bytes());
+        self.mac.update(b"\n");
     }
 
     /// Adds a line of this side. Returns it with its proof of the cluster's secret.
     pub fn prove(&mut self, side: Side, line: &str) -> String {
         self.add(line);
-        self.as_written = None;
         format!("{line}|{}", proof(&self.mac, side))
     }
 
@@ -319,13 +296,7 @@ impl Transcript {
     pub fn check<'a>(&mut self, side: Side, line: &'a str) -> Result<&'a str, LinkRefusal> {
         let (text, given) = line.rsplit_once('|').ok_or(LinkRefusal::WrongSecret)?;
         self.add(text);
-        let is_right = |mac: &Hmac<Sha256>| is_same_proof(given, &proof(mac, side));
-        let as_written = self.as_written.take().filter(is_right);
-        if let Some(mac) = as_written {
-            self.mac = mac;
-            return Ok(text);
-        }
-        if is_right(&self.mac) { Ok(text) } else { Err(LinkRefusal::WrongSecret) }
+        if is_same_proof(given, &proof(&self.mac, side)) { Ok(text) } else { Err(LinkRefusal::WrongSecret) }
     }
 }
 

@@ -31,21 +31,17 @@ pub enum PeerLine {
     Report(Vec<ReplicaReport>),
     /// The sender's wall clock, in Unix milliseconds.
     Clock(u64),
-    /// The release that the sender runs. It is sent only to replicas that read format 5, because an earlier release would end the link.
+    /// The release that the sender runs.
     Release(String),
-    /// How long a write takes on the sender's disk, in milliseconds, or 0 if it is too short to matter. It is sent only to replicas that
-    /// read format 6.
+    /// How long a write takes on the sender's disk, in milliseconds, or 0 if it is too short to matter.
     Disk(u64),
-    /// Asks the leader to hold proposals back because the sender's state is behind, or ends that request. It is sent only to replicas that
-    /// read format 16.
+    /// Asks the leader to hold proposals back because the sender's state is behind, or ends that request.
     Behind(bool),
-    /// Asks the leader to allow entries of this format, because a request needs them.
+    /// Asks the leader to allow entries of this format, because the sender does not serve without it.
     Allow(Format),
-    /// A message about an attached file. It is sent only once the format for files is allowed, because an earlier release would end the
-    /// link.
+    /// A message about an attached file.
     File(FileLine),
-    /// Asks for a [`PeerLine::Pong`] with the same timestamp. `Ping`, `Pong`, `Links` and `StandIn` are sent only to
-    /// replicas that read log format 9.
+    /// Asks for a [`PeerLine::Pong`] with the same timestamp.
     Ping(u64),
     Pong(u64),
     /// The links of the sender, or of a replica that cannot reach the receiver.
@@ -55,9 +51,8 @@ pub enum PeerLine {
     /// A message about forgetting.
     Forget(ForgetLine),
     Paging(Box<PagingLine>),
-    /// It is sent only to replicas that read format 18.
     Typing(Box<TypingNotice>),
-    /// Whether the sender's disk has little space left. It is sent only to replicas that read format 19.
+    /// Whether the sender's disk has little space left.
     LowSpace(bool),
 }
 

@@ -1,4 +1,4 @@
-//! The lines with which replicas send pages for each other. They go only to replicas that read log format 16.
+//! The lines with which replicas send pages for each other.
 
 use bytes::BytesMut;
 use chat::{AccountId, ContactMethod, MessageId, Name, PageResult, ServiceFailure, Step};
@@ -14,7 +14,7 @@ pub enum PagingLine {
     Try(AttemptId, PageRequest),
     /// The answer to [`PagingLine::Try`].
     Tried(AttemptId, AttemptEnd),
-    /// What works for the sender. This and the following lines need [`chat::Feature::ServiceHealth`].
+    /// What works for the sender.
     Health(HealthReport),
     /// For how many seconds a channel has failed on all replicas. A replica that has just started cannot know that.
     Outage(Channel, u64),

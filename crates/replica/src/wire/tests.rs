@@ -10,6 +10,7 @@ use plainsong_consensus::*;
 use super::handshake::{Credentials, Hello, LinkRefusal, Side, Transcript, parse_refusal, print_nonce};
 use super::testkit::{hello, member};
 use super::*;
+use crate::machine::FLOOR;
 
 fn address(id: u16) -> Address {
     Address::new(ReplicaId(id), format!("127.0.0.1:500{id}"), format!("[::1]:700{id}"))
@@ -306,14 +307,20 @@ fn a_hello_round_trips_and_a_mismatch_is_refused_with_the_reason() {
         Err(LinkRefusal::ClusterNameMismatch("plainsong".into()))
     );
     let mut older = dialer.clone();
-    older.who.reads = Format(0);
+    older.who.reads = Format(FLOOR.0 - 1);
+    let mut acceptor = acceptor.clone();
+    acceptor.who.uses = Format(0);
+    assert_eq!(older.check(&acceptor, |id| members.contains(&id)), Err(LinkRefusal::BelowFloor(ReplicaId(2))));
+    older.who.reads = FLOOR;
+    acceptor.who.reads = Format(FLOOR.0 + 1);
+    acceptor.who.uses = acceptor.who.reads;
     assert_eq!(older.check(&acceptor, |id| members.contains(&id)), Err(LinkRefusal::Outdated(ReplicaId(2))));
     assert_eq!(
         acceptor.check(&older, |id| members.contains(&id)),
         Err(LinkRefusal::Outdated(ReplicaId(2))),
         "nor is it dialed"
     );
-    older.who.reads = acceptor.who.uses;
+    acceptor.who.uses = FLOOR;
     assert_eq!(older.check(&acceptor, |id| members.contains(&id)), Ok(()), "what nobody uses it need not read");
 }
 

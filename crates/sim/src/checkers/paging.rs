@@ -281,9 +281,6 @@ impl Paging {
         let pager = self.pagers[&logged.origin];
         let needs_rerouting = target == Target::Nobody && step.named.is_some() && logged.report.is_some();
         ensure!(NoSkips, !needs_rerouting, "{id} pages nobody instead of the rotation");
-        if logged.report.is_none() {
-            self.count("steps_before_format_16");
-        }
         let targets = self.targets(model, incident, step, self.now());
         ensure!(NoSkips, targets.contains(&target), "{id} logs {target:?} for {step:?}, and not one of {targets:?}");
         let accounts = match target {

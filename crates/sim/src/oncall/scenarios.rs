@@ -13,6 +13,7 @@ mod visibility;
 
 use chat::Quota;
 use plainsong_consensus::Mode;
+use plainsong_replica::machine::{FLOOR, Formats, MachineStorage as _};
 
 use super::OnCall;
 use crate::scenario::Scenario;
@@ -457,24 +458,20 @@ fn a_leader_waits_no_longer_than_a_timers_duration_if_most_clocks_jump_back() {
 }
 
 #[test]
-fn requests_are_refused_until_all_replicas_are_upgraded() {
-    let mut world = start_cluster(11, Scenario { upgrades: true, ..scenario() }, &TEAM);
+fn alerts_page_at_each_step_of_an_upgrade_also_while_a_voter_is_down() {
+    let mut world = start_cluster(11, Scenario { upgrades: true, has_old_data: true, ..scenario() }, &TEAM);
     for host in 0..3 {
-        world.log_terminal_in(0, 0, TEAM[0]);
-        let answer = world.ask(0, "trigger|#ops|bob||disk 3 is full");
-        assert!(answer.starts_with("retry|UPGRADING|"), "{host} replicas are upgraded: {answer}");
+        assert_eq!(world.hosts[0].stores.state.format(), FLOOR);
         world.hosts[host].is_newer = true;
-        world.restart(host, 100 * MS);
-        world.run_for(2 * SECOND);
+        world.crash(host);
+        world.run_for(3 * SECOND);
+        world.log_terminal_in(0, (host + 1) % 3, TEAM[0]);
+        world.request(&format!("trigger|#ops|{}||disk {host} is full", TEAM[host]));
+        world.await_events("paged", host + 1, 2 * MINUTE);
+        world.start_after(host, 100 * MS);
+        world.run_for(3 * SECOND);
     }
-    world.log_terminal_in(0, 0, TEAM[0]);
-    world.await_condition(SECOND, |world| world.leader().is_some());
-    // The first request lets the leader enable the format, and may still be refused.
-    world.ask(0, "set|#ops|escalate|5s");
-    world.run_for(SECOND);
-    world.request("trigger|#ops|bob||disk 3 is full");
-    world.await_events("paged", 1, SECOND);
-    assert_eq!(world.paged_names(), ["bob"]);
+    assert_eq!(world.hosts[0].stores.state.format(), Formats::RELEASED.newest, "no request is needed");
 }
 
 #[test]

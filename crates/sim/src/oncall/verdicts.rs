@@ -16,8 +16,7 @@ impl World {
     /// Stages the outage in some of the worlds in which phones are the only way to page.
     pub(super) fn check_verdicts(&mut self) {
         let can_page_by_phone_only = |host| self.channels_of(host) == ["ntfy", "pushover"];
-        let is_upgraded = !self.scenario.upgrades || self.hosts.iter().all(|host| host.is_newer);
-        if !is_upgraded || !(0..self.scenario.hosts).all(can_page_by_phone_only) || self.rng.bool() {
+        if !(0..self.scenario.hosts).all(can_page_by_phone_only) || self.rng.bool() {
             return;
         }
         let faults = [Hangs, Unreachable, Fails(NoAnswer), Fails(Broken), Fails(Certificate), Fails(InvalidToken)];

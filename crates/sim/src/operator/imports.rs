@@ -51,7 +51,7 @@ impl World {
     /// Draws an export with one room and three people, of whom two may have an account already. The room may be that of the
     /// previous import.
     fn draw_import(&mut self, id: u64) -> RunningImport {
-        let is_traced = self.rng.u8(..4) > 0 && !self.scenario.upgrades;
+        let is_traced = self.rng.u8(..4) > 0;
         let previous = format!("#old{}", id - 1);
         let earlier = self.checkers.model.rooms.living(&previous).filter(|_| is_traced);
         let room = if earlier.is_some() { previous } else { format!("#old{id}") };

@@ -1,30 +1,28 @@
-//! When entries of a newer format may enter the log: see [`crate::machine::formats`] for what a format is.
+//! When the log moves to a newer format: see [`crate::machine::formats`] for what a format is.
 //!
-//! ```text
-//!  a replica that is asked                          the leader
-//!  `retry|UPGRADING|…` to the client
-//!                            allow|1  ──────────>   do all voters read it?  no: nothing
-//!                                                   yes: appends `allow|1`
-//!  applies `allow|1`         <──────────────────    it is committed
-//!  from now on sends such requests on
-//! ```
+//! - A leader whose log is below [`FLOOR`] allows that at once. The handshake admits no replica that cannot read it.
+//! - A leader of the previous release does so only when it is asked, and only if all voters are up. So a follower below the floor keeps
+//!   asking. No replica serves below the floor.
+//! - The leader allows its newest format as soon as all voters read it. Until then, a request that needs it gets `retry|UPGRADING`.
 //!
 //! # Promises
 //! - An entry of a new format comes after a committed entry that allows it. So every future leader has that one first.
-//! - As long as one voter does not say that it reads a format, nothing of it is in any log: that voter can lead, and each
+//! - As long as one voter does not say that it reads the newest format, nothing of it is in any log: that voter can lead, and each
 //!   replica can go back to the release before.
 //! - A replica whose build does not read what is allowed applies nothing of it. It ends, and says what to install.
 //!
-//! A voter that is down counts as not reading the format: it may come back with the release before. To go on without it, the
+//! A voter that is down counts as not reading the newest format: it may come back with the release before. To go on without it, the
 //! operator removes it.
 
 use std::collections::BTreeMap;
+use std::time::Instant;
 
-use chat::{Command, Feature};
-use plainsong_consensus::{Entry, Format, Member, NodeRole, NodeStatus, ReplicaId, Term};
+use chat::Command;
+use plainsong_consensus::{Entry, Format, Input, Member, ReplicaId, Term};
 
-use crate::machine;
-use crate::machine::format_of;
+use crate::machine::{self, FLOOR};
+use crate::replica::context::Context;
+use crate::wire::PeerLine;
 
 #[derive(Debug)]
 pub struct ClusterFormats {
@@ -36,12 +34,14 @@ pub struct ClusterFormats {
     reads: BTreeMap<ReplicaId, Format>,
     /// The format that this replica has allowed as the leader of that term. It appends that entry only once.
     written: Option<(Term, Format)>,
+    /// When this replica first asked a leader for the floor.
+    asked_at: Option<Instant>,
 }
 
 impl ClusterFormats {
     /// Creates the tracker for a replica whose state has applied an entry that allows the format `allowed`.
     pub fn new(me: ReplicaId, known: machine::Formats, allowed: Format) -> Self {
-        Self { known, allowed, reads: [(me, known.newest)].into(), written: None }
+        Self { known, allowed, reads: [(me, known.newest)].into(), written: None, asked_at: None }
     }
 
     /// The newest format that this build reads.
@@ -63,10 +63,14 @@ impl ClusterFormats {
         Some((self.known.needs)(command)).filter(|needed| *needed > self.allowed)
     }
 
-    /// Returns the format that `command` needs, or whose newer rules it would benefit from, if that format is not allowed yet.
-    pub fn wanted_format(&self, command: &Command) -> Option<Format> {
-        let machine::Formats { needs, wants, .. } = self.known;
-        Some(needs(command).max(wants(command))).filter(|wanted| *wanted > self.allowed)
+    /// Returns whether this replica must still wait for the entry that allows [`FLOOR`].
+    pub fn is_below_floor(&self) -> bool {
+        self.allowed < FLOOR
+    }
+
+    /// Returns since when this replica has asked for the floor in vain.
+    pub fn waiting_since(&self) -> Option<Instant> {
+        self.asked_at.filter(|_| self.is_below_floor())
     }
 
     /// Returns the voters that are not known to read `format`. In `primary-backup` mode the caller includes the replicas that currently
@@ -75,30 +79,8 @@ impl ClusterFormats {
         voters.iter().map(|voter| voter.id).filter(|id| !self.is_read_by(*id, format)).collect()
     }
 
-    /// Returns whether a committed entry allows the format of `feature`.
-    pub fn allows(&self, feature: Feature) -> bool {
-        self.allowed >= format_of(feature)
-    }
-
-    /// Returns whether the replica `id` is linked, and runs a build with `feature`. Any other would close the link on one of its messages.
-    pub fn is_known_by(&self, id: ReplicaId, feature: Feature) -> bool {
-        self.is_read_by(id, format_of(feature))
-    }
-
     fn is_read_by(&self, id: ReplicaId, format: Format) -> bool {
         self.reads.get(&id).is_some_and(|reads| *reads >= format)
-    }
-
-    /// Returns whether to append an entry that allows `format`, and if so, records it as appended. That is the case on the leader once all
-    /// voters can read it, and only once for each term and format.
-    pub fn try_allow(&mut self, format: Format, status: NodeStatus, voters: &[Member]) -> bool {
-        let entry = Some((status.term, format));
-        let is_due = status.role == NodeRole::Leader && format > self.allowed && self.written != entry;
-        let allows = is_due && self.voters_without(format, voters).is_empty();
-        if allows {
-            self.written = entry;
-        }
-        allows
     }
 
     /// Records committed entries that are about to be applied. Returns the newest format that they allow, if any.
@@ -114,106 +96,29 @@ impl ClusterFormats {
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use chat::{AgreedTime, Millis};
-
-    use super::*;
-    use crate::replica::events::{Action, StopReason};
-    use crate::replica::testkit::{leader, run_until_idle};
-    use crate::replica::{Now, Replica};
-    use plainsong_consensus::{Body, Incarnation, Input};
-
-    const EXPIRE: Command = Command::Expire(AgreedTime { time: Millis(0), upto: 0 });
-    const NEWER: machine::Formats = machine::Formats { newest: Format(1), needs, wants: needs };
-
-    fn needs(command: &Command) -> Format {
-        Format(u64::from(matches!(command, Command::Expire(_))))
-    }
-
-    #[test]
-    fn a_voter_that_is_down_or_old_is_missing_until_it_says_that_it_reads_the_format() {
-        let voters = [1, 2, 3].map(|id| Member { id: ReplicaId(id), incarnation: Incarnation(7) });
-        let mut formats = ClusterFormats::new(ReplicaId(1), NEWER, Format(0));
-        let missing = |formats: &ClusterFormats, format| {
-            formats.voters_without(Format(format), &voters).iter().map(|id| id.0).collect::<Vec<_>>()
-        };
-        assert_eq!(missing(&formats, 1), [2, 3], "nobody is linked");
-        formats.link_up(ReplicaId(2), Format(1));
-        formats.link_up(ReplicaId(3), Format(0));
-        assert_eq!(missing(&formats, 1), [3]);
-        formats.link_up(ReplicaId(3), Format(1));
-        assert!(missing(&formats, 1).is_empty());
-        assert_eq!(missing(&formats, 2), [1, 2, 3]);
-        formats.link_down(ReplicaId(2));
-        assert_eq!(missing(&formats, 1), [2], "it may come back with the release before");
-    }
-
-    /// Runs the replica until it is idle or stops. Returns the entries that it applied, and the reason why it stopped.
-    fn applies(replica: &mut Replica, now: Now) -> (Vec<Body>, Option<StopReason>) {
-        let (entries, mut others) = run_until_idle(replica, now);
-        let ending = match others.pop() {
-            Some(Action::End(ending)) => Some(ending),
-            _ => None,
-        };
-        (entries.into_iter().map(|entry| entry.body).collect(), ending)
-    }
-
-    #[test]
-    fn a_format_is_allowed_once_by_a_leader_that_reads_it_and_by_no_other() {
-        let command = EXPIRE;
-        let (mut replica, now) = leader(NEWER);
-        for _ in 0..2 {
-            assert!(replica.cx.request_format_for(&command).is_some(), "it is not committed yet");
+/// Moves the log towards the newest format: a leader appends the entry that is due, and a follower below the floor asks for it.
+pub(crate) fn advance(cx: &mut Context) {
+    let Some((term, leader)) = cx.destination() else { return };
+    if leader != cx.id() {
+        if cx.formats.is_below_floor() {
+            cx.formats.asked_at.get_or_insert(cx.now.at);
+            cx.send_to_peer(leader, PeerLine::Allow(FLOOR));
         }
-        assert_eq!(applies(&mut replica, now), (vec![Body::Allow(Format(1))], None));
-        assert!(replica.cx.request_format_for(&command).is_none());
-
-        let (mut replica, now) = leader(machine::Formats { newest: Format(0), ..NEWER });
-        assert!(replica.cx.request_format_for(&command).is_some_and(|why| why.text.ends_with("missing: 1")));
-        replica.cx.allow_format(Format(1));
-        assert_eq!(applies(&mut replica, now), (Vec::new(), None));
+        return;
     }
-
-    #[test]
-    fn a_build_stops_at_the_first_format_that_it_cannot_read() {
-        let (mut replica, now) = leader(machine::Formats::RELEASED);
-        replica.cx.step(Input::Allow(Format(machine::Formats::RELEASED.newest.0 + 1)));
-        assert_eq!(applies(&mut replica, now), (Vec::new(), Some(StopReason::Outdated)));
-        replica.cx.step(Input::Propose(vec!["what comes behind it".into()]));
-        assert_eq!(applies(&mut replica, now), (Vec::new(), None));
+    let newest = cx.formats.newest_readable();
+    let format = if cx.voters_without(newest).is_empty() { newest } else { FLOOR };
+    if format <= cx.formats.allowed || cx.formats.written >= Some((term, format)) {
+        return;
     }
-
-    #[test]
-    fn a_command_requires_a_format_only_until_it_is_allowed() {
-        let mut formats = ClusterFormats::new(ReplicaId(1), NEWER, Format(0));
-        let old = Command::Mark { marks: Vec::new(), reads: Vec::new() };
-        assert_eq!((formats.required_format(&EXPIRE), formats.required_format(&old)), (Some(Format(1)), None));
-        formats.allowed = Format(1);
-        assert_eq!(formats.required_format(&EXPIRE), None);
-    }
-
-    #[test]
-    fn a_wanted_format_that_a_voter_lacks_does_not_hold_up_the_required_one() {
-        let (mut replica, now) = leader(machine::Formats { wants: |_| Format(2), ..NEWER });
-        replica.cx.request_format_for(&EXPIRE);
-        assert_eq!(applies(&mut replica, now), (vec![Body::Allow(Format(1))], None));
-        assert!(replica.cx.request_format_for(&EXPIRE).is_none());
-    }
-
-    #[test]
-    fn a_new_leader_does_not_allow_a_format_again() {
-        let (mut replica, now) = leader(NEWER);
-        replica.cx.formats.allowed = Format(1);
-        replica.cx.allow_format(Format(1));
-        assert_eq!(applies(&mut replica, now), (Vec::new(), None));
-    }
-
-    #[test]
-    fn a_replica_tells_its_peers_which_format_it_reads_and_which_is_in_use() {
-        let (mut replica, _) = leader(machine::Formats::RELEASED);
-        replica.cx.formats.allowed = Format(1);
-        let introduction = replica.introduction();
-        assert_eq!((introduction.reads, introduction.uses), (machine::Formats::RELEASED.newest, Format(1)));
+    let last = cx.node.last();
+    cx.step(Input::Allow(format));
+    // A leader that is handing over appends nothing, and may stay the leader.
+    if cx.node.last() > last {
+        log::info!("the log has format {format} from now on");
+        cx.formats.written = Some((term, format));
     }
 }
+
+#[cfg(test)]
+mod tests;

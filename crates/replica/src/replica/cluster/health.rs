@@ -2,11 +2,11 @@
 
 use std::time::{Duration, Instant};
 
-use chat::Feature;
 use plainsong_consensus::{Index, ReplicaId};
 
 use super::condition;
 use super::peers::Peers;
+use crate::machine::FLOOR;
 use crate::paging::finding::{Finding, ROOM_CANNOT_PAGE, ROOMS_CANNOT_PAGE};
 use crate::replica::context::Context;
 use crate::replica::disks::write_times::WriteTimes;
@@ -73,7 +73,7 @@ impl ReplicaHealth {
 /// The state of this replica's link to a peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LinkHealth {
-    /// The link works. The round-trip time is missing until it is measured, and for a peer with an earlier release.
+    /// The link works. The round-trip time is missing until it is measured.
     Up(Option<Duration>),
     /// There is no connection, or the peer does not answer.
     Down,
@@ -122,10 +122,7 @@ impl HealthCheck<'_> {
     fn links(&self) -> Vec<(ReplicaId, LinkHealth)> {
         let me = self.cx.id();
         let network = &self.cx.cluster.network;
-        let is_silent = |id| {
-            self.cx.formats.is_known_by(id, Feature::LinkReports)
-                && network.reports.get(&me).is_some_and(|own| own.misses(id))
-        };
+        let is_silent = |id| network.reports.get(&me).is_some_and(|own| own.misses(id));
         let health = |id| match self.cx.cluster.links.contains(id) && !is_silent(id) {
             true => LinkHealth::Up(network.round_trips.get(&id).copied()),
             false => LinkHealth::Down,
@@ -227,11 +224,16 @@ impl HealthCheck<'_> {
                 "replica {id} does not answer, and in `primary-backup` mode every request waits for it"
             ));
         }
-        if !self.knows_lag(status) {
-            return Some("this replica is catching up".to_owned());
+        let me = row(status, status.this).filter(|me| self.knows_lag(status) && self.is_catching_up(me));
+        if let Some(me) = me {
+            return Some(format!("this replica is catching up: it lacks {} entries", me.lag));
         }
-        let me = row(status, status.this).filter(|me| self.is_catching_up(me))?;
-        Some(format!("this replica is catching up: it lacks {} entries", me.lag))
+        if self.cx.formats.is_below_floor() {
+            return Some(format!(
+                "this replica waits for log format {FLOOR}: start the replicas that are down, or upgrade the leader"
+            ));
+        }
+        (!self.knows_lag(status)).then(|| "this replica is catching up".to_owned())
     }
 
     fn start(&self, status: &ClusterStatus, unhealthy_reason: Option<&str>) -> StartupStatus {
@@ -248,8 +250,10 @@ impl HealthCheck<'_> {
             None if status.leader == status.this => "serves, and leads the cluster".to_owned(),
             None => format!("serves; replica {} leads the cluster", status.leader),
         };
+        let has_waited = self.cx.formats.waiting_since().is_some_and(|since| since + self.elections_max() <= self.now);
+        let is_ready = knows_lag && !is_behind && (!self.cx.formats.is_below_floor() || has_waited);
         // With a full disk, it cannot catch up before the operator has freed some space.
-        StartupStatus { is_complete: knows_lag && !is_behind || self.cx.cluster.disk_full_refusal().is_some(), status }
+        StartupStatus { is_complete: is_ready || self.cx.cluster.disk_full_refusal().is_some(), status }
     }
 
     /// Returns whether this replica knows how far behind it is. It does not before the leader's first heartbeat.
@@ -289,7 +293,7 @@ fn row(status: &ClusterStatus, id: u16) -> Option<&ReplicaStatus> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::machine::{Formats, format_of};
+    use crate::machine::Formats;
     use crate::replica::Replica;
     use crate::replica::cluster::condition::LAG_ENTRIES_MAX;
     use crate::replica::events::FileEvent;
@@ -373,7 +377,6 @@ mod tests {
         assert!(details(&replica.health_check(now.at), "isolated").is_empty(), "it has just started");
         assert_eq!(details(&replica.health_check(later), "isolated"), ["yes"]);
         replica.cx.cluster.link_up(member(2), now.at);
-        replica.cx.formats.link_up(ReplicaId(2), format_of(Feature::LinkReports));
         assert_eq!(details(&replica.health_check(later), "link"), ["2 up", "3 down"]);
         assert!(details(&replica.health_check(later), "isolated").is_empty());
     }

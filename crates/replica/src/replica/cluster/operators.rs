@@ -1,13 +1,12 @@
 //! Handles administrative requests from operators and other replicas: for the members' addresses, to change the membership or an account,
 //! and to found the cluster. Each request has a number, which its answer carries.
 
-use chat::{Answer, Command, Feature, ImpactKind, MessageId, Name, Outcome, Read, Refusal, Reply, reads};
+use chat::{Answer, Command, MessageId, Name, Outcome, Read, Refusal, Reply, reads};
 use plainsong_consensus::{ChangeVerdict, Index, Input, Mode};
 
 use super::members;
 use super::membership::Members;
 use super::operator_changes::OperatorAnswer;
-use crate::machine::format_of;
 use crate::replica::context::Context;
 use crate::replica::events::Action;
 use crate::replica::fair_use::user::User;
@@ -67,8 +66,6 @@ pub(crate) fn on_request(
             read(cx, requests, number, reads::ListAllRooms { after: Name::fold_room(&after).ok(), limit: LISTED });
         }
         OperatorRequest::Accounts(after) => {
-            // The list shows the last login of each account, and the log can record logins only in this format.
-            cx.request_format(format_of(Feature::Activity));
             read(cx, requests, number, reads::ListAllAccounts { after: Name::fold(&after).ok(), limit: LISTED });
         }
         OperatorRequest::AnyAccount => read(cx, requests, number, reads::ListAllAccounts { after: None, limit: 1 }),
@@ -172,13 +169,7 @@ pub(crate) fn on_listed(cx: &mut Context, number: u64, found: Answer, applied: I
         Answer::ListAllAccounts(accounts) | Answer::ListAdmins(accounts) => OperatorReply::Accounts(accounts),
         Answer::CountMessages((messages, last)) => OperatorReply::Count { messages: messages as u64, last },
         Answer::FindErasable(page) => OperatorReply::Erasable(page),
-        Answer::PredictPagingImpact(mut found) => {
-            if cx.voters_without(format_of(Feature::Safeguards)).is_empty() {
-                // The deletion will enable the format first.
-                found.impacts.retain(|impact| impact.kind != ImpactKind::HistoryEnds);
-            }
-            OperatorReply::PagingImpact(found)
-        }
+        Answer::PredictPagingImpact(found) => OperatorReply::PagingImpact(found),
         Answer::SurveyImports(page) => OperatorReply::ImportSurvey(page),
         Answer::ReadImportStatus(status) => OperatorReply::ImportStatus(status),
         Answer::Refused(code) => Reply::from(Refusal::of(code)).into(),
@@ -190,7 +181,6 @@ pub(crate) fn on_listed(cx: &mut Context, number: u64, found: Answer, applied: I
 #[cfg(test)]
 mod tests {
     use chat::{AccountChange, Key, Name};
-    use plainsong_consensus::Format;
 
     use super::*;
     use crate::machine::Formats;
@@ -207,7 +197,7 @@ mod tests {
 
     #[test]
     fn an_operator_who_closes_an_account_in_many_rooms_is_answered_once_it_is_gone() {
-        let (mut replica, now) = leader(Formats { newest: Format(0), ..Formats::RELEASED });
+        let (mut replica, now) = leader(Formats::RELEASED);
         let key = Key::from_stored("k");
         let name = Name::from_stored("bob");
         let close = Command::Operator { key, name, change: AccountChange::Close };

@@ -2,14 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use chat::Feature;
 use plainsong_consensus::founding::Introduction;
 use plainsong_consensus::{Frame, ReplicaId};
 
 use super::foreign::ForeignReplicas;
 use super::heartbeats::Heartbeats;
 use super::releases::RELEASE;
-use crate::machine::format_of;
 use crate::replica::context::Context;
 use crate::replica::network::lag::LAG_TIME_MAX;
 use crate::replica::state::act_on_comparison;
@@ -19,7 +17,7 @@ use crate::wire::{PeerLine, ReplicaReport};
 #[derive(Debug)]
 pub(crate) struct Peers {
     pub heartbeats: Heartbeats,
-    /// The releases of this replica and of the linked ones. Earlier releases do not name theirs.
+    /// The releases of this replica and of the linked ones.
     pub releases: BTreeMap<ReplicaId, String>,
     pub foreign: ForeignReplicas,
 }
@@ -38,9 +36,7 @@ impl Peers {
         let id = peer.member.id;
         self.foreign.forget(id);
         cx.send_to_peer(id, PeerLine::Clock(cx.now.wall));
-        if peer.reads >= format_of(Feature::ReleaseReports) {
-            cx.send_to_peer(id, PeerLine::Release(RELEASE.to_owned()));
-        }
+        cx.send_to_peer(id, PeerLine::Release(RELEASE.to_owned()));
     }
 
     pub fn on_link_down(&mut self, id: ReplicaId) {
@@ -90,26 +86,5 @@ pub(crate) fn compare_clocks(cx: &mut Context) {
             off.unsigned_abs() / 1000,
             if off > 0 { "ahead of" } else { "behind" }
         ),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use plainsong_consensus::Format;
-
-    use super::*;
-    use crate::machine::Formats;
-    use crate::replica::testkit::{member, voter};
-
-    #[test]
-    fn the_release_is_told_only_to_peers_that_can_read_it() {
-        let first = format_of(Feature::ReleaseReports);
-        for (reads, is_told) in [(Format(first.0 - 1), false), (first, true)] {
-            let (mut replica, _) = voter(3, Formats::RELEASED);
-            let peer = Introduction { member: member(2), reads, ..replica.introduction() };
-            replica.peers.on_link_up(&mut replica.cx, &peer);
-            let lines = &replica.cx.to_peers[&ReplicaId(2)];
-            assert_eq!(lines.contains(&PeerLine::Release(RELEASE.to_owned())), is_told, "format {reads}");
-        }
     }
 }

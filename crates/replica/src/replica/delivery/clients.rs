@@ -3,8 +3,7 @@
 use std::time::{Duration, Instant};
 
 use chat::{
-    AccountId, ActivityKind, Answer, ByeCode, Command, Effect, ErrCode, Feature, LoggedIn, Name, Outcome, ReadPosition,
-    TicketId,
+    AccountId, ActivityKind, Answer, ByeCode, Command, Effect, ErrCode, LoggedIn, Name, Outcome, ReadPosition, TicketId,
 };
 use plainsong_consensus::Index;
 
@@ -14,7 +13,6 @@ use super::presence::Online;
 use super::receipts::Receipts;
 use super::registry::Registry;
 use super::typing::TypingRelay;
-use crate::machine::format_of;
 use crate::replica::context::Context;
 use crate::replica::events::Action;
 use crate::replica::fair_use::user::User;
@@ -91,9 +89,7 @@ impl Clients {
     }
 
     fn record_ticket_use(&mut self, cx: &Context, account: AccountId, ticket: TicketId) {
-        if cx.formats.allows(Feature::Devices) {
-            self.ticket_uses.add(ticket, (account, ticket.0), cx.now.at);
-        }
+        self.ticket_uses.add(ticket, (account, ticket.0), cx.now.at);
     }
 
     /// Returns the number of this replica's connections that receive a message to this account or room.
@@ -112,11 +108,6 @@ impl Clients {
     /// Notifies the sessions of an outage, and proposes entries for the recent logins and uses of tickets.
     pub fn tick(&mut self, cx: &mut Context, requests: &mut Requests) {
         self.outage.tick(cx, &mut self.registry);
-        if !cx.formats.allows(Feature::Activity) {
-            // The log cannot take logins yet. If they were kept, the list would grow without limit.
-            self.logins = Logins::default();
-            return;
-        }
         let now = cx.now.at;
         if self.next_ticket_sweep.is_none_or(|due| due <= now) {
             self.next_ticket_sweep = Some(now + TICKET_SWEEP_INTERVAL);
@@ -194,9 +185,6 @@ impl Clients {
                 for member in members {
                     member.online = self.online.is_online(member.name.as_str(), |id| cx.cluster.is_silent(id));
                 }
-            }
-            Answer::ListActivity(page) if !cx.formats.allows(Feature::Followers) => {
-                page.is_upgrading = !cx.voters_without(format_of(Feature::Followers)).is_empty();
             }
             // A read mark cannot be newer than the newest entry.
             Answer::FindReadPosition(ReadPosition { current_mark, up_to, .. }) => {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use chat::{Audience, ConversationEvent, EventKind, Feature, MessageId, Millis, Name, TypingNotice};
+use chat::{Audience, ConversationEvent, EventKind, MessageId, Millis, Name, TypingNotice};
 
 use super::registry::Registry;
 use crate::replica::context::Context;
@@ -33,7 +33,7 @@ impl TypingRelay {
             return;
         }
         for peer in cx.cluster.links.ids() {
-            if cx.formats.is_known_by(peer, Feature::Typing) && !cx.cluster.is_silent(peer) {
+            if !cx.cluster.is_silent(peer) {
                 cx.send_to_peer(peer, PeerLine::Typing(Box::new(notice.clone())));
             }
         }

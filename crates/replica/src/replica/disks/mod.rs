@@ -20,7 +20,7 @@ pub mod write_times;
 
 use std::time::{Duration, Instant};
 
-use chat::{ByeCode, Feature};
+use chat::ByeCode;
 use plainsong_consensus::{Batch, Index, Mode, ReplicaId, Ticket};
 
 use super::context::Context;
@@ -123,9 +123,7 @@ impl DiskMonitor {
     }
 
     fn report_to(&self, cx: &mut Context, id: ReplicaId) {
-        if cx.formats.is_known_by(id, Feature::DiskReports) {
-            cx.send_to_peer(id, PeerLine::Disk(self.times.own().as_millis().try_into().unwrap_or(u64::MAX)));
-        }
+        cx.send_to_peer(id, PeerLine::Disk(self.times.own().as_millis().try_into().unwrap_or(u64::MAX)));
     }
 
     /// Decides which disks are slow, and whether this replica sends its clients away.
@@ -182,9 +180,7 @@ impl DiskMonitor {
 }
 
 fn report_space_to(cx: &mut Context, id: ReplicaId) {
-    if cx.formats.is_known_by(id, Feature::LowSpace) {
-        cx.send_to_peer(id, PeerLine::LowSpace(cx.cluster.low_on_space().contains(&cx.id())));
-    }
+    cx.send_to_peer(id, PeerLine::LowSpace(cx.cluster.low_on_space().contains(&cx.id())));
 }
 
 /// Returns the disk write times of the voters that are up and have disk space, the shortest first, and the number of

@@ -39,7 +39,7 @@ pub(crate) mod table;
 
 use std::time::{Duration, Instant};
 
-use chat::{Answer, Effect, Fact, Feature, FileHash, RetryCode, reads};
+use chat::{Answer, Effect, Fact, FileHash, RetryCode, reads};
 use plainsong_consensus::{ChangeVerdict, ReplicaId};
 
 use super::cluster::operators;
@@ -50,7 +50,6 @@ use super::fair_use::user::User;
 use super::requests::Requests;
 use super::requests::read_queue::{QueuedRead, ReadWaiter};
 use super::requests::refusals::retry;
-use crate::machine::format_of;
 use crate::session::messages::{AsOf, FileDurability, RetryLater, SessionId, SessionResponse, Slot};
 use crate::wire::operator_reply::OperatorReply;
 use crate::wire::{FileLine, PeerLine};
@@ -82,15 +81,13 @@ impl FileReplication {
         hash: FileHash,
         bytes: u64,
         durability: FileDurability,
-    ) -> Result<(), RetryLater> {
-        self.wait_for(cx, FileWaiter::Session(session, slot, durability), hash, bytes)
+    ) {
+        self.wait_for(cx, FileWaiter::Session(session, slot, durability), hash, bytes);
     }
 
     /// Handles an operator's request to be answered once a quorum has stored a file.
     pub fn store_for_operator(&mut self, cx: &mut Context, number: u64, hash: FileHash, bytes: u64) {
-        if let Err(why) = self.wait_for(cx, FileWaiter::Operator(number), hash, bytes) {
-            operators::refuse(cx, number, &why);
-        }
+        self.wait_for(cx, FileWaiter::Operator(number), hash, bytes);
     }
 
     /// Tells an operator how many bytes count towards `limits.files_total`.
@@ -99,17 +96,13 @@ impl FileReplication {
         operators::answer(cx, number, verdict, Some(OperatorReply::FileUsage(self.stats().taken())));
     }
 
-    fn wait_for(&mut self, cx: &mut Context, waiter: FileWaiter, hash: FileHash, bytes: u64) -> Result<(), RetryLater> {
+    fn wait_for(&mut self, cx: &mut Context, waiter: FileWaiter, hash: FileHash, bytes: u64) {
         let needs_peers = waiter.needs_quorum();
-        if needs_peers && let Some(why) = cx.request_format(format_of(Feature::Files)) {
-            return Err(why);
-        }
         let upto = cx.node.applied();
         self.table.add_waiter(hash, bytes, upto, waiter, cx.now.at);
         if needs_peers {
             cx.send_to_all_peers(PeerLine::File(FileLine::Keep { hash, bytes, upto }));
         }
-        Ok(())
     }
 
     pub fn on_peer_line(&mut self, cx: &mut Context, from: ReplicaId, line: FileLine) {
@@ -176,9 +169,7 @@ impl FileReplication {
         self.table.on_link_up(id);
         // The peer's disk may be blank. So it counts as lacking files until it reports that it has all.
         cx.cluster.disks.set_lacks_files(id, self.stats().count > 0);
-        if cx.formats.allows(Feature::Files)
-            && let Some(is_behind) = self.table.reported_behind()
-        {
+        if let Some(is_behind) = self.table.reported_behind() {
             cx.send_to_peer(id, PeerLine::File(FileLine::Behind(is_behind)));
         }
         for (hash, bytes, upto) in self.table.open_store_requests() {
@@ -237,9 +228,7 @@ impl FileReplication {
             }
             cx.send_to_all_peers(PeerLine::File(FileLine::Behind(is_behind)));
         }
-        if cx.formats.allows(Feature::Files)
-            && let Some(after) = self.table.begin_sweep_page(cx.node.applied(), now)
-        {
+        if let Some(after) = self.table.begin_sweep_page(cx.node.applied(), now) {
             let query = reads::ListFiles { after, limit: table::PAGE }.into();
             requests.read(cx, QueuedRead { waiter: ReadWaiter::Files, arrived: now, query, user: User::Replica });
         }

@@ -26,7 +26,7 @@ mod tests;
 
 use std::time::Instant;
 
-use chat::{Effect, Feature};
+use chat::Effect;
 use plainsong_consensus::{ChangeVerdict, Index, Mode, ReplicaId};
 
 use super::cluster::operators;
@@ -80,10 +80,8 @@ impl Forgetting {
     /// Tells a newly linked peer how far this replica and the others have come.
     pub fn on_link_up(&mut self, cx: &mut Context, peer: ReplicaId) {
         self.reports.on_link_up(peer);
-        if cx.formats.is_known_by(peer, Feature::Forget) {
-            for report in self.announced.into_iter().chain(self.reports.to_pass_on()) {
-                cx.send_to_peer(peer, PeerLine::Forget(ForgetLine::Report(report)));
-            }
+        for report in self.announced.into_iter().chain(self.reports.to_pass_on()) {
+            cx.send_to_peer(peer, PeerLine::Forget(ForgetLine::Report(report)));
         }
     }
 
@@ -127,9 +125,7 @@ impl Forgetting {
             return false;
         };
         if leader != cx.id() {
-            if let Some(number) =
-                self.own.take_request_due(cx).filter(|_| cx.formats.is_known_by(leader, Feature::Forget))
-            {
+            if let Some(number) = self.own.take_request_due(cx) {
                 cx.send_to_peer(leader, PeerLine::Forget(ForgetLine::Ask(number)));
             }
             return false;
@@ -193,9 +189,7 @@ impl Forgetting {
             return;
         }
         for peer in cx.cluster.links.ids() {
-            if cx.formats.is_known_by(peer, Feature::Forget) {
-                cx.send_to_peer(peer, PeerLine::Forget(ForgetLine::Report(report)));
-            }
+            cx.send_to_peer(peer, PeerLine::Forget(ForgetLine::Report(report)));
         }
     }
 }

@@ -2,10 +2,9 @@
 
 use std::time::{Duration, Instant};
 
-use chat::{Command, Effect, Feature};
+use chat::{Command, Effect};
 use plainsong_consensus::{Entry, Index, Term};
 
-use crate::machine::format_of;
 use crate::replica::settings::ForgetSettings;
 use crate::replica::tasks::{LeaderTask, TaskContext, TaskReply};
 
@@ -25,14 +24,13 @@ pub struct ForgetSchedule {
     /// The term in which this replica leads, and the entry up to which it must have applied the log to know the last `forget` entry.
     leading: Option<(Term, Index)>,
     paused_until: Option<Instant>,
-    has_warned: bool,
 }
 
 impl ForgetSchedule {
     /// Creates the schedule for a replica that has just started.
     pub fn new(settings: &ForgetSettings) -> Self {
         let since = settings.requested.map(|record| record.time.0).or(settings.founded_at);
-        Self { interval: settings.interval, since, leading: None, paused_until: None, has_warned: false }
+        Self { interval: settings.interval, since, leading: None, paused_until: None }
     }
 
     /// Learns the time of the founding from the first entries of the log. The wait for the first `forget` entry counts from then.
@@ -76,17 +74,9 @@ impl LeaderTask for ForgetSchedule {
         if cx.node.applied() < inherited || is_paused || !self.is_due(cx.agreed_time()) {
             return;
         }
-        if cx.require_feature(Feature::Forget) {
-            log::info!("`log.forget_days` have passed: all replicas forget what was removed");
-            self.paused_until = Some(cx.now.at + RETRY_PAUSE);
-            cx.write_unawaited(&Command::Forget);
-        } else if !self.has_warned && !cx.voters_without(format_of(Feature::Forget)).is_empty() {
-            self.has_warned = true;
-            log::warn!(
-                "`log.forget_days` has no effect until all replicas are up, with a release that reads format {}",
-                Feature::Forget.format()
-            );
-        }
+        log::info!("`log.forget_days` have passed: all replicas forget what was removed");
+        self.paused_until = Some(cx.now.at + RETRY_PAUSE);
+        cx.write_unawaited(&Command::Forget);
     }
 
     fn on_reply(&mut self, _: &mut TaskContext<'_, ()>, (): (), _: TaskReply) {

@@ -11,11 +11,9 @@
 
 use std::time::Instant;
 
-use chat::{AgreedTime, Command, Feature, Millis, Outcome, comma_separated};
-use plainsong_consensus::ReplicaId;
+use chat::{AgreedTime, Command, Millis, Outcome};
 
 use super::clocks::{AGREE_MS, ClockMajority};
-use crate::machine::format_of;
 use crate::replica::settings::ExpiryPace;
 use crate::replica::tasks::{LeaderTask, TaskContext, TaskReply};
 
@@ -27,21 +25,12 @@ pub struct Expiry {
     steady: Option<(Instant, u64)>,
     next: Option<Instant>,
     in_progress: bool,
-    /// The voters that the retention last waited for, because they did not read its format.
-    missing_voters: Vec<ReplicaId>,
 }
 
 impl Expiry {
     /// Creates a scheduler that has not seen any clock yet.
     pub fn new(pace: ExpiryPace) -> Self {
-        Self { pace, steady: None, next: None, in_progress: false, missing_voters: Vec::new() }
-    }
-
-    /// Notes which voters keep the retention waiting for its format. Returns whether to log that: once for each set of them.
-    fn note_missing_voters(&mut self, missing: &[ReplicaId]) -> bool {
-        let is_new = !missing.is_empty() && self.missing_voters != missing;
-        self.missing_voters = missing.to_vec();
-        is_new
+        Self { pace, steady: None, next: None, in_progress: false }
     }
 
     /// Returns the time to put into a deletion step if one is due, and marks that step as in progress. Call it regularly: with the time of
@@ -77,20 +66,7 @@ impl LeaderTask for Expiry {
     type Tag = ();
 
     fn tick(&mut self, cx: &mut TaskContext<'_, ()>) {
-        let mut is_enabled = cx.is_leader() && cx.settings.quota.retention.is_some();
-        // In earlier formats, a step would also delete messages from before the retention was set.
-        if is_enabled && !cx.require_feature(Feature::ExactRetention) {
-            is_enabled = false;
-            let missing = cx.voters_without(format_of(Feature::ExactRetention));
-            if self.note_missing_voters(&missing) {
-                log::warn!(
-                    "limits.retention_days removes nothing until all replicas are up, with a release that reads format \
-                     {}; missing: {}",
-                    Feature::ExactRetention.format(),
-                    comma_separated(missing.iter())
-                );
-            }
-        }
+        let is_enabled = cx.is_leader() && cx.settings.quota.retention.is_some();
         let voters = cx.node.log().voters();
         let clocks = if is_enabled { cx.clocks.majority(cx.id(), voters, cx.now.wall, cx.now.at) } else { None };
         if let Some(time) = self.begin_step_if_due(clocks, cx.now.at) {
@@ -118,7 +94,6 @@ mod tests {
     use crate::machine::Formats;
     use crate::replica::tasks::TaskRunner;
     use crate::replica::testkit::{leader, run_until_idle};
-    use plainsong_consensus::{Body, Format};
 
     const NOON: u64 = 1_800_000_000_000;
     const MINUTE: Duration = Duration::from_secs(60);
@@ -181,34 +156,11 @@ mod tests {
         assert_eq!(world.due_after(), 10, "what is refused is not tried again at once");
     }
 
-    /// The entries that a single replica appends when it looks at the retention, if its first step is due at once.
-    fn appended(formats: Formats, retention: Option<u64>) -> Vec<Body> {
-        let (mut replica, now) = leader(formats);
-        replica.cx.settings.quota.retention = retention;
-        replica.tasks.expiry =
-            TaskRunner::new(Expiry::new(ExpiryPace { steady_alone: Duration::ZERO, ..ExpiryPace::USUAL }));
-        let mut bodies = Vec::new();
-        for _ in 0..2 {
-            replica.tasks.tick(&mut replica.cx, &mut replica.requests, &replica.clients.online);
-            replica.submit_to_leader();
-            bodies.extend(run_until_idle(&mut replica, now).0.into_iter().map(|entry| entry.body));
-        }
-        bodies
-    }
-
-    #[test]
-    fn a_leader_with_a_retention_enables_format_9_before_its_first_step() {
-        let bodies = appended(Formats::RELEASED, Some(60));
-        assert!(matches!(bodies[..], [Body::Allow(Format(9)), Body::Command(_)]), "{bodies:?}");
-        assert_eq!(appended(Formats::RELEASED, None), [], "without a retention, the previous release can return");
-    }
-
     #[test]
     fn the_reply_to_a_step_starts_the_next_one_if_there_is_more_to_delete() {
         for (more, steps) in [(false, 1), (true, 2)] {
             let (mut replica, now) = leader(Formats::RELEASED);
             replica.cx.settings.quota.retention = Some(60);
-            replica.cx.formats.allowed = format_of(Feature::ExactRetention);
             let expiry = Expiry::new(ExpiryPace { steady_alone: Duration::ZERO, ..ExpiryPace::USUAL });
             TaskRunner::new(expiry).run(
                 &mut replica.cx,
@@ -221,32 +173,6 @@ mod tests {
             );
             assert_eq!(run_until_idle(&mut replica, now).0.len(), steps, "more: {more}");
         }
-    }
-
-    #[test]
-    fn no_step_is_proposed_while_a_voter_does_not_read_format_9() {
-        let older = Formats { newest: Format(8), ..Formats::RELEASED };
-        assert_eq!(appended(older, Some(60)), []);
-    }
-
-    #[test]
-    fn a_step_that_arrives_before_format_9_is_stamped_without_a_retention() {
-        let (mut replica, now) = leader(Formats { newest: Format(8), ..Formats::RELEASED });
-        replica.cx.settings.quota.retention = Some(60);
-        replica.requests.batcher.add(replica.node().status().term, vec!["-2.7.1.1||expire|5|1".into()], now.at);
-        replica.submit_to_leader();
-        let (entries, _) = run_until_idle(&mut replica, now);
-        let Some(Body::Command(payload)) = entries.last().map(|entry| &entry.body) else { panic!("{entries:?}") };
-        assert_eq!(crate::machine::payload::decode(payload).map(|proposal| proposal.quota.retention).ok(), Some(None));
-    }
-
-    #[test]
-    fn each_set_of_missing_voters_is_logged_once() {
-        let mut expiry = Expiry::new(ExpiryPace::USUAL);
-        let two = ReplicaId(2);
-        let three = ReplicaId(3);
-        let sets: [&[ReplicaId]; 4] = [&[two, three], &[two, three], &[three], &[]];
-        assert_eq!(sets.map(|missing| expiry.note_missing_voters(missing)), [true, false, true, false]);
     }
 
     #[test]

@@ -3,7 +3,6 @@
 pub mod clocks;
 pub(super) mod expiry;
 pub mod log_retention;
-pub(super) mod safeguards;
 pub(super) mod shutdown;
 mod snapshot_download;
 pub(super) mod snapshots;

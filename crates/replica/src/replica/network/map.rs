@@ -10,7 +10,7 @@ use crate::wire::LinkReport;
 /// The round-trip times and the reachability between all replicas, as the [monitor](super::monitor) last saw them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LinkMap {
-    /// The round-trip time of each working link of this replica. Peers with an earlier release are missing.
+    /// The round-trip time of each working link of this replica.
     pub round_trips: BTreeMap<ReplicaId, Duration>,
     /// The current reports of this replica and of the others. A replica with a current report is alive.
     pub reports: BTreeMap<ReplicaId, LinkReport>,

@@ -24,7 +24,7 @@ pub mod test_notifications;
 
 use std::time::{Duration, Instant};
 
-use chat::{AccountId, Effect, Feature, Millis};
+use chat::{AccountId, Effect, Millis};
 
 use crate::replica::events::Action;
 use crate::replica::fair_use::user::User;
@@ -58,10 +58,7 @@ impl Notifier {
 
     fn follow_leadership(&mut self, cx: &mut TaskContext<'_, Check>) {
         let leads = cx.is_active_leader();
-        let away = leads && self.0.away.is_some() && cx.require_feature(Feature::Activity);
-        // The first subscription enables this format, so there is nothing to push without it.
-        let push = leads && cx.formats.allows(Feature::WebPush);
-        self.0.enable(away, push, cx.now.at);
+        self.0.enable(leads && self.0.away.is_some(), leads, cx.now.at);
     }
 
     fn send_checks(&mut self, cx: &mut TaskContext<'_, Check>) {
@@ -115,7 +112,7 @@ mod tests {
     use plainsong_consensus::{Body, Entry, Index, ReplicaId};
 
     use super::*;
-    use crate::machine::{Formats, format_of, payload};
+    use crate::machine::{Formats, payload};
     use crate::replica::events::{Event, LogJob, StateJob};
     use crate::replica::tasks::TaskRunner;
     use crate::replica::testkit::{leader, run_until_idle, voter};
@@ -126,7 +123,6 @@ mod tests {
     /// Returns a leader whose away command runs after ten minutes.
     fn leader_with_away_command() -> (Replica, Now) {
         let (mut replica, now) = leader(Formats::RELEASED);
-        replica.cx.formats.allowed = format_of(Feature::Activity);
         replica.tasks.notifier = TaskRunner::new(Notifier::new(Some(Duration::from_secs(600)), None, now.at));
         (replica, now)
     }
@@ -184,7 +180,6 @@ mod tests {
     #[test]
     fn a_new_leader_looks_for_unread_messages_only_after_its_log_is_committed() {
         let (mut replica, now) = voter(1, Formats::RELEASED);
-        replica.cx.formats.allowed = format_of(Feature::Activity);
         let mut notifier = Notifier::new(Some(Duration::ZERO), None, now.at);
         notifier.0.schedule.remove(Check::NotifiedAccounts);
         notifier.0.schedule.add(Check::Unread(BOB), now.at);

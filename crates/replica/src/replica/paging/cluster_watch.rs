@@ -5,8 +5,8 @@
 use std::time::{Duration, Instant};
 
 use chat::{
-    ClusterCondition, ClusterReport, Command, Feature, LeaderEntry, LeaderRecord, Millis, ReportedIncident,
-    ReportedState, Text, comma_separated, reads,
+    ClusterCondition, ClusterReport, Command, LeaderEntry, LeaderRecord, Millis, ReportedIncident, ReportedState, Text,
+    comma_separated, reads,
 };
 use plainsong_consensus::ReplicaId;
 
@@ -163,13 +163,10 @@ impl LeaderTask for ClusterWatch {
     fn on_reply(&mut self, cx: &mut TaskContext<'_, ()>, (): (), reply: TaskReply) {
         if let Some(Some(told)) = reply.answer::<reads::ReadReported>()
             && self.due <= cx.now.at
-            && cx.require_feature(Feature::SelfMonitoring)
         {
             // The cluster may have changed during the read, and the text describes it as it is now.
             self.sample(cx);
-            if let Some((condition, text)) =
-                self.report(cx, &told).filter(|(what, _)| cx.require_feature(what.feature()))
-            {
+            if let Some((condition, text)) = self.report(cx, &told) {
                 let report = ClusterReport { version: told.version, condition, text: Text::from_stored(&text) };
                 let entry = LeaderEntry { room: told.room, record: LeaderRecord::Cluster(report) };
                 return cx.write((), &Command::Paging(entry));

@@ -1,8 +1,8 @@
 //! Compares what the log says about a room's hold and its person on call with the schedule and the clock.
 
 use chat::{
-    AccountId, ContactMethod, DueWork, Feature, Handoff, HoldReason, LeaderEntry, LeaderRecord, LocalStart, Millis,
-    Name, PagingWay, Schedule, ScheduleNews, Text, convert_notice_times, reads,
+    AccountId, ContactMethod, DueWork, Handoff, HoldReason, LeaderEntry, LeaderRecord, LocalStart, Millis, Name,
+    PagingWay, Schedule, ScheduleNews, Text, convert_notice_times, reads,
 };
 
 use super::verdict::{Verdict, cluster_findings};
@@ -33,12 +33,6 @@ struct Review {
 impl Pager {
     /// Logs a handoff, or the start or end of a hold, and removes the held incidents from `work`.
     pub(super) fn review_duty(&mut self, cx: &mut Cx<'_>, room: AccountId, work: &mut DueWork) {
-        if !work.records_results {
-            if cx.formats.allows(Feature::Duties) {
-                self.retry_room(room);
-            }
-            return;
-        }
         let news = |at| work.announces_changes.then(|| find_news(&work.schedule, work.announced.as_ref(), at));
         let Review { mut records, held_by, next } =
             review(&work.schedule, news, || ways_to_page(cx, &work.room), now(cx));
@@ -56,9 +50,7 @@ impl Pager {
         let is_listed = cx.paging_setups.is_listed(&work.room);
         for record in records {
             match (record, &mut self.leading) {
-                (LeaderRecord::Handoff(handoff), Some(leading))
-                    if is_listed && cx.formats.allows(Feature::Verdicts) =>
-                {
+                (LeaderRecord::Handoff(handoff), Some(leading)) if is_listed => {
                     if leading.handoffs.insert(room, handoff).is_none() {
                         let query = reads::ReadReadiness { rooms: vec![work.room.clone()], now: now(cx) };
                         cx.read(Tag::Handoff(room), query, Consistency::Local, User::Replica);
@@ -155,7 +147,6 @@ fn ways_to_page(cx: &Cx<'_>, room: &Name) -> Vec<PagingWay> {
     ways.into_iter().filter_map(|(way, is_set_up)| is_set_up.then_some(way)).collect()
 }
 
-/// `news` returns `None` before [`Feature::Schedules`].
 fn review(
     schedule: &Schedule,
     news: impl FnOnce(Millis) -> Option<ScheduleNews>,

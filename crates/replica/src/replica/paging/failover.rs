@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use chat::{ContactMethod, Feature, PageResult, ServiceFailure};
+use chat::{ContactMethod, PageResult, ServiceFailure};
 use plainsong_consensus::{ReplicaId, Term};
 
 use super::channels::PUSHOVER_PAUSE;
@@ -188,7 +188,7 @@ impl Failover {
     fn next_peer(&self, cx: &Context, channel: Channel, misses: &BTreeMap<ReplicaId, u64>) -> Option<ReplicaId> {
         let is_waiting =
             self.awaited.iter().any(|(peer, since)| cx.now.at < *since + PATIENCE && is_reachable(cx, *peer));
-        if is_waiting || self.next_ask.is_none() || self.runs >= RUNS_MAX || !cx.formats.allows(Feature::PeerPaging) {
+        if is_waiting || self.next_ask.is_none() || self.runs >= RUNS_MAX {
             return None;
         }
         let can_try = |peer: &ReplicaId| {

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use chat::{Feature, JobHeartbeat, LeaderRecord, Millis};
+use chat::{JobHeartbeat, LeaderRecord, Millis};
 
 use super::context::{Cx, now};
 
@@ -29,11 +29,9 @@ impl LastOutage {
     }
 
     /// Returns the entry for a job that is overdue.
-    pub fn judge(&self, cx: &Cx<'_>, job: &JobHeartbeat) -> LeaderRecord {
+    pub fn judge(&self, job: &JobHeartbeat) -> LeaderRecord {
         let silence = Duration::from_millis(self.ended.0.saturating_sub(job.since.0));
-        if silence > OUTAGE_MIN.max(Duration::from_millis(job.timeout.millis()))
-            && cx.formats.allows(Feature::SelfMonitoring)
-        {
+        if silence > OUTAGE_MIN.max(Duration::from_millis(job.timeout.millis())) {
             LeaderRecord::Grace(job.name.clone(), job.version)
         } else {
             LeaderRecord::Missed(job.name.clone(), job.version)

@@ -2,8 +2,6 @@
 
 use std::time::Duration;
 
-use chat::Feature;
-
 use super::dispatcher::AwaitedPoll;
 use super::{Cx, Pager, Tag, confirm};
 use crate::wire::PeerLine;
@@ -28,9 +26,7 @@ impl Pager {
                 page.has_asked_peers = true;
             }
             for peer in cx.cluster.links.ids() {
-                if cx.formats.is_known_by(peer, Feature::ServiceHealth) {
-                    cx.send_to_peer(peer, PeerLine::Paging(Box::new(PagingLine::PollTaps)));
-                }
+                cx.send_to_peer(peer, PeerLine::Paging(Box::new(PagingLine::PollTaps)));
             }
         }
     }

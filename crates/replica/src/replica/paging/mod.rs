@@ -40,12 +40,9 @@ pub(super) mod watch;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
-use chat::{
-    AccountId, Command, Due, DueWork, Effect, Feature, Handoff, Incident, LeaderEntry, Millis, Step, Timer, reads,
-};
+use chat::{AccountId, Command, Due, DueWork, Effect, Handoff, Incident, LeaderEntry, Millis, Step, Timer, reads};
 use plainsong_consensus::Term;
 
-use crate::machine::format_of;
 use crate::replica::events::Action;
 use crate::replica::fair_use::user::User;
 use crate::replica::tasks::{Consistency, LeaderTask, TaskReply};
@@ -75,8 +72,6 @@ const READS_MAX: usize = 8;
 const WRITING_ROOMS_MAX: usize = 256;
 /// The pager asks for frequent ticks if a room is due within this many milliseconds, which is the interval of an idle replica's ticks.
 const SOON_MILLIS: u64 = 250;
-/// The features that can make a room due just by being enabled.
-const WAKING_FEATURES: [Feature; 3] = [Feature::Duties, Feature::Schedules, Feature::HoursFor];
 
 /// The leader's task that acts on the timers of incidents and job heartbeats.
 #[derive(Debug, Default)]
@@ -115,8 +110,6 @@ struct Leading {
     last_tick: (Instant, Millis),
     /// Whether any room uses paging.
     has_rooms: bool,
-    /// Which of [`WAKING_FEATURES`] the last search of the rooms had.
-    searched_with: [bool; WAKING_FEATURES.len()],
     /// The notices that each room in `oncall.rooms` may send to phones.
     notice_budgets: BTreeMap<AccountId, NoticeBudget>,
     /// The handoffs that wait for the verdicts of their rooms.
@@ -164,7 +157,7 @@ impl Pager {
     /// Starts afresh in each term that this replica leads.
     fn follow_leadership(&mut self, cx: &Cx<'_>) {
         self.last_outage.update(cx);
-        let term = (cx.is_active_leader() && cx.formats.allows(Feature::Paging)).then(|| cx.node.status().term);
+        let term = cx.is_active_leader().then(|| cx.node.status().term);
         if term == self.leading.as_ref().map(|leading| leading.term) {
             return;
         }
@@ -179,7 +172,6 @@ impl Pager {
             reading: BTreeMap::new(),
             last_tick: (cx.now.at, now(cx)),
             has_rooms: false,
-            searched_with: [false; _],
             notice_budgets: BTreeMap::new(),
             handoffs: BTreeMap::new(),
             retries: BTreeMap::new(),
@@ -287,7 +279,7 @@ impl Pager {
             leading.listed_rooms.insert(room);
         }
         let mut plan = Plan::new(room, work, &self.dispatcher.begun_steps(room), is_listed, now);
-        plan.records.extend(work.missed.iter().map(|job| self.last_outage.judge(cx, job)));
+        plan.records.extend(work.missed.iter().map(|job| self.last_outage.judge(job)));
         for record in plan.records.drain(..) {
             self.journal.push(LeaderEntry { room, record }, is_listed);
         }
@@ -343,20 +335,10 @@ impl LeaderTask for Pager {
         self.journal.resume();
         if let Some(leading) = &mut self.leading {
             let now = now(cx);
-            if leading.has_rooms {
-                // A new format needs all replicas, and the next alert may well be about one of them.
-                let is_known = |feature: &Feature| cx.voters_without(format_of(*feature)).is_empty();
-                let newest = [Feature::OneScale, Feature::ThreeRules, Feature::ArrivalOrder].into_iter().find(is_known);
-                cx.require_feature(newest.unwrap_or(Feature::PageResults));
-            }
             let (then_at, then) = std::mem::replace(&mut leading.last_tick, (cx.now.at, now));
             let elapsed = u64::try_from(cx.now.at.duration_since(then_at).as_millis()).unwrap_or(u64::MAX);
             if then.0.saturating_add(elapsed) > now.0.saturating_add(CLOCK_TOLERANCE_MILLIS) {
                 // The clocks were set back, so any room can have timers that start in the future.
-                leading.scan_after = Some(AccountId(0));
-            }
-            let features = WAKING_FEATURES.map(|feature| cx.formats.allows(feature));
-            if std::mem::replace(&mut leading.searched_with, features) != features {
                 leading.scan_after = Some(AccountId(0));
             }
             if let Some(after) = leading.scan_after.take() {

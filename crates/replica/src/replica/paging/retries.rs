@@ -11,7 +11,7 @@
 
 use std::collections::BTreeSet;
 
-use chat::{AccountId, ContactMethod, Feature, LeaderEntry, PageResult, ServiceFailure, reads};
+use chat::{AccountId, ContactMethod, LeaderEntry, PageResult, ServiceFailure, reads};
 use plainsong_consensus::Term;
 
 use super::dispatcher::OpenPage;
@@ -28,7 +28,7 @@ const OPEN_MAX: usize = 4;
 impl Pager {
     /// Returns the retries of a room through a service, and schedules the first if there were none.
     pub(super) fn ensure_retries(&mut self, cx: &Cx<'_>, key: RetryKey) -> Option<&mut Retries> {
-        let leading = self.leading.as_mut().filter(|_| cx.formats.allows(Feature::PageRetries))?;
+        let leading = self.leading.as_mut()?;
         Some(leading.retries.entry(key).or_insert_with(|| Retries::new(cx, key.1)))
     }
 

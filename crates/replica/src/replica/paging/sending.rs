@@ -198,7 +198,7 @@ impl Pager {
         self.advance(cx);
     }
 
-    /// Handles a new link to a peer that reads log format 16.
+    /// Handles a new link to a peer.
     pub fn on_link_up(&self, cx: &mut Cx<'_>, peer: ReplicaId) {
         self.failovers.on_link_up(cx, peer);
     }

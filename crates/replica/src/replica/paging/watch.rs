@@ -5,8 +5,8 @@
 use std::time::{Duration, Instant};
 
 use chat::{
-    Command, Effect, EventKind, Feature, LeaderEntry, LeaderRecord, Millis, Name, PagingProblem, RoomReadiness,
-    ServiceFailure, reads,
+    Command, Effect, EventKind, LeaderEntry, LeaderRecord, Millis, Name, PagingProblem, RoomReadiness, ServiceFailure,
+    reads,
 };
 
 use super::verdict::{Verdict, cluster_findings};
@@ -111,13 +111,12 @@ impl PagingWatch {
         }
     }
 
-    /// Logs that a room is listed. That also enables format 18 early, which a replica that is lost later would prevent.
+    /// Logs that a room is listed.
     fn record_listed(&mut self, cx: &mut TaskContext<'_, Purpose>, rooms: &[RoomReadiness]) {
         let mut teams = rooms.iter().filter(|room| cx.paging_setups.is_listed(&room.name)).flat_map(|room| &room.team);
         if let Some(team) = teams.find(|team| !team.was_listed || team.has_failed_unlisted)
             && !self.is_writing
             && cx.is_active_leader()
-            && cx.require_feature(Feature::SelfMonitoring)
         {
             self.is_writing = true;
             cx.write(Purpose::Write, &Command::Paging(LeaderEntry { room: team.room, record: LeaderRecord::Listed }));
@@ -166,7 +165,7 @@ impl LeaderTask for PagingWatch {
         self.rooms = cx.paging_setups.rooms();
 
         self.watchdog_failure.take_if(|_| !cx.is_leader());
-        let may_have_holds = !self.holds.is_empty() || cx.formats.allows(Feature::Duties) && self.idle_until <= now;
+        let may_have_holds = !self.holds.is_empty() || self.idle_until <= now;
         if (may_have_holds || !self.rooms.is_empty() || !self.verdicts.is_empty())
             && self.status_due.take_if(|due| *due <= now).is_some()
         {

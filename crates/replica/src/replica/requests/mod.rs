@@ -5,7 +5,6 @@ mod backpressure;
 pub(crate) mod batcher;
 pub(crate) mod idle_followers;
 pub mod metrics;
-pub(super) mod postponed;
 pub(crate) mod prefetches;
 pub(super) mod read_queue;
 pub(super) mod refusals;
@@ -25,7 +24,6 @@ use super::settings::ReplicaSettings;
 use super::state::StateQueue;
 use batcher::ProposalBatcher;
 use idle_followers::IdleFollowers;
-use postponed::Postponed;
 use read_queue::{QueuedRead, ReadQueue};
 use refusals::Refusal;
 pub(crate) use task_request::TaskRequest;
@@ -36,7 +34,6 @@ use write_queue::WriteQueue;
 #[derive(Debug)]
 pub(crate) struct Requests {
     pub writes: WriteQueue,
-    postponed: Postponed,
     pub reads: ReadQueue,
     /// The leader to which requests were sent last.
     sent_to: Option<(Term, ReplicaId)>,
@@ -55,7 +52,6 @@ impl Requests {
     pub fn new(settings: &ReplicaSettings) -> Self {
         Self {
             writes: WriteQueue::new(settings.me, settings.boot),
-            postponed: Postponed::default(),
             reads: ReadQueue::default(),
             sent_to: None,
             batcher: ProposalBatcher::default(),
@@ -76,7 +72,7 @@ impl Requests {
 
     /// Returns whether nobody waits for a reply.
     pub fn is_idle(&self) -> bool {
-        self.writes.is_idle() && self.postponed.is_empty() && self.reads.is_empty()
+        self.writes.is_idle() && self.reads.is_empty()
     }
 
     /// Describes the unfinished writes and reads for diagnostics, or returns `None` if there are none.
@@ -122,6 +118,9 @@ impl Requests {
     /// Passes the reads that the leader has confirmed to the state machine, once it has been handed enough of the log. Its queue keeps the
     /// order, so they run after those entries.
     pub fn query_state(&mut self, cx: &mut Context, state: &mut StateQueue) {
+        if cx.formats.is_below_floor() {
+            return;
+        }
         self.reads.release_up_to(state.last_submitted());
         while let Some((number, query)) = self.reads.prefetches.next() {
             cx.act(Action::Prefetch(number, query));
@@ -140,9 +139,6 @@ impl Requests {
         }
         for (waiter, waits_for) in self.reads.expire(now, refusals::read_timeout(cx)) {
             self.refuse(cx, Refusal::Read(waiter, refusals::of_expired_read(cx, waits_for)));
-        }
-        if self.postponed.is_over(cx.round_trips(2), now) {
-            self.end_postponement(cx);
         }
     }
 

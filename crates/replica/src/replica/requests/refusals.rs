@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
-use chat::RetryCode;
+use chat::{Command, RetryCode, comma_separated};
 
 use super::read_queue::{ReadWaiter, WaitsFor};
 use super::write_queue::WriteWaiter;
+use crate::machine::FLOOR;
 use crate::replica::context::Context;
 use crate::session::messages::RetryLater;
 
@@ -22,7 +23,23 @@ pub(crate) enum Refusal {
 /// Returns the reason to refuse a new write at once, if there is one.
 pub(super) fn of_write(cx: &Context) -> Option<RetryLater> {
     let disk_full = cx.cluster.disk_full_refusal().map(|why| retry(RetryCode::DiskFull, why));
-    disk_full.or_else(|| slow_disk(cx)).or_else(|| long_out_of_contact(cx))
+    disk_full.or_else(|| slow_disk(cx)).or_else(|| long_out_of_contact(cx)).or_else(|| long_below_floor(cx))
+}
+
+/// Returns the refusal of a command whose format is not allowed yet.
+pub(super) fn of_new_request(cx: &Context, command: &Command) -> Option<RetryLater> {
+    // Any other command only waits for the floor.
+    let format = cx.formats.required_format(command).filter(|format| *format > FLOOR)?;
+    let missing = cx.voters_without(format);
+    let text = if missing.is_empty() {
+        "the cluster is enabling this new request; nothing was done, try again".to_owned()
+    } else {
+        let ids = comma_separated(missing.iter());
+        format!(
+            "this request works once all replicas are up with a release that knows it; nothing was done; missing: {ids}"
+        )
+    };
+    Some(retry(RetryCode::Upgrading, text))
 }
 
 /// Returns the reason to refuse a new linearizable read at once, if there is one.
@@ -32,7 +49,7 @@ pub(super) fn of_read(cx: &Context) -> Option<RetryLater> {
     if cx.cluster.disks.is_full && follows() && !cx.cluster.are_too_many_full() {
         return Some(cannot_follow());
     }
-    slow_disk(cx).or_else(|| long_out_of_contact(cx))
+    slow_disk(cx).or_else(|| long_out_of_contact(cx)).or_else(|| long_below_floor(cx))
 }
 
 /// Returns how long a write request may wait for its outcome. The time allows for two disk writes (its own and the one
@@ -63,7 +80,10 @@ pub(super) fn of_expired_write(cx: &Context, was_sent: bool) -> RetryLater {
         let text = format!("{cause}, so this may have been done; under the same @key it is safe to send again");
         return retry(RetryCode::Unknown, text);
     }
-    slow_disk(cx).unwrap_or_else(|| lost.map_or_else(overloaded, |lost| no_leader(cx, lost)))
+    slow_disk(cx)
+        .or_else(|| lost.map(|lost| no_leader(cx, lost)))
+        .or_else(|| below_floor(cx))
+        .unwrap_or_else(overloaded)
 }
 
 /// Returns the reply to a read that has timed out.
@@ -77,8 +97,8 @@ pub(super) fn of_expired_read(cx: &Context, waits_for: WaitsFor) -> RetryLater {
         // The leader's answer arrives after the entries that this replica lacks.
         WaitsFor::Leader if lost.is_none() && cx.readiness().is_behind(cx.node.applied()) => catching_up(),
         WaitsFor::Leader => no_leader(cx, lost.unwrap_or_else(|| write_timeout(cx))),
-        WaitsFor::Entries => catching_up(),
-        WaitsFor::Time => overloaded(),
+        WaitsFor::Entries => below_floor(cx).unwrap_or_else(catching_up),
+        WaitsFor::Time => below_floor(cx).unwrap_or_else(overloaded),
     }
 }
 
@@ -92,6 +112,17 @@ fn slow_disk(cx: &Context) -> Option<RetryLater> {
 fn long_out_of_contact(cx: &Context) -> Option<RetryLater> {
     let lost = cx.out_of_contact()?;
     (lost >= cx.settings.request_timeout + cx.round_trips(2)).then(|| no_leader(cx, lost))
+}
+
+/// Returns the refusal for new requests if this replica has asked for the floor for longer than a request may wait.
+fn long_below_floor(cx: &Context) -> Option<RetryLater> {
+    cx.formats.waiting_since().filter(|since| *since + cx.settings.request_timeout <= cx.now.at)?;
+    below_floor(cx)
+}
+
+fn below_floor(cx: &Context) -> Option<RetryLater> {
+    let text = "this replica is catching up, or waits for the upgrade of the others; nothing was done, use another one";
+    cx.formats.is_below_floor().then(|| retry(RetryCode::NotReady, text))
 }
 
 fn no_leader(cx: &Context, lost: Duration) -> RetryLater {

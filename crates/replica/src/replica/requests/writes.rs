@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use std::time::Instant;
 
 use bytes::{Bytes, BytesMut};
-use chat::{Command, Feature, Outcome, Quota, RetryCode};
+use chat::{Command, Outcome, RetryCode};
 use plainsong_consensus::{Frame, Index, Input, ReplicaId, Term};
 
 use super::Requests;
@@ -29,21 +29,8 @@ const FORWARD_BYTES_MAX: usize = 1 << 20;
 impl Requests {
     /// Holds a write until it can be sent, or refuses it.
     pub fn write(&mut self, cx: &mut Context, command: &Command, request: WriteRequest) {
-        // An earlier release cannot read the password fingerprint. The cluster does without it until another request enables the format.
-        let without_fingerprint = cx
-            .formats
-            .required_format(command)
-            .and(command.password_fingerprint())
-            .map(|_| command.clone().downgraded());
-        let command = without_fingerprint.as_ref().unwrap_or(command);
-        if self.try_postpone(cx, command, &request) {
-            return;
-        }
-        // During an upgrade, a message mentions nobody.
-        let without_mentions = cx.formats.required_format(command).map(|_| command.clone().downgraded());
-        let command = without_mentions.as_ref().unwrap_or(command);
         let WriteRequest { waiter, arrived, user, readers } = request;
-        if let Some(why) = cx.request_format_for(command).or_else(|| refusals::of_write(cx)) {
+        if let Some(why) = refusals::of_write(cx).or_else(|| refusals::of_new_request(cx, command)) {
             self.refuse(cx, Refusal::Write(waiter, why));
             return;
         }
@@ -68,38 +55,9 @@ impl Requests {
         }
     }
 
-    /// Postpones the write if it must wait for a new format. Returns whether it did.
-    fn try_postpone(&mut self, cx: &mut Context, command: &Command, request: &WriteRequest) -> bool {
-        let now = cx.now.at;
-        if self.postponed.is_empty() {
-            let needed = cx.formats.required_format(command).filter(|_| self.postponed.may_begin(now));
-            let can_be_enabled = needed.is_some_and(|format| cx.voters_without(format).is_empty());
-            if !can_be_enabled || cx.request_format_for(command).is_none() {
-                return false;
-            }
-        }
-        let is_postponed = self.postponed.push((command.clone(), request.clone()), now);
-        if !is_postponed {
-            self.end_postponement(cx);
-        }
-        is_postponed
-    }
-
-    /// Retries the postponed writes, after a new format was allowed or the wait was given up.
-    pub fn retry_postponed(&mut self, cx: &mut Context) {
-        for (command, request) in self.postponed.take() {
-            self.write(cx, &command, request);
-        }
-    }
-
-    pub(super) fn end_postponement(&mut self, cx: &mut Context) {
-        self.postponed.pause(cx.now.at);
-        self.retry_postponed(cx);
-    }
-
     /// Sends held writes to the leader: to another replica as a frame, and to this one's own node as a proposal.
     pub fn send_writes(&mut self, cx: &mut Context, (term, leader): (Term, ReplicaId)) {
-        loop {
+        while !cx.formats.is_below_floor() {
             let payloads = self.writes.send(FORWARD_BYTES_MAX, cx.now.at);
             if payloads.is_empty() {
                 return;
@@ -126,7 +84,6 @@ impl Requests {
         self.backpressure.observe(submitted, cx.node.applied(), cx.now.at);
         if let Some(leader) = leader.filter(|leader| *leader != cx.id())
             && let Some(is_behind) = self.backpressure.take_report(!self.is_idle(), cx.now.at)
-            && cx.formats.is_known_by(leader, Feature::Backpressure)
         {
             cx.send_to_peer(leader, PeerLine::Behind(is_behind));
         }
@@ -180,18 +137,9 @@ fn stamp(cx: &Context, online: &Online, payloads: Vec<Bytes>) -> Vec<Bytes> {
     // All proposals share one allocation, because they are stored, sent, applied and dropped together.
     let mut block = BytesMut::with_capacity(bytes);
     let is_online = |name: &str| online.is_online(name, |id| cx.cluster.is_silent(id));
-    // A deposed leader with an earlier release can forward a step of the retention. Before format 9, that step would delete
-    // messages from before the retention was set. Without a retention in its stamp, it has no effect.
-    let must_disarm = quota.retention.is_some() && !cx.formats.allows(Feature::ExactRetention);
     let stamp_one = |payload: Bytes| {
-        let quota = if must_disarm && is_expiry(&payload) { Quota { retention: None, ..quota } } else { quota };
         machine::payload::stamp_into(&mut block, &payload, quota, is_online);
         block.split().freeze()
     };
     payloads.into_iter().map(stamp_one).collect()
-}
-
-fn is_expiry(payload: &[u8]) -> bool {
-    let command = machine::payload::decode(payload).ok().and_then(|proposal| Command::parse(proposal.command));
-    matches!(command, Some(Command::Expire(_)))
 }

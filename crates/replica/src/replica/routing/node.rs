@@ -77,7 +77,8 @@ impl Replica {
             return;
         }
         if allows_format {
-            self.requests.retry_postponed(cx);
+            // The leader's tasks begin at the floor.
+            self.next_tick_at = cx.now.at;
         }
         if entries.first().is_some_and(|entry| entry.index <= FOUNDING_ENTRIES) {
             self.tasks

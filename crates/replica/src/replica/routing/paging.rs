@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use chat::{Feature, Name, ServiceFailure};
+use chat::{Name, ServiceFailure};
 use plainsong_consensus::{ChangeVerdict, ReplicaId};
 
 use crate::paging::finding::Finding;
@@ -43,26 +43,16 @@ impl Replica {
         self.cx.paging_health.forget(peer);
         self.share_paging_health(peer);
         let Self { cx, requests, clients, tasks, .. } = self;
-        if cx.formats.is_known_by(peer, Feature::PeerPaging) {
-            tasks.pager.run(cx, requests, &clients.online, |pager, cx| pager.on_link_up(cx, peer));
-        }
+        tasks.pager.run(cx, requests, &clients.online, |pager, cx| pager.on_link_up(cx, peer));
     }
 
     fn share_paging_setup(&mut self, peer: ReplicaId) {
         let cx = &mut self.cx;
-        if cx.formats.is_known_by(peer, Feature::PeerPaging) {
-            cx.send_to_peer(peer, PeerLine::Paging(Box::new(PagingLine::Setup(cx.paging_setups.own().clone()))));
-        } else {
-            // The peer may have returned to an earlier release, which reports nothing.
-            cx.paging_setups.retain(|id| id != peer);
-        }
+        cx.send_to_peer(peer, PeerLine::Paging(Box::new(PagingLine::Setup(cx.paging_setups.own().clone()))));
     }
 
     fn share_paging_health(&mut self, peer: ReplicaId) {
         let cx = &mut self.cx;
-        if !cx.formats.is_known_by(peer, Feature::ServiceHealth) {
-            return;
-        }
         let mut lines = vec![PagingLine::Health(cx.paging_health.report_of(cx.id()).cloned().unwrap_or_default())];
         for (channel, outage) in &cx.paging_health.outages {
             lines.push(PagingLine::Outage(*channel, cx.now.at.duration_since(outage.since).as_secs()));

@@ -1,10 +1,8 @@
 //! Routes what happens on the links to other replicas: their beginning, their end, and the lines that arrive.
 
-use chat::Feature;
 use plainsong_consensus::founding::Introduction;
 use plainsong_consensus::{Frame, Input, Member, ReplicaId, Run};
 
-use crate::machine::format_of;
 use crate::replica::Replica;
 use crate::replica::cluster::peers;
 use crate::replica::context::Context;
@@ -27,10 +25,7 @@ impl Replica {
         self.requests.on_link_up(id);
         self.files.on_link_up(cx, id);
         self.forgetting.on_link_up(cx, id);
-        cx.act(Action::Heartbeat(ToHeartbeat::DataLink(
-            id,
-            (peer.reads >= format_of(Feature::LinkReports)).then_some(peer.run),
-        )));
+        cx.act(Action::Heartbeat(ToHeartbeat::DataLink(id, Some(peer.run))));
         cx.step(Input::LinkUp(peer));
         self.resume_paging_with(id);
     }
@@ -94,7 +89,8 @@ impl Replica {
             PeerLine::LowSpace(is_low) => self.cx.cluster.disks.set_low_on_space(from.id, is_low),
             PeerLine::Behind(is_behind) => self.requests.backpressure.on_report(from.id, is_behind, now),
             PeerLine::Release(release) => self.peers.on_release(from.id, release),
-            PeerLine::Allow(format) => cx.allow_format(format),
+            // This leader allows the floor without being asked.
+            PeerLine::Allow(_) => {}
             PeerLine::Removed(member, run) if is_this_run(cx, member, run) => self.on_removed(),
             PeerLine::Restored(member, run) if is_this_run(cx, member, run) => {
                 cx.act(Action::End(StopReason::Restored))

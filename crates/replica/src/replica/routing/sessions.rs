@@ -66,9 +66,7 @@ impl Replica {
                 }
             }
             SessionOp::KeepFile(hash, bytes, durability) => {
-                if let Err(why) = self.files.store(cx, (session, slot), hash, bytes, durability) {
-                    clients.answer(session, slot, Err(why));
-                }
+                self.files.store(cx, (session, slot), hash, bytes, durability)
             }
             SessionOp::TestPush(test) => clients.begin_push_test(cx, session, slot, *test),
             SessionOp::TestPhone(test) => self.test_phone(session, slot, *test),

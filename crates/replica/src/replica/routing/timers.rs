@@ -5,7 +5,7 @@ use std::time::Duration;
 use plainsong_consensus::ChangeVerdict;
 
 use crate::replica::Replica;
-use crate::replica::cluster::{operators, peers};
+use crate::replica::cluster::{formats, operators, peers};
 
 /// The interval between two ticks while anything waits.
 const TICK_INTERVAL: Duration = Duration::from_millis(50);
@@ -42,12 +42,14 @@ impl Replica {
         !self.cx.is_stopping
             && self.members.changes.is_empty()
             && self.cx.cluster.reachable_leader().is_some()
+            && !self.cx.formats.is_below_floor()
             && self.requests.is_idle()
             && self.disks.times.is_idle()
             && !self.tasks.pager.task().is_busy()
     }
 
     fn tick(&mut self) {
+        formats::advance(&mut self.cx);
         self.cx.cluster.track_blocking_voter(self.cx.now.at);
         self.disks.tick(&mut self.cx, &mut self.clients.registry);
         self.leadership.hand_over_if_disk_slow(&mut self.cx, &self.disks.times);

@@ -9,7 +9,6 @@ use crate::replica::context::Context;
 use crate::replica::delivery::presence::Online;
 use crate::replica::forgetting::schedule::ForgetSchedule;
 use crate::replica::maintenance::expiry::Expiry;
-use crate::replica::maintenance::safeguards::SafeguardSearch;
 use crate::replica::notifications::Notifier;
 use crate::replica::paging::Pager;
 use crate::replica::paging::cluster_watch::ClusterWatch;
@@ -26,7 +25,6 @@ pub(crate) struct LeaderTasks {
     pub paging_watch: TaskRunner<PagingWatch>,
     pub cluster_watch: TaskRunner<ClusterWatch>,
     pub forget_schedule: TaskRunner<ForgetSchedule>,
-    pub safeguards: TaskRunner<SafeguardSearch>,
 }
 
 impl LeaderTasks {
@@ -38,11 +36,10 @@ impl LeaderTasks {
             paging_watch: TaskRunner::new(PagingWatch::new(now)),
             cluster_watch: TaskRunner::new(ClusterWatch::new(now)),
             forget_schedule: TaskRunner::new(ForgetSchedule::new(&settings.forgetting)),
-            safeguards: TaskRunner::new(SafeguardSearch::default()),
         }
     }
 
-    fn all(&mut self) -> [&mut dyn AnyTask; 7] {
+    fn all(&mut self) -> [&mut dyn AnyTask; 6] {
         [
             &mut self.expiry,
             &mut self.notifier,
@@ -50,7 +47,6 @@ impl LeaderTasks {
             &mut self.paging_watch,
             &mut self.cluster_watch,
             &mut self.forget_schedule,
-            &mut self.safeguards,
         ]
     }
 

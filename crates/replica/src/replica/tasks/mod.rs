@@ -13,7 +13,7 @@ use std::fmt::Debug;
 use std::ops::Deref;
 use std::time::Instant;
 
-use chat::{Answer, Command, Effect, Feature, Name, Outcome, Query, Read};
+use chat::{Answer, Command, Effect, Name, Outcome, Query, Read};
 use plainsong_consensus::{Index, ReplicaId};
 
 use super::context::Context;
@@ -23,7 +23,6 @@ use super::fair_use::user::User;
 use super::requests::read_queue::{QueuedRead, ReadWaiter};
 use super::requests::write_queue::{WriteRequest, WriteWaiter};
 use super::requests::{Requests, TaskRequest};
-use crate::machine::format_of;
 use crate::wire::PeerLine;
 
 /// Work that the leader does on a timer.
@@ -119,12 +118,6 @@ impl<Tag> TaskContext<'_, Tag> {
     /// Returns whether an account is logged in at any replica.
     pub fn is_online(&self, name: &Name) -> bool {
         self.online.is_online(name.as_str(), |id| self.cx.cluster.is_silent(id))
-    }
-
-    /// Returns whether the log may contain entries of `feature`. If not, the leader enables its format as soon as all voters can read it.
-    pub fn require_feature(&mut self, feature: Feature) -> bool {
-        self.cx.allow_format(format_of(feature));
-        self.cx.formats.allows(feature)
     }
 
     fn register(&mut self, tag: Tag) -> TaskRequest {

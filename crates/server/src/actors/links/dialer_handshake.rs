@@ -4,9 +4,7 @@
 
 use std::time::Duration;
 
-use plainsong_replica::wire::handshake::{
-    ENCRYPT, LinkRefusal, Side, Transcript, WRONG_SECRET, is_nonce, parse_refusal,
-};
+use plainsong_replica::wire::handshake::{ENCRYPT, LinkRefusal, Side, Transcript, is_nonce, parse_refusal};
 use tokio::time::{Instant, timeout_at};
 
 use super::peer_stream::{PeerAccess, PeerStream};
@@ -14,8 +12,6 @@ use super::{CONNECT_TIMEOUT, HANDSHAKE_TIMEOUT, LinkError, receive_line, send_li
 
 /// An outgoing connection to a replica that has answered the greeting with an authentication challenge.
 pub(super) struct ChallengedConnection {
-    access: PeerAccess,
-    address: String,
     stream: PeerStream,
     transcript: Transcript,
     round_trip: Duration,
@@ -64,33 +60,13 @@ impl ChallengedConnection {
             }
             transcript.add(&nonce);
             let round_trip = greeted_at.elapsed();
-            Ok(Self { access: access.clone(), address: address.to_owned(), stream, transcript, round_trip, deadline })
+            Ok(Self { stream, transcript, round_trip, deadline })
         };
         timeout_at(deadline, opening).await.unwrap_or(Err(LinkError::Timeout))
     }
 
-    pub(super) fn access(&self) -> &PeerAccess {
-        &self.access
-    }
-
-    /// Sends `line` with the proof that this side knows the cluster's secret. If the other end refuses the proof and
-    /// the secret was written with surrounding white space, it connects again and uses the untrimmed secret.
-    pub(super) async fn prove(
-        self,
-        greeting: &impl Fn() -> String,
-        line: &str,
-    ) -> Result<AuthenticatedConnection, LinkError> {
-        let as_written = self.access.as_written();
-        let address = self.address.clone();
-        match (self.prove_once(line).await, as_written) {
-            (Err(LinkError::RefusedByPeer(why)), Some(access)) if why.starts_with(WRONG_SECRET) => {
-                Self::open(&access, &address, greeting).await?.prove_once(line).await
-            }
-            (proven, _) => proven,
-        }
-    }
-
-    async fn prove_once(self, line: &str) -> Result<AuthenticatedConnection, LinkError> {
+    /// Sends `line` with the proof that this side knows the cluster's secret.
+    pub(super) async fn prove(self, line: &str) -> Result<AuthenticatedConnection, LinkError> {
         let Self { mut stream, mut transcript, round_trip, deadline, .. } = self;
         let proving = async {
             send_line(&mut stream, &transcript.prove(Side::Dialer, line)).await?;

@@ -141,10 +141,8 @@ impl Identity {
     /// Connects to a replica and performs the authenticating handshake.
     pub async fn dial(&self, address: &str, to: ReplicaId, kind: LinkKind) -> Result<(PeerStream, Hello), LinkError> {
         let greeting = || self.hello(kind, to).print();
-        let dialed = async {
-            ChallengedConnection::open(&self.access, address, &greeting).await?.prove(&greeting, "proof").await
-        }
-        .await;
+        let dialed =
+            async { ChallengedConnection::open(&self.access, address, &greeting).await?.prove("proof").await }.await;
         if let Err(LinkError::RefusedByPeer(why)) = &dialed {
             if why.starts_with(DUPLICATE_ID) {
                 self.shared.shutdown_signal.trigger(StopReason::DuplicateId);

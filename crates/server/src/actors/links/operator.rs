@@ -91,8 +91,7 @@ impl OperatorConnection {
     }
 
     async fn prove(self, line: &str) -> Result<PeerStream, LinkError> {
-        let access = self.0.access().clone();
-        Ok(self.0.prove(&|| greet(&access), line).await?.stream)
+        Ok(self.0.prove(line).await?.stream)
     }
 }
 

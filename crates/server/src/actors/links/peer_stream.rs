@@ -52,23 +52,13 @@ pub struct PeerAccess {
 
 impl PeerAccess {
     pub(crate) fn new(config: &Config, secret: &str) -> Self {
-        let bare = without_padding(secret);
-        let mut credentials = Credentials::new(&config.cluster, bare);
-        if bare != secret {
-            credentials = credentials.or_as_written(secret);
-        }
+        let credentials = Credentials::new(&config.cluster, without_padding(secret));
         Self { credentials, encryption: Encryption::new(config.peer_tls), resolver: Resolver::global().clone() }
     }
 
     /// Creates the credentials with which an operator's command connects to replicas, from the secret that the config names.
     pub fn of(config: &Config) -> Result<Self, ConfigError> {
         Ok(Self::new(config, &config.read_secret()?))
-    }
-
-    /// Returns a copy whose secret keeps its surrounding white space, for a peer that treats that as part of the
-    /// secret. Returns `None` if the secret has no such white space.
-    pub(crate) fn as_written(&self) -> Option<Self> {
-        Some(Self { credentials: self.credentials.as_written()?, ..self.clone() })
     }
 
     pub(crate) fn transcript(&self, stream: &PeerStream) -> io::Result<Transcript> {

@@ -1,7 +1,7 @@
 //! Both ends of a *relay link*, over which a replica that cannot serve has another one carry out the requests of monitors.
 //!
 //! It is authenticated and encrypted like any link, and dialed when it is first needed. All calls to one peer share it, so a storm of
-//! alerts costs one handshake. The acceptor never passes a call on. Releases before 0.6.0 refuse the greeting, and keep their other links.
+//! alerts costs one handshake. The acceptor never passes a call on.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, HashMap};

@@ -1,8 +1,6 @@
-//! Links between replicas whose secrets differ only in a byte order mark or white space, also with replicas of release 0.2.0, which take
-//! these characters for a part of the secret.
+//! Links between replicas whose secrets differ only in a byte order mark or white space.
 
 use plainsong_consensus::ChangeVerdict;
-use plainsong_replica::wire::handshake::Credentials;
 use plainsong_replica::wire::operator::{Addresses, OperatorRequest};
 use tokio::net::TcpListener;
 
@@ -12,13 +10,6 @@ use super::*;
 const BARE: &str = "0123456789abcdef0123456789abcdef";
 const WITH_MARK: &str = "\u{feff}0123456789abcdef0123456789abcdef";
 const WITH_SPACE: &str = "0123456789abcdef0123456789abcdef ";
-
-/// A replica of release 0.2.0: it has one key.
-fn released(id: u16, secret: &str) -> Identity {
-    let mut replica = replica(id, secret);
-    replica.access.credentials = Credentials::new("plainsong", secret);
-    replica
-}
 
 /// Whether the first can dial the second, as a replica and as a command.
 async fn reaches(dialer: &Identity, acceptor: &Identity) -> bool {
@@ -53,19 +44,6 @@ async fn reaches(dialer: &Identity, acceptor: &Identity) -> bool {
 }
 
 #[actix_macros::test]
-async fn replicas_of_both_releases_are_linked_while_a_cluster_whose_secret_has_white_space_is_upgraded() {
-    for secret in [WITH_MARK, WITH_SPACE] {
-        let dialers = [released(3, secret), replica(3, secret)];
-        let acceptors = [released(1, secret), replica(1, secret)];
-        for (before, dialer) in dialers.iter().enumerate() {
-            for (after, acceptor) in acceptors.iter().enumerate() {
-                assert!(reaches(dialer, acceptor).await, "{secret:?}: {before} dials {after}");
-            }
-        }
-    }
-}
-
-#[actix_macros::test]
 async fn only_surrounding_white_space_is_ignored_when_secrets_are_compared() {
     let secrets = [BARE, WITH_MARK, WITH_SPACE, "0123456789abcdef0123456789abcdef\r\n\n"];
     let acceptors = secrets.map(|secret| replica(1, secret));
@@ -75,9 +53,6 @@ async fn only_surrounding_white_space_is_ignored_when_secrets_are_compared() {
             assert!(reaches(&dialer, acceptor).await, "{secret:?} dials {other:?}");
         }
     }
-    // It has no file with white space, so the form with it is not accepted.
-    assert!(!reaches(&released(3, WITH_SPACE), &acceptors[0]).await);
-    assert!(!reaches(&released(3, WITH_SPACE), &acceptors[1]).await);
     for other in ["0123456789abcdef 0123456789abcdef", "0123456789abcdef0123456789abcde", "\u{feff}"] {
         assert!(!reaches(&replica(3, other), &acceptors[2]).await, "{other:?}");
     }

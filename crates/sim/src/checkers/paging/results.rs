@@ -82,10 +82,7 @@ impl Paging {
             ["ntfy", "reserved" | "quota"] if has_spared_quota => true,
             ["no-command"] | [_, "not-set-up"] => report.is_listed && !claim.pager.is_configured,
             ["no-device"] => !report.is_listed && !certain.iter().any(has_device),
-            _ => outcomes
-                .iter()
-                .flat_map(|outcome| [*outcome, in_format_16(*outcome)])
-                .any(|outcome| outcome.to_string() == part),
+            _ => outcomes.iter().any(|outcome| outcome.to_string() == part),
         };
         let is_true = report.result.split('+').all(is_part_true);
         ensure!(Results, is_true, "the pages have ended with {outcomes:?}, and the log has {logged:?}");
@@ -191,13 +188,5 @@ impl Paging {
             let spent = attempts.iter().filter(|one| !(one.was_declined() && one.has_answer_arrived)).count();
             self.untried.push(untried(others, ATTEMPTS_MAX.saturating_sub(spent)));
         }
-    }
-}
-
-fn in_format_16(outcome: PageResult) -> PageResult {
-    if let PageResult::Service(method, failure) = outcome {
-        PageResult::Service(method, failure.downgraded())
-    } else {
-        outcome
     }
 }

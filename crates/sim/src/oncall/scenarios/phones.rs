@@ -257,33 +257,6 @@ fn a_page_that_newer_ones_displace_from_the_state_is_still_polled_and_cancelled(
 
 #[test]
 #[ignore = "slow"]
-fn a_step_for_all_reaches_every_phone_if_the_room_becomes_listed_midway() {
-    let on_call = scenario().on_call.map(|on_call| OnCall { has_command: false, has_phones: true, ..on_call });
-    let older_format = plainsong_consensus::Format(15);
-    let mut world = start_cluster(11, Scenario { on_call, upgrades: true, older_format, ..scenario() }, &TEAM);
-    for host in [0, 1] {
-        world.change_build(host);
-        world.run_for(3 * SECOND);
-    }
-    world.move_leader(0);
-    world.await_condition(MINUTE, |world| world.leader() == Some(0));
-    world.log_terminal_in(0, 0, "carol");
-    // Bundling delays bob's share of the second incident by a minute.
-    world.request("trigger|#ops|bob||a test");
-    world.await_events("paged", 1, SECOND);
-    let id = world.trigger();
-    world.run_for(SECOND);
-
-    world.change_build(2);
-    world.run_for(5 * SECOND);
-    world.log_terminal_in(0, 0, "anna");
-    world.request("contact|ntfy");
-    world.await_results(1, 2 * MINUTE);
-    assert!(world.services.notifications.iter().any(|one| one.incidents() == [id]));
-}
-
-#[test]
-#[ignore = "slow"]
 fn eight_hanging_commands_delay_no_phone_and_the_waiting_command_runs_unless_it_is_needless() {
     for is_acknowledged in [false, true] {
         let mut world = start_with_phones(12, &[Ntfy], true);

@@ -1,7 +1,6 @@
 //! What the room, `status` and the watchdog learn when paging breaks.
 
 use chat::AccountChange;
-use plainsong_consensus::Format;
 
 use super::*;
 use crate::oncall::CommandState::{Fails, Hangs, Missing, Works};
@@ -184,18 +183,4 @@ fn an_alert_that_flaps_unanswered_reaches_the_whole_team() {
         world.run_for(SECOND);
     }
     assert_eq!(world.paged_names(), ["anna", "anna", "anna", "bob", "bob", "bob", "carol"]);
-}
-
-#[test]
-fn an_incident_from_before_format_16_gets_results_once_all_replicas_are_upgraded() {
-    let mut world = start_team(10, Scenario { upgrades: true, older_format: Format(15), ..scenario() });
-    world.set_all_commands(Fails);
-    world.trigger();
-    for host in 0..3 {
-        world.await_events("paged", host + 1, 2 * ESCALATE);
-        assert!(world.results().is_empty() && world.checkers.paging.attempts.is_empty());
-        world.change_build(host);
-    }
-    assert_eq!(world.await_results(1, 2 * ESCALATE), ["anna failed"]);
-    world.assert_status(&["the last page in #ops failed"]);
 }

@@ -22,8 +22,8 @@ pub(super) mod web_push;
 use std::time::{Duration, Instant};
 
 use chat::{
-    AccountId, Answer, Contact, ContactMethod, Feature, Name, Outcome, PageRecord, PageResult, PhoneEntry, PhoneKey,
-    PhonePage, reads,
+    AccountId, Answer, Contact, ContactMethod, Name, Outcome, PageRecord, PageResult, PhoneEntry, PhoneKey, PhonePage,
+    reads,
 };
 
 use super::context::{Cx, PhoneTag};
@@ -57,8 +57,8 @@ pub(crate) struct Channels {
     unwritten: Vec<PhoneEntry>,
     next_read: Option<Instant>,
     is_reading: bool,
-    /// Whether this replica led at the last tick, and whether the format let it log ntfy's server.
-    standing: (bool, bool),
+    /// Whether this replica led at the last tick.
+    was_leader: bool,
     /// The results that the pager has yet to take.
     pub ended_pages: Vec<(PageId, ContactMethod, PageResult)>,
     /// The results that their sessions have yet to get.
@@ -79,7 +79,6 @@ impl Channels {
         // The page does not wait for the entry. If that is lost with the leader, so is the result of the step, which is then repeated.
         if let (Content::Page { page: sent, .. }, Some(room)) = (&content, page.room)
             && page.is_large()
-            && cx.formats.allows(Feature::PageRecords)
         {
             let record = PageRecord::of_incidents(room, sent.incidents.clone(), page.expires);
             page.record = Some(record.digest);
@@ -126,8 +125,8 @@ impl Channels {
             return;
         }
         // A new leader logs ntfy's server before any phone can be tested there.
-        let standing = (cx.is_active_leader(), cx.formats.allows(Feature::Verdicts));
-        if std::mem::replace(&mut self.standing, standing) != standing {
+        let is_leader = cx.is_active_leader();
+        if std::mem::replace(&mut self.was_leader, is_leader) != is_leader {
             self.next_read = None;
         }
         if !self.is_reading && self.next_read.is_none_or(|due| due <= at) {
@@ -211,8 +210,7 @@ impl Channels {
             for (requester, failure) in ended {
                 let result = match failure {
                     None => PageResult::Accepted,
-                    Some(failure) if cx.formats.allows(Feature::ServiceHealth) => PageResult::Service(method, failure),
-                    Some(failure) => PageResult::Service(method, failure.downgraded()),
+                    Some(failure) => PageResult::Service(method, failure),
                 };
                 match requester {
                     Requester::Pager(id) => self.ended_pages.push((id, method, result)),

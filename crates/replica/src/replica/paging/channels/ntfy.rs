@@ -6,8 +6,7 @@ mod replies;
 use std::time::{Duration, Instant};
 
 use chat::{
-    Command, Contact, ContactMethod, ContactState, Feature, NtfyServer, PhoneEntry, PhonePage, ServiceFailure,
-    ServiceId,
+    Command, Contact, ContactMethod, ContactState, NtfyServer, PhoneEntry, PhonePage, ServiceFailure, ServiceId,
 };
 
 use super::calls::{Button, Call, CallId, CallResult, Content, PhoneAction};
@@ -239,10 +238,9 @@ pub(super) fn record_server(cx: &mut Cx<'_>, logged: Option<NtfyServer>) {
         return;
     }
     let public_url = &cx.paging_setups.own().ntfy_url;
-    let (public, both) = (NtfyServer::at(public_url), NtfyServer::at_both(public_url, &cx.settings.ntfy_url));
-    let (server, public) =
-        if cx.require_feature(Feature::NtfyAddresses) { (both, Some(public)) } else { (public, None) };
-    if logged != Some(server) && cx.require_feature(Feature::Verdicts) {
+    let server = NtfyServer::at_both(public_url, &cx.settings.ntfy_url);
+    if logged != Some(server) {
+        let public = Some(NtfyServer::at(public_url));
         cx.write_unawaited(&Command::Phone(Box::new(PhoneEntry::Server(server, public))));
     }
 }
