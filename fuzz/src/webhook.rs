@@ -6,18 +6,17 @@
 use std::collections::HashSet;
 
 use chat::limits::{LINE_BYTES_DEFAULT, LINE_BYTES_MIN};
-use chat::{
-    Change, Feature, Key, KeyLogin, KeyPurpose, MessageId, Millis, Name, Reading, Refusal, Reply, Request, requests,
-};
+use chat::{Change, Key, KeyLogin, KeyPurpose, MessageId, Millis, Name, Reading, Refusal, Reply, Request, requests};
 use hyper::{HeaderMap, Method, StatusCode};
-use plainsong_replica::machine::format_of;
+use plainsong_consensus::Format;
 use plainsong_server::http::hooks::Hook;
 use plainsong_server::http::hooks::notification::message_line;
 use plainsong_server::http::paging::pagerduty::{self, Event};
 use plainsong_server::http::paging::ping::{JobOutput, Ping, failure_text};
 use plainsong_server::http::posts::query::{BodyFormat, PostParameters};
+use plainsong_server::http::posts::reply::Stored;
 use plainsong_server::http::posts::sender::Sender;
-use plainsong_server::http::posts::submission::{PostKind, Stored, Submission, TRIGGER_EXTRA_BYTES, text_bytes_max};
+use plainsong_server::http::posts::submission::{PostKind, Submission, TRIGGER_EXTRA_BYTES, text_bytes_max};
 use plainsong_server::http::posts::{PostContent, post_content};
 use plainsong_server::http::route::{Route, route};
 use plainsong_server::text::{REPORT_BYTES_MAX, key_of};
@@ -87,14 +86,7 @@ impl Post<'_> {
         self.check_content(&content, query.form);
         let text = content.text.clone();
         let must_page = kind == PostKind::Incident && content.alert_group.as_ref().is_none_or(|group| group.is_firing);
-        let submission = Submission::new(
-            kind,
-            to.clone(),
-            content,
-            query.dedup.as_deref(),
-            self.line_bytes,
-            format_of(Feature::Alerts),
-        );
+        let submission = Submission::new(kind, to.clone(), content, query.dedup.as_deref(), self.line_bytes);
         let stored = Stored { id: MessageId(7), time: Millis(1), is_changed: false };
         let mut lines = vec![submission.first_request(&self.key)];
         lines.extend(submission.later_requests(&self.key, false, &key_of(&[&"fresh"]), &stored));
@@ -144,13 +136,8 @@ impl Post<'_> {
         let routing = pagerduty::routing_key(self.body)?;
         check_login(&routing.sender);
         let event = Event::parse(self.body, text_bytes_max(self.line_bytes), &self.key)?;
-        let request = self.parse_request(&event.request(
-            &self.key,
-            &routing.room.unwrap_or_else(room_of_keys),
-            None,
-            format_of(Feature::Alerts),
-        ));
-        assert!(matches!(request, Request::Change(Change::Paging(_) | Change::Monitor(_))), "{request:?}");
+        let request = self.parse_request(&event.request(&self.key, &routing.room.unwrap_or_else(room_of_keys), None));
+        assert!(matches!(request, Request::Change(Change::Monitor(_))), "{request:?}");
         let response: Value = serde_json::from_slice(event.success().body()).expect("the response is JSON");
         assert!(response["dedup_key"].is_string() || response["dedup_key"].is_number(), "{response}");
         Ok(())
@@ -194,16 +181,12 @@ impl Post<'_> {
             let change = notification.change(purpose, &room, text_bytes);
             if let Some(change) = &change {
                 assert!(matches!(
-                    self.parse_request(&change.line(&self.key, true, None, format_of(Feature::ThreeRules))),
+                    self.parse_request(&change.line(&self.key, true, None, Format(chat::NEWEST_FORMAT))),
                     Request::Change(Change::Monitor(_))
                 ));
-                assert!(matches!(
-                    self.parse_request(&change.plain_line(&self.key)),
-                    Request::Change(Change::Paging(_))
-                ));
             }
-            let line = change.map(|change| change.plain_line(&self.key)).unwrap_or_default();
-            let op = line.split('|').nth(1);
+            let line = change.map(|change| change.request).unwrap_or_default();
+            let op = line.split_once('|').map(|(op, _)| op);
             assert_eq!(
                 op == Some("trigger"),
                 pages && matches!(notification.reading, Reading::Alert | Reading::Unreadable)

@@ -74,6 +74,16 @@ pub enum Code<'a, C> {
     Later(&'a str),
 }
 
+impl<C: Copy> Code<'_, C> {
+    /// Returns the code if this version knows it.
+    pub fn known(&self) -> Option<C> {
+        match self {
+            Code::Known(code) => Some(*code),
+            Code::Later(_) => None,
+        }
+    }
+}
+
 codes! {
     /// Why a request was refused; nothing was changed.
     ErrCode {

@@ -3,7 +3,7 @@
 
 use std::fmt;
 
-use chat::{Code, DataLine, ErrCode, MessageEvent, MessageId, Millis, OkLine, Reply, RetryCode, ServerLine};
+use chat::{DataLine, ErrCode, MessageEvent, MessageId, Millis, OkLine, Reply, RetryCode, ServerLine};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ReplicaHello {
@@ -84,13 +84,6 @@ pub enum Verdict {
     Err(Option<ErrCode>),
 }
 
-fn known<C: Copy>(code: &Code<'_, C>) -> Option<C> {
-    match code {
-        Code::Known(code) => Some(*code),
-        Code::Later(_) => None,
-    }
-}
-
 impl FinalLine {
     pub(crate) fn from_wire(line: &str, key: Option<&str>) -> FinalLine {
         let key_bytes = key.map_or(0, |key| "@|".len() + key.len());
@@ -119,8 +112,8 @@ impl FinalLine {
     pub fn verdict(&self) -> Verdict {
         match self.reply() {
             Reply::Ok(_) => Verdict::Ok,
-            Reply::Retry { code, .. } => Verdict::Retry(known(&code)),
-            Reply::Err { code, .. } => Verdict::Err(known(&code)),
+            Reply::Retry { code, .. } => Verdict::Retry(code.known()),
+            Reply::Err { code, .. } => Verdict::Err(code.known()),
         }
     }
 }

@@ -10,6 +10,8 @@ use std::net::IpAddr;
 
 use plainsong_consensus::Format;
 
+use crate::http::posts::reply::{self, PostReply};
+
 /// A client's request that another replica is to carry out. It has no `Debug`, because the login is a secret.
 pub struct RelayCall {
     pub client: IpAddr,
@@ -28,8 +30,8 @@ pub struct LogProgress {
 #[derive(Debug, PartialEq, Eq)]
 pub struct RelayReply {
     pub progress: LogProgress,
-    /// The final line of the request, or of the login if that was refused or came alone.
-    pub line: String,
+    /// The reply to the request, or to the login if that was refused or came alone.
+    pub reply: PostReply,
 }
 
 impl RelayCall {
@@ -50,13 +52,13 @@ impl RelayCall {
 
 impl RelayReply {
     pub(super) fn print(&self, number: u64) -> String {
-        format!("{number}|{}|{}|{}\n", self.progress.format.0, self.progress.committed, self.line)
+        format!("{number}|{}|{}|{}\n", self.progress.format.0, self.progress.committed, reply::final_line(&self.reply))
     }
 
     pub(super) fn parse(line: &str) -> Option<(u64, Self)> {
         let [number, format, committed, line] = line.splitn(4, '|').collect::<Vec<_>>()[..] else { return None };
         let progress = LogProgress { format: Format(format.parse().ok()?), committed: committed.parse().ok()? };
-        Some((number.parse().ok()?, Self { progress, line: line.to_owned() }))
+        Some((number.parse().ok()?, Self { progress, reply: reply::parse(line)? }))
     }
 }
 

@@ -10,8 +10,8 @@ use hyper::body::{Body, Incoming};
 use hyper::header::{EXPECT, HeaderMap};
 use tokio::time::timeout;
 
-use super::context::RefusedPost;
 use super::memory::BodyMemory;
+use crate::http::posts::reply::RefusedPost;
 
 /// How long the body may take to arrive.
 pub(super) const BODY_MAX: Duration = Duration::from_secs(20);

@@ -5,14 +5,9 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
 
-use bytes::Bytes;
 use chat::limits::KEYS_PER_ACCOUNT_MAX;
-use chat::{
-    AccountId, Arrival, Code, Feature, IntegrationId, Key, Millis, Name, OkLine, Reading, Refusal, Reply, RetryCode,
-};
+use chat::{AccountId, Arrival, Key, Millis, Name, Reading, Refusal, RetryCode};
 use hyper::body::Incoming;
-use hyper::{Response, StatusCode};
-use plainsong_replica::machine::format_of;
 use plainsong_replica::replica::fair_use::user::User;
 use plainsong_replica::session::SessionConfig;
 use plainsong_replica::session::limits::pace::RateDecision;
@@ -28,14 +23,11 @@ use super::relay::MonitorSession;
 use super::session_pipe::SessionPipe;
 use crate::actors::links::relay_lines::LogProgress;
 use crate::actors::threads::bodies::BodyThread;
-use crate::http::posts::failover::{busy, unknown};
 use crate::http::posts::rate_limit::PostRateLimiter;
 use crate::http::posts::readings::{RecordedReadings, reading_line};
 use crate::http::posts::reminders::AlertDeduplicator;
+use crate::http::posts::reply::{AcceptedKey, Attempts, PostReply, PostResult, RefusedPost, Success};
 use crate::http::posts::sender::Sender;
-use crate::http::posts::submission::Stored;
-use crate::http::posts::{Attempts, is_ok, status};
-use crate::http::text;
 use crate::text::key_of;
 
 /// The maximum size of a `POST` body, which is enough for about 600 alerts.
@@ -44,8 +36,6 @@ const BODY_BYTES_MAX: usize = 1 << 20;
 const SHORT_BYTES_MAX: usize = 16 << 10;
 /// How long to try to find out whether a message was stored.
 const OUTCOME_MAX: Duration = Duration::from_secs(10);
-/// How long a request is repeated while the cluster enables the log format that it needs.
-const ENABLING_MAX: Duration = Duration::from_secs(2);
 /// How long the response to a request may wait for its reading to be recorded.
 const READING_MAX: Duration = Duration::from_secs(1);
 /// The pause between two tries.
@@ -77,42 +67,11 @@ impl PostState {
         }
         let thread = match self.body_thread.get() {
             Some(thread) => thread,
-            None => BodyThread::start().map(|thread| self.body_thread.get_or_init(|| thread)).map_err(|_| busy())?,
+            None => BodyThread::start()
+                .map(|thread| self.body_thread.get_or_init(|| thread))
+                .map_err(|_| RefusedPost::busy())?,
         };
-        Ok(timeout(OUTCOME_MAX, thread.read(user, body, read)).await.map_err(|_| busy())??)
-    }
-}
-
-/// The outcome of a `POST`: the protocol's final reply line, and an HTTP status if the line does not imply it.
-pub(super) struct RefusedPost {
-    pub(super) line: String,
-    pub(super) status: Option<StatusCode>,
-}
-
-impl RefusedPost {
-    pub(super) fn with_status(refusal: Refusal, status: StatusCode) -> Self {
-        Self { status: Some(status), ..refusal.into() }
-    }
-
-    pub(super) fn http_status(&self, is_notification: bool) -> StatusCode {
-        let reply = Reply::parse(&self.line).expect("it is the final line of a request");
-        self.status.unwrap_or_else(|| status(&reply, is_notification))
-    }
-
-    pub(super) fn response(self, is_notification: bool) -> Response<Bytes> {
-        text(self.http_status(is_notification), self.line)
-    }
-}
-
-impl From<Refusal> for RefusedPost {
-    fn from(refusal: Refusal) -> Self {
-        Reply::from(refusal).to_string().into()
-    }
-}
-
-impl From<String> for RefusedPost {
-    fn from(line: String) -> Self {
-        Self { line, status: None }
+        Ok(timeout(OUTCOME_MAX, thread.read(user, body, read)).await.map_err(|_| RefusedPost::busy())??)
     }
 }
 
@@ -136,32 +95,18 @@ pub(super) struct PostContext<'a> {
     is_begun: bool,
 }
 
-struct AcceptedKey {
-    id: IntegrationId,
-    room: Name,
-    name: Name,
-}
-
 impl<'a> PostContext<'a> {
     pub(super) fn new(listener: &'a HttpListener, client: IpAddr, config: &'a SessionConfig, sender: Sender) -> Self {
         Self { listener, client, config, sender, accepted: OnceCell::new(), is_begun: false }
     }
 
-    /// Takes the final line of the login, and returns it as the error unless that has succeeded.
-    fn finish_login(&self, line: String) -> Result<(), String> {
-        match (&self.sender, OkLine::parse(&line)) {
-            (Sender::Account(_), Some(_)) => Ok(()),
-            (Sender::Key(_), Some(OkLine::KeyAccepted { id, room, name })) => {
-                self.accepted.get_or_init(|| AcceptedKey {
-                    id,
-                    room: Name::from_stored(room),
-                    name: Name::from_stored(name),
-                });
-                Ok(())
-            }
-            (Sender::Key(_), Some(_)) => Err(busy()),
-            (_, None) => Err(line),
+    /// Records what a successful login has found out about an integration key.
+    fn finish_login(&self, login: Success) -> Result<(), RefusedPost> {
+        if let Sender::Key(_) = self.sender {
+            let PostResult::KeyAccepted(key) = login.result else { return Err(RefusedPost::busy()) };
+            self.accepted.get_or_init(|| key);
         }
+        Ok(())
     }
 
     fn accepted(&self) -> &AcceptedKey {
@@ -197,20 +142,20 @@ impl<'a> PostContext<'a> {
         }
     }
 
-    /// Opens a session and logs in as the sender. The error is the final reply line for the client.
-    pub(super) async fn log_in(&self) -> Result<SessionPipe, String> {
+    /// Opens a session and logs in as the sender.
+    pub(super) async fn log_in(&self) -> Result<SessionPipe, RefusedPost> {
         let entering = async {
             let mut session = SessionPipe::open(&self.listener.session_factory, self.client, self.config);
-            let entered = session.ask(&self.sender.login()).await.unwrap_or_else(|| self.late());
+            let entered = session.ask(&self.sender.login()).await.ok_or_else(|| self.late())??;
             self.finish_login(entered).map(|()| session)
         };
         timeout(OUTCOME_MAX, entering).await.unwrap_or_else(|_| Err(self.late()))
     }
 
     /// Logs in like [`Self::log_in`], but at another replica if this one cannot serve.
-    pub(super) async fn log_in_monitor(&self) -> Result<PostSession, String> {
+    pub(super) async fn log_in_monitor(&self) -> Result<PostSession, RefusedPost> {
         let mut session = MonitorSession::new(&self.listener.relay, self.client, self.sender.login());
-        let entered = session.ask(self.listener, self.config, None).await;
+        let entered = session.ask(self.listener, self.config, None).await?;
         self.finish_login(entered).map(|()| PostSession::Monitor(session))
     }
 
@@ -222,10 +167,9 @@ impl<'a> PostContext<'a> {
         }
     }
 
-    /// Returns when a monitor's request arrived, if the log can record that.
+    /// Returns when a monitor's request arrived.
     pub(super) async fn arrival(&self, session: &PostSession, origin: RequestOrigin) -> Option<Arrival> {
-        if matches!(session, PostSession::Local(_)) || self.progress(session).format < format_of(Feature::ArrivalOrder)
-        {
+        if matches!(session, PostSession::Local(_)) {
             return None;
         }
         Some(origin.stamp(self.listener.condition().await.and_then(|health| health.clock_off).unwrap_or(0)))
@@ -250,7 +194,7 @@ impl<'a> PostContext<'a> {
         .await
     }
 
-    /// Submits the first request of an alert notification, and returns the key that it used with the final reply line. A duplicate within
+    /// Submits the first request of an alert notification, and returns the key that it used with the reply. A duplicate within
     /// `same_for` gets the reply of the original, and a later one is a new request.
     pub(super) async fn submit_notification(
         &mut self,
@@ -258,7 +202,7 @@ impl<'a> PostContext<'a> {
         first: &Key,
         same_for: Duration,
         line: impl Fn(&Key) -> String,
-    ) -> Result<(Key, String), String> {
+    ) -> Result<(Key, Success), RefusedPost> {
         let health = self.listener.condition().await.ok_or_else(|| self.late())?;
         // To a clock that is ahead of the others, even a request that was just stored would look old.
         let clock_ahead = health.clock_off.and_then(|off| u64::try_from(off).ok()).unwrap_or(0);
@@ -267,9 +211,9 @@ impl<'a> PostContext<'a> {
         let mut key = reminders.borrow().newest(first);
         // No chain is longer than the number of keys that an account keeps.
         for _ in 0..=KEYS_PER_ACCOUNT_MAX {
-            let answer = self.submit(session, &line(&key), true).await;
+            let answer = self.submit(session, &line(&key), true).await?;
             let now = Millis(Millis::from_system_time(SystemTime::now()).0.saturating_sub(clock_ahead));
-            let stored = Stored::parse(&answer);
+            let stored = answer.stored();
             match stored.and_then(|stored| reminders.borrow_mut().next(first, &key, &stored, same_for, committed, now))
             {
                 Some(next) => key = next,
@@ -279,73 +223,58 @@ impl<'a> PostContext<'a> {
         Err(self.late())
     }
 
-    /// Submits a change within the account's rate limit and a time limit, and returns the final reply line. With `retries`, it retries
+    /// Submits a change within the account's rate limit and a time limit. With `retries`, it retries
     /// while the outcome is unknown. For a monitor it always does.
-    pub(super) async fn submit(&mut self, session: &mut PostSession, line: &str, retries: bool) -> String {
-        if let Err(refused) = self.pace().await {
-            return refused;
-        }
-        let deadline = Instant::now() + ENABLING_MAX;
-        loop {
-            let last = match session {
-                PostSession::Local(pipe) => {
-                    timeout(OUTCOME_MAX, self.store(pipe, line, retries)).await.unwrap_or_else(|_| unknown())
-                }
-                PostSession::Monitor(session) => session.ask(self.listener, self.config, Some(line)).await,
-            };
-            // The first request that needs a new log format is refused while the cluster enables it, and not every sender retries.
-            let is_enabling =
-                matches!(Reply::parse(&last), Some(Reply::Retry { code: Code::Known(RetryCode::Upgrading), .. }));
-            if !is_enabling || Instant::now() >= deadline {
-                return last;
+    pub(super) async fn submit(&mut self, session: &mut PostSession, line: &str, retries: bool) -> PostReply {
+        self.pace().await?;
+        match session {
+            PostSession::Local(pipe) => {
+                timeout(OUTCOME_MAX, self.store(pipe, line, retries)).await.map_err(|_| RefusedPost::unknown())?
             }
-            sleep_until((Instant::now() + AGAIN_PAUSE).into()).await;
+            PostSession::Monitor(session) => session.ask(self.listener, self.config, Some(line)).await,
         }
     }
 
-    /// Submits a message, and returns the final reply line. With `retries`, it retries while the outcome is unknown.
-    pub(super) async fn store(&mut self, session: &mut SessionPipe, line: &str, retries: bool) -> String {
+    /// Submits a message. With `retries`, it retries while the outcome is unknown.
+    pub(super) async fn store(&mut self, session: &mut SessionPipe, line: &str, retries: bool) -> PostReply {
         self.is_begun = true;
         let mut attempts = Attempts::default();
         loop {
-            let Some(last) = session.ask(line).await else { return self.late() };
-            let should_continue = Reply::parse(&last).is_some_and(|reply| attempts.should_retry(&reply));
-            if !(should_continue && retries) {
+            let last = session.ask(line).await.ok_or_else(|| self.late())?;
+            if !(attempts.should_retry(&last) && retries) {
                 return last;
             }
             sleep_until((Instant::now() + AGAIN_PAUSE).into()).await;
         }
     }
 
-    /// Records how a request with an integration key was understood, if that is news. `answer` is the final line that has carried it out.
+    /// Records how a request with an integration key was understood, if that is news. `answer` may name its message.
     /// After a failure, the key's next request tries again.
-    pub(super) async fn record_reading(&self, session: &mut PostSession, reading: Reading, answer: &str) {
+    pub(super) async fn record_reading(&self, session: &mut PostSession, reading: Reading, answer: Option<&Success>) {
         let Some(key) = self.accepted.get() else { return };
         let recorded = &self.listener.posts.readings;
-        if self.progress(session).format < format_of(Feature::KeyReadings)
-            || !recorded.borrow().is_news(key.id, reading)
-        {
+        if !recorded.borrow().is_news(key.id, reading) {
             return;
         }
-        let line = reading_line(&key.room, key.id, reading, Stored::parse(answer).map(|stored| stored.id));
+        let line = reading_line(&key.room, key.id, reading, answer.and_then(Success::stored).map(|stored| stored.id));
         let recording = async {
             match session {
-                PostSession::Local(pipe) => pipe.ask(&line).await.unwrap_or_default(),
-                PostSession::Monitor(session) => session.ask(self.listener, self.config, Some(&line)).await,
+                PostSession::Local(pipe) => pipe.ask(&line).await.is_some_and(|reply| reply.is_ok()),
+                PostSession::Monitor(session) => session.ask(self.listener, self.config, Some(&line)).await.is_ok(),
             }
         };
-        if timeout(READING_MAX, recording).await.is_ok_and(|last| is_ok(&last)) {
+        if timeout(READING_MAX, recording).await.unwrap_or(false) {
             recorded.borrow_mut().insert(key.id, reading);
         }
     }
 
-    /// Sends a read-only request to `session`, and returns the final line of the reply.
-    pub(super) async fn ask(&self, session: &mut SessionPipe, line: &str) -> String {
-        timeout(OUTCOME_MAX, session.ask(line)).await.ok().flatten().unwrap_or_else(|| self.late())
+    /// Sends a read-only request to `session`.
+    pub(super) async fn ask(&self, session: &mut SessionPipe, line: &str) -> PostReply {
+        timeout(OUTCOME_MAX, session.ask(line)).await.ok().flatten().ok_or_else(|| self.late())?
     }
 
-    /// Waits until the account's rate limit allows another request. The error is a `SLOW_DOWN` reply line.
-    pub(super) async fn pace(&self) -> Result<(), String> {
+    /// Waits until the account's rate limit allows another request.
+    pub(super) async fn pace(&self) -> Result<(), RefusedPost> {
         let Some(rate) = self.config.requests_per_second else { return Ok(()) };
         let came = Instant::now();
         loop {
@@ -355,14 +284,14 @@ impl<'a> PostContext<'a> {
                 RateDecision::Wait(until) => sleep_until(until.into()).await,
                 RateDecision::SlowDown | RateDecision::Flood => {
                     let text = format!("more than {rate} requests a second; wait a second, and send it again");
-                    return Err(Reply::retry(RetryCode::SlowDown, text).to_string());
+                    return Err(RefusedPost::retry(RetryCode::SlowDown, &text));
                 }
             }
         }
     }
 
-    /// Returns the reply line for a request that timed out: `UNKNOWN` if the message may have been stored, and `BUSY` otherwise.
-    pub(super) fn late(&self) -> String {
-        if self.is_begun { unknown() } else { busy() }
+    /// Returns the refusal of a request that timed out: `UNKNOWN` if the message may have been stored, and `BUSY` otherwise.
+    pub(super) fn late(&self) -> RefusedPost {
+        if self.is_begun { RefusedPost::unknown() } else { RefusedPost::busy() }
     }
 }

@@ -8,10 +8,7 @@ use std::time::Duration;
 
 use bytes::{BufMut as _, Bytes};
 use chat::limits::FILE_TEXT_BYTES_MAX;
-use chat::{
-    BadName, Code, ErrCode, File, FileKind, FileName, KeyPurpose, MessageId, Name, OkLine, Refusal, Reply, RetryCode,
-    Text,
-};
+use chat::{BadName, ErrCode, File, FileKind, FileName, KeyPurpose, MessageId, Name, Refusal, RetryCode, Text};
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use http_body_util::{BodyExt as _, StreamBody};
 use hyper::body::{Body as _, Frame, Incoming};
@@ -21,15 +18,16 @@ use hyper::{Request, Response, StatusCode};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use plainsong_replica::session::messages::FileRequest;
 use plainsong_storage::{PartialFile, StorageError};
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
 use super::body::{discard_body, next_data, too_slow};
-use super::context::{PostContext, RefusedPost};
+use super::context::PostContext;
 use super::memory::BodyMemory;
 use super::post::{addressed, is_multipart, random_key};
 use super::{HttpBody, HttpListener, whole};
 use crate::actors::threads::files::FileThreads;
 use crate::http::posts::query::PostParameters;
+use crate::http::posts::reply::{PostReply, PostResult, RefusedPost, Success};
 use crate::text::{one_line, size};
 
 /// The size of the buffer in which an upload is collected between writes to the disk.
@@ -40,9 +38,6 @@ const UPLOAD_BYTES: usize = 512 << 10;
 const SILENCE_MAX: Duration = Duration::from_secs(20);
 /// The time limit for enough replicas to store an uploaded file. If there is no progress, the request fails earlier.
 const KEPT_WITHIN: Duration = Duration::from_secs(120);
-/// How often the message with a file is tried while the cluster is still enabling files, with `ENABLING_PAUSE` between the attempts.
-const ENABLING_TRIES: u32 = 20;
-const ENABLING_PAUSE: Duration = Duration::from_millis(100);
 /// How often a download tries to read a file that the replica has just reported. A damaged file must first come from another replica.
 const SHOW_TRIES: u32 = 3;
 
@@ -54,9 +49,9 @@ pub(super) async fn receive(
     request: Request<Incoming>,
 ) -> Response<Bytes> {
     let (head, mut body) = request.into_parts();
-    let last = take(listener, client, to, &head, &mut body).await.map_or_else(|refused| refused, RefusedPost::from);
-    discard_body(body, &head.headers, last.status);
-    last.response(false)
+    let result = take(listener, client, to, &head, &mut body).await;
+    discard_body(body, &head.headers, result.as_ref().err().and_then(|refused| refused.status));
+    result.map_or_else(|refused| refused.response(false), Success::response)
 }
 
 async fn take(
@@ -65,7 +60,7 @@ async fn take(
     to: Result<Name, BadName>,
     head: &Parts,
     body: &mut Incoming,
-) -> Result<String, RefusedPost> {
+) -> PostReply {
     let query = PostParameters::parse(head.uri.query());
     let (sender, own_key) = addressed(&head.headers, &query, to.as_ref().ok().map(|to| (KeyPurpose::Post, to)))?;
     if is_multipart(&head.headers) {
@@ -86,12 +81,8 @@ async fn take(
     let own_key = own_key.map(|key| posting.scope_key(key));
     let may = FileRequest::May { to: to.clone(), text: text.clone() };
     let may = own_key.as_ref().map_or_else(|| may.to_string(), |key| format!("@{key}|{may}"));
-    let answer = posting.ask(&mut session, &may).await;
-    if !matches!(Reply::parse(&answer), Some(Reply::Ok(_))) {
-        return Err(answer.into());
-    }
     // A file that is already stored takes no more space.
-    let is_known = OkLine::parse(&answer) == Some(OkLine::FileKnown);
+    let is_known = posting.ask(&mut session, &may).await?.result == PostResult::FileKnown;
     may_take(listener, body.size_hint().lower(), is_known).await?;
     posting.pace().await?;
     let part =
@@ -106,18 +97,8 @@ async fn take(
     let key = own_key.clone().unwrap_or_else(random_key);
     let file = File { hash, bytes, kind, name };
     let send = format!("@{key}|{}", FileRequest::Send { file, replies_to, is_broadcast: query.is_broadcast, to, text });
-    for tries in 1.. {
-        let sending = posting.store(&mut session, &send, own_key.is_none());
-        let Ok(last) = timeout(KEPT_WITHIN, sending).await else { return Err(posting.late().into()) };
-        // `UPGRADING` is answered only for the first file in a cluster that has been upgraded.
-        let is_enabled =
-            !matches!(Reply::parse(&last), Some(Reply::Retry { code: Code::Known(RetryCode::Upgrading), .. }));
-        if is_enabled || tries >= ENABLING_TRIES {
-            return Ok(last);
-        }
-        sleep(ENABLING_PAUSE).await;
-    }
-    unreachable!("it returns at the latest after {ENABLING_TRIES} tries")
+    let sending = posting.store(&mut session, &send, own_key.is_none());
+    timeout(KEPT_WITHIN, sending).await.map_err(|_| posting.late())?
 }
 
 /// Returns the text of a file's message: the given text, or else the file's name.
@@ -141,7 +122,7 @@ async fn may_take(listener: &HttpListener, bytes: u64, is_known: bool) -> Result
         return Err(too_long(most));
     }
     if total > 0 && !is_known {
-        let busy = || Reply::retry(RetryCode::Busy, "this replica is too busy; nothing was done").to_string();
+        let busy = || RefusedPost::retry(RetryCode::Busy, "this replica is too busy; nothing was done");
         let here = listener.condition().await.ok_or_else(busy)?.files;
         if here.taken().saturating_add(bytes.max(1)) > total {
             let why = format!(
@@ -193,17 +174,16 @@ async fn store(
 }
 
 fn refused_by_disk(error: StorageError) -> RefusedPost {
-    let reply = match error {
+    match error {
         StorageError::Full => {
             let text = "the disk of this replica has no space for files; nothing was done";
-            Reply::retry(RetryCode::DiskFull, text)
+            RefusedPost::retry(RetryCode::DiskFull, text)
         }
         error => {
             log::error!("a file cannot be stored: {error}");
-            Reply::retry(RetryCode::Busy, "this replica cannot store files now; nothing was done")
+            RefusedPost::retry(RetryCode::Busy, "this replica cannot store files now; nothing was done")
         }
-    };
-    reply.to_string().into()
+    }
 }
 
 /// Answers `GET /files/ID` with the file attached to message `id`, if the requesting account can see that message.
@@ -216,8 +196,8 @@ pub(super) async fn show(listener: &HttpListener, client: IpAddr, id: MessageId,
         let mut session = posting.log_in().await?;
         posting.pace().await?;
         for _ in 0..SHOW_TRIES {
-            let answer = posting.ask(&mut session, &FileRequest::Of(id).to_string()).await;
-            let Some(OkLine::File { file }) = OkLine::parse(&answer) else { return Err(answer.into()) };
+            let answer = posting.ask(&mut session, &FileRequest::Of(id).to_string()).await?;
+            let PostResult::File(file) = answer.result else { return Err(RefusedPost::busy()) };
             // The chunk is empty if the file was damaged. Then the replica fetches it again.
             let first = listener.files.show(file.hash, 0).await.map_err(refused_by_disk)?;
             if !first.is_empty() {
@@ -225,7 +205,7 @@ pub(super) async fn show(listener: &HttpListener, client: IpAddr, id: MessageId,
             }
         }
         let text = "this replica does not have the file now; try another one, or try again later";
-        Err(RefusedPost::from(Reply::retry(RetryCode::NotReady, text).to_string()))
+        Err(RefusedPost::retry(RetryCode::NotReady, text))
     };
     match finding.await {
         Ok((file, first)) => response(&file, first, listener.files.clone()),

@@ -1,25 +1,25 @@
 //! Serves `POST /hooks/<sender>/<key>`. [`crate::http::hooks`] reads the requests. Their URLs contain a key, so none may be logged.
 
 use bytes::Bytes;
-use chat::{Code, ErrCode, Feature, Key, KeyLogin, KeyPurpose, Name, Reply};
+use chat::{ErrCode, Key, KeyLogin, KeyPurpose, Name};
 use hyper::body::Incoming;
 use hyper::header::CONTENT_LENGTH;
 use hyper::http::request::Parts;
 use hyper::{Request, Response, StatusCode};
-use plainsong_replica::machine::format_of;
 use plainsong_replica::session::SessionConfig;
 
 use super::HttpListener;
 use super::body::discard_body;
-use super::context::{PostContext, PostSession, RefusedPost};
+use super::context::{PostContext, PostSession};
 use super::origin::RequestOrigin;
 use super::post::{idempotency_key, random_key};
 use crate::http::hooks::Hook;
 use crate::http::hooks::notification::{IncidentChange, Notification, message_line};
+use crate::http::posts::adapt_response;
 use crate::http::posts::query::BodyFormat;
+use crate::http::posts::reply::{PostReply, RefusalCode, RefusedPost, Success};
 use crate::http::posts::sender::Sender;
 use crate::http::posts::submission::text_bytes_max;
-use crate::http::posts::{adapt_response, is_ok};
 use crate::http::text;
 
 /// The response to a request that has no effect.
@@ -55,22 +55,23 @@ pub(super) async fn receive(
         let own_key = own_key.map(|key| posting.scope_key(key));
         let mut delivery = Delivery { posting, session, purpose, room, own_key };
         let notification = delivery.read(hook, &head, &mut body).await?;
-        Ok::<_, RefusedPost>(delivery.carry_out(&notification, origin).await?)
+        delivery.carry_out(&notification, origin).await
     };
     let result = serving.await;
     discard_body(body, &head.headers, result.as_ref().err().and_then(|refused| refused.status));
     // Amazon SNS retries only after a 5xx status.
-    adapt_response(result.map_or_else(|refused| refused.response(true), |line| text(StatusCode::OK, line)), format)
+    let accepted = |answer: Option<Success>| answer.map_or_else(|| text(StatusCode::OK, IGNORED), Success::response);
+    adapt_response(result.map_or_else(|refused| refused.response(true), accepted), format)
 }
 
-/// Tries a key for one purpose after the other, because every release understands that. The error is the first refusal that matters.
+/// Tries a key for one purpose after the other. The error is the first refusal that matters.
 async fn log_in<'a>(
     listener: &'a HttpListener,
     origin: RequestOrigin,
     config: &'a SessionConfig,
     sender: &Sender,
     purposes: &[KeyPurpose],
-) -> Result<(PostContext<'a>, PostSession, KeyPurpose), String> {
+) -> Result<(PostContext<'a>, PostSession, KeyPurpose), RefusedPost> {
     let mut forbidden = None;
     for &purpose in purposes {
         let sender = match sender {
@@ -80,15 +81,11 @@ async fn log_in<'a>(
         let posting = PostContext::new(listener, origin.client, config, sender);
         match posting.log_in_monitor().await {
             Ok(session) => return Ok((posting, session, purpose)),
-            Err(line) if has_code(&line, ErrCode::Forbidden) => forbidden = forbidden.or(Some(line)),
-            Err(line) => return Err(line),
+            Err(refused) if refused.is_err(ErrCode::Forbidden) => forbidden = forbidden.or(Some(refused)),
+            Err(refused) => return Err(refused),
         }
     }
     Err(forbidden.expect("a hook has a purpose"))
-}
-
-fn has_code(line: &str, wanted: ErrCode) -> bool {
-    matches!(Reply::parse(line), Some(Reply::Err { code: Code::Known(code), .. }) if code == wanted)
 }
 
 impl Delivery<'_> {
@@ -100,16 +97,20 @@ impl Delivery<'_> {
             Ok(notification) => return Ok(notification),
             Err(refused) => refused,
         };
-        let why = if has_code(&refused.line, ErrCode::TooLong) { "it is too long" } else { "it is incomplete" };
-        if purpose != KeyPurpose::Page || !matches!(Reply::parse(&refused.line), Some(Reply::Err { .. })) {
+        let why = if refused.is_err(ErrCode::TooLong) { "it is too long" } else { "it is incomplete" };
+        if purpose != KeyPurpose::Page || matches!(refused.code, RefusalCode::Retry(_)) {
             return Err(refused);
         }
         let length = head.headers.get(CONTENT_LENGTH).and_then(|length| length.to_str().ok());
         Ok(hook.unreadable(why, &length.map(|length| format!("({length} bytes)")).unwrap_or_default()))
     }
 
-    /// Makes the requests of a notification. Returns the final line of the first one, or the first refusal.
-    async fn carry_out(&mut self, notification: &Notification, origin: RequestOrigin) -> Result<String, String> {
+    /// Makes the requests of a notification. Returns the reply to the first one, if there is any, or the first refusal.
+    async fn carry_out(
+        &mut self,
+        notification: &Notification,
+        origin: RequestOrigin,
+    ) -> Result<Option<Success>, RefusedPost> {
         let text_bytes = text_bytes_max(self.posting.config.line_bytes);
         let mut answer = None;
         if let Some(change) = notification.change(self.purpose, &self.room, text_bytes) {
@@ -118,48 +119,31 @@ impl Delivery<'_> {
         if let Some((first, rest)) = notification.messages(self.purpose, text_bytes).split_first() {
             answer = answer.or(Some(self.send_messages(notification, first, rest).await?));
         }
-        let answer = answer.unwrap_or_else(|| IGNORED.to_owned());
-        self.posting.record_reading(&mut self.session, notification.reading, &answer).await;
+        self.posting.record_reading(&mut self.session, notification.reading, answer.as_ref()).await;
         Ok(answer)
     }
 
-    async fn change_incident(&mut self, change: &IncidentChange, origin: RequestOrigin) -> Result<String, String> {
+    async fn change_incident(&mut self, change: &IncidentChange, origin: RequestOrigin) -> PostReply {
         let Self { posting, session, own_key, .. } = self;
         let is_own_key = own_key.is_some();
         let key = own_key.take().unwrap_or_else(random_key);
         let arrival = posting.arrival(session, origin).await;
         let line = change.line(&key, is_own_key, arrival, posting.progress(session).format);
-        let mut answer = posting.submit(session, &line, true).await;
-        // During an upgrade, the replica that serves may be too old for the prefix.
-        if has_code(&answer, ErrCode::BadRequest) && posting.progress(session).format < format_of(Feature::HookOrder) {
-            answer = posting.submit(session, &change.plain_line(&key), true).await;
-        }
-        if is_ok(&answer) { Ok(answer) } else { Err(answer) }
+        posting.submit(session, &line, true).await
     }
 
-    async fn send_messages(
-        &mut self,
-        notification: &Notification,
-        first: &str,
-        rest: &[String],
-    ) -> Result<String, String> {
+    async fn send_messages(&mut self, notification: &Notification, first: &str, rest: &[String]) -> PostReply {
         let Self { posting, session, room, own_key, .. } = self;
         let first_line = |key: &Key| message_line(key, 0, room, first);
         let (key, answer) = match own_key.take() {
-            Some(key) => (key.clone(), posting.submit(session, &first_line(&key), true).await),
+            Some(key) => (key.clone(), posting.submit(session, &first_line(&key), true).await?),
             None => {
                 let (key, same_for) = notification.message_key(posting.name(), room);
                 posting.submit_notification(session, &key, same_for, first_line).await?
             }
         };
-        if !is_ok(&answer) {
-            return Err(answer);
-        }
         for (at, text) in rest.iter().enumerate() {
-            let later = posting.submit(session, &message_line(&key, at + 1, room, text), true).await;
-            if !is_ok(&later) {
-                return Err(later);
-            }
+            posting.submit(session, &message_line(&key, at + 1, room, text), true).await?;
         }
         Ok(answer)
     }

@@ -2,12 +2,12 @@
 
 use std::cell::RefCell;
 
-use chat::{Reply, RetryCode};
+use chat::RetryCode;
 use plainsong_replica::replica::fair_use::user::User;
 use tokio::sync::oneshot;
 
-use super::context::RefusedPost;
 use crate::http::bodies::{BodyBudget, BodyId};
+use crate::http::posts::reply::RefusedPost;
 
 /// The memory budget that all HTTP bodies at a web port share.
 pub(super) type SharedBodies = RefCell<BodyBudget<oneshot::Sender<()>>>;
@@ -48,5 +48,5 @@ impl Drop for BodyMemory<'_> {
 
 fn too_many() -> RefusedPost {
     let text = "this replica is receiving too many files and long texts; nothing was done, send fewer at a time";
-    Reply::retry(RetryCode::Busy, text).to_string().into()
+    RefusedPost::retry(RetryCode::Busy, text)
 }

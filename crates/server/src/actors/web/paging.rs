@@ -16,7 +16,7 @@ use tokio::time::timeout;
 
 use super::HttpListener;
 use super::body::{BODY_MAX, arrive, discard_body, next_data};
-use super::context::{PostContext, RefusedPost};
+use super::context::PostContext;
 use super::memory::BodyMemory;
 use super::origin::RequestOrigin;
 use super::post::{addressed, random_key};
@@ -24,8 +24,8 @@ use crate::http::paging::calendar;
 use crate::http::paging::pagerduty::{self, Event};
 use crate::http::paging::ping::{self, JobOutput, Ping, Signal};
 use crate::http::paging::previews::refuse_preview;
-use crate::http::posts::is_ok;
 use crate::http::posts::query::PostParameters;
+use crate::http::posts::reply::RefusedPost;
 use crate::http::posts::submission::text_bytes_max;
 
 /// Answers `POST /v2/enqueue`, which accepts events in the format of PagerDuty's Events API v2.
@@ -69,10 +69,10 @@ async fn process_event(
     event.has_own_key = has_own_key;
     let room = posting.routed_room(room);
     let arrival = posting.arrival(&session, origin).await;
-    let request = event.request(&random_key(), &room, arrival, posting.progress(&session).format);
-    let answer = require_ok(posting.submit(&mut session, &request, true).await)?;
+    let request = event.request(&random_key(), &room, arrival);
+    let answer = posting.submit(&mut session, &request, true).await?;
     if let Some(reading) = event.reading() {
-        posting.record_reading(&mut session, reading, &answer).await;
+        posting.record_reading(&mut session, reading, Some(&answer)).await;
     }
     Ok(event)
 }
@@ -106,13 +106,13 @@ async fn process_ping(
     };
     let room = posting.routed_room(key.room);
     let arrival = posting.arrival(&session, origin).await;
-    require_ok(posting.submit(&mut session, &ping.request(&random_key(), &room, &output, arrival), true).await)?;
+    posting.submit(&mut session, &ping.request(&random_key(), &room, &output, arrival), true).await?;
     let reading = match ping.signal {
         Signal::Success => Reading::Report,
         Signal::Failure(_) => Reading::Alert,
         Signal::Progress => return Ok(()),
     };
-    posting.record_reading(&mut session, reading, "").await;
+    posting.record_reading(&mut session, reading, None).await;
     Ok(())
 }
 
@@ -152,13 +152,9 @@ pub(super) async fn show_calendar(
         let posting = PostContext::new(listener, client, &config, sender);
         let mut session = posting.log_in().await?;
         posting.pace().await?;
-        require_ok(posting.ask(&mut session, &calendar::request(&room)).await)?;
+        posting.ask(&mut session, &calendar::request(&room)).await?;
         let now = Millis::from_system_time(SystemTime::now());
         Ok::<_, RefusedPost>(calendar::response(&room, &session.cluster_id, &session.data_lines, now))
     };
     reading.await.unwrap_or_else(|refused| refused.response(false))
-}
-
-fn require_ok(final_line: String) -> Result<String, RefusedPost> {
-    if is_ok(&final_line) { Ok(final_line) } else { Err(final_line.into()) }
 }

@@ -10,13 +10,14 @@ use hyper::{Request, Response};
 
 use super::HttpListener;
 use super::body::discard_body;
-use super::context::{PostContext, PostSession, RefusedPost};
+use super::context::{PostContext, PostSession};
 use super::origin::RequestOrigin;
 use crate::http::posts;
 use crate::http::posts::query::{BodyFormat, PostParameters};
 use crate::http::posts::reminders::SAME_FOR;
+use crate::http::posts::reply::{PostReply, RefusedPost, Success};
 use crate::http::posts::sender::{KeyScope, Sender};
-use crate::http::posts::submission::{PostKind, Stored, Submission, text_bytes_max};
+use crate::http::posts::submission::{PostKind, Submission, text_bytes_max};
 use crate::text::key_of;
 
 /// The length of generated idempotency keys: the chance that two keys of one account are equal is 1 in 10^35.
@@ -65,13 +66,12 @@ pub(super) async fn send(
         let from = posting.name().clone();
         let own_key = own_key.map(|key| posting.scope_key(key));
         let dedup = query.dedup.as_deref().map(str::to_owned);
-        let format = posting.progress(&session).format;
         let severity = query.severity.clone();
         let has_key = own_key.is_some();
         let read = move |body: &[u8]| {
             let mut content = posts::post_content(body, form, text_bytes_max(line_bytes))?;
             content.severity = content.severity.or(severity).or_else(|| posts::implied_severity(body, content.form));
-            let submission = Submission::new(kind, to, content, dedup.as_deref(), line_bytes, format);
+            let submission = Submission::new(kind, to, content, dedup.as_deref(), line_bytes);
             // Accounts have keys of their own, and so chains of their own.
             let first =
                 (submission.needs_notification_key() && !has_key).then(|| submission.notification_key(&from, body));
@@ -81,23 +81,24 @@ pub(super) async fn send(
         submission.arrival = posting.arrival(&session, origin).await;
         is_notification.set(submission.is_notification());
         let answer = submit_all(&mut posting, &mut session, &submission, own_key, notification_key).await?;
-        posting.record_reading(&mut session, submission.reading(), &answer).await;
+        posting.record_reading(&mut session, submission.reading(), Some(&answer)).await;
         Ok::<_, RefusedPost>(answer)
     };
-    let last = sending.await.map_or_else(|refused| refused, RefusedPost::from);
-    discard_body(body, &head.headers, last.status);
-    let response = last.response(is_notification.get() || posts::is_from_alertmanager(&head.headers));
+    let result = sending.await;
+    discard_body(body, &head.headers, result.as_ref().err().and_then(|refused| refused.status));
+    let is_notification = is_notification.get() || posts::is_from_alertmanager(&head.headers);
+    let response = result.map_or_else(|refused| refused.response(is_notification), Success::response);
     posts::adapt_response(response, query.form)
 }
 
-/// Makes the requests of a submission, each after the one before it has succeeded. Returns the line for the response, or the first refusal.
+/// Makes the requests of a submission, each after the one before it has succeeded. Returns the reply for the response, or the first refusal.
 async fn submit_all(
     posting: &mut PostContext<'_>,
     session: &mut PostSession,
     submission: &Submission,
     own_key: Option<Key>,
     notification_key: Option<Key>,
-) -> Result<String, String> {
+) -> PostReply {
     // A sender that has chosen the key does its own retries.
     let is_own_key = own_key.is_some();
     let (key, mut answer) = match notification_key {
@@ -106,18 +107,16 @@ async fn submit_all(
         }
         None => {
             let key = own_key.unwrap_or_else(random_key);
-            let answer = posting.submit(session, &submission.first_request(&key), !is_own_key).await;
+            let answer = posting.submit(session, &submission.first_request(&key), !is_own_key).await?;
             (key, answer)
         }
     };
-    let Some(first) = Stored::parse(&answer) else { return Err(answer) };
+    let Some(first) = answer.stored() else { return Ok(answer) };
     for line in submission.later_requests(&key, is_own_key, &random_key(), &first) {
-        let later = posting.submit(session, &line, !is_own_key).await;
-        if !submission.is_later_request_done(&later) {
-            return Err(later);
-        }
-        if !submission.answers_with_first_reply() {
-            answer = later;
+        match posting.submit(session, &line, !is_own_key).await {
+            Ok(later) if !submission.answers_with_first_reply() => answer = later,
+            Err(refused) if !submission.is_done_by_copy(&refused) => return Err(refused),
+            Ok(_) | Err(_) => {}
         }
     }
     Ok(answer)

@@ -21,10 +21,8 @@ use crate::actors::directory::Shared;
 use crate::actors::links::Identity;
 use crate::actors::links::relay::{RelayHandler, RelayLinks};
 use crate::actors::links::relay_lines::{LogProgress, RelayCall, RelayReply};
-use crate::http::posts::failover::{
-    Effect, FAILOVER_MAX, Failover, LastSettled, NoReply, Step, Target, order_targets, unknown,
-};
-use crate::http::posts::is_ok;
+use crate::http::posts::failover::{Effect, FAILOVER_MAX, Failover, LastSettled, NoReply, Step, Target, order_targets};
+use crate::http::posts::reply::{PostReply, RefusedPost, final_line};
 
 /// How long a replica that stops waits for the requests that it is passing on.
 const FINISH_MAX: Duration = Duration::from_secs(3);
@@ -74,7 +72,7 @@ impl Relay {
         config.line_bytes = config.line_bytes.max(call.request.as_ref().map_or(0, String::len));
         match timeout(FAILOVER_MAX, self.ask_locally(&Cell::new(None), &config, &call)).await {
             Ok(Ok(reply)) => reply,
-            Ok(Err(_)) | Err(_) => RelayReply { progress: self.progress(), line: unknown() },
+            Ok(Err(_)) | Err(_) => RelayReply { progress: self.progress(), reply: Err(RefusedPost::unknown()) },
         }
     }
 
@@ -85,19 +83,19 @@ impl Relay {
         config: &SessionConfig,
         call: &RelayCall,
     ) -> Result<RelayReply, NoReply> {
-        let (pipe, line) = if let (Some(mut pipe), Some(request)) = (idle.take(), &call.request) {
-            let line = pipe.ask(request).await.ok_or(NoReply::Lost)?;
-            (pipe, line)
+        let (pipe, reply) = if let (Some(mut pipe), Some(request)) = (idle.take(), &call.request) {
+            let reply = pipe.ask(request).await.ok_or(NoReply::Lost)?;
+            (pipe, reply)
         } else {
             let mut pipe = SessionPipe::open(&self.session_factory, call.client, config);
-            let mut line = pipe.ask(&call.login).await.ok_or(NoReply::NotSent)?;
-            if let Some(request) = call.request.as_ref().filter(|_| is_ok(&line)) {
-                line = pipe.ask(request).await.ok_or(NoReply::Lost)?;
+            let mut reply = pipe.ask(&call.login).await.ok_or(NoReply::NotSent)?;
+            if let Some(request) = call.request.as_ref().filter(|_| reply.is_ok()) {
+                reply = pipe.ask(request).await.ok_or(NoReply::Lost)?;
             }
-            (pipe, line)
+            (pipe, reply)
         };
-        idle.set(is_ok(&line).then_some(pipe));
-        Ok(RelayReply { progress: self.progress(), line })
+        idle.set(reply.is_ok().then_some(pipe));
+        Ok(RelayReply { progress: self.progress(), reply })
     }
 }
 
@@ -123,14 +121,14 @@ impl MonitorSession {
         }
     }
 
-    /// Makes a request, which must have an idempotency key if it changes anything, and returns its final line. Without a request, it
+    /// Makes a request, which must have an idempotency key if it changes anything, and returns its reply. Without a request, it
     /// checks the login.
     pub(super) async fn ask(
         &mut self,
         listener: &HttpListener,
         config: &SessionConfig,
         request: Option<&str>,
-    ) -> String {
+    ) -> PostReply {
         let relay = &listener.relay;
         let mut targets = match listener.condition().await {
             Some(health) => order_targets(health.unhealthy_reason.is_none(), &health.links, relay.proven.get()),
@@ -145,19 +143,19 @@ impl MonitorSession {
             Target::Peer(id) => (target, relay.links.call(id, &self.call).await),
         };
         let mut attempts = FuturesUnordered::new();
-        let (target, reply) = loop {
+        let (target, RelayReply { progress, reply }) = loop {
             let step = failover.next_step(&relay.settled.borrow(), Instant::now());
             match step {
                 Step::Ask(target) => attempts.push(attempt(target)),
-                Step::GiveUp(line) => return line,
+                Step::GiveUp(refused) => return Err(refused),
                 Step::Wait(until) => tokio::select! {
                     biased;
                     Some((target, result)) = attempts.next() => match result {
-                        Ok(reply) => {
-                            if failover.record_reply(target, &reply.line, Instant::now()) {
-                                break (target, reply);
+                        Ok(answer) => {
+                            if failover.record_reply(target, &answer.reply, Instant::now()) {
+                                break (target, answer);
                             }
-                            log::debug!("{target:?} does not serve a monitor: {}", reply.line);
+                            log::debug!("{target:?} does not serve a monitor: {}", final_line(&answer.reply));
                         }
                         Err(why) => failover.record_failure(target, why, Instant::now()),
                     },
@@ -170,7 +168,7 @@ impl MonitorSession {
         }
         relay.settled.borrow_mut().insert((target, effect), Instant::now());
         self.served_by = Some(target);
-        self.progress = reply.progress;
-        reply.line
+        self.progress = progress;
+        reply
     }
 }

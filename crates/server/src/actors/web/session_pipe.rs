@@ -7,13 +7,14 @@ use std::io;
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use chat::{Reply, RetryCode, ServerLine};
+use chat::{RetryCode, ServerLine};
 use plainsong_replica::session::SessionConfig;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, DuplexStream, ReadHalf, WriteHalf};
 
 use crate::actors::clients::client_listener::SessionFactory;
 use crate::actors::clients::kernel::Kernel;
 use crate::actors::session::{Peer, Session};
+use crate::http::posts::reply::{self, PostReply, RefusedPost};
 use crate::http::posts::submission::TRIGGER_EXTRA_BYTES;
 
 /// The capacity of the pipe to the session in bytes, in each direction.
@@ -27,7 +28,7 @@ pub(super) struct SessionPipe {
     writer: WriteHalf<DuplexStream>,
     /// The id of the cluster, from the session's greeting.
     pub(super) cluster_id: String,
-    /// The data lines of the last reply that [`ServerLine`] does not parse. The request limits their number.
+    /// The data lines of the last reply. The request limits their number.
     pub(super) data_lines: Vec<String>,
 }
 
@@ -49,8 +50,8 @@ impl SessionPipe {
         Self { reader: BufReader::new(reader), writer, cluster_id: String::new(), data_lines: Vec::new() }
     }
 
-    /// Sends a request, and returns its final reply line without the key. Returns `None` if the session ends without one.
-    pub(super) async fn ask(&mut self, line: &str) -> Option<String> {
+    /// Sends a request, and returns its reply. Returns `None` if the session ends without one.
+    pub(super) async fn ask(&mut self, line: &str) -> Option<PostReply> {
         // If the session has ended, the read below notices it.
         let _ = self.writer.write_all(format!("{line}\n").as_bytes()).await;
         self.data_lines.clear();
@@ -61,9 +62,9 @@ impl SessionPipe {
                 return None;
             }
             match ServerLine::parse(input.trim_end_matches('\n')) {
-                ServerLine::Final { reply, .. } => return Some(reply.to_string()),
+                ServerLine::Final { reply, .. } => return Some(reply::from_reply(&reply)),
                 // A request that is unanswered at a `bye` was not begun.
-                ServerLine::Bye { text, .. } => return Some(Reply::retry(RetryCode::Draining, text).to_string()),
+                ServerLine::Bye { text, .. } => return Some(Err(RefusedPost::retry(RetryCode::Draining, &text))),
                 ServerLine::Hello { cluster_id, .. } => self.cluster_id = cluster_id.to_owned(),
                 ServerLine::Other(line) => self.data_lines.push(line.to_owned()),
                 _ => {}

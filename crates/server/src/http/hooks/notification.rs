@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use chat::requests::numbers::SEND;
-use chat::{Alert, AlertList, Arrival, Dedup, Key, KeyPurpose, Millis, Name, Reading, Severity};
+use chat::{Alert, AlertList, Arrival, Dedup, Feature, Key, KeyPurpose, Millis, Name, Reading, Severity};
 use plainsong_consensus::Format;
+use plainsong_replica::machine::format_of;
 
 use crate::http::posts::dedup::fit_dedup;
 use crate::http::posts::layout::{fit_parts, join_lines};
@@ -47,22 +48,16 @@ pub struct Notification {
 #[derive(Debug)]
 pub struct IncidentChange {
     prefix: MonitorPrefix,
-    request: String,
+    /// The request without its key and its prefix.
+    pub request: String,
 }
 
 impl IncidentChange {
-    /// Returns the request line.
-    pub fn line(&self, key: &Key, is_own_key: bool, arrival: Option<Arrival>, format: Format) -> String {
-        format!(
-            "@{key}|{}|{}",
-            MonitorPrefix { arrival, ..self.prefix.clone() }.with_flags(is_own_key, format),
-            self.request
-        )
-    }
-
-    /// Returns the request line for a replica of release 0.6.0 or earlier.
-    pub fn plain_line(&self, key: &Key) -> String {
-        format!("@{key}|{}", self.request)
+    /// Returns the request line. `format` is the newest one that the log has enabled.
+    pub fn line(&self, key: &Key, has_own_key: bool, arrival: Option<Arrival>, format: Format) -> String {
+        let is_numbered = self.prefix.is_numbered && format >= format_of(Feature::UnseenTriggers);
+        let prefix = MonitorPrefix { has_own_key, is_numbered, arrival, ..self.prefix.clone() };
+        format!("@{key}|{prefix}|{}", self.request)
     }
 }
 

@@ -64,10 +64,10 @@ fn room() -> Name {
 
 /// Returns the fields of the request with which a page key changes an incident: the op, the deduplication key and the text.
 fn change(notification: &Notification) -> Option<[String; 3]> {
-    let line = notification.change(KeyPurpose::Page, &room(), LINE_BYTES_DEFAULT)?.plain_line(&Key::new("k").ok()?);
-    match line.replace(LINE_SEPARATOR, "\n").splitn(6, '|').collect::<Vec<_>>()[..] {
-        [_, op, _, "", dedup, text] => Some([op, dedup, text].map(str::to_owned)),
-        [_, op, _, dedup] => Some([op, dedup, ""].map(str::to_owned)),
+    let line = notification.change(KeyPurpose::Page, &room(), LINE_BYTES_DEFAULT)?.request;
+    match line.replace(LINE_SEPARATOR, "\n").splitn(5, '|').collect::<Vec<_>>()[..] {
+        [op, _, "", dedup, text] => Some([op, dedup, text].map(str::to_owned)),
+        [op, _, dedup] => Some([op, dedup, ""].map(str::to_owned)),
         _ => panic!("{line}"),
     }
 }

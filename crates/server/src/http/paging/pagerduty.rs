@@ -16,13 +16,10 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use chat::limits::ALERT_TITLE_BYTES_MAX;
 use chat::{
-    Alert, AlertLink, AlertList, Arrival, Dedup, ErrCode, Feature, Key, Name, Reading, Refusal, Reply, RetryCode,
-    Severity,
+    Alert, AlertLink, AlertList, Arrival, Dedup, ErrCode, Key, Name, Reading, Refusal, Reply, RetryCode, Severity,
 };
 use hyper::header::{CONTENT_TYPE, HeaderMap, HeaderValue, USER_AGENT};
 use hyper::{Response, StatusCode};
-use plainsong_consensus::Format;
-use plainsong_replica::machine::format_of;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -110,24 +107,19 @@ impl Event {
         Ok(Self { action, dedup, dedup_key, has_own_key: false })
     }
 
-    /// Returns the request that carries out the event in `room`. `format` is the newest one that the log has enabled.
-    pub fn request(&self, key: &Key, room: &Name, arrival: Option<Arrival>, format: Format) -> String {
+    /// Returns the request that carries out the event in `room`.
+    pub fn request(&self, key: &Key, room: &Name, arrival: Option<Arrival>) -> String {
         let dedup = &self.dedup;
         let prefix = MonitorPrefix { arrival, ..MonitorPrefix::default() };
         match &self.action {
             Action::Trigger { text, severity, alerts } => {
-                let alerts = (format >= format_of(Feature::Alerts)).then(|| alerts.clone());
-                trigger_line(
-                    key,
-                    &MonitorPrefix { severity: severity.clone(), alerts, ..prefix },
-                    room,
-                    Some(dedup),
-                    text,
-                )
+                let prefix = MonitorPrefix { severity: severity.clone(), alerts: Some(alerts.clone()), ..prefix };
+                trigger_line(key, &prefix, room, Some(dedup), text)
             }
-            Action::Acknowledge if arrival.is_some() => format!("@{key}|{prefix}|acknowledge|{room}|{dedup}"),
-            Action::Acknowledge => format!("@{key}|acknowledge|{room}|{dedup}"),
-            Action::Resolve => format!("@{key}|{}|resolve|{room}|{dedup}", prefix.with_flags(self.has_own_key, format)),
+            Action::Acknowledge => format!("@{key}|{prefix}|acknowledge|{room}|{dedup}"),
+            Action::Resolve => {
+                format!("@{key}|{}|resolve|{room}|{dedup}", MonitorPrefix { has_own_key: self.has_own_key, ..prefix })
+            }
         }
     }
 
@@ -238,11 +230,16 @@ mod tests {
         Event::parse(body.as_bytes(), text_bytes, &Key::new("random").expect("a key"))
     }
 
-    /// Returns the event's request, with line feeds for its line breaks.
+    /// Returns the event's request without its list of alerts, and with line feeds for its line breaks.
     fn request(event: &Value) -> String {
         let event = parse(&event.to_string(), 1_000).expect("it is valid");
         let room = Name::fold_room("#ops").expect("a name");
-        event.request(&Key::new("k").expect("a key"), &room, None, Format(0)).replace(LINE_SEPARATOR, "\n")
+        let line = event.request(&Key::new("k").expect("a key"), &room, None);
+        let alerts = match &event.action {
+            Action::Trigger { alerts, .. } => alerts.to_string(),
+            Action::Acknowledge | Action::Resolve => String::new(),
+        };
+        line.replace(&format!("|alerts={}:{alerts}", alerts.len()), "").replace(LINE_SEPARATOR, "\n")
     }
 
     #[test]

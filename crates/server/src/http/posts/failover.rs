@@ -6,9 +6,11 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
 
-use chat::{Code, Reply, RetryCode};
+use chat::RetryCode;
 use plainsong_consensus::ReplicaId;
 use plainsong_replica::replica::cluster::health::LinkHealth;
+
+use super::reply::{PostReply, RefusalCode, RefusedPost};
 
 /// How long an attempt may stay unanswered before another one starts beside it.
 const NEXT_AFTER: Duration = Duration::from_secs(1);
@@ -72,7 +74,7 @@ pub enum Step {
     /// Wait until an attempt ends, but no longer than this.
     Wait(Instant),
     /// Abandon all attempts, and answer with this `retry` line.
-    GiveUp(String),
+    GiveUp(RefusedPost),
 }
 
 /// The attempts to carry out one request.
@@ -86,7 +88,7 @@ pub struct Failover {
     is_unknown: bool,
     /// Whether a replica had no time for the request, as happens in a storm of alerts.
     was_busy: bool,
-    refusal: Option<String>,
+    refusal: Option<RefusedPost>,
     next_at: Instant,
     deadline: Instant,
 }
@@ -115,7 +117,8 @@ impl Failover {
         }
         if now >= self.deadline || self.waiting.is_empty() && self.running.is_empty() {
             let may_be_stored = self.is_unknown || self.effect == Effect::Write && !self.running.is_empty();
-            return Step::GiveUp(if may_be_stored { unknown() } else { self.refusal.take().unwrap_or_else(busy) });
+            let refused = if may_be_stored { Some(RefusedPost::unknown()) } else { self.refusal.take() };
+            return Step::GiveUp(refused.unwrap_or_else(RefusedPost::busy));
         }
         // A replica that settles other requests is only busy, and a second attempt would add to the cluster's load.
         if let Some(last) = self.running.iter().filter_map(|target| settled.get(&(*target, self.effect))).max() {
@@ -131,29 +134,26 @@ impl Failover {
         Step::Wait(if self.waiting.is_empty() { self.deadline } else { self.next_at.min(self.deadline) })
     }
 
-    /// Records an attempt's final line. Returns whether that settles the request, and so is the monitor's answer.
-    pub fn record_reply(&mut self, target: Target, line: &str, now: Instant) -> bool {
-        let code = match Reply::parse(line) {
-            Some(Reply::Ok(_) | Reply::Err { .. }) => return true,
-            Some(Reply::Retry { code: Code::Known(RetryCode::Unknown), .. }) | None => {
-                self.record_failure(target, NoReply::Lost, now);
-                return false;
-            }
-            Some(Reply::Retry { code, .. }) => code,
-        };
+    /// Records an attempt's reply. Returns whether that settles the request, and so is the monitor's answer.
+    pub fn record_reply(&mut self, target: Target, reply: &PostReply, now: Instant) -> bool {
+        let Err(refused @ RefusedPost { code: RefusalCode::Retry(code), .. }) = reply else { return true };
+        if *code == Some(RetryCode::Unknown) {
+            self.record_failure(target, NoReply::Lost, now);
+            return false;
+        }
         self.record_failure(target, NoReply::NotSent, now);
-        self.was_busy |= matches!(code, Code::Known(RetryCode::Busy));
+        self.was_busy |= matches!(code, Some(RetryCode::Busy));
         // Another replica must not lift a throttle, and would wait for the same upgrade.
-        let applies_everywhere = matches!(code, Code::Known(RetryCode::SlowDown | RetryCode::Upgrading));
+        let applies_everywhere = matches!(code, Some(RetryCode::SlowDown | RetryCode::Upgrading));
         if applies_everywhere {
             self.failed.extend(self.waiting.drain(..));
         }
-        if matches!(code, Code::Known(RetryCode::NoQuorum)) && self.effect == Effect::Read {
+        if matches!(code, Some(RetryCode::NoQuorum)) && self.effect == Effect::Read {
             self.deadline = self.deadline.min(now + WITHOUT_QUORUM_MAX);
         }
         // Refusals speak of "this replica", so the local one is the clearest.
         if applies_everywhere || target == Target::Local || self.refusal.is_none() {
-            self.refusal = Some(line.to_owned());
+            self.refusal = Some(refused.clone());
         }
         false
     }
@@ -167,20 +167,10 @@ impl Failover {
     }
 }
 
-/// Returns the reply line for a request that timed out before it could change anything.
-pub fn busy() -> String {
-    Reply::retry(RetryCode::Busy, "this took too long; nothing was done").to_string()
-}
-
-/// Returns the reply line for a request whose outcome could not be found out.
-pub fn unknown() -> String {
-    let text = "this may have been stored; with an Idempotency-Key it is safe to send it again";
-    Reply::retry(RetryCode::Unknown, text).to_string()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::http::posts::reply;
 
     const TARGETS: [Target; 3] = [Target::Local, Target::Peer(ReplicaId(2)), Target::Peer(ReplicaId(3))];
     const OK: &str = "ok|resolve|1";
@@ -197,13 +187,15 @@ mod tests {
         for _ in 0..1_000 {
             match failover.next_step(&LastSettled::new(), now) {
                 Step::Wait(until) => now = until,
-                Step::GiveUp(line) => return (line, (now - start).as_millis(), attempts),
+                Step::GiveUp(refused) => return (refused.line, (now - start).as_millis(), attempts),
                 Step::Ask(target) => {
                     attempts += 1;
                     let line = replicas[TARGETS.iter().position(|known| *known == target).expect("it is listed")];
                     if line == UNREACHABLE {
                         failover.record_failure(target, NoReply::NotSent, now);
-                    } else if line != SILENT && failover.record_reply(target, line, now) {
+                    } else if let Some(reply) = reply::parse(line)
+                        && failover.record_reply(target, &reply, now)
+                    {
                         return (line.to_owned(), (now - start).as_millis(), attempts);
                     }
                 }
@@ -250,9 +242,12 @@ mod tests {
     fn a_refusal_denies_an_effect_only_if_no_attempt_can_have_one() {
         assert_eq!(play(Effect::Write, [NO_QUORUM, "retry|NO_LEADER|x", UNREACHABLE]), (NO_QUORUM.to_owned(), 0, 3));
         assert_eq!(play(Effect::Read, [NO_QUORUM, SILENT, SILENT]), (NO_QUORUM.to_owned(), 3_000, 3));
-        assert_eq!(play(Effect::Read, [SILENT; 3]), (busy(), 8_000, 3));
-        assert_eq!(play(Effect::Write, [NO_QUORUM, SILENT, NO_QUORUM]), (unknown(), 8_000, 3));
-        assert_eq!(play(Effect::Write, ["retry|UNKNOWN|x", NO_QUORUM, NO_QUORUM]), (unknown(), 8_000, 120));
+        assert_eq!(play(Effect::Read, [SILENT; 3]), (RefusedPost::busy().line, 8_000, 3));
+        assert_eq!(play(Effect::Write, [NO_QUORUM, SILENT, NO_QUORUM]), (RefusedPost::unknown().line, 8_000, 3));
+        assert_eq!(
+            play(Effect::Write, ["retry|UNKNOWN|x", NO_QUORUM, NO_QUORUM]),
+            (RefusedPost::unknown().line, 8_000, 120)
+        );
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! The pure logic of a `POST`: the text of its message, when to retry its requests, and its HTTP status.
+//! The pure logic of a `POST`: the text of its message, the requests that carry it out, and their replies.
 //!
 //! All input is checked first: the path is a [`Name`](chat::Name), the body a [`Text`], the header a [`Key`](chat::Key). So no input
 //! can contain a second request.
@@ -16,6 +16,7 @@ pub mod query;
 pub mod rate_limit;
 pub mod readings;
 pub mod reminders;
+pub mod reply;
 pub mod sender;
 pub mod slack;
 pub mod submission;
@@ -24,7 +25,7 @@ use std::borrow::Cow;
 
 use bytes::Bytes;
 use chat::limits::LINE_BYTES_DEFAULT;
-use chat::{Alert, AlertList, Code, ErrCode, Refusal, Reply, RetryCode, Severity, Text, shorten};
+use chat::{Alert, AlertList, Refusal, Severity, Text, shorten};
 use hyper::header::{ACCESS_CONTROL_EXPOSE_HEADERS, HeaderMap, HeaderName, HeaderValue, USER_AGENT};
 use hyper::{Response, StatusCode};
 
@@ -116,59 +117,6 @@ pub fn is_from_alertmanager(headers: &HeaderMap) -> bool {
     headers.get(USER_AGENT).is_some_and(|agent| agent.as_bytes().starts_with(b"Alertmanager/"))
 }
 
-/// Tracks whether the outcome of a posted message is still unknown. While it is, the request is repeated with the same idempotency key.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Attempts {
-    is_unknown: bool,
-}
-
-impl Attempts {
-    /// Records the reply to one attempt. Returns `true` if the attempt must be repeated because the outcome is unknown. Once the message
-    /// may have been stored, only an `ok` or `err` reply settles it.
-    pub fn should_retry(&mut self, reply: &Reply<'_>) -> bool {
-        match reply {
-            Reply::Retry { code: Code::Known(RetryCode::Unknown), .. } => self.is_unknown = true,
-            Reply::Retry { .. } => {}
-            Reply::Ok(_) | Reply::Err { .. } => self.is_unknown = false,
-        }
-        self.is_unknown
-    }
-}
-
-/// Returns whether a final line reports a success.
-pub fn is_ok(line: &str) -> bool {
-    matches!(Reply::parse(line), Some(Reply::Ok(_)))
-}
-
-/// Returns the HTTP status for the final line of a reply. For an alert notification, a rate limit gives 503 instead of 429, because
-/// Alertmanager retries only after a 5xx status.
-pub fn status(reply: &Reply<'_>, is_notification: bool) -> StatusCode {
-    match reply {
-        Reply::Ok(_) => StatusCode::OK,
-        Reply::Retry { code: Code::Known(RetryCode::Unknown), .. } => StatusCode::GATEWAY_TIMEOUT,
-        Reply::Retry { code: Code::Known(RetryCode::SlowDown), .. } if !is_notification => {
-            StatusCode::TOO_MANY_REQUESTS
-        }
-        Reply::Retry { .. } => StatusCode::SERVICE_UNAVAILABLE,
-        Reply::Err { code: Code::Known(code), .. } => status_of(*code),
-        Reply::Err { code: Code::Later(_), .. } => StatusCode::BAD_REQUEST,
-    }
-}
-
-fn status_of(code: ErrCode) -> StatusCode {
-    match code {
-        ErrCode::BadRequest | ErrCode::BadName | ErrCode::BadText | ErrCode::BadRegex | ErrCode::NotUtf8 => {
-            StatusCode::BAD_REQUEST
-        }
-        ErrCode::WrongPassword | ErrCode::NotLoggedIn => StatusCode::UNAUTHORIZED,
-        ErrCode::Forbidden | ErrCode::NotAMember | ErrCode::TooMany => StatusCode::FORBIDDEN,
-        ErrCode::NoSuchUser | ErrCode::NoSuchRoom | ErrCode::NoSuchMessage => StatusCode::NOT_FOUND,
-        ErrCode::KeyReused | ErrCode::NameTaken => StatusCode::CONFLICT,
-        ErrCode::TooLong => StatusCode::PAYLOAD_TOO_LARGE,
-        ErrCode::MailboxFull => StatusCode::INSUFFICIENT_STORAGE,
-    }
-}
-
 #[cfg(test)]
 mod group_tests;
 #[cfg(test)]
@@ -176,6 +124,8 @@ mod sender_tests;
 
 #[cfg(test)]
 mod tests {
+    use chat::ErrCode;
+
     use super::*;
 
     #[test]
@@ -235,45 +185,5 @@ mod tests {
     fn alertmanager_is_recognized_by_its_user_agent() {
         let from = |agent| is_from_alertmanager(&HeaderMap::from_iter([(USER_AGENT, HeaderValue::from_static(agent))]));
         assert_eq!([from("Alertmanager/0.28.1"), from("curl/7.88.1")], [true, false]);
-    }
-
-    #[test]
-    fn a_post_is_retried_only_while_its_outcome_is_unknown() {
-        let should_retry = |codes: &[Option<RetryCode>]| {
-            let mut attempts = Attempts::default();
-            let reply =
-                |code: &Option<RetryCode>| code.map_or(Reply::err(ErrCode::MailboxFull), |code| Reply::retry(code, ""));
-            codes.iter().map(|code| attempts.should_retry(&reply(code))).last()
-        };
-        let unknown = Some(RetryCode::Unknown);
-        let none = Some(RetryCode::NoQuorum);
-        assert_eq!(should_retry(&[none]), Some(false), "nothing was stored, and that is known");
-        assert_eq!(should_retry(&[unknown]), Some(true));
-        assert_eq!(should_retry(&[unknown, none]), Some(true), "the first try may have been stored");
-        assert_eq!(should_retry(&[unknown, none, None]), Some(false));
-    }
-
-    #[test]
-    fn each_code_has_its_status() {
-        let of = |line| status(&Reply::parse(line).expect("a final line"), false).as_u16();
-        for (line, status) in [
-            ("ok|sent|#ops|5|2026-12-18T18:11:35.087Z", 200),
-            ("err|BAD_TEXT|", 400),
-            ("err|BAD_LATER|", 400),
-            ("err|WRONG_PASSWORD|", 401),
-            ("err|NOT_A_MEMBER|", 403),
-            ("err|NO_SUCH_ROOM|", 404),
-            ("err|KEY_REUSED|", 409),
-            ("err|TOO_LONG|", 413),
-            ("err|MAILBOX_FULL|", 507),
-            ("retry|SLOW_DOWN|", 429),
-            ("retry|DISK_FULL|", 503),
-            ("retry|LATER|", 503),
-            ("retry|UNKNOWN|", 504),
-        ] {
-            assert_eq!(of(line), status, "{line}");
-        }
-        let slow = Reply::retry(RetryCode::SlowDown, "");
-        assert_eq!(status(&slow, true), StatusCode::SERVICE_UNAVAILABLE, "Alertmanager gives up after 429");
     }
 }

@@ -3,9 +3,7 @@
 
 use std::fmt;
 
-use chat::{AlertIdentity, AlertList, Arrival, Feature, Millis, Severity, TimeSpan};
-use plainsong_consensus::Format;
-use plainsong_replica::machine::format_of;
+use chat::{AlertIdentity, AlertList, Arrival, Millis, Severity, TimeSpan};
 use sha2::{Digest as _, Sha256};
 
 /// A hash below 2^63 by which copies of a notification are recognized. It is stored, so every release must compute the same one.
@@ -64,9 +62,9 @@ pub struct MonitorPrefix {
     pub is_numbered: bool,
     /// The severity of a trigger, or of a job's failure.
     pub severity: Option<Severity>,
-    /// When the request arrived, if the log can record that.
+    /// When the request arrived.
     pub arrival: Option<Arrival>,
-    /// The alerts of a trigger, if the log can record them.
+    /// The alerts of a trigger.
     pub alerts: Option<AlertList>,
 }
 
@@ -77,21 +75,6 @@ impl MonitorPrefix {
         + Arrival::BYTES_MAX
         + 2 * 19
         + chat::limits::SEVERITY_BYTES_MAX;
-
-    /// Adds whether the request has a key of its own, and keeps only the flags that `format` can record.
-    #[must_use]
-    pub fn with_flags(self, has_own_key: bool, format: Format) -> Self {
-        let has_flags = format >= format_of(Feature::ThreeRules);
-        let is_reminder = self.is_reminder && format >= format_of(Feature::OneScale);
-        let is_numbered = self.is_numbered && format >= format_of(Feature::UnseenTriggers);
-        Self {
-            is_new: self.is_new && has_flags,
-            has_own_key: has_own_key && has_flags,
-            is_reminder,
-            is_numbered,
-            ..self
-        }
-    }
 }
 
 impl fmt::Display for MonitorPrefix {

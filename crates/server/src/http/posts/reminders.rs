@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use chat::{Key, Millis};
 
-use super::submission::Stored;
+use super::reply::Stored;
 use crate::text::key_of;
 
 /// How long after a notification was stored an identical one counts as a duplicate, rather than as a reminder. It allows for the retries

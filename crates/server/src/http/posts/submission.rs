@@ -3,22 +3,17 @@
 //! The first request stores the beginning of the text. The keys of the later ones are derived from its key and its reply. So a sender's
 //! retry completes a `POST` that was interrupted, and a repeat of a completed one changes nothing.
 //!
-//! With [`Feature::IncidentRecords`], the state recognizes copies of a notification's trigger and resolve by their fingerprint. Each
+//! The state recognizes copies of a notification's trigger and resolve by their fingerprint. Each
 //! copy must reach it, so their keys are not derived from the body.
 
 use chat::limits::{DEDUP_BYTES_MAX, KEY_BYTES_MAX, NAME_BYTES_MAX};
 use chat::requests::numbers::SEND;
-use chat::{
-    AlertList, Arrival, Code, Dedup, ErrCode, Feature, Key, MessageId, Millis, Name, OkLine, Reading, Reply,
-    TriggerResult,
-};
-use plainsong_consensus::Format;
-use plainsong_replica::machine::format_of;
+use chat::{AlertList, Arrival, Dedup, ErrCode, Key, Name, Reading};
 
 use super::PostContent;
-use super::alerts::AlertGroup;
 use super::dedup::fit_dedup;
 use super::monitor::MonitorPrefix;
+use super::reply::{RefusedPost, Stored};
 use crate::text::{key_of, parts, split_message};
 
 /// The maximum bytes of a `send` line besides the message's text: the key, the recipient and the separators.
@@ -54,10 +49,9 @@ pub struct Submission {
     content: PostContent,
     action: Action,
     line_bytes: usize,
-    format: Format,
-    /// The alerts of a trigger, if the log can record them.
+    /// The alerts of a trigger.
     alerts: Option<AlertList>,
-    /// When the `POST` arrived, if the log can record that.
+    /// When a monitor's `POST` arrived.
     pub arrival: Option<Arrival>,
 }
 
@@ -70,40 +64,26 @@ enum Action {
 
 impl Submission {
     /// Creates the submission for a `POST`. `dedup` is the incident's deduplication key from the URL's query; the group
-    /// key of an alert notification takes precedence over it. `format` is the newest one that the log has enabled.
-    pub fn new(
-        kind: PostKind,
-        to: Name,
-        content: PostContent,
-        dedup: Option<&str>,
-        line_bytes: usize,
-        format: Format,
-    ) -> Self {
+    /// key of an alert notification takes precedence over it.
+    pub fn new(kind: PostKind, to: Name, content: PostContent, dedup: Option<&str>, line_bytes: usize) -> Self {
         let group = content.alert_group.as_ref();
         let dedup = || group.and_then(|group| fit_dedup(&group.key)).or_else(|| fit_dedup(dedup?));
         let action = match kind {
             PostKind::Message => Action::Send,
             PostKind::Incident if group.is_none_or(|group| group.is_firing) => {
                 // The state looks for copies only among the notifications with one dedup.
-                let derived = group
-                    .filter(|_| format >= format_of(Feature::IncidentRecords))
-                    .map(|group| format!("alert:{}", group.fingerprint));
+                let derived = group.map(|group| format!("alert:{}", group.fingerprint));
                 Action::Trigger(dedup().or_else(|| fit_dedup(&derived?)))
             }
             PostKind::Incident => dedup().map_or(Action::Send, Action::SendAndResolve),
         };
-        let has_alerts = matches!(action, Action::Trigger(_)) && format >= format_of(Feature::Alerts);
-        let alerts = has_alerts.then(|| content.alerts());
-        Self { to, content, action, line_bytes, format, alerts, arrival: None }
+        let alerts = matches!(action, Action::Trigger(_)).then(|| content.alerts());
+        Self { to, content, action, line_bytes, alerts, arrival: None }
     }
 
-    /// Returns the notification's group, if the state recognizes its copies.
-    fn recognized_group(&self) -> Option<&AlertGroup> {
-        self.content.alert_group.as_ref().filter(|_| self.format >= format_of(Feature::IncidentRecords))
-    }
-
+    /// Returns whether the state recognizes copies of the first request.
     fn is_recognized_trigger(&self) -> bool {
-        matches!(self.action, Action::Trigger(_)) && self.recognized_group().is_some()
+        matches!(self.action, Action::Trigger(_)) && self.is_notification()
     }
 
     fn prefix(&self) -> MonitorPrefix {
@@ -169,18 +149,15 @@ impl Submission {
             Action::Send => self.send_lines(key).split_off(1),
             Action::SendAndResolve(dedup) => {
                 let mut lines = self.send_lines(key).split_off(1);
-                let key = if self.recognized_group().is_some() && !is_own_key { fresh } else { key };
+                let key = if self.is_notification() && !is_own_key { fresh } else { key };
                 let key = key_of(&[&key.as_str(), &"resolve", &id]);
-                lines.push(format!(
-                    "@{key}|{}|resolve|{}|{dedup}",
-                    self.prefix().with_flags(is_own_key, self.format),
-                    self.to
-                ));
+                let prefix = MonitorPrefix { has_own_key: is_own_key, ..self.prefix() };
+                lines.push(format!("@{key}|{prefix}|resolve|{}|{dedup}", self.to));
                 lines
             }
             Action::Trigger(_) => {
                 // A monitor that repeats a long text must not fill the room with copies of its later parts.
-                let key = if let Some(group) = self.recognized_group() {
+                let key = if let Some(group) = &self.content.alert_group {
                     // A copy has the reply of its original, including the time.
                     let changed_at = if first.is_changed { first.time.0 } else { 0 };
                     key_of(&[&id, &group.content.to_string(), &changed_at.to_be_bytes()])
@@ -197,14 +174,9 @@ impl Submission {
         }
     }
 
-    /// Returns whether the final line of one of the [`Self::later_requests`] shows that it is done.
-    pub fn is_later_request_done(&self, line: &str) -> bool {
-        match Reply::parse(line) {
-            Some(Reply::Ok(_)) => true,
-            // A copy with other links has stored this part.
-            Some(Reply::Err { code: Code::Known(ErrCode::KeyReused), .. }) => self.is_recognized_trigger(),
-            _ => false,
-        }
+    /// Returns whether one of the [`Self::later_requests`] is done although it was refused: a copy with other links has stored its part.
+    pub fn is_done_by_copy(&self, refused: &RefusedPost) -> bool {
+        refused.is_err(ErrCode::KeyReused) && self.is_recognized_trigger()
     }
 
     /// Returns whether a successful `POST` is answered with the reply to its first request, rather than to its last. That is so if it
@@ -223,32 +195,10 @@ impl Submission {
     }
 }
 
-/// The id and time in the reply to a successful `send` or `trigger`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Stored {
-    /// The id of the message, or of the incident.
-    pub id: MessageId,
-    /// The time of the request's log entry. A repeat with the same key has the time of the first request.
-    pub time: Millis,
-    /// Whether a trigger has stored a new text for an existing incident.
-    pub is_changed: bool,
-}
-
-impl Stored {
-    /// Parses the final reply line of a `send` or `trigger` request. Returns `None` for a refusal.
-    pub fn parse(line: &str) -> Option<Self> {
-        match OkLine::parse(line)? {
-            OkLine::Sent { id, time, .. } => Some(Self { id, time, is_changed: false }),
-            OkLine::Trigger { id, result, time } => {
-                Some(Self { id, time, is_changed: result == TriggerResult::Changed.into() })
-            }
-            _ => None,
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use chat::{MessageId, Millis};
+
     use super::*;
     use crate::http::posts::post_content;
     use crate::http::posts::query::BodyFormat;
@@ -256,12 +206,8 @@ mod tests {
     const LINE_BYTES: usize = 1_000;
 
     fn submission(kind: PostKind, body: &str, dedup: Option<&str>) -> Submission {
-        in_format(Format(15), kind, body, dedup)
-    }
-
-    fn in_format(format: Format, kind: PostKind, body: &str, dedup: Option<&str>) -> Submission {
         let content = post_content(body.as_bytes(), BodyFormat::Text, text_bytes_max(LINE_BYTES)).expect("a text");
-        Submission::new(kind, Name::fold_room("#ops").expect("a name"), content, dedup, LINE_BYTES, format)
+        Submission::new(kind, Name::fold_room("#ops").expect("a name"), content, dedup, LINE_BYTES)
     }
 
     fn notification(group_key: &str, statuses: &[&str]) -> String {
@@ -274,7 +220,7 @@ mod tests {
     }
 
     fn stored(id: u64, change: &str) -> Stored {
-        Stored::parse(&format!("ok|trigger|{id}|{change}|2027-01-05T03:10:00.125Z")).expect("a success")
+        Stored { id: MessageId(id), time: Millis(1), is_changed: change == "changed" }
     }
 
     /// Returns all requests of a submission without their keys and prefixes.
@@ -315,26 +261,17 @@ mod tests {
     }
 
     #[test]
-    fn each_stored_notification_has_one_key_for_its_resolve() {
+    fn copies_of_a_notification_reach_the_state() {
+        let firing = submission(PostKind::Incident, &notification("", &["firing"]), None);
+        assert!(!firing.needs_notification_key());
+        assert!(requests(&firing)[0].starts_with("trigger|#ops||alert:"));
         let resolved = submission(PostKind::Incident, &notification("g", &["resolved"]), None);
-        let resolve = |id| resolved.later_requests(&key("k"), false, &key("fresh"), &stored(id, "new"));
-        assert_eq!(resolve(52), resolve(52));
-        assert_ne!(resolve(52), resolve(53));
-    }
-
-    #[test]
-    fn copies_reach_the_state_once_it_can_recognize_them() {
-        for (format, is_recognized) in [(Format(15), false), (format_of(Feature::IncidentRecords), true)] {
-            let firing = in_format(format, PostKind::Incident, &notification("", &["firing"]), None);
-            assert_eq!(firing.needs_notification_key(), !is_recognized);
-            assert_eq!(requests(&firing)[0].starts_with("trigger|#ops||alert:"), is_recognized);
-            let resolved = in_format(format, PostKind::Incident, &notification("g", &["resolved"]), None);
-            let resolve = |is_own, fresh| resolved.later_requests(&key("k"), is_own, &key(fresh), &stored(52, "new"));
-            assert_eq!(resolve(false, "a") != resolve(false, "b"), is_recognized);
-            assert_eq!(resolve(true, "a"), resolve(true, "b"));
-            let message = in_format(format, PostKind::Message, &notification("g", &["firing"]), None);
-            assert!(resolved.needs_notification_key() && message.needs_notification_key());
-        }
+        let resolve = |is_own, fresh, id| resolved.later_requests(&key("k"), is_own, &key(fresh), &stored(id, "new"));
+        assert_ne!(resolve(false, "a", 52), resolve(false, "b", 52));
+        assert_eq!(resolve(true, "a", 52), resolve(true, "b", 52));
+        assert_ne!(resolve(true, "a", 52), resolve(true, "a", 53));
+        let message = submission(PostKind::Message, &notification("g", &["firing"]), None);
+        assert!(resolved.needs_notification_key() && message.needs_notification_key());
     }
 
     #[test]
