@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use plainsong_server::config::program_files::INSTALLED_FOLDER;
 use plainsong_server::config::{Config, SECRET_FILE_SETTINGS};
+use plainsong_server::text::without_mark;
 use serde_json::Value;
 
 use crate::output;
@@ -17,7 +18,7 @@ pub struct Settings(pub BTreeMap<String, String>);
 
 /// Returns a config as its text has it, or `None` if that has an unknown key or a malformed value. It need not be valid.
 pub fn parse_unchecked(text: &str) -> Option<Config> {
-    serde_yaml::from_str(text.trim_start_matches('\u{feff}')).ok()
+    serde_yaml::from_str(without_mark(text)).ok()
 }
 
 impl Settings {

@@ -7,6 +7,7 @@ use plainsong_command::{follow_up, output};
 use plainsong_replica::session::{HostSetup, Supervisor};
 use plainsong_server::config::{IMAGE_VARIABLE, PACKAGED_FILE, is_built_in};
 use plainsong_server::mounts::lasting_mount;
+use plainsong_server::text::without_mark;
 
 use crate::setup::record;
 
@@ -87,7 +88,7 @@ fn in_container(file: &Path, id: u16) -> HostSetup {
 
 /// The parsed config cannot tell a missing section from one with the default values.
 fn has_oncall(text: &str) -> bool {
-    let text = text.trim_start_matches('\u{feff}');
+    let text = without_mark(text);
     serde_yaml::from_str::<serde_yaml::Value>(text).is_ok_and(|config| config.get("oncall").is_some())
 }
 

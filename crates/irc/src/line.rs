@@ -4,6 +4,7 @@
 use std::borrow::Cow;
 
 use bytes::{Buf, BytesMut};
+use encoding_rs::WINDOWS_1252;
 
 /// The maximum bytes of a line's tags, including their `@` and the space after them.
 const TAGS_BYTES_MAX: usize = 4096;
@@ -11,8 +12,6 @@ const TAGS_BYTES_MAX: usize = 4096;
 pub(crate) const BODY_BYTES_MAX: usize = 510;
 /// The maximum bytes of a line that are kept. A `NOTICE` is stored even if it is too long, so this is more than a valid line can have.
 const KEPT_BYTES_MAX: usize = 12 * 1024;
-/// The characters of Windows-1252 for the bytes 0x80 to 0x9F. The other bytes are those of Latin-1.
-const WINDOWS_1252: &str = "€\u{fffd}‚ƒ„…†‡ˆ‰Š‹Œ\u{fffd}Ž\u{fffd}\u{fffd}‘’“”•–—˜™š›œ\u{fffd}žŸ";
 
 const _: () = assert!(KEPT_BYTES_MAX > TAGS_BYTES_MAX + BODY_BYTES_MAX, "a line that is cut is too long");
 
@@ -82,11 +81,15 @@ fn decoded(bytes: &[u8]) -> Cow<'_, str> {
     if let Ok(text) = str::from_utf8(bytes) {
         return text.into();
     }
-    let legacy = |byte: &u8| {
-        let special = byte.checked_sub(0x80).and_then(|at| WINDOWS_1252.chars().nth(at.into()));
-        special.unwrap_or(char::from(*byte))
-    };
-    bytes.utf8_chunks().flat_map(|chunk| chunk.valid().chars().chain(chunk.invalid().iter().map(legacy))).collect()
+    let mut text = String::new();
+    for chunk in bytes.utf8_chunks() {
+        text.push_str(chunk.valid());
+        // The five bytes that Windows-1252 does not define become control characters, which no message may contain.
+        text.push_str(
+            &WINDOWS_1252.decode_without_bom_handling(chunk.invalid()).0.replace(char::is_control, "\u{fffd}"),
+        );
+    }
+    text.into()
 }
 
 /// Replaces the last character of a line that was cut with `…`. That character may be incomplete.

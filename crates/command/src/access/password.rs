@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueHint};
 use plainsong_server::config::{is_readable_by_all, read_error_advice};
+use plainsong_server::text::without_mark;
 
 use super::variable;
 use crate::{Exit, Failure, output};
@@ -51,7 +52,7 @@ pub fn first_line(path: &Path) -> Result<String, Failure> {
 /// Returns the first line unless it is empty, without the byte order mark that editors on Windows add. Trailing white space is kept: a
 /// replica ignores it, unless it is part of the account's password.
 fn line_of(text: &str) -> Option<&str> {
-    text.trim_start_matches('\u{feff}').lines().next().filter(|line| !line.is_empty())
+    without_mark(text).lines().next().filter(|line| !line.is_empty())
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
 use plainsong_server::config::{is_built_in, utf8};
+use plainsong_server::text::without_mark;
 
 use super::variable;
 use crate::output;
@@ -27,7 +28,7 @@ fn read(file: &Path) -> Option<String> {
         return None;
     }
     let text = String::from_utf8(utf8(fs::read(path).ok()?)).ok()?;
-    let mut lines = text.trim_start_matches('\u{feff}').lines().map(str::trim);
+    let mut lines = without_mark(&text).lines().map(str::trim);
     lines.find(|line| !line.is_empty() && !line.starts_with('#')).map(str::to_owned)
 }
 

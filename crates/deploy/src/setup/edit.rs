@@ -4,11 +4,12 @@
 //! splice, the library writes the whole file instead.
 
 use chat::comma_separated;
+use plainsong_server::text::without_mark;
 use serde_yaml::{Mapping, Value};
 
 /// Returns `text` with `key` set to `value`, or without `key` if the value is null.
 pub(super) fn set(text: &str, key: &str, value: &Value) -> Result<String, serde_yaml::Error> {
-    let text = text.trim_start_matches('\u{feff}');
+    let text = without_mark(text);
     let mut wanted: Mapping = serde_yaml::from_str(text)?;
     let before = if value.is_null() { wanted.shift_remove(key) } else { wanted.insert(key.into(), value.clone()) };
     if before.unwrap_or_default() == *value {

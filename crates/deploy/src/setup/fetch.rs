@@ -5,6 +5,7 @@ use std::path::Path;
 
 use chat::comma_separated;
 use plainsong_command::{Exit, Failure, output};
+use plainsong_server::text::without_mark;
 use serde_yaml::{Mapping, Value};
 
 use super::bundle::{Bundle, CONFIG_FILE};
@@ -102,8 +103,7 @@ fn take(ours: &mut Bundle, theirs: &Bundle, keys: &BTreeSet<String>) -> Option<(
     if settings.is_empty() {
         return Some(());
     }
-    let parse =
-        |bundle: &Bundle| serde_yaml::from_str::<Value>(bundle.get(CONFIG_FILE)?.trim_start_matches('\u{feff}')).ok();
+    let parse = |bundle: &Bundle| serde_yaml::from_str::<Value>(without_mark(bundle.get(CONFIG_FILE)?)).ok();
     let (mut merged, source) = (parse(ours)?, parse(theirs)?);
     let mut text = ours.get(CONFIG_FILE)?.to_owned();
     for key in settings {

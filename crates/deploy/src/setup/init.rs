@@ -14,6 +14,7 @@ use plainsong_server::config::program_files::sibling_name;
 use plainsong_server::config::{
     Config, ConfigError, FIREWALL_FILE, LETS_ENCRYPT, PACKAGED_FILE, TlsConfig, generate_secret,
 };
+use plainsong_server::text::without_mark;
 
 use super::bundle::{self, Bundle, CONFIG_FILE, is_packaged_default};
 use super::hosts::{Host, look_up, parse_hosts, parse_name};
@@ -135,7 +136,7 @@ fn read_existing(file: &Path) -> Result<Option<(String, Config)>, Failure> {
     if !file.exists() {
         return Ok(None);
     }
-    let text = bundle::read(file)?.trim_start_matches('\u{feff}').to_owned();
+    let text = without_mark(&bundle::read(file)?).to_owned();
     // The parser's error is dropped, because it could quote a secret.
     let config: Config = serde_yaml::from_str(&text).map_err(|_| {
         let next = "correct what `plainsong check-config` reports, or move the file aside";

@@ -5,6 +5,7 @@ use std::fmt;
 use std::io::{BufRead, BufReader, Read};
 use std::ops::Deref;
 
+use encoding_rs::{Encoding, UTF_8};
 use serde::de::{self, DeserializeOwned, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 
@@ -13,7 +14,6 @@ use crate::error::{MigrationError, Result};
 /// The maximum size of one line of a JSONL file, or one item of a list.
 const ITEM_BYTES_MAX: usize = 16 << 20;
 const BUFFER_BYTES: usize = 64 << 10;
-const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
 /// Splits a file into JSON values without parsing them.
 pub(super) struct Items<'a> {
@@ -66,10 +66,11 @@ impl<'a> Items<'a> {
         let input = BufReader::with_capacity(BUFFER_BYTES, input);
         let list = ListState::Unopened;
         let mut items = Self { input, file, line: 1, item_line: 1, item: Vec::new(), bytes_read: 0, list };
-        match items.peek()? {
-            [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => return Err(items.error("the file is in UTF-16; save it as UTF-8")),
-            start if start.starts_with(BYTE_ORDER_MARK) => items.input.consume(BYTE_ORDER_MARK.len()),
-            _ => {}
+        if let Some((encoding, mark_bytes)) = Encoding::for_bom(items.peek()?) {
+            if encoding != UTF_8 {
+                return Err(items.error("the file is in UTF-16; save it as UTF-8"));
+            }
+            items.input.consume(mark_bytes);
         }
         Ok(items)
     }

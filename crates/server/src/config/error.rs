@@ -7,6 +7,7 @@ use super::check::Violation;
 use super::locate::{TextPosition, locate, locate_repeated_key};
 use super::oncall::QUOTE_ROOMS;
 use super::{SECRET_BYTES_MIN, TlsError};
+use crate::text::without_mark;
 
 /// Why a config, or a file that it names, could not be loaded.
 #[derive(Debug, thiserror::Error)]
@@ -241,9 +242,8 @@ pub(super) fn text(bytes: &[u8]) -> Result<&str, Problem> {
         let before = String::from_utf8_lossy(&bytes[..error.valid_up_to()]);
         problem(TextPosition::after(&before), "not UTF-8".to_owned(), "save the file as UTF-8")
     })?;
-    // Editors on Windows begin a file with a byte order mark. The YAML parser would take the rest for a second
-    // document.
-    let text = text.strip_prefix('\u{feff}').unwrap_or(text);
+    // The YAML parser would take what follows a byte order mark for a second document.
+    let text = without_mark(text);
     let is_allowed = |c: char| !c.is_control() || matches!(c, '\t' | '\n' | '\r' | '\u{85}');
     match text.char_indices().find(|&(_, c)| !is_allowed(c)) {
         None => Ok(text),

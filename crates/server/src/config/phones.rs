@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::check::Violation;
 use super::oncall::parse_url;
 use super::{Secret, utf8};
+use crate::text::without_mark;
 
 const PUSHOVER_URL: &str = "https://api.pushover.net";
 /// The limit keeps the URL within one line of the protocol.
@@ -90,7 +91,7 @@ pub(super) fn read_token(file: &Path) -> io::Result<Secret> {
     let mut bytes = Vec::new();
     File::open(file)?.take(TOKEN_FILE_BYTES_MAX).read_to_end(&mut bytes)?;
     let text = String::from_utf8(utf8(bytes)).unwrap_or_default();
-    let token = text.trim_start_matches('\u{feff}').trim();
+    let token = without_mark(&text).trim();
     if token.is_empty() || !token.bytes().all(|byte| byte.is_ascii_graphic()) {
         return Err(io::Error::other("it must contain the token, and nothing else"));
     }

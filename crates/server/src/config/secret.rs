@@ -23,6 +23,7 @@ use serde::Deserialize;
 use super::environment::SECRET_VARIABLE;
 use super::error::read_error_advice;
 use super::{Config, ConfigError, Replication, new_file};
+use crate::text::without_mark;
 
 /// The minimum length of the cluster's secret, in bytes. A random secret of this length cannot be guessed.
 pub const SECRET_BYTES_MIN: usize = 16;
@@ -183,7 +184,7 @@ enum SecretSource<'a> {
 /// Strips the byte order mark and the white space that editors leave around a secret, unless the rest would be too short.
 #[must_use]
 pub fn without_padding(secret: &str) -> &str {
-    let bare = secret.trim_start_matches('\u{feff}').trim();
+    let bare = without_mark(secret).trim();
     if bare.len() < SECRET_BYTES_MIN { secret } else { bare }
 }
 

@@ -5,16 +5,14 @@ use core::net::IpAddr;
 use core::str::FromStr;
 
 use hyper::header::HeaderName;
+use ipnet::IpNet;
 
 /// The header in which a proxy names its client.
 pub const FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
 
 /// One address, or a network such as `10.0.0.0/8`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Network {
-    address: IpAddr,
-    bits: u32,
-}
+pub struct Network(IpNet);
 
 /// The error for a text that is neither an IP address nor a network.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -25,21 +23,13 @@ impl FromStr for Network {
     type Err = BadNetwork;
 
     fn from_str(text: &str) -> Result<Self, BadNetwork> {
-        let (address, bits) = text.split_once('/').map_or((text, None), |(address, bits)| (address, Some(bits)));
-        let address: IpAddr = address.parse().map_err(|_| BadNetwork)?;
-        let most = if address.is_ipv4() { 32 } else { 128 };
-        let bits = bits.map_or(Ok(most), |bits| bits.parse().map_err(|_| BadNetwork))?;
-        if bits <= most { Ok(Self { address, bits }) } else { Err(BadNetwork) }
+        text.parse().or_else(|_| text.parse::<IpAddr>().map(IpNet::from)).map(Self).map_err(|_| BadNetwork)
     }
 }
 
 impl Network {
     fn holds(&self, address: IpAddr) -> bool {
-        match (self.address, address.to_canonical()) {
-            (IpAddr::V4(net), IpAddr::V4(one)) => (net.to_bits() ^ one.to_bits()).leading_zeros() >= self.bits,
-            (IpAddr::V6(net), IpAddr::V6(one)) => (net.to_bits() ^ one.to_bits()).leading_zeros() >= self.bits,
-            _ => false,
-        }
+        self.0.contains(&address.to_canonical())
     }
 }
 
@@ -101,6 +91,8 @@ mod tests {
         assert!(network("0.0.0.0/0").expect("all").holds(ip("9.9.9.9")));
         assert!(network("10.1.0.0/16").expect("one").holds(ip("10.1.255.1")));
         assert!(!network("10.1.0.0/16").expect("one").holds(ip("10.2.0.1")));
+        assert!(network("10.1.2.3/16").expect("its host bits are ignored").holds(ip("10.1.0.1")));
+        assert!(network("64:FF9B::10.0.0.0/104").expect("one").holds(ip("64:ff9b::a00:1")));
         assert!(!network("::/0").expect("all").holds(ip("10.2.0.1")));
         for text in ["", "proxy", "10.0.0.0/33", "10.0.0.0/x", "10.0.0.0/-1", "10.0.0"] {
             assert_eq!(network(text), Err(BadNetwork), "{text}");

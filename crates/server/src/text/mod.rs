@@ -13,6 +13,7 @@
 
 pub mod code;
 pub mod emoji;
+mod encoding;
 mod parts;
 mod plain;
 
@@ -21,6 +22,7 @@ use std::borrow::Cow;
 use anstream::adapter::strip_str;
 use chat::{ErrCode, Refusal};
 
+pub use self::encoding::{to_utf8, without_mark};
 pub use self::parts::{REPORT_BYTES_MAX, key_of, parts, pieces, shortened, split_message};
 pub use self::plain::without_markup;
 
@@ -30,8 +32,6 @@ pub const LINE_SEPARATOR: char = '\u{2028}';
 
 /// Deletes the character before it: programs underline with it, and turn progress marks.
 const BACKSPACE: char = '\u{8}';
-
-const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
 /// Why input cannot be read as text.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -62,10 +62,8 @@ impl From<NotText> for Refusal {
 
 /// Decodes a program's output, a file or an HTTP body as the text of a message. The result may be empty.
 pub fn read(bytes: &[u8]) -> Result<String, NotText> {
-    let decoded = match utf16(bytes) {
-        Some(text) => text?.into(),
-        None => utf8(bytes.strip_prefix(BYTE_ORDER_MARK).unwrap_or(bytes))?,
-    };
+    let bytes = to_utf8(bytes)?;
+    let decoded = utf8(&bytes)?;
     if decoded.contains('\0') { Err(NotText::Binary) } else { Ok(one_line(&decoded)) }
 }
 
@@ -106,18 +104,6 @@ fn utf8(bytes: &[u8]) -> Result<Cow<'_, str>, NotText> {
         }
         Err(NotText::Utf8 { line: 1 + memchr::memchr_iter(b'\n', good).count(), byte: bad[0] })
     })
-}
-
-/// Decodes UTF-16, which Notepad calls `Unicode`. Returns `None` if the bytes do not begin with its byte order mark.
-pub fn utf16(bytes: &[u8]) -> Option<Result<String, NotText>> {
-    let (bytes, unit): (_, fn([u8; 2]) -> u16) = match bytes {
-        [0xff, 0xfe, rest @ ..] => (rest, u16::from_le_bytes),
-        [0xfe, 0xff, rest @ ..] => (rest, u16::from_be_bytes),
-        _ => return None,
-    };
-    let (units, rest) = bytes.as_chunks();
-    let decoded: Result<_, _> = char::decode_utf16(units.iter().copied().map(unit)).collect();
-    Some(decoded.ok().filter(|_| rest.is_empty()).ok_or(NotText::Utf16))
 }
 
 /// Returns the text as a terminal would show it after applying its backspaces.

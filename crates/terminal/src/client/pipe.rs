@@ -13,6 +13,7 @@ use plainsong_command::escape::escape_for_terminal;
 use plainsong_command::output::print_stderr;
 use plainsong_command::{Exit, Failure};
 use plainsong_server::config::LINE_BYTES_MAX;
+use plainsong_server::text::to_utf8;
 use tokio::io::{AsyncBufRead, AsyncBufReadExt, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::sync::watch;
 
@@ -72,10 +73,10 @@ async fn feed(
     }
     let mut line = Vec::new();
     // Editors on Windows begin a file with a byte order mark.
-    let mut mark = "\u{feff}";
+    let mut is_first = true;
     while read_line(&mut input, &mut line).await? {
-        let request = line.strip_prefix(std::mem::take(&mut mark).as_bytes()).unwrap_or(&line);
-        if !submit(client, request, &mut asked, &mut replies).await {
+        let unmarked = std::mem::take(&mut is_first).then(|| to_utf8(&line).ok()).flatten();
+        if !submit(client, unmarked.as_deref().unwrap_or(&line), &mut asked, &mut replies).await {
             break;
         }
     }

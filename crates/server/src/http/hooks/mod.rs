@@ -30,8 +30,8 @@ use serde_json::Value;
 
 use super::paging::previews::refuse_preview;
 use super::paging::routing_key::RoutingKey;
-use super::posts::json_bytes;
 use super::posts::query::{BodyFormat, PostParameters};
+use crate::text::to_utf8;
 use notification::Notification;
 use senders::{Dialect, HookSender, SENDERS};
 
@@ -85,7 +85,7 @@ impl Hook {
 
     /// Reads a body that has come with a key of this purpose. With a page key, it refuses none.
     pub fn read(&self, body: &[u8], purpose: KeyPurpose) -> Result<Notification, Refusal> {
-        let decoded = json_bytes(body).unwrap_or(body.into());
+        let decoded = to_utf8(body).unwrap_or(body.into());
         // A byte in an older encoding must not cost the whole alert.
         let text = String::from_utf8_lossy(&decoded);
         let read = self.read_text(&text).or_else(|why| self.read_text(&repair::repair(&text).ok_or(why)?));

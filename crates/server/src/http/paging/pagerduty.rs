@@ -26,11 +26,10 @@ use serde_json::Value;
 
 use super::routing_key::RoutingKey;
 use crate::http::posts::dedup::fit_dedup;
-use crate::http::posts::json_bytes;
 use crate::http::posts::layout::{clean, fit_parts, join_lines, shown};
 use crate::http::posts::monitor::MonitorPrefix;
 use crate::http::posts::submission::trigger_line;
-use crate::text::LINE_SEPARATOR;
+use crate::text::{LINE_SEPARATOR, to_utf8};
 
 /// The maximum size of an event's body.
 pub const BODY_BYTES_MAX: usize = 512 << 10;
@@ -73,7 +72,7 @@ pub fn is_in_order(headers: &HeaderMap) -> bool {
 
 fn parse_json<T: DeserializeOwned>(body: &[u8]) -> Result<T, Refusal> {
     let invalid = |why: String| Refusal::new(ErrCode::BadRequest, format!("the body is not an event in JSON: {why}"));
-    let json = json_bytes(body).map_err(|error| invalid(error.to_string()))?;
+    let json = to_utf8(body).map_err(|error| invalid(error.to_string()))?;
     serde_json::from_slice(&json).map_err(|error| invalid(error.to_string()))
 }
 

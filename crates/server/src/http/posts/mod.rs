@@ -21,8 +21,6 @@ pub mod sender;
 pub mod slack;
 pub mod submission;
 
-use std::borrow::Cow;
-
 use bytes::Bytes;
 use chat::limits::LINE_BYTES_DEFAULT;
 use chat::{Alert, AlertList, Refusal, Severity, Text, shorten};
@@ -32,7 +30,7 @@ use hyper::{Response, StatusCode};
 use alerts::AlertGroup;
 use query::BodyFormat;
 
-use crate::text::{self, NotText};
+use crate::text::{self};
 
 /// The response header that carries the protocol's final reply line when the body must be Slack's `ok`.
 const REPLY_HEADER: HeaderName = HeaderName::from_static("plainsong-reply");
@@ -64,7 +62,7 @@ impl PostContent {
 
 /// Parses a `POST` body in the given format. An Alertmanager notification is laid out for messages of at most `text_bytes`.
 pub fn post_content(body: &[u8], form: BodyFormat, text_bytes: usize) -> Result<PostContent, Refusal> {
-    let json = json_bytes(body)?;
+    let json = text::to_utf8(body)?;
     let is_notification =
         form == BodyFormat::Alertmanager || form == BodyFormat::Text && alerts::is_notification(&json);
     let (text, severity, alert_group) = match form {
@@ -86,15 +84,7 @@ pub fn implied_severity(body: &[u8], form: BodyFormat) -> Option<Severity> {
     if form != BodyFormat::Slack {
         return None;
     }
-    colors::severity_of_colors(&slack::parse_payload(&json_bytes(body).ok()?).ok()?)
-}
-
-/// Prepares a body for a JSON parser. Programs on Windows write JSON with a byte order mark, in UTF-8 or UTF-16.
-pub fn json_bytes(body: &[u8]) -> Result<Cow<'_, [u8]>, NotText> {
-    Ok(match text::utf16(body).transpose()? {
-        Some(decoded) => decoded.into_bytes().into(),
-        None => body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body).into(),
-    })
+    colors::severity_of_colors(&slack::parse_payload(&text::to_utf8(body).ok()?).ok()?)
 }
 
 /// Adapts the response to a `POST` to the format of the request's body.

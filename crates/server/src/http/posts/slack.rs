@@ -8,6 +8,7 @@ use serde_json::{Map, Value};
 
 use super::mrkdwn::{self, Paragraph, format_link};
 use crate::text::code::{FENCE, ends_in_code};
+use crate::text::without_mark;
 
 /// The parts of a block that have words, in the order in which Slack shows them.
 const PARTS: [&str; 11] = [
@@ -39,7 +40,7 @@ pub fn parse_payload(body: &[u8]) -> Result<Value, Refusal> {
     // A link in JSON can contain `&payload=`.
     let is_json = body.trim_ascii_start().starts_with(b"{");
     let form = if is_json { None } else { form_urlencoded::parse(body).find(|(name, _)| name == "payload") };
-    let json = form.as_ref().map_or(body, |(_, payload)| payload.trim_start_matches('\u{feff}').as_bytes());
+    let json = form.as_ref().map_or(body, |(_, payload)| without_mark(payload).as_bytes());
     serde_json::from_slice::<Map<_, _>>(json)
         .map(Value::Object)
         .map_err(|error| Refusal::new(ErrCode::BadRequest, format!("this is not a message in Slack's format: {error}")))
