@@ -7,9 +7,9 @@
 #          gap_ms: per kill, the longest time without an ok.
 #
 # Every drill: real processes in a temporary directory, judged by what the clients saw, not by logs or files.
-# Usage:   scripts/NAME.sh [--messages N] [--seconds N] [--seed N] [--svg FILE] [--keep]
-#          Uses $PLAINSONG if set. Otherwise kill_*.sh and two_of_three.sh use the build of `cargo run`, and the others that of
-#          `--release`. To measure this one, set PLAINSONG=target/release/plainsong.
+# Usage:   scripts/kill_leader.sh [OPTION…], or for any drill: plainsong drill NAME [OPTION…]
+#          The options are [--messages N] [--seconds N] [--seed N] [--svg FILE] [--keep].
+#          The script uses $PLAINSONG if set, and otherwise the build of `cargo run`. To measure, set PLAINSONG=target/release/plainsong.
 # Prints:  drill|kill_leader|pass|sent=400|acked=400|lost=0|doubled=0|reordered=0|gap_ms=41,38|unexpected=0
 # Exit:    0 passed, or skipped for want of something that the line names; 1 not passed.
 drill_profile=dev

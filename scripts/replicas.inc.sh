@@ -35,7 +35,7 @@ await() { # WHAT COMMAND…: polls, because neither a process nor a status table
 ps_ check-config >/dev/null || exit 78
 leads() { ps_ status >/dev/null 2>&1; }
 gone() { ! command_line "$1" | grep -q 'server -i '; }
-can_spare_one() { ps_ status --check --ignore-paging &>/dev/null || ps_ status --check &>/dev/null; } # 0.5.0 lacks the option.
+can_spare_one() { ps_ status --check --ignore-paging &>/dev/null; }
 but() { ps_ check-config | sed -n "/^replica $1:/d; s/^replica [0-9]*: clients \([^,]*\),.*/--server=\1/p"; }
 caught_up() { # ID, as the others see it
   # shellcheck disable=SC2046 # `but` prints several words.

@@ -75,7 +75,7 @@ fn first_sentence(item: &str) -> String {
 }
 
 fn is_test(path: &str) -> bool {
-    ["tests/", "crates/sim/", "scripts/"].iter().any(|folder| path.starts_with(folder))
+    ["tests/", "crates/sim/", "crates/drill/src/scenarios/"].iter().any(|folder| path.starts_with(folder))
         || path.contains("/tests/")
         || path.ends_with("tests.rs")
 }

@@ -1,4 +1,6 @@
 //! A reader whose connection is open, but carries no packets: the replica still counts it as online, and pushes to it.
+//!
+//! Holds: A message counts as delivered only after the recipient's kernel has acknowledged it.
 
 use std::collections::HashSet;
 use std::time::Duration;
@@ -13,6 +15,10 @@ const LINE_WAIT: Duration = Duration::from_secs(30);
 /// The time limit for reading what the kernel has already received.
 const DRAIN_WAIT: Duration = Duration::from_millis(10);
 
+/// Drops a reader's packets to the replica, and then those from it too, while a writer continues. Another connection of the account checks
+/// that all messages of a cut are undelivered. Each time the links come back, and the old connection continues. At the end the reader's
+/// host disappears, and a new connection shows the rest. `shown_again` counts the messages that both connections showed, because the host
+/// disappeared before their acknowledgement arrived.
 pub fn half_dead_reader(stage: &mut DrillRun) -> Result<(), DrillError> {
     let (_, followers) = stage.roles()?;
     let home = followers[0];

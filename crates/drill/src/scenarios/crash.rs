@@ -21,11 +21,14 @@ pub fn kill_leader(stage: &mut DrillRun) -> Result<(), DrillError> {
     Ok(())
 }
 
+/// Kills a follower while a client writes. The client repeats its open request at another replica, under the same key. The follower is
+/// started again, and must vote.
 pub fn kill_follower(stage: &mut DrillRun) -> Result<(), DrillError> {
     let (_, followers) = stage.route_through_followers()?;
     kill_and_restart(stage, &followers[..1])
 }
 
+/// Kills two replicas at the same time, while a client continues through the other three. Both are started again, and must vote.
 pub fn kill_two(stage: &mut DrillRun) -> Result<(), DrillError> {
     let (leader, followers) = stage.route_through_followers()?;
     kill_and_restart(stage, &[leader, followers[0]])
@@ -39,6 +42,7 @@ fn kill_and_restart(stage: &mut DrillRun, victims: &[u16]) -> Result<(), DrillEr
     stage.await_acks(BETWEEN)
 }
 
+/// Kills all three replicas while a client writes, and starts them in each of the six orders. All must vote again each time.
 pub fn kill_all(stage: &mut DrillRun) -> Result<(), DrillError> {
     for order in ORDERS {
         stage.await_acks(BETWEEN)?;

@@ -26,6 +26,8 @@ const STORM_WAIT: Duration = Duration::from_secs(60);
 /// The recipient of the reconnecting clients' messages.
 const RECIPIENT: &str = "hall";
 
+/// Sends 8 MB to a reader that has a tiny receive buffer, and has stopped reading. When it continues, that connection must get everything.
+/// Its replica may grow by 64 MiB (`grown_kib`).
 pub fn slow_reader(stage: &mut DrillRun) -> Result<(), DrillError> {
     let (_, followers) = stage.roles()?;
     stage.await_acks(BETWEEN)?;
@@ -53,6 +55,8 @@ fn connect_with_small_buffer(address: SocketAddr) -> Result<LineClient, DrillErr
     LineClient::greet(connect().map_err(DrillError::io("connect with a small buffer"))?, LINE_WAIT)
 }
 
+/// Kills the leader, and opens 500 connections at once to the other replicas, each with a login and a keyed message. A refused client tries
+/// again under its key. `storm_ms` is the time until the last one has its `ok`.
 pub fn reconnect_storm(stage: &mut DrillRun) -> Result<(), DrillError> {
     let (leader, followers) = stage.route_through_followers()?;
     let names: Vec<String> = (1..=CLIENTS).map(|n| format!("client{n}")).collect();

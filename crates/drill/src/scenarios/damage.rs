@@ -2,6 +2,8 @@
 //!
 //! A damaged replica may refuse to start, stop, or repair itself from the others. If the damaged place is not in use, it may
 //! continue. It must never show or replicate anything that was not sent.
+//!
+//! Holds: Damage on disk is found, never shown to a client, and never copied to other replicas.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -26,6 +28,8 @@ struct Tally {
     went_on: usize,
 }
 
+/// Kills a follower four times while a client writes, truncates its write-ahead log at a random place, and starts it. It must vote again
+/// each time. `set_aside` counts how often it started blank.
 pub fn torn_log(stage: &mut DrillRun) -> Result<(), DrillError> {
     let mut random = fastrand::Rng::with_seed(stage.options.seed);
     let mut tally = Tally::default();
@@ -44,7 +48,8 @@ pub fn torn_log(stage: &mut DrillRun) -> Result<(), DrillError> {
 }
 
 /// Corrupts a stopped follower's databases and their `-wal` files, and restarts it. Each file gets two single-bit flips, one at a time: one
-/// anywhere, and one inside a stored message text, where it damages no structure.
+/// anywhere, and one inside a stored message text, where it damages no structure. A replica that refuses to start is started blank. The
+/// mailbox is read from the damaged replica each time.
 pub fn flip_a_bit(stage: &mut DrillRun) -> Result<(), DrillError> {
     let mut random = fastrand::Rng::with_seed(stage.options.seed);
     let mut tally = Tally::default();

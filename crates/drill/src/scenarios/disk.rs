@@ -28,6 +28,8 @@ const BIN: &str = "bin";
 /// The length of a filler message, which is enough to use up the store's spare space.
 const FILLER_BYTES: usize = 4000;
 
+/// Limits the block writes of a follower, then of the leader, and then of three replicas, with a cgroup. While a follower is slow, 100
+/// messages may take 10 s. With a slow majority, messages must be slow, which proves that the limit works.
 pub fn slow_disk(stage: &mut DrillRun) -> Result<(), DrillError> {
     let throttle = Throttle::make(stage.cluster.dir(), SLOW_WRITES_PER_SECOND)?;
     let (leader, followers) = stage.roles()?;
@@ -63,6 +65,7 @@ fn timed_flow(stage: &mut DrillRun, count: usize, fact: &str) -> Result<Duration
 }
 
 /// Fills one replica's disk, which the cluster tolerates, and then the disks of a majority, so that it must refuse writes with `DISK_FULL`.
+/// Replicas with free space must answer reads, and no read may be stale.
 pub fn disk_full(stage: &mut DrillRun) -> Result<(), DrillError> {
     let (leader, followers) = stage.route_through_followers()?;
     create_accounts(&stage.cluster, leader, &[BIN])?;

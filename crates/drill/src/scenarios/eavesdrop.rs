@@ -1,4 +1,6 @@
 //! Records the traffic between the replicas' hosts.
+//!
+//! Holds: Links between hosts are encrypted, and no relay can read them.
 
 use crate::DrillError;
 use crate::load::ACK_WAIT;
@@ -10,7 +12,9 @@ const ACCOUNT: &str = "eve-is-listening";
 /// How every text of the writer begins.
 const TEXT: &str = "message";
 
-/// Checks that nothing passes between replicas in plain text. The leader is killed meanwhile, so that new handshakes are recorded too.
+/// Checks that nothing passes between replicas in plain text. The leader is killed meanwhile, so that new handshakes are recorded too. A
+/// router between the replicas' network namespaces records every packet. As a check of the method, the recording must contain the clients'
+/// plain text.
 pub fn eavesdrop(stage: &mut DrillRun) -> Result<(), DrillError> {
     let ids = stage.cluster.ids();
     let ports = ids.iter().map(|&id| stage.cluster.internal_address(id).port()).collect();

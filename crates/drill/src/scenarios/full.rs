@@ -25,7 +25,9 @@ const REFUSED_WITHIN: Duration = Duration::from_secs(1);
 /// The time within which all replicas must learn of a full disk.
 const NOTICED_WITHIN: Duration = Duration::from_secs(30);
 
-/// Fills the leader's disk, and then a follower's. Clients that are refused go to another replica.
+/// Fills the leader's disk, and then a follower's. Clients that are refused go to another replica. At the end one disk is full, and another
+/// replica is killed, which `status` has said that the cluster does not survive. No client may wait for more than a second (`longest_ms`),
+/// be told `UNKNOWN`, or have a message stored twice.
 pub fn one_is_full(stage: &mut DrillRun) -> Result<(), DrillError> {
     let (leader, _) = stage.route_through_followers()?;
     create_accounts(&stage.cluster, leader, &[&CLIENTS[..], &[RECIPIENT]].concat())?;

@@ -1,4 +1,6 @@
 //! Drills with replicas that are alive but silent: paused processes and cut links.
+//!
+//! Holds: Reads are current on every replica (linearizable).
 
 use std::time::Instant;
 
@@ -27,6 +29,8 @@ pub fn pause_leader(stage: &mut DrillRun) -> Result<(), DrillError> {
 }
 
 /// Cuts the leader and one follower off from the majority. The client that sends messages meanwhile is at first connected to that follower.
+/// It then writes more messages than keys are remembered, so that a key could not stop a late repeat. A read at the cut-off leader must be
+/// refused.
 pub fn partition(stage: &mut DrillRun) -> Result<(), DrillError> {
     let (leader, followers) = stage.route_through_followers()?;
     let minority = [leader, followers[0]];
@@ -47,6 +51,8 @@ pub fn partition(stage: &mut DrillRun) -> Result<(), DrillError> {
     stage.await_acks(BETWEEN)
 }
 
+/// Drops packets in one direction only: first to the leader, and then from the next leader. Reads at that leader must be current or
+/// refused.
 pub fn partition_one_way(stage: &mut DrillRun) -> Result<(), DrillError> {
     for deaf in [true, false] {
         let (leader, followers) = stage.route_through_followers()?;

@@ -31,6 +31,10 @@ type Fault = fn(&mut DrillRun, &[u16], Duration) -> Result<(), DrillError>;
 /// The kinds of fault, with their names in the report. The last one needs a network.
 const FAULTS: [(&str, Fault); 4] = [("kills", kill), ("pauses", pause), ("restarts", restart), ("partitions", cut)];
 
+/// Lets 50 clients chat under keys, while replicas are killed, stopped, restarted or cut off, and then reads every mailbox from every
+/// replica. One message in forty goes to an account that does not exist, and must be refused. The pushes of each connection must ascend,
+/// and a replica that is asked to stop must exit with 0. `gap_ms` is the median and the worst, over all faults, of the longest time without
+/// an `ok`.
 pub fn soak(stage: &mut DrillRun) -> Result<(), DrillError> {
     let mut rng = Rng::with_seed(stage.options.seed);
     let (leader, _) = stage.roles()?;

@@ -20,7 +20,8 @@ pub fn two_of_three(stage: &mut DrillRun) -> Result<(), DrillError> {
 }
 
 /// Tests restarts in `primary-backup` mode after all three replicas were killed, for every choice of the last one killed and every restart
-/// order. Replicas that restart before that one must wait for it, and once it is back, it must lead.
+/// order. Replicas that restart before that one must wait for it, and once it is back, it must lead. `recovered_ms` is the time until all
+/// three are in one view again.
 pub fn cold_start_orders(stage: &mut DrillRun) -> Result<(), DrillError> {
     for order in ORDERS {
         for last in order {

@@ -1,4 +1,6 @@
 //! Replicas that lost their disk.
+//!
+//! Holds: A replica with a wiped disk founds no other cluster, and is refilled before it votes.
 
 use std::time::Duration;
 
@@ -26,6 +28,7 @@ pub fn wipe_one(stage: &mut DrillRun) -> Result<(), DrillError> {
 }
 
 /// Stops all replicas, deletes the data of replica 1, and starts it alone. It must not create a new cluster, although it has the lowest id.
+/// It must answer `retry` while it is alone, and every greeting must have the old cluster id.
 pub fn wipe_first(stage: &mut DrillRun) -> Result<(), DrillError> {
     let before = cluster_id(&stage.cluster, 2)?;
     stage.await_acks(stage.options.messages / 4)?;

@@ -45,7 +45,9 @@ const INTERRUPT_MS: Range<u64> = 0..page_command::RUN_MS / 2;
 const FETCH_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Kills the leader 50 times while six incidents escalate. Every second kill interrupts a call of `oncall.command`, and the others come at
-/// random moments.
+/// random moments. The calls and the `paged` events must follow the on-call order (`missed`), and each step's last call must start at most
+/// 2 s after the step was due (`late_ms`). `repeated` counts the calls that a new leader made again. With `--short`, it kills 4 leaders,
+/// and allows 30 s.
 pub fn kill_leaders_while_paging(stage: &mut DrillRun) -> Result<(), DrillError> {
     let mut rng = Rng::with_seed(stage.options.seed);
     let kills = if stage.options.short { KILLS_SHORT } else { KILLS };
