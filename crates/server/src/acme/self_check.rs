@@ -1,6 +1,6 @@
 //! Asks for a challenge as the certificate authority would. That costs nothing, whereas a failed validation counts against a rate limit.
 
-use std::io::ErrorKind;
+use std::io::{self, ErrorKind};
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
@@ -18,7 +18,6 @@ const STEP_MAX: Duration = Duration::from_secs(5);
 const PUBLIC_PORT: u16 = 80;
 /// The number of addresses of one name that are asked.
 const ADDRESSES_MAX: usize = 32;
-const NO_ANSWER: &str = "does not answer";
 const TOKEN: &str = "self-check";
 
 /// Checks that every address of every name answers challenges for the account with this thumbprint. The error names the first that fails.
@@ -36,7 +35,10 @@ pub(super) async fn check_names(
             return Ok(());
         }
         // Many NATs do not lead a host back to itself, so this says nothing about what the authority can reach.
-        if why.starts_with(NO_ANSWER) && own.contains(&ip) && is_behind_nat(ip) {
+        if matches!(why, ChallengeFailure::NoConnection(_) | ChallengeFailure::Silent)
+            && own.contains(&ip)
+            && is_behind_nat(ip)
+        {
             return Ok(());
         }
         Err(format!("{name} leads to {ip}, where port {http_port} {why}"))
@@ -53,23 +55,42 @@ async fn look_up(name: &str) -> Option<Vec<IpAddr>> {
     Some(found.take(ADDRESSES_MAX).map(|address| address.ip()).collect())
 }
 
-/// Checks that the HTTP server at `address` answers an ACME challenge for `name` with this account thumbprint. The error completes a
-/// sentence that begins with the port, such as "does not answer".
-pub async fn ask_challenge(address: SocketAddr, name: &str, thumbprint: &str) -> Result<(), String> {
+/// Why a port has failed a challenge. Its text completes a sentence that begins with the port.
+#[derive(Debug, thiserror::Error)]
+pub enum ChallengeFailure {
+    /// The connection has failed.
+    #[error("does not answer ({0})")]
+    NoConnection(io::Error),
+    /// The time limit has passed.
+    #[error("does not answer")]
+    Silent,
+    /// Something else listens there.
+    #[error("does not speak HTTP ({0})")]
+    NotHttp(String),
+    /// A replica of another ACME account answers.
+    #[error("answers with another account key: give all hosts the same `acme.account_key`")]
+    OtherKey,
+    /// Another HTTP server answers.
+    #[error("answers {0} to a challenge: it is not a replica with `acme`")]
+    NotReplica(hyper::StatusCode),
+}
+
+/// Checks that the HTTP server at `address` answers an ACME challenge for `name` with this account thumbprint.
+pub async fn ask_challenge(address: SocketAddr, name: &str, thumbprint: &str) -> Result<(), ChallengeFailure> {
     let asking = async {
         let stream = match TcpStream::connect(address).await {
             Ok(stream) => stream,
             // This host has no IPv6, which says nothing about what the authority can reach.
             Err(error) if address.is_ipv6() && error.kind() == ErrorKind::NetworkUnreachable => return Ok(()),
-            Err(error) => return Err(format!("{NO_ANSWER} ({error})")),
+            Err(error) => return Err(ChallengeFailure::NoConnection(error)),
         };
         let response = outbound::get(stream, name, &format!("{CHALLENGE_PATH}{TOKEN}")).await;
-        let response = response.map_err(|error| format!("does not speak HTTP ({})", with_causes(&*error)))?;
+        let response = response.map_err(|error| ChallengeFailure::NotHttp(with_causes(&*error)))?;
         match response.body().strip_prefix(format!("{TOKEN}.").as_bytes()) {
             Some(answered) if answered == thumbprint.as_bytes() => Ok(()),
-            Some(_) => Err("answers with another account key: give all hosts the same `acme.account_key`".to_owned()),
-            None => Err(format!("answers {} to a challenge: it is not a replica with `acme`", response.status())),
+            Some(_) => Err(ChallengeFailure::OtherKey),
+            None => Err(ChallengeFailure::NotReplica(response.status())),
         }
     };
-    timeout(STEP_MAX, asking).await.unwrap_or_else(|_| Err(NO_ANSWER.to_owned()))
+    timeout(STEP_MAX, asking).await.unwrap_or(Err(ChallengeFailure::Silent))
 }
