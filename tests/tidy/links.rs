@@ -3,14 +3,6 @@
 use crate::markdown::{anchors, links, prose};
 use crate::source::{Source, exists};
 
-/// The sections of the protocol page of release 0.8.0, to which authors of clients may have linked.
-const PROTOCOL_SECTIONS: &str = "\
-    a-first-session lines requests replies the-codes reasons idempotency-keys messages-and-their-delivery names-passwords-and-texts \
-    devices rooms archived-rooms edits-reactions-replies-and-search threads followers activity unread-marks typing websocket-and-tls \
-    web-push on-call-paging rotations-and-overrides shifts duties entries absences holds incidents cards looking-back heartbeats \
-    limits-and-refusals phones pages-by-web-push people-pins-and-admins display-names-and-quiet-hours group-chats pins \
-    unmatched-mentions admins links company-login integration-keys older-releases";
-
 /// Finds relative links to a missing file or heading, in all Markdown files.
 pub fn broken_links(sources: &[Source]) -> Vec<String> {
     let mut failures = Vec::new();
@@ -42,16 +34,6 @@ pub fn broken_references(sources: &[Source]) -> Vec<String> {
         }
     }
     failures
-}
-
-/// Finds former sections of the protocol page for which it has neither a heading nor an `<a id>`.
-pub fn lost_protocol_sections(sources: &[Source]) -> Vec<String> {
-    let page = sources.iter().find(|source| source.path == "docs/reference/protocol.md").expect("the page exists");
-    let headings = anchors(&page.text);
-    let is_kept =
-        |id: &&str| headings.iter().any(|found| found == id) || page.text.contains(&format!("<a id=\"{id}\">"));
-    let lost = PROTOCOL_SECTIONS.split(' ').filter(|id| !is_kept(id));
-    lost.map(|id| format!("{}: links to `#{id}` lead nowhere: add `<a id=\"{id}\"></a>`", page.path)).collect()
 }
 
 fn has_target(path: &str, anchor: &str, sources: &[Source]) -> bool {

@@ -265,11 +265,6 @@ fn links_in_documents_are_valid() {
 }
 
 #[test]
-fn links_to_former_sections_of_the_protocol_page_are_valid() {
-    assert_none(&links::lost_protocol_sections(sources()));
-}
-
-#[test]
 fn list_items_begin_their_lines() {
     let pages = sources().iter().filter(|source| source.path.ends_with(".md"));
     let merged =

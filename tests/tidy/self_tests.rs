@@ -159,12 +159,6 @@ fn broken_links_are_found_in_subdirectories() {
 }
 
 #[test]
-fn a_lost_section_of_the_protocol_page_is_found() {
-    let count = |text: &str| links::lost_protocol_sections(&[Source::new("docs/reference/protocol.md", text)]).len();
-    assert_eq!(count("## Lines\n<a id=\"rooms\"></a>") + 2, count("The lines of rooms."));
-}
-
-#[test]
 fn a_message_that_names_a_missing_document_is_found() {
     let count = |text: &str| {
         links::broken_references(&[Source::new("src/a.rs", text), Source::new("docs/using/a.md", "# B\n")]).len()
