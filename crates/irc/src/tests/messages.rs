@@ -9,6 +9,7 @@ fn a_notice_with_terminal_colours_latin_1_or_too_many_bytes_is_cleaned_and_store
     for (typed, stored) in [
         (&b"\x1b[31mFAILED\x1b[0m db1\x07"[..], "FAILED db1"),
         (b"FAILED db2 in K\xf6ln, 5 \x80", "FAILED db2 in Köln, 5 €"),
+        (b"undefined \x81", "undefined \u{fffd}"),
         (b"gr\xc3\xbcn and gr\xfcn", "grün and grün"),
         (long.as_bytes(), &long),
     ] {
