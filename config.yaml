@@ -174,7 +174,6 @@ accounts:
   names: everyone
 
 # Lets people sign in through your company's OpenID Connect provider. Invitations and welcome links then work only through it.
-# Release 0.7 and earlier refuse this section.
 # login:
 #   name: Google
 #   issuer: https://accounts.google.com

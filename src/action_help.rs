@@ -70,7 +70,6 @@ mod tests {
         assert!(["--generate", "--admin", "--member", "--config"].iter().all(|word| help.contains(word)), "{help}");
         assert!(!["--erase", "--remove", "list", "suspend", "close"].iter().any(|word| help.contains(word)), "{help}");
         assert_eq!(printed("account --data close --admin create ann -h"), help);
-        assert_eq!(printed("account passwd --help"), printed("account password --help"));
     }
 
     #[test]

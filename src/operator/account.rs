@@ -59,7 +59,6 @@ pub enum AccountAction {
     /// Create the account
     Create,
     /// Set a new password. This revokes the account's tickets and logs out its sessions
-    #[value(alias = "passwd")]
     Password,
     /// List all accounts with their last login, whether they are suspended, and their rooms
     List,

@@ -70,7 +70,7 @@ pub(super) fn run(operator: &OperatorArgs, config: &Config, name: &Name) -> Resu
     Ok(())
 }
 
-/// Continues counting a mailbox from `so_far` to its end. Returns `None` if no member can count it now, or all run an earlier release.
+/// Continues counting a mailbox from `so_far` to its end. Returns `None` if no member can count it now.
 fn count(
     operator: &OperatorArgs,
     config: &Config,

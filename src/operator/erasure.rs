@@ -13,7 +13,7 @@ use chat::{
     Millis, Name, OkLine, PlannedRemoval, Reply,
 };
 use plainsong_command::operator::client::ask_any;
-use plainsong_command::operator::{OperatorArgs, Submitted, describe, explain_if_outdated, submit};
+use plainsong_command::operator::{OperatorArgs, Submitted, describe, submit};
 use plainsong_command::progress::ProgressLine;
 use plainsong_command::{Exit, Failure, block_on, output};
 use plainsong_replica::wire::operator::OperatorRequest;
@@ -49,7 +49,7 @@ pub(super) fn erase_listed(operator: &OperatorArgs, config: &Config, ids: Messag
             Ok(output::print(&format!("erased {}\n", messages(count)))?)
         }
         Err(failure) if failure.exit() == Exit::Failed => Err(name_missing(operator, config, &ids).unwrap_or(failure)),
-        Err(failure) => Err(explain_if_outdated(failure, operator, config)),
+        Err(failure) => Err(failure),
     }
 }
 
@@ -190,8 +190,7 @@ impl<'a> Search<'a> {
         {
             return Ok(page);
         }
-        let answered = block_on(ask_any(&self.operator.contacts(self.config), &access, &request))?
-            .map_err(|failure| explain_if_outdated(failure, self.operator, self.config))?;
+        let answered = block_on(ask_any(&self.operator.contacts(self.config), &access, &request))??;
         self.member = Some(answered.member);
         match (answered.answer.reply, &self.target) {
             (Some(OperatorReply::Erasable(page)), _) => Ok(page),

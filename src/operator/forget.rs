@@ -10,7 +10,7 @@ use clap::Args;
 use futures_util::future::join_all;
 use plainsong_client::Resolver;
 use plainsong_command::operator::client::{Recipients, ask_all};
-use plainsong_command::operator::{OperatorArgs, explain_if_outdated, submit};
+use plainsong_command::operator::{OperatorArgs, submit};
 use plainsong_command::{Exit, Failure, block_on, output};
 use plainsong_consensus::{Address, Index, ReplicaId};
 use plainsong_replica::wire::forget::NO_CUT_IN_PRIMARY_BACKUP;
@@ -67,8 +67,7 @@ pub fn run(ForgetArgs { operator }: &ForgetArgs, config: &Config) -> Result<(), 
         );
         operator.confirm()?;
     }
-    let submitted = submit(operator, config, Command::Forget);
-    let entry = submitted.map_err(|failure| explain_if_outdated(failure, operator, config))?.entry;
+    let entry = submit(operator, config, Command::Forget)?.entry;
     block_on(wait_for_turns(entry, &members, &access))?
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use clap::Args;
-use plainsong_command::operator::client::{MemberAnswer, Recipients, STRAGGLERS_WAIT, ask_all, ask_any};
+use plainsong_command::operator::client::{MemberAnswer, Recipients, ask_all};
 use plainsong_command::operator::load_access;
 use plainsong_command::{DataArg, Exit, Failure, block_on, output};
 use plainsong_consensus::{ChangeVerdict, ReplicaId, Term};
@@ -55,12 +55,6 @@ pub fn run(args: &LeaderArgs, config: &Config) -> Result<(), Failure> {
 pub(super) async fn history(config: &Config) -> Result<String, Failure> {
     let access = load_access(config)?;
     let answers = ask_members(config, &access, &OperatorRequest::Leaders, |_| false).await?;
-    if answers.is_empty() {
-        return Err(Failure::new(
-            Exit::Failed,
-            "the replicas run an earlier release, which does not report changes of leader: see their logs",
-        ));
-    }
     Ok(table(answers.iter().flat_map(|answered| changes(&answered.answer))))
 }
 
@@ -106,16 +100,12 @@ async fn hand_over(config: &Config, to: ReplicaId) -> Result<String, Failure> {
     while deadline.is_none_or(|deadline| Instant::now() < deadline) {
         ticks.tick().await;
         let answers = ask_members(config, &access, &OperatorRequest::Lead(to), is_decisive).await?;
-        if answers.is_empty() {
-            break;
-        }
         deadline.get_or_insert_with(|| Instant::now() + MOVED_WITHIN);
         let witness = match HandOverState::of(&answers) {
             HandOverState::Leads(_) if !has_begun => return Ok(format!("replica {to} leads already\n")),
             HandOverState::Refused(why) if !has_begun => {
                 return Err(Failure::new(Exit::Failed, format!("refused: {why}")));
             }
-            // The successor may run a release that does not answer, so the old leader is asked for the result.
             HandOverState::Begun(member) | HandOverState::Leads(member) => member,
             // After an election without a winner, the successor may seem to lag for a moment.
             HandOverState::Refused(_) | HandOverState::NotNow => continue,
@@ -131,8 +121,10 @@ async fn hand_over(config: &Config, to: ReplicaId) -> Result<String, Failure> {
             format!("replica {to} has not taken over: check its log, and try again"),
         ));
     }
-    let next = "check `plainsong status`. A leader with an earlier release hands over only when it is restarted";
-    Err(Failure::new(Exit::Temporary, format!("no leader answers, or it has not heard from replica {to}: {next}")))
+    Err(Failure::new(
+        Exit::Temporary,
+        format!("no leader answers, or it has not heard from replica {to}: check `plainsong status`"),
+    ))
 }
 
 /// Asks a member until it says that this replica leads. Returns the term. The caller limits the time.
@@ -151,8 +143,7 @@ async fn wait_for_leader(member: &str, access: &PeerAccess, leader: ReplicaId) -
     }
 }
 
-/// Sends a request to all members, including those that the config lacks, and returns their answers. The list is empty if they run a
-/// release that does not know the request. Fails if no member is up.
+/// Sends a request to all members, including those that the config lacks, and returns their answers. Fails if no member is up.
 async fn ask_members(
     config: &Config,
     access: &PeerAccess,
@@ -160,16 +151,7 @@ async fn ask_members(
     is_enough: impl Fn(&MemberAnswer) -> bool,
 ) -> Result<Vec<MemberAnswer>, Failure> {
     let contacts: Vec<String> = config.replicas.iter().map(ReplicaConfig::internal_address).collect();
-    match ask_all(&contacts, Recipients::AllMembers, access, request, is_enough).await {
-        Ok(answers) => Ok(answers),
-        // Every release answers this, so it tells an earlier release from a cluster that is down.
-        Err(failure) => {
-            match timeout(STRAGGLERS_WAIT, ask_any(&contacts, access, &OperatorRequest::MemberDirectory)).await {
-                Ok(Ok(_)) => Ok(Vec::new()),
-                Ok(Err(_)) | Err(_) => Err(failure),
-            }
-        }
-    }
+    ask_all(&contacts, Recipients::AllMembers, access, request, is_enough).await
 }
 
 fn changes(answer: &OperatorAnswer) -> impl Iterator<Item = LeaderChange> {

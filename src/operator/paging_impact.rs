@@ -77,8 +77,10 @@ impl ImpactReport {
             }
         }
         if !self.is_complete {
-            let why = "the replicas run a release before 0.6.0, or cannot answer now";
-            lines.push(format!("warning: cannot tell which incidents and heartbeats this ends: {why}"));
+            lines.push(
+                "warning: cannot tell which incidents and heartbeats this ends: the replicas cannot answer now"
+                    .to_owned(),
+            );
         }
         lines
     }
@@ -115,7 +117,7 @@ pub(super) fn confirm(
     let shown = ImpactReport::fetch(operator, config, removal)?;
     shown.print();
     if shown.groups.contains_key(&ImpactKind::HistoryEnds) {
-        let why = "nothing was deleted: to keep that room, all replicas must be up with release 0.6.0 or later\n\
+        let why = "nothing was deleted: to keep that room, finish the upgrade of the replicas\n\
             repeat the command then; meanwhile, `plainsong account suspend` locks the account";
         return Err(Failure::new(Exit::Temporary, why));
     }

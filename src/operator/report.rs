@@ -80,7 +80,7 @@ pub fn run(args: &ReportArgs, config: &Config, file: &Path) -> Result<(), Failur
     let mut text = format!("Report on cluster {}, created at {now} by release {RELEASE}\n", config.cluster);
     text += &format!("\n== Status\n{status}\n== Leaders\n{leaders}\n== Configs\n{}", compare(&hosts));
     text.extend(hosts.iter().map(|host| host.text.as_str()));
-    // A host with an earlier release prints a secret that was pasted as `secret_file`, and has logged it.
+    // The log of an earlier release can have a secret that was pasted as `secret_file`.
     for secret in config.read_secret().into_iter().chain(Config::pasted_secrets(file)) {
         // A private key has several lines, which a log shows one by one.
         for line in without_padding(&secret).lines().map(str::trim).filter(|line| !line.is_empty()) {

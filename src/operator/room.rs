@@ -2,7 +2,7 @@
 
 use chat::{AccountChange, Name, RoomOverview};
 use clap::{Args, Subcommand};
-use plainsong_command::operator::{OperatorArgs, explain_if_outdated};
+use plainsong_command::operator::OperatorArgs;
 use plainsong_command::{Failure, output};
 use plainsong_replica::wire::operator::OperatorRequest;
 use plainsong_replica::wire::operator_reply::OperatorReply;
@@ -76,8 +76,7 @@ pub fn run(args: &RoomArgs, config: &Config) -> Result<(), Failure> {
 }
 
 fn set_owner(operator: &OperatorArgs, config: &Config, room: &Name, owner: &Name) -> Result<(), Failure> {
-    operate(operator, config, room, AccountChange::Owner(owner.clone()))
-        .map_err(|failure| explain_if_outdated(failure, operator, config))?;
+    operate(operator, config, room, AccountChange::Owner(owner.clone()))?;
     output::print_stderr(&format!("{owner} now owns {room}"));
     Ok(())
 }

@@ -31,40 +31,10 @@ fn systemd_finds_no_fault_in_the_unit() {
     assert!(faults.is_empty(), "{said}");
 }
 
-/// `ExecStart=` of a unit, for a shell: it reads these quotes as systemd does.
+/// `ExecStart=` of a unit, for a shell.
 pub fn start_command(unit: &str, id: u8) -> String {
-    let unit = unit.replace("\\\n", " ");
     let start = unit.lines().find_map(|line| line.strip_prefix("ExecStart=")).expect("it starts something");
-    format!("exec {}", start.replace("%i", &id.to_string()).replace("$$", "$"))
-}
-
-/// Release 0.2 does not notify. Later ones do, and only when they have caught up.
-#[test]
-#[ignore = "needs systemd's tools"]
-fn the_unit_reports_release_0_2_as_ready_at_once() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
-    let [program, socket] = ["plainsong", "notify"].map(|name| folder.path().join(name));
-    let manager = UnixDatagram::bind(&socket).expect("a socket");
-    manager.set_read_timeout(Some(PATIENCE)).expect("not zero");
-    // By another process: a thread of this one could pass the open file on to a child, and then it cannot be executed.
-    let script = r#"[ "$1" = --version ] && echo "plainsong $RELEASE" || systemd-notify "STATUS=runs $*""#;
-    run(Command::new("sh")
-        .args(["-c", r#"printf '#!/bin/sh\n%s\n' "$1" >"$0"; chmod +x "$0""#])
-        .arg(&program)
-        .arg(script));
-    let start = start_command(&UNIT.replace("/usr/bin/plainsong", &program.display().to_string()), 3);
-    let runs = "STATUS=runs --config /etc/plainsong/config.yaml server -i 3";
-    for (release, expected) in [("0.2.0", &["READY=1", runs][..]), ("0.3.0", &[runs]), ("0.20.2+7.g0", &[runs])] {
-        let mut service = Command::new("sh");
-        let mut service = service.args(["-c", &start]).env("RELEASE", release).env("NOTIFY_SOCKET", &socket).spawn();
-        for line in expected.iter().flat_map(|line| [line, "BARRIER=1"]) {
-            let mut packet = [0; 1024];
-            let length = uninterrupted(|| manager.recv(&mut packet)).expect("it is notified");
-            assert_eq!(String::from_utf8_lossy(&packet[..length]), line, "{release}");
-        }
-        assert!(service.as_mut().expect("sh runs").wait().expect("our own child").success());
-    }
-    assert!(UNIT.contains("\nNotifyAccess=all\n"), "systemd must listen to `systemd-notify`");
+    format!("exec {}", start.replace("%i", &id.to_string()))
 }
 
 /// A replica under a service manager.

@@ -1,10 +1,11 @@
 //! Checks the design rules that the compiler cannot: purity, imports, bounded writes, portability, tested guarantees, one shared build,
-//! and links.
+//! old formats, and links.
 //!
 //! Each rule returns its violations as messages. [`self_tests`] shows that each rule can fail.
 
 mod cycles;
 mod features;
+mod formats;
 mod guarantees;
 mod imports;
 mod links;
@@ -275,4 +276,10 @@ fn list_items_begin_their_lines() {
 #[test]
 fn documents_named_in_code_exist() {
     assert_none(&links::broken_references(sources()));
+}
+
+#[test]
+fn only_rules_and_storage_name_a_feature_up_to_the_floor() {
+    let product = sources().iter().filter(|source| is_product(&source.path));
+    assert_none(&product.flat_map(formats::old_features).collect::<Vec<_>>());
 }

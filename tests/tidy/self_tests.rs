@@ -191,3 +191,13 @@ fn a_list_item_inside_a_paragraph_is_found() {
     assert_eq!(found("One. - `two`. -\n  three"), [5, 14]);
     assert!(found("One.\n- `a. - b`\n  - two: -1\n").is_empty());
 }
+
+#[test]
+fn an_old_feature_is_reported_outside_of_rules_and_storage() {
+    let count = |path, text| crate::formats::old_features(&Source::new(path, text)).len();
+    let session = "crates/replica/src/session/core.rs";
+    assert_eq!(count(session, "allows(Feature::RoomOrigins) && allows(chat::Feature::OvertakenTimes)"), 2);
+    assert_eq!(count(session, "use chat::Feature::*;"), 1);
+    assert_eq!(count(session, "Feature::ALL // Feature::Paging"), 0);
+    assert_eq!(count("chat/src/rules/import.rs", "has_feature(Feature::Import)"), 0);
+}

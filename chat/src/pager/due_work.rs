@@ -48,10 +48,6 @@ pub struct DueWork {
     pub untold: Option<DueNotice>,
     /// The schedule that was last announced, if it has changed since. [`Schedule::names`] includes its accounts.
     pub announced: Option<Roster>,
-    /// Whether the state has [`Feature::Schedules`].
-    pub announces_changes: bool,
-    /// Whether the state has log format 16.
-    pub records_results: bool,
     /// The job heartbeats whose jobs have not reported in time.
     pub missed: Vec<JobHeartbeat>,
     /// The earliest deadline among the room's timers that are not due yet, or `None` if there are none.
@@ -123,10 +119,8 @@ pub(super) fn due_work<S: Storage>(storage: &S, room: AccountId, now: Millis) ->
         unforwarded,
         untold,
         announced,
-        announces_changes: storage.has_feature(Feature::Schedules),
         has_failures: !storage.failed_incidents(room.id, 1)?.is_empty(),
         has_notice: !condition.notice.lines.is_empty(),
-        records_results: storage.has_feature(Feature::PageResults),
         missed: Vec::new(),
         next_due: pending.next_due,
         latest_start: pending.latest_start,

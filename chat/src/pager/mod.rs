@@ -54,6 +54,7 @@
 
 mod arguments;
 pub(crate) mod chat_changes;
+mod conversions;
 mod departures;
 mod due_work;
 mod fields;

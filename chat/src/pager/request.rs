@@ -313,19 +313,6 @@ impl Rule for Box<PagingRequest> {
         self.room() == Some(name) || self.names().contains(name)
     }
 
-    fn feature(&self) -> Option<Feature> {
-        Some(if self.several_ids().is_some() { Feature::IncidentBatches } else { Feature::Paging })
-    }
-
-    fn wanted_feature(&self) -> Option<Feature> {
-        Some(match **self {
-            PagingRequest::Set { setting: PagingSetting::Rotation { .. }, .. } | PagingRequest::Override { .. } => {
-                Feature::OwnChanges
-            }
-            _ => Feature::PageResults,
-        })
-    }
-
     fn cost(&self) -> Cost {
         Cost::PerRow(match &**self {
             PagingRequest::Acknowledge { which: IncidentSelector::Triggered(_), .. }

@@ -30,8 +30,6 @@ pub struct ActivityPage {
     pub examined: usize,
     /// The id before which there may be further items.
     pub next: Option<MessageId>,
-    /// Whether a replica keeps the cluster from notifying followers. The state cannot know that, so the caller sets it.
-    pub is_upgrading: bool,
 }
 
 /// A message that concerns an account.

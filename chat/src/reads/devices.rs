@@ -1,8 +1,6 @@
 //! The query behind the `device` request.
 
-use crate::{
-    AccountId, Contact, Feature, PasswordFingerprint, Storage, Subscribed, TicketDetails, TicketHash, TicketId,
-};
+use crate::{AccountId, Contact, PasswordFingerprint, Storage, Subscribed, TicketDetails, TicketHash, TicketId};
 
 /// The devices of an account.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -13,8 +11,6 @@ pub struct Devices {
     pub phones: Vec<Contact>,
     /// Whether its calendar has a key that works.
     pub has_calendar_key: bool,
-    /// Whether the state's format stores [`TicketDetails`].
-    pub has_details: bool,
 }
 
 /// A ticket, with what is known about its device.
@@ -45,5 +41,5 @@ pub(super) fn list<S: Storage>(storage: &S, account: AccountId) -> Result<Device
     let has_calendar_key = storage
         .feed_key(account)?
         .is_some_and(|key| key.password_fingerprint == PasswordFingerprint::of(password.as_ref()));
-    Ok(Devices { has_calendar_key, tickets, phones, has_details: storage.has_feature(Feature::Devices) })
+    Ok(Devices { has_calendar_key, tickets, phones })
 }

@@ -29,7 +29,7 @@ pub enum SurveyList {
     Imports,
     /// All accounts and rooms, including deleted ones.
     Names,
-    /// The public rooms that have no messages, and neither page nor are archived. Release 0.8.0 lacks this list.
+    /// The public rooms that have no messages, and neither page nor are archived.
     EmptyRooms,
     /// The members of a room.
     Members(AccountId),

@@ -7,9 +7,7 @@
 use crate::requests::rooms::membership::room_and_membership;
 use crate::requests::visible::visible_message;
 use crate::rules::context::{OrRefused, catch_refusal};
-use crate::{
-    AccountId, Feature, HistoryPage, HistoryPosition, MessageId, Name, Principal, SearchQuery, SearchScope, Storage,
-};
+use crate::{AccountId, HistoryPage, HistoryPosition, MessageId, Name, Principal, SearchQuery, SearchScope, Storage};
 
 /// The maximum number of candidates that one step of a search returns.
 const STEP_MESSAGES: usize = 1_000;
@@ -42,18 +40,8 @@ pub(super) fn scope<S: Storage>(storage: &S, me: &Principal, wanted: &SearchQuer
     for mailbox in &mailboxes {
         newest = newest.max(storage.room(*mailbox)?.map(|room| room.newest));
     }
-    let tracks_changes = storage.has_feature(Feature::MessageFacts);
     let changes = storage.changes_count()?;
-    Ok(SearchScope {
-        mailboxes,
-        from,
-        with,
-        after,
-        before,
-        tracks_changes,
-        newest: newest.unwrap_or_default(),
-        changes,
-    })
+    Ok(SearchScope { mailboxes, from, with, after, before, newest: newest.unwrap_or_default(), changes })
 }
 
 /// Checks candidates from the front of `ids` until the byte budget of one step is spent. Returns those that `me` can see and that match,

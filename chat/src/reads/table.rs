@@ -43,9 +43,6 @@ reads! {
     /// The second half of a login: refuses unless the account still exists, and the credential is still valid.
     FinishLogin { name: Name, account: AccountId, credential: Option<Credential> } -> LoggedIn,
         "login" => login::finish(storage, name, *account, credential.as_ref())?;
-    /// Asks whether the log has enabled the company login.
-    CanLink {} -> bool,
-        "company" => storage.has_feature(Feature::CompanyLogin);
     /// Looks up the account that is linked to a company account.
     FindLinked { identity: CompanyIdentity } -> Option<Account>,
         "company" => company::links::account_of(storage, identity)?;

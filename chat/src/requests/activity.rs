@@ -20,8 +20,8 @@ use crate::rules::command::parse_ids;
 use crate::rules::context::{ApplyContext, OrRefused, catch_refusal};
 use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::{
-    AccountId, Effect, ErrCode, EventKind, Feature, HistoryPage, IdRange, ItemCause, ItemRecord, MessageId, MessageIds,
-    Name, OkLine, Outcome, Principal, Quota, ReadMark, Refusal, Storage, split_field,
+    AccountId, Effect, ErrCode, EventKind, HistoryPage, IdRange, ItemCause, ItemRecord, MessageId, MessageIds, Name,
+    OkLine, Outcome, Principal, Quota, ReadMark, Refusal, Storage, split_field,
 };
 
 /// About one in so many new records removes the account's oldest ones. It is prime, so that ids at regular intervals do not miss it.
@@ -204,10 +204,6 @@ impl Rule for SeenChange {
 
     fn concerns(&self, name: &Name) -> bool {
         matches!(self, Self::Skim(room, _) if room == name)
-    }
-
-    fn feature(&self) -> Option<Feature> {
-        Some(Feature::Followers)
     }
 
     fn cost(&self) -> Cost {

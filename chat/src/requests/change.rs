@@ -76,14 +76,9 @@ macro_rules! changes {
                 match self { $(Self::$variant(_) => <$type>::KIND,)* }
             }
 
-            /// Returns the newest feature without which the change cannot enter the log.
+            /// Returns the feature without which the change cannot enter the log, if it is newer than [`crate::FLOOR_FORMAT`].
             pub fn feature(&self) -> Option<Feature> {
                 match self { $(Self::$variant(change) => change.feature(),)* }
-            }
-
-            /// Returns the newest feature whose rules the change should get.
-            pub fn wanted_feature(&self) -> Option<Feature> {
-                match self { $(Self::$variant(change) => change.wanted_feature(),)* }
             }
 
             /// Returns what it can cost to apply the change.

@@ -13,7 +13,7 @@ use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::{
     AccountId, Choice, DataLine, Effect, ErrCode, EventKind, Feature, Level, MessageId, Name, OkLine, Outcome,
-    Principal, Quota, Refusal, Room, Storage, may_be_group, split_field,
+    Principal, Quota, Refusal, Room, Storage, split_field,
 };
 
 pub(super) const NOTIFY: Op = Op {
@@ -237,14 +237,6 @@ impl Rule for ChoiceRequest {
 
     fn concerns(&self, name: &Name) -> bool {
         self.about == *name
-    }
-
-    fn feature(&self) -> Option<Feature> {
-        Some(Feature::Choices)
-    }
-
-    fn wanted_feature(&self) -> Option<Feature> {
-        may_be_group(&self.about).then_some(Feature::GroupChats)
     }
 
     fn cost(&self) -> Cost {

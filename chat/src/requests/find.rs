@@ -170,8 +170,6 @@ pub struct SearchScope {
     pub after: MessageId,
     /// Only messages with a smaller id can match.
     pub before: MessageId,
-    /// Whether the state records which messages have changed, so that the search index can stay current.
-    pub tracks_changes: bool,
     /// An upper bound on the ids of the messages to be searched. A search index that covers this id has all of them.
     pub newest: MessageId,
     /// The current [`MessageStorage::changes_count`](crate::MessageStorage::changes_count). A search index that has

@@ -10,7 +10,7 @@ use crate::grammar::number;
 use crate::limits::PINS_MAX;
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::rules::rule::{ChangeKind, Cost, Rule};
-use crate::{ErrCode, EventKind, Fact, Feature, MessageId, Name, OkLine, Outcome, Principal, Quota, Refusal, Storage};
+use crate::{ErrCode, EventKind, Fact, MessageId, Name, OkLine, Outcome, Principal, Quota, Refusal, Storage};
 
 pub(super) const PIN: Op = Op {
     name: "pin",
@@ -118,10 +118,6 @@ impl Rule for PinRequest {
 
     fn concerns(&self, _: &Name) -> bool {
         false
-    }
-
-    fn feature(&self) -> Option<Feature> {
-        Some(Feature::Pins)
     }
 
     fn cost(&self) -> Cost {

@@ -194,10 +194,6 @@ impl Rule for ProfileChange {
         false
     }
 
-    fn feature(&self) -> Option<Feature> {
-        Some(Feature::Profiles)
-    }
-
     fn cost(&self) -> Cost {
         Cost::Flat(2)
     }

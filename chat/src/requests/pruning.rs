@@ -8,9 +8,7 @@ use std::fmt::{self, Write};
 use super::choices::{ChoiceAction, ChoiceRequest};
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::rules::rule::{ChangeKind, Cost, Rule};
-use crate::{
-    AccountId, Choice, ErrCode, Feature, Name, OkLine, Outcome, Principal, Quota, Refusal, Storage, split_field,
-};
+use crate::{AccountId, Choice, ErrCode, Name, OkLine, Outcome, Principal, Quota, Refusal, Storage, split_field};
 
 /// The word that precedes the wrapped request in the log.
 const TIDY: &str = "tidy";
@@ -90,10 +88,6 @@ impl Rule for PruneBlocks {
 
     fn concerns(&self, name: &Name) -> bool {
         self.0.concerns(name)
-    }
-
-    fn feature(&self) -> Option<Feature> {
-        Some(Feature::PruneBlocks)
     }
 
     fn cost(&self) -> Cost {

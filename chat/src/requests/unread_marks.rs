@@ -14,8 +14,8 @@ use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::storage::encoding::encode_fields;
 use crate::{
-    AccountId, Effect, ErrCode, EventKind, Feature, MessageId, Name, OkLine, Outcome, Principal, Quota, Refusal, Row,
-    Storage, split_field,
+    AccountId, Effect, ErrCode, EventKind, MessageId, Name, OkLine, Outcome, Principal, Quota, Refusal, Row, Storage,
+    split_field,
 };
 
 const MARKS_MAX: usize = 100;
@@ -138,10 +138,6 @@ impl Rule for UnreadRequest {
 
     fn concerns(&self, name: &Name) -> bool {
         self.chat == *name
-    }
-
-    fn feature(&self) -> Option<Feature> {
-        Some(Feature::UnreadMarks)
     }
 
     fn cost(&self) -> Cost {

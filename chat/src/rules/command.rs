@@ -326,7 +326,13 @@ impl Command {
         if matches!(self, Command::Import(_)) {
             return IMPORT;
         }
-        let line = self.clone().downgraded().to_string();
+        let line = match self {
+            Command::Change { principal, change: Change::Monitor(monitor), .. } => {
+                let change = Change::Paging(monitor.request.clone());
+                Command::Change { principal: principal.clone(), key: None, change }.to_string()
+            }
+            _ => self.to_string(),
+        };
         op_of(&line).and_then(|(_, op, _)| crate::requests::name_of(op)).unwrap_or("upkeep")
     }
 
@@ -379,30 +385,6 @@ impl Command {
             }
             _ => None,
         }
-    }
-
-    /// For use during a rolling upgrade, returns this command without the optional parts that an earlier release cannot read: the `@`
-    /// mentions of a new message, the password fingerprint, and the details of a monitor's request.
-    #[must_use]
-    pub fn downgraded(mut self) -> Self {
-        if let Command::Change { change, .. } = &mut self
-            && let Change::Monitor(monitor) = change
-        {
-            *change = Change::Paging(monitor.request.clone());
-        }
-        if let Command::Company(entry) = &mut self {
-            entry.label = None;
-        }
-        if let Command::Send { context, .. } = &mut self {
-            context.mentions = Mentions::default();
-        }
-        if let Command::Delete { password_fingerprint, .. }
-        | Command::Passwd { password_fingerprint, .. }
-        | Command::Ticket { password_fingerprint, .. } = &mut self
-        {
-            *password_fingerprint = None;
-        }
-        self
     }
 
     /// Returns a digest of the request's type and arguments, without the account, the idempotency key and the values that the replica

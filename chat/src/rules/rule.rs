@@ -62,11 +62,8 @@ pub(crate) trait Rule: Sized {
     /// Returns whether the change affects the account or room `name`.
     fn concerns(&self, name: &Name) -> bool;
 
-    /// Returns the newest feature without which the change cannot enter the log, or `None` if every release knows it.
-    fn feature(&self) -> Option<Feature>;
-
-    /// Returns the newest feature whose rules the change should get, although it also works without them.
-    fn wanted_feature(&self) -> Option<Feature> {
+    /// Returns the feature without which the change cannot enter the log, if it is newer than [`crate::FLOOR_FORMAT`].
+    fn feature(&self) -> Option<Feature> {
         None
     }
 

@@ -84,11 +84,6 @@ impl Mentions {
         self.0.iter().map(Vec::len).sum()
     }
 
-    /// Returns whether `@here`, `@channel` or `@everyone` may mean `@all` in the text.
-    pub fn has_alias_of_all(&self) -> bool {
-        self.0.iter().any(|names| position_of_implied_all(names).is_some())
-    }
-
     /// Makes `@here`, `@channel` and `@everyone` ordinary names. It is for texts from webhooks, whose senders expect that. They quote code
     /// and logs, and rely on Slack's rule that only `<!here>` or `link_names` notifies a room.
     pub fn drop_aliases_of_all(&mut self) {
@@ -257,12 +252,14 @@ mod tests {
     fn an_alias_of_all_is_a_whole_word_outside_code() {
         for text in ["@here", "@Channel: db1 is down", "(@everyone)"] {
             let mut mentions = Mentions::of(text);
-            assert!(mentions.has_alias_of_all(), "{text}");
+            assert!(mentions.iter().flatten().any(|name| name.as_str() == ALL), "{text}");
             mentions.drop_aliases_of_all();
             assert!(!mentions.iter().flatten().any(|name| name.as_str() == ALL), "{text}");
         }
         for text in ["@hereford", "@channel-ops", "root@here", "npm install @here/maps", "`@here`", "@all"] {
-            assert!(!Mentions::of(text).has_alias_of_all(), "{text}");
+            let mut mentions = Mentions::of(text);
+            mentions.drop_aliases_of_all();
+            assert_eq!(mentions, Mentions::of(text), "{text}");
         }
     }
 

@@ -7,7 +7,7 @@ use std::io::{self, IsTerminal as _};
 
 use chat::{Command, LinkToken};
 use plainsong_command::operator::client::ask_any;
-use plainsong_command::operator::{OperatorArgs, Submitted, explain_if_outdated, submit};
+use plainsong_command::operator::{OperatorArgs, Submitted, submit};
 use plainsong_command::{Exit, Failure, block_on, output};
 use plainsong_replica::session::hash_link_token;
 use plainsong_replica::wire::operator::OperatorRequest;
@@ -68,8 +68,7 @@ fn create_link(operator: &OperatorArgs, config: &Config, site: Option<String>) -
     let mut bits = [0; 16];
     getrandom::fill(&mut bits).map_err(io::Error::other)?;
     let token = LinkToken::from_bits(u128::from_be_bytes(bits));
-    let Submitted { member, .. } = submit(operator, config, Command::FirstAdminLink(hash_link_token(&token)))
-        .map_err(|failure| explain_if_outdated(failure, operator, config))?;
+    let Submitted { member, .. } = submit(operator, config, Command::FirstAdminLink(hash_link_token(&token)))?;
     sites.sort_by_key(|(address, _)| *address != member);
     let site = config.common_web_url().or(site).unwrap_or_else(|| sites.remove(0).1);
     Ok(format!("{site}/#link={}", token.as_str()))

@@ -68,7 +68,7 @@ pub(super) fn run(args: &AccountArgs, name: &Name, password: &str, file: &Path) 
     block_on(starting)?.map_err(|failure| failure.within("the account exists"))
 }
 
-/// Changes a setting of a room, if the account may. Replicas of an earlier release refuse; the account can write there all the same.
+/// Changes a setting of a room, if the account may.
 async fn set(client: &Client, room: &Name, setting: &str, effect: &str) -> Result<(), RequestError> {
     let answer = client.request(format!("set|{room}|{setting}")).await?.final_line;
     match answer.verdict() {

@@ -3,9 +3,9 @@
 use std::fs::File;
 use std::time::Duration;
 
-use chat::{FileHash, ImportId, ImportInquiry, ImportProgress, ImportSurvey, RetryCode, SurveyPage};
+use chat::{FileHash, ImportId, ImportInquiry, ImportProgress, ImportSurvey, SurveyPage};
 use plainsong_command::operator::client::{MemberAnswer, Recipients, ask_all, ask_any, ask_for_change, upload};
-use plainsong_command::operator::{ENABLED_WITHIN, OperatorArgs, describe, explain_if_outdated};
+use plainsong_command::operator::{OperatorArgs, describe};
 use plainsong_command::{Exit, Failure, block_on};
 use plainsong_migration::import::Destination;
 use plainsong_replica::wire::operator::OperatorRequest;
@@ -22,16 +22,14 @@ const READ_PATIENCE: Duration = Duration::from_secs(3);
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
 /// The members of the cluster into which an export is imported.
-pub(super) struct Cluster<'a> {
-    operator: &'a OperatorArgs,
-    config: &'a Config,
+pub(super) struct Cluster {
     contacts: Vec<String>,
     access: PeerAccess,
 }
 
-impl<'a> Cluster<'a> {
-    pub fn new(operator: &'a OperatorArgs, config: &'a Config) -> Result<Self, Failure> {
-        Ok(Self { operator, config, contacts: operator.contacts(config), access: operator.access(config)? })
+impl Cluster {
+    pub fn new(operator: &OperatorArgs, config: &Config) -> Result<Self, Failure> {
+        Ok(Self { contacts: operator.contacts(config), access: operator.access(config)? })
     }
 
     /// Returns the bytes that the cluster's files count towards `limits.files_total`.
@@ -51,7 +49,7 @@ impl<'a> Cluster<'a> {
                 reply => Ok(reply),
             }
         })?;
-        reply.map_err(|failure| explain_if_outdated(failure, self.operator, self.config))
+        reply
     }
 
     /// Sends a change, and retries it for a limited time until a member gives a final reply.
@@ -86,7 +84,7 @@ impl<'a> Cluster<'a> {
     }
 }
 
-impl Destination for Cluster<'_> {
+impl Destination for Cluster {
     type Error = Failure;
 
     fn progress(&self, import: ImportId) -> Result<ImportProgress, Failure> {
@@ -119,11 +117,9 @@ async fn repeat(
     let mut failing_since = None;
     loop {
         let result = ask().await;
-        let patience = match &result {
-            Ok(Some(reply)) if reply.is_retry(RetryCode::Upgrading) => ENABLED_WITHIN,
-            Ok(Some(OperatorReply::Retry { .. })) | Err(_) => patience,
-            Ok(_) => return result,
-        };
+        if !matches!(result, Ok(Some(OperatorReply::Retry { .. })) | Err(_)) {
+            return result;
+        }
         if failing_since.get_or_insert_with(Instant::now).elapsed() >= patience {
             return result;
         }

@@ -28,11 +28,9 @@ const BATCH_TIME_MAX: Duration = Duration::from_secs(1);
 const FRUITLESS_TRIES_MAX: u32 = 5;
 
 pub(super) struct Pipeline<'a> {
-    cluster: &'a Cluster<'a>,
+    cluster: &'a Cluster,
     /// It has carried every batch in flight that is not known to be applied.
     stream: Option<ImportStream>,
-    /// Whether a member has taken one batch but no stream, as those of release 0.6.0 do.
-    is_stream_declined: bool,
     in_flight: VecDeque<SentBatch>,
     /// The number of the last record that the cluster is known to have applied.
     applied: u64,
@@ -48,15 +46,8 @@ struct SentBatch {
 
 impl<'a> Pipeline<'a> {
     /// Creates the pipeline for the records after the number `applied`.
-    pub fn new(cluster: &'a Cluster<'a>, applied: u64) -> Self {
-        Self {
-            cluster,
-            stream: None,
-            is_stream_declined: false,
-            in_flight: VecDeque::new(),
-            applied,
-            batch_rows: BATCH_ROWS_MIN,
-        }
+    pub fn new(cluster: &'a Cluster, applied: u64) -> Self {
+        Self { cluster, stream: None, in_flight: VecDeque::new(), applied, batch_rows: BATCH_ROWS_MIN }
     }
 
     /// Returns the number of rows with which the next batch ends.
@@ -84,11 +75,9 @@ impl<'a> Pipeline<'a> {
             if !awaits_answer {
                 self.abandon_stream();
             }
-        } else if !self.is_stream_declined
-            && let Some((answer, stream)) = self.cluster.open_stream(&request).await
+        } else if let Some((answer, stream)) = self.cluster.open_stream(&request).await
             && self.note_answer(&answer, last)
         {
-            self.is_stream_declined = stream.is_none();
             self.stream = stream;
         }
         self.in_flight.push_back(SentBatch { records, awaits_answer, took: began.elapsed() });

@@ -19,8 +19,7 @@ use super::pipeline::Pipeline;
 
 /// A batch ends with the record that brings its texts to this size.
 const BATCH_TEXT_BYTES: usize = 256 << 10;
-/// The most files whose messages are sent and that are not confirmed yet. A run that continues an import confirms this many again, also
-/// if it is of release 0.6.0.
+/// The most files whose messages are sent and that are not confirmed yet. A run that continues an import confirms this many again.
 const UNCONFIRMED_FILES_MAX: usize = 32;
 /// A batch ends with this many files, or with the one that brings them to `BATCH_FILE_BYTES`.
 const BATCH_FILES_MAX: usize = UNCONFIRMED_FILES_MAX / 2;
@@ -112,7 +111,7 @@ fn distinct(files: &[PlannedFile]) -> Vec<PlannedFile> {
 }
 
 struct Sender<'a> {
-    cluster: &'a Cluster<'a>,
+    cluster: &'a Cluster,
     plan: &'a mut Plan,
     pipeline: Pipeline<'a>,
     /// The number of the last record up to which all are applied, and all files confirmed.

@@ -160,20 +160,3 @@ fn remember<T>(seen: &mut Vec<T>, notification: T) {
     }
     seen.push(notification);
 }
-
-pub(crate) fn forget_triggers<S: Storage>(
-    storage: &mut S,
-    room: AccountId,
-    me: &Principal,
-    which: &IncidentSelector,
-) -> Result<(), S::Error> {
-    // The sender says that the alert has ended, so its next notification is not a copy, even if it is identical.
-    if let IncidentSelector::Dedup(_, dedup) = which
-        && let Some(mut record) = storage.latest_incident_record(room, records::alert_id(me.id, dedup.as_str()))?
-        && !record.seen.triggers.is_empty()
-    {
-        record.seen.triggers.clear();
-        storage.set_incident_record(&record)?;
-    }
-    Ok(())
-}

@@ -49,7 +49,8 @@ pub enum ImpactKind {
     RotationLosesMember,
     /// The room stays, but has no members left to page.
     RoomLosesLastMember,
-    /// The room may hold other people's messages, and is deleted with the account because format 16 is not enabled.
+    /// The room may hold other people's messages, and is deleted with the account because format 16 is not enabled. Only a
+    /// replica of the previous release serves such data.
     HistoryEnds,
 }
 
@@ -92,15 +93,6 @@ pub(crate) fn search<S: Storage>(storage: &S, search: &ImpactSearch) -> Result<P
         }
     };
     let mut impacts = Vec::new();
-    if let Some(account) = deleted.filter(|_| search.after == AccountId(0))
-        && let Some(room) = abandoned::find_endangered(storage, account)?
-    {
-        impacts.push(PagingImpact {
-            kind: ImpactKind::HistoryEnds,
-            room: room.name.to_string(),
-            subject: String::new(),
-        });
-    }
     let mut examined = 0;
     for (id, rooms) in storage.paging_rooms(search.after, ROOMS_MAX)?.into_iter().zip(1..) {
         if let Some(room) = storage.room(id)? {

@@ -158,10 +158,6 @@ impl Rule for Box<IncidentAnswer> {
         matches!(&**self, IncidentAnswer::HandOver(_, to) if to == name)
     }
 
-    fn feature(&self) -> Option<Feature> {
-        Some(Feature::Answers)
-    }
-
     fn cost(&self) -> Cost {
         Cost::PerRow(match &**self {
             IncidentAnswer::Snooze(ids, _) | IncidentAnswer::Seen(ids, _) => ids.as_slice().len() * MENTIONS_MAX,

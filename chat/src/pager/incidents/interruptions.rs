@@ -7,7 +7,7 @@ use super::coverage::{Addition, Coverage, ECHO_WAIT_MILLIS, Observation};
 use super::repeats;
 use super::tracking::{self, store_alerts};
 use crate::pager::schedule::held::{self, Holding};
-use crate::pager::{departures, frozen, recovery};
+use crate::pager::{conversions, departures, recovery};
 use crate::rules::context::ApplyContext;
 use crate::{
     AccountId, AlertIdentity, AlertTracking, Incident, IncidentEvent, MessageId, Name, Novelty, Rating, Room, Storage,
@@ -15,8 +15,8 @@ use crate::{
 
 /// Returns the coverage of an incident, without the snoozes of those who have since left the room or been suspended.
 pub(crate) fn read_coverage<S: Storage>(storage: &S, room: AccountId, id: MessageId) -> Result<Coverage, S::Error> {
-    let mut coverage = storage.row(id, &())?.map_or_else(|| frozen::upgrade::coverage(storage, id), Ok)?;
-    frozen::ratings::adopt(storage, id, &mut coverage)?;
+    let mut coverage = storage.row(id, &())?.map_or_else(|| conversions::coverage(storage, id), Ok)?;
+    conversions::adopt_ratings(storage, id, &mut coverage)?;
     for one in std::mem::take(&mut coverage.snoozes) {
         if !departures::has_departed_since(storage, room, one.snooze.by, one.index)? {
             coverage.snoozes.push(recovery::cut_short(storage, one)?);
@@ -43,7 +43,7 @@ pub(crate) fn receive<S: Storage>(
         return storage.set_alert_tracking(id, &target.tracking);
     }
     let mut coverage = read_coverage(storage, room.id, id)?;
-    frozen::upgrade::adopt_severity(&mut coverage, &target.incident, entry.index, seen);
+    conversions::adopt_severity(&mut coverage, &target.incident, entry.index, seen);
     let before = coverage.firing.clone();
     let holding = Holding::read(storage, room.id)?;
     let was_held = holding.holds(storage, &target.incident)?;

@@ -4,8 +4,8 @@ use super::events::{named_member, register_room};
 use super::{archives, interruptions, records, retention, snoozes, tracking, whole_rooms};
 use crate::limits::{INCIDENTS_DURING_HOLD_MAX, INCIDENTS_MAX};
 use crate::pager::arguments::{AlertText, IncidentSelector};
-use crate::pager::frozen;
 use crate::pager::notices::register_monitor;
+use crate::pager::{conversions, frozen};
 use crate::requests::choices::has_blocked;
 use crate::requests::integrations::access::{PAGING, room_for};
 use crate::requests::rooms::membership::room_and_membership;
@@ -329,7 +329,7 @@ pub(crate) fn resolve<S: Storage>(
             }
             entry.resolve_incident(storage, &room, incident, me.id)?;
         }
-        frozen::copies::forget_triggers(storage, room.id, me, which)?;
+        conversions::forget_triggers(storage, room.id, me, which)?;
     }
     Ok(Outcome::Counted(count))
 }

@@ -10,8 +10,8 @@ use crate::pager::schedule::duty_records::held_millis;
 use crate::requests::rooms::membership::room_and_membership;
 use crate::rules::context::OrRefused;
 use crate::{
-    AccountId, DataLine, Fact, Facts, Feature, IncidentEvent, IncidentPosition, LookBack, MessageId, Millis, Name,
-    PageFields, PageResult, Severity, Storage,
+    AccountId, DataLine, Fact, Facts, IncidentEvent, IncidentPosition, LookBack, MessageId, Millis, Name, PageFields,
+    PageResult, Severity, Storage,
 };
 
 /// The answer to a [`LookBack`].
@@ -23,8 +23,6 @@ pub enum LookBackAnswer {
     /// The summary of an incident, and `count` events. `omitted` further ones were only counted, and unless `is_complete`, an earlier log
     /// format may have dropped more.
     Timeline { lines: Bytes, count: u64, omitted: u64, is_complete: bool },
-    /// The state has no index of resolved incidents before log format 16.
-    NeedsUpgrade,
 }
 
 pub(crate) fn answer<S: Storage>(
@@ -51,10 +49,6 @@ fn resolved<S: Storage>(
     limit: usize,
     bytes_max: usize,
 ) -> Result<LookBackAnswer, S::Error> {
-    // A room without settings has had no incident, and gives the leader no reason to allow the format.
-    if !storage.has_feature(Feature::IncidentArchives) && storage.room_paging(room)?.is_some() {
-        return Ok(LookBackAnswer::NeedsUpgrade);
-    }
     let positions = storage.resolved_incidents(room, from, before, limit + 1)?;
     let mut lines = BytesMut::new();
     let mut count = 0;

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use crate::limits::{STORED_ALERTS_BYTES_MAX, STORED_ALERTS_MAX};
-use crate::pager::frozen::ratings;
+use crate::pager::conversions;
 use crate::{Alert, AlertIdentity, AlertList, AlertTracking, Feature, Incident, MessageId, Millis, Rating, Storage};
 
 /// The number of new alerts that are marked as such.
@@ -57,7 +57,7 @@ pub(crate) fn store_alerts<S: Storage>(
 /// Chooses the alerts to keep: the most severe one, the new ones, and then the others by severity.
 fn select_stored<S: Storage>(storage: &S, list: &AlertList, tracking: &AlertTracking) -> AlertList {
     let mut sorted = Vec::from_iter(list.alerts.iter().filter(|alert| !alert.title.is_empty()));
-    let urgency = |alert: &Alert| ratings::rate(storage, alert.severity.as_ref()).and_then(Rating::urgency);
+    let urgency = |alert: &Alert| conversions::rate(storage, alert.severity.as_ref()).and_then(Rating::urgency);
     sorted.sort_by_cached_key(|alert| (alert.is_resolved, Reverse(urgency(alert))));
     if let [_, others @ ..] = &mut sorted[..] {
         others.sort_by_key(|alert| !tracking.is_new(alert));

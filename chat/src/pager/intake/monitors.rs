@@ -15,8 +15,8 @@ use super::notifications;
 use crate::grammar::number;
 use crate::limits::MESSAGE_ID_MAX;
 use crate::pager::arguments::JobAction;
+use crate::pager::conversions;
 use crate::pager::fields::{OrEmpty, optional};
-use crate::pager::frozen::ratings;
 use crate::pager::notices;
 use crate::pager::request::PagingRequest;
 use crate::requests::integrations::access::{PAGING, room_for};
@@ -67,7 +67,7 @@ fn split_flag<'a>(fields: &'a str, flag: &str) -> (bool, &'a str) {
 impl MonitorDetails {
     pub(crate) fn observation<S: Storage>(&self, storage: &S, novelty: Novelty, is_copy: bool) -> Observation<'_> {
         let severity = self.severity.as_ref();
-        let rating = ratings::rate(storage, severity).filter(|_| !self.is_reminder);
+        let rating = conversions::rate(storage, severity).filter(|_| !self.is_reminder);
         Observation { alerts: self.alerts.as_ref(), severity, rating, novelty, is_copy }
     }
 
@@ -134,7 +134,7 @@ impl MonitorDetails {
         entry: &ApplyContext<'_>,
         incident: &Incident,
     ) -> Result<bool, S::Error> {
-        let urgency = |severity: &Option<Severity>| ratings::rate(storage, severity.as_ref()).map(Rating::urgency);
+        let urgency = |severity: &Option<Severity>| conversions::rate(storage, severity.as_ref()).map(Rating::urgency);
         Ok(storage.has_feature(Feature::Alerts)
             && incident.version != entry.index
             && storage.paging_condition(incident.room)?.overflow == Some(incident.id)
@@ -215,21 +215,7 @@ impl Rule for Box<MonitorRequest> {
     }
 
     fn feature(&self) -> Option<Feature> {
-        Some(if self.details.is_numbered {
-            Feature::UnseenTriggers
-        } else if self.details.is_reminder {
-            Feature::OneScale
-        } else if self.details.is_new || self.details.has_own_key {
-            Feature::ThreeRules
-        } else if self.details.is_hook {
-            Feature::HookOrder
-        } else if self.details.alerts.is_some() {
-            Feature::Alerts
-        } else if self.details.arrival.is_some() {
-            Feature::ArrivalOrder
-        } else {
-            Feature::IncidentRecords
-        })
+        self.details.is_numbered.then_some(Feature::UnseenTriggers)
     }
 
     fn cost(&self) -> Cost {

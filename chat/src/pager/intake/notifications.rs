@@ -4,7 +4,7 @@ use super::arrival::as_of_entry;
 use super::monitors::MonitorDetails;
 use super::outages::{Decision, KeyHistory, Latest, Notification, Novelty, Original, Says, SenderKind, Statement};
 use crate::limits::ORDERED_ALERTS_MAX;
-use crate::pager::frozen;
+use crate::pager::conversions;
 use crate::pager::incidents::interruptions;
 use crate::pager::incidents::records::{alert_id, hash_text};
 use crate::pager::schedule::held::Holding;
@@ -75,7 +75,7 @@ pub(crate) fn resolve_if_over<S: Storage>(
 fn read_history<S: Storage>(storage: &S, room: AccountId, key: AlertId) -> Result<(KeyHistory, bool), S::Error> {
     match storage.row(room, &key)? {
         Some(history) => Ok((history, true)),
-        None => Ok((frozen::upgrade::key_history(storage, room, key)?, false)),
+        None => Ok((conversions::key_history(storage, room, key)?, false)),
     }
 }
 

@@ -18,8 +18,8 @@ use crate::requests::{Op, OpKind, ReplyShape, Request, numbers};
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::{
-    Contact, ContactMethod, ContactState, Contacts, ErrCode, Feature, Hex, Millis, Name, OkLine, Outcome,
-    PasswordFingerprint, PhoneKey, PhoneLedger, Principal, Quota, Refusal, ServiceId, Storage, SubscriptionId,
+    Contact, ContactMethod, ContactState, Contacts, ErrCode, Hex, Millis, Name, OkLine, Outcome, PasswordFingerprint,
+    PhoneKey, PhoneLedger, Principal, Quota, Refusal, ServiceId, Storage, SubscriptionId,
 };
 
 const DAY_MILLIS: u64 = 24 * 60 * 60 * 1_000;
@@ -262,10 +262,6 @@ impl Rule for ContactChange {
 
     fn concerns(&self, _: &Name) -> bool {
         false
-    }
-
-    fn feature(&self) -> Option<Feature> {
-        Some(Feature::Phones)
     }
 
     fn cost(&self) -> Cost {

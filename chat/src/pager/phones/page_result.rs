@@ -101,16 +101,6 @@ impl ServiceFailure {
         !matches!(self, Self::NoAnswer | Self::Broken | Self::NotSetUp | Self::Certificate | Self::Reserved)
     }
 
-    /// Returns the closest failure that log format 16 has.
-    #[must_use]
-    pub fn downgraded(self) -> Self {
-        match self {
-            Self::Certificate => Self::NoAnswer,
-            Self::Reserved => Self::Quota,
-            other => other,
-        }
-    }
-
     fn reason(self, method: ContactMethod) -> String {
         let service = method.title();
         match self {

@@ -253,19 +253,6 @@ impl Rule for Box<ScheduleChange> {
         }
     }
 
-    fn feature(&self) -> Option<Feature> {
-        Some(match **self {
-            ScheduleChange::RemoveEntry(..)
-            | ScheduleChange::AddAbsence(Some(_), _)
-            | ScheduleChange::RemoveAbsence(Some(_), _) => Feature::ScheduleEntries,
-            _ => Feature::Schedules,
-        })
-    }
-
-    fn wanted_feature(&self) -> Option<Feature> {
-        Some(Feature::OwnChanges)
-    }
-
     fn cost(&self) -> Cost {
         Cost::PerRow(match &**self {
             ScheduleChange::AddAbsence(..) | ScheduleChange::RemoveAbsence(..) => ABSENCE_ROWS,

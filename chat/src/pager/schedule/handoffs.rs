@@ -13,7 +13,7 @@ use crate::grammar::notice_time::to_the_minute;
 use crate::grammar::number;
 use crate::limits::MENTIONS_MAX;
 use crate::pager::fields::{OrEmpty, optional, read_account};
-use crate::pager::frozen;
+use crate::pager::incidents::cards;
 use crate::rules::context::ApplyContext;
 use crate::storage::encoding::encode_fields;
 use crate::{
@@ -219,10 +219,19 @@ impl Handoff {
     }
 }
 
+/// Returns the incidents that a handoff names. Before [`Feature::OneScale`], they are the oldest.
+fn named_in_handoff<S: Storage>(storage: &S, room: AccountId) -> Result<Vec<Incident>, S::Error> {
+    if storage.has_feature(Feature::OneScale) {
+        return Ok(cards::for_handoff(storage, room)?.into_iter().map(|(_, incident)| incident).collect());
+    }
+    let oldest = storage.incident_ids(room, MessageId(0), 20)?;
+    oldest.into_iter().filter_map(|id| storage.incident(id).transpose()).collect()
+}
+
 /// Lists the unresolved incidents without their texts, of which no copy may outlive an erased incident.
 fn describe_incidents<S: Storage>(storage: &S, room: AccountId) -> Result<String, S::Error> {
     let mut listed = Vec::new();
-    for Incident { id, acknowledged_by, .. } in frozen::ratings::named_in_handoff(storage, room)? {
+    for Incident { id, acknowledged_by, .. } in named_in_handoff(storage, room)? {
         listed.push(format!("{id} ({})", if acknowledged_by.is_some() { "acknowledged" } else { "triggered" }));
     }
     Ok(match storage.incidents_count(room)?.saturating_sub(listed.len() as u64) {

@@ -107,7 +107,13 @@ impl Rule for Box<HoldRequest> {
         entry: &mut ApplyContext<'_>,
     ) -> OrRefused<Outcome, S> {
         let room = self.permitted_room(storage, me)?;
-        if self.feature().is_some_and(|feature| !storage.has_feature(feature)) {
+        let feature = match &self.change {
+            HoldChange::Plan(_) | HoldChange::Cancel(_) => Feature::Schedules,
+            HoldChange::Hours(Some(hours)) if hours.periods.len() > 1 => Feature::Schedules,
+            HoldChange::Maintenance(_) | HoldChange::Hours(_) => Feature::Duties,
+            HoldChange::HoursFor(_) => Feature::HoursFor,
+        };
+        if !storage.has_feature(feature) {
             return Err(Refused(ErrCode::BadRequest));
         }
         let mut duty = storage.duty(room.id)?;
@@ -207,15 +213,6 @@ impl Rule for Box<HoldRequest> {
 
     fn concerns(&self, name: &Name) -> bool {
         self.room == *name
-    }
-
-    fn feature(&self) -> Option<Feature> {
-        Some(match &self.change {
-            HoldChange::Plan(_) | HoldChange::Cancel(_) => Feature::Schedules,
-            HoldChange::Hours(Some(hours)) if hours.periods.len() > 1 => Feature::Schedules,
-            HoldChange::Maintenance(_) | HoldChange::Hours(_) => Feature::Duties,
-            HoldChange::HoursFor(_) => Feature::HoursFor,
-        })
     }
 
     fn cost(&self) -> Cost {

@@ -48,8 +48,7 @@ fn a_repeated_or_late_resolve_closes_no_newer_incident() {
 #[test]
 fn a_monitors_key_stays_valid_while_format_16_is_enabled() {
     let command = Command::parse("bob#2|@k|monitor|1|2|3h|35|#ops||k||down").expect("a command");
-    let plain = command.clone().downgraded();
-    assert_eq!(plain.to_string(), "bob#2|@k|35|#ops||k||down");
+    let plain = Command::parse("bob#2|@k|35|#ops||k||down").expect("a command");
     assert_eq!((command.request_digest(), command.name()), (plain.request_digest(), "trigger"));
 }
 

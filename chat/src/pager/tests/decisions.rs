@@ -304,22 +304,13 @@ fn the_longest_arrival_fits_its_limit() {
 }
 
 #[test]
-fn each_detail_of_a_monitors_request_waits_for_its_format() {
-    for (details, feature) in [
-        ("", Feature::IncidentRecords),
-        ("arrival=1.1.1.1.0.0|", Feature::ArrivalOrder),
-        ("hook|", Feature::HookOrder),
-        ("hook|new|", Feature::ThreeRules),
-        ("keyed|", Feature::ThreeRules),
-        ("alerts=0:|", Feature::Alerts),
-        ("reminder|", Feature::OneScale),
-        ("hook|numbered|", Feature::UnseenTriggers),
-    ] {
+fn only_a_new_detail_of_a_monitors_request_waits_for_its_format() {
+    for (details, feature) in [("hook|new|", None), ("hook|numbered|", Some(Feature::UnseenTriggers))] {
         let Some(Command::Change { change: change @ Change::Monitor(_), .. }) =
             Command::parse(&format!("bob#2|monitor||||{details}38|#ops|k"))
         else {
             panic!("{details}")
         };
-        assert_eq!(change.feature(), Some(feature), "{details}");
+        assert_eq!(change.feature(), feature, "{details}");
     }
 }

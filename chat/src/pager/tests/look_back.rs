@@ -108,7 +108,6 @@ fn a_timeline_says_when_an_earlier_format_may_have_dropped_events() {
     for _ in 0..30 {
         world.page(long, 1);
     }
-    assert_eq!(world.look_back("incidents|#ops|resolved|1970-01-01|2100-01-01"), LookBackAnswer::NeedsUpgrade);
     world.state.set_format(Feature::IncidentArchives.format());
     world.request("ann", &format!("resolve|{short},{long}"));
     assert_eq!([short, long].map(|id| world.timeline(id).1), [(2, 0, true), (22, 0, false)]);

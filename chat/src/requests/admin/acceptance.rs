@@ -11,8 +11,8 @@ use crate::requests::rooms::plan::check_limits;
 use crate::rules::context::{ApplyContext, OrRefused, Refused, catch_refusal};
 use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::{
-    Departure, ErrCode, Feature, Link, LinkId, LinkPurpose, LinkState, Name, OkLine, Outcome, Principal, Quota,
-    Refusal, Room, Storage,
+    Departure, ErrCode, Link, LinkId, LinkPurpose, LinkState, Name, OkLine, Outcome, Principal, Quota, Refusal, Room,
+    Storage,
 };
 
 /// An account's request to join the rooms of this invitation. The replica that proposes it has checked the token.
@@ -94,10 +94,6 @@ impl Rule for Acceptance {
 
     fn concerns(&self, _: &Name) -> bool {
         false
-    }
-
-    fn feature(&self) -> Option<Feature> {
-        Some(Feature::Welcomes)
     }
 
     fn cost(&self) -> Cost {

@@ -11,8 +11,7 @@ use crate::requests::rooms::plan::other_member;
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::{
-    AccountId, ErrCode, Feature, Link, LinkId, MessageId, Name, OkLine, Outcome, Principal, Quota, Refusal, Storage,
-    split_field,
+    AccountId, ErrCode, Link, LinkId, MessageId, Name, OkLine, Outcome, Principal, Quota, Refusal, Storage, split_field,
 };
 
 /// An action that only an admin may take. Its log entry names the admin.
@@ -151,10 +150,6 @@ impl Rule for AdminAction {
             Self::Suspend(account) | Self::Resume(account) => account == name,
             Self::HandOver { room, owner } => room == name || owner == name,
         }
-    }
-
-    fn feature(&self) -> Option<Feature> {
-        Some(Feature::Profiles)
     }
 
     fn cost(&self) -> Cost {

@@ -20,8 +20,8 @@ use crate::requests::numbers::ADMIN;
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::{
-    AccountId, ErrCode, Feature, Link, LinkId, LinkPurpose, LinkState, Millis, Name, OkLine, Outcome,
-    PasswordFingerprint, Principal, Quota, Refusal, Storage, TicketHash, TimeSpan, split_field,
+    AccountId, ErrCode, Link, LinkId, LinkPurpose, LinkState, Millis, Name, OkLine, Outcome, PasswordFingerprint,
+    Principal, Quota, Refusal, Storage, TicketHash, TimeSpan, split_field,
 };
 
 /// The link that an admin asks for.
@@ -222,10 +222,6 @@ impl Rule for Box<NewLink> {
             LinkRequest::Invitation { rooms, .. } => rooms.contains(name),
             LinkRequest::Reset(account) | LinkRequest::Welcome(account) => account == name,
         }
-    }
-
-    fn feature(&self) -> Option<Feature> {
-        Some(if matches!(self.request, LinkRequest::Welcome(_)) { Feature::Welcomes } else { Feature::Links })
     }
 
     fn cost(&self) -> Cost {

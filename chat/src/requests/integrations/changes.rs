@@ -19,7 +19,7 @@ use crate::requests::rooms::membership::room;
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::{
-    Account, AccountId, ActivityRecord, ErrCode, Feature, Integration, IntegrationFilter, IntegrationId, KeyPurpose,
+    Account, AccountId, ActivityRecord, ErrCode, Integration, IntegrationFilter, IntegrationId, KeyPurpose,
     KeyReadings, MessageId, Name, OkLine, Outcome, PasswordFingerprint, PasswordHash, Principal, Quota, Reading,
     Refusal, Room, Storage, TicketHash,
 };
@@ -261,13 +261,6 @@ impl Rule for Box<IntegrationChange> {
 
     fn concerns(&self, name: &Name) -> bool {
         self.room == *name || matches!(&self.action, IntegrationAction::Create(new) if new.name == *name)
-    }
-
-    fn feature(&self) -> Option<Feature> {
-        Some(match self.action {
-            IntegrationAction::RecordReading(..) => Feature::KeyReadings,
-            _ => Feature::Integrations,
-        })
     }
 
     fn cost(&self) -> Cost {

@@ -17,7 +17,7 @@ use crate::limits::REACTIONS_MAX;
 use crate::rules::context::{ApplyContext, OrRefused, catch_refusal};
 use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::{
-    AccountId, ErrCode, Feature, MessageId, Name, OkLine, Outcome, Principal, Quota, Reaction, Refusal, Storage, Text,
+    AccountId, ErrCode, MessageId, Name, OkLine, Outcome, Principal, Quota, Reaction, Refusal, Storage, Text,
     split_field,
 };
 
@@ -174,13 +174,6 @@ impl Rule for MessageRequest {
 
     fn concerns(&self, _: &Name) -> bool {
         false
-    }
-
-    fn feature(&self) -> Option<Feature> {
-        Some(match self.change {
-            MessageChange::Edit(_) | MessageChange::React(_) | MessageChange::Unreact(_) => Feature::MessageFacts,
-            MessageChange::Unsend => Feature::Unsend,
-        })
     }
 
     fn cost(&self) -> Cost {

@@ -83,27 +83,6 @@ pub(crate) fn ends_with<S: Storage>(
     Ok(creator == Some(account) && ends_with_creator(storage, room.id, account, examined)?)
 }
 
-/// Returns a room that may hold other people's messages, and that the rules before format 16 would delete with the account.
-pub(crate) fn find_endangered<S: Storage>(storage: &S, account: AccountId) -> Result<Option<Room>, S::Error> {
-    if storage.has_feature(Feature::Safeguards) {
-        return Ok(None);
-    }
-    let mut rooms: Vec<_> = storage.rooms_of(account, usize::MAX)?.into_iter().map(|(room, _)| room).collect();
-    if storage.has_feature(Feature::RoomOrigins) {
-        rooms.extend(storage.empty_rooms_of(account, usize::MAX)?);
-    }
-    let mut examined = 0;
-    for id in rooms {
-        if let Some(room) = storage.room(id)?
-            && ends_with(storage, &room, account, &mut examined)?
-            && (examined > EXAMINED_MESSAGES_MAX || !is_only_author(storage, id, account, &mut examined)?)
-        {
-            return Ok(Some(room));
-        }
-    }
-    Ok(None)
-}
-
 impl ApplyContext<'_> {
     /// Deletes or gives up one batch of the abandoned rooms of an account that is being deleted. Returns whether there may be more.
     pub fn release_abandoned_rooms<S: Storage>(

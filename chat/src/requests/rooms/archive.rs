@@ -148,10 +148,6 @@ impl Rule for ArchiveRequest {
         self.room == *name
     }
 
-    fn feature(&self) -> Option<Feature> {
-        Some(Feature::ArchivedRooms)
-    }
-
     fn cost(&self) -> Cost {
         Cost::Flat(super::changes::ROWS_MAX)
     }

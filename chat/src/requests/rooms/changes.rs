@@ -19,7 +19,7 @@ use crate::types::room::{access_word, parse_access, parse_topic_by, parse_yes_or
 use crate::{
     AccountId, Choice, Departure, Effect, ErrCode, EventKind, Feature, Level, MemberRecord, MessageId, Millis, Name,
     OkLine, Outcome, Principal, Quota, Refusal, Room, RoomChange, RoomMember, Storage, Text, UNKNOWN_ADDER,
-    may_be_group, split_field,
+    split_field,
 };
 
 /// A request to change one room.
@@ -154,27 +154,6 @@ impl Rule for RoomRequest {
             | RoomChange::End => None,
         };
         self.room == *name || other == Some(name)
-    }
-
-    fn feature(&self) -> Option<Feature> {
-        use RoomChange::{End, Inherit, Join, Leave, MembersSetTopic, Notify, Offer, Open, Owner, Readd, Topic};
-        match self.change {
-            Join(_) | Leave(_) | Topic(_) | Open(_) | Owner(_) | End => None,
-            Notify(_) => Some(Feature::Choices),
-            Offer => Some(Feature::RoomOffers),
-            Inherit(_) | Readd(_) => Some(Feature::MemberRecords),
-            MembersSetTopic(_) => Some(Feature::MembersSetTopic),
-        }
-    }
-
-    /// A plain `join` asks for none, because the previous release can be installed again only until a new format is allowed.
-    fn wanted_feature(&self) -> Option<Feature> {
-        match self.change {
-            RoomChange::Notify(_) if may_be_group(&self.room) => Some(Feature::GroupChats),
-            RoomChange::Join(Some(_)) | RoomChange::Leave(_) => Some(Feature::RoomOrigins),
-            RoomChange::Offer => Some(Feature::MemberRecords),
-            _ => None,
-        }
     }
 
     fn cost(&self) -> Cost {

@@ -272,10 +272,6 @@ impl Rule for FollowRequest {
         false
     }
 
-    fn feature(&self) -> Option<Feature> {
-        Some(Feature::Followers)
-    }
-
     fn cost(&self) -> Cost {
         Cost::Flat(THREAD_WALK_MAX)
     }

@@ -15,8 +15,8 @@ use crate::requests::{Op, OpKind, ReplyShape, Request, numbers};
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::{
-    ContactMethod, DisplayName, Effect, ErrCode, Feature, MessageId, Name, OkLine, Outcome, Principal, Quota, Refusal,
-    Storage, TicketDetails, TicketId, split_field,
+    ContactMethod, DisplayName, Effect, ErrCode, MessageId, Name, OkLine, Outcome, Principal, Quota, Refusal, Storage,
+    TicketDetails, TicketId, split_field,
 };
 
 pub(in crate::requests) const DEVICE: Op = Op {
@@ -157,10 +157,6 @@ impl Rule for LabelChange {
 
     fn concerns(&self, _: &Name) -> bool {
         false
-    }
-
-    fn feature(&self) -> Option<Feature> {
-        Some(Feature::Devices)
     }
 
     fn cost(&self) -> Cost {

@@ -16,8 +16,8 @@ use crate::requests::{Op, OpKind, ReplyShape, Request};
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::{
-    AccountId, Device, Effect, ErrCode, Feature, MessageId, Name, OkLine, Outcome, Principal, PushKey, Quota, Refusal,
-    Storage, Subscribed, Subscription, SubscriptionId, TicketHash, split_field,
+    AccountId, Device, Effect, ErrCode, MessageId, Name, OkLine, Outcome, Principal, PushKey, Quota, Refusal, Storage,
+    Subscribed, Subscription, SubscriptionId, TicketHash, split_field,
 };
 
 const KEY: &str = "key";
@@ -114,10 +114,6 @@ impl Rule for PushChange {
 
     fn concerns(&self, _: &Name) -> bool {
         false
-    }
-
-    fn feature(&self) -> Option<Feature> {
-        Some(Feature::WebPush)
     }
 
     fn cost(&self) -> Cost {

@@ -149,7 +149,6 @@ fn a_link_gets_its_label_at_a_sign_in_and_loses_it_with_the_link() {
         assert_eq!(name(&world), None);
         let login = format!("|75|bob|login|{}", sign_in(1, 11));
         let labelled = format!("{login} https://id.example bob@example.org");
-        assert_eq!(Command::parse(&labelled).map(|command| command.downgraded().to_string()).as_ref(), Some(&login));
         let sign_out = format!("|75|bob|signout|2|{}", fingerprint(&world, "bob"));
         say_all(&mut world, &[&labelled, &login, &sign_out]);
         assert_eq!(name(&world).as_deref(), Some("bob@example.org"));

@@ -2,7 +2,7 @@
 
 use super::script::{OPS, play, resume};
 use super::*;
-use crate::requests::rooms::abandoned::{ends_with, find_endangered};
+use crate::requests::rooms::abandoned::ends_with;
 use crate::requests::rooms::groups::{is_group, may_be_group};
 use crate::{Choice, Room};
 
@@ -21,40 +21,24 @@ fn an_empty_room_counts_for_its_creator_or_else_for_its_last_member() {
 #[test]
 fn it_is_predicted_whether_a_room_ends_with_an_account() {
     let private = "bob set|#ops|access|closed";
-    // Before format 16, a room that ends may have other people's messages, and is then reported as endangered.
-    for (script, ends_before_format_16, ends_since, has_other_author) in [
-        ("bob leave|#ops", true, true, false),
-        ("cyd#3|5|#ops|x", false, false, false),
-        ("cyd leave|#ops", false, false, false),
-        ("bob#2|5|#ops|x, bob leave|#ops", false, false, true),
-        (&format!("{private}, cyd#3|5|#ops|x, bob leave|#ops"), true, true, false),
-        (&format!("{private}, bob#2|5|#ops|x, bob leave|#ops"), true, false, true),
-        ("bob#2|5|#ops|x, bob#2|4, cyd leave|#ops", true, false, true),
+    // Before format 16, a room that ends may have other people's messages.
+    for (script, ends_before_format_16, ends_since) in [
+        ("bob leave|#ops", true, true),
+        ("cyd#3|5|#ops|x", false, false),
+        ("cyd leave|#ops", false, false),
+        ("bob#2|5|#ops|x, bob leave|#ops", false, false),
+        (&format!("{private}, cyd#3|5|#ops|x, bob leave|#ops"), true, true),
+        (&format!("{private}, bob#2|5|#ops|x, bob leave|#ops"), true, false),
+        ("bob#2|5|#ops|x, bob#2|4, cyd leave|#ops", true, false),
     ] {
         for (format, ends) in [(15, ends_before_format_16), (16, ends_since)] {
             let (mut world, cyd) = (play(&format!("format {format}, {script}")), AccountId(3));
             let room = ops(&world).expect("it exists");
             assert_eq!(ends_with(&world.state, &room, cyd, &mut 0), Ok(ends), "{format}: {script}");
-            let endangered = (ends && has_other_author).then_some(room);
-            assert_eq!(find_endangered(&world.state, cyd), Ok(endangered), "{format}: {script}");
             resume(&mut world, "cyd#3|4");
             assert_eq!(ops(&world).is_none(), ends, "{format}: {script}");
         }
     }
-}
-
-#[test]
-fn a_room_counts_as_endangered_once_too_many_messages_were_examined() {
-    let mut world = play("format 15");
-    for (room, messages, is_endangered) in [("#a", 1_000, false), ("#b", 1, false), ("#c", 1, true)] {
-        world.say(&format!("dan#4|14|{room}"));
-        for _ in 0..messages {
-            world.say(&format!("dan#4|5|{room}|x"));
-        }
-        assert_eq!(find_endangered(&world.state, AccountId(4)).map(|room| room.is_some()), Ok(is_endangered), "{room}");
-    }
-    world.state.set_format(16);
-    assert_eq!(find_endangered(&world.state, AccountId(4)), Ok(None));
 }
 
 #[test]

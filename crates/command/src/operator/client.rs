@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use std::fs::File;
 use std::time::Duration;
 
-use chat::{FileHash, RetryCode};
+use chat::FileHash;
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use plainsong_consensus::ChangeVerdict;
@@ -145,8 +145,7 @@ async fn ask_in_turn(
         match ask(connection).await {
             Ok(answer) => {
                 // Another member may be able to reach the leader. For a membership change, this member has already tried for ten seconds.
-                let may_succeed_elsewhere =
-                    answer.verdict == ChangeVerdict::Later && is_write && !is_being_enabled(&answer);
+                let may_succeed_elsewhere = answer.verdict == ChangeVerdict::Later && is_write;
                 let change = ChangeAnswer { answered: MemberAnswer { member, answer }, is_repeat };
                 if !may_succeed_elsewhere {
                     return Ok(change);
@@ -157,11 +156,6 @@ async fn ask_in_turn(
         }
         is_repeat = true;
     }
-}
-
-/// Returns whether a change was refused because the members are still enabling the log format that it needs.
-pub(super) fn is_being_enabled(answer: &OperatorAnswer) -> bool {
-    answer.reply.as_ref().is_some_and(|reply| reply.is_retry(RetryCode::Upgrading))
 }
 
 /// Connects to all that are left, and returns the first that responds. That one, and those that fail, are removed from `left`.

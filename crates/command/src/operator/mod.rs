@@ -1,4 +1,4 @@
-//! How a command asks the members for a change, as their operator. It retries while they enable the log format that the change needs.
+//! How a command asks the members for a change, as their operator.
 //!
 //! All attempts carry the same idempotency key, so the change takes effect once, however many members are asked.
 
@@ -6,7 +6,6 @@ pub mod client;
 
 use std::io::{self, IsTerminal as _};
 use std::sync::OnceLock;
-use std::time::Duration;
 
 use chat::{Command, RetryCode};
 use clap::Args;
@@ -15,14 +14,9 @@ use plainsong_replica::wire::operator::OperatorRequest;
 use plainsong_replica::wire::operator_reply::OperatorReply;
 use plainsong_server::PeerAccess;
 use plainsong_server::config::{Config, ConfigError, ReplicaConfig};
-use tokio::time::{Instant, sleep};
 
 use crate::{DataArg, Exit, Failure, block_on, output};
-use client::{ChangeAnswer, MemberAnswer, ask_any, ask_for_change, is_being_enabled};
-
-/// How long to retry while a new kind of change is being enabled. Its first use enables it, which takes one round of replication.
-pub const ENABLED_WITHIN: Duration = Duration::from_secs(5);
-const ENABLING_PAUSE: Duration = Duration::from_millis(100);
+use client::{ChangeAnswer, MemberAnswer, ask_for_change};
 
 /// The options of a command that asks members for a change.
 #[derive(Args, Debug, Default)]
@@ -105,20 +99,8 @@ pub struct Submitted {
 pub fn submit(operator: &OperatorArgs, config: &Config, command: Command) -> Result<Submitted, Failure> {
     let access = operator.access(config)?;
     let request = OperatorRequest::Account(command);
-    let (MemberAnswer { member, answer }, is_repeat) = block_on(async {
-        let mut deadline = None;
-        let mut was_repeated = false;
-        loop {
-            let ChangeAnswer { answered, is_repeat } =
-                ask_for_change(&operator.contacts(config), &access, &request).await?;
-            was_repeated |= is_repeat;
-            let deadline = *deadline.get_or_insert_with(|| Instant::now() + ENABLED_WITHIN);
-            if !is_being_enabled(&answered.answer) || Instant::now() >= deadline {
-                return Ok::<_, Failure>((answered, was_repeated));
-            }
-            sleep(ENABLING_PAUSE).await;
-        }
-    })??;
+    let ChangeAnswer { answered: MemberAnswer { member, answer }, is_repeat } =
+        block_on(ask_for_change(&operator.contacts(config), &access, &request))??;
     match answer.reply {
         Some(OperatorReply::Changed(reply)) if let ChangeVerdict::Done(entry) = answer.verdict => {
             Ok(Submitted { entry, is_repeat, reply, member })
@@ -133,20 +115,6 @@ pub fn submit(operator: &OperatorArgs, config: &Config, command: Command) -> Res
             Err(Failure::new(Exit::Temporary, format!("the outcome is unknown ({response}): {next}")))
         }
     }
-}
-
-/// Explains a failure in which no member has answered a request that earlier releases do not know. They close the connection, as if they
-/// were down, so this checks whether they answer a request that every release knows.
-pub fn explain_if_outdated(failure: Failure, operator: &OperatorArgs, config: &Config) -> Failure {
-    let answers = |access| {
-        let contacts = operator.contacts(config);
-        matches!(block_on(ask_any(&contacts, &access, &OperatorRequest::MemberDirectory)), Ok(Ok(_)))
-    };
-    if failure.exit() == Exit::Unavailable && operator.access(config).is_ok_and(answers) {
-        let why = "the replicas did not take the request, probably because they run an earlier release";
-        return Failure::new(Exit::Temporary, format!("{why}: upgrade all of them, and repeat the command"));
-    }
-    failure
 }
 
 /// Returns the line of a reply that is not the expected one, for an error message.

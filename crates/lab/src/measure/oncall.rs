@@ -82,9 +82,7 @@ fn create_rooms(client: &mut LineClient) -> anyhow::Result<()> {
 /// Gives each room a rotation, its heartbeats and an incident, and waits until all incidents have paged. Returns the incidents' ids.
 fn open_incidents(client: &mut LineClient) -> anyhow::Result<Vec<String>> {
     let rotation = |room| format!("set|#r{room}|rotation|{}|1w|2024-01-01T09:00[Europe/Berlin]", ROTATION.join(","));
-    // The first use can be refused until the cluster has enabled the feature.
-    client.request_with_retries(&rotation(0))?;
-    client.request_all((1..ROOMS).map(rotation))?;
+    client.request_all((0..ROOMS).map(rotation))?;
     client
         .request_all((0..ROOMS * HEARTBEATS_PER_ROOM).map(|n| format!("heartbeat|#r{}|job{}", n % ROOMS, n / ROOMS)))?;
     let mut ids = Vec::new();

@@ -196,7 +196,7 @@ pub enum ToHeartbeat {
     NodeStatus(NodeStatus),
     /// Look for proof that these peer processes, to which there is no heartbeat connection, have exited.
     Watch(Vec<(Member, Run)>),
-    /// The peer's run at the other end of the data link, or `None` if the link is down or that release does not know pings.
+    /// The peer's run at the other end of the data link, or `None` if the link is down.
     DataLink(ReplicaId, Option<Run>),
 }
 

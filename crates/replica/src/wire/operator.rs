@@ -45,7 +45,7 @@
 //!
 //! caller:  body|records|<bytes>|<SHA-256>|<proof>           after the member's proof, these bytes follow: import|<record>…
 //! member:  ok|<applied>
-//! member:  more                                           further batches may follow; release 0.6.0 closes the connection instead
+//! member:  more                                           further batches may follow
 //! caller:  body|records|<bytes>|<SHA-256>                  and the bytes. The member answers a batch when the next one has arrived,
 //! caller:  wait                                           or after this line
 //!
@@ -107,16 +107,15 @@ pub enum OperatorRequest {
     Accounts(String),
     /// Asks for the page of the list of admins that begins after this name.
     Admins(String),
-    /// Asks for a list with one account, if there is any. Unlike [`OperatorRequest::Accounts`], it enables no format. Releases before 0.7.0
-    /// close the connection instead of answering.
+    /// Asks for a list with one account, if there is any.
     AnyAccount,
     /// Asks to count the next batch of messages of an account or a room, after this message id.
     Count(String, u64),
     /// Asks for a page of the messages that an operator wants to erase.
     Erasable(ErasureSearch),
-    /// Asks what a deletion or an erasure would do to paging. Releases before 0.6.0 close the connection instead of answering.
+    /// Asks what a deletion or an erasure would do to paging.
     PagingImpact(ImpactSearch),
-    /// Asks what is wrong with paging. Releases before 0.7.0 close the connection instead of answering.
+    /// Asks what is wrong with paging.
     PagingVerdict,
     /// Asks for the leader changes that the replica has seen.
     Leaders,

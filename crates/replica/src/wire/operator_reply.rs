@@ -144,16 +144,14 @@ impl From<Reply<'_>> for OperatorReply {
     }
 }
 
-/// Prints the reply's lines, without the last LF.
-/// Parses findings, with the list of their kinds. Release 0.8.0 sends no such list, so its fixed wording has to tell.
+/// Parses findings, with the list of their kinds.
 fn parse_findings(rows: &[String], kinds: &str) -> Vec<Finding> {
-    let parse = |(row, kind): (&String, &str)| {
-        let is_failed_probe = kind == "probe" || kinds.is_empty() && row.contains("(seen by replica ");
-        Some(Finding { is_failed_probe, ..Finding::parse(row)? })
-    };
-    rows.iter().zip(kinds.split(',').chain(std::iter::repeat(""))).filter_map(parse).collect()
+    let parse =
+        |(row, kind): (&String, &str)| Some(Finding { is_failed_probe: kind == "probe", ..Finding::parse(row)? });
+    rows.iter().zip(kinds.split(',')).filter_map(parse).collect()
 }
 
+/// Prints the reply's lines, without the last LF.
 impl fmt::Display for OperatorReply {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fn write_rows(f: &mut fmt::Formatter<'_>, rows: &[impl fmt::Display]) -> fmt::Result {
@@ -243,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failed_probe_is_known_by_its_kind_or_by_the_words_of_release_0_8_0() {
+    fn a_failed_probe_is_known_by_its_kind() {
         let probes = |reply| match reply {
             OperatorReply::PagingVerdict(findings) => Vec::from_iter(findings.iter().map(|it| it.is_failed_probe)),
             other => panic!("{other:?}"),
@@ -251,7 +249,6 @@ mod tests {
         let request = OperatorRequest::PagingVerdict;
         let rows = ["finding|warning|a|b", "finding|warning|c (seen by replica 1)|d"].map(str::to_owned);
         assert_eq!(probes(parse(&request, &format!("{}\nok|probe,other", rows.join("\n")))), [true, false]);
-        assert_eq!(probes(OperatorReply::parse(&request, &rows, "ok")), [false, true]);
     }
 
     #[test]

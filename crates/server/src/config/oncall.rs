@@ -35,16 +35,15 @@ pub struct OnCallConfig {
     /// `command` before it was resolved, because the config is not in the same folder on all hosts.
     #[serde(skip)]
     pub(super) command_as_written: PathBuf,
-    /// The ntfy server. It is printed only if it is set, because release 0.5.0 refuses this key.
+    /// The ntfy server.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ntfy: Option<ServiceConfig>,
-    /// The operator's Pushover application, which is also printed only if it is set.
+    /// The operator's Pushover application.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub pushover: Option<ServiceConfig>,
     /// The rooms that the command and the services page for, as the file spells them.
     pub rooms: Vec<String>,
-    /// The room in which the cluster reports on itself, or an empty text for none. It is printed only if it is set, because release 0.7.0
-    /// refuses this key.
+    /// The room in which the cluster reports on itself, or an empty text for none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cluster_room: Option<String>,
     /// The shortest duration that an on-call request may specify, in seconds.
@@ -52,12 +51,9 @@ pub struct OnCallConfig {
     /// The URL that the leader requests while paging works, or an empty text for none.
     #[serde(skip_serializing)]
     pub watchdog_url: Secret,
-    /// The file with that URL, or an empty path for none. [`super::Config::load`] reads it into `watchdog_url`, if it can. It is printed
-    /// only if it is set, because release 0.6.0 refuses this key.
-    #[serde(skip_serializing_if = "is_unset")]
+    /// The file with that URL, or an empty path for none. [`super::Config::load`] reads it into `watchdog_url`, if it can.
     pub watchdog_url_file: PathBuf,
-    /// The time between two of those requests. The default is not printed, because release 0.5.0 refuses this key.
-    #[serde(skip_serializing_if = "is_default_interval")]
+    /// The time between two of those requests.
     pub watchdog_seconds: u64,
 }
 
@@ -68,10 +64,6 @@ pub(super) fn parse_url(text: &str) -> Option<Uri> {
     let port = authority.port_u16().map(|port| format!(":{port}")).unwrap_or_default();
     let is_host_and_port = !authority.host().is_empty() && authority.as_str() == format!("{}{port}", authority.host());
     (matches!(url.scheme_str()?, "http" | "https") && is_host_and_port).then_some(url)
-}
-
-fn is_default_interval(seconds: &u64) -> bool {
-    *seconds == WATCHDOG_SECONDS_DEFAULT
 }
 
 fn is_unset(path: &Path) -> bool {

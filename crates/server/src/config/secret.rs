@@ -495,7 +495,7 @@ mod tests {
         ] {
             fs::write(&file, text).expect("written");
             let secret = config.read_secret().expect("it is long enough");
-            assert_eq!(&*secret, written, "earlier releases prove this form");
+            assert_eq!(&*secret, written);
             assert_eq!(without_padding(&secret), "0123456789abcdef");
         }
         for whole in ["0123456789 abcdef", "\u{feff}0123456789abcde", "0123456789abcde  "] {

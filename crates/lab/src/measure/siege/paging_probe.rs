@@ -33,7 +33,7 @@ pub fn config(service: SocketAddr, token_file: &Path) -> String {
     )
 }
 
-/// Creates the honest team's account and rooms. This first use also enables on-call paging in the cluster, as the attacks need.
+/// Creates the honest team's account and rooms.
 pub fn prepare(cluster: &Cluster) -> anyhow::Result<()> {
     let mut client = cluster.connect(cluster.ids()[0], PAGE_WAIT)?;
     client.request_ok(&format!("create|{ACCOUNT}"))?;

@@ -89,7 +89,7 @@ impl LinkMonitor {
         }
     }
 
-    /// Sets the peer's run at the other end of the data link, or `None` if there is no link or the peer does not know pings.
+    /// Sets the peer's run at the other end of the data link, or `None` if there is no link.
     pub fn set_data_link(&mut self, id: ReplicaId, run: Option<Run>, now: Instant) {
         self.peers.entry(id).or_default().data = run;
         self.ping(id, now);
@@ -344,7 +344,7 @@ mod tests {
     }
 
     #[test]
-    fn a_peer_with_an_earlier_release_is_never_pinged() {
+    fn a_peer_is_pinged_only_while_both_links_lead_to_the_same_run() {
         let mut monitor = LinkMonitor::new(ReplicaId(1));
         let now = Instant::now();
         monitor.set_heartbeat_link(ReplicaId(2), Some(RUN), now);

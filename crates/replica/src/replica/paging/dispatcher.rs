@@ -48,7 +48,6 @@ pub(super) struct OpenPage {
     pub report: PageReport,
     /// How the page will end when nothing is awaited any more.
     pub end: PageEnd,
-    records_results: bool,
     /// Whether the command has no final result yet.
     pub awaits_command: bool,
     /// The subscriptions whose pushes have not ended.
@@ -98,7 +97,6 @@ impl OpenPage {
             escalate,
             retry: None,
             end: PageEnd::Sent,
-            records_results: true,
             awaits_command: false,
             awaited_pushes: BTreeSet::new(),
             phones: AwaitedPhones::default(),
@@ -316,7 +314,6 @@ impl Dispatcher {
             }
             let escalate = Duration::from_millis(work.schedule.paging.escalate.millis());
             let mut page = OpenPage {
-                records_results: work.records_results,
                 is_in_broadcast,
                 has_broadcast_steps: is_in_broadcast,
                 ..OpenPage::new(request.clone(), steps, escalate, is_listed)
@@ -369,7 +366,7 @@ impl Dispatcher {
             } else {
                 self.counts.failed += 1;
             }
-            records = step_records(&page.report, &page.steps, page.records_results);
+            records = step_records(&page.report, &page.steps);
         }
         if page.is_in_broadcast {
             let broadcast = self.broadcasts.get_mut(&room).expect("a broadcast is kept while it has pages in flight");
@@ -401,7 +398,7 @@ impl Dispatcher {
                         order: Vec::new(),
                         urgency: broadcast.urgency,
                     };
-                    records.extend(step_records(&report, &broadcast.steps, page.records_results));
+                    records.extend(step_records(&report, &broadcast.steps));
                 }
                 self.broadcasts.remove(&room);
             }

@@ -13,7 +13,7 @@ use crate::paging::rotation::Rotation;
 use crate::paging::schedule_changes::{find_news, personalise};
 use crate::replica::fair_use::user::User;
 use crate::replica::tasks::{Consistency, TaskReply};
-use crate::time_zones::{find_zone, signed, to_local};
+use crate::time_zones::{find_zone, signed};
 use crate::wire::paging::Channel;
 
 /// The number of periods that are searched for the end of a person's time on call.
@@ -33,7 +33,7 @@ struct Review {
 impl Pager {
     /// Logs a handoff, or the start or end of a hold, and removes the held incidents from `work`.
     pub(super) fn review_duty(&mut self, cx: &mut Cx<'_>, room: AccountId, work: &mut DueWork) {
-        let news = |at| work.announces_changes.then(|| find_news(&work.schedule, work.announced.as_ref(), at));
+        let news = |at| find_news(&work.schedule, work.announced.as_ref(), at);
         let Review { mut records, held_by, next } =
             review(&work.schedule, news, || ways_to_page(cx, &work.room), now(cx));
         if let Some(reason) = held_by {
@@ -149,7 +149,7 @@ fn ways_to_page(cx: &Cx<'_>, room: &Name) -> Vec<PagingWay> {
 
 fn review(
     schedule: &Schedule,
-    news: impl FnOnce(Millis) -> Option<ScheduleNews>,
+    news: impl FnOnce(Millis) -> ScheduleNews,
     ways: impl FnOnce() -> Vec<PagingWay>,
     now: Millis,
 ) -> Review {
@@ -172,17 +172,15 @@ fn review(
     let lacks_first_entry = duty.handoff_version == 0 && rotation.next_change(at).is_some();
     let has_news = duty.announced.version != duty.handoff_version || duty.announced.backup != order.get(1).copied();
     let is_handoff = account != duty.on_call || lacks_first_entry;
-    let news = if is_handoff || has_news { news(at) } else { None };
-    if is_handoff || news.is_some() {
+    if is_handoff || has_news {
         let successor = rotation.periods(at).take(PERIODS_MAX).find(|period| period.account != account);
-        let zone = if news.is_some() { "UTC" } else { zone_of(schedule) };
         records.push(LeaderRecord::Handoff(Handoff {
             version: duty.handoff_version,
             account,
             ways: ways(),
-            until: successor.and_then(|period| local_time(zone, period.from)),
+            until: successor.and_then(|period| in_utc(period.from)),
             warning: None,
-            news,
+            news: Some(news(at)),
         }));
     }
     let hold_changes = hold.map(|hold| hold.until).or_else(|| next_change(duty.hours.as_ref()?, at));
@@ -193,9 +191,8 @@ fn review(
     Review { records, held_by: reasons.min_by_key(|reason| *reason == HoldReason::Hours), next }
 }
 
-fn local_time(zone: &str, time: Millis) -> Option<LocalStart> {
-    let local = Millis(u64::try_from(to_local(&find_zone(zone)?, signed(time))).ok()?).to_string();
-    LocalStart::parse(&format!("{}[{zone}]", &local[.."2027-01-04T09:00".len()]))
+fn in_utc(time: Millis) -> Option<LocalStart> {
+    LocalStart::parse(&format!("{}[UTC]", &time.to_string()[.."2027-01-04T09:00".len()]))
 }
 
 #[cfg(test)]
@@ -218,15 +215,24 @@ mod tests {
     }
 
     #[test]
-    fn a_handoff_is_logged_at_its_time_with_the_local_end_of_the_shift() {
+    fn a_handoff_is_logged_at_its_time_with_the_end_of_the_shift() {
         let schedule = weekly(Duty { on_call: Some(AccountId(1)), handoff_version: 7, ..Duty::default() });
         let due = time("2027-10-25T07:00Z");
-        let early = review(&schedule, |_| None, Vec::new, Millis(due.0 - 1));
+        let early = review(&schedule, |_| ScheduleNews::default(), Vec::new, Millis(due.0 - 1));
         assert_eq!(early, Review { records: Vec::new(), held_by: None, next: Some(due) });
-        let until = LocalStart::parse("2027-11-01T09:00[Europe/Berlin]");
-        let handoff =
-            Handoff { version: 7, account: Some(AccountId(2)), ways: Vec::new(), until, warning: None, news: None };
-        assert_eq!(review(&schedule, |_| None, Vec::new, due).records, [LeaderRecord::Handoff(handoff)]);
+        let until = LocalStart::parse("2027-11-01T08:00[UTC]");
+        let handoff = Handoff {
+            version: 7,
+            account: Some(AccountId(2)),
+            ways: Vec::new(),
+            until,
+            warning: None,
+            news: Some(ScheduleNews::default()),
+        };
+        assert_eq!(
+            review(&schedule, |_| ScheduleNews::default(), Vec::new, due).records,
+            [LeaderRecord::Handoff(handoff)]
+        );
     }
 
     #[test]
@@ -248,7 +254,7 @@ mod tests {
             changed: time("2027-10-25T07:00Z"),
             ..Duty::default()
         });
-        assert_eq!(review(&schedule, |_| None, Vec::new, time("2027-10-25T06:59:50Z")).records, []);
+        assert_eq!(review(&schedule, |_| ScheduleNews::default(), Vec::new, time("2027-10-25T06:59:50Z")).records, []);
     }
 
     #[test]
@@ -263,13 +269,17 @@ mod tests {
             hold_version: 9,
             ..Duty::default()
         });
-        assert_eq!(review(&schedule, |_| None, Vec::new, time("2027-10-20")).records, [LeaderRecord::Hold(9, None)]);
+        assert_eq!(
+            review(&schedule, |_| ScheduleNews::default(), Vec::new, time("2027-10-20")).records,
+            [LeaderRecord::Hold(9, None)]
+        );
     }
 
     #[test]
     fn an_upgraded_room_records_that_nobody_is_on_call_before_an_override_starts() {
         let mut schedule = Schedule { available: [AccountId(1)].into(), ..Schedule::default() };
-        let records = |schedule: &Schedule| review(schedule, |_| None, Vec::new, time("2027-10-20")).records;
+        let records =
+            |schedule: &Schedule| review(schedule, |_| ScheduleNews::default(), Vec::new, time("2027-10-20")).records;
         assert_eq!(records(&schedule), []);
         schedule.paging.overrides.push(chat::Override {
             account: AccountId(1),

@@ -108,8 +108,6 @@ struct Leading {
     reading: BTreeMap<AccountId, bool>,
     /// The monotonic and the agreed time of the last tick.
     last_tick: (Instant, Millis),
-    /// Whether any room uses paging.
-    has_rooms: bool,
     /// The notices that each room in `oncall.rooms` may send to phones.
     notice_budgets: BTreeMap<AccountId, NoticeBudget>,
     /// The handoffs that wait for the verdicts of their rooms.
@@ -171,7 +169,6 @@ impl Pager {
             listed_rooms: BTreeSet::new(),
             reading: BTreeMap::new(),
             last_tick: (cx.now.at, now(cx)),
-            has_rooms: false,
             notice_budgets: BTreeMap::new(),
             handoffs: BTreeMap::new(),
             retries: BTreeMap::new(),
@@ -271,10 +268,8 @@ impl Pager {
     fn act_on(&mut self, cx: &mut Cx<'_>, term: Term, room: AccountId, work: &DueWork) {
         let now = now(cx);
         let Some(leading) = &mut self.leading else { return };
-        leading.has_rooms = true;
         let setups = &cx.paging_setups;
-        let is_listed =
-            setups.has_command_for(cx.id(), &work.room) || work.records_results && setups.is_listed(&work.room);
+        let is_listed = setups.has_command_for(cx.id(), &work.room) || setups.is_listed(&work.room);
         if is_listed {
             leading.listed_rooms.insert(room);
         }

@@ -36,9 +36,9 @@ impl Plan {
                 _ if incident.acknowledged_by.is_some() => &mut expired,
                 _ if work.snoozed.contains(&incident.id) => &mut snoozed,
                 Some(account) if work.schedule.available.contains(&account) => plan.steps.entry(account).or_default(),
-                Some(_) if work.records_results => &mut rerouted,
+                Some(_) => &mut rerouted,
                 None if !work.everyone.is_empty() => &mut plan.steps_for_all,
-                _ => &mut skipped,
+                None => &mut skipped,
             };
             steps.push(incident.step());
         }
@@ -56,7 +56,7 @@ impl Plan {
             order: Vec::new(),
             urgency: None,
         };
-        plan.records.extend(step_records(&nobody, &skipped, work.records_results));
+        plan.records.extend(step_records(&nobody, &skipped));
         plan.records.extend(work.has_departures.then_some(LeaderRecord::Withdraw));
         plan.records.extend(work.has_notice.then_some(LeaderRecord::Notice));
         Self { order, ..plan }
@@ -75,17 +75,11 @@ pub(super) fn is_in_future(time: Millis, now: Millis) -> bool {
     time.0 > now.0.saturating_add(CLOCK_TOLERANCE_MILLIS)
 }
 
-/// Returns the entries that end these steps. Before format 16, they do not include the result.
-pub(super) fn step_records(report: &PageReport, steps: &[Step], records_results: bool) -> Vec<LeaderRecord> {
-    if records_results {
-        // Each step causes two events.
-        let groups = steps.chunks(chat::limits::STEPS_PER_ENTRY_MAX / 2);
-        groups.map(|steps| LeaderRecord::PageResult(report.clone(), steps.to_vec())).collect()
-    } else if report.result == PageResult::Nobody {
-        in_entries(steps).map(LeaderRecord::Skipped).collect()
-    } else {
-        in_entries(steps).map(|steps| LeaderRecord::Paged(report.account, steps)).collect()
-    }
+/// Returns the entries that end these steps.
+pub(super) fn step_records(report: &PageReport, steps: &[Step]) -> Vec<LeaderRecord> {
+    // Each step causes two events.
+    let groups = steps.chunks(chat::limits::STEPS_PER_ENTRY_MAX / 2);
+    groups.map(|steps| LeaderRecord::PageResult(report.clone(), steps.to_vec())).collect()
 }
 
 /// Splits steps into groups that each fit one log entry.

@@ -60,8 +60,6 @@ fn work(members: u64, rotation: &[u64], incidents: Vec<Incident>) -> DueWork {
         unforwarded: None,
         untold: None,
         announced: None,
-        announces_changes: false,
-        records_results: false,
         missed: Vec::new(),
         next_due: None,
         latest_start: None,
@@ -96,7 +94,7 @@ fn a_step_pages_the_first_account_that_its_round_has_not_paged() {
     let plan = Plan::new(ROOM, &work(4, &[2, 1, 3], incidents), &BTreeSet::new(), false, NOW);
     let expected = [(2, steps(&[10, 12])), (3, steps(&[11])), (4, steps(&[13]))];
     assert_eq!(plan.steps, BTreeMap::from(expected.map(|(account, steps)| (AccountId(account), steps))));
-    assert_eq!(plan.records, [LeaderRecord::AckExpired(steps(&[15])), LeaderRecord::Skipped(steps(&[14]))]);
+    assert_eq!(plan.records, [LeaderRecord::AckExpired(steps(&[15])), LeaderRecord::Reroute(steps(&[14]))]);
 }
 
 #[test]
@@ -118,10 +116,14 @@ fn a_step_for_all_is_logged_once_when_every_account_has_had_its_page() {
     let pages = begun(begin(&mut dispatcher, ROOM, &work, false, NOW));
     assert_eq!(pages, [(PageId(1), steps(&[10])), (PageId(2), steps(&[11, 10]))], "one page has both steps");
     assert_eq!(end(&mut dispatcher, PageId(1), PageEnd::Abandoned), []);
-    assert_eq!(end(&mut dispatcher, PageId(2), PageEnd::Sent), [LeaderRecord::Paged(AccountId(2), steps(&[11]))]);
+    let paged = |records: Vec<LeaderRecord>| match &records[..] {
+        [LeaderRecord::PageResult(report, steps)] => (report.account, steps.clone()),
+        _ => panic!("{records:?}"),
+    };
+    assert_eq!(paged(end(&mut dispatcher, PageId(2), PageEnd::Sent)), (AccountId(2), steps(&[11])));
     let again = begun(begin(&mut dispatcher, ROOM, &work, false, NOW));
     assert_eq!(again, [(PageId(3), steps(&[10]))], "only the page that was not confirmed is begun again");
-    assert_eq!(end(&mut dispatcher, PageId(3), PageEnd::Sent), [LeaderRecord::Paged(ROOM, steps(&[10]))]);
+    assert_eq!(paged(end(&mut dispatcher, PageId(3), PageEnd::Sent)), (ROOM, steps(&[10])));
 }
 
 #[test]
@@ -133,7 +135,7 @@ fn a_step_for_all_fails_only_if_it_reaches_nobody() {
         ([NoContact, Exited(1)], Exited(1)),
     ] {
         let mut dispatcher = Dispatcher::default();
-        let work = DueWork { records_results: true, ..work(2, &[], vec![incident(10, None, &[])]) };
+        let work = work(2, &[], vec![incident(10, None, &[])]);
         let mut records = Vec::new();
         for ((id, _), result) in begin(&mut dispatcher, ROOM, &work, true, NOW).pages.into_iter().zip(results) {
             dispatcher.page(id).expect("it has begun").report.result = result;

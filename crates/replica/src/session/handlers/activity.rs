@@ -17,20 +17,18 @@ struct ItemSearch {
     examined: usize,
     /// The id before which there may be further items.
     next: Option<MessageId>,
-    is_upgrading: bool,
 }
 
 impl ItemSearch {
     fn new(account: AccountId, room: Option<AccountId>, wanted: ActivityRequest) -> Self {
-        Self { query: reads::ListActivity { account, room, wanted }, examined: 0, next: None, is_upgrading: false }
+        Self { query: reads::ListActivity { account, room, wanted }, examined: 0, next: None }
     }
 
     /// Runs the next query, and returns the lines of its items.
     async fn step(&mut self, ctx: &HandlerContext, is_first: bool) -> Result<BytesMut, Reply<'static>> {
-        let ActivityPage { items, examined, next, is_upgrading } = ctx.read_step(is_first, self.query.clone()).await?;
+        let ActivityPage { items, examined, next } = ctx.read_step(is_first, self.query.clone()).await?;
         self.examined += examined;
         self.next = next;
-        self.is_upgrading = is_upgrading;
         self.query.wanted.limit -= items.len();
         self.query.wanted.range.to = MessageId(next.map_or(0, |next| next.0 - 1));
         let mut lines = BytesMut::new();
@@ -54,11 +52,11 @@ pub async fn activity(ctx: HandlerContext, account: AccountId, wanted: ActivityR
         ctx.room().await?;
         ctx.print_in_pieces(search.step(&ctx, false).await?.freeze()).await?;
     }
-    let ItemSearch { query, next, is_upgrading, .. } = search;
-    Ok(ctx.done(OkLine::Activity { count: (wanted.limit - query.wanted.limit) as u64, next, is_upgrading }))
+    let ItemSearch { query, next, .. } = search;
+    Ok(ctx.done(OkLine::Activity { count: (wanted.limit - query.wanted.limit) as u64, next, is_upgrading: false }))
 }
 
-/// Handles `skim`. Unless it passes a new item, it is a `read`, which shares its log entry with others, and needs no new format.
+/// Handles `skim`. Unless it passes a new item, it is a `read`, which shares its log entry with others.
 pub async fn skim(ctx: HandlerContext, principal: Principal, room: Name, up_to: MessageId) -> HandlerResult {
     ctx.needs_login();
     let query =

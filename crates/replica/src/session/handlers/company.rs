@@ -5,7 +5,6 @@ use chat::{
     PasswordFingerprint, Principal, Refusal, Reply, RetryCode, SignIn, reads,
 };
 
-use super::company_format::enable;
 use super::context::{HandlerContext, HandlerOutcome, HandlerResult};
 use super::links::check_link;
 use super::tickets::hash;
@@ -84,7 +83,6 @@ async fn finish(ctx: &HandlerContext, entry: &CompanyEntry, line: OkLine<'_>) ->
 
 async fn start(ctx: &HandlerContext, uri: &str) -> HandlerResult {
     check_redirect_uri(ctx, uri)?;
-    enable(ctx).await?;
     let ProviderAnswer::Page(url) = ask_provider(ctx, None).await? else { return Err(unknown()) };
     Ok(ctx.done(OkLine::CompanyStart { url: &url }))
 }

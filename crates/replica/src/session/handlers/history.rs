@@ -10,8 +10,8 @@ use std::cmp::Reverse;
 
 use bytes::Bytes;
 use chat::{
-    AccountId, Change, ChoiceAction, ChoiceRequest, Command, HistoryLines, MessageId, Name, OkLine, Pins, Principal,
-    Reply, RetryCode, SEARCH_RESULTS_MAX, SearchQuery, SearchScope, reads,
+    AccountId, HistoryLines, MessageId, Name, OkLine, Pins, Principal, Reply, RetryCode, SEARCH_RESULTS_MAX,
+    SearchQuery, SearchScope, reads,
 };
 
 use super::context::{HandlerContext, HandlerResult};
@@ -79,14 +79,7 @@ async fn print(
 
 pub async fn find(ctx: HandlerContext, principal: Principal, wanted: SearchQuery) -> HandlerResult {
     ctx.needs_login();
-    let read_scope = || ctx.read(reads::FindSearchScope { principal: principal.clone(), wanted: wanted.clone() });
-    let mut scope = read_scope().await?;
-    if !scope.tracks_changes {
-        // The state records changes for the index from format 2 on. This request brings that format, and changes nothing else.
-        let nothing = ChoiceRequest { about: principal.name.clone(), action: ChoiceAction::Block(false) };
-        ctx.write(Command::Change { principal: principal.clone(), key: None, change: Change::Choice(nothing) }).await?;
-        scope = read_scope().await?;
-    }
+    let scope = ctx.read(reads::FindSearchScope { principal: principal.clone(), wanted: wanted.clone() }).await?;
     let mut before = scope.before;
     let mut proposed = ctx.search(Search::Messages(scope.clone().into(), wanted.clone(), before)).await?;
     let SearchResult::Messages { searched_to, changes, .. } = proposed else {

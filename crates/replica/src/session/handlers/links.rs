@@ -10,7 +10,6 @@ use chat::{
 };
 
 use super::changes::{attempt, handle_change};
-use super::company_format::refuse_password;
 use super::context::{HandlerContext, HandlerResult, LoginMethod};
 use super::login::enter;
 use super::operations::unexpected_answer;
@@ -102,8 +101,11 @@ pub async fn accept(ctx: HandlerContext, principal: Principal, token: LinkToken)
 /// Handles `redeem`: creates the account by an invitation, or sets its password by a reset link, and logs in to it.
 pub async fn redeem(ctx: HandlerContext, token: LinkToken, name: Name, password: Password) -> HandlerResult {
     let (Link { id: link, purpose, .. }, creator, reset_account) = check_link(&ctx, &token, &name).await?;
-    if matches!(purpose, LinkPurpose::Invitation(_) | LinkPurpose::Welcome(_)) {
-        refuse_password(&ctx).await?;
+    if matches!(purpose, LinkPurpose::Invitation(_) | LinkPurpose::Welcome(_))
+        && !ctx.config.company_login.redirect_uris.is_empty()
+    {
+        let text = "this link works only with the company login; open it in a browser";
+        return Err(Refusal::new(ErrCode::Forbidden, text).into());
     }
     let command = |password| Command::Redeem(Redemption { link, name: name.clone(), password });
     // A name that is taken costs neither a hash nor an entry.

@@ -1,7 +1,7 @@
 //! The handler for the forms of `incidents` that look back: `resolved` and `timeline`.
 
 use chat::limits::RESOLVED_INCIDENTS_LISTED_MAX;
-use chat::{AccountId, LookBack, LookBackAnswer, OkLine, Reply, RetryCode, reads};
+use chat::{AccountId, LookBack, LookBackAnswer, OkLine, reads};
 
 use super::context::{HandlerContext, HandlerResult};
 
@@ -14,9 +14,6 @@ pub async fn look_back(ctx: HandlerContext, account: AccountId, mut wanted: Look
         let limit = (RESOLVED_INCIDENTS_LISTED_MAX - listed) as usize;
         let query = reads::PrintLookBack { account, wanted: wanted.clone(), limit, bytes_max };
         let next = match ctx.read_step(listed == 0, query).await? {
-            LookBackAnswer::NeedsUpgrade => {
-                return Err(Reply::retry(RetryCode::Upgrading, "the list of resolved incidents needs log format 16"));
-            }
             LookBackAnswer::Timeline { lines, count, omitted, is_complete } => {
                 ctx.print_in_pieces(lines).await?;
                 return Ok(ctx.done(OkLine::Timeline { count, omitted, is_complete }));

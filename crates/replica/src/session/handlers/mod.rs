@@ -11,7 +11,6 @@ pub(super) mod activity;
 pub(super) mod changes;
 pub(super) mod codes;
 pub(super) mod company;
-mod company_format;
 pub(super) mod contacts;
 pub(super) mod context;
 pub(super) mod create;

@@ -79,7 +79,6 @@ pub async fn traits(ctx: HandlerContext, account: AccountId, names: Vec<Name>) -
     for (number, page) in names.chunks(PAGE_PEOPLE).enumerate() {
         let found = ctx.read_page(number == 0, reads::ListTraits { account, names: page.to_vec() }).await?;
         for Traits { name, words, label } in found {
-            // It comes first, because the web client of 0.8.0 takes an account's last line for its traits.
             if let Some(label) = &label {
                 let state = if label.is_from(&ctx.config.company_login.issuer) { "current" } else { "former" };
                 ctx.print_data(&DataLine::Company {

@@ -3,14 +3,11 @@
 //! Holds: The company login opens only an account that was linked to it.
 
 use chat::limits::PASS_MILLIS;
-use chat::{Command, Feature, Millis, NEWEST_FORMAT, RetryCode};
+use chat::{Command, Millis, NEWEST_FORMAT};
 
 use crate::session::messages::SessionUpdate;
 use crate::session::testkit::{World, config};
 use crate::session::{CompanyLogin, SessionConfig};
-
-/// What the fake replica calls the entries of the company login, and the use of a link.
-const ENTRY: &str = "mark?";
 
 struct Team(World);
 
@@ -219,34 +216,10 @@ fn getting_a_pass_changes_nothing_about_the_connections_own_login() {
 }
 
 #[test]
-fn a_sign_in_starts_only_when_the_log_has_its_format() {
-    for (format, answer) in [(NEWEST_FORMAT, "ok|"), (Feature::CompanyLogin.format() - 1, "retry|UPGRADING|")] {
-        let mut team = Team::new();
-        team.0.replica.storage.set_format(format);
-        team.0.replica.refuse = Some((ENTRY, RetryCode::Upgrading));
-        let line = team.say("company|start|https://chat.example/");
-        assert!(line.starts_with(answer), "{line}");
-    }
-}
-
-#[test]
 fn a_newcomer_gets_a_password_in_a_cluster_without_a_company_login() {
     let mut team = Team::new();
     let invitation = team.ok("login|ann|pw\nadmin|invite|1d|1");
     let n = team.0.connect(config());
     let answer = team.0.say(n, &format!("redeem|{invitation}|zoe|pw"));
     assert!(answer.starts_with("ok|create|zoe"), "{answer}");
-}
-
-#[test]
-fn only_an_unfinished_upgrade_lets_a_newcomer_choose_a_password() {
-    // The first entry would enable the format, and the second one would set the password.
-    for (code, entries) in [(RetryCode::Upgrading, 2), (RetryCode::Busy, 1)] {
-        let mut team = Team::new();
-        let invitation = team.ok("login|ann|pw\nadmin|invite|1d|1");
-        team.0.replica.storage.set_format(Feature::CompanyLogin.format() - 1);
-        team.0.replica.refuse = Some((ENTRY, code));
-        team.say_at("https://id.example", &format!("redeem|{invitation}|zoe|pw"));
-        assert_eq!(team.0.replica.asked.iter().filter(|word| **word == ENTRY).count(), entries, "{code}");
-    }
 }

@@ -47,14 +47,6 @@ fn a_suggestion_replaces_no_label() {
 }
 
 #[test]
-fn a_suggestion_does_not_enable_a_new_format() {
-    let mut world = World::new(1);
-    world.say(0, "create|bob|right\nticket");
-    let entries = world.replica.index;
-    assert_eq!((world.say(0, "device|suggest|one").as_str(), world.replica.index), ("ok|device|label\n", entries));
-}
-
-#[test]
 fn removing_another_device_needs_the_password() {
     let (mut world, [first, second]) = bob();
     assert!(world.say(1, &format!("device|remove|{second}|anyway")).starts_with("err|FORBIDDEN|"));

@@ -130,7 +130,6 @@ fn label_change(
     let ticket = devices.tickets.into_iter().find(|ticket| ticket.hash == hash).ok_or(Refusal::ticket_revoked())?;
     let label = match ticket.details.label {
         _ if !is_suggestion => label,
-        _ if !devices.has_details => return Ok(None),
         None => label,
         // After a login by password, only this entry ties the connection to its ticket.
         Some(known) if owner.password.is_some() => known,

@@ -1,8 +1,9 @@
 //! Derives what today's rules need from what earlier formats have stored. They ask for it wherever they find no row.
 
+use super::incidents::records;
 use crate::{
-    AccountId, AlertId, Arrival, Coverage, Firing, FlapSnooze, Incident, KeyHistory, MessageId, Millis, Observation,
-    Original, Rating, Severity, Statement, Storage, Urgency,
+    AccountId, AlertId, Arrival, Coverage, Feature, Firing, FlapSnooze, Incident, IncidentSelector, KeyHistory,
+    MessageId, Millis, Observation, Original, Principal, Rating, Severity, Statement, Storage, Urgency,
 };
 
 pub(crate) fn key_history<S: Storage>(storage: &S, room: AccountId, key: AlertId) -> Result<KeyHistory, S::Error> {
@@ -59,5 +60,46 @@ pub(crate) fn adopt_severity(coverage: &mut Coverage, incident: &Incident, index
     let was_unrated = coverage.firing.rating.urgency().is_none_or(|urgency| urgency == Urgency::Unrated);
     if coverage.observed == 0 && was_unrated && incident.last_message.0 != index {
         coverage.firing.rating = seen.rating.unwrap_or(coverage.firing.rating);
+    }
+}
+
+/// Gives today's ratings to what was stored as unknown, so that the upgrade ends no answer.
+pub(crate) fn adopt_ratings<S: Storage>(storage: &S, id: MessageId, coverage: &mut Coverage) -> Result<(), S::Error> {
+    let is_group = !coverage.firing.alerts.is_empty();
+    let snoozed = coverage.snoozes.iter_mut().map(|one| &mut one.firing.rating);
+    for rating in snoozed.chain([&mut coverage.rating, &mut coverage.firing.rating]) {
+        if *rating == Rating::default() && storage.has_feature(Feature::OneScale) {
+            let unknown = storage.incident_archive(id)?.severity.filter(|word| word.urgency() == Urgency::Unrated);
+            *rating = Rating::of(unknown.as_ref().filter(|_| !is_group));
+        }
+    }
+    Ok(())
+}
+
+/// Clears the triggers that an incident's record has from before [`Feature::ThreeRules`], so that [`key_history`] does not find them.
+pub(crate) fn forget_triggers<S: Storage>(
+    storage: &mut S,
+    room: AccountId,
+    me: &Principal,
+    which: &IncidentSelector,
+) -> Result<(), S::Error> {
+    // The sender says that the alert has ended, so its next notification is not a copy, even if it is identical.
+    if let IncidentSelector::Dedup(_, dedup) = which
+        && let Some(mut record) = storage.latest_incident_record(room, records::alert_id(me.id, dedup.as_str()))?
+        && !record.seen.triggers.is_empty()
+    {
+        record.seen.triggers.clear();
+        storage.set_incident_record(&record)?;
+    }
+    Ok(())
+}
+
+/// Rates a trigger's severity as the state's format does. Before [`Feature::OneScale`], an unknown severity ranks below all others, and
+/// a trigger without one says nothing about it.
+pub(crate) fn rate<S: Storage>(storage: &S, severity: Option<&Severity>) -> Option<Rating> {
+    if storage.has_feature(Feature::OneScale) {
+        Some(Rating::of(severity))
+    } else {
+        severity.map(|severity| Rating(severity.rank()))
     }
 }
