@@ -88,3 +88,17 @@ test('the policy for Grafana has the grouping and the times of the recipe for Al
     assert.ok(page.includes(`\`${value}\``), name);
   }
 });
+
+test('the recipes of monitors that call an outage a warning name the level to choose', () => {
+  for (const [kind, inRecipe, inManual] of /** @type {const} */ ([
+    ['kuma', '“Priority” to “critical”', '| *Priority* | *critical*'],
+    ['zabbix', 'Average from “warning” to “error”', '*Average* from `warning` to `error`'],
+    ['azure', 'Sev 0, 1 or 2', 'Sev 0, 1 or 2'],
+  ])) {
+    assert.ok(
+      steps(kind, 'page').some(({ instruction }) => instruction?.includes(inRecipe)),
+      kind,
+    );
+    assert.ok(pages.join('').includes(inManual), kind);
+  }
+});

@@ -202,7 +202,7 @@ test('the recipe of each hook opens an incident and resolves it', async () => {
       template
         .replace(variable, state)
         .replace('$NAME_JSON', '"4711"')
-        .replace(/\$[A-Z_]+|\[[A-Z_]+\]/g, '4711'),
+        .replace(/\$[A-Z_]+/g, '4711'),
     );
   const datadog = await add('Datadog');
   await checkPair(datadog, fill(datadog.Payload, '$ALERT_TRANSITION', ['Triggered', 'Recovered']));
@@ -210,9 +210,8 @@ test('the recipe of each hook opens an incident and resolves it', async () => {
   await checkPair(healthchecks, fill(healthchecks.Body, '$STATUS', ['down', 'up']));
   const json = await add('JSON webhook');
   await checkPair(json, fill(json.Body, 'alerting', ['alerting', 'ok']));
-  const [, address, template] =
-    (await add('Gatus')).Configuration.match(/url: (\S+).*body: \|(.*)/s) ?? assert.fail('it has a URL and a body');
-  await checkPair({ URL: address }, fill(template, '[ALERT_TRIGGERED_OR_RESOLVED]', ['TRIGGERED', 'RESOLVED']));
+  const [, address] = (await add('Gatus')).Configuration.match(/webhook-url: (\S+)/) ?? assert.fail('it has a URL');
+  await checkPair({ URL: address }, sample('slack-gatus'));
 
   await postToAll(await add('GitHub, Gitea or Forgejo'), '{"repository":{"full_name":"a/b"}}', { 'x-github-event': 'ping' });
   assert.deepEqual(await sentBy('github'), ['a/b: the webhook is connected']);

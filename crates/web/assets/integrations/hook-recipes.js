@@ -38,7 +38,13 @@ const google = urlPerHost('google', 'In Cloud Monitoring, add a notification cha
 const azure = urlPerHost(
   'azure',
   'In an action group, add an action of type Webhook for each URL. Enable the common alert schema in each.',
-  [{ instruction: 'Add the action group to your alert rules, and let them resolve their alerts automatically.' }],
+  [
+    { instruction: 'Add the action group to your alert rules, and let them resolve their alerts automatically.' },
+    {
+      instruction:
+        'Give each rule for an outage the severity Sev 0, 1 or 2. The default, Sev 3, is a warning, which paging hours can hold.',
+    },
+  ],
 );
 const sentry = urlPerHost('sentry', 'Create an internal integration for each URL.', [
   { instruction: 'In each, turn on “Alert Rule Action”, allow reading “Issue & Event”, and tick the webhook for “issue”.' },
@@ -77,15 +83,11 @@ const github = urlPerHost(
 
 /** @param {Setup} setup @returns {Step[]} */
 function gatus(setup) {
-  const [direct, ...proxy] = singleUrl(setup, '', `/hooks/json/${setup.key}`);
+  const [direct, ...proxy] = singleUrl(setup, '', `/hooks/slack/${setup.key}`);
   const text = `alerting:
-  custom:
-    url: ${direct.text}
-    method: POST
-    body: |
-      {"alert_uid": "[ENDPOINT_GROUP]/[ENDPOINT_NAME]/[ALERT_DESCRIPTION]", "state": "[ALERT_TRIGGERED_OR_RESOLVED]",
-       "title": "[ENDPOINT_GROUP] [ENDPOINT_NAME]", "message": "[ALERT_DESCRIPTION] [RESULT_CONDITIONS] [RESULT_ERRORS]"}`;
-  const instruction = 'Put this into config.yaml. Give each endpoint an alert with “type: custom” and “send-on-resolved: true”.';
+  slack:
+    webhook-url: ${direct.text}`;
+  const instruction = 'Put this into config.yaml. Give each endpoint an alert with “type: slack” and “send-on-resolved: true”.';
   return [{ instruction, label: 'Configuration', text }, ...proxy];
 }
 
@@ -93,6 +95,10 @@ function gatus(setup) {
 function zabbix(setup) {
   return [
     ...singleUrl(setup, 'Clone the media type PagerDuty. In its script, replace the URL of PagerDuty with this one.', '/v2/enqueue'),
+    {
+      instruction:
+        'In the script’s list of severities, change that for Average from “warning” to “error”. Zabbix rates a dead host Average, and paging hours can hold a warning.',
+    },
     { instruction: 'Enable the media type, and set the global macro {$ZABBIX.URL} to the address of your Zabbix.' },
     {
       instruction: 'Give a user this media type, with this in “Send to”, and notify that user of problems and recoveries.',

@@ -111,7 +111,7 @@ function slackWebhook(setup, instruction = 'Enter this where the program asks fo
 function uptimeKuma(setup) {
   if (setup.purpose === 'post') return slackWebhook(setup, 'Add a notification of type Slack, with this Webhook URL.');
   const instruction =
-    'Add a notification of type PagerDuty. Set “Auto resolve or acknowledged” to “auto resolve”, and enter this Integration Key.';
+    'Add a notification of type PagerDuty. Set “Priority” to “critical” and “Auto resolve or acknowledged” to “auto resolve”, and enter this Integration Key.';
   return [
     { instruction, label: 'Integration Key', text: setup.key },
     ...singleUrl(setup, 'Enter this as the Integration URL.', '/v2/enqueue'),

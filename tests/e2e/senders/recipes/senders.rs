@@ -1,7 +1,6 @@
 //! The senders of the table. Those that cannot be installed are imitated by one request, which is not repeated.
 
 use std::process::{Command, Stdio};
-use std::sync::atomic::{AtomicU32, Ordering};
 
 use drill::{Cluster, recipes};
 
@@ -63,13 +62,10 @@ fn script(room: &Room) -> Sender {
     Box::new(move |is_down| run(if is_down { &trigger } else { &resolve }))
 }
 
-/// Each outage has its own text, because of a limit in the guarantees. Apprise fails if any of its URLs does.
+/// Apprise fails if any of its URLs does.
 fn apprise(room: &Room) -> Sender {
     let command = format!("{} || true", room.fill_in(recipes::APPRISE.text()).trim_end());
-    let disk = AtomicU32::new(0);
-    Box::new(move |is_down| {
-        is_down && run(&command.replace("disk 3", &format!("disk {}", disk.fetch_add(1, Ordering::Relaxed))))
-    })
+    Box::new(move |is_down| is_down && run(&command))
 }
 
 /// Runs a script without the user's proxy settings. It must succeed.
@@ -89,23 +85,17 @@ fn hook_behind_proxy(cluster: &Cluster, room: &Room) -> Sender {
     post_once(Nginx::in_front_of(cluster), room.fill_in("/hooks/json/PAGE_KEY"), bodies)
 }
 
-/// Gatus inserts its conditions without escaping them.
+/// A condition can quote the endpoint's answer.
 fn gatus(cluster: &Cluster, room: &Room) -> Sender {
-    let template = recipes::GATUS.text().split_once("body: |").expect("it has a body").1;
     let bodies = [
-        ("TRIGGERED", r#"❌ - `[BODY] ({"db":"down"}) == {"db":"up"}`"#),
-        ("RESOLVED", r#"✅ - `[BODY] == {"db":"up"}`"#),
+        ("triggered", "#DD0000", r#":x: - `[BODY] ({"db":"down", "cache":"up"}) == {"db":"up"}`"#),
+        ("resolved", "#36A64F", r#":white_check_mark: - `[BODY] == {"db":"up"}`"#),
     ];
-    let bodies = bodies.map(|(state, conditions)| {
-        let values = [
-            ("[ALERT_TRIGGERED_OR_RESOLVED]", state),
-            ("[RESULT_CONDITIONS]", conditions),
-            ("[ENDPOINT_GROUP]", "shop"),
-            ("[ENDPOINT_NAME]", "api"),
-            ("[ALERT_DESCRIPTION]", ""),
-            ("[RESULT_ERRORS]", ""),
-        ];
-        values.iter().fold(template.to_owned(), |body, (name, value)| body.replace(name, value))
+    let bodies = bodies.map(|(state, color, conditions)| {
+        let text = format!("An alert for *shop/api* has been {state}");
+        let fields = [serde_json::json!({ "title": "Condition results", "value": conditions })];
+        serde_json::json!({ "attachments": [{ "title": "Gatus", "text": text, "color": color, "fields": fields }] })
+            .to_string()
     });
     post_once(Nginx::at_sender(cluster), room.fill_in(path_of(recipes::GATUS.url())), bodies)
 }
