@@ -66,6 +66,44 @@ fn the_copies_of_each_senders_alert_make_one_incident_or_one_message() {
 }
 
 #[test]
+fn an_undated_event_that_is_repeated_pages_again_and_is_posted_again() {
+    let cluster = shared();
+    let mut team = Team::new(&cluster, "hook-repeats");
+    let message = format!("/hooks/json/{}", team.create_key("post", "repeat-poster"));
+    for state in ["alerting", "ok", "alerting"] {
+        post_to(&cluster, &[1, 2, 3], &message, &format!(r#"{{"alert_uid":"db1","state":"{state}"}}"#));
+    }
+    assert_eq!(texts_of(&mut team, "repeat-poster"), ["FIRING db1", "RESOLVED db1", "FIRING db1"]);
+
+    let key = team.create_page_key("repeat-pager");
+    let apprise = r#"{"version":"1.0","title":"Backup failed","type":"failure"}"#;
+    let numbered = r#"{"Type":"Notification","MessageId":"7","TopicArn":"arn:aws:sns:eu:1:ops","Message":"disk"}"#;
+    for (sender, body, repeats) in [("sns", numbered, 0), ("json", apprise, 1)] {
+        let path = format!("/hooks/{sender}/{key}");
+        let id = triggered(&post(web(&cluster, 1), &path, "", body), "new");
+        team.owner.expect(&format!("resolve|{id}"), "ok|resolve|1");
+        post_to(&cluster, &[2, 3], &path, body);
+        assert_eq!(team.incidents().len(), 0, "these are copies");
+        post_to(&cluster, &[1, 2, 3], &path, body);
+        assert_eq!(team.incidents().len(), repeats, "{body}");
+    }
+}
+
+#[test]
+fn a_critical_alert_ends_a_snooze_although_its_clock_was_set_back() {
+    let cluster = shared();
+    let mut team = Team::new(&cluster, "hook-set-back");
+    let path = format!("/hooks/json/{}", team.create_page_key("set-back-pager"));
+    let alert = |severity, time| {
+        format!(r#"{{"alert_uid":"db1","title":"{severity}","severity":"{severity}","time":"{time}"}}"#)
+    };
+    let id = triggered(&post(web(&cluster, 1), &path, "", alert("warning", "2025-01-04T03:10:00Z")), "new");
+    team.owner.expect(&format!("acknowledge|{id}|8h"), "ok|acknowledge|1");
+    assert_eq!(triggered(&post(web(&cluster, 2), &path, "", alert("critical", "2025-01-04T03:00:00Z")), "changed"), id);
+    assert_eq!(team.list("incidents")[0][3], "triggered");
+}
+
+#[test]
 #[ignore = "slow"]
 fn the_copies_at_a_frozen_host_change_nothing() {
     let _turn = alone_if_timed();

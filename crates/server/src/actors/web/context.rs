@@ -25,7 +25,7 @@ use crate::actors::links::relay_lines::LogProgress;
 use crate::actors::threads::bodies::BodyThread;
 use crate::http::posts::rate_limit::PostRateLimiter;
 use crate::http::posts::readings::{RecordedReadings, reading_line};
-use crate::http::posts::reminders::AlertDeduplicator;
+use crate::http::posts::reminders::{AlertDeduplicator, Likeness};
 use crate::http::posts::reply::{AcceptedKey, Attempts, PostReply, PostResult, RefusedPost, Success};
 use crate::http::posts::sender::Sender;
 use crate::text::key_of;
@@ -194,13 +194,13 @@ impl<'a> PostContext<'a> {
         .await
     }
 
-    /// Submits the first request of an alert notification, and returns the key that it used with the reply. A duplicate within
-    /// `same_for` gets the reply of the original, and a later one is a new request.
+    /// Submits the first request of an alert notification, and returns the key that it used with the reply. A copy gets the
+    /// reply of its original.
     pub(super) async fn submit_notification(
         &mut self,
         session: &mut PostSession,
         first: &Key,
-        same_for: Duration,
+        likeness: Likeness,
         line: impl Fn(&Key) -> String,
     ) -> Result<(Key, Success), RefusedPost> {
         let health = self.listener.condition().await.ok_or_else(|| self.late())?;
@@ -214,7 +214,7 @@ impl<'a> PostContext<'a> {
             let answer = self.submit(session, &line(&key), true).await?;
             let now = Millis(Millis::from_system_time(SystemTime::now()).0.saturating_sub(clock_ahead));
             let stored = answer.stored();
-            match stored.and_then(|stored| reminders.borrow_mut().next(first, &key, &stored, same_for, committed, now))
+            match stored.and_then(|stored| reminders.borrow_mut().next(first, &key, &stored, likeness, committed, now))
             {
                 Some(next) => key = next,
                 None => return Ok((key, answer)),

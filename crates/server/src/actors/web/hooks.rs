@@ -138,8 +138,8 @@ impl Delivery<'_> {
         let (key, answer) = match own_key.take() {
             Some(key) => (key.clone(), posting.submit(session, &first_line(&key), true).await?),
             None => {
-                let (key, same_for) = notification.message_key(posting.name(), room);
-                posting.submit_notification(session, &key, same_for, first_line).await?
+                let (key, likeness) = notification.message_key(posting.name(), room);
+                posting.submit_notification(session, &key, likeness, first_line).await?
             }
         };
         for (at, text) in rest.iter().enumerate() {

@@ -14,7 +14,7 @@ use super::context::{PostContext, PostSession};
 use super::origin::RequestOrigin;
 use crate::http::posts;
 use crate::http::posts::query::{BodyFormat, PostParameters};
-use crate::http::posts::reminders::SAME_FOR;
+use crate::http::posts::reminders::Likeness;
 use crate::http::posts::reply::{PostReply, RefusedPost, Success};
 use crate::http::posts::sender::{KeyScope, Sender};
 use crate::http::posts::submission::{PostKind, Submission, text_bytes_max};
@@ -103,7 +103,9 @@ async fn submit_all(
     let is_own_key = own_key.is_some();
     let (key, mut answer) = match notification_key {
         Some(first) => {
-            posting.submit_notification(session, &first, SAME_FOR, |key| submission.first_request(key)).await?
+            posting
+                .submit_notification(session, &first, Likeness::SameEvent, |key| submission.first_request(key))
+                .await?
         }
         None => {
             let key = own_key.unwrap_or_else(random_key);

@@ -1,7 +1,5 @@
 //! What a hook has read, and the requests of the line protocol that carry it out.
 
-use std::time::Duration;
-
 use chat::requests::numbers::SEND;
 use chat::{Alert, AlertList, Arrival, Dedup, Feature, Key, KeyPurpose, Millis, Name, Reading, Severity};
 use plainsong_consensus::Format;
@@ -10,11 +8,8 @@ use plainsong_replica::machine::format_of;
 use crate::http::posts::dedup::fit_dedup;
 use crate::http::posts::layout::{fit_parts, join_lines};
 use crate::http::posts::monitor::{Fingerprint, MonitorPrefix};
-use crate::http::posts::reminders::SAME_FOR;
+use crate::http::posts::reminders::Likeness;
 use crate::text::{key_of, shortened, split_message};
-
-/// For how long an equal message is a copy, if nothing in it shows that it reports the same event.
-const LOOK_ALIKE_FOR: Duration = Duration::from_secs(2 * 60);
 
 /// The meaning of one request for a hook.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -62,7 +57,7 @@ impl IncidentChange {
 }
 
 impl Notification {
-    /// Creates a notification that has only a text. Equal ones are copies.
+    /// Creates a notification that has only a text.
     pub(super) fn of_text(reading: Reading, text: String) -> Self {
         Self {
             reading,
@@ -130,11 +125,11 @@ impl Notification {
         split_message(&shortened(&format!("{state}{}", join_lines(self.parts.clone()))), text_bytes)
     }
 
-    /// Returns the idempotency key of the first message that `from` sends, which every replica computes alike, and for how long another
-    /// notification with that key is a copy.
-    pub fn message_key(&self, from: &Name, room: &Name) -> (Key, Duration) {
+    /// Returns the idempotency key of the first message that `from` sends, which every replica computes alike, and what another
+    /// notification with that key has in common with it.
+    pub fn message_key(&self, from: &Name, room: &Name) -> (Key, Likeness) {
         let key = key_of(&[&"hook", &from.as_str(), &room.as_str(), &self.fingerprint.to_string()]);
-        (key, if self.is_unique { SAME_FOR } else { LOOK_ALIKE_FOR })
+        (key, if self.is_unique { Likeness::SameEvent } else { Likeness::SameText })
     }
 }
 
