@@ -94,7 +94,7 @@ pub use incidents::incident::{Incident, IncidentEvent, JobHeartbeat, Step, Timer
 pub use incidents::look_back::LookBackAnswer;
 pub use incidents::pauses::{BundlingPause, SHORT_PAUSE_MILLIS};
 pub use incidents::steps::PageReport;
-pub use intake::alert::{Alert, AlertIdentity, AlertLink, AlertList, shorten};
+pub use intake::alert::{Alert, AlertIdentity, AlertLink, AlertList, contains_words, shorten};
 pub use intake::arrival::Arrival;
 pub use intake::monitors::MonitorRequest;
 pub use intake::outages::{Decision, KeyHistory, Latest, Notification, Novelty, Original, Says, SenderKind, Statement};

@@ -12,7 +12,7 @@ use crate::limits::{
 };
 pub use list::AlertList;
 pub(crate) use text::recurring_name;
-pub use text::shorten;
+pub use text::{contains_words, shorten};
 
 /// What a sender says about one problem. All its texts are plain, and mention nobody.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -174,3 +174,17 @@ proptest! {
         prop_assert_eq!(AlertList::parse(&list.to_string()), Some(list));
     }
 }
+
+#[test]
+fn a_title_lacks_only_the_subjects_that_its_summary_has_as_whole_words() {
+    for (summary, labels, added) in [
+        ("I/O errors on db10", "mountpoint=/, instance=db1", " (/, db1)"),
+        ("/var/log and /srv/var fill up on db1-old", "mountpoint=/var, instance=db1", " (/var, db1)"),
+        ("db1.example is slow", "instance=db1", " (db1)"),
+        ("/ is full on db10 and `db1`.", "mountpoint=/, instance=db1", ""),
+        ("db1:9100 has filled /var.", "mountpoint=/var, instance=db1", ""),
+    ] {
+        let alert = Alert::from_text(&format!("FIRING Disk: {summary} ({labels})"));
+        assert_eq!(alert.title, format!("Disk: {summary}{added}"));
+    }
+}

@@ -71,7 +71,8 @@ impl Alert {
         let value_of =
             |wanted: &&str| self.labels.iter().find(|(name, _)| name == wanted).map(|(_, value)| value.as_str());
         let subjects = [Self::PART_LABELS.iter().find_map(value_of), value_of(&"instance")];
-        let subject = Vec::from_iter(subjects.into_iter().flatten().filter(|value| !title.contains(value))).join(", ");
+        let subject =
+            Vec::from_iter(subjects.into_iter().flatten().filter(|value| !contains_words(title, value))).join(", ");
         self.title = if subject.is_empty() { title.to_owned() } else { format!("{title} ({subject})") };
     }
 }
@@ -104,6 +105,17 @@ impl AlertLink {
         }
         links
     }
+}
+
+/// Returns whether `text` has `words`, other than within a longer word or path: `db10` lacks `db1`, and `/var/log` lacks `/var`.
+pub fn contains_words(text: &str, words: &str) -> bool {
+    fn continues(mut beside: impl Iterator<Item = char>) -> bool {
+        // A full stop joins only if more follows.
+        let next = beside.next().and_then(|char| if char == '.' { beside.next() } else { Some(char) });
+        next.is_some_and(|char| char.is_alphanumeric() || "/_-".contains(char))
+    }
+    let is_whole = |at| !continues(text[..at].chars().rev()) && !continues(text[at + words.len()..].chars());
+    words.is_empty() || text.match_indices(words).map(|(at, _)| at).any(is_whole)
 }
 
 /// Cuts a text to at most `bytes_max` bytes, and marks the cut. A link is whole or absent.

@@ -2,7 +2,7 @@
 //!
 //! Places in a body are JSON pointers, such as `/incident/state`. Words are compared without case, and a number counts as its digits.
 
-use chat::{Alert, AlertLink, Millis, Reading, Severity};
+use chat::{Alert, AlertLink, Millis, Reading, Severity, contains_words};
 use serde_json::Value;
 
 use super::fields::telling_fields;
@@ -194,7 +194,7 @@ impl Rule<'_> {
             }
         }
         Some(Alert {
-            title: if name.contains(&subject) { name.clone() } else { format!("{name} ({subject})") },
+            title: if contains_words(&name, &subject) { name.clone() } else { format!("{name} ({subject})") },
             name,
             // Google has a word for the lack of one.
             severity: Severity::new(numbered.copied().unwrap_or(&severity))

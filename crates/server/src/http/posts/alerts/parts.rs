@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use chat::limits::{ALERT_NAME_BYTES_MAX, ALERT_TITLE_BYTES_MAX, GROUP_ALERTS_MAX};
-use chat::{Alert, AlertLink, AlertList, Severity, Urgency, shorten};
+use chat::{Alert, AlertLink, AlertList, Severity, Urgency, contains_words, shorten};
 
 use super::{FIRING, Notification, SentAlert, parse_time, repeats};
 use crate::http::posts::monitor::Fingerprint;
@@ -74,8 +74,10 @@ impl SentAlert {
         ];
         let summary = texts.iter().find_map(|text| text.lines().next()).unwrap_or_default();
         let title = Self::title(name, summary.trim_end_matches('.'), subjects);
-        let lines =
-            texts.iter().flat_map(|text| text.lines()).filter(|line| !title.contains(line.trim_end_matches('.')));
+        let lines = texts
+            .iter()
+            .flat_map(|text| text.lines())
+            .filter(|line| !contains_words(&title, line.trim_end_matches('.')));
         let mut alert = Alert {
             identity: Some(Fingerprint::of(self.labels.iter().flat_map(|(name, value)| [name, value])).into()),
             is_resolved: self.status != FIRING,
@@ -119,7 +121,7 @@ impl SentAlert {
         let beginning = shorten(&title, ALERT_TITLE_BYTES_MAX - ALERT_NAME_BYTES_MAX - " ()".len());
         let is_named = |value: &&str| {
             let host = value.rsplit_once(':').filter(|(_, port)| port.parse::<u16>().is_ok());
-            beginning.contains(host.map_or(*value, |(host, _)| host))
+            contains_words(&beginning, host.map_or(*value, |(host, _)| host))
         };
         let subject = Vec::from_iter(subjects.iter().copied().filter(|value| !is_named(value))).join(", ");
         if subject.is_empty() {
