@@ -217,12 +217,14 @@ impl KeyHistory {
             return self.on_trigger(&new, latest, true);
         }
         let is_open = latest == Latest::Open;
-        let mut long_past = self.recoveries.iter().chain(&self.recovery).filter(|old| said.arrived_long_after(old));
+        let recoveries = || self.recoveries.iter().chain(&self.recovery);
+        let long_past = || recoveries().filter(|old| said.arrived_long_after(old));
+        let is_set_back = self.recovery.is_some_and(|newest| newest.time > said.time)
+            && recoveries().all(|later| later.time <= said.time || long_past().any(|first| first.time == later.time));
+        let has_recovered =
+            self.trigger.is_some_and(|trigger| long_past().any(|old| trigger.arrival.latest < old.arrival.latest));
         // An open incident keeps its time, or a delayed recovery of an earlier outage could end it.
-        let has_recovered = long_past
-            .clone()
-            .any(|old| self.trigger.is_some_and(|trigger| trigger.arrival.latest < old.arrival.latest));
-        if !is_open && long_past.any(|old| old.time > said.time && old.time == self.recovery.and_then(|it| it.time)) {
+        if is_set_back && !is_open {
             self.move_times_before(time);
         }
         match self.on_trigger(&new, latest, true) {

@@ -157,12 +157,13 @@ fn an_unseen_trigger_counts_against_its_time_if_it_arrives_over_two_minutes_afte
         (Hook, set_back, "fire"),
         (Hook, "fire 0 @40, ok 1000 @50, fire 121000 @10", "ignore"),
         (Hook, "ok 1000 @50, fire 121001 @10", "fire"),
-        // The first arrival of each counts, and only that of the newest recovery.
+        // The first arrival of each counts, and a recent recovery can still be its own.
         (Hook, "fire 0 @40, ok 1000 @50, ok 100000 @50, fire 121001 @10", "fire"),
         (Hook, "fire 0 @40, ok 1000 @50, fire 121000 @10, fire 130000 @10 h2", "ignore"),
         (Hook, "fire 0 @40, ok 1000 @50, fire 2000 @10 late >200000", "ignore"),
         (Hook, "fire 0 @40, ok 1000 @50, fire 200000 @40 h2", "ignore"),
         (Hook, "ok 0 @20, fire 1 @40, ok 100000 @50, fire 130000 @10", "ignore"),
+        (Hook, "fire 0 @40, ok 1000 @50, ok 130000 @20, fire 130001 @10", "ignore"),
         // From then on, the new times count, and the copies of the old ones do nothing.
         (Hook, &format!("{set_back}, ok 122000 @50 h2"), "ignore"),
         (Hook, &format!("{set_back}, fire 122000 @40 h2 worse"), "ignore"),
