@@ -182,9 +182,7 @@ describe('faults of ntfy', { concurrency: 3 }, () => {
     await awaitReady(cluster, anna);
     cluster.more = {};
     const again = await restart(t, cluster);
-    await awaitLine(again, 'contact|#ops|verdict', /warning.*no longer in `oncall.rooms`/);
-    assert.equal((await health(cluster)).status, 200);
-    await again.ok('trigger|#ops|||disk');
+    await awaitLine(again, 'contact|#ops|verdict', /problem.*no longer in `oncall.rooms`/);
     await awaitProblem(cluster, /#ops cannot page: it is no longer in `oncall.rooms`/);
     await again.ok('set|#ops|rotation|');
     await until('it is retired', async () => (await again.ok('contact|#ops|verdict'))[2] === 'unlisted');

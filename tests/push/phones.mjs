@@ -103,6 +103,32 @@ describe('pages to phones', { concurrency: 3 }, () => {
     await reaches(await page('', 'c'), /accepted\|2 of 3 members, not by every method \(.*status 7\)/);
   });
 
+  it('ntfy says why a tap has not acknowledged, and a hand-over names its sender', async (t) => {
+    const { anna, cluster, add, addTopic, page } = await startTeam(t);
+    const phone = await addTopic(anna);
+    const key = (await anna.ok('integration|#ops|create|page|monitor')).at(-1);
+    /** @param {string} severity */
+    const alert = (severity) =>
+      fetch(`http://127.0.0.1:${cluster.replicas[0].web}/hooks/json/${key}`, {
+        method: 'POST',
+        body: JSON.stringify({ alert_uid: 'db1', title: 'disk', severity }),
+      });
+    await alert('warning');
+    const warning = await phone.awaitNote('[warning] disk');
+    await alert('critical');
+    await phone.tap(warning);
+    assert.equal((await phone.awaitNote('still pages')).title, 'Not acknowledged');
+
+    const bob = await add('bob');
+    const other = await addTopic(bob);
+    const id = await page('anna', 'load');
+    await anna.ok(`escalate|${id}|bob`);
+    const handed = await other.awaitNote('Handed to you by anna: load');
+    await anna.ok(`resolve|${id}`);
+    await other.tap(handed);
+    assert.equal((await other.awaitNote('already resolved')).title, 'Nothing to acknowledge');
+  });
+
   it('a tap counts after many later events, and still only once', async (t) => {
     const { anna, addTopic, page, reaches, shows } = await startTeam(t);
     const phone = await addTopic(anna);

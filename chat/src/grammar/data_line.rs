@@ -114,6 +114,10 @@ pub enum DataLine<'a> {
     IncidentHeld { id: MessageId, millis: u64 },
     /// For a timeline: an event. `page` is empty unless it is a page with a result.
     IncidentEvent { time: Millis, what: &'a str, account: &'a str, page: PageFields<'a> },
+    /// For a timeline: follows an acknowledgement that was a snooze.
+    IncidentSnooze { until: Millis },
+    /// For a timeline: follows an escalation that handed the incident to this account.
+    IncidentHandOver { to: &'a str },
     /// For `contact`: a service that the operator has set up. Only ntfy has a `url`.
     Service { method: &'a str, url: &'a str },
     /// For `contact`: one of the account's contacts. `address` is empty after a login by ticket.
@@ -237,6 +241,8 @@ lines! { DataLine {
     },
     "incident_held" IncidentHeld { id, millis },
     "incident_event" IncidentEvent { time, what, account, page },
+    "incident_snooze" IncidentSnooze { until },
+    "incident_hand_over" IncidentHandOver { to },
     "service" Service { method, url },
     "contact" Contact { method, state, tested: OrEmpty, address },
     "device" Device { id, used: OrEmpty, words: Spaces, label: Rest },

@@ -56,6 +56,13 @@ pub enum Outcome {
     /// The command succeeded with a count: the incidents that a request matched, the job heartbeats that a room has
     /// after a `heartbeat` request, or the records of an import that have been applied so far.
     Counted(u64),
+    /// A tap on a page was used. If neither number is above 0, all its incidents had been resolved or acknowledged.
+    Tapped {
+        /// The number of incidents that it has silenced.
+        acknowledged: u64,
+        /// The number of the page's incidents that go on paging, usually because they have got worse.
+        paging: u64,
+    },
     /// The account has the new password.
     PasswordSet,
     /// The ticket was created or revoked.
@@ -112,6 +119,10 @@ impl Outcome {
                 }
             }
             ("ok", "counted", _) => Outcome::Counted(number()?),
+            ("ok", "tapped", Some(value)) => {
+                let (acknowledged, paging) = value.split_once('|')?;
+                Outcome::Tapped { acknowledged: number::parse(acknowledged)?, paging: number::parse(paging)? }
+            }
             ("ok", "passwd", None) => Outcome::PasswordSet,
             ("ok", "ticket", None) => Outcome::Ticket,
             ("ok", "link", _) => Outcome::LinkCreated(LinkId(number()?)),
@@ -218,6 +229,7 @@ impl fmt::Display for Outcome {
             Outcome::Level(level) => write!(f, "ok|level|{}", level.as_str()),
             Outcome::Triggered { id, result, .. } => write!(f, "ok|triggered|{id}|{result}"),
             Outcome::Counted(count) => write!(f, "ok|counted|{count}"),
+            Outcome::Tapped { acknowledged, paging } => write!(f, "ok|tapped|{acknowledged}|{paging}"),
             Outcome::PasswordSet => f.write_str("ok|passwd"),
             Outcome::Ticket => f.write_str("ok|ticket"),
             Outcome::LinkCreated(id) => write!(f, "ok|link|{id}"),
@@ -262,6 +274,7 @@ mod tests {
                 "ok|triggered|52|same".to_owned(),
             ),
             (Outcome::Counted(2), "ok|counted|2".to_owned()),
+            (Outcome::Tapped { acknowledged: 2, paging: 1 }, "ok|tapped|2|1".to_owned()),
             (Outcome::Marked, "ok|marked".to_owned()),
             (Outcome::Expired { messages: 7, more: false }, "ok|expired|7".to_owned()),
             (Outcome::Expired { messages: 7, more: true }, "ok|expired|7|more".to_owned()),

@@ -373,7 +373,7 @@ let mut other = World::default();
                 Outcome::Sent { id, .. } => id.0 == world.index,
                 Outcome::Deleted | Outcome::Erased(_) | Outcome::PasswordSet | Outcome::Acked(_) => true,
                 Outcome::Ticket | Outcome::Noted | Outcome::Level(_) | Outcome::Triggered { .. } | Outcome::Counted(_) => true,
-                Outcome::Marked | Outcome::Expired { .. } | Outcome::LinkCreated(_) => true,
+                Outcome::Marked | Outcome::Expired { .. } | Outcome::LinkCreated(_) | Outcome::Tapped { .. } => true,
                 Outcome::Joined(_) | Outcome::Left | Outcome::RoomSet | Outcome::RoomEnded | Outcome::Unfinished => true,
             };
             if !made {

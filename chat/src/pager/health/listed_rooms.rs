@@ -2,13 +2,13 @@
 
 use crate::storage::encoding::encode_fields;
 use crate::storage::rows::CLUSTER;
-use crate::{AccountId, Row, Storage};
+use crate::{AccountId, Feature, Row, Storage};
 
 #[derive(Default)]
 pub(super) struct ListedRooms {
     pub all: Vec<AccountId>,
-    /// Those whose last alert has reached nobody since they were dropped from the list.
-    pub failed: Vec<AccountId>,
+    /// Those whose last alert had reached nobody since they were dropped from the list. Nothing reads it, but older formats store it.
+    failed: Vec<AccountId>,
 }
 
 impl Row for ListedRooms {
@@ -35,7 +35,7 @@ pub(crate) fn add<S: Storage>(storage: &mut S, index: u64, room: AccountId) -> R
     storage.set_row(CLUSTER, &(), index, &ListedRooms { all, failed })
 }
 
-/// Records the result of a page in a room that is not listed now.
+/// Records the result of a page in a room that is not listed now, as formats before 20 do.
 pub(crate) fn record_page<S: Storage>(
     storage: &mut S,
     index: u64,
@@ -43,7 +43,7 @@ pub(crate) fn record_page<S: Storage>(
     is_accepted: bool,
 ) -> Result<(), S::Error> {
     let mut rooms = read(storage)?;
-    if !rooms.all.contains(&room) {
+    if storage.has_feature(Feature::DroppedRooms) || !rooms.all.contains(&room) {
         return Ok(());
     }
     rooms.failed.retain(|other| *other != room);

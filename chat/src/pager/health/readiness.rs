@@ -35,8 +35,6 @@ pub struct Team {
     pub has_open_failure: bool,
     /// Whether the state knows that the room is or was listed.
     pub was_listed: bool,
-    /// Whether its last alert has reached nobody while it was not listed.
-    pub has_failed_unlisted: bool,
 }
 
 /// A person whom a room pages.
@@ -61,18 +59,16 @@ pub struct PagedPhone {
     pub is_tested: bool,
 }
 
-/// Reads the `listed` rooms. They are followed by those that were listed once, and still have a rotation with phones, or a page key.
+/// Reads the `listed` rooms. They are followed by those that were listed once, and still have a rotation or a page key.
 pub(crate) fn read_all<S: Storage>(storage: &S, listed: &[Name], now: Millis) -> Result<Vec<RoomReadiness>, S::Error> {
     let known = listed_rooms::read(storage)?;
     let mut rooms = listed.iter().map(|name| read(storage, &known, name, now)).collect::<Result<Vec<_>, _>>()?;
     for &id in &known.all {
         let Some(room) = storage.room(id)?.filter(|room| !listed.contains(&room.name)) else { continue };
         let dropped = read(storage, &known, &room.name, now)?;
-        let has_phones =
-            |team: &Team| team.schedule.has_rotation() && team.people.values().any(|person| !person.phones.is_empty());
         let has_key =
             storage.integrations(IntegrationFilter::Room(id))?.iter().any(|key| key.purpose == KeyPurpose::Page);
-        if has_key || dropped.team.as_ref().is_some_and(has_phones) {
+        if has_key || dropped.team.as_ref().is_some_and(|team| team.schedule.has_rotation()) {
             rooms.push(RoomReadiness { problems: Vec::new(), ..dropped });
         }
     }
@@ -120,7 +116,6 @@ fn read<S: Storage>(storage: &S, known: &ListedRooms, name: &Name, now: Millis) 
             most_paged,
             has_open_failure,
             was_listed: known.all.contains(&room),
-            has_failed_unlisted: known.failed.contains(&room),
         }),
     })
 }

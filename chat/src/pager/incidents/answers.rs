@@ -8,6 +8,7 @@
 
 use std::fmt::{self, Write};
 
+use super::details::{HandOver, TimelineDetails};
 use super::events::named_member;
 use super::{lifecycle, records, snoozes};
 use crate::grammar::number;
@@ -61,6 +62,8 @@ fn hand_over<S: Storage>(
     incident.is_escalation_pending = false;
     entry.restart_paging(storage, &mut incident)?;
     entry.record_incident_event(storage, &room, id, IncidentEvent::Escalated, me.id)?;
+    let hand_over = HandOver { by: me.id, to: account };
+    TimelineDetails::update(storage, id, entry.index, |details| details.add_hand_over(entry.index, hand_over))?;
     entry.announce_timer(room.id, 0);
     Ok(1)
 }

@@ -1,5 +1,6 @@
 //! The rules of `trigger`, `acknowledge`, `escalate` and `resolve`.
 
+use super::details::TimelineDetails;
 use super::events::{named_member, register_room};
 use super::{archives, interruptions, records, retention, snoozes, tracking, whole_rooms};
 use crate::limits::{INCIDENTS_DURING_HOLD_MAX, INCIDENTS_MAX};
@@ -280,6 +281,9 @@ pub(super) fn acknowledge_in_room<S: Storage>(
     let paging = storage.room_paging(room.id)?.unwrap_or_default();
     let timer = duration.or(paging.ack_timeout.as_ref()).map(|duration| entry.timer(duration.millis()));
     for incident in incidents {
+        if let Some(timer) = duration.and(timer) {
+            entry.record_snooze(storage, incident.id, timer)?;
+        }
         entry.acknowledge_incident(storage, room, incident, me.id, timer, seen)?;
     }
     if let Some(timer) = timer {
@@ -358,6 +362,16 @@ impl ApplyContext<'_> {
         } else {
             frozen::alert_groups::limit_acknowledgement(storage, self, room, &mut incident, seen)
         }
+    }
+
+    /// Records that this entry's acknowledgement of an incident is a snooze.
+    pub(super) fn record_snooze<S: Storage>(
+        &self,
+        storage: &mut S,
+        id: MessageId,
+        timer: Timer,
+    ) -> Result<(), S::Error> {
+        TimelineDetails::update(storage, id, self.index, |details| details.add_snooze(self.index, timer.due()))
     }
 
     /// Resolves an incident in the name of the account `by`.

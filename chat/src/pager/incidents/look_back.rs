@@ -2,6 +2,7 @@
 
 use bytes::{Bytes, BytesMut};
 
+use super::details::TimelineDetails;
 use super::lifecycle::room_of_incident;
 use super::listing::beginning;
 use crate::limits::{INCIDENT_EVENTS_MAX, QUERY_FACTS_MAX, QUERY_PAGE_MESSAGES};
@@ -73,13 +74,20 @@ fn timeline<S: Storage>(storage: &S, room: AccountId, id: MessageId) -> Result<L
     let mut events = storage.archived_events(id)?;
     events.extend(facts.incident_events().cloned());
     events.sort_unstable();
+    let details = TimelineDetails::read(storage, id)?;
     for event in &events {
-        let Fact::Incident { what, by, time, result, .. } = *event else { continue };
+        let Fact::Incident { at, what, by, time, result } = *event else { continue };
         let name = storage.paged_name(by)?;
         let reason = result.map(PageResult::reason).unwrap_or_default();
         let page = PageFields { outcome: result.map_or("", PageResult::outcome), reason: &reason };
         let account = name.as_ref().map_or("", Name::as_str);
         DataLine::IncidentEvent { time, what: what.as_str(), account, page }.write(&mut lines);
+        if let Some(until) = details.snooze_at(at.0).filter(|_| what == IncidentEvent::Acknowledged) {
+            DataLine::IncidentSnooze { until }.write(&mut lines);
+        } else if let Some(hand_over) = details.hand_over_at(at.0) {
+            let to = storage.name_of(hand_over.to)?;
+            DataLine::IncidentHandOver { to: to.as_ref().map_or("", Name::as_str) }.write(&mut lines);
+        }
     }
     let archive = storage.incident_archive(id)?;
     Ok(LookBackAnswer::Timeline {
@@ -118,8 +126,12 @@ fn write_summary<S: Storage>(
         text,
     }
     .write(out);
-    let millis = acknowledged.map_or(Ok(0), |time| held_millis(storage, room, message.time, time))?;
-    if millis > 0 && !has_passed_hold(storage, room, id, facts)? {
+    let held_until = |time| held_millis(storage, room, message.time, time);
+    let mut millis = acknowledged.map_or(Ok(0), held_until)?;
+    if millis > 0 && has_passed_hold(storage, room, id, facts)? {
+        millis = TimelineDetails::read(storage, id)?.released.min(acknowledged).map_or(Ok(0), held_until)?;
+    }
+    if millis > 0 {
         DataLine::IncidentHeld { id, millis }.write(out);
     }
     Ok(())

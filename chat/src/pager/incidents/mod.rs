@@ -4,6 +4,7 @@ pub(super) mod answers;
 pub(super) mod archives;
 pub(super) mod cards;
 pub(super) mod coverage;
+pub(super) mod details;
 pub(super) mod events;
 pub(super) mod history;
 pub(super) mod incident;

@@ -94,6 +94,8 @@ pub(crate) const INCIDENTS: Op = Op {
         "incident_summary",
         "incident_held",
         "incident_event",
+        "incident_snooze",
+        "incident_hand_over",
         "card",
         "card_snooze",
         "card_due",

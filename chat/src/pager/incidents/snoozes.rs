@@ -190,6 +190,7 @@ pub(crate) fn acknowledge_flaps<S: Storage>(
             && !storage.is_suspended(by)?
         {
             let record = records::of(storage, &incident)?;
+            entry.record_snooze(storage, incident.id, entry.timer(left))?;
             entry.acknowledge_incident(storage, room, incident, by, Some(entry.timer(left)), None)?;
             resolve_if_over(storage, entry, room, &record)?;
         } else {
@@ -210,6 +211,7 @@ impl ApplyContext<'_> {
         snooze: Snooze,
     ) -> Result<(), S::Error> {
         let timer = self.timer(snooze.until.0.saturating_sub(self.time.0));
+        self.record_snooze(storage, incident.id, timer)?;
         self.acknowledge_incident(storage, room, incident, snooze.by, Some(timer), None)?;
         self.announce_timer(room.id, timer.millis);
         Ok(())

@@ -1,7 +1,8 @@
 //! Decides what a page says about its incidents. Each of them is either listed or counted.
 
 use crate::pager::incidents::cards::{Card, CardAlerts};
-use crate::{AccountId, AlertList, Incident, MessageId, Severity, Storage, Urgency, shorten};
+use crate::pager::incidents::details::TimelineDetails;
+use crate::{AccountId, AlertList, Incident, MessageId, Name, Severity, Storage, Urgency, shorten};
 
 /// The maximum length of a title in the list.
 const LINE_TITLE_BYTES_MAX: usize = 120;
@@ -46,10 +47,12 @@ pub struct PageLine {
     pub firing: u64,
     /// Whether the words come from a message, with its markup.
     pub has_markup: bool,
+    /// Who has handed them to the paged person.
+    pub handed_over_by: Option<Name>,
 }
 
 impl PageLine {
-    fn new(card: &Card, CardAlerts { list, is_from_text, .. }: &CardAlerts) -> Self {
+    fn new(card: &Card, CardAlerts { list, is_from_text, .. }: &CardAlerts, handed_over_by: Option<Name>) -> Self {
         let alert = &list.alerts[0];
         let title = shorten(&alert.title, LINE_TITLE_BYTES_MAX);
         // A count must not hide a person's words, or the alert that has ended an acknowledgement.
@@ -62,12 +65,14 @@ impl PageLine {
             title,
             firing: list.firing_count(),
             has_markup: *is_from_text,
+            handed_over_by,
         }
     }
 
     fn bytes(&self) -> usize {
         self.title.len().max(self.name.len())
             + self.severity.as_ref().map_or(0, |severity| severity.as_str().len())
+            + self.handed_over_by.as_ref().map_or(0, |name| name.as_str().len() + LINE_EXTRA_BYTES)
             + LINE_EXTRA_BYTES
     }
 }
@@ -94,6 +99,13 @@ pub(crate) fn read<S: Storage>(storage: &S, room: AccountId, incidents: &[Incide
     Ok(summary)
 }
 
+/// Returns who has sent an incident, if its next step is that of a hand-over.
+fn handed_over_by<S: Storage>(storage: &S, id: MessageId) -> Result<Option<Name>, S::Error> {
+    let Some(incident) = storage.incident(id)?.filter(|incident| incident.only.is_some()) else { return Ok(None) };
+    let hand_over = TimelineDetails::read(storage, id)?.hand_over_at(incident.version);
+    hand_over.map_or(Ok(None), |hand_over| storage.name_of(hand_over.by))
+}
+
 impl PageSummary {
     /// Adds cards to the list until that has `bytes_max`, and returns those that it does not cover.
     fn list<'c, S: Storage>(
@@ -111,14 +123,15 @@ impl PageSummary {
             }
             let alerts = card.alerts(storage)?;
             read_bytes += alerts.bytes;
-            let line = PageLine::new(card, &alerts);
+            let line = PageLine::new(card, &alerts, handed_over_by(storage, card.id)?);
             if self.lines.is_empty() {
                 self.lead = card.id;
                 self.alerts = alerts.list;
             }
-            if let Some(same) =
-                self.lines.iter_mut().find(|other| other.name == line.name && other.severity == line.severity)
-            {
+            if let Some(same) = self.lines.iter_mut().find(|other| {
+                (&other.name, &other.severity, &other.handed_over_by)
+                    == (&line.name, &line.severity, &line.handed_over_by)
+            }) {
                 same.count += 1;
             } else if unlisted.is_empty()
                 && self.lines.iter().chain([&line]).map(PageLine::bytes).sum::<usize>() <= bytes_max

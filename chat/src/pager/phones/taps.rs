@@ -50,14 +50,35 @@ pub(crate) fn apply<S: Storage>(
         record_test(storage, page.account, contact, (proven_at, entry.time))?;
     }
     let me = Principal { name: storage.name_of(page.account)?.ok_or(Refused(ErrCode::Forbidden))?, id: page.account };
+    let mut covered = None;
     let ids = match page.room.filter(|_| storage.has_feature(Feature::PageRecords)) {
-        Some(room) => use_tap(storage, entry, room, page)?,
+        Some(room) => {
+            covered = use_tap(storage, entry, room, page)?;
+            answer_ended(storage, entry, page, covered.as_deref().unwrap_or_default())?
+        }
         None => waiting_incidents(storage, page, &mut BTreeMap::new(), |_| true, INCIDENTS_MAX + 1)?,
     };
     for id in &ids {
         lifecycle::acknowledge(storage, entry, &me, &IncidentSelector::Id(*id), None, Some(page.as_of))?;
     }
-    Ok(Outcome::Counted(ids.len() as u64))
+    match covered.filter(|_| storage.has_feature(Feature::TapResults)) {
+        Some(covered) => Ok(count_results(storage, entry.index, &covered)?),
+        None => Ok(Outcome::Counted(ids.len() as u64)),
+    }
+}
+
+/// Returns what the tap in the entry `index` has left of its page's incidents.
+fn count_results<S: Storage>(storage: &S, index: u64, covered: &[MessageId]) -> Result<Outcome, S::Error> {
+    let (mut acknowledged, mut paging) = (0, 0);
+    for &id in covered {
+        let Some(incident) = storage.incident(id)? else { continue };
+        if incident.acknowledged_by.is_none() || storage.alert_tracking(id)?.is_pending {
+            paging += 1;
+        } else if incident.version == index {
+            acknowledged += 1;
+        }
+    }
+    Ok(Outcome::Tapped { acknowledged, paging })
 }
 
 fn record_test<S: Storage>(
@@ -71,19 +92,29 @@ fn record_test<S: Storage>(
     storage.set_contacts(account, &contacts)
 }
 
-/// Records that a tap is used, and returns the incidents that it acknowledges.
+/// Records that a tap is used, and returns the incidents of its page. Returns `None` if it was used before, or they are unknown.
 fn use_tap<S: Storage>(
     storage: &mut S,
     entry: &mut ApplyContext<'_>,
     room: AccountId,
     page: &PhonePage,
-) -> Result<Vec<MessageId>, S::Error> {
+) -> Result<Option<Vec<MessageId>>, S::Error> {
     let tap = PageRecord::of_tap(room, page);
     let is_unused = storage.page_record(room, tap.digest)?.is_none();
-    let Some(covered) = covered_incidents(storage, page)?.filter(|_| is_unused) else { return Ok(Vec::new()) };
+    let Some(covered) = covered_incidents(storage, page)?.filter(|_| is_unused) else { return Ok(None) };
     remember(storage, tap, entry.time)?;
+    Ok(Some(covered))
+}
+
+/// Lets a tap count for those of its incidents that have ended, and returns the others that await it.
+fn answer_ended<S: Storage>(
+    storage: &mut S,
+    entry: &mut ApplyContext<'_>,
+    page: &PhonePage,
+    covered: &[MessageId],
+) -> Result<Vec<MessageId>, S::Error> {
     let mut waiting = Vec::new();
-    for id in covered {
+    for &id in covered {
         match storage.incident(id)? {
             Some(incident) => waiting.extend(awaits(storage, &incident, page)?.then_some(id)),
             None => records::answer_late(storage, entry, page.account, id)?,

@@ -18,21 +18,21 @@ fn a_late_tap_covers_no_worse_alert_and_a_new_one_only_until_the_limit_allows_a_
         story.world.change_phone("add");
         let page = story.world.phone_page(&[story.newest]);
         story.play(later);
-        assert_eq!(story.world.tap(&page), "ok|counted|1");
+        assert_eq!(story.world.tap(&page), "ok|tapped|0|1");
         story.play(then);
     }
 }
 
 #[test]
 fn a_tap_counts_only_for_a_triggered_incident_of_its_room_that_names_nobody_else() {
-    for (steps, count) in [("ann#1|37|ID|cy", 1), ("ann#1|37|ID|bob", 0), ("bob#2|36|ID", 0)] {
+    for (steps, count) in [("ann#1|37|ID|cy", "1|0"), ("ann#1|37|ID|bob", "0|1"), ("bob#2|36|ID", "0|0")] {
         let mut story = Story::after(Plain, &format!("fire, {steps}"));
         story.world.change_phone("add");
         let page = story.world.phone_page(&[story.newest]);
         story.world.say("cy#5|14|#dev");
         let elsewhere = PhonePage { room: Some(AccountId(story.world.index)), ..page.clone() };
-        assert_eq!(story.world.tap(&elsewhere), "ok|counted|0", "{steps}");
-        assert_eq!(story.world.tap(&page), format!("ok|counted|{count}"), "{steps}");
+        assert!(story.world.tap(&elsewhere).starts_with("ok|tapped|0|"), "{steps}");
+        assert_eq!(story.world.tap(&page), format!("ok|tapped|{count}"), "{steps}");
     }
 }
 
@@ -49,7 +49,7 @@ fn a_tap_counts_after_twenty_further_events_unless_the_timeline_is_full() {
         for _ in 0..events {
             world.page(newest, 5);
         }
-        assert_eq!(world.tap(&page), format!("ok|counted|{count}"), "{answers} answers, {events} events");
+        assert_eq!(world.tap(&page), format!("ok|tapped|{count}|{}", 1 - count), "{answers} answers, {events} events");
     }
 }
 

@@ -57,6 +57,27 @@ fn a_tap_counts_after_further_steps_but_never_undoes_an_escalation() {
 }
 
 #[test]
+fn the_first_use_of_a_tap_says_what_it_has_silenced_and_what_still_pages() {
+    for (before, meanwhile, expected) in [
+        ("fire A warning", "wait 0", "1|0"),
+        ("fire A warning", "fire A critical", "0|1"),
+        ("fire A warning", "ok", "0|0"),
+        ("fire A warning", "ack", "0|0"),
+        ("fire A warning", "ack, ann#1|37|ID", "0|1"),
+        // The new alert ends the acknowledgement only after `escalate`.
+        ("fire A, ack, fire A B", "fire A B C", "0|1"),
+    ] {
+        let mut story = super::story::Story::after(SenderKind::Group, "wait 0");
+        story.world.change_phone("add");
+        story.play(before);
+        let page = story.world.phone_page(&[story.newest]);
+        story.play(meanwhile);
+        assert_eq!(story.world.tap(&page), format!("ok|tapped|{expected}"), "{meanwhile}");
+        assert_eq!(story.world.tap(&page), "ok|counted|0", "a new leader reads it again");
+    }
+}
+
+#[test]
 fn a_tap_on_a_real_page_counts_as_a_test_from_format_17_on() {
     for (feature, is_tested) in [(Feature::Phones, false), (Feature::Schedules, true)] {
         let (mut world, _, page) = paged();

@@ -89,12 +89,10 @@ fn only_a_listed_rooms_rotation_has_a_failure_and_a_failed_round() {
 }
 
 #[test]
-fn a_room_that_is_no_longer_listed_is_reported_once_a_page_to_its_rotation_has_failed() {
-    for (steps, is_reported) in [("fire", true), (NAMED, false)] {
-        let mut story = Story::after(Plain, &format!("{steps}, |listed|3"));
-        story.log("page-result|3|5|no-device|||5");
-        let Ok(rooms) = readiness::read_all(&story.world.state, &[Name::from_stored("#ops")], time_of(99));
-        assert_eq!(rooms[0].team.as_ref().map(|team| team.has_failed_unlisted), Some(is_reported), "{steps}");
+fn a_room_that_is_no_longer_listed_is_reported_until_it_is_retired() {
+    for (steps, reported) in [("wait 0", 0), ("|listed|3", 1), ("|listed|3, ann#1|20|#ops|rotation|", 0)] {
+        let Ok(rooms) = readiness::read_all(&Story::after(Plain, steps).world.state, &[], time_of(99));
+        assert_eq!(rooms.len(), reported, "{steps}");
     }
 }
 

@@ -257,3 +257,50 @@ fn the_overflow_incident_passes_hours_for_warnings_and_rings_again_when_it_rises
     story.page(1);
     story.play("fire info, waits, fire down, pages");
 }
+
+fn timeline_lines(story: &Story, prefixes: &[&str]) -> Vec<String> {
+    let wanted = LookBack::Timeline(MessageId(story.newest));
+    let answer = story.world.read(reads::PrintLookBack { account: AccountId(1), wanted, limit: 1, bytes_max: 1 });
+    let LookBackAnswer::Timeline { lines, .. } = answer else { panic!("another answer") };
+    let is_wanted = |line: &&str| prefixes.iter().any(|prefix| line.starts_with(prefix));
+    String::from_utf8_lossy(&lines).lines().filter(is_wanted).map(str::to_owned).collect()
+}
+
+#[test]
+fn maintenance_within_paging_hours_is_no_time_to_acknowledge_for_what_passes_those() {
+    let mut story = Story::at_night("warnings");
+    story.play("upgrade, hold, fire critical, wait 600");
+    story.hold("hours");
+    let held = story.world.index - story.newest;
+    story.play("wait 5, paged 1, wait 60, ack");
+    assert_eq!(timeline_lines(&story, &["incident_held"]), [format!("incident_held|{}|{held}", story.newest)]);
+}
+
+#[test]
+fn a_timeline_tells_snoozes_and_hand_overs_from_other_answers() {
+    for (steps, expected) in [
+        ("cy#5|36|ID, ann#1|37|ID", &[][..]),
+        ("ack", &["incident_snooze|"]),
+        ("flaps", &["incident_snooze|"]),
+        ("flaps, ok, fire, quiet", &["incident_snooze|"]),
+        ("ack, ann#1|37|ID|cy, cy#5|36|ID", &["incident_snooze|", "incident_hand_over|cy"]),
+        ("ann#1|37|ID|cy, cy#5|4", &["incident_hand_over|cy"]),
+    ] {
+        let steps = format!("fire, {steps}");
+        let lines =
+            timeline_lines(&Story::after(SenderKind::Plain, &steps), &["incident_snooze", "incident_hand_over"]);
+        let without_times =
+            lines.iter().map(|line| line.split_once(char::is_numeric).map_or(&**line, |(start, _)| start));
+        assert_eq!(Vec::from_iter(without_times), expected, "{steps}");
+    }
+}
+
+#[test]
+fn only_the_page_of_a_hand_over_names_who_has_sent_it() {
+    for (steps, expected) in [("ann#1|37|ID|cy", Some("ann")), ("ann#1|37|ID", None), ("ann#1|37|ID|cy, paged 5", None)]
+    {
+        let story = Story::after(SenderKind::Plain, &format!("fire, {steps}"));
+        let Ok(summary) = crate::pager::phones::page_summary::read(&story.world.state, ROOM, story.open().as_slice());
+        assert_eq!(summary.lines[0].handed_over_by.as_ref().map(Name::as_str), expected, "{steps}");
+    }
+}

@@ -9,7 +9,7 @@
 //! 41 incidents in #ops
 //! ```
 
-use chat::{PageLine, Severity, shorten};
+use chat::{PageLine, Severity, contains_words, shorten};
 use plainsong_replica::replica::paging::Page;
 
 use crate::text::{LINE_SEPARATOR, without_markup};
@@ -40,16 +40,16 @@ impl PageText {
         let mut title = if first.count > 1 { describe(first) } else { plain(first, &alert.title) };
         let mut lines = Vec::new();
         if *count == 1 {
-            lines.push(with_severity(first, &title));
+            lines.push(with_prefix(first, &title));
             let description = plain(first, &alert.description).replace(LINE_SEPARATOR, "\n");
             lines.extend(Some(shorten(description.trim(), DESCRIPTION_BYTES_MAX)).filter(|text| !text.is_empty()));
-            lines.extend(describe_labels(&alert.labels, &lines.concat()));
+            lines.extend(describe_labels(&alert.labels, &lines.join("\n")));
             let named = Vec::from_iter(others.iter().filter(|other| !other.is_resolved).take(OTHER_ALERTS_MAX));
             lines.extend(named.iter().map(|other| format!("Also: {}", shorten(&other.title, OTHER_TITLE_BYTES_MAX))));
             let alerts = if first.firing > 1 { format!(", with {} alerts", first.firing) } else { String::new() };
             lines.push(format!("Incident {} in {room}{alerts}", summary.lead));
         } else {
-            lines.extend(summary.lines.iter().map(|line| with_severity(line, &describe(line))));
+            lines.extend(summary.lines.iter().map(|line| with_prefix(line, &describe(line))));
             lines.extend(describe_counted(&summary.counted));
             lines.push(format!("{count} incidents in {room}"));
         }
@@ -77,14 +77,16 @@ fn describe(line: &PageLine) -> String {
 
 /// Lists the first labels whose values are not `shown` yet, because many senders name what is affected only there.
 fn describe_labels(labels: &[(String, String)], shown: &str) -> Option<String> {
-    let new = labels.iter().filter(|(_, value)| !shown.contains(value) && !value.contains("://"));
+    let new = labels.iter().filter(|(_, value)| !contains_words(shown, value) && !value.contains("://"));
     let listed =
         Vec::from_iter(new.take(LABELS_MAX).map(|(name, value)| shorten(&format!("{name}: {value}"), LABEL_BYTES_MAX)));
     (!listed.is_empty()).then(|| listed.join(", "))
 }
 
-fn with_severity(line: &PageLine, words: &str) -> String {
-    line.severity.as_ref().map_or_else(|| words.to_owned(), |severity| format!("[{severity}] {words}"))
+fn with_prefix(line: &PageLine, words: &str) -> String {
+    let severity = line.severity.as_ref().map(|severity| format!("[{severity}] ")).unwrap_or_default();
+    let sender = line.handed_over_by.as_ref().map(|name| format!("Handed to you by {name}: ")).unwrap_or_default();
+    format!("{sender}{severity}{words}")
 }
 
 fn describe_counted(counted: &[(Option<Severity>, usize)]) -> Option<String> {

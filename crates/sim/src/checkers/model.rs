@@ -75,7 +75,10 @@ pub enum EntryResult {
 pub enum Expected {
     Created(u64),
     Deleted,
-    Sent { id: u64, online: bool },
+    Sent {
+        id: u64,
+        online: bool,
+    },
     Erased(u64),
     PasswordSet,
     Ticket,
@@ -91,7 +94,12 @@ pub enum Expected {
     LinkCreated(u64),
     Triggered(u64, &'static str),
     Counted(u64),
-    Expired { messages: u64, more: bool },
+    /// The numbers of a page's incidents that a tap has silenced, and that go on paging.
+    Tapped(u64, u64),
+    Expired {
+        messages: u64,
+        more: bool,
+    },
     Refused(&'static str),
 }
 
@@ -117,6 +125,9 @@ impl Expected {
             (Expected::LinkCreated(mine), chat::Outcome::LinkCreated(id)) => *mine == id.0,
             (Expected::Triggered(mine, word), chat::Outcome::Triggered { id, result, .. }) => {
                 (*mine, *word) == (id.0, result.as_str())
+            }
+            (Expected::Tapped(silenced, left), chat::Outcome::Tapped { acknowledged, paging }) => {
+                (silenced, left) == (acknowledged, paging)
             }
             (Expected::Counted(mine), chat::Outcome::Counted(count)) => mine == count,
             (Expected::Acked(mine), chat::Outcome::Acked(id)) => *mine == id.0,

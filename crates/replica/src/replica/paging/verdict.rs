@@ -59,9 +59,8 @@ impl Verdict {
         let mut verdict =
             Self { room: room.name.clone(), private: Vec::new(), public: Vec::new(), unreachable: BTreeMap::new() };
         match &room.team {
-            // A page can also fail while a peer that is gone still seems to list the room.
-            Some(team) if !cx.paging_setups.is_listed(&room.name) => verdict.add(
-                if team.has_failed_unlisted || team.has_open_failure { Level::Problem } else { Level::Warning },
+            Some(_) if !cx.paging_setups.is_listed(&room.name) => verdict.add(
+                Level::Problem,
                 "it is no longer in `oncall.rooms`, so no phone rings",
                 "list it again, or retire it by removing its rotation and revoking its page keys",
             ),

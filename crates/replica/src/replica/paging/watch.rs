@@ -114,7 +114,7 @@ impl PagingWatch {
     /// Logs that a room is listed.
     fn record_listed(&mut self, cx: &mut TaskContext<'_, Purpose>, rooms: &[RoomReadiness]) {
         let mut teams = rooms.iter().filter(|room| cx.paging_setups.is_listed(&room.name)).flat_map(|room| &room.team);
-        if let Some(team) = teams.find(|team| !team.was_listed || team.has_failed_unlisted)
+        if let Some(team) = teams.find(|team| !team.was_listed)
             && !self.is_writing
             && cx.is_active_leader()
         {

@@ -58,8 +58,8 @@ impl Api<'_> {
         let Wording { title, text, link, runbook } = Wording::new(content, self.web_url);
         let priority = match content {
             Content::Page { .. } | Content::Test => 5,
-            Content::Notice { .. } => 3,
-            Content::Acknowledged(_) => 2,
+            Content::Notice { .. } | Content::Tapped { paging: 1.., .. } => 3,
+            Content::Tested | Content::Tapped { .. } => 2,
         };
         let mut body = json!({ "topic": topic.as_str(), "title": title, "message": text, "priority": priority });
         // With `click` or `clear`, Android would keep sounding its alarm with no notification left to dismiss.

@@ -46,11 +46,42 @@ impl Wording {
             }
             Content::Test => plain("Test page from Plainsong", "Tap Acknowledge to finish the test."),
             Content::Notice { title, text } => plain(title, text),
-            Content::Acknowledged(None) => plain("Acknowledged", "This phone is now tested."),
-            Content::Acknowledged(Some(1)) => plain("Acknowledged", "You have acknowledged the incident."),
-            Content::Acknowledged(Some(count)) => {
-                plain("Acknowledged", &format!("You have acknowledged {count} incidents."))
+            Content::Tested => plain("Acknowledged", "This phone is now tested."),
+            Content::Tapped { acknowledged, paging } => {
+                let (title, text) = describe_tap(*acknowledged, *paging);
+                plain(title, &text)
             }
+        }
+    }
+}
+
+fn describe_tap(acknowledged: u64, paging: u64) -> (&'static str, String) {
+    let changed = match paging {
+        1 => "An incident has changed since that page, and still pages.".to_owned(),
+        _ => format!("{paging} incidents have changed since that page, and still page."),
+    };
+    match (acknowledged, paging) {
+        (0, 0) => ("Nothing to acknowledge", "Everything on that page is already resolved or acknowledged.".to_owned()),
+        (1, 0) => ("Acknowledged", "You have acknowledged the incident.".to_owned()),
+        (_, 0) => ("Acknowledged", format!("You have acknowledged {acknowledged} incidents.")),
+        (0, _) => ("Not acknowledged", format!("{changed} Answer the newest page, or open Plainsong.")),
+        _ => ("Not all acknowledged", format!("{changed} You have acknowledged {acknowledged} more.")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_tap_that_has_silenced_its_page_is_confirmed() {
+        for (acknowledged, paging, title) in [
+            (2, 0, "Acknowledged"),
+            (0, 0, "Nothing to acknowledge"),
+            (0, 1, "Not acknowledged"),
+            (1, 2, "Not all acknowledged"),
+        ] {
+            assert_eq!(Wording::new(&Content::Tapped { acknowledged, paging }, None).title, title);
         }
     }
 }

@@ -22,7 +22,7 @@ pub struct Group {
     pub grown: u64,
     /// When a new alert last ended an acknowledgement.
     interrupted: Option<u64>,
-    is_pending: bool,
+    pub is_pending: bool,
     /// Who has snoozed it across flaps, and until when.
     pub snooze: Option<(u64, u64)>,
     /// The step that the leader took for snoozed after the snooze had ended, by the id since which it is awaited.

@@ -235,14 +235,21 @@ impl Model {
                 Some(Contact { tested: Some((proven, entry.time)), ..phone }),
             );
         }
-        if self.paging.has_answers && !self.contacts.used_taps.contains(page) {
+        let is_unused = !self.contacts.used_taps.contains(page);
+        if self.paging.has_answers && is_unused {
             self.contacts.used_taps.push(page.clone());
             page.incidents.iter().for_each(|id| self.answer_late(entry, page.account, *id));
         }
         for id in &incidents {
             self.acknowledge(entry, page.account, *id, None, page.as_of);
         }
-        Ok(Expected::Counted(incidents.len() as u64))
+        if !self.paging.has_unseen_triggers || !is_unused || page.room == 0 {
+            return Ok(Expected::Counted(incidents.len() as u64));
+        }
+        let pages =
+            self.paging.unresolved(page.room).filter(|one| one.acknowledgement.is_none() || one.group.is_pending);
+        let paging = Vec::from_iter(pages.map(|one| one.id).filter(|id| page.incidents.contains(id)));
+        Ok(Expected::Tapped(incidents.iter().filter(|id| !paging.contains(id)).count() as u64, paging.len() as u64))
     }
 
     /// Returns the incidents that a tap on the page would acknowledge now, or `None` if its phone may not acknowledge.

@@ -79,8 +79,10 @@ pub enum Content {
     Test,
     /// An ordinary notification.
     Notice { title: String, text: String },
-    /// Says without a sound that a tap has counted, for this many incidents or, with `None`, for a test page.
-    Acknowledged(Option<u64>),
+    /// Confirms the tap on a test page.
+    Tested,
+    /// Says how many incidents a tap has silenced, and how many go on paging.
+    Tapped { acknowledged: u64, paging: u64 },
 }
 
 /// The button of an ntfy page, with which the phone publishes `token` to `topic`.

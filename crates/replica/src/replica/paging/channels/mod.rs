@@ -174,10 +174,18 @@ impl Channels {
                 self.unwritten.push(entry)
             }
             // The ntfy app shows only that it has published the token.
-            (PhoneTag::Write(PhoneEntry::Acknowledged(page)), TaskReply::Outcome(Outcome::Counted(count @ 1..)))
+            (PhoneTag::Write(PhoneEntry::Acknowledged(page)), TaskReply::Outcome(outcome))
                 if page.method == ContactMethod::Ntfy =>
             {
-                find_recipient(cx, page.account, Content::Acknowledged(page.room.map(|_| count)), Some(page.method));
+                let content = match outcome {
+                    Outcome::Counted(1..) if page.room.is_none() => Some(Content::Tested),
+                    Outcome::Counted(acknowledged @ 1..) => Some(Content::Tapped { acknowledged, paging: 0 }),
+                    Outcome::Tapped { acknowledged, paging } => Some(Content::Tapped { acknowledged, paging }),
+                    _ => None,
+                };
+                if let Some(content) = content {
+                    find_recipient(cx, page.account, content, Some(page.method));
+                }
             }
             _ => {}
         }
