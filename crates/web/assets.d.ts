@@ -15,8 +15,7 @@ type ActivityItem = Line & { chat: string; isMention: boolean; wasNew: boolean; 
 type WaitingChat = { chat: string; id: number; count: number; line?: Line };
 /** `newest` and `time` are those of the last reply, and `names` begins with its sender. */
 type ThreadSummary = { replies: number; newest: number; time: number; names: string[]; isFollowing?: boolean };
-/** `calls` is the newest message in it that mentions this person. */
-type Chat = { name: string; newest: number; read: number; unread: number; topic: string; calls?: number };
+type Chat = { name: string; newest: number; read: number; unread: number; topic: string };
 
 /** One's own line without an answer. Its id will be greater than `after`. It may reply to an `original`, in the panel of a `thread`. */
 type Unsent = {
@@ -159,7 +158,7 @@ type RoomSchedule = {
   start: string;
   escalate: string;
   ackTimeout: string;
-  order: { name: string; hasPush: boolean }[];
+  order: { name: string }[];
   overrides: Shift[];
   shifts: Shift[];
   nextChange: number;
@@ -170,7 +169,7 @@ type RoomSchedule = {
   heartbeats: JobHeartbeat[];
   fetchedAt: number;
   outlook?: Outlook;
-  entries?: ScheduleEntry[] | null;
+  entries?: ScheduleEntry[];
   reach?: import('./assets/phones/reach.js').Reach;
 };
 type WeeklyPeriod = { days: string[]; from: string; until: string };
@@ -211,7 +210,6 @@ type Flight = {
   isAct?: boolean;
   isEntry?: boolean;
   isOnce?: boolean;
-  failsDuringUpgrade?: boolean;
   lost?: () => void;
   /** The log that the answer is for. */
   log?: Log;
@@ -262,7 +260,7 @@ type Command = (talk: Talk, acts: Acts, typed: string) => Promise<string>;
 /** What the buttons of a message do, by their names, with their values. */
 type Deeds = Record<string, (item: Item, value: string) => void>;
 /** A chat in a list, with its counts. */
-type Counted = { name: string; unread: number; calls?: number };
+type Counted = { name: string; unread: number };
 /** A room as the request `rooms` lists it. */
 type RoomInfo = { name: string; members: number; isPrivate: boolean; topic: string };
 
@@ -316,4 +314,4 @@ type Show = (text: string, whole?: string) => Part[];
 type Block = [text: string, show: Show];
 
 /** A ticket to be revoked. */
-type Ending = [name: string, hash: string, refusals?: number];
+type Ending = [name: string, hash: string];

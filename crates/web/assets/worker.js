@@ -56,8 +56,8 @@ async function open(url, event) {
     return load(url, event, copy);
   }
   const answer = await fetch(url, { redirect: 'manual', signal: AbortSignal.timeout(PATIENCE) }).catch(() => null);
-  // A refusal, or a proxy's own page. Replicas of 0.3.0 name no release, and are known by their policy.
-  if (answer && !DOWN.includes(answer.status) && !answer.headers.get('content-security-policy')?.includes("form-action 'none'")) {
+  // A refusal, or a proxy's own page.
+  if (answer && !DOWN.includes(answer.status) && !releaseOf(answer)) {
     sets.set(event.resultingClientId, '');
     return answer;
   }

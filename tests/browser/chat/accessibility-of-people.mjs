@@ -9,7 +9,7 @@ import { FULL_ONLY } from '../../tier/tier.mjs';
 import { faults } from '../support/faults.mjs';
 import { Hand } from '../support/hands.mjs';
 import { openAdmin } from '../support/menus.mjs';
-import { PASSWORD, box, button, doors, fake, flush, line, script, stop, until, visit } from '../support/stage.mjs';
+import { PASSWORD, box, button, doors, fake, flush, line, script, stop, visit } from '../support/stage.mjs';
 
 const RUNBOOK = 'Runbook:\u2028- turn debug off\u2028- rotate the log';
 const LONG_NAME = `אליס ${'Alice Admin '.repeat(9)}`.trim();
@@ -124,16 +124,3 @@ test('all states at a desk', () => tour(new Hand(false), 'light'));
 test('all states on a phone in the dark', () => tour(new Hand(true), 'dark'));
 test('all states at a desk in the dark', FULL_ONLY, () => tour(new Hand(false), 'dark'));
 test('all states on a phone', FULL_ONLY, () => tour(new Hand(true), 'light'));
-
-test('a replica of an earlier release gets no offers that it would refuse', async () => {
-  fake.people.release = 'old';
-  script('bob')('join|#ops', 'send|#ops|lunch, @here and @all');
-  const page = await new Hand(false).guest('ann', ['#ops']);
-  await line(page, 'lunch, @here and @all').hover();
-  await button(page, 'Reply').waitFor();
-  await until('only @all is highlighted', async () => `${await page.locator('.mention').allTextContents()}` === '@all');
-  assert.equal(await page.getByRole('button', { name: /^Pin/ }).count(), 0);
-  await page.locator('#me').click();
-  await button(page, 'Change password').waitFor();
-  assert.equal(await page.getByRole('button', { name: /Edit name|For 1 hour|Set hours/ }).count(), 0);
-});

@@ -54,25 +54,27 @@ async function tour(hand, colorScheme) {
   const { id } = fake.said.at(-1) ?? assert.fail();
   carol(`react|${id}|👀`, `reply|${id}|that was me, @alice. ~~Today~~ *Now*:\u2028- turn debug off\u2028- rotate the log`);
   heidi(
-    `reply|${id}|${LONG}`,
+    `reply|${id}|thank you`,
+    `send|#general|${LONG}`,
     'send|#general|Filesystem  Size  Used  Available  Mounted on\u2028/dev/sda1   100G   94G         6G  /var/lib/plainsong',
   );
   await hand.press(button(page, '2 replies'));
   await look('thread', page.locator('#thread .line').first());
+  await page.locator('#thread').getByText('thank you')[hand.isTouch ? 'tap' : 'hover']();
+  await hand.press(button(page, 'Reply'));
+  await look('reply', button(page, 'Cancel the reply'));
   await hand.press(button(page, 'Close the thread'));
   await page.locator('#thread').waitFor({ state: 'hidden' });
   await look('chat', button(page, '2 replies'));
   await line(page, LONG)[hand.isTouch ? 'tap' : 'hover']({ position: { x: 9, y: 9 } });
-  await look('tools', button(page, 'Reply'));
+  await look('tools', button(page, 'Reply in thread'));
   await hand.press(button(page, 'Add a reaction'));
   await look('reactions', page.getByRole('listbox'));
   await close();
-  await hand.use(page, LONG, 'Reply');
   await box(page, 'Message').fill('thanks, @a');
   await look('names', page.getByRole('listbox'));
   await box(page, 'Message').fill('thanks :sm');
   await look('emoji', page.getByRole('listbox'));
-  await hand.press(button(page, 'Cancel the reply'));
   await box(page, 'Message').fill(`${LONG}\n`.repeat(100));
   await look('long', button(page, 'Send as a file'));
   await box(page, 'Message').fill('/help');

@@ -295,6 +295,8 @@ test('a picture that cannot be fetched says why, and comes at the next try', asy
 
 test('a message with a file is answered, corrected and found', async () => {
   const [page, bob] = [await guest('ann'), await guest('bob')];
+  await open(page, 'bob');
+  await open(bob, 'ann');
   await attach(page, file('disks.txt', '3 of 4'));
   await page.keyboard.press('Enter');
   await line(bob, 'disks.txt').hover();
@@ -318,7 +320,7 @@ test('a message with a file is answered, corrected and found', async () => {
     ['log.txt', long],
   );
   await search(page, 'today');
-  await page.getByRole('button', { name: /^ann in .#ops.* the disks of today/ }).waitFor();
+  await page.getByRole('button', { name: /^ann .* the disks of today/ }).waitFor();
 });
 
 test('on a phone, a picture is sent by taps, and nothing is too wide', async () => {

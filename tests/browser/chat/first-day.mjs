@@ -48,7 +48,9 @@ test('@ca and Enter sent "@ca", which carol did not hear of', async () => {
     await press(page, ...keys, 'Enter');
   }
   await stored('@Carol', '@ann', 'root@ca', '@ca');
-  await hand.use(page, '@ca', 'Reply');
+  script('carol')('send|ann|hello');
+  await hand.open(page, 'carol');
+  await hand.use(page, 'hello', 'Reply');
   await page.keyboard.type('@ca');
   await marked(page, '@carol');
   await press(page, 'Escape');
@@ -81,7 +83,7 @@ test('mentions are suggested and highlighted in text without spaces, and not in 
 test('a notice is shown, quoted and found without its command', async () => {
   const bot = script('bot');
   bot('join|#ops', 'send|#ops|/notice backup failed');
-  bot(`reply|${fake.said[0].id}|again`);
+  bot(`broadcast|${fake.said[0].id}|again`);
   const page = await new Hand(false).guest('ann', ['#ops']);
   await page.locator('.notice').getByText('backup failed', { exact: true }).waitFor();
   assert.equal(await page.locator('.quote').innerText(), '\u2068bot\u2069: backup failed');
@@ -163,9 +165,9 @@ testBoth('a password that was erased in a direct chat was still read by the othe
   };
   await erase('hunter2');
   for (const one of [page, bob]) await line(one, 'hunter2').waitFor({ state: 'detached' });
-  fake.isOld = true;
+  fake.do_unsend = () => 'err|FORBIDDEN|refused';
   await erase('hunter1');
-  await page.getByRole('alert').getByText('cannot delete a message for both of you').waitFor();
+  await page.getByRole('alert').getByText('Not deleted').waitFor();
   assert.ok(await line(page, 'hunter1').isVisible());
 });
 
@@ -199,7 +201,6 @@ testEach('the answers to an alert were not found after 50 lines', async (hand) =
   bob(`reply|${id}|it is up again`);
   await button(page, '2 replies').scrollIntoViewIfNeeded();
   await hand.press(button(page, '2 replies'));
-  // This server does not know the request `thread`, so the panel shows what the chat has.
   const listed = page.locator('#thread .text');
   await seen(listed.last());
   assert.deepEqual(await listed.allInnerTexts(), ['db1 is down', 'on it', 'it is up again']);

@@ -164,7 +164,7 @@ test('messages stand at the bottom with whole names, marked bots and mentions, a
   const [row, field] = [await last.boundingBox(), await box(page, 'Message').boundingBox()];
   assert.ok(row && field && field.y - row.y - row.height < 30, JSON.stringify([row, field]));
   await last.hover();
-  await button(page, 'Reply').waitFor();
+  await button(page, 'Reply in thread').waitFor();
   // Engines differ in whether they copy text that cannot be selected, so the buttons and avatars have none.
   assert.equal((await page.locator('#tools, .line .avatar').allTextContents()).join(''), '');
   await box(page, 'Message').fill('ok  then');

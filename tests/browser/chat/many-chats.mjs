@@ -17,8 +17,7 @@ testBoth('an erased password came back without a majority, and stayed', async (h
   const bob = script('bob');
   const page = await hand.guest('ann', ['#ops', '#other']);
   bob('join|#ops', 'send|#ops|hello', 'send|#ops|hunter2');
-  await hand.use(page, 'hunter2', 'Reply');
-  await page.getByText('Reply to bob: hunter2').waitFor();
+  await line(page, 'hunter2').waitFor();
   await until('it is stored', async () => (await stored(page)).includes('hunter2'));
   await hand.open(page, '#other');
   await page.reload();
@@ -209,9 +208,11 @@ testBoth('a new room appeared only after a reload, and a closed one was offered'
 testBoth('a reload forgot a click on a link to a message', async (hand) => {
   const bob = script('bob');
   const page = await hand.guest('ann', ['#ops']);
-  bob('join|#ops', 'send|#ops|look at this', ...many(100, (at) => `send|#ops|line ${at}`));
+  bob('send|ann|look at this');
+  await hand.open(page, 'bob');
+  bob(...many(100, (at) => `send|ann|line ${at}`));
   const { id } = fake.said[0];
-  const address = `${fake.doors[0]}/#ops/${id}`;
+  const address = `${fake.doors[0]}/#@bob/${id}`;
   bob(`reply|${id}|see ${address}`);
   const isKept = async () => {
     await seen(line(page, 'look at this'));

@@ -100,6 +100,9 @@ test('an edit replaces the text everywhere, and waits while there is no majority
 
 test('a reply names its original, which may be old, or gone', () => {
   const { ann, bob, settle, says } = pair();
+  ann.talk.show('bob');
+  bob.talk.show('ann');
+  settle();
   const first = says(ann, 'who has the key?');
   for (let at = 0; at < 70; at++) bob.talk.outbox.say(`line ${at}`, bob.now);
   settle();
@@ -110,11 +113,11 @@ test('a reply names its original, which may be old, or gone', () => {
   ann.settle();
   ann.reload();
   ann.settle();
-  ann.talk.show('#ops');
+  ann.talk.show('bob');
   ann.settle();
   assert.ok(!ann.texts().includes('who has the key?'), 'it is older than the lines that are there');
   assert.equal(row(ann, id).quoted?.text, 'who has the key?');
-  ann.talk.about.erase(first);
+  ann.talk.about.erase(first, 'unsend');
   settle();
   assert.equal(row(bob, id).quoted, null);
   bob.talk.outbox.say('too late', bob.now, first);
@@ -139,7 +142,7 @@ test('a mention is told once, also by @all, a reply, or while no page was connec
   bob.settle();
   settle();
   assert.deepEqual(ann.told, ['lunch, @all', 'the answer', 'wake up, @all']);
-  assert.ok(ann.talk.chats.get('#ops')?.calls);
+  assert.ok(ann.talk.alerts.counts(true).get('#ops'));
 });
 
 test('which messages alert a person is the same on all devices, and what one browser had muted is sent once', () => {
@@ -156,7 +159,7 @@ test('which messages alert a person is the same on all devices, and what one bro
     ['nothing', 'all', 'mentioned'],
   );
   says(bob, 'hello, @ann');
-  assert.ok(ann.talk.chats.get('#ops')?.calls, 'a muted chat shows the mention');
+  assert.ok(ann.talk.alerts.counts(true).get('#ops'), 'a muted chat shows the mention');
   assert.deepEqual([ann.told, ann.talk.chats.unread()], [[], 0]);
   phone.talk.alerts.setLevel('#ops', 'all');
   phone.settle();
@@ -209,19 +212,6 @@ test('without a majority the newest lines can be read, also after a reload, and 
   ann.talk.login.signOut();
   ann.settle();
   assert.deepEqual(ann.keep.storage, {});
-});
-
-test('replicas of the release before know none of this, and the page goes on', () => {
-  const { fake, ann, says, bob } = pair();
-  assert.ok(ann.talk.canReact);
-  fake.isOld = true;
-  ann.keep.set('muted', ['#ops']);
-  ann.reload();
-  ann.settle();
-  ann.talk.show('#ops');
-  ann.settle();
-  says(bob, 'hello, @ann');
-  assert.deepEqual([ann.talk.canReact, ann.talk.alerts.muted, ann.texts()], [false, ['#ops'], ['hello, @ann']]);
 });
 
 test('at random: two people react and edit while connections break, and see the same in the end', () => {
@@ -316,6 +306,9 @@ test('what is erased or corrected leaves the storage, also if its chat is not op
 
 test('the quote of an old line follows its correction and its end', () => {
   const { ann, bob, says, settle } = pair();
+  ann.talk.show('bob');
+  bob.talk.show('ann');
+  settle();
   const first = says(bob, 'hunter2');
   for (let at = 0; at < 70; at++) bob.talk.outbox.say(`line ${at}`, bob.now);
   const id = says(bob, 'sorry', first);
@@ -323,31 +316,29 @@ test('the quote of an old line follows its correction and its end', () => {
   settle();
   ann.reload();
   ann.settle();
-  ann.talk.show('#ops');
+  ann.talk.show('bob');
   settle();
   assert.ok(!ann.texts().includes('hunter2'));
   const quote = () => (settle(), row(ann, id).quoted);
   assert.equal(quote()?.text, 'hunter2');
   bob.talk.about.edit(first, 'secret');
   assert.equal(quote()?.text, 'secret');
-  bob.talk.about.erase(first);
+  bob.talk.about.erase(first, 'unsend');
   assert.equal(quote(), null);
 });
 
-for (const refusal of ['err|BAD_REQUEST|no such op', 'retry|UPGRADING|not all replicas know it']) {
-  test(`a message that cannot be taken back stays, and the page says so: ${refusal}`, () => {
-    const fake = new Fake();
-    const [ann] = [joined(fake, 'ann'), joined(fake, 'bob')];
-    ann.talk.show('bob');
-    ann.talk.outbox.say('hunter2', ann.now);
-    ann.settle();
-    fake.do_unsend = () => refusal;
-    ann.talk.about.erase(fake.said[0].id, 'unsend');
-    ann.settle();
-    assert.match(ann.talk.problem, /^Not deleted: .* Both of you can still read it/);
-    assert.deepEqual([ann.texts(), ann.talk.requests.later], [['hunter2'], []]);
-  });
-}
+test('a request that needs an upgrade is refused like any other, and is not repeated', () => {
+  const fake = new Fake();
+  const [ann] = [joined(fake, 'ann'), joined(fake, 'bob')];
+  ann.talk.show('bob');
+  ann.talk.outbox.say('hunter2', ann.now);
+  ann.settle();
+  fake.do_unsend = () => 'retry|UPGRADING|missing: 3';
+  ann.talk.about.erase(fake.said[0].id, 'unsend');
+  ann.settle();
+  assert.equal(ann.talk.problem, 'Not deleted. This is not available until all servers are upgraded.');
+  assert.deepEqual([ann.texts(), ann.talk.requests.later], [['hunter2'], []]);
+});
 
 test('the default of a room was unknown if its first message overtook the list of chats', () => {
   const fake = new Fake();

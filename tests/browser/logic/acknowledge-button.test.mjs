@@ -37,3 +37,20 @@ for (const { count, left } of [
     );
   });
 }
+
+test('a request that is too long is split, and each part still covers only what the page has shown', async () => {
+  /** @type {string[]} */
+  const sent = [];
+  await runInNewContext(`${source}; const ring = new Ring(); acknowledge(page)`, {
+    page: { chat: '#ops', id: 1, count: 2, ids: [1, 2], seen: 7 },
+    worker: { registration: { getNotifications: async () => [] } },
+    location: {},
+    navigator: {},
+    crypto: { randomUUID: () => 'key' },
+    setTimeout,
+    readLogin: async () => ({ addresses: [] }),
+    /** @param {string} address @param {unknown} login @param {string} line */
+    sendRequest: async (address, login, line) => (sent.push(line), line.includes(',') ? 'err|TOO_LONG|too long' : 'ok|acknowledge|1'),
+  });
+  assert.deepEqual(sent, ['@key|acknowledge|1,2|7|seen', '@key|acknowledge|1|7|seen', '@key|acknowledge|2|7|seen']);
+});

@@ -7,7 +7,6 @@ import { test } from 'node:test';
 import { createLink, listLinks, revokeLink } from '../../../crates/web/assets/admin/links.js';
 import { eraseAsAdmin, handOver, listMembers, listPeople, setSuspended } from '../../../crates/web/assets/admin/moderation.js';
 import { Redemption, tokenIn } from '../../../crates/web/assets/login/redemption.js';
-import { NEEDS_UPGRADE } from '../../../crates/web/assets/people/requests.js';
 import { Fake } from '../support/fake.mjs';
 import { exchange, joined } from '../support/pages.mjs';
 
@@ -118,12 +117,6 @@ test('used, expired, revoked and unknown links each say so', async () => {
 test('a link that cannot be checked now is not called invalid', async () => {
   const { fake, invite, open } = team();
   const token = await invite();
-  for (const release of /** @type {const} */ (['old', 'upgrading'])) {
-    fake.people.release = release;
-    const { problem, canRetry } = await open(token);
-    assert.deepEqual([problem, canRetry], [NEEDS_UPGRADE, true]);
-  }
-  fake.people.release = 'ready';
   fake.hasQuorum = false;
   const redemption = await open(token);
   assert.ok(redemption.canRetry && !redemption.link);

@@ -110,9 +110,9 @@ test('no error is shown as its code', () => {
 });
 
 test('rooms and people are sorted by name, whatever is unread', () => {
-  /** @param {string} name @param {number} unread @param {number} [calls] */
-  const chat = (name, unread, calls) => ({ name, unread, calls });
-  const chats = [chat('#a', 0), chat('bob', 0), chat('#b', 7), chat('#muted', 9), chat('#c', 1, 5), chat('eve', 2)];
+  /** @param {string} name @param {number} unread */
+  const chat = (name, unread) => ({ name, unread });
+  const chats = [chat('#a', 0), chat('bob', 0), chat('#b', 7), chat('#muted', 9), chat('#c', 1), chat('eve', 2)];
   const { rooms, people } = arrange([chat('#c10', 0), chat('#c9', 0), ...chats.reverse()]);
   assert.deepEqual([rooms, people].map((list) => list.map(({ name }) => name)), [['#a', '#b', '#c', '#c9', '#c10', '#muted'], ['bob', 'eve']]);
   assert.deepEqual([0, 999, 1000].map(counted), ['', '999', '999+']);
@@ -405,22 +405,6 @@ test('a ticket that was left while no replica answered is ended before the next 
   assert.deepEqual([tickets.size, alice.talk.me, endings(alice.keep)], [0, 'bob', []]);
 });
 
-test('replicas of the release before refuse to end a ticket by its hash, and are asked three times', () => {
-  const fake = new Fake();
-  fake.isOld = true;
-  const alice = joined(fake, 'alice');
-  alice.cut();
-  alice.talk.login.signOut();
-  const { connect } = fake;
-  let contacts = 0;
-  fake.connect = () => {
-    contacts += 1;
-    return connect.call(fake);
-  };
-  alice.settle();
-  assert.deepEqual([contacts, alice.keep.storage], [3, {}]);
-});
-
 test('SHA-256 has the values of the standard', () => {
   for (const [text, hash] of [
     ['', 'e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855'],
@@ -557,16 +541,17 @@ test('a call that came while no page was connected is told once, and marks its r
   bob.settle();
   ann.settle();
   assert.deepEqual(ann.told, ['before, @ann', 'wake up, @ann']);
-  assert.ok(ann.talk.chats.get('#ops')?.calls);
+  assert.ok(ann.talk.alerts.counts(true).get('#ops'));
   // A page that is opened later marks it, too, and tells nothing.
   ann.told = [];
   ann.reload();
   ann.settle();
-  assert.ok(ann.talk.chats.get('#ops')?.calls);
+  assert.ok(ann.talk.alerts.counts(true).get('#ops'));
   ann.talk.show('#ops');
   ann.settle();
   ann.talk.marks.see();
-  assert.deepEqual([ann.told, ann.talk.chats.get('#ops')?.calls], [[], 0]);
+  ann.talk.activity.see([...ann.talk.activity.unseen.keys()]);
+  assert.deepEqual([ann.told, ann.talk.alerts.counts(true).size], [[], 0]);
 });
 
 test('the unread line stands above what was not seen, and goes with the own answer', () => {

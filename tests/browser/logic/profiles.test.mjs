@@ -6,7 +6,6 @@ import { test } from 'node:test';
 
 import { asDisplayName, matchesPerson } from '../../../crates/web/assets/people/names.js';
 import { isQuiet, parseQuietHours, tomorrowMorning } from '../../../crates/web/assets/people/quiet-hours.js';
-import { NEEDS_UPGRADE } from '../../../crates/web/assets/people/requests.js';
 import { Fake } from '../support/fake.mjs';
 import { Page, joined } from '../support/pages.mjs';
 
@@ -120,9 +119,10 @@ test('a pause holds notifications back until it ends, and others see it', async 
   bob.talk.show('ann');
   says(bob, 'still unread');
   assert.deepEqual(ann.told, []);
-  assert.ok(ann.talk.chats.get('#ops')?.calls);
+  assert.ok(ann.talk.alerts.counts(true).get('#ops'));
   assert.ok(bob.talk.people.get('ann').pausedUntil > Date.now());
   ann.talk.marks.see();
+  ann.talk.activity.see([...ann.talk.activity.unseen.keys()]);
   await ann.finish(ann.talk.profile.pause(''));
   ann.settle();
   assert.deepEqual(ann.told, ['still unread']);
@@ -164,28 +164,3 @@ test('the writer is warned about names that match no one or are outside the chat
   ann.talk.show('bob');
   assert.equal(says(ann, 'ask @cyd'), 'cyd is not in this chat, and cannot read this.');
 });
-
-for (const release of /** @type {const} */ (['old', 'upgrading'])) {
-  test(`the client works, and does not repeat requests, if the cluster is ${release}`, async () => {
-    const { fake, ann, bob, says } = pair();
-    joined(fake, 'cyd', '#dev');
-    fake.people.release = release;
-    ann.dial();
-    ann.settle();
-    assert.match(says(ann, 'ask @cyd'), /^cyd is not in #ops/);
-    assert.equal(await ann.finish(ann.talk.profile.setDisplayName('Ann')), NEEDS_UPGRADE);
-    assert.equal(await ann.finish(ann.talk.pins.setPinned('#ops', fake.said[0].id, true)), NEEDS_UPGRADE);
-    says(bob, 'hello @ann');
-    assert.deepEqual([ann.texts(), ann.told], [['ask @cyd', 'hello @ann'], ['hello @ann']]);
-    assert.equal(ann.talk.people.get('bob').displayName, '');
-    ann.settle();
-    fake.people.served = [];
-    ann.talk.people.get('bob');
-    ann.settle();
-    assert.deepEqual([fake.people.served, ann.talk.requests.later], [[], []]);
-
-    fake.people.release = 'ready';
-    ann.dial();
-    assert.equal(await ann.finish(ann.talk.profile.setDisplayName('Ann')), '');
-  });
-}

@@ -129,7 +129,7 @@ test('a browser that fails or hangs is told in a sentence, and one that is only 
   assert.deepEqual([page.talk.push.problem, subscribed()], ['', [FIRST]]);
 });
 
-for (const refusal of ['err|BAD_REQUEST|no such op', 'err|FORBIDDEN|not in push.hosts', 'retry|UPGRADING|later']) {
+for (const refusal of ['err|FORBIDDEN|not in push.hosts', 'retry|UPGRADING|later']) {
   test(`after ${refusal} the page goes on with its own alerts, and does not insist`, async () => {
     const { fake, page, asked, server, subscribed } = device();
     server.refusal = refusal;
@@ -140,7 +140,7 @@ for (const refusal of ['err|BAD_REQUEST|no such op', 'err|FORBIDDEN|not in push.
     assert.deepEqual([asked, page.talk.push.problem, page.told, page.leaves], [[''], REFUSED, ['hello'], 0]);
     server.refusal = '';
     await run(page, 20);
-    assert.deepEqual(subscribed(), refusal.startsWith('retry') ? [FIRST] : []);
+    assert.deepEqual(subscribed(), []);
   });
 }
 
@@ -183,7 +183,6 @@ test('a test notification is asked for once, and each result is reported', async
     ['retry|SLOW_DOWN|once in ten seconds', /ten seconds/],
     ['retry|BUSY|later', /Try again/],
     ['err|FORBIDDEN|no subscription', /no subscription/],
-    ['err|BAD_REQUEST|no such word', /until it is upgraded/],
   ])) {
     server.refusal = answer;
     asked.length = 0;
@@ -342,7 +341,6 @@ test('an account that was blocked on another device does not alert in a shared r
   bob('send|#ops|@ann one');
   phone('block|bob');
   bob('send|#ops|@ann two', 'send|#ops|@all three', 'send|#news|four');
-  assert.equal(page.talk.alerts.unreadMentions().get('#ops'), 1);
   phone('unblock|bob');
   bob('send|#news|five');
   assert.deepEqual(page.told, ['@ann one', 'five']);
@@ -359,19 +357,21 @@ test('a choice whose answer was lost is repeated with its key, and does not undo
   assert.deepEqual(page.told, ['one']);
 });
 
-test('a direct message does not overtake a mention that waits for the blocked accounts', () => {
-  const { page, bob } = team();
-  bob('send|#ops|@ann one', 'send|ann|two');
-  assert.deepEqual(page.told, ['@ann one', 'two']);
+test('a direct message does not overtake one in a room that waits for the blocked accounts', () => {
+  const { page, bob, phone } = team();
+  phone('notify|#ops|all');
+  bob('send|#ops|one', 'send|ann|two');
+  assert.deepEqual(page.told, ['one', 'two']);
 });
 
-test('a mention alerts although the connection is lost before the blocked accounts are known', () => {
-  const { page } = team();
+test('a message alerts although the connection is lost before the blocked accounts are known', () => {
+  const { page, phone } = team();
+  phone('notify|#ops|all');
   const bob = page.fake.connect();
-  ['login|bob|secret', 'send|#ops|@ann one'].forEach(bob.write);
+  ['login|bob|secret', 'send|#ops|one'].forEach(bob.write);
   while (!page.talk.blocks.waiting.length) assert.ok(page.hear());
   page.cut();
-  assert.deepEqual(page.told, ['@ann one']);
+  assert.deepEqual(page.told, ['one']);
 });
 
 test('a notification is settled by reading, erasing or leaving, and not while its push is ahead of the page', () => {

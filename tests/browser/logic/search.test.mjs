@@ -49,7 +49,7 @@ test('messages are found by their words, the newest first, and a refusal is a se
   assert.deepEqual(find('dis'), find('disk'));
   assert.deepEqual(find('di'), []);
   assert.match(`${find('?!')}`, /^Type a word/);
-  fake.isOld = true;
+  fake.do_find = () => 'err|BAD_REQUEST|too many results';
   assert.match(`${find('disk')}`, /^The server could not run this search/);
 });
 

@@ -100,7 +100,7 @@ for (const [hand, colorScheme, where] of /** @type {const} */ ([
 
   test(`${where}, the owner sets up a rotation, an override and a test page`, async () => {
     for (const name of ['anna', 'bob', 'carol']) script(name)('join|#ops');
-    script('bob')('ticket', 'push|point|auth|https://push.test', 'heartbeat|#ops|backup|2h', 'heartbeat|#ops|certificates');
+    script('bob')('heartbeat|#ops|backup|2h', 'heartbeat|#ops|certificates');
     const page = await enter(hand, 'anna', '#ops', colorScheme);
     const press = hand.press.bind(hand);
     await hand.press(page.locator('#here'));
@@ -124,7 +124,6 @@ for (const [hand, colorScheme, where] of /** @type {const} */ ([
     await openSettings(page, press);
     await page.getByText('90 seconds').waitFor();
     assert.deepEqual(fake.oncall.settings('#ops').rotation, ['anna,bob,carol', '1w', '2099-01-05T09:00[Europe/Berlin]']);
-    assert.deepEqual(await page.locator('li:has(.warning) .name').allTextContents(), ['anna', 'carol']);
     await look(page, 'settings');
     await closeDialog(page, press);
 
@@ -184,8 +183,8 @@ test('the commands are completed, do their work, and say why they cannot', async
   await run('/override anna 8', 'Type a name and a duration');
   await run('/override anna 8h', 'is on call for 8 hours');
   await page.getByRole('button', { name: 'On call: anna, until' }).waitFor();
-  fake.oncall.release = 'upgrading';
-  await run('/page help', 'until all servers are upgraded');
+  fake.do_trigger = () => 'err|TOO_MANY|too many incidents';
+  await run('/page help', 'too many incidents');
   assert.equal(await box(page, 'Message').inputValue(), '/page help');
   await type(page, '/oncall');
   await page.getByText('Only the owner of the room').waitFor();

@@ -29,8 +29,6 @@ function parseDuration(text) {
 const printTime = (time) => new Date(time).toISOString();
 
 export class FakeOnCall {
-  /** `old` replicas do not know these requests, and changes are refused while the cluster is `upgrading`. @type {'ready' | 'old' | 'upgrading'} */
-  release = 'ready';
   /** The time by which handoffs and overrides are decided. */
   now = () => Date.now();
   /** @type {Map<number, Incident>} */
@@ -46,13 +44,15 @@ export class FakeOnCall {
   /** Carries out a request, and gives its last line. @param {string} op @param {Parameters<Act>} all */
   serve(op, ...all) {
     const [, args, { name }] = all;
-    if (this.release === 'old' || this.fake.isOld || (op === 'incidents' && args.length > 1)) return 'err|BAD_REQUEST|no such op';
-    const isRead = op === 'oncall' || op === 'incidents' || (op === 'heartbeat' && args.length === 1);
-    if (this.release === 'upgrading' && !isRead) return 'retry|UPGRADING|not all replicas are upgraded';
+    if (op === 'incidents' && args[1] === 'cards') return 'ok|incidents|0';
     const room = args[0]?.startsWith('#') ? args[0] : this.incidents.get(Number(args[0]))?.room;
     if (room && !this.isMember(room, name)) return NOT_A_MEMBER;
     if (op === 'acknowledge' || op === 'escalate' || op === 'resolve') return this.act(op, ...all);
-    return this[/** @type {'set' | 'oncall' | 'override' | 'trigger' | 'heartbeat' | 'list'} */ (op === 'incidents' ? 'list' : op)](...all);
+    return this[
+      /** @type {'set' | 'oncall' | 'shifts' | 'schedule' | 'override' | 'trigger' | 'heartbeat' | 'list'} */ (
+        op === 'incidents' ? 'list' : op
+      )
+    ](...all);
   }
 
   isMember = (/** @type {string} */ room, /** @type {string} */ name) => Boolean(this.fake.rooms.get(room)?.members.includes(name));
@@ -119,15 +119,9 @@ export class FakeOnCall {
     return `ok|override|${room}`;
   }
 
-  /** @type {Act} */
-  oncall({ queue }, [room, at]) {
-    const time = at ? Date.parse(at) : this.now();
-    const {
-      rotation: [list = '', shift = '', start = ''],
-      escalate,
-      ack_timeout,
-      overrides,
-    } = this.settings(room);
+  /** The on-call order at a time, and when it may change next. @param {string} room @param {number} time */
+  orderAt(room, time, [list = '', shift = '', start = ''] = this.settings(room).rotation) {
+    const { overrides } = this.settings(room);
     const names = list ? list.split(',') : [];
     const [first, length] = [Date.parse(start.replace(/\[.*/, 'Z')), parseDuration(shift)];
     const handoffs = length ? Math.max(0, Math.floor((time - first) / length)) : 0;
@@ -136,13 +130,40 @@ export class FakeOnCall {
     const cover = coming.findLast(({ from }) => from <= time)?.name;
     if (cover) order = [cover, ...[...order.slice(1), ...order.slice(0, 1)].filter((name) => name !== cover)];
     const changes = [length ? first + (handoffs + 1) * length : Infinity, ...coming.map(({ from, until }) => (from > time ? from : until))];
-    const next = Math.min(...changes);
-    const subscriptions = (/** @type {string} */ name) =>
-      [...(this.fake.accounts.get(name)?.tickets ?? [])].filter((ticket) => this.fake.subscriptions.has(ticket));
+    return { order, next: Math.min(...changes), coming };
+  }
+
+  /** An unsaved rotation is taken as it is, so it must not have begun. @type {Act} */
+  shifts({ queue }, [room, count, ...unsaved]) {
+    const rotation = unsaved.length ? unsaved : this.settings(room).rotation;
+    queue.push(`rotation|${rotation.join('|')}`, `turns|${rotation[0] ?? ''}`);
+    for (let from = this.now(), left = Number(count); left && from < Infinity; left--) {
+      const { order, next } = this.orderAt(room, from, rotation);
+      queue.push(`shift|${order[0] ?? ''}|${printTime(from)}|${next === Infinity ? '-' : printTime(next)}`);
+      from = next;
+    }
+    return `ok|shifts|${room}|${count}`;
+  }
+
+  /** The only entries are overrides, whose ids are their ends. @type {Act} */
+  schedule({ queue }, [room, what, id]) {
+    const settings = this.settings(room);
+    if (what === 'remove') settings.overrides = settings.overrides.filter(({ until }) => until !== Number(id));
+    for (const { name, from, until } of what === 'entries' ? settings.overrides : []) {
+      queue.push(`entry|${until}|override|${name}|${printTime(from)}|${printTime(until)}|||current`);
+    }
+    return `ok|schedule|${room}`;
+  }
+
+  /** @type {Act} */
+  oncall({ queue }, [room]) {
+    const { rotation, escalate, ack_timeout } = this.settings(room);
+    const [list = '', shift = '', start = ''] = rotation;
+    const { order, next, coming } = this.orderAt(room, this.now());
     queue.push(
       `rotation|${list}|${shift}|${start}|${escalate}|${ack_timeout}`,
       ...coming.map(({ name, from, until }) => `override|${name}|${printTime(from)}|${printTime(until)}`),
-      ...order.map((name) => `oncall|${name}|${subscriptions(name).length}`),
+      ...order.map((name) => `oncall|${name}|0`),
     );
     return `ok|oncall|${room}|${next === Infinity ? '-' : printTime(next)}`;
   }
@@ -186,9 +207,10 @@ export class FakeOnCall {
   /** @param {'acknowledge' | 'escalate' | 'resolve'} op @param {Parameters<Act>} all */
   act(op, ...[connection, [target], { name }]) {
     const isRoom = target.startsWith('#');
-    if ((isRoom && op !== 'acknowledge') || target.includes(',')) return 'err|BAD_REQUEST|an id is needed';
-    const found = this.stored.filter(({ id, room, state }) => (isRoom ? room === target && state === 'triggered' : id === Number(target)));
-    if (!isRoom && !found.length) return 'err|NO_SUCH_MESSAGE|not an incident';
+    if (isRoom && op !== 'acknowledge') return 'err|BAD_REQUEST|an id is needed';
+    const ids = target.split(',').map(Number);
+    const found = this.stored.filter(({ id, room, state }) => (isRoom ? room === target && state === 'triggered' : ids.includes(id)));
+    if (!isRoom && ids.length === 1 && !found.length) return 'err|NO_SUCH_MESSAGE|not an incident';
     const matched = found.filter(({ state }) => state !== 'resolved');
     matched.forEach((incident) => this.log(incident, `${op}d`, name, connection));
     return `ok|${op}|${matched.length}`;
@@ -198,7 +220,7 @@ export class FakeOnCall {
   list({ queue }, [only], { name: me }) {
     const texts = new Map(this.fake.said.map(({ id, text }) => [id, text]));
     const listed = this.stored
-      .filter(({ room, state }) => state !== 'resolved' && (only ? room === only : this.isMember(room, me)))
+      .filter(({ id, room, state }) => state !== 'resolved' && (only ? [room, `${id}`].includes(only) : this.isMember(room, me)))
       .slice(0, 1000);
     for (const { id, room, state, acknowledger, paged } of listed) {
       queue.push(`incident|${id}|${room}|${state}|${state === 'triggered' ? paged : acknowledger}|${texts.get(id)?.slice(0, 300)}`);

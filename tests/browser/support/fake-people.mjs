@@ -27,8 +27,6 @@ const printTime = (time) => new Date(time).toISOString();
 const fold = (text) => text.normalize('NFD').replace(/\p{M}/gu, '').toLowerCase();
 
 export class FakePeople {
-  /** `old` replicas do not know these requests, and all of them are refused while the cluster is `upgrading`. @type {'ready' | 'old' | 'upgrading'} */
-  release = 'ready';
   /** One reply to `people` looks at this many accounts. */
   pageSize = 100;
   /** @type {Map<string, Profile>} */
@@ -50,8 +48,6 @@ export class FakePeople {
   /** @param {string} op @param {Parameters<Act>} all */
   serve(op, ...all) {
     this.served.push([op, ...all[1]].join('|'));
-    if (this.release === 'old' || this.fake.isOld) return 'err|BAD_REQUEST|no such op';
-    if (this.release === 'upgrading') return 'retry|UPGRADING|not all replicas are upgraded';
     return this[/** @type {Extract<keyof FakePeople, `do_${string}`>} */ (`do_${op}`)](...all);
   }
 

@@ -11,7 +11,7 @@ import { FakePeople, PEOPLE_OPS } from './fake-people.mjs';
 /**
  * `reactions` has the accounts of each kind, and `edited` the time of the last edit.
  * @typedef {{
- *   id: number, from: string, to: string, time: string, text: string, original?: number, edited?: string,
+ *   id: number, from: string, to: string, time: string, text: string, original?: number, isBroadcast?: boolean, edited?: string,
  *   mentioned?: string[], reactions?: Map<string, string[]>, file?: { name: string, type: string, body: Buffer },
  * }} Line
  */
@@ -21,6 +21,7 @@ import { FakePeople, PEOPLE_OPS } from './fake-people.mjs';
  * @typedef {{
  *   name: string, born: number, password: string, tickets: Set<string>, acked: number,
  *   keys: Map<string, { line: string, answer: string }>, read: Map<string, number>, levels: Map<string, string>, blocked: Set<string>,
+ *   seen: Set<number>, marks: Map<string, string>,
  * }} Account
  */
 /**
@@ -37,10 +38,8 @@ import { FakePeople, PEOPLE_OPS } from './fake-people.mjs';
 /** Carries out a request, and gives its last line. @typedef {(connection: Connection, args: string[], account: Account) => string} Act */
 /** @typedef {Extract<keyof Fake, `do_${string}`>} ActName */
 
-/** Requests that the release before does not know. */
-const NEW = ['edit', 'react', 'unreact', 'reply', 'find', 'notify', 'block', 'unblock', 'push', 'unsend'];
 /** Requests that a replica answers from its state, while pushes go on. */
-const READ = /^(chats|history|members|incidents|pins)\||^(notify|incidents)$/;
+const READ = /^(chats|history|toplevel|thread|members|incidents|pins)\||^(notify|incidents)$/;
 const MISSED = 'note|EVENTS_MISSED|ask again';
 /** How the files begin that are shown, and their types. */
 const PICTURES = Object.entries({ '\x89PNG': 'png', '\xff\xd8\xff': 'jpeg', GIF8: 'gif' });
@@ -66,8 +65,6 @@ export class Fake {
   isLate = false;
   /** So many lines are refused for now. */
   tooFast = 0;
-  /** The release before knows no `ticket|end|<name>|<sha256>`, and nothing about messages. */
-  isOld = false;
   /** The most bytes of a file. */
   fileBytes = 0;
   pushKey = 'key-1';
@@ -134,9 +131,8 @@ export class Fake {
     }
     /** @type {Act} */
     const act = PEOPLE_OPS.includes(op) ? (...all) => this.people.serve(op, ...all) : this[/** @type {ActName} */ (`do_${op}`)];
-    if (!act || (this.isOld && NEW.includes(op))) return answer('err|BAD_REQUEST|no such op');
+    if (!act) return answer('err|BAD_REQUEST|no such op');
     const isEnd = op === 'ticket' && args.length === 3;
-    if (isEnd && this.isOld) return answer('err|BAD_REQUEST|too many arguments');
     const isFree = isEnd || ['create', 'login', 'list', 'who', 'status', 'ping', 'link', 'redeem'].includes(op) || (op === 'ack' && args[0] === '0');
     if (!account && !isFree) return answer('err|NOT_LOGGED_IN|log in first');
     const done = key && account?.keys.get(key);
@@ -167,7 +163,7 @@ export class Fake {
     if (name.includes('’')) return `err|BAD_NAME|${CURLY}`;
     if (this.accounts.has(name)) return 'err|NAME_TAKEN|taken';
     const born = (this.id += 1);
-    const nothing = { tickets: new Set(), keys: new Map(), read: new Map(), levels: new Map(), blocked: new Set() };
+    const nothing = { tickets: new Set(), keys: new Map(), read: new Map(), levels: new Map(), blocked: new Set(), seen: new Set(), marks: new Map() };
     this.accounts.set(name, { name, born, password: rest.join('|'), acked: 0, ...nothing });
     connection.me = name;
     return `ok|create|${name}`;
@@ -300,14 +296,14 @@ export class Fake {
    * @param {Line} [original]
    * @param {Line['file']} [file]
    */
-  store(connection, to, text, { name: from }, original, file) {
+  store(connection, to, text, { name: from }, original, file, isBroadcast = false) {
     const room = this.rooms.get(to);
     if (to.startsWith('#') && !room?.members.includes(from)) return 'err|NOT_A_MEMBER|not a member';
     if (!room && !this.accounts.has(to)) return 'err|NO_SUCH_USER|none';
     if (this.accounts.get(to)?.blocked.has(from)) return 'err|FORBIDDEN|blocked';
     const mentioned = this.mentions(text, room?.members ?? [to], from, original);
     /** @type {Line} */
-    const line = { id: (this.id += 3), from, to, time: this.time(), text, original: original?.id, mentioned, file };
+    const line = { id: (this.id += 3), from, to, time: this.time(), text, original: original?.id, isBroadcast, mentioned, file };
     const isFirst = (/** @type {string} */ me, /** @type {string} */ name) => {
       const born = this.accounts.get(name)?.born ?? 0;
       return !room && !this.seen(me, name).some(({ id }) => id > born);
@@ -326,7 +322,6 @@ export class Fake {
   answer({ door = '', method, url, login, key, body }) {
     const { pathname, searchParams } = new URL(url, 'http://fake');
     const [, what, id] = pathname.split('/').map(decodeURIComponent);
-    if (this.isOld) return { status: 404, body: '' };
     if (what === 'files' && !id) return { status: 200, body: `${this.fileBytes}\n` };
     const [, name, secret] = Buffer.from(login.replace('Basic ', ''), 'base64').toString().match(/^(.*?):(.*)$/) ?? [];
     const account = this.accounts.get(name);
@@ -375,13 +370,13 @@ export class Fake {
 
   /** All that holds about a line, as events. @param {Line} line @param {string} me */
   about(line, me) {
-    if (this.isOld) return [];
     const { id, from, time, original, edited, mentioned, file, reactions = new Map() } = line;
     const event = (/** @type {string} */ at, /** @type {unknown[]} */ ...rest) => `event|${this.chat(line, me)}|${at}|${rest.join('|')}`;
     const first = (/** @type {string[]} */ names) => [...names.filter((name) => name === me), ...names.filter((name) => name !== me)].slice(0, 10);
     return [
       ...(file ? [event(time, 'file', from, id, file.body.length, file.type, file.name)] : []),
       ...(original ? [event(time, 'replied', from, id, original)] : []),
+      ...(line.isBroadcast ? [event(time, 'broadcast', from, id)] : []),
       ...(mentioned?.includes(me) ? [event(time, 'mentioned', from, id)] : []),
       ...(edited ? [event(edited, 'edited', from, id)] : []),
       ...[...reactions].map(([kind, names]) => event(time, 'reacted', first(names).join(), id, kind, names.length)),
@@ -439,10 +434,13 @@ export class Fake {
   }
 
   /** @type {Act} */
-  do_reply(connection, [id, ...rest], account) {
+  do_broadcast = (...all) => this.do_reply(...all, true);
+
+  /** @param {Connection} connection @param {string[]} args @param {Account} account */
+  do_reply(connection, [id, ...rest], account, isBroadcast = false) {
     const line = this.line(id, account.name);
     if (!line) return 'err|NO_SUCH_MESSAGE|none';
-    return this.store(connection, this.chat(line, account.name), rest.join('|'), account, line);
+    return this.store(connection, this.chat(line, account.name), rest.join('|'), account, line, undefined, isBroadcast);
   }
 
   /** Words, `from:`, `in:`, `before:` and `after:`. The words of a phrase may stand anywhere. @type {Act} */
@@ -516,12 +514,85 @@ export class Fake {
   /** @type {Act} */
   do_history(connection, [name, at = '', n = '20'], { name: me }) {
     if (name.startsWith('#') && !this.rooms.get(name)?.members.includes(me)) return 'err|NOT_A_MEMBER|not a member';
-    const all = this.seen(me, name);
+    return `ok|history|${this.printPage(connection, me, name, this.seen(me, name), at, n).count}`;
+  }
+
+  /** The id of the first message of a line's thread, which may have been erased. @param {Line} line @returns {number} */
+  rootOf({ id, original }) {
+    const earlier = original && this.said.find((line) => line.id === original);
+    return earlier ? this.rootOf(earlier) : (original ?? id);
+  }
+
+  /** @param {number} root */
+  inThread = (root) => this.said.filter((line) => this.rootOf(line) === root);
+
+  /** The lines of a chat without the replies that stay in their threads. @param {string} me @param {string} name */
+  topLevel = (me, name) => this.seen(me, name).filter((line) => !line.original || line.isBroadcast || !name.startsWith('#') || this.inThread(this.rootOf(line))[0] === line);
+
+  /** @type {Act} */
+  do_toplevel(connection, [name, at = '', n = '20'], { name: me }) {
+    if (!this.rooms.get(name)?.members.includes(me)) return 'err|NOT_A_MEMBER|not a member';
+    const { count, next } = this.printPage(connection, me, name, this.topLevel(me, name), at, n);
+    return `ok|toplevel|${count}|${next}`;
+  }
+
+  /** @type {Act} */
+  do_thread(connection, [id, at = '', n = '20'], { name: me }) {
+    const line = this.line(id, me) ?? this.inThread(Number(id))[0];
+    if (!line) return 'err|NO_SUCH_MESSAGE|none';
+    const root = this.rootOf(line);
+    const { count, next } = this.printPage(connection, me, this.chat(line, me), this.inThread(root), at, n);
+    return `ok|thread|${root}|${count}|${next}`;
+  }
+
+  /** @type {Act} */
+  do_threads({ queue }, [ids, details], { name: me }) {
+    const roots = new Set(ids.split(',').map((id) => this.rootOf(this.line(id, me) ?? /** @type {Line} */ ({ id: Number(id) }))));
+    for (const root of roots) {
+      const replies = this.inThread(root).filter(({ id }) => id !== root).reverse();
+      if (!replies.length) continue;
+      const names = [...new Set(replies.map(({ from }) => from))].slice(0, 5).join(' ');
+      queue.push(`thread|${root}|${replies.length}`, ...(details ? [`thread_details|${root}|-|${replies[0].id}|${replies[0].time}|${names}`] : []));
+    }
+    return `ok|threads|${roots.size}`;
+  }
+
+  /** Lists only the new items, and nobody follows a thread. @type {Act} */
+  do_activity({ queue }, [at], { name: me, seen, blocked }) {
+    const isNew = (/** @type {Line} */ line) => !seen.has(line.id) && !blocked.has(line.from) && this.rooms.get(line.to)?.members.includes(me);
+    const items = this.said.filter((line) => line.mentioned?.includes(me) && isNew(line) && line.id > Number(at.slice(1))).reverse();
+    for (const line of items) {
+      const { id, to, from, time, text, original } = line;
+      queue.push(`activity|${id}|${to}|mention|new`, `activity_message|${id}|${original ? this.rootOf(line) : ''}|${from}|${time}|${text}`);
+    }
+    return `ok|activity|${items.length}||ready`;
+  }
+
+  /** @type {Act} */
+  do_seen(connection, [ids], { name: me, seen }) {
+    for (const line of ids.split(',').flatMap((id) => this.line(id, me) ?? [])) {
+      seen.add(line.id);
+      this.push([me], `event|${this.chat(line, me)}|${this.time()}|seen|${me}|${line.id}`, connection);
+    }
+    return 'ok|seen';
+  }
+
+  /** @type {Act} */
+  do_unread({ queue }, [chat, id], { marks }) {
+    if (!chat) marks.forEach((first, name) => queue.push(`unread|${name}|${first}`));
+    else if (id === 'off') marks.delete(chat);
+    else marks.set(chat, id);
+    return 'ok|unread';
+  }
+
+  /** @param {Connection} connection @param {string} me @param {string} name @param {Line[]} all @param {string} at @param {string} n */
+  printPage(connection, me, name, all, at, n) {
     const after = at.startsWith('>') && all.filter((line) => line.id > Number(at.slice(1))).slice(0, Number(n));
     const lines = after || all.filter((line) => !at || line.id < Number(at)).slice(-Number(n));
     connection.queue.push(...this.begun(me, name), ...lines.flatMap((line) => this.about(line, me)));
     lines.forEach((line) => connection.queue.push(this.print('past', line)));
-    return `ok|history|${lines.length}`;
+    const edge = after ? -1 : 0;
+    return { count: lines.length, next: lines.at(edge) === all.at(edge) ? '' : (lines.at(edge)?.id ?? '') };
   }
 
   /** @type {Act} */
@@ -547,6 +618,10 @@ export class Fake {
 
   /** @type {Act} */
   do_oncall = (...all) => this.oncall.serve('oncall', ...all);
+  /** @type {Act} */
+  do_shifts = (...all) => this.oncall.serve('shifts', ...all);
+  /** @type {Act} */
+  do_schedule = (...all) => this.oncall.serve('schedule', ...all);
   /** @type {Act} */
   do_override = (...all) => this.oncall.serve('override', ...all);
   /** @type {Act} */
@@ -629,14 +704,13 @@ export class Fake {
   /** @type {Act} */
   do_chats(connection, args, { name: me, read }) {
     const after = args[0]?.startsWith('>') ? args.shift()?.slice(1) : '';
-    if (args.length > 1) return 'err|BAD_REQUEST|not a number';
     const n = Number(args[0] ?? 100);
     const rooms = [...this.rooms.values()].filter(({ members }) => members.includes(me)).map(({ name }) => name);
     const people = this.seen(me).map(({ from, to }) => (from === me ? to : from));
     const chats = [...rooms, ...new Set(people)].map((name) => {
       const lines = this.seen(me, name);
       const mark = read.get(name) ?? 0;
-      const unread = lines.filter(({ id, from }) => id > mark && from !== me).length;
+      const unread = this.topLevel(me, name).filter(({ id, from }) => id > mark && from !== me).length;
       return { name, id: lines.at(-1)?.id ?? 0, time: lines.at(-1)?.time ?? '-', mark, unread };
     });
     chats.sort((a, b) => b.id - a.id);
@@ -649,9 +723,15 @@ export class Fake {
   }
 
   /** @type {Act} */
-  do_read(connection, [name, id], { name: me, read }) {
+  do_read(connection, args, account) {
+    for (const { id } of this.seen(account.name, args[0])) if (id <= Number(args[1])) account.seen.add(id);
+    return this.do_skim(connection, args, account).replace('skim', 'read');
+  }
+
+  /** @type {Act} */
+  do_skim(connection, [name, id], { name: me, read }) {
     read.set(name, Math.max(read.get(name) ?? 0, Math.min(Number(id), this.id)));
     this.push([me], `event|${name}|${this.time()}|read|${me}|${read.get(name)}`, connection);
-    return `ok|read|${name}|${read.get(name)}`;
+    return `ok|skim|${name}|${read.get(name)}`;
   }
 }

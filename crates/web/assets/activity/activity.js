@@ -59,15 +59,13 @@ export class Activity {
   /** @param {number} after @param {string} position @param {ActivityItem[]} earlier the items of earlier answers @param {number} answersLeft */
   fetchUnseen(after, position, earlier, answersLeft) {
     const { talk } = this;
-    talk.ask(['activity', position, ITEMS_MAX, 'new'], ({ code, data, fields = [] }) => {
-      const isSupported = !code && fields[4] !== 'upgrading';
-      const found = isSupported ? [...earlier, ...this.readItems(data)] : [];
+    talk.ask(['activity', position, ITEMS_MAX, 'new'], ({ data, fields = [] }) => {
+      const found = [...earlier, ...this.readItems(data)];
       if (fields[3] && answersLeft > 1) return this.fetchUnseen(after, fields[3], found, answersLeft - 1);
       const erased = new Set(talk.logs.erased);
       const items = found.filter(({ id }) => !this.seen.has(id) && !erased.has(id));
       this.isPartial = Boolean(fields[3]) || (after > 0 && this.isPartial);
       Object.assign(this, { isFetching: false, isKnown: true });
-      talk.threads.setSupported(isSupported);
       const arrived = items.filter(({ id }) => !this.unseen.has(id));
       for (const id of this.unseen.keys()) if (id > after) this.unseen.delete(id);
       for (const item of items) for (const all of [this.unseen, this.listed]) all?.set(item.id, item);
@@ -203,7 +201,7 @@ export class Activity {
   sendSeen() {
     while (this.talk.isIn && this.unsent.length) {
       const ids = this.unsent.splice(0, SEEN_MAX);
-      this.talk.ask(['seen', ids.join(',')], undefined, { failsDuringUpgrade: true, lost: () => this.unsent.push(...ids) });
+      this.talk.ask(['seen', ids.join(',')], undefined, { lost: () => this.unsent.push(...ids) });
     }
   }
 

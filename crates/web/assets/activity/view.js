@@ -51,7 +51,7 @@ export function setUpActivity(talk, acts) {
     if (talk.open || location.hash.length > 1 || history.state?.isSearch || isNarrow()) isArriving = false;
     if (isArriving && chats.isListed && activity.isKnown && alerts.isKnown) {
       isArriving = false;
-      if (alerts.badge && talk.threads.isSupported) show();
+      if (alerts.badge) show();
     }
     $('nothing').ariaBusy = `${isArriving && talk.isIn && talk.hasQuorum}`;
   }
@@ -101,7 +101,6 @@ export function setUpActivity(talk, acts) {
   /** @param {number} rows */
   function describeState(rows) {
     const { isPaging, next } = talk.activity;
-    if (!talk.threads.isSupported) return 'Activity is available once the server is upgraded.';
     if (!talk.isIn || !talk.hasQuorum) return 'Items may be missing here until the connection is back.';
     if (rows) return '';
     if (isPaging) return 'Loading…';
@@ -112,7 +111,6 @@ export function setUpActivity(talk, acts) {
 
   function draw() {
     const { activity } = talk;
-    $('activityentry').hidden = !talk.threads.isSupported;
     $('activityentry').ariaCurrent = isShown() ? 'true' : null;
     put($('activityentry').lastChild, formatBadge(talk.alerts.badge, activity.unseen.size));
     $('activity').hidden = !isShown();

@@ -2,7 +2,7 @@
 // What an admin does to accounts, messages and rooms. A function that changes something resolves with the reason if it has failed. Pure.
 
 import { asText, inside } from '../connection/wire.js';
-import { NEEDS_UPGRADE, submit } from '../people/requests.js';
+import { submit } from '../people/requests.js';
 
 /** One step of the list of people reads at most this many pages, because a page of a search can be empty. */
 const PEOPLE_PAGES_MAX = 10;
@@ -28,7 +28,7 @@ export async function listNewcomers(talk) {
   const people = [];
   let next = '';
   for (let page = 0; page < PEOPLE_PAGES_MAX; page++) {
-    const { data, fields, problem } = await submit(talk, ['admin', 'newcomers', next && `>${next}`], { BAD_REQUEST: NEEDS_UPGRADE });
+    const { data, fields, problem } = await submit(talk, ['admin', 'newcomers', next && `>${next}`]);
     people.push(...talk.people.learn(data));
     next = fields?.[4] ?? '';
     if (!next) return { people, hasMore: false, problem };

@@ -203,7 +203,7 @@ export function setUpFiles(talk, panes, tab, link, { fail, showNotice }) {
   /** Sends what was typed, and the files that wait in this pane. @param {Pane} pane @param {string} typed @param {number} [original] */
   function send(pane, typed, original) {
     const waiting = talk.uploads.filter((upload) => upload.pane === pane.key && !upload.isSent);
-    // The text is a reply of its own, because an earlier release stores no file as one.
+    // In a reply, the text is a message of its own.
     if (!waiting.length || (original && typed.trim())) {
       if (!talk.outbox.say(typed, Date.now(), original, pane.log?.root || undefined, pane.isBroadcast)) return false;
       typed = '';

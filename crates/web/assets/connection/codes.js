@@ -1,5 +1,5 @@
 // @ts-check
-// The codes of the texts by which the replica gives reasons. A replica of release 0.7 or earlier has none.
+// The codes of the texts by which the replica gives reasons.
 
 /** @type {Map<string, string>} */
 let codes = new Map();

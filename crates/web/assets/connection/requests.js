@@ -101,7 +101,8 @@ export class Requests {
     const data = this.data.splice(0);
     this.talk.incidents.onReply(data);
     const flight = /** @type {Flight} */ (this.flights.shift());
-    if (word === 'retry' || fields[1] === 'NOT_LOGGED_IN') return this.refused(flight, fields[1]);
+    // An upgrade can take days, so nothing waits for one.
+    if ((word === 'retry' && fields[1] !== 'UPGRADING') || fields[1] === 'NOT_LOGGED_IN') return this.refused(flight, fields[1]);
     if (word === 'ok' && !LOCAL.includes(`${flight.fields[0]}`)) this.talk.hasQuorum = true;
     flight.done(word === 'ok' ? { fields, data } : { code: fields[1], reason: fields[2], data: [] });
   }
@@ -113,9 +114,7 @@ export class Requests {
       Object.assign(talk.login.account, { op: 'login', isUnsure: true });
       flight = { ...flight, fields: ['login', talk.login.account.name, talk.login.account.secret] };
     }
-    // An upgrade can take days. A message that stays readable meanwhile must not seem to be taken back.
-    if (flight.isOnce || (code === 'UPGRADING' && (flight.failsDuringUpgrade || flight.fields[0] === 'unsend')))
-      flight.done({ code, data: [], isForNow: true });
+    if (flight.isOnce) flight.done({ code, data: [], isForNow: true });
     else this.later.push({ ...flight, due: talk.now + AGAIN });
     if (code === 'NOT_LOGGED_IN' && talk.isIn) talk.login.enter();
     if (CUT_OFF.includes(code)) talk.cutOff(code);

@@ -152,6 +152,7 @@ const SENTENCES = {
   MAILBOX_FULL: 'Their mailbox is full. Try again when they have read their messages.',
   FORBIDDEN: 'Only the owner of the room may do that.',
   TOO_MANY: 'A limit of the server has been reached. Ask its operator.',
+  UPGRADING: 'This is not available until all servers are upgraded.',
 };
 
 /** The other account has blocked this one. */

@@ -2,7 +2,6 @@
 // Lists and describes the account's devices: its logins and its phones. Pure.
 
 import { query } from '../oncall/requests.js';
-import { NEEDS_UPGRADE } from '../people/requests.js';
 
 /**
  * `used` is a time, or empty. `isLast` says that no other device gets pages.
@@ -58,10 +57,10 @@ function parseDevice([, id, used, list, ...label]) {
 
 /** Lists this device first, and then the others by their last use. @param {Talk} talk @returns {Promise<{ devices: Device[], problem: string }>} */
 export async function listDevices(talk) {
-  const { code, data, problem } = await query(talk, ['device']);
+  const { data, problem } = await query(talk, ['device']);
   const devices = data.filter(([word]) => word === 'device').map(parseDevice);
   devices.sort((a, b) => Number(b.isOwn) - Number(a.isOwn) || Number(a.isPhone) - Number(b.isPhone) || b.used.localeCompare(a.used));
-  return { devices, problem: code === 'BAD_REQUEST' ? NEEDS_UPGRADE : problem };
+  return { devices, problem };
 }
 
 /** @param {Device} device */

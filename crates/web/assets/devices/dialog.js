@@ -103,7 +103,7 @@ export async function openDevices(talk) {
 
   const add = button('Add a terminal or IRC client', { hidden: !talk.shell.provider, onclick: () => askForTicket(talk, load) });
   showDialog('wide devices', 'Your devices', list, status, add);
-  // In a cluster that was upgraded, the first label makes it store labels and uses.
+  // A ticket can be older than labels.
   if ((await load())?.some(({ isOwn, label }) => isOwn && !label)) {
     await query(talk, ['device', 'label', labelFor(navigator.userAgent)]);
     await load();

@@ -3,7 +3,7 @@
 
 import { sentence } from '../connection/wire.js';
 import { PASSWORD_REFUSALS, exchangeWithPassword } from '../login/with-password.js';
-import { NEEDS_UPGRADE, explain, submit } from '../people/requests.js';
+import { explain, submit } from '../people/requests.js';
 
 /** @typedef {'page' | 'post' | 'calendar'} Purpose */
 /** How a key's `first` request was understood, and what it stored. The numbers are 0 for none. @typedef {{ first: string, message: number, recovered: number }} Readings */
@@ -12,7 +12,7 @@ import { NEEDS_UPGRADE, explain, submit } from '../people/requests.js';
  * @typedef {{ id: string, purpose: string, name: string, creator: string, created: number, used: number, readings?: Readings }} Integration
  */
 
-/** A key is requested at most this often while the outcome is unknown, or the cluster is enabling keys. */
+/** A key is requested at most this often while the outcome is unknown. */
 const ATTEMPTS_MAX = 3;
 const ATTEMPT_PAUSE = 1000;
 /** @type {Texts} */
@@ -25,10 +25,7 @@ const REFUSALS = {
 
 /** Fetches the keys of a room, the oldest first. @param {Talk} talk @param {string} room @returns {Promise<{ keys: Integration[], problem: string }>} */
 export async function listKeys(talk, room) {
-  const refusals = { ...REFUSALS, BAD_REQUEST: NEEDS_UPGRADE };
-  const detailed = await submit(talk, ['integration', room, 'readings'], refusals);
-  // A replica of 0.6.0 has no readings.
-  const { data, problem } = detailed.code === 'BAD_REQUEST' ? await submit(talk, ['integration', room], refusals) : detailed;
+  const { data, problem } = await submit(talk, ['integration', room, 'readings'], REFUSALS);
   const parseTime = (/** @type {string} */ field) => (field === '-' ? 0 : Date.parse(field));
   /** @type {Integration[]} */
   const keys = [];
@@ -64,7 +61,7 @@ export async function createKey(talk, password, room, purpose, name) {
     if (attempt) await new Promise((resolve) => setTimeout(resolve, ATTEMPT_PAUSE));
     [reply] = await exchangeWithPassword(talk, password, [['integration', room, 'create', purpose, name]]);
     mayHaveLostKey ||= reply.code === 'UNKNOWN';
-    if (reply.code !== 'UNKNOWN' && reply.code !== 'UPGRADING') break;
+    if (reply.code !== 'UNKNOWN') break;
   }
   const [, , id, key] = reply.fields ?? [];
   if (mayHaveLostKey && talk.me === me) revokeLostKeys(talk, room, name, [id, ...before.keys.map((known) => known.id)]);

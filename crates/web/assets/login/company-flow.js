@@ -2,7 +2,7 @@
 // The browser's side of the code flow of OpenID Connect. Pure.
 
 import { sentence } from '../connection/wire.js';
-import { NEEDS_UPGRADE, explain } from '../people/requests.js';
+import { explain } from '../people/requests.js';
 import { sha256 } from './sha256.js';
 
 /**
@@ -69,7 +69,7 @@ export function readCallback(search, attempt) {
 /** Sends a request by `send`, and explains a refusal. @param {() => Promise<Reply>} send @param {Texts} [own] */
 export async function askCompany(send, own = {}) {
   let reply = await send();
-  for (let attempt = 1; attempt < ATTEMPTS_MAX && ['UPGRADING', 'SLOW_DOWN'].includes(`${reply.code}`); attempt++) {
+  for (let attempt = 1; attempt < ATTEMPTS_MAX && reply.code === 'SLOW_DOWN'; attempt++) {
     await new Promise((resolve) => setTimeout(resolve, ATTEMPT_PAUSE));
     reply = await send();
   }
@@ -77,7 +77,6 @@ export async function askCompany(send, own = {}) {
   const problem = explain(reply, {
     BUSY: 'Your company’s login cannot be reached. Devices that are signed in keep working. Try again later, or ask an admin for a reset link.',
     UNKNOWN: 'The servers did not confirm it. Start again.',
-    BAD_REQUEST: NEEDS_UPGRADE,
     NO_SUCH_USER: reason,
     FORBIDDEN: reason,
     ...own,

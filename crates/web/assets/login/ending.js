@@ -5,9 +5,6 @@
 
 import { sha256 } from './sha256.js';
 
-/** The release before does not know the request. Another replica may have a later one. */
-const REFUSALS_MAX = 3;
-
 /** Whether a secret is a ticket, and not a password. @param {string | undefined} secret */
 export const isTicket = (secret) => Boolean(secret?.startsWith('ticket-'));
 
@@ -20,11 +17,11 @@ export function addEndings(keep, more) {
   keep.set('ending', all.size ? [...all.values()] : undefined);
 }
 
-/** A replica has answered for this ticket, and perhaps refused. @param {Keep} keep @param {Ending} ending @param {unknown} isRefused */
-export function ended(keep, [name, hash, refusals = 0], isRefused) {
+/** A replica has answered for this ticket. @param {Keep} keep @param {Ending} ending */
+export function ended(keep, [, hash]) {
   const others = endings(keep).filter((other) => other[1] !== hash);
   keep.set('ending');
-  addEndings(keep, isRefused && refusals + 1 < REFUSALS_MAX ? [...others, [name, hash, refusals + 1]] : others);
+  addEndings(keep, others);
 }
 
 /**

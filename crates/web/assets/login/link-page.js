@@ -5,7 +5,6 @@ import { CHECKLIST_OWNER } from '../admin/checklist.js';
 import { isExposed } from '../connection/exposure.js';
 import { addressOf, asName, inside, sentence } from '../connection/wire.js';
 import { asDisplayName, checkDisplayName } from '../people/names.js';
-import { NEEDS_UPGRADE } from '../people/requests.js';
 import { $, button, el, isTouch, put } from '../views/dom.js';
 import { onSubmit, textField } from '../views/forms.js';
 import { confirmAccount } from './company-account.js';
@@ -171,11 +170,7 @@ export function setUpLinkPage(talk, connection, { changed, signOut }, callback) 
       const displayName = asDisplayName(display.input.value);
       const secret = password.input.value;
       if (checkDisplayName(displayName)) return checkDisplayName(displayName);
-      if (password.row.hidden) {
-        const problem = await redeemThroughProvider(redemption.token, link, name.input.value, displayName);
-        useProvider(problem !== NEEDS_UPGRADE);
-        return problem === NEEDS_UPGRADE ? `${problem} Choose a password for now.` : problem;
-      }
+      if (password.row.hidden) return redeemThroughProvider(redemption.token, link, name.input.value, displayName);
       const result = await redemption.redeem(name.input.value, secret);
       if (result.name && redemption === current) enter(link, result.name, secret, displayName);
       else if (!redemption.link) show(redemption);

@@ -170,7 +170,7 @@ export class Login {
   /** Signed out, here or in another tab. What is stored for all tabs may belong to another account by now. */
   leave() {
     const { talk } = this;
-    // At once. A release that knows no hashes understands this.
+    // At once, while the connection is still there.
     if (talk.isIn) talk.ask(['ticket', 'end']);
     const { name = '', secret = '' } = this.account ?? {};
     if (isTicket(secret)) addEndings(talk.keep, [[name, sha256(secret)]]);
@@ -184,10 +184,9 @@ export class Login {
     const [next] = endings(talk.keep);
     if (!next) return this.account || talk.shell.leave();
     const [name, hash] = next;
-    talk.ask(['ticket', 'end', name, hash], ({ code }) => {
-      ended(talk.keep, next, code);
-      if (!code) this.endTickets();
-      else if (!this.account) talk.shell.leave();
+    talk.ask(['ticket', 'end', name, hash], () => {
+      ended(talk.keep, next);
+      this.endTickets();
     }, { isEntry: true });
   }
 

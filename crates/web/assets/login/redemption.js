@@ -2,7 +2,7 @@
 // The use of an invitation, a welcome link, a reset link or the link for the first admin. Pure.
 
 import { asName, inside, sentence } from '../connection/wire.js';
-import { NEEDS_UPGRADE, explain, submit } from '../people/requests.js';
+import { explain, submit } from '../people/requests.js';
 import { explainRefusal } from '../store/rooms.js';
 import { checkNewPassword } from './new-password.js';
 
@@ -53,8 +53,8 @@ export class Redemption {
       state === 'valid'
         ? { kind, by, rooms: isInvitation ? target.split(' ').filter(Boolean) : [], name: isInvitation ? '' : target }
         : null;
-    this.canRetry = Boolean(reply.isForNow) || reply.code === 'BAD_REQUEST';
-    this.problem = explain(reply, { FORBIDDEN: UNKNOWN_LINK, BAD_REQUEST: NEEDS_UPGRADE });
+    this.canRetry = Boolean(reply.isForNow);
+    this.problem = explain(reply, { FORBIDDEN: UNKNOWN_LINK });
     const remedy =
       kind === 'admin'
         ? 'If your team has no admin yet, the command “plainsong account first-admin” prints a new one.'
@@ -86,8 +86,7 @@ export class Redemption {
 
   /** Joins the rooms of an invitation with the account that is signed in. Resolves with the reason if that has failed. @param {Talk} talk */
   async accept(talk) {
-    // A replica of an earlier release takes the last word for a part of the token.
-    const { code, problem } = await submit(talk, ['link', this.token, 'accept'], { FORBIDDEN: NEEDS_UPGRADE });
+    const { code, problem } = await submit(talk, ['link', this.token, 'accept']);
     if (code === 'FORBIDDEN') await this.describe();
     if (!code) await new Promise((resolve) => talk.chats.list(() => resolve('')));
     return this.problem || problem;

@@ -10,7 +10,6 @@ const REPLIES_PER_REQUEST = 200;
 /** So many requests cover all the handoffs and pages that a room keeps. */
 const DUTY_REQUESTS_MAX = 300;
 
-const UPGRADE = 'The look back is available once all servers are upgraded.';
 const UNAVAILABLE = 'The servers cannot answer right now.';
 
 /** Who did something, and when. @typedef {{ name: string, time: number }} Answer */
@@ -37,7 +36,6 @@ function ask(talk, request) {
     /** @param {Reply} reply */
     function done({ code, isForNow, fields = [], data }) {
       if (!code) resolve({ fields, data });
-      else if (code === 'UPGRADING' || code === 'BAD_REQUEST') reject(new ReadError(UPGRADE));
       else reject(new ReadError(isForNow ? UNAVAILABLE : sentence(code)));
     }
     if (talk.isIn) talk.ask(request, done, { isOnce: true, lost });
@@ -95,7 +93,7 @@ export async function readResolved(talk, rooms, { from, until }, isWanted) {
 }
 
 /**
- * Adds up each person's recorded duties and pages in each room. A replica that records none gives an empty list.
+ * Adds up each person's recorded duties and pages in each room.
  * @param {Talk} talk @param {string[]} rooms @param {{ from: number, until: number }} period @param {() => boolean} isWanted
  */
 export async function readServices(talk, rooms, { from, until }, isWanted) {
@@ -110,10 +108,7 @@ export async function readServices(talk, rooms, { from, until }, isWanted) {
   for (const room of rooms) {
     let next = new Date(from).toISOString();
     for (let asked = 0; next && asked < DUTY_REQUESTS_MAX && isWanted(); asked++) {
-      const reply = await ask(talk, ['schedule', room, 'past', next, new Date(until).toISOString()]).catch((error) => {
-        if (error.message !== UPGRADE) throw error;
-      });
-      if (!reply) return [];
+      const reply = await ask(talk, ['schedule', room, 'past', next, new Date(until).toISOString()]);
       for (const [, onCall, backup, start, end] of linesOf(reply.data, 'duty')) {
         add(onCall, room, 'onCall', Date.parse(end) - Date.parse(start));
         add(backup, room, 'backup', Date.parse(end) - Date.parse(start));

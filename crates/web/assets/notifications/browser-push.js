@@ -36,11 +36,7 @@ export async function subscribe(key) {
   const applicationServerKey = Ring.decodeKey(key);
   const old = await pushManager.getSubscription();
   const isSame = `${new Uint8Array(old?.options?.applicationServerKey ?? [])}` === `${applicationServerKey}`;
-  if (!isSame) {
-    // During an upgrade the browser may have kept a worker that shows no pushes.
-    worker.update().catch(() => {});
-    await old?.unsubscribe();
-  }
+  if (!isSame) await old?.unsubscribe();
   const { keys = {}, endpoint } = (
     (isSame && old) ||
     (await pushManager.subscribe({ userVisibleOnly: true, applicationServerKey }))

@@ -57,7 +57,7 @@ class Ring {
     return data?.chat ? data : undefined;
   }
 
-  /** The incidents that a page's button acknowledges. A bundle from release 0.5.0 names only its oldest. @param {Pick<News, 'id' | 'ids' | 'gaps'>} page */
+  /** The incidents that a page's button acknowledges. @param {Pick<News, 'id' | 'ids' | 'gaps'>} page */
   static incidentsOf({ id, ids = [id], gaps = [] }) {
     const all = [...ids];
     for (const gap of gaps) all.push(all[all.length - 1] + gap);

@@ -3,9 +3,8 @@
 
 /** A browser that does not reach its push service may never say so. */
 const PATIENCE = 10_000;
-/** What was refused for now is asked again after this time. An upgrade takes longer than an election. */
+/** What was refused for now is asked again after this time. */
 const AGAIN = 2000;
-const AGAIN_UPGRADING = 30_000;
 
 export const NO_SERVICE = 'This browser cannot reach its push service. You are notified only while this page is open.';
 export const REFUSED = `${NO_SERVICE} (The server has refused it.)`;
@@ -20,7 +19,6 @@ const TEST_RESULTS = {
   refused: 'The push service refused the test notification, or did not answer. Turn notifications off and on, or ask the operator.',
   SLOW_DOWN: 'Wait ten seconds before the next test.',
   FORBIDDEN: 'The server has no subscription for this browser. Turn notifications off and on.',
-  BAD_REQUEST: 'This server cannot send a test notification until it is upgraded.',
 };
 
 export class Push {
@@ -131,11 +129,10 @@ export class Push {
     /** @type {Reply} */
     const { code, isForNow, fields: answer } = await new Promise((done) => talk.ask(['push', ...fields], done, { isOnce: true }));
     if (!isLast()) return;
-    const isUpgrading = code === 'UPGRADING';
-    if (isForNow || isUpgrading) this.timer = { at: talk.now + (isUpgrading ? AGAIN_UPGRADING : AGAIN), act: () => this.sync() };
+    if (isForNow) this.timer = { at: talk.now + AGAIN, act: () => this.sync() };
     const [, , endpoint] = fields;
     if (code === 'FORBIDDEN' && endpoint) this.report(explainRefusedHost(endpoint));
-    else if (code && (isUpgrading || !isForNow) && fields[0] !== 'end') this.report(REFUSED);
+    else if (code && !isForNow && fields[0] !== 'end') this.report(REFUSED);
     return answer;
   }
 

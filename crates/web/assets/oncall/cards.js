@@ -15,8 +15,6 @@ export class Cards {
   /** The incidents on the screen, which are fetched first, even if they are resolved. @type {Set<Incident>} */
   #shown = new Set();
   #isFetching = false;
-  /** A replica before release 0.7.0 has no cards. */
-  #isSupported = true;
   #idsMax = IDS_MAX;
   #incidents;
   /** Whether the incidents of the first list have their cards, and so their order. */
@@ -29,7 +27,7 @@ export class Cards {
 
   /** @param {Incident} incident */
   want(incident) {
-    if (this.#isSupported && !this.#fresh.has(incident)) this.#shown.add(incident);
+    if (!this.#fresh.has(incident)) this.#shown.add(incident);
   }
 
   /** @param {Incident} [incident] */
@@ -43,7 +41,6 @@ export class Cards {
 
   onDisconnected() {
     this.#isFetching = false;
-    this.#isSupported = true;
     this.invalidateAll();
   }
 
@@ -80,7 +77,7 @@ export class Cards {
   fetch() {
     const incidents = this.#incidents;
     if (this.#isFetching || !incidents.talk.isIn || !incidents.isFresh) return;
-    const wanted = this.#isSupported ? new Set([...this.#shown, ...incidents.open]) : [];
+    const wanted = new Set([...this.#shown, ...incidents.open]);
     const asked = [...wanted].filter((incident) => !this.#fresh.has(incident)).slice(0, this.#idsMax);
     for (const incident of asked) {
       this.#fresh.add(incident);
@@ -97,7 +94,7 @@ export class Cards {
     if (code === 'TOO_LONG' && asked.length > 1) {
       this.#idsMax = Math.floor(asked.length / 2);
       this.invalidateAll();
-    } else if (code) this.#isSupported = false;
+    }
     for (const incident of asked) if (incident.text) Object.assign(incident, cards.get(incident.id) ?? { card: undefined });
     this.#isFetching = false;
     this.#incidents.version++;

@@ -8,7 +8,6 @@ import { question } from '../views/dialogs.js';
 import { endSnooze } from './incident-actions.js';
 import { addOverride } from './override-forms.js';
 import { chooseRoomToPage, knownOnCall } from './page-target.js';
-import { UNSUPPORTED } from './requests.js';
 import { coverFields, fetchShifts } from './shifts.js';
 import { askAboutAfternoon, parseDuration, parseLastDay, parseTime, printHours, splitHours } from './typed.js';
 import { describeHours, formatDuration, formatTime, named } from './wording.js';
@@ -121,8 +120,8 @@ export const resolve = (talk, acts, typed) => actOnNamed(talk, acts, 'resolve', 
 export function splitRoom(talk, typed) {
   const [, named = '', rest] = /** @type {string[]} */ (typed.match(/^(#\S*)?\s*(.*)$/s));
   const room = asName(foldName(named));
-  const refusal = named && !talk.chats.get(room) ? `You are not in ${inside(named)}.` : '';
-  return { room, rest, problem: talk.incidents.isSupported ? refusal : UNSUPPORTED };
+  const problem = named && !talk.chats.get(room) ? `You are not in ${inside(named)}.` : '';
+  return { room, rest, problem };
 }
 
 /** Makes a command for the room that it names, or else the open one. @param {(talk: Talk, acts: Acts, room: string, typed: string) => Promise<string>} run @returns {Command} */

@@ -8,7 +8,6 @@ import { makeCard } from './card.js';
 import { choice } from './fields.js';
 import { actOnIncidents, makeActionButtons } from './incident-actions.js';
 import { makeBadges } from './incident-parts.js';
-import { UNSUPPORTED } from './requests.js';
 import { IncidentSelection } from './selection.js';
 import { titleOf } from './titles.js';
 import { formatAge } from './wording.js';
@@ -133,7 +132,6 @@ export function makeIncidentList(talk, acts, links) {
   }
 
   function describeEmpty() {
-    if (!incidents.isSupported) return UNSUPPORTED;
     if (incidents.open.length) return 'No incident matches this filter.';
     return incidents.isCurrent ? 'There are no unresolved incidents.' : 'New incidents cannot be listed until the servers answer.';
   }
@@ -169,7 +167,6 @@ export function makeIncidentList(talk, acts, links) {
       talk.schedule.version,
       talk.people.version,
       incidents.isCurrent,
-      incidents.isSupported,
       talk.hasQuorum,
       new Date().getMinutes(),
     ].join();

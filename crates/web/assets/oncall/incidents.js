@@ -30,10 +30,6 @@ export class Incidents {
   unresolved = new Map();
   /** @type {Map<number, Incident>} */
   resolved = new Map();
-  /** Whether the replica knows the on-call requests. It is assumed until one is refused. */
-  isSupported = true;
-  /** Whether the replica knows `incidents` with `details`, which release 0.5.0 refuses. It is assumed for each new connection. */
-  hasDetails = true;
   isListed = false;
   /** Whether this connection has listed the incidents. */
   isFresh = false;
@@ -118,14 +114,8 @@ export class Incidents {
     if (room) this.stale.delete(room);
     else this.stale.clear();
     const overtaken = (this.overtaken = new Set());
-    const plain = room ? ['incidents', room] : ['incidents'];
-    this.talk.ask(this.hasDetails ? ['incidents', room, 'details'] : plain, ({ code, data }) => {
+    this.talk.ask(['incidents', room, 'details'], ({ code, data }) => {
       this.overtaken = null;
-      if (this.hasDetails && (code === 'BAD_REQUEST' || code === 'BAD_NAME')) {
-        this.hasDetails = false;
-        return this.list(room);
-      }
-      this.isSupported = code !== 'BAD_REQUEST';
       if (!code) this.takeList(room, data, overtaken);
       this.tick();
     });
@@ -133,7 +123,7 @@ export class Incidents {
 
   /** The connection is gone, and no reply will come. */
   down() {
-    Object.assign(this, { overtaken: null, held: [], isFetchingSteps: false, isFetchingExpiries: false, hasDetails: true, isFresh: false });
+    Object.assign(this, { overtaken: null, held: [], isFetchingSteps: false, isFetchingExpiries: false, isFresh: false });
     this.cards.onDisconnected();
   }
 
@@ -292,7 +282,7 @@ export class Incidents {
   /** Fetches the steps of the first of these incidents that lacks some. @param {Incident[]} shown */
   fetchSteps(shown) {
     const incident = shown.find(({ hasAllSteps }) => !hasAllSteps);
-    if (!incident || this.isFetchingSteps || !this.talk.isIn || !this.isSupported) return;
+    if (!incident || this.isFetchingSteps || !this.talk.isIn) return;
     this.isFetchingSteps = true;
     this.talk.ask(['history', incident.room, incident.id + 1, 1], () => {
       this.isFetchingSteps = false;
@@ -302,7 +292,7 @@ export class Incidents {
 
   /** Asks when the acknowledgements expire, which no event tells. */
   fetchExpiries() {
-    if (!this.talk.isIn || !this.hasDetails || this.overtaken) return;
+    if (!this.talk.isIn || this.overtaken) return;
     const unknown = this.open.filter(({ state, expiresAt }) => state === 'acknowledged' && expiresAt === undefined);
     if (this.isFetchingExpiries || !unknown.length) return;
     const asked = unknown.filter(({ room }) => room === unknown[0].room);

@@ -5,7 +5,6 @@ import { openPhoneGuide } from '../phones/guide.js';
 import { showForm } from '../views/dialogs.js';
 import { button, el } from '../views/dom.js';
 import { labelControl } from '../views/forms.js';
-import { listEntries } from './entries.js';
 import { choice } from './fields.js';
 import { addAbsence, showOwnCalendar } from './own-forms.js';
 import { makeRoomSchedule } from './room-schedule.js';
@@ -37,7 +36,7 @@ function chooseRoom(talk, acts, opensSettings = false) {
 
 /** Lists the person's absences that no room lists, so that each can be removed. @param {Talk} talk @param {Acts} acts @param {string[]} rooms */
 function absencesParts(talk, acts, rooms) {
-  const entries = rooms.flatMap((room) => [talk.schedule.rooms.get(room) ?? []].flat()).flatMap(listEntries);
+  const entries = rooms.flatMap((room) => talk.schedule.rooms.get(room)?.entries ?? []);
   const periods = (talk.schedule.absences ?? [])
     .filter(({ id }) => !entries.some((entry) => entry.kind === 'absence' && entry.id === id))
     .map((absence) => ({ id: absence.id, period: describePeriod(absence, Date.now()) }));

@@ -4,32 +4,30 @@
 import { listMembers } from '../admin/moderation.js';
 import { inside, sentence } from '../connection/wire.js';
 
-export const UNSUPPORTED = 'This server has no on-call paging until it is upgraded.';
 export const NO_CONNECTION = 'This is not available until the servers answer.';
-const UPGRADING = 'This is not available until all servers are upgraded.';
 
 /**
- * Sends a change under an idempotency key. It outlasts a lost connection, but does not wait for an upgrade, which can take days.
+ * Sends a change under an idempotency key. It outlasts a lost connection.
  * The result has a `problem` if the change was refused. `account` is the one that the request names, if any.
  * @param {Talk} talk @param {Fields} request @returns {Promise<{ problem: string, code?: string, fields: string[] }>}
  */
 export function change(talk, request, account = '', key = talk.shell.key()) {
   return new Promise((resolve) => {
     const done = (/** @type {Reply} */ { code, reason, fields = [] }) =>
-      resolve({ problem: code ? explain(talk, code, reason, account) : '', code, fields });
-    talk.act(request, done, { key, failsDuringUpgrade: true });
+      resolve({ problem: code ? explain(code, reason, account) : '', code, fields });
+    talk.act(request, done, { key });
   });
 }
 
 /**
- * Sends a request whose second field lists incidents. A cluster that knows no lists gets one request for each incident.
+ * Sends a request whose second field lists incidents. If the line is too long, each incident gets a request of its own.
  * @param {Talk} talk @param {WaitingAction} action
  */
 export async function changeIncidents(talk, { fields, key }) {
   const [op, list, ...rest] = fields;
   const ids = `${list}`.split(',');
   let replies = [await change(talk, fields, '', key)];
-  if (ids.length > 1 && ['BAD_REQUEST', 'UPGRADING', 'TOO_LONG'].includes(`${replies[0].code}`)) {
+  if (ids.length > 1 && replies[0].code === 'TOO_LONG') {
     replies = await Promise.all(ids.map((id) => change(talk, [op, id, ...rest], '', `${key}-${id}`)));
     // A list would skip an incident that has been erased.
     replies = replies.filter(({ code }) => code !== 'NO_SUCH_MESSAGE');
@@ -48,8 +46,8 @@ export function query(talk, request) {
   return new Promise((resolve) => {
     const lost = () => resolve({ code: 'UNREACHABLE', problem: NO_CONNECTION, data: [] });
     const done = (/** @type {Reply} */ reply) =>
-      resolve({ ...reply, problem: reply.code ? explain(talk, reply.code, reply.reason, '') : '' });
-    if (talk.isIn) talk.ask(request, done, { lost, failsDuringUpgrade: true });
+      resolve({ ...reply, problem: reply.code ? explain(reply.code, reply.reason, '') : '' });
+    if (talk.isIn) talk.ask(request, done, { lost });
     else lost();
   });
 }
@@ -61,13 +59,12 @@ export async function fetchMembers(talk, room) {
   return { owner, members: [owner, ...others].filter(Boolean).sort(), problem };
 }
 
-/** @param {Talk} talk @param {string} code @param {string | undefined} reason @param {string} account */
-function explain(talk, code, reason, account) {
+/** @param {string} code @param {string | undefined} reason @param {string} account */
+function explain(code, reason, account) {
   const refused = `The server refused it: ${reason}.`;
   const unknown = account ? `No account is called ${inside(account)}.` : refused;
   return sentence(code, {
-    UPGRADING,
-    BAD_REQUEST: talk.incidents.isSupported ? refused : UNSUPPORTED,
+    BAD_REQUEST: refused,
     TOO_MANY: refused,
     FORBIDDEN: refused,
     NO_SUCH_MESSAGE: 'No incident has this id.',

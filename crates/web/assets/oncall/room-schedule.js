@@ -6,7 +6,7 @@ import { warnAboutPeople, warnAboutRoom } from '../phones/reach.js';
 import { button, el } from '../views/dom.js';
 import { entriesPart } from './entries.js';
 import { addOverride } from './override-forms.js';
-import { NO_CONNECTION, UNSUPPORTED, fetchMembers } from './requests.js';
+import { NO_CONNECTION, fetchMembers } from './requests.js';
 import { editRotation } from './rotation-form.js';
 import { drawParts, hint, part } from './sections.js';
 import { hasShifts, isOnDutySoon } from './shifts.js';
@@ -14,9 +14,8 @@ import { setUpTimeline } from './timeline.js';
 import { describeAge, describeHold, describeOnCall, named } from './wording.js';
 
 /** Says why a room's schedule is not known. @param {Talk} talk @param {string} room */
-function describeMissing({ chats, incidents, isIn, hasQuorum }, room) {
+function describeMissing({ chats, isIn, hasQuorum }, room) {
   if (chats.isListed && !chats.get(room)) return sentence('NOT_A_MEMBER');
-  if (!incidents.isSupported) return UNSUPPORTED;
   return isIn && hasQuorum ? 'Loading…' : NO_CONNECTION;
 }
 
@@ -65,7 +64,7 @@ export function makeRoomSchedule(talk, acts, room, openSettings) {
   }
 
   function draw() {
-    const schedule = talk.incidents.isSupported ? talk.schedule.rooms.get(room) : undefined;
+    const schedule = talk.schedule.rooms.get(room);
     const missing = describeMissing(talk, room);
     settings.hidden = !schedule;
     drawParts(body, schedule ? listParts(schedule, Date.now()) : [part('notice', missing, () => hint(missing))]);

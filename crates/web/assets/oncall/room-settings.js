@@ -46,11 +46,10 @@ export function openRoomSettings(talk, acts, room) {
   /** @param {RoomSchedule} schedule */
   function makeOrder({ order, reach, outlook }) {
     const now = Date.now();
-    const rows = order.map(({ name, hasPush }, place) => {
+    const rows = order.map(({ name }, place) => {
       const tested = reach ? describeTested(reach, name) : '';
       const absence = outlook?.absences.find((one) => one.name === name && one.from <= now);
-      // A replica before release 0.6.0 knows only who has Web Push.
-      const warnings = [describeAbsence(absence?.until ?? 0, now), reach ? describeGap(reach, name) : !hasPush && 'No push notifications'];
+      const warnings = [describeAbsence(absence?.until ?? 0, now), reach && describeGap(reach, name)];
       const detail = [['On call', 'Backup'][place], tested && `Tested: ${tested}`].filter(Boolean).join(' · ');
       return row(person(talk, name), detail, ...warnings.map((warning) => (warning ? el('small', { className: 'warning' }, warning) : '')));
     });
@@ -97,7 +96,7 @@ export function openRoomSettings(talk, acts, room) {
     const actions = maintenance
       ? [button('Change', { ariaLabel: 'Change maintenance', onclick }), end]
       : [button('Start', { ariaLabel: 'Start maintenance', onclick })];
-    const plan = outlook ? group(button('Plan maintenance', { onclick: () => planMaintenance(talk, room) })) : '';
+    const plan = group(button('Plan maintenance', { onclick: () => planMaintenance(talk, room) }));
     const rows = (outlook?.planned ?? []).map((one) => {
       const period = describePeriod(one, Date.now());
       const cancel = () => change(['maintenance', room, new Date(one.from).toISOString(), 0]);

@@ -15,8 +15,6 @@ import { describeEntry, describeHandover, describePeriod, named, splitStart, toL
 /** The preview has one round and one more shift, within these limits. */
 const PREVIEW_MIN = 4;
 const PREVIEW_MAX = 12;
-const NO_PREVIEW =
-  'This server cannot preview shifts until it is upgraded. The list has the order of the first shift, and saving may change who is on call now.';
 
 /** A list of people that can be reordered, and a choice of those to add. @param {string[]} names is changed in place @param {string[]} members @param {(name: string) => string} label @param {() => void} changed */
 function orderField(names, members, label, changed) {
@@ -126,24 +124,24 @@ function timingFields(schedule) {
   };
 }
 
-/** `turns` is today's order, if the replica can tell it. @param {Talk} talk @param {string} room @param {RoomSchedule} schedule @param {{ names: string[], members: string[], reach?: import('../phones/reach.js').Reach, turns?: string[] }} people */
+/** `turns` is today's order. @param {Talk} talk @param {string} room @param {RoomSchedule} schedule @param {{ names: string[], members: string[], reach?: import('../phones/reach.js').Reach, turns: string[] }} people */
 function showRotationForm(talk, room, schedule, { names, members, reach, turns }) {
   const timing = timingFields(schedule);
   const escalate = durationField('Page the next person after', ['1m', '2m', '5m', '10m', '15m', '30m'], schedule.escalate);
   const ackTimeout = durationField('An acknowledgement lasts', ['30m', '1h', '4h', '1d', '0'], schedule.ackTimeout, {
     0: 'Until resolved',
   });
-  const verdict = el('p', { role: 'status', className: turns ? '' : 'caution' }, turns ? '' : NO_PREVIEW);
+  const verdict = el('p', { role: 'status' });
   const shifts = rowList([]);
   const outdated = el('p', { className: 'caution', ariaLive: 'polite' });
   const fieldsOf = (/** @type {string[]} */ order) => [order.join(), ...(order.length ? timing.read() : [])];
   /** Each setting as the form had it when it agreed with the server. @type {Texts} */
-  const saved = { rotation: fieldsOf(turns ?? schedule.names).join('|'), escalate: schedule.escalate, ack_timeout: schedule.ackTimeout };
+  const saved = { rotation: fieldsOf(turns).join('|'), escalate: schedule.escalate, ack_timeout: schedule.ackTimeout };
   const readUnsaved = () => (fieldsOf(names).join('|') === saved.rotation ? undefined : fieldsOf(names));
   let previews = 0;
 
   async function preview() {
-    if (!turns || !timing.isComplete()) return undefined;
+    if (!timing.isComplete()) return undefined;
     const own = ++previews;
     const result = await fetchPreview(talk, room, readUnsaved());
     const entries = (await fetchEntries(talk, room, result.rotation))?.filter(({ isOutdated }) => isOutdated) ?? [];
@@ -213,9 +211,9 @@ export async function editRotation(talk, acts, room, proposed = []) {
     fetchSchedule(talk, room, Date.now()),
     fetchCandidates(talk, room),
   ]);
-  if (problem || !schedule) return acts.fail(problem || NO_CONNECTION);
+  if (problem || today.problem || !schedule) return acts.fail(problem || today.problem || NO_CONNECTION);
   if (owner !== talk.me) return acts.fail(`Only the owner of the room, ${named(owner)}, can change its rotation.`);
-  const turns = today.code ? undefined : today.turns;
-  const names = [proposed, turns ?? schedule.names].find(({ length }) => length) ?? [talk.me];
+  const { turns } = today;
+  const names = [proposed, turns].find(({ length }) => length) ?? [talk.me];
   showRotationForm(talk, room, schedule, { names: [...new Set(names)], members, reach, turns });
 }

@@ -99,8 +99,8 @@ export class Schedule {
 
   /** Drops the rooms that the account has left, and fetches the next one that may have changed. @param {number} now the wall clock */
   update(now) {
-    const { isIn, incidents, chats } = this.talk;
-    if (!isIn || !chats.isListed || !incidents.isSupported || this.isFetching) return;
+    const { isIn, chats } = this.talk;
+    if (!isIn || !chats.isListed || this.isFetching) return;
     for (const room of this.rooms.keys()) {
       if (chats.get(room)) continue;
       this.rooms.delete(room);
@@ -164,7 +164,7 @@ export class Schedule {
         heartbeats: heartbeats ?? known?.heartbeats ?? [],
         reach: reach ?? known?.reach,
         outlook: outlook ?? known?.outlook,
-        entries: entries === undefined ? known?.entries : entries,
+        entries: entries ?? known?.entries,
       });
     this.version++;
     talk.shell.changed();

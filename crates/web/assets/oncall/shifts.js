@@ -9,8 +9,6 @@ const SHIFTS_MIN = 12;
 const SHIFTS_MAX = 200;
 /** How far ahead the server lists the backups. */
 export const OUTLOOK = 90 * 86_400_000;
-/** A replica without the request `shifts` needs one request for each shift, so it is asked for only this many. */
-const FOLLOWED_MAX = 8;
 
 /** @param {string[][]} data @param {string} kind */
 const linesOf = (data, kind) => data.filter(([word]) => word === kind);
@@ -26,7 +24,7 @@ function parseSchedule({ data, fields = [] }, now) {
   const [[, names, shift, start, escalate, ackTimeout]] = linesOf(data, 'rotation');
   const [[maintenance], [hours], [hold]] = ['maintenance', 'hours', 'hold'].map((kind) => linesOf(data, kind));
   const holdsOnlyWarnings = linesOf(data, 'hours_for')[0]?.[1] === 'warnings';
-  const order = linesOf(data, 'oncall').map(([, name, subscriptions]) => ({ name, hasPush: subscriptions !== '0' }));
+  const order = linesOf(data, 'oncall').map(([, name]) => ({ name }));
   return {
     names: splitNames(names),
     shift,
@@ -58,18 +56,6 @@ export async function fetchShifts(talk, room, count, unsaved = []) {
   return { code, problem, turns, rotation: shift ? [names, shift, start] : [names], shifts: linesOf(data, 'shift').map(parseShift) };
 }
 
-/** Asks who is on call at the end of each shift. @param {Talk} talk @param {string} room @param {Shift} first */
-async function followShifts(talk, room, first) {
-  const shifts = [first];
-  for (let last = first; last.until < Infinity && shifts.length < FOLLOWED_MAX;) {
-    const reply = await query(talk, ['oncall', room, new Date(last.until).toISOString()]);
-    if (reply.code) break;
-    last = { ...parseSchedule(reply, 0).shifts[0], from: last.until };
-    shifts.push(last);
-  }
-  return shifts;
-}
-
 /**
  * Fetches a schedule with two shifts of everybody, and if it `isShown`, all those of its timeline. Resolves with nothing if that fails.
  * @param {Talk} talk @param {string} room @param {number} now
@@ -81,16 +67,15 @@ export async function fetchSchedule(talk, room, now, isShown = false) {
   if (!hasShifts(schedule)) return schedule;
   const wanted = Math.min(SHIFTS_MIN + 2 * (schedule.names.length + schedule.overrides.length), SHIFTS_MAX);
   const { code, shifts } = await fetchShifts(talk, room, isShown ? SHIFTS_MAX : wanted);
-  schedule.shifts = code
-    ? await followShifts(talk, room, schedule.shifts[0])
-    : shifts.filter(({ from }, at) => at < wanted || from < now + OUTLOOK);
-  return talk.isIn ? schedule : undefined;
+  if (code) return undefined;
+  schedule.shifts = shifts.filter(({ from }, at) => at < wanted || from < now + OUTLOOK);
+  return schedule;
 }
 
 /** @param {string[]} line @returns {Absence} */
 const parseAbsence = ([, id, ...fields]) => ({ id, ...parseShift(['', ...fields]) });
 
-/** Resolves with nothing if the replica does not say. @param {Talk} talk @param {string} room @returns {Promise<Outlook | undefined>} */
+/** Resolves with nothing if that fails. @param {Talk} talk @param {string} room @returns {Promise<Outlook | undefined>} */
 export async function fetchOutlook(talk, room) {
   const { code, data } = await query(talk, ['schedule', room]);
   if (code) return undefined;
@@ -117,8 +102,6 @@ export async function fetchEntries(talk, room, unsaved = []) {
     if (entries.at(-1)?.id !== id) entries.push({ id, kind, author, isOutdated: state === 'outdated', periods: [] });
     entries.at(-1)?.periods.push({ ...parseShift(['', name, from, until]), replaced });
   }
-  // A replica of release 0.7.0 has no entries.
-  if (code === 'BAD_REQUEST') return null;
   return code ? undefined : entries.sort((a, b) => a.periods[0].from - b.periods[0].from);
 }
 

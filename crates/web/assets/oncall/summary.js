@@ -36,8 +36,7 @@ function drawLine({ schedule, incidents, open: chat }, now, hasBanner) {
       'urgent',
       open.some(({ state }) => state === 'triggered'),
     );
-  $('oncallentry').hidden = !incidents.isSupported;
-  $('oncallrow').hidden = !chat.startsWith('#') || !incidents.isSupported;
+  $('oncallrow').hidden = !chat.startsWith('#');
   put($('openoncall'), line ? 'Show schedule' : 'Set up on-call');
 }
 

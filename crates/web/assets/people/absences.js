@@ -32,7 +32,7 @@ export class Absences {
     for (const entry of this.#cache.values()) entry.fetchedAt = -Infinity;
   }
 
-  /** Sends the next lookup, once the messages of the open chat have arrived. A replica that refuses it knows no absences. */
+  /** Sends the next lookup, once the messages of the open chat have arrived. */
   tick() {
     const talk = this.#talk;
     if (this.#isAsking || !this.#wanted.size || !talk.chats.isListed || talk.log?.asked) return;

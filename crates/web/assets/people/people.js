@@ -53,9 +53,9 @@ export class People {
     return entry?.person ?? unknownPerson(name);
   }
 
-  /** Whether an account has been looked up, or cannot be. @param {string} name */
+  /** Whether an account has been looked up. @param {string} name */
   isKnown(name) {
-    return !this.talk.profile.isSupported || Number.isFinite(this.cache.get(name)?.fetchedAt);
+    return Number.isFinite(this.cache.get(name)?.fetchedAt);
   }
 
   /** Returns the cached display name of an account, without a lookup. @param {string} name */
@@ -84,7 +84,7 @@ export class People {
   /** Sends the next lookup. Replies come in order, so it waits until the messages of the open chat have arrived. */
   tick() {
     const { talk } = this;
-    if (this.isAsking || !this.wanted.size || !talk.profile.isSupported || !talk.chats.isListed || talk.log?.asked) return;
+    if (this.isAsking || !this.wanted.size || !talk.chats.isListed || talk.log?.asked) return;
     const names = [...this.wanted].slice(0, BATCH);
     this.isAsking = true;
     talk.ask(
@@ -93,7 +93,7 @@ export class People {
         this.isAsking = false;
         this.onLookup(names, reply);
       },
-      { failsDuringUpgrade: true, lost: () => (this.isAsking = false) },
+      { lost: () => (this.isAsking = false) },
     );
   }
 
@@ -143,7 +143,7 @@ export class People {
   search(typed, found) {
     const { talk } = this;
     const text = asText(typed);
-    if (!talk.profile.isSupported || !text || text.startsWith('>')) return;
+    if (!text || text.startsWith('>')) return;
     const askFrom = (/** @type {string} */ after, /** @type {number} */ pagesLeft) => {
       talk.ask(
         ['people', ...(after ? [`>${after}`] : []), text],

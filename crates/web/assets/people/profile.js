@@ -9,8 +9,6 @@ import { submit } from './requests.js';
 const ANNOUNCED_FOR = 30 * 86_400_000;
 
 export class Profile {
-  /** Whether the replica knows the requests about people and pins. This is assumed until it refuses `profile`. */
-  isSupported = true;
   displayName = '';
   isAdmin = false;
   /** The end of the pause, or 0. */
@@ -31,11 +29,10 @@ export class Profile {
     talk.ask(
       ['profile'],
       ({ code, data }) => {
-        this.isSupported = code !== 'BAD_REQUEST';
         if (!code) this.learn(data);
         done?.();
       },
-      { failsDuringUpgrade: true, lost: done },
+      { lost: done },
     );
   }
 

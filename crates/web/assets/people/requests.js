@@ -3,28 +3,19 @@
 
 import { sentence } from '../connection/wire.js';
 
-export const NEEDS_UPGRADE = 'This is not available until all servers are upgraded.';
-
 /** Explains a refusal. `own` has sentences for the codes whose meaning depends on the request. @param {Reply} reply @param {Texts} [own] */
 export function explain({ code = '', reason, isForNow }, own = {}) {
   if (!code) return '';
-  if (code === 'UPGRADING') return NEEDS_UPGRADE;
   if (isForNow) return own[code] ?? 'The servers cannot do this right now. Try again in a moment.';
   const refused = `The server refused it: ${reason}.`;
   return sentence(code, { BAD_REQUEST: refused, BAD_TEXT: refused, FORBIDDEN: refused, TOO_LONG: refused, TOO_MANY: refused, ...own });
 }
 
 /**
- * Sends a request under an idempotency key. It outlasts a lost connection, but does not wait for an upgrade, which can take days.
+ * Sends a request under an idempotency key. It outlasts a lost connection.
  * The result has a `problem` if the request was refused.
  * @param {Talk} talk @param {Fields} fields @param {Texts} [own] @returns {Promise<Reply & { problem: string }>}
  */
 export function submit(talk, fields, own = {}) {
-  return new Promise((resolve) => {
-    const done = (/** @type {Reply} */ reply) => {
-      const isOld = reply.code === 'BAD_REQUEST' && !talk.profile.isSupported;
-      resolve({ ...reply, problem: isOld ? NEEDS_UPGRADE : explain(reply, own) });
-    };
-    talk.act(fields, done, { failsDuringUpgrade: true });
-  });
+  return new Promise((resolve) => talk.act(fields, (reply) => resolve({ ...reply, problem: explain(reply, own) })));
 }

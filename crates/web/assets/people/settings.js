@@ -86,7 +86,6 @@ export function setUpProfileSettings(talk, { changed, fail }) {
     put($('resetnotice').firstChild, announceResets(unseen));
     if (!$('account').open) return;
 
-    for (const id of ['namerow', 'pauserow', 'quietrow']) $(id).hidden = !profile.isSupported;
     put($('ownname'), profile.displayName || 'None yet');
     put($('pausestate'), pause ? `${pause}.` : '');
     $('resume').hidden = profile.pausedUntil <= now;

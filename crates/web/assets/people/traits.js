@@ -21,8 +21,6 @@ export class Traits {
   /** @type {Set<string>} */
   wanted = new Set();
   isAsking = false;
-  /** This is assumed after each login, until the replica refuses the request. */
-  isSupported = true;
 
   /** @param {Talk} talk */
   constructor(talk) {
@@ -56,15 +54,13 @@ export class Traits {
   /** Sends the next lookup, once the messages of the open chat have arrived. */
   tick() {
     const { talk } = this;
-    if (this.isAsking || !this.wanted.size || !this.isSupported || !talk.chats.isListed || talk.log?.asked) return;
+    if (this.isAsking || !this.wanted.size || !talk.chats.isListed || talk.log?.asked) return;
     const names = [...this.wanted].slice(0, BATCH);
     this.isAsking = true;
     talk.ask(
       ['traits', ...names],
-      ({ code, data }) => {
+      ({ data }) => {
         this.isAsking = false;
-        this.isSupported = code !== 'BAD_REQUEST';
-        if (!this.isSupported) return;
         const linesOf = (/** @type {string} */ kind) => data.filter(([word]) => word === kind);
         const found = new Map(linesOf('traits').map(([, name, words]) => [name, words.split(' ')]));
         const labels = new Map(

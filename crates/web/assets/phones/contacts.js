@@ -3,7 +3,7 @@
 
 import { PASSWORD_REFUSALS, requestWithPassword } from '../login/with-password.js';
 import { query } from '../oncall/requests.js';
-import { NEEDS_UPGRADE, explain } from '../people/requests.js';
+import { explain } from '../people/requests.js';
 
 /** `tested` is a time, or empty. `address` is known only after a login by password. @typedef {{ state: string, tested: string, address: string }} Contact */
 /** Both maps are by method. A service's value is its URL. @typedef {{ services: Map<string, string>, contacts: Map<string, Contact>, problem: string }} Contacts */
@@ -12,12 +12,12 @@ import { NEEDS_UPGRADE, explain } from '../people/requests.js';
 export const METHOD_NAMES = { ntfy: 'ntfy', pushover: 'Pushover', push: 'Browser notifications' };
 
 /** @param {Reply & { problem: string }} reply @returns {Contacts} */
-export function parseContacts({ code, data, problem }) {
+export function parseContacts({ data, problem }) {
   const linesOf = (/** @type {string} */ kind) => data.filter(([word]) => word === kind);
   return {
     services: new Map(linesOf('service').map(([, method, url]) => [method, url])),
     contacts: new Map(linesOf('contact').map(([, method, state, tested, address]) => [method, { state, tested, address }])),
-    problem: code === 'BAD_REQUEST' ? NEEDS_UPGRADE : problem,
+    problem,
   };
 }
 

@@ -24,7 +24,7 @@ export async function fetchReach(talk, room) {
   return fields && { isListed, services: splitList(fields[4]), people, findings: await fetchFindings(talk, room) };
 }
 
-/** A replica before release 0.7.0 has none. @param {Talk} talk @param {string} room @returns {Promise<Finding[]>} */
+/** @param {Talk} talk @param {string} room @returns {Promise<Finding[]>} */
 async function fetchFindings(talk, room) {
   const { data } = await query(talk, ['contact', room, 'verdict']);
   return data.filter(([word]) => word === 'finding').map(([, level, cause, remedy]) => ({ isProblem: level !== 'warning', cause, remedy }));

@@ -67,10 +67,9 @@ function topicStep({ talk, onChange }, exists) {
       const listed = parseContacts(await askWithPassword(talk, password));
       const topic = listed.contacts.get('ntfy')?.address;
       if (!topic) return listed.problem || 'Your topic was removed meanwhile. Close this, and set it up again.';
-      // A replica before release 0.7.0 makes no code.
-      const { data, fields } = await askWithPassword(talk, password, 'qr');
+      const { data, fields, problem: refusal } = await askWithPassword(talk, password, 'qr');
+      if (!fields) return refusal;
       const code =
-        fields &&
         el(
           'div',
           { className: 'scan' },
@@ -87,8 +86,8 @@ function topicStep({ talk, onChange }, exists) {
           ),
         );
       return [
-        code ?? el('span'),
-        el('p', {}, `${code ? 'On an iPhone, tap + in the app' : 'In the app, tap +'}, and enter this topic and server.`),
+        code,
+        el('p', {}, 'On an iPhone, tap + in the app, and enter this topic and server.'),
         copyBox('Topic', topic),
         copyBox('Server', listed.services.get('ntfy') ?? ''),
         el('p', { className: 'hint' }, 'Keep the topic secret. Whoever knows it can read and acknowledge your pages.'),

@@ -70,7 +70,7 @@ export function setUpPins(talk, { fail, go }) {
 
   function draw() {
     const { open, pins } = talk;
-    const canPin = open.startsWith('#') && talk.profile.isSupported;
+    const canPin = open.startsWith('#');
     const count = pins.linesOf(open).length;
     $('app').classList.toggle('pinning', canPin);
     $('pins').hidden = !canPin && !count;

@@ -98,7 +98,7 @@ export class Pins {
 
   /** Whether rooms wait to be fetched. */
   get isBusy() {
-    return this.talk.profile.isSupported && this.listUnchecked().length > 0;
+    return this.listUnchecked().length > 0;
   }
 
   listUnchecked() {
@@ -108,7 +108,7 @@ export class Pins {
   /** Fetches the next room: the open one, those with changes, those that had pins, and then the others. Messages come first. */
   tick() {
     const { talk } = this;
-    if (this.fetching || !talk.profile.isSupported || !talk.hasQuorum || !talk.chats.isListed || talk.chats.isListing || talk.log?.asked)
+    if (this.fetching || !talk.hasQuorum || !talk.chats.isListed || talk.chats.isListing || talk.log?.asked)
       return;
     const unchecked = this.listUnchecked();
     const first = unchecked.includes(talk.open) ? talk.open : [...this.urgent].find((room) => talk.chats.listed.has(room));
@@ -141,7 +141,7 @@ export class Pins {
         this.fetching = null;
         if (talk.chats.listed.has(room)) this.onFetched(fetching, reply);
       },
-      { failsDuringUpgrade: true, lost: () => (this.fetching = null) },
+      { lost: () => (this.fetching = null) },
     );
   }
 

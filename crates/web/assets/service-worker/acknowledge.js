@@ -20,7 +20,7 @@ const ACKNOWLEDGE_IDS_MAX = 100;
  */
 async function acknowledge(page) {
   const ids = Ring.incidentsOf(page);
-  const problem = await sendInParts(ids, page.seen).catch(() => 'The browser could not send it.');
+  const problem = await sendInParts(ids, page.seen, ACKNOWLEDGE_IDS_MAX).catch(() => 'The browser could not send it.');
   if (problem) return ring.showPage(worker.registration, page, problem);
   if (page.count > ids.length) await ring.showRestOfPage(worker.registration, page);
   return ring.closePages(worker.registration, (other) => {
@@ -33,32 +33,24 @@ async function acknowledge(page) {
 
 /** A test page takes the same route as a real one. @param {Notification} notification */
 async function acknowledgeTest(notification) {
-  const problem = await sendAcknowledgement([], 'contact|tested').catch(() => 'The browser could not send it.');
+  const problem = await sendAcknowledgement('contact|tested').catch(() => 'The browser could not send it.');
   if (problem) await ring.showTestPage(worker.registration, `Not acknowledged. ${problem}`);
   else notification.close();
 }
 
-/** With `seen`, an alert that has joined an incident since the page is not acknowledged. @param {number[]} ids @param {number} [seen] */
-async function sendInParts(ids, seen) {
-  for (let from = 0; from < ids.length; from += ACKNOWLEDGE_IDS_MAX) {
-    const part = ids.slice(from, from + ACKNOWLEDGE_IDS_MAX);
-    const problem = await sendAcknowledgement(part, seen ? `acknowledge|${part.join(',')}|${seen}|seen` : undefined);
+/** With `seen`, an alert that has joined an incident since the page is not acknowledged. @param {number[]} ids @param {number | undefined} seen @param {number} size @returns {Promise<string>} */
+async function sendInParts(ids, seen, size) {
+  for (let from = 0; from < ids.length; from += size) {
+    const part = ids.slice(from, from + size);
+    const split = part.length > 1 ? () => sendInParts(part, seen, 1) : undefined;
+    const problem = await sendAcknowledgement(`acknowledge|${part.join(',')}${seen ? `|${seen}|seen` : ''}`, split);
     if (problem) return problem;
   }
   return '';
 }
 
-/** Before release 0.6.0, a request has only one id. @param {number[]} ids */
-async function sendOneByOne(ids) {
-  for (const id of ids) {
-    const problem = await sendAcknowledgement([id]);
-    if (problem) return problem;
-  }
-  return '';
-}
-
-/** Returns why it has failed, or an empty text. @param {number[]} ids @returns {Promise<string>} */
-async function sendAcknowledgement(ids, line = `acknowledge|${ids.join(',')}`) {
+/** Returns why it has failed, or an empty text. @param {string} line @param {() => Promise<string>} [split] takes over if the line is too long */
+async function sendAcknowledgement(line, split) {
   const login = await readLogin();
   if (!login) return 'You are not signed in.';
   const request = `@${crypto.randomUUID()}|${line}`;
@@ -71,9 +63,7 @@ async function sendAcknowledgement(ids, line = `acknowledge|${ids.join(',')}`) {
       const [word, code] = (await sendRequest(address, login, request, ACKNOWLEDGE_WAIT).catch(() => '')).split('|');
       // Removing an incident's message has resolved it.
       if (word === 'ok' || code === 'NO_SUCH_MESSAGE') return '';
-      const needsSimplerForm = ['BAD_REQUEST', 'UPGRADING', 'TOO_LONG'].includes(code);
-      if (needsSimplerForm && line.endsWith('|seen')) return sendAcknowledgement(ids);
-      if (needsSimplerForm && ids.length > 1) return sendOneByOne(ids);
+      if (code === 'TOO_LONG' && split) return split();
       if (code === 'NOT_LOGGED_IN') return 'You are not signed in.';
       if (code === 'NOT_A_MEMBER') return 'You are not in this room.';
       if (word) problem = code === 'NO_QUORUM' ? 'Too many servers are down.' : 'The server did not accept it.';

@@ -1,7 +1,6 @@
 // @ts-check
 // Which messages alert a person. Pure.
 
-import { mayMention } from '../text/mentions.js';
 import { chatOf, message } from '../connection/wire.js';
 
 export class Alerts {
@@ -53,14 +52,13 @@ export class Alerts {
     talk.shell.changed();
   }
 
-  /** Fetches the levels. The answer also shows whether the replica knows these requests. */
+  /** Fetches the levels. */
   fetchLevels() {
     const { talk } = this;
     const { listed } = talk.chats;
     // Whatever changes the default levels can also change the group chats.
     talk.groups.isStale = true;
     this.count(({ data, code }) => {
-      talk.canReact = !code;
       this.isKnown = true;
       if (code) return;
       this.levels = new Map(data.map(([, name, level]) => [name, level]));
@@ -71,7 +69,6 @@ export class Alerts {
       talk.keep.get('muted', []).forEach((/** @type {string} */ name) => this.setLevel(name, 'nothing'));
       for (const [, name, , , id] of data.filter((line) => Number(line[3]) && !talk.threads.folds(line[1]))) {
         // It may have come while no page was connected.
-        talk.chats.meet(name).calls = Number(id);
         talk.ask(['history', name, `>${Number(id) - 1}`, 1], (reply) => reply.data.map(message).forEach((line) => this.call(line)));
       }
     });
@@ -113,9 +110,8 @@ export class Alerts {
     const items = this.itemCounts();
     /** @type {Map<string, number>} */
     const counts = new Map();
-    for (const { name, unread, calls } of this.talk.chats.all.values()) {
-      // Replicas of early releases do not count mentions.
-      const count = Math.max(this.level(name) === 'all' ? unread : Math.min(unread, calls ? 1 : 0), items.get(name) ?? 0);
+    for (const { name, unread } of this.talk.chats.all.values()) {
+      const count = Math.max(this.level(name) === 'all' ? unread : 0, items.get(name) ?? 0);
       if (count && (withMuted || this.level(name) !== 'nothing')) counts.set(name, count);
     }
     return counts;
@@ -132,8 +128,7 @@ export class Alerts {
     const name = chatOf(line, talk.me);
     if (this.mentions.has(line.id) && talk.threads.folds(name)) return talk.activity.refresh(line.id - 1);
     if (line.from === talk.me || talk.chats.isRead(line)) return;
-    // Only the server knows which names have accounts, but replicas of earlier releases do not say whom a message mentions.
-    const isCall = this.mentions.has(line.id) || (!talk.canReact && mayMention(line.text, talk.me));
+    const isCall = this.mentions.has(line.id);
     if (!isCall && this.level(name) !== 'all') {
       if (name.startsWith('#') && !this.covered.has(name)) this.undecided.set(name, line);
       return;
@@ -145,10 +140,7 @@ export class Alerts {
   alert(line, isCall) {
     const { talk } = this;
     const name = chatOf(line, talk.me);
-    const chat = talk.chats.get(name);
-    if (!chat) return;
-    // This tab may have shown the message while the blocked accounts were fetched. `tell` then lets the other tabs know.
-    if (isCall && line.id > chat.read) chat.calls = Math.max(chat.calls ?? 0, line.id);
+    if (!talk.chats.get(name)) return;
     if (this.mentions.has(line.id)) this.since.set(line.id, name);
     if (isCall || this.level(name) === 'all') this.announce(line);
   }

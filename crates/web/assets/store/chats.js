@@ -68,7 +68,6 @@ export class Chats {
   /** Another device has shown it. @param {Chat} chat @param {number} id */
   wasRead(chat, id) {
     chat.read = Math.max(chat.read, id);
-    if (id >= (chat.calls ?? 0)) chat.calls = 0;
     if (id >= chat.newest) chat.unread = 0;
     else this.list();
   }
@@ -115,13 +114,7 @@ export class Chats {
   listFrom(before, waiting) {
     const { talk } = this;
     const after = before.length ? [`>${before.at(-1)?.[1]}`] : [];
-    const form = talk.threads.isSupported ? ['toplevel'] : [];
-    talk.ask(['chats', ...after, CHATS, ...form], ({ data: page, code }) => {
-      if (code === 'BAD_REQUEST' && form.length) {
-        talk.threads.isSupported = false;
-        return this.listFrom(before, waiting);
-      }
-      // The release before gives one page.
+    talk.ask(['chats', ...after, CHATS, 'toplevel'], ({ data: page, code }) => {
       const data = [...before, ...page];
       if (page.length === CHATS) return this.listFrom(data, waiting);
       this.isListing = false;
@@ -129,13 +122,10 @@ export class Chats {
       const known = this.all;
       const isAll = !code;
       const fresh = new Map(
-        data.map(([, name, newest, , read, unread, topic]) => {
-          const calls = known.get(name)?.calls ?? 0;
-          return [
-            name,
-            { name, newest: Number(newest), read: Number(read), unread: Number(unread), topic, calls: calls > Number(read) ? calls : 0 },
-          ];
-        }),
+        data.map(([, name, newest, , read, unread, topic]) => [
+          name,
+          { name, newest: Number(newest), read: Number(read), unread: Number(unread), topic },
+        ]),
       );
       // A list that moves is hard to hit: those that were there stay where they are.
       const names = [...known.keys()].filter((name) => fresh.has(name) || !isAll);

@@ -17,7 +17,6 @@ export class Directory {
   requested = new Set();
   /** @type {Set<string>} */
   archived = new Set();
-  canArchive = false;
 
   /** @param {Talk} talk */
   constructor(talk) {
@@ -63,14 +62,14 @@ export class Directory {
     );
   }
 
-  /** The names that mention all members of the open chat. Replicas of earlier releases know only `all`. */
+  /** The names that mention all members of the open chat. */
   get everyone() {
-    const { open, presence, profile, traits } = this.talk;
+    const { open, presence, traits } = this.talk;
     if (!open.startsWith('#')) return [];
     // A member with such a name keeps its mentions only if the account is older than the alias.
     const isTaken = (/** @type {string} */ name) =>
       presence.here?.people.some((member) => member.name === name) && !traits.has(name, 'alias');
-    return EVERYONE.filter((name) => name === 'all' || (profile.isSupported && !isTaken(name)));
+    return EVERYONE.filter((name) => name === 'all' || !isTaken(name));
   }
 
   /** Adds accounts that the members of a room have shown to exist. @param {string[]} names */
@@ -108,11 +107,10 @@ export class Directory {
 
   /** Fetches the archived rooms, page by page. @param {string[]} before those of the earlier pages */
   fetchArchived(before = []) {
-    this.talk.ask(['archive', ...before.slice(-1).map((name) => `>${name}`)], ({ code, data, fields }) => {
+    this.talk.ask(['archive', ...before.slice(-1).map((name) => `>${name}`)], ({ data, fields }) => {
       const names = [...before, ...data.map(([, name]) => name)];
       if (fields?.[3]) return this.fetchArchived(names);
       this.archived = new Set(names);
-      this.canArchive = !code;
     });
   }
 
@@ -120,12 +118,10 @@ export class Directory {
   setArchived(room, archives) {
     const refusals = {
       BAD_REQUEST: 'This room pages. To archive it, first resolve its incidents, and remove its rotation, heartbeats and paging keys.',
-      UPGRADING: 'Rooms can be archived once all servers are upgraded.',
     };
     this.talk.act(
       [archives ? 'archive' : 'unarchive', room],
       ({ code }) => (code ? this.talk.fail(sentence(code, refusals)) : this.fetchArchived()),
-      { failsDuringUpgrade: true },
     );
   }
 

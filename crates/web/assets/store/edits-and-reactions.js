@@ -6,8 +6,6 @@ import { BLOCKED, asText, mayHoldPassword, pieces, sentence } from '../connectio
 
 /** Events about one message. */
 const ABOUT = ['file', 'replied', 'broadcast', 'mentioned', 'edited', 'reacted', 'unreacted'];
-/** A replica of an earlier release does not know `unsend`, or waits for the upgrade of another one. */
-const STAYS = 'Not deleted: the server cannot delete a message for both of you until it is upgraded. Both of you can still read it.';
 
 export class About {
   /** @param {Talk} talk */
@@ -91,7 +89,7 @@ export class About {
     const { open } = talk;
     talk.act([op, id], ({ code }) => {
       if (!code) talk.threads.onErased(open, [id]);
-      if (code && code !== 'NO_SUCH_MESSAGE') talk.fail(sentence(code, { BAD_REQUEST: STAYS, UPGRADING: STAYS }));
+      if (code && code !== 'NO_SUCH_MESSAGE') talk.fail(`Not deleted. ${sentence(code)}`);
       else talk.logs.amend([id]);
     });
   }

@@ -56,7 +56,7 @@ export class Groups {
     if (this.has(room) ? this.all.get(room)?.members !== members : this.isAsking && mayBeGroup(room)) this.isStale = true;
   }
 
-  /** Fetches the group chats if they may have changed. A replica of an earlier release refuses that, and knows none. */
+  /** Fetches the group chats if they may have changed. */
   tick() {
     const { talk } = this;
     if (!this.isStale || this.isAsking || !talk.chats.isListed) return;

@@ -298,13 +298,9 @@ export class Logs {
       ({ data, code, fields = [] }) => {
         log.asked = Math.max(0, log.asked - 1);
         if (!this.list(name).includes(log)) return;
-        if (code === 'BAD_REQUEST' && op === 'toplevel') {
-          talk.threads.isSupported = false;
-          return this.fetchPage(log, position, count, done);
-        }
         if (code === 'NOT_A_MEMBER') talk.chats.stayOutside(name);
         if (code === 'NO_SUCH_ROOM') talk.chats.gone(name, name === talk.open ? sentence(code) : '');
-        if (code) return log.root && talk.threads.onRefused(log, code);
+        if (code) return log.root && talk.threads.onRefused(log);
         const lines = data.map(message);
         if (!log.renew(lines)) this.checkNext(name);
         if (log.root) {

@@ -9,8 +9,6 @@
 import { BLOCKED, asText, commandIn, isTooLong, mayHoldPassword, pieces, sentence } from '../connection/wire.js';
 import { warnAboutMentions } from './unmatched-mentions.js';
 
-const NO_BROADCAST = 'Until all servers are upgraded, a reply can only go to its thread.';
-
 export class Outbox {
   /** @type {Unsent[]} */
   lines = [];
@@ -121,7 +119,7 @@ export class Outbox {
     this.sending = line;
     line.isBegun = true;
     const to = line.original ? [line.isBroadcast ? 'broadcast' : 'reply', line.original] : ['send', line.chat];
-    this.talk.ask([...to, line.text], (reply) => this.said(line, reply), { key: line.key, failsDuringUpgrade: line.isBroadcast });
+    this.talk.ask([...to, line.text], (reply) => this.said(line, reply), { key: line.key });
   }
 
   /** @param {Unsent} line @param {Reply} reply */
@@ -130,9 +128,7 @@ export class Outbox {
     this.sending = null;
     if (code) {
       line.error = sentence(code, BLOCKED);
-      if (line.isBroadcast && (code === 'UPGRADING' || code === 'BAD_REQUEST'))
-        Object.assign(line, { isBroadcast: false, error: NO_BROADCAST });
-      else if (code === 'NO_SUCH_MESSAGE' || code === 'BAD_REQUEST') line.original = undefined;
+      if (code === 'NO_SUCH_MESSAGE') line.original = undefined;
       // Refused for good, so nothing was stored: the next try is a line of its own.
       line.key = talk.shell.key();
     } else {

@@ -98,7 +98,7 @@ export class Marks {
 
   /** @param {Chat} chat @param {number} read @param {number} unread */
   advance(chat, read, unread) {
-    Object.assign(chat, { read, unread, calls: Number(chat.calls) > read ? chat.calls : 0 });
+    Object.assign(chat, { read, unread });
     this.toRead = chat;
     this.visit.seen = read;
     this.talk.shell.changed();
@@ -164,13 +164,11 @@ export class Marks {
     const { talk } = this;
     talk.ask(
       [op, name, read],
-      ({ code }) => {
-        if (op === 'skim' && (code === 'BAD_REQUEST' || code === 'UPGRADING')) return this.send('read', name, read);
+      () => {
         // A list of chats that was asked for before has brought the old mark back.
         const chat = talk.chats.get(name);
         if (chat && chat.read < read) talk.chats.wasRead(chat, read);
       },
-      { failsDuringUpgrade: true },
     );
   }
 

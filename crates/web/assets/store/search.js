@@ -4,7 +4,6 @@
 import { findMentions } from '../text/mentions.js';
 import { asName, exactly, inside, quoted, sentence } from '../connection/wire.js';
 import { explainRefusal } from './rooms.js';
-import { describeOutsiders } from './unmatched-mentions.js';
 
 /** The length of the names in one request for accounts: a regex has at most 1 KiB. */
 const NAMES_LENGTH_MAX = 300;
@@ -117,25 +116,6 @@ export class Search {
         .filter((name) => !alerted.includes(name))
         .map((name) => inside(`@${name}`));
       if (added.length) this.talk.showNotice(`Saved, but an edit notifies no one. To notify ${added.join(', ')}, send a new message.`);
-    });
-  }
-
-  /** Says it if a text calls people who cannot read it: they are not in the room. @param {string} room @param {string} text */
-  checkCalls(room, text) {
-    const { talk } = this;
-    if (room !== talk.open) return;
-    const mentions = findMentions(text);
-    this.resolveMentions(mentions, (pick) => {
-      const known = pick(mentions).filter(
-        (name) => !talk.directory.everyone.includes(name) && !talk.presence.here?.people.some((person) => person.name === name),
-      );
-      // Some may have joined a moment ago.
-      if (known.length)
-        talk.ask(['members', room], ({ fields, data: members }) => {
-          const missing = known.filter((name) => !members.some(([, member]) => member === name));
-          if (!missing.length || members.length < Number(fields?.[4])) return;
-          talk.fail(describeOutsiders(missing, room));
-        });
     });
   }
 }

@@ -83,8 +83,6 @@ typing = new Typing(this);
   hasQuorum = true;
   /** Since when there is no majority. */
   lostAt = 0;
-  /** The replica knows the requests about messages. */
-  canReact = false;
   /** The newest direct message that came, and the newest that was confirmed. */
   toAck = 0;
   acked = 0;
@@ -157,7 +155,6 @@ this.marks.resume();
     this.profile.fetch();
     this.pins.check();
     this.typing.subscribe();
-this.traits.isSupported = true;
     this.search.askForPeople?.();
     this.deliver();
   }

@@ -12,7 +12,6 @@ export class Typing {
   others = [];
   /** The last notice that this tab has sent. */
   own = { place: '', time: 0 };
-  isSupported = false;
 
   /** @param {Talk} talk */
   constructor(talk) {
@@ -29,13 +28,13 @@ export class Typing {
   }
 
   subscribe() {
-    this.talk.ask(['typing', this.isOn ? 'on' : 'off'], ({ code }) => (this.isSupported = !code));
+    this.talk.ask(['typing', this.isOn ? 'on' : 'off']);
   }
 
   /** The person has changed a draft. @param {string} place @param {boolean} isActive @param {number} now */
   announce(place, isActive, now) {
     const age = place === this.own.place ? now - this.own.time : Infinity;
-    if (!this.isOn || !this.isSupported || !this.talk.isIn || (isActive ? age < REPEAT : age > 2 * REPEAT)) return;
+    if (!this.isOn || !this.talk.isIn || (isActive ? age < REPEAT : age > 2 * REPEAT)) return;
     this.own = { place, time: isActive ? now : 0 };
     this.talk.ask(['typing', isActive ? 'active' : 'done', ...place.split(' ')], undefined, { isOnce: true });
   }

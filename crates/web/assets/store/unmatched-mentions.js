@@ -12,7 +12,7 @@ const listNames = (names) =>
   names.slice(0, NAMES_MAX).map(inside).join(', ') + (names.length > NAMES_MAX ? ` and ${names.length - NAMES_MAX} more` : '');
 
 /** Says that people cannot read a message, because they are not in its chat. @param {string[]} names @param {string} chat */
-export function describeOutsiders(names, chat) {
+function describeOutsiders(names, chat) {
   const subject = `${listNames(names)} ${names.length > 1 ? 'are' : 'is'}`;
   if (!chat.startsWith('#')) return `${subject} not in this chat, and cannot read this.`;
   return `${subject} not in ${inside(chat)}, and cannot read this. Add them with /invite, or by clicking the room's name.`;
@@ -21,13 +21,9 @@ export function describeOutsiders(names, chat) {
 /** Asks which names in a message that was just sent match no one in its chat, and tells the writer. @param {Talk} talk @param {Line} line */
 export function warnAboutMentions(talk, { id, to, text }) {
   if (!findMentions(text).length) return;
-  // Replicas of earlier releases cannot tell, but the members of a room show who is outside it.
-  const checkMembers = () => to.startsWith('#') && talk.search.checkCalls(to, text);
-  if (!talk.profile.isSupported) return checkMembers();
   talk.ask(
     ['mentions', id],
-    ({ code, data }) => {
-      if (code === 'BAD_REQUEST' || code === 'UPGRADING') return checkMembers();
+    ({ data }) => {
       const [unknown, outside] = ['unknown', 'outside'].map((kind) => data.filter((line) => line[2] === kind).map(([, name]) => name));
       const warnings = [];
       if (unknown.length)
@@ -35,6 +31,5 @@ export function warnAboutMentions(talk, { id, to, text }) {
       if (outside.length) warnings.push(describeOutsiders(outside, to));
       if (warnings.length) talk.fail(warnings.join(' '));
     },
-    { failsDuringUpgrade: true },
   );
 }

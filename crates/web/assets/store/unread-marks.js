@@ -1,6 +1,8 @@
 // @ts-check
-// The chats that the person has marked as unread, each with the first message to read again. The cluster keeps the marks. Those that it
-// refuses, as release 0.7.0 does, stay in this browser. Pure.
+// The chats that the person has marked as unread, each with the first message to read again. The cluster keeps the marks, and this browser
+// keeps those that have no reply yet. Pure.
+
+import { sentence } from '../connection/wire.js';
 
 export class UnreadMarks {
   /** @type {Map<string, number>} */
@@ -36,10 +38,9 @@ export class UnreadMarks {
       ['unread', chat, id ?? 'off'],
       ({ code }) => {
         this.learn(chat, code ? undefined : id);
-        if (!code) keepLocally(undefined);
-        else if (id) talk.fail('This chat could be marked as unread only on this device.');
+        keepLocally(undefined);
+        if (code && id) talk.fail(sentence(code));
       },
-      { failsDuringUpgrade: true },
     );
   }
 

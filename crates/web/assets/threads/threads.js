@@ -15,8 +15,6 @@ export class Threads {
   log;
   /** Why the open thread cannot be fetched. */
   problem = '';
-  /** Whether all replicas are newer than 0.6.0. Until then, followers are not notified, so no reply may be folded. */
-  isSupported = true;
   /** By the roots of their threads. @type {Map<number, ThreadSummary>} */
   summaries = new Map();
   /** The newest reply that this tab has shown of each thread. @type {Map<number, number>} */
@@ -35,15 +33,7 @@ export class Threads {
   }
 
   /** Whether the replies in a chat stay in their threads. @param {string} chat */
-  folds = (chat) => this.isSupported && chat.startsWith('#');
-
-  /** Fetches the chats again if they are to be shown in the other way. @param {boolean} isSupported */
-  setSupported(isSupported) {
-    if (isSupported === this.isSupported) return;
-    this.isSupported = isSupported;
-    this.talk.chats.list();
-    this.talk.logs.check();
-  }
+  folds = (chat) => chat.startsWith('#');
 
   /** The events about a message come directly before it. @param {string[]} event */
   onEvent([, , , what, , value]) {
@@ -108,14 +98,10 @@ export class Threads {
       ({ code }) => {
         if (code)
           this.talk.fail(
-            sentence(code, {
-              UPGRADING: 'Threads can be followed once all servers are upgraded.',
-              TOO_MANY: 'This thread cannot have more followers.',
-            }),
+            sentence(code, { TOO_MANY: 'This thread cannot have more followers.' }),
           );
         this.counted.delete(root);
       },
-      { failsDuringUpgrade: true },
     );
   }
 
@@ -127,16 +113,12 @@ export class Threads {
     for (const line of [...(root ? [root] : []), ...chat.unfolded]) log.offer(line);
   }
 
-  /** The request `thread` was refused. @param {Log} log @param {string} code */
-  onRefused(log, code) {
+  /** The request `thread` was refused. @param {Log} log */
+  onRefused(log) {
     log.lines = [];
     log.startAt(0);
     log.to = Infinity;
     this.problem = 'This thread does not exist any more.';
-    if (code !== 'BAD_REQUEST') return;
-    this.copyFromChat(log);
-    const chat = this.talk.log;
-    this.problem = chat?.isLive && chat.covers(log.root) ? '' : 'Replies may be missing here until the server is upgraded.';
   }
 
   /** The message to which the thread's field replies. Only a message that still exists can be replied to. */
@@ -204,8 +186,7 @@ export class Threads {
       ['threads', ids.join(','), ...(withDetails ? ['details'] : [])],
       ({ code, data }) => {
         this.isCounting = false;
-        // With a replica of an earlier release, the replies that are loaded are counted.
-        if (code) return withDetails && !this.isSupported && this.recount();
+        if (code) return;
         for (const id of ids) this.summaries.delete(id);
         for (const [word, root, ...fields] of data) {
           if (word === 'thread') this.summaries.set(Number(root), { replies: Number(fields[0]), newest: 0, time: 0, names: [] });

@@ -177,7 +177,6 @@ export function setUpApp(talk, connection, changed) {
     else moveTools();
     drawPins();
     drawAdmin();
-    $('app').classList.toggle('old', !talk.canReact);
     if (wantsFocus && !talk.threads.log) $('message').focus();
     wantsFocus = false;
   }

@@ -180,7 +180,7 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
     } else if (event.key === 'ArrowUp' && !message.value && !edit) {
       event.preventDefault();
       const last = talk.outbox.last(pane.isThread ? pane.log : undefined);
-      if (last?.id && talk.canReact) return correct(last);
+      if (last?.id) return correct(last);
       // What a replica may have stored is corrected once it has its answer.
       if (last && !last.id && !talk.outbox.takeBack(`${last.key}`)) return;
       fill(last?.text?.replaceAll(BREAK, '\n') ?? '');

@@ -12,7 +12,7 @@ export function setUpDefaultLevel(talk, { changed, fail }) {
 
   /** Reads and shows the default of a room, once after each `reset`. @param {string} room */
   async function show(room) {
-    if (shown === room || !talk.canReact) return;
+    if (shown === room || !talk.isIn) return;
     shown = room;
     // The answer would overwrite a choice made meanwhile.
     $('usual').disabled = true;

@@ -15,11 +15,11 @@ export function setUpTools(talk, pane, deeds) {
   function openMenu({ item }, opener) {
     const has = (/** @type {string} */ look) => $('app').classList.contains(look);
     const entries = [
-      { name: 'thread', label: 'Reply in thread', isOffered: !pane.isThread && talk.canReact && !has('folding') },
+      { name: 'thread', label: 'Reply in thread', isOffered: !pane.isThread && !has('folding') },
       { name: 'link', label: 'Copy link', isOffered: true },
       { name: 'pin', label: item.isPinned ? 'Unpin' : 'Pin', isOffered: has('pinning') },
       { name: 'unread', label: 'Mark unread', isOffered: !pane.isThread && !item.isMine },
-      { name: 'edit', label: 'Edit', isOffered: item.isMine && talk.canReact },
+      { name: 'edit', label: 'Edit', isOffered: item.isMine },
       { name: 'erase', label: 'Delete', icon: 'trash', isOffered: item.isMine || has('moderating') },
     ];
     const offered = entries.filter(({ isOffered }) => isOffered);

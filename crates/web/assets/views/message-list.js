@@ -90,7 +90,7 @@ export function setUpRows(talk, pane, changed, showFile, cards, onMissing) {
     wasLive = log.isLive;
     if (!pane.isThread) talk.threads.annotate(log, shown);
     // Until a replica says which messages mention this person, the text decides.
-    if (!talk.canReact) for (const item of shown) item.isCall ||= !item.isMine && mayMention(item.text ?? '', me);
+    if (!talk.alerts.isKnown) for (const item of shown) item.isCall ||= !item.isMine && mayMention(item.text ?? '', me);
     const { everyone } = talk.directory;
     const isKnown = (/** @type {string} */ name) => everyone.includes(name) || (name !== 'all' && talk.directory.hasAccount(name));
     for (const item of shown) item.mentioned = findMentions(item.text ?? '').flatMap((names) => names.find(isKnown) ?? []);

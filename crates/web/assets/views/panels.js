@@ -184,7 +184,7 @@ export function setUpPanels(talk, acts) {
   function draw() {
     const isArchived = talk.directory.archived.has(talk.open);
     const isOwner = talk.presence.here?.people.some((person) => person.isOwner && person.name === talk.me);
-    const mayArchive = talk.open.startsWith('#') && talk.directory.canArchive && (isOwner || talk.profile.isAdmin);
+    const mayArchive = talk.open.startsWith('#') && (isOwner || talk.profile.isAdmin);
     $('say').hidden = $('thread-say').hidden = isArchived;
     $('archived').hidden = !isArchived;
     $('archive').hidden = isArchived || !mayArchive;
@@ -216,12 +216,12 @@ export function setUpPanels(talk, acts) {
     drawTopic($('fulltopic'), topic || 'No topic yet');
     $('level').value = talk.alerts.level(name);
     for (const id of ['topicrow', 'memberrow', 'leave']) $(id).hidden = !isRoom;
-    $('block').hidden = isRoom || !talk.canReact || name === talk.me;
+    $('block').hidden = isRoom || name === talk.me;
     put($('block'), isBlocked ? 'Unblock' : 'Block');
     for (const id of ['access', 'end', 'default']) $(id).hidden = !isOwner;
     $('integrationrow').hidden = !mayManageIntegrations(talk);
     $('settopic').hidden = !isOwner && !talk.pins.isTopicShared(name);
-    $('topicby').hidden = !isOwner || !talk.profile.isSupported;
+    $('topicby').hidden = !isOwner;
     $('topicby').ariaPressed = `${talk.pins.isTopicShared(name)}`;
     if (isOwner) defaultLevel.show(name);
     const make = (/** @type {Named} */ person) => el('li', {}, el('a', { href: addressOf(person.name) }, avatar(person.name), said('span', '', person.name)), el('small'));

@@ -122,7 +122,7 @@ export function makePeoplePicker(talk, excluded, changed) {
   if (talk.isIn) {
     talk.directory.fetchPeople(async () => {
       draw();
-      if (talk.profile.isSupported) await talk.people.lookUp(known().slice(0, OFFERED_MAX));
+      await talk.people.lookUp(known().slice(0, OFFERED_MAX));
       draw();
     });
   }

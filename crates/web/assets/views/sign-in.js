@@ -15,12 +15,13 @@ export function setUpSignIn(talk, connection, acts) {
     const password = $('password').value;
     const isNew = op === 'create';
     let why = '';
-    if (!name || name.startsWith('#')) why = $('name').value.trim() ? sentence('BAD_NAME') : 'Type your name first.';
+    const isBadName = !name || name.startsWith('#');
+    if (isBadName) why = $('name').value.trim() ? sentence('BAD_NAME') : 'Type your name first.';
     else if (isNew && !password) why = 'Choose a password, too.';
     else if (isNew) why = checkNewPassword(password);
     else if (!isPassword(password) || (isTicket(password) && !talk.shell.provider)) why = 'This password is not allowed.';
     $('why').textContent = why;
-    if (why) return (why.includes('password') ? $('password') : $('name')).focus();
+    if (why) return $(isBadName ? 'name' : 'password').focus();
     connection.signIn(op, name, password);
   }
 
