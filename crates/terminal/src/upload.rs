@@ -70,12 +70,6 @@ impl Upload {
         let ask = web.request("/files", &self.sender, &self.secret);
         let ask = ask.body(Empty::new().map_err(|never| match never {}).boxed_unsync()).map_err(io::Error::other)?;
         let limit = web.sender.send_request(ask).await.map_err(io::Error::other)?;
-        // A replica without this route would treat the file as a text.
-        if !limit.status().is_success() {
-            return Ok(AttemptOutcome::Later(
-                "a replica runs an earlier release, which does not accept files".to_owned(),
-            ));
-        }
         let limit = limit.into_body().collect().await.map_err(io::Error::other)?.to_bytes();
         let most = str::from_utf8(&limit).ok().and_then(|limit| limit.trim().parse().ok());
         if let Some(most @ 1..) = most.filter(|most| bytes > *most) {

@@ -1,10 +1,6 @@
-//! On-call paging in a terminal: an incident that escalates, the bell, and a cluster that cannot enable the feature yet.
+//! On-call paging in a terminal: an incident that escalates, and the bell.
 
-use std::io::{self, BufRead, BufReader, Write};
-use std::net::{TcpListener, TcpStream};
-use std::thread;
-
-use super::{Terminal, ask, client_at, cluster_with};
+use super::{ask, client_at, cluster_with};
 
 const BELL: &str = "\x07";
 
@@ -68,44 +64,4 @@ fn an_incident_rings_at_one_terminal_after_the_other_and_not_in_the_history() {
     ask(&mut owner, "leave|#ops");
     later.expect("@pager: ");
     later.expect("bob has left the room");
-}
-
-/// Starts a mock replica of a cluster in which another replica runs an earlier release, and returns its address. A real cluster that is
-/// founded by this build has on-call paging from the start.
-fn replica_during_an_upgrade() -> String {
-    let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
-    let address = listener.local_addr().expect("bound").to_string();
-    let serve = |mut stream: TcpStream| -> io::Result<()> {
-        writeln!(stream, "hello|1|1|test|c0ffee")?;
-        for line in BufReader::new(stream.try_clone()?).lines() {
-            let answer = match line?.as_str() {
-                "ack|0" => "ok|ack|0",
-                "login|alice" => "ok|login|alice|0",
-                "incidents" => "ok|incidents|0",
-                line if line.contains("|trigger|") => "retry|UPGRADING|missing: 3",
-                _ => "err|BAD_REQUEST|the mock does not know this request",
-            };
-            writeln!(stream, "{answer}")?;
-        }
-        Ok(())
-    };
-    // On a slow machine, the client probes the replica with a second connection.
-    thread::spawn(move || {
-        for stream in listener.incoming().flatten() {
-            thread::spawn(move || serve(stream));
-        }
-    });
-    address
-}
-
-#[test]
-#[ignore = "slow"]
-fn a_page_that_waits_for_an_upgrade_says_so_and_does_not_block_later_requests() {
-    let mut alice = Terminal::run(&["client", "--server", &replica_during_an_upgrade(), "--login", "alice"]);
-    alice.expect("[1] alice> ");
-    alice.type_in("/page #ops disk 3 is full\r");
-    alice.expect("waiting for the cluster to be upgraded: missing: 3");
-    alice.type_in("/incidents\r");
-    alice.expect("on-call paging works once every replica is upgraded: missing: 3");
-    alice.expect("no unresolved incidents");
 }

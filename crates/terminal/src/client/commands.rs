@@ -92,9 +92,6 @@ pub(super) const KEYS: &[(&str, &str, &str)] = &[
     ("Ctrl-D", "", "exit, if the line is empty"),
 ];
 
-/// Commands of earlier releases that still work, although `/help` lists their successors.
-const UNLISTED_COMMANDS: [&str; 3] = ["/invite", "/access", "/end"];
-
 /// The last command on the first screen of `/help`.
 const LAST_ON_FIRST_HELP_SCREEN: &str = "/help";
 
@@ -113,10 +110,9 @@ pub(super) fn help_screens() -> [&'static [(&'static str, &'static str, &'static
     [first, more, people, oncall]
 }
 
-/// Command names that earlier releases or other chat programs use, each with its equivalent here.
+/// Command names that other chat programs use, each with its equivalent here.
 const ALIASES: &[(&str, &str)] = &[
     ("/invite", "/add"),
-    ("/end", "/deleteroom"),
     ("/register", "/create"),
     ("/msg", "/to"),
     ("/query", "/to"),
@@ -148,9 +144,9 @@ pub(super) fn resolve_alias(typed: &str) -> &str {
     ALIASES.iter().find(|(alias, _)| *alias == typed).map_or(typed, |(_, word)| *word)
 }
 
-/// Returns whether `word` is a command that `/help` lists, or that an earlier release listed.
+/// Returns whether `word` is a command that `/help` lists, or `/invite`.
 pub(super) fn is_known_command(word: &str) -> bool {
-    SLASH_COMMANDS.iter().any(|(known, ..)| *known == word) || UNLISTED_COMMANDS.contains(&word)
+    SLASH_COMMANDS.iter().any(|(known, ..)| *known == word) || word == "/invite"
 }
 
 /// Returns the command that was probably meant by a mistyped one.

@@ -189,8 +189,6 @@ pub(super) struct Console {
     known_incidents: KnownIncidents,
     shown_incidents: ShownIncidents,
     wanted_expiries: WantedExpiries,
-    /// Whether the user has been told that the oldest pending request waits for an upgrade of the cluster.
-    is_upgrade_reported: bool,
     /// Set after a login until the unread messages have been reported. `true` includes direct chats, whose messages are not about to be
     /// shown anyway.
     unread_report_due: Option<bool>,

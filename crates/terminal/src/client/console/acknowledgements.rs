@@ -50,7 +50,7 @@ impl Console {
         }
     }
 
-    /// Prints the result of a lookup. A replica before release 0.6.0 refuses it, and then nothing is printed.
+    /// Prints the result of a lookup.
     pub(super) fn print_expiries(&mut self, wanted: &WantedExpiries, reply: &Reply) {
         let mut by_expiry: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for (incident, details) in reply.incidents_with_details() {

@@ -8,9 +8,8 @@ use plainsong_client::Reply;
 use plainsong_command::escape::escape_for_terminal;
 use plainsong_server::text::LINE_SEPARATOR;
 
-use super::profile::explain_refusal;
 use super::{Console, PendingRequest};
-use crate::client::render::INDENT;
+use crate::client::render::{INDENT, refusal};
 
 /// The number of items that `/activity` lists.
 const PAGE: usize = 20;
@@ -58,8 +57,8 @@ impl Console {
             }
             return self.print_items(&items);
         }
-        let Some(OkLine::Activity { next, is_upgrading, .. }) = reply.final_line.ok_line() else {
-            return self.print_notice(&format!("error: {}", explain_refusal(&reply.final_line)));
+        let Some(OkLine::Activity { next, .. }) = reply.final_line.ok_line() else {
+            return self.print_notice(&format!("error: {}", refusal(&reply.final_line)));
         };
         self.print_items(&items);
         self.print_notice(&match next {
@@ -70,8 +69,7 @@ impl Console {
         // A text that is cut off has not been seen.
         let seen = items.iter().filter(|item| item.is_new && !item.text.ends_with(" …"));
         let ids = Vec::from_iter(seen.map(|item| item.id.to_string()));
-        // During an upgrade, the request would wait, and hold up all later ones.
-        if !ids.is_empty() && !is_upgrading {
+        if !ids.is_empty() {
             self.submit_as(format!("seen|{}", ids.join(",")), PendingRequest::Mark, now);
         }
     }

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use chat::limits::{INCIDENT_IDS_MAX, INCIDENTS_MAX};
-use chat::{ErrCode, MessageId, RetryCode};
+use chat::{ErrCode, MessageId};
 use plainsong_client::{Reply, Verdict};
 
 use super::oncall::OnCallRequest;
@@ -124,12 +124,7 @@ impl Console {
                     self.wanted_expiries.add_incident(id);
                 }
             }
-            // Before release 0.6.0, a request has only one id.
-            Verdict::Err(Some(ErrCode::BadRequest | ErrCode::TooLong)) | Verdict::Retry(Some(RetryCode::Upgrading))
-                if sent > 1 =>
-            {
-                batch.ids_per_request = 1;
-            }
+            Verdict::Err(Some(ErrCode::TooLong)) if sent > 1 => batch.ids_per_request = 1,
             _ => return self.print_notice(&format!("error: {}; {}", refusal(last), batch.describe())),
         }
         self.continue_batch(batch, now);

@@ -6,9 +6,8 @@ use chat::{DataLine, OkLine};
 use plainsong_client::Reply;
 use plainsong_command::escape::escape_for_terminal;
 
-use super::profile::explain_refusal;
 use super::{Console, PendingRequest};
-use crate::client::render::{counted, server_error_text};
+use crate::client::render::{counted, refusal, server_error_text};
 
 const USAGE: &str = "/devices remove ID signs one out, and /devices label TEXT names this one";
 
@@ -45,7 +44,7 @@ impl Console {
             _ if server_error_text(last).contains("|anyway") => {
                 "not removed: none of your other devices gets pages; to remove it, add the word anyway".to_owned()
             }
-            _ => format!("error: {}", explain_refusal(last)),
+            _ => format!("error: {}", refusal(last)),
         };
         self.print_notice(&notice);
     }

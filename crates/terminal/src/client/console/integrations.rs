@@ -6,9 +6,8 @@ use chat::{DataLine, ErrCode, KeyPurpose, OkLine};
 use plainsong_client::{Reply, Verdict};
 use plainsong_command::escape::escape_for_terminal;
 
-use super::profile::explain_refusal;
 use super::{Console, PendingRequest};
-use crate::client::render::{counted, server_error_text};
+use crate::client::render::{counted, refusal, server_error_text};
 
 const USAGE: &str = "/integration create page|post|calendar NAME creates a key, and /integration revoke ID revokes one";
 
@@ -44,7 +43,7 @@ impl Console {
             _ if last.verdict() == Verdict::Err(Some(ErrCode::NameTaken)) => {
                 format!("error: {}", server_error_text(last))
             }
-            _ => format!("error: {}", explain_refusal(last)),
+            _ => format!("error: {}", refusal(last)),
         };
         self.print_notice(&notice);
     }

@@ -2,9 +2,9 @@
 
 use std::time::Instant;
 
-use chat::{ErrCode, MessageId, Millis, Name, OkLine, RetryCode, TimeSpan};
+use chat::{MessageId, Millis, Name, OkLine, TimeSpan};
 use jiff::civil::Date;
-use plainsong_client::{Message, Reply, Verdict};
+use plainsong_client::{Message, Reply};
 use plainsong_command::escape::escape_for_terminal;
 
 use super::{Console, PendingRequest};
@@ -106,14 +106,7 @@ impl Console {
                     self.print_notice(&format!("only the first {REPLIES_MAX} replies are shown"));
                 }
             }
-            _ => {
-                let may_be_old = matches!(
-                    last.verdict(),
-                    Verdict::Err(Some(ErrCode::BadRequest)) | Verdict::Retry(Some(RetryCode::Upgrading))
-                );
-                let hint = if may_be_old { " (a look back needs release 0.6.0 on every replica)" } else { "" };
-                self.print_notice(&format!("error: {}{hint}", refusal(last)));
-            }
+            _ => self.print_notice(&format!("error: {}", refusal(last))),
         }
     }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Instant;
 
-use chat::{ErrCode, MessageId, Name, RetryCode};
+use chat::{ErrCode, MessageId, Name};
 use plainsong_client::{FinalLine, Message, Reply, Verdict};
 use plainsong_server::text::one_line;
 
@@ -29,13 +29,13 @@ pub(super) enum OnCallRequest {
     Batch(Batch),
     /// The list for `/ack` without an id, or for `/resolve all`. `seen` is filled in when the request is submitted.
     ListForAction { room: String, action: Action, seen: BTreeSet<MessageId> },
-    /// `/incidents`. A replica before release 0.6.0 refuses to add details, and is then sent the request `plain`.
-    DetailedList { plain: String, by_severity: bool },
+    /// `/incidents severity`.
+    ListBySeverity,
     /// `/ack` with `flaps`.
     Snooze { is_end: bool },
     /// `/incidents` with an id.
     Card,
-    /// `/oncall`, or `/incidents` without details. The reply is printed.
+    /// `/oncall`, or `/incidents`. The reply is printed.
     List,
     /// A request for the list of incidents, sent after events may have been lost. Only the incidents that have paged
     /// the user are reported.
@@ -108,10 +108,8 @@ fn translate(command: &str, rest: &str, open: Option<&str>) -> Translation {
             Ok((format!("escalate|{id}{name}"), OnCallRequest::Change { what: "escalated", id }))
         }
         ("/incidents", id) if id.parse::<u64>().is_ok() => Ok((format!("incidents|{id}|cards"), OnCallRequest::Card)),
-        ("/incidents", "" | "severity") => Ok((
-            "incidents||details".to_owned(),
-            OnCallRequest::DetailedList { plain: "incidents".to_owned(), by_severity: !rest.is_empty() },
-        )),
+        ("/incidents", "") => Ok(("incidents||details".to_owned(), OnCallRequest::List)),
+        ("/incidents", "severity") => Ok(("incidents||details".to_owned(), OnCallRequest::ListBySeverity)),
         _ => {
             let (room, rest) = room_and_rest(command, rest, open)?;
             translate_in_room(command, room, rest)
@@ -163,10 +161,8 @@ fn translate_in_room(command: &str, room: String, rest: &str) -> Translation {
     let (first, others) = split_word(rest);
     match (command, rest) {
         ("/oncall", "") => Ok((format!("oncall|{room}"), OnCallRequest::List)),
-        ("/incidents", "" | "severity") => Ok((
-            format!("incidents|{room}|details"),
-            OnCallRequest::DetailedList { plain: format!("incidents|{room}"), by_severity: !rest.is_empty() },
-        )),
+        ("/incidents", "") => Ok((format!("incidents|{room}|details"), OnCallRequest::List)),
+        ("/incidents", "severity") => Ok((format!("incidents|{room}|details"), OnCallRequest::ListBySeverity)),
         ("/page", _) if first.starts_with('@') && !others.is_empty() => {
             let account = account_name(first.trim_end_matches([':', ',']))?;
             let text = one_line(others);
@@ -186,9 +182,6 @@ fn translate_in_room(command: &str, room: String, rest: &str) -> Translation {
 /// Explains why a request was refused.
 fn explain_refusal(request: &OnCallRequest, last: &FinalLine) -> String {
     match (last.verdict(), request) {
-        (Verdict::Retry(Some(RetryCode::Upgrading)), _) => {
-            format!("on-call paging works once every replica is upgraded: {}", server_error_text(last))
-        }
         (Verdict::Err(Some(ErrCode::NoSuchMessage)), OnCallRequest::Change { id, .. }) => {
             format!("there is no incident {id}; /incidents lists the unresolved ones")
         }
@@ -241,18 +234,15 @@ impl Console {
         let notice = match request {
             OnCallRequest::MissedPages => return self.report_missed_pages(reply),
             OnCallRequest::Batch(batch) => return self.on_batch_reply(batch, reply, now),
-            OnCallRequest::DetailedList { plain, .. } if matches!(last.verdict(), Verdict::Err(_)) => {
-                return self.submit_as(plain, PendingRequest::OnCall(OnCallRequest::List), now);
-            }
             OnCallRequest::Page { .. } if matches!(last.verdict(), Verdict::Err(_)) => {
                 format!("nobody was paged: {}", explain_refusal(&request, last))
             }
             _ if last.verdict() != Verdict::Ok => format!("error: {}", explain_refusal(&request, last)),
-            OnCallRequest::DetailedList { by_severity: true, .. } => return self.print_reply(&sort_by_severity(reply)),
+            OnCallRequest::ListBySeverity => return self.print_reply(&sort_by_severity(reply)),
             OnCallRequest::Card if reply.data.is_empty() => {
                 "there is no such incident; /incidents lists the unresolved ones".to_owned()
             }
-            OnCallRequest::Card | OnCallRequest::List | OnCallRequest::DetailedList { .. } => {
+            OnCallRequest::Card | OnCallRequest::List => {
                 self.print_reply(reply);
                 return self.request_reach(reply, now);
             }

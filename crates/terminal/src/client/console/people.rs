@@ -6,11 +6,10 @@ use chat::{DataLine, Mentions, MessageId, Person};
 use plainsong_client::{Reply, Verdict};
 use plainsong_command::escape::escape_for_terminal;
 
-use super::profile::explain_refusal;
 use super::slash_commands::without_at_sign;
 use super::{Console, PendingRequest};
 use crate::client::people::label;
-use crate::client::render::counted;
+use crate::client::render::{counted, refusal};
 use crate::client::rooms::is_room;
 
 /// The number of pages of `people` that are fetched after a login. Further accounts are looked up when they are needed.
@@ -51,14 +50,14 @@ impl Console {
 
     /// Looks up the other account of a conversation, to tell the user if it is paused.
     pub(super) fn look_up_partner(&mut self, name: &str, now: Instant) {
-        if self.profile.is_supported() {
+        if self.profile.is_known() {
             self.ask_about_people(format!("whois|{name}"), PeopleRequest::Partner, now);
         }
     }
 
     /// Looks up the display names that were missing or old. It waits until no request is pending, so it delays at most one of the user's.
     pub(super) fn look_up_wanted_names(&mut self, now: Instant) {
-        if self.profile.is_supported()
+        if self.profile.is_known()
             && self.pending_requests.is_empty()
             && let Some(request) = self.directory.next_lookup(now)
         {
@@ -81,7 +80,7 @@ impl Console {
 
     /// Asks which mentions of a message that was just sent have matched no one.
     pub(super) fn check_mentions(&mut self, chat: &str, id: MessageId, text: &str, now: Instant) {
-        if !self.profile.is_unsupported && !Mentions::of(text).is_empty() {
+        if !Mentions::of(text).is_empty() {
             self.ask_about_people(format!("mentions|{id}"), PeopleRequest::Mentions(chat.to_owned()), now);
         }
     }
@@ -112,7 +111,7 @@ impl Console {
                 }
             }
             PeopleRequest::Search { .. } if last.verdict() != Verdict::Ok => {
-                self.print_notice(&format!("error: {}", explain_refusal(last)));
+                self.print_notice(&format!("error: {}", refusal(last)));
             }
             PeopleRequest::Search { text, page, listed } => self.on_people_page(text, page, listed, reply, now),
             PeopleRequest::Mentions(chat) => self.warn_about_mentions(&chat, reply),

@@ -5,8 +5,8 @@ use std::time::Instant;
 use chat::{ContactState, DataLine, OkLine};
 use plainsong_client::Reply;
 
-use super::profile::explain_refusal;
 use super::{Console, OpenPrompt, PendingRequest};
+use crate::client::render::refusal;
 
 const USAGE: &str =
     "/phone ntfy or /phone pushover KEY adds a phone; then use /phone test|confirm|remove ntfy|pushover";
@@ -82,7 +82,7 @@ impl Console {
                 "a test page was sent; acknowledge it on your phone, and check the result with /phone".to_owned()
             }
             Some(OkLine::ContactTest { page, .. }) => format!("the test page failed: {}", page.reason),
-            _ => format!("error: {}", explain_refusal(&reply.final_line)),
+            _ => format!("error: {}", refusal(&reply.final_line)),
         };
         self.print_notice(&notice);
     }
@@ -97,7 +97,7 @@ impl Console {
         }
     }
 
-    /// Shows how people can be reached, or the verdict that follows. A refusal is not shown, because earlier releases know neither.
+    /// Shows how people can be reached, or the verdict that follows.
     pub(super) fn on_reach_reply(&mut self, reply: &Reply, now: Instant) {
         for line in reply.data_lines() {
             if let DataLine::Finding { level, cause, remedy } = line {

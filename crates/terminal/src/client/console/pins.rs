@@ -6,8 +6,8 @@ use chat::MessageId;
 use plainsong_client::{Reply, Verdict};
 
 use super::message_actions::{quote, split_back_reference};
-use super::profile::explain_refusal;
 use super::{Console, PendingRequest};
+use crate::client::render::refusal;
 use crate::client::rooms::is_room;
 
 /// A request about pins that is waiting for its reply.
@@ -55,7 +55,7 @@ impl Console {
     pub(super) fn on_pin_reply(&mut self, request: &PinRequest, reply: &Reply) {
         let last = &reply.final_line;
         match *request {
-            _ if last.verdict() != Verdict::Ok => self.print_notice(&format!("error: {}", explain_refusal(last))),
+            _ if last.verdict() != Verdict::Ok => self.print_notice(&format!("error: {}", refusal(last))),
             PinRequest::Change { what, id } => self.report_pin("you", what, id),
             PinRequest::List => self.print_reply(reply),
         }

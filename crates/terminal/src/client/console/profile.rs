@@ -3,13 +3,13 @@
 
 use std::time::Instant;
 
-use chat::{Millis, RetryCode};
-use plainsong_client::{FinalLine, Profile, Reply, Verdict};
+use chat::Millis;
+use plainsong_client::{Profile, Reply, Verdict};
 
 use super::{Console, PendingRequest};
 use crate::client::people::label;
 use crate::client::quiet_hours::{is_within, pause_value, quiet_value};
-use crate::client::render::{refusal, server_error_text};
+use crate::client::render::refusal;
 
 /// For how many days after a reset of the password each login reports it.
 const RESET_REPORTED_DAYS: u64 = 30;
@@ -43,26 +43,14 @@ pub(super) struct OwnProfile {
     pub(super) is_awaited: bool,
     /// Whether a message has arrived meanwhile that rings the bell unless notifications turn out to be paused.
     is_bell_due: bool,
-    /// Whether the replica has refused the request, as one of an earlier release does. It then knows no display names or mentions either.
-    pub(super) is_unsupported: bool,
     /// The time of the newest reset of the password that the user has been told about.
     reported_reset: Option<Millis>,
 }
 
 impl OwnProfile {
-    /// Returns whether the replica has shown that it supports display names.
-    pub(super) fn is_supported(&self) -> bool {
-        self.settings.is_some() && !self.is_unsupported
-    }
-}
-
-/// Explains why a request about people, pins or the setting `topic_by` was refused.
-pub(super) fn explain_refusal(last: &FinalLine) -> String {
-    match last.verdict() {
-        Verdict::Retry(Some(RetryCode::Upgrading)) => {
-            format!("this works once every replica is upgraded: {}", server_error_text(last))
-        }
-        _ => refusal(last),
+    /// Returns whether a replica has reported the settings.
+    pub(super) fn is_known(&self) -> bool {
+        self.settings.is_some()
     }
 }
 
@@ -104,10 +92,8 @@ impl Console {
 
     pub(super) fn on_profile_reply(&mut self, request: &ProfileRequest, reply: &Reply, now: Instant) {
         let last = &reply.final_line;
-        match reply.profile() {
-            Some(settings) => self.store_profile(settings, now),
-            None if *request == ProfileRequest::Refresh => self.profile.is_unsupported = true,
-            None => {}
+        if let Some(settings) = reply.profile() {
+            self.store_profile(settings, now);
         }
         match *request {
             ProfileRequest::Refresh => {
@@ -116,7 +102,7 @@ impl Console {
                     self.ring_unless_paused();
                 }
             }
-            _ if last.verdict() != Verdict::Ok => self.print_notice(&format!("error: {}", explain_refusal(last))),
+            _ if last.verdict() != Verdict::Ok => self.print_notice(&format!("error: {}", refusal(last))),
             // The replica normalizes a name, and turns a duration into a time.
             ProfileRequest::Change(setting) => self.request_profile(ProfileRequest::Show(setting), now),
             ProfileRequest::Show(setting) => self.print_notice(&self.describe_setting(setting)),
@@ -139,7 +125,6 @@ impl Console {
         if let Some(me) = &self.account {
             self.directory.set(me, Some(settings.display_name.clone()).filter(|name| !name.is_empty()), now);
         }
-        self.profile.is_unsupported = false;
         if self.profile.settings.replace(settings).is_none() {
             self.load_directory(now);
         }

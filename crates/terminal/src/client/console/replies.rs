@@ -9,7 +9,7 @@ use plainsong_server::text::LINE_SEPARATOR;
 
 use super::incident_lines::KnownIncidents;
 use super::message_actions::ShownMessages;
-use super::profile::{OwnProfile, explain_refusal};
+use super::profile::OwnProfile;
 use super::{Console, PendingRequest, QUIT_WAIT_MAX, TEXT_BYTES_MIN};
 use crate::client::cards::titles;
 use crate::client::chats::ChatStates;
@@ -62,14 +62,8 @@ impl Console {
             Event::Note(note) if note.code == NoteCode::EventsMissed.as_str() && !self.is_raw => {
                 self.request_chats(PendingRequest::Mark, now);
                 self.check_for_missed_pages(now);
-                if self.profile.is_supported() {
+                if self.profile.is_known() {
                     self.refresh_profile(now);
-                }
-            }
-            Event::Note(note) if note.code == RetryCode::Upgrading.as_str() => {
-                self.on_cluster_responding(now);
-                if !std::mem::replace(&mut self.is_upgrade_reported, true) {
-                    self.print_notice(&format!("waiting for the cluster to be upgraded: {}", note.text));
                 }
             }
             Event::Note(note) if note.code == NoteCode::LoggedOut.as_str() => self.on_logged_out(&note.text),
@@ -128,7 +122,6 @@ impl Console {
     }
 
     fn reply(&mut self, reply: &Reply, now: Instant) {
-        self.is_upgrade_reported = false;
         let was_checking = self.is_checking_password();
         let pending_requests = self.pending_requests.pop_front();
         self.dispatch_reply(pending_requests.map_or(PendingRequest::Other, |(what, _)| what), reply, now);
@@ -213,7 +206,7 @@ impl Console {
                 self.print_notice("error: only the owner of the room can do that");
             }
             (PendingRequest::Change { what: "topic_by", .. }, None) => {
-                self.print_notice(&format!("error: {}", explain_refusal(last)));
+                self.print_notice(&format!("error: {}", refusal(last)));
             }
             (PendingRequest::Change { room, what, value }, Some(_)) => {
                 let me = self.account.clone().unwrap_or_default();

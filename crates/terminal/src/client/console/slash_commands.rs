@@ -53,7 +53,7 @@ impl Console {
                 Some(to) => self.send_unless_secret(&to, &format!("/me {rest}"), now),
                 None => self.print_notice("open a chat first, with /to #ROOM or /to NAME"),
             },
-            "/members" | "/add" | "/topic" | "/leave" | "/remove" | "/access" | "/private" | "/public" | "/owner"
+            "/members" | "/add" | "/topic" | "/leave" | "/remove" | "/private" | "/public" | "/owner"
             | "/deleteroom" | "/integration" | "/pins" | "/topicby" => match split_room(word, rest, self.to.clone()) {
                 Some((room, rest)) => match Name::fold_room(&room) {
                     Ok(room) => self.run_room_command(word, room.as_str(), rest.trim(), now),
@@ -149,10 +149,9 @@ impl Console {
             ("/pins", _) => self.list_pins(room, now),
             ("/leave", "") => self.request_room_change(room, "left", "", now),
             ("/leave", _) => self.print_notice("/leave alone leaves the room; /remove NAME removes someone else"),
-            ("/access", "open" | "closed") => self.request_room_change(room, "access", rest, now),
             ("/private", "") => self.request_room_change(room, "access", "closed", now),
             ("/public", "") => self.request_room_change(room, "access", "open", now),
-            ("/access" | "/private" | "/public", _) => self
+            ("/private" | "/public", _) => self
                 .print_notice("/private: only members can add people; /public: anyone can join and read the history"),
             (_, "") => self.print_notice(&format!("usage: {word} NAME")),
             (_, names) if names.contains('|') => self.print_notice("a name cannot contain |"),

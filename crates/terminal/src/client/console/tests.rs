@@ -80,8 +80,8 @@ impl TestUser {
         self.receives_in_room(room, id, text)
     }
 
-    /// Creates Alice, who is logged in and has three unread messages in #ops. Her replica knows no profiles, so no lookups
-    /// come between her requests.
+    /// Creates Alice, who is logged in and has three unread messages in #ops. Her profile could not be read, so no
+    /// lookups come between her requests.
     fn logged_in() -> TestUser {
         let mut alice = TestUser::connected();
         alice.types("/login alice\r");
@@ -182,7 +182,7 @@ fn deletions_ask_for_confirmation_which_a_paste_cannot_give() {
         ("8|7", "Delete these messages"),
         ("@k|erase|7", "Delete these messages"),
         ("/erase 7 9", "Delete these messages"),
-        ("/end #ops", "Delete room #ops and all its messages"),
+        ("/deleteroom #ops", "Delete room #ops and all its messages"),
     ] {
         assert_eq!(alice.types(&format!("{delete}\r")), [""; 0]);
         assert!(alice.console.text().contains(question), "{delete}");
@@ -516,7 +516,7 @@ fn each_slash_command_sends_its_request() {
         ("/invite #lunch bob", "join|#lunch|bob"),
         ("/remove bob", "leave|#ops|bob"),
         ("/owner bob", "set|#ops|owner|bob"),
-        ("/access closed", "set|#ops|access|closed"),
+        ("/private", "set|#ops|access|closed"),
         ("/topic disks", "set|#ops|topic|disks"),
         ("/topicby members", "set|#ops|topic_by|members"),
         ("/pins #lunch", "pins|#lunch"),

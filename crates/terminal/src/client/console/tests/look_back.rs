@@ -22,10 +22,10 @@ fn an_incident_that_arrives_while_the_command_is_typed_stays_open() {
 }
 
 #[test]
-fn an_earlier_release_gets_one_request_for_each_id() {
+fn a_line_that_is_too_long_becomes_one_request_for_each_id() {
     let mut alice = TestUser::logged_in();
     assert_eq!(alice.types("/ack 52, 53 2h\r"), ["acknowledge|52,53|2h"]);
-    alice.is_answered(chat::Reply::err(chat::ErrCode::BadRequest));
+    alice.is_answered(chat::Reply::err(chat::ErrCode::TooLong));
     assert_eq!(alice.types(""), ["acknowledge|52|2h"]);
     alice.is_answered(chat::Reply::err(chat::ErrCode::NoSuchMessage));
     assert_eq!(alice.types(""), ["acknowledge|53|2h"]);

@@ -1,7 +1,5 @@
 //! Tests of the on-call commands, of the events of incidents, and of the bell.
 
-use chat::RetryCode;
-
 use super::*;
 
 const BELL: char = '\x07';
@@ -164,22 +162,6 @@ fn a_page_that_was_missed_during_a_failover_rings_afterwards() {
 }
 
 #[test]
-fn during_an_upgrade_the_user_learns_once_why_nothing_happens() {
-    let mut alice = TestUser::logged_in();
-    alice.types("/page #ops @bob help\r");
-    let note = Event::Note(Remark { code: "UPGRADING".to_owned(), text: "missing: 3".to_owned() });
-    let mut shown = String::new();
-    for _ in 0..4 {
-        shown += &alice.receives(&note);
-        shown += &alice.waits(2);
-    }
-    assert_eq!(shown.matches("waiting for the cluster to be upgraded: missing: 3").count(), 1, "{shown:?}");
-    assert!(!shown.contains("does not answer"), "{shown:?}");
-    let shown = alice.is_answered(chat::Reply::retry(RetryCode::Upgrading, "missing: 3"));
-    assert!(shown.contains("works once every replica is upgraded: missing: 3"), "{shown:?}");
-}
-
-#[test]
 fn the_commands_have_help_and_completion() {
     let mut alice = TestUser::logged_in();
     alice.types("/help\r");
@@ -218,19 +200,12 @@ fn the_expiries_of_acknowledgements_are_looked_up_together() {
 }
 
 #[test]
-fn the_list_has_details_if_the_replica_does() {
+fn the_list_has_details() {
     let mut alice = TestUser::logged_in();
     alice.types("/incidents\r");
     let text = alice.receives_reply(&ACKNOWLEDGED, OkLine::Later("incidents|3"));
     let details = "full; the page to bob failed: it timed out; stays acknowledged until Thu 2026-12-17 13:00\n";
     assert!(text.contains(details), "{text:?}");
-
-    alice.types("/incidents #ops\r");
-    assert!(!alice.is_answered(chat::Refusal::new(chat::ErrCode::BadRequest, "an earlier release")).contains("error"));
-    assert_eq!(alice.types(""), ["incidents|#ops"]);
-    assert!(
-        alice.receives_reply(&ACKNOWLEDGED[..1], OkLine::Later("incidents|1")).contains("acknowledged by alice: full")
-    );
 }
 
 #[test]

@@ -128,7 +128,7 @@ fn lines_after_a_login_run_only_if_it_succeeds() {
 
 #[test]
 fn a_paste_during_a_login_does_not_run_as_a_command() {
-    for paste in ["\x1b[200~/leave\x1b[201~\r", "/leave\r/end\r"] {
+    for paste in ["\x1b[200~/leave\x1b[201~\r", "/leave\r/deleteroom\r"] {
         let mut alice = TestUser::talks_in_ops();
         alice.types("/login alice\r");
         assert_eq!(alice.types(paste), [""; 0]);

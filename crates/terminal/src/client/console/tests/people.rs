@@ -190,21 +190,12 @@ fn a_live_pin_is_announced_and_an_old_one_is_shown_below_its_message() {
 }
 
 #[test]
-fn refusals_of_an_earlier_release_are_explained_only_for_typed_commands() {
-    for (refusal, explanation) in [
-        (chat::Reply::Err { code: ErrCode::BadRequest.into(), text: "no such op: 'x'".into() }, "no such op"),
-        (chat::Reply::retry(RetryCode::Upgrading, "missing: 3"), "once every replica is upgraded: missing: 3"),
-    ] {
-        let mut alice = TestUser::awaiting_profile();
-        assert_eq!(alice.is_answered(refusal.clone()), "");
-        alice.opens_ops();
-        assert!(alice.is_mentioned("#ops", 60, "@alice?").contains(BELL));
-        alice.enters("@bob!", "5|#ops|@bob!");
-        alice.is_answered(sent("#ops", true));
-        for line in ["/name Al\r", "/pause 1h\r", "/quiet\r", "/people\r", "/pin\r", "/pins\r"] {
-            assert_eq!(alice.types(line).len(), 1, "{line}");
-            assert!(alice.is_answered(refusal.clone()).contains(explanation), "{line}");
-        }
+fn a_request_that_needs_an_upgrade_is_refused_like_any_other() {
+    let mut alice = TestUser::with_profile(&[]);
+    for line in ["/name Al\r", "/people\r", "/pin\r", "/oncall\r", "/review\r"] {
+        assert_eq!(alice.types(line).len(), 1, "{line}");
+        let shown = alice.is_answered(chat::Reply::retry(RetryCode::Upgrading, "missing: 3"));
+        assert!(shown.contains("error: missing: 3 (UPGRADING)"), "{line}: {shown}");
     }
 }
 

@@ -30,22 +30,19 @@ fn an_unknown_topic_is_fetched_instead_of_being_reported_as_missing() {
 }
 
 #[test]
-fn familiar_command_names_and_those_of_earlier_releases_do_the_same() {
+fn room_commands_become_requests() {
     let mut alice = TestUser::logged_in();
     alice.opens_ops();
-    for (lines, request) in [
-        (["/private", "/access closed"], "set|#ops|access|closed"),
-        (["/public #lunch", "/access #lunch open"], "set|#lunch|access|open"),
-        (["/add @bob", "/invite bob"], "join|#ops|bob"),
+    for (line, request) in [
+        ("/private", "set|#ops|access|closed"),
+        ("/public #lunch", "set|#lunch|access|open"),
+        ("/add @bob", "join|#ops|bob"),
+        ("/invite bob", "join|#ops|bob"),
     ] {
-        for line in lines {
-            assert_eq!(alice.types(&format!("{line}\r")), [request], "{line}");
-        }
+        assert_eq!(alice.types(&format!("{line}\r")), [request], "{line}");
     }
-    for line in ["/deleteroom\r", "/end\r"] {
-        assert_eq!(alice.types(line), [""; 0]);
-        assert_eq!(alice.types("y\r"), ["end|#ops"], "{line}");
-    }
+    assert_eq!(alice.types("/deleteroom\r"), [""; 0]);
+    assert_eq!(alice.types("y\r"), ["end|#ops"]);
 }
 
 #[test]
