@@ -13,6 +13,7 @@ pub struct ClientExtras {
     pub(crate) keeps_known: bool,
     pub(crate) keeps_incident_events: bool,
     pub(crate) gives_up_on_upgrades: bool,
+    pub(crate) returns_delayed_answers: bool,
     pub(crate) fetches_on_demand: bool,
     pub(crate) is_bounded: bool,
     pub(crate) label: Option<String>,
@@ -61,12 +62,19 @@ impl ClientExtras {
     }
 
     /// Makes the client give up on a request that the cluster cannot serve until all replicas run a newer release, because such a request
-    /// holds up all later ones. Use it for interactive clients. After about a second, each further attempt is reported as an
-    /// [`Event::Note`](super::Event::Note) with the code `UPGRADING`. After five to ten seconds, the request ends with its `retry` line as
-    /// its reply.
+    /// holds up all later ones. Use it for interactive clients. The request ends at once, with its `retry` line as its reply.
     #[must_use]
     pub fn giving_up_on_upgrades(mut self) -> Self {
         self.gives_up_on_upgrades = true;
+        self
+    }
+
+    /// Makes the client hand back an `acknowledge` or a `resolve` that has had to wait, through a lost connection or a `retry`, because its
+    /// incidents may have got worse meanwhile. Once a replica serves again, the request ends with a `retry` line, and
+    /// [`Reply::key`](super::Reply::key) has the key under which the program can repeat it.
+    #[must_use]
+    pub fn returning_delayed_answers(mut self) -> Self {
+        self.returns_delayed_answers = true;
         self
     }
 

@@ -38,6 +38,8 @@ pub(crate) enum RequestKind {
         /// The folded name of the room, or `None` if the name is invalid.
         room: Option<Name>,
     },
+    /// An `acknowledge` or a `resolve`.
+    Answer,
     /// `admin|invite` or `admin|reset`. Each attempt that takes effect creates another link.
     CreateLink,
     /// `integration|#room|create`.
@@ -124,6 +126,7 @@ impl RequestKind {
             numbers::TRIGGER => {
                 RequestKind::Trigger { room: Name::fold_room(args.split('|').next().unwrap_or(args)).ok() }
             }
+            numbers::ACKNOWLEDGE | numbers::RESOLVE => RequestKind::Answer,
             numbers::ADMIN if kind == OpKind::Unkeyed => RequestKind::CreateLink,
             numbers::INTEGRATION if args.split('|').nth(1) == Some("create") => RequestKind::CreateIntegration,
             numbers::CONTACT if kind == OpKind::Unkeyed && !args.starts_with("test") => RequestKind::ChangeContact,
@@ -152,6 +155,7 @@ impl RequestKind {
             | RequestKind::Room { .. }
             | RequestKind::MessageChange
             | RequestKind::Trigger { .. }
+            | RequestKind::Answer
             | RequestKind::CreateLink
             | RequestKind::CreateIntegration
             | RequestKind::ChangeContact

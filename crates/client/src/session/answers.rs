@@ -11,13 +11,6 @@ use crate::mailbox::CatchUp;
 use crate::options::Fetch;
 use crate::request::{AccountLogin, RequestKind};
 
-/// The number of `UPGRADING` refusals of a request from which each is reported. An upgrade that has just reached the last replica ends
-/// before that.
-const UPGRADE_REFUSALS_REPORTED: u32 = 5;
-
-/// The number of `UPGRADING` refusals after which a request is given up. The pauses between them add up to between 4 and 10 seconds.
-const UPGRADE_REFUSALS_MAX: u32 = 10;
-
 impl ClientSession {
     /// Handles the final line of a reply. It belongs to the oldest unanswered request, because a replica answers in
     /// order. `echo` is the idempotency key that the line carries.
@@ -149,6 +142,7 @@ impl ClientSession {
 
     fn answered(&mut self, id: RequestId, echo: Option<&str>, last: FinalLine) {
         let received = self.mailbox.received();
+        let gives_up = self.gives_up_on_upgrades && last.verdict() == Verdict::Retry(Some(RetryCode::Upgrading));
         let Some(slot) = self.slot(id) else { return };
         if last.verdict() != Verdict::Ok && slot.kind.login().is_some() {
             self.on_login_refused();
@@ -157,13 +151,10 @@ impl ClientSession {
         // If a link may have been created, the caller decides whether to create another one.
         if let Verdict::Retry(code) = last.verdict()
             && !(code == Some(RetryCode::Unknown) && slot.kind == RequestKind::CreateLink)
+            && !gives_up
         {
             slot.refuse(last.clone());
-            if code == Some(RetryCode::Upgrading) && self.gives_up_on_upgrades {
-                self.wait_for_upgrade(id, &last);
-            } else {
-                self.on_retry(code);
-            }
+            self.on_retry(code);
             return;
         }
         let kind = slot.kind.clone();
@@ -184,26 +175,6 @@ impl ClientSession {
         }
         self.sends_singly = false;
         self.finish(id, key, last);
-    }
-
-    /// Handles an `UPGRADING` refusal with [`ClientExtras::giving_up_on_upgrades`](crate::ClientExtras::giving_up_on_upgrades).
-    fn wait_for_upgrade(&mut self, id: RequestId, refusal: &FinalLine) {
-        let Some(slot) = self.slot(id) else { return };
-        slot.upgrade_refusals += 1;
-        if slot.upgrade_refusals >= UPGRADE_REFUSALS_MAX {
-            let key = slot.shown_key();
-            let last = slot.gave_up();
-            // The next request begins with short pauses again.
-            self.progress += 1;
-            self.finish(id, key, last);
-            return;
-        }
-        if slot.upgrade_refusals >= UPGRADE_REFUSALS_REPORTED
-            && let chat::Reply::Retry { code, text } = refusal.reply()
-        {
-            self.emit(Event::Note(Remark { code: code.as_str().to_owned(), text: text.into_owned() }));
-        }
-        self.on_retry(Some(RetryCode::Upgrading));
     }
 
     /// Handles the reply to a login that finds out whether a request was done.

@@ -191,6 +191,7 @@ pub(crate) struct ClientSession {
     keeps_known: bool,
     keeps_incident_events: bool,
     gives_up_on_upgrades: bool,
+    returns_delayed_answers: bool,
     /// Whether the client's queues are limited in bytes ([`ClientExtras::bounded_in_bytes`]).
     is_bounded: bool,
     /// The held events that may be metadata of messages in the pending reply, rather than live events.
@@ -235,6 +236,7 @@ impl ClientSession {
             keeps_known: false,
             keeps_incident_events: false,
             gives_up_on_upgrades: false,
+            returns_delayed_answers: false,
             is_bounded: false,
             undecided: Vec::new(),
             incident_events: HeldIncidentEvents::default(),
@@ -251,6 +253,7 @@ impl ClientSession {
             keeps_known,
             keeps_incident_events,
             gives_up_on_upgrades,
+            returns_delayed_answers,
             fetches_on_demand,
             is_bounded,
             ..
@@ -260,6 +263,7 @@ impl ClientSession {
             keeps_known,
             keeps_incident_events,
             gives_up_on_upgrades,
+            returns_delayed_answers,
             fetches_on_demand,
             is_bounded,
             is_proxy,
@@ -297,6 +301,7 @@ impl ClientSession {
                 slot.requeue(true);
             }
         }
+        self.mark_answers_as_delayed();
         self.settle_where(|slot| slot.maybe_done && slot.kind == RequestKind::CreateLink);
         self.quit_is_done();
     }
@@ -358,6 +363,9 @@ impl ClientSession {
             format!("{prefix}.{keys}")
         });
         self.slots.push_back(slot);
+        if !self.is_serving() {
+            self.mark_answers_as_delayed();
+        }
         self.pump();
         id
     }
@@ -503,6 +511,7 @@ impl ClientSession {
     fn on_retry(&mut self, code: Option<RetryCode>) {
         self.sends_singly = true;
         self.paused = true;
+        self.mark_answers_as_delayed();
         if code == Some(RetryCode::NoLeader) {
             self.no_leader_at = Some(self.progress);
         }
@@ -516,6 +525,14 @@ impl ClientSession {
             | None => false,
         };
         self.outputs.push_back(LinkAction::RetryLater { elsewhere });
+    }
+
+    fn mark_answers_as_delayed(&mut self) {
+        if self.returns_delayed_answers {
+            for slot in &mut self.slots {
+                slot.is_returned |= slot.kind == RequestKind::Answer && slot.state == SlotState::Waiting;
+            }
+        }
     }
 
     // ---- sending --------------------------------------------------------------------------------------------------
@@ -534,6 +551,9 @@ impl ClientSession {
         } else {
             self.pump_mailbox();
             self.pump_chats();
+        }
+        if self.returns_delayed_answers {
+            self.settle_where(|slot| slot.is_returned);
         }
         while let Some(id) = self.next_to_send() {
             self.send(id);

@@ -59,8 +59,8 @@ pub(super) struct RequestSlot {
     pub(super) received_before: u64,
     /// The last `retry` line that the request got.
     refusal: Option<FinalLine>,
-    /// How often the request was refused with `UPGRADING`, if the client counts that.
-    pub(super) upgrade_refusals: u32,
+    /// Whether the request is to be handed back instead of being sent.
+    pub(super) is_returned: bool,
     key: Option<String>,
     key_is_ours: bool,
 }
@@ -86,7 +86,7 @@ impl RequestSlot {
             begun_at: None,
             received_before: 0,
             refusal: None,
-            upgrade_refusals: 0,
+            is_returned: false,
             key_is_ours: own_key.is_some(),
             key: own_key.or(key.map(str::to_owned)),
         }
@@ -147,7 +147,7 @@ impl RequestSlot {
     }
 
     pub(super) fn shown_key(&self) -> Option<String> {
-        if self.key_is_ours { None } else { self.key.clone() }
+        if self.key_is_ours && !self.is_returned { None } else { self.key.clone() }
     }
 
     /// Returns the credentials for a test login that shows whether this `create`, `redeem`, `delete` or `passwd` took

@@ -2,7 +2,7 @@
 
 use super::extras::{alice, hears};
 use crate::ClientExtras;
-use crate::session::{KeptData, LinkAction};
+use crate::session::{ClientSession, KeptData, LinkAction};
 
 fn extras() -> ClientExtras {
     ClientExtras::default().fetching_on_demand().incident_events_with_replies()
@@ -96,29 +96,43 @@ fn after_a_reconnect_a_missed_incident_has_its_first_and_newest_event_and_an_own
     assert_eq!(hears(&mut session, &history), ["triggered by alerts", "acknowledged by bob", "message 8"]);
 }
 
+/// Returns the keys and final lines of the replies that are due, and the lines that are sent.
+fn drain(session: &mut ClientSession) -> Vec<String> {
+    let describe = |action| match action {
+        LinkAction::Reply(_, reply) => Some(format!("{:?} {}", reply.key, reply.final_line)),
+        LinkAction::Line(line) => String::from_utf8(line).ok(),
+        _ => None,
+    };
+    std::iter::from_fn(|| session.output()).filter_map(describe).collect()
+}
+
 #[test]
-fn a_request_that_waits_for_an_upgrade_is_reported_and_then_given_up_only_with_the_setting() {
-    for (extras, expected) in [(extras().giving_up_on_upgrades(), (5, 1)), (extras(), (0, 0))] {
+fn a_request_that_needs_an_upgrade_is_given_up_only_with_the_setting() {
+    for (extras, next) in
+        [(extras().giving_up_on_upgrades(), "None retry|UPGRADING|missing: 3"), (extras(), "@k.1|resolve|5")]
+    {
         let mut session = alice(&extras);
         session.request(b"resolve|5");
-        let (mut notes, mut replies) = (0, 0);
-        for _ in 0..10 {
-            session.line("@k.1|retry|UPGRADING|missing: 3");
-            for action in std::iter::from_fn(|| session.output()) {
-                match action {
-                    LinkAction::Emit(crate::Event::Note(note)) if note.to_string() == "UPGRADING|missing: 3" => {
-                        notes += 1;
-                    }
-                    LinkAction::Reply(_, reply) if reply.final_line.to_string() == "retry|UPGRADING|missing: 3" => {
-                        replies += 1;
-                    }
-                    _ => {}
-                }
-            }
-            session.resume();
-        }
-        assert_eq!((notes, replies), expected);
+        drain(&mut session);
+        session.line("@k.1|retry|UPGRADING|missing: 3");
+        session.resume();
+        assert_eq!(drain(&mut session), [next]);
     }
+}
+
+#[test]
+fn an_answer_that_has_waited_is_handed_back_with_its_key() {
+    let mut session = alice(&extras().returning_delayed_answers());
+    session.request(b"acknowledge|5");
+    assert_eq!(drain(&mut session), ["@k.1|acknowledge|5"]);
+    session.line("@k.1|retry|NO_LEADER|none");
+    session.request(b"resolve|6");
+    session.request(b"escalate|7");
+    assert_eq!(drain(&mut session), [""; 0]);
+    session.resume();
+    let told = drain(&mut session);
+    assert_eq!([&told[0], &told[2]], [r#"Some("k.1") retry|NO_LEADER|none"#, "@k.3|escalate|7"]);
+    assert!(told[1].starts_with(r#"Some("k.2") retry|"#), "{told:?}");
 }
 
 #[test]
