@@ -137,12 +137,18 @@ type Incident = {
   expiresAt?: number;
   /** The sender's own word. A higher rank is more severe. */
   severity?: { word: string; rank: number };
-  /** Whether this page has shown it, so that a command without ids may act on it. */
-  isSeen?: boolean;
+  /** How bad it was when this page last showed it. A command without ids acts only on incidents that have this. */
+  seen?: Gravity;
   card?: Card;
 };
 /** A request about incidents that has no reply yet. `time` is when the person asked for it. */
-type WaitingAction = { fields: Fields; key: string; time?: number };
+type WaitingAction = { fields: Fields; key: string; time?: number; seen?: Seen };
+/** How bad an incident is. The number of `firing` alerts is known only with its card. */
+type Gravity = { severity?: Incident['severity']; firing?: number };
+/** How bad incidents were when the person saw them, by their ids. */
+type Seen = Record<number, Gravity | undefined>;
+/** The result of an answer. The incidents that were `leftOut` had worsened. */
+type Outcome = { problem: string; count: number; leftOut: number[] };
 /** A period in which an account is on call. `until` is `Infinity` if it has no end. */
 type Shift = { name: string; from: number; until: number };
 /** An absence of `name`. For planned maintenance, which is a `Shift`, `name` has planned it. */
@@ -210,6 +216,8 @@ type Flight = {
   isAct?: boolean;
   isEntry?: boolean;
   isOnce?: boolean;
+  /** Is called in place of sending it, once it has waited. */
+  resume?: () => void;
   lost?: () => void;
   /** The log that the answer is for. */
   log?: Log;

@@ -108,6 +108,12 @@ fn a_browser_books_a_holiday_and_swaps_a_shift() {
 
 #[test]
 #[ignore = "needs Chromium"]
+fn ordinary_slips_in_a_browser_silence_no_outage_and_wake_no_other_team() {
+    browse("oncall/seen-answers.mjs");
+}
+
+#[test]
+#[ignore = "needs Chromium"]
 fn a_browser_signs_a_lost_device_out() {
     browse("accounts/devices.mjs");
 }

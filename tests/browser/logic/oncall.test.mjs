@@ -109,10 +109,7 @@ test('a login lists the incidents of all rooms, and steps are fetched for those 
   ann.settle();
   assert.deepEqual(
     [sent.filter((line) => /^(incidents|oncall)/.test(line)), shown(ann)],
-    [
-      ['incidents||details'],
-      ['#a: triggered', '#b: triggered ann', '#c: triggered'],
-    ],
+    [['incidents||details'], ['#a: triggered', '#b: triggered ann', '#c: triggered']],
   );
   ann.talk.incidents.fetchSteps(ann.talk.incidents.open.slice(1));
   ann.settle();

@@ -7,9 +7,10 @@ import { test } from 'node:test';
 import { toCsv } from '../../../crates/web/assets/look-back/csv.js';
 import { medianTimeUntil } from '../../../crates/web/assets/look-back/figures.js';
 import { askAboutAfternoon } from '../../../crates/web/assets/oncall/typed.js';
-import { formatTime } from '../../../crates/web/assets/oncall/wording.js';
+import { formatTime, describePeriod, describeTypedPeriod } from '../../../crates/web/assets/oncall/wording.js';
 import { warnAboutPeople } from '../../../crates/web/assets/phones/reach.js';
-import { listGroups, sortByUrgency } from '../../../crates/web/assets/oncall/titles.js';
+import { countWaiting } from '../../../crates/web/assets/oncall/waiting-alerts.js';
+import { listGroups } from '../../../crates/web/assets/oncall/titles.js';
 import { findIncidents, linkIncidents, linkSchedule, withLocalTimes } from '../../../crates/web/assets/text/notices.js';
 
 process.env.TZ = 'Europe/Berlin';
@@ -53,10 +54,10 @@ test('a storm names open incidents before resolved ones, and an unrated one befo
     ['resolved', 4],
     ['resolved', 4],
     ['triggered', 2],
-    ['acknowledged', 0],
+    ['triggered', 0],
     ['triggered', 3],
   ].map(([state, rank], id) => ({ id, state, text: `alert ${id}`, severity: { word: `${rank}`, rank } }));
-  assert.deepEqual(listGroups(sortByUrgency(incidents)), ['alert 4', 'alert 3', 'alert 2', 'and 2 more']);
+  assert.deepEqual(listGroups(incidents), ['[3] alert 4', '[0] alert 3', '[2] alert 2', 'and 2 more']);
 });
 
 test('hours that may end in the afternoon raise a question', () => {
@@ -92,10 +93,41 @@ test('a hold is left out of the time to acknowledge, but not of the time to reso
 
 test('no name becomes a formula in a spreadsheet', () => {
   const services = ['=1+1', '-a"b', 'x;@y', 'zoë'].map((name) => ({ name, room: '#ops', onCall: 5_400_000, backup: 0, pages: 2 }));
-  const [head, ...rows] = toCsv(services, ['2027-01-01', '2027-01-31']).split('\r\n');
+  const [head, ...rows] = toCsv(services, ['2027-01-01', '2027-01-31'], 'Asia/Tokyo').split('\r\n');
   assert.ok(head.startsWith('\ufeff"Person","Room",'));
   assert.deepEqual(
-    rows.map((row) => row.replace(',"#ops","2027-01-01","2027-01-31",1.5,0,2', '')),
+    rows.map((row) => row.replace(',"#ops","2027-01-01","2027-01-31",1.5,0,2,"Asia/Tokyo"', '')),
     [`"'=1+1"`, `"'-a""b"`, `"x;'@y"`, '"zoë"', ''],
   );
+});
+
+test('a confirmation names the period that was typed', () => {
+  for (const [typed, words] of [
+    ['8h', 'for 8 hours'],
+    ['2027-04-20', 'for all of Tue 20 Apr 2027'],
+    ['2027-04-20 2027-04-22', 'from Tue 20 Apr 2027 to the end of Thu 22 Apr 2027'],
+    ['2027-04-20T18:00', 'from now until Tue 20 Apr 2027 18:00'],
+    ['2027-04-20T18:00[Asia/Tokyo] 2d', 'from Tue 20 Apr 2027 18:00 [Asia/Tokyo] for 2 days'],
+  ])
+    assert.equal(describeTypedPeriod(typed.split(' ')), words);
+});
+
+test('a period that is over has its own start', () => {
+  const [from, until] = [2, 9].map((day) => new Date(2027, 0, day, 9).getTime());
+  assert.equal(describePeriod({ name: 'bob', from, until }, until - 1), 'Now – Sat 9 Jan 09:00');
+  assert.equal(describePeriod({ name: 'bob', from, until }, until), 'Sat 2 Jan 09:00 – Sat 9 Jan 09:00');
+});
+
+test('only warning and info wait, and the rarest alert comes first', () => {
+  const incidents = [2, 2, 1, 0, 3, 4].map((rank) => ({ alert: `rank ${rank}`, rank }));
+  assert.equal(countWaiting(incidents).join(' '), 'rank 1,1 rank 2,2');
+});
+
+test('the row of a storm names what waits before what is answered, each with its severity', () => {
+  const incidents = [
+    { id: 1, text: 'db down', state: 'acknowledged', severity: { word: 'critical', rank: 4 } },
+    { id: 2, text: 'disk', state: 'acknowledged', severity: { word: 'warning', rank: 2 } },
+    { id: 3, text: 'disk', state: 'triggered', severity: { word: 'warning', rank: 2 } },
+  ];
+  assert.deepEqual(listGroups(/** @type {Incident[]} */ (incidents)), ['[warning] disk', '[critical] db down', '[warning] disk']);
 });

@@ -1,6 +1,11 @@
 //! On-call paging in a terminal: an incident that escalates, and the bell.
 
-use super::{ask, client_at, cluster_with};
+use std::io::{Read, Write};
+use std::net::TcpStream;
+
+use drill::Cluster;
+
+use super::{ask, client_at, cluster, cluster_with};
 
 const BELL: &str = "\x07";
 
@@ -64,4 +69,58 @@ fn an_incident_rings_at_one_terminal_after_the_other_and_not_in_the_history() {
     ask(&mut owner, "leave|#ops");
     later.expect("@pager: ");
     later.expect("bob has left the room");
+}
+
+/// Posts an alert to #ops as bob, and returns the id of its incident.
+fn alert(cluster: &Cluster, name: &str, severity: &str) -> String {
+    let address = cluster.port(3, "web_port").expect("it has one");
+    let mut stream = TcpStream::connect(address).expect("it listens");
+    let path = format!("/rooms/ops/incidents?dedup={name}&severity={severity}");
+    let headers = format!("Host: {address}\r\nAuthorization: Basic Ym9iOg==\r\nConnection: close");
+    write!(stream, "POST {path} HTTP/1.1\r\n{headers}\r\nContent-Length: {}\r\n\r\n{name}", name.len()).expect("sent");
+    let mut answer = String::new();
+    stream.read_to_string(&mut answer).expect("an answer");
+    answer.split_once("ok|trigger|").and_then(|(_, rest)| rest.split('|').next()).expect(&answer).to_owned()
+}
+
+#[test]
+#[ignore = "slow"]
+fn ordinary_slips_silence_no_outage_and_wake_no_other_team() {
+    let mut cluster = cluster();
+    let mut owner = super::bob(&cluster);
+    for request in ["join|#ops", "join|#ops|alice", "set|#ops|rotation|bob", "join|#sales"] {
+        ask(&mut owner, request);
+    }
+    let mut alice = client_at(&cluster, 1, "alice");
+    alice.type_in("/to #ops\r");
+    alice.expect("2 members");
+    alice.type_in("/page #sales help\r");
+    alice.expect("nobody was paged: you are not a member of #sales");
+    alice.type_in("/page #4711 is down\r");
+    alice.expect("Page #ops with this text?");
+    alice.type_in("\r");
+    alice.expect("nobody was paged");
+
+    let day = jiff::Timestamp::now().checked_add(jiff::SignedDuration::from_hours(240)).expect("a time");
+    alice.type_in(&format!("/absence {}[UTC]\r", day.strftime("%Y-%m-%d")));
+    alice.expect("you are absent for all of ");
+
+    let [disk, queue] = ["disk", "queue"].map(|name| alert(&cluster, name, "warning"));
+    alice.expect(&format!("incident {queue}: [warning] queue"));
+    alice.type_in("/resolve al");
+    alice.expect("/resolve al");
+    alert(&cluster, "queue", "critical");
+    alice.expect(&format!("incident {queue} has the severity critical"));
+    cluster.kill_all(&[1, 2, 3]).expect("they ran");
+    alice.expect("Still trying");
+    alice.type_in(&format!("l\r/ack {queue}\r"));
+    alice.expect("not sent yet");
+    for id in [1, 2, 3] {
+        cluster.spawn(id).expect("it starts again");
+    }
+    alice.expect(&format!("left out incident {queue}, which has become critical"));
+    alice.expect("you resolved 1 incident in #ops");
+    alice.expect(&format!("you acknowledged incident {queue}"));
+    let listed = super::bob(&cluster).request_with_retries("incidents").expect("it is answered").data;
+    assert_eq!(listed, [format!("incident|{queue}|#ops|acknowledged|alice|queue")], "{disk} is resolved");
 }

@@ -9,6 +9,7 @@
 
 mod acknowledgements;
 mod activity;
+mod answers;
 mod devices;
 mod files;
 mod incident_lines;
@@ -28,7 +29,6 @@ mod rooms;
 mod schedule;
 mod search;
 mod slash_commands;
-mod storms;
 mod threads;
 
 use std::collections::VecDeque;
@@ -54,6 +54,7 @@ use super::rooms::list;
 use super::screen::{Prompt, Screen};
 use super::search::Search;
 use acknowledgements::WantedExpiries;
+use answers::{Answer, ShownIncidents};
 pub(super) use files::FileTransfer;
 use files::PendingTransfer;
 use incident_lines::KnownIncidents;
@@ -64,7 +65,6 @@ use page_target::UnsentPage;
 use people::PeopleRequest;
 use pins::PinRequest;
 use profile::{OwnProfile, ProfileRequest};
-use storms::ShownIncidents;
 
 /// How long to wait for each outstanding reply when the user quits.
 const QUIT_WAIT_MAX: Duration = Duration::from_secs(2);
@@ -113,6 +113,10 @@ enum PendingRequest {
     Topic(String),
     /// A request of on-call paging.
     OnCall(OnCallRequest),
+    /// A step of `/ack` or `/resolve`.
+    Answer(Box<Answer>),
+    /// A check whether the word with which these arguments of `/page` begin is a room. `open` is the room in which they were typed.
+    PageRoom { open: String, typed: String },
     /// A lookup of who is on call, before this page is sent.
     PageTarget(UnsentPage),
     /// A request about a room's schedule or holds.
@@ -168,6 +172,8 @@ enum OpenPrompt {
     ReplaceTopic,
     /// Asks to which room a page should go.
     PageTarget(UnsentPage),
+    /// Whether to page the open room with a text that begins like the name of another.
+    PageHere { room: String, text: String },
 }
 
 #[derive(Debug, Default)]
@@ -541,6 +547,8 @@ impl Console {
                 self.submit(request, now);
             }
             OpenPrompt::PageTarget(page) => self.answer_page_target(page, answer, now),
+            OpenPrompt::PageHere { room, text } if is_yes(answer) => self.page_room(room, text, now),
+            OpenPrompt::PageHere { .. } => self.print_alert("nobody was paged"),
             OpenPrompt::Confirm { .. } => self.print_notice("nothing was deleted"),
         }
     }
@@ -647,6 +655,7 @@ impl Console {
             Some(OpenPrompt::NewPassword { .. }) => "New password: ".to_owned(),
             Some(OpenPrompt::Again { .. }) => "Repeat the password: ".to_owned(),
             Some(OpenPrompt::PageTarget(page)) => page.prompt(),
+            Some(OpenPrompt::PageHere { room, .. }) => format!("Page {room} with this text? [y/N] "),
             Some(OpenPrompt::ReplaceTopic) => {
                 "Replace your tested topic? Your phone gets no pages until it subscribes again. [y/N] ".to_owned()
             }

@@ -3,16 +3,58 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use chat::{DataLine, Millis, OkLine};
+use chat::{DataLine, Millis, OkLine, Urgency};
 use plainsong_client::{Message, Reply};
 
-use super::cards::severity_label;
-use super::oncall::on_one_line;
+use super::cards::{severity_label, title_of_text};
+use super::oncall::{on_one_line, urgency_of};
 use super::render::{INDENT, MessageFormatter, counted};
 
 const LISTED_MAX: usize = 100;
 const FREQUENT_ALERTS_MAX: usize = 5;
 const BAR_COLUMNS: usize = 40;
+
+/// The alerts that wait if paging hours hold only warnings.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(super) struct WaitingAlerts {
+    counts: BTreeMap<String, usize>,
+    /// The number of incidents that have been looked at.
+    pub(super) read: usize,
+}
+
+impl WaitingAlerts {
+    /// Takes a list of resolved or unresolved incidents.
+    pub(super) fn add(&mut self, list: &Reply) {
+        let open = list.incidents_with_details().map(|(one, details)| (title_of_text(&one.text), details.severity));
+        let resolved = list.data_lines().filter_map(|line| match line {
+            DataLine::IncidentSummary { alert, severity, .. } => Some((alert.to_owned(), severity.to_owned())),
+            _ => None,
+        });
+        for (alert, severity) in open.chain(resolved) {
+            self.read += 1;
+            if urgency_of(&severity) <= Urgency::Warning {
+                *self.counts.entry(alert).or_default() += 1;
+            }
+        }
+    }
+
+    /// The rarest come first, because an outage is rare. `is_cut` says that the period has further incidents.
+    pub(super) fn into_lines(self, is_cut: bool) -> Vec<String> {
+        if self.counts.is_empty() && !is_cut {
+            return vec!["no alert of the last 30 days would have waited".to_owned()];
+        }
+        let mut counts = Vec::from_iter(self.counts);
+        counts.sort_by_key(|(_, count)| *count);
+        let mut lines =
+            vec!["outside the paging hours, these alerts of the last 30 days would have waited:".to_owned()];
+        lines.extend(counts.iter().take(LISTED_MAX).map(|(alert, count)| format!("  {count:>5}  {alert}")));
+        if is_cut || counts.len() > LISTED_MAX {
+            lines.push("there are more, which /review 30d shows".to_owned());
+        }
+        lines.push("if one of them is an outage, raise its severity in the monitor".to_owned());
+        lines
+    }
+}
 
 /// The figures of a period, collected from the pages of its list.
 #[derive(Debug, Default, PartialEq, Eq)]

@@ -31,6 +31,7 @@ mod oncall;
 mod outages;
 mod passwords;
 mod people;
+mod periods;
 mod pipe;
 mod quiet_hours;
 mod raw;
@@ -144,7 +145,11 @@ async fn run_session(servers: Servers, login: Option<Login>, is_raw: bool) -> Re
         options.fetch = if is_raw { Fetch::Missed } else { Fetch::Waiting };
         let mut extras = ClientExtras::default();
         if !is_raw {
-            extras = extras.incident_events_with_replies().giving_up_on_upgrades().labelled(&device_label());
+            extras = extras
+                .incident_events_with_replies()
+                .giving_up_on_upgrades()
+                .returning_delayed_answers()
+                .labelled(&device_label());
         }
         let (client, events) = Client::open_with(options, extras)?;
         let session = async { Ok(terminal::run(&client, events, login, is_raw, &servers).await?) };

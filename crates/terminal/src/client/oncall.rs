@@ -1,6 +1,8 @@
 //! Describes the events and replies of on-call paging in words. This module is pure. Callers escape its lines for the terminal.
 
-use chat::{Code, DataLine, EventDetail, HoldReason, MessageEvent, Millis, OkLine, Severity, TriggerResult, Urgency};
+use chat::{
+    Code, DataLine, EventDetail, HoldReason, MessageEvent, MessageId, Millis, OkLine, Severity, TriggerResult, Urgency,
+};
 use plainsong_client::{AckExpiry, ChatEvent, Incident, IncidentDetails, Reply};
 use plainsong_server::text::LINE_SEPARATOR;
 
@@ -20,10 +22,8 @@ pub(super) fn describe_event(event: &ChatEvent, me: &str) -> String {
     if let Some(result) = event.page_result() {
         return format!("incident {}: {}", result.incident, result.describe(me));
     }
-    match event.about_message().map(|MessageEvent { id, detail }| (id, detail)) {
-        Some((id, EventDetail::Severity { word: "", .. })) => return format!("incident {id} has no severity now"),
-        Some((id, EventDetail::Severity { word, .. })) => return format!("incident {id} has the severity {word}"),
-        _ => {}
+    if let Some(MessageEvent { id, detail: EventDetail::Severity { word, .. } }) = event.about_message() {
+        return describe_severity(id, word);
     }
     let ChatEvent { what, by, value: id, .. } = event;
     let who = if by == me { "you" } else { by };
@@ -32,6 +32,14 @@ pub(super) fn describe_event(event: &ChatEvent, me: &str) -> String {
         "paged" => format!("incident {id} paged {who}"),
         "expired" => format!("the acknowledgement of incident {id} by {who} expired"),
         _ => format!("{who} {what} incident {id}"),
+    }
+}
+
+pub(super) fn describe_severity(id: MessageId, word: &str) -> String {
+    if word.is_empty() {
+        format!("incident {id} has no severity now")
+    } else {
+        format!("incident {id} has the severity {word}")
     }
 }
 
@@ -115,6 +123,14 @@ pub(super) fn describe_reply(reply: &Reply, formatter: &MessageFormatter) -> Opt
 /// Returns the urgency of a severity as the protocol prints it.
 pub(super) fn urgency_of(word: &str) -> Urgency {
     Urgency::of_alert(Severity::parse(word).as_ref())
+}
+
+/// Returns whether a severity may be higher than `before`. An unknown word can mean anything up to `critical`.
+pub(super) fn may_be_worse(severity: &str, before: &str) -> bool {
+    match urgency_of(severity) {
+        Urgency::Unrated if !severity.is_empty() => severity != before && urgency_of(before) <= Urgency::Error,
+        urgency => urgency > urgency_of(before),
+    }
 }
 
 /// Puts the most serious incidents of a list first.

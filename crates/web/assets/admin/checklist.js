@@ -95,7 +95,7 @@ function openChecklist(talk, acts) {
   }
 
   async function sendTestPage() {
-    const { problem, id } = await talk.incidents.trigger(joinedRoom(), talk.me, `Test page for ${talk.me}. No action is needed.`);
+    const { problem, id } = await talk.incidents.sendTestPage(joinedRoom());
     acts.fail(problem);
     testId = id;
   }

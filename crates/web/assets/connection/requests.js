@@ -40,7 +40,7 @@ export class Requests {
     const { now, isIn } = this.talk;
     const due = this.later.filter((flight) => Number(flight.due) <= now && (isIn || flight.isEntry));
     this.later = this.later.filter((flight) => !due.includes(flight));
-    due.forEach(({ fields, done, ...more }) => this.ask(fields, done, more));
+    due.forEach(({ fields, done, ...more }) => (more.resume ? more.resume() : this.ask(fields, done, more)));
   }
 
   /**

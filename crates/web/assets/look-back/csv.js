@@ -14,9 +14,17 @@ const printCell = (value) => (typeof value === 'number' ? `${value}` : `"${value
 /** Converts milliseconds to hours with two decimals. @param {number} millis */
 export const toHours = (millis) => Math.round(millis / 36_000) / 100;
 
-/** @param {Service[]} services @param {string[]} days the first and the last day of the period */
-export function toCsv(services, days) {
-  const head = ['Person', 'Room', 'First day', 'Last day', 'Hours on call', 'Hours as backup', 'Pages'];
-  const rows = services.map(({ name, room, onCall, backup, pages }) => [name, room, ...days, toHours(onCall), toHours(backup), pages]);
+/** @param {Service[]} services @param {string[]} days the first and the last day of the period @param {string} zone that of these days */
+export function toCsv(services, days, zone) {
+  const head = ['Person', 'Room', 'First day', 'Last day', 'Hours on call', 'Hours as backup', 'Pages', 'Time zone'];
+  const rows = services.map(({ name, room, onCall, backup, pages }) => [
+    name,
+    room,
+    ...days,
+    toHours(onCall),
+    toHours(backup),
+    pages,
+    zone,
+  ]);
   return `${BYTE_ORDER_MARK}${[head, ...rows].map((row) => `${row.map(printCell).join(',')}\r\n`).join('')}`;
 }

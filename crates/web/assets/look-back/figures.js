@@ -18,7 +18,7 @@ export function periodOf(now, length, back = 0) {
 }
 
 /** @template T @param {T[]} values */
-function countEach(values) {
+export function countEach(values) {
   /** @type {Map<T, number>} */
   const counts = new Map();
   for (const value of values) counts.set(value, (counts.get(value) ?? 0) + 1);

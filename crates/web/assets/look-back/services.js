@@ -2,6 +2,7 @@
 // The table of each person's hours on call and pages.
 
 import { save } from '../attachments/files.js';
+import { deviceZone } from '../oncall/typed.js';
 import { named, toLocalInput } from '../oncall/wording.js';
 import { button, el, said } from '../views/dom.js';
 import { toCsv, toHours } from './csv.js';
@@ -9,7 +10,7 @@ import { toCsv, toHours } from './csv.js';
 /** @param {import('./reads.js').Service[]} services @param {{ from: number, until: number }} period */
 export function serviceTable(services, { from, until }) {
   const days = [from, until - 1].map((time) => toLocalInput(time).slice(0, 10));
-  const download = () => save(`on-call-${days.join('-to-')}.csv`, new Blob([toCsv(services, days)], { type: 'text/csv' }));
+  const download = () => save(`on-call-${days.join('-to-')}.csv`, new Blob([toCsv(services, days, deviceZone())], { type: 'text/csv' }));
   const head = ['Person', 'Hours on call', 'Hours as backup', 'Pages'].map((title) => el('th', { scope: 'col' }, title));
   const rows = services.map(({ name, room, onCall, backup, pages }) =>
     el(

@@ -5,13 +5,14 @@ import { BREAK, addressOf, inside } from '../connection/wire.js';
 import { openPhoneGuide } from '../phones/guide.js';
 import { button, el, put, said, stepRow, sync } from '../views/dom.js';
 import { icon } from '../views/icons.js';
+import { gravityOf, hasWorsened } from './answers.js';
 import { drawAlerts, drawLinks } from './card-details.js';
 import { actOnIncidents, makeActionButtons } from './incident-actions.js';
 import { drawActionButtons, makeBadges, makeSteps } from './incident-parts.js';
 import { titleOf } from './titles.js';
 import { describePages, formatAge, formatShortTime, named, summarise } from './wording.js';
 
-/** A card that has just appeared ignores its buttons this long, because a tap was meant for whatever was there before. */
+/** A card that has just appeared or worsened ignores its buttons this long, because a tap was meant for whatever was there before. */
 const LOCKED_FOR = 1000;
 
 /** The one action that a card offers in each state. The others are under *More*. @type {Texts} */
@@ -88,6 +89,7 @@ export function makeCard(
   );
   /** What the last drawing depended on. */
   let drawn = '';
+  let gravity = gravityOf(incident);
 
   fold.onclick = () => {
     isUnfolded = !isUnfolded;
@@ -137,6 +139,8 @@ export function makeCard(
     if (isUnfolded) incidents.fetchSteps([incident]);
     // A second tap on *Acknowledge* must not hit *Resolve*, which takes its place.
     if (element.dataset.state === 'triggered' && state === 'acknowledged') lock();
+    if (hasWorsened(gravity, gravityOf(incident))) lock();
+    gravity = gravityOf(incident);
     const sign = [
       incidents.version,
       schedule.version,

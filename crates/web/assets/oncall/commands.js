@@ -4,13 +4,15 @@
 
 import { asName, asText, inside } from '../connection/wire.js';
 import { foldName } from '../text/mentions.js';
-import { question } from '../views/dialogs.js';
+import { question, showDialog } from '../views/dialogs.js';
+import { describeLeftOut } from './answers.js';
 import { endSnooze } from './incident-actions.js';
 import { addOverride } from './override-forms.js';
-import { chooseRoomToPage, knownOnCall } from './page-target.js';
+import { chooseRoomToPage, isNoRoom, knownOnCall } from './page-target.js';
 import { coverFields, fetchShifts } from './shifts.js';
-import { askAboutAfternoon, parseDuration, parseLastDay, parseTime, printHours, splitHours } from './typed.js';
-import { describeHours, formatDuration, formatTime, named } from './wording.js';
+import { askAboutAfternoon, parseDuration, parsePeriod, parseTime, printHours, splitHours } from './typed.js';
+import { makeWaitingAlerts } from './waiting-alerts.js';
+import { describeHours, describeTypedPeriod, formatTime, named } from './wording.js';
 
 const WAITING = 'There is no connection. This will be sent as soon as it is back';
 const ID = /^#?\d{1,15}$/;
@@ -23,11 +25,21 @@ function warnIfOffline(talk, acts, isStored = true) {
 /** @param {string} typed */
 const asAccount = (typed) => asName(foldName(typed).replace(/^@/, ''));
 
-/** `/page [@name] text`, or outside a room `/page #room [@name] text` @type {Command} */
+/** `/page [#room] [@name] text` @type {Command} */
 export async function page(talk, acts, typed) {
-  // In a room, the text may begin with the name of another room, whose members it must not wake.
-  const { room, rest, problem } = talk.open.startsWith('#') ? { room: talk.open, rest: typed, problem: '' } : splitRoom(talk, typed);
-  if (problem || !room) return problem || '/page works only in a room, or with its name: /page #ops text.';
+  const { room, rest, problem } = splitRoom(talk, typed.replace(/^(#\S+?)[,:](?=\s)/, '$1'));
+  const here = talk.open.startsWith('#') ? talk.open : '';
+  if (!problem)
+    return room || here ? pageRoom(talk, acts, room || here, rest) : '/page works only in a room, or with its name: /page #ops text.';
+  if (!here || !(await isNoRoom(talk, room))) return `${problem} Nobody was paged.`;
+  const note = `${inside(typed.split(/\s/)[0])} is none of your rooms, so it would be a part of the text.`;
+  return (await question(`Page ${inside(here)}?`, `Page ${inside(here)}`, [], note))
+    ? pageRoom(talk, acts, here, typed)
+    : 'Nobody was paged.';
+}
+
+/** @param {Talk} talk @param {Acts} acts @param {string} room @param {string} rest `[@name] text` */
+async function pageRoom(talk, acts, room, rest) {
   const [, mention = '', text] = /** @type {string[]} */ (rest.match(/^(?:@(\S+?)[,:]?(?:\s+|$))?(.*)$/s));
   const name = asAccount(mention);
   if (mention && !name) return `No account is called ${inside(mention)}.`;
@@ -46,6 +58,14 @@ const splitWords = (typed) => typed.split(/[\s,]+/).filter(Boolean);
 /** @param {number} count */
 const countIncidents = (count) => `${count} incident${count === 1 ? '' : 's'}`;
 
+/** Acts on incidents as they were when the person began to type. @param {Talk} talk @param {string} op @param {number[]} ids @param {(string | undefined)[]} more */
+async function actAsSeen({ incidents }, op, ids, more) {
+  const outcome = await incidents.act(op, ids, Date.now(), more, incidents.gravities(ids, true));
+  // The notice names them, so the command can be repeated.
+  incidents.markSeen(outcome.leftOut);
+  return outcome;
+}
+
 /** @param {Talk} talk @param {Acts} acts @param {string} op @param {string[]} words @param {(string | undefined)[]} more the fields after the ids */
 async function actOnIds(talk, acts, op, words, ...more) {
   const command = op === 'acknowledge' ? '/ack' : `/${op}`;
@@ -53,9 +73,10 @@ async function actOnIds(talk, acts, op, words, ...more) {
   if (!isValid) return `Type the id of an incident after ${command}, such as ${command} 52.`;
   const ids = words.map((word) => Number(word.replace('#', '')));
   warnIfOffline(talk, acts);
-  const { problem, count } = await talk.incidents.act(op, ids, Date.now(), ...more);
+  const { problem, count, leftOut } = await actAsSeen(talk, op, ids, more);
   if (problem) return problem;
-  if (ids.length > 1) acts.showNotice(`You ${op}d ${count} of ${countIncidents(ids.length)}.`);
+  if (ids.length > 1) acts.showNotice(`You ${op}d ${count} of ${countIncidents(ids.length)}. ${describeLeftOut(leftOut)}`.trim());
+  else if (leftOut.length) return describeLeftOut(leftOut);
   else acts.showNotice(count ? `You ${op}d incident ${ids[0]}.` : `Incident ${ids[0]} is already resolved.`);
   return '';
 }
@@ -64,14 +85,14 @@ async function actOnIds(talk, acts, op, words, ...more) {
 async function actOnSeen(talk, acts, op, room, duration) {
   if (!room.startsWith('#')) return actOnIds(talk, acts, op, []);
   const matching = talk.incidents.open.filter((incident) => incident.room === room && (op === 'resolve' || incident.state === 'triggered'));
-  const ids = matching.filter(({ isSeen }) => isSeen).map(({ id }) => id);
+  const ids = matching.filter(({ seen }) => seen).map(({ id }) => id);
   if (ids.length) warnIfOffline(talk, acts);
-  const { problem, count } = await talk.incidents.act(op, ids, Date.now(), duration);
+  const { problem, count, leftOut } = await actAsSeen(talk, op, ids, [duration]);
   const rest = matching.length > ids.length ? ` That leaves ${matching.length - ids.length} that you had not seen: type /incidents.` : '';
   if (!problem)
     acts.showNotice(
       matching.length
-        ? `You ${op}d ${countIncidents(count)}.${rest}`
+        ? `You ${op}d ${countIncidents(count)}.${rest} ${describeLeftOut(leftOut)}`.trim()
         : `No incident in ${inside(room)} is ${op === 'resolve' ? 'unresolved' : 'triggered'}.`,
     );
   return problem;
@@ -176,19 +197,17 @@ async function coverCurrentShift(talk, acts, room, name) {
   );
 }
 
-/** `/override [#room] name off | shift | [from] until` */
+/** `/override [#room] name off | shift | period` */
 export const override = inRoom(async (talk, acts, room, typed) => {
   const [who = '', ...times] = splitWords(typed);
   const name = asAccount(who);
   if (name && /^off$/i.test(times.join()))
     return changeSchedule(talk, acts, ['override', room, name], `The overrides of ${named(name)} are removed.`, name);
   if (name && /^shift$/i.test(times.join())) return coverCurrentShift(talk, acts, room, name);
-  const end = times.pop() ?? '';
-  const [from, duration, until] = [parseTime(times.join()), parseDuration(end), parseTime(end)];
-  if (!name || !(duration || until) || (times.length && !from))
-    return 'Type a name and a duration, such as /override bob 8h, /override bob shift or /override bob 2027-01-12T22:00 8h.';
-  const confirmation = `${named(name)} is on call ${from && `from ${from} `}${duration ? `for ${formatDuration(duration)}` : `until ${until}`}.`;
-  return changeSchedule(talk, acts, ['override', room, name, from, duration || until], confirmation, name);
+  const period = parsePeriod(times);
+  if (!name || !period)
+    return 'Type a name and a duration, such as /override bob 8h, /override bob shift or /override bob 2027-01-12T22:00 8h, or a day that exists.';
+  return changeSchedule(talk, acts, ['override', room, name, ...period], `${named(name)} is on call ${describeTypedPeriod(times)}.`, name);
 });
 
 /** `/rotation [#room] name… [now]` opens the form, whose preview takes the place of the terminal's `now`. */
@@ -198,20 +217,6 @@ export const rotation = inRoom(async (talk, acts, room, typed) => {
   acts.showOnCall(room, names);
   return '';
 });
-
-/** `/maintenance [#room] from until | off` @param {Talk} talk @param {Acts} acts @param {string} room @param {string[]} words */
-async function planMaintenance(talk, acts, room, [start, end, more]) {
-  const [from, isCancelled] = [parseTime(start), /^(off|0)$/i.test(end)];
-  const until = isCancelled ? '0' : parseDuration(end) || parseTime(end);
-  if (!from || !until || more)
-    return 'Type a start and a duration, such as /maintenance 2027-01-12T22:00 2h. With off as the duration, that is cancelled.';
-  return changeSchedule(
-    talk,
-    acts,
-    ['maintenance', room, from, until],
-    `That maintenance in ${inside(room)} is ${isCancelled ? 'cancelled' : 'planned'}.`,
-  );
-}
 
 /** @param {Talk} talk @param {Acts} acts @param {string} name */
 async function offerOverride(talk, acts, name) {
@@ -224,20 +229,20 @@ async function offerOverride(talk, acts, name) {
   return '';
 }
 
-/** `/absence [[name] [from] until | off id]` @type {Command} */
+/** `/absence [[name] period | off id]` @type {Command} */
 export async function absence(talk, acts, typed) {
   const words = splitWords(typed);
   if (!words.length) return showSchedules(talk, acts, '');
   if (/^off \d+$/i.test(words.join(' '))) return changeSchedule(talk, acts, ['absence', 'remove', words[1]], 'That absence is removed.');
   const name = words.length > 1 && !/^\d/.test(words[0]) ? asAccount(words.shift() ?? '') : talk.me;
-  const end = words.pop() ?? '';
-  const [from, until] = [parseTime(words.join()), parseDuration(end) || parseLastDay(end)];
-  if (!name || !until || (words.length && !from))
-    return 'Type the first and the last day, such as /absence 2027-02-01 2027-02-07, or a duration, such as /absence 3d.';
+  const period = parsePeriod(words);
+  if (!name || !period)
+    return 'Type a day that exists, the first and the last day, such as /absence 2027-02-01 2027-02-07, or a duration, such as /absence 3d.';
   if (name !== talk.me && !talk.profile.isAdmin) return offerOverride(talk, acts, name);
+  const when = describeTypedPeriod(words);
   if (name !== talk.me)
-    return changeSchedule(talk, acts, ['absence', 'for', name, from, until], `${named(name)} is absent during that time, and is told.`);
-  return changeSchedule(talk, acts, ['absence', from, until], 'You come last in every on-call order during that time.');
+    return changeSchedule(talk, acts, ['absence', 'for', name, ...period], `${named(name)} is absent ${when}, and is told.`);
+  return changeSchedule(talk, acts, ['absence', ...period], `You come last in every on-call order ${when}.`);
 }
 
 /** `/schedule [#room]` @type {Command} */
@@ -247,14 +252,18 @@ export async function showSchedules(talk, acts, typed) {
   return '';
 }
 
-/** `/maintenance [#room] duration | off` */
+/** `/maintenance [#room] period | [from] off` */
 export const maintenance = inRoom(async (talk, acts, room, typed) => {
   if (!typed) return showSettings(acts, room);
   if (/^(off|0)$/i.test(typed)) return changeSchedule(talk, acts, ['maintenance', room, 0], `Maintenance in ${inside(room)} has ended.`);
-  const duration = parseDuration(typed);
-  if (!duration && splitWords(typed).length > 1) return planMaintenance(talk, acts, room, splitWords(typed));
-  if (!duration) return 'Type a duration, such as /maintenance 2h, or /maintenance off.';
-  return changeSchedule(talk, acts, ['maintenance', room, duration], `Pages in ${inside(room)} are held for ${formatDuration(duration)}.`);
+  const words = parseDuration(typed) ? [parseDuration(typed)] : splitWords(typed);
+  if (words.length === 2 && /^(off|0)$/i.test(words[1]) && parseTime(words[0]))
+    return changeSchedule(talk, acts, ['maintenance', room, parseTime(words[0]), 0], `That maintenance in ${inside(room)} is cancelled.`);
+  const [from, until] = parsePeriod(words) ?? [];
+  if (!until || !(from || parseDuration(until)))
+    return 'Type a duration, such as /maintenance 2h, a start and a duration, such as /maintenance 2027-01-12T22:00 2h, or a day that exists. With off as the duration, that ends.';
+  const confirmation = `Pages in ${inside(room)} are held ${describeTypedPeriod(words)}.`;
+  return changeSchedule(talk, acts, ['maintenance', room, ...(from ? [from] : []), until], confirmation);
 });
 
 /** `/hours [#room] [days] 9-17[; …] [zone] | warnings | all | off` */
@@ -264,7 +273,14 @@ export const hours = inRoom(async (talk, acts, room, typed) => {
   const scope = typed.toLowerCase();
   if (scope === 'warnings' || scope === 'all') {
     const held = scope === 'all' ? 'every severity' : 'only warnings';
-    return changeSchedule(talk, acts, ['set', room, 'hours_for', scope], `The paging hours of ${inside(room)} hold ${held}.`);
+    const problem = await changeSchedule(
+      talk,
+      acts,
+      ['set', room, 'hours_for', scope],
+      `The paging hours of ${inside(room)} hold ${held}.`,
+    );
+    if (!problem && scope === 'warnings') showDialog('wide', `Warnings wait in ${inside(room)}`, makeWaitingAlerts(talk, room));
+    return problem;
   }
   const parsed = splitHours(typed);
   if (!parsed) return 'Type days and hours, such as /hours mon-fri 9-17, or /hours off. With /hours warnings, they hold only warnings.';

@@ -6,6 +6,7 @@ import { labelControl, textField } from '../views/forms.js';
 import { choice, durationField, pair, showSavingForm, zoneChoice } from './fields.js';
 import { hint } from './sections.js';
 import { PERIODS_MAX, WEEKDAYS, printHours, splitHours } from './typed.js';
+import { makeWaitingAlerts } from './waiting-alerts.js';
 import { capitalise, toLocalInput } from './wording.js';
 
 const DAY = 86_400_000;
@@ -86,11 +87,16 @@ export function editHours(talk, room, setting, holdsOnlyWarnings) {
   const zone = zoneChoice(before?.zone);
   const savedScope = holdsOnlyWarnings ? 'warnings' : 'all';
   const scope = choice(Object.keys(SCOPES), savedScope, (word) => SCOPES[word]);
+  const waiting = el('div');
+  const showWaiting = () => waiting.replaceChildren(scope.value === 'warnings' ? makeWaitingAlerts(talk, room) : '');
+  scope.onchange = showWaiting;
+  showWaiting();
   const parts = [
     list,
     el('div', {}, more),
     labelControl('Time zone', zone),
     labelControl('Outside these hours, hold', scope),
+    waiting,
     hint(EFFECT),
   ];
   showSavingForm(`Paging hours of ${room}`, 'Save', parts, async () => {

@@ -4,6 +4,7 @@
 import { confirmLoss, showForm } from '../views/dialogs.js';
 import { button, counting, el } from '../views/dom.js';
 import { labelControl } from '../views/forms.js';
+import { describeLeftOut } from './answers.js';
 import { durationField } from './fields.js';
 import { fetchCandidates, personChoice } from './person-choice.js';
 import { change } from './requests.js';
@@ -65,10 +66,11 @@ function askForSnooze(incidents) {
 
 /** @param {Talk} talk @param {Acts} acts @param {Incident} incident */
 async function askForPerson(talk, acts, { room }) {
-  const { members, problem, reach } = await fetchCandidates(talk, room);
+  const candidates = await fetchCandidates(talk, room);
+  const { members, problem } = candidates;
   const names = members.filter((name) => name !== talk.me && !talk.traits.isBot(name));
   if (problem || !names.length) return acts.fail(problem || 'Nobody else is in this room.');
-  const { select: person, warning } = personChoice(reach, names, names[0]);
+  const { select: person, warning } = personChoice(candidates, names, () => ({ from: Date.now(), until: Date.now() + 1 }));
   const note = el(
     'p',
     { className: 'hint' },
@@ -92,10 +94,11 @@ export async function endSnooze(talk, ids) {
 }
 
 /**
- * Acts on exactly these incidents, whatever arrives while a question is open. Resolves with whether it was done.
+ * Acts on these incidents as they are now, whatever arrives or worsens while a question is open. Resolves with whether it was done.
  * @param {Talk} talk @param {Acts} acts @param {string} action @param {number[]} ids
  */
 export async function actOnIncidents(talk, acts, action, ids) {
+  const seen = talk.incidents.gravities(ids);
   const [op, ...more] =
     (await prepare(
       talk,
@@ -104,9 +107,11 @@ export async function actOnIncidents(talk, acts, action, ids) {
       ids.flatMap((id) => talk.incidents.get(id) ?? []),
     )) || [];
   if (!op) return false;
-  const { problem, count } =
-    op === 'unsnooze' ? { problem: await endSnooze(talk, ids), count: 0 } : await talk.incidents.act(op, ids, Date.now(), ...more);
-  if (problem) acts.fail(problem);
+  const { problem, count, leftOut } =
+    op === 'unsnooze'
+      ? { problem: await endSnooze(talk, ids), count: 0, leftOut: [] }
+      : await talk.incidents.act(op, ids, Date.now(), more, seen);
+  if (problem || leftOut.length) acts.fail(problem || describeLeftOut(leftOut));
   else if (more[1] && !count) acts.fail('Nothing was snoozed. Use the newest incident of this alert.');
   return !problem;
 }

@@ -2,7 +2,7 @@
 // The tab with the unresolved incidents of all rooms, where several can be selected and handled together.
 
 import { inside } from '../connection/wire.js';
-import { button, el, put, said, sync } from '../views/dom.js';
+import { button, counting, el, put, said, sync } from '../views/dom.js';
 import { icon } from '../views/icons.js';
 import { makeCard } from './card.js';
 import { choice } from './fields.js';
@@ -45,7 +45,7 @@ export function makeIncidentList(talk, acts, links) {
   const selectAll = el('input', { type: 'checkbox', ariaLabel: 'Select all' });
   const count = el('span', { role: 'status' });
   const arrivals = button('', { className: 'arrivals' });
-  const buttons = makeActionButtons((action) => act(action, [...selection.selected]), ['acknowledge', 'snooze', 'resolve']);
+  const buttons = makeActionButtons(actOnSelected, ['acknowledge', 'snooze', 'resolve']);
   buttons[0].classList.add('main');
   const controls = el(
     'div',
@@ -79,6 +79,16 @@ export function makeIncidentList(talk, acts, links) {
     for (const id of ids) selection.selected.delete(id);
     if (action === 'resolve') selection.dropResolved();
     redraw();
+  }
+
+  /** @param {string} action */
+  async function actOnSelected(action) {
+    const ids = selection.chosenFor(action);
+    const answered = [...selection.selected].filter((id) => !ids.includes(id));
+    for (const id of answered) selection.selected.delete(id);
+    if (answered.length) acts.showNotice(`${counting(answered.length, 'incident')} already had an answer, which stays as it is.`);
+    if (ids.length) await act(action, ids);
+    else redraw();
   }
 
   /** @param {Incident} incident */

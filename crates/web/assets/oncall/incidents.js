@@ -5,8 +5,9 @@
 // which cause no event here. When their order is in doubt, the incidents are listed again.
 
 import { asText, message, pieces, sentence } from '../connection/wire.js';
+import { describeLeftOut, gravityOf, sendAnswer } from './answers.js';
 import { Cards } from './cards.js';
-import { change, changeIncidents, sumUp } from './requests.js';
+import { change, sumUp } from './requests.js';
 import { isHeld } from './shifts.js';
 
 const EVENTS = ['triggered', 'paged', 'page_result', 'acknowledged', 'escalated', 'resolved', 'expired'];
@@ -22,6 +23,8 @@ const RESOLVED_MAX = 2000;
 const IDS_MAX = 100;
 /** Stands for all rooms where a room's name is expected. */
 const ALL_ROOMS = '';
+/** A second test page within this time comes from a double click. */
+const DOUBLE_CLICK = 2000;
 /** The step that each request adds. @type {Texts} */
 const STEP_OF = { acknowledge: 'acknowledged', escalate: 'escalated', resolve: 'resolved' };
 
@@ -47,6 +50,8 @@ export class Incidents {
   isFetchingExpiries = false;
   /** The incidents that have paged this account, for the view to take. @type {Set<number>} */
   pages = new Set();
+  /** @type {{ room: string, until: number, result: Promise<{ problem: string, id: number }> } | undefined} */
+  lastTest;
 
   /** @param {Talk} talk */
   constructor(talk) {
@@ -75,8 +80,14 @@ export class Incidents {
   markSeen(ids) {
     for (const id of ids) {
       const incident = this.unresolved.get(id);
-      if (incident) incident.isSeen = true;
+      if (incident) incident.seen = gravityOf(incident);
     }
+  }
+
+  /** How bad these incidents are now, or with `wereMarked`, when they were last marked as seen. @param {number[]} ids @returns {Seen} */
+  gravities(ids, wereMarked = false) {
+    const known = ids.flatMap((id) => this.get(id) ?? []);
+    return Object.fromEntries(known.map((incident) => [incident.id, (wereMarked && incident.seen) || gravityOf(incident)]));
   }
 
   /** Whether the last page of a triggered incident went to this account. @param {Incident} [incident] */
@@ -339,6 +350,16 @@ export class Incidents {
     return this.sendTrigger({ fields: ['trigger', room, name, '', text], key: this.talk.shell.key() });
   }
 
+  /** Opens an incident that pages only this account, unless that is being done, or has just been. @param {string} room */
+  sendTestPage(room) {
+    const { me } = this.talk;
+    if (this.lastTest?.room === room && Date.now() < this.lastTest.until) return this.lastTest.result;
+    const until = Date.now() + DOUBLE_CLICK;
+    const test = { room, until: Infinity, result: this.trigger(room, me, `Test page for ${me}. No action is needed.`) };
+    this.lastTest = test;
+    return test.result.finally(() => (test.until = until));
+  }
+
   /** @param {WaitingAction} action */
   async sendTrigger(action) {
     const { talk } = this;
@@ -349,7 +370,7 @@ export class Incidents {
     talk.logs.add(room, line);
     talk.chats.count(line);
     const incident = this.meet(line.id, room);
-    Object.assign(incident, { text, isSeen: true });
+    Object.assign(incident, { text, seen: {} });
     this.overtaken?.add(line.id);
     this.addSteps(incident, [{ time: line.time, what: 'triggered', name: talk.me }]);
     talk.shell.changed();
@@ -373,23 +394,27 @@ export class Incidents {
   resume() {
     this.talk.tab.get('incidentActions', []).forEach(async (/** @type {WaitingAction} */ action) => {
       const isPage = action.fields[0] === 'trigger';
-      const { problem } = await (isPage ? this.sendTrigger(action) : this.sendAction(action));
+      const { problem, leftOut } = isPage ? { ...(await this.sendTrigger(action)), leftOut: [] } : await this.sendAction(action);
       if (problem) this.talk.fail(`Your ${isPage ? 'page' : `request to ${action.fields[0]}`} has failed. ${problem}`);
+      else if (leftOut.length) this.talk.fail(describeLeftOut(leftOut));
       // The reply may be that of an attempt long ago.
       this.refresh();
     });
   }
 
   /**
-   * Acknowledges, escalates or resolves incidents. `more` has the fields after the ids, such as a duration.
+   * Acknowledges, escalates or resolves incidents. `more` has the fields after the ids, such as a duration. An incident that is worse than
+   * it was `seen` is neither acknowledged nor resolved.
    * @param {string} op @param {number | number[]} target @param {number} now the wall clock, which the new step shows @param {(string | undefined)[]} more
    */
-  async act(op, target, now, ...more) {
+  async act(op, target, now, more = [], seen = this.gravities([target].flat())) {
     const ids = [...new Set([target].flat())];
     const results = [];
     while (ids.length) {
-      const fields = [op, ids.splice(0, IDS_MAX).join(), ...more.flatMap((field) => field || [])];
-      results.push(this.sendAction({ fields, key: this.talk.shell.key(), time: now }));
+      const part = ids.splice(0, IDS_MAX);
+      const fields = [op, part.join(), ...more.flatMap((field) => field || [])];
+      const compared = Object.fromEntries(op === 'escalate' ? [] : part.map((id) => [id, seen[id]]));
+      results.push(this.sendAction({ fields, key: this.talk.shell.key(), time: now, seen: compared }));
     }
     return sumUp(await Promise.all(results));
   }
@@ -404,13 +429,13 @@ export class Incidents {
     for (const incident of matched) incident.pending = op;
     this.version++;
 
-    const { problem, count } = await this.keepUntil(action, changeIncidents(talk, action));
+    const { problem, count, leftOut } = await this.keepUntil(action, sendAnswer(talk, action));
     // Somebody else has acted meanwhile, and it is not known who was first.
     const isInDoubt = describe() !== before || count !== matched.length || Boolean(problem);
     for (const incident of matched) {
       incident.pending = '';
       if (op === 'escalate') this.cards.invalidate(incident);
-      if (problem || !count || !this.get(incident.id)) continue;
+      if (problem || !count || leftOut.includes(incident.id) || !this.get(incident.id)) continue;
       this.overtaken?.add(incident.id);
       this.addSteps(incident, [{ time: incident.steps.at(-1)?.time ?? 0, doneAt: action.time, what: STEP_OF[op], name: talk.me }]);
       if (isInDoubt) incident.hasAllSteps = false;
@@ -418,7 +443,7 @@ export class Incidents {
     if (isInDoubt) this.list();
     this.version++;
     talk.shell.changed();
-    return { problem, count };
+    return { problem, count, leftOut };
   }
 }
 

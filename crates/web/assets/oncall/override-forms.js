@@ -4,9 +4,9 @@
 import { el, put } from '../views/dom.js';
 import { labelControl } from '../views/forms.js';
 import { pair, showSavingForm, zoneChoice } from './fields.js';
-import { fetchCandidates, personChoice } from './person-choice.js';
+import { fetchCandidates, personChoice, warnAboutAbsence } from './person-choice.js';
 import { hint } from './sections.js';
-import { coverFields, findDoubleShift, remainingShifts } from './shifts.js';
+import { coverFields, findAbsence, findDoubleShift, remainingShifts } from './shifts.js';
 import { deviceZone } from './typed.js';
 import { describePeriod, named, toLocalInput } from './wording.js';
 
@@ -14,12 +14,15 @@ const HOUR = 3_600_000;
 
 /** @param {Talk} talk @param {Acts} acts @param {string} room */
 export async function addOverride(talk, acts, room) {
-  const { members, problem, reach } = await fetchCandidates(talk, room);
+  const candidates = await fetchCandidates(talk, room);
+  const { members, problem } = candidates;
   if (problem) return acts.fail(problem);
-  const { select: who, warning } = personChoice(reach, members, talk.me);
   const from = el('input', { type: 'datetime-local', required: true, value: toLocalInput(Date.now()) });
   const until = el('input', { type: 'datetime-local', required: true, value: toLocalInput(Date.now() + 8 * HOUR) });
   const zone = zoneChoice();
+  const readPeriod = () => ({ from: Date.parse(from.value), until: Date.parse(until.value) });
+  const { select: who, warning, warn } = personChoice(candidates, members, readPeriod, talk.me);
+  from.onchange = until.onchange = warn;
   const now = from.value;
   const parts = [
     labelControl('Who is on call', who),
@@ -39,11 +42,17 @@ export async function addOverride(talk, acts, room) {
 export async function coverShift(talk, acts, room, shift, proposed) {
   const schedule = talk.schedule.rooms.get(room);
   if (!schedule || shift.until === Infinity) return void addOverride(talk, acts, room);
-  const { members, problem, reach } = await fetchCandidates(talk, room);
+  const candidates = await fetchCandidates(talk, room);
+  const { members, problem } = candidates;
   const others = [talk.me, ...schedule.names, ...members].filter((name) => name !== shift.name && members.includes(name));
   if (!others.length) return void acts.fail(problem || 'Nobody else is in this room.');
   const shifts = remainingShifts(schedule, Date.now());
-  const { select: who, warning: phoneWarning } = personChoice(reach, others, proposed?.name ?? others[0]);
+  const { select: who, warning: phoneWarning } = personChoice(
+    candidates,
+    others,
+    () => ({ from: Math.max(shift.from, Date.now()), until: shift.until }),
+    proposed?.name,
+  );
   const swap = el('select');
   const swapField = labelControl(`In return, ${named(shift.name)} takes`, swap);
   const warning = el('p', { className: 'caution', role: 'status' });
@@ -71,9 +80,15 @@ export async function coverShift(talk, acts, room, shift, proposed) {
       shifts.filter((one) => one !== returned()),
       { ...shift, name: who.value },
     );
+    const taken = returned();
+    const absence = taken && findAbsence(candidates.absences, { ...taken, name: shift.name });
     put(
       warning,
-      [successor && `${named(successor)} goes on call at once.`, isDouble && `${named(who.value)} gets two shifts in a row.`]
+      [
+        successor && `${named(successor)} goes on call at once.`,
+        isDouble && `${named(who.value)} gets two shifts in a row.`,
+        warnAboutAbsence(absence),
+      ]
         .filter(Boolean)
         .join(' '),
     );

@@ -10,12 +10,18 @@ import { currentDuty } from './shifts.js';
 /** A page waits this long to learn who is on call. Then the last known schedule decides. */
 const ANSWER_WITHIN = 2000;
 
+/** Resolves with nothing if no replica answers in time. @param {Talk} talk @param {string} room @returns {Promise<Reply | undefined>} */
+async function askOnCall(talk, room) {
+  if (!talk.isIn || !talk.hasQuorum) return undefined;
+  return Promise.race([query(talk, ['oncall', room]), new Promise((resolve) => setTimeout(resolve, ANSWER_WITHIN))]);
+}
+
+/** Whether a name that is none of the account's rooms may be no room at all. @param {Talk} talk @param {string} name */
+export const isNoRoom = async (talk, name) => !name || (await askOnCall(talk, name))?.code !== 'NOT_A_MEMBER';
+
 /** Resolves with an empty text if nobody is on call, and with nothing if that is not known. @param {Talk} talk @param {string} room */
 async function findOnCall(talk, room) {
-  /** @type {Reply | undefined} */
-  const reply = talk.hasQuorum
-    ? await Promise.race([query(talk, ['oncall', room]), new Promise((resolve) => setTimeout(resolve, ANSWER_WITHIN))])
-    : undefined;
+  const reply = await askOnCall(talk, room);
   if (reply && !reply.code) return reply.data.find(([word]) => word === 'oncall')?.[1] ?? '';
   return knownOnCall(talk, room);
 }

@@ -1,18 +1,19 @@
 // @ts-check
-// What every dialog that gives somebody a duty says about their phone.
+// What every dialog that gives somebody a duty says about their phone and their absences.
 
 import { describeGap, fetchReach } from '../phones/reach.js';
 import { el, put } from '../views/dom.js';
 import { choice } from './fields.js';
 import { fetchMembers } from './requests.js';
-import { named } from './wording.js';
+import { fetchOutlook, findAbsence } from './shifts.js';
+import { describePeriod, named } from './wording.js';
 
 /** @typedef {import('../phones/reach.js').Reach} Reach */
 
-/** Fetches a room's members, and how those in its schedule can be reached. @param {Talk} talk @param {string} room */
+/** Fetches a room's members, their absences, and how those in its schedule can be reached. @param {Talk} talk @param {string} room */
 export async function fetchCandidates(talk, room) {
-  const [members, reach] = await Promise.all([fetchMembers(talk, room), fetchReach(talk, room)]);
-  return { ...members, reach };
+  const [members, reach, outlook] = await Promise.all([fetchMembers(talk, room), fetchReach(talk, room), fetchOutlook(talk, room)]);
+  return { ...members, reach, absences: outlook?.absences ?? [] };
 }
 
 /** The server tells only the phones of people in the schedule. @param {Reach | undefined} reach @param {string} name */
@@ -24,15 +25,23 @@ function gapOf(reach, name) {
 /** @param {Reach | undefined} reach @param {string} name */
 export const labelPerson = (reach, name) => [named(name), gapOf(reach, name)].filter(Boolean).join(' · ');
 
-/** A choice of people, with a warning about the chosen one. @param {Reach | undefined} reach @param {string[]} names @param {string} value */
-export function personChoice(reach, names, value) {
-  const select = choice(names, value, (name) => labelPerson(reach, name));
+/** @param {Absence | undefined} absence */
+export const warnAboutAbsence = (absence) => (absence ? `${named(absence.name)} is absent: ${describePeriod(absence, Date.now())}.` : '');
+
+/**
+ * A choice of people for a duty, with a warning about the chosen one. Unless a `value` is given, the first who is not absent is chosen.
+ * @param {{ reach?: Reach, absences: Absence[] }} known @param {string[]} names @param {() => Omit<Shift, 'name'>} readPeriod @param {string} [value]
+ */
+export function personChoice({ reach, absences }, names, readPeriod, value) {
+  const absenceOf = (/** @type {string} */ name) => findAbsence(absences, { ...readPeriod(), name });
+  const select = choice(names, value ?? names.find((name) => !absenceOf(name)) ?? names[0], named);
   const warning = el('p', { className: 'caution', ariaLive: 'polite' });
   function warn() {
+    for (const option of select.options) put(option, `${labelPerson(reach, option.value)}${absenceOf(option.value) ? ' · Absent' : ''}`);
     const gap = reach?.isListed && gapOf(reach, select.value);
-    put(warning, gap ? `${gap}: a page may not wake ${named(select.value)}.` : '');
+    put(warning, `${warnAboutAbsence(absenceOf(select.value))} ${gap ? `${gap}: a page may not wake ${named(select.value)}.` : ''}`.trim());
   }
   select.addEventListener('change', warn);
   warn();
-  return { select, warning };
+  return { select, warning, warn };
 }

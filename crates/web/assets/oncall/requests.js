@@ -19,34 +19,18 @@ export function change(talk, request, account = '', key = talk.shell.key()) {
   });
 }
 
-/**
- * Sends a request whose second field lists incidents. If the line is too long, each incident gets a request of its own.
- * @param {Talk} talk @param {WaitingAction} action
- */
-export async function changeIncidents(talk, { fields, key }) {
-  const [op, list, ...rest] = fields;
-  const ids = `${list}`.split(',');
-  let replies = [await change(talk, fields, '', key)];
-  if (ids.length > 1 && replies[0].code === 'TOO_LONG') {
-    replies = await Promise.all(ids.map((id) => change(talk, [op, id, ...rest], '', `${key}-${id}`)));
-    // A list would skip an incident that has been erased.
-    replies = replies.filter(({ code }) => code !== 'NO_SUCH_MESSAGE');
-  }
-  return sumUp(replies.map(({ problem, fields }) => ({ problem, count: Number(fields[2] ?? 0) })));
-}
-
-/** @param {{ problem: string, count: number }[]} results */
+/** @param {Outcome[]} results @returns {Outcome} */
 export const sumUp = (results) => ({
   problem: results.find(({ problem }) => problem)?.problem ?? '',
   count: results.reduce((sum, { count }) => sum + count, 0),
+  leftOut: results.flatMap(({ leftOut }) => leftOut),
 });
 
 /** Sends a read, which fails if the connection is lost. @param {Talk} talk @param {Fields} request @returns {Promise<Reply & { problem: string }>} */
 export function query(talk, request) {
   return new Promise((resolve) => {
     const lost = () => resolve({ code: 'UNREACHABLE', problem: NO_CONNECTION, data: [] });
-    const done = (/** @type {Reply} */ reply) =>
-      resolve({ ...reply, problem: reply.code ? explain(reply.code, reply.reason, '') : '' });
+    const done = (/** @type {Reply} */ reply) => resolve({ ...reply, problem: reply.code ? explain(reply.code, reply.reason, '') : '' });
     if (talk.isIn) talk.ask(request, done, { lost });
     else lost();
   });
@@ -60,7 +44,7 @@ export async function fetchMembers(talk, room) {
 }
 
 /** @param {string} code @param {string | undefined} reason @param {string} account */
-function explain(code, reason, account) {
+export function explain(code, reason, account) {
   const refused = `The server refused it: ${reason}.`;
   const unknown = account ? `No account is called ${inside(account)}.` : refused;
   return sentence(code, {

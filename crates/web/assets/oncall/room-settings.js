@@ -36,7 +36,7 @@ export function openRoomSettings(talk, acts, room) {
   }
 
   async function sendTestPage() {
-    const { problem, id } = await talk.incidents.trigger(room, talk.me, `Test page for ${talk.me}. No action is needed.`);
+    const { problem, id } = await talk.incidents.sendTestPage(room);
     if (problem) return acts.fail(problem);
     if (!dialog.open) return;
     dialog.close();

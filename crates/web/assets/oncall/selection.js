@@ -2,8 +2,9 @@
 // The rows of the incident list, and which of them are selected. Pure.
 //
 // Rows move only when the person asks for it. An incident that arrives is added at the end as *new*, and *Select all* leaves it out
-// until the list is refreshed. One that somebody else resolves keeps its row.
+// until the list is refreshed. One that worsens is new again, in its place. One that somebody else resolves keeps its row.
 
+import { gravityOf, hasWorsened } from './answers.js';
 import { compareUrgency } from './titles.js';
 
 /** At first this many rows are drawn, and each *Show more* adds that many. */
@@ -26,6 +27,8 @@ export class IncidentSelection {
   order = 'state';
   filter = '';
   limit = SHOWN_FIRST;
+  /** How bad the incidents were at the last update. @type {Seen} */
+  #seen = {};
 
   /** @param {Talk['incidents']} incidents */
   constructor(incidents) {
@@ -54,6 +57,11 @@ export class IncidentSelection {
       .filter((id) => !this.arrived.has(id));
   }
 
+  /** The ids that an action takes. To acknowledge an incident again could shorten a snooze. @param {string} action */
+  chosenFor(action) {
+    return [...this.selected].filter((id) => action !== 'acknowledge' || this.incidents.get(id)?.state === 'triggered');
+  }
+
   /** @param {Incident} a @param {Incident} b */
   compare(a, b) {
     const first = (/** @type {(incident: Incident) => number | boolean} */ score) => Number(score(b)) - Number(score(a));
@@ -66,6 +74,7 @@ export class IncidentSelection {
 
   /** Sorts all matching incidents into the list. Whatever is no longer drawn is no longer selected. */
   refresh() {
+    this.#noteWorsened();
     this.listed = new Set(this.matching.sort((a, b) => this.compare(a, b)).map(({ id }) => id));
     this.arrived.clear();
     this.selected = new Set(this.selectable.filter((id) => this.selected.has(id)));
@@ -73,6 +82,7 @@ export class IncidentSelection {
 
   /** Follows the incidents without moving a row. */
   update() {
+    this.#noteWorsened();
     for (const { id } of this.matching) {
       if (!this.listed.has(id)) this.arrived.add(id);
       this.listed.add(id);
@@ -83,6 +93,16 @@ export class IncidentSelection {
       this.arrived.delete(id);
     }
     if (resolved.length > RESOLVED_MAX || resolved.length === this.listed.size) this.dropResolved();
+  }
+
+  #noteWorsened() {
+    for (const incident of this.incidents.open) {
+      const before = this.#seen[incident.id];
+      if (!before || !this.listed.has(incident.id) || !hasWorsened(before, gravityOf(incident))) continue;
+      this.arrived.add(incident.id);
+      this.selected.delete(incident.id);
+    }
+    this.#seen = this.incidents.gravities([...this.incidents.unresolved.keys()]);
   }
 
   listResolved() {

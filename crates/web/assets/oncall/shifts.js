@@ -182,6 +182,10 @@ export function findDoubleShift(shifts, { name, from, until }) {
   return own && covered && { own, covered };
 }
 
+/** Finds an absence of the person during a shift. @param {Absence[]} absences @param {Shift} shift */
+export const findAbsence = (absences, { name, from, until }) =>
+  absences.find((one) => one.name === name && one.from < until && from < one.until);
+
 /** Whether a room's hold is for alerts such as this incident's. @param {RoomSchedule | undefined} schedule @param {Incident} incident @param {number} now */
 export function isHeld(schedule, { severity, card }, now) {
   const hold = currentHold(schedule, now);

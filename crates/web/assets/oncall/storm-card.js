@@ -4,7 +4,7 @@
 import { inside } from '../connection/wire.js';
 import { button, el, put } from '../views/dom.js';
 import { isPagingFailed } from './page-results.js';
-import { listGroups, sortByUrgency } from './titles.js';
+import { listGroups } from './titles.js';
 
 const STATES = ['triggered', 'acknowledged', 'resolved'];
 
@@ -21,7 +21,7 @@ export function makeStormCard(talk, toggle) {
     const sign = [talk.incidents.version, ids.length, isUnfolded].join();
     if (sign === drawn) return;
     drawn = sign;
-    const incidents = sortByUrgency(ids.flatMap((id) => talk.incidents.get(id) ?? []));
+    const incidents = ids.flatMap((id) => talk.incidents.get(id) ?? []);
     for (const incident of incidents) talk.incidents.cards.want(incident);
     const states = STATES.map((state) => ({ state, count: incidents.filter((one) => one.state === state).length })).filter(
       ({ count }) => count,

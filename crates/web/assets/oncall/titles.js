@@ -6,7 +6,7 @@ import { parseAlertLine } from '../text/alerts.js';
 import { urgencyOf } from './urgency.js';
 import { summarise } from './wording.js';
 
-/** The banner names this many kinds of other incidents. */
+/** A storm's row names this many kinds of incidents. */
 const GROUPS_SHOWN = 3;
 
 /** Makes a title of a text's first line, where no card is known. @param {string} text */
@@ -35,18 +35,22 @@ export const compareUrgency = (a, b) =>
 /** @param {Incident[]} incidents */
 export const sortByUrgency = (incidents) => incidents.toSorted((a, b) => compareUrgency(a, b) || a.id - b.id);
 
-/** Lists sorted incidents as a page does, such as `38 × DiskFilling`. @param {Incident[]} incidents */
+/** Lists incidents as a page does, such as `[warning] 38 × DiskFilling`. Those that wait for an answer come first. @param {Incident[]} incidents */
 export function listGroups(incidents) {
+  const sorted = sortByUrgency(incidents).sort((a, b) => Number(b.state === 'triggered') - Number(a.state === 'triggered'));
   /** @type {Map<string, { first: Incident, name: string, count: number }>} */
   const groups = new Map();
-  for (const incident of incidents) {
+  for (const incident of sorted) {
     const name = (!isFromPerson(incident) && incident.card?.alerts[0].name) || incident.text;
-    const key = `${incident.state === 'resolved'} ${incident.severity?.word} ${name}`;
+    const key = `${incident.state} ${incident.severity?.word} ${name}`;
     const group = groups.get(key) ?? { first: incident, name, count: 0 };
     group.count++;
     if (groups.size < GROUPS_SHOWN) groups.set(key, group);
   }
-  const lines = [...groups.values()].map(({ first, name, count }) => (count > 1 ? `${count} × ${titleOfText(name)}` : titleOf(first)));
+  const lines = [...groups.values()].map(
+    ({ first, name, count }) =>
+      `${first.severity ? `[${first.severity.word}] ` : ''}${count > 1 ? `${count} × ${titleOfText(name)}` : titleOf(first)}`,
+  );
   const rest = [...groups.values()].reduce((left, { count }) => left - count, incidents.length);
   return rest ? [...lines, `and ${rest} more`] : lines;
 }

@@ -32,10 +32,29 @@ export function parseDuration(typed) {
   return seconds && smallest ? `${seconds / smallest[1]}${smallest[0]}` : '';
 }
 
+/** Splits a typed time, of which only the date is required. A date that does not exist gives nothing. @param {string} typed */
+export function splitTime(typed) {
+  const [, date = '', time = '', zone = ''] = typed.match(TIME) ?? [];
+  return new Date(date).toJSON()?.startsWith(date) ? { date, time: time.toUpperCase(), zone } : undefined;
+}
+
 /** A date means its midnight, and a time without a zone is in that of the device. @param {string} typed */
 export function parseTime(typed) {
-  const [, date, time = 'T00:00', zone = `[${deviceZone()}]`] = typed.match(TIME) ?? [];
-  return date ? `${date}${time.toUpperCase()}${zone}` : '';
+  const { date, time, zone } = splitTime(typed) ?? {};
+  return date ? `${date}${time || 'T00:00'}${zone || `[${deviceZone()}]`}` : '';
+}
+
+/**
+ * Converts `[from] until` to these two fields of the protocol. A date as the end includes that day, and alone it means just that day.
+ * @param {string[]} words
+ */
+export function parsePeriod(words) {
+  const last = words.at(-1) ?? '';
+  const end = splitTime(last);
+  const nextDay = end && !end.time && new Date(Date.parse(end.date) + 86_400_000).toJSON().slice(0, 10) + end.zone;
+  const hasStart = words.length > 1 || nextDay;
+  const [from, until] = [hasStart ? parseTime(words[0]) : '', parseDuration(last) || parseTime(nextDay || last)];
+  return words.length <= 2 && until && (from || !hasStart) ? [from, until] : undefined;
 }
 
 /** @param {string} typed three or more letters of a day's name */
@@ -77,12 +96,6 @@ export function askAboutAfternoon(typed) {
   return from
     ? `Do you mean ${from}-${Number(until) + 12}${minutes}? For a period that ends the next morning, type ${from}-0${until}${minutes}.`
     : '';
-}
-
-/** Like `parseTime`, but a date means the end of that day. @param {string} typed */
-export function parseLastDay(typed) {
-  const next = /^\d{4}-\d\d-\d\d$/.test(typed) ? Date.parse(typed) + 86_400_000 : NaN;
-  return parseTime(next ? new Date(next).toISOString().slice(0, 10) : typed);
 }
 
 /** Prints days with a range for each run of them. @param {string[]} days */

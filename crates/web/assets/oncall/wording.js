@@ -7,7 +7,7 @@ import { clock } from '../store/log.js';
 import { toPlainText } from '../text/text.js';
 import { groupResults, isFailure, isPagingFailed } from './page-results.js';
 import { currentDuty, currentHold, isHeld } from './shifts.js';
-import { printDays, splitHours } from './typed.js';
+import { parseDuration, printDays, splitHours, splitTime } from './typed.js';
 
 /** Lists and pages show this many characters of an incident's text. */
 const LETTERS_MAX = 300;
@@ -71,8 +71,27 @@ export const describeAbsence = (until, now) => (until ? `Absent until ${formatTi
 
 /** @param {Shift} shift @param {number} now */
 export function describePeriod({ from, until }, now) {
-  const start = from <= now ? 'Now' : formatTime(from, now, true);
+  const start = from <= now && (now < until || !from) ? 'Now' : formatTime(from, now, true);
   return until === Infinity ? `From ${from <= now ? 'now' : start} on` : `${start} – ${formatTime(until, now, true)}`;
+}
+
+/** Formats a typed time in its own zone. @param {string} typed */
+function formatTypedTime(typed) {
+  const { date = '', time = '', zone = '' } = splitTime(typed) ?? {};
+  const part = (/** @type {Intl.DateTimeFormatOptions} */ options) =>
+    new Date(date).toLocaleDateString('en-GB', { timeZone: 'UTC', ...options });
+  return [part({ weekday: 'short' }), part({ day: 'numeric', month: 'short', year: 'numeric' }), time.slice(1), zone]
+    .filter(Boolean)
+    .join(' ');
+}
+
+/** Names a period that `parsePeriod` has accepted. @param {string[]} words */
+export function describeTypedPeriod(words) {
+  const last = words[words.length - 1];
+  const start = words.length > 1 ? `from ${formatTypedTime(words[0])} ` : '';
+  if (parseDuration(last)) return `${start}for ${formatDuration(parseDuration(last))}`;
+  if (splitTime(last)?.time) return `${start || 'from now '}until ${formatTypedTime(last)}`;
+  return `${start ? `${start}to the end of` : 'for all of'} ${formatTypedTime(last)}`;
 }
 
 /** @param {ScheduleEntry} entry @param {number} now */

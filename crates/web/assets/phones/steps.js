@@ -69,22 +69,21 @@ function topicStep({ talk, onChange }, exists) {
       if (!topic) return listed.problem || 'Your topic was removed meanwhile. Close this, and set it up again.';
       const { data, fields, problem: refusal } = await askWithPassword(talk, password, 'qr');
       if (!fields) return refusal;
-      const code =
+      const code = el(
+        'div',
+        { className: 'scan' },
+        drawQrCode(
+          data.filter(([word]) => word === 'qr').map(([, row]) => row),
+          'QR code of your topic',
+        ),
         el(
-          'div',
-          { className: 'scan' },
-          drawQrCode(
-            data.filter(([word]) => word === 'qr').map(([, row]) => row),
-            'QR code of your topic',
-          ),
-          el(
-            'p',
-            {},
-            'On Android, scan this code with the camera. If you are reading this on the phone, ',
-            el('a', { href: fields.slice(3).join('|') }, 'open it in the app'),
-            '.',
-          ),
-        );
+          'p',
+          {},
+          'On Android, scan this code with the camera. If you are reading this on the phone, ',
+          el('a', { href: fields.slice(3).join('|') }, 'open it in the app'),
+          '.',
+        ),
+      );
       return [
         code,
         el('p', {}, 'On an iPhone, tap + in the app, and enter this topic and server.'),

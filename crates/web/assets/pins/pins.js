@@ -108,8 +108,7 @@ export class Pins {
   /** Fetches the next room: the open one, those with changes, those that had pins, and then the others. Messages come first. */
   tick() {
     const { talk } = this;
-    if (this.fetching || !talk.hasQuorum || !talk.chats.isListed || talk.chats.isListing || talk.log?.asked)
-      return;
+    if (this.fetching || !talk.hasQuorum || !talk.chats.isListed || talk.chats.isListing || talk.log?.asked) return;
     const unchecked = this.listUnchecked();
     const first = unchecked.includes(talk.open) ? talk.open : [...this.urgent].find((room) => talk.chats.listed.has(room));
     if (first) return this.fetch(first);

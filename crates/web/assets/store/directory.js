@@ -119,9 +119,8 @@ export class Directory {
     const refusals = {
       BAD_REQUEST: 'This room pages. To archive it, first resolve its incidents, and remove its rotation, heartbeats and paging keys.',
     };
-    this.talk.act(
-      [archives ? 'archive' : 'unarchive', room],
-      ({ code }) => (code ? this.talk.fail(sentence(code, refusals)) : this.fetchArchived()),
+    this.talk.act([archives ? 'archive' : 'unarchive', room], ({ code }) =>
+      code ? this.talk.fail(sentence(code, refusals)) : this.fetchArchived(),
     );
   }
 

@@ -21,15 +21,12 @@ function describeOutsiders(names, chat) {
 /** Asks which names in a message that was just sent match no one in its chat, and tells the writer. @param {Talk} talk @param {Line} line */
 export function warnAboutMentions(talk, { id, to, text }) {
   if (!findMentions(text).length) return;
-  talk.ask(
-    ['mentions', id],
-    ({ data }) => {
-      const [unknown, outside] = ['unknown', 'outside'].map((kind) => data.filter((line) => line[2] === kind).map(([, name]) => name));
-      const warnings = [];
-      if (unknown.length)
-        warnings.push(`Sent, but ${listNames(unknown.map((name) => `@${name}`))} ${unknown.length > 1 ? 'match' : 'matches'} no one.`);
-      if (outside.length) warnings.push(describeOutsiders(outside, to));
-      if (warnings.length) talk.fail(warnings.join(' '));
-    },
-  );
+  talk.ask(['mentions', id], ({ data }) => {
+    const [unknown, outside] = ['unknown', 'outside'].map((kind) => data.filter((line) => line[2] === kind).map(([, name]) => name));
+    const warnings = [];
+    if (unknown.length)
+      warnings.push(`Sent, but ${listNames(unknown.map((name) => `@${name}`))} ${unknown.length > 1 ? 'match' : 'matches'} no one.`);
+    if (outside.length) warnings.push(describeOutsiders(outside, to));
+    if (warnings.length) talk.fail(warnings.join(' '));
+  });
 }

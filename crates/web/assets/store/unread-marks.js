@@ -34,14 +34,11 @@ export class UnreadMarks {
       talk.keep.set('marked', { ...talk.keep.get('marked', {}), [chat]: value });
     keepLocally(id);
     this.learn(chat, undefined);
-    talk.act(
-      ['unread', chat, id ?? 'off'],
-      ({ code }) => {
-        this.learn(chat, code ? undefined : id);
-        keepLocally(undefined);
-        if (code && id) talk.fail(sentence(code));
-      },
-    );
+    talk.act(['unread', chat, id ?? 'off'], ({ code }) => {
+      this.learn(chat, code ? undefined : id);
+      keepLocally(undefined);
+      if (code && id) talk.fail(sentence(code));
+    });
   }
 
   /** @param {string} chat @param {number | undefined} id */

@@ -93,16 +93,10 @@ export class Threads {
 
   /** @param {number} root @param {boolean} follows */
   setFollowing(root, follows) {
-    this.talk.act(
-      [follows ? 'follow' : 'unfollow', root],
-      ({ code }) => {
-        if (code)
-          this.talk.fail(
-            sentence(code, { TOO_MANY: 'This thread cannot have more followers.' }),
-          );
-        this.counted.delete(root);
-      },
-    );
+    this.talk.act([follows ? 'follow' : 'unfollow', root], ({ code }) => {
+      if (code) this.talk.fail(sentence(code, { TOO_MANY: 'This thread cannot have more followers.' }));
+      this.counted.delete(root);
+    });
   }
 
   /** Fills a thread with what the chat has of it, while no replica can send it. @param {Log} log */

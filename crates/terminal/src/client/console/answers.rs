@@ -1,17 +1,17 @@
-//! `/ack` and `/resolve` for several incidents: those with the given ids, or those of a room that the user has seen.
+//! `/ack` and `/resolve`, which cover only what the user has seen.
 //!
-//! An incident counts as *seen* if it was on the screen before the user began to type the command.
+//! An incident counts as *seen* if it was on the screen before the user began to type the command, and its severity is the one that it had
+//! then. The client library hands back an answer that has had to wait, and its incidents are then read again before it is repeated.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use chat::limits::{INCIDENT_IDS_MAX, INCIDENTS_MAX};
-use chat::{ErrCode, MessageId};
+use chat::{DataLine, ErrCode, MessageId, RetryCode};
 use plainsong_client::{Reply, Verdict};
 
-use super::oncall::OnCallRequest;
 use super::{Console, PendingRequest};
-use crate::client::oncall::describe_incident;
+use crate::client::oncall::{describe_incident, describe_severity, may_be_worse};
 use crate::client::render::{counted, refusal};
 
 const SHOWN_MAX: usize = 10 * INCIDENTS_MAX;
@@ -22,6 +22,10 @@ pub(super) struct ShownIncidents {
     /// For each incident, the value of `lines_begun` when it was first shown.
     shown: BTreeMap<MessageId, u64>,
     lines_begun: u64,
+    /// The severity with which each incident was last shown. It is empty for one that has none.
+    severities: BTreeMap<MessageId, String>,
+    /// The severities that have been replaced since the line was begun.
+    replaced: BTreeMap<MessageId, String>,
 }
 
 impl ShownIncidents {
@@ -33,108 +37,273 @@ impl ShownIncidents {
         self.shown.entry(id).or_insert(self.lines_begun);
     }
 
-    pub(super) fn begin_line(&mut self) {
-        self.lines_begun += 1;
+    /// Records a severity that is being shown. Returns whether the incident had one before.
+    pub(super) fn set_severity(&mut self, id: MessageId, severity: &str) -> bool {
+        if self.severities.len() >= SHOWN_MAX && !self.severities.contains_key(&id) {
+            self.severities.pop_first();
+        }
+        let Some(old) = self.severities.insert(id, severity.to_owned()) else { return false };
+        if self.replaced.len() < SHOWN_MAX {
+            self.replaced.entry(id).or_insert(old);
+        }
+        true
     }
 
-    pub(super) fn seen(&self) -> BTreeSet<MessageId> {
+    /// Records the severities in a reply to `incidents` with `details` or `cards`.
+    pub(super) fn set_severities(&mut self, reply: &Reply) {
+        for (id, severity) in severities_in(reply) {
+            self.set_severity(id, &severity);
+        }
+    }
+
+    pub(super) fn begin_line(&mut self) {
+        self.lines_begun += 1;
+        self.replaced.clear();
+    }
+
+    fn seen(&self) -> BTreeSet<MessageId> {
         self.shown.iter().filter(|(_, at)| **at < self.lines_begun).map(|(id, _)| *id).collect()
     }
+
+    fn seen_severities(&self) -> BTreeMap<MessageId, String> {
+        self.severities.iter().chain(&self.replaced).map(|(id, severity)| (*id, severity.clone())).collect()
+    }
+}
+
+fn severities_in(reply: &Reply) -> BTreeMap<MessageId, String> {
+    let has_details = reply.data_lines().any(|line| matches!(line, DataLine::IncidentDetails { .. }));
+    let listed = reply.incidents_with_details().filter(|_| has_details);
+    let cards = reply.data_lines().filter_map(|line| match line {
+        DataLine::Card { id, severity, .. } => Some((id, severity.to_owned())),
+        _ => None,
+    });
+    listed.map(|(incident, details)| (incident.id, details.severity)).chain(cards).collect()
 }
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Action {
     /// Acknowledges for this duration, or else for the room's default.
     Acknowledge(Option<String>),
+    /// Snoozes across flaps for this duration.
+    Snooze(String),
+    EndSnooze,
     Resolve,
 }
 
-/// An action on several incidents. Its requests are sent one at a time, so that no rate limit refuses them.
+/// The incidents that a command names.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Batch {
-    action: Action,
-    /// The room, if the command has named no ids.
-    room: Option<String>,
-    waiting: Vec<MessageId>,
-    ids_per_request: usize,
-    matched: u64,
+pub(super) enum Target {
+    Ids(Vec<MessageId>),
+    /// Those of this room that the user has seen.
+    Room(String),
 }
 
-impl Batch {
-    pub(super) fn new(action: Action, ids: Vec<MessageId>) -> Self {
-        Self { action, room: None, waiting: ids, ids_per_request: INCIDENT_IDS_MAX, matched: 0 }
+/// What an answer is waiting for.
+#[derive(Debug, PartialEq, Eq)]
+enum Step {
+    /// The incidents of its room, of which the user has seen these.
+    List(BTreeSet<MessageId>),
+    /// The present severities of its next incidents.
+    ReadAgain,
+    Send,
+}
+
+/// An action on incidents. Its requests are sent one at a time, so that no rate limit refuses them.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Answer {
+    action: Action,
+    target: Target,
+    step: Step,
+    /// The incidents of the present request, and those after them.
+    current: Vec<MessageId>,
+    waiting: Vec<MessageId>,
+    ids_per_request: usize,
+    /// The idempotency key of the present request, once it has been handed back.
+    key: Option<String>,
+    /// Whether any request has been handed back. Changes of severities may then have been missed.
+    is_delayed: bool,
+    seen_severities: BTreeMap<MessageId, String>,
+    matched: u64,
+    has_left_out: bool,
+}
+
+impl Answer {
+    fn request(&self) -> String {
+        let ids = Vec::from_iter(self.current.iter().map(ToString::to_string)).join(",");
+        let key = self.key.as_ref().map(|key| format!("@{key}|")).unwrap_or_default();
+        match (&self.step, &self.target, &self.action) {
+            (Step::List(_), Target::Room(room), _) => format!("incidents|{room}|details"),
+            (Step::ReadAgain, ..) => format!("incidents|{ids}|cards"),
+            (.., Action::Acknowledge(None)) => format!("{key}acknowledge|{ids}"),
+            (.., Action::Acknowledge(Some(duration))) => format!("{key}acknowledge|{ids}|{duration}"),
+            (.., Action::Snooze(duration)) => format!("{key}acknowledge|{ids}|{duration}|flaps"),
+            (.., Action::EndSnooze) => format!("{key}acknowledge|{ids}|0|flaps"),
+            (.., Action::Resolve) => format!("{key}resolve|{ids}"),
+        }
     }
 
-    pub(super) fn request(&self) -> String {
-        let ids = Vec::from_iter(self.waiting.iter().take(self.ids_per_request).map(ToString::to_string)).join(",");
-        match &self.action {
-            Action::Acknowledge(None) => format!("acknowledge|{ids}"),
-            Action::Acknowledge(Some(duration)) => format!("acknowledge|{ids}|{duration}"),
-            Action::Resolve => format!("resolve|{ids}"),
+    /// Returns the incident, if the command has named only one.
+    fn single(&self) -> Option<MessageId> {
+        match &self.target {
+            Target::Ids(ids) if ids.len() == 1 => Some(ids[0]),
+            _ => None,
         }
     }
 
     fn describe(&self) -> String {
         let what = if self.action == Action::Resolve { "resolved" } else { "acknowledged" };
-        let place = self.room.as_ref().map(|room| format!(" in {room}")).unwrap_or_default();
-        format!("you {what} {}{place}", counted(self.matched, "incident"))
+        match (&self.action, &self.target, self.single()) {
+            (Action::Snooze(_), ..) => format!("you snoozed {}", counted(self.matched, "alert")),
+            (Action::EndSnooze, ..) => format!("you ended the snooze of {}", counted(self.matched, "alert")),
+            (.., Some(id)) if self.matched == 0 => format!("incident {id} is already resolved"),
+            (.., Some(id)) => format!("you {what} incident {id}"),
+            (_, Target::Room(room), _) => format!("you {what} {} in {room}", counted(self.matched, "incident")),
+            (_, Target::Ids(_), _) => format!("you {what} {}", counted(self.matched, "incident")),
+        }
     }
 }
 
 impl Console {
-    /// Acts on the `seen` incidents in a room's `list`, and shows the others.
-    pub(super) fn act_on_seen(
-        &mut self,
-        action: Action,
-        room: String,
-        seen: &BTreeSet<MessageId>,
-        list: &Reply,
-        now: Instant,
-    ) {
-        let (chosen, unseen): (Vec<_>, Vec<_>) = list
-            .incidents()
-            .filter(|incident| action == Action::Resolve || !incident.is_acknowledged)
-            .partition(|incident| seen.contains(&incident.id));
-        for incident in &unseen {
-            self.shown_incidents.add(incident.id);
-            self.print_alert(&describe_incident(incident, ""));
+    /// Shows the incidents in a `list` that have got worse while events were lost.
+    pub(super) fn report_worsened(&mut self, list: &Reply) {
+        for (id, severity) in severities_in(list) {
+            if self.shown_incidents.severities.get(&id).is_some_and(|shown| may_be_worse(&severity, shown)) {
+                self.shown_incidents.set_severity(id, &severity);
+                self.print_alert(&describe_severity(id, &severity));
+            }
         }
-        if !unseen.is_empty() {
-            let count = counted(unseen.len() as u64, "incident");
+    }
+
+    pub(super) fn begin_answer(&mut self, action: Action, target: Target, now: Instant) {
+        let (step, waiting) = match &target {
+            Target::Ids(ids) => (Step::Send, ids.clone()),
+            Target::Room(_) => (Step::List(self.shown_incidents.seen()), Vec::new()),
+        };
+        let is_silencing = action != Action::EndSnooze;
+        let answer = Answer {
+            action,
+            target,
+            step,
+            current: Vec::new(),
+            waiting,
+            ids_per_request: INCIDENT_IDS_MAX,
+            key: None,
+            is_delayed: false,
+            seen_severities: if is_silencing { self.shown_incidents.seen_severities() } else { BTreeMap::new() },
+            matched: 0,
+            has_left_out: false,
+        };
+        if answer.step == Step::Send { self.continue_answer(answer, now) } else { self.submit_answer(answer, now) }
+    }
+
+    pub(super) fn on_answer_reply(&mut self, mut answer: Answer, reply: &Reply, now: Instant) {
+        let last = &reply.final_line;
+        let step = std::mem::replace(&mut answer.step, Step::Send);
+        match (step, last.verdict(), answer.single()) {
+            (Step::List(seen), Verdict::Ok, _) => return self.answer_seen(answer, &seen, reply, now),
+            (Step::ReadAgain, Verdict::Ok, _) => self.shown_incidents.set_severities(reply),
+            (Step::Send, Verdict::Retry(code), _) if code != Some(RetryCode::Upgrading) => {
+                let key = reply.key.clone();
+                return self.submit_answer(Answer { step: Step::ReadAgain, key, is_delayed: true, ..answer }, now);
+            }
+            (Step::Send, Verdict::Err(Some(ErrCode::NoSuchMessage)), Some(id)) => {
+                return self
+                    .print_notice(&format!("error: there is no incident {id}; /incidents lists the unresolved ones"));
+            }
+            (Step::Send, Verdict::Err(Some(ErrCode::NotAMember)), Some(id)) => {
+                return self.print_notice(&format!("error: you are not a member of the room of incident {id}"));
+            }
+            (Step::Send, Verdict::Ok | Verdict::Err(Some(ErrCode::NoSuchMessage | ErrCode::NotAMember)), _) => {
+                self.count_answered(&mut answer, last.incidents_matched().unwrap_or(0));
+            }
+            // An earlier attempt, with more incidents, has taken effect.
+            (Step::Send, Verdict::Err(Some(ErrCode::KeyReused)), _) => {
+                let count = answer.current.len() as u64;
+                self.count_answered(&mut answer, count);
+            }
+            (_, Verdict::Err(Some(ErrCode::TooLong)), _) if answer.current.len() > 1 => {
+                answer.waiting.splice(..0, answer.current.drain(..));
+                answer.ids_per_request = 1;
+            }
+            _ if answer.matched == 0 => return self.print_notice(&format!("error: {}", refusal(last))),
+            _ => return self.print_notice(&format!("error: {}; {}", refusal(last), answer.describe())),
+        }
+        self.continue_answer(answer, now);
+    }
+
+    fn count_answered(&mut self, answer: &mut Answer, matched: u64) {
+        answer.matched += matched;
+        for id in answer.current.drain(..) {
+            if matched > 0 && matches!(answer.action, Action::Acknowledge(_)) {
+                self.wanted_expiries.add_incident(id);
+            }
+        }
+    }
+
+    /// Acts on the `seen` incidents in a room's `list`, and shows the others.
+    fn answer_seen(&mut self, mut answer: Answer, seen: &BTreeSet<MessageId>, list: &Reply, now: Instant) {
+        let is_resolve = answer.action == Action::Resolve;
+        let mut unseen = 0;
+        for (incident, details) in list.incidents_with_details() {
+            if incident.is_acknowledged && !is_resolve {
+                continue;
+            }
+            self.shown_incidents.set_severity(incident.id, &details.severity);
+            if seen.contains(&incident.id) {
+                answer.waiting.push(incident.id);
+            } else {
+                unseen += 1;
+                self.shown_incidents.add(incident.id);
+                self.print_alert(&describe_incident(&incident, &details.severity));
+            }
+        }
+        if unseen > 0 {
+            let count = counted(unseen, "incident");
             self.print_alert(&format!(
                 "left out {count} that you had not seen; repeat the command to include the above"
             ));
-        } else if chosen.is_empty() {
-            let state = if action == Action::Resolve { "unresolved" } else { "triggered" };
+        } else if let (Target::Room(room), []) = (&answer.target, &answer.waiting[..]) {
+            let state = if is_resolve { "unresolved" } else { "triggered" };
             self.print_notice(&format!("no incident in {room} is {state}; /incidents lists those of all your rooms"));
         }
-        if !chosen.is_empty() {
-            let ids = chosen.iter().map(|incident| incident.id).collect();
-            self.continue_batch(Batch { room: Some(room), ..Batch::new(action, ids) }, now);
+        if !answer.waiting.is_empty() {
+            self.continue_answer(answer, now);
         }
     }
 
-    pub(super) fn on_batch_reply(&mut self, mut batch: Batch, reply: &Reply, now: Instant) {
-        let last = &reply.final_line;
-        let sent = batch.waiting.len().min(batch.ids_per_request);
-        match last.verdict() {
-            Verdict::Ok | Verdict::Err(Some(ErrCode::NoSuchMessage | ErrCode::NotAMember)) => {
-                batch.matched += last.incidents_matched().unwrap_or(0);
-                for id in batch.waiting.drain(..sent).filter(|_| batch.action != Action::Resolve) {
-                    self.wanted_expiries.add_incident(id);
-                }
+    /// Sends the next request, without the incidents that have got worse, or reports the result.
+    fn continue_answer(&mut self, mut answer: Answer, now: Instant) {
+        self.leave_out_worsened(&mut answer);
+        while answer.current.is_empty() && !answer.waiting.is_empty() {
+            answer.current = answer.waiting.drain(..answer.waiting.len().min(answer.ids_per_request)).collect();
+            answer.key = None;
+            if answer.is_delayed {
+                return self.submit_answer(Answer { step: Step::ReadAgain, ..answer }, now);
             }
-            Verdict::Err(Some(ErrCode::TooLong)) if sent > 1 => batch.ids_per_request = 1,
-            _ => return self.print_notice(&format!("error: {}; {}", refusal(last), batch.describe())),
+            self.leave_out_worsened(&mut answer);
         }
-        self.continue_batch(batch, now);
+        if !answer.current.is_empty() {
+            self.submit_answer(answer, now);
+        } else if answer.matched > 0 || !answer.has_left_out {
+            self.print_notice(&answer.describe());
+        }
     }
 
-    fn continue_batch(&mut self, batch: Batch, now: Instant) {
-        if batch.waiting.is_empty() {
-            self.print_notice(&batch.describe());
-        } else {
-            self.submit_as(batch.request(), PendingRequest::OnCall(OnCallRequest::Batch(batch)), now);
+    fn leave_out_worsened(&mut self, answer: &mut Answer) {
+        for id in std::mem::take(&mut answer.current) {
+            match answer.seen_severities.get(&id).zip(self.shown_incidents.severities.get(&id)) {
+                Some((seen, severity)) if may_be_worse(severity, seen) => {
+                    let severity = if severity.is_empty() { "unrated" } else { severity };
+                    let notice = format!("left out incident {id}, which has become {severity} since you saw it");
+                    self.print_alert(&format!("{notice}; repeat the command to include it"));
+                    answer.has_left_out = true;
+                }
+                _ => answer.current.push(id),
+            }
         }
+    }
+
+    fn submit_answer(&mut self, answer: Answer, now: Instant) {
+        self.submit_as(answer.request(), PendingRequest::Answer(Box::new(answer)), now);
     }
 }

@@ -152,9 +152,10 @@ impl Console {
             return self.print_page_result(&line, event.time, &result, &me);
         }
         if let Some(MessageEvent { id, detail: EventDetail::Severity { word, .. } }) = event.about_message() {
+            let is_change = self.shown_incidents.set_severity(id, word);
             let known = self.known_incidents.entry(id);
             word.clone_into(&mut known.severity);
-            if known.title.is_empty() {
+            if known.title.is_empty() && !is_change {
                 return;
             }
         }
@@ -175,7 +176,7 @@ impl Console {
             }
             ("acknowledged", Some(id)) => self.wanted_expiries.add_incident(id),
             ("triggered", Some(id)) => {
-                self.known_incidents.entry(id);
+                self.shown_incidents.set_severity(id, &self.known_incidents.entry(id).severity);
                 // In the open room, the line of its message follows.
                 if room.is_empty() {
                     return self.shown_incidents.add(id);

@@ -1,4 +1,4 @@
-//! `/review` and `/timeline`, which each need several requests.
+//! `/review`, `/timeline`, and the alerts that `/hours warnings` lets wait, which each need several requests.
 
 use std::time::Instant;
 
@@ -8,7 +8,7 @@ use plainsong_client::{Message, Reply};
 use plainsong_command::escape::escape_for_terminal;
 
 use super::{Console, PendingRequest};
-use crate::client::look_back::{Review, describe_timeline};
+use crate::client::look_back::{Review, WaitingAlerts, describe_timeline};
 use crate::client::render::refusal;
 use crate::client::rooms::is_room;
 
@@ -22,6 +22,12 @@ pub(super) enum LookBackRequest {
     Review {
         request: String,
         review: Box<Review>,
+    },
+    /// The unresolved incidents of a room, and then each page of the resolved ones. `request` lacks the end of the period.
+    Waiting {
+        request: String,
+        until: Millis,
+        alerts: WaitingAlerts,
     },
     Timeline(MessageId),
     /// The replies for this timeline.
@@ -42,6 +48,14 @@ impl Console {
         };
         let request = format!("incidents|{room}|resolved|{from}");
         self.look_back(format!("{request}|{until}"), LookBackRequest::Review { request, review: Box::default() }, now);
+    }
+
+    /// Lists the alerts of the last 30 days that paging hours would have held as warnings.
+    pub(super) fn list_waiting_alerts(&mut self, room: &str, now: Instant) {
+        let Some((from, until)) = self.parse_period(&["30d"]) else { return };
+        let request = format!("incidents|{room}|resolved|{from}");
+        let purpose = LookBackRequest::Waiting { request, until, alerts: WaitingAlerts::default() };
+        self.look_back(format!("incidents|{room}|details"), purpose, now);
     }
 
     /// Parses a duration that ends now, one day, or the first and the last day.
@@ -91,6 +105,19 @@ impl Console {
                 if next.is_some() {
                     self.print_alert("older incidents were not counted; choose a shorter period");
                 }
+            }
+            (LookBackRequest::Waiting { request, until, mut alerts }, Some(done)) => {
+                alerts.add(reply);
+                let next = if let OkLine::ResolvedIncidents { next, .. } = done {
+                    next.map(str::to_owned)
+                } else {
+                    Some(until.to_string())
+                };
+                if let Some(next) = next.as_ref().filter(|_| alerts.read < COUNTED_MAX) {
+                    let line = format!("{request}|{next}");
+                    return self.look_back(line, LookBackRequest::Waiting { request, until, alerts }, now);
+                }
+                self.print_escaped(&alerts.into_lines(next.is_some()));
             }
             (LookBackRequest::Timeline(id), Some(_)) => {
                 self.look_back(

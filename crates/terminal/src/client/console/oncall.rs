@@ -1,44 +1,40 @@
 //! On-call paging: `/page`, `/ack` and the related commands.
 
-use std::collections::BTreeSet;
 use std::time::Instant;
 
 use chat::{ErrCode, MessageId, Name};
 use plainsong_client::{FinalLine, Message, Reply, Verdict};
 use plainsong_server::text::one_line;
 
+use super::answers::{Action, Target};
 use super::slash_commands::without_at_sign;
-use super::storms::{Action, Batch};
 use super::{Console, PendingRequest};
-use crate::client::cards::title_of_text;
+use crate::client::cards::{severity_label, title_of_text};
 use crate::client::editor::TypedLine;
 use crate::client::oncall::{is_page_for, sort_by_severity};
 use crate::client::passwords::login_at;
 use crate::client::quiet_hours::parse_duration;
-use crate::client::render::{counted, refusal, server_error_text};
+use crate::client::render::{refusal, server_error_text};
 use crate::client::rooms::is_room;
 
 /// An on-call request, such as for `/page` or `/ack`, that is waiting for its reply.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum OnCallRequest {
     /// `/page`, with the account that it names, if any.
-    Page { room: String, account: Option<Name>, text: String },
-    /// `/ack`, `/escalate` or `/resolve` with an id. `what` is the name of the event that the other members get.
-    Change { what: &'static str, id: MessageId },
-    /// `/ack` or `/resolve` with several ids.
-    Batch(Batch),
-    /// The list for `/ack` without an id, or for `/resolve all`. `seen` is filled in when the request is submitted.
-    ListForAction { room: String, action: Action, seen: BTreeSet<MessageId> },
+    Page {
+        room: String,
+        account: Option<Name>,
+        text: String,
+    },
+    Escalate(MessageId),
     /// `/incidents severity`.
     ListBySeverity,
-    /// `/ack` with `flaps`.
-    Snooze { is_end: bool },
     /// `/incidents` with an id.
     Card,
     /// `/oncall`, or `/incidents`. The reply is printed.
     List,
     /// A request for the list of incidents, sent after events may have been lost. Only the incidents that have paged
-    /// the user are reported.
+    /// the user, or have got worse, are reported.
     MissedPages,
 }
 
@@ -66,20 +62,25 @@ pub(super) fn account_name(typed: &str) -> Result<Name, String> {
     Name::fold(without_at_sign(typed)).map_err(|bad| bad.to_string())
 }
 
+/// Returns the first of a command's arguments if it looks like a room, without a comma or a colon after it.
+pub(super) fn leading_room(rest: &str) -> Option<&str> {
+    Some(split_word(rest).0.trim_end_matches([':', ','])).filter(|word| is_room(word))
+}
+
 /// Returns the room that a command names in its first argument, or else the open one, and the other arguments.
 pub(super) fn room_and_rest<'a>(command: &str, rest: &'a str, open: Option<&str>) -> Result<(String, &'a str), String> {
-    let (first, others) = split_word(rest);
-    match open {
-        // The text of a page may begin with the name of another room, whose members it must not wake.
-        Some(open) if !is_room(first) || command == "/page" => Ok((open.to_owned(), rest)),
-        _ if is_room(first) => Ok((Name::fold_room(first).map_err(|bad| bad.to_string())?.to_string(), others)),
+    match (leading_room(rest), open) {
+        (Some(room), _) => Ok((Name::fold_room(room).map_err(|bad| bad.to_string())?.to_string(), split_word(rest).1)),
+        (None, Some(open)) => Ok((open.to_owned(), rest)),
         _ => Err(format!("open a room first with /to #ROOM, or name one: {command} #ROOM")),
     }
 }
 
 fn usage(command: &str) -> String {
     let forms = match command {
-        "/page" => "/page TEXT pages whoever is on call, and /page @NAME TEXT pages one member",
+        "/page" => {
+            "/page TEXT pages whoever is on call, /page #ROOM TEXT in another room, and /page @NAME TEXT one member"
+        }
         "/ack" => {
             "/ack acknowledges the room's incidents that you have seen, /ack ID… those incidents, and /ack ID… 2h for that long; \
              /ack ID 2h flaps also snoozes later incidents of its alert, and /ack ID off flaps ends that"
@@ -100,12 +101,11 @@ fn usage(command: &str) -> String {
 fn translate(command: &str, rest: &str, open: Option<&str>) -> Translation {
     let rest = &if command == "/page" { rest.to_owned() } else { fold_keywords(rest) };
     match (command, rest.as_str()) {
-        ("/ack" | "/resolve", _) => translate_answer(command, rest, open),
         ("/escalate", _) => {
             let (id, name) = split_word(rest.trim_end());
             let id = parse_id(id).filter(|_| parse_id(name).is_none()).ok_or_else(|| usage(command))?;
             let name = if name.is_empty() { String::new() } else { format!("|{}", account_name(name)?) };
-            Ok((format!("escalate|{id}{name}"), OnCallRequest::Change { what: "escalated", id }))
+            Ok((format!("escalate|{id}{name}"), OnCallRequest::Escalate(id)))
         }
         ("/incidents", id) if id.parse::<u64>().is_ok() => Ok((format!("incidents|{id}|cards"), OnCallRequest::Card)),
         ("/incidents", "") => Ok(("incidents||details".to_owned(), OnCallRequest::List)),
@@ -118,20 +118,19 @@ fn translate(command: &str, rest: &str, open: Option<&str>) -> Translation {
 }
 
 /// Translates `/ack` or `/resolve`.
-fn translate_answer(command: &str, rest: &str, open: Option<&str>) -> Translation {
+fn translate_answer(command: &str, rest: &str, open: Option<&str>) -> Result<(Action, Target), String> {
+    let rest = &fold_keywords(rest);
     let words = Vec::from_iter(rest.split([' ', ',']).filter(|word| !word.is_empty()));
     // A room can have a number as its name.
     let names_room =
         words.first().is_some_and(|first| Some(*first) == open || is_room(first) && words.contains(&"all"));
     let ids = Vec::from_iter(words.iter().map_while(|word| parse_id(word).filter(|_| !names_room)));
     if let ("/ack", [_, ..], [typed, "flaps"]) = (command, &ids[..], &words[ids.len()..]) {
-        let duration = if *typed == "off" {
-            "0".to_owned()
-        } else {
-            parse_duration(typed).ok_or_else(|| usage(command))?.to_string()
+        let action = match *typed {
+            "off" => Action::EndSnooze,
+            _ => Action::Snooze(parse_duration(typed).ok_or_else(|| usage(command))?.to_string()),
         };
-        let ids = Vec::from_iter(ids.iter().map(ToString::to_string)).join(",");
-        return Ok((format!("acknowledge|{ids}|{duration}|flaps"), OnCallRequest::Snooze { is_end: *typed == "off" }));
+        return Ok((action, Target::Ids(ids)));
     }
     let parse_action = |words: &[&str]| match (command, words) {
         ("/resolve", []) => Ok(Action::Resolve),
@@ -147,14 +146,9 @@ fn translate_answer(command: &str, rest: &str, open: Option<&str>) -> Translatio
         }
         let (room, rest) = room_and_rest(command, rest, open)?;
         let action = parse_action(&Vec::from_iter(rest.split_whitespace().filter(|word| *word != "all")))?;
-        return Ok((format!("incidents|{room}"), OnCallRequest::ListForAction { room, action, seen: BTreeSet::new() }));
+        return Ok((action, Target::Room(room)));
     }
-    let batch = Batch::new(parse_action(&words[ids.len()..])?, ids.clone());
-    let what = if command == "/ack" { "acknowledged" } else { "resolved" };
-    Ok((
-        batch.request(),
-        if let [id] = ids[..] { OnCallRequest::Change { what, id } } else { OnCallRequest::Batch(batch) },
-    ))
+    Ok((parse_action(&words[ids.len()..])?, Target::Ids(ids)))
 }
 
 fn translate_in_room(command: &str, room: String, rest: &str) -> Translation {
@@ -182,15 +176,10 @@ fn translate_in_room(command: &str, room: String, rest: &str) -> Translation {
 /// Explains why a request was refused.
 fn explain_refusal(request: &OnCallRequest, last: &FinalLine) -> String {
     match (last.verdict(), request) {
-        (Verdict::Err(Some(ErrCode::NoSuchMessage)), OnCallRequest::Change { id, .. }) => {
+        (Verdict::Err(Some(ErrCode::NoSuchMessage)), OnCallRequest::Escalate(id)) => {
             format!("there is no incident {id}; /incidents lists the unresolved ones")
         }
-        (Verdict::Err(Some(ErrCode::NotAMember)), OnCallRequest::Change { what: "escalated", .. }) => {
-            server_error_text(last)
-        }
-        (Verdict::Err(Some(ErrCode::NotAMember)), OnCallRequest::Change { id, .. }) => {
-            format!("you are not a member of the room of incident {id}")
-        }
+        (Verdict::Err(Some(ErrCode::NotAMember)), OnCallRequest::Escalate(_)) => server_error_text(last),
         (Verdict::Err(Some(ErrCode::NotAMember)), OnCallRequest::Page { room, account: Some(account), .. }) => {
             format!("both you and {account} must be members of {room}; /members lists them")
         }
@@ -201,21 +190,37 @@ fn explain_refusal(request: &OnCallRequest, last: &FinalLine) -> String {
 impl Console {
     /// Carries out `/page`, `/ack`, `/escalate`, `/resolve`, `/oncall` or `/incidents`.
     pub(super) fn run_oncall_command(&mut self, command: &str, rest: &str, now: Instant) {
-        match translate(command, rest, self.to.as_deref().filter(|chat| is_room(chat))) {
-            Ok((_, OnCallRequest::Page { text, .. })) if login_at(&text).is_some() => {
-                self.refuse(TypedLine { text, is_pasted: true });
+        let open = self.to.clone().filter(|chat| is_room(chat));
+        let is_own = |word| Name::fold_room(word).is_ok_and(|room| self.chats.contains(room.as_str()));
+        match open {
+            _ if command == "/page" && login_at(rest).is_some() => {
+                self.refuse(TypedLine { text: one_line(rest), is_pasted: true });
             }
-            Ok((_, OnCallRequest::Page { room, account: None, text })) => self.page_room(room, text, now),
-            Ok((line, mut request)) => {
-                if let OnCallRequest::ListForAction { seen, .. } = &mut request {
-                    *seen = self.shown_incidents.seen();
-                }
-                self.submit_as(line, PendingRequest::OnCall(request), now);
-                if !self.outages.has_no_reported_outage() {
-                    self.print_notice("not sent yet: waiting for a connection");
-                }
+            Some(open) if command == "/page" && leading_room(rest).is_some_and(|word| !is_own(word)) => {
+                self.check_page_room(open, rest, now);
             }
-            Err(notice) => self.print_notice(&notice),
+            _ => self.run_oncall_command_in(open.as_deref(), command, rest, now),
+        }
+    }
+
+    pub(super) fn run_oncall_command_in(&mut self, open: Option<&str>, command: &str, rest: &str, now: Instant) {
+        if let "/ack" | "/resolve" = command {
+            match translate_answer(command, rest, open) {
+                Ok((action, target)) => self.begin_answer(action, target, now),
+                Err(notice) => return self.print_notice(&notice),
+            }
+        } else {
+            match translate(command, rest, open) {
+                Ok((_, OnCallRequest::Page { text, .. })) if login_at(&text).is_some() => {
+                    return self.refuse(TypedLine { text, is_pasted: true });
+                }
+                Ok((_, OnCallRequest::Page { room, account: None, text })) => return self.page_room(room, text, now),
+                Ok((line, request)) => self.submit_as(line, PendingRequest::OnCall(request), now),
+                Err(notice) => return self.print_notice(&notice),
+            }
+        }
+        if !self.outages.has_no_reported_outage() {
+            self.print_notice("not sent yet: waiting for a connection");
         }
     }
 
@@ -224,7 +229,7 @@ impl Console {
         let check = PendingRequest::OnCall(OnCallRequest::MissedPages);
         let is_pending = self.pending_requests.iter().any(|(request, _)| *request == check);
         if self.account.is_some() && !self.is_raw && !is_pending && self.quit_deadline.is_none() {
-            self.submit_as("incidents".to_owned(), check, now);
+            self.submit_as("incidents||details".to_owned(), check, now);
         }
     }
 
@@ -233,7 +238,6 @@ impl Console {
         let is_unmatched = last.incidents_matched() == Some(0);
         let notice = match request {
             OnCallRequest::MissedPages => return self.report_missed_pages(reply),
-            OnCallRequest::Batch(batch) => return self.on_batch_reply(batch, reply, now),
             OnCallRequest::Page { .. } if matches!(last.verdict(), Verdict::Err(_)) => {
                 format!("nobody was paged: {}", explain_refusal(&request, last))
             }
@@ -255,31 +259,23 @@ impl Console {
                 self.remember_message(&message);
                 format!("you triggered incident {} in {}", message.id, message.to)
             }
-            OnCallRequest::Snooze { is_end } => {
-                let alerts = counted(last.incidents_matched().unwrap_or(0), "alert");
-                format!("you {} {alerts}", if is_end { "ended the snooze of" } else { "snoozed" })
-            }
-            OnCallRequest::Change { id, .. } if is_unmatched => format!("incident {id} is already resolved"),
-            OnCallRequest::Change { what, id } => {
-                if what == "acknowledged" {
-                    self.wanted_expiries.add_incident(id);
-                }
-                format!("you {what} incident {id}")
-            }
-            OnCallRequest::ListForAction { room, action, seen } => {
-                return self.act_on_seen(action, room, &seen, reply, now);
-            }
+            OnCallRequest::Escalate(id) if is_unmatched => format!("incident {id} is already resolved"),
+            OnCallRequest::Escalate(id) => format!("you escalated incident {id}"),
         };
         self.print_notice(&notice);
     }
 
     fn report_missed_pages(&mut self, reply: &Reply) {
+        self.report_worsened(reply);
         let me = self.account.clone().unwrap_or_default();
-        let mut waiting =
-            reply.incidents().filter(|incident| !incident.is_acknowledged && is_page_for(&incident.account, &me));
-        let Some(oldest) = waiting.next() else { return };
-        let (room, id, text) = (&oldest.room, oldest.id, title_of_text(&oldest.text));
+        let mut waiting = reply
+            .incidents_with_details()
+            .filter(|(incident, _)| !incident.is_acknowledged && is_page_for(&incident.account, &me));
+        let Some((oldest, details)) = waiting.next() else { return };
+        let (room, id, text) =
+            (&oldest.room, oldest.id, severity_label(&details.severity) + &title_of_text(&oldest.text));
         self.shown_incidents.add(id);
+        self.shown_incidents.set_severity(id, &details.severity);
         self.screen.ring();
         self.print_alert(&format!("{room}: incident {id} is waiting for you: {text}; /ack {id} acknowledges it"));
         let more = waiting.count();
@@ -296,7 +292,7 @@ mod tests {
     #[test]
     fn all_may_be_in_upper_case() {
         for command in ["/ack", "/resolve"] {
-            assert_eq!(translate(command, "#db ALL", None).expect(command).0, "incidents|#db");
+            assert_eq!(translate_answer(command, "#db ALL", None).expect(command).1, Target::Room("#db".to_owned()));
         }
     }
 }

@@ -1,11 +1,13 @@
-//! Asks before `/page` addresses all members of a room, because the person on call is usually in another one.
+//! Asks before `/page` addresses all members of a room, because the person on call is usually in another one, and before it
+//! takes a word such as `#4711` for a part of the text.
 
 use std::time::Instant;
 
-use chat::DataLine;
+use chat::{DataLine, ErrCode, Name};
 use plainsong_client::{Reply, Verdict};
+use plainsong_server::text::one_line;
 
-use super::oncall::OnCallRequest;
+use super::oncall::{OnCallRequest, leading_room};
 use super::{Console, OpenPrompt, PendingRequest};
 
 /// The number of other rooms that are asked who is on call.
@@ -31,6 +33,41 @@ impl UnsentPage {
 }
 
 impl Console {
+    /// Finds out whether the first word of `typed`, which is none of the user's rooms, is a room at all.
+    pub(super) fn check_page_room(&mut self, open: String, typed: &str, now: Instant) {
+        match leading_room(typed).and_then(|word| Name::fold_room(word).ok()) {
+            Some(room) if self.outages.has_no_reported_outage() => {
+                self.submit_as(
+                    format!("oncall|{room}"),
+                    PendingRequest::PageRoom { open, typed: typed.to_owned() },
+                    now,
+                );
+            }
+            _ => self.ask_to_page_here(open, typed),
+        }
+    }
+
+    pub(super) fn on_page_room(&mut self, open: String, typed: &str, reply: &Reply, now: Instant) {
+        let room = leading_room(typed).unwrap_or_default();
+        match reply.final_line.verdict() {
+            Verdict::Ok => self.run_oncall_command_in(None, "/page", typed, now),
+            Verdict::Err(Some(ErrCode::NotAMember)) => {
+                self.print_alert(&format!("nobody was paged: you are not a member of {room}"));
+            }
+            _ => self.ask_to_page_here(open, typed),
+        }
+    }
+
+    fn ask_to_page_here(&mut self, room: String, typed: &str) {
+        if self.question.is_some() {
+            return self.print_alert(&format!("not sent, because another question is open: /page {typed}"));
+        }
+        let word = leading_room(typed).unwrap_or_default();
+        self.print_alert(&format!("{word} is none of your rooms, so it would be a part of the text"));
+        self.interrupted_line = self.editor.take();
+        self.question = Some(OpenPrompt::PageHere { room, text: one_line(typed) });
+    }
+
     /// Pages whoever is on call in a room. During an outage it does not ask, because the user may be gone when the answer comes.
     pub(super) fn page_room(&mut self, room: String, text: String, now: Instant) {
         if !self.outages.has_no_reported_outage() {

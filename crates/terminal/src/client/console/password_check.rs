@@ -14,7 +14,10 @@ impl OpenPrompt {
     pub(super) fn takes_password(&self) -> bool {
         match self {
             OpenPrompt::Password { .. } | OpenPrompt::NewPassword { .. } | OpenPrompt::Again { .. } => true,
-            OpenPrompt::PageTarget(_) | OpenPrompt::Confirm { .. } | OpenPrompt::ReplaceTopic => false,
+            OpenPrompt::PageTarget(_)
+            | OpenPrompt::PageHere { .. }
+            | OpenPrompt::Confirm { .. }
+            | OpenPrompt::ReplaceTopic => false,
         }
     }
 }

@@ -223,7 +223,12 @@ impl Console {
             (PendingRequest::HistoryPage(chat), _) => self.request_originals(chat, reply, now),
             (PendingRequest::Original(id, then), _) => self.on_original(id, then, reply, now),
             (PendingRequest::Activity(purpose), _) => self.on_activity_reply(&purpose, reply, now),
-            (PendingRequest::Titles(chat, history), _) => self.on_history_page(&chat, &history, &titles(reply), now),
+            (PendingRequest::Titles(chat, history), _) => {
+                self.shown_incidents.set_severities(reply);
+                self.on_history_page(&chat, &history, &titles(reply), now);
+            }
+            (PendingRequest::Answer(answer), _) => self.on_answer_reply(*answer, reply, now),
+            (PendingRequest::PageRoom { open, typed }, _) => self.on_page_room(open, &typed, reply, now),
             (PendingRequest::Members(room), Some(OkLine::Members { all, .. })) if self.to.as_ref() == Some(&room) => {
                 self.print_notice(&member_summary(&reply.data, all));
             }
@@ -277,6 +282,7 @@ impl Console {
         for incident in reply.incidents() {
             self.shown_incidents.add(incident.id);
         }
+        self.shown_incidents.set_severities(reply);
         let reply = self.with_facts(reply);
         for line in self.formatter.reply(&reply) {
             self.screen.print(&line);

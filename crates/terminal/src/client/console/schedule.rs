@@ -4,14 +4,14 @@
 use std::time::Instant;
 
 use chat::{DataLine, ErrCode, Millis, Name, PagingHours};
-use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use plainsong_client::{Reply, Verdict};
 
 use super::oncall::{account_name, fold_keywords, room_and_rest};
 use super::{Console, PendingRequest};
 use crate::client::oncall::describe_shifts;
-use crate::client::quiet_hours::{parse_duration, parse_time, with_zone};
+use crate::client::periods::{Period, parse_period, parse_start};
+use crate::client::quiet_hours::{parse_duration, with_zone};
 use crate::client::render::refusal;
 use crate::client::rooms::is_room;
 
@@ -31,6 +31,8 @@ enum Step {
     Show,
     /// A change, with the lines that confirm it.
     Change(Vec<String>),
+    /// `/hours warnings`, after which the alerts that would have waited are listed.
+    HoldWarnings,
     /// An override for this account, with the line that confirms it.
     Override(Name, String),
     /// `/override NAME shift` asks when the shift ends.
@@ -49,11 +51,11 @@ fn usage(command: &str) -> String {
         "/shifts" => "/shifts, or /shifts #ROOM",
         "/maintenance" => {
             "/maintenance 2h holds the room's pages back, and /maintenance off ends that; put a start such as 2027-01-12T22:00 first \
-             to plan or cancel it for later"
+             to plan or cancel it for later; a date that exists means that day"
         }
         "/schedule" => "/schedule lists your own duties, and /schedule #ROOM those of a room",
         "/absence" => {
-            "/absence 2027-02-01 2027-02-07 puts you last in every on-call order on these days, and /absence 3d from now on; \
+            "/absence 2027-02-01 2027-02-07 puts you last in every on-call order on these days, a date that exists on that day, and /absence 3d from now on; \
              an admin can put a name first; /absence lists yours, and /absence off ID removes one"
         }
         "/hours" => {
@@ -62,7 +64,7 @@ fn usage(command: &str) -> String {
         }
         _ => {
             "/override NAME 8h puts someone on call from now on, /override NAME shift until the shift ends, and /override NAME \
-             2027-01-12T22:00 8h from that time; /override NAME off removes their overrides"
+             2027-01-12T22:00 8h from that time; a date that exists means that day; /override NAME off removes their overrides"
         }
     };
     format!("usage: {forms}")
@@ -78,27 +80,23 @@ fn translate(command: &str, room: &str, rest: &str, zone: &TimeZone) -> Translat
         ("/maintenance", ["off" | "0"]) => {
             change(format!("maintenance|{room}|0"), format!("{room} is out of maintenance"))
         }
-        ("/maintenance", [typed]) => {
-            let duration = parse_duration(typed).ok_or_else(|| usage(command))?;
-            change(
-                format!("maintenance|{room}|{duration}"),
-                format!("pages in {room} are held for the next {duration}"),
-            )
+        ("/maintenance", [from, "off" | "0"]) => {
+            let from = parse_start(from, zone).ok_or_else(|| usage(command))?;
+            change(format!("maintenance|{room}|{from}|0"), format!("cancelled that maintenance in {room}"))
+        }
+        ("/maintenance", period) => {
+            let Period { from, until, words } = parse_period(period, zone).ok_or_else(|| usage(command))?;
+            let fields = match parse_duration(&until) {
+                _ if !from.is_empty() => format!("{from}|{until}"),
+                Some(_) => until,
+                None => return Err(usage(command)),
+            };
+            change(format!("maintenance|{room}|{fields}"), format!("pages in {room} are held {words}"))
         }
         ("/hours", ["off"]) => change(format!("set|{room}|hours|"), format!("{room} pages at all hours")),
-        ("/hours", ["warnings"]) => {
-            change(format!("set|{room}|hours_for|warnings"), format!("the paging hours of {room} hold only warnings"))
-        }
+        ("/hours", ["warnings"]) => Ok((format!("set|{room}|hours_for|warnings"), Step::HoldWarnings)),
         ("/hours", ["all"]) => {
             change(format!("set|{room}|hours_for|all"), format!("the paging hours of {room} hold every severity"))
-        }
-        ("/maintenance", [from, until]) => {
-            let from = parse_time(from, zone).ok_or_else(|| usage(command))?;
-            if ["off", "0"].contains(until) {
-                return change(format!("maintenance|{room}|{from}|0"), format!("cancelled that maintenance in {room}"));
-            }
-            let until = parse_end(until, zone).ok_or_else(|| usage(command))?;
-            change(format!("maintenance|{room}|{from}|{until}"), format!("planned maintenance in {room} from {from}"))
         }
         ("/hours", _) => {
             let hours = parse_hours(&rest, zone)?;
@@ -114,15 +112,12 @@ fn translate(command: &str, room: &str, rest: &str, zone: &TimeZone) -> Translat
             if !period.is_empty() && !name.starts_with(|char: char| char.is_ascii_digit()) =>
         {
             let name = account_name(name)?;
-            let period = parse_absence(period, zone).ok_or_else(|| usage(command))?;
-            change(format!("absence|for|{name}|{period}"), format!("added the absence of {name}, who is told"))
+            let Period { from, until, words } = parse_period(period, zone).ok_or_else(|| usage(command))?;
+            change(format!("absence|for|{name}|{from}|{until}"), format!("{name} is absent {words}, and is told"))
         }
         ("/absence", period) => {
-            let period = parse_absence(period, zone).ok_or_else(|| usage(command))?;
-            change(
-                format!("absence|{period}"),
-                "added the absence; /absence lists yours, and /schedule your duties".to_owned(),
-            )
+            let Period { from, until, words } = parse_period(period, zone).ok_or_else(|| usage(command))?;
+            change(format!("absence|{from}|{until}"), format!("you are absent {words}; /absence lists your absences"))
         }
         ("/rotation", _) => {
             let before_now = words.strip_suffix(&["now"]).filter(|names| !names.is_empty());
@@ -136,23 +131,6 @@ fn translate(command: &str, room: &str, rest: &str, zone: &TimeZone) -> Translat
         }
         _ => Err(usage(command)),
     }
-}
-
-/// Converts a duration or a time for the protocol.
-fn parse_end(typed: &str, zone: &TimeZone) -> Option<String> {
-    parse_duration(typed).map(|duration| duration.to_string()).or_else(|| parse_time(typed, zone))
-}
-
-/// Converts `[from] until` to the two fields of an absence. A date as the end includes that day.
-fn parse_absence(words: &[&str], zone: &TimeZone) -> Option<String> {
-    let (from, until) = match *words {
-        [until] => (String::new(), until),
-        [from, until] => (parse_time(from, zone)?, until),
-        _ => return None,
-    };
-    let next_day =
-        until.parse::<Date>().ok().filter(|day| day.to_string() == until).and_then(|day| day.tomorrow().ok());
-    Some(format!("{from}|{}", parse_end(&next_day.map_or(until.to_owned(), |day| day.to_string()), zone)?))
 }
 
 /// Parses `[days] 9-17[; [days] 9-17…] [zone]`.
@@ -187,23 +165,15 @@ fn ask_about_afternoon(times: &str) -> Option<String> {
 }
 
 fn translate_override(room: &str, name: Name, period: &[&str], zone: &TimeZone) -> Option<(String, Step)> {
-    let (from, until) = match period {
-        ["off"] => {
-            let done = format!("removed the overrides of {name} in {room}");
-            return Some((format!("override|{room}|{name}"), Step::Override(name, done)));
-        }
+    let (request, done) = match period {
         ["shift"] => return Some((format!("shifts|{room}|1"), Step::FindEnd(name))),
-        [until] => (String::new(), until),
-        [from, until] => (parse_time(from, zone)?, until),
-        _ => return None,
+        ["off"] => (format!("override|{room}|{name}"), format!("removed the overrides of {name} in {room}")),
+        _ => {
+            let Period { from, until, words } = parse_period(period, zone)?;
+            (format!("override|{room}|{name}|{from}|{until}"), format!("{name} is on call in {room} {words}"))
+        }
     };
-    let (until, how_long) = match parse_duration(until) {
-        Some(duration) => (duration.to_string(), if from.is_empty() { "for the next" } else { "for" }),
-        None => (parse_time(until, zone)?, "until"),
-    };
-    let start = if from.is_empty() { String::new() } else { format!(" from {from}") };
-    let done = format!("{name} is on call in {room}{start} {how_long} {until}");
-    Some((format!("override|{room}|{name}|{from}|{until}"), Step::Override(name, done)))
+    Some((request, Step::Override(name, done)))
 }
 
 /// Returns whose turn it is, and who is on call, in a reply to `shifts`. They differ during an override or a suspension.
@@ -268,6 +238,10 @@ impl Console {
             _ if verdict != Verdict::Ok => Err(format!("error: {}", refusal(&reply.final_line))),
             Step::Show => return self.print_reply(reply),
             Step::Change(lines) => return lines.iter().for_each(|line| self.print_notice(line)),
+            Step::HoldWarnings => {
+                self.print_notice(&format!("the paging hours of {room} hold only warnings"));
+                return self.list_waiting_alerts(&room, now);
+            }
             Step::Override(_, done) => return self.print_notice(&done),
             Step::FindEnd(name) => self.cover_shift(&room, name, reply),
             Step::ReadRotation { names, may_hand_over } => rotation_fields(reply).map(|(_, timing)| {

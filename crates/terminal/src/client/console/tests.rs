@@ -473,7 +473,7 @@ fn messages_read_on_another_device_are_not_unread() {
     assert!(alice.receives(&Event::Happened(read)).ends_with("[1] alice> "));
     let missed = Remark { code: NoteCode::EventsMissed.to_string(), text: "ask again".to_owned() };
     assert!(!alice.receives(&Event::Note(missed)).contains("ask again"));
-    assert_eq!(alice.types(""), ["chats|1000", "incidents"]);
+    assert_eq!(alice.types(""), ["chats|1000", "incidents||details"]);
 }
 
 #[test]

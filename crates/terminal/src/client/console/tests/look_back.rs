@@ -1,4 +1,4 @@
-//! Tests of clearing a storm, and of the look back.
+//! Tests of answers that cover only what the user has seen, and of the look back.
 
 use super::*;
 
@@ -12,13 +12,106 @@ fn an_incident_that_arrives_while_the_command_is_typed_stays_open() {
     }
     alice.types("/resolve a");
     alice.sees_event("#ops", "triggered|bob|103");
-    assert_eq!(alice.types("ll\r"), ["incidents|#ops"]);
+    assert_eq!(alice.types("ll\r"), ["incidents|#ops|details"]);
     let text = alice.receives_reply(&Vec::from_iter(listed.iter().map(String::as_str)), OkLine::Later("incidents|103"));
     assert!(text.contains("103  #ops  triggered: down\nleft out 1 incident"), "{text:?}");
     assert!(alice.types("")[0].ends_with(",99,100"));
     alice.is_answered(OkLine::Later("resolve|100"));
     assert_eq!(alice.types(""), ["resolve|101,102"]);
     assert!(alice.is_answered(OkLine::Later("resolve|2")).contains("you resolved 102 incidents in #ops"));
+}
+
+/// Alice has #ops open, and has been shown the warnings 1 and 2.
+fn with_two_warnings() -> TestUser {
+    let mut alice = TestUser::logged_in();
+    alice.opens_ops();
+    for id in [1, 2] {
+        alice.sees_event("#ops", &format!("severity|bob|{id}|warning|2"));
+        alice.sees_event("#ops", &format!("triggered|bob|{id}"));
+    }
+    alice
+}
+
+const LEFT_OUT: &str = "left out incident 2, which has become critical since you saw it";
+
+#[test]
+fn an_incident_that_worsens_while_the_command_is_typed_is_left_out_until_that_is_repeated() {
+    for (command, sent) in [("/ack 1 2 8h", "acknowledge|1|8h"), ("/ack 1 2 8h flaps", "acknowledge|1|8h|flaps")] {
+        let mut alice = with_two_warnings();
+        alice.types(command);
+        alice.sees_event("#ops", "severity|bob|1|info|1");
+        assert!(alice.sees_event("#ops", "severity|bob|2|critical|4").contains("has the severity critical"));
+        assert_eq!(alice.types("\r"), [sent]);
+        assert!(alice.console.text().contains(LEFT_OUT));
+        assert_eq!(alice.types("/resolve 2\r"), ["resolve|2"]);
+    }
+}
+
+#[test]
+fn an_incident_that_has_worsened_unnoticed_is_left_out_of_its_room() {
+    let mut alice = with_two_warnings();
+    let list = [
+        "incident|1|#ops|triggered||full",
+        "incident_details|1||||",
+        "incident_severity|1|warning|2",
+        "incident|2|#ops|triggered||full",
+        "incident_details|2||||",
+        "incident_severity|2|critical|4",
+    ];
+    alice.types("/resolve all\r");
+    assert!(alice.receives_reply(&list, OkLine::Later("incidents|2")).contains(LEFT_OUT));
+    assert_eq!(alice.types(""), ["resolve|1"]);
+
+    let mut alice = with_two_warnings();
+    alice.receives(&Event::Connected { replica: 2, server: "a:2".to_owned(), again: true });
+    let shown = alice.answers("incidents||details", &list, "incidents|2");
+    assert!(shown.contains("incident 2 has the severity critical") && !shown.contains("incident 1"), "{shown:?}");
+}
+
+#[test]
+fn an_answer_that_has_waited_reads_its_incidents_again_and_keeps_its_key() {
+    for last in [OkLine::Later("resolve|1").into(), chat::Reply::err(ErrCode::KeyReused)] {
+        let mut alice = with_two_warnings();
+        assert_eq!(alice.types("/resolve 1 2\r"), ["resolve|1,2"]);
+        let final_line = FinalLine::new(chat::Reply::retry(chat::RetryCode::Unknown, "lost"));
+        alice.receives(&Event::Reply(Reply { data: Vec::new(), key: Some("k.1".to_owned()), final_line }));
+        let cards = [
+            "card|1|#ops|bob|2026-12-17T12:00:00.000Z|warning|2|1|",
+            "card|2|#ops|bob|2026-12-17T12:00:00.000Z|critical|4|1|",
+        ];
+        assert!(alice.answers("incidents|1,2|cards", &cards, "incidents|2").contains(LEFT_OUT));
+        assert_eq!(alice.types(""), ["@k.1|resolve|1"]);
+        assert!(alice.is_answered(last).contains("you resolved 1 incident\n"));
+    }
+}
+
+#[test]
+fn an_unknown_severity_is_no_worse_only_than_itself_and_critical() {
+    use crate::client::oncall::may_be_worse;
+    for (before, now) in
+        [("warning", "critical"), ("warning", ""), ("", "error"), ("error", "urgent"), ("odd", "urgent")]
+    {
+        assert!(may_be_worse(now, before), "{before} to {now}");
+    }
+    for (before, now) in [("", ""), ("critical", "crit"), ("error", ""), ("critical", "urgent"), ("urgent", "urgent")] {
+        assert!(!may_be_worse(now, before), "{before} to {now}");
+    }
+}
+
+#[test]
+fn the_owner_who_lets_warnings_wait_sees_which_alerts_those_were() {
+    let mut alice = TestUser::logged_in();
+    alice.opens_ops();
+    alice.console.set_wall_clock("2026-12-17T12:00:00Z".parse().expect("a time"));
+    alice.types("/hours warnings\r");
+    alice.is_answered(OkLine::Later("set|#ops"));
+    let open = ["incident|9|#ops|triggered||slow", "incident_details|9||||", "incident_severity|9|info|1"];
+    alice.answers("incidents|#ops|details", &open, "incidents|1");
+    let resolved = [("warning|2", "Disk"), ("warning|2", "Disk"), ("critical|4", "Fire"), ("|0", "Job")]
+        .map(|(severity, alert)| format!("incident_summary|1|#ops|{severity}|{}|||||{alert}|text", noon()));
+    let request = "incidents|#ops|resolved|2026-11-17T12:00:00.000Z|2026-12-18T12:00:00.000Z";
+    let shown = alice.answers(request, &resolved.each_ref().map(String::as_str), "incidents|resolved|4|");
+    assert!(shown.contains("would have waited:\n      1  slow\n      2  Disk\nif one"), "{shown:?}");
 }
 
 #[test]

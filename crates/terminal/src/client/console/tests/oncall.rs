@@ -12,7 +12,7 @@ fn commands_become_requests_and_are_confirmed_in_words() {
     for (line, request, result, shown) in [
         ("/page @Bob: wake up", "trigger|#ops|bob||wake up", triggered, "you triggered incident 52 in #ops"),
         ("/ack 52 53", "acknowledge|52,53", "acknowledge|2", "you acknowledged 2 incidents"),
-        ("/ack #lunch", "incidents|#lunch", "incidents|0", "no incident in #lunch is triggered"),
+        ("/ack #lunch", "incidents|#lunch|details", "incidents|0", "no incident in #lunch is triggered"),
         ("/ack 52", "acknowledge|52", "acknowledge|1", "you acknowledged incident 52"),
         ("/ack 52 2h", "acknowledge|52|2h", "acknowledge|1", "you acknowledged incident 52"),
         ("/escalate 52", "escalate|52", "escalate|1", "you escalated incident 52"),
@@ -151,7 +151,7 @@ fn a_page_that_was_missed_during_a_failover_rings_afterwards() {
         ("incident|52|#ops|acknowledged|alice|full", false),
     ] {
         alice.receives(&Event::Connected { replica: 2, server: "a:2".to_owned(), again: true });
-        assert_eq!(alice.types(""), ["incidents"]);
+        assert_eq!(alice.types(""), ["incidents||details"]);
         let text = alice.receives_reply(&[listed], OkLine::Later("incidents|1"));
         assert_eq!(
             [text.contains(BELL), text.contains("incident 52 is waiting for you: full")],
@@ -228,11 +228,29 @@ fn a_phone_is_added_and_tested_and_its_key_stays_out_of_the_history() {
 fn a_page_goes_out_unasked_if_somebody_is_on_call_or_the_user_quits() {
     let mut alice = TestUser::logged_in();
     alice.opens_ops();
-    assert_eq!(alice.types("/page #db is OFF | full\r"), ["oncall|#ops"]);
+    assert_eq!(alice.types("/page db is OFF | full\r"), ["oncall|#ops"]);
     alice.receives_reply(&["oncall|bob|0"], OkLine::Later("oncall|#ops|-"));
-    assert_eq!(alice.types(""), ["trigger|#ops|||#db is OFF | full"]);
+    assert_eq!(alice.types(""), ["trigger|#ops|||db is OFF | full"]);
     alice.types("/page help\r");
     assert!(alice.types("/quit\r").contains(&"trigger|#ops|||help".to_owned()));
+}
+
+#[test]
+fn a_page_goes_to_the_room_that_it_names_or_to_nobody() {
+    let mut alice = TestUser::logged_in();
+    alice.opens_ops();
+    assert_eq!(alice.types("/page #Lunch: @bob help\r"), ["trigger|#lunch|bob||help"]);
+    alice.is_answered(OkLine::Later("trigger|52|new|2026-12-17T12:00:00.000Z"));
+    assert_eq!(alice.types("/page #sales help\r"), ["oncall|#sales"]);
+    assert!(alice.is_answered(chat::Reply::err(ErrCode::NotAMember)).contains("nobody was paged"));
+    assert_eq!(alice.types("/page #4711 is down\r"), ["oncall|#4711"]);
+    assert!(alice.is_answered(chat::Reply::err(ErrCode::NoSuchRoom)).contains("#4711 is none of your rooms"));
+    assert_eq!(alice.types("\r"), [""; 0]);
+    alice.types("/page #4711 is down\r");
+    alice.is_answered(chat::Reply::err(ErrCode::NoSuchRoom));
+    assert_eq!(alice.types("y\r"), ["oncall|#ops"]);
+    alice.receives_reply(&["oncall|bob|0"], OkLine::Later("oncall|#ops|-"));
+    assert_eq!(alice.types(""), ["trigger|#ops|||#4711 is down"]);
 }
 
 #[test]

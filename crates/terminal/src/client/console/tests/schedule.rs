@@ -43,6 +43,21 @@ fn commands_take_the_same_arguments_as_in_the_web_client() {
 }
 
 #[test]
+fn each_confirmation_names_the_period() {
+    for (command, words) in [
+        ("/absence 2027-04-20", "you are absent for all of Tue 2027-04-20;"),
+        ("/absence bob 2027-04-20T18:00", "bob is absent from now until Tue 2027-04-20T18:00,"),
+        ("/override bob 2027-04-20 2027-04-22", "from Tue 2027-04-20 to the end of Thu 2027-04-22\n"),
+        ("/maintenance 2027-04-20T22:00 2h", "are held from Tue 2027-04-20T22:00 for 2h\n"),
+    ] {
+        let mut alice = in_berlin();
+        alice.types(&format!("{command}\r"));
+        let shown = alice.is_answered(OkLine::Later("done"));
+        assert!(shown.contains(words), "{shown:?}");
+    }
+}
+
+#[test]
 fn covering_a_shift_sends_its_end() {
     let mut alice = in_berlin();
     alice.types("/override dave shift\r");
