@@ -155,3 +155,12 @@ test('the owner who lets warnings wait sees which alerts those were', async (t) 
   await button(page, 'Set paging hours').click();
   await check();
 });
+
+test('the timeline tells a snooze and a hand-over from other answers', async (t) => {
+  const { page, owner, alert } = await team(t, 'steps');
+  const id = await alert('disk', 'warning');
+  for (const request of [`acknowledge|${id}|4h`, `escalate|${id}|steps2`]) await owner.ok(request);
+  await type(page, `/timeline ${id}`);
+  const timeline = page.getByRole('list', { name: 'Timeline' });
+  for (const text of ['snoozed it for 4 h', /handed it to .?steps2/]) await timeline.getByText(text).waitFor();
+});

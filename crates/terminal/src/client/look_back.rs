@@ -158,10 +158,22 @@ fn describe_summary(line: &DataLine<'_>, formatter: &MessageFormatter) -> Option
 /// Formats the reply to `incidents|id|timeline`, with the incident's replies among its events.
 pub(super) fn describe_timeline(timeline: &Reply, replies: &[Message], formatter: &MessageFormatter) -> Vec<String> {
     let mut lines = Vec::new();
-    let mut entries = Vec::new();
+    let mut entries: Vec<(Millis, String)> = Vec::new();
+    let mut last_account = "";
     for line in timeline.data_lines() {
         lines.extend(describe_summary(&line, formatter).into_iter().flatten());
+        match (&line, entries.last_mut()) {
+            (DataLine::IncidentSnooze { until }, Some((_, words))) => {
+                *words = format!("{last_account} snoozed it until {}", formatter.day_and_time(*until));
+            }
+            (DataLine::IncidentHandOver { to }, Some((_, words))) => {
+                *words =
+                    format!("{last_account} handed it to {}", if to.is_empty() { "a deleted account" } else { to });
+            }
+            _ => {}
+        }
         let DataLine::IncidentEvent { time, what, account, page } = line else { continue };
+        last_account = account;
         let words = match (what, page.outcome) {
             ("paged", "") => format!("paged {account}"),
             ("expired", _) => format!("the acknowledgement by {account} expired"),

@@ -21,7 +21,10 @@ const UNAVAILABLE = 'The servers cannot answer right now.';
  *   held?: number,
  * }} Summary
  */
-/** An event, or a `reply` with its `text`. @typedef {Answer & { what: string, outcome?: string, reason?: string, text?: string }} Entry */
+/**
+ * An event, or a `reply` with its `text`. A snooze lasts `until` a time, and a hand-over goes `to` a person.
+ * @typedef {Answer & { what: string, outcome?: string, reason?: string, text?: string, until?: number, to?: string }} Entry
+ */
 /** @typedef {{ incident: Summary, entries: Entry[], omitted: number, isComplete: boolean, hasMoreReplies: boolean }} Timeline */
 
 /** What a person has done in one room. The times are milliseconds. @typedef {{ name: string, room: string, onCall: number, backup: number, pages: number }} Service */
@@ -125,13 +128,13 @@ export async function readTimeline(talk, id) {
   const { fields, data } = await ask(talk, ['incidents', id, 'timeline']);
   const [incident] = parseSummaries(data);
   /** @type {Entry[]} */
-  const entries = linesOf(data, 'incident_event').map(([, time, what, name, outcome, ...reason]) => ({
-    time: Date.parse(time),
-    what,
-    name,
-    outcome,
-    reason: reason.join('|'),
-  }));
+  const entries = [];
+  for (const [word, ...values] of data) {
+    const [time, what, name, outcome, ...reason] = values;
+    if (word === 'incident_event') entries.push({ time: Date.parse(time), what, name, outcome, reason: reason.join('|') });
+    if (word === 'incident_snooze') entries[entries.length - 1].until = Date.parse(values[0]);
+    if (word === 'incident_hand_over') entries[entries.length - 1].to = values[0];
+  }
   let next = '>0';
   for (let asked = 0; next && asked < REPLIES_MAX; asked += REPLIES_PER_REQUEST) {
     const thread = await ask(talk, ['thread', id, next, REPLIES_PER_REQUEST]);

@@ -35,8 +35,10 @@ export function describeAnswers({ time, acknowledged, resolved, held = 0 }) {
 }
 
 /** @param {import('./reads.js').Entry} entry */
-export function describeEntry({ time, what, name, outcome, reason = '' }) {
+export function describeEntry({ time, what, name, outcome, reason = '', until, to }) {
   if (what === 'reply') return `${named(name)} replied`;
+  if (until) return `${named(name)} snoozed it for ${formatWait(until - time)}`;
+  if (to !== undefined) return `${named(name)} handed it to ${to ? named(to) : 'a deleted account'}`;
   return describeStep({ time, what, name, result: outcome ? { name, outcome, reason } : undefined });
 }
 

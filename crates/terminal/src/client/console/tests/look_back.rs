@@ -115,6 +115,24 @@ fn the_owner_who_lets_warnings_wait_sees_which_alerts_those_were() {
 }
 
 #[test]
+fn a_timeline_tells_a_snooze_and_a_hand_over_from_other_answers() {
+    let mut alice = TestUser::logged_in();
+    alice.types("/timeline 52\r");
+    let events = [
+        "incident_event|2026-12-17T12:00:00.000Z|acknowledged|bob||",
+        "incident_snooze|2026-12-17T16:00:00.000Z",
+        "incident_event|2026-12-17T12:01:00.000Z|escalated|cy||",
+        "incident_hand_over|bob",
+    ];
+    alice.answers("", &events, "incidents|timeline|2|0|complete");
+    let shown = alice.answers("thread|52|>52|200", &[], "thread|52|0|");
+    assert!(
+        shown.contains("bob snoozed it until Thu 2026-12-17 16:00") && shown.contains("cy handed it to bob"),
+        "{shown:?}"
+    );
+}
+
+#[test]
 fn a_line_that_is_too_long_becomes_one_request_for_each_id() {
     let mut alice = TestUser::logged_in();
     assert_eq!(alice.types("/ack 52, 53 2h\r"), ["acknowledge|52,53|2h"]);
