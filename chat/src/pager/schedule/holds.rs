@@ -205,7 +205,7 @@ impl Rule for Box<HoldRequest> {
 
     fn answer(&self, outcome: &Outcome) -> Option<OkLine<'_>> {
         let room = self.room.as_str();
-        (*outcome == Outcome::RoomSet).then(|| match self.change {
+        (*outcome == Outcome::RoomSet).then_some(match self.change {
             HoldChange::Maintenance(_) | HoldChange::Plan(_) | HoldChange::Cancel(_) => OkLine::Maintenance { room },
             HoldChange::Hours(_) | HoldChange::HoursFor(_) => OkLine::Set { room },
         })
