@@ -150,6 +150,9 @@ impl Scenario {
         }
         let mut rng = Rng::with_seed(seed.rotate_left(32));
         let (has_command, has_phones) = [(true, false), (true, true), (false, true)][(seed % 3) as usize];
+        // Rule 1 treats a monitor's clock differently after two minutes.
+        let is_long = has_senders(seed) && seed.is_multiple_of(11);
+        let slowness = if is_long { 5 } else { 1 };
         let on_call = OnCall {
             has_command,
             has_phones,
@@ -165,9 +168,9 @@ impl Scenario {
         Self {
             on_call: Some(on_call),
             clients: 2,
-            think_max: rng.u64(100 * MS..400 * MS),
-            fault_pause_max: 2 * self.fault_pause_max,
-            fault_duration: rng.u64(15 * SECOND..30 * SECOND),
+            think_max: rng.u64(100 * MS..400 * MS) * slowness,
+            fault_pause_max: 2 * self.fault_pause_max * slowness,
+            fault_duration: rng.u64(15 * SECOND..30 * SECOND) + if is_long { 135 * SECOND } else { 0 },
             pushes: self.pushes || rng.bool(),
             leader_moves: rng.u8(..8) == 0,
             ..self

@@ -266,7 +266,8 @@ const CASES_OF_RULE_1: &str = "lasting_outages late_triggers_of_lasting_outages 
     recorded_outages triggers_of_recorded_outages triggers_after_dated_recoveries overtaken_triggers outages_within_a_stall \
     outages_that_page_once incidents_ended_by_their_page recoveries keyed_recoveries late_recoveries \
     recoveries_after_a_fast_clock outdated_dated_recoveries overtaken_recoveries copied_recoveries abandoned_recoveries \
-    abandoned_recoveries_with_their_triggers overtaken_acknowledgements late_reports outdated_reports expired_reports";
+    abandoned_recoveries_with_their_triggers overtaken_acknowledgements late_reports outdated_reports expired_reports \
+    outages_after_a_set_back recoveries_after_a_set_back worse_triggers_after_a_set_back repeated_events copied_events";
 
 /// Some of these cases are too rare for a minimum per world.
 #[test]

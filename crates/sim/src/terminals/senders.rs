@@ -22,6 +22,13 @@ const SENDER_TIMEOUT: Time = 1_500 * MS;
 const BATCH_MAX: usize = 8;
 /// How far a fast clock is ahead.
 const FAST_CLOCK_ERROR: Time = 1_200 * SECOND;
+/// How far a clock is set back at a time, and how often at most.
+const SET_BACK_STEP: Time = 600 * SECOND;
+const SET_BACKS_MAX: Time = 10;
+/// In a long world, a monitor's pause that outlasts the two minutes in which its times are trusted.
+const LONG_PAUSE: Time = 126 * SECOND;
+/// The monitors whose clocks are never set back have nothing new to show after this time.
+const BUSY_UNTIL: Time = 40 * SECOND;
 /// The timeout of the job's heartbeat.
 const JOB_TIMEOUT: &str = "2s";
 
@@ -34,6 +41,10 @@ struct Profile {
     is_dated: bool,
     /// Whether its clock is fast until it is corrected.
     has_fast_clock: bool,
+    /// Whether its clock is sometimes set back. Such a monitor also rates its alert, and dates the change to `critical`.
+    sets_clock_back: bool,
+    /// Whether it reports each failure in the same words, and no recovery. People resolve its incidents.
+    only_fails: bool,
     /// Whether it sends a copy to each host, instead of choosing any one.
     uses_all_hosts: bool,
     /// Whether its recoveries have an `Idempotency-Key`.
@@ -45,11 +56,16 @@ const SCRIPT: Profile = Profile {
     kind: SenderKind::Plain,
     is_dated: false,
     has_fast_clock: false,
+    sets_clock_back: false,
+    only_fails: false,
     uses_all_hosts: false,
     has_own_key: false,
 };
 
-const PROFILES: [Profile; 9] = [
+const SET_BACK: Profile =
+    Profile { key: "set-back-hook", kind: SenderKind::Hook, is_dated: true, sets_clock_back: true, ..SCRIPT };
+
+const PROFILES: [Profile; 12] = [
     SCRIPT,
     Profile { key: "keyed-script", has_own_key: true, ..SCRIPT },
     Profile { key: "copying-script", uses_all_hosts: true, ..SCRIPT },
@@ -59,6 +75,9 @@ const PROFILES: [Profile; 9] = [
     Profile { key: "undated-hook", kind: SenderKind::Hook, uses_all_hosts: true, ..SCRIPT },
     Profile { key: "dated-hook", kind: SenderKind::Hook, is_dated: true, uses_all_hosts: true, ..SCRIPT },
     Profile { key: "fast-hook", kind: SenderKind::Hook, is_dated: true, has_fast_clock: true, ..SCRIPT },
+    SET_BACK,
+    Profile { key: "copying-set-back-hook", uses_all_hosts: true, ..SET_BACK },
+    Profile { key: "failing-hook", kind: SenderKind::Hook, only_fails: true, uses_all_hosts: true, ..SCRIPT },
 ];
 
 /// The state of a monitor's alert.
@@ -69,6 +88,9 @@ struct Alert {
     is_firing: bool,
     /// When it last began or ended.
     changed: SenderTime,
+    /// How far its clock has been set back.
+    set_back: Time,
+    is_critical: bool,
     /// A measured value in its text.
     value: u64,
     /// The host that was the first to get its last notification.
@@ -79,8 +101,8 @@ struct Alert {
 /// A host's web port.
 #[derive(Debug, Default)]
 struct Port {
-    /// The posts that it has yet to submit, in the order of their arrivals, each with its sender and its value.
-    queue: VecDeque<(Post, &'static Profile, u64)>,
+    /// The posts that it has yet to submit, in the order of their arrivals, each with its sender.
+    queue: VecDeque<(Post, &'static Profile)>,
     /// Until when it is frozen although its replica runs. The faults of a world alone would leave late posts rare.
     frozen_until: Time,
 }
@@ -117,8 +139,8 @@ impl World {
         let members = model.rooms.available_throughout(room, u64::MAX - 1, u64::MAX);
         self.senders.account = self.senders.account.filter(|one| members.contains(one)).or(members.first().copied());
         let Some(account) = self.senders.account else { return };
-        for sender in 0..PROFILES.len() {
-            if self.senders.alerts[sender].next_at <= self.now {
+        for (sender, profile) in PROFILES.iter().enumerate() {
+            if self.senders.alerts[sender].next_at <= self.now && (self.now < BUSY_UNTIL || profile.sets_clock_back) {
                 self.send_notification(sender);
             }
         }
@@ -133,6 +155,7 @@ impl World {
         let alert = &mut self.senders.alerts[sender];
         let was_firing = alert.is_firing;
         let says = match (was_firing, self.rng.u8(..10)) {
+            _ if profile.only_fails => Says::Firing,
             (true, 0) if profile.kind == SenderKind::Plain => Says::Acknowledged,
             (true, 0..4) => Says::Firing,
             (true, _) => Says::Recovered,
@@ -145,15 +168,27 @@ impl World {
         let pause_max = if alert.is_firing && self.rng.u8(..3) > 0 { 700 * MS } else { 3 * SECOND };
         alert.next_at = self.now + self.rng.u64(100 * MS..pause_max);
         alert.outage += u64::from(alert.is_firing && !was_firing);
-        alert.value += u64::from(alert.is_firing && self.rng.u8(..4) == 0);
-        if profile.is_dated && alert.is_firing != was_firing {
+        alert.value += u64::from(alert.is_firing && !profile.only_fails && self.rng.u8(..4) == 0);
+        let gets_worse = profile.sets_clock_back && was_firing && alert.is_firing && !alert.is_critical;
+        alert.is_critical = alert.is_firing && (alert.is_critical || gets_worse);
+        if profile.sets_clock_back && alert.set_back < SET_BACKS_MAX * SET_BACK_STEP && self.rng.u8(..8) == 0 {
+            alert.set_back += SET_BACK_STEP;
+        }
+        if profile.is_dated && (alert.is_firing != was_firing || gets_worse) {
             let is_first = alert.changed == SenderTime::None;
             let stays_fast = matches!(alert.changed, SenderTime::Fast(_)) && self.rng.u8(..3) > 0;
             alert.changed = if profile.has_fast_clock && (is_first || stays_fast) {
                 SenderTime::Fast(self.now + FAST_CLOCK_ERROR)
+            } else if alert.set_back > 0 {
+                SenderTime::SetBack(self.now, alert.set_back)
             } else {
                 SenderTime::Right(self.now)
             };
+        }
+        let has_time_to_pause = self.now + LONG_PAUSE < self.scenario.fault_duration;
+        if profile.sets_clock_back && !alert.is_firing && has_time_to_pause && self.rng.bool() {
+            alert.next_at += LONG_PAUSE;
+            alert.set_back += SET_BACK_STEP;
         }
         if self.rng.u8(..3) > 0 {
             alert.host = self.rng.usize(..self.scenario.hosts);
@@ -170,7 +205,7 @@ impl World {
             }
             let lag = if host == chosen || self.rng.bool() { 0 } else { self.rng.u64(..2 * SECOND) };
             // A copy may lag behind those for other hosts, but does not overtake an earlier post of its sender.
-            let previous = port.queue.iter().rfind(|(_, from, _)| from.key == profile.key);
+            let previous = port.queue.iter().rfind(|(_, from)| from.key == profile.key);
             let arrived = (self.now + lag).max(previous.map_or(0, |(post, ..)| post.arrived + MS));
             let post = Post {
                 sender: profile.kind,
@@ -178,12 +213,14 @@ impl World {
                 outage: alert.outage,
                 sent: self.now,
                 time: alert.changed,
+                value: alert.value,
+                is_critical: alert.is_critical,
                 has_own_key: profile.has_own_key && says == Says::Recovered,
                 earliest: arrived,
                 arrived,
             };
             let place = port.queue.partition_point(|(other, ..)| other.arrived <= arrived);
-            port.queue.insert(place, (post, profile, alert.value));
+            port.queue.insert(place, (post, profile));
         }
     }
 
@@ -218,12 +255,19 @@ impl World {
         let posts = Vec::from_iter(port.queue.drain(..arrived.min(BATCH_MAX)));
         let mut late = Vec::new();
         let mut prompt = Vec::new();
-        for (mut post, profile, value) in posts {
+        for (mut post, profile) in posts {
             let arrival = self.stamp_arrival(host, &mut post);
-            let line = format_post(&post, profile, value, arrival, self.senders.room);
+            let line = format_post(&post, profile, arrival, self.senders.room);
             self.checkers.paging.record_post(profile.key, arrival, post);
             if arrival.is_late { late.push(line) } else { prompt.push(line) }
         }
+        // The account also stands in for a person, who resolves what no monitor does.
+        let model = &self.checkers.model;
+        let is_failure = |key: &str| PROFILES.iter().any(|one| one.only_fails && one.key == key);
+        let failure = model.rooms.living(self.senders.room).and_then(|room| {
+            model.paging.unresolved(room).find(|one| one.alert.as_ref().is_some_and(|(_, key)| is_failure(key)))
+        });
+        prompt.extend(failure.filter(|_| self.rng.u8(..4) == 0).map(|incident| format!("resolve|{}", incident.id)));
         // After a stall, a port serves all waiting connections at once.
         self.rng.shuffle(&mut late);
         self.type_lines(terminal, [late, prompt, vec!["quit".to_owned()]].concat());
@@ -252,17 +296,24 @@ impl World {
 }
 
 /// Returns the request into which a port turns a post.
-fn format_post(post: &Post, profile: &Profile, value: u64, arrival: Arrival, room: &str) -> String {
+fn format_post(post: &Post, profile: &Profile, arrival: Arrival, room: &str) -> String {
     let Profile { key, kind, .. } = *profile;
     let time = match post.time {
         SenderTime::None => None,
         SenderTime::Right(time) | SenderTime::Fast(time) => Some(true_clock_at(time).cast_unsigned()),
+        SenderTime::SetBack(time, by) => Some(true_clock_at(time).cast_unsigned() - by / MS),
     };
+    let value = post.value;
     let content = if post.says == Says::Recovered { 0 } else { value + 1 };
     let fingerprint = matches!(kind, SenderKind::Group | SenderKind::Hook).then(|| time.unwrap_or(0) * 1_000 + content);
     let [fingerprint, time] = [fingerprint, time].map(|number| number.map(|it| it.to_string()).unwrap_or_default());
     let flags = [(kind == SenderKind::Hook, "hook|"), (post.says == Says::Began, "new|"), (post.has_own_key, "keyed|")];
     let flags = String::from_iter(flags.iter().filter(|(is_set, _)| *is_set).map(|(_, flag)| *flag));
+    let severity = match (profile.sets_clock_back && post.says != Says::Recovered, post.is_critical) {
+        (false, _) => "",
+        (true, false) => "severity=warning|",
+        (true, true) => "severity=critical|",
+    };
     let list = "firing=1\ttitle=down\t";
     let request = match (post.says, kind) {
         (Says::Recovered, SenderKind::Job) => format!("heartbeat|{room}|{key}|{JOB_TIMEOUT}"),
@@ -273,5 +324,5 @@ fn format_post(post: &Post, profile: &Profile, value: u64, arrival: Arrival, roo
             format!("alerts={}:{list}|trigger|{room}||{key}|{key} is at {value}", list.len())
         }
     };
-    format!("monitor|{fingerprint}|{time}||{flags}arrival={arrival}|{request}")
+    format!("monitor|{fingerprint}|{time}||{flags}{severity}arrival={arrival}|{request}")
 }

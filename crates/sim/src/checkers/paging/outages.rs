@@ -5,11 +5,13 @@
 //!
 //! Holds: Every outage that still lasts pages, and a recovery ends only what began before it.
 //! Holds: A monitor's request that has waited through a stall does not undo what its sender has said since.
+//! Holds: A monitor's clock that is set back silences no critical alert.
+//! Holds: A hook's repeated event is no copy.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use chat::limits::RESOLVE_COPIES_MAX;
-use chat::{Arrival, Says, SenderKind};
+use chat::{Arrival, Says, SenderKind, Urgency};
 
 use super::Paging;
 use crate::checkers::ensure;
@@ -29,6 +31,8 @@ pub enum SenderTime {
     Right(Time),
     /// It lies in the future.
     Fast(Time),
+    /// The true time, and how far the clock has been set back by then.
+    SetBack(Time, Time),
 }
 
 /// The truth about one copy of a notification.
@@ -41,6 +45,9 @@ pub struct Post {
     /// When the notification was sent. Its copies have the same time.
     pub sent: Time,
     pub time: SenderTime,
+    /// A measured value in its text.
+    pub value: u64,
+    pub is_critical: bool,
     pub has_own_key: bool,
     /// The earliest time at which its host believes that it can have arrived.
     pub earliest: Time,
@@ -78,6 +85,11 @@ impl Logged {
         place(self) < place(other)
             && match (self.post.time, other.post.time) {
                 (SenderTime::Right(_), SenderTime::Right(_)) => true,
+                (SenderTime::SetBack(_, own), SenderTime::SetBack(_, later)) if own == later => true,
+                (_, SenderTime::SetBack(..)) => {
+                    self.post.says == Says::Recovered
+                        && self.post.arrived + COPIES_WITHIN + ARRIVAL_MARGIN < other.post.sent
+                }
                 (SenderTime::Fast(_), SenderTime::Right(time)) => self.post.arrived + ARRIVAL_MARGIN < time,
                 (SenderTime::None, SenderTime::None) => self.arrived_before(other),
                 _ => false,
@@ -95,6 +107,10 @@ impl Logged {
 
     fn has_fast_time(&self) -> bool {
         matches!(self.post.time, SenderTime::Fast(_))
+    }
+
+    fn set_back(&self) -> Time {
+        if let SenderTime::SetBack(_, by) = self.post.time { by } else { 0 }
     }
 
     fn has_ended_incident(&self) -> bool {
@@ -166,12 +182,56 @@ impl Story<'_> {
             self.new.after.is_some() && self.opened.or(self.previous).is_some_and(|one| !one.ends_after_page);
         let case = if self.recoveries().last().is_some_and(Logged::has_fast_time) {
             "outages_after_a_fast_clock"
+        } else if self.recoveries().last().is_some_and(|last| last.set_back() < self.new.set_back()) {
+            "outages_after_a_set_back"
         } else if self.new.arrival.is_late {
             "late_triggers_of_lasting_outages"
         } else {
             "lasting_outages"
         };
         self.demand(stays_open, case)
+    }
+
+    /// The first copy of a critical trigger makes the open incident critical, whatever its time.
+    fn check_worse_trigger(&self) -> Option<&'static str> {
+        let new = &self.new;
+        let opener = self.opener().filter(|_| new.post.is_critical)?;
+        if self.triggers().any(|one| one.post.time == new.post.time) {
+            return None;
+        }
+        let case =
+            if opener.set_back() < new.set_back() { "worse_triggers_after_a_set_back" } else { "worse_triggers" };
+        self.demand(self.previous.is_some_and(|incident| incident.urgency() == Urgency::Critical), case)
+    }
+
+    /// After a person's resolve, a hook's new undated event pages, and the further copies of an earlier one do not.
+    fn check_repeated_event(&self) -> Option<&'static str> {
+        let new = &self.new;
+        let resolved = self.previous?.record.as_ref()?.resolved_at?;
+        let is_undated_hook = new.post.sender == SenderKind::Hook && new.post.time == SenderTime::None;
+        if !is_undated_hook || !self.is_recent() || !self.lasts(new) || new.arrival.receiver == 0 {
+            return None;
+        }
+        // The manual relies on the hosts' counts. Those are right if a host has got each event, while that was among the last ones.
+        let equal = || self.triggers().filter(|one| one.post.value == new.post.value);
+        let first_copy = |post: &Logged| self.triggers().position(|one| one.post.sent == post.post.sent);
+        let is_timely =
+            |(at, copy): (usize, &Logged)| first_copy(copy).is_none_or(|first| at < first + RESOLVE_COPIES_MAX / 2);
+        let has_got = |host: &Logged, event: &Logged| {
+            equal().any(|one| one.post.sent == event.post.sent && one.has_same_host(host))
+        };
+        let has_got_all = |host: &Logged| equal().all(|event| has_got(host, event));
+        if !self.triggers().chain([new]).enumerate().all(is_timely) {
+            return None;
+        }
+        if first_copy(new).is_some() {
+            let is_copy = self.recoveries().next().is_none() && equal().any(has_got_all);
+            return is_copy.then(|| self.demand(self.opened.is_none(), "copied_events"))?;
+        }
+        let follows_resolve =
+            true_clock_at(new.post.earliest.saturating_sub(ARRIVAL_MARGIN)).cast_unsigned() > resolved;
+        (follows_resolve && equal().next().is_some() && has_got_all(new))
+            .then(|| self.demand(self.opened.is_some(), "repeated_events"))?
     }
 
     /// A hook's trigger that follows its dated recovery pages nobody. Its outage gets a resolved incident, unless it has had one.
@@ -186,6 +246,7 @@ impl Story<'_> {
         let (older, newer): (Vec<&Logged>, _) = self.earlier.iter().partition(|one| one.id < recovery.id);
         let is_only_missing = older.last().is_none_or(|last| last.has_ended_incident())
             && older.iter().all(|one| one.post.outage < new.post.outage && !one.has_fast_time())
+            && older.iter().all(|one| one.set_back() == new.set_back())
             && newer.iter().all(|one| one.post.sent == recovery.post.sent);
         if is_only_missing {
             return self.demand(self.opened.is_some() && new.after.is_none(), "recorded_outages");
@@ -238,7 +299,7 @@ impl Story<'_> {
     /// A recovery does not end an outage that began after it.
     fn check_outdated_recovery(&self) -> Option<&'static str> {
         let new = &self.new;
-        let is_dated = matches!(new.post.time, SenderTime::Right(_));
+        let is_dated = matches!(new.post.time, SenderTime::Right(_) | SenderTime::SetBack(..));
         let is_newer = |trigger: &&Logged| {
             new.before.is_some()
                 && trigger.after == new.before
@@ -299,11 +360,15 @@ impl Story<'_> {
         // A job's late report may be older than its timeout.
         let is_doubtful =
             new.arrival.is_abandoned || is_late && new.post.sender == SenderKind::Job || self.can_be_copy(new);
-        if new.before.is_none() || is_doubtful || !self.triggers().all(follows) {
+        // What a clock has shown before it was set back counts only for the incident of that time.
+        let counts = |trigger: &&Logged| trigger.set_back() >= new.set_back() || trigger.after == new.before;
+        if new.before.is_none() || is_doubtful || !self.triggers().filter(counts).all(follows) {
             return None;
         }
         let case = if self.opener().is_some_and(Logged::has_fast_time) {
             "recoveries_after_a_fast_clock"
+        } else if self.recoveries().any(|one| one.set_back() < new.set_back()) {
+            "recoveries_after_a_set_back"
         } else if new.post.has_own_key {
             "keyed_recoveries"
         } else if is_late {
@@ -345,6 +410,8 @@ impl Paging {
         let cases = match post.says {
             Says::Firing | Says::Began => vec![
                 story.check_lasting_outage(),
+                story.check_worse_trigger(),
+                story.check_repeated_event(),
                 story.check_outdated_trigger(),
                 story.check_overtaken_trigger(),
                 story.check_echo(),

@@ -32,7 +32,7 @@ fn a_copy_gets_the_reply_of_its_original_for_an_hour_and_is_then_a_reminder() {
 }
 
 #[test]
-fn a_resolve_holds_older_triggers_back_for_an_hour() {
+fn a_resolve_holds_the_copies_of_an_older_trigger_back_for_an_hour() {
     let mut world = start_team(1, scenario());
     let [_, key] = world.create_key("page");
     assert_eq!(world.trigger_by_hook(&key, 11), "new");
