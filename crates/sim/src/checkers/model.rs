@@ -313,29 +313,13 @@ impl Model {
         let mut effect = None;
         if let Body::Founding(record) = &entry.body {
             self.has_views = record.mode == Mode::PrimaryBackup;
-            self.rooms.tracks_creators = record.format > Format(0);
         }
         let view = if self.has_views { entry.term.0 } else { 0 };
         self.ids.push((view << INDEX_BITS) + entry.index.0);
-        if entry.body.allows().is_some_and(|format| format >= Format(9)) {
-            let id = self.id_at(entry.index);
-            self.rooms.exact_retention_since.get_or_insert(id);
-        }
-        self.paging.has_answers |= entry.body.allows().is_some_and(|format| format >= Format(17));
-        self.paging.has_three_rules |= entry.body.allows().is_some_and(|format| format >= Format(18));
-        self.paging.has_one_scale |= entry.body.allows().is_some_and(|format| format >= Format(19));
         self.paging.has_unseen_triggers |= entry.body.allows().is_some_and(|format| format >= Format(20));
-        self.paging.has_results |= entry.body.allows().is_some_and(|format| format >= Format(16));
-        self.rooms.has_safeguards = self.paging.has_results;
-        self.paging.results_since =
-            self.paging.results_since.or(self.paging.has_results.then_some(self.id_at(entry.index)));
         self.times.push(entry.time);
         let result = match &entry.body {
-            Body::Noop | Body::Founding(_) | Body::Membership(_) => EntryResult::Nothing,
-            Body::Allow(_) => {
-                self.rooms.tracks_creators = true;
-                EntryResult::Nothing
-            }
+            Body::Noop | Body::Founding(_) | Body::Membership(_) | Body::Allow(_) => EntryResult::Nothing,
             Body::Command(bytes) => {
                 let line = std::str::from_utf8(bytes).expect("clients of this simulation send text");
                 self.command(entry.index, entry.time, line, &mut effect)
@@ -515,15 +499,11 @@ impl Model {
             Some(("8", ids)) => self.erase(index, id, key, ids, effect),
             Some(("13", hash)) => {
                 *effect = tag_of(hash).parse().ok();
-                if self.rooms.has_safeguards {
-                    self.revoke_links_of(index, id);
-                } else {
-                    self.revoke_resets_of(index, id);
-                }
+                self.revoke_links_of(index, id);
                 self.set_password(entry, id, hash)
             }
             Some(("22", ticket)) => {
-                if self.tickets.change(index, id, ticket, mark.is_some(), self.paging.has_results) {
+                if self.tickets.change(index, id, ticket, mark.is_some()) {
                     self.report_loss(entry, id, Loss::Ticket);
                 }
                 Expected::Ticket
@@ -603,7 +583,7 @@ impl Model {
         if to.starts_with('#') {
             let has_key = self.has_key(from, to, "page") || self.has_key(from, to, "post");
             let res = self.rooms.post_message(index, from, to, text, has_key);
-            let expires = self.rooms.exact_retention_since.is_some() && limit(limits, 'r').is_some();
+            let expires = limit(limits, 'r').is_some();
             if let Some(message) = self.rooms.message(index).filter(|_| expires) {
                 self.deliveries.push_back((index, message.room, index, index));
             }
@@ -679,11 +659,7 @@ impl Model {
             }
             let marked = &self.marked[before..];
             if !marked.is_empty() && limit(limits, 'r').is_some() {
-                let ranges = match self.rooms.exact_retention_since {
-                    Some(_) => owner.runs_of(marked),
-                    // No date shows since when the retention was in force, so only the receipt's last message expires.
-                    None => vec![(*ids.end(), *ids.end())],
-                };
+                let ranges = owner.runs_of(marked);
                 self.deliveries.extend(ranges.into_iter().map(|(from, to)| (index, account, from, to)));
             }
         }

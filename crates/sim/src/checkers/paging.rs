@@ -247,10 +247,8 @@ impl Paging {
                     if !logged.is_late {
                         self.check_logged_step(model, &logged);
                     }
-                    if let Some(report) = &logged.report {
-                        self.record_urgency(model, id, &logged, report);
-                        self.check_result(model, &logged, report);
-                    }
+                    self.record_urgency(model, id, &logged, &logged.report);
+                    self.check_result(model, &logged, &logged.report);
                 }
                 Transition::HeartbeatMissed { deadline } => {
                     ensure!(Heartbeats, deadline <= clock, "{id} is stored at {clock}, before its deadline {deadline}");
@@ -279,7 +277,7 @@ impl Paging {
         let incident = model.paging.incident(id).expect("it was logged");
         let step = &incident.steps[logged.step];
         let pager = self.pagers[&logged.origin];
-        let needs_rerouting = target == Target::Nobody && step.named.is_some() && logged.report.is_some();
+        let needs_rerouting = target == Target::Nobody && step.named.is_some();
         ensure!(NoSkips, !needs_rerouting, "{id} pages nobody instead of the rotation");
         let targets = self.targets(model, incident, step, self.now());
         ensure!(NoSkips, targets.contains(&target), "{id} logs {target:?} for {step:?}, and not one of {targets:?}");
@@ -294,10 +292,7 @@ impl Paging {
         let is_served = pager.is_configured && COMMAND_ROOMS.contains(&model.rooms.name(incident.room));
         for account in accounts {
             let is_meant = |(_, page): &(usize, &SentPage)| {
-                (page.room, page.account) == (incident.room, account)
-                    && page.can_cover(id, step)
-                    && page.pager == pager
-                    && (logged.report.is_some() || page.outcome(Channel::Command) != Some(PageResult::Killed))
+                (page.room, page.account) == (incident.room, account) && page.can_cover(id, step) && page.pager == pager
             };
             let (ended, running): (Vec<_>, Vec<_>) =
                 self.pages.iter().enumerate().filter(is_meant).partition(|(_, page)| self.has_ended(model, page));

@@ -15,8 +15,6 @@ const EXAMINED_MAX: usize = 1_000;
 struct Room {
     name: String,
     ended: u64,
-    /// The room's first message from before format 9, until the retention has passed over the room; 0 if there is none.
-    oldest: u64,
     /// The account whose quota the room counts against while it is empty, or 0 if that is unknown.
     creator: u64,
     owner: Timeline<Option<u64>>,
@@ -58,12 +56,6 @@ pub struct Rooms {
     rooms: BTreeMap<u64, Room>,
     memberships: Vec<Membership>,
     messages: Vec<RoomMessage>,
-    /// Whether the log has allowed format 1, from which rooms record their creator.
-    pub tracks_creators: bool,
-    /// Whether the log has allowed format 16, from which a room outlives an account if it holds other people's messages.
-    pub has_safeguards: bool,
-    /// The id of the entry that allowed format 9.
-    pub exact_retention_since: Option<u64>,
     /// The deleted accounts.
     gone: BTreeSet<u64>,
     /// Each suspension of an account, with the ids during which it lasts.
@@ -225,7 +217,7 @@ impl Rooms {
     /// Applies a `join`, which creates the room if needed.
     pub fn join(&mut self, index: u64, account: u64, name: &str) -> Expected {
         let room = self.living(name).unwrap_or_else(|| {
-            self.create(index, name, if self.tracks_creators { account } else { 0 });
+            self.create(index, name, account);
             self.set_open(index, index, true);
             index
         });
@@ -243,14 +235,14 @@ impl Rooms {
         }
         let marks = vec![(index, self.newest(room))];
         self.memberships.push(Membership { room, account, from: index, to: NEVER, marks });
-        let awaits_appointment = self.has_safeguards && self.rooms[&room].creator == 0 && self.is_open(room, index);
+        let awaits_appointment = self.rooms[&room].creator == 0 && self.is_open(room, index);
         if self.owner(room).is_none() && self.can_inherit(account) && !awaits_appointment {
             self.set_owner(index, room, Some(account));
         }
     }
 
     fn can_inherit(&self, account: u64) -> bool {
-        !(self.has_safeguards && self.is_suspended(account))
+        !self.is_suspended(account)
     }
 
     /// Applies a `leave`.
@@ -289,13 +281,13 @@ impl Rooms {
             }
             let senders: Vec<u64> = self.past(self.name(room), index).map(|message| message.from).collect();
             let is_all_its_own = senders.iter().all(|from| *from == account || Some(*from) == self.pager);
-            if !self.has_safeguards || is_all_its_own && senders.len() <= EXAMINED_MAX {
+            if is_all_its_own && senders.len() <= EXAMINED_MAX {
                 self.end(index, room);
             } else {
                 self.room_mut(room).creator = 0;
             }
             examined += senders.len();
-            if self.has_safeguards && examined >= EXAMINED_MAX {
+            if examined >= EXAMINED_MAX {
                 return false;
             }
         }
@@ -315,10 +307,10 @@ impl Rooms {
         }
         let is_closed = !self.is_open(room, index);
         let creator = self.rooms[&room].creator;
-        let lacks_creator = self.gone.contains(&creator) || creator == 0 && !self.has_safeguards;
-        if self.newest(room) == 0 || is_closed && !self.has_safeguards {
+        let lacks_creator = self.gone.contains(&creator);
+        if self.newest(room) == 0 {
             self.end(index, room);
-        } else if self.tracks_creators && (is_closed || lacks_creator) {
+        } else if is_closed || lacks_creator {
             self.room_mut(room).creator = account;
         }
     }
@@ -344,10 +336,6 @@ impl Rooms {
 
     pub fn store_message(&mut self, id: u64, from: u64, room: u64, text: &str) {
         self.messages.push(RoomMessage { id, room, from, text: text.to_owned(), gone: NEVER });
-        let room = self.rooms.get_mut(&room).expect("it lives");
-        if room.oldest == 0 && self.exact_retention_since.is_none() {
-            room.oldest = id;
-        }
     }
 
     /// Whether the account is a member.
@@ -376,10 +364,6 @@ impl Rooms {
     pub fn erase(&mut self, index: u64, id: u64) {
         let Ok(at) = self.messages.binary_search_by_key(&id, |message| message.id) else { return };
         self.messages[at].gone = index;
-        let room = self.messages[at].room;
-        if self.newest(room) == 0 {
-            self.rooms.get_mut(&room).expect("it lives").oldest = 0;
-        }
     }
 
     /// Returns whether the id belongs to a room, even a deleted one.
@@ -404,15 +388,6 @@ impl Rooms {
         let Some(room) = message.map(|message| message.room) else { return false };
         self.erase(index, id);
         self.end_if_empty(index, room);
-        true
-    }
-
-    /// The retention passes over one room with messages from before format 9, and keeps them: no step was taken before that
-    /// format here. Returns whether there was such a room.
-    pub fn skip_earlier_history(&mut self, over: u64) -> bool {
-        let old = self.rooms.values_mut().filter(|room| room.ended == NEVER && (1..=over).contains(&room.oldest));
-        let Some(room) = old.min_by_key(|room| room.oldest) else { return false };
-        room.oldest = 0;
         true
     }
 

@@ -34,14 +34,7 @@ pub struct Tickets {
 impl Tickets {
     /// Applies a ticket command (`22` in the log), which issues or revokes a ticket. Returns whether it has revoked the account's last
     /// ticket, or evicted one. `by_password` says that the command has the fingerprint of a password.
-    pub fn change(
-        &mut self,
-        index: u64,
-        account: u64,
-        args: &str,
-        by_password: bool,
-        spares_subscriptions: bool,
-    ) -> bool {
+    pub fn change(&mut self, index: u64, account: u64, args: &str, by_password: bool) -> bool {
         let count = self.valid(account).count();
         if let Some(hash) = args.strip_prefix("end|") {
             let is_last = count == 1 && self.is_valid(account, hash);
@@ -51,7 +44,7 @@ impl Tickets {
             }
             return is_last;
         }
-        let oldest = self.valid(account).min_by_key(|ticket| spares_subscriptions && ticket.subscription.is_some());
+        let oldest = self.valid(account).min_by_key(|ticket| ticket.subscription.is_some());
         let evicted = oldest.filter(|_| count >= TICKETS_MAX).map(|ticket| ticket.from);
         self.end(index, |ticket| Some(ticket.from) == evicted);
         self.all.push(Ticket {

@@ -57,7 +57,7 @@ impl World {
         for room in ROOMS.map(|name| self.checkers.model.rooms.living(name)).into_iter().flatten() {
             let deadline = self.now + self.lateness_max();
             let first = self.checkers.model.duty(room);
-            while self.checkers.model.paging.has_results && !self.checkers.model.rooms.has_ended(room) {
+            while !self.checkers.model.rooms.has_ended(room) {
                 let shown = || (0..self.scenario.hosts).map(|host| self.wall_clock(host));
                 let clocks = shown().min().unwrap_or(0)..=shown().max().unwrap_or(0);
                 let model = &self.checkers.model;
@@ -94,7 +94,7 @@ impl World {
                 requests.extend(duty.maintenance.map(|_| format!("maintenance|{name}|0")));
                 requests
                     .extend(duty.planned.iter().map(|one| format!("maintenance|{name}|{}|0", format_time(one.since))));
-                if duty.hours.is_some() || model.paging.has_results && model.paging.roster(room).shifts.is_some() {
+                if duty.hours.is_some() || model.paging.roster(room).shifts.is_some() {
                     to_own.push(name);
                     requests.extend(["hours", "rotation"].map(|setting| format!("set|{name}|{setting}|")));
                 }

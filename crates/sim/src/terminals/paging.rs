@@ -39,7 +39,7 @@ impl World {
         let dedup = format!("d{}", self.rng.u8(..2));
         let has_phones = self.scenario.on_call.as_ref().is_some_and(|on_call| on_call.has_phones);
         let line = match self.rng.u8(..if has_phones { 130 } else { 114 }) {
-            93..96 if self.checkers.model.paging.has_answers => return self.draw_schedule_request(account, room, id),
+            93..96 => return self.draw_schedule_request(account, room, id),
             100..103 => self.draw_several(&incidents),
             103..106 => return self.draw_look_back(room, target),
             106 => return self.draw_thread_request(target),
@@ -94,9 +94,8 @@ impl World {
         let model = &self.checkers.model;
         let time = (self.now / SECOND).saturating_sub(self.rng.u64(..2));
         let list = format!("firing={}\ttitle=down\t", time % 4);
-        let alerts =
-            if model.paging.has_three_rules { format!("alerts={}:{list}|", list.len()) } else { String::new() };
-        let is_hook = model.paging.has_three_rules && self.sessions.is_multiple_of(3);
+        let alerts = format!("alerts={}:{list}|", list.len());
+        let is_hook = self.sessions.is_multiple_of(3);
         let (hook, dedup) =
             if is_hook { (if time % 4 == 1 { "hook|new|" } else { "hook|" }, "h0") } else { ("", "d0") };
         vec![match (account, self.rng.u8(..30)) {
@@ -106,7 +105,7 @@ impl World {
             (_, 8) if program.is_some() => format!("monitor||||send|{room}|x{}", self.sessions),
             (_, 9) if program.is_some() => format!("send|{room}|x{}", self.sessions),
             (_, 10 | 11) if program.is_some() => self.draw_heartbeat(room),
-            (_, 13..16) if program.is_some() && model.paging.has_answers => self.draw_reading(room),
+            (_, 13..16) if program.is_some() => self.draw_reading(room),
             (_, 12) if program.is_some() => format!("calendar|{room}"),
             (Some(account), _) if program.is_none() && !model.rooms.is_member(account, room) => format!("join|{room}"),
             (_, 1..8) => format!("monitor|{time}|{time}||{hook}resolve|{room}|{dedup}"),
@@ -155,7 +154,7 @@ impl World {
         }
     }
 
-    /// Returns a change of format 17, and one of the reads that show it.
+    /// Returns a change of a schedule, and one of the reads that show it.
     fn draw_schedule_request(&mut self, account: u64, room: &str, id: u64) -> Vec<String> {
         let names = self.draw_names(id);
         let later = format!("1970-01-01T02:46:{}.000Z", self.pick(&["44", "48", "52", "56"]));
@@ -232,7 +231,7 @@ impl World {
         let is_held = self.checkers.model.duty(id).hold.is_some();
         match self.rng.u8(..22) {
             0..8 if is_held => format!("set|{room}|hours|"),
-            20.. if self.checkers.model.paging.has_one_scale => {
+            20.. => {
                 format!("set|{room}|hours_for|{}", self.pick(&["warnings", "warnings", "all"]))
             }
             16 | 17 => format!("set|{room}|hours|{}", self.pick(&HOURS)),

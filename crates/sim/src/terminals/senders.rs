@@ -134,7 +134,7 @@ impl World {
         }
         self.after(TURN_INTERVAL, Event::Senders);
         let model = &self.checkers.model;
-        let Some(room) = model.rooms.living(self.senders.room).filter(|_| model.paging.has_one_scale) else { return };
+        let Some(room) = model.rooms.living(self.senders.room) else { return };
         // A key is private to its account, so the senders keep theirs for as long as they can.
         let members = model.rooms.available_throughout(room, u64::MAX - 1, u64::MAX);
         self.senders.account = self.senders.account.filter(|one| members.contains(one)).or(members.first().copied());

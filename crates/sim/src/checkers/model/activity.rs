@@ -21,8 +21,7 @@ pub struct Following {
 
 impl Model {
     pub(super) fn notify_followers(&mut self, reply: u64, from: u64) {
-        let Some(room) = self.rooms.message(reply).map(|message| message.room).filter(|_| self.paging.has_answers)
-        else {
+        let Some(room) = self.rooms.message(reply).map(|message| message.room) else {
             return;
         };
         let root = self.root_of(reply, Self::index_of(reply));

@@ -1,14 +1,14 @@
-//! What links the incidents of one alert from format 16 on: its escalation while it flaps.
+//! What links the incidents of one alert: its escalation while it flaps.
 
 use super::incidents::{Incident, Target, advance_round};
 use super::paging::Applying;
-use super::{Model, NEVER};
+use super::{Model};
 
 pub const FLAPPING_FROM: u64 = 3;
 /// For how long a resolve bears on what follows it. No world lasts that long, but its clocks can jump further.
 const MEMORY_MILLIS: u64 = 3_600_000;
 
-/// What is known about an incident in format 16.
+/// What is known about an incident.
 #[derive(Clone, Debug, Default)]
 pub struct Record {
     /// The id since which the last step with a result was awaited.
@@ -43,17 +43,16 @@ impl Flapping {
 }
 
 impl Model {
-    /// Returns the record of an incident, or `None` before format 16. An older incident gets one when it is first needed.
+    /// Returns the record of an incident.
     pub(super) fn record_of(&mut self, id: u64) -> Option<&mut Record> {
-        let incident = self.paging.incidents.get_mut(&id).filter(|_| self.paging.has_results)?;
+        let incident = self.paging.incidents.get_mut(&id)?;
         let flapping = Flapping { incidents: u64::from(incident.acknowledgement.is_none()), ..Flapping::default() };
         Some(incident.record.get_or_insert(Record { flapping, ..Record::default() }))
     }
 
-    /// Returns the newest incident of an alert, unless it was resolved before format 16.
+    /// Returns the newest incident of an alert.
     pub(super) fn latest_incident(&self, room: u64, alert: &(u64, String)) -> Option<&Incident> {
-        let latest = self.paging.incidents(room).filter(|incident| incident.alert.as_ref() == Some(alert)).last();
-        latest.filter(|incident| incident.record.is_some() || incident.resolved == NEVER)
+        self.paging.incidents(room).filter(|incident| incident.alert.as_ref() == Some(alert)).last()
     }
 
     /// Gives a new incident what it inherits from the previous one of its alert.

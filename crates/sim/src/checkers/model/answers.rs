@@ -182,8 +182,7 @@ impl Model {
 
     /// Resets the escalation of a flapping alert, if the incident has resolved itself.
     pub(super) fn answer_late(&mut self, entry: Applying, me: u64, id: u64) {
-        let Some(incident) = self.paging.incident(id).filter(|one| self.paging.has_answers && one.resolved != NEVER)
-        else {
+        let Some(incident) = self.paging.incident(id).filter(|one| one.resolved != NEVER) else {
             return;
         };
         let record = incident.record.as_ref().filter(|record| record.is_recently_resolved(entry.time));

@@ -227,7 +227,7 @@ impl Model {
             return Ok(Expected::Counted(1));
         }
         let proven = page.as_of.max(phone.version);
-        if self.paging.has_answers && phone.tested.is_none_or(|(id, _)| id < proven) {
+        if phone.tested.is_none_or(|(id, _)| id < proven) {
             self.set_contact(
                 entry,
                 page.account,
@@ -236,7 +236,7 @@ impl Model {
             );
         }
         let is_unused = !self.contacts.used_taps.contains(page);
-        if self.paging.has_answers && is_unused {
+        if is_unused {
             self.contacts.used_taps.push(page.clone());
             page.incidents.iter().for_each(|id| self.answer_late(entry, page.account, *id));
         }

@@ -42,7 +42,7 @@ pub struct Duty {
     pub hours: Option<Hours>,
     pub holds_only_warnings: bool,
     pub planned: Vec<Maintenance>,
-    /// Whether there was an announcement of format 17, and the backup as of the last one.
+    /// Whether there was an announcement, and the backup as of the last one.
     pub is_announced: bool,
     pub backup: Option<u64>,
     /// The time spent in earlier maintenance, and when that ended.
@@ -156,15 +156,13 @@ impl Model {
     }
 
     pub(super) fn announce_schedule(&mut self, entry: Applying, room: u64, me: u64, deed: &str) {
-        if self.paging.has_results {
-            self.tell_of_change(entry, room, format!("{} {deed}.", self.name_of(me)));
-            self.duty_mut(entry, room).handoff_version = entry.id;
-        }
+        self.tell_of_change(entry, room, format!("{} {deed}.", self.name_of(me)));
+        self.duty_mut(entry, room).handoff_version = entry.id;
     }
 
     /// Notes the scheduled accounts whose availability an entry has changed, and the steps that are held from now on.
     pub(super) fn review_duties(&mut self, entry: Applying) {
-        for room in Vec::from_iter(self.paging.rosters.keys().copied().filter(|_| self.paging.has_results)) {
+        for room in Vec::from_iter(self.paging.rosters.keys().copied()) {
             if self.paging.roster(room).accounts().any(|account| self.rooms.has_changed(room, account, entry.id)) {
                 self.duty_mut(entry, room).handoff_version = entry.id;
             }
@@ -178,7 +176,7 @@ impl Model {
 
     fn is_cluster_report(&self, incident: &Incident) -> bool {
         let has_key = incident.alert.as_ref().is_some_and(|(owner, _)| *owner == incident.sender);
-        self.paging.has_one_scale && has_key && self.name_of(incident.sender) == PAGER
+        has_key && self.name_of(incident.sender) == PAGER
     }
 
     /// Returns the triggered incidents that the room's hold keeps from paging.
@@ -288,7 +286,7 @@ impl Model {
             duty.hold_version = entry.id;
             let held = if duty.holds_only_warnings { "warnings" } else { "pages" };
             let name = self.name_of(me);
-            let text = if self.paging.has_answers { &text.replace('[', " (").replace(']', ")") } else { text };
+            let text = &*text.replace('[', " (").replace(']', ")");
             let line = match text {
                 "" => format!("{name} removed the paging hours."),
                 _ => format!("{name} set the paging hours to {text}. Outside them, {held} are held."),
@@ -369,16 +367,15 @@ impl Model {
         }
         let mut lines = if is_same { Vec::new() } else { self.describe_handoff(room, &before, account, fields) };
         match backup.map(|backup| self.name_of(backup)) {
-            Some(name) if !is_same && self.paging.has_three_rules => {
+            Some(name) if !is_same => {
                 lines[0] = format!("{}, and {name} is the backup.", lines[0].trim_end_matches('.'))
             }
-            Some(name) if !is_same => lines.insert(1, format!("{name} is the backup.")),
             Some(name) if before.is_announced && before.backup != backup => {
                 lines.push(format!("{name} is the backup now."))
             }
             _ => {}
         }
-        lines.retain(|line| !self.paging.has_three_rules || line != "No open incidents.");
+        lines.retain(|line| line != "No open incidents.");
         lines.splice(..0, news.get(2).filter(|text| !text.is_empty()).map(|text| (*text).to_owned()));
         self.post_notice(entry, room, lines);
     }
@@ -408,14 +405,11 @@ impl Model {
     fn open_incidents(&self, room: u64) -> String {
         let mut all = Vec::new();
         let mut open = Vec::from_iter(self.paging.unresolved(room));
-        let mut listed_max = 20;
-        if self.paging.has_one_scale {
-            listed_max = 3;
-            open.sort_by_key(|one| match one.alert {
-                None if !self.paging.overflows.contains(&one.id) => (None, one.named == Some(one.sender)),
-                _ => (Some(Reverse(one.urgency())), false),
-            });
-        }
+        let listed_max = 3;
+        open.sort_by_key(|one| match one.alert {
+            None if !self.paging.overflows.contains(&one.id) => (None, one.named == Some(one.sender)),
+            _ => (Some(Reverse(one.urgency())), false),
+        });
         for one in open {
             all.push(format!(
                 "{} ({})",

@@ -84,7 +84,7 @@ impl Model {
     }
 
     fn import_account(&mut self, id: u64, [name, state, display_name, password]: [&str; 4]) -> OrRefused<()> {
-        if self.living.contains_key(name) || self.rooms.has_safeguards && self.reserved_names.contains(name) {
+        if self.living.contains_key(name) || self.reserved_names.contains(name) {
             return Err("NAME_TAKEN");
         }
         self.add_account(id, name, password);

@@ -121,7 +121,7 @@ pub struct Incident {
     pub steps: Vec<Step>,
     pub round: Vec<Target>,
     pub steps_in_a_row: u64,
-    /// The highest urgency that it has paged for since format 19.
+    /// The highest urgency that it has paged for.
     pub paged_for: Option<Urgency>,
     /// Whether someone escalated while a step was due, so that the following one is due at once too.
     pub is_escalated: bool,
@@ -207,7 +207,7 @@ pub struct LoggedStep {
     pub target: Target,
     /// The member and the boot of the process.
     pub origin: String,
-    pub report: Option<Report>,
+    pub report: Report,
     /// Whether the step was over already, so that only its result counts.
     pub is_late: bool,
 }
@@ -257,17 +257,8 @@ pub struct Incidents {
     /// The id of the entry and `what|name|incident` of each event.
     pub(super) events: Vec<(u64, String)>,
     pub(super) transitions: Vec<Transition>,
-    /// Whether the log has allowed format 16.
-    pub has_results: bool,
-    /// Whether it has allowed format 17.
-    pub has_answers: bool,
-    /// Whether it has allowed format 18.
-    pub has_three_rules: bool,
-    /// Whether it has allowed format 19.
-    pub has_one_scale: bool,
-    /// Whether it has allowed format 20.
+    /// Whether the log has allowed format 20.
     pub has_unseen_triggers: bool,
-    pub(super) results_since: Option<u64>,
     /// The ids of the overflow incidents.
     pub overflows: BTreeSet<u64>,
     pub(super) duties: BTreeMap<u64, Timeline<Duty>>,

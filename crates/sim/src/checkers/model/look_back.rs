@@ -36,16 +36,10 @@ impl Model {
         events
     }
 
-    /// Returns whether events can have been dropped before format 16.
-    fn is_partial(&self, incident: u64, events: &[Event]) -> bool {
-        self.paging.results_since.is_none_or(|since| incident < since) && events.len() > KEPT_EVENTS
-    }
-
     fn summarize(&self, incident: &Incident, now: u64) -> String {
         let id = incident.id;
         let events = self.timeline(id, now);
         let first = |what| match events.iter().find(|event| event.what == what) {
-            Some(_) if self.is_partial(id, &events) => "*|*".to_owned(),
             Some(event) => format!("{}|{}", format_time(self.time_of(event.at)), event.name),
             None => "|".to_owned(),
         };
@@ -91,8 +85,7 @@ impl Model {
         incident.alert.is_none().then(|| lines.map(str::to_owned).into())
     }
 
-    /// Returns `None` for a partial timeline.
-    pub(super) fn list_timeline(&self, me: u64, id: u64, now: u64) -> OrRefused<Option<Vec<String>>> {
+    pub(super) fn list_timeline(&self, me: u64, id: u64, now: u64) -> OrRefused<Vec<String>> {
         let incident = self.paging.incident(id).filter(|_| self.rooms.had_message(id, now)).ok_or("NO_SUCH_MESSAGE")?;
         self.room_of_member_at(me, self.rooms.name(incident.room), now)?;
         let events = self.timeline(id, now);
@@ -104,6 +97,6 @@ impl Model {
         }
         let count = lines.len() - 1;
         lines.push(format!("ok|incidents|timeline|{count}|{}|complete", events.len() - count));
-        Ok((!self.is_partial(id, &events)).then_some(lines))
+        Ok(lines)
     }
 }

@@ -30,9 +30,6 @@ pub struct Notice {
 
 impl Model {
     pub(super) fn tell_room(&mut self, entry: Applying, room: u64, line: String) {
-        if !self.paging.has_results {
-            return;
-        }
         let notice = self.paging.notices.entry(room).or_insert(Notice { since: entry.id, ..Notice::default() });
         if notice.lines.contains(&line) {
             return;
@@ -76,9 +73,7 @@ impl Model {
     }
 
     pub(super) fn register_monitor(&mut self, room: u64, account: u64) {
-        if self.paging.has_results {
-            self.paging.monitors.entry((room, account)).or_default();
-        }
+        self.paging.monitors.entry((room, account)).or_default();
     }
 
     /// Reports a loss in all rooms of the account.
@@ -93,7 +88,7 @@ impl Model {
             return;
         }
         self.tell_of_loss(entry, room, account, loss);
-        if self.paging.has_three_rules && matches!(loss, Loss::Membership | Loss::Access) {
+        if matches!(loss, Loss::Membership | Loss::Access) {
             self.depart(entry, room, account);
         }
     }

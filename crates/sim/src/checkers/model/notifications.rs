@@ -83,9 +83,7 @@ impl Model {
             ("40", [_, job, ..]) => (Says::Recovered, *job, ""),
             _ => (Says::Firing, "", ""),
         };
-        let Some(room) =
-            self.room_of_monitor(me, fields[0]).ok().filter(|_| self.paging.has_three_rules && !name.is_empty())
-        else {
+        let Some(room) = self.room_of_monitor(me, fields[0]).ok().filter(|_| !name.is_empty()) else {
             return self.paging_request(entry, me, op, args);
         };
         let is_job = op == "40";
@@ -106,9 +104,7 @@ impl Model {
         let arrival = notification.statement.arrival;
         let key = (room, alert.clone());
         let history: KeyHistory = self.paging.keys.get(&key).cloned().unwrap_or_default();
-        if self.paging.has_one_scale {
-            history.correct_overtaken(&mut notification.statement);
-        }
+        history.correct_overtaken(&mut notification.statement);
         let (decision, mut history) = history.decide(notification, latest);
         let reply = match decision {
             Decision::Ignore if is_job => {

@@ -45,7 +45,7 @@ impl Model {
 
     fn close_account(&mut self, entry: Applying, name: &str) -> OrRefused<Expected> {
         let outcome = self.delete(entry, name, self.living_account(name)?);
-        if outcome == Expected::Deleted && self.rooms.tracks_creators {
+        if outcome == Expected::Deleted {
             self.reserved_names.insert(name.to_owned());
             self.tally("closed_accounts");
         }
@@ -62,7 +62,7 @@ impl Model {
 
     fn give_room(&mut self, index: u64, room: &str, name: &str) -> OrRefused<Expected> {
         let id = self.rooms.living(room).ok_or("NO_SUCH_ROOM")?;
-        if self.rooms.has_safeguards && self.rooms.member_ids(id).next().is_none() {
+        if self.rooms.member_ids(id).next().is_none() {
             self.rooms.enter(index, self.living_account(name)?, id);
         }
         self.appoint_owner(index, room, name)

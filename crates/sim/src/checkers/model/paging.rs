@@ -2,7 +2,6 @@
 
 use chat::{Novelty, Rating};
 
-use super::calendar::format_minute;
 use super::incidents::{Acknowledgement, Incident, JobHeartbeat, Target, Transition};
 use super::notifications::Details;
 use super::roster::{Period, Roster, Shifts, parse_duration};
@@ -11,7 +10,7 @@ use super::{Expected, Model, NEVER, OrRefused, number};
 
 const INCIDENTS_MAX: usize = 1_000;
 const INCIDENTS_DURING_HOLD_MAX: usize = 1_200;
-/// From format 18, one entry acknowledges this many incidents of a whole room.
+/// One entry acknowledges this many incidents of a whole room.
 const INCIDENTS_PER_ENTRY: usize = 40;
 /// The next entry continues its count within this many milliseconds.
 const CONTINUES_WITHIN: u64 = 60_000;
@@ -20,7 +19,7 @@ pub const OVERFLOW: &str = "Overflow (too many unresolved incidents): ";
 /// The timeout of a heartbeat whose first report names none, in milliseconds.
 const TIMEOUT_DEFAULT: u64 = 25 * 60 * 60 * 1_000;
 /// The first words of the entries that the leader's pager writes.
-pub const LEADER_ENTRIES: [&str; 20] = [
+pub const LEADER_ENTRIES: [&str; 18] = [
     "cluster",
     "listed",
     "grace",
@@ -36,8 +35,6 @@ pub const LEADER_ENTRIES: [&str; 20] = [
     "reroute",
     "withdraw",
     "notice",
-    "paged",
-    "skipped",
     "ack-expired",
     "missed",
     "restart-timers",
@@ -159,12 +156,9 @@ impl Model {
                     let names = names.replace(' ', ", ");
                     let deed = match shifts {
                         _ if names.is_empty() => "removed the rotation".to_owned(),
-                        [length, _] if self.paging.has_answers => {
+                        [length, _] => {
                             format!("set the rotation to shifts of {}", in_words(length))
                         }
-                        [length, start] => format!(
-                            "set the rotation to shifts of {length}, counted from a first shift at {start} with the order {names}"
-                        ),
                         _ => format!("set the rotation to {names}, in a fixed order"),
                     };
                     self.announce_schedule(entry, room, me, &deed);
@@ -180,7 +174,7 @@ impl Model {
         let account = self.named_member(fields[0], fields[1])?;
         let mut roster = self.paging.roster(room).clone();
         if let [from, duration] = fields[2..] {
-            if self.paging.has_results && self.rooms.is_suspended(account) {
+            if self.rooms.is_suspended(account) {
                 return Err("FORBIDDEN");
             }
             let from = if from.is_empty() { entry.time } else { number(from) };
@@ -189,10 +183,7 @@ impl Model {
                 return Err("BAD_REQUEST");
             }
             roster.overrides.push(Period { id: entry.id, account, from, until });
-            let mut deed = format!("added an override for {}", fields[1]);
-            if !self.paging.has_answers {
-                deed = format!("{deed} from {} until {}", format_minute(from), format_minute(until));
-            }
+            let deed = format!("added an override for {}", fields[1]);
             self.announce_schedule(entry, room, me, &deed);
             self.count("overrides");
         } else {
@@ -228,9 +219,6 @@ impl Model {
 
     /// Adds an alert to the overflow incident of a full room.
     fn overflow(&mut self, entry: Applying, me: u64, room: u64, text: &str) -> OrRefused<Expected> {
-        if !self.paging.has_results {
-            return Err("TOO_MANY");
-        }
         let text = format!("{OVERFLOW}{text}");
         let Some(id) = self.paging.unresolved(room).map(|one| one.id).find(|id| self.paging.overflows.contains(id))
         else {
@@ -265,9 +253,7 @@ impl Model {
         self.record_event(entry, "triggered", origin.sender, entry.id);
         self.paging.rosters.entry(origin.room).or_default();
         let mut incident = Incident { id: entry.id, messages: vec![entry.id], resolved: NEVER, ..origin };
-        if self.paging.has_results {
-            self.inherit(entry, &mut incident);
-        }
+        self.inherit(entry, &mut incident);
         incident.group.coverage.firing.rating = Rating::of(None);
         incident.begin_step(entry.id, entry.time, false);
         self.paging.incidents.insert(entry.id, incident);
@@ -311,15 +297,14 @@ impl Model {
     fn acknowledge_room(&mut self, entry: Applying, me: u64, name: &str) -> OrRefused<Expected> {
         let room = self.room_of_member(me, name)?;
         let ids = self.select_incidents(me, &[name])?;
-        let limit = if self.paging.has_three_rules { INCIDENTS_PER_ENTRY } else { usize::MAX };
         let earlier = self.paging.room_acknowledgements.remove(&(room, me));
         let earlier = earlier.filter(|(_, time)| entry.time.abs_diff(*time) < CONTINUES_WITHIN);
         let mut count = earlier.map_or(0, |(count, _)| count);
-        for id in ids.iter().take(limit) {
+        for id in ids.iter().take(INCIDENTS_PER_ENTRY) {
             self.acknowledge(entry, me, *id, None, NEVER);
             count += 1;
         }
-        if ids.len() <= limit {
+        if ids.len() <= INCIDENTS_PER_ENTRY {
             return Ok(Expected::Counted(count));
         }
         self.paging.room_acknowledgements.insert((room, me), (count, entry.time));
@@ -477,15 +462,14 @@ impl Model {
             "withdraw" => self.withdraw(entry, room),
             "restart-timers" => self.restart_timers(entry, room),
             "ack-expired" => timers().for_each(|(id, since)| self.expire_acknowledgement(entry, id, since)),
-            "skipped" => timers().for_each(|step| self.log_step(entry, step, Target::Nobody, None)),
-            op => {
-                let report = (op == "page-result").then(|| Report::parse(&fields[3..]));
+            _ => {
+                let report = Report::parse(&fields[3..]);
                 let target = match number(fields[2]) {
                     _ if fields[3] == "nobody" => Target::Nobody,
                     account if account == room => Target::All,
                     account => Target::Account(account),
                 };
-                timers().for_each(|step| self.log_step(entry, step, target, report.as_ref()));
+                timers().for_each(|step| self.log_step(entry, step, target, &report));
             }
         }
         Expected::Noted
@@ -535,17 +519,11 @@ impl Model {
         let room = key.0;
         let reporter = Some(heartbeat.reporter).filter(|one| self.room_of_monitor(*one, self.rooms.name(room)).is_ok());
         let member = reporter.or(self.rooms.owner(room));
-        let sender = member.or_else(|| self.paging.has_results.then(|| self.pager_account(entry)));
+        let sender = member.unwrap_or_else(|| self.pager_account(entry));
         let heartbeat = self.paging.heartbeats.get_mut(&key).expect("it is running");
-        match sender {
-            Some(sender) => {
-                heartbeat.incident = Some(entry.id);
-                let text = format!("heartbeat {} missed", key.1);
-                self.open_incident(entry, Incident { room, sender, alert: Some(key), ..Incident::default() }, &text);
-            }
-            // Before format 16, the timeout starts again in a room without members.
-            None => *heartbeat = JobHeartbeat { since: entry.id, stamp: entry.time, ..*heartbeat },
-        }
+        heartbeat.incident = Some(entry.id);
+        let text = format!("heartbeat {} missed", key.1);
+        self.open_incident(entry, Incident { room, sender, alert: Some(key), ..Incident::default() }, &text);
     }
 
     /// Lets the room's timers start now if they seem to start in the future.

@@ -80,7 +80,7 @@ impl Model {
     pub(super) fn set_level(&self, me: u64, args: &str) -> OrRefused<Expected> {
         let (room, level) = args.split_once('|').expect("a room and a level");
         let is_group = self.is_group(self.room_of_member(me, room)?, u64::MAX);
-        let default = if is_group && self.paging.has_results { "all" } else { "mentioned" };
+        let default = if is_group { "all" } else { "mentioned" };
         Ok(Expected::Level(if level == "default" { default } else { level }.to_owned()))
     }
 }

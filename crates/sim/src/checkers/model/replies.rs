@@ -33,7 +33,7 @@ impl Model {
             ["shifts", room, ref args @ ..] => self.list_shifts(asker, room, args, at),
             ["oncall", room, time] => self.list_on_call(me, room, parse_time(time), now),
             ["incidents", room, "resolved", from, until] => self.list_resolved(me, [room, from, until], now),
-            ["incidents", id, "timeline"] => self.list_timeline(me, number(id), now).transpose()?,
+            ["incidents", id, "timeline"] => self.list_timeline(me, number(id), now),
             ["incidents", id, "cards"] => Ok(self.list_card(me, number(id), now)?),
             ["thread", id] => self.list_thread(me, [id, "", "20"], at),
             ["thread", id, position, limit] => self.list_thread(me, [id, position, limit], at),

@@ -1,6 +1,5 @@
 //! The steps of the retention: which messages each one removes.
 
-use super::super::ensure;
 use super::{Account, Expected, Model, NEVER, limit};
 
 impl Account {
@@ -37,12 +36,6 @@ impl Model {
 
     /// Applies one retention step, which deletes at most 32 messages. A delivery with no messages left counts as one.
     pub(super) fn expire(&mut self, index: u64, limits: &str, now: &str) -> Expected {
-        let is_exact = self.rooms.exact_retention_since.is_some();
-        ensure!(
-            Retention,
-            is_exact,
-            "{index} is a step before format 9, and would delete the earlier history of rooms"
-        );
         let mut gone = 0;
         let mut left = 32_usize;
         let (time, upto) = now.split_once('|').expect("a time and an id");
@@ -51,20 +44,9 @@ impl Model {
         let kept = limit(limits, 'r').map(|seconds| seconds as u64);
         let over = kept.map(|seconds| self.record_time(time, upto, seconds * 1_000));
         while let Some((seconds, over)) = kept.zip(over).filter(|_| left > 0) {
-            let Some((at, account, from, to)) = self.deliveries.pop_front_if(|first| first.0 <= over) else {
-                if !self.rooms.skip_earlier_history(over) {
-                    break;
-                }
-                left -= 1;
-                continue;
-            };
+            let Some((at, account, from, to)) = self.deliveries.pop_front_if(|first| first.0 <= over) else { break };
             if self.rooms.is_room(account) {
-                match self
-                    .paging
-                    .incidents
-                    .get_mut(&to)
-                    .filter(|one| one.resolved == NEVER && self.paging.has_three_rules)
-                {
+                match self.paging.incidents.get_mut(&to).filter(|one| one.resolved == NEVER) {
                     Some(incident) => incident.has_expired = true,
                     None => gone += u64::from(self.rooms.expire(index, to)),
                 }

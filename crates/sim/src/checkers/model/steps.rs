@@ -22,7 +22,7 @@ pub struct Report {
 }
 
 impl Report {
-    /// Parses `result|listed|online|order`, and the urgency that follows since format 18.
+    /// Parses `result|listed|online|order`, and the urgency if it follows.
     pub fn parse(fields: &[&str]) -> Self {
         Self {
             result: fields[0].to_owned(),
@@ -92,36 +92,28 @@ pub enum Problem {
 }
 
 impl Model {
-    /// Logs the step of incident `id` that is awaited since the entry `since`. Entries before format 16 have no report.
-    pub(super) fn log_step(
-        &mut self,
-        entry: Applying,
-        (id, since): (u64, u64),
-        target: Target,
-        report: Option<&Report>,
-    ) {
+    /// Logs the step of incident `id` that is awaited since the entry `since`.
+    pub(super) fn log_step(&mut self, entry: Applying, (id, since): (u64, u64), target: Target, report: &Report) {
         let incident = self.incident_mut(id);
         let step = incident.steps.iter().rposition(|step| step.since == since).expect("only steps are logged");
         let is_late = incident.steps[step].is_over();
         let lacks_result = incident.record.as_ref().is_some_and(|record| record.last_step < since);
         if is_late {
             self.count("outdated_steps");
-            if report.is_none() || !lacks_result {
+            if !lacks_result {
                 return;
             }
             self.count_late_turn(entry, id, target);
         } else {
             self.end_step(entry, id, target, report);
         }
-        if let Some(report) = report {
-            self.record_of(id).expect("results need format 16").last_step = since;
-            self.show_result(entry, id, target, report);
-            if report.is_accepted() || !report.is_listed {
-                self.resolve_if_over(entry, id);
-            }
+        self.record_of(id).expect("it exists").last_step = since;
+        self.show_result(entry, id, target, report);
+        if report.is_accepted() || !report.is_listed {
+            self.resolve_if_over(entry, id);
         }
         let origin = entry.origin.to_owned();
-        let logged = LoggedStep { incident: id, step, target, origin, report: report.cloned(), is_late };
+        let logged = LoggedStep { incident: id, step, target, origin, report: report.clone(), is_late };
         self.paging.transitions.push(Transition::Logged(logged));
     }
 
@@ -159,18 +151,17 @@ impl Model {
         if let Target::Account(account) = target { self.name_of(account) } else { "@all" }
     }
 
-    fn end_step(&mut self, entry: Applying, id: u64, target: Target, report: Option<&Report>) {
-        let stamp = report.map_or(entry.time, |report| self.count_result(entry, id, target, report));
-        let has_one_scale = self.paging.has_one_scale;
+    fn end_step(&mut self, entry: Applying, id: u64, target: Target, report: &Report) {
+        let stamp = self.count_result(entry, id, target, report);
         let incident = self.incident_mut(id);
         let is_same = incident.last_paged == Some(target);
         let stamp = incident.awaited_step().and_then(|step| step.resumes).filter(|_| is_same).unwrap_or(stamp);
-        let urgency = report.and_then(|report| report.urgency).filter(|_| has_one_scale && incident.alert.is_some());
+        let urgency = report.urgency.filter(|_| incident.alert.is_some());
         incident.paged_for = incident.paged_for.max(urgency.min(Some(incident.urgency())));
-        if report.is_some() && std::mem::take(&mut incident.is_handed_over) {
+        if std::mem::take(&mut incident.is_handed_over) {
             incident.named = None;
         }
-        let passes_on = report.is_some_and(|report| self.passes_on(id, target, report));
+        let passes_on = self.passes_on(id, target, report);
         if passes_on {
             self.count("steps_after_a_failure");
         }
@@ -224,7 +215,7 @@ impl Model {
     /// Counts a result towards the incident's failures and its alert's escalation. Returns when the wait for the next step begins.
     fn count_result(&mut self, entry: Applying, id: u64, target: Target, report: &Report) -> u64 {
         let super::Incident { room, named, last_paged, is_handed_over, .. } = self.paging.incidents[&id];
-        let record = self.record_of(id).expect("results need format 16");
+        let record = self.record_of(id).expect("it exists");
         record.failures = if report.is_accepted() { 0 } else { record.failures + 1 };
         record.has_failed_round = report.is_listed && named.is_none() && record.failures >= report.order.len().max(1);
         let stamp = record.flapping.take_turn(turn_of(target), last_paged.is_none(), entry.time);
@@ -280,7 +271,7 @@ impl Model {
         incident.is_handed_over = false;
         incident.named = None;
         incident.restart(entry.id, entry.time);
-        self.record_of(id).expect("rerouting needs format 16").failures = 0;
+        self.record_of(id).expect("it exists").failures = 0;
         let cause = if is_member { "is suspended" } else { "has left the room" };
         let wait = if self.held_incidents(room).contains(&id) { "waits until the hold ends, and then " } else { "" };
         let line = format!("{} {cause}, so incident {id} {wait}pages whoever is on call.", self.name_of(account));

@@ -116,7 +116,7 @@ impl Paging {
         match *reason {
             PageReason::Due { id, room, account, incident, urgency, now } => {
                 let incident = model.paging.incident(incident.0).expect("it is committed");
-                // The lowest urgency passes no pause. It is that of a step before format 18, or of one that is over.
+                // The lowest urgency passes no pause. It is that of a step that is over.
                 let is_true = urgency == Urgency::Info || urgencies(incident, incident.id).contains(&urgency);
                 ensure!(Bundling, is_true, "{reason:?} is not true of {incident:?}");
                 let due = Due { room: room.0, account: account.0, incident: incident.id, urgency, clock: now.0, at };
