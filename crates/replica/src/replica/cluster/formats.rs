@@ -18,11 +18,9 @@ use std::collections::BTreeMap;
 use std::time::Instant;
 
 use chat::Command;
-use plainsong_consensus::{Entry, Format, Input, Member, ReplicaId, Term};
+use plainsong_consensus::{Entry, Format, Member, ReplicaId, Term};
 
 use crate::machine::{self, FLOOR};
-use crate::replica::context::Context;
-use crate::wire::PeerLine;
 
 #[derive(Debug)]
 pub struct ClusterFormats {
@@ -83,6 +81,23 @@ impl ClusterFormats {
         self.reads.get(&id).is_some_and(|reads| *reads >= format)
     }
 
+    /// Records that this replica, as a follower, asks its leader for the floor.
+    pub fn record_request(&mut self, now: Instant) {
+        self.asked_at.get_or_insert(now);
+    }
+
+    /// Returns the format that the leader of `term` must allow now, unless it has appended that entry already.
+    pub fn due(&self, term: Term, voters: &[Member]) -> Option<Format> {
+        let newest = self.newest_readable();
+        let format = if self.voters_without(newest, voters).is_empty() { newest } else { FLOOR };
+        (format > self.allowed && self.written < Some((term, format))).then_some(format)
+    }
+
+    /// Records that this replica, as the leader of `term`, has appended the entry that allows `format`.
+    pub fn record_written(&mut self, term: Term, format: Format) {
+        self.written = Some((term, format));
+    }
+
     /// Records committed entries that are about to be applied. Returns the newest format that they allow, if any.
     pub fn apply(&mut self, entries: &[Entry]) -> Option<Format> {
         let newest = entries.iter().filter_map(|entry| entry.body.allows()).max();
@@ -93,30 +108,6 @@ impl ClusterFormats {
     /// Returns whether this build can read everything that the log may contain.
     pub fn can_read_log(&self) -> bool {
         self.allowed <= self.newest_readable()
-    }
-}
-
-/// Moves the log towards the newest format: a leader appends the entry that is due, and a follower below the floor asks for it.
-pub(crate) fn advance(cx: &mut Context) {
-    let Some((term, leader)) = cx.destination() else { return };
-    if leader != cx.id() {
-        if cx.formats.is_below_floor() {
-            cx.formats.asked_at.get_or_insert(cx.now.at);
-            cx.send_to_peer(leader, PeerLine::Allow(FLOOR));
-        }
-        return;
-    }
-    let newest = cx.formats.newest_readable();
-    let format = if cx.voters_without(newest).is_empty() { newest } else { FLOOR };
-    if format <= cx.formats.allowed || cx.formats.written >= Some((term, format)) {
-        return;
-    }
-    let last = cx.node.last();
-    cx.step(Input::Allow(format));
-    // A leader that is handing over appends nothing, and may stay the leader.
-    if cx.node.last() > last {
-        log::info!("the log has format {format} from now on");
-        cx.formats.written = Some((term, format));
     }
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use plainsong_consensus::ChangeVerdict;
 
 use crate::replica::Replica;
-use crate::replica::cluster::{formats, operators, peers};
+use crate::replica::cluster::{operators, peers};
 
 /// The interval between two ticks while anything waits.
 const TICK_INTERVAL: Duration = Duration::from_millis(50);
@@ -49,7 +49,7 @@ impl Replica {
     }
 
     fn tick(&mut self) {
-        formats::advance(&mut self.cx);
+        self.cx.advance_format();
         self.cx.cluster.track_blocking_voter(self.cx.now.at);
         self.disks.tick(&mut self.cx, &mut self.clients.registry);
         self.leadership.hand_over_if_disk_slow(&mut self.cx, &self.disks.times);

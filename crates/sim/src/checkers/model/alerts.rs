@@ -1,8 +1,8 @@
 //! What links the incidents of one alert: its escalation while it flaps.
 
+use super::Model;
 use super::incidents::{Incident, Target, advance_round};
 use super::paging::Applying;
-use super::{Model};
 
 pub const FLAPPING_FROM: u64 = 3;
 /// For how long a resolve bears on what follows it. No world lasts that long, but its clocks can jump further.

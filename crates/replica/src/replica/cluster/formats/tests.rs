@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use chat::{AgreedTime, Millis, RetryCode, reads};
 use plainsong_consensus::founding::Introduction;
-use plainsong_consensus::{Body, DurableIndex, Frame, Index};
+use plainsong_consensus::{Body, DurableIndex, Frame, Index, Input};
 
 use super::*;
 use crate::machine::Formats;
@@ -13,7 +13,7 @@ use crate::replica::requests::refusals::Refusal;
 use crate::replica::requests::write_queue::{WriteRequest, WriteWaiter};
 use crate::replica::testkit::{leader, member, run_until_idle, voter};
 use crate::replica::{Now, Replica};
-use crate::wire::ReplicaReport;
+use crate::wire::{PeerLine, ReplicaReport};
 
 const NEXT: Format = Format(FLOOR.0 + 1);
 /// A release in which `EXPIRE` is new.
