@@ -112,6 +112,7 @@ pub use phones::phone_page::{PageRecord, PhonePage, RingingPage};
 pub use phones::queries::{OwnContacts, RingingStatus};
 pub use phones::unreached::{Unreached, UnreachedIncident};
 pub use queries::Due;
+pub use recovery::last_recovery;
 pub use request::PagingRequest;
 pub use schedule::absences::ScheduleChange;
 pub use schedule::duty::{Announced, Duty, Hold, HoldReason, Maintenance, PersonalNotice};

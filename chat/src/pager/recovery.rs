@@ -5,7 +5,7 @@ use super::schedule::holds;
 use crate::rules::context::ApplyContext;
 use crate::storage::encoding::encode_fields;
 use crate::storage::rows::CLUSTER;
-use crate::{AccountId, Feature, FlapSnooze, Incident, Millis, Row, Storage};
+use crate::{AccountId, Effect, Feature, FlapSnooze, Incident, MessageId, Millis, Row, Storage};
 
 /// The entry of the last recovery.
 struct Recovery {
@@ -21,9 +21,15 @@ impl Row for Recovery {
 
 encode_fields! { Recovery { index, time } }
 
+/// Returns when the cluster was last restored or recovered.
+pub fn last_recovery<S: Storage>(storage: &S) -> Result<Option<Millis>, S::Error> {
+    Ok(storage.row(CLUSTER, &())?.map(|Recovery { time, .. }| time))
+}
+
 /// It may take long, because no client is connected yet. Before format 19, plain acknowledgements stay.
 pub(super) fn end_silences<S: Storage>(storage: &mut S, entry: &mut ApplyContext<'_>) -> Result<(), S::Error> {
     storage.set_row(CLUSTER, &(), entry.index, &Recovery { index: entry.index, time: entry.time })?;
+    entry.effects.push(Effect::Recovered { at: MessageId(entry.index), time: entry.time });
     for room in storage.paging_rooms(CLUSTER, usize::MAX)? {
         holds::end_begun_maintenance(storage, entry, room)?;
         let usual = storage.room_paging(room)?.and_then(|paging| paging.ack_timeout).map(|timeout| timeout.millis());

@@ -28,6 +28,8 @@ pub enum Effect {
     PagingTimer { at: MessageId, room: AccountId, timer: Timer },
     /// A `forget` entry with this time was applied, so each replica must rewrite its files without the removed content.
     Forget { at: MessageId, time: Millis },
+    /// The cluster was restored or recovered at this time.
+    Recovered { at: MessageId, time: Millis },
     /// An imported message has the file with this hash and length, so each replica must store it.
     FileImported { at: MessageId, hash: FileHash, bytes: u64 },
     /// The account has set another password: log out its connections, except the one that asked.
@@ -77,6 +79,7 @@ impl Effect {
             | Effect::Subscribed { at, .. }
             | Effect::PagingTimer { at, .. }
             | Effect::Forget { at, .. }
+            | Effect::Recovered { at, .. }
             | Effect::FileImported { at, .. }
             | Effect::AccountActivity { at, .. } => *at,
             Effect::Joined { event, .. }

@@ -74,7 +74,7 @@ pub struct ForgetSettings {
     pub requested: Option<ForgetRecord>,
     /// The index of the newest `forget` entry that this replica's files have carried out, or 0.
     pub done: Index,
-    /// When the cluster was founded, in Unix milliseconds, if the log still shows that.
+    /// When the cluster was last restored or recovered, in Unix milliseconds, or else founded, if the log still shows that.
     pub founded_at: Option<u64>,
     /// The turns that have failed in a row in this process.
     pub failures: Option<FailedTurns>,

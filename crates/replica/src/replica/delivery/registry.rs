@@ -392,6 +392,7 @@ impl Registry {
             Effect::AccountActivity { .. }
             | Effect::Subscribed { .. }
             | Effect::PagingTimer { .. }
+            | Effect::Recovered { .. }
             | Effect::FileImported { .. }
             | Effect::Forget { .. } => {}
             Effect::Suspended { account, .. } => {

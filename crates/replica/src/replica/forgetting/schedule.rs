@@ -19,7 +19,8 @@ const RETRY_PAUSE: Duration = Duration::from_secs(10);
 #[derive(Debug)]
 pub struct ForgetSchedule {
     interval: Option<Duration>,
-    /// The time of the last `forget` entry, or else of the founding, in Unix milliseconds. It is unknown if the log was compacted.
+    /// The time of the last `forget` entry or founding, in Unix milliseconds. It is unknown if the log was compacted. A restore counts as
+    /// a founding, or an entry that the backup makes overdue would delete what the restore has just set aside.
     since: Option<u64>,
     /// The term in which this replica leads, and the entry up to which it must have applied the log to know the last `forget` entry.
     leading: Option<(Term, Index)>,
@@ -29,7 +30,7 @@ pub struct ForgetSchedule {
 impl ForgetSchedule {
     /// Creates the schedule for a replica that has just started.
     pub fn new(settings: &ForgetSettings) -> Self {
-        let since = settings.requested.map(|record| record.time.0).or(settings.founded_at);
+        let since = settings.requested.map(|record| record.time.0).max(settings.founded_at);
         Self { interval: settings.interval, since, leading: None, paused_until: None }
     }
 
@@ -57,7 +58,7 @@ impl LeaderTask for ForgetSchedule {
     type Tag = ();
 
     fn on_applied(&mut self, effect: &Effect, _: Instant) {
-        if let Effect::Forget { time, .. } = effect {
+        if let Effect::Forget { time, .. } | Effect::Recovered { time, .. } = effect {
             self.since = Some(time.0);
             self.paused_until = None;
         }

@@ -8,6 +8,7 @@ use super::schedule::ForgetSchedule;
 use super::*;
 use crate::machine::Formats;
 use crate::replica::events::{Event, StopReason};
+use crate::replica::tasks::LeaderTask as _;
 use crate::replica::testkit::{leader, run_until_idle};
 use crate::replica::{FailedTurns, Now, Replica};
 
@@ -81,6 +82,15 @@ fn the_schedule_counts_from_the_last_entry_or_the_founding() {
     };
     assert_eq!([30 * DAY, 31 * DAY].map(|now| is_due(None, Some(DAY), now)), [false, true]);
     assert_eq!([39 * DAY, 40 * DAY].map(|now| is_due(Some(10 * DAY), Some(DAY), now)), [false, true]);
+    assert_eq!(
+        [79 * DAY, 80 * DAY].map(|now| is_due(Some(DAY), Some(50 * DAY), now)),
+        [false, true],
+        "after a restore"
+    );
+    let interval = Some(Duration::from_millis(30 * DAY));
+    let mut restored = ForgetSchedule::new(&ForgetSettings { interval, ..ForgetSettings::default() });
+    restored.on_applied(&Effect::Recovered { at: MessageId(9), time: Millis(50 * DAY) }, Instant::now());
+    assert!(!restored.is_due(51 * DAY));
     assert!(is_due(None, None, DAY), "the founding is not known");
     assert!(is_due(Some(900 * DAY), Some(DAY), 2 * DAY), "the last entry has the time of a wrong clock");
     assert!(!ForgetSchedule::new(&ForgetSettings::default()).is_due(900 * DAY));
