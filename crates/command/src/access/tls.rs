@@ -17,9 +17,7 @@ use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls12_signature, verify_t
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
-use rustls::{
-    AlertDescription, CertificateError, ClientConfig, DigitallySignedStruct, Error, RootCertStore, SignatureScheme,
-};
+use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
@@ -30,9 +28,6 @@ use crate::{Exit, Failure};
 const FILE_VARIABLE: &str = "SSL_CERT_FILE";
 /// The environment variable that names folders of such authority files, separated by colons.
 const FOLDERS_VARIABLE: &str = "SSL_CERT_DIR";
-
-/// The error of a handshake with a replica of release 0.5 that has yet to get its first automatic certificate.
-pub const NO_CERTIFICATE: &str = "it has no certificate yet; its diagnostic log says what it is waiting for";
 
 /// The TLS connector with which commands connect to replicas as clients.
 #[derive(Debug)]
@@ -171,7 +166,6 @@ impl ServerCertVerifier for CertVerifier {
 fn explain_handshake_error(error: io::Error, host: &str) -> io::Error {
     let text = match error.get_ref().and_then(|inner| inner.downcast_ref::<Error>()) {
         Some(Error::InvalidCertificate(why)) => refusal(why, host),
-        Some(Error::AlertReceived(AlertDescription::AccessDenied)) => NO_CERTIFICATE.to_owned(),
         Some(Error::InvalidMessage(_)) => "this port does not use TLS; `tls://` is for a `tls_port`".to_owned(),
         _ if error.kind() == io::ErrorKind::UnexpectedEof => "the replica closed the connection".to_owned(),
         _ => return error,

@@ -12,7 +12,6 @@ use futures_util::future::join_all;
 use hyper::header::DATE;
 use plainsong_client::{Connection, Resolver, Tls};
 use plainsong_command::access::routes;
-use plainsong_command::access::tls::NO_CERTIFICATE;
 use plainsong_command::access::wire::ReplicaConnection;
 use plainsong_command::report::{self, Report};
 use plainsong_replica::wire::operator::OperatorRequest;
@@ -175,10 +174,8 @@ impl Reached<'_> {
         let address = secure_port.filter(|_| config.has_tls())?;
         let names = config.certificate_names(self.replica);
         for name in &names {
-            match self.connect_with_tls(address, name).await.map_err(|error| error.to_string()) {
-                Ok(_) => {}
-                Err(why) if why == NO_CERTIFICATE => return Some(self.finding(Level::Pending, &why)),
-                Err(why) => return Some(self.finding(Level::Problem, &why)),
+            if let Err(error) = self.connect_with_tls(address, name).await {
+                return Some(self.finding(Level::Problem, &error.to_string()));
             }
         }
         Some(self.finding(Level::Good, &format!("its certificate is valid for {}", comma_separated(names))))

@@ -36,7 +36,7 @@ pub(super) struct Record {
     /// Whether this copy has only ever been installed with `--no-start`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_unstarted: bool,
-    /// On its way to a host: the last revisions that the host may have, with an empty one for none. Release 0.7.0 sends no such list.
+    /// On its way to a host: the last revisions that the host may have, with an empty one for none.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub replaces: Vec<String>,
 }

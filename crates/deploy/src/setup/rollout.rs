@@ -49,7 +49,7 @@ pub(super) fn unlisted_member(config: &Config, reports: &[Report]) -> Option<u64
     leading(reports)?.voters().map(|(id, _)| id).find(|id| !is_listed(id))
 }
 
-/// Returns the replicas that run with other settings than those of `digest`, or whose release does not tell.
+/// Returns the replicas that run with other settings than those of `digest`.
 pub(super) fn to_restart(reports: &[Report], digest: &str) -> Vec<u64> {
     let outdated = reports.iter().filter(|report| report.own_detail(CONFIG_DETAIL) != Some(digest));
     outdated.map(|report| report.answered_by).collect()

@@ -1,4 +1,4 @@
-//! Describes the replicas' backups, from their answers to `status`. Release 0.5 does not report them, and is left out.
+//! Describes the replicas' backups, from their answers to `status`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use chat::comma_separated;
 use plainsong_command::report::Report;
-use plainsong_replica::replica::cluster::health::{BACKUP_DETAIL, CONFIG_DETAIL};
+use plainsong_replica::replica::cluster::health::BACKUP_DETAIL;
 use plainsong_server::config::{BACKUP_PLAN_DETAIL, Config, is_in_image};
 use plainsong_server::other_backups::{OTHER_BACKUPS_DETAIL, OtherBackups};
 
@@ -28,12 +28,10 @@ fn age(report: &Report) -> Option<Duration> {
 
 /// Returns a line with the age of each replica's newest backup. If there is none, it says so only if backups `are_expected`.
 pub(super) fn ages(reports: &[Report], are_expected: bool) -> Option<String> {
-    let telling = Vec::from_iter(reports.iter().filter(|report| report.own_detail(CONFIG_DETAIL).is_some()));
-    if telling.iter().all(|report| age(report).is_none() && !is_daily(report)) {
-        return (are_expected && telling.len() == reports.len())
-            .then(|| format!("last backup: none; {}", how_to_start()));
+    if reports.iter().all(|report| age(report).is_none() && !is_daily(report)) {
+        return are_expected.then(|| format!("last backup: none; {}", how_to_start()));
     }
-    let each = telling.iter().map(|report| {
+    let each = reports.iter().map(|report| {
         format!("{} on replica {}", age(report).map_or_else(|| "none".to_owned(), ago), report.answered_by)
     });
     Some(format!("last backup: {}", comma_separated(each)))
@@ -114,11 +112,11 @@ mod tests {
     }
 
     #[test]
-    fn backups_are_shown_for_the_replicas_that_tell() {
-        let reports = [report(1, &["config|a", "backup|7300"]), report(2, &["config|b"]), report(3, &[])];
+    fn backups_are_shown_for_each_replica() {
+        let reports = [report(1, &["backup|7300"]), report(2, &[])];
         assert_eq!(ages(&reports, false).as_deref(), Some("last backup: 2 h ago on replica 1, none on replica 2"));
         assert!(ages(&reports[1..2], true).is_some_and(|line| line.starts_with("last backup: none;")));
-        assert_eq!([ages(&reports[1..2], false), ages(&reports[1..], true)], [None, None]);
+        assert_eq!(ages(&reports[1..2], false), None);
         assert_eq!([3599, 48 * 3600].map(Duration::from_secs).map(ago), ["59 min ago", "2 days ago"]);
     }
 

@@ -108,8 +108,8 @@ mod tests {
     }
 
     #[test]
-    fn outdated_settings_are_shown_for_the_replicas_that_tell() {
-        let reports = reports(&["config|a", "config|b", "release|0.5.0"]);
+    fn outdated_settings_are_shown_with_their_replicas() {
+        let reports = reports(&["config|a", "config|b"]);
         let line = outdated_config(&reports, "a", Path::new("c.yaml")).expect("one differs");
         assert!(line.starts_with("config: other settings than those of c.yaml are in force on replica 2:"), "{line}");
         assert_eq!(outdated_config(&reports[1..], "b", Path::new("c.yaml")), None);
@@ -117,7 +117,7 @@ mod tests {
 
     #[test]
     fn a_file_is_named_with_the_secret_and_its_host_also_without() {
-        let reports = reports(&["copied|aa bb", "copied|aa bb", "copied|aa cc", "release|0.6.0"]);
+        let reports = reports(&["copied|aa bb", "copied|aa bb", "copied|aa cc"]);
         let own = OwnFiles(
             [("page.sh", "aa"), ("topics", "bb")].map(|(name, digest)| (name.to_owned(), digest.to_owned())).into(),
         );

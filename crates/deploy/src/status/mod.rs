@@ -212,7 +212,7 @@ fn host_lines(servers: &Servers, file: &Path, reports: &[Report]) -> (String, Ve
         config.is_some() && (is_for_hosts || path::absolute(file).is_ok_and(|file| file == Path::new(PACKAGED_FILE)));
     let differences = files::differences(reports, config.as_ref().map(|config| (file, config)));
     let overdue = backups::overdue(reports, false).map(|why| format!("warning: {why}"));
-    let removal = config.as_ref().and_then(|config| paging::removal(reports, config, &config.digest(file)));
+    let removal = config.as_ref().and_then(|config| paging::removal(reports, config));
     let lines =
         backups::ages(reports, is_installed).into_iter().chain(overdue).chain(differences.clone()).chain(removal);
     let others = backups::other_clusters(reports, config.as_ref().map(|config| (file, config)));

@@ -8,7 +8,7 @@ use plainsong_command::output;
 use plainsong_command::report::Report;
 use plainsong_replica::paging::finding::{Finding, Level};
 use plainsong_replica::replica::cluster::health::{
-    CONFIG_DETAIL, HOLD_DETAIL, PAGING_DETAIL, PAGING_SETUP_DETAIL, PAGING_WARNINGS_DETAIL,
+    HOLD_DETAIL, PAGING_DETAIL, PAGING_SETUP_DETAIL, PAGING_WARNINGS_DETAIL,
 };
 use plainsong_replica::wire::operator::OperatorRequest;
 use plainsong_replica::wire::operator_reply::OperatorReply;
@@ -74,17 +74,12 @@ fn problems(reports: &[Report]) -> Vec<&str> {
     of_rooms.chain(setup_problems(reports)).collect()
 }
 
-/// Returns a warning if `config`, which has this `digest`, rings no phone, and a replica runs with one that does. Release 0.8.0 does not
-/// tell, so there any other settings count. `scripts/compose_restart.sh` looks for the words "removes paging".
-pub(super) fn removal(reports: &[Report], config: &Config, digest: &str) -> Option<String> {
-    let differing = reports.iter().filter(|report| report.own_detail(CONFIG_DETAIL).is_some_and(|own| own != digest));
-    let doubt =
-        match differing.map(|report| report.own_detail(RINGS_DETAIL)).filter(|rings| *rings != Some("no")).max()? {
-            Some(_) => "",
-            None => ", if the replicas have it",
-        };
-    (!config.oncall.can_ring())
-        .then(|| format!("warning: this config removes paging{doubt}: with it, no alert rings a phone"))
+/// Returns a warning if `config` rings no phone, and a replica runs with one that does. `scripts/compose_restart.sh` looks for the words
+/// "removes paging".
+pub(super) fn removal(reports: &[Report], config: &Config) -> Option<String> {
+    let rings = reports.iter().any(|report| report.own_detail(RINGS_DETAIL) == Some("yes"));
+    (rings && !config.oncall.can_ring())
+        .then(|| "warning: this config removes paging: with it, no alert rings a phone".to_owned())
 }
 
 /// Returns a line for each room's maintenance and paging hours. They never affect the exit code.
@@ -98,18 +93,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_config_removes_paging_if_it_rings_no_phone_and_a_replica_may() {
-        let removal = |details: &[&str], config: &str| {
-            let lines =
-                details.iter().map(|detail| format!("detail|1|{detail}")).chain(["ok|status|1|1|7|1".to_owned()]);
-            let report = Report::parse("00ff", &Vec::from_iter(lines)).expect("well-formed");
-            removal(&[report], &serde_yaml::from_str(config).expect("a config"), "new")
-                .map(|line| line.contains("if the"))
+    fn a_config_removes_paging_if_it_rings_no_phone_and_a_replica_does() {
+        let removes = |(rings, config): (&str, &str)| {
+            let lines = [format!("detail|1|rings|{rings}"), "ok|status|1|1|7|1".to_owned()];
+            let report = Report::parse("00ff", &lines).expect("well-formed");
+            removal(&[report], &serde_yaml::from_str(config).expect("a config")).is_some()
         };
-        assert_eq!(removal(&["config|old", "rings|yes"], "{}"), Some(false));
-        assert_eq!(removal(&["config|old"], "{}"), Some(true));
-        assert_eq!(removal(&["config|old", "rings|yes"], "oncall: { command: page }"), None);
-        assert_eq!([removal(&["config|old", "rings|no"], "{}"), removal(&["config|new"], "{}")], [None, None]);
+        assert_eq!(
+            [("yes", "{}"), ("yes", "oncall: { command: page }"), ("no", "{}")].map(removes),
+            [true, false, false]
+        );
     }
 
     #[test]

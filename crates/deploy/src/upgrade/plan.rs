@@ -345,20 +345,15 @@ impl UpgradePlan {
         else {
             return;
         };
-        let stays_other = release.as_deref() == self.view.release(id) && release.as_deref() != Some(RELEASE);
-        let warning = (stays_other && self.purpose == Purpose::Release).then(|| {
-            let runs = release.as_ref().map_or_else(|| "an earlier release".to_owned(), |own| format!("release {own}"));
+        let (before, after) = (release.as_deref().unwrap_or_default(), self.view.release(id).unwrap_or_default());
+        let warning = (before == after && after != RELEASE && self.purpose == Purpose::Release).then(|| {
             format!(
-                "warning: replica {id} is NOT upgraded: it still runs {runs}, and this program is {RELEASE}. Install the release on \
-                 {host}. If it is installed, the service starts a different binary: `systemctl cat plainsong@{id}` shows which"
+                "warning: replica {id} is NOT upgraded: it still runs release {after}, and this program is {RELEASE}. Install the release \
+                 on {host}. If it is installed, the service starts a different binary: `systemctl cat plainsong@{id}` shows which"
             )
         });
-        let release = match (release, self.view.release(id)) {
-            (Some(before), Some(after)) if before == after => format!(" with release {after}"),
-            (Some(before), Some(after)) => format!(" with release {after} instead of {before}"),
-            (None, Some(after)) => format!(" with release {after}"),
-            (_, None) => String::new(),
-        };
+        let instead = if before == after { String::new() } else { format!(" instead of {before}") };
+        let release = format!(" with release {after}{instead}");
         let took = took.as_secs_f64();
         self.steps.push(UpgradeStep::Print(format!(
             "replica {id} ({host}): restarted{release}, caught up after {took:.1} s\n"

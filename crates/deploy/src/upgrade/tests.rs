@@ -99,7 +99,7 @@ impl World {
             lag,
             lag_after: 0,
             catches_up: 0,
-            releases: [""; 3],
+            releases: [RELEASE; 3],
             most_down: 0,
         }
     }
@@ -133,8 +133,7 @@ impl World {
         };
         let survives = u8::from((1..=3).all(|id| self.is_up(id)));
         let last = format!("ok|status|{by}|{}|{}|{survives}", self.leader, self.term);
-        let named = (1..=3).filter(|id| !self.releases[at(*id)].is_empty());
-        let releases = named.map(|id| format!("detail|{id}|release|{}", self.releases[at(id)]));
+        let releases = (1..=3).map(|id| format!("detail|{id}|release|{}", self.releases[at(id)]));
         Report::parse("", &(1..=3).map(row).chain(releases).chain([last]).collect::<Vec<_>>()).expect("well-formed")
     }
 
@@ -234,7 +233,9 @@ fn the_current_leader_is_restarted_last() {
     assert_eq!((operator.end, &operator.restarted[..]), (Some(Ok(())), &[2, 3, 1][..]));
     assert!(
         world.most_down == 1
-            && operator.transcript.contains("replica 2 (10.0.0.2): restarted, caught up after 1.5 s\n")
+            && operator
+                .transcript
+                .contains(&format!("2 (10.0.0.2): restarted with release {RELEASE}, caught up after 1.5 s\n"))
     );
     let mut world = World::new(3);
     let mut operators = [Operator::new(Duration::ZERO, ms(300), 1, Done::Restarts)];
@@ -294,7 +295,7 @@ fn a_replica_may_catch_up_for_longer_than_the_timeout_while_it_makes_progress() 
 }
 
 #[test]
-fn releases_are_compared_if_the_replicas_name_them() {
+fn releases_are_compared_after_each_restart() {
     let restart = |releases, ids| {
         let mut world = World { releases, ..World::new(1) };
         let mut operators = [Operator::only(ids, Duration::ZERO, ms(300), 1, Done::Restarts)];
@@ -308,17 +309,11 @@ fn releases_are_compared_if_the_replicas_name_them() {
         "{transcript}"
     );
     assert_eq!(warning, "");
-    let (_, warning) = restart(["0.2.0", "0.2.0", ""], &[2]);
-    assert!(warning.contains("(replica 1: 0.2.0, replica 2: 0.3.0, replica 3: an earlier one)"), "{warning}");
-    assert_eq!(restart([""; 3], &[2]).1, "");
+    let (_, warning) = restart(["0.2.0"; 3], &[2]);
+    assert!(warning.contains("(replica 1: 0.2.0, replica 2: 0.3.0, replica 3: 0.2.0)"), "{warning}");
     // The service runs a different binary from the one that was installed.
-    for (release, runs) in [("0.1.9", "release 0.1.9"), ("", "an earlier release")] {
-        let (transcript, _) = restart([release; 3], &[2]);
-        assert!(
-            transcript.contains(&format!("replica 2 is NOT upgraded: it still runs {runs}, and this")),
-            "{transcript}"
-        );
-    }
+    let (transcript, _) = restart(["0.1.9"; 3], &[2]);
+    assert!(transcript.contains("replica 2 is NOT upgraded: it still runs release 0.1.9, and this"), "{transcript}");
     // An upgrade, and a restart for a new config.
     for release in ["0.2.0", RELEASE] {
         assert!(!restart([release; 3], &[2]).0.contains("warning"), "{release}");

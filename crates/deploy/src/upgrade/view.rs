@@ -74,7 +74,7 @@ impl ClusterView {
         self.best(now)?.leader
     }
 
-    /// Returns the release that a replica runs, or `None` if no report names it, as with earlier releases.
+    /// Returns the release that a replica runs, if a report names it.
     pub(super) fn release(&self, id: u64) -> Option<&str> {
         let reports = || self.replicas.values().filter_map(|seen| seen.report.as_ref().map(|(_, report)| report));
         let own = reports().filter(|report| report.answered_by == id);
@@ -83,8 +83,7 @@ impl ClusterView {
 
     /// A warning if the replicas do not all run the same release.
     pub(super) fn mixed_releases(&self) -> Option<String> {
-        let releases: Vec<_> =
-            self.replicas.keys().map(|id| (id, self.release(*id).unwrap_or("an earlier one"))).collect();
+        let releases: Vec<_> = self.replicas.keys().filter_map(|id| Some((id, self.release(*id)?))).collect();
         let is_mixed = releases.iter().any(|(_, release)| *release != releases[0].1);
         let list = comma_separated(releases.iter().map(|(id, release)| format!("replica {id}: {release}")));
         is_mixed
