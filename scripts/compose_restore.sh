@@ -4,8 +4,8 @@
 #
 # Usage:   scripts/compose_restore.sh [--yes] [--ignore-newer] [NAME]
 #
-#   NAME            a backup in that folder; by default the newest, if all are of one cluster
-#   --ignore-newer  go on although a replica has newer messages
+#   NAME            a backup in that folder; by default that with the newest entry, if all are of one cluster
+#   --ignore-newer  go on although a replica has messages or changes to accounts that the backup lacks
 #   --yes           do not ask
 set -euo pipefail
 cd -- "$(dirname -- "${BASH_SOURCE[0]}")/.."
@@ -31,10 +31,7 @@ restore() {
   docker compose run --rm -T --no-deps "replica$1" restore --from "$from" -i "$1" "${options[@]}" "$2" </dev/null
 }
 
-for id in 3 2; do
-  printed=$(restore $id --dry-run 2>&1) || { echo "$printed" >&2 && exit 1; }
-done
-restore 1 --dry-run
+for id in 3 2 1; do restore $id --dry-run; done
 [[ -n $answer || ! -t 0 ]] || read -rp 'All replicas will be stopped, and their data set aside. Type "yes" to continue: ' answer
 if [[ $answer != yes ]]; then
   echo 'Nothing was changed. To confirm without a terminal, use --yes.' >&2

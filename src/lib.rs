@@ -128,10 +128,7 @@ enum CliCommand {
                             Choose the replica with the longest log. `plainsong log -i 1 --tail 1` prints the last entry of replica 1.")]
     Recover(data::recover::RecoverArgs),
     /// Back up a running replica, in case all disks are lost
-    #[command(
-        after_help = "Examples:\n  plainsong backup -i 1 --to /backups/monday\n  plainsong backup -i 1 --to /backups --keep 14\n\n\
-                            `plainsong apply --backups 14` takes a daily backup on every host."
-    )]
+    #[command(after_help = data::backup::HELP)]
     Backup(data::backup::BackupArgs),
     /// Restore a backup into the data directory of a replica
     #[command(after_help = restore::HELP)]

@@ -1,27 +1,32 @@
-//! `plainsong backup` copies a replica's files.
-//!
-//! A backup is taken while the replica runs. If the replica is serving, the backup contains everything that any replica had acknowledged
-//! before the backup began: the command first sends a read, which the replica answers only once it has applied all of that.
+//! `plainsong backup`: takes a backup here or fetches one from a host, and keeps a series of them.
 
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use clap::{Args, ValueHint};
-use plainsong_command::access::wire::ReplicaConnection;
-use plainsong_command::progress::ProgressLine;
-use plainsong_command::{Failure, block_on, load, output};
-use plainsong_deploy::restore::{settings, warn_of_other_clusters};
-use plainsong_deploy::status::LOST_FILES_ADVICE;
-use plainsong_server::config::{Config, is_built_in, is_in_image};
+use plainsong_command::{Failure, load, output};
+use plainsong_deploy::backup::{Source, Taken, fetch};
+use plainsong_deploy::restore::warn_of_other_clusters;
+use plainsong_server::config::is_in_image;
 use plainsong_server::mounts::lasting_mount;
 use plainsong_storage::{Backup, series};
 
 use super::ReplicaDirArgs;
-use super::missing::{self, FETCHED_WITHIN};
+
+/// The text at the end of `--help`.
+pub const HELP: &str = "\
+Without -i or a directory, the command takes the backup on one of the hosts, brings it to this machine, and checks it.
+
+Examples:
+  plainsong backup --to ~/backups/monday
+  plainsong backup --to ~/backups --keep 14
+  plainsong backup -i 1 --to /backups/monday   (on the host of replica 1)
+
+`plainsong apply --backups 14` sets how many daily backups each host keeps.";
 
 /// The arguments of `plainsong backup`.
 #[derive(Args, Debug)]
+#[command(mut_group("whose", |group| group.required(false)))]
 pub struct BackupArgs {
     #[command(flatten)]
     pub source: ReplicaDirArgs,
@@ -34,41 +39,16 @@ pub struct BackupArgs {
 }
 
 /// Runs `plainsong backup`.
-pub fn backup(args: &BackupArgs, config: &Path) -> Result<(), Failure> {
-    let dir = args.source.locate(config)?;
-    let serves = is_serving(&args.source, config)?;
-    if !serves {
-        output::print_stderr(
-            "this replica is not serving: the backup has only what is on its disk, and may lack newer acknowledged messages",
-        );
-    }
-    if args.keep.is_some() {
-        // A timer would otherwise fill the disks of all hosts in the same night.
-        plainsong_storage::require_backup_space(&dir, &args.to).map_err(|error| {
-            let failure = Failure::from(error);
-            let next = format!("if old backups fill {}, delete some, and keep fewer", args.to.display());
-            Failure::new(failure.exit(), format!("no backup was taken: {failure}\n{next}"))
-        })?;
-    }
+pub fn backup(args: &BackupArgs, file: &Path) -> Result<(), Failure> {
     let name = series::new_name();
     let to = if args.keep.is_some() { args.to.join(&name) } else { args.to.clone() };
-    let patience = if serves { FETCHED_WITHIN } else { Duration::ZERO };
-    let (Backup { last, applied, bytes, files, .. }, missing) =
-        plainsong_storage::backup(&dir, &to, patience, &mut ProgressLine::callback("copying files", "MiB", 20))?;
-    if !missing.is_empty() {
-        output::print_stderr(&format!(
-            "the backup has all messages, but not these files, which are missing or damaged on this replica:\n{}\nnext: {}",
-            missing::list(&missing),
-            LOST_FILES_ADVICE
-        ));
-    }
-    if args.source.id.is_some() && !is_built_in(config) {
-        settings::save(config, &load(config, &args.source.data)?, &to)
-            .map_err(|error| Failure::from(error).within("the backup has all messages, but not the config"))?;
-    }
+    let Taken { backup: Backup { last, applied, bytes, files, .. }, missing } = match args.source {
+        ReplicaDirArgs { id: None, folder: None, .. } => fetch::run(file, &load(file, &args.source.data)?, &to)?,
+        _ => take_here(args, file, &to)?,
+    };
     if let Some(keep) = args.keep {
         let has_missing_file =
-            |old: &Path| missing.iter().any(|(hash, _)| old.join("files").join(hash.to_string()).exists());
+            |old: &Path| missing.iter().any(|hash| old.join("files").join(hash.to_string()).exists());
         let spared = series::prune(&args.to, &name, keep, has_missing_file)
             .map_err(|error| Failure::from(error).within("the backup is complete, but an old one cannot be deleted"))?;
         let others = warn_of_other_clusters(&args.to, &to);
@@ -94,17 +74,20 @@ pub fn backup(args: &BackupArgs, config: &Path) -> Result<(), Failure> {
     Ok(output::print(&format!("{to}: entries up to {last}, the state after entry {applied}{files}, {mib} MiB\n"))?)
 }
 
-/// Returns whether the replica that `source` names is serving clients. It is `false` if `source` gives a directory
-/// instead of a replica id.
-pub(super) fn is_serving(source: &ReplicaDirArgs, config: &Path) -> Result<bool, Failure> {
-    match source.id {
-        Some(id) => Ok(block_on(is_current(&load(config, &source.data)?, id))?),
-        None => Ok(false),
+fn take_here(args: &BackupArgs, file: &Path, to: &Path) -> Result<Taken, Failure> {
+    let dir = args.source.locate(file)?;
+    let config = args.source.id.map(|_| load(file, &args.source.data)).transpose()?;
+    let source = Source { dir, replica: config.as_ref().zip(args.source.id).map(|(config, id)| (file, config, id)) };
+    if args.keep.is_some() {
+        source.require_space(&args.to)?;
     }
+    let taken = source.take(to)?;
+    plainsong_storage::record_backup(&source.dir, to);
+    Ok(taken)
 }
 
-/// Whether the replica has applied everything that was acknowledged before.
-async fn is_current(config: &Config, id: u16) -> bool {
-    let Some(replica) = config.replica(id) else { return false };
-    ReplicaConnection::serving(&replica.client_address()).await.is_some()
+/// Returns whether the replica that `source` names is serving clients. It is `false` if `source` gives a directory
+/// instead of a replica id.
+pub(super) fn is_serving(source: &ReplicaDirArgs, file: &Path) -> Result<bool, Failure> {
+    source.id.map_or(Ok(false), |id| plainsong_deploy::backup::is_serving(&load(file, &source.data)?, id))
 }

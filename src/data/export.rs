@@ -12,13 +12,13 @@ use clap::{ArgGroup, Args, ValueHint};
 use plainsong_command::progress::ProgressLine;
 use plainsong_command::time::utc;
 use plainsong_command::{Exit, Failure, output};
+use plainsong_deploy::backup::missing::{self, FETCHED_WITHIN};
 use plainsong_deploy::status::LOST_FILES_ADVICE;
 use plainsong_migration::MigrationError;
 use plainsong_migration::export::{ExportSummary, Period, Selection, write_markdown, write_zip};
 use plainsong_storage::{CurrentState, FileStore};
 
 use super::backup::is_serving;
-use super::missing::{self, FETCHED_WITHIN};
 use super::{ReplicaDirArgs, WRITTEN_WITHIN, cannot_proceed, spool};
 
 pub const HELP: &str = "Examples:\n  plainsong export -i 1 --to team.zip\n  plainsong export -i 1 --account bob --to bob.zip\n  \

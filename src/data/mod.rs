@@ -4,7 +4,6 @@
 pub(super) mod backup;
 pub(super) mod export;
 pub(super) mod log;
-pub(super) mod missing;
 pub(super) mod rebuild;
 pub(super) mod recover;
 pub(super) mod replay;

@@ -14,7 +14,7 @@ use clap::Args;
 use plainsong_command::output::{self, confirm};
 use plainsong_command::{Failure, block_on, load};
 use plainsong_consensus::{Index, Member, Recovered};
-use plainsong_deploy::restore::Refounding;
+use plainsong_deploy::restore::{ENDED, Refounding, trim_archive};
 use plainsong_server::config::{Config, ConfigError};
 use plainsong_storage::LogReader;
 
@@ -43,11 +43,20 @@ pub fn run(args: &RecoverArgs, config: &Path) -> Result<(), Failure> {
     plainsong_command::owner::write_as_owner(&dir)?;
     let owner = LogReader::open(&dir)?.owner()?;
     let mut opened = plainsong_storage::open(&dir, owner.member.id, &owner.cluster)?;
-    let Refounding { cluster, notes, batch } = Refounding::of(&opened)?;
-    let notice = ask_others(&opened.recovered, of_cluster(args, config, &owner.cluster)?.as_ref(), &args.lost)?;
+    let Refounding { cluster, batch } = Refounding::of(&opened)?;
+    let config = of_cluster(args, config, &owner.cluster)?;
+    let notice = ask_others(&opened.recovered, config.as_ref(), &args.lost)?;
     output::print_stderr(&(first_step(&args.lost) + &notice + &warning(&opened.recovered, &owner.cluster)));
-    output::print_stderr(&notes);
+    output::print_stderr(
+        "Tickets and integration keys that were revoked in lost entries will work again. Revoke them once more.",
+    );
+    output::print_stderr(ENDED);
     confirm(&owner.cluster, args.yes)?;
+    // The config's archive is not that of a directory that is named by its path.
+    let archive = config.zip(args.source.id).and_then(|(config, id)| config.archive_dir(id));
+    for folder in trim_archive(&dir, archive.as_deref())? {
+        output::print(&format!("what the archive has of lost entries is in {}\n", folder.display()))?;
+    }
     opened.log.write(&[batch])?;
     let me = opened.recovered.me.id;
     Ok(output::print(&format!(
@@ -168,7 +177,7 @@ mod tests {
         let me = founded(folder.path());
         run(&args(folder.path()), &config(folder.path())).expect("recovered");
         let found = plainsong_storage::open(folder.path(), ReplicaId(1), "choir").expect("it opens").recovered;
-        assert_eq!((found.me, found.last, found.applied), (me, Index(5), Index(3)));
+        assert_eq!((found.me, found.last, found.applied), (me, Index(8), Index(3)));
         assert_eq!(found.hard_state.term, Term(3));
         let (index, membership) = found.memberships.last().expect("two");
         assert_eq!((*index, &membership.voters[..]), (Index(5), &[me][..]));

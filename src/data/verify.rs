@@ -22,6 +22,7 @@ use clap::{Args, ValueHint};
 use plainsong_command::progress::ProgressLine;
 use plainsong_command::{Exit, Failure, output};
 use plainsong_consensus::Index;
+use plainsong_deploy::backup::missing::{self, FETCHED_WITHIN};
 use plainsong_deploy::status::LOST_FILES_ADVICE;
 use plainsong_replica::machine::MachineStorage as _;
 use plainsong_server::text::size;
@@ -31,7 +32,6 @@ use plainsong_storage::{
 };
 
 use super::backup::is_serving;
-use super::missing::{self, FETCHED_WITHIN};
 use super::{LogSourceArgs, cannot_proceed};
 
 /// How many entries are checked in one transaction.

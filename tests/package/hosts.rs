@@ -22,6 +22,11 @@ use crate::debian::Root;
 const DISK: &str = "size=160m";
 const PROGRAMS: [&str; 3] = ["apt", "ssh", "systemctl"];
 const FIREWALL_UNIT: &str = "usr/lib/systemd/system/plainsong-firewall.service";
+/// What `plainsong-backup@.service` does.
+const BACKUP_SERVICE: &str =
+    ". /etc/plainsong/backup.env; install -d -m 700 -o plainsong -g plainsong /var/backups/plainsong
+    setpriv --reuid plainsong --regid plainsong --init-groups \
+    plainsong --config /etc/plainsong/config.yaml backup -i $ID --to /var/backups/plainsong --keep $KEEP";
 /// How often to look whether a replica that is not ready has ended.
 const LOOK: Duration = Duration::from_millis(200);
 /// The address of the test itself, which is the switch between the hosts and may run their DNS server.
@@ -209,7 +214,11 @@ impl Host {
     /// As `systemctl` does it: a start ends when the replica is ready.
     fn manages(&self, words: &[&str]) -> bool {
         let has_unit = words.last().is_some_and(|unit| *unit == format!("plainsong@{}", self.id));
+        let backups = format!("plainsong-backup@{}", self.id);
         match words {
+            // Nothing plays the timer.
+            ["enable", "--now", unit] if *unit == format!("{backups}.timer") => true,
+            ["start", unit] if *unit == backups => self.tries(BACKUP_SERVICE).status.success(),
             ["daemon-reload"] => true,
             ["enable", "plainsong-firewall"] => self.root.at(FIREWALL_UNIT).exists(),
             ["restart", "plainsong-firewall"] => {

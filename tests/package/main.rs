@@ -23,6 +23,7 @@ mod released_programs;
 mod second_day;
 mod site;
 mod unit;
+mod way_back;
 mod year;
 
 use std::io;

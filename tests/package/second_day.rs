@@ -14,7 +14,6 @@ use crate::hosts::HUB;
 use crate::machines::{self, Internet, Machine};
 use crate::manual::{nginx_site, scripts};
 use crate::network::enclosed;
-use crate::released_programs::released_program;
 use crate::site::{ADDRESSES, Site, write};
 use crate::{PATIENCE, mistakes};
 
@@ -30,6 +29,7 @@ fn one_host_grows_pages_is_replaced_and_is_restored_by_the_manual() {
         site.install();
         works_without_hairpin(&site.hosts[0]);
         keeps_its_firewall(&site);
+        site.check_backups();
         site.follow("## A daily backup");
         let acknowledged = AtomicU32::new(0);
         let with_writer = |site: &mut Site<'_>, steps: &dyn Fn(&mut Site<'_>)| {
@@ -185,9 +185,12 @@ fn restore_after_an_empty_start(site: &Site<'_>) {
     laptop.check(&restore, 1, "to confirm, use --yes");
     laptop.run("echo 'case $* in *host2*start*) exit 255; esac; exec ssh \"$@\"' > ../flaky");
     let first =
-        laptop.check(&format!("{restore} --yes --via 'sh ../flaky admin@{{host}} sudo'"), 1, "a cluster of its own");
+        laptop.check(&format!("{restore} --yes --via 'sh ../flaky admin@{{host}} sudo'"), 1, "restored 1 account");
     let second = laptop.check(&format!("{restore} --yes"), 0, "was interrupted");
-    assert!(second.contains("APPLIED") && !second.contains("overdue"), "{second}");
+    assert!(
+        second.contains("APPLIED") && !second.contains("overdue") && !second.contains("another cluster"),
+        "{second}"
+    );
     site.note("the restore after an empty start", &(first + &second));
     for host in &site.hosts {
         host.run("test -f /var/lib/plainsong/?/set-aside-*-restore/log.db; test ! -e /var/lib/plainsong/?/restoring");
@@ -255,28 +258,4 @@ fn move_behind_a_proxy(site: &Site<'_>) {
     assert_is_closed(host, 8001);
     site.note("the proxy", &(printed + &site.operator().run("plainsong check-config --online")));
     site.eventually("plainsong status --check --files", "");
-}
-
-#[test]
-#[ignore = "nightly: it builds release 0.5.0, and needs root, mmdebstrap and Pebble"]
-fn a_config_is_applied_to_hosts_that_still_have_release_0_5() {
-    let released = released_program("0.5.0");
-    let folder = tempfile::tempdir().expect("a temporary folder");
-    machines::prepare(folder.path());
-    enclosed(|| {
-        let internet = Internet::start(folder.path());
-        let mut site = Site::without_laptop(&internet);
-        site.rent(&ADDRESSES[..2]);
-        fs::copy(&released, site.hosts[1].at("usr/bin/plainsong")).expect("copied");
-        // Release 0.5.0 does not report its settings, so `apply` restarts it. With two replicas, that needs a confirmation.
-        // The manual's `account first-admin` is refused until all replicas are upgraded.
-        let script = "plainsong apply --via 'ssh root@{host}' --yes && plainsong check-config --online";
-        site.install_with(|| site.operator().run(script));
-        site.rent(&ADDRESSES[2..3]);
-        site.follow("## Adding hosts");
-        site.add_paging();
-        site.check_pages("mixed");
-        // Release 0.5.0 reports the number of its predecessor.
-        site.hosts[1].check("plainsong status --check", 0, "0.4.0");
-    });
 }

@@ -175,6 +175,7 @@ fn a_year_of_operation_by_the_manual_loses_no_message() {
             reports(&year);
             // It has what was acknowledged before it began.
             let before = year.stored.lock().expect("nobody panics").clone();
+            fetches_a_backup(&year);
             // These hosts have no timers. second_day.rs tests the daily backup.
             year.hosts.get(1).run("plainsong backup -i 1 --to /var/backups/plainsong --keep 14");
             year.does("## What a backup contains");
@@ -275,6 +276,27 @@ fn moves(year: &Year) {
     year.hosts.get(1).run(&format!("cd /etc/plainsong\n{}", after.1));
 }
 
+/// The first host stands for the laptop while its replica is down.
+fn fetches_a_backup(year: &Year) {
+    let [one, two] = [1, 2].map(|id| year.hosts.get(id));
+    one.kill();
+    assert!(year.sends("before-the-fetch", "the others store it", 20));
+    let fetch = "cd /etc/plainsong; plainsong backup --to /root/fetched/one";
+    // The connection breaks, and then it changes some bytes.
+    for (filter, why) in
+        [("head -c 50000", "does not answer completely"), ("sed s/SQLite/SQLitf/", "damaged on its way")]
+    {
+        one.run(&format!("cp /etc/plainsong/via via; echo 'ssh \"$@\" | {filter}' > faulty"));
+        let printed = one.run(&format!("echo 'sh /root/faulty {{host}}' > /etc/plainsong/via; ! ({fetch}) 2>&1"));
+        assert!(printed.contains(why) && one.run("mv via /etc/plainsong; ls fetched").is_empty(), "{printed}");
+    }
+    assert!(one.run(fetch).contains("of replica 2 on host2.chat.example"));
+    assert!(one.run("plainsong verify fetched/one; plainsong log fetched/one").contains("@before-the-fetch|"));
+    assert!(!two.run("ls /var/backups/plainsong").contains("scratch"));
+    one.run("systemctl start plainsong@1");
+    year.holds("a fetched backup");
+}
+
 fn loses_all(year: &Year) {
     year.hosts.all().for_each(Host::kill);
     for host in year.hosts.all() {
@@ -287,4 +309,6 @@ fn loses_all(year: &Year) {
         printed.contains("the backup is host1.chat.example:/var/backups") && printed.contains("APPLIED"),
         "{printed}"
     );
+    assert!(printed.contains("restored 2 accounts"), "{printed}");
+    eprintln!("{printed}");
 }

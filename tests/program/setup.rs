@@ -35,6 +35,9 @@ fn init_needs_the_terms_accepted_and_never_replaces_a_secret() {
 
     let (code, printed) = init(&["203.0.113.3", "--accept-terms"]);
     assert!(code == Some(0) && printed.contains("plainsong apply"), "{printed}");
+    let plan = folder.path().join("backup.env");
+    assert!(printed.contains("3 daily backups") && fs::read_to_string(&plan).is_ok_and(|it| it == "KEEP=3\n"));
+    fs::remove_file(&plan).expect("it is there");
     let secrets =
         || ["secret", "acme-account.key"].map(|name| fs::read_to_string(folder.path().join(name)).expect(name));
     let first = secrets();
@@ -44,7 +47,7 @@ fn init_needs_the_terms_accepted_and_never_replaces_a_secret() {
     let (code, printed) = init(&["other.example=203.0.113.4", "--accept-terms"]);
     assert!(code == Some(1) && printed.contains("config.yaml exists already: add --force"), "{printed}");
     assert_eq!(init(&["203.0.113.4", "--accept-terms", "--force"]).0, Some(0));
-    assert_eq!(secrets(), first);
+    assert_eq!((secrets(), plan.exists()), (first, false));
     assert!(fs::read_to_string(folder.path().join("firewall.nft")).expect("it exists").contains("203.0.113.4"));
 
     fs::write(folder.path().join("firewall.nft"), "corrected by hand").expect("written");

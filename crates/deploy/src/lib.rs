@@ -4,11 +4,14 @@
 // `println!` panics if the reader has closed the pipe. Use `plainsong_command::output`.
 #![cfg_attr(not(test), warn(clippy::print_stdout))]
 
+pub mod backup;
 pub mod check_config;
 pub mod first_admin;
 pub mod host_setup;
 pub mod members;
+mod releases;
 pub mod restore;
 pub mod setup;
 pub mod status;
+mod tasks;
 pub mod upgrade;

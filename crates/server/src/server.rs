@@ -68,7 +68,7 @@ use crate::actors::threads::{compaction, store, transfer};
 use crate::actors::web::relay::Relay;
 use crate::config::{self, Config, ConfigError, CopiedFiles, ReplicaConfig, Replication};
 use crate::{acme, machine_check, memory, panics};
-use data_dir::{open, set_aside, set_aside_state};
+use data_dir::{check_archive, open, set_aside, set_aside_state};
 pub use error::ServerError;
 use host_files::HostFiles;
 use listeners::{Listeners, bind};
@@ -157,6 +157,9 @@ pub fn run(
             opened => opened?,
         };
         is_disk_full = false;
+        if let Some(archive) = config.archive_dir(id) {
+            check_archive(&dir, &archive);
+        }
         // This must wait until the directory is locked, because any file in it means that a replica has run here.
         Resolver::global().save_to(&config.addresses_file(id));
         let given = match join {

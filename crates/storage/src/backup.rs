@@ -5,6 +5,7 @@
 //! state.db        the state after one commit
 //! log.db          the log at a later moment: it reaches at least as far as the state
 //! files/          the files that go with messages
+//! forgotten       the newest `forget` entry that the replica had carried out, which a restored one need not repeat
 //! ```
 //! SQLite's online backup makes both copies, over separate connections, so the writers continue.
 //!
@@ -26,19 +27,22 @@ use std::time::{Duration, Instant};
 use chat::{Command, FileHash, FileName, Message};
 use plainsong_consensus::{Body, Index, Member, ReplicaId};
 use plainsong_replica::machine::{MachineStorage as _, payload};
+use plainsong_replica::wire::forget::FreeSpace;
 use rusqlite::Connection;
 
 use super::current_state::CurrentState;
 use super::dir::{DataDir, LOCK, remove, rename, sync_dir, sync_file};
 use super::error::StorageError;
 use super::files::FileStore;
+use super::forget::{forgotten_up_to, write_marker};
 use super::log::{self, LogReader};
 use super::scratch::{ScratchDir, UNLOCKED_MAX, remove_abandoned};
-use super::snapshot::{checksum, require_space};
+use super::snapshot::{checksum, space_for};
 use super::state::StateView;
 use super::{db, state};
 
-const MANIFEST: &str = "backup.txt";
+/// The file that makes a folder a backup.
+pub const MANIFEST: &str = "backup.txt";
 /// A marker file in the data directory. Its modification time is the time of the newest backup.
 const MARK: &str = "backed-up";
 const HEAD: &str = "plainsong-backup|1|";
@@ -91,14 +95,15 @@ pub fn backup(
     fs::create_dir_all(parent).map_err(StorageError::io("create", parent))?;
     let part = ScratchDir::new_in(parent)?;
     let created = fill(data, part.path(), patience, on_copied)?;
-    sync_dir(part.path())?;
     part.keep_as(to)?;
-    sync_dir(parent)?;
-    // The data directory may be read-only. Then the backup's age stays unknown.
+    Ok(created)
+}
+
+/// Records in the data directory `data` that its newest backup is at `backup`. If it is read-only, the backup's age stays unknown.
+pub fn record_backup(data: &Path, backup: &Path) {
     let _ = fs::remove_file(data.join(MARK));
     let _ = File::create_new(data.join(MARK))
-        .and_then(|mut mark| mark.write_all(to.canonicalize()?.as_os_str().as_encoded_bytes()));
-    Ok(created)
+        .and_then(|mut mark| mark.write_all(backup.canonicalize()?.as_os_str().as_encoded_bytes()));
 }
 
 /// Creates `folder`, and fails unless a backup fits there twice. The disk may be the replica's, which needs space to grow and for snapshots.
@@ -108,7 +113,15 @@ pub fn require_backup_space(data: &Path, folder: &Path) -> Result<(), StorageErr
     let databases: u64 =
         FILES.iter().filter_map(|name| fs::metadata(data.join(name)).ok()).map(|file| file.len()).sum();
     let files: u64 = files_of(data)?.into_iter().map(|(_, bytes)| bytes).sum();
-    require_space(folder, 2 * (databases + files))
+    let FreeSpace { needed, free } = space_for(folder, 2 * (databases + files))?;
+    if free < needed {
+        return Err(StorageError::NoRoomForBackup {
+            folder: folder.to_owned(),
+            needed: needed >> 20,
+            free: free >> 20,
+        });
+    }
+    Ok(())
 }
 
 /// Returns the age of the newest backup of this data directory, or `None` if no backup is recorded.
@@ -127,9 +140,11 @@ fn fill(
     patience: Duration,
     on_copied: OnCopied<'_>,
 ) -> Result<(Backup, Vec<MissingAttachment>), StorageError> {
+    // This comes first, because a turn can end during the copy.
+    let forgotten = forgotten_in(data)?;
     let (applied, last) = copy_both(data, part)?;
     let owner = LogReader::open(part)?.owner()?;
-    assign_new_incarnation(part, owner.member.id)?;
+    write_marker(part, forgotten, assign_new_incarnation(part, owner.member.id)?)?;
     let mut lines = format!("{HEAD}{}|{}|{last}|{applied}\n", owner.cluster, owner.member.id);
     let mut total = 0;
     for name in FILES {
@@ -292,10 +307,32 @@ fn copy_both(data: &Path, part: &Path) -> Result<(Index, Index), StorageError> {
 }
 
 /// Gives log and state in a folder a new incarnation, which no other replica knows.
-fn assign_new_incarnation(folder: &Path, id: ReplicaId) -> Result<(), StorageError> {
+fn assign_new_incarnation(folder: &Path, id: ReplicaId) -> Result<Member, StorageError> {
     let member = Member { id, incarnation: log::random_incarnation()? };
     db::change(&folder.join(log::FILE), |log| log::assign_new_incarnation(log, member))?;
-    db::change(&folder.join(state::FILE), |state| state::adopt(state, member))
+    db::change(&folder.join(state::FILE), |state| state::adopt(state, member))?;
+    Ok(member)
+}
+
+fn forgotten_in(dir: &Path) -> Result<Index, StorageError> {
+    Ok(forgotten_up_to(dir, LogReader::open(dir)?.owner()?.member))
+}
+
+/// Reads all attached files of the backup in `from`, and returns those that are missing or damaged.
+pub fn lost_files_of_backup(from: &Path, on_read: OnCopied<'_>) -> Result<Vec<FileHash>, StorageError> {
+    let files = files_of_backup(from)?;
+    let total = files.iter().map(|(_, bytes)| bytes).sum();
+    let store = FileStore::of(from);
+    let mut read = 0;
+    let mut lost = Vec::new();
+    for (hash, bytes) in files {
+        if store.is_intact(hash)? != Some(true) {
+            lost.push(hash);
+        }
+        read += bytes;
+        on_read(read, total);
+    }
+    Ok(lost)
 }
 
 /// Verifies a backup's databases against the lengths and checksums in its manifest, and returns a description of the backup.
@@ -375,7 +412,7 @@ pub fn restore(
     for name in FILES {
         fs::copy(from.join(name), part.path().join(name)).map_err(StorageError::io("copy", from.join(name)))?;
     }
-    assign_new_incarnation(part.path(), id)?;
+    write_marker(dir.path(), forgotten_in(from)?, assign_new_incarnation(part.path(), id)?)?;
     let source = FileStore::of(from);
     let files = FileStore::of(dir.path());
     files.open()?;

@@ -17,8 +17,7 @@
 //! data/3/plainsong-scratch-…/  files of a running tool
 //! ```
 //!
-//! Files that were served from are deleted only when a fetched snapshot replaces the state, and in a turn to forget. Otherwise an operator
-//! removes what was set aside.
+//! Files that were served from are deleted only when a fetched snapshot replaces the state, and in a turn to forget: see `set_aside`.
 
 use std::fs::{self, File, TryLockError};
 use std::io::{self, ErrorKind, Read as _, Seek as _, Write as _};
@@ -29,7 +28,7 @@ use std::time::Duration;
 use plainsong_consensus::{Boot, ReplicaId};
 
 use super::error::StorageError;
-use super::{base_state, db, log, scratch};
+use super::{base_state, db, log, scratch, set_aside};
 
 /// The files that belong to one incarnation of a replica, and are set aside together.
 ///
@@ -44,14 +43,8 @@ const OF_THE_HOST: [&str; 3] = [LOCK, "addresses", "reserve"];
 /// The files of the state, which can be derived again from the log.
 const STATE: [&str; 3] = ["state.db", "state.db-wal", "state.db-shm"];
 
-/// The prefix of the names of folders with files that were set aside.
-const SET_ASIDE: &str = "set-aside-";
-
 /// The permission bits for the group and for other users.
 const FOR_OTHERS: u32 = 0o077;
-
-/// How much of a reason becomes part of the name of a set-aside folder.
-const REASON_BYTES_MAX: usize = 40;
 
 /// The file that is locked. It stays when the lock is released.
 pub(super) const LOCK: &str = "lock";
@@ -111,7 +104,7 @@ impl DataDir {
         for entry in fs::read_dir(&self.path).map_err(StorageError::io("read", &self.path))? {
             names.extend(entry.map_err(StorageError::io("read", &self.path))?.file_name().into_string());
         }
-        names.retain(|name| !OF_THE_HOST.contains(&name.as_str()) && !name.starts_with(SET_ASIDE));
+        names.retain(|name| !OF_THE_HOST.contains(&name.as_str()) && !name.starts_with(set_aside::PREFIX));
         if names.is_empty() {
             return Ok(None);
         }
@@ -137,46 +130,8 @@ impl DataDir {
 
     fn move_away(&self, names: &[&str], reason: &str) -> Result<PathBuf, StorageError> {
         let boot = log::peek(&self.path).ok().flatten().map_or(self.boot, |owner| owner.boot);
-        let folder = self.new_folder(&format!("{SET_ASIDE}{boot}-{}", sanitize_reason(reason)))?;
-        for name in names {
-            let from = self.path.join(name);
-            let to = folder.join(name);
-            ignore_not_found(fs::rename(&from, to)).map_err(StorageError::io("set aside", from))?;
-        }
-        sync_dir(&folder)?;
-        sync_dir(&self.path)?;
-        Ok(folder)
+        set_aside::move_away(&self.path, names, &format!("{boot}-{reason}"), set_aside::now_for(&self.path))
     }
-
-    /// Creates a folder, and appends a number if `name` is taken: the same boot can be set aside twice for the same reason.
-    fn new_folder(&self, name: &str) -> Result<PathBuf, StorageError> {
-        let mut folder = self.path.join(name);
-        let mut n = 1;
-        loop {
-            match fs::create_dir(&folder) {
-                Ok(()) => return Ok(folder),
-                Err(error) if error.kind() == ErrorKind::AlreadyExists => {
-                    n += 1;
-                    folder = self.path.join(format!("{name}-{n}"));
-                }
-                Err(error) => return Err(StorageError::io("create", folder)(error)),
-            }
-        }
-    }
-}
-
-/// Deletes all folders with files that were set aside in the data directory `path`.
-pub(super) fn delete_set_aside(path: &Path) -> Result<(), StorageError> {
-    for entry in fs::read_dir(path).map_err(StorageError::io("read", path))? {
-        let entry = entry.map_err(StorageError::io("read", path))?;
-        if entry.file_name().as_encoded_bytes().starts_with(SET_ASIDE.as_bytes()) {
-            // An operator may have packed such a folder into a file.
-            let is_folder = entry.file_type().is_ok_and(|kind| kind.is_dir());
-            let removed = if is_folder { fs::remove_dir_all(entry.path()) } else { fs::remove_file(entry.path()) };
-            removed.map_err(StorageError::io("remove", entry.path()))?;
-        }
-    }
-    Ok(())
 }
 
 fn lock(path: &Path) -> Result<File, StorageError> {
@@ -251,8 +206,4 @@ pub(super) fn remove(path: &Path) -> Result<(), StorageError> {
 /// Treats "not found" as success in the result of removing or moving a file.
 pub(super) fn ignore_not_found(done: io::Result<()>) -> io::Result<()> {
     done.or_else(|error| if error.kind() == ErrorKind::NotFound { Ok(()) } else { Err(error) })
-}
-
-fn sanitize_reason(reason: &str) -> String {
-    reason.chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '-' }).take(REASON_BYTES_MAX).collect()
 }

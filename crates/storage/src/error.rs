@@ -75,6 +75,10 @@ pub enum StorageError {
     )]
     NoRoom { needed: u64, free: u64 },
     #[error(
+        "it could fill the disk: {folder} needs {needed} MiB, which is twice the backup's size and a reserve, but only {free} MiB are free"
+    )]
+    NoRoomForBackup { folder: PathBuf, needed: u64, free: u64 },
+    #[error(
         "state.db belongs to another log than log.db next to it. Move state.db (and its -wal and -shm) away and start \
          again: it is rebuilt from the log"
     )]

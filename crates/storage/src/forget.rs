@@ -7,7 +7,7 @@
 //!    derive it.
 //! 2. A new file with the state's rows replaces `state.db`, and a copy of it replaces the base state.
 //! 3. The log is cut after the last entry that the state has applied, and a new file with the remaining rows replaces `log.db`.
-//! 4. The archive, the search index, snapshots, set-aside files and unused attached files are deleted.
+//! 4. The search index, snapshots and unused attached files are deleted, and whatever was archived or set aside before the entry.
 //! 5. The file `forgotten` records the `forget` entry that was carried out.
 //!
 //! The log is not cut at the `forget` entry, because a cut needs a base state at the same entry. The live state is one, whereas a state at
@@ -35,10 +35,10 @@ use crate::base_state::BaseState;
 use crate::dir::{self, rename, sync_dir};
 use crate::error::StorageError;
 use crate::files::FileStore;
-use crate::{Opened, archive, backup, db, log, scratch, snapshot, state};
+use crate::{Opened, archive, backup, db, log, scratch, set_aside, snapshot, state};
 
 /// The file that names the newest `forget` entry that this directory has carried out. That is a fact about one directory, and so is not in
-/// the log. The file also names the directory's identity, so a replica that was wiped or restored takes another turn.
+/// the log. The file also names the directory's identity, so a replica that was wiped takes another turn. A backup passes it on.
 const MARKER: &str = "forgotten";
 const MARKER_PART: &str = "forgotten.part";
 /// The temporary file name of a database while it is being rewritten.
@@ -75,8 +75,8 @@ impl ForgetStep {
     }
 }
 
-/// Returns the index of the newest `forget` entry that the data directory `data` has carried out, or 0. A directory that was wiped or
-/// restored since belongs to another `member`, and has carried out none.
+/// Returns the index of the newest `forget` entry that the data directory `data` has carried out, or 0. A directory that was wiped
+/// since belongs to another `member`, and has carried out none.
 pub fn forgotten_up_to(data: &Path, member: Member) -> Index {
     let text = fs::read_to_string(data.join(MARKER)).unwrap_or_default();
     let index = text.split('|').next().and_then(|index| index.parse().ok()).map(Index);
@@ -118,6 +118,10 @@ pub fn forget(
     // If the state was lost, the replica has to apply the entry again first.
     let Some(record) = ForgetRecord::newest(&state)? else { return Ok(()) };
     let cut = Checkpoint { index: state.applied(), digest: state.digest() };
+    if let Some(archive) = archive {
+        // After the cut, the log could no longer show that.
+        archive::set_aside_contradicting(data, archive)?;
+    }
 
     on_step(ForgetStep::Purging)?;
     state.finish_purges().map_err(StorageError::of_state)?;
@@ -132,11 +136,11 @@ pub fn forget(
 
     on_step(ForgetStep::Deleting)?;
     if let Some(archive) = archive {
-        archive::delete(archive)?;
+        archive::delete_earlier(archive, record)?;
     }
     state::delete_index(data)?;
     snapshot::delete_all(data)?;
-    dir::delete_set_aside(data)?;
+    set_aside::delete_earlier(data, record)?;
     scratch::remove_abandoned(data, Duration::ZERO);
     // Entries that are not applied yet may be acknowledged already, so their files are in use too.
     let files = backup::files_of(data)?.into_iter().chain(backup::newest_files(data, (cut.index, recovered.last))?);
@@ -146,7 +150,8 @@ pub fn forget(
     write_marker(data, Index(record.index), recovered.me)
 }
 
-fn write_marker(data: &Path, index: Index, member: Member) -> Result<(), StorageError> {
+/// Records that the files in `data`, which belong to `member`, have carried out the `forget` entry at `index`.
+pub(crate) fn write_marker(data: &Path, index: Index, member: Member) -> Result<(), StorageError> {
     let part = data.join(MARKER_PART);
     let written = db::overwrite(&part).and_then(|mut file| {
         file.write_all(marker_line(index, member).as_bytes())?;

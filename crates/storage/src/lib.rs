@@ -44,6 +44,7 @@ mod replay;
 mod reserve;
 mod scratch;
 pub mod series;
+mod set_aside;
 mod snapshot;
 mod space;
 mod state;
@@ -58,10 +59,11 @@ use std::path::Path;
 use plainsong_consensus::{Index, Recovered, ReplicaId, Snapshot};
 use plainsong_replica::machine::{Formats, MachineStorage as _};
 
-pub use archive::{FILE_ENTRIES_MAX as ARCHIVE_ENTRIES, History, archive};
+pub use archive::{FILE_ENTRIES_MAX as ARCHIVE_ENTRIES, History, archive, set_aside_beyond, set_aside_contradicting};
 pub use backup::{
-    Backup, MissingAttachment, backup, backup_age, backup_place, check_backup, describe_backup, files_of,
-    files_of_backup, is_backup, messages_with_files, require_backup_space, restore, uses_of_files_in_backup,
+    Backup, MANIFEST as BACKUP_MANIFEST, MissingAttachment, backup, backup_age, backup_place, check_backup,
+    describe_backup, files_of, files_of_backup, is_backup, lost_files_of_backup, messages_with_files, record_backup,
+    require_backup_space, restore, uses_of_files_in_backup,
 };
 pub use base_state::{BaseState, ShouldStop, StateSource};
 pub use current_state::CurrentState;
@@ -76,11 +78,12 @@ pub use log::{LogOwner, LogReader, LogStore, ScrubProgress};
 pub use replay::{OnProgress, ReplaySources, ReplayTarget, replay};
 pub use reserve::Reserve;
 pub use scratch::ScratchDir;
+pub use set_aside::release_set_aside;
 pub use snapshot::{IncomingSnapshot, OutgoingSnapshot};
 pub use space::DiskUsage;
 pub use state::{
     Difference, NamesReader, NamesView, Prefetcher, SEARCH_CANDIDATES_MAX, SearchCandidates, SearchIndex, StateStore,
-    StateView, verify_index,
+    StateView, StoredMessage, verify_index,
 };
 
 /// A replica's opened data directory, with its log and its state, ready for use.

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use tempfile::TempDir;
 
+use super::dir::sync_dir;
 use super::error::StorageError;
 
 /// The prefix of the names of scratch folders.
@@ -44,12 +45,12 @@ impl ScratchDir {
         self.folder.path()
     }
 
-    /// Keeps the folder by renaming it to `to`, which must be on the same file system.
-    pub(super) fn keep_as(self, to: &Path) -> Result<(), StorageError> {
+    /// Keeps the folder by renaming it durably to `to`, which must be in the same parent folder. Its files must be synced.
+    pub fn keep_as(self, to: &Path) -> Result<(), StorageError> {
+        sync_dir(self.path())?;
         fs::rename(self.path(), to).map_err(StorageError::io("rename", self.path()))?;
         // It has left that path: there is nothing to remove.
-        let _ = self.folder.keep();
-        Ok(())
+        sync_dir(&self.folder.keep().with_file_name("."))
     }
 }
 

@@ -8,7 +8,8 @@ use std::{fs, io};
 use jiff::Timestamp;
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
-use plainsong_consensus::{ClusterId, Index};
+use plainsong_consensus::{ClusterId, Index, Term};
+use plainsong_replica::replica::forgetting::schedule::{FOUNDING_ENTRIES, founding_time};
 
 use crate::{LogReader, StorageError, is_backup};
 
@@ -20,20 +21,38 @@ const NAME_FORMAT: &str = "%Y-%m-%d-%H%M%S";
 pub struct Extent {
     /// The id with which its cluster was founded. A cluster that is restored or recovered keeps it.
     pub origin: ClusterId,
+    /// The present id of its cluster, which each restore or recovery replaces.
+    pub cluster: ClusterId,
     /// Its last entry.
     pub last: Index,
+    /// The term of that entry.
+    pub term: Term,
     /// The time of that entry, in Unix milliseconds.
     pub time: u64,
+    /// When the cluster was founded, unless the log is compacted.
+    pub founded_at: Option<u64>,
 }
 
 impl Extent {
     /// Reads the log in `dir`. Returns `None` if its cluster was never founded.
     pub fn of(dir: &Path) -> Result<Option<Self>, StorageError> {
         let log = LogReader::open(dir)?;
-        let Some(origin) = log.original_cluster_id()? else { return Ok(None) };
-        let last = log.last()?;
-        let time = log.read(last, last, 0)?.first().map_or(log.base()?.time, |entry| entry.time);
-        Ok(Some(Self { origin, last, time }))
+        let Some((origin, cluster)) = log.original_cluster_id()?.zip(log.cluster()?) else { return Ok(None) };
+        let (last, base) = (log.last()?, log.base()?);
+        let entry = log.read(last, last, 0)?.pop();
+        let (term, time) = entry.map_or((base.term, base.time), |entry| (entry.term, entry.time));
+        let founded_at = founding_time(&log.read(Index(1), FOUNDING_ENTRIES, usize::MAX)?);
+        Ok(Some(Self { origin, cluster, last, term, time, founded_at }))
+    }
+
+    /// Orders logs by their last entries. The time at which a backup was taken says nothing, because its replica may have been down.
+    pub fn recency(&self) -> (u64, Index) {
+        (self.time, self.last)
+    }
+
+    /// Returns whether this cluster may have started empty after the `other` had lost its data.
+    fn may_replace(&self, other: &Self) -> bool {
+        self.origin != other.origin && self.founded_at.map_or(self.last < other.last, |time| time > other.time)
     }
 }
 
@@ -56,30 +75,38 @@ pub fn list(folder: &Path) -> Vec<PathBuf> {
     backups
 }
 
-/// Returns the newest of these `backups` for each [`Extent::origin`], oldest first. Those that cannot be read go to `on_error`.
+/// Returns, for each [`Extent::origin`], the one of these `backups` with the newest entry. Those that cannot be read go to `on_error`.
 pub fn newest_of_each_cluster(
     backups: &[PathBuf],
     mut on_error: impl FnMut(&Path, StorageError),
 ) -> Vec<(PathBuf, Extent)> {
-    let mut newest: Vec<(PathBuf, Extent)> = Vec::new();
-    for backup in backups {
-        if let Ok(Some(extent)) = Extent::of(backup).map_err(|error| on_error(backup, error)) {
-            newest.retain(|(_, older)| older.origin != extent.origin);
-            newest.push((backup.clone(), extent));
-        }
+    let read = |backup: &PathBuf| Extent::of(backup).map_err(|error| on_error(backup, error)).ok().flatten();
+    let extents = backups.iter().map(read);
+    let found = backups.iter().zip(extents).filter_map(|(backup, extent)| Some((backup.clone(), extent?)));
+    keep_newest_of_each_cluster(found.collect(), |(_, extent)| *extent)
+}
+
+/// Keeps the item with the newest entry for each [`Extent::origin`], and of equal ones the last. The result begins with the oldest.
+pub fn keep_newest_of_each_cluster<T>(mut items: Vec<T>, extent: impl Fn(&T) -> Extent) -> Vec<T> {
+    items.sort_by_key(|item| extent(item).recency());
+    let mut newest: Vec<T> = Vec::new();
+    for item in items {
+        newest.retain(|older| extent(older).origin != extent(&item).origin);
+        newest.push(item);
     }
     newest
 }
 
-/// Returns the newest of these `backups` for each cluster that is neither that of `dir`, nor one from which it was restored. Returns `None`
-/// if the cluster of `dir` is not known.
+/// Returns the newest of these `backups` for each other cluster in whose place that of `dir` may have started empty. Returns `None` if
+/// the cluster of `dir` is not known.
 pub fn of_other_clusters(backups: &[PathBuf], dir: &Path) -> Option<Vec<PathBuf>> {
     if backups.is_empty() {
         return Some(Vec::new());
     }
-    let own = Extent::of(dir).ok()??.origin;
+    // Until the first leader's entry, the time of the founding is unknown.
+    let own = Extent::of(dir).ok()?.filter(|own| own.last >= FOUNDING_ENTRIES)?;
     let newest = newest_of_each_cluster(backups, |_, _| {}).into_iter();
-    Some(newest.filter(|(_, extent)| extent.origin != own).map(|(path, _)| path).collect())
+    Some(newest.filter(|(_, other)| own.may_replace(other)).map(|(path, _)| path).collect())
 }
 
 /// Deletes the oldest backups of the series in `folder`, after the backup `newest` is complete. One that `is_needed` stays. So does
@@ -130,6 +157,19 @@ mod tests {
         assert_eq!(expire(names[0], 2), [names[1]]);
         assert!(expire(names[0], 3).is_empty());
         assert_eq!(expire(names[1], 1), [names[2], names[0]]);
+    }
+
+    #[test]
+    fn only_a_cluster_that_began_after_another_has_ended_may_have_replaced_it() {
+        let extent = |origin, last, founded_at, time| {
+            let origin = ClusterId(origin);
+            Extent { origin, cluster: origin, last: Index(last), term: Term(1), time, founded_at }
+        };
+        let (real, empty) = (extent(1, 5_000, Some(10), 100), extent(2, 9, Some(110), 120));
+        assert!(empty.may_replace(&real) && extent(2, 9_000, Some(110), 900).may_replace(&real));
+        assert!(!extent(1, 5_001, Some(10), 130).may_replace(&empty), "the real one was restored");
+        assert!(!extent(1, 5_001, None, 130).may_replace(&empty) && extent(2, 9, None, 130).may_replace(&real));
+        assert!(!extent(1, 9, None, 130).may_replace(&real), "an older backup of the same cluster was restored");
     }
 
     #[test]

@@ -65,6 +65,9 @@ const ABOUT_MESSAGES: [&str; 13] = [
 /// The one answer that has been corrected, before and after: release 0.7.0 left the key of a calendar out of the list of devices.
 const CORRECTION: [&str; 2] = ["Linux\n  ok|device|1\n", "Linux\n  device|calendar|||Calendar link\n  ok|device|2\n"];
 
+/// The questions whose answers change with a restore, because unresolved incidents page again.
+const ABOUT_PAGING: [&str; 2] = ["> incidents", "> history|#pager"];
+
 /// A cluster whose files are kept. Later releases may add another one. What is here stays as it is: it says how to open the files.
 struct Kept {
     name: &'static str,
@@ -81,6 +84,20 @@ const ARCHIVED: Kept = Kept { name: "archived", replicas: 1, config: "log: { kee
 enum Source {
     Files,
     Backup,
+}
+
+impl Source {
+    /// Returns the page without the questions whose answers depend on the moment of the test.
+    fn lasting_part(self, page: &str) -> String {
+        let mut is_left_out = false;
+        let is_kept = |line: &&str| {
+            if !line.starts_with("  ") {
+                is_left_out = self == Self::Backup && ABOUT_PAGING.iter().any(|question| line.starts_with(question));
+            }
+            !is_left_out
+        };
+        page.split_inclusive('\n').filter(is_kept).collect()
+    }
 }
 
 #[test]
@@ -115,7 +132,7 @@ fn check(kept: &Kept, from: Source) {
     for release in fs::read_dir(folder()).expect("it is there").flatten().map(|entry| entry.path()) {
         let page = kept.page(&release, from);
         let Ok(recorded) = fs::read_to_string(&page) else { continue };
-        let recorded = recorded.replace(CORRECTION[0], CORRECTION[1]);
+        let recorded = from.lasting_part(&recorded.replace(CORRECTION[0], CORRECTION[1]));
         let answers = kept.answers(binary(), &release, from, &recorded);
         if let Some(difference) = first_difference(&recorded, &answers) {
             panic!("{}: {difference}", page.display());
@@ -139,7 +156,7 @@ fn record() {
         let backup = (kept.name == QUORUM.name).then_some(Source::Backup);
         for from in [Source::Files].into_iter().chain(backup) {
             let replicas = if from == Source::Backup { 1 } else { kept.replicas };
-            let page = asked(&questions, &names, replicas);
+            let page = from.lasting_part(&asked(&questions, &names, replicas));
             let answers = kept.answers(&program, &release, from, &page);
             let again = kept.answers(&program, &release, from, &answers);
             assert_eq!(first_difference(&answers, &again), None, "it does not answer the same twice: record it again");

@@ -149,11 +149,14 @@ fn a_cluster_that_has_started_empty_says_so_and_is_restored_only_from_a_named_ba
     let said = restore(&cluster, 1, &named, "2", &["--yes"]);
     assert!(said.contains("newer than the backup") && said.contains("plainsong recover"), "{said}");
     assert!(restore(&cluster, 1, &named, "2", &["--ignore-newer"]).contains("to confirm, use --yes"));
-    assert!(restore(&cluster, 0, &named, "2", &["--ignore-newer", "--dry-run"]).contains("days ago"));
+    assert!(
+        restore(&cluster, 0, &named, "2", &["--ignore-newer", "--dry-run"]).contains("0 min ago"),
+        "its entries count"
+    );
     assert!(cluster.data_dir(2).join("log.db").exists());
     // The first replica's part is repeated, as after an interruption.
     for id in ["3", "2", "1", "1"] {
-        restore(&cluster, 0, &named, id, &["--ignore-newer", "--yes"]);
+        assert!(!restore(&cluster, 0, &named, id, &["--ignore-newer", "--yes"]).contains("restore that backup"));
     }
     for id in 1..=3 {
         cluster.restart(id).expect("it starts");
@@ -164,8 +167,10 @@ fn a_cluster_that_has_started_empty_says_so_and_is_restored_only_from_a_named_ba
     let aside = cluster.data_dir(2).join("set-aside-1-restore").display().to_string();
     assert!(says(&cluster, 0, &["log", &aside]).contains("after the loss"));
 
+    for said in [back_up(&cluster, "2020-01-03-000000"), says(&cluster, 0, &["status"])] {
+        assert!(!said.contains("another cluster"), "the empty cluster is the one that was replaced: {said}");
+    }
     fs::remove_dir_all(series.join(empty)).expect("it is deleted");
-    assert!(!back_up(&cluster, "2020-01-03-000000").contains("another cluster"), "it was restored from that one");
     assert!(restore(&cluster, 0, &folder, "1", &["--dry-run"]).contains("2020-01-03-000000"));
 }
 

@@ -19,7 +19,7 @@ use crate::support::person::Person;
 const GONE: &str = "zzgone";
 
 /// Returns the files under `dir` that contain `text`, also compressed in an archive.
-fn files_with(dir: &Path, text: &str) -> Vec<String> {
+pub fn files_with(dir: &Path, text: &str) -> Vec<String> {
     let mut found = Vec::new();
     for path in fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path()) {
         if path.is_dir() {
@@ -56,7 +56,7 @@ fn must_forget(cluster: &Cluster, at: u16) -> Vec<String> {
 }
 
 /// Waits until every replica is up, and none must forget any more.
-fn await_all_forgotten(cluster: &Cluster) {
+pub fn await_all_forgotten(cluster: &Cluster) {
     let is_done = |id: u16| {
         let status = cluster.connect(id, PATIENCE).and_then(|mut client| client.request("11|"));
         cluster.data_dir(id).join("forgotten").exists()

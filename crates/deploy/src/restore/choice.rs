@@ -1,4 +1,4 @@
-//! Finds the backup that a path means, and tells whether restoring it would lose messages.
+//! Finds the backup that a path means.
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
@@ -8,13 +8,12 @@ use plainsong_command::{Exit, Failure, output};
 use plainsong_server::config::Config;
 use plainsong_server::text::size;
 use plainsong_storage::series::{self, Extent};
-use plainsong_storage::{CurrentState, StorageError, describe_backup};
+use plainsong_storage::{StorageError, describe_backup};
 use serde::{Deserialize, Serialize};
 
+use super::inventory::LogEnd;
 use crate::status::backups::ago;
 
-/// How long a running replica may take to write its state.
-const WRITTEN_WITHIN: Duration = Duration::from_secs(5);
 /// The advice to an operator whose data may not be lost after all.
 pub(crate) const RECOVER_ADVICE: &str = "`plainsong recover` goes on from a replica that still has its data: see \"A lost majority\" in docs/hosting/backups.md";
 
@@ -25,42 +24,9 @@ pub(crate) struct Candidate {
     pub host: Option<String>,
     pub path: PathBuf,
     /// The cluster's name in the config.
-    cluster: String,
-    /// See [`Extent`].
-    origin: u64,
-    last: u64,
-    last_time: u64,
-    /// A backup that is not named after its time counts as taken at its last entry, because copying changes the times of files.
-    taken_at: u64,
-    bytes: u64,
-}
-
-/// The last message that a replica has stored.
-#[derive(Debug, Deserialize, Serialize)]
-pub(crate) struct NewestMessage {
-    origin: u64,
-    id: u64,
-    time: u64,
-}
-
-impl NewestMessage {
-    /// Reads a data directory, whose replica may be running. Damaged files only cause a warning, because they are a reason to restore.
-    pub fn of(dir: &Path) -> Option<Self> {
-        let read = || {
-            let Some(Extent { origin, .. }) = Extent::of(dir)? else { return Ok(None) };
-            let newest = CurrentState::open(dir, WRITTEN_WITHIN)?.store().newest_message()?;
-            Ok(newest.map(|(id, time)| Self { origin: origin.0, id, time }))
-        };
-        read().unwrap_or_else(|error| {
-            if !matches!(error, StorageError::NoLog(_)) {
-                let dir = dir.display();
-                output::print_stderr(&format!(
-                    "warning: {dir} may have messages that are newer than the backup: {error}"
-                ));
-            }
-            None
-        })
-    }
+    pub cluster: String,
+    pub end: LogEnd,
+    pub bytes: u64,
 }
 
 /// Returns the backup at `path`, or else the newest one of each cluster in the series there.
@@ -78,31 +44,16 @@ pub(crate) fn find(path: &Path) -> Result<Vec<Candidate>, StorageError> {
     };
     let describe = |(path, extent): (PathBuf, Extent)| {
         let backup = describe_backup(&path)?;
-        let Extent { origin, last, time } = extent;
-        Ok(Candidate {
-            host: None,
-            taken_at: series::time_of(&path).unwrap_or(time),
-            path,
-            cluster: backup.cluster,
-            origin: origin.0,
-            last: last.0,
-            last_time: time,
-            bytes: backup.bytes,
-        })
+        Ok(Candidate { host: None, path, cluster: backup.cluster, end: extent.into(), bytes: backup.bytes })
     };
     found.into_iter().map(describe).collect()
 }
 
-/// Returns the newest of the backups that were `found` at `path`. Fails if they are of several clusters.
-pub(crate) fn choose(mut found: Vec<Candidate>, path: &Path) -> Result<Candidate, Failure> {
-    found.sort_by_key(|backup| (backup.taken_at, backup.last));
-    let mut newest: Vec<Candidate> = Vec::new();
-    for backup in found {
-        newest.retain(|older| older.origin != backup.origin);
-        newest.push(backup);
-    }
+/// Returns the backup with the newest entry among those that were `found` at `path`. Fails if they are of several clusters.
+pub(crate) fn choose(found: Vec<Candidate>, path: &Path) -> Result<Candidate, Failure> {
+    let mut newest = series::keep_newest_of_each_cluster(found, |backup| backup.end.into());
     if newest.len() > 1 {
-        let each = String::from_iter(newest.iter().map(|backup| format!("  {}", backup.describe())));
+        let each = String::from_iter(newest.iter().map(|backup| format!("  {}\n", backup.describe())));
         let why = format!(
             "{} has the backups of {} clusters, so name the one to restore:\n{each}\
              a cluster that has started empty after a loss of data has the newest backup, and the fewest entries",
@@ -123,20 +74,20 @@ impl Candidate {
 
     /// Is equal for the copies of one backup.
     pub fn identity(&self) -> String {
-        format!("{:016x} {} {}", self.origin, self.last, self.last_time)
+        format!("{:016x} {} {}", self.end.origin, self.end.last, self.end.time)
     }
 
-    /// Returns a line with its cluster, age and size.
+    /// Describes its cluster, how far it reaches, and its size.
     pub fn describe(&self) -> String {
-        let age = Millis::from_system_time(SystemTime::now()).0.saturating_sub(self.taken_at);
-        let Self { cluster, origin, last, .. } = self;
+        let Self { cluster, end: LogEnd { origin, last, time, .. }, .. } = self;
+        let age = Millis::from_system_time(SystemTime::now()).0.saturating_sub(*time);
         output::column(&format!(
-            "{}: cluster {cluster} (founded as {origin:016x}), from {} ({}), {last} entries, {}",
+            "{}: cluster {cluster} (founded as {origin:016x}), {last} entries up to {} ({}), {}",
             self.place(),
-            Millis(self.taken_at),
+            Millis(*time),
             ago(Duration::from_millis(age)),
             size(self.bytes)
-        )) + "\n"
+        ))
     }
 
     pub fn check_cluster(&self, config: &Config) -> Result<(), Failure> {
@@ -144,25 +95,11 @@ impl Candidate {
             return Ok(());
         }
         let why = format!(
-            "the backup is of cluster {:?}, but the config names {:?}: correct the config",
+            "is this the wrong backup? It is of cluster {:?}, but the config names {:?}\n\
+             name a backup of this cluster; only if the config is the wrong one, correct that",
             self.cluster, config.cluster
         );
         Err(Failure::new(Exit::Config, why))
-    }
-
-    /// Fails if the `newest` message of `holder` was stored after this backup. Within one cluster, the id also tells that of an imported
-    /// message, which has an old time.
-    pub fn refuse_if_older(&self, holder: &str, newest: Option<&NewestMessage>) -> Result<(), Failure> {
-        let is_newer = |message: &&NewestMessage| {
-            message.time > self.last_time || message.origin == self.origin && message.id > self.last
-        };
-        let Some(message) = newest.filter(is_newer) else { return Ok(()) };
-        let why = format!(
-            "{holder} has messages that are newer than the backup, the last from {}\n{RECOVER_ADVICE}\n\
-             to restore the backup nevertheless, add --ignore-newer: those messages are then only in the files that are set aside",
-            Millis(message.time)
-        );
-        Err(Failure::new(Exit::Failed, why))
     }
 }
 
@@ -170,37 +107,24 @@ impl Candidate {
 mod tests {
     use super::*;
 
-    fn backup(host: &str, origin: u64, taken_at: u64) -> Candidate {
-        let path = format!("/b/{taken_at}").into();
-        Candidate {
-            host: Some(host.to_owned()),
-            path,
-            origin,
-            last: 50,
-            last_time: 1000,
-            taken_at,
-            ..Candidate::default()
-        }
+    fn backup(host: &str, name: &str, origin: u64, time: u64) -> Candidate {
+        let end = LogEnd { origin, time, ..LogEnd::default() };
+        Candidate { host: Some(host.to_owned()), path: name.into(), end, ..Candidate::default() }
     }
 
     #[test]
-    fn the_newest_backup_is_chosen_only_within_one_cluster() {
+    fn the_backup_with_the_newest_entry_is_chosen_only_within_one_cluster() {
         let choose = |found: &[Candidate]| choose(found.to_vec(), Path::new("/b"));
-        let mut found = vec![backup("a", 7, 2), backup("b", 7, 3), backup("c", 7, 1)];
-        assert_eq!(choose(&found).expect("one cluster").place(), "b:/b/3");
-        found.push(backup("a", 8, 4));
+        let of_a_replica_that_is_down = backup("c", "2030-01-09-040000", 7, 1);
+        let mut found = vec![
+            backup("a", "2030-01-09-010000", 7, 2),
+            backup("b", "2030-01-09-020000", 7, 3),
+            of_a_replica_that_is_down,
+        ];
+        assert_eq!(choose(&found).expect("one cluster").place(), "b:2030-01-09-020000");
+        found.push(backup("a", "empty", 8, 4));
         let why = choose(&found).expect_err("two clusters").to_string();
-        assert!(why.contains("b:/b/3: ") && why.contains("a:/b/4: ") && !why.contains("/b/2"), "{why}");
+        assert!(why.contains("b:2030") && why.contains("a:empty: ") && !why.contains("a:2030"), "{why}");
         assert_eq!(choose(&[]).expect_err("there is none").exit(), Exit::NoInput);
-    }
-
-    #[test]
-    fn a_message_is_newer_by_its_time_or_within_the_same_cluster_by_its_id() {
-        for (origin, id, time, is_newer) in
-            [(7, 50, 1000, false), (7, 51, 5, true), (8, 51, 1000, false), (8, 2, 1001, true)]
-        {
-            let checked = backup("a", 7, 2000).refuse_if_older("a", Some(&NewestMessage { origin, id, time }));
-            assert_eq!(checked.is_err(), is_newer, "{origin} {id} {time}");
-        }
     }
 }

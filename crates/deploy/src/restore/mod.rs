@@ -2,13 +2,18 @@
 //!
 //! | file | job |
 //! |---|---|
-//! | `choice` | finds the backup that a path means, and tells whether a replica has newer messages |
+//! | `choice` | finds the backup that a path means |
+//! | `inventory`, `losses` | list what a backup or a replica holds, and decide what a restore would undo |
+//! | `approval` | all checks and the question, before any data is changed |
 //! | `replica` | sets a replica's data aside, and fills its directory from a backup |
 //! | `refounding` | makes a new cluster of that data |
 //! | `settings`, `phones` | compare the config with what the backup has |
 //! | `transfer` | carries a backup through a pipe |
 
+pub(crate) mod approval;
 pub(crate) mod choice;
+pub(crate) mod inventory;
+mod losses;
 mod phones;
 mod refounding;
 pub(crate) mod replica;
@@ -23,11 +28,13 @@ use plainsong_command::access::Servers;
 use plainsong_command::output::{self, confirm};
 use plainsong_command::{DataArg, Exit, Failure, block_on, load, owner};
 use plainsong_server::config::Config;
-use plainsong_storage::{check_backup, series};
+use plainsong_storage::series;
 
 use crate::status;
-use choice::{Candidate, NewestMessage};
-pub use refounding::Refounding;
+use approval::{Contents, Holding, Next, Request, Site};
+use choice::Candidate;
+pub use refounding::{ENDED, Refounding};
+pub use replica::trim_archive;
 use settings::SavedSettings;
 
 /// The text at the end of `--help`.
@@ -42,7 +49,7 @@ Examples:
 /// The arguments of `plainsong restore`.
 #[derive(Args, Debug)]
 pub struct RestoreArgs {
-    /// A backup, or the folder of a series, which stands for its newest backup
+    /// A backup, or the folder of a series, which stands for its backup with the newest entry
     #[arg(long, value_name = "FOLDER", value_hint = ValueHint::DirPath)]
     pub from: PathBuf,
     /// The id of the replica to restore into. It need not be the replica that was backed up
@@ -54,7 +61,7 @@ pub struct RestoreArgs {
     /// stays empty. Without this option, the data directory must be empty
     #[arg(long)]
     pub whole_cluster: bool,
-    /// Go on although the replica has messages that are newer than the backup
+    /// Go on although the replica has messages or changes to accounts that the backup lacks
     #[arg(long, requires = "whole_cluster")]
     pub ignore_newer: bool,
     /// Check and show the backup, but change nothing
@@ -73,13 +80,15 @@ pub fn run(args: &RestoreArgs, file: &Path) -> Result<(), Failure> {
     if let Some(folder) = backup.path.parent() {
         warn_of_other_clusters(folder, &backup.path);
     }
-    if let Some(warning) = SavedSettings::read(&backup.path).differences(&backup.place(), file, &config) {
-        output::print_stderr(&format!("warning: {warning}"));
+    if args.whole_cluster {
+        Local { args, file, config: &config }.replace(&backup)
+    } else {
+        fill(args.id, file, &config, &backup)
     }
-    if args.whole_cluster { replace(args, file, &config, &backup) } else { fill(args.id, &config, &backup) }
 }
 
-/// Prints a warning for the newest backup of each cluster in the series at `folder`, except that of `dir`. Returns those backups.
+/// Prints a warning for each cluster in the series at `folder` in whose place that of `dir` may have started empty. Returns their newest
+/// backups.
 pub fn warn_of_other_clusters(folder: &Path, dir: &Path) -> Vec<PathBuf> {
     // A backup in the current directory has an empty parent.
     let folder = if folder.as_os_str().is_empty() { Path::new(".") } else { folder };
@@ -90,42 +99,88 @@ pub fn warn_of_other_clusters(folder: &Path, dir: &Path) -> Vec<PathBuf> {
     others
 }
 
-/// Takes one replica's part in the restore of the whole cluster.
-fn replace(args: &RestoreArgs, file: &Path, config: &Config, backup: &Candidate) -> Result<(), Failure> {
-    let (id, dir) = (args.id, config.replica_dir(args.id));
-    let first = config.replica(id).and(config.replicas.first()).map(|replica| replica.id);
-    let first = first.ok_or_else(|| Failure::new(Exit::Usage, format!("the config has no replica {id}")))?;
-    backup.check_cluster(config)?;
-    output::print(&backup.describe())?;
-    if !args.ignore_newer {
-        backup.refuse_if_older(&format!("replica {id}"), NewestMessage::of(&dir).as_ref())?;
+/// One replica's part in the restore of the whole cluster.
+struct Local<'a> {
+    args: &'a RestoreArgs,
+    file: &'a Path,
+    config: &'a Config,
+}
+
+impl Local<'_> {
+    fn replace(&self, backup: &Candidate) -> Result<(), Failure> {
+        let Self { args, file, config } = *self;
+        let id = args.id;
+        let first = config.replica(id).and(config.replicas.first()).map(|replica| replica.id);
+        let first = first.ok_or_else(|| Failure::new(Exit::Usage, format!("the config has no replica {id}")))?;
+        let request = Request { backup, file, config, ignores_newer: args.ignore_newer, is_dry_run: args.dry_run };
+        let (next, report) = request.approve(self)?;
+        let named = |folders: Vec<PathBuf>| Vec::from_iter(folders.iter().map(|folder| folder.display().to_string()));
+        let start = "next: start this replica, and then any others, which must be empty\n";
+        Ok(output::print(&match next {
+            Next::End => "dry run: nothing was changed\n".to_owned(),
+            Next::Start => report.text(&[]) + start,
+            Next::Replace if id == first => {
+                report.text(&named(replica::found_cluster(&backup.path, backup.end, id, config)?)) + start
+            }
+            Next::Replace => {
+                let archive = config.archive_dir(id);
+                let folders = replica::set_aside(&config.replica_dir(id), archive.as_deref(), id, backup.end)?;
+                approval::where_it_is(&named(folders))
+                    + &format!("replica {id} is empty, and will copy the data of replica {first}\n")
+            }
+        })?)
     }
-    check_backup(&backup.path)?;
-    if args.dry_run {
-        return Ok(output::print("dry run: nothing was changed\n")?);
+}
+
+impl Site for Local<'_> {
+    fn names(&self) -> Vec<String> {
+        vec![format!("replica {}", self.args.id)]
     }
-    let running = block_on(status::reports(&Servers::of_config(file)?, file))?.unwrap_or_default();
-    if let Some((_, report)) = running.first() {
+
+    fn verify(&self, backup: &Candidate) -> Result<Contents, Failure> {
+        Ok(Contents::verify(backup)?)
+    }
+
+    fn examine(&self, _: usize, backup: &Candidate) -> Result<Holding, Failure> {
+        Ok(Holding::of(&self.config.replica_dir(self.args.id), backup))
+    }
+
+    fn confirm(&self) -> Result<(), Failure> {
+        self.stop()?;
+        output::print_stderr(&format!("what replica {} has will be set aside", self.args.id));
+        confirm(&self.config.cluster, self.args.yes)
+    }
+
+    /// The operator stops them.
+    fn stop(&self) -> Result<(), Failure> {
+        let running = block_on(status::reports(&Servers::of_config(self.file)?, self.file))?.unwrap_or_default();
+        let Some((_, report)) = running.first() else { return Ok(()) };
         let why = format!("nothing was changed: replica {} still runs; stop all replicas first", report.answered_by);
-        return Err(Failure::new(Exit::Temporary, why));
+        Err(Failure::new(Exit::Temporary, why))
     }
-    output::print_stderr(&format!("what replica {id} has will be set aside"));
-    confirm(&config.cluster, args.yes)?;
-    replica::set_aside(&dir, id)?;
-    if id != first {
-        return Ok(output::print(&format!("replica {id} is empty, and will copy the data of replica {first}\n"))?);
-    }
-    replica::found_cluster(&backup.path, id, config)?;
-    Ok(output::print("next: start this replica, and then any others, which must be empty\n")?)
 }
 
 /// Fills the empty directory of one replica.
-fn fill(id: u16, config: &Config, backup: &Candidate) -> Result<(), Failure> {
+fn fill(id: u16, file: &Path, config: &Config, backup: &Candidate) -> Result<(), Failure> {
     if let Err(failure) = backup.check_cluster(config) {
         output::print_stderr(&failure.to_string());
     }
+    if let Some(warning) = SavedSettings::read(&backup.path).differences(&backup.place(), file, config) {
+        output::print_stderr(&format!("warning: {warning}"));
+    }
+    let (opened, lost) = replica::fill(&backup.path, id, config)?;
+    if lost > 0 {
+        output::print_stderr(&format!(
+            "{lost} attached files are missing or damaged in the backup: their messages are restored without them"
+        ));
+    }
+    output::print(&format!(
+        "{} holds the backup, up to entry {}\n",
+        config.replica_dir(id).display(),
+        backup.end.last
+    ))?;
     // The cluster of the backup may have had more replicas than the config has.
-    let memberships = replica::fill(&backup.path, id, config)?.recovered.memberships;
+    let memberships = opened.recovered.memberships;
     let voters = memberships.last().into_iter().flat_map(|(_, membership)| &membership.voters);
     let mut others: BTreeSet<u16> =
         config.replicas.iter().map(|one| one.id).chain(voters.map(|one| one.id.0)).collect();

@@ -1,57 +1,59 @@
 //! The steps of a restore that change the data directory of a stopped replica. Each can be repeated after the first.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use plainsong_command::progress::ProgressLine;
 use plainsong_command::{Failure, output};
 use plainsong_consensus::ReplicaId;
 use plainsong_server::config::Config;
-use plainsong_storage::{Backup, DataDir, Opened};
+use plainsong_storage::series::Extent;
+use plainsong_storage::{DataDir, Opened, set_aside_beyond, set_aside_contradicting};
 
+use super::inventory::LogEnd;
 use super::settings::{self, SavedSettings};
 use super::{Refounding, phones};
 
 /// The file in a data directory that names the backup from which it was filled, until `apply --restore` has ended.
 pub(crate) const UNFINISHED_FILE: &str = "restoring";
 
-/// Leaves replica `id` without data, and deletes nothing.
-pub(crate) fn set_aside(dir: &Path, id: u16) -> Result<(), Failure> {
-    if dir.exists()
-        && let Some(folder) = DataDir::open(dir, ReplicaId(id))?.set_aside_all("restore")?
-    {
-        output::print(&format!("the old files of replica {id} are in {}\n", folder.display()))?;
-    }
-    Ok(())
+/// Leaves replica `id` without data, and its `archive` without what the backup that ends at `kept` lacks. It deletes nothing, and returns
+/// the folders that have it all.
+pub(crate) fn set_aside(dir: &Path, archive: Option<&Path>, id: u16, kept: LogEnd) -> Result<Vec<PathBuf>, Failure> {
+    // The lock shows that the replica is stopped.
+    let mut files = dir.exists().then(|| DataDir::open(dir, ReplicaId(id))).transpose()?;
+    let archived = archive.map(|archive| set_aside_beyond(dir, archive, kept.into())).transpose()?;
+    let data = files.as_mut().map(|files| files.set_aside_all("restore")).transpose()?;
+    Ok([data, archived].into_iter().flatten().flatten().collect())
 }
 
-/// Copies a backup into the empty directory of replica `id`, and warns of what the replica lacks.
-pub(super) fn fill(backup: &Path, id: u16, config: &Config) -> Result<Opened, Failure> {
+/// Sets aside what the `archive` has beyond the log in `dir`, or in place of its entries, before a new cluster goes on from that log.
+pub fn trim_archive(dir: &Path, archive: Option<&Path>) -> Result<Vec<PathBuf>, Failure> {
+    let Some((archive, extent)) = archive.zip(Extent::of(dir)?) else { return Ok(Vec::new()) };
+    let contradicting = set_aside_contradicting(dir, archive)?;
+    Ok(contradicting.into_iter().chain(set_aside_beyond(dir, archive, extent)?).collect())
+}
+
+/// Copies a backup into the empty directory of replica `id`, and warns of the settings that the replica lacks. Also returns the number of
+/// attached files that are missing or damaged.
+pub(super) fn fill(backup: &Path, id: u16, config: &Config) -> Result<(Opened, usize), Failure> {
     let dir = config.replica_dir(id);
     let mut progress = ProgressLine::callback("copying files", "MiB", 20);
-    let (Backup { cluster, replica, last, .. }, lost) =
-        plainsong_storage::restore(backup, &dir, ReplicaId(id), &mut progress)?;
-    if let Some(first) = lost.first() {
-        output::print_stderr(&format!(
-            "{} attached files are missing or damaged in the backup, such as files/{first}: their messages are restored without them",
-            lost.len()
-        ));
-    }
-    let opened = plainsong_storage::open(&dir, ReplicaId(id), &cluster)?;
+    let (restored, lost) = plainsong_storage::restore(backup, &dir, ReplicaId(id), &mut progress)?;
+    let opened = plainsong_storage::open(&dir, ReplicaId(id), &restored.cluster)?;
     let phones = phones::warnings(&opened.state, SavedSettings::read(backup).config().as_ref(), config)?;
     for warning in settings::find_losses(backup, config).into_iter().chain(phones) {
         output::print_stderr(&format!("warning: {warning}"));
     }
-    output::print(&format!("{} holds the backup of replica {replica}, up to entry {last}\n", dir.display()))?;
-    Ok(opened)
+    Ok((opened, lost.len()))
 }
 
-/// Makes the empty replica `id` a new cluster with the data of a backup.
-pub(crate) fn found_cluster(backup: &Path, id: u16, config: &Config) -> Result<(), Failure> {
-    let mut opened = fill(backup, id, config)?;
-    let Refounding { cluster, notes, batch } = Refounding::of(&opened)?;
-    output::print_stderr(
-        &(notes + "Passwords that were changed after the backup are valid again, and deleted accounts are back."),
-    );
+/// Makes replica `id` a new cluster with the data of the backup that ends at `end`. Returns the folders with what it has had.
+pub(crate) fn found_cluster(backup: &Path, end: LogEnd, id: u16, config: &Config) -> Result<Vec<PathBuf>, Failure> {
+    let (dir, archive) = (config.replica_dir(id), config.archive_dir(id));
+    let mut folders = set_aside(&dir, archive.as_deref(), id, end)?;
+    let (mut opened, _) = fill(backup, id, config)?;
+    folders.extend(trim_archive(&dir, archive.as_deref())?);
+    let Refounding { batch, .. } = Refounding::of(&opened)?;
     opened.log.write(&[batch])?;
-    Ok(output::print(&format!("replica {id} is now a cluster of its own: {cluster}\n"))?)
+    Ok(folders)
 }

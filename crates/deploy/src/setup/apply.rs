@@ -52,11 +52,11 @@ pub struct ApplyArgs {
     /// Change no host, but bring the changes that this copy of the config has never seen from the hosts
     #[arg(long, conflicts_with_all = ["force", "backups"])]
     fetch: bool,
-    /// Bring a lost cluster back from this backup, or from the newest in this folder. It is looked for here, and then on the hosts;
+    /// Bring a lost cluster back from this backup, or from the one with the newest entry in this folder. It is looked for here, and then on the hosts;
     /// HOST:PATH names one of them. What the hosts have is set aside
     #[arg(long, value_name = "BACKUP", value_hint = ValueHint::DirPath, conflicts_with_all = ["fetch", "new_cluster"])]
     restore: Option<PathBuf>,
-    /// Restore the backup although a host has newer messages
+    /// Restore the backup although a host has messages or changes to accounts that it lacks
     #[arg(long, requires = "restore")]
     ignore_newer: bool,
     #[command(flatten)]
@@ -68,10 +68,12 @@ pub fn run(args: &ApplyArgs, named: Option<&Path>) -> Result<(), Failure> {
     let (file, config) = load_cluster(named)?;
     let options = RolloutArgs { is_restore: args.restore.is_some(), ..connect(&args.options, file, &config) };
     if let Some(source) = &args.restore {
-        Restore { args: &options, file, config: &config, source, ignores_newer: args.ignore_newer }.run()?;
-        if options.dry_run {
-            return Ok(output::print(&format!("dry run: {UNCHANGED}\n"))?);
-        }
+        let restore = Restore { args: &options, file, config: &config, source, ignores_newer: args.ignore_newer };
+        let Some(report) = restore.run()? else { return Ok(output::print(&format!("dry run: {UNCHANGED}\n"))?) };
+        let started = apply(&RolloutArgs { is_restored: true, ..options }, file, &config, Bundle::default());
+        // What is undone can only be told now, so it is also printed after a failure.
+        output::print(&report)?;
+        return started;
     }
     if !args.fetch {
         return apply(&options, file, &config, Bundle::default());
@@ -106,7 +108,9 @@ pub(super) fn apply(args: &RolloutArgs, file: &Path, config: &Config, mut edits:
         edits.set_backups(file, count)?;
     }
     let (targets, reports, review) = check(args, file, config, &edits).map_err(|failure| failure.within(UNCHANGED))?;
-    review::show(&targets, &reports)?;
+    if !args.is_restore {
+        review::show(&targets, &reports)?;
+    }
     if args.dry_run {
         let restarts = comma_separated(rollout::to_restart(&reports, &config.digest(file)));
         let restarts = if restarts.is_empty() {
@@ -164,7 +168,9 @@ pub(super) fn apply(args: &RolloutArgs, file: &Path, config: &Config, mut edits:
     if let Some(before) = verdict {
         before.compare(file, config)?;
     }
-    output::print(&format!("done: these replicas vote, and run with this config: {}\n", comma_separated(ids)))?;
+    if !args.is_restore {
+        output::print(&format!("done: these replicas vote, and run with this config: {}\n", comma_separated(ids)))?;
+    }
     if !args.skip.is_empty() {
         let skipped = comma_separated(&args.skip);
         output::print_stderr(&format!(

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::time::Instant;
 use std::{fs, io};
 
+use chat::comma_separated;
 use plainsong_command::report::Report;
 use plainsong_command::{Exit, Failure, output, owner};
 use plainsong_server::config::BACKUP_FILE;
@@ -63,9 +64,12 @@ pub(super) fn take_unproven(targets: &[Target<'_>], before: &[Report], now: &[Re
     // A failure does not end the loop, because the next apply would take the other hosts' folders for proven.
     let mut failures = Vec::new();
     let unproven = Vec::from_iter(targets.iter().filter(|target| target.takes_backups() && !is_proven(target)));
+    if !unproven.is_empty() {
+        let hosts = comma_separated(unproven.iter().map(|target| &target.replica.host));
+        output::print_stderr(&format!("waiting for a backup on {hosts}"));
+    }
     for target in &unproven {
         let (unit, began) = (unit(target.replica.id), Instant::now());
-        output::print_stderr(&format!("waiting for a backup on {}", target.replica.host));
         if !target.systemctl("start", &unit)? {
             failures.push(target.quote_error(&unit, began));
         }

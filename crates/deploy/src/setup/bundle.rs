@@ -135,11 +135,6 @@ impl Bundle {
         self.0.extend(other.0.clone());
     }
 
-    /// Returns the names of the files that must be executable.
-    pub fn scripts(&self) -> impl Iterator<Item = &str> {
-        self.0.iter().filter(|(_, text)| is_script(text.as_bytes())).map(|(name, _)| name.as_str())
-    }
-
     /// Sets how many daily backups each host keeps. Other settings in that file, which is next to the config `file`, stay.
     pub fn set_backups(&mut self, file: &Path, count: u16) -> Result<(), Failure> {
         let path = file.with_file_name(BACKUP_FILE);

@@ -22,7 +22,7 @@ use super::review::files_in_force;
 use super::rollout;
 use super::target::Target;
 use super::watch::{query, wait_for};
-use crate::upgrade::{self, Purpose, UpgradeArgs};
+use crate::upgrade::{self, Purpose, Restart, UpgradeArgs};
 
 /// How long a replica whose restart was not confirmed may take to show that it works.
 const RECOVERY_MAX: Duration = Duration::from_secs(3);
@@ -151,7 +151,8 @@ impl Deployment<'_> {
         let RolloutArgs { timeout, pause, yes, .. } = *self.args;
         let args =
             UpgradeArgs { run: None, via: self.args.via.clone(), only, timeout, pause, yes, servers: Vec::new() };
-        upgrade::restart_services(&args, self.config, self.file, Purpose::Config, prepare)
+        let restart = Restart { purpose: Purpose::Config, begin: &|_, _| Ok(()), prepare };
+        upgrade::restart_services(&args, self.config, self.file, restart)
     }
 
     /// Takes the new files from a host whose replica has not been restarted with them after all.

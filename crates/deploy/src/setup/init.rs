@@ -12,7 +12,8 @@ use plainsong_command::{Exit, Failure, output};
 use plainsong_server::acme::AccountKey;
 use plainsong_server::config::program_files::sibling_name;
 use plainsong_server::config::{
-    Config, ConfigError, FIREWALL_FILE, LETS_ENCRYPT, PACKAGED_FILE, TlsConfig, generate_secret,
+    BACKUP_FILE, Config, ConfigError, FIREWALL_FILE, LETS_ENCRYPT, PACKAGED_FILE, TlsConfig, generate_secret,
+    is_in_image,
 };
 use plainsong_server::text::without_mark;
 
@@ -39,6 +40,8 @@ Examples:
 
 /// The environment variable with the default of `--acme-directory`.
 const DIRECTORY_VARIABLE: &str = "PLAINSONG_ACME_DIRECTORY";
+/// How many daily backups each host of a new cluster keeps.
+const DAILY_BACKUPS: u16 = 3;
 const ENABLED_UNITS: &str = "/etc/systemd/system/multi-user.target.wants";
 
 /// The arguments of `plainsong init`.
@@ -98,6 +101,12 @@ pub fn run(args: &InitArgs, named: Option<PathBuf>) -> Result<(), Failure> {
         check_rules_are_kept(&file.with_file_name(FIREWALL_FILE), &plan.firewall(&config))?;
     }
     let mut bundle = secrets(args, &plan, &file, &config)?;
+    let is_new = fs::read(&file).map_or(true, |old| is_packaged_default(&old));
+    // A container has no timer.
+    let starts_backups = is_new && !file.with_file_name(BACKUP_FILE).exists() && !is_in_image();
+    if starts_backups {
+        bundle.set_backups(&file, DAILY_BACKUPS)?;
+    }
     bundle.insert(FIREWALL_FILE, plan.firewall(&config));
     bundle.insert(CONFIG_FILE, text);
     let written = bundle.write(&file)?;
@@ -119,7 +128,11 @@ pub fn run(args: &InitArgs, named: Option<PathBuf>) -> Result<(), Failure> {
         };
         format!("The cluster keeps its name, {}, and its other settings{except}.\n", config.cluster)
     });
-    Ok(output::print_advice(&(done + &kept.unwrap_or_default() + &plan.next_steps(&config, old.is_none())))?)
+    let backups = starts_backups.then(|| {
+        format!("Each host will keep {DAILY_BACKUPS} daily backups, if its disk has room; `plainsong apply --backups COUNT` changes that.\n")
+    });
+    let notes = String::from_iter(kept.into_iter().chain(backups));
+    Ok(output::print_advice(&(done + &notes + &plan.next_steps(&config, old.is_none())))?)
 }
 
 /// Returns the installed config if this user may write it or this machine is a host, and otherwise one in the current directory.

@@ -30,7 +30,7 @@ pub(super) struct Inspection {
     pub has_backups: bool,
     /// Whether the file with the cluster's secret is missing, as while that is being changed.
     pub lacks_secret: bool,
-    /// The digest that a replica reports once it runs with `files`. Earlier releases do not tell.
+    /// The digest that a replica reports once it runs with `files`.
     pub digest: Option<String>,
     pub has_failed_backup: bool,
 }

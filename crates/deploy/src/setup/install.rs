@@ -4,10 +4,10 @@ use std::io;
 use std::path::Path;
 
 use clap::Args;
-use plainsong_command::Failure;
 use plainsong_command::access::{routes, tunnel, via};
 use plainsong_command::shell::Shell;
 use plainsong_command::shell::template::{ReplicaLocation, has_placeholder};
+use plainsong_command::{Failure, output};
 use plainsong_server::config::PACKAGED_FILE;
 
 use super::bundle::Bundle;
@@ -16,6 +16,7 @@ use super::options::{ServiceArgs, load_cluster};
 use super::review::Review;
 use super::target::Target;
 use super::watch::offer_first_admin;
+use crate::releases::refuse_outdated;
 
 /// The text at the end of `--help`.
 pub const HELP: &str = "\
@@ -55,7 +56,7 @@ pub struct SetupArgs {
     /// Read the files from standard input. --via sets this on the other host
     #[arg(long, hide = true, conflicts_with = "via")]
     pub from_stdin: bool,
-    /// Do the task on standard input. `plainsong apply --restore` sets this on the other host
+    /// Do the task on standard input. The commands for backups and restores set this on the other host
     #[arg(long, hide = true, conflicts_with_all = ["via", "from_stdin", "relay"])]
     pub restore: bool,
     /// Take only this step. `plainsong apply` sets this on the other host
@@ -70,10 +71,11 @@ pub fn run(args: &SetupArgs, named: Option<&Path>) -> Result<(), Failure> {
         return Ok(tunnel::relay(io::stdin().lock(), io::stdout())?);
     }
     if args.restore {
-        return super::restore_tasks::serve(args.id);
+        return crate::tasks::serve(args.id);
     }
     if args.from_stdin {
-        return local::install(args.id, &Bundle::from_json(io::stdin().lock())?, args.step, no_firewall);
+        let done = local::install(args.id, &Bundle::from_json(io::stdin().lock())?, args.step, no_firewall)?;
+        return Ok(output::print(&done)?);
     }
     let (file, config) = load_cluster(named)?;
     let replica = find_replica(&config, args.id)?;
@@ -90,7 +92,8 @@ pub fn run(args: &SetupArgs, named: Option<&Path>) -> Result<(), Failure> {
     let mut bundle = Bundle::collect(file, &config, replica)?;
     bundle.overlay(&edits);
     let mut targets = [Target::reach(replica, shell, bundle, no_firewall)?];
-    targets[0].inspect(file, &config)?;
+    refuse_outdated([(&*replica.host, targets[0].installed)], &[])?;
+    targets[0].inspect(file)?;
     let review = Review::new(file, &targets);
     if !args.force {
         review.spare_renewed_certificates(&mut targets);

@@ -35,7 +35,7 @@ const FIREWALL_ADVICE: &str = "install the package nftables, or add --no-firewal
 /// The time limit for a connection to another replica.
 const CONNECT_MAX: Duration = Duration::from_secs(4);
 
-/// A part of the setup. Release 0.6.0 has only `Check`, `Copy` and `Start`.
+/// A part of the setup.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Step {
     /// Print what the host has, as JSON
@@ -52,8 +52,8 @@ pub enum Step {
     Commit,
 }
 
-/// Takes one step for replica `id`, or else copies and starts.
-pub(super) fn install(id: u16, bundle: &Bundle, step: Option<Step>, no_firewall: bool) -> Result<(), Failure> {
+/// Takes one step for replica `id`, or else copies and starts. Returns what to print.
+pub(super) fn install(id: u16, bundle: &Bundle, step: Option<Step>, no_firewall: bool) -> Result<String, Failure> {
     let file = Path::new(PACKAGED_FILE);
     let config = admit(id, bundle)?;
     let replica = find_replica(&config, id)?;
@@ -71,19 +71,19 @@ pub(super) fn install(id: u16, bundle: &Bundle, step: Option<Step>, no_firewall:
     let done = match step {
         Some(Step::Inspect) => {
             let found = serde_json::to_string(&inspect(id, bundle)?).expect("strings are valid JSON");
-            return Ok(output::print(&format!("\n{found}\n"))?);
+            return Ok(format!("\n{found}\n"));
         }
         Some(Step::Check) => {
             check_files(file, &config, id, bundle).map_err(refuse)?;
-            return rules.map_or(Ok(()), check_rules);
+            return rules.map_or(Ok(()), check_rules).map(|()| String::new());
         }
-        Some(Step::CheckPorts) => return check_ports(file, replica).map_err(refuse),
+        Some(Step::CheckPorts) => return check_ports(file, replica).map(|()| String::new()).map_err(refuse),
         Some(Step::Commit) => {
             let unfinished = config.replica_dir(id).join(UNFINISHED_FILE);
             if unfinished.exists() {
                 fs::remove_file(unfinished)?;
             }
-            return commit(file, bundle);
+            return commit(file, bundle).map(|()| String::new());
         }
         Some(Step::Copy) => match copy(file, id, bundle, rules.is_some())?[..] {
             [] => "the files are up to date".to_owned(),
@@ -102,7 +102,7 @@ pub(super) fn install(id: u16, bundle: &Bundle, step: Option<Step>, no_firewall:
             format!("replica {id} {state}")
         }
     };
-    Ok(output::print(&format!("{host}: {done}\n"))?)
+    Ok(format!("{host}: {done}\n"))
 }
 
 /// Returns the config in `bundle`. Fails unless this process may set up this machine with it, as the host of replica `id`.

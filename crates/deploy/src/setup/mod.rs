@@ -10,7 +10,7 @@
 //! | `inspection`, `record` | what a host has, and what a copy of the config has seen |
 //! | `review`, `fetch` | show what changes, refuse to undo what this copy has not seen, and bring that here |
 //! | `deploy` | changes one host at a time, and goes back after a failed start; `rollout` has its decisions |
-//! | `restore`, `restore_tasks` | `plainsong apply --restore`, and its part on a host |
+//! | `restore` | `plainsong apply --restore` |
 //! | `backups` | tries the daily backup |
 //! | `host` | `plainsong host` changes the list of hosts, as `changes` decides, and applies the result |
 //! | `bundle` | the files that are copied |
@@ -40,7 +40,6 @@ mod preflight;
 pub(super) mod record;
 mod removal;
 mod restore;
-mod restore_tasks;
 mod review;
 mod rollout;
 mod service;

@@ -29,6 +29,9 @@ pub struct RolloutArgs {
     /// Whether `--restore` is given.
     #[arg(skip)]
     pub(crate) is_restore: bool,
+    /// Whether that backup is on a host by now, so that the replicas only have to be started.
+    #[arg(skip)]
+    pub(crate) is_restored: bool,
     #[command(flatten)]
     pub(crate) services: ServiceArgs,
     /// Leave out the hosts of these replicas, because they are down. No replica is restarted then

@@ -17,8 +17,10 @@ use super::bundle::Bundle;
 use super::hosts::look_up;
 use super::local::{Step, find_replica};
 use super::options::RolloutArgs;
-use super::target::{Package, Target};
+use super::target::Target;
+use super::watch::query;
 use super::{firewall, rollout};
+use crate::releases::refuse_outdated;
 use crate::restore::choice::RECOVER_ADVICE;
 
 /// Reaches and inspects every host. Returns those with data first, because the others may have to join them.
@@ -33,7 +35,9 @@ pub(super) fn inspect<'a>(
     }
     let mut targets = Vec::new();
     for replica in config.replicas.iter().filter(|replica| !args.skip.contains(&replica.id)) {
-        output::print_stderr(&format!("checking {}", replica.host));
+        if !args.is_restored {
+            output::print_stderr(&format!("checking {}", replica.host));
+        }
         let shell = Shell::find(config, &ReplicaLocation::of(replica), args.via.as_deref())?;
         let mut bundle = Bundle::collect(file, config, replica)?;
         bundle.overlay(edits);
@@ -47,9 +51,13 @@ pub(super) fn inspect<'a>(
             Failure::new(failure.exit(), format!("{failure}\n{next}"))
         })?;
         check_unattended(&target.shell, args.timeout)?;
-        target.inspect(file, config)?;
+        target.is_quiet = args.is_restore;
         targets.push(target);
     }
+    // A restore stops all replicas.
+    let running = if args.is_restore { Vec::new() } else { query(file)? };
+    refuse_outdated(targets.iter().map(|target| (&*target.replica.host, target.installed)), &running)?;
+    targets.iter_mut().try_for_each(|target| target.inspect(file))?;
     targets.sort_by_key(|target| (target.found.is_empty(), !target.shell.is_local()));
     Ok(targets)
 }
@@ -72,14 +80,6 @@ pub(super) fn check_hosts(
         check_firewall(rules, config, &args.skip)?;
     }
     for target in targets {
-        if target.package == Package::V0_5 && rollout::leading(reports).is_some_and(|best| !best.is_voter(target.id()))
-        {
-            let why = format!(
-                "{} has release 0.5, whose `setup` cannot join a cluster: install this release there",
-                target.replica.host
-            );
-            return Err(Failure::new(Exit::Failed, why));
-        }
         target.take(Step::Check)?;
         // No restart will try the new settings.
         if !args.skip.is_empty() {

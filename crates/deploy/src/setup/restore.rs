@@ -5,22 +5,22 @@
 //! - No data is deleted, and no host keeps old data once another has the backup's. So a reboot cannot start two clusters.
 //! - A run that is interrupted after that point goes on from there when it is repeated.
 
-use std::path::{self, Path};
+use std::path::{self, Path, PathBuf};
 
 use plainsong_command::output::{self, confirm};
 use plainsong_command::{Exit, Failure};
 use plainsong_server::config::Config;
-use plainsong_storage::{StorageError, check_backup};
+use plainsong_storage::StorageError;
 
 use super::apply::{UNCHANGED, check};
 use super::bundle::Bundle;
 use super::local::Step;
 use super::options::RolloutArgs;
-use super::restore_tasks::Task;
 use super::target::Target;
+use crate::restore::approval::{Contents, Holding, Next, Request, Site};
 use crate::restore::choice::{self, Candidate};
-use crate::restore::settings::SavedSettings;
 use crate::restore::warn_of_other_clusters;
+use crate::tasks::{Task, Worker};
 
 /// One run of the command.
 pub(super) struct Restore<'a> {
@@ -33,48 +33,32 @@ pub(super) struct Restore<'a> {
 }
 
 impl Restore<'_> {
-    pub fn run(&self) -> Result<(), Failure> {
+    /// Returns the report for the end of the command, or `None` after a dry run.
+    pub fn run(&self) -> Result<Option<String>, Failure> {
+        let Self { args, file, config, ignores_newer, .. } = *self;
         let unchanged = |failure: Failure| failure.within(UNCHANGED);
-        let (targets, _, review) = check(self.args, self.file, self.config, &Bundle::default()).map_err(unchanged)?;
+        let (targets, _, review) = check(args, file, config, &Bundle::default()).map_err(unchanged)?;
         let backup = self.choose(&targets).map_err(unchanged)?;
-        output::print(&format!("the backup is {}", backup.describe()))?;
-        if self.examine(&targets, &backup).map_err(unchanged)? {
-            return Ok(output::print("an earlier run has restored it, and was interrupted\n")?);
-        }
-        let holder = targets.iter().find(|target| backup.host.as_ref() == Some(&target.replica.host));
-        self.verify(&backup, holder).map_err(unchanged)?;
-        let first = holder.or(targets.first()).ok_or_else(|| Failure::new(Exit::Usage, "all hosts are skipped"))?;
-        output::print_stderr(&format!(
-            "all replicas will be stopped, and what they have will be set aside; {} will get the backup's data first",
-            first.replica.host
-        ));
-        if self.args.dry_run {
-            return Ok(());
-        }
-        confirm(&self.config.cluster, self.args.yes)?;
-
-        for target in &targets {
-            if !target.systemctl("stop", &target.unit())? {
-                return Err(Failure::new(
-                    Exit::Failed,
-                    format!("replica {} does not stop; no data was changed", target.id()),
-                ));
-            }
-        }
-        // Messages may have arrived while the question was open.
-        self.examine(&targets, &backup).map_err(|failure| {
-            Failure::new(
-                failure.exit(),
-                format!("{failure}\nthe replicas are stopped, and `plainsong apply` starts them again"),
-            )
-        })?;
+        let first = holder(&targets, &backup).or(targets.first());
+        let first = first.ok_or_else(|| Failure::new(Exit::Usage, "all hosts are skipped"))?;
+        let request = Request { backup: &backup, file, config, ignores_newer, is_dry_run: args.dry_run };
+        let report = match request.approve(&Hosts { restore: self, targets: &targets })? {
+            (Next::End, _) => return Ok(None),
+            (Next::Start, report) => return Ok(Some(report.text(&[]))),
+            (Next::Replace, report) => report,
+        };
         let revision = review.begin(&targets)?;
         first.install_as(&first.bundle, &revision, Some(Step::Copy))?;
         review.finish(&revision, false);
-        for other in targets.iter().filter(|target| target.id() != first.id()) {
-            Task::SetAside(self.config.replica_dir(other.replica.id)).give_to(other)?;
+        let others = targets.iter().filter(|target| target.id() != first.id());
+        let others = others.map(|other| (other, Task::SetAside(config.replica_dir(other.replica.id), backup.end)));
+        let mut set_aside = Vec::new();
+        for (target, task) in others.chain([(first, Task::Restore(backup.clone()))]) {
+            let folders: Vec<PathBuf> = worker(target)?.run(&task)?;
+            set_aside.extend(folders.iter().map(|folder| format!("{}:{}", target.replica.host, folder.display())));
         }
-        Task::Restore(backup).give_to(first).map(drop)
+        set_aside.sort_unstable();
+        Ok(Some(report.text(&set_aside)))
     }
 
     /// Looks on the host that the source names. Otherwise it looks on this machine, and if that has none or is a host, on all hosts.
@@ -99,35 +83,57 @@ impl Restore<'_> {
         for (target, path) in places {
             let path = if target.shell.is_local() { path::absolute(path)? } else { path.to_owned() };
             let host = Some(target.replica.host.clone());
-            for mut backup in Task::Find(path).give_to(target)?.backups {
+            for mut backup in worker(target)?.run::<Vec<Candidate>>(&Task::Find(path))? {
                 backup.host.clone_from(&host);
                 found.push(backup);
             }
         }
         choice::choose(found, self.source)
     }
+}
 
-    /// Returns whether a host has the backup's data already. Otherwise it fails if one has newer messages.
-    fn examine(&self, targets: &[Target<'_>], backup: &Candidate) -> Result<bool, Failure> {
-        let ask = |target: &Target<'_>| Task::Examine(self.config.replica_dir(target.replica.id)).give_to(target);
-        let found = targets.iter().map(ask).collect::<Result<Vec<_>, _>>()?;
-        if found.iter().any(|found| found.restored == Some(backup.identity())) {
-            return Ok(true);
-        }
-        for (target, found) in targets.iter().zip(found).filter(|_| !self.ignores_newer) {
-            backup.refuse_if_older(&target.replica.host, found.newest.as_ref())?;
-        }
-        Ok(false)
+fn worker<'a>(target: &'a Target<'_>) -> Result<Worker<'a>, Failure> {
+    Worker::new(target.replica, &target.shell, target.installed)
+}
+
+/// Returns the host that has the backup, unless it is on this machine.
+fn holder<'a>(targets: &'a [Target<'a>], backup: &Candidate) -> Option<&'a Target<'a>> {
+    targets.iter().find(|target| backup.host.as_ref() == Some(&target.replica.host))
+}
+
+struct Hosts<'a> {
+    restore: &'a Restore<'a>,
+    targets: &'a [Target<'a>],
+}
+
+impl Site for Hosts<'_> {
+    fn names(&self) -> Vec<String> {
+        self.targets.iter().map(|target| target.replica.host.clone()).collect()
     }
 
-    fn verify(&self, backup: &Candidate, holder: Option<&Target<'_>>) -> Result<(), Failure> {
-        backup.check_cluster(self.config)?;
-        let settings = match holder {
-            Some(holder) => Task::Verify(backup.path.clone()).give_to(holder)?.settings,
-            None => check_backup(&backup.path).map(|_| SavedSettings::read(&backup.path))?,
-        };
-        if let Some(warning) = settings.differences(&backup.place(), self.file, self.config) {
-            output::print_stderr(&format!("warning: {warning}"));
+    fn verify(&self, backup: &Candidate) -> Result<Contents, Failure> {
+        match holder(self.targets, backup) {
+            Some(holder) => worker(holder)?.run(&Task::Verify(backup.clone())),
+            None => Ok(Contents::verify(backup)?),
+        }
+    }
+
+    fn examine(&self, position: usize, backup: &Candidate) -> Result<Holding, Failure> {
+        let target = &self.targets[position];
+        worker(target)?.run(&Task::Examine(self.restore.config.replica_dir(target.replica.id), backup.clone()))
+    }
+
+    fn confirm(&self) -> Result<(), Failure> {
+        output::print_stderr("all replicas will be stopped, and what they have will be set aside");
+        confirm(&self.restore.config.cluster, self.restore.args.yes)
+    }
+
+    fn stop(&self) -> Result<(), Failure> {
+        for target in self.targets {
+            if !target.systemctl("stop", &target.unit())? {
+                let why = format!("replica {} does not stop; no data was changed", target.id());
+                return Err(Failure::new(Exit::Failed, why));
+            }
         }
         Ok(())
     }

@@ -1,6 +1,6 @@
 //! `plainsong upgrade`: restarts the replicas one at a time, while the cluster keeps serving.
 //!
-//! It uses only requests that any client may send, so it works with all releases and without the secret. [`plan`] makes the decisions,
+//! It uses only requests that any client may send, so it works without the secret. [`plan`] makes the decisions,
 //! [`view`] assesses the cluster's health, [`links`] watches the replicas, and [`plainsong_command::shell`] runs the shell command.
 //! This module connects them.
 
@@ -19,6 +19,8 @@ use std::time::{Duration, Instant};
 pub(crate) use self::plan::Purpose;
 use self::plan::{UpgradePlan, UpgradeStep, UpgradeTimes};
 use self::view::{ClusterView, StatusLinkEvent};
+use crate::backup::before_upgrade::{self, Host, NO_RETURN};
+use crate::releases::{Release, refuse_outdated};
 use crate::status;
 use clap::Args;
 use futures_util::future::join_all;
@@ -42,10 +44,12 @@ Examples:
   plainsong upgrade --via 'ssh admin@{host} sudo' --only 2,3
   plainsong upgrade --run 'ssh {host} podman restart plainsong-{id}'
 
-Install the new release on all hosts first. The leader is restarted last. The upgrade stops at the first problem and reports how far \
+Install the new release on all hosts first. Unless --run is given, the command takes a backup on one of them, which is the only way back \
+once all replicas run the new release. The leader is restarted last. The upgrade stops at the first problem and reports how far \
 it got, and it is safe to run it again. The restart command runs without a terminal, so `ssh` and `sudo` must not prompt for a \
 password.";
 
+const UNCHANGED: &str = "nothing was changed";
 /// How often the plan is checked for timeouts.
 const TICK_INTERVAL: Duration = Duration::from_millis(50);
 /// The maximum number of queued events. Beyond that, the connections wait.
@@ -71,7 +75,7 @@ pub struct UpgradeArgs {
     /// How long to watch the cluster between two restarts
     #[arg(long, value_name = "SECONDS", default_value = "5", value_parser = seconds)]
     pub pause: Duration,
-    /// Do not ask for confirmation if the cluster is too small to keep serving during a restart
+    /// Do not ask for confirmation if no backup can be taken, or the cluster is too small to keep serving during a restart
     #[arg(short, long)]
     pub yes: bool,
     /// Query this replica instead of those in the config; may be repeated
@@ -98,7 +102,13 @@ pub fn run(args: &UpgradeArgs, file: &Path) -> Result<(), Failure> {
         }
         routes::use_for_file(file);
         let servers = Servers::find(&args.servers, file)?;
-        restart_in_turn(args, &servers, file, Purpose::Release, &|_| Ok(()), |place| Ok(place.fill_in(run)))?;
+        let begin = |_: &[ReplicaLocation], reports: &[Report]| {
+            refuse_outdated([], reports).map_err(|failure| failure.within(UNCHANGED))?;
+            output::print_stderr(&format!("with --run, this command takes no backup\n{NO_RETURN}"));
+            Ok(())
+        };
+        let restart = Restart { purpose: Purpose::Release, begin: &begin, prepare: &|_| Ok(()) };
+        restart_in_turn(args, &servers, file, restart, |place| Ok(place.fill_in(run)))?;
         return status::conclude(&args.servers, file);
     }
     let config = Config::load(file)?;
@@ -112,20 +122,52 @@ pub fn run(args: &UpgradeArgs, file: &Path) -> Result<(), Failure> {
     }
     let args = UpgradeArgs { via: via::choose(file, args.via.as_deref()), ..args.clone() };
     routes::use_for(&config, args.via.as_deref());
-    restart_services(&args, &config, file, Purpose::Release, &|_| Ok(()))?;
+    let begin = |places: &[ReplicaLocation], reports: &[Report]| check_and_back_up(&args, &config, places, reports);
+    restart_services(&args, &config, file, Restart { purpose: Purpose::Release, begin: &begin, prepare: &|_| Ok(()) })?;
     via::remember(file, args.via.as_deref());
     status::conclude(&[], file)
 }
 
-/// Restarts the services of the replicas in `config` one at a time. `prepare` gets the id of each just before its restart.
+/// Refuses releases that are too old, and takes the backup before a new one. `places` are the replicas that are to be restarted.
+fn check_and_back_up(
+    args: &UpgradeArgs,
+    config: &Config,
+    places: &[ReplicaLocation],
+    reports: &[Report],
+) -> Result<(), Failure> {
+    let unchanged = |failure: Failure| failure.within(UNCHANGED);
+    let mut hosts = Vec::new();
+    for replica in config.replicas.iter().filter(|replica| places.iter().any(|place| place.id == u64::from(replica.id)))
+    {
+        let shell = Shell::find(config, &ReplicaLocation::of(replica), args.via.as_deref())?;
+        let installed = Release::installed(&replica.host, &shell).map_err(unchanged)?;
+        let running = reports.iter().find(|report| report.answered_by == u64::from(replica.id)).map(Release::running);
+        hosts.push(Host { replica, shell, installed, running });
+    }
+    refuse_outdated(hosts.iter().map(|host| (&*host.replica.host, host.installed)), reports).map_err(unchanged)?;
+    before_upgrade::ensure(&hosts, &Vec::from_iter(reports.iter().map(Release::running)), args.yes)
+}
+
+type Begin<'a> = dyn Fn(&[ReplicaLocation], &[Report]) -> Result<(), Failure> + 'a;
+
+/// Why the replicas are restarted, and what is done beforehand.
+#[derive(Clone, Copy)]
+pub(crate) struct Restart<'a> {
+    pub purpose: Purpose,
+    /// Runs once, with the replicas that are to be restarted, and the reports of all that answer.
+    pub begin: &'a Begin<'a>,
+    /// Gets the id of each replica just before its restart.
+    pub prepare: &'a dyn Fn(u64) -> Result<(), Failure>,
+}
+
+/// Restarts the services of the replicas in `config` one at a time.
 pub(crate) fn restart_services(
     args: &UpgradeArgs,
     config: &Config,
     file: &Path,
-    purpose: Purpose,
-    prepare: &dyn Fn(u64) -> Result<(), Failure>,
+    restart: Restart<'_>,
 ) -> Result<(), Failure> {
-    restart_in_turn(args, &Servers::of_config(file)?, file, purpose, prepare, |place| {
+    restart_in_turn(args, &Servers::of_config(file)?, file, restart, |place| {
         // The cluster learns a new host name only from this restart.
         let configured = config.replicas.iter().map(ReplicaLocation::of).find(|other| other.id == place.id);
         let shell = Shell::find(config, configured.as_ref().unwrap_or(place), args.via.as_deref())?;
@@ -137,17 +179,19 @@ fn restart_in_turn(
     args: &UpgradeArgs,
     servers: &Servers,
     file: &Path,
-    purpose: Purpose,
-    prepare: &dyn Fn(u64) -> Result<(), Failure>,
+    Restart { purpose, begin, prepare }: Restart<'_>,
     command_for: impl Fn(&ReplicaLocation) -> Result<String, Failure>,
 ) -> Result<(), Failure> {
     block_on(async {
-        let (queried, silent) = tokio::join!(query_replicas(servers, file), silent_addresses(servers));
-        let (report, asked) = queried?;
-        let locations = locations(&report, args)?;
+        let (queried, silent) = tokio::join!(status::reports(servers, file), silent_addresses(servers));
+        let (addresses, reports): (Vec<_>, Vec<_>) =
+            queried.map_err(|message| Failure::new(Exit::Unavailable, message))?.into_iter().unzip();
+        let asked = BTreeMap::from_iter(reports.iter().map(|report| report.answered_by).zip(addresses));
+        let report = reports.iter().max_by_key(|report| report.rank()).expect("one has answered");
+        let locations = locations(report, args)?;
         let commands = locations.iter().map(|place| Ok((place.id, command_for(place)?)));
         let commands = commands.collect::<Result<BTreeMap<_, _>, Failure>>()?;
-        refuse_if_a_site_is_down(&report, &silent)?;
+        refuse_if_a_site_is_down(report, &silent)?;
         let is_small = report.survives == 0 && report.replicas().count() < 3;
         if is_small {
             output::print_stderr(
@@ -155,6 +199,7 @@ fn restart_in_turn(
             );
             confirm("yes", args.yes)?;
         }
+        begin(&locations, &reports)?;
         let ids = report.replicas().map(|replica| replica.id);
         let left = locations.iter().map(|location| (location.id, location.host().to_owned())).collect();
         let times = UpgradeTimes { pause: args.pause, timeout: args.timeout };
@@ -174,14 +219,6 @@ fn restart_in_turn(
         }
         execute(plan, &commands, prepare, events, &events_in, &mut tasks).await
     })?
-}
-
-/// Asks all known replicas. Returns the best report, and the addresses at which replicas answered.
-async fn query_replicas(servers: &Servers, file: &Path) -> Result<(Report, BTreeMap<u64, String>), Failure> {
-    let reports = status::reports(servers, file).await.map_err(|message| Failure::new(Exit::Unavailable, message))?;
-    let asked = reports.iter().map(|(address, report)| (report.answered_by, address.clone())).collect();
-    let best = reports.into_iter().map(|(_, report)| report).max_by_key(Report::rank);
-    Ok((best.expect("one has answered"), asked))
 }
 
 /// Returns the addresses at which a connection times out or is unreachable, rather than being greeted or refused.

@@ -1,6 +1,6 @@
 //! Opens a replica's data directory, and sets aside the files in it that cannot be used.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use plainsong_consensus::ReplicaId;
 use plainsong_storage::{Opened, Reserve, StorageError};
@@ -44,10 +44,21 @@ pub(super) fn set_aside(dir: &Path, id: ReplicaId, reason: &str) -> Result<(), S
     Ok(())
 }
 
-pub(super) fn set_aside_state(dir: &Path, id: ReplicaId) -> Result<(), ServerError> {
+pub(super) fn set_aside_state(dir: &Path, id: ReplicaId) -> Result<PathBuf, ServerError> {
     let folder = plainsong_storage::DataDir::open(dir, id)
         .and_then(|mut dir| dir.set_aside_state("damaged"))
         .map_err(ServerError::from_storage)?;
     log::warn!("the state is derived again from the log; the old one is in {}", folder.display());
-    Ok(())
+    Ok(folder)
+}
+
+/// Sets aside what the archive has of an abandoned history, because the tools would read it as the beginning of the log. A failure is left
+/// to the next compaction, which does the same.
+pub(super) fn check_archive(dir: &Path, archive: &Path) {
+    if let Ok(Some(folder)) = plainsong_storage::set_aside_contradicting(dir, archive) {
+        log::warn!(
+            "the archive had entries that a restore or a recovery has abandoned; they are in {}",
+            folder.display()
+        );
+    }
 }

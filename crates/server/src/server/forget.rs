@@ -40,11 +40,12 @@ pub(super) fn settings(
 ) -> ForgetSettings {
     // Damage to these rows must not keep the replica from starting. The next `forget` entry writes them again.
     let unreadable = |error: StorageError| log::error!("the records of forgetting cannot be read: {error}");
+    let recovered_at = chat::last_recovery(state).map_err(unreadable).ok().flatten();
     ForgetSettings {
         interval: from_config::forget_interval(&config.log),
         requested: ForgetRecord::newest(state).map_err(unreadable).ok().flatten(),
         done: plainsong_storage::forgotten_up_to(&config.replica_dir(me.id.0), me),
-        founded_at: log.founded_at().map_err(unreadable).ok().flatten(),
+        founded_at: recovered_at.map(|time| time.0).or_else(|| log.founded_at().map_err(unreadable).ok().flatten()),
         failures,
     }
 }
@@ -77,7 +78,8 @@ pub(super) fn take_turn(
     };
     log::error!("this replica could not forget, and will try again: {error}");
     if error.is_state_unusable() {
-        set_aside_state(&dir, id)?;
+        // It has the removed content, and the next turn succeeds only with a new state.
+        plainsong_storage::release_set_aside(&set_aside_state(&dir, id)?).map_err(ServerError::from_storage)?;
     } else if matches!(error, StorageError::Io { doing: "sync", .. } | StorageError::Sqlite(_))
         && error.is_failed_disk()
     {

@@ -4,6 +4,7 @@
 //! ```text
 //! 00000000000000000001-00000000000000065536.log.gz       the first and the last entry of a file
 //! writing.part                                            a file that is being written; never read
+//! set-aside-…/                                            files of a history that a restore or a recovery has abandoned
 //! ```
 //! A file is gzipped text (`zcat` shows it): a header, one row for each entry with the checksum that it had in the log, and a trailer. A
 //! row contains the length of its line, because a command can contain any bytes.
@@ -22,6 +23,7 @@
 //!
 //! Only a turn to forget deletes files here. Otherwise the owner of the folder decides that.
 
+mod abandoned;
 mod reader;
 #[cfg(test)]
 mod tests;
@@ -31,11 +33,14 @@ use std::fs;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
+use chat::{ForgetRecord, Millis};
 use plainsong_consensus::Index;
 
 use crate::dir::{remove, sync_dir};
 use crate::error::StorageError;
+use crate::set_aside;
 
+pub use abandoned::{set_aside_beyond, set_aside_contradicting};
 pub use reader::History;
 pub use writer::archive;
 
@@ -91,15 +96,22 @@ fn list_ranges(dir: &Path) -> Result<Vec<ArchiveRange>, StorageError> {
     Ok(found)
 }
 
-/// Deletes the files of archived log entries in `dir`, if that folder exists. Files that the replica has not written
-/// stay.
-pub(crate) fn delete(dir: &Path) -> Result<(), StorageError> {
+/// Deletes all in `dir` that can have what was removed before the `forget` entry `record`, if that folder exists. Files that the replica
+/// has not written stay.
+pub(crate) fn delete_earlier(dir: &Path, record: ForgetRecord) -> Result<(), StorageError> {
     if !dir.try_exists().map_err(StorageError::io("inspect", dir))? {
         return Ok(());
     }
     for range in list_ranges(dir)? {
-        remove(&range.path(dir))?;
+        let path = range.path(dir);
+        let written =
+            fs::metadata(&path).and_then(|file| file.modified()).map_err(StorageError::io("inspect", &path))?;
+        // A file of another history can have any range.
+        if range.first <= Index(record.index) || Millis::from_system_time(written) < record.time {
+            remove(&path)?;
+        }
     }
     remove(&dir.join(PART))?;
+    set_aside::delete_earlier(dir, record)?;
     sync_dir(dir)
 }

@@ -150,7 +150,7 @@ impl ArchiveRows {
     }
 
     /// Opens an archive file and skips to the entry `from`.
-    fn open_at(dir: &Path, range: ArchiveRange, from: Index) -> Result<Self, StorageError> {
+    pub fn open_at(dir: &Path, range: ArchiveRange, from: Index) -> Result<Self, StorageError> {
         let mut rows = Self::open(dir, range)?;
         while rows.next < from && rows.next()?.is_some() {}
         Ok(rows)

@@ -154,29 +154,67 @@ fn a_corrupt_archive_file_is_refused() {
     assert!(matches!(replayed(data.path(), old.path()), Err(StorageError::CompactedMeanwhile(Index(1)))));
 }
 
-#[test]
-fn nothing_is_added_to_the_archive_of_another_history() {
+/// Returns a data directory whose log has `append`.
+fn log_of(append: Vec<Entry>) -> TempDir {
     let data = dir();
-    let old = dir();
-    let opened = filled(data.path());
-    archive(data.path(), old.path(), Index(1_000)).expect("it is archived");
-    drop(opened);
-    // The same cluster, but another entry 1,000: as after `recover --force` from another disk.
-    let other = dir();
-    let mut opened = open(other.path(), ME, "plainsong").expect("it opens");
-    let mut append = entries(1, 1_000);
-    append.push(Entry { term: Term(9), ..entry(1_001) });
-    append[999].body = Body::Command("another".into());
+    let mut opened = open(data.path(), ME, "plainsong").expect("it opens");
     opened.log.write(&[Batch { append, ..Batch::default() }]).expect("the log takes it");
-    let error = archive(other.path(), old.path(), Index(1_001)).expect_err("refused");
-    assert!(matches!(error, StorageError::ForeignArchive(_)), "{error}");
-    // A log that is shorter than its archive.
-    let short = dir();
-    let mut opened = open(short.path(), ME, "plainsong").expect("it opens");
-    opened.log.write(&[Batch { append: entries(1, 900), ..Batch::default() }]).expect("the log takes it");
-    let error = archive(short.path(), old.path(), Index(900)).expect_err("refused");
-    assert!(matches!(error, StorageError::ForeignArchive(_)), "{error}");
-    assert_eq!(names(old.path()), [(1, 1_000)]);
+    data
+}
+
+/// Returns an archive with the files up to the entries 300, 600 and 900.
+fn three_files() -> TempDir {
+    let (data, old) = (log_of(entries(1, 900)), dir());
+    [300, 600, 900].into_iter().try_for_each(|to| archive(data.path(), old.path(), Index(to))).expect("archived");
+    old
+}
+
+fn of_another_cluster() -> TempDir {
+    let mut append = entries(1, 1_000);
+    let Body::Founding(record) = &mut append[0].body else { panic!("it is the first") };
+    record.cluster = ClusterId(8);
+    append[899].time += 1;
+    log_of(append)
+}
+
+#[test]
+fn nothing_is_added_to_the_archive_of_another_cluster_or_of_a_longer_log() {
+    let old = three_files();
+    for data in [of_another_cluster(), log_of(entries(1, 800))] {
+        let error = archive(data.path(), old.path(), Index(800)).expect_err("refused");
+        assert!(matches!(error, StorageError::ForeignArchive(_)), "{error}");
+    }
+    assert_eq!(names(old.path()).len(), 3);
+}
+
+#[test]
+fn the_files_of_a_history_that_the_log_contradicts_are_set_aside() {
+    let old = three_files();
+    // As after a restore to entry 400.
+    let after = entries(401, 700).into_iter().map(|entry| Entry { time: entry.time + 1, ..entry });
+    let data = log_of(entries(1, 400).into_iter().chain(after).collect());
+    archive(data.path(), old.path(), Index(500)).expect("it goes on");
+    assert_eq!(names(old.path()), [(1, 300), (301, 500)]);
+    assert_eq!(names(&old.path().join("set-aside-abandoned")), [(301, 600), (601, 900)]);
+}
+
+#[test]
+fn the_files_beyond_a_backup_or_of_another_cluster_are_set_aside() {
+    for (backup, kept) in [(log_of(entries(1, 600)), 2), (log_of(entries(1, 599)), 1), (of_another_cluster(), 0)] {
+        let old = three_files();
+        let extent = crate::series::Extent::of(backup.path()).expect("it reads").expect("it is founded");
+        let folder = set_aside_beyond(backup.path(), old.path(), extent).expect("moved").expect("there are some");
+        assert_eq!((names(old.path()).len(), names(&folder).len()), (kept, 3 - kept));
+    }
+}
+
+#[test]
+fn a_forget_entry_deletes_only_the_files_that_begin_or_were_written_before_it() {
+    let old = three_files();
+    delete_earlier(old.path(), ForgetRecord { index: 301, time: Millis(1) }).expect("deleted");
+    assert_eq!(names(old.path()), [(601, 900)]);
+    delete_earlier(old.path(), ForgetRecord { index: 2, time: Millis(u64::MAX) }).expect("deleted");
+    assert_eq!(names(old.path()), []);
 }
 
 /// Replaying the archive must give the state that the log records for its base.

@@ -9,7 +9,7 @@ use flate2::write::GzEncoder;
 use plainsong_consensus::{ClusterId, Entry, Index};
 
 use super::reader::ArchiveRows;
-use super::{ArchiveRange, END, FILE_ENTRIES_MAX, HEAD, PART, list_ranges};
+use super::{ArchiveRange, END, FILE_ENTRIES_MAX, HEAD, PART, list_ranges, set_aside_contradicting};
 use crate::db;
 use crate::dir::{rename, sync_dir};
 use crate::error::StorageError;
@@ -23,10 +23,13 @@ pub fn archive(data: &Path, dir: &Path, to: Index) -> Result<(), StorageError> {
     let log = LogReader::open(data)?;
     let Some(cluster) = log.original_cluster_id()? else { return Ok(()) };
     fs::create_dir_all(dir).map_err(StorageError::io("create", dir))?;
+    set_aside_contradicting(data, dir)?;
     let part = dir.join(PART);
     let mut next = log.first()?;
     if let Some(newest) = list_ranges(dir)?.into_iter().max_by_key(|range| range.last) {
-        check_log_continues_archive(&log, dir, newest, cluster)?;
+        if ArchiveRows::open(dir, newest)?.cluster != cluster || newest.last > log.last()? {
+            return Err(StorageError::ForeignArchive(dir.to_owned()));
+        }
         next = next.max(newest.last.next());
     }
     while next <= to {
@@ -80,33 +83,4 @@ fn write_row(out: &mut impl Write, entry: &Entry) -> std::io::Result<()> {
     write!(out, "{}|{term}|{time}|{kind}|{crc}|{}|", entry.index, line.len())?;
     out.write_all(&line)?;
     out.write_all(b"\n")
-}
-
-/// Checks that the log continues the archive. Refuses the archive of another cluster, or of a history that `recover` abandoned.
-fn check_log_continues_archive(
-    log: &LogReader,
-    dir: &Path,
-    newest: ArchiveRange,
-    cluster: ClusterId,
-) -> Result<(), StorageError> {
-    let other = || StorageError::ForeignArchive(dir.to_owned());
-    let mut rows = ArchiveRows::open(dir, newest)?;
-    if rows.cluster != cluster || newest.last > log.last()? {
-        return Err(other());
-    }
-    let base = log.base()?;
-    if newest.last < base.index {
-        return Ok(());
-    }
-    let mut last = None;
-    while let Some(entry) = rows.next()? {
-        last = Some(entry);
-    }
-    let last = last.ok_or_else(other)?;
-    let same = if newest.last == base.index {
-        (last.term, last.time) == (base.term, base.time)
-    } else {
-        log.read(newest.last, newest.last, 0)?.first() == Some(&last)
-    };
-    if same { Ok(()) } else { Err(other()) }
 }

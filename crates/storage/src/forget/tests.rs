@@ -2,7 +2,7 @@
 
 use chat::Quota;
 use chat::prelude::*;
-use plainsong_consensus::{Batch, Body, Boot, Entry, HardState, Term};
+use plainsong_consensus::{Batch, Body, Boot, ClusterId, Entry, Founding, HardState, Mode, Term};
 use plainsong_replica::machine::{self, Formats, Origin, payload};
 use tempfile::TempDir;
 
@@ -121,7 +121,7 @@ fn take_turn(dir: &Path, interrupted_at: Option<ForgetStep>) -> Result<(), Stora
 fn a_turn_that_is_interrupted_at_any_step_loses_nothing_and_can_be_repeated() {
     let (dir, entry) = replica_with_removals();
     let dir = dir.path();
-    fs::create_dir(dir.join("set-aside-1-damaged")).expect("created");
+    set_aside::move_away(dir, &[], "1-damaged", chat::Millis(1)).expect("created");
     for name in ["set-aside-1-damaged/state.db", "search.db", "search.db-wal", REWRITE_PART] {
         fs::write(dir.join(name), "GONE").expect("written");
     }
@@ -170,4 +170,23 @@ fn a_damaged_state_is_noticed_while_the_log_can_still_repair_it() {
     let error = take_turn(dir.path(), None).expect_err("the state is damaged");
     assert!(error.is_state_unusable(), "{error}");
     assert_eq!(LogReader::open(dir.path()).and_then(|log| log.first()).expect("it reads"), Index(1));
+}
+
+#[test]
+fn a_folder_counts_as_later_than_every_entry_of_its_files_whatever_the_clock_says() {
+    let dir = tempfile::tempdir().expect("a temporary folder");
+    let mut opened = crate::open(dir.path(), ME, CLUSTER).expect("it opens");
+    let members = vec![opened.recovered.me];
+    let record = Founding { cluster: ClusterId(7), mode: Mode::Quorum, members, format: Formats::RELEASED.newest };
+    let forget = payload::encode(Origin { member: opened.recovered.me, boot: Boot(1), n: 1 }, "|forget").freeze();
+    let future = 1 << 50;
+    let entries = [(Body::Founding(record), future), (Body::Command(forget), future + 1), (Body::Noop, 5)];
+    for ((body, time), expected) in entries.into_iter().zip([future, future + 1, future + 1]) {
+        let entry = Entry { index: opened.log.last().next(), term: Term(0), time, body };
+        opened.log.write(&[Batch { append: vec![entry.clone()], ..Batch::default() }]).expect("written");
+        opened.state.begin().expect("a transaction");
+        machine::apply(&mut opened.state, &entry, &mut Vec::new()).expect("it applies");
+        opened.state.commit().expect("committed");
+        assert_eq!(set_aside::now_for(dir.path()).0, expected);
+    }
 }

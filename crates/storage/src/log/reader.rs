@@ -7,7 +7,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use plainsong_consensus::{Base, Body, Boot, ClusterId, Entry, HardState, Index, Member};
+use plainsong_consensus::{Base, Body, Boot, ClusterId, Entry, Founding, HardState, Index, Member, Term};
 use rusqlite::Connection;
 
 use super::check::Checker;
@@ -101,9 +101,14 @@ impl LogReader {
     /// Returns the cluster id in the log's first entry, or `None` if there is none. A cluster that was created again
     /// from a surviving replica has a new id, but keeps that entry.
     pub(crate) fn original_cluster_id(&self) -> Result<Option<ClusterId>, StorageError> {
+        Ok(self.founding()?.map(|record| record.cluster))
+    }
+
+    /// Returns the record with which the cluster was created, or `None` before that.
+    pub fn founding(&self) -> Result<Option<Founding>, StorageError> {
         let first = rows::page(&self.conn, Index(1), Index(1), 0).map_err(|error| error.in_file(meta::FILE))?.pop();
         Ok(first.and_then(|entry| match entry.body {
-            Body::Founding(record) => Some(record.cluster),
+            Body::Founding(record) => Some(record),
             Body::Noop | Body::Command(_) | Body::Membership(_) | Body::Allow(_) => None,
         }))
     }
@@ -127,6 +132,16 @@ impl LogReader {
     /// skipped, so the result can begin after `from`.
     pub fn read(&self, from: Index, to: Index, bytes_max: usize) -> Result<Vec<Entry>, StorageError> {
         self.in_read_transaction(|conn, base| rows::page(conn, from.max(base.next()), to, bytes_max))
+    }
+
+    /// Returns whether the log has, or has begun after, an entry with this index, term and time. It is `None` if the log is compacted
+    /// beyond it. The time counts too, because two restores of one backup begin the same term.
+    pub fn has(&self, index: Index, term: Term, time: u64) -> Result<Option<bool>, StorageError> {
+        if let Some(entry) = self.read(index, index, 0)?.first() {
+            return Ok(Some((entry.term, entry.time) == (term, time)));
+        }
+        let base = self.base()?;
+        Ok((index >= base.index).then(|| (base.index, base.term, base.time) == (index, term, time)))
     }
 
     /// Returns the last entry up to `upto` whose time is at most `time`, in Unix milliseconds. Times go backwards where a clock was

@@ -58,7 +58,7 @@ pub use prefetch::Prefetcher;
 pub(super) use rewrite::clean_copy_if_required;
 pub use search_index::{SEARCH_CANDIDATES_MAX, SearchCandidates, SearchIndex, verify_index};
 pub(super) use search_index::{delete as delete_index, forget as forget_index};
-pub use view::StateView;
+pub use view::{StateView, StoredMessage};
 
 pub(super) use tables::schema::{FILE, adopt, position, position_for};
 
@@ -246,13 +246,6 @@ impl StateStore {
     pub fn messages_count(&self) -> Result<u64, StorageError> {
         self.buffer.borrow_mut().write(&self.conn)?;
         Ok(self.conn.query_row("SELECT count(*) FROM messages", [], |row| row.get::<_, Num>(0))?.0)
-    }
-
-    /// Returns the id and the time of the last stored message, over all accounts and rooms.
-    pub fn newest_message(&self) -> Result<Option<(u64, u64)>, StorageError> {
-        self.buffer.borrow_mut().write(&self.conn)?;
-        let mut newest = self.conn.prepare("SELECT id, time FROM messages ORDER BY id DESC LIMIT 1")?;
-        Ok(newest.query_map([], |row| Ok((row.get::<_, Num>(0)?.0, row.get::<_, Num>(1)?.0)))?.next().transpose()?)
     }
 
     fn try_commit(&mut self) -> Result<(), StorageError> {

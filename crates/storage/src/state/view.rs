@@ -8,6 +8,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use chat::{AccountId, MessageId, Millis};
 use plainsong_consensus::Index;
 use plainsong_replica::machine::{Formats, MachineStorage as _};
 use rusqlite::Connection;
@@ -18,6 +19,7 @@ use crate::dir::{sync_dir, sync_file};
 use crate::error::StorageError;
 use crate::log::LogOwner;
 use crate::state::recent::memtable::FlushLimits;
+use crate::state::tables::rows::{self, FROM_RECIPIENT, FROM_SENDER};
 use crate::state::tables::schema;
 
 /// How many messages stay in the memtable of a scratch state, from which no replica serves: about 50 MB. Their rows are written together,
@@ -72,7 +74,43 @@ impl StateView {
     }
 }
 
+/// A row of the table of messages.
+#[derive(Clone, Copy, Debug)]
+pub struct StoredMessage<'a> {
+    /// Its id.
+    pub id: MessageId,
+    /// Its sender.
+    pub from: AccountId,
+    /// The account or room that received it.
+    pub to: AccountId,
+    /// When it was sent.
+    pub time: Millis,
+    /// Its present text.
+    pub text: &'a str,
+    /// Its sender and its recipient, unless it is not in their mailboxes. They may be deleted, and their rows not purged yet.
+    pub holders: [Option<AccountId>; 2],
+}
+
 impl StateStore {
+    /// Visits all messages in the order of their ids.
+    pub fn visit_messages(&self, mut visit: impl FnMut(StoredMessage<'_>)) -> Result<(), StorageError> {
+        self.buffer.borrow_mut().write(&self.conn)?;
+        let visited = rows::visit_messages(&self.conn, MessageId(0), |row| {
+            let holders = [(FROM_SENDER, row.from), (FROM_RECIPIENT, row.to)];
+            let holders = holders.map(|(bit, holder)| (row.erased & bit == 0).then_some(holder));
+            visit(StoredMessage {
+                id: row.id,
+                from: row.from,
+                to: row.to,
+                time: row.time,
+                text: row.text.as_str(),
+                holders,
+            });
+            true
+        });
+        visited.map(drop)
+    }
+
     /// Creates a scratch (temporary) state for `owner`'s log in a directory that has no state. Writing to it is fast,
     /// but nothing is durable until [`StateStore::finish`].
     pub fn create_scratch(dir: &Path, owner: &LogOwner) -> Result<Self, StorageError> {

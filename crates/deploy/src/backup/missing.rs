@@ -8,12 +8,12 @@ use plainsong_storage::MissingAttachment;
 
 /// The time within which a running replica notices that it lacks an attached file and fetches it, if another replica
 /// has it.
-pub(super) const FETCHED_WITHIN: Duration = Duration::from_secs(6);
+pub const FETCHED_WITHIN: Duration = Duration::from_secs(6);
 /// The maximum number of messages with missing files that are listed.
 const NAMED_MAX: usize = 1_000;
 
 /// Formats one indented line for each message whose file is missing.
-pub(super) fn list(missing: &[MissingAttachment]) -> String {
+pub fn list(missing: &[MissingAttachment]) -> String {
     let mut lines = Vec::new();
     for (hash, messages) in missing {
         if messages.is_empty() {

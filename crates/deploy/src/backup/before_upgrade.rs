@@ -1,0 +1,135 @@
+//! The backup that `plainsong upgrade` takes before the first restart into a new release. It is the only way back once all replicas run
+//! that release, so its name keeps it out of the daily series.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use plainsong_command::Failure;
+use plainsong_command::access::routes;
+use plainsong_command::output::{self, column, confirm};
+use plainsong_command::shell::Shell;
+use plainsong_server::config::{Config, ReplicaConfig};
+use plainsong_storage::is_backup;
+use plainsong_storage::series::{self, Extent};
+
+use super::fetch::first_success;
+use super::{Source, folder_of_host};
+use crate::releases::Release;
+use crate::tasks::{Task, Worker};
+
+/// What the operator must know before an upgrade.
+pub(crate) const NO_RETURN: &str = "once the last replica runs the new release, the only way back is to restore a backup from before: \
+    see \"Rolling back\" in docs/hosting/upgrades.md";
+
+/// A host whose replica is to be restarted.
+pub(crate) struct Host<'a> {
+    pub replica: &'a ReplicaConfig,
+    pub shell: Shell,
+    pub installed: Release,
+    /// The release of its replica, if that answers.
+    pub running: Option<Release>,
+}
+
+/// Takes the backup if a restart brings one of the `hosts` to a later release, and says where it is. `running` are the releases of all
+/// replicas. If it cannot be taken, the operator is asked, unless `yes`.
+pub(crate) fn ensure(hosts: &[Host<'_>], running: &[Release], yes: bool) -> Result<(), Failure> {
+    let rising = hosts.iter().filter(|host| host.running.is_some_and(|running| running < host.installed));
+    let Some(new) = rising.map(|host| host.installed).max() else { return Ok(()) };
+    output::print_stderr(NO_RETURN);
+    let task = Task::Keep { has_begun: running.contains(&new) };
+    let taken = first_success(&Vec::from_iter(hosts.iter().filter(|host| host.running.is_some())), |host| {
+        let worker = Worker::new(host.replica, &host.shell, host.installed)?;
+        output::print_stderr(&format!("waiting for a backup on {}", host.replica.host));
+        Ok(format!("{}:{}", host.replica.host, worker.run::<PathBuf>(&task)?.display()))
+    });
+    match taken {
+        Ok(place) => output::print_stderr(&format!(
+            "the backup from before the upgrade is {}; delete it when you no longer need the way back",
+            column(&place)
+        )),
+        Err(failure) => {
+            output::print_stderr(&format!(
+                "warning: {failure}\nno backup was taken, so this upgrade may have no way back"
+            ));
+            confirm("yes", yes)?;
+        }
+    }
+    Ok(())
+}
+
+/// Takes it on the host of replica `id`, and returns its path. If the upgrade `has_begun`, the backup of an earlier run stays. Otherwise
+/// the new one replaces it, because it has all of that.
+pub(crate) fn take_here(file: &Path, config: &Config, id: u16, has_begun: bool) -> Result<PathBuf, Failure> {
+    routes::use_for_file(file);
+    take_in(&folder_of_host(file), &Source::of(file, config, id), has_begun)
+}
+
+fn take_in(folder: &Path, source: &Source<'_>, has_begun: bool) -> Result<PathBuf, Failure> {
+    let prefix = format!("before-{}-", Release::own());
+    let cluster_of = |dir: &Path| Some(Extent::of(dir).ok()??.cluster);
+    let is_earlier = |path: &PathBuf| {
+        path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(prefix.as_bytes()))
+            && is_backup(path)
+            && cluster_of(path) == cluster_of(&source.dir)
+    };
+    let paths = fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
+    let earlier = Vec::from_iter(paths.filter(is_earlier));
+    let path = folder.join(prefix.clone() + &series::new_name());
+    if let Some(newest) = earlier.iter().max().filter(|newest| has_begun || **newest == path) {
+        return Ok(newest.clone());
+    }
+    source.require_space(folder)?;
+    source.take(&path)?;
+    earlier.iter().try_for_each(fs::remove_dir_all)?;
+    Ok(path)
+}
+
+#[cfg(test)]
+mod tests {
+    use plainsong_consensus::{Batch, Body, ClusterId, Entry, Format, Founding, Index, Mode, ReplicaId, Term};
+
+    use super::*;
+
+    fn replica(dir: PathBuf, cluster: u64) -> Source<'static> {
+        let mut opened = plainsong_storage::open(&dir, ReplicaId(1), "choir").expect("a new folder");
+        let members = vec![opened.recovered.me];
+        let record = Founding { cluster: ClusterId(cluster), mode: Mode::Quorum, members, format: Format(0) };
+        let append = vec![Entry { index: Index(1), term: Term(0), time: 0, body: Body::Founding(record) }];
+        opened.log.write(&[Batch { append, ..Batch::default() }]).expect("written");
+        Source { dir, replica: None }
+    }
+
+    #[test]
+    fn an_upgrade_has_one_backup_outside_the_series_however_often_it_is_repeated() {
+        let root = tempfile::tempdir().expect("a temporary folder");
+        let folder = root.path().join("backups");
+        let [source, before_a_restore] = [1, 2].map(|cluster| replica(root.path().join(cluster.to_string()), cluster));
+        // Two backups of one second would have the same name.
+        let take_long_ago = |source, year: u32| {
+            let aged = folder.join(format!("before-{}-{year}", Release::own()));
+            fs::rename(take_in(&folder, source, true).expect("taken"), &aged).expect("renamed");
+            aged
+        };
+        let (other, first) = (take_long_ago(&before_a_restore, 2001), take_long_ago(&source, 2000));
+        assert_eq!(take_in(&folder, &source, true).expect("found"), first);
+        let second = take_in(&folder, &source, false).expect("taken");
+        assert_eq!([&other, &first, &second].map(|path| is_backup(path)), [true, false, true]);
+        assert!(series::list(&folder).is_empty() && plainsong_storage::backup_age(&source.dir).is_none());
+    }
+
+    #[test]
+    fn the_operator_is_asked_only_if_a_backup_for_a_later_release_has_failed() {
+        let config = Config::parse(b"secret_file: s\nreplicas: [{id: 1, host: a.example, port: 1, internal_port: 2}]");
+        let replica = &config.expect("it is valid").replicas[0];
+        let [old, new] = [Release::parse("0.9.0").expect("a release"), Release::own()];
+        let goes_on = |running, installed, yes| {
+            let shell =
+                Shell::remote(&plainsong_command::shell::template::ReplicaLocation::of(replica), "false {host}");
+            let host = Host { replica, shell: shell.expect("it is safe"), installed, running: Some(running) };
+            ensure(&[host], &[running], yes).is_ok()
+        };
+        assert!(goes_on(new, new, false) && goes_on(new, old, false) && goes_on(old, new, true));
+        // At a terminal, the question would wait for an answer.
+        assert!(std::io::IsTerminal::is_terminal(&std::io::stdin()) || !goes_on(old, new, false));
+    }
+}

@@ -1,0 +1,325 @@
+//! The steps of a restore before it changes any data: it checks the backup, shows what would be undone, asks, stops the replicas, and looks
+//! at them once more.
+
+use std::path::Path;
+use std::time::Duration;
+
+use chat::{Millis, comma_separated};
+use plainsong_command::progress::ProgressLine;
+use plainsong_command::{Exit, Failure, output};
+use plainsong_server::config::Config;
+use plainsong_storage::{StorageError, check_backup, lost_files_of_backup, uses_of_files_in_backup};
+use serde::{Deserialize, Serialize};
+
+use super::choice::{Candidate, RECOVER_ADVICE};
+use super::inventory::{Inventory, LogEnd};
+use super::losses::{Kind, Losses};
+use super::replica::UNFINISHED_FILE;
+use super::settings::SavedSettings;
+use crate::backup::missing;
+
+/// What a backup with the right checksums holds.
+#[derive(Default, Deserialize, Serialize)]
+pub(crate) struct Contents {
+    settings: SavedSettings,
+    inventory: Inventory,
+    /// A line for each message whose attached file is missing or damaged.
+    lost_files: String,
+}
+
+impl Contents {
+    /// Reads all of a backup on this machine.
+    pub fn verify(backup: &Candidate) -> Result<Self, StorageError> {
+        let path = &backup.path;
+        check_backup(path)?;
+        let lost = lost_files_of_backup(path, &mut ProgressLine::callback("checking files", "MiB", 20))?;
+        let mut uses = uses_of_files_in_backup(path, &lost)?;
+        uses.retain(|(_, messages)| !messages.is_empty());
+        let inventory = Inventory::of(path, backup.end)?.unwrap_or_default();
+        Ok(Self { settings: SavedSettings::read(path), inventory, lost_files: missing::list(&uses) })
+    }
+}
+
+/// What a data directory holds.
+#[derive(Deserialize, Serialize)]
+pub(crate) enum Holding {
+    Nothing,
+    Data(Inventory),
+    /// Damaged files do not stop a restore, because they are a reason for one.
+    Unreadable(String),
+    /// The data of the backup, from a restore that was interrupted.
+    Restored,
+}
+
+impl Holding {
+    /// Looks into a data directory on this machine.
+    pub fn of(dir: &Path, backup: &Candidate) -> Self {
+        if std::fs::read_to_string(dir.join(UNFINISHED_FILE)).is_ok_and(|identity| identity == backup.identity()) {
+            return Self::Restored;
+        }
+        match Inventory::of(dir, backup.end) {
+            Ok(inventory) => inventory.map_or(Self::Nothing, Self::Data),
+            Err(error) => Self::Unreadable(error.to_string()),
+        }
+    }
+}
+
+/// The replicas whose data a restore replaces, and the place of its backup.
+pub(crate) trait Site {
+    /// Returns a name for each replica.
+    fn names(&self) -> Vec<String>;
+    fn verify(&self, backup: &Candidate) -> Result<Contents, Failure>;
+    /// Looks at the replica at this position of [`Site::names`].
+    fn examine(&self, position: usize, backup: &Candidate) -> Result<Holding, Failure>;
+    /// Asks the operator.
+    fn confirm(&self) -> Result<(), Failure>;
+    /// Returns when no replica runs.
+    fn stop(&self) -> Result<(), Failure>;
+}
+
+/// A restore that the operator has asked for.
+pub(crate) struct Request<'a> {
+    pub backup: &'a Candidate,
+    pub file: &'a Path,
+    pub config: &'a Config,
+    pub ignores_newer: bool,
+    pub is_dry_run: bool,
+}
+
+/// What is to be done.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Next {
+    /// Nothing, because it is a dry run.
+    End,
+    /// The data of the stopped replicas may be replaced.
+    Replace,
+    /// An earlier run has replaced it, and the replicas only have to be started.
+    Start,
+}
+
+/// The result of one look at all replicas.
+#[derive(Default)]
+struct Survey {
+    /// A line for each replica.
+    lines: String,
+    losses: Losses,
+    /// The replicas that have those.
+    holders: Vec<String>,
+    has_other_cluster: bool,
+    is_restored: bool,
+}
+
+impl Request<'_> {
+    /// Takes all steps. Also returns the report for the end of the restore.
+    pub fn approve(&self, site: &impl Site) -> Result<(Next, Report), Failure> {
+        let unchanged = |failure: Failure| failure.within("nothing was changed");
+        self.backup.check_cluster(self.config).map_err(unchanged)?;
+        output::print(&format!("the backup is {}\n", self.backup.describe()))?;
+        let Contents { settings, inventory, lost_files } = site.verify(self.backup).map_err(unchanged)?;
+        let before = self.survey(site, &inventory).map_err(unchanged)?;
+        let report = |survey: Survey| Report { restored: count(&inventory), end: inventory.end, losses: survey.losses };
+        if before.is_restored {
+            output::print("an earlier run has restored it, and was interrupted\n")?;
+            return Ok((if self.is_dry_run { Next::End } else { Next::Start }, report(Survey::default())));
+        }
+        output::print(&format!("  the backup has {}\n{}", describe(&inventory), before.lines))?;
+        if !before.losses.is_empty() {
+            output::print(&format!("a restore undoes what the backup lacks:\n{}", before.losses.describe()))?;
+        }
+        if !lost_files.is_empty() {
+            output::print_stderr(&format!(
+                "warning: these attached files are missing or damaged in the backup, so their messages come back without them:\n\
+                 {lost_files}"
+            ));
+        }
+        if let Some(warning) = settings.differences(&self.backup.place(), self.file, self.config) {
+            output::print_stderr(&format!("warning: {warning}"));
+        }
+        self.refuse_losses(&before, "").map_err(unchanged)?;
+        if self.is_dry_run {
+            return Ok((Next::End, report(before)));
+        }
+        site.confirm()?;
+        site.stop()?;
+        // People may have written while the question was open.
+        let stopped = |failure: Failure| {
+            failure.within(
+                "no data was changed, but the replicas are stopped until you start them, as `plainsong apply` does",
+            )
+        };
+        let after = self.survey(site, &inventory).map_err(stopped)?;
+        self.refuse_losses(&after, &after.losses.describe()).map_err(stopped)?;
+        Ok((Next::Replace, report(after)))
+    }
+
+    fn survey(&self, site: &impl Site, backup: &Inventory) -> Result<Survey, Failure> {
+        let days = self.config.limits.retention_days;
+        let retention = (days > 0).then(|| Duration::from_hours(24 * u64::from(days)));
+        let mut survey = Survey::default();
+        for (position, name) in site.names().into_iter().enumerate() {
+            let holds = match site.examine(position, self.backup)? {
+                Holding::Nothing => "no data".to_owned(),
+                Holding::Unreadable(why) => format!("files that cannot be read, and may be newer: {why}"),
+                Holding::Restored => return Ok(Survey { is_restored: true, ..Survey::default() }),
+                Holding::Data(inventory) => {
+                    let losses = Losses::between(&inventory, backup, retention);
+                    let is_other = inventory.end.origin != backup.end.origin;
+                    if !losses.is_empty() {
+                        survey.holders.push(name.clone());
+                        survey.has_other_cluster |= is_other;
+                        survey.losses.merge(losses);
+                    }
+                    describe(&inventory) + if is_other { ", of ANOTHER CLUSTER" } else { "" }
+                }
+            };
+            survey.lines += &format!("  {name} has {holds}\n");
+        }
+        Ok(survey)
+    }
+
+    /// Fails if something would be undone, unless the operator has allowed that. `details` are added to the reason.
+    fn refuse_losses(&self, survey: &Survey, details: &str) -> Result<(), Failure> {
+        if self.ignores_newer || survey.losses.is_empty() {
+            return Ok(());
+        }
+        let verb = if survey.holders.len() == 1 { "has" } else { "have" };
+        let what = if survey.losses.has(Kind::Message) { "messages" } else { "changes" };
+        let doubt = if survey.has_other_cluster { ", or of another cluster: is this the wrong backup?" } else { "" };
+        let why = format!(
+            "{} {verb} {what} that are newer than the backup{doubt}\n{details}{RECOVER_ADVICE}\n\
+             to restore the backup nevertheless, add --ignore-newer: what it lacks is then only in the files that are set aside",
+            comma_separated(&survey.holders)
+        );
+        Err(Failure::new(Exit::Failed, why))
+    }
+}
+
+fn count(inventory: &Inventory) -> String {
+    let counted = |count: usize, noun: &str| format!("{count} {noun}{}", if count == 1 { "" } else { "s" });
+    format!("{} and {}", counted(inventory.accounts.len(), "account"), counted(inventory.messages.len(), "message"))
+}
+
+fn describe(inventory: &Inventory) -> String {
+    format!("{}, in {} entries up to {}", count(inventory), inventory.end.last, Millis(inventory.end.time))
+}
+
+/// What has come back, and what that has undone.
+pub(crate) struct Report {
+    restored: String,
+    end: LogEnd,
+    losses: Losses,
+}
+
+impl Report {
+    /// Returns the text for the end of a restore, in which the data went to the folders `set_aside`.
+    pub fn text(&self, set_aside: &[String]) -> String {
+        let undone = if self.losses.is_empty() {
+            "new passwords, suspensions, revocations and erasures since then are undone: repeat them, as docs/hosting/backups.md shows\n"
+                .to_owned()
+        } else {
+            format!("this is undone, so repeat what still matters:\n{}", self.losses.describe())
+        };
+        format!(
+            "restored {}, as of {}\n{}{undone}{}",
+            self.restored,
+            Millis(self.end.time),
+            where_it_is(set_aside),
+            super::refounding::ENDED
+        )
+    }
+}
+
+/// Returns a line that names the folders that were set aside, if there are any.
+pub(crate) fn where_it_is(set_aside: &[String]) -> String {
+    if set_aside.is_empty() {
+        return String::new();
+    }
+    format!("the old data stays until the next `forget`, in {}\n", comma_separated(set_aside))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::RefCell;
+
+    use super::super::losses::tests::{backup, later};
+    use super::*;
+
+    /// One replica, which has `before` until it is stopped, and then `after`.
+    struct Fake {
+        before: Inventory,
+        after: Inventory,
+        steps: RefCell<Vec<&'static str>>,
+    }
+
+    impl Site for Fake {
+        fn names(&self) -> Vec<String> {
+            vec!["host1".to_owned()]
+        }
+
+        fn verify(&self, _: &Candidate) -> Result<Contents, Failure> {
+            Ok(Contents { inventory: backup(), ..Contents::default() })
+        }
+
+        fn examine(&self, _: usize, _: &Candidate) -> Result<Holding, Failure> {
+            let is_stopped = self.steps.borrow().contains(&"stop");
+            Ok(Holding::Data(if is_stopped { &self.after } else { &self.before }.clone()))
+        }
+
+        fn confirm(&self) -> Result<(), Failure> {
+            self.steps.borrow_mut().push("confirm");
+            Ok(())
+        }
+
+        fn stop(&self) -> Result<(), Failure> {
+            self.steps.borrow_mut().push("stop");
+            Ok(())
+        }
+    }
+
+    /// Returns the decision or the refusal, and the steps that were taken.
+    fn approve(cluster: &str, [before, after]: [Inventory; 2], options: &str) -> (Result<Next, String>, String) {
+        let request = Request {
+            backup: &Candidate { cluster: cluster.to_owned(), ..Candidate::default() },
+            file: Path::new("config.yaml"),
+            config: &Config { cluster: "ours".to_owned(), ..Config::default() },
+            ignores_newer: options.contains("--ignore-newer"),
+            is_dry_run: options.contains("--dry-run"),
+        };
+        let site = Fake { before, after, steps: RefCell::default() };
+        let next = request.approve(&site).map(|(next, _)| next).map_err(|failure| failure.to_string());
+        (next, site.steps.take().join(" "))
+    }
+
+    fn unchanged() -> Inventory {
+        later(|_| {})
+    }
+
+    fn erased() -> Inventory {
+        later(|replica| replica.messages.clear())
+    }
+
+    #[test]
+    fn the_backup_of_a_cluster_with_another_name_is_refused_whatever_the_options() {
+        let (next, steps) = approve("theirs", [unchanged(), unchanged()], "--ignore-newer");
+        assert!(next.is_err_and(|why| why.starts_with("nothing was changed: is this the wrong backup?")));
+        assert_eq!(steps, "");
+    }
+
+    #[test]
+    fn what_would_be_undone_stops_a_restore_before_the_question_unless_it_is_allowed() {
+        let (next, steps) = approve("ours", [erased(), erased()], "");
+        assert!(next.is_err_and(|why| why.contains("host1 has changes that are newer than the backup\n")));
+        assert_eq!(steps, "");
+        let replaced = (Ok(Next::Replace), "confirm stop".to_owned());
+        assert_eq!(approve("ours", [erased(), erased()], "--ignore-newer"), replaced);
+        assert_eq!(approve("ours", [unchanged(), unchanged()], ""), replaced);
+        assert_eq!(approve("ours", [unchanged(), erased()], "--dry-run"), (Ok(Next::End), String::new()));
+    }
+
+    #[test]
+    fn a_change_while_the_question_is_open_stops_a_restore() {
+        let (next, steps) = approve("ours", [unchanged(), erased()], "");
+        assert!(next.is_err_and(|why| why.contains("are stopped") && why.contains("erased messages: 2 (ann)")));
+        assert_eq!(steps, "confirm stop");
+    }
+}

@@ -1,0 +1,165 @@
+//! Seeded runs of messages, erasures, backups, `forget`, restores and recoveries, on real replicas with an archive.
+//!
+//! Holds: What a restore, a recovery or a rebuild has set aside stays until a later `forget`.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use drill::{Cluster, wait_until};
+use fastrand::Rng;
+
+use super::forgetting::files_with;
+use super::restores::{WITH_ARCHIVE, back_up, restore, restore_all, stop};
+use crate::replication::snapshots::send;
+use crate::support::harness::{PATIENCE, says, start, together};
+use crate::support::person::Person;
+
+/// The texts of messages, by id.
+type Messages = BTreeMap<u64, String>;
+
+struct Run {
+    cluster: Cluster,
+    rng: Rng,
+    /// What the cluster must show.
+    shown: Messages,
+    /// What was erased or set aside since the last `forget`, and so must be on some disk.
+    hidden: BTreeSet<String>,
+    backups: Vec<(String, Messages)>,
+    sent: u32,
+    /// The steps so far, for a failure.
+    steps: Vec<&'static str>,
+}
+
+impl Run {
+    fn play(seed: u64, replicas: u16, steps: usize) -> Vec<&'static str> {
+        let cluster = start(replicas, WITH_ARCHIVE);
+        drop(["ann", "bob"].map(|name| Person::new(&cluster, 1, name)));
+        let mut run = Self {
+            cluster,
+            rng: Rng::with_seed(seed),
+            shown: Messages::new(),
+            hidden: BTreeSet::new(),
+            backups: Vec::new(),
+            sent: 0,
+            steps: Vec::new(),
+        };
+        for _ in 0..steps {
+            run.write();
+            run.step();
+            run.check(seed);
+        }
+        run.steps
+    }
+
+    fn write(&mut self) {
+        let (mut bob, _) = Person::back(&self.cluster, 1, "bob");
+        for _ in 0..self.rng.u32(1..4) {
+            self.sent += 1;
+            let text = format!("zz{}zz", self.sent);
+            self.shown.insert(bob.sends("bob", &text).1, text);
+        }
+        if let Some(id) = self.rng.choice(self.shown.keys().copied()).filter(|_| self.rng.bool()) {
+            bob.expect(&format!("unsend|{id}"), "ok|*");
+            self.hidden.extend(self.shown.remove(&id));
+        }
+    }
+
+    fn step(&mut self) {
+        let choices = ["backup", "forget", "restore", "restore", "recover", "compact"];
+        let step = if self.backups.is_empty() { "backup" } else { self.rng.choice(choices).expect("not empty") };
+        self.steps.push(step);
+        match step {
+            "backup" => self.back_up(),
+            "forget" => self.forget(),
+            "restore" => self.restore(),
+            "recover" => self.recover(),
+            _ => send(&mut Person::back(&self.cluster, 1, "ann").0, 0, 2_100),
+        }
+        self.cluster.await_whole().expect("all vote");
+        let has_no_turn_left = |id| {
+            let status = self.cluster.connect(id, PATIENCE).and_then(|mut client| client.request("status"));
+            status.is_ok_and(|status| status.data.iter().all(|line| !line.ends_with("|must|forget")))
+        };
+        let are_done = || self.cluster.ids().into_iter().all(has_no_turn_left).then_some(());
+        wait_until("all have taken their turns", PATIENCE, are_done).expect("in time");
+        self.cluster.await_whole().expect("all serve");
+    }
+
+    fn back_up(&mut self) {
+        let folder = back_up(&self.cluster, &format!("backup-{}", self.backups.len()));
+        if self.rng.bool() {
+            // As in a backup of release 0.9.0.
+            std::fs::remove_file(Path::new(&folder).join("forgotten")).expect("it is there");
+        }
+        self.backups.push((folder, self.shown.clone()));
+    }
+
+    fn forget(&mut self) {
+        says(&self.cluster, 0, &["forget"]);
+        for text in std::mem::take(&mut self.hidden) {
+            assert_eq!(self.files_with(&text), [""; 0], "{:?}", self.steps);
+        }
+        self.back_up();
+    }
+
+    fn restore(&mut self) {
+        let (folder, saved) = self.rng.choice(&self.backups).expect("there is one").clone();
+        if self.shown.values().any(|text| !saved.values().any(|other| other == text)) {
+            restore(&self.cluster, 1, &folder, 1, &["--dry-run"]);
+        }
+        restore_all(&mut self.cluster, &folder);
+        self.hidden.extend(std::mem::replace(&mut self.shown, saved).into_values());
+        self.hidden.retain(|text| !self.shown.values().any(|shown| shown == text));
+    }
+
+    fn recover(&mut self) {
+        stop(&mut self.cluster);
+        let mut others = Vec::from_iter(self.cluster.ids().iter().map(u16::to_string));
+        let survivor = others.remove(self.rng.usize(..others.len()));
+        let mut words = vec!["recover", "--force", "--yes", "-i", &survivor];
+        for other in &others {
+            says(&self.cluster, 0, &["rebuild", "--from-others", "--force", "--yes", "-i", other]);
+            words.extend(["--lost", other]);
+        }
+        says(&self.cluster, 0, &words);
+        self.cluster.restart(survivor.parse().expect("an id")).expect("it starts");
+        for other in &others {
+            self.cluster.restart(other.parse().expect("an id")).expect("it starts");
+        }
+    }
+
+    fn files_with(&self, text: &str) -> Vec<String> {
+        ["data", "archive"].iter().flat_map(|name| files_with(&self.cluster.dir().join(name), text)).collect()
+    }
+
+    fn check(&self, seed: u64) {
+        let history = Person::back(&self.cluster, 1, "bob").0.reply_to("history|bob||1000").data;
+        let fields = history.iter().map(|line| Vec::from_iter(line.split('|')));
+        let shown = Messages::from_iter(fields.map(|fields| (fields[1].parse().expect("an id"), fields[5].to_owned())));
+        assert_eq!(shown, self.shown, "seed {seed}: {:?}", self.steps);
+        for text in &self.hidden {
+            assert!(!self.files_with(text).is_empty(), "no disk has {text}; seed {seed}: {:?}", self.steps);
+        }
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn no_message_leaves_all_disks_before_a_later_forget() {
+    let _turn = together();
+    let steps = [(1, 1, 14), (2, 3, 10), (3, 3, 10)].map(|(seed, replicas, steps)| Run::play(seed, replicas, steps));
+    for pair in [["forget", "restore"], ["forget", "recover"], ["restore", "forget"], ["compact", "restore"]] {
+        let has_pair =
+            |steps: &Vec<&str>| steps.iter().skip_while(|step| **step != pair[0]).any(|step| *step == pair[1]);
+        assert!(steps.iter().any(has_pair), "no run has {pair:?}: {steps:?}");
+    }
+}
+
+#[test]
+#[ignore = "nightly: it takes five minutes"]
+fn no_message_leaves_all_disks_before_a_later_forget_with_fresh_seeds() {
+    let _turn = together();
+    for replicas in [1, 3, 3, 3] {
+        Run::play(fastrand::u64(..), replicas, 25);
+    }
+}
