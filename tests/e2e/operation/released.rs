@@ -38,7 +38,7 @@ use crate::support::person::Person;
 /// The program of a release. [`record`] keeps its files.
 const PROGRAM: &str = "PLAINSONG_RELEASED";
 /// What one release may take in the repository.
-const RELEASE_BYTES_MAX: u64 = 2 << 20;
+const RELEASE_BYTES_MAX: u64 = 5 << 19;
 /// Longer answers are recorded by their first lines and a checksum.
 const LINES_MAX: usize = 200;
 /// The same for the bytes of a line.
