@@ -49,6 +49,7 @@ async function type(page, command, answer) {
 
 test('an alert that turns critical is left out of the answer to its storm, also after an outage', async (t) => {
   const { page, colleague, alert, read } = await team(t, 'storm');
+  /** @type {string[]} */
   const ids = [];
   for (let disk = 0; disk < 6; disk++) ids.push(await alert(`disk${disk}`, 'warning'));
   const triggered = async () =>

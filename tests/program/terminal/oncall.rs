@@ -113,8 +113,10 @@ fn ordinary_slips_silence_no_outage_and_wake_no_other_team() {
     alice.expect(&format!("incident {queue} has the severity critical"));
     cluster.kill_all(&[1, 2, 3]).expect("they ran");
     alice.expect("Still trying");
-    alice.type_in(&format!("l\r/ack {queue}\r"));
-    alice.expect("not sent yet");
+    for line in ["l\r".to_owned(), format!("/ack {queue}\r")] {
+        alice.type_in(&line);
+        alice.expect("not sent yet");
+    }
     for id in [1, 2, 3] {
         cluster.spawn(id).expect("it starts again");
     }
