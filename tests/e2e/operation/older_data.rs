@@ -86,11 +86,11 @@ fn serve_without(release: &str, up: [u16; 2], down: u16) {
     }
 
     let mut newcomer = Person::new(&cluster, up[0], "newcomer");
-    for request in
-        ["join|#floor", "set|#floor|rotation|newcomer", "trigger|#floor|||disk 3 is full", "acknowledge|#floor"]
-    {
-        let answer = newcomer.insists(request);
-        assert!(answer.starts_with("ok|"), "{release}: {request}: {answer}");
+    let requests =
+        ["join|#floor", "set|#floor|rotation|newcomer", "trigger|#floor|||disk 3 is full", "acknowledge|#floor"];
+    for (key, request) in requests.into_iter().enumerate() {
+        let answer = newcomer.insists(&format!("@r{key}|{request}"));
+        assert!(answer.starts_with(&format!("@r{key}|ok|")), "{release}: {request}: {answer}");
     }
     let sent = newcomer.sends("#floor", "it goes on").1;
     says(&cluster, 0, &["account", "suspend", "bob"]);

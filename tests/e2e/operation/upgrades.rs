@@ -79,7 +79,7 @@ fn upgrade(installed: &mut Installed, crew: &Crew) {
     let grown = || (1..=3).all(|id| has_later_format(&installed.cluster, id)).then_some(());
     wait_until("all states have the new format", PATIENCE, grown).expect("the leader enables it unasked");
     let (mut ann, _) = Person::back(&installed.cluster, 2, "ann");
-    assert_eq!(ann.insists(&format!("8|{first}")), "ok|erase|1");
+    assert_eq!(ann.insists(&format!("@erase|8|{first}")), "@erase|ok|erase|1");
     crew.gets_on();
     // From now on the release before is refused, and the data is as it was.
     installed.cluster.terminate(3).expect("it ran");

@@ -197,7 +197,7 @@ fn in_utc(time: Millis) -> Option<LocalStart> {
 
 #[cfg(test)]
 mod tests {
-    use chat::{Duty, Hold, PagingHours, RoomPaging, Shifts, TimeSpan};
+    use chat::{Announced, Duty, Hold, PagingHours, RoomPaging, Shifts, TimeSpan};
 
     use super::*;
 
@@ -210,6 +210,8 @@ mod tests {
         let start = LocalStart::parse("2027-10-18T09:00[Europe/Berlin]").expect("a start");
         let shifts = TimeSpan::parse("1w").map(|length| Shifts { length, start });
         let accounts = [1, 2].map(AccountId);
+        let backup = accounts.into_iter().find(|account| Some(*account) != duty.on_call);
+        let duty = Duty { announced: Announced { version: duty.handoff_version, backup, notices: Vec::new() }, ..duty };
         let paging = RoomPaging { rotation: accounts.into(), shifts, ..RoomPaging::default() };
         Schedule { paging, available: accounts.into(), duty, ..Schedule::default() }
     }
@@ -289,6 +291,7 @@ mod tests {
         });
         assert!(matches!(records(&schedule)[..], [LeaderRecord::Handoff(Handoff { version: 0, account: None, .. })]));
         schedule.duty.handoff_version = 7;
+        schedule.duty.announced.version = 7;
         assert_eq!(records(&schedule), []);
     }
 }

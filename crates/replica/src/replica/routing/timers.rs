@@ -86,11 +86,14 @@ mod tests {
     use super::*;
     use crate::machine::Formats;
     use crate::replica::Now;
+    use crate::replica::requests::Requests;
     use crate::replica::testkit::{leader, run_until_idle, voter};
 
     #[test]
     fn a_replica_ticks_more_often_while_it_waits_for_a_leader() {
         let pause = |(mut replica, start): (Replica, Now)| {
+            // The state of these replicas never answers what their tasks have read at the start.
+            replica.requests = Requests::new(&replica.cx.settings);
             let now = Now { at: start.at + Duration::from_secs(1), wall: start.wall + 1_000 };
             run_until_idle(&mut replica, now);
             replica.next_wakeup() - now.at

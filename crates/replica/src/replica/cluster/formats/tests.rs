@@ -2,11 +2,11 @@ use std::time::Duration;
 
 use chat::{AgreedTime, Millis, RetryCode, reads};
 use plainsong_consensus::founding::Introduction;
-use plainsong_consensus::{Body, DurableIndex, Frame, Index, Input};
+use plainsong_consensus::{Address, Body, DurableIndex, Frame, Index, Input};
 
 use super::*;
 use crate::machine::Formats;
-use crate::replica::events::{Action, Event, StateJob, StopReason};
+use crate::replica::events::{Action, Event, StateEvent, StateJob, StopReason};
 use crate::replica::fair_use::user::User;
 use crate::replica::requests::read_queue::{QueuedRead, ReadWaiter};
 use crate::replica::requests::refusals::Refusal;
@@ -131,7 +131,9 @@ fn only_a_new_request_is_refused_during_an_upgrade() {
 fn a_follower_below_the_floor_asks_for_it_and_holds_its_requests_until_then() {
     let asks = |line: &PeerLine| *line == PeerLine::Allow(FLOOR);
     let forwards = |line: &PeerLine| matches!(line, PeerLine::Frame(Frame::Forward { .. }));
-    let queries = |actions: &[Action]| actions.iter().any(|action| matches!(action, Action::State(StateJob::Query(_))));
+    let queries = |actions: &[Action]| {
+        actions.iter().any(|action| matches!(action, Action::Prefetch(..) | Action::State(StateJob::Query(_))))
+    };
     let mut follower = Voter::new(Format(0));
     follower.follow(Body::Noop);
     assert_eq!(follower.write(&Command::RevokeLinks), None);
@@ -150,10 +152,16 @@ fn a_follower_below_the_floor_asks_for_it_and_holds_its_requests_until_then() {
 #[test]
 fn a_follower_that_stays_below_the_floor_sends_its_clients_elsewhere() {
     let mut follower = Voter::new(Format(18));
+    let at = |id| Address::new(ReplicaId(id), format!("127.0.0.1:500{id}"), format!("127.0.0.1:700{id}"));
+    follower.replica.cx.cluster.set_addresses((1..=3).map(|id| (ReplicaId(id), at(id))).collect());
+    follower.replica.cx.cluster.voters = (1..=3).map(member).collect();
     follower.follow(Body::Noop);
+    let applied = StateEvent::Applied { until: Index(2), own: vec![], effects: vec![], checkpoints: vec![] };
+    follower.replica.handle(follower.now, Event::State(vec![applied]));
     follower.pass(Duration::from_millis(250));
     let health = follower.replica.health(follower.now.at);
-    assert!(health.unhealthy_reason.is_some_and(|why| why.contains("format 19")) && !health.start.is_complete);
+    assert!(health.unhealthy_reason.as_ref().is_some_and(|why| why.contains("format 19")), "{health:?}");
+    assert!(!health.start.is_complete);
 
     follower.pass(Duration::from_secs(5));
     assert_eq!(follower.write(&Command::RevokeLinks).map(|(code, _)| code), Some(RetryCode::NotReady));
