@@ -14,11 +14,16 @@ use clap::Args;
 use plainsong_command::output::{self, confirm};
 use plainsong_command::{Failure, block_on, load};
 use plainsong_consensus::{Index, Member, Recovered};
-use plainsong_deploy::restore::{ENDED, Refounding, trim_archive};
+use plainsong_deploy::restore::{Refounding, trim_archive};
 use plainsong_server::config::{Config, ConfigError};
 use plainsong_storage::LogReader;
 
 use super::{ReplicaDirArgs, cannot_proceed};
+
+/// What the operator must know before confirming.
+const EFFECTS: &str = "All invitations and reset links will be revoked. Admins can create new ones.
+All maintenance that has begun, and all acknowledgements and snoozes, will end. Set those that you still need again.
+Tickets and integration keys that were revoked in lost entries will work again. Revoke them once more.";
 
 /// The arguments of `plainsong recover`.
 #[derive(Args, Debug)]
@@ -47,10 +52,7 @@ pub fn run(args: &RecoverArgs, config: &Path) -> Result<(), Failure> {
     let config = of_cluster(args, config, &owner.cluster)?;
     let notice = ask_others(&opened.recovered, config.as_ref(), &args.lost)?;
     output::print_stderr(&(first_step(&args.lost) + &notice + &warning(&opened.recovered, &owner.cluster)));
-    output::print_stderr(
-        "Tickets and integration keys that were revoked in lost entries will work again. Revoke them once more.",
-    );
-    output::print_stderr(ENDED);
+    output::print_stderr(EFFECTS);
     confirm(&owner.cluster, args.yes)?;
     // The config's archive is not that of a directory that is named by its path.
     let archive = config.zip(args.source.id).and_then(|(config, id)| config.archive_dir(id));

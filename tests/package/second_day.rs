@@ -31,6 +31,7 @@ fn one_host_grows_pages_is_replaced_and_is_restored_by_the_manual() {
         keeps_its_firewall(&site);
         site.check_backups();
         site.follow("## A daily backup");
+        site.follow("## A backup outside the cluster");
         let acknowledged = AtomicU32::new(0);
         let with_writer = |site: &mut Site<'_>, steps: &dyn Fn(&mut Site<'_>)| {
             thread::scope(|scope| {

@@ -220,11 +220,11 @@ impl Report {
             format!("this is undone, so repeat what still matters:\n{}", self.losses.describe())
         };
         format!(
-            "restored {}, as of {}\n{}{undone}{}",
+            "restored {}, as of {}\n{}{undone}\
+             invitations and reset links are revoked, and maintenance, acknowledgements and snoozes have ended: renew those that you need\n",
             self.restored,
             Millis(self.end.time),
             where_it_is(set_aside),
-            super::refounding::ENDED
         )
     }
 }

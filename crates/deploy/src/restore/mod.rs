@@ -33,7 +33,7 @@ use plainsong_storage::series;
 use crate::status;
 use approval::{Contents, Holding, Next, Request, Site};
 use choice::Candidate;
-pub use refounding::{ENDED, Refounding};
+pub use refounding::Refounding;
 pub use replica::trim_archive;
 use settings::SavedSettings;
 

@@ -12,10 +12,6 @@ use plainsong_replica::machine::payload::{self, Origin};
 use plainsong_replica::machine::{FLOOR, MachineStorage as _};
 use plainsong_storage::Opened;
 
-/// What the operator must know about the effects.
-pub const ENDED: &str = "invitations and reset links are revoked, and maintenance that has begun, acknowledgements and snoozes end: \
-    renew those that you need\n";
-
 /// The founding of a new cluster, before it is written.
 #[derive(Debug)]
 pub struct Refounding {
