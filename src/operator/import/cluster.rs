@@ -42,14 +42,13 @@ impl Cluster {
 
     fn read(&self, request: &OperatorRequest) -> Result<Option<OperatorReply>, Failure> {
         let ask = async || Ok(ask_any(&self.contacts, &self.access, request).await?.answer.reply);
-        let reply = block_on(async {
+        block_on(async {
             // It is no use to wait for a cluster that is not running.
             match ask().await? {
                 Some(OperatorReply::Retry { .. }) => repeat(READ_PATIENCE, ask).await,
                 reply => Ok(reply),
             }
-        })?;
-        reply
+        })?
     }
 
     /// Sends a change, and retries it for a limited time until a member gives a final reply.
