@@ -112,7 +112,10 @@ fn check_one_replica(engine: &Engine) {
         "unless-stopped\n"
     );
     engine.run("docker exec plainsong plainsong account create cyd --generate");
-    engine.run(&unattended(section("## One replica", "--volumes-from")));
+    let restore = unattended(section("## One replica", "--volumes-from"));
+    let refused = engine.run(&restore.replace("docker run", "! docker run"));
+    assert!(refused.contains("new accounts: 1 (cyd)"), "{refused}");
+    engine.run(&restore.replace("--yes", "--yes --ignore-newer"));
     engine.await_success("docker exec plainsong plainsong status --check");
     assert_eq!(engine.run("docker exec plainsong plainsong account list | cut -f1"), "ann\n");
     engine.run("docker rm -f plainsong && docker volume rm plainsong");

@@ -14,8 +14,8 @@ use plainsong_storage::{CurrentState, LogReader, StateStore, StorageError, is_ba
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
-/// How long a running replica may take to write its state.
-const WRITTEN_WITHIN: Duration = Duration::from_secs(5);
+/// How long to wait for a running replica to write its state, before the rest of its log is applied to a copy. One that was killed never does.
+const WRITTEN_WITHIN: Duration = Duration::from_millis(1_500);
 /// How much of the log is read at a time.
 const READ_BYTES_MAX: usize = 1 << 20;
 
