@@ -49,7 +49,9 @@ test('after signing out nothing is left of the account, in no tab and at no addr
     const Notification = class {
       static permission = 'granted';
       isClosed = false;
-      constructor() {
+      /** @param {string} _title @param {{ tag: string }} options */
+      constructor(_title, { tag }) {
+        this.tag = tag;
         notes.push(this);
       }
       close() {

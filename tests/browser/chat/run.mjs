@@ -374,8 +374,9 @@ test('a direct message and a call by name notify, other lines and muted chats do
     const shown = [];
     const Notification = class {
       static permission = 'granted';
-      /** @param {string} title @param {{ body: string }} options */
-      constructor(title, { body }) {
+      /** @param {string} title @param {{ body: string, tag: string }} options */
+      constructor(title, { body, tag }) {
+        this.tag = tag;
         shown.push(`${title}: ${body}`);
       }
       close() {}

@@ -140,7 +140,7 @@ for (const { device, room, names, options } of TEAMS) {
     await page.getByRole('table', { name: 'Time on call' }).waitFor();
     await look('look-back');
     const [download] = await Promise.all([page.waitForEvent('download'), press(button(page, 'Download CSV'))]);
-    assert.match(await readFile(await download.path(), 'utf8'), new RegExp(`^"${third}","${room}",.*,1\r$`, 'm'));
+    assert.match(await readFile(await download.path(), 'utf8'), new RegExp(`^"${third}","${room}",.*,1,"Asia/Tokyo"\r$`, 'm'));
 
     await page.evaluate((hash) => (location.hash = hash), room);
     await page.locator('#log .named-incident').getByText('Disk 3 is full').last().waitFor();
