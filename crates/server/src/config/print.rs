@@ -6,11 +6,12 @@ use std::collections::HashMap;
 use std::path::Path;
 use std::{io, mem, path};
 
-use super::{Config, built_in, is_built_in};
+use super::{Config, OnCallConfig, built_in, is_built_in};
 
 /// The key before which a comment is printed in place of the secret.
 const AFTER_SECRET: &str = "secret_file";
-/// The key before which a comment is printed in place of the watchdog's URL.
+/// The key of the section that the manual and the admin's checklist tell people to append. While it has its defaults, it is printed as a
+/// comment, because a key must not appear twice.
 const ONCALL: &str = "oncall";
 
 impl Config {
@@ -31,13 +32,22 @@ impl Config {
         };
         let comments = comments();
         let mut text = format!("# All settings of {source}. Check changes with `plainsong check-config`.\n");
+        let mut is_commented_out = false;
         for line in serde_yaml::to_string(&whole).map_err(io::Error::other)?.lines() {
             let key = line.split_once(':').map_or(line, |(key, _)| key);
             if !key.starts_with([' ', '-']) {
                 text.push('\n');
+                is_commented_out = key == ONCALL && self.oncall == OnCallConfig::default();
             }
-            if key == ONCALL && self.oncall.has_inline_watchdog_url() {
-                text += &format!("# `watchdog_url` is a secret, and is left out here. Copy it from {source}.\n");
+            if key == ONCALL {
+                text += "# On-call paging.\n";
+                if self.oncall.has_inline_watchdog_url() {
+                    text += &format!("# `watchdog_url` is a secret, and is left out here. Copy it from {source}.\n");
+                }
+            }
+            if is_commented_out {
+                text += &format!("# {line}\n");
+                continue;
             }
             if key == AFTER_SECRET && !self.secret.is_empty() {
                 text += &format!(
@@ -126,6 +136,19 @@ oncall: { command: /page.sh, rooms: ['#ops', '#db'], min_seconds: 61 }
         let printed = config.to_yaml(Path::new("/etc/plainsong.yaml")).expect("text");
         assert!(!printed.contains("0123456789abcdef"), "{printed}");
         assert!(printed.contains("# `secret` is left out here. It is in /etc/plainsong.yaml"), "{printed}");
+    }
+
+    #[test]
+    fn an_unused_oncall_section_is_a_comment_so_that_one_can_be_appended() {
+        let printed = parse(built_in::TEXT).to_yaml(Path::new("")).expect("text");
+        for text in [built_in::TEXT, &printed] {
+            let keys: serde_yaml::Mapping = serde_yaml::from_str(text).expect("it is YAML");
+            assert!(!keys.contains_key(ONCALL), "{text}");
+            let (before, section) = text.split_once("\n# oncall:\n").expect("the section is shown");
+            let enabled = format!("{before}\noncall:\n{}", section.replace("#   ", "  "));
+            assert!(enabled.contains("\n  min_seconds: 60\n"), "{enabled}");
+            assert_eq!(parse(&enabled).oncall, OnCallConfig::default());
+        }
     }
 
     #[test]
