@@ -51,10 +51,11 @@ fn an_upgrade_takes_a_backup_that_the_previous_release_restores() {
         let first = laptop.check("plainsong upgrade --pause 1 --only 2", 0, "the only way back");
         let place = first.split_once("before the upgrade is ").and_then(|(_, rest)| rest.split(';').next());
         let place = place.unwrap_or_else(|| panic!("{first}"));
-        site.note("the upgrade", &(first.clone() + &laptop.check("plainsong upgrade --pause 1", 0, place)));
+        site.note("the upgrade", &(first.clone() + &laptop.check("plainsong upgrade --pause 1 --only 1,3", 0, place)));
         site.request("send|#log|after the upgrade", "ok|");
 
-        let [fetch, downgrade, restore] = scripts("### After the last restart")[..] else { panic!("three steps") };
+        let steps = ["**1. Fetch a backup", "**2. Install the previous", "**3. Restore the backup from"];
+        let [fetch, downgrade, restore] = steps.map(|step| scripts(step)[0]);
         site.note("the fetch", &site.run_at(fetch.0, fetch.1));
         assert!(has_text(laptop, "~/after-the-upgrade", "after the upgrade"));
         install(&site, &downgrade.1.replace("./FILE.deb", "--reinstall ./previous/*.deb"));

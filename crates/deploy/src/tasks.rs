@@ -45,8 +45,10 @@ pub(crate) enum Task {
     Measure,
     /// Take a backup, and send its files after the result: `()`.
     Send,
-    /// Take the backup before an upgrade to this release, and keep it. If the upgrade has begun, an earlier one is enough: `PathBuf`.
-    Keep { has_begun: bool },
+    /// Take the backup before an upgrade to this release, and keep it: `PathBuf`.
+    Keep,
+    /// Look for such a backup: `Option<PathBuf>`.
+    FindKept,
 }
 
 /// A host that has this release.
@@ -164,7 +166,8 @@ pub(crate) fn serve(id: u16) -> Result<(), Failure> {
             print_result(&())?;
             Ok(transfer::send(&backup, &mut BufWriter::new(io::stdout().lock()), &mut |_, _| {})?)
         }
-        Task::Keep { has_begun } => print_result(&before_upgrade::take_here(file, &as_replica()?, id, has_begun)?),
+        Task::Keep => print_result(&before_upgrade::take_here(file, &as_replica()?, id)?),
+        Task::FindKept => print_result(&before_upgrade::find_here(file, &as_replica()?, id)),
     }
 }
 

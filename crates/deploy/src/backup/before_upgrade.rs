@@ -21,31 +21,46 @@ use crate::tasks::{Task, Worker};
 pub(crate) const NO_RETURN: &str = "once the last replica runs the new release, the only way back is to restore a backup from before: \
     see \"Rolling back\" in docs/hosting/upgrades.md";
 
-/// A host whose replica is to be restarted.
+/// A host of the cluster.
 pub(crate) struct Host<'a> {
     pub replica: &'a ReplicaConfig,
     pub shell: Shell,
     pub installed: Release,
     /// The release of its replica, if that answers.
     pub running: Option<Release>,
+    pub is_restarted: bool,
 }
 
-/// Takes the backup if a restart brings one of the `hosts` to a later release, and says where it is. `running` are the releases of all
-/// replicas. If it cannot be taken, the operator is asked, unless `yes`.
-pub(crate) fn ensure(hosts: &[Host<'_>], running: &[Release], yes: bool) -> Result<(), Failure> {
-    let rising = hosts.iter().filter(|host| host.running.is_some_and(|running| running < host.installed));
-    let Some(new) = rising.map(|host| host.installed).max() else { return Ok(()) };
+impl Host<'_> {
+    fn worker(&self) -> Result<Worker<'_>, Failure> {
+        Worker::new(self.replica, &self.shell, self.installed)
+    }
+
+    fn place(&self, path: &Path) -> String {
+        column(&format!("{}:{}", self.replica.host, path.display()))
+    }
+}
+
+/// Takes the backup if a restart brings one of the `hosts` to a later release, and says where it is. If the upgrade has begun, that of an
+/// earlier run is enough. If it cannot be taken, the operator is asked, unless `yes`.
+pub(crate) fn ensure(hosts: &[Host<'_>], yes: bool) -> Result<(), Failure> {
+    let rises = |host: &&Host<'_>| host.is_restarted && host.running.is_some_and(|running| running < host.installed);
+    let Some(new) = hosts.iter().filter(rises).map(|host| host.installed).max() else { return Ok(()) };
     output::print_stderr(NO_RETURN);
-    let task = Task::Keep { has_begun: running.contains(&new) };
-    let taken = first_success(&Vec::from_iter(hosts.iter().filter(|host| host.running.is_some())), |host| {
-        let worker = Worker::new(host.replica, &host.shell, host.installed)?;
-        output::print_stderr(&format!("waiting for a backup on {}", host.replica.host));
-        Ok(format!("{}:{}", host.replica.host, worker.run::<PathBuf>(&task)?.display()))
+    let has_begun = hosts.iter().any(|host| host.running == Some(new));
+    let able = Vec::from_iter(hosts.iter().filter(|host| host.running.is_some() && host.installed == new));
+    let earlier = able.iter().filter(|_| has_begun).find_map(|host| {
+        let found = host.worker().and_then(|worker| worker.run::<Option<PathBuf>>(&Task::FindKept));
+        Some(host.place(&found.ok()??))
     });
-    match taken {
+    let take = |host: &&Host<'_>| {
+        let worker = host.worker()?;
+        output::print_stderr(&format!("waiting for a backup on {}", host.replica.host));
+        Ok(host.place(&worker.run::<PathBuf>(&Task::Keep)?))
+    };
+    match earlier.map_or_else(|| first_success(&able, take), Ok) {
         Ok(place) => output::print_stderr(&format!(
-            "the backup from before the upgrade is {}; delete it when you no longer need the way back",
-            column(&place)
+            "the backup from before the upgrade is {place}; delete it when you no longer need the way back"
         )),
         Err(failure) => {
             output::print_stderr(&format!(
@@ -57,27 +72,35 @@ pub(crate) fn ensure(hosts: &[Host<'_>], running: &[Release], yes: bool) -> Resu
     Ok(())
 }
 
-/// Takes it on the host of replica `id`, and returns its path. If the upgrade `has_begun`, the backup of an earlier run stays. Otherwise
-/// the new one replaces it, because it has all of that.
-pub(crate) fn take_here(file: &Path, config: &Config, id: u16, has_begun: bool) -> Result<PathBuf, Failure> {
+/// Takes it on the host of replica `id`, and returns its path. It replaces that of an earlier run, because it has all of that.
+pub(crate) fn take_here(file: &Path, config: &Config, id: u16) -> Result<PathBuf, Failure> {
     routes::use_for_file(file);
-    take_in(&folder_of_host(file), &Source::of(file, config, id), has_begun)
+    take_in(&folder_of_host(file), &Source::of(file, config, id))
 }
 
-fn take_in(folder: &Path, source: &Source<'_>, has_begun: bool) -> Result<PathBuf, Failure> {
-    let prefix = format!("before-{}-", Release::own());
+/// Returns the one that an earlier run has taken on the host of replica `id`.
+pub(crate) fn find_here(file: &Path, config: &Config, id: u16) -> Option<PathBuf> {
+    find_in(&folder_of_host(file), &config.replica_dir(id)).into_iter().max()
+}
+
+fn name_prefix() -> String {
+    format!("before-{}-", Release::own())
+}
+
+/// Leaves out those from before a restore, which have messages that the data directory `dir` lacks.
+fn find_in(folder: &Path, dir: &Path) -> Vec<PathBuf> {
     let cluster_of = |dir: &Path| Some(Extent::of(dir).ok()??.cluster);
-    let is_earlier = |path: &PathBuf| {
-        path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(prefix.as_bytes()))
+    let is_wanted = |path: &PathBuf| {
+        path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(name_prefix().as_bytes()))
             && is_backup(path)
-            && cluster_of(path) == cluster_of(&source.dir)
+            && cluster_of(path) == cluster_of(dir)
     };
-    let paths = fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
-    let earlier = Vec::from_iter(paths.filter(is_earlier));
-    let path = folder.join(prefix.clone() + &series::new_name());
-    if let Some(newest) = earlier.iter().max().filter(|newest| has_begun || **newest == path) {
-        return Ok(newest.clone());
-    }
+    fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path()).filter(is_wanted).collect()
+}
+
+fn take_in(folder: &Path, source: &Source<'_>) -> Result<PathBuf, Failure> {
+    let earlier = find_in(folder, &source.dir);
+    let path = folder.join(name_prefix() + &series::new_name());
     source.require_space(folder)?;
     source.take(&path)?;
     earlier.iter().try_for_each(fs::remove_dir_all)?;
@@ -107,12 +130,12 @@ mod tests {
         // Two backups of one second would have the same name.
         let take_long_ago = |source, year: u32| {
             let aged = folder.join(format!("before-{}-{year}", Release::own()));
-            fs::rename(take_in(&folder, source, true).expect("taken"), &aged).expect("renamed");
+            fs::rename(take_in(&folder, source).expect("taken"), &aged).expect("renamed");
             aged
         };
         let (other, first) = (take_long_ago(&before_a_restore, 2001), take_long_ago(&source, 2000));
-        assert_eq!(take_in(&folder, &source, true).expect("found"), first);
-        let second = take_in(&folder, &source, false).expect("taken");
+        assert_eq!(find_in(&folder, &source.dir), std::slice::from_ref(&first));
+        let second = take_in(&folder, &source).expect("taken");
         assert_eq!([&other, &first, &second].map(|path| is_backup(path)), [true, false, true]);
         assert!(series::list(&folder).is_empty() && plainsong_storage::backup_age(&source.dir).is_none());
     }
@@ -125,8 +148,14 @@ mod tests {
         let goes_on = |running, installed, yes| {
             let shell =
                 Shell::remote(&plainsong_command::shell::template::ReplicaLocation::of(replica), "false {host}");
-            let host = Host { replica, shell: shell.expect("it is safe"), installed, running: Some(running) };
-            ensure(&[host], &[running], yes).is_ok()
+            let host = Host {
+                replica,
+                shell: shell.expect("it is safe"),
+                installed,
+                running: Some(running),
+                is_restarted: true,
+            };
+            ensure(&[host], yes).is_ok()
         };
         assert!(goes_on(new, new, false) && goes_on(new, old, false) && goes_on(old, new, true));
         // At a terminal, the question would wait for an answer.

@@ -137,15 +137,19 @@ fn check_and_back_up(
 ) -> Result<(), Failure> {
     let unchanged = |failure: Failure| failure.within(UNCHANGED);
     let mut hosts = Vec::new();
-    for replica in config.replicas.iter().filter(|replica| places.iter().any(|place| place.id == u64::from(replica.id)))
-    {
+    for replica in &config.replicas {
+        let id = u64::from(replica.id);
+        let is_restarted = places.iter().any(|place| place.id == id);
         let shell = Shell::find(config, &ReplicaLocation::of(replica), args.via.as_deref())?;
-        let installed = Release::installed(&replica.host, &shell).map_err(unchanged)?;
-        let running = reports.iter().find(|report| report.answered_by == u64::from(replica.id)).map(Release::running);
-        hosts.push(Host { replica, shell, installed, running });
+        let installed = match Release::installed(&replica.host, &shell) {
+            Err(_) if !is_restarted => continue,
+            installed => installed.map_err(unchanged)?,
+        };
+        let running = reports.iter().find(|report| report.answered_by == id).map(Release::running);
+        hosts.push(Host { replica, shell, installed, running, is_restarted });
     }
     refuse_outdated(hosts.iter().map(|host| (&*host.replica.host, host.installed)), reports).map_err(unchanged)?;
-    before_upgrade::ensure(&hosts, &Vec::from_iter(reports.iter().map(Release::running)), args.yes)
+    before_upgrade::ensure(&hosts, args.yes)
 }
 
 type Begin<'a> = dyn Fn(&[ReplicaLocation], &[Report]) -> Result<(), Failure> + 'a;
