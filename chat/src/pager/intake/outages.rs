@@ -213,7 +213,8 @@ impl KeyHistory {
     fn on_dated_hook(&mut self, mut new: Notification, time: Millis, latest: Latest) -> Decision {
         let said = new.statement;
         if let Some(original) = self.triggers.iter().find(|old| old.fingerprint == said.fingerprint) {
-            new.statement.time = original.time;
+            // Either time may have been corrected, and corrections only move times back.
+            new.statement.time = said.time.min(original.time);
             return self.on_trigger(&new, latest, true);
         }
         let is_open = latest == Latest::Open;

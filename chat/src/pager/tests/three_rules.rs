@@ -85,6 +85,16 @@ fn a_time_from_a_fast_clock_counts_as_its_arrival_if_a_right_time_has_overtaken_
 }
 
 #[test]
+fn an_overtaken_copy_from_a_fast_clock_does_not_let_an_old_recovery_end_a_newer_outage() {
+    let mut story = Story::new(Hook, Feature::UnseenTriggers);
+    story.play("fire @900");
+    let arrived = story.world.index;
+    story.play("wait 5, fire @5 h2");
+    story.notify("fire @900", Some(arrived));
+    story.play("ok @4, pages");
+}
+
+#[test]
 fn an_answer_covers_what_was_firing_at_that_severity() {
     let cases = [
         (Plain, "fire warning, ack, fire warning v2, quiet, fire critical, pages"),
