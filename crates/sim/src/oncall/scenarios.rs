@@ -460,13 +460,13 @@ fn a_leader_waits_no_longer_than_a_timers_duration_if_most_clocks_jump_back() {
 #[test]
 fn alerts_page_at_each_step_of_an_upgrade_also_while_a_voter_is_down() {
     let mut world = start_cluster(11, Scenario { upgrades: true, has_old_data: true, ..scenario() }, &TEAM);
-    for host in 0..3 {
+    for (host, person) in TEAM.into_iter().enumerate() {
         assert_eq!(world.hosts[0].stores.state.format(), FLOOR);
         world.hosts[host].is_newer = true;
         world.crash(host);
         world.run_for(3 * SECOND);
         world.log_terminal_in(0, (host + 1) % 3, TEAM[0]);
-        world.request(&format!("trigger|#ops|{}||disk {host} is full", TEAM[host]));
+        world.request(&format!("trigger|#ops|{person}||disk {host} is full"));
         world.await_events("paged", host + 1, 2 * MINUTE);
         world.start_after(host, 100 * MS);
         world.run_for(3 * SECOND);
