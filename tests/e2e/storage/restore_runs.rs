@@ -24,6 +24,10 @@ struct Run {
     shown: Messages,
     /// What was erased or set aside since the last `forget`, and so must be on some disk.
     hidden: BTreeSet<String>,
+    /// What was sent since the last `forget`. Only the state has an older message, so an erasure can take its last copy.
+    logged: BTreeSet<String>,
+    /// The older messages that were erased since the last `forget`.
+    erased: BTreeSet<String>,
     backups: Vec<(String, Messages)>,
     sent: u32,
     /// The steps so far, for a failure.
@@ -39,6 +43,8 @@ impl Run {
             rng: Rng::with_seed(seed),
             shown: Messages::new(),
             hidden: BTreeSet::new(),
+            logged: BTreeSet::new(),
+            erased: BTreeSet::new(),
             backups: Vec::new(),
             sent: 0,
             steps: Vec::new(),
@@ -56,11 +62,13 @@ impl Run {
         for _ in 0..self.rng.u32(1..4) {
             self.sent += 1;
             let text = format!("zz{}zz", self.sent);
+            self.logged.insert(text.clone());
             self.shown.insert(bob.sends("bob", &text).1, text);
         }
         if let Some(id) = self.rng.choice(self.shown.keys().copied()).filter(|_| self.rng.bool()) {
             bob.expect(&format!("unsend|{id}"), "ok|*");
-            self.hidden.extend(self.shown.remove(&id));
+            let text = self.shown.remove(&id).expect("it was chosen from there");
+            if self.logged.contains(&text) { &mut self.hidden } else { &mut self.erased }.insert(text);
         }
     }
 
@@ -96,7 +104,8 @@ impl Run {
 
     fn forget(&mut self) {
         says(&self.cluster, 0, &["forget"]);
-        for text in std::mem::take(&mut self.hidden) {
+        self.logged.clear();
+        for text in std::mem::take(&mut self.hidden).into_iter().chain(std::mem::take(&mut self.erased)) {
             assert_eq!(self.files_with(&text), [""; 0], "{:?}", self.steps);
         }
         self.back_up();
@@ -109,7 +118,9 @@ impl Run {
         }
         restore_all(&mut self.cluster, &folder);
         self.hidden.extend(std::mem::replace(&mut self.shown, saved).into_values());
-        self.hidden.retain(|text| !self.shown.values().any(|shown| shown == text));
+        for texts in [&mut self.hidden, &mut self.erased] {
+            texts.retain(|text| !self.shown.values().any(|shown| shown == text));
+        }
     }
 
     fn recover(&mut self) {
