@@ -73,6 +73,8 @@ impl Receipts {
         for status in pages {
             let followed = match known.remove(&status.id) {
                 Some(known) => Followed { status, ..known },
+                // A page that was logged twice has a new id. The poll under its old id may still wait for a connection.
+                None if known.values().any(|old| old.due.is_none() && old.status.ringing == status.ringing) => continue,
                 // Another replica may have polled a moment ago.
                 None => {
                     Followed { status, stage: Stage::Polling, is_displaced: false, due: Some(now + PUSHOVER_PAUSE) }
