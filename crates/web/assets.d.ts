@@ -4,7 +4,7 @@ type Connection = import('./assets/connection/socket.js').Connection;
 type Keep = import('./assets/store/keep.js').Keep;
 type Link = import('./assets/connection/link.js').Link;
 type Log = import('./assets/store/log.js').Log;
-type Pane = import('./assets/views/panes.js').Pane;
+type Pane = import('./assets/widgets/panes.js').Pane;
 type Talk = import('./assets/store/talk.js').Talk;
 
 /** A message. A reply that has arrived `isFolded` if only its thread shows it. */
@@ -176,7 +176,7 @@ type RoomSchedule = {
   fetchedAt: number;
   outlook?: Outlook;
   entries?: ScheduleEntry[];
-  reach?: import('./assets/phones/reach.js').Reach;
+  reach?: import('./assets/features/phones/reach.js').Reach;
 };
 type WeeklyPeriod = { days: string[]; from: string; until: string };
 type PagingHours = { periods: WeeklyPeriod[]; zone: string };

@@ -1,17 +1,17 @@
 // @ts-check
-// The entry point: joins the conversation (store/talk.js), the connection (connection/socket.js) and the views (views/app.js).
+// The entry point: joins the conversation (store/talk.js), the connection (connection/socket.js) and the shell (shell/app.js).
 
 import { createExchange } from './connection/exchange.js';
 import { Link } from './connection/link.js';
-import { watchRelease } from './connection/release.js';
+import { watchRelease } from './shell/release.js';
 import { Connection } from './connection/socket.js';
-import { forgetHome, goHome, rememberHome } from './login/home.js';
-import { followSignInLinks } from './login/sign-in-link.js';
-import { followStoredLogin } from './login/tabs.js';
-import { canNotify, findWorker, startWorker, storeLogin, subscribe, unsubscribe } from './notifications/browser-push.js';
+import { forgetHome, goHome, rememberHome } from './features/login/home.js';
+import { followSignInLinks } from './features/login/sign-in-link.js';
+import { followStoredLogin } from './features/login/tabs.js';
+import { canNotify, findWorker, startWorker, storeLogin, subscribe, unsubscribe } from './features/notifications/browser-push.js';
 import { Keep } from './store/keep.js';
 import { Talk } from './store/talk.js';
-import { setUpApp } from './views/app.js';
+import { setUpApp } from './shell/app.js';
 
 /** @param {'localStorage' | 'sessionStorage'} name */
 const storage = (name) => {

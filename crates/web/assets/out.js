@@ -2,9 +2,9 @@
 // The person has signed out at another address of the cluster: this removes the login that the browser has stored for this address.
 // It answers with the hashes of the tickets, which that page has revoked; or with nothing, if a frame gets no storage here.
 
-import { clear } from './login/ending.js';
+import { clear } from './features/login/ending.js';
 import { Keep } from './store/keep.js';
-import { clearWorker } from './notifications/browser-push.js';
+import { clearWorker } from './features/notifications/browser-push.js';
 import { fetchSites } from './connection/addresses.js';
 
 /** The tickets must be revoked, also if the browser is slow to remove the worker. */

@@ -26,7 +26,7 @@ const downloads = new Map();
 const releaseOf = (/** @type {Response} */ answer) => (answer.ok && answer.headers.get('plainsong-release')) || '';
 
 /* global Ring */
-importScripts('notifications/chat-notification.js', 'service-worker/show-push.js', 'service-worker/renew-subscription.js');
+importScripts('features/notifications/chat-notification.js', 'service-worker/show-push.js', 'service-worker/renew-subscription.js');
 importScripts('service-worker/send-request.js', 'service-worker/acknowledge.js');
 
 worker.addEventListener('install', (event) => {

@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import { beforeEach, test } from 'node:test';
 import { crc32 } from 'node:zlib';
 
-import { HEAVY } from '../../../crates/web/assets/attachments/pictures.js';
+import { HEAVY } from '../../../crates/web/assets/features/attachments/pictures.js';
 import { Hand } from '../support/hands.mjs';
 import { fake, paint, until } from '../support/stage.mjs';
 

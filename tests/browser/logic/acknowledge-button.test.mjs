@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { runInNewContext } from 'node:vm';
 
-const source = ['notifications/chat-notification.js', 'service-worker/acknowledge.js']
+const source = ['features/notifications/chat-notification.js', 'service-worker/acknowledge.js']
   .map((path) => readFileSync(new URL(`../../../crates/web/assets/${path}`, import.meta.url), 'utf8'))
   .join('\n');
 

@@ -4,9 +4,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { hasWorsened } from '../../../crates/web/assets/oncall/answers.js';
-import { IncidentSelection } from '../../../crates/web/assets/oncall/selection.js';
-import { runCommand } from '../../../crates/web/assets/views/commands.js';
+import { hasWorsened } from '../../../crates/web/assets/features/oncall/answers.js';
+import { IncidentSelection } from '../../../crates/web/assets/features/oncall/selection.js';
+import { runCommand } from '../../../crates/web/assets/shell/commands.js';
 import { Fake } from '../support/fake.mjs';
 import { joined } from '../support/pages.mjs';
 

@@ -4,9 +4,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { listPagingSteps } from '../../../crates/web/assets/admin/host-setup.js';
-import { LeaderHistory, chooseBest, describeCluster, describeReplica, parseReport } from '../../../crates/web/assets/cluster/report.js';
-import { checkBackups, checkCertificates, checkPaging } from '../../../crates/web/assets/cluster/upkeep.js';
+import { listPagingSteps } from '../../../crates/web/assets/features/admin/host-setup.js';
+import {
+  LeaderHistory,
+  chooseBest,
+  describeCluster,
+  describeReplica,
+  parseReport,
+} from '../../../crates/web/assets/features/cluster/report.js';
+import { checkBackups, checkCertificates, checkPaging } from '../../../crates/web/assets/features/cluster/upkeep.js';
 import { learnCodes } from '../../../crates/web/assets/connection/codes.js';
 
 const DAY = 86_400;

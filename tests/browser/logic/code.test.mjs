@@ -4,10 +4,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { SHOWN_BYTES, decodeText, mayBeText } from '../../../crates/web/assets/attachments/text-files.js';
-import { learnEmoji, withEmoji } from '../../../crates/web/assets/text/emoji.js';
-import { readBlock } from '../../../crates/web/assets/text/fences.js';
-import { flat, shape } from '../../../crates/web/assets/text/text.js';
+import { SHOWN_BYTES, decodeText, mayBeText } from '../../../crates/web/assets/features/attachments/text-files.js';
+import { learnEmoji, withEmoji } from '../../../crates/web/assets/store/text/emoji.js';
+import { readBlock } from '../../../crates/web/assets/store/text/fences.js';
+import { flat, shape } from '../../../crates/web/assets/store/text/text.js';
 
 test('a language after a fence is not code, but a first line of code is', () => {
   for (const [block, language, code] of [

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runInNewContext } from 'node:vm';
 
-import { authorizationUrl, readCallback, unexpired } from '../../../crates/web/assets/login/company-flow.js';
+import { authorizationUrl, readCallback, unexpired } from '../../../crates/web/assets/features/login/company-flow.js';
 
 const attempt = {
   purpose: { kind: 'login' },

@@ -4,8 +4,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { fileName, sizeOf } from '../../../crates/web/assets/attachments/files.js';
-import { isPicture } from '../../../crates/web/assets/attachments/pictures.js';
+import { fileName, sizeOf } from '../../../crates/web/assets/features/attachments/files.js';
+import { isPicture } from '../../../crates/web/assets/features/attachments/pictures.js';
 import { Fake } from '../support/fake.mjs';
 import { joined } from '../support/pages.mjs';
 

@@ -4,9 +4,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { createLink, listLinks, revokeLink } from '../../../crates/web/assets/admin/links.js';
-import { eraseAsAdmin, handOver, listMembers, listPeople, setSuspended } from '../../../crates/web/assets/admin/moderation.js';
-import { Redemption, tokenIn } from '../../../crates/web/assets/login/redemption.js';
+import { createLink, listLinks, revokeLink } from '../../../crates/web/assets/features/admin/links.js';
+import { eraseAsAdmin, handOver, listMembers, listPeople, setSuspended } from '../../../crates/web/assets/features/admin/moderation.js';
+import { Redemption, tokenIn } from '../../../crates/web/assets/features/login/redemption.js';
 import { Fake } from '../support/fake.mjs';
 import { exchange, joined } from '../support/pages.mjs';
 

@@ -4,8 +4,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { countPerDay, frequentAlerts, medianTimeUntil, periodOf } from '../../../crates/web/assets/look-back/figures.js';
-import { formatWait, toMarkdown } from '../../../crates/web/assets/look-back/wording.js';
+import { countPerDay, frequentAlerts, medianTimeUntil, periodOf } from '../../../crates/web/assets/features/look-back/figures.js';
+import { formatWait, toMarkdown } from '../../../crates/web/assets/features/look-back/wording.js';
 
 process.env.TZ = 'Europe/Berlin';
 

@@ -5,9 +5,9 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
-import { assignColours } from '../../../crates/web/assets/people/colours.js';
-import { fold } from '../../../crates/web/assets/people/names.js';
-import { initialsOf } from '../../../crates/web/assets/views/avatar.js';
+import { assignColours } from '../../../crates/web/assets/widgets/colours.js';
+import { fold } from '../../../crates/web/assets/store/names.js';
+import { initialsOf } from '../../../crates/web/assets/widgets/avatar.js';
 
 test('names are folded as the server folds them', () => {
   const cases = readFileSync(new URL('../../../chat/src/types/searchable/cases.txt', import.meta.url), 'utf8')

@@ -6,8 +6,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as promisesRun } from 'node:timers/promises';
 
-import '../../../crates/web/assets/notifications/chat-notification.js';
-import { IncidentSelection } from '../../../crates/web/assets/oncall/selection.js';
+import '../../../crates/web/assets/features/notifications/chat-notification.js';
+import { IncidentSelection } from '../../../crates/web/assets/features/oncall/selection.js';
 import {
   describeAge,
   describeIncident,
@@ -15,7 +15,7 @@ import {
   describePages,
   describeState,
   formatTime,
-} from '../../../crates/web/assets/oncall/wording.js';
+} from '../../../crates/web/assets/features/oncall/wording.js';
 import { leave } from '../../../crates/web/assets/store/left.js';
 import { Fake } from '../support/fake.mjs';
 import { joined, numbers } from '../support/pages.mjs';

@@ -5,13 +5,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { endings } from '../../../crates/web/assets/login/ending.js';
+import { endings } from '../../../crates/web/assets/features/login/ending.js';
 import { Keep } from '../../../crates/web/assets/store/keep.js';
 import { Link } from '../../../crates/web/assets/connection/link.js';
 import { leave } from '../../../crates/web/assets/store/left.js';
 import { dayName } from '../../../crates/web/assets/store/log.js';
 import { arrange, counted } from '../../../crates/web/assets/store/order.js';
-import { sha256 } from '../../../crates/web/assets/login/sha256.js';
+import { sha256 } from '../../../crates/web/assets/features/login/sha256.js';
 import { BREAK, asName, asText, mayHoldPassword, pieces, read, request, sentence } from '../../../crates/web/assets/connection/wire.js';
 import { Fake } from '../support/fake.mjs';
 import { Page, joined, numbers } from '../support/pages.mjs';

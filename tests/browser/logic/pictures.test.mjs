@@ -5,8 +5,8 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
-import { stripMetadata } from '../../../crates/web/assets/attachments/metadata.js';
-import { findScale } from '../../../crates/web/assets/attachments/prepare-picture.js';
+import { stripMetadata } from '../../../crates/web/assets/features/attachments/metadata.js';
+import { findScale } from '../../../crates/web/assets/features/attachments/prepare-picture.js';
 
 const [JPEG, PNG] = ['wide-photo.jpg', 'tall-screenshot.png'].map((name) =>
   readFileSync(new URL(`../support/${name}`, import.meta.url), 'latin1'),

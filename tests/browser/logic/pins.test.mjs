@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { listSavedRooms, loadPins, savePins } from '../../../crates/web/assets/pins/saved-pins.js';
+import { listSavedRooms, loadPins, savePins } from '../../../crates/web/assets/features/pins/saved-pins.js';
 import { Keep } from '../../../crates/web/assets/store/keep.js';
 import { setTopic } from '../../../crates/web/assets/store/rooms.js';
 import { Fake } from '../support/fake.mjs';

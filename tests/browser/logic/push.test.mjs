@@ -7,8 +7,8 @@ import { test } from 'node:test';
 import { setImmediate as promisesRun } from 'node:timers/promises';
 
 import { Link } from '../../../crates/web/assets/connection/link.js';
-import { NO_SERVICE, REFUSED } from '../../../crates/web/assets/notifications/push-subscription.js';
-import '../../../crates/web/assets/notifications/chat-notification.js';
+import { NO_SERVICE, REFUSED } from '../../../crates/web/assets/features/notifications/push-subscription.js';
+import '../../../crates/web/assets/features/notifications/chat-notification.js';
 import { addressOf } from '../../../crates/web/assets/connection/wire.js';
 import { Fake } from '../support/fake.mjs';
 import { joined } from '../support/pages.mjs';

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, readdirSync } from 'node:fs';
 import { test } from 'node:test';
 
-import { KINDS } from '../../../crates/web/assets/integrations/recipes.js';
+import { KINDS } from '../../../crates/web/assets/features/integrations/recipes.js';
 
 const FOLDER = new URL('../../../docs/integrations/', import.meta.url);
 const HOSTS = [1, 2, 3].map((id) => `https://host${id}.chat.example`);
@@ -21,7 +21,7 @@ const plain = (text) =>
 const pages = readdirSync(FOLDER).map((name) => readFileSync(new URL(name, FOLDER), 'utf8'));
 const manual = plain(pages.join('\n'));
 
-/** @param {string} kind @param {import('../../../crates/web/assets/integrations/keys.js').Purpose} purpose */
+/** @param {string} kind @param {import('../../../crates/web/assets/features/integrations/keys.js').Purpose} purpose */
 function steps(kind, purpose) {
   const key = `${purpose.toUpperCase()}_KEY`;
   // The manual gives a program with one URL that of the failover proxy.

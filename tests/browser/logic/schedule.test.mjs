@@ -4,14 +4,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { toCsv } from '../../../crates/web/assets/look-back/csv.js';
-import { medianTimeUntil } from '../../../crates/web/assets/look-back/figures.js';
-import { askAboutAfternoon } from '../../../crates/web/assets/oncall/typed.js';
-import { formatTime, describePeriod, describeTypedPeriod } from '../../../crates/web/assets/oncall/wording.js';
-import { warnAboutPeople } from '../../../crates/web/assets/phones/reach.js';
-import { countWaiting } from '../../../crates/web/assets/oncall/waiting-alerts.js';
-import { listGroups } from '../../../crates/web/assets/oncall/titles.js';
-import { findIncidents, linkIncidents, linkSchedule, withLocalTimes } from '../../../crates/web/assets/text/notices.js';
+import { toCsv } from '../../../crates/web/assets/features/look-back/csv.js';
+import { medianTimeUntil } from '../../../crates/web/assets/features/look-back/figures.js';
+import { askAboutAfternoon } from '../../../crates/web/assets/features/oncall/typed.js';
+import { formatTime, describePeriod, describeTypedPeriod } from '../../../crates/web/assets/features/oncall/wording.js';
+import { warnAboutPeople } from '../../../crates/web/assets/features/phones/reach.js';
+import { countWaiting } from '../../../crates/web/assets/features/oncall/waiting-alerts.js';
+import { listGroups } from '../../../crates/web/assets/features/oncall/titles.js';
+import { findIncidents, linkIncidents, linkSchedule, withLocalTimes } from '../../../crates/web/assets/store/text/notices.js';
 
 process.env.TZ = 'Europe/Berlin';
 const THURSDAY = Date.parse('2027-01-07T12:00Z');

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 
 import { MessageSearch } from '../../../crates/web/assets/store/message-search.js';
 import { translateQuery } from '../../../crates/web/assets/store/search-query.js';
-import { learnEmoji } from '../../../crates/web/assets/text/emoji.js';
+import { learnEmoji } from '../../../crates/web/assets/store/text/emoji.js';
 import { Fake } from '../support/fake.mjs';
 import { joined } from '../support/pages.mjs';
 

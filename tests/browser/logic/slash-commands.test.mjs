@@ -5,8 +5,8 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
-import { editRotation } from '../../../crates/web/assets/oncall/rotation-form.js';
-import { runCommand } from '../../../crates/web/assets/views/commands.js';
+import { editRotation } from '../../../crates/web/assets/features/oncall/rotation-form.js';
+import { runCommand } from '../../../crates/web/assets/shell/commands.js';
 import { Fake } from '../support/fake.mjs';
 import { joined } from '../support/pages.mjs';
 

@@ -4,8 +4,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { findStorms } from '../../../crates/web/assets/oncall/storms.js';
-import { parseAlertLine } from '../../../crates/web/assets/text/alerts.js';
+import { findStorms } from '../../../crates/web/assets/features/oncall/storms.js';
+import { parseAlertLine } from '../../../crates/web/assets/store/text/alerts.js';
 
 /** @type {Record<string, { from: string, text: string }>} */
 const MESSAGES = {

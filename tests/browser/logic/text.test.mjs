@@ -1,15 +1,15 @@
 // @ts-check
-// How the page shows a text (crates/web/assets/text/text.js), without a browser: `node --test tests/browser/logic/text.test.mjs`.
+// How the page shows a text (crates/web/assets/store/text/text.js), without a browser: `node --test tests/browser/logic/text.test.mjs`.
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
-import { EMOJI, findEmoji, learnEmoji } from '../../../crates/web/assets/text/emoji.js';
-import { findMentions, findTypedMention } from '../../../crates/web/assets/text/mentions.js';
-import { isFromBot } from '../../../crates/web/assets/text/bots.js';
-import { highlightMentions } from '../../../crates/web/assets/text/mention-highlights.js';
-import { flat, shape, toPlainText } from '../../../crates/web/assets/text/text.js';
+import { EMOJI, findEmoji, learnEmoji } from '../../../crates/web/assets/store/text/emoji.js';
+import { findMentions, findTypedMention } from '../../../crates/web/assets/store/text/mentions.js';
+import { isFromBot } from '../../../crates/web/assets/store/text/bots.js';
+import { highlightMentions } from '../../../crates/web/assets/store/text/mention-highlights.js';
+import { flat, shape, toPlainText } from '../../../crates/web/assets/store/text/text.js';
 import { BREAK, pieces } from '../../../crates/web/assets/connection/wire.js';
 
 /** @typedef {Exclude<Part, string>} Made */

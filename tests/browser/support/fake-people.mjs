@@ -3,7 +3,7 @@
 
 import { randomBytes } from 'node:crypto';
 
-import { findMentions } from '../../../crates/web/assets/text/mentions.js';
+import { findMentions } from '../../../crates/web/assets/store/text/mentions.js';
 
 /** @typedef {import('./fake.mjs').Act} Act */
 /** @typedef {import('./fake.mjs').Connection} Connection */

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 
-import { findMentions } from '../../../crates/web/assets/text/mentions.js';
+import { findMentions } from '../../../crates/web/assets/store/text/mentions.js';
 import { FakeOnCall, ONCALL_SETTINGS } from './fake-oncall.mjs';
 import { FakePeople, PEOPLE_OPS } from './fake-people.mjs';
 

@@ -1,6 +1,6 @@
 //! Strips the markup from a message, for places that show only plain text, such as a phone's notification. Pure.
 //!
-//! The marks are those that the web client draws (`crates/web/assets/text/text.js`). Struck text keeps its marks, because without them it would
+//! The marks are those that the web client draws (`crates/web/assets/store/text/text.js`). Struck text keeps its marks, because without them it would
 //! say the opposite. Lists and quotes read well as they are.
 
 use super::code::FENCE;

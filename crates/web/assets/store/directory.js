@@ -2,7 +2,7 @@
 // The rooms and accounts of the server that this account can see. No event announces a new one, so they are fetched from time to time. Pure.
 
 import { sentence } from '../connection/wire.js';
-import { EVERYONE } from '../text/mentions.js';
+import { EVERYONE } from './text/mentions.js';
 import { mayBeGroup } from './groups.js';
 
 /** The sidebar lists this many people with whom there is no chat yet. The others are found by typing a name. */

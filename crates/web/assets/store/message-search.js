@@ -5,7 +5,7 @@
 // dates. Their results are merged, the newest first.
 
 import { exactly, inside, message, sentence } from '../connection/wire.js';
-import { flat } from '../text/text.js';
+import { flat } from './text/text.js';
 import { plain } from './log.js';
 import { request } from './rooms.js';
 import { translateQuery } from './search-query.js';

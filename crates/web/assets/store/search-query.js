@@ -2,8 +2,8 @@
 // Translates a search as people type it (`from:me in:ops after:yesterday 🔥`) into the words of the request `find`. Pure.
 
 import { asText } from '../connection/wire.js';
-import { EMOJI, withEmoji } from '../text/emoji.js';
-import { foldName } from '../text/mentions.js';
+import { EMOJI, withEmoji } from './text/emoji.js';
+import { foldName } from './text/mentions.js';
 import { plain } from './log.js';
 
 /** A filter, a phrase in the quotation marks that the server knows, or a word. */

@@ -1,7 +1,7 @@
 // @ts-check
 // Finds chats and people by a name that was typed, and checks whom a message mentions.
 
-import { findMentions } from '../text/mentions.js';
+import { findMentions } from './text/mentions.js';
 import { asName, exactly, inside, quoted, sentence } from '../connection/wire.js';
 import { explainRefusal } from './rooms.js';
 

@@ -2,7 +2,7 @@
 // Who is typing. A *place* is the name of a chat, followed for a thread by a space and its root. Pure.
 
 import { chatOf } from '../connection/wire.js';
-import { describePerson } from '../people/names.js';
+import { describePerson } from './names.js';
 
 /** A notice is repeated after this time, and ends after twice as long, as in IRC. */
 const REPEAT = 3000;

@@ -2,7 +2,7 @@
 // Warns the writer of a message about `@names` that notify no one. Pure.
 
 import { inside } from '../connection/wire.js';
-import { findMentions } from '../text/mentions.js';
+import { findMentions } from './text/mentions.js';
 
 /** A warning lists at most this many names of each kind. */
 const NAMES_MAX = 5;

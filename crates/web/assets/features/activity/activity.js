@@ -1,0 +1,239 @@
+// @ts-check
+// The mentions of this person, and the replies in the threads that they follow. Only the server knows which messages those are, so an
+// event is merely a reason to ask it. Pure.
+
+import { message } from '../../connection/wire.js';
+
+/** The most items in one answer, and the most ids in one `seen`. */
+const ITEMS_MAX = 1000;
+const SEEN_MAX = 100;
+/** The search for new items ends after so many answers. */
+const ANSWERS_MAX = 30;
+/** The number of items that the view fetches at a time. */
+const PAGE = 100;
+/** So many seen items are remembered, because an answer that is on its way may still call them new. */
+const REMEMBERED_MAX = 2000;
+
+export class Activity {
+  /** The new items of all rooms. @type {Map<number, ActivityItem>} */
+  unseen = new Map();
+  /** The items that the open view lists. @type {Map<number, ActivityItem> | undefined} */
+  listed;
+  /** Where the older items of the view continue: 0 at the end, and `Infinity` before the first page. */
+  next = Infinity;
+  isPaging = false;
+  /** @type {Set<number>} */
+  seen = new Set();
+  /** The seen items of which no replica knows yet. @type {number[]} */
+  unsent = [];
+  /** The new items after this id must be fetched again. */
+  staleAfter = Infinity;
+  isFetching = false;
+  /** Whether `unseen` was fetched on this connection. */
+  isKnown = false;
+  /** Whether there are older new items than those in `unseen`. */
+  isPartial = false;
+  /** For the open view, the newest message of each chat that it lists. @type {Map<string, { newest: number, line?: Line }>} */
+  previews = new Map();
+
+  /** @param {Talk} talk */
+  constructor(talk) {
+    this.talk = talk;
+  }
+
+  /** Events may have been missed. */
+  check() {
+    if (this.listed) this.openList();
+    this.refresh();
+  }
+
+  /** Fetches the new items after an id. */
+  refresh(after = 0) {
+    this.staleAfter = Math.min(this.staleAfter, after);
+    if (this.isFetching || this.staleAfter === Infinity || !this.talk.isIn) return;
+    this.isFetching = true;
+    this.fetchUnseen(this.staleAfter, `>${this.staleAfter}`, [], ANSWERS_MAX);
+    this.staleAfter = Infinity;
+  }
+
+  /** @param {number} after @param {string} position @param {ActivityItem[]} earlier the items of earlier answers @param {number} answersLeft */
+  fetchUnseen(after, position, earlier, answersLeft) {
+    const { talk } = this;
+    talk.ask(['activity', position, ITEMS_MAX, 'new'], ({ data, fields = [] }) => {
+      const found = [...earlier, ...this.readItems(data)];
+      if (fields[3] && answersLeft > 1) return this.fetchUnseen(after, fields[3], found, answersLeft - 1);
+      const erased = new Set(talk.logs.erased);
+      const items = found.filter(({ id }) => !this.seen.has(id) && !erased.has(id));
+      this.isPartial = Boolean(fields[3]) || (after > 0 && this.isPartial);
+      Object.assign(this, { isFetching: false, isKnown: true });
+      const arrived = items.filter(({ id }) => !this.unseen.has(id));
+      for (const id of this.unseen.keys()) if (id > after) this.unseen.delete(id);
+      for (const item of items) for (const all of [this.unseen, this.listed]) all?.set(item.id, item);
+      // A room has one notification, which shows its newest item.
+      for (const item of new Map(arrived.reverse().map((one) => [one.chat, one])).values()) talk.alerts.announce(item);
+      this.refresh(Infinity);
+    });
+  }
+
+  /** Reads an answer to `activity`, without the messages that were erased meanwhile. @param {string[][]} lines */
+  readItems(lines) {
+    /** @type {ActivityItem[]} */
+    const items = [];
+    for (const [word, id, ...fields] of lines) {
+      if (word === 'activity') {
+        const [chat, kind, state] = fields;
+        const to = chat.startsWith('#') ? chat : this.talk.me;
+        items.push({
+          id: Number(id),
+          chat,
+          to,
+          isMention: kind === 'mention',
+          wasNew: state === 'new',
+          root: 0,
+          from: '',
+          time: 0,
+          text: '',
+        });
+      } else if (word === 'activity_message') {
+        const [root, from, time, text] = fields;
+        Object.assign(items[items.length - 1], { root: Number(root), from, time: Date.parse(time), text });
+      } else if (word === 'activity_root') {
+        items[items.length - 1].subject = fields[1];
+      }
+    }
+    const erased = new Set(this.talk.logs.erased);
+    for (const item of items) if (erased.has(item.root)) delete item.subject;
+    return items.filter(({ id }) => !erased.has(id));
+  }
+
+  openList() {
+    Object.assign(this, { listed: new Map(this.unseen), next: Infinity, isPaging: false });
+  }
+
+  closeList() {
+    this.listed = undefined;
+    this.previews.clear();
+  }
+
+  /** Lists the chats whose red counts include more than items, each as its newest message. @returns {WaitingChat[]} */
+  listChats() {
+    const { alerts, chats } = this.talk;
+    const items = this.counts();
+    return [...alerts.counts(true)].flatMap(([name, count]) => {
+      const chat = chats.get(name);
+      if (!chat?.unread || (items.has(name) && alerts.level(name) !== 'all')) return [];
+      return { chat: name, id: chat.newest, count: Math.min(count, chat.unread), line: this.previews.get(name)?.line };
+    });
+  }
+
+  /** Fetches the newest message of a chat, unless it is known. @param {string} chat @param {number} id */
+  fetchPreview(chat, id) {
+    const { talk } = this;
+    if (this.previews.get(chat)?.newest === id || !talk.isIn) return;
+    const preview = { newest: id, line: this.previews.get(chat)?.line };
+    this.previews.set(chat, preview);
+    talk.ask([talk.threads.folds(chat) ? 'toplevel' : 'history', chat, id + 1, 1], ({ data }) => {
+      preview.line = data.map(message).find((found) => !talk.logs.erased.includes(found.id));
+    });
+  }
+
+  /** Marks these rows of the view as read, and nothing that they do not stand for. @param {import('./rows.js').ActivityRow[]} rows */
+  dismiss(rows) {
+    const { marks, threads } = this.talk;
+    for (const { chat, id, count } of rows) if (count) marks.send(threads.folds(chat) ? 'skim' : 'read', chat, id);
+    this.see(rows.flatMap((row) => this.listNew(row)));
+  }
+
+  /** Returns the ids of a row's new items, the newest first. @param {import('./rows.js').ActivityRow} row */
+  listNew(row) {
+    return row.ids.filter((id) => this.isNew({ ...row, id }));
+  }
+
+  /** Fetches the next page of the view. Returns whether it has asked for one. */
+  fetchOlder() {
+    const { talk, listed, next } = this;
+    if (!listed || !next || this.isPaging || !talk.isIn) return false;
+    this.isPaging = true;
+    talk.ask(['activity', next === Infinity ? '' : next, PAGE], ({ data, fields = [] }) => {
+      if (listed !== this.listed) return;
+      Object.assign(this, { isPaging: false, next: Number(fields[3] ?? 0) });
+      for (const item of this.readItems(data)) if (!listed.has(item.id)) listed.set(item.id, item);
+    });
+    return true;
+  }
+
+  /** @param {ActivityItem} item */
+  isNew(item) {
+    return item.chat.startsWith('#') ? this.unseen.has(item.id) : item.wasNew && !this.talk.chats.isRead(item);
+  }
+
+  /** The number of new items in each room that has some. */
+  counts() {
+    /** @type {Map<string, number>} */
+    const counts = new Map();
+    for (const { chat } of this.unseen.values()) counts.set(chat, (counts.get(chat) ?? 0) + 1);
+    return counts;
+  }
+
+  /** The ids of the new items in a thread, the oldest first. @param {number} root */
+  inThread(root) {
+    return [...this.unseen.values()]
+      .filter((item) => item.root === root)
+      .map(({ id }) => id)
+      .sort((a, b) => a - b);
+  }
+
+  /** The person has seen or dismissed these items. @param {number[]} ids */
+  see(ids) {
+    if (!ids.length) return;
+    this.unsent.push(...ids);
+    this.forget(ids);
+    this.sendSeen();
+    this.talk.shell.changed();
+  }
+
+  /** These items are not new any more. @param {number[]} ids */
+  forget(ids) {
+    for (const id of ids) this.unseen.delete(id);
+    this.seen = new Set([...this.seen, ...ids].slice(-REMEMBERED_MAX));
+  }
+
+  sendSeen() {
+    while (this.talk.isIn && this.unsent.length) {
+      const ids = this.unsent.splice(0, SEEN_MAX);
+      this.talk.ask(['seen', ids.join(',')], undefined, { lost: () => this.unsent.push(...ids) });
+    }
+  }
+
+  /** Handles an event that may change the items. Returns whether it means nothing else. @param {string[]} event */
+  onEvent([, chat, , what, , value]) {
+    if (what === 'followed') this.refresh(Number(value) - 1);
+    else if (what === 'seen' && value) this.forget(value.split(',').map(Number));
+    // The event of a `skim` looks like that of a `read`.
+    else if ((what === 'seen' || what === 'read') && (this.isFetching || this.counts().has(chat))) this.refresh();
+    return what === 'followed' || what === 'seen';
+  }
+
+  /** These messages have a new text, or are erased. @param {number[]} ids @param {string} [text] */
+  amend(ids, text) {
+    for (const item of [...this.unseen.values(), ...(this.listed?.values() ?? [])]) {
+      if (ids.includes(item.root)) item.subject = text;
+      if (ids.includes(item.id)) item.text = text ?? '';
+    }
+    for (const [chat, { line }] of this.previews) if (line && ids.includes(line.id)) this.previews.delete(chat);
+    this.drop((item) => !item.text);
+  }
+
+  /** Removes items that the person must not be shown any more. @param {(item: ActivityItem) => boolean} isGone */
+  drop(isGone) {
+    for (const items of [this.unseen, this.listed]) items?.forEach((item, id) => isGone(item) && items.delete(id));
+    // An answer that is on its way may still have them.
+    if (this.isFetching) this.refresh();
+    if (this.isPaging) this.openList();
+  }
+
+  down() {
+    Object.assign(this, { isFetching: false, isPaging: false, isKnown: false });
+    for (const preview of this.previews.values()) preview.newest = 0;
+  }
+}

@@ -1,0 +1,158 @@
+// @ts-check
+// The dialogs that create links, and the one that shows them.
+
+import { passwordField } from '../login/password-field.js';
+import { fetchCommonAddress } from '../../connection/addresses.js';
+import { inside } from '../../connection/wire.js';
+import { addressOfLink } from '../login/redemption.js';
+import { drawChatLabel } from '../../widgets/chat-label.js';
+import { showDialog } from '../../widgets/dialogs.js';
+import { button, counting, el, put } from '../../widgets/dom.js';
+import { labelControl, showRequestForm, textField } from '../../widgets/forms.js';
+import { createLink, createWelcomeLinks } from './links.js';
+
+const LIFETIMES = [
+  ['1h', '1 hour'],
+  ['1d', '1 day'],
+  ['7d', '7 days'],
+  ['30d', '30 days'],
+];
+const USES_MAX = 1000;
+const ROOMS_MAX = 20;
+
+/** Shows a new link or ticket, or a list with one in each line. Closing the dialog removes it from the page. @param {string} title @param {string} note @param {string} link */
+export function showOnce(title, note, link, kind = 'Link') {
+  const isList = link.includes('\t');
+  const input = isList ? el('textarea', { className: 'welcome-links', rows: 8 }) : el('input', { autocomplete: 'off' });
+  Object.assign(input, { value: link, readOnly: true, onfocus: () => input.select() });
+  const label = isList ? 'List' : kind;
+  const row = labelControl(label, input);
+  const status = el('p', { className: 'hint', role: 'status' });
+  const copy = button(`Copy ${label.toLowerCase()}`, { className: 'main' });
+  copy.onclick = async () => {
+    // Only pages with HTTPS may copy.
+    const isCopied = await navigator.clipboard?.writeText(input.value).then(
+      () => true,
+      () => false,
+    );
+    if (!isCopied) input.focus();
+    put(status, isCopied ? `${label} copied.` : `Copy the selected ${label.toLowerCase()}.`);
+  };
+  const buttons = el('div', { className: 'buttons' }, button('Done', { onclick: () => dialog.close() }), copy);
+  const form = el(
+    'form',
+    { onsubmit: () => false },
+    el('p', { className: 'hint' }, `${note} It is shown only now, so copy it.`),
+    row,
+    status,
+    buttons,
+  );
+  const dialog = showDialog('question', title, form);
+  copy.focus();
+}
+
+const PASSWORD_HINT = 'Creating a link needs your password.';
+
+/** Offers the rooms that the admin can see. @param {Talk} talk @param {string[]} chosen */
+function roomsField(talk, chosen) {
+  const names = [...new Set([...talk.directory.rooms.keys(), ...talk.chats.listed])].filter((name) => name.startsWith('#')).sort();
+  const boxes = names.map((name) =>
+    el('input', {
+      type: 'checkbox',
+      value: name,
+      checked: chosen.includes(name) || (name === '#general' && !talk.directory.isPrivate(name)),
+    }),
+  );
+  const labels = boxes.map((box) => {
+    const label = el('span', { className: 'label' });
+    drawChatLabel(label, talk, box.value);
+    return el('label', {}, box, label);
+  });
+  const hint = names.length ? 'They can read all earlier messages of these rooms.' : 'There are no rooms yet.';
+  const row = el('fieldset', {}, el('legend', {}, 'Rooms to join'), el('div', { className: 'choices' }, ...labels), el('small', {}, hint));
+  return { row, read: () => boxes.filter((box) => box.checked).map((box) => box.value) };
+}
+
+/** @param {Talk} talk @param {() => void} created is called when the link exists @param {string[]} proposed rooms */
+export function askForInvitation(talk, created, proposed = [], people = 1) {
+  const lifetime = el('select', {}, ...LIFETIMES.map(([value, text]) => el('option', { value, selected: value === '7d' }, text)));
+  const uses = textField('Number of people', { type: 'number', value: `${people}`, min: '1', max: `${USES_MAX}`, required: true });
+  const rooms = roomsField(talk, proposed);
+  const password = passwordField(talk, ['invitation', proposed, people], PASSWORD_HINT);
+  const parts = [el('div', { className: 'pair' }, labelControl('Expires after', lifetime), uses.row), rooms.row, password.row];
+  showRequestForm('Invite people', 'Create link', parts, async (dialog) => {
+    const chosen = rooms.read();
+    const count = uses.input.valueAsNumber;
+    if (chosen.length > ROOMS_MAX) return `Choose at most ${ROOMS_MAX} rooms.`;
+    const [{ token, problem }, address] = await Promise.all([
+      createLink(talk, password.read(), 'invite', [lifetime.value, count, ...chosen]),
+      fetchCommonAddress(),
+    ]);
+    password.clear();
+    if (!token) return problem;
+    created();
+    if (!dialog.open) return '';
+    dialog.close();
+    showOnce(
+      'Invitation link',
+      `Anyone who has this link can join, until ${count === 1 ? 'one person has' : `${count} people have`} done so.`,
+      addressOfLink(address, token),
+    );
+    return '';
+  });
+}
+
+/** @param {Talk} talk @param {string} name @param {() => void} created is called when the link exists */
+export function askForReset(talk, name, created) {
+  const who = inside(name);
+  const warning = el(
+    'p',
+    { className: 'caution' },
+    `Whoever opens this link gets the account ${who}, with its direct messages and private rooms. Give it only to its owner.`,
+  );
+  const note = el('p', { className: 'hint' }, `Using the link signs ${who} out on all devices, and ${who} sees that you made it.`);
+  const password = passwordField(talk, ['reset', name], PASSWORD_HINT);
+  showRequestForm(`Reset the password of ${name}`, 'Create link', [warning, note, password.row], async (dialog) => {
+    const [{ token, problem }, address] = await Promise.all([createLink(talk, password.read(), 'reset', [name]), fetchCommonAddress()]);
+    password.clear();
+    if (!token) return problem;
+    created();
+    if (!dialog.open) return '';
+    dialog.close();
+    showOnce(
+      `Reset link for ${name}`,
+      `This link works once, within a day, and gives the account ${who} to whoever opens it.`,
+      addressOfLink(address, token),
+    );
+    return '';
+  });
+}
+
+/** @param {Talk} talk @param {string[]} names @param {() => void} done is called when links exist */
+export function askForWelcome(talk, names, done) {
+  const title = names.length > 1 ? 'Welcome links' : `Welcome link for ${names[0]}`;
+  const warning = el(
+    'p',
+    { className: 'caution' },
+    'Whoever opens a welcome link gets its account, with its direct messages and private rooms. Give it only to its owner.',
+  );
+  const note = el('p', { className: 'hint' }, 'A link works once, within 14 days, and replaces an earlier one for the same person.');
+  const password = passwordField(talk, ['welcome', names], PASSWORD_HINT);
+  showRequestForm(title, names.length > 1 ? 'Create links' : 'Create link', [warning, note, password.row], async (dialog) => {
+    const [{ created, problem }, address] = await Promise.all([createWelcomeLinks(talk, password.read(), names), fetchCommonAddress()]);
+    password.clear();
+    if (!created.length) return problem;
+    done();
+    // The links are shown even after *Cancel*, because the list counts them as handed out.
+    dialog.close();
+    if (!talk.profile.isAdmin) return '';
+    const lines = created.map(({ name, token }) => `${names.length > 1 ? `${name}\t` : ''}${addressOfLink(address, token)}`);
+    const failure = problem && `${counting(names.length - created.length, 'link is', 'links are')} missing. ${problem} `;
+    showOnce(
+      title,
+      names.length > 1 ? `${failure}Send each person only their own line of this list.` : `Send this link to ${inside(names[0])}.`,
+      lines.join('\n'),
+    );
+    return '';
+  });
+}

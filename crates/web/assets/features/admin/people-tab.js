@@ -1,0 +1,113 @@
+// @ts-check
+// The admin panel's list of people, with the buttons that suspend an account and reset its password.
+
+import { drawName } from '../../widgets/person-name.js';
+import { describeLabel } from '../people/traits.js';
+import { avatar } from '../../widgets/avatar.js';
+import { confirmLoss } from '../../widgets/dialogs.js';
+import { button, el, put, said, sync } from '../../widgets/dom.js';
+import { askForReset } from './link-forms.js';
+import { listPeople, setSuspended } from './moderation.js';
+
+/** @param {Talk} talk @param {Acts} acts @returns {AdminTab} */
+export function makePeopleTab(talk, { changed, fail }) {
+  const field = el('input', {
+    type: 'search',
+    ariaLabel: 'Search people',
+    placeholder: 'Search people',
+    autocomplete: 'off',
+    autocapitalize: 'none',
+    oninput: () => load(),
+  });
+  const list = el('ul', { className: 'entries', ariaLabel: 'People' });
+  const status = el('p', { className: 'hint', role: 'status' }, 'Loading…');
+  const caution = el(
+    'p',
+    { className: 'caution', hidden: true },
+    'No admin has a password. While the company login is down, only the operator can let a new device in.',
+  );
+  const more = button('Show more people', { hidden: true, onclick: () => load(next) });
+  /** @type {string[]} */
+  let names = [];
+  let next = '';
+  /** Counts the loads, so that a late reply does not replace a newer one. */
+  let loads = 0;
+
+  async function load(after = '') {
+    const own = ++loads;
+    const page = await listPeople(talk, field.value, after);
+    if (own !== loads) return;
+    names = [...(after ? names : []), ...page.people.map(({ name }) => name)];
+    talk.traits.refresh(page.people.map(({ name }) => name));
+    next = page.next;
+    put(status, page.problem || (names.length || next ? '' : 'Nobody has this name.'));
+    changed();
+  }
+
+  /** @param {string} name */
+  function describeLogin(name) {
+    const { provider } = talk.shell;
+    if (!talk.traits.has(name, 'company')) return provider && 'still has a password';
+    const label = talk.traits.labelOf(name);
+    if (label?.isFormer) return `needs a reset: linked to ${describeLabel(label)}`;
+    return `signs in with ${provider ?? 'a company login'}${label ? ` as ${describeLabel(label)}` : ''}`;
+  }
+
+  /** @param {string} name */
+  async function toggleSuspension(name) {
+    const { isSuspended } = talk.people.get(name);
+    const note = 'They are signed out everywhere, and cannot sign in until an admin resumes the account. Their messages stay.';
+    if (isSuspended || (await confirmLoss(`Suspend ${name}?`, 'Suspend', note))) fail(await setSuspended(talk, name, !isSuspended));
+  }
+
+  /** @param {{ key: string }} person */
+  function makeRow({ key: name }) {
+    const reset = button('Reset password', { ariaLabel: `Reset password of ${name}`, onclick: () => askForReset(talk, name, changed) });
+    const suspend = button('', { onclick: () => toggleSuspension(name) });
+    return el(
+      'li',
+      {},
+      avatar(name),
+      el('div', {}, said('span', 'name', ''), el('small')),
+      el('span', { className: 'buttons' }, reset, suspend),
+    );
+  }
+
+  /** @param {Row} row @param {{ key: string }} person */
+  function updateRow({ children: [, text, buttons] }, { key: name }) {
+    const person = talk.people.get(name);
+    const [reset, suspend] = buttons.children;
+    drawName(text.firstChild, person);
+    const kind = talk.traits.isBot(name) ? 'bot' : talk.traits.has(name, 'newcomer') && 'never signed in';
+    put(
+      text.lastChild,
+      [
+        person.isAdmin && 'admin',
+        kind,
+        (!kind || talk.traits.has(name, 'company')) && describeLogin(name),
+        person.isSuspended && 'suspended',
+        person.pausedUntil > Date.now() && 'paused',
+      ]
+        .filter(Boolean)
+        .join(' · '),
+    );
+    // Only the operator resets or suspends an admin.
+    buttons.hidden = person.isAdmin;
+    reset.hidden = person.isSuspended;
+    put(suspend, person.isSuspended ? 'Resume' : 'Suspend');
+    suspend.ariaLabel = `${suspend.textContent} ${name}`;
+  }
+
+  function draw() {
+    sync(
+      list,
+      names.map((key) => ({ key })),
+      makeRow,
+      updateRow,
+    );
+    more.hidden = !next;
+    const admins = next || field.value ? [] : names.filter((name) => talk.people.get(name).isAdmin);
+    caution.hidden = !admins.length || !admins.every((name) => talk.traits.has(name, 'company'));
+  }
+  return { element: el('div', {}, field, caution, list, status, more), load, draw };
+}

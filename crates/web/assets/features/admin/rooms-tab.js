@@ -1,0 +1,71 @@
+// @ts-check
+// The admin panel's list of the rooms that the admin can see, each of which can be handed over to another member.
+
+import { inside } from '../../connection/wire.js';
+import { drawChatLabel } from '../../widgets/chat-label.js';
+import { button, counting, el, put, sync } from '../../widgets/dom.js';
+import { labelControl, showRequestForm } from '../../widgets/forms.js';
+import { handOver, listMembers } from './moderation.js';
+
+/** The list shows at most this many rooms. The others are found by searching. */
+const SHOWN_MAX = 100;
+const NOTE =
+  'You see the public rooms, and the private rooms that you are in. To delete a message, open its room and choose Delete on the message.';
+
+/** @param {Talk} talk @param {Acts} acts @param {string} room */
+async function askForOwner(talk, { fail, showNotice }, room) {
+  const { owner, others, problem } = await listMembers(talk, room);
+  if (problem || !others.length) return fail(problem || `${inside(room)} has no other member who could own it.`);
+  const select = el('select', {}, ...others.map((name) => el('option', { value: name }, talk.people.label(name))));
+  const note = el(
+    'p',
+    { className: 'hint' },
+    `${owner ? `${talk.people.label(owner)} owns it now. ` : ''}The owner can remove members, make the room public or private, and delete it.`,
+  );
+  showRequestForm(`Hand over ${room}`, 'Hand over', [note, labelControl('New owner', select)], async (dialog) => {
+    const name = select.value;
+    const refusal = await handOver(talk, room, name);
+    if (refusal) return refusal;
+    dialog.close();
+    showNotice(`${inside(name)} owns ${inside(room)} now.`);
+    return '';
+  });
+}
+
+/** @param {Talk} talk @param {Acts} acts @returns {AdminTab} */
+export function makeRoomsTab(talk, acts) {
+  const field = el('input', {
+    type: 'search',
+    ariaLabel: 'Search rooms',
+    placeholder: 'Search rooms',
+    autocomplete: 'off',
+    autocapitalize: 'none',
+    oninput: draw,
+  });
+  const list = el('ul', { className: 'entries', ariaLabel: 'Rooms' });
+  const status = el('p', { className: 'hint', role: 'status' });
+
+  /** @param {RoomInfo} room */
+  function makeRow({ name }) {
+    const give = button('Hand over', { ariaLabel: `Hand over ${name}`, onclick: () => askForOwner(talk, acts, name) });
+    return el('li', {}, el('div', {}, el('span', { className: 'label' }), el('small')), el('span', { className: 'buttons' }, give));
+  }
+
+  function draw() {
+    const typed = field.value.trim().toLowerCase();
+    const rooms = [...talk.directory.rooms.values()].filter(({ name }) => name.includes(typed));
+    sync(
+      list,
+      rooms.slice(0, SHOWN_MAX).map((room) => ({ key: room.name, ...room })),
+      makeRow,
+      ({ firstChild: text }, room) => {
+        drawChatLabel(text.firstChild, talk, room.name);
+        put(text.lastChild, counting(room.members, 'member'));
+      },
+    );
+    put(status, rooms.length > SHOWN_MAX ? 'Search to find the other rooms.' : rooms.length ? '' : 'No rooms were found.');
+  }
+
+  const load = () => talk.isIn && talk.directory.fetchRooms(acts.changed);
+  return { element: el('div', {}, field, list, status, el('p', { className: 'hint' }, NOTE)), load, draw };
+}

@@ -1,0 +1,24 @@
+// @ts-check
+// The part of a form that proves who is at this device: a field for the password or, for a linked account, a way to get a pass.
+
+import { button, el, put } from '../../widgets/dom.js';
+import { textField } from '../../widgets/forms.js';
+import { goToProvider, providerName } from './provider.js';
+import { currentPass, isLinked } from './with-password.js';
+
+/** @param {Talk} talk @param {import('./company-flow.js').Reopening} dialog is opened again after a visit to the provider */
+export function passwordField(talk, dialog, hint = '') {
+  if (!isLinked(talk)) {
+    const { row, input } = textField('Your password', { type: 'password', autocomplete: 'current-password' }, hint);
+    return { row, read: () => input.value, clear: () => (input.value = '') };
+  }
+  const status = el('small', { role: 'status' }, 'Do this first. It lasts for ten minutes.');
+  const onclick = async () => put(status, await goToProvider(talk, { kind: 'confirm', account: talk.me, dialog }));
+  const row = el(
+    'div',
+    { className: 'field needs-pass', hidden: Boolean(currentPass(talk)) },
+    button(`Confirm with ${providerName(talk)}`, { onclick }),
+    status,
+  );
+  return { row, read: () => currentPass(talk), clear() {} };
+}

@@ -1,0 +1,71 @@
+// @ts-check
+// Leaves this page for the provider of the company login, and notices the return.
+
+import { fetchHeaders } from '../../connection/addresses.js';
+import { webAddressesIn } from '../../connection/wire.js';
+import { startWorker } from '../notifications/browser-push.js';
+import { askCompany, authorizationUrl, readCallback, unexpired } from './company-flow.js';
+
+/** All tabs share the attempts, because a provider may continue in a new one. Unlike other keys, this one belongs to no account. */
+const STORED_ATTEMPTS = 'plainsong-company';
+const WORKER_WAIT = 5000;
+
+/** @typedef {import('./company-flow.js').Attempt} Attempt */
+
+/** Replaces the stored attempts, and drops the expired ones. Returns whether the browser allows that. @param {(stored: Attempt[]) => Attempt[]} change */
+function updateAttempts(change) {
+  try {
+    const attempts = change(unexpired(JSON.parse(localStorage.getItem(STORED_ATTEMPTS) ?? '[]'), Date.now()));
+    if (attempts.length) localStorage.setItem(STORED_ATTEMPTS, JSON.stringify(attempts));
+    else localStorage.removeItem(STORED_ATTEMPTS);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** @param {Talk} talk */
+export const providerName = (talk) => talk.shell.provider || 'your company';
+
+/** Asks how people get into this cluster. @param {Talk} talk */
+export async function learnWaysIn({ shell }) {
+  let headers = await fetchHeaders();
+  // The stored page remembers what a host that is down has last said.
+  if (!headers.has('plainsong-files')) headers = (await globalThis.caches?.match('./').catch(() => undefined))?.headers ?? headers;
+  shell.isSignUpClosed = headers.get('plainsong-signup') === 'closed';
+  shell.provider = decodeURIComponent(headers.get('plainsong-login') ?? '') || shell.provider;
+  shell.changed();
+}
+
+/** Goes to the provider, or resolves with the reason why not. @param {Talk} talk @param {import('./company-flow.js').Purpose} purpose */
+export async function goToProvider({ shell }, purpose, wantsAnother = false) {
+  const uri = `${location.origin}/`;
+  const { fields, problem } = await askCompany(async () => {
+    const [status, start] = await shell.exchange([['status'], ['company', 'start', uri]]);
+    if (!status.code) shell.learned(webAddressesIn(status.data));
+    return start;
+  });
+  if (!fields) return problem;
+  // With the other addresses and a copy of the page, the return also works if this host dies meanwhile.
+  await Promise.race([startWorker().catch(() => {}), new Promise((resolve) => setTimeout(resolve, WORKER_WAIT))]);
+  const random = () => shell.key() + shell.key() + shell.key();
+  const attempt = { purpose, state: random(), verifier: random(), uri, hash: location.hash, provider: shell.provider, began: Date.now() };
+  if (!updateAttempts((stored) => [...stored, attempt])) return 'Allow this site to store data, and try again.';
+  location.assign(authorizationUrl(fields[3], attempt, wantsAnother));
+  return '';
+}
+
+/** Takes the provider's answer out of the address, once. Call this before anything else reads the address. @param {Talk} talk */
+export function takeCallback({ shell }) {
+  const state = new URLSearchParams(location.search).get('state');
+  /** @type {Attempt | undefined} */
+  let attempt;
+  updateAttempts((stored) => {
+    attempt = stored.find((other) => other.state === state);
+    return stored.filter((other) => other !== attempt);
+  });
+  const callback = readCallback(location.search, attempt);
+  if (callback) history.replaceState(null, '', location.pathname + (attempt?.hash ?? ''));
+  shell.provider = attempt?.provider;
+  return callback;
+}

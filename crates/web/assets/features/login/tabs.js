@@ -1,0 +1,41 @@
+// @ts-check
+// Keeps the login of this tab in step with the browser's other tabs, and resumes a stored login.
+
+import { addressOf } from '../../connection/wire.js';
+import { leave } from '../../store/left.js';
+import { saved } from '../../store/recent-messages.js';
+
+/** Signs in with the stored ticket, now and whenever another tab gets a new one. @param {Talk} talk @param {Connection} connection @param {() => void} changed */
+export function followStoredLogin(talk, connection, changed) {
+  const { keep, tab } = talk;
+
+  function resume() {
+    if (keep.get('ticket')) connection.signIn('login', keep.get('name'), keep.get('ticket'));
+  }
+
+  addEventListener('storage', ({ key, newValue }) => {
+    const of = tab.get('of');
+    if (!newValue && [null, 'plainsong.name'].includes(key) && of) talk.login.leave();
+    // A new password has ended this login, and the tab in which it was set has a new ticket.
+    if (newValue && key === 'plainsong.ticket' && !talk.login.account && of && of === keep.get('name')) resume();
+    changed();
+  });
+  // The browser may keep a page that is left, and show it to the next person who goes back.
+  addEventListener('pagehide', () => {
+    if (talk.me) leave(keep, tab, talk.me);
+    document.body.hidden = true;
+  });
+  addEventListener('pageshow', () => {
+    if (talk.me && keep.get('name') !== talk.me) talk.login.leave();
+    document.body.hidden = false;
+  });
+
+  // Signed out while this tab was closed.
+  if (!keep.get('name')) tab.clear();
+  if (history.state && history.state.of !== keep.get('name')) history.replaceState(null, '', location.pathname);
+  resume();
+  // The stored copy is shown while the login is on its way. An address that names no chat leads to the one that was open last.
+  talk.login.readStored();
+  const last = Object.keys(saved(keep)).at(-1);
+  if (talk.me && last && !location.href.includes('#') && !tab.get('open')) history.replaceState(null, '', addressOf(last));
+}

@@ -1,0 +1,63 @@
+// @ts-check
+// Sends a request that a login by ticket may not send. For a linked account, the pass of its company login stands for the password.
+
+import { isPassword } from '../../connection/wire.js';
+import { explain } from '../people/requests.js';
+import { isTicket } from './ending.js';
+
+/** A request is tried this often while the servers refuse it for now. */
+const ATTEMPTS_MAX = 3;
+const ATTEMPT_PAUSE = 1000;
+/** A pass lasts ten minutes, and is dropped a little earlier. */
+const PASS_KEPT = 570_000;
+/** @type {Texts} */
+export const PASSWORD_REFUSALS = {
+  WRONG_PASSWORD: 'Your password is wrong.',
+  NO_PASS: 'First confirm that it is you, with the button above.',
+  SLOW_DOWN: 'There were too many attempts. Wait a moment, and try again.',
+};
+
+/** @param {Talk} talk @returns {string} */
+export function currentPass({ tab }) {
+  const { text = '', until = 0 } = tab.get('pass', {});
+  return Date.now() < until ? text : '';
+}
+
+/** @param {Talk} talk @param {string} text */
+export const storePass = ({ tab }, text) => tab.set('pass', { text, until: Date.now() + PASS_KEPT });
+
+/** Whether this account has a company login in place of a password. @param {Talk} talk */
+export const isLinked = (talk) => talk.traits.has(talk.me, 'company') || Boolean(currentPass(talk));
+
+/**
+ * Sends requests on a connection of their own, which logs in with the password. If that fails, each gets its refusal.
+ * @param {Talk} talk @param {string} password @param {Fields[]} requests @returns {Promise<Reply[]>}
+ */
+export async function exchangeWithPassword(talk, password, requests) {
+  const isUsable = isLinked(talk) ? Boolean(password) : isPassword(password) && !isTicket(password);
+  const [login, ...replies] = isUsable
+    ? await talk.shell.exchange([['login', talk.me, password], ...requests])
+    : [{ code: 'WRONG_PASSWORD', data: [] }];
+  if (login.code === 'WRONG_PASSWORD') {
+    if (isLinked(talk)) login.code = 'NO_PASS';
+    // Another device may have got a newer pass, or linked the account.
+    talk.tab.set('pass');
+    talk.traits.refresh([talk.me]);
+    talk.shell.changed();
+  }
+  return login.code ? requests.map(() => login) : replies;
+}
+
+/**
+ * Sends one such request, which must be safe to repeat.
+ * @param {Talk} talk @param {string} password @param {string[]} fields @returns {Promise<Reply & { problem: string }>}
+ */
+export async function requestWithPassword(talk, password, fields) {
+  /** @type {Reply} */
+  let reply = { data: [], isForNow: true };
+  for (let attempt = 0; attempt < ATTEMPTS_MAX && reply.isForNow; attempt++) {
+    if (attempt) await new Promise((resolve) => setTimeout(resolve, ATTEMPT_PAUSE));
+    [reply] = await exchangeWithPassword(talk, password, [fields]);
+  }
+  return { ...reply, problem: explain(reply, PASSWORD_REFUSALS) };
+}

@@ -1,0 +1,178 @@
+// @ts-check
+// The card of an incident, which the banner, the room, the thread and the on-call view share.
+
+import { BREAK, addressOf, inside } from '../../connection/wire.js';
+import { openPhoneGuide } from '../phones/guide.js';
+import { button, el, put, said, stepRow, sync } from '../../widgets/dom.js';
+import { icon } from '../../widgets/icons.js';
+import { gravityOf, hasWorsened } from './answers.js';
+import { drawAlerts, drawLinks } from './card-details.js';
+import { actOnIncidents, makeActionButtons } from './incident-actions.js';
+import { drawActionButtons, makeBadges, makeSteps } from './incident-parts.js';
+import { titleOf } from './titles.js';
+import { describePages, formatAge, formatShortTime, named, summarise } from './wording.js';
+
+/** A card that has just appeared or worsened ignores its buttons this long, because a tap was meant for whatever was there before. */
+const LOCKED_FOR = 1000;
+
+/** The one action that a card offers in each state. The others are under *More*. @type {Texts} */
+const NEXT_ACTIONS = { triggered: 'acknowledge', acknowledged: 'resolve' };
+
+/** Counts the cards, for the ids of their titles. */
+let cardCount = 0;
+
+/** @param {Talk} talk @param {PageLabel} page */
+function makePageRow(talk, page) {
+  const row = stepRow(page);
+  if (page.remedy) row.append('. ', el('span', { className: 'remedy' }, page.remedy));
+  if (page.offersGuide) row.append(' ', button('Set up your phone', { onclick: () => openPhoneGuide(talk) }));
+  return row;
+}
+
+/** @param {Incident} incident */
+function describeFirstAlert({ card, text }) {
+  // The card has a button for the runbook.
+  const runbook = card?.alerts[0].links.find(([name]) => name === 'Runbook')?.[1];
+  const lines = card?.alerts[0].description.split(BREAK) ?? text.split(BREAK).slice(1);
+  const shown = lines.filter((line) => line !== `Runbook: ${runbook}`);
+  return card && !card.traits.includes('text') ? shown.join('\n') : summarise(shown.join(BREAK));
+}
+
+/**
+ * `act` carries out the action of a button.
+ * @param {Talk} talk @param {Acts} acts @param {Incident} incident
+ * @param {{ isLinked?: boolean, isLocked?: boolean, isUnfolded?: boolean, act?: (action: string) => unknown }} options
+ */
+export function makeCard(
+  talk,
+  acts,
+  incident,
+  { isLinked = false, isLocked = false, isUnfolded = false, act = (action) => actOnIncidents(talk, acts, action, [incident.id]) } = {},
+) {
+  const { id, room } = incident;
+  const badges = makeBadges(talk, incident);
+  const title = Object.assign(
+    said(isLinked ? 'a' : 'b', 'cause', ''),
+    { id: `card-${++cardCount}` },
+    isLinked && { href: addressOf(room, id) },
+  );
+  const description = said('p', 'card-description', '');
+  const age = el('span');
+  const address = el('span', {}, `Incident ${id} in ${inside(room)}`);
+  const pages = el('ol', { className: 'incident-pages', ariaLabel: 'Pages' });
+  const snooze = el('p', { className: 'card-snooze' });
+  const answers = makeActionButtons(act, ['acknowledge', 'resolve']);
+  const others = makeActionButtons(act, ['acknowledge', 'resolve', 'snooze', 'unsnooze', 'escalate', 'handover']);
+  for (const one of [...answers, ...others]) one.setAttribute('aria-describedby', title.id);
+  const links = el('span', { className: 'card-links' });
+  const fold = el('button', { type: 'button', className: 'card-fold' }, 'More', icon('down'));
+  const otherLinks = el('p', { className: 'card-links' });
+  const alerts = el('div');
+  const steps = makeSteps(incident);
+  const details = el(
+    'div',
+    { className: 'card-details' },
+    el('div', { className: 'card-more', role: 'group', ariaLabel: 'More actions' }, ...others),
+    otherLinks,
+    alerts,
+    steps.element,
+  );
+  const element = el(
+    'div',
+    { className: 'incident-card', tabIndex: -1 },
+    el('p', { className: 'card-title' }, badges.severity, ' ', title),
+    description,
+    el('p', { className: 'card-facts' }, badges.state, ' ', age, ' ', address),
+    snooze,
+    pages,
+    el('div', { className: 'card-actions' }, ...answers, links, fold),
+  );
+  /** What the last drawing depended on. */
+  let drawn = '';
+  let gravity = gravityOf(incident);
+
+  fold.onclick = () => {
+    isUnfolded = !isUnfolded;
+    acts.changed();
+  };
+  function lock() {
+    isLocked = true;
+    setTimeout(() => {
+      isLocked = false;
+      acts.changed();
+    }, LOCKED_FOR);
+  }
+  if (isLocked) lock();
+
+  /** @param {number} now */
+  function drawButtons(now) {
+    const { card, state } = incident;
+    const snoozed = Number(card?.snooze?.until) > now ? card?.snooze : undefined;
+    put(
+      snooze,
+      snoozed ? `${named(snoozed.by)} has snoozed this alert until ${formatShortTime(snoozed.until, now)}, even if it fires again.` : '',
+    );
+    const focused = [...answers, ...others].find((one) => one === document.activeElement);
+    for (const one of [...answers, ...others]) {
+      if (one.name === 'unsnooze') one.hidden = !snoozed;
+      else if (one.name === 'snooze') one.hidden = Boolean(snoozed) || (state === 'resolved' && !card?.traits.includes('recurs'));
+      else if (answers.includes(one)) one.hidden = one.name !== NEXT_ACTIONS[state];
+      else one.hidden = state === 'resolved' || one.name === NEXT_ACTIONS[state];
+    }
+    if (focused?.hidden) element.focus({ preventScroll: true });
+    drawActionButtons([...answers, ...others], incident, isLocked);
+    const all = card?.alerts[0].links ?? [];
+    const runbook = all.filter(([name]) => /runbook/i.test(name) && state !== 'resolved').slice(0, 1);
+    drawLinks(links, runbook);
+    drawLinks(
+      otherLinks,
+      all.filter((link) => link !== runbook[0]),
+    );
+  }
+
+  /** Only one card on the screen `showsPages`, so that a failure is said once. `text` is the whole message, if that is at hand. */
+  function draw(showsPages = true, text = '') {
+    const { incidents, schedule, hasQuorum, me } = talk;
+    const { card, state, severity } = incident;
+    const now = Date.now();
+    incidents.cards.want(incident);
+    if (isUnfolded) incidents.fetchSteps([incident]);
+    // A second tap on *Acknowledge* must not hit *Resolve*, which takes its place.
+    if (element.dataset.state === 'triggered' && state === 'acknowledged') lock();
+    if (hasWorsened(gravity, gravityOf(incident))) lock();
+    gravity = gravityOf(incident);
+    const sign = [
+      incidents.version,
+      schedule.version,
+      talk.people.version,
+      incidents.isCurrent,
+      hasQuorum,
+      Math.floor(now / 60_000),
+      isLocked,
+      isUnfolded,
+      showsPages,
+    ].join();
+    if (sign === drawn) return;
+    drawn = sign;
+    Object.assign(element.dataset, { state, rank: severity?.rank ?? 0 });
+    put(title, titleOf(incident));
+    put(description, isUnfolded || state === 'resolved' ? '' : describeFirstAlert(incident));
+    badges.draw(false);
+    const triggeredAt = card?.triggeredAt ?? incident.steps[0]?.time;
+    put(age, triggeredAt ? formatAge(triggeredAt, now) : '');
+    const labels =
+      showsPages && state !== 'resolved' ? describePages(incident, me, now).filter(({ isFailure }) => isFailure || !isUnfolded) : [];
+    sync(
+      pages,
+      labels.map((page) => ({ ...page, key: `${page.label} ${page.remedy}` })),
+      (page) => makePageRow(talk, page),
+    );
+    drawButtons(now);
+    fold.ariaExpanded = `${isUnfolded}`;
+    if (!isUnfolded) return details.remove();
+    if (!details.parentNode) element.append(details);
+    drawAlerts(alerts, incident, text);
+    steps.draw(labels.map(({ result }) => result));
+  }
+  return { incident, element, draw };
+}

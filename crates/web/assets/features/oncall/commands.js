@@ -1,0 +1,297 @@
+// @ts-check
+// The slash commands for on-call. Each resolves with the reason if it has failed, and otherwise with an empty text.
+// tests/browser/logic/slash-commands.txt has the arguments on which this client and the terminal client agree.
+
+import { asName, asText, inside } from '../../connection/wire.js';
+import { foldName } from '../../store/text/mentions.js';
+import { question, showDialog } from '../../widgets/dialogs.js';
+import { describeLeftOut } from './answers.js';
+import { endSnooze } from './incident-actions.js';
+import { addOverride } from './override-forms.js';
+import { chooseRoomToPage, isNoRoom, knownOnCall } from './page-target.js';
+import { coverFields, fetchShifts } from './shifts.js';
+import { askAboutAfternoon, parseDuration, parsePeriod, parseTime, printHours, splitHours } from './typed.js';
+import { makeWaitingAlerts } from './waiting-alerts.js';
+import { describeHours, describeTypedPeriod, formatTime, named } from './wording.js';
+
+const WAITING = 'There is no connection. This will be sent as soon as it is back';
+const ID = /^#?\d{1,15}$/;
+
+/** Says so if a command has to wait for the connection. Only those about incidents outlast a reload. @param {Talk} talk @param {Acts} acts */
+function warnIfOffline(talk, acts, isStored = true) {
+  if (!talk.isIn || !talk.hasQuorum) acts.showNotice(`${WAITING}${isStored ? '' : ', if you leave this tab open'}.`);
+}
+
+/** @param {string} typed */
+const asAccount = (typed) => asName(foldName(typed).replace(/^@/, ''));
+
+/** `/page [#room] [@name] text` @type {Command} */
+export async function page(talk, acts, typed) {
+  const { room, rest, problem } = splitRoom(talk, typed.replace(/^(#\S+?)[,:](?=\s)/, '$1'));
+  const here = talk.open.startsWith('#') ? talk.open : '';
+  if (!problem)
+    return room || here ? pageRoom(talk, acts, room || here, rest) : '/page works only in a room, or with its name: /page #ops text.';
+  if (!here || !(await isNoRoom(talk, room))) return `${problem} Nobody was paged.`;
+  const note = `${inside(typed.split(/\s/)[0])} is none of your rooms, so it would be a part of the text.`;
+  return (await question(`Page ${inside(here)}?`, `Page ${inside(here)}`, [], note))
+    ? pageRoom(talk, acts, here, typed)
+    : 'Nobody was paged.';
+}
+
+/** @param {Talk} talk @param {Acts} acts @param {string} room @param {string} rest `[@name] text` */
+async function pageRoom(talk, acts, room, rest) {
+  const [, mention = '', text] = /** @type {string[]} */ (rest.match(/^(?:@(\S+?)[,:]?(?:\s+|$))?(.*)$/s));
+  const name = asAccount(mention);
+  if (mention && !name) return `No account is called ${inside(mention)}.`;
+  if (!asText(text)) return 'Say what is wrong: /page text, or /page @name text.';
+  const target = name || knownOnCall(talk, room) ? room : await chooseRoomToPage(talk, room);
+  if (!target) return 'Nobody was paged.';
+  warnIfOffline(talk, acts);
+  acts.sent();
+  const result = await talk.incidents.trigger(target, name, text);
+  if (!result.problem && target !== talk.open) acts.showNotice(`You triggered an incident in ${inside(target)}.`);
+  return result.problem;
+}
+
+/** @param {string} typed */
+const splitWords = (typed) => typed.split(/[\s,]+/).filter(Boolean);
+/** @param {number} count */
+const countIncidents = (count) => `${count} incident${count === 1 ? '' : 's'}`;
+
+/** Acts on incidents as they were when the person began to type. @param {Talk} talk @param {string} op @param {number[]} ids @param {(string | undefined)[]} more */
+async function actAsSeen({ incidents }, op, ids, more) {
+  const outcome = await incidents.act(op, ids, Date.now(), more, incidents.gravities(ids, true));
+  // The notice names them, so the command can be repeated.
+  incidents.markSeen(outcome.leftOut);
+  return outcome;
+}
+
+/** @param {Talk} talk @param {Acts} acts @param {string} op @param {string[]} words @param {(string | undefined)[]} more the fields after the ids */
+async function actOnIds(talk, acts, op, words, ...more) {
+  const command = op === 'acknowledge' ? '/ack' : `/${op}`;
+  const isValid = words.length > 0 && words.every((word) => ID.test(word)) && (op !== 'escalate' || words.length === 1);
+  if (!isValid) return `Type the id of an incident after ${command}, such as ${command} 52.`;
+  const ids = words.map((word) => Number(word.replace('#', '')));
+  warnIfOffline(talk, acts);
+  const { problem, count, leftOut } = await actAsSeen(talk, op, ids, more);
+  if (problem) return problem;
+  if (ids.length > 1) acts.showNotice(`You ${op}d ${count} of ${countIncidents(ids.length)}. ${describeLeftOut(leftOut)}`.trim());
+  else if (leftOut.length) return describeLeftOut(leftOut);
+  else acts.showNotice(count ? `You ${op}d incident ${ids[0]}.` : `Incident ${ids[0]} is already resolved.`);
+  return '';
+}
+
+/** Acts on those incidents of a room that the person has seen. @param {Talk} talk @param {Acts} acts @param {string} op @param {string} room @param {string} [duration] */
+async function actOnSeen(talk, acts, op, room, duration) {
+  if (!room.startsWith('#')) return actOnIds(talk, acts, op, []);
+  const matching = talk.incidents.open.filter((incident) => incident.room === room && (op === 'resolve' || incident.state === 'triggered'));
+  const ids = matching.filter(({ seen }) => seen).map(({ id }) => id);
+  if (ids.length) warnIfOffline(talk, acts);
+  const { problem, count, leftOut } = await actAsSeen(talk, op, ids, [duration]);
+  const rest = matching.length > ids.length ? ` That leaves ${matching.length - ids.length} that you had not seen: type /incidents.` : '';
+  if (!problem)
+    acts.showNotice(
+      matching.length
+        ? `You ${op}d ${countIncidents(count)}.${rest} ${describeLeftOut(leftOut)}`.trim()
+        : `No incident in ${inside(room)} is ${op === 'resolve' ? 'unresolved' : 'triggered'}.`,
+    );
+  return problem;
+}
+
+/** Acts on what the words name: ids, or `[#room] all`. Only `/ack` can do without `all`. @param {Talk} talk @param {Acts} acts @param {string} op @param {string[]} words @param {string} [duration] */
+async function actOnNamed(talk, acts, op, words, duration) {
+  const { room, rest, problem } = splitRoom(talk, words.join(' '));
+  // A room can have a number as its name.
+  const isId = ID.test(words[0] ?? '') && words[0] !== talk.open;
+  const meansAll = /^all$/i.test(rest) || (op === 'acknowledge' && !rest && !isId);
+  return meansAll ? problem || actOnSeen(talk, acts, op, room || talk.open, duration) : actOnIds(talk, acts, op, words, duration);
+}
+
+/** `/ack id… duration flaps` or `/ack id… off flaps` @param {Talk} talk @param {Acts} acts @param {string[]} ids @param {string} typed */
+async function snoozeFlaps(talk, acts, ids, typed) {
+  if (parseDuration(typed)) return actOnIds(talk, acts, 'acknowledge', ids, parseDuration(typed), 'flaps');
+  if (/^off$/i.test(typed) && ids.length && ids.every((id) => ID.test(id)))
+    return endSnooze(
+      talk,
+      ids.map((id) => Number(id.replace('#', ''))),
+    );
+  return 'Type an id and a duration, such as /ack 52 4h flaps, or /ack 52 off flaps.';
+}
+
+/** `/ack id… [duration]` or `/ack [#room] [all] [duration]` @type {Command} */
+export function acknowledge(talk, acts, typed) {
+  const words = splitWords(typed);
+  if (/^flaps$/i.test(words.at(-1) ?? '')) return snoozeFlaps(talk, acts, words.slice(0, -2), words.at(-2) ?? '');
+  const duration = parseDuration(words.at(-1) ?? '');
+  if (duration) words.pop();
+  return actOnNamed(talk, acts, 'acknowledge', words, duration);
+}
+
+/** `/escalate id [name]` @type {Command} */
+export function escalate(talk, acts, typed) {
+  const words = splitWords(typed);
+  const name = words.length === 2 && !ID.test(words[1]) ? asAccount(words[1]) : '';
+  return actOnIds(talk, acts, 'escalate', name ? [words[0]] : words, name);
+}
+
+/** `/resolve id…` or `/resolve [#room] all` @type {Command} */
+export const resolve = (talk, acts, typed) => actOnNamed(talk, acts, 'resolve', splitWords(typed));
+
+/** Splits off the room with which the arguments may begin. @param {Talk} talk @param {string} typed */
+export function splitRoom(talk, typed) {
+  const [, named = '', rest] = /** @type {string[]} */ (typed.match(/^(#\S*)?\s*(.*)$/s));
+  const room = asName(foldName(named));
+  const problem = named && !talk.chats.get(room) ? `You are not in ${inside(named)}.` : '';
+  return { room, rest, problem };
+}
+
+/** Makes a command for the room that it names, or else the open one. @param {(talk: Talk, acts: Acts, room: string, typed: string) => Promise<string>} run @returns {Command} */
+const inRoom = (run) => async (talk, acts, typed) => {
+  const { room, rest, problem } = splitRoom(talk, typed);
+  if (!problem && !room && !talk.open.startsWith('#')) return 'Type this in a room, or name one after the command, such as #ops.';
+  return problem || run(talk, acts, room || talk.open, rest);
+};
+
+/** @param {Talk} talk @param {Acts} acts @param {Fields} request @param {string} confirmation @param {string} [account] */
+async function changeSchedule(talk, acts, request, confirmation, account) {
+  warnIfOffline(talk, acts, false);
+  const problem = await talk.schedule.change(request, account);
+  if (!problem) acts.showNotice(confirmation);
+  return problem;
+}
+
+/** `/oncall [#room]` and `/shifts [#room]` @type {Command} */
+export async function showOnCall(talk, acts, typed) {
+  const { room, rest, problem } = splitRoom(talk, typed);
+  if (problem || rest) return problem || 'Only a room can follow this command, such as #ops.';
+  if (room || talk.open.startsWith('#')) acts.showOnCall(room || talk.open);
+  else acts.showOnCallView('Schedule');
+  return '';
+}
+
+/** `/incidents [#room] [severity]` @type {Command} */
+export async function showIncidents(talk, acts, typed) {
+  const { incidents } = talk;
+  const { room, rest, problem } = splitRoom(talk, typed);
+  if (problem || !/^(severity)?$/i.test(rest)) return problem || 'Type /incidents, /incidents #ops or /incidents severity.';
+  incidents.list(room);
+  if (incidents.open.length) acts.showOnCallView('Incidents', { room, order: rest.toLowerCase() || undefined });
+  else if (talk.isIn && talk.hasQuorum) acts.showNotice('There are no unresolved incidents.');
+  else return 'The incidents cannot be listed without a connection.';
+  return '';
+}
+
+/** @param {Talk} talk @param {Acts} acts @param {string} room @param {string} name */
+async function coverCurrentShift(talk, acts, room, name) {
+  const {
+    problem,
+    shifts: [shift],
+  } = await fetchShifts(talk, room, 1);
+  if (problem || shift.until === Infinity) return problem || 'The current shift has no end, so type a duration.';
+  return changeSchedule(
+    talk,
+    acts,
+    ['override', room, ...coverFields(name, shift, Infinity)],
+    `${named(name)} is on call until ${formatTime(shift.until, Date.now())}.`,
+    name,
+  );
+}
+
+/** `/override [#room] name off | shift | period` */
+export const override = inRoom(async (talk, acts, room, typed) => {
+  const [who = '', ...times] = splitWords(typed);
+  const name = asAccount(who);
+  if (name && /^off$/i.test(times.join()))
+    return changeSchedule(talk, acts, ['override', room, name], `The overrides of ${named(name)} are removed.`, name);
+  if (name && /^shift$/i.test(times.join())) return coverCurrentShift(talk, acts, room, name);
+  const period = parsePeriod(times);
+  if (!name || !period)
+    return 'Type a name and a duration, such as /override bob 8h, /override bob shift or /override bob 2027-01-12T22:00 8h, or a day that exists.';
+  return changeSchedule(talk, acts, ['override', room, name, ...period], `${named(name)} is on call ${describeTypedPeriod(times)}.`, name);
+});
+
+/** `/rotation [#room] name… [now]` opens the form, whose preview takes the place of the terminal's `now`. */
+export const rotation = inRoom(async (talk, acts, room, typed) => {
+  const names = splitWords(typed.replace(/\s+now$/i, '')).map(asAccount);
+  if (names.includes('')) return 'Type the names in today’s order, such as /rotation anna bob carol.';
+  acts.showOnCall(room, names);
+  return '';
+});
+
+/** @param {Talk} talk @param {Acts} acts @param {string} name */
+async function offerOverride(talk, acts, name) {
+  const rooms = talk.schedule.inUse.filter(([, { order }]) => order.some((one) => one.name === name)).map(([room]) => room);
+  const room = rooms.includes(talk.open) ? talk.open : rooms[0];
+  const why = `An absence covers all rooms, so only ${named(name)} or an admin can enter it.`;
+  if (!room) return `${why} You can add an override with /override.`;
+  if (await question('Add an override instead?', 'Add override', [], `${why} An override puts somebody else on call in ${inside(room)}.`))
+    addOverride(talk, acts, room);
+  return '';
+}
+
+/** `/absence [[name] period | off id]` @type {Command} */
+export async function absence(talk, acts, typed) {
+  const words = splitWords(typed);
+  if (!words.length) return showSchedules(talk, acts, '');
+  if (/^off \d+$/i.test(words.join(' '))) return changeSchedule(talk, acts, ['absence', 'remove', words[1]], 'That absence is removed.');
+  const name = words.length > 1 && !/^\d/.test(words[0]) ? asAccount(words.shift() ?? '') : talk.me;
+  const period = parsePeriod(words);
+  if (!name || !period)
+    return 'Type a day that exists, the first and the last day, such as /absence 2027-02-01 2027-02-07, or a duration, such as /absence 3d.';
+  if (name !== talk.me && !talk.profile.isAdmin) return offerOverride(talk, acts, name);
+  const when = describeTypedPeriod(words);
+  if (name !== talk.me)
+    return changeSchedule(talk, acts, ['absence', 'for', name, ...period], `${named(name)} is absent ${when}, and is told.`);
+  return changeSchedule(talk, acts, ['absence', ...period], `You come last in every on-call order ${when}.`);
+}
+
+/** `/schedule [#room]` @type {Command} */
+export async function showSchedules(talk, acts, typed) {
+  if (typed) return showOnCall(talk, acts, typed);
+  acts.showOnCallView('Schedule');
+  return '';
+}
+
+/** `/maintenance [#room] period | [from] off` */
+export const maintenance = inRoom(async (talk, acts, room, typed) => {
+  if (!typed) return showSettings(acts, room);
+  if (/^(off|0)$/i.test(typed)) return changeSchedule(talk, acts, ['maintenance', room, 0], `Maintenance in ${inside(room)} has ended.`);
+  const words = parseDuration(typed) ? [parseDuration(typed)] : splitWords(typed);
+  if (words.length === 2 && /^(off|0)$/i.test(words[1]) && parseTime(words[0]))
+    return changeSchedule(talk, acts, ['maintenance', room, parseTime(words[0]), 0], `That maintenance in ${inside(room)} is cancelled.`);
+  const [from, until] = parsePeriod(words) ?? [];
+  if (!until || !(from || parseDuration(until)))
+    return 'Type a duration, such as /maintenance 2h, a start and a duration, such as /maintenance 2027-01-12T22:00 2h, or a day that exists. With off as the duration, that ends.';
+  const confirmation = `Pages in ${inside(room)} are held ${describeTypedPeriod(words)}.`;
+  return changeSchedule(talk, acts, ['maintenance', room, ...(from ? [from] : []), until], confirmation);
+});
+
+/** `/hours [#room] [days] 9-17[; …] [zone] | warnings | all | off` */
+export const hours = inRoom(async (talk, acts, room, typed) => {
+  if (!typed) return showSettings(acts, room);
+  if (/^off$/i.test(typed)) return changeSchedule(talk, acts, ['set', room, 'hours', ''], `${inside(room)} pages around the clock.`);
+  const scope = typed.toLowerCase();
+  if (scope === 'warnings' || scope === 'all') {
+    const held = scope === 'all' ? 'every severity' : 'only warnings';
+    const problem = await changeSchedule(
+      talk,
+      acts,
+      ['set', room, 'hours_for', scope],
+      `The paging hours of ${inside(room)} hold ${held}.`,
+    );
+    if (!problem && scope === 'warnings') showDialog('wide', `Warnings wait in ${inside(room)}`, makeWaitingAlerts(talk, room));
+    return problem;
+  }
+  const parsed = splitHours(typed);
+  if (!parsed) return 'Type days and hours, such as /hours mon-fri 9-17, or /hours off. With /hours warnings, they hold only warnings.';
+  if (askAboutAfternoon(typed)) return askAboutAfternoon(typed);
+  const setting = printHours(parsed);
+  const effect = talk.schedule.rooms.get(room)?.holdsOnlyWarnings ? 'pages for warnings' : 'pages';
+  return changeSchedule(talk, acts, ['set', room, 'hours', setting], `${inside(room)} ${effect} only ${describeHours(setting)}.`);
+});
+
+/** @param {Acts} acts @param {string} room */
+function showSettings(acts, room) {
+  acts.showOnCallView('Schedule', { room, opensSettings: true });
+  return '';
+}

@@ -1,0 +1,110 @@
+// @ts-check
+// The dialogs that hold a room's pages back: maintenance, and paging hours.
+
+import { button, el } from '../../widgets/dom.js';
+import { labelControl, textField } from '../../widgets/forms.js';
+import { choice, durationField, pair, showSavingForm, zoneChoice } from './fields.js';
+import { hint } from './sections.js';
+import { PERIODS_MAX, WEEKDAYS, printHours, splitHours } from './typed.js';
+import { makeWaitingAlerts } from './waiting-alerts.js';
+import { capitalise, toLocalInput } from './wording.js';
+
+const DAY = 86_400_000;
+const OFFICE_HOURS = { days: WEEKDAYS.slice(0, 5), from: '09:00', until: '17:00' };
+const WEEKEND = { days: WEEKDAYS.slice(5), from: '00:00', until: '24:00' };
+/** @type {Texts} */
+const SCOPES = { all: 'Incidents of any severity', warnings: 'Only warning and info' };
+const EFFECT =
+  'Incidents still open and resolve, and those that are still triggered page together afterwards. A page to a named person always gets through.';
+
+/** @param {Talk} talk @param {string} room @param {boolean} isRunning */
+export function editMaintenance(talk, room, isRunning) {
+  const duration = durationField('From now, hold pages for', ['30m', '1h', '2h', '4h', '8h'], '1h');
+  const parts = [hint(`Nobody is paged during maintenance, and the person on call is told so. ${EFFECT}`), duration.element];
+  showSavingForm(`Maintenance in ${room}`, isRunning ? 'Save' : 'Start', parts, () =>
+    talk.schedule.change(['maintenance', room, duration.read()]),
+  );
+}
+
+/** @param {Talk} talk @param {string} room */
+export function planMaintenance(talk, room) {
+  const from = textField(
+    'Begins',
+    { type: 'datetime-local', required: true, value: toLocalInput(new Date(Date.now() + DAY).setMinutes(0, 0, 0)) },
+    'In the time zone of this device.',
+  );
+  const duration = durationField('Holds pages for', ['30m', '1h', '2h', '4h', '8h'], '1h');
+  const parts = [
+    hint(`Nobody is paged during maintenance, and the person on call is told when it begins. ${EFFECT}`),
+    pair(from.row, duration.element),
+  ];
+  showSavingForm(`Plan maintenance in ${room}`, 'Plan', parts, () =>
+    talk.schedule.change(['maintenance', room, new Date(from.input.value).toISOString(), duration.read()]),
+  );
+}
+
+/** The fields of one period of paging hours. @param {WeeklyPeriod} period @param {() => void} [remove] */
+function periodFields(period, remove) {
+  const boxes = WEEKDAYS.map((day) => el('input', { type: 'checkbox', value: day, checked: period.days.includes(day) }));
+  const labels = boxes.map((box) => el('label', {}, box, capitalise(box.value)));
+  const from = textField('From', { type: 'time', required: true, value: period.from });
+  const until = textField('Until', { type: 'time', required: true, value: period.until.replace('24:', '00:') });
+  const element = el(
+    'div',
+    { className: 'period' },
+    el('fieldset', {}, el('legend', {}, 'Days'), el('div', { className: 'choices weekdays' }, ...labels)),
+    pair(from.row, until.row),
+    remove ? button('Remove this period', { className: 'bad quiet', onclick: remove }) : '',
+  );
+  const days = () => boxes.filter(({ checked }) => checked).map(({ value }) => value);
+  return { element, read: () => ({ days: days(), from: from.input.value, until: until.input.value.replace('00:00', '24:00') }) };
+}
+
+/** @param {Talk} talk @param {string} room @param {string} setting @param {boolean} holdsOnlyWarnings */
+export function editHours(talk, room, setting, holdsOnlyWarnings) {
+  const before = splitHours(setting);
+  /** @type {Set<ReturnType<typeof periodFields>>} */
+  const rows = new Set();
+  const list = el('div');
+  const more = button('Add a period', { onclick: () => addPeriod(WEEKEND).querySelector('input')?.focus() });
+
+  /** @param {WeeklyPeriod} period */
+  function addPeriod(period) {
+    const remove = () => {
+      rows.delete(row);
+      row.element.remove();
+      more.hidden = false;
+      more.focus();
+    };
+    const row = periodFields(period, rows.size ? remove : undefined);
+    rows.add(row);
+    list.append(row.element);
+    more.hidden = rows.size >= PERIODS_MAX;
+    return row.element;
+  }
+
+  for (const period of before?.periods ?? [OFFICE_HOURS]) addPeriod(period);
+  const zone = zoneChoice(before?.zone);
+  const savedScope = holdsOnlyWarnings ? 'warnings' : 'all';
+  const scope = choice(Object.keys(SCOPES), savedScope, (word) => SCOPES[word]);
+  const waiting = el('div');
+  const showWaiting = () => waiting.replaceChildren(scope.value === 'warnings' ? makeWaitingAlerts(talk, room) : '');
+  scope.onchange = showWaiting;
+  showWaiting();
+  const parts = [
+    list,
+    el('div', {}, more),
+    labelControl('Time zone', zone),
+    labelControl('Outside these hours, hold', scope),
+    waiting,
+    hint(EFFECT),
+  ];
+  showSavingForm(`Paging hours of ${room}`, 'Save', parts, async () => {
+    const periods = [...rows].map(({ read }) => read());
+    if (periods.some(({ days }) => !days.length)) return 'Choose at least one day.';
+    if (periods.some(({ from, until }) => from === until)) return 'Choose two different times, or midnight twice for whole days.';
+    // The scope comes first, so that new hours never hold an outage for a moment.
+    const problem = scope.value === savedScope ? '' : await talk.schedule.change(['set', room, 'hours_for', scope.value]);
+    return problem || talk.schedule.change(['set', room, 'hours', printHours({ periods, zone: zone.value })]);
+  });
+}

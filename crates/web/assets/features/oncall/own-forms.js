@@ -1,0 +1,140 @@
+// @ts-check
+// The dialogs about a person's own duties in all rooms: an absence, and the calendar.
+
+import { copyButton } from '../../widgets/copy-button.js';
+import { showDialog } from '../../widgets/dialogs.js';
+import { button, el, put, said } from '../../widgets/dom.js';
+import { labelControl, textField } from '../../widgets/forms.js';
+import { choice, pair, showSavingForm } from './fields.js';
+import { coverShift } from './override-forms.js';
+import { change, query } from './requests.js';
+import { hint, person, row, rowList } from './sections.js';
+import { findDoubleShift, previewAbsence } from './shifts.js';
+import { describePeriod, named, toLocalInput } from './wording.js';
+
+const COVERS_SHOWN = 8;
+
+/** Returns the value of a `date` field for the day that is so many after today. @param {number} days */
+const dayInput = (days) => toLocalInput(new Date().setHours(12 + 24 * days, 0, 0, 0)).slice(0, 10);
+
+/** @param {Talk} talk @param {(Shift & { room: string })[]} covers @param {string} absent */
+function describeCovers(talk, covers, absent) {
+  if (!covers.length) return [hint(`${absent === talk.me ? 'You have' : `${named(absent)} has`} no shifts on these days.`)];
+  const uncovered = covers.filter(({ name }) => name === absent);
+  const rows = [...uncovered, ...covers.filter(({ name }) => name !== absent)]
+    .slice(0, COVERS_SHOWN)
+    .map((cover) =>
+      row(
+        el('span', { className: 'label' }, said('b', 'name', cover.room), ' ', person(talk, cover.name)),
+        describePeriod(cover, Date.now()),
+      ),
+    );
+  return [
+    uncovered.length
+      ? el(
+          'p',
+          { className: 'caution' },
+          `${absent === talk.me ? 'You stay' : `${named(absent)} stays`} on call where nobody else can cover. Ask somebody to add an override afterwards.`,
+        )
+      : '',
+    rowList(rows),
+    covers.length > COVERS_SHOWN ? hint(`And ${covers.length - COVERS_SHOWN} more.`) : '',
+  ];
+}
+
+/** Warns if a cover gives somebody two shifts in a row, and offers a swap. @param {Talk} talk @param {Acts} acts @param {Shift & { room: string }} cover @param {string} absent @param {() => void} swapped */
+function warnOfDoubleShift(talk, acts, cover, absent, swapped) {
+  const double = cover.name !== absent && findDoubleShift(talk.schedule.rooms.get(cover.room)?.shifts ?? [], cover);
+  if (!double) return [];
+  const swap = button('Swap instead', {
+    onclick: async () => (await coverShift(talk, acts, cover.room, double.covered, double.own))?.addEventListener('close', swapped),
+  });
+  return el('p', { className: 'caution' }, `${named(cover.name)} gets two shifts in a row in ${named(cover.room)}. `, swap);
+}
+
+/** @param {Talk} talk @param {Acts} acts */
+export function addAbsence(talk, acts) {
+  const who = choice([talk.me, ...talk.schedule.inUse.flatMap(([, { names }]) => names).sort()], talk.me);
+  const request = () => ['absence', ...(who.value === talk.me ? [] : ['for', who.value])];
+  const first = textField('First day', { type: 'date', required: true, min: dayInput(0), value: dayInput(1) });
+  const last = textField('Last day', { type: 'date', required: true, min: dayInput(0), value: dayInput(7) });
+  const covers = el('div', { role: 'status' });
+  const preview = el('div', { className: 'shift-preview', role: 'group', ariaLabel: 'Who covers' }, el('b', {}, 'Who covers'), covers);
+  /** Counts the previews. Only the last one is shown. */
+  let previews = 0;
+
+  /** Returns the start and the end for the protocol, or nothing if the fields have no period. */
+  function readPeriod() {
+    const [from, until] = [new Date(`${first.input.value}T00:00`), new Date(`${last.input.value}T24:00`)];
+    return from < until ? [from.toISOString(), until.toISOString()] : undefined;
+  }
+
+  async function drawPreview() {
+    const [period, number] = [readPeriod(), ++previews];
+    if (!period) return covers.replaceChildren(hint('Choose the first and the last day.'));
+    const reply = await previewAbsence(talk, request(), period);
+    const doubles = reply.covers.slice(0, COVERS_SHOWN).flatMap((cover) => warnOfDoubleShift(talk, acts, cover, who.value, drawPreview));
+    if (number === previews)
+      covers.replaceChildren(...(reply.problem ? [hint(reply.problem)] : describeCovers(talk, reply.covers, who.value)), ...doubles);
+  }
+
+  first.input.oninput = () => {
+    if (last.input.value < first.input.value) last.input.value = first.input.value;
+    drawPreview();
+  };
+  last.input.oninput = who.onchange = drawPreview;
+  const about = hint(
+    'On these days, the absent person comes last in the on-call order of all their rooms. The next person takes their shifts, and is told.',
+  );
+  showSavingForm(
+    'Add an absence',
+    'Add',
+    [about, ...(talk.profile.isAdmin ? [labelControl('Who is absent', who)] : []), pair(first.row, last.row), preview],
+    async () => {
+      const period = readPeriod();
+      return period ? talk.schedule.change([...request(), ...period]) : 'The last day must not be before the first.';
+    },
+  );
+  drawPreview();
+}
+
+/** @param {Talk} talk */
+export function showOwnCalendar(talk) {
+  const feed = `${location.origin}/users/${encodeURIComponent(talk.me)}/oncall.ics`;
+  const link = el('div', { className: 'feed' });
+  const status = el('p', { className: 'hint', role: 'status' });
+  /** @param {string} address */
+  const show = (address) => link.replaceChildren(el('code', { className: 'address' }, address), copyButton(address, 'Copy the address'));
+
+  async function createLink() {
+    const { problem, fields = [] } = await query(talk, ['schedule', 'key']);
+    if (!problem) show(`${feed}?key=${fields[3]}`);
+    put(status, problem || 'Copy this link now, because it is shown only once. Whoever has it can see your duties, and nothing else.');
+  }
+
+  async function removeLink() {
+    const { problem } = await change(talk, ['schedule', 'key', 'remove']);
+    if (!problem) show(feed);
+    put(status, problem || 'Your link does not work any more.');
+  }
+
+  show(feed);
+  showDialog(
+    'oncall',
+    'Your duties in your calendar',
+    hint('Subscribe to this address with your name and password. It has your shifts and your times as backup in all rooms.'),
+    link,
+    hint('A calendar that cannot log in needs a link. A new link replaces the old one, and a new password ends it.'),
+    el(
+      'section',
+      {},
+      el(
+        'div',
+        { className: 'buttons' },
+        button('Create a link', { onclick: createLink }),
+        button('Remove my link', { onclick: removeLink }),
+      ),
+      status,
+    ),
+  );
+}

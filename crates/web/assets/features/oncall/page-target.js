@@ -1,0 +1,65 @@
+// @ts-check
+// Asks before `/page` addresses all members of a room, because the person on call is usually in another one.
+
+import { inside } from '../../connection/wire.js';
+import { showForm } from '../../widgets/dialogs.js';
+import { button, el } from '../../widgets/dom.js';
+import { query } from './requests.js';
+import { currentDuty } from './shifts.js';
+
+/** A page waits this long to learn who is on call. Then the last known schedule decides. */
+const ANSWER_WITHIN = 2000;
+
+/** Resolves with nothing if no replica answers in time. @param {Talk} talk @param {string} room @returns {Promise<Reply | undefined>} */
+async function askOnCall(talk, room) {
+  if (!talk.isIn || !talk.hasQuorum) return undefined;
+  return Promise.race([query(talk, ['oncall', room]), new Promise((resolve) => setTimeout(resolve, ANSWER_WITHIN))]);
+}
+
+/** Whether a name that is none of the account's rooms may be no room at all. @param {Talk} talk @param {string} name */
+export const isNoRoom = async (talk, name) => !name || (await askOnCall(talk, name))?.code !== 'NOT_A_MEMBER';
+
+/** Resolves with an empty text if nobody is on call, and with nothing if that is not known. @param {Talk} talk @param {string} room */
+async function findOnCall(talk, room) {
+  const reply = await askOnCall(talk, room);
+  if (reply && !reply.code) return reply.data.find(([word]) => word === 'oncall')?.[1] ?? '';
+  return knownOnCall(talk, room);
+}
+
+/** @param {Talk} talk @param {string} room */
+export function knownOnCall(talk, room) {
+  const schedule = talk.schedule.rooms.get(room);
+  return schedule && currentDuty(schedule, Date.now()).name;
+}
+
+/** Resolves with the room to page, or with an empty text after *Cancel*. @param {Talk} talk @param {string} room @returns {Promise<string>} */
+export async function chooseRoomToPage(talk, room) {
+  if ((await findOnCall(talk, room)) !== '') return room;
+  const others = talk.schedule.joined.filter((other) => other !== room).sort();
+  const names = await Promise.all(
+    others.map((other) => (talk.schedule.checked.has(other) ? knownOnCall(talk, other) : undefined) ?? findOnCall(talk, other)),
+  );
+  return new Promise((resolve) => {
+    const choose = (/** @type {string} */ chosen) => {
+      resolve(chosen);
+      dialog.close();
+      return false;
+    };
+    const offers = others.flatMap((other, at) =>
+      names[at] ? button(`Page ${inside(names[at])} in ${inside(other)}`, { className: 'main', onclick: () => choose(other) }) : [],
+    );
+    const advice = offers.length
+      ? 'These people are on call:'
+      : 'None of your rooms has anybody on call. To page one member, type /page @name text.';
+    const note = el('p', { className: 'hint' }, `A page here goes to all members, and may ring no phone. ${advice}`);
+    const { dialog, form, cancel, submit } = showForm(`Nobody is on call in ${inside(room)}`, 'Page everyone here', [
+      note,
+      el('div', { className: 'offers' }, ...offers),
+    ]);
+    submit.classList.toggle('main', !offers.length);
+    form.onsubmit = () => choose(room);
+    dialog.addEventListener('close', () => resolve(''));
+    // A repeated Enter must not choose whom to wake.
+    cancel.focus();
+  });
+}

@@ -1,0 +1,47 @@
+// @ts-check
+// What every dialog that gives somebody a duty says about their phone and their absences.
+
+import { describeGap, fetchReach } from '../phones/reach.js';
+import { el, put } from '../../widgets/dom.js';
+import { choice } from './fields.js';
+import { fetchMembers } from './requests.js';
+import { fetchOutlook, findAbsence } from './shifts.js';
+import { describePeriod, named } from './wording.js';
+
+/** @typedef {import('../phones/reach.js').Reach} Reach */
+
+/** Fetches a room's members, their absences, and how those in its schedule can be reached. @param {Talk} talk @param {string} room */
+export async function fetchCandidates(talk, room) {
+  const [members, reach, outlook] = await Promise.all([fetchMembers(talk, room), fetchReach(talk, room), fetchOutlook(talk, room)]);
+  return { ...members, reach, absences: outlook?.absences ?? [] };
+}
+
+/** The server tells only the phones of people in the schedule. @param {Reach | undefined} reach @param {string} name */
+function gapOf(reach, name) {
+  if (!reach) return '';
+  return reach.people.some((one) => one.name === name) ? describeGap(reach, name) : 'No phone known';
+}
+
+/** @param {Reach | undefined} reach @param {string} name */
+export const labelPerson = (reach, name) => [named(name), gapOf(reach, name)].filter(Boolean).join(' · ');
+
+/** @param {Absence | undefined} absence */
+export const warnAboutAbsence = (absence) => (absence ? `${named(absence.name)} is absent: ${describePeriod(absence, Date.now())}.` : '');
+
+/**
+ * A choice of people for a duty, with a warning about the chosen one. Unless a `value` is given, the first who is not absent is chosen.
+ * @param {{ reach?: Reach, absences: Absence[] }} known @param {string[]} names @param {() => Omit<Shift, 'name'>} readPeriod @param {string} [value]
+ */
+export function personChoice({ reach, absences }, names, readPeriod, value) {
+  const absenceOf = (/** @type {string} */ name) => findAbsence(absences, { ...readPeriod(), name });
+  const select = choice(names, value ?? names.find((name) => !absenceOf(name)) ?? names[0], named);
+  const warning = el('p', { className: 'caution', ariaLive: 'polite' });
+  function warn() {
+    for (const option of select.options) put(option, `${labelPerson(reach, option.value)}${absenceOf(option.value) ? ' · Absent' : ''}`);
+    const gap = reach?.isListed && gapOf(reach, select.value);
+    put(warning, `${warnAboutAbsence(absenceOf(select.value))} ${gap ? `${gap}: a page may not wake ${named(select.value)}.` : ''}`.trim());
+  }
+  select.addEventListener('change', warn);
+  warn();
+  return { select, warning, warn };
+}

@@ -1,0 +1,59 @@
+// @ts-check
+// Sends the on-call requests, and explains their refusals. Pure.
+
+import { listMembers } from '../admin/moderation.js';
+import { inside, sentence } from '../../connection/wire.js';
+
+export const NO_CONNECTION = 'This is not available until the servers answer.';
+
+/**
+ * Sends a change under an idempotency key. It outlasts a lost connection.
+ * The result has a `problem` if the change was refused. `account` is the one that the request names, if any.
+ * @param {Talk} talk @param {Fields} request @returns {Promise<{ problem: string, code?: string, fields: string[] }>}
+ */
+export function change(talk, request, account = '', key = talk.shell.key()) {
+  return new Promise((resolve) => {
+    const done = (/** @type {Reply} */ { code, reason, fields = [] }) =>
+      resolve({ problem: code ? explain(code, reason, account) : '', code, fields });
+    talk.act(request, done, { key });
+  });
+}
+
+/** @param {Outcome[]} results @returns {Outcome} */
+export const sumUp = (results) => ({
+  problem: results.find(({ problem }) => problem)?.problem ?? '',
+  count: results.reduce((sum, { count }) => sum + count, 0),
+  leftOut: results.flatMap(({ leftOut }) => leftOut),
+});
+
+/** Sends a read, which fails if the connection is lost. @param {Talk} talk @param {Fields} request @returns {Promise<Reply & { problem: string }>} */
+export function query(talk, request) {
+  return new Promise((resolve) => {
+    const lost = () => resolve({ code: 'UNREACHABLE', problem: NO_CONNECTION, data: [] });
+    const done = (/** @type {Reply} */ reply) => resolve({ ...reply, problem: reply.code ? explain(reply.code, reply.reason, '') : '' });
+    if (talk.isIn) talk.ask(request, done, { lost });
+    else lost();
+  });
+}
+
+/** Fails during an outage, so that no form opens long after its button was pressed. @param {Talk} talk @param {string} room */
+export async function fetchMembers(talk, room) {
+  if (!talk.isIn || !talk.hasQuorum) return { owner: '', members: [], problem: NO_CONNECTION };
+  const { owner, others, problem } = await listMembers(talk, room);
+  return { owner, members: [owner, ...others].filter(Boolean).sort(), problem };
+}
+
+/** @param {string} code @param {string | undefined} reason @param {string} account */
+export function explain(code, reason, account) {
+  const refused = `The server refused it: ${reason}.`;
+  const unknown = account ? `No account is called ${inside(account)}.` : refused;
+  return sentence(code, {
+    BAD_REQUEST: refused,
+    TOO_MANY: refused,
+    FORBIDDEN: refused,
+    NO_SUCH_MESSAGE: 'No incident has this id.',
+    NO_SUCH_USER: unknown,
+    BAD_NAME: unknown,
+    NOT_A_MEMBER: account ? `${inside(account)} is not in this room.` : refused,
+  });
+}

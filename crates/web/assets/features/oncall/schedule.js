@@ -1,0 +1,197 @@
+// @ts-check
+// The schedules and job heartbeats of the account's rooms, and when each is fetched. Pure.
+
+import { PAGER } from '../../connection/wire.js';
+import { fetchReach, hasNoTestedPhone, lacksPhone } from '../phones/reach.js';
+import { change } from './requests.js';
+import { fetchAbsences, fetchEntries, fetchHeartbeats, fetchOutlook, fetchSchedule, hasShifts, isInUse } from './shifts.js';
+
+/** If this device's clock is ahead, the next change is asked for again, less often the longer it seems overdue. */
+const ASK_AGAIN_MIN = 2000;
+const ASK_AGAIN_MAX = 60_000;
+/** No event tells of a report or a new push subscription, so what is shown is renewed at this interval. */
+const SHOWN_FRESH = 10_000;
+/** The pause before a fetch for which nobody waits. */
+const BACKGROUND_PAUSE = 2000;
+/** These events can change the on-call order. */
+const MEMBER_EVENTS = ['joined', 'left', 'removed'];
+
+export class Schedule {
+  /** @type {Map<string, RoomSchedule>} */
+  rooms = new Map();
+  /** When each room was asked for, by the wall clock. A room that may have changed since is missing. @type {Map<string, number>} */
+  checked = new Map();
+  /** The room that the tab *Schedule* shows first. */
+  shownRoom = '';
+  /** The names of the open views that show all rooms. @type {Set<string>} */
+  views = new Set();
+  /** The account's own absences, if the replica has listed them. @type {Absence[] | undefined} */
+  absences;
+  /** When they were asked for, or 0 if they may have changed. */
+  absencesCheckedAt = 0;
+  isFetching = false;
+  /** When the last fetch began. */
+  fetchedAt = 0;
+  /** Grows with every change. */
+  version = 0;
+
+  /** @param {Talk} talk */
+  constructor(talk) {
+    this.talk = talk;
+  }
+
+  /** What is known about the open room. */
+  get current() {
+    return this.rooms.get(this.talk.open);
+  }
+
+  /** The rooms that use on-call, by name. */
+  get inUse() {
+    return [...this.rooms].filter(([, schedule]) => isInUse(schedule)).sort(([a], [b]) => a.localeCompare(b));
+  }
+
+  /** All rooms of the account. */
+  get joined() {
+    return [...this.talk.chats.listed].filter((name) => name.startsWith('#'));
+  }
+
+  /** Events may have been missed, so all rooms are fetched again. */
+  refresh() {
+    this.checked.clear();
+    this.absencesCheckedAt = 0;
+  }
+
+  /** @param {string[]} event */
+  onEvent([, room, , what]) {
+    // Members of a room without a rotation do not all ask whenever somebody joins.
+    if (what === 'oncall' || (MEMBER_EVENTS.includes(what) && hasShifts(this.rooms.get(room)))) this.checked.delete(room);
+  }
+
+  /** Only a notice tells of some changes, such as the suspension of the person on call. @param {Line} line */
+  onMessage({ from, to }) {
+    if (from !== PAGER) return;
+    this.checked.delete(to);
+    this.talk.absences.expire();
+  }
+
+  /** Whether an account is in the open room's rotation, or has an override there. @param {string} name */
+  includes(name) {
+    return Boolean(this.current?.names.includes(name) || this.current?.overrides.some((override) => override.name === name));
+  }
+
+  /** @param {string} room is empty unless the address names one */
+  showRoom(room) {
+    if (room === this.shownRoom) return;
+    this.shownRoom = room;
+    this.checked.delete(room);
+  }
+
+  get isViewOpen() {
+    return this.views.size > 0;
+  }
+
+  /** @param {string} view @param {boolean} isOpen */
+  showAll(view, isOpen) {
+    if (isOpen && !this.isViewOpen) this.refresh();
+    if (isOpen) this.views.add(view);
+    else this.views.delete(view);
+  }
+
+  /** Drops the rooms that the account has left, and fetches the next one that may have changed. @param {number} now the wall clock */
+  update(now) {
+    const { isIn, chats } = this.talk;
+    if (!isIn || !chats.isListed || this.isFetching) return;
+    for (const room of this.rooms.keys()) {
+      if (chats.get(room)) continue;
+      this.rooms.delete(room);
+      this.checked.delete(room);
+      this.version++;
+    }
+    this.fetchedAt ||= now;
+    const room = this.chooseRoom(now);
+    if (room) this.fetch(room, now);
+    if (this.views.has('on call') && Math.abs(now - this.absencesCheckedAt) >= SHOWN_FRESH) this.fetchAbsences(now);
+  }
+
+  /** @param {number} now */
+  async fetchAbsences(now) {
+    this.absencesCheckedAt = now;
+    this.absences = (await fetchAbsences(this.talk)) ?? this.absences;
+    this.talk.shell.changed();
+  }
+
+  /** @param {number} now */
+  chooseRoom(now) {
+    const { talk, shownRoom, isViewOpen } = this;
+    const ageOf = (/** @type {string} */ room) => Math.abs(now - (this.checked.get(room) ?? Infinity));
+    const isDue = (/** @type {string} */ room) => {
+      const overdue = now - (this.rooms.get(room)?.nextChange ?? Infinity);
+      return !this.checked.has(room) || (overdue >= 0 && ageOf(room) >= Math.min(Math.max(overdue / 2, ASK_AGAIN_MIN), ASK_AGAIN_MAX));
+    };
+    const inUse = this.inUse.map(([room]) => room);
+    const isRested = Math.abs(now - this.fetchedAt) >= BACKGROUND_PAUSE;
+    const wanted = [shownRoom, talk.open, ...inUse, ...(isViewOpen || isRested ? this.joined : [])];
+    const due = wanted.find((room) => room.startsWith('#') && talk.chats.get(room) && isDue(room));
+    if (due || !isRested) return due;
+    const listed = [...this.rooms].filter(([, { reach }]) => reach?.isListed).map(([room]) => room);
+    const shown = isViewOpen
+      ? [shownRoom, ...inUse, ...listed].filter((room) => talk.chats.get(room))
+      : hasNoTestedPhone(this.current?.reach)
+        ? [talk.open]
+        : [];
+    shown.push(...inUse.filter((room) => lacksPhone(this.rooms.get(room)?.reach, talk.me)));
+    return shown.sort((a, b) => ageOf(b) - ageOf(a)).find((room) => ageOf(room) >= SHOWN_FRESH);
+  }
+
+  /** @param {string} room @param {number} now */
+  async fetch(room, now) {
+    const { talk } = this;
+    Object.assign(this, { isFetching: true, fetchedAt: now });
+    this.checked.set(room, now);
+    const isShown = this.isViewOpen;
+    const [schedule, heartbeats, reach, outlook, entries] = await Promise.all([
+      fetchSchedule(talk, room, now, isShown),
+      isShown ? fetchHeartbeats(talk, room) : undefined,
+      isShown ? fetchReach(talk, room) : undefined,
+      isShown ? fetchOutlook(talk, room) : undefined,
+      isShown ? fetchEntries(talk, room) : undefined,
+    ]);
+    this.isFetching = false;
+    const known = this.rooms.get(room);
+    if (schedule)
+      this.rooms.set(room, {
+        ...schedule,
+        heartbeats: heartbeats ?? known?.heartbeats ?? [],
+        reach: reach ?? known?.reach,
+        outlook: outlook ?? known?.outlook,
+        entries: entries ?? known?.entries,
+      });
+    this.version++;
+    talk.shell.changed();
+    if (!isShown && schedule?.order.some(({ name }) => room === talk.open || name === talk.me)) this.updateReach(room);
+  }
+
+  /** The bar above the open room warns of untested phones, but its schedule must not wait for that. @param {string} room */
+  async updateReach(room) {
+    const reach = await fetchReach(this.talk, room);
+    const known = this.rooms.get(room);
+    if (!reach || !known) return;
+    this.rooms.set(room, { ...known, reach });
+    this.version++;
+    this.talk.shell.changed();
+  }
+
+  /** Sends a change of the schedule or of a heartbeat. Returns why it was refused, if it was. @param {Fields} request @param {string} [account] */
+  async change(request, account) {
+    const { problem } = await change(this.talk, request, account);
+    this.checked.delete(`${request[1]}`);
+    if (request[0] === 'absence') {
+      this.refresh();
+      this.talk.absences.expire();
+    }
+    // Removing a heartbeat resolves its incident, and this connection gets no event for that.
+    if (request[0] === 'heartbeat') this.talk.incidents.list(`${request[1]}`);
+    this.talk.shell.changed();
+    return problem;
+  }
+}

@@ -1,0 +1,159 @@
+// @ts-check
+// A cache of other accounts' display names and states. Pure.
+//
+// No event reports a change of these. Views read the cache while they draw, and whatever they find missing or old is looked up
+// afterwards, in batches.
+
+import { asText, inside } from '../../connection/wire.js';
+import { matchesPerson } from '../../store/names.js';
+import { submit } from './requests.js';
+
+/** One `whois` takes at most this many names. */
+const BATCH = 100;
+/** A person who is shown is looked up again after this time. */
+const FRESH_FOR = 60_000;
+const CACHED_MAX = 5000;
+/** The browser stores this many display names, so that the next visit shows them at once. */
+const STORED_MAX = 300;
+/** A search for suggestions reads at most this many pages of `people`. */
+const SEARCH_PAGES_MAX = 3;
+
+/** Parses a `person` line. @param {string[]} fields @returns {Person} */
+function parsePerson([, name, role, state, pausedUntil, displayName = '']) {
+  return { name, displayName, isAdmin: role === 'admin', isSuspended: state === 'suspended', pausedUntil: Date.parse(pausedUntil) || 0 };
+}
+
+/** @param {string} name @returns {Person} */
+const unknownPerson = (name, displayName = '') => ({ name, displayName, isAdmin: false, isSuspended: false, pausedUntil: 0 });
+
+export class People {
+  /** The entry that was updated last comes last. @type {Map<string, { person: Person, fetchedAt: number }>} */
+  cache = new Map();
+  /** The names for the next lookups. @type {Set<string>} */
+  wanted = new Set();
+  isAsking = false;
+  /** Grows whenever a display name changes. */
+  version = 0;
+
+  /** @param {Talk} talk */
+  constructor(talk) {
+    this.talk = talk;
+  }
+
+  /** Loads the display names that the browser has stored. */
+  restore() {
+    for (const [name, displayName] of this.talk.keep.get('people', []))
+      this.cache.set(name, { person: unknownPerson(name, displayName), fetchedAt: -Infinity });
+  }
+
+  /** Returns what is known of an account, and schedules a lookup if that is missing or old. @param {string} name */
+  get(name) {
+    const entry = this.cache.get(name);
+    if (!entry || this.talk.now - entry.fetchedAt >= FRESH_FOR) this.refresh([name]);
+    return entry?.person ?? unknownPerson(name);
+  }
+
+  /** Whether an account has been looked up. @param {string} name */
+  isKnown(name) {
+    return Number.isFinite(this.cache.get(name)?.fetchedAt);
+  }
+
+  /** Returns the cached display name of an account, without a lookup. @param {string} name */
+  peek(name) {
+    return this.cache.get(name)?.person.displayName ?? '';
+  }
+
+  /** Names a person in plain text. The account name comes first, so a text that is cut off still has it. @param {string} name */
+  label(name) {
+    const { displayName } = this.get(name);
+    return displayName ? `${inside(name)} (${inside(displayName)})` : name;
+  }
+
+  /** Whether typed text matches either name of an account. @param {string} name @param {string} typed */
+  matches(name, typed) {
+    return matchesPerson(name, this.peek(name), typed);
+  }
+
+  /** Schedules a lookup of these accounts, however fresh their entries are. @param {string[]} names */
+  refresh(names) {
+    for (const name of names) {
+      if (/^[^#@]/.test(name) && this.wanted.size < CACHED_MAX) this.wanted.add(name);
+    }
+  }
+
+  /** Sends the next lookup. Replies come in order, so it waits until the messages of the open chat have arrived. */
+  tick() {
+    const { talk } = this;
+    if (this.isAsking || !this.wanted.size || !talk.chats.isListed || talk.log?.asked) return;
+    const names = [...this.wanted].slice(0, BATCH);
+    this.isAsking = true;
+    talk.ask(
+      ['whois', ...names],
+      (reply) => {
+        this.isAsking = false;
+        this.onLookup(names, reply);
+      },
+      { lost: () => (this.isAsking = false) },
+    );
+  }
+
+  /** Looks up those of these accounts that are not known yet. @param {(string | undefined)[]} names */
+  learnNames(names) {
+    return this.lookUp([...new Set(names)].flatMap((name) => (name && /^[^#@]/.test(name) && !this.isKnown(name) ? name : [])));
+  }
+
+  /** Looks up these accounts now, and resolves when they are in the cache. @param {string[]} names */
+  async lookUp(names) {
+    for (let at = 0; at < names.length; at += BATCH) {
+      const batch = names.slice(at, at + BATCH);
+      this.onLookup(batch, await submit(this.talk, ['whois', ...batch]));
+    }
+  }
+
+  /** Stores the reply to a `whois`. Names without an answer count as fresh too, so they are not asked for in a loop. @param {string[]} names @param {Reply} reply */
+  onLookup(names, { code, data }) {
+    const found = new Map(data.map(parsePerson).map((person) => [person.name, person]));
+    this.update(names.map((name) => found.get(name) ?? unknownPerson(name, code ? this.peek(name) : '')));
+  }
+
+  /** Stores the `person` lines of a reply, and returns their people. @param {string[][]} data */
+  learn(data) {
+    const people = data.map(parsePerson);
+    this.update(people);
+    return people;
+  }
+
+  /** @param {Person[]} people */
+  update(people) {
+    const { keep, me, now } = this.talk;
+    const hasNewName = people.some(({ name, displayName }) => displayName !== this.peek(name));
+    this.version += Number(hasNewName);
+    for (const person of people) {
+      this.wanted.delete(person.name);
+      this.cache.delete(person.name);
+      this.cache.set(person.name, { person, fetchedAt: now });
+    }
+    for (const name of [...this.cache.keys()].slice(0, -CACHED_MAX)) this.cache.delete(name);
+    if (!hasNewName || keep.get('name') !== me) return;
+    const named = [...this.cache.values()].filter(({ person }) => person.displayName).slice(-STORED_MAX);
+    keep.set('people', named.length ? named.map(({ person }) => [person.name, person.displayName]) : undefined);
+  }
+
+  /** Asks the server for accounts whose names contain a text. `found` gets the names of each page. @param {string} typed @param {(names: string[]) => void} found */
+  search(typed, found) {
+    const { talk } = this;
+    const text = asText(typed);
+    if (!text || text.startsWith('>')) return;
+    const askFrom = (/** @type {string} */ after, /** @type {number} */ pagesLeft) => {
+      talk.ask(
+        ['people', ...(after ? [`>${after}`] : []), text],
+        ({ data, fields }) => {
+          if (data.length) found(this.learn(data).map(({ name }) => name));
+          if (fields?.[3] && data.length < BATCH && pagesLeft > 1) askFrom(fields[3], pagesLeft - 1);
+        },
+        { isOnce: true },
+      );
+    };
+    askFrom('', SEARCH_PAGES_MAX);
+  }
+}

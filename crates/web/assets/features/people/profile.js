@@ -1,0 +1,93 @@
+// @ts-check
+// This account's own profile: its display name, role, pause, quiet hours and password resets. Pure, except that it reads the date.
+
+import { asDisplayName, checkDisplayName } from '../../store/names.js';
+import { isQuiet, parseQuietHours, printQuietHours } from './quiet-hours.js';
+import { submit } from './requests.js';
+
+/** A device announces resets only if the newest is more recent than this. The settings always list them. */
+const ANNOUNCED_FOR = 30 * 86_400_000;
+
+export class Profile {
+  displayName = '';
+  isAdmin = false;
+  /** The end of the pause, or 0. */
+  pausedUntil = 0;
+  /** @type {QuietHours | null} */
+  quietHours = null;
+  /** The resets of the password, the oldest first. @type {{ by: string, time: number }[]} */
+  resets = [];
+
+  /** @param {Talk} talk */
+  constructor(talk) {
+    this.talk = talk;
+  }
+
+  /** Fetches the profile. @param {() => void} [done] is also called if no reply comes */
+  fetch(done) {
+    const { talk } = this;
+    talk.ask(
+      ['profile'],
+      ({ code, data }) => {
+        if (!code) this.learn(data);
+        done?.();
+      },
+      { lost: done },
+    );
+  }
+
+  /** Stores the reply to `profile`. @param {string[][]} data */
+  learn(data) {
+    const { people, me } = this.talk;
+    const settings = new Map(data.filter(([word]) => word === 'profile').map(([, what, value]) => [what, value]));
+    this.displayName = settings.get('name') ?? '';
+    this.isAdmin = settings.get('role') === 'admin';
+    this.pausedUntil = Date.parse(settings.get('pause') ?? '') || 0;
+    this.quietHours = parseQuietHours(settings.get('quiet') ?? '');
+    this.resets = data.filter(([word]) => word === 'reset').map(([, by, time]) => ({ by, time: Date.parse(time) }));
+    people.update([{ ...people.get(me), displayName: this.displayName, isAdmin: this.isAdmin, pausedUntil: this.pausedUntil }]);
+    // Only the server tells when the quiet hours end.
+    if (this.quietHours) people.refresh([me]);
+  }
+
+  /** Whether notifications are held back, by a pause or by the quiet hours. */
+  isPaused(now = Date.now()) {
+    return this.pausedUntil > now || Boolean(this.quietHours && isQuiet(this.quietHours, now));
+  }
+
+  /** Changes a setting, and resolves with the reason if that has failed. @param {string} what @param {string} value */
+  async set(what, value) {
+    const { problem } = await submit(this.talk, ['profile', what, value]);
+    if (!problem && this.talk.isIn) await new Promise((resolve) => this.fetch(() => resolve('')));
+    return problem;
+  }
+
+  /** Sets the display name, or removes it if the text is empty. @param {string} typed */
+  async setDisplayName(typed) {
+    const displayName = asDisplayName(typed);
+    return checkDisplayName(displayName) || this.set('name', displayName);
+  }
+
+  /** Pauses notifications for a duration such as `1h`, or until a time. An empty text resumes them. @param {string} until */
+  pause(until) {
+    return this.set('pause', until);
+  }
+
+  /** @param {QuietHours | null} hours */
+  async setQuietHours(hours) {
+    if (hours && hours.from === hours.until) return 'Choose two different times.';
+    return this.set('quiet', hours ? printQuietHours(hours) : '');
+  }
+
+  /** Returns the resets that have not been dismissed on this device. Whoever opened a reset link cannot dismiss them for the owner. */
+  unseenResets(now = Date.now()) {
+    const newest = this.resets.at(-1);
+    if (!newest || now - newest.time > ANNOUNCED_FOR) return [];
+    const seenUntil = this.talk.keep.get('seenReset', 0);
+    return this.resets.filter(({ time }) => time > seenUntil);
+  }
+
+  dismissResets() {
+    this.talk.keep.set('seenReset', this.resets.at(-1)?.time);
+  }
+}

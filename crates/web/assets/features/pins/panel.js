@@ -1,0 +1,84 @@
+// @ts-check
+// The button in a room's header that counts its pins, and the dialog that shows them.
+
+import { showDialog } from '../../widgets/dialogs.js';
+import { $, button, el, makeItem, put, sync, updateItem } from '../../widgets/dom.js';
+
+/** @param {number} time */
+const formatTime = (time) => new Date(time).toLocaleString('en-GB', { dateStyle: 'medium', timeStyle: 'short' });
+
+/** Returns the function that draws the button and the dialog. @param {Talk} talk @param {Acts} acts */
+export function setUpPins(talk, { fail, go }) {
+  /** @type {{ room: string, dialog: HTMLDialogElement, notice: HTMLElement, list: HTMLElement, empty: HTMLElement } | undefined} */
+  let shown;
+
+  $('pins').onclick = () => {
+    const room = talk.open;
+    const notice = el('p', { className: 'caution', role: 'status' });
+    const list = el('ul', { ariaLabel: 'Pinned messages' });
+    const empty = el('p', { className: 'hint' });
+    shown = { room, notice, list, empty, dialog: showDialog('pins wide', `Pinned in ${room}`, notice, list, empty) };
+    talk.pins.refresh(room);
+    draw();
+  };
+
+  /** @param {Line} line */
+  function makeRow(line) {
+    const { id, to: room } = line;
+    const jump = button('Show in chat', { className: 'quiet' });
+    jump.onclick = () => {
+      shown?.dialog.close();
+      go(room, id);
+    };
+    const unpin = button('Unpin', { className: 'quiet' });
+    unpin.onclick = async () => {
+      // The row is about to disappear.
+      shown?.dialog.querySelector('button')?.focus();
+      fail(await talk.pins.setPinned(room, id, false));
+    };
+    return el('li', {}, makeItem(line, room), el('div', { className: 'buttons' }, jump, unpin));
+  }
+
+  /** @param {Row} row @param {Line} line */
+  function updateRow({ firstChild: message, lastChild: buttons }, line) {
+    updateItem(
+      message,
+      { ...line, displayName: talk.people.get(line.from).displayName, isBot: talk.traits.isBot(line.from) },
+      talk.me,
+      () => el('span'),
+    );
+    put(message.getElementsByTagName('time')[0], formatTime(line.time));
+    buttons.lastChild.hidden = !talk.pins.isCurrent(line.to);
+  }
+
+  /** @param {NonNullable<typeof shown>} parts */
+  function drawDialog({ room, notice, list, empty }) {
+    const { pins } = talk;
+    const lines = pins.linesOf(room);
+    const hasCopy = pins.rooms.has(room);
+    const isDown = !talk.isIn || !talk.hasQuorum;
+    const why = isDown ? 'The servers are out of reach, so it may be out of date.' : 'Checking for changes…';
+    put(notice, hasCopy && !pins.isCurrent(room) ? `Saved copy from ${formatTime(pins.savedAt(room))}. ${why}` : '');
+    sync(list, lines.map((line) => ({ key: `${line.id}`, ...line })).reverse(), makeRow, updateRow);
+    if (hasCopy || pins.isCurrent(room))
+      put(
+        empty,
+        lines.length ? '' : 'Nothing is pinned here. Choose Pin on a message to keep it in reach, even when the servers are down.',
+      );
+    else put(empty, isDown ? 'The servers are out of reach, and this device has no saved copy of these pins.' : 'Loading…');
+  }
+
+  function draw() {
+    const { open, pins } = talk;
+    const canPin = open.startsWith('#');
+    const count = pins.linesOf(open).length;
+    $('app').classList.toggle('pinning', canPin);
+    $('pins').hidden = !canPin && !count;
+    $('pins').ariaLabel = `Pinned messages${count ? `: ${count}` : ''}`;
+    put($('pins').lastChild, `${count || ''}`);
+    if (shown?.room !== open) shown?.dialog.close();
+    if (shown?.dialog.open) drawDialog(shown);
+    else shown = undefined;
+  }
+  return draw;
+}

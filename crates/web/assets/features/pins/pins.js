@@ -1,0 +1,227 @@
+// @ts-check
+// The pinned messages of this account's rooms. They are fetched in the background and stored, so that they can be read during an
+// outage. Pure, except that it reads the date.
+//
+// A `pinned` event has no text, and also comes with every reply that shows a pinned message. So it only causes a fetch, and only if
+// the message is not known to be pinned.
+
+import { message } from '../../connection/wire.js';
+import { submit } from '../people/requests.js';
+import { listSavedRooms, loadCurrentAt, loadPins, saveCurrentAt, savePins } from './saved-pins.js';
+
+/** After a login, this many rooms are fetched one after the other, and the rest at the interval. */
+const BURST = 10;
+const FETCH_EVERY = 2000;
+/** While all copies are current, their time is renewed this often. */
+const STAMP_EVERY = 60_000;
+
+export class Pins {
+  /** @type {Map<string, RoomPins>} */
+  rooms = new Map();
+  /** The rooms that were fetched since events could last be missed. @type {Set<string>} */
+  checked = new Set();
+  /** The rooms whose pins have changed, and are fetched without delay. @type {Set<string>} */
+  urgent = new Set();
+  /** The request without a reply, and what has happened to its room's messages meanwhile. @type {PinFetch | null} */
+  fetching = null;
+  burstLeft = BURST;
+  fetchedAt = -Infinity;
+  stampedAt = -Infinity;
+
+  /** @param {Talk} talk */
+  constructor(talk) {
+    this.talk = talk;
+  }
+
+  /** Loads the copies that the browser has stored. */
+  restore() {
+    const { keep } = this.talk;
+    for (const room of listSavedRooms(keep)) {
+      const pins = loadPins(keep, room);
+      if (pins) this.rooms.set(room, pins);
+    }
+  }
+
+  /** Returns the pinned messages of a room, the oldest first. @param {string} room */
+  linesOf(room) {
+    return this.rooms.get(room)?.lines ?? [];
+  }
+
+  /** @param {string} room @param {number} id */
+  has(room, id) {
+    return this.linesOf(room).some((line) => line.id === id);
+  }
+
+  /** Whether the pins of a room are known to be those of the cluster, and not just a saved copy. @param {string} room */
+  isCurrent(room) {
+    return this.talk.isIn && this.talk.hasQuorum && this.checked.has(room);
+  }
+
+  /** Returns the last time at which the copy of a room was known to be current. @param {string} room */
+  savedAt(room) {
+    return Math.max(this.rooms.get(room)?.savedAt ?? 0, loadCurrentAt(this.talk.keep));
+  }
+
+  /** Events may have been missed, so all rooms are fetched again. */
+  check() {
+    this.checked.clear();
+    this.burstLeft = BURST;
+    if (this.fetching) this.urgent.add(this.fetching.room);
+  }
+
+  /** Fetches the pins of a room as soon as possible. @param {string} room */
+  refresh(room) {
+    this.urgent.add(room);
+    this.talk.shell.changed();
+  }
+
+  /** Removes the copy of a room that the account is no longer in. @param {string} room */
+  drop(room) {
+    this.rooms.delete(room);
+    this.checked.delete(room);
+    this.urgent.delete(room);
+    this.save(room);
+  }
+
+  /** The chats were listed. The account may have left rooms while this device was away. */
+  onListed() {
+    for (const room of this.rooms.keys()) {
+      if (!this.talk.chats.listed.has(room)) this.drop(room);
+    }
+  }
+
+  /** @param {string} room */
+  save(room) {
+    const { keep, me } = this.talk;
+    if (keep.get('name') === me) savePins(keep, room, this.rooms.get(room));
+  }
+
+  /** Whether rooms wait to be fetched. */
+  get isBusy() {
+    return this.listUnchecked().length > 0;
+  }
+
+  listUnchecked() {
+    return [...this.talk.chats.listed].filter((name) => name.startsWith('#') && !this.checked.has(name));
+  }
+
+  /** Fetches the next room: the open one, those with changes, those that had pins, and then the others. Messages come first. */
+  tick() {
+    const { talk } = this;
+    if (this.fetching || !talk.hasQuorum || !talk.chats.isListed || talk.chats.isListing || talk.log?.asked) return;
+    const unchecked = this.listUnchecked();
+    const first = unchecked.includes(talk.open) ? talk.open : [...this.urgent].find((room) => talk.chats.listed.has(room));
+    if (first) return this.fetch(first);
+    if (!unchecked.length) return this.stamp();
+    if (this.burstLeft > 0) this.burstLeft--;
+    else if (talk.now - this.fetchedAt < FETCH_EVERY) return;
+    this.fetch(unchecked.find((room) => this.linesOf(room).length) ?? unchecked[0]);
+  }
+
+  /** Records that all copies are current. */
+  stamp() {
+    const { keep, me, now } = this.talk;
+    if (!this.rooms.size || now - this.stampedAt < STAMP_EVERY || keep.get('name') !== me) return;
+    this.stampedAt = now;
+    saveCurrentAt(keep, Date.now());
+  }
+
+  /** @param {string} room */
+  fetch(room) {
+    const { talk } = this;
+    /** @type {PinFetch} */
+    const fetching = { room, pinned: new Set(), unpinned: new Set(), edited: new Map() };
+    this.fetching = fetching;
+    this.fetchedAt = talk.now;
+    this.urgent.delete(room);
+    talk.ask(
+      ['pins', room],
+      (reply) => {
+        this.fetching = null;
+        if (talk.chats.listed.has(room)) this.onFetched(fetching, reply);
+      },
+      { lost: () => (this.fetching = null) },
+    );
+  }
+
+  /** Stores the reply to `pins`. Events may have overtaken it. @param {PinFetch} fetched @param {Reply} reply */
+  onFetched({ room, pinned, unpinned, edited, topicBy }, { code, data, fields }) {
+    if (code === 'NOT_A_MEMBER' || code === 'NO_SUCH_ROOM') this.drop(room);
+    this.checked.add(room);
+    if (code) return;
+    const fetched = data.map(message);
+    const lines = fetched
+      .filter(({ id }) => !unpinned.has(id) && !this.talk.logs.erased.includes(id))
+      .map((line) => ({ ...line, text: edited.get(line.id) ?? line.text }));
+    this.rooms.set(room, { lines, savedAt: Date.now(), topicBy: topicBy ?? fields?.[4] ?? 'owner' });
+    this.save(room);
+    if ([...pinned].some((id) => !this.has(room, id))) this.urgent.add(room);
+  }
+
+  /** Handles an event, and returns whether it was about pins or `topic_by`. @param {string[]} event */
+  onEvent([, room, , what, , value]) {
+    if (what === 'pinned') this.onPinned(room, parseInt(value));
+    else if (what === 'unpinned') this.onUnpinned(room, parseInt(value));
+    else if (what === 'topic_by') this.onTopicBy(room, value);
+    else return false;
+    return true;
+  }
+
+  /** @param {string} room @param {number} id */
+  onPinned(room, id) {
+    if (this.fetching?.room === room) this.fetching.pinned.add(id);
+    else if (!this.has(room, id)) this.refresh(room);
+  }
+
+  /** @param {string} room @param {number} id */
+  onUnpinned(room, id) {
+    if (this.fetching?.room === room) this.fetching.unpinned.add(id);
+    this.change(room, { lines: this.linesOf(room).filter((line) => line.id !== id) });
+  }
+
+  /** @param {string} room @param {string} topicBy */
+  onTopicBy(room, topicBy) {
+    if (this.fetching?.room === room) this.fetching.topicBy = topicBy;
+    this.change(room, { topicBy });
+  }
+
+  /** These messages have a new text, or are erased. @param {number[]} ids @param {string} [text] */
+  amend(ids, text) {
+    if (text) ids.forEach((id) => this.fetching?.edited.set(id, text));
+    for (const [room, { lines }] of this.rooms) {
+      if (!lines.some(({ id }) => ids.includes(id))) continue;
+      this.change(room, { lines: lines.flatMap((line) => (!ids.includes(line.id) ? line : text ? { ...line, text } : [])) });
+    }
+  }
+
+  /** Changes the copy of a room, if there is one. @param {string} room @param {Partial<RoomPins>} changes */
+  change(room, changes) {
+    const pins = this.rooms.get(room);
+    if (!pins) return;
+    this.rooms.set(room, { ...pins, ...changes, savedAt: this.isCurrent(room) ? Date.now() : pins.savedAt });
+    this.save(room);
+  }
+
+  /** Pins a message or removes its pin, and resolves with the reason if that has failed. @param {string} room @param {number} id @param {boolean} isPinned */
+  async setPinned(room, id, isPinned) {
+    const { problem } = await submit(this.talk, [isPinned ? 'pin' : 'unpin', id], {
+      TOO_MANY: 'This room has too many pins. Unpin a message first.',
+    });
+    if (!problem && !isPinned) this.onUnpinned(room, id);
+    this.refresh(room);
+    return problem;
+  }
+
+  /** Whether all members may set the topic of a room. @param {string} room */
+  isTopicShared(room) {
+    return this.rooms.get(room)?.topicBy === 'members';
+  }
+
+  /** Sets who may change the topic of a room, and resolves with the reason if that has failed. @param {string} room @param {boolean} isShared */
+  async setTopicShared(room, isShared) {
+    const topicBy = isShared ? 'members' : 'owner';
+    const { problem } = await submit(this.talk, ['set', room, 'topic_by', topicBy]);
+    if (!problem) this.onTopicBy(room, topicBy);
+    return problem;
+  }
+}

@@ -1,0 +1,201 @@
+// @ts-check
+// The open thread, and a summary of each other one. A thread is a message, its *root*, with all replies below it. In a room, a reply is
+// *folded*: it is shown only in its thread, unless it was broadcast. Pure.
+
+import { sentence } from '../../connection/wire.js';
+import { Log } from '../../store/log.js';
+
+/** The most ids that the request `threads` takes. */
+const IDS_MAX = 100;
+/** With more summaries, all are forgotten when a chat is opened. */
+const SUMMARIES_MAX = 5000;
+
+export class Threads {
+  /** The messages of the open thread, which belongs to the open chat. @type {Log | undefined} */
+  log;
+  /** Why the open thread cannot be fetched. */
+  problem = '';
+  /** By the roots of their threads. @type {Map<number, ThreadSummary>} */
+  summaries = new Map();
+  /** The newest reply that this tab has shown of each thread. @type {Map<number, number>} */
+  shown = new Map();
+  /** The last message of which an event has said that it is a reply, and none that it is a broadcast. */
+  lastReply = 0;
+  /** The messages whose summary is up to date, or is being fetched. @type {Set<number>} */
+  counted = new Set();
+  /** Messages that have new replies, and may themselves be replies. @type {Set<number>} */
+  answered = new Set();
+  isCounting = false;
+
+  /** @param {Talk} talk */
+  constructor(talk) {
+    this.talk = talk;
+  }
+
+  /** Whether the replies in a chat stay in their threads. @param {string} chat */
+  folds = (chat) => chat.startsWith('#');
+
+  /** The events about a message come directly before it. @param {string[]} event */
+  onEvent([, , , what, , value]) {
+    if (what === 'replied') this.lastReply = parseInt(value);
+    if (what === 'broadcast') this.lastReply = 0;
+  }
+
+  /** Opens the thread that contains a message of the open chat, at that message or else at its end. @param {number} id */
+  open(id, isAtEnd = false) {
+    const { talk } = this;
+    this.close();
+    this.counted.delete(id);
+    this.log = new Log(talk.open, isAtEnd ? undefined : id, talk.log?.findRoot(id) ?? id);
+    this.problem = '';
+    if (!talk.isIn || !talk.hasQuorum) this.copyFromChat(this.log);
+    if (talk.isIn) talk.logs.reload(this.log);
+  }
+
+  close() {
+    const { log } = this;
+    const chat = log && this.folds(log.chat) && this.talk.logs.get(log.chat);
+    if (chat) chat.fold(log.lines.filter(({ id }) => id !== log.root));
+    this.log = undefined;
+  }
+
+  /** Another chat is open. */
+  onChatOpened() {
+    this.recount();
+    if (this.summaries.size > SUMMARIES_MAX) this.summaries.clear();
+  }
+
+  /** Finds the root of a message that the open chat does not show, or 0 if it is in no thread. @param {number} id @param {(root: number) => void} done */
+  findRoot(id, done) {
+    const { talk } = this;
+    const { open } = talk;
+    if (!this.folds(open) || !talk.isIn) return done(0);
+    talk.ask(['threads', id], ({ data }) => open === talk.open && done(Number(data[0]?.[1] ?? 0)));
+  }
+
+  /** Up to where the replies of a thread in the open chat do not look new. @param {number} root */
+  readUpTo(root) {
+    return Math.max(this.talk.marks.visit.readBefore ?? Infinity, this.shown.get(root) ?? 0);
+  }
+
+  /** Finds a thread's first new reply, if it has one. @param {number} root @param {boolean | undefined} isUnread @param {(id?: number) => void} done */
+  findFirstNew(root, isUnread, done) {
+    const { talk } = this;
+    const { visit } = talk.marks;
+    const [item] = talk.activity.inThread(root);
+    if (item || !isUnread || talk.state !== 'connected') return done(item);
+    talk.ask(
+      ['thread', root, `>${this.readUpTo(root)}`, 1],
+      ({ data }) => visit === talk.marks.visit && done(Number(data[0]?.[1]) || undefined),
+      { isOnce: true },
+    );
+  }
+
+  /** @param {number} root @param {boolean} follows */
+  setFollowing(root, follows) {
+    this.talk.act([follows ? 'follow' : 'unfollow', root], ({ code }) => {
+      if (code) this.talk.fail(sentence(code, { TOO_MANY: 'This thread cannot have more followers.' }));
+      this.counted.delete(root);
+    });
+  }
+
+  /** Fills a thread with what the chat has of it, while no replica can send it. @param {Log} log */
+  copyFromChat(log) {
+    const chat = this.talk.log ?? new Log();
+    const root = chat.originals.get(log.root);
+    log.about = structuredClone(chat.about);
+    for (const line of [...(root ? [root] : []), ...chat.unfolded]) log.offer(line);
+  }
+
+  /** The request `thread` was refused. @param {Log} log */
+  onRefused(log) {
+    log.lines = [];
+    log.startAt(0);
+    log.to = Infinity;
+    this.problem = 'This thread does not exist any more.';
+  }
+
+  /** The message to which the thread's field replies. Only a message that still exists can be replied to. */
+  get target() {
+    const { log } = this;
+    if (!log) return undefined;
+    const isRootGone = log.isWhole ? !log.find(log.root) : log.originals.get(log.root) === null;
+    return (isRootGone && log.lines[0]?.id) || log.root;
+  }
+
+  /** A message of the open chat has a new reply. @param {number} original */
+  onReply(original) {
+    const { talk, log } = this;
+    if (this.answered.size >= IDS_MAX) this.recount();
+    else this.answered.add(original);
+    // Only the server knows whether the original is in the part of the thread that is not loaded.
+    if (log?.isLive && original > log.root && original < Number(log.from)) talk.logs.checkNext(log.chat);
+  }
+
+  /** If an erased message had replies, one of those takes its place in the room. @param {string} chat @param {number[]} ids */
+  onErased(chat, ids) {
+    const hadNone = (/** @type {number} */ id) =>
+      this.counted.has(id) && !this.isCounting && !this.answered.size && !this.summaries.get(id)?.replies;
+    if (this.folds(chat) && this.talk.logs.get(chat) && !ids.every(hadNone)) this.talk.logs.checkNext(chat);
+  }
+
+  /** Any count may have changed. */
+  recount() {
+    this.counted.clear();
+    this.answered.clear();
+  }
+
+  /** Adds to the rows of the open chat what is known about their threads. @param {Log} log @param {Item[]} rows */
+  annotate(log, rows) {
+    const { activity, me } = this.talk;
+    const folds = this.folds(log.chat);
+    // Such a log has all replies to its lines.
+    if (log.isLive && !folds) return;
+    const roots = this.log ? [this.log.root] : [];
+    for (const row of rows) {
+      // A reply whose original is gone stands for its thread.
+      const root = row.original ? folds && row.quoted === null && row.original : row.text && row.id;
+      if (!root) continue;
+      roots.push(root);
+      const summary = this.summaries.get(root);
+      if (!summary) continue;
+      row.replies = summary.replies || undefined;
+      if (!folds || !row.replies) continue;
+      const isUnread = summary.names[0] !== me && summary.newest > this.readUpTo(root) && !activity.seen.has(summary.newest);
+      row.summary = { root, names: summary.names, time: summary.time, unseen: activity.inThread(root).length, isUnread };
+    }
+    this.fetchSummaries(roots, folds);
+  }
+
+  /** Fetches those summaries that are missing or out of date. @param {number[]} roots @param {boolean} withDetails */
+  fetchSummaries(roots, withDetails) {
+    if (!this.talk.isIn || this.isCounting) return;
+    this.counted = new Set(roots.filter((id) => this.counted.has(id)));
+    const ids = [...this.answered, ...roots.filter((id) => !this.counted.has(id)).reverse()].slice(0, IDS_MAX);
+    if (!ids.length) return;
+    this.answered.clear();
+    for (const id of ids) this.counted.add(id);
+    this.isCounting = true;
+    this.talk.ask(
+      ['threads', ids.join(','), ...(withDetails ? ['details'] : [])],
+      ({ code, data }) => {
+        this.isCounting = false;
+        if (code) return;
+        for (const id of ids) this.summaries.delete(id);
+        for (const [word, root, ...fields] of data) {
+          if (word === 'thread') this.summaries.set(Number(root), { replies: Number(fields[0]), newest: 0, time: 0, names: [] });
+          if (word !== 'thread_details') continue;
+          const [state, newest, time, names] = fields;
+          const details = {
+            isFollowing: state === 'following',
+            newest: Number(newest),
+            time: Date.parse(time),
+            names: names.split(' ').filter(Boolean),
+          };
+          Object.assign(this.summaries.get(Number(root)) ?? {}, details);
+        }
+      },
+      { lost: () => (this.isCounting = false) },
+    );
+  }
+}

@@ -1,0 +1,204 @@
+// @ts-check
+// The message field: it sends, replies and corrects. What is not sent yet is kept for each chat and thread, also over a reload.
+
+import { findCommands, runCommand } from './commands.js';
+import { pickEmoji } from '../widgets/dialogs.js';
+import { setUpLongText } from './long-text.js';
+import { isComposing, isTouch, put } from '../widgets/dom.js';
+import { directionOf } from '../store/text/direction.js';
+import { findEmoji } from '../store/text/emoji.js';
+import { endsInCode } from '../store/text/fences.js';
+import { findTypedMention } from '../store/text/mentions.js';
+import { suggest } from '../widgets/suggestions.js';
+import { flat } from '../store/text/text.js';
+import { BREAK, mayHoldPassword } from '../connection/wire.js';
+
+/** The shorter side of a tablet has so many pixels. Its bars take less of the screen than this, and a keyboard on it more. */
+const TABLET = 600;
+const BARS = 280;
+/** The beginning of an `:emoji:`. A time of day is none. */
+const EMOJI_BEGUN = /(?<![^\s(]):[\w+-]{2,}$/u;
+/** The beginning of a `#room`. A number, such as that of an issue, is none. */
+const ROOM_BEGUN = /(?<![^\s(])#(?!\d+$)[\p{L}\p{M}\p{N}._-]+$/u;
+
+/** The beginning of a command, if the field holds nothing else. */
+const COMMAND_BEGUN = /^\/[a-z]*$/i;
+
+/** Returns the `/command`, `:emoji:`, `#room` or `@name` that is being typed. @param {string} text @param {number} cursor */
+function findWord(text, cursor) {
+  if (cursor === text.length && COMMAND_BEGUN.test(text)) return text;
+  const before = text.slice(0, cursor);
+  if (endsInCode(before)) return undefined;
+  return (before.match(EMOJI_BEGUN) ?? before.match(ROOM_BEGUN))?.[0] ?? findTypedMention(text, cursor);
+}
+
+/** The rooms whose names begin so, the person's own first. @param {Talk} talk @param {string} begun @returns {Choice[]} */
+function findRooms({ chats, directory, groups }, begun) {
+  const names = [...new Set([...chats.all.keys(), ...directory.rooms.keys()])];
+  return names
+    .filter((name) => name.startsWith(begun) && !groups.has(name))
+    .map((name) => [name, (chats.get(name) ?? directory.rooms.get(name))?.topic]);
+}
+
+/** Whether Enter sends. A keyboard on the screen has no other key for a new line. */
+function hasKeys() {
+  const [short, long] = [screen.width, screen.height].sort((a, b) => a - b);
+  // Safari does not turn the sides of the screen.
+  const covered = (innerWidth > short ? short : long) - Number(visualViewport?.height) * Number(visualViewport?.scale);
+  return !isTouch() || (short >= TABLET && covered < BARS);
+}
+
+/**
+ * `files.send` sends what was typed, with the files that wait. `remove` deletes a message after a question.
+ * @param {Talk} talk @param {Pane} pane @param {Keep} tab @param {Acts} acts
+ * @param {{ send(pane: Pane, typed: string, original?: number): boolean, add(pane: Pane, files: File[]): Promise<unknown> }} files
+ * @param {(line: { id: number, to: string }) => Promise<boolean>} remove
+ */
+export function setUpMessage(talk, pane, tab, acts, files, remove) {
+  const message = pane.part('message');
+  const drawLongText = setUpLongText(talk, pane, (added) => files.add(pane, added));
+  /** The key of the pane that the field was filled for. */
+  let chat = '';
+  /** The message that is answered. Its text is not kept: it may be erased. @type {{ id: number, from: string } | undefined} */
+  let reply;
+  /** The message that is corrected, and its next text. Reply and draft wait meanwhile. @type {{ id: number, text: string } | undefined} */
+  let edit;
+
+  const isInCode = () => endsInCode(message.value.slice(0, message.selectionStart));
+
+  /** Puts a text into the field: by default what was typed for this chat. */
+  function fill(text = edit ? edit.text : tab.get(`draft ${chat}`, '')) {
+    message.value = text;
+    tab.set(`reply ${chat}`, reply);
+    message.dispatchEvent(new Event('input'));
+    draw();
+  }
+
+  function draw() {
+    if (chat !== pane.key) {
+      chat = pane.key;
+      [reply, edit] = [tab.get(`reply ${chat}`), tab.get(`edit ${chat}`)];
+      if (chat) fill();
+    }
+    put(pane.part('typing'), talk.typing.describe(chat));
+    const task = edit ?? reply;
+    const text =
+      task &&
+      talk.logs
+        .list(talk.open)
+        .map((log) => log.find(task.id))
+        .find(Boolean)?.text;
+    pane.part('task').hidden = !task;
+    put(pane.part('task').firstChild, task ? `${edit ? 'Editing' : `Reply to ${reply?.from}`}${text ? `: ${flat(text)}` : ''}` : '');
+    pane.part('task').lastChild.ariaLabel = `Cancel the ${edit ? 'edit' : 'reply'}`;
+  }
+
+  /** @param {Item} item */
+  function answer({ id, from }) {
+    reply = { id, from };
+    end(true);
+    message.focus();
+  }
+
+  /** @param {Partial<Item>} item */
+  function correct({ id = 0, text = '' }) {
+    if (edit?.id !== id) edit = { id, text: text.replaceAll(BREAK, '\n') };
+    fill();
+    message.focus();
+  }
+
+  /** Ends the correction, or else the reply. What was typed before stays. */
+  function end(keepsReply = Boolean(edit)) {
+    const typed = edit ? undefined : message.value;
+    edit = undefined;
+    if (!keepsReply) reply = undefined;
+    fill(typed);
+  }
+
+  /** Saving an edit without a text offers to delete the message. @param {{ id: number }} edited */
+  async function removeEdited(edited) {
+    const isRemoved = await remove({ id: edited.id, to: talk.open });
+    if (isRemoved && edit === edited) end();
+  }
+
+  /** Empties the field, and puts the command back if it fails. @param {Promise<string>} command @param {string} typed */
+  async function followCommand(command, typed) {
+    const typedIn = chat;
+    fill('');
+    const problem = await command;
+    if (!problem) return;
+    acts.fail(problem);
+    if (chat === typedIn && !message.value && !edit) fill(typed);
+  }
+
+  pane.part('say').onsubmit = (event) => {
+    event.preventDefault();
+    const typed = message.value.trim();
+    if (edit && !typed) return removeEdited(edit);
+    const original = reply?.id ?? (pane.isThread ? talk.threads.target : undefined);
+    // As a reply, a question mark is a question.
+    const command = !edit && runCommand(talk, acts, typed === '?' && !original ? '/help' : typed);
+    if (command) return followCommand(command, typed);
+    if (!(edit ? talk.about.edit(edit.id, message.value) : files.send(pane, message.value, original))) return;
+    message.value = '';
+    if (!edit) acts.sent();
+    end();
+  };
+  pane.part('emoji').onclick = () =>
+    pickEmoji('Insert an emoji', pane.part('emoji'), (emoji) => {
+      message.setRangeText(emoji, message.selectionStart, message.selectionEnd, 'end');
+      message.focus();
+      message.dispatchEvent(new Event('input'));
+    });
+  pane.part('task').lastChild.onclick = () => end();
+  // The keyboard of a phone stays open.
+  pane.part('send').onpointerdown = (event) => event.preventDefault();
+  message.oninput = (event) => {
+    // A draft that is restored has not been typed just now, and a command is not a message.
+    if (!edit && (event?.isTrusted || !message.value)) talk.typing.announce(chat, /^[^/]/.test(message.value), Date.now());
+    const text = mayHoldPassword(message.value) ? '' : message.value;
+    if (edit) edit.text = text;
+    else tab.set(`draft ${chat}`, text);
+    tab.set(`edit ${chat}`, edit);
+    drawLongText(Boolean(edit));
+    message.dir = directionOf(message.value);
+    pane.part('say').classList.toggle('in-code', isInCode());
+    // While the field is measured, the chat above it must not grow: it would scroll away from its end.
+    pane.part('say').style.minHeight = `${pane.part('say').offsetHeight}px`;
+    message.style.height = 'auto';
+    if (message.scrollHeight) message.style.height = `${message.scrollHeight}px`;
+    pane.part('say').style.minHeight = '';
+  };
+  message.onkeydown = (event) => {
+    if (isComposing(event)) return;
+    if (event.key === 'Enter' && !event.shiftKey && (event.ctrlKey || event.metaKey || (hasKeys() && !isInCode()))) {
+      event.preventDefault();
+      pane.part('say').requestSubmit();
+    } else if (event.key === 'Escape') {
+      if (edit || reply) event.preventDefault();
+      end();
+    } else if (event.key === 'ArrowUp' && !message.value && !edit) {
+      event.preventDefault();
+      const last = talk.outbox.last(pane.isThread ? pane.log : undefined);
+      if (last?.id) return correct(last);
+      // What a replica may have stored is corrected once it has its answer.
+      if (last && !last.id && !talk.outbox.takeBack(`${last.key}`)) return;
+      fill(last?.text?.replaceAll(BREAK, '\n') ?? '');
+    } else if (event.key === 'PageUp' || event.key === 'PageDown') {
+      pane.part('log').scrollBy(0, (event.key === 'PageUp' ? -0.8 : 0.8) * pane.part('log').clientHeight);
+    }
+  };
+
+  suggest(message, findWord, (word, show) => {
+    const begun = word.slice(1);
+    if (word[0] === '/') return show(edit ? [] : findCommands(word), Infinity);
+    if (word[0] === ':') return show(findEmoji(begun));
+    if (word[0] === '#') return show(findRooms(talk, word));
+    const everybody = talk.directory.everyone.filter((name) => name.startsWith(begun));
+    /** @type {(name: string) => Choice} */
+    const toChoice = (name) => [`@${name}`, everybody.includes(name) ? 'Notifies all members' : talk.people.get(name).displayName];
+    // A slip must not alert the whole room: `@all` and its synonyms come last.
+    talk.search.people(begun, (names) => show([...names.filter((name) => !everybody.includes(name)), ...everybody].map(toChoice)));
+  });
+  return { answer, correct, draw };
+}

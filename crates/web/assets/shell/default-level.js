@@ -1,0 +1,40 @@
+// @ts-check
+// *Default for members* in the dialog of a room: the notification level of members who have not chosen one.
+
+import { sentence } from '../connection/wire.js';
+import { readDefault, request } from '../store/rooms.js';
+import { $ } from '../widgets/dom.js';
+
+/** @param {Talk} talk @param {Acts} acts */
+export function setUpDefaultLevel(talk, { changed, fail }) {
+  /** The room whose default is shown, or being read. */
+  let shown = '';
+
+  /** Reads and shows the default of a room, once after each `reset`. @param {string} room */
+  async function show(room) {
+    if (shown === room || !talk.isIn) return;
+    shown = room;
+    // The answer would overwrite a choice made meanwhile.
+    $('usual').disabled = true;
+    const level = await readDefault(talk, room);
+    $('usual').disabled = false;
+    if (shown === room) $('usual').value = level;
+    changed();
+  }
+
+  /** The dialog opens. Another device may have changed the default since the last time. */
+  function reset() {
+    shown = '';
+    $('usual').value = '';
+  }
+
+  $('usual').onchange = async () => {
+    const { code } = await request(talk, ['set', talk.open, 'notify', $('usual').value]);
+    if (code) {
+      fail(sentence(code));
+      reset();
+    }
+    talk.alerts.fetchLevels();
+  };
+  return { show, reset };
+}

@@ -1,0 +1,272 @@
+// @ts-check
+// The sidebar: rooms, direct messages and people, and the field above them, which finds any of these by name.
+
+import { asName } from '../connection/wire.js';
+import { fold } from '../store/names.js';
+import { arrange, formatBadge } from '../store/order.js';
+import { drawChatLabel } from '../widgets/chat-label.js';
+import { $, around, el, isNarrow, put, sync, visible } from '../widgets/dom.js';
+import { showNewChat } from './new-chat.js';
+import { onKey, steer } from '../widgets/suggestions.js';
+import { setUpUnreadHints } from './unread-hints.js';
+
+/** With so few chats, the public rooms are shown at once. */
+const FEW = 5;
+/** The rooms are fetched again after this time: when a person types, and while the list is in view. No event tells of a new one. */
+const ROOMS_FRESH = 10_000;
+/** The accounts are fetched less often, because typing a name always asks the server. */
+const PEOPLE_FRESH = 60_000;
+/** With more rooms than one answer has, a list in view waits longer. */
+const ROOMS_A_PAGE = 100;
+/** So many chats that match a filter stand above the people and rooms that match it. */
+const BEST = 5;
+/** The room in which newcomers meet. */
+const GENERAL = '#general';
+
+/** `search` searches the messages. @param {Talk} talk @param {Acts} acts @param {(words: string) => void} search */
+export function setUpSide(talk, acts, search) {
+  const { changed, fail, go } = acts;
+  const field = $('open');
+  const drawUnreadHints = setUpUnreadHints();
+  /** The accounts whose names begin with what is typed. @type {string[]} */
+  let people = [];
+  /** The number of messages for this person in each chat. @type {Map<string, number>} */
+  let personal = new Map();
+  let roomsFetchedAt = 0;
+  let peopleFetchedAt = 0;
+  /** How many chats were looked for. */
+  let finds = 0;
+
+  const typedIn = () => field.value.trim().replace(/^@/, '');
+  /** The name in the field, unless that holds words to search for. */
+  const nameIn = () => (/[,*?!@:"]/.test(typedIn()) ? '' : asName(typedIn()));
+  const rows = () => (field.value ? visible('#lists button') : []);
+  /** The row of a chat, a room or a person with just this name. */
+  const whole = () => [nameIn(), `#${nameIn()}`].flatMap((name) => rows().filter((row) => row.value === name && row.closest('li')))[0];
+  // Unread chats are listed, whether they match or not.
+  const { mark, isMoved } = steer(field, rows, () => whole() || rows().find((row) => !row.closest('#rest')));
+
+  function clear() {
+    field.value = '';
+    field.oninput();
+  }
+
+  /** Opens a chat, and joins a room. `missing` is called if there is none of that name. @param {string} name @param {() => void} [missing] */
+  function find(name, missing) {
+    const own = ++finds;
+    const typed = field.value;
+    // What is typed before the answer comes is the next name.
+    if (document.activeElement === field) field.select();
+    talk.search.find(
+      name,
+      (found, problem) => {
+        if (problem) return fail(problem);
+        // An answer that comes late must not leave the chat that was opened meanwhile.
+        if (own !== finds) return;
+        if (field.value === typed) clear();
+        go(found);
+      },
+      missing && (() => own === finds && field.value === typed && missing()),
+    );
+  }
+
+  /** Takes the row that is marked. */
+  function take() {
+    draw();
+    (mark() ?? $('searchfor')).click();
+  }
+
+  /** Only the dialog creates a room, because it says who can read it. @param {string} name */
+  function offerToCreate(name) {
+    clear();
+    showNewChat(talk, acts, { name });
+  }
+
+  function fetchRooms() {
+    if (!talk.isIn) return;
+    const isFirst = !roomsFetchedAt;
+    roomsFetchedAt = Date.now();
+    talk.directory.fetchRooms(() => {
+      if ((isFirst || $('more').hidden) && talk.chats.all.size <= FEW) $('more').open = true;
+      changed();
+    });
+  }
+
+  /** Fetches the rooms and the accounts when they are out of date. */
+  function refresh() {
+    if (!talk.isIn || !talk.chats.isListed) return;
+    const isInView = !document.hidden && $('lists').offsetParent;
+    const isDue = (/** @type {number} */ at, /** @type {number} */ fresh) => !at || (isInView && Date.now() - at > fresh);
+    if (talk.directory.lacksRoom || isDue(roomsFetchedAt, ROOMS_FRESH * (1 + talk.directory.rooms.size / ROOMS_A_PAGE))) fetchRooms();
+    if (isDue(peopleFetchedAt, PEOPLE_FRESH)) {
+      if (peopleFetchedAt) talk.directory.fetchArchived();
+      peopleFetchedAt = Date.now();
+      talk.directory.fetchPeople();
+    }
+  }
+
+  $('find').onsubmit = (event) => {
+    event.preventDefault();
+    // The lists may not have the name yet, and a whole name is meant as it is.
+    if (nameIn() && talk.state === 'connected' && !isMoved()) find(nameIn(), take);
+    else if (field.value) take();
+  };
+  // Tab takes only names: it creates no room, and leads on to the buttons.
+  onKey(field, ({ key }) => key === 'Tab' && mark()?.closest('li') && ($('find').requestSubmit(), true));
+  field.oninput = () => {
+    const typed = typedIn();
+    people = [];
+    fail('');
+    $('lists').scrollTop = 0;
+    if (typed && Date.now() - roomsFetchedAt > ROOMS_FRESH) fetchRooms();
+    if (typed && !typed.startsWith('#')) {
+      talk.search.people(typed, (names) => {
+        if (typed === typedIn()) people = names;
+        changed();
+      });
+    }
+    draw();
+  };
+  field.onfocus = fetchRooms;
+  field.onkeydown = ({ key }) => {
+    if (key === 'Escape') clear();
+  };
+  $('clear').onclick = clear;
+  $('searchfor').onclick = () => {
+    const words = field.value.trim();
+    clear();
+    search(words);
+  };
+  $('general').onclick = () => find(GENERAL);
+  $('newroom').onclick = $('addroom').onclick = () => showNewChat(talk, acts, {});
+  $('adddirect').onclick = () => showNewChat(talk, acts, { isMessage: true });
+  $('create').onclick = () => {
+    const name = `${$('create').value}`;
+    find(name, () => offerToCreate(name));
+  };
+  $('lists').onclick = (event) => {
+    const name = around(event, 'li button')?.value;
+    // A room in the list may have been deleted since.
+    if (name) find(name, name.startsWith('#') ? () => offerToCreate(name) : undefined);
+  };
+  // From the empty field, the arrows take the focus through the chats.
+  $('side').onkeydown = (event) => {
+    const step = { ArrowUp: -1, ArrowDown: 1 }[event.key];
+    if (!step) return;
+    const places = visible('#open, #lists li button, summary');
+    event.preventDefault();
+    places[places.findIndex((one) => one === event.target) + step]?.focus();
+  };
+
+  /** @param {Named} chat */
+  const makeRow = ({ name }) =>
+    el('li', {}, el('button', { value: name }, el('span', { className: 'label' }), ' ', el('span', { className: 'count' })));
+
+  /** @param {Row} row @param {Counted} chat @param {Map<string, number>} marked the chats that were marked as unread */
+  function updateRow({ firstChild: button }, chat, marked) {
+    const { name } = chat;
+    const forMe = personal.get(name) ?? 0;
+    const sign = forMe && name.startsWith('#') && talk.alerts.level(name) !== 'all' ? '@ ' : '';
+    const unread = sign + formatBadge(forMe, chat.unread || marked.has(name));
+    const isMuted = talk.alerts.level(name) === 'nothing';
+    const isOnline = talk.presence.online.has(name);
+    for (const [look, isOn] of Object.entries({ unread, urgent: forMe, online: isOnline, muted: isMuted }))
+      button.classList.toggle(look, Boolean(isOn));
+    button.title = isOnline ? 'online' : (talk.directory.rooms.get(name)?.topic ?? '');
+    button.ariaCurrent = name === talk.open ? 'true' : null;
+    drawChatLabel(button.firstChild, talk, name);
+    put(button.lastChild, unread);
+  }
+
+  /** @param {string} id @param {(Named & Partial<Counted>)[]} chats */
+  function drawList(id, chats) {
+    const marked = talk.unreadMarks.all;
+    sync(
+      $(id),
+      chats.map((chat) => ({ key: chat.name, unread: 0, ...chat })),
+      makeRow,
+      (row, chat) => updateRow(row, chat, marked),
+    );
+  }
+
+  /** Lists what matches the text in the field, the best match first. @param {string} typed */
+  function listMatches(typed) {
+    const small = typed.toLowerCase();
+    const isLike = (/** @type {Named} */ { name }) =>
+      fold(name).includes(fold(small)) || [name, ...talk.groups.others(name)].some((one) => talk.people.matches(one, small));
+    const rank = (/** @type {Named} */ { name }) => name.length + (name.replace('#', '').startsWith(small.replace('#', '')) ? 0 : 100);
+    const best = (/** @type {Named[]} */ all) => all.filter(isLike).sort((a, b) => rank(a) - rank(b));
+    const chats = [...talk.chats.all.values()];
+    const like = best(chats);
+    const accounts = [...new Set([...people, ...talk.directory.withoutChat])].filter(
+      (name) => !talk.chats.get(name) && talk.directory.isReachable(name),
+    );
+    return {
+      foryou: [],
+      rooms: like.slice(0, BEST),
+      others: best([...accounts.map((name) => ({ name })), ...talk.directory.joinable]),
+      people: [],
+      everyone: [],
+      // Unread chats are always shown, but after all that was looked for.
+      rest: [...like.slice(BEST), ...chats.filter((chat) => !isLike(chat) && (chat.unread || personal.has(chat.name)))],
+    };
+  }
+
+  function listAll() {
+    // A suspended account must not show up until its state has arrived.
+    const everyone = talk.directory.withoutChat.filter((name) => talk.people.isKnown(name)).map((name) => ({ name }));
+    const marked = talk.unreadMarks.all;
+    const isListed = (/** @type {Named} */ { name }) => !talk.directory.archived.has(name) || personal.has(name) || marked.has(name);
+    const chats = [...talk.chats.all.values()].filter(isListed);
+    // A phone shows few rows, and its list is left as soon as a chat is chosen.
+    const comesFirst = (/** @type {Named} */ { name }) => isNarrow() && personal.has(name);
+    const first = arrange(chats.filter(comesFirst), talk.groups);
+    return {
+      foryou: [...first.people, ...first.rooms],
+      ...arrange(
+        chats.filter((chat) => !comesFirst(chat)),
+        talk.groups,
+      ),
+      others: talk.directory.joinable.filter(isListed),
+      everyone,
+      rest: [],
+    };
+  }
+
+  function draw() {
+    const typed = typedIn();
+    personal = talk.alerts.counts(true);
+    const lists = typed ? listMatches(typed) : listAll();
+    $('side').classList.toggle('filtering', Boolean(typed));
+    for (const [id, chats] of Object.entries(lists)) drawList(id, chats);
+    if (typed && lists.others.length) $('more').open = true;
+    $('more').hidden = !lists.others.length;
+    put($('more').children[0], typed ? 'More rooms and people' : 'Rooms to join');
+    $('first').hidden = !lists.foryou.length;
+    field.placeholder = isNarrow() ? 'Find a chat, or search messages' : 'Go to a room or person';
+    $('team').hidden = !lists.everyone.length;
+    const room = nameIn().replace(/^#?(?=.)/, '#');
+    $('searchfor').hidden = !typed || nameIn()[0] === '#';
+    put($('searchfor').lastChild, `Search messages for ${field.value}`);
+    $('create').hidden = !room || Boolean(whole());
+    $('create').value = room;
+    put($('create').lastChild, `Create ${room}`);
+    mark();
+    const hasRooms = [...talk.chats.all.keys()].some((name) => name.startsWith('#'));
+    $('general').hidden = talk.chats.all.has(GENERAL) || (hasRooms && !talk.directory.rooms.has(GENERAL));
+    const elsewhere = [...personal].reduce((sum, [name, count]) => sum + (name === talk.open ? 0 : count), 0);
+    $('waiting').classList.toggle('urgent', elsewhere > 0);
+    put($('waiting'), formatBadge(elsewhere, talk.chats.unread(true)));
+    if (talk.me) drawChatLabel($('me').firstChild, talk, talk.me);
+    drawUnreadHints();
+    refresh();
+  }
+
+  /** Nothing of it is for the next person. */
+  function forget() {
+    people = [];
+    roomsFetchedAt = 0;
+    peopleFetchedAt = 0;
+  }
+  return { draw, find, forget };
+}

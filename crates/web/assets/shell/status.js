@@ -1,0 +1,24 @@
+// @ts-check
+// The state of the connection: a dot with a word, and a banner if messages cannot be sent for more than a moment.
+
+import { $, put } from '../widgets/dom.js';
+
+/** A connection that comes back within this time is not reported. */
+const BLINK = 400;
+
+const OFFLINE = 'You are offline. Reconnecting… New messages will be sent and received when the connection is back.';
+
+/** @param {Talk} talk @param {Connection} connection @param {() => void} changed asks for a redraw */
+export function drawStatus(talk, connection, changed) {
+  const now = performance.now();
+  const banner = talk.hasQuorum ? (connection.isOffline ? OFFLINE : '') : talk.state;
+  $('offline').hidden = !banner;
+  put($('offline'), banner);
+  const state = banner ? 'offline' : connection.link.isLate(now) ? 'no answer yet' : talk.state;
+  if (state === 'connecting' && now - connection.lostAt < BLINK) {
+    setTimeout(changed, BLINK);
+    return;
+  }
+  $('state').className = state.split(' ')[0];
+  put($('state').firstChild, state);
+}
