@@ -71,6 +71,12 @@ fn the_web_client_preserves_the_content_of_pictures() {
 
 #[test]
 #[ignore = "needs Chromium"]
+fn the_web_client_removes_the_location_from_videos() {
+    browse("chat/videos.mjs");
+}
+
+#[test]
+#[ignore = "needs Chromium"]
 fn the_web_client_keeps_order_and_shows_the_true_status_during_outages() {
     browse("connection/outages.mjs");
 }

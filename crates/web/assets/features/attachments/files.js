@@ -8,6 +8,7 @@ import { icon } from '../../widgets/icons.js';
 import { isPicture, setUpPictures } from './pictures.js';
 import { mayHaveLocation, preparePicture } from './prepare-picture.js';
 import { mayBeText } from './text-files.js';
+import { removeVideoLocation } from './video-location.js';
 import { mayBeVideo } from './videos.js';
 import { showAttachment } from './viewer.js';
 import { CUT_OFF } from '../../connection/requests.js';
@@ -157,7 +158,7 @@ export function setUpFiles(talk, panes, tab, link, { fail, showNotice }) {
     const name = inside(upload.name);
     if (!most) return 'Files cannot be sent here. Send a link, or paste the text of the file.';
     const { file } = upload;
-    const drawn = await preparePicture(file, most).catch(() => null);
+    const drawn = (await preparePicture(file, most).catch(() => null)) ?? (await removeVideoLocation(file));
     if ((drawn ?? file).size > most) return `${name} is too large: this server takes files of up to ${sizeOf(most)}.`;
     // A copy: the file can change before it is sent.
     const bytes = await (file.size > most ? drawn : file)?.arrayBuffer().catch(() => null);
@@ -314,7 +315,7 @@ export function setUpFiles(talk, panes, tab, link, { fail, showNotice }) {
       onchange: () => (Object.assign(upload, upload.forms?.[Number(choice.checked)]), draw()),
     });
     choice.checked = Boolean(upload.forms) && upload.body === upload.forms?.[1].body;
-    const label = el('label', { title: 'It is larger, and may tell where it was taken' }, choice, ' Send the original');
+    const label = el('label', { title: 'It may be larger, and may tell where it was taken' }, choice, ' Send the original');
     return el(
       'li',
       {},

@@ -20,7 +20,7 @@ const CANVAS_PIXELS = 4096 * 4096;
 const NOISE = 8;
 
 /** Whether this is a format of cameras, in which a location may be stored. @param {Blob} file */
-export const mayHaveLocation = (file) => /^image\/(?!gif|svg|bmp|x-icon|vnd)/.test(file.type);
+export const mayHaveLocation = (file) => /^image\/(?!gif|svg|bmp|x-icon|vnd)|^video\/(mp4|quicktime|3gpp|x-m4v)/.test(file.type);
 
 /** Returns the factor by which a photo of this size is shrunk. @param {{ width: number, height: number }} size */
 export function findScale({ width, height }) {

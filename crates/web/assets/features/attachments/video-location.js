@@ -1,0 +1,245 @@
+// @ts-check
+// Removes the location from an MP4, MOV or 3GP file, without converting it.
+//
+// Such a file is a tree of *boxes*, each with a length and a type. Its index has the absolute offsets of the frames, so nothing may move:
+// what is removed becomes a `free` box of the same length, filled with zeros. Only the boxes that describe the video are read.
+
+/** @typedef {Uint8Array<ArrayBuffer>} Bytes */
+/** @typedef {{ type: string, bytes: Bytes, body: Bytes }} Box `bytes` includes the header, and `body` is the part of it that follows. */
+/** @typedef {{ at: number, bytes: Bytes }} Patch */
+
+/** A header has a length and a type, and a second length if the first is 1. */
+const [HEADER, LONG_HEADER] = [8, 16];
+/** A file is given up if more than this must be read or replaced. The index of an hour of video has about 5 MB. */
+const BYTES_MAX = 64 * 1024 * 1024;
+const TOP_BOXES_MAX = 20_000;
+const SAMPLES_MAX = 200_000;
+
+/** Old QuickTime files have no `ftyp`. */
+const FIRST_BOXES = ['ftyp', 'moov', 'mdat', 'wide', 'free', 'skip', 'pnot'];
+/** HEIC, AVIF and Canon's raw photos are made of boxes too, and need those that a video can do without. */
+const PICTURE_BRANDS = /mif1|msf1|avi[fs]|hei[cx]|crx /;
+/** The boxes at the top of a file that can hold a location. Samsung appends its notes as `sefd`. */
+const DESCRIPTIONS = ['moov', 'meta', 'udta', 'uuid', 'sefd', 'free', 'skip'];
+/**
+ * What stays in `udta`, besides the texts whose type begins with ©: titles, chapters and settings for players. The rest is XMP, 3GPP's
+ * `loci`, or a maker's notes, in which Canon, Nikon, Panasonic and GoPro each have a format of their own for the location.
+ */
+const HARMLESS_USER_DATA = /^(titl|dscp|cprt|perf|auth|gnre|albm|yrrc|kywd|name|tnam|kind|tagc|chpl|hnti|hinf|LOOP|WLOC|SelO|AllF)$/;
+/** The only `uuid` box that players need marks a 360° video. The others are XMP and makers' notes. */
+const SPHERICAL_UUID = '\xff\xcc\x82\x63\xf8\x55\x4a\x93\x88\x14\x58\x7a\x02\x52\x1f\xdd';
+/** Matches the name of a tag that can hold a location, such as `com.apple.quicktime.location.ISO6709`. */
+const LOCATION_NAME = /©xyz|loci|location|gps|latitude|longitude|xmp/i;
+/** The formats of tracks that record a route: GoPro's, Google's, DJI's, Sony's and Canon's. */
+const ROUTE_FORMATS = ['gpmd', 'camm', 'djmd', 'dbgi', 'rtmd', 'CTMD'];
+
+const decodeText = (/** @type {Bytes} */ bytes) => new TextDecoder('latin1').decode(bytes);
+const textAt = (/** @type {Bytes} */ bytes, /** @type {number} */ at, length = 4) =>
+  String.fromCharCode(...bytes.subarray(at, at + length));
+const viewOf = (/** @type {Bytes} */ bytes) => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+
+/** Reads the header at the start of `bytes`. A length of 0 means all that is `left`. @param {Bytes} bytes @param {number} left */
+function readHeader(bytes, left) {
+  const short = viewOf(bytes).getUint32(0);
+  const isLong = short === 1 && bytes.length >= LONG_HEADER;
+  const length = isLong ? Number(viewOf(bytes).getBigUint64(HEADER)) : short || left;
+  return { type: textAt(bytes, 4), length, headerLength: isLong ? LONG_HEADER : HEADER };
+}
+
+/** Splits bytes into boxes, which share their memory. Throws if they are not boxes. @param {Bytes} bytes @returns {Box[]} */
+function splitBoxes(bytes) {
+  const boxes = [];
+  // QuickTime may end a list with four zeros.
+  for (let rest = bytes; rest.length >= HEADER;) {
+    const { type, length, headerLength } = readHeader(rest, rest.length);
+    if (length < headerLength || length > rest.length) throw new RangeError('a box has a wrong length');
+    boxes.push({ type, bytes: rest.subarray(0, length), body: rest.subarray(headerLength, length) });
+    rest = rest.subarray(length);
+  }
+  return boxes;
+}
+
+/** Returns the body of the box at this path below `body`. @param {Bytes | undefined} body @param {string[]} path */
+function findBody(body, ...path) {
+  for (const type of path) body &&= splitBoxes(body).find((box) => box.type === type)?.body;
+  return body;
+}
+
+/** Turns bytes into a `free` box. @param {Bytes} bytes */
+function blank(bytes) {
+  bytes.fill(0).set(new TextEncoder().encode('free'), 4);
+  viewOf(bytes).setUint32(0, bytes.length);
+}
+
+/**
+ * Shortens a list to the entries that are `kept`. The space that is left over follows the list, because `free` is not allowed within it.
+ * @param {Box} list @param {number} start where the entries begin in its body @param {Box[]} kept
+ */
+function shortenList(list, start, kept) {
+  const headerLength = list.bytes.length - list.body.length;
+  let length = headerLength + start;
+  for (const { bytes } of kept) {
+    list.bytes.set(bytes, length);
+    length += bytes.length;
+  }
+  if (headerLength === LONG_HEADER) viewOf(list.bytes).setBigUint64(HEADER, BigInt(length));
+  else viewOf(list.bytes).setUint32(0, length);
+  blank(list.bytes.subarray(length));
+}
+
+/**
+ * Removes the location from a list of tags. A tag's type is its name, or else the number of an entry in `keys`, counted from 1.
+ * @param {Box} tagList @param {Box} [keyList]
+ */
+function cleanTags(tagList, keyList) {
+  const keys = keyList ? splitBoxes(keyList.body.subarray(8)) : [];
+  const keptKeys = keys.filter((key) => !LOCATION_NAME.test(decodeText(key.body)));
+  const newNumbers = new Map(keptKeys.map((key, index) => [key, index + 1]));
+  const tags = splitBoxes(tagList.body);
+  const keptTags = [];
+  for (const tag of tags) {
+    const key = keys[viewOf(tag.bytes).getUint32(4) - 1];
+    // The name of a free-form tag is a box within it.
+    const name = (key?.body ?? (tag.type === '----' && findBody(tag.body, 'name'))) || tag.bytes.subarray(4, HEADER);
+    if (LOCATION_NAME.test(decodeText(name))) continue;
+    if (key) viewOf(tag.bytes).setUint32(4, Number(newNumbers.get(key)));
+    keptTags.push(tag);
+  }
+  if (keptTags.length < tags.length) shortenList(tagList, 0, keptTags);
+  if (!keyList || keptKeys.length === keys.length) return;
+  viewOf(keyList.body).setUint32(4, keptKeys.length);
+  shortenList(keyList, 8, keptKeys);
+}
+
+/** @param {Box} meta */
+function cleanMeta(meta) {
+  // In MP4 a version precedes the boxes, and in QuickTime it does not.
+  const boxes = splitBoxes(meta.body.subarray(viewOf(meta.body).getUint32(0) ? 0 : 4));
+  const [tagList, keyList] = ['ilst', 'keys'].map((type) => boxes.find((box) => box.type === type));
+  // Without tags it is a document, such as Sony's XML.
+  if (!tagList && boxes.some(({ type }) => type !== 'hdlr' && type !== 'free')) return blank(meta.bytes);
+  if (tagList) cleanTags(tagList, keyList);
+  for (const box of boxes) cleanBox(box);
+}
+
+/** @param {Box} userData */
+function cleanUserData(userData) {
+  for (const box of splitBoxes(userData.body)) {
+    const isText = box.type.startsWith('©') && !LOCATION_NAME.test(box.type);
+    if (box.type === 'meta' || box.type === 'free') cleanBox(box);
+    else if (!isText && !HARMLESS_USER_DATA.test(box.type)) blank(box.bytes);
+  }
+}
+
+/** Removes the location from a box, unless that is the movie or a track. @param {Box} box */
+function cleanBox(box) {
+  const { type, bytes, body } = box;
+  try {
+    if (type === 'udta') cleanUserData(box);
+    if (type === 'meta') cleanMeta(box);
+  } catch {
+    // Some cameras put other things than boxes there. No player needs them.
+    blank(bytes);
+  }
+  const isNote = ['sefd', 'xml '].includes(type) || (type === 'uuid' && textAt(body, 0, 16) !== SPHERICAL_UUID);
+  // An editor that writes a new index may leave the old one behind as free space.
+  const isLeftOver = ['free', 'skip'].includes(type) && LOCATION_NAME.test(decodeText(body));
+  if (isNote || isLeftOver) blank(bytes);
+}
+
+/** Whether a track's samples are positions. @param {Bytes} table the body of its `stbl` */
+function isRoute(table) {
+  const formats = splitBoxes(findBody(table, 'stsd')?.subarray(8) ?? new Uint8Array());
+  // Apple's timed metadata names its keys in the format.
+  return formats.some(({ type, body }) => ROUTE_FORMATS.includes(type) || (type === 'mebx' && LOCATION_NAME.test(decodeText(body))));
+}
+
+/** Lists where a track's samples are in the file. They come in *chunks*, each in one piece. @param {Bytes} table the body of its `stbl` */
+function listChunks(table) {
+  const longOffsets = findBody(table, 'co64');
+  const [offsets, sizes, runs] = [longOffsets ?? findBody(table, 'stco'), findBody(table, 'stsz'), findBody(table, 'stsc')].map((body) =>
+    viewOf(body ?? new Uint8Array()),
+  );
+  const [commonSize, sampleCount] = [sizes.getUint32(4), sizes.getUint32(8)];
+  if (sampleCount > SAMPLES_MAX) throw new RangeError('the track has too many samples');
+  const chunks = [];
+  let [run, sample] = [0, 0];
+  for (let chunk = 0; chunk < offsets.getUint32(4); chunk++) {
+    // A run has the number of its first chunk, counted from 1, and how many samples each of its chunks has.
+    if (run + 1 < runs.getUint32(4) && runs.getUint32(8 + 12 * (run + 1)) === chunk + 1) run++;
+    const end = Math.min(sampleCount, sample + runs.getUint32(12 + 12 * run));
+    let length = 0;
+    for (; sample < end; sample++) length += commonSize || sizes.getUint32(12 + 4 * sample);
+    chunks.push({ at: longOffsets ? Number(offsets.getBigUint64(8 + 8 * chunk)) : offsets.getUint32(8 + 4 * chunk), length });
+  }
+  return chunks;
+}
+
+/** Removes the location from the index. Returns the chunks of the routes that it has listed, which must be erased too. @param {Box} movie */
+function cleanMovie(movie) {
+  const boxes = splitBoxes(movie.body);
+  if (boxes.some(({ type }) => type === 'cmov' || type === 'gps ')) throw new Error("the index is compressed, or has a dashcam's route");
+  boxes.forEach(cleanBox);
+  return boxes
+    .filter(({ type }) => type === 'trak')
+    .flatMap((track) => {
+      splitBoxes(track.body).forEach(cleanBox);
+      splitBoxes(findBody(track.body, 'mdia') ?? new Uint8Array()).forEach(cleanBox);
+      const table = findBody(track.body, 'mdia', 'minf', 'stbl');
+      if (!table || !isRoute(table)) return [];
+      if (findBody(movie.body, 'mvex')) throw new Error('the route is spread over fragments');
+      const chunks = listChunks(table);
+      blank(track.bytes);
+      return chunks;
+    });
+}
+
+/** Returns what must be replaced in a file. Throws if that cannot be told. @param {Blob} file @returns {Promise<Patch[]>} */
+async function findPatches(file) {
+  let budget = BYTES_MAX;
+  const spend = (/** @type {number} */ length) => {
+    if ((budget -= length) < 0) throw new RangeError('too much of the file is not frames');
+    return length;
+  };
+  const read = async (/** @type {number} */ at, /** @type {number} */ length) =>
+    new Uint8Array(await file.slice(at, at + spend(length)).arrayBuffer());
+  const patches = [];
+  let hasMovie = false;
+  for (let at = 0, count = 0; at + HEADER <= file.size; count++) {
+    const { type, length, headerLength } = readHeader(await read(at, LONG_HEADER), file.size - at);
+    if (count === TOP_BOXES_MAX || (!count && !FIRST_BOXES.includes(type))) throw new Error('this is no video, or has too many parts');
+    if (type === 'ftyp' && PICTURE_BRANDS.test(decodeText(await read(at, length)))) throw new Error('this is a picture');
+    // What a camera has appended need not be a box.
+    if (length < headerLength) break;
+    if (DESCRIPTIONS.includes(type)) {
+      const original = await read(at, length);
+      const bytes = original.slice();
+      const [box] = splitBoxes(bytes);
+      hasMovie ||= type === 'moov';
+      if (type !== 'moov') cleanBox(box);
+      else for (const chunk of cleanMovie(box)) patches.push({ at: chunk.at, bytes: new Uint8Array(spend(chunk.length)) });
+      if (bytes.some((byte, index) => byte !== original[index])) patches.push({ at, bytes });
+    }
+    at += length;
+  }
+  if (!hasMovie) throw new Error('the file has no index');
+  return patches;
+}
+
+/**
+ * Returns a video without its location, which is the file itself if it has none. Returns null for another format, for a damaged file,
+ * and if the location cannot be removed.
+ * @param {Blob} file @returns {Promise<Blob | null>}
+ */
+export async function removeVideoLocation(file) {
+  const patches = await findPatches(file).catch(() => null);
+  if (!patches?.length) return patches && file;
+  const parts = [];
+  let end = 0;
+  for (const { at, bytes } of patches.sort((a, b) => a.at - b.at)) {
+    if (at < end || at + bytes.length > file.size) return null;
+    parts.push(file.slice(end, at), bytes);
+    end = at + bytes.length;
+  }
+  return new Blob([...parts, file.slice(end)], { type: file.type });
+}
