@@ -157,6 +157,7 @@ pub use storage::subscriptions::{Subscribed, SubscriptionStorage};
 pub use storage::threads::{ThreadRecord, ThreadStorage};
 pub use storage::tickets::TicketStorage;
 pub use types::fact::{Choice, Fact, Facts, Level, Reaction};
+pub use types::fence::Fenced;
 pub use types::file::{File, FileHash, FileKind, FileName};
 pub use types::import::{ImportId, ImportProgress, ImportRecord, ImportSettings, ImportStep, ImportedMessage};
 pub use types::import_trace::{ImportOrigin, ImportTrace};
@@ -164,6 +165,7 @@ pub use types::integration::{Integration, IntegrationId, IntegrationKey, KeyLogi
 pub use types::key::{BadKey, Key};
 pub use types::link::{Link, LinkId, LinkKind, LinkPurpose, LinkState, LinkToken};
 pub use types::mention::Mentions;
+pub use types::mention::scripts::{is_cjk_punctuation, is_unspaced};
 pub use types::message::{AccountId, IdRange, Message, MessageId, MessageIds};
 pub use types::name::{BadName, Name};
 pub use types::password::{Password, PasswordFingerprint, PasswordHash, TicketText};

@@ -6,7 +6,7 @@
 //! After `here`, `channel` and `everyone`, the name `all` is listed too.
 
 mod prose;
-mod scripts;
+pub(crate) mod scripts;
 
 use std::fmt;
 

@@ -2,6 +2,7 @@
 
 pub(crate) mod daily_period;
 pub(super) mod fact;
+pub(super) mod fence;
 pub(super) mod file;
 pub(super) mod import;
 pub(super) mod import_trace;

@@ -1,10 +1,10 @@
 //! Finds the parts of a text in which an `@` can mention someone: everything except code and web addresses.
 //!
-//! Code is what the web client shows as code. Each function takes time in proportion to the length of the text.
+//! Code is what stands between backticks, as in the web client. Each function takes time in proportion to the length of the text.
 
 use super::scripts::{is_cjk_punctuation, is_unspaced};
+use crate::Fenced;
 
-const FENCE: &str = "```";
 const LINE_BREAK: char = '\u{2028}';
 
 /// The signs that begin a mention. Keyboards for Chinese and Japanese type the full-width and small forms.
@@ -34,12 +34,10 @@ fn outside(text: &str, find: fn(&str) -> Option<(usize, usize)>) -> impl Iterato
     })
 }
 
-/// Finds the first code between triple backticks. A block that is not closed lasts to the end of the text.
+/// Finds the first fenced code.
 fn fenced_code(text: &str) -> Option<(usize, usize)> {
-    let start = text.find(FENCE)?;
-    let code = text[start..].trim_start_matches('`');
-    let end = code.find(FENCE).map_or(text.len(), |length| text.len() - code.len() + length + FENCE.len());
-    Some((start, end))
+    let Fenced { before, after, .. } = Fenced::find(text)?;
+    Some((before.len(), text.len() - after.map_or(0, str::len)))
 }
 
 /// Finds the first code between two backticks on one line.
@@ -59,11 +57,19 @@ fn inline_code(text: &str) -> Option<(usize, usize)> {
 fn outside_addresses(text: &str) -> impl Iterator<Item = AtSign<'_>> {
     let mut previous = ' ';
     let mut is_in_address = false;
+    // Inside braces and square brackets, where dashboards put JSON, a quotation mark does not end an address.
+    let mut depth = 0_usize;
     text.char_indices().filter_map(move |(at, char)| {
         let before = std::mem::replace(&mut previous, char);
         if is_in_address {
-            is_in_address = !ends_address(char);
+            match char {
+                '{' | '[' => depth += 1,
+                '}' | ']' => depth = depth.saturating_sub(1),
+                '"' => is_in_address = depth > 0,
+                _ => is_in_address = !ends_address(char),
+            }
         } else if char == '/' {
+            depth = 0;
             is_in_address = (before == ':' && text[at..].starts_with("//")) || ends_with_host(&text[..at]);
         }
         // Chinese and Japanese writers put no space after an address either.
@@ -73,7 +79,7 @@ fn outside_addresses(text: &str) -> impl Iterator<Item = AtSign<'_>> {
 }
 
 fn ends_address(char: char) -> bool {
-    char.is_whitespace() || matches!(char, '<' | '>' | '"') || is_cjk_punctuation(char)
+    char.is_whitespace() || matches!(char, '<' | '>') || is_cjk_punctuation(char)
 }
 
 /// Whether a text ends with a host name such as `social.example`. `@anna.kim` is a mention, not a host.

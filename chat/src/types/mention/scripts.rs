@@ -9,7 +9,7 @@ pub(super) fn is_letter(char: char) -> bool {
 
 /// Whether a character belongs to a script that puts no spaces around names: Chinese, Japanese, Korean, Thai, Lao, Tibetan, Burmese
 /// or Khmer.
-pub(super) fn is_unspaced(char: char) -> bool {
+pub fn is_unspaced(char: char) -> bool {
     matches!(
         char,
         '\u{e00}'..='\u{109f}'
@@ -40,7 +40,7 @@ pub(super) fn is_combining(letter: char) -> bool {
 }
 
 /// Whether a character is punctuation of Chinese or Japanese, which ends both a name and a web address.
-pub(super) fn is_cjk_punctuation(char: char) -> bool {
+pub fn is_cjk_punctuation(char: char) -> bool {
     matches!(
         char,
         '\u{3001}'..='\u{3004}' | '\u{3008}'..='\u{301f}' | '！' | '（' | '）' | '，' | '：' | '；' | '？' | '｡' | '､'

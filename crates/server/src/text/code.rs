@@ -1,12 +1,6 @@
-//! Finds the code in a text. Code stands between two fences of three backticks, or between two backticks on one line.
+//! Finds the code in a text. Code is [`Fenced`], or stands between two backticks on one line.
 
-/// The Markdown fence that begins and ends a block of code.
-pub const FENCE: &str = "```";
-
-/// Whether a text ends inside a block of code, so that any text appended to it would be code too.
-pub fn ends_in_code(text: &str) -> bool {
-    text.matches(FENCE).count() % 2 == 1
-}
+use chat::Fenced;
 
 /// Applies `rewrite` to the parts of `text` that are not marked as code, and returns the result. The lines of `text`
 /// must be separated by line feeds.
@@ -19,10 +13,16 @@ pub fn rewrite_outside_code(text: &str, rewrite: impl Fn(&str) -> String) -> Str
             spans.iter().enumerate().map(|(at, &span)| if is_code(at) { span.to_owned() } else { rewrite(span) });
         spans.collect::<Vec<_>>().join("`")
     };
-    let blocks = text.split(FENCE).enumerate().map(|(at, block)| {
-        if at % 2 == 1 { block.to_owned() } else { block.split_inclusive('\n').map(rewrite_line).collect() }
-    });
-    blocks.collect::<Vec<_>>().join(FENCE)
+    let mut rewritten = String::with_capacity(text.len());
+    let mut rest = text;
+    while let Some(Fenced { before, after, .. }) = Fenced::find(rest) {
+        let after = after.unwrap_or_default();
+        rewritten.extend(before.split_inclusive('\n').map(rewrite_line));
+        rewritten += &rest[before.len()..rest.len() - after.len()];
+        rest = after;
+    }
+    rewritten.extend(rest.split_inclusive('\n').map(rewrite_line));
+    rewritten
 }
 
 #[cfg(test)]
@@ -36,6 +36,7 @@ mod tests {
             ("a ```\nb `c`\n``` d", "A ```\nb `c`\n``` D"),
             ("a`b\nc`d", "A`B\nC`D"),
             ("a ```b", "A ```b"),
+            ("a ````\n```\nb\n```\n```` c", "A ````\n```\nb\n```\n```` C"),
         ] {
             assert_eq!(rewrite_outside_code(text, str::to_uppercase), rewritten);
         }

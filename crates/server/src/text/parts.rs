@@ -8,11 +8,10 @@ use std::borrow::Cow;
 use base64ct::{Base64UrlUnpadded, Encoding as _};
 use chat::limits::KEY_BYTES_MAX;
 use chat::requests::numbers::SEND;
-use chat::{Key, Name};
+use chat::{Fenced, Key, Name};
 use sha2::{Digest as _, Sha256};
 
 use super::LINE_SEPARATOR;
-use super::code::{FENCE, ends_in_code};
 
 /// The maximum size in bytes of a text that is sent as several messages. A longer text is cut down to its beginning and
 /// its end.
@@ -53,18 +52,23 @@ pub fn parts(text: &str, to: &Name, key: &Key, line_bytes: usize) -> Vec<String>
     messages.map(|(at, message)| line(&key_of_part(key, at), &message)).collect()
 }
 
+/// Code that is cut is opened again with at most this many backticks, so that a fence cannot fill the messages.
+const REOPENED_FENCE_MAX: usize = 16;
+
 /// Splits a text into messages of at most this many bytes, as [`pieces`] does.
 ///
 /// A block of code that is cut is opened again in the next message. Otherwise an `@all` in the rest of the code would notify the whole
 /// room, and the closing fence would turn the text after it into code.
 pub fn split_message(text: &str, bytes_max: usize) -> Vec<String> {
-    let opening = format!("{FENCE}{LINE_SEPARATOR}");
-    let may_cut_code = text.len() > bytes_max && text.contains(FENCE);
-    let piece_bytes = if may_cut_code { bytes_max.saturating_sub(opening.len()) } else { bytes_max };
+    let backticks = text.split(|char| char != '`').map(str::len).max().unwrap_or(0).min(REOPENED_FENCE_MAX);
+    let may_cut_code = text.len() > bytes_max && Fenced::find(text).is_some();
+    let piece_bytes = bytes_max.saturating_sub(if may_cut_code { backticks + LINE_SEPARATOR.len_utf8() } else { 0 });
     let mut messages: Vec<String> = Vec::new();
     for piece in pieces(text, piece_bytes) {
-        let continues_code = messages.last().is_some_and(|last| ends_in_code(last));
-        messages.push(if continues_code { format!("{opening}{piece}") } else { piece.to_owned() });
+        messages.push(match messages.last().and_then(|last| Fenced::open_fence(last)) {
+            Some(fence) => format!("{}{LINE_SEPARATOR}{piece}", &fence[..fence.len().min(backticks)]),
+            None => piece.to_owned(),
+        });
     }
     messages
 }
@@ -145,6 +149,10 @@ mod tests {
         assert_eq!(mentions, ["", "", "anna"]);
         assert!(messages.iter().all(|message| message.len() <= 100), "{messages:?}");
         assert_eq!(split_message(&text, text.len()), [text]);
+        let nested = one_line(&format!("````\n{}````", "```\n+@all\n```\n".repeat(20)));
+        for message in split_message(&nested, 100) {
+            assert!(message.len() <= 100 && chat::Mentions::of(&message).is_empty(), "{message}");
+        }
     }
 
     fn key(typed: &str) -> Key {

@@ -1,9 +1,10 @@
 //! Strips the markup from a message, for places that show only plain text, such as a phone's notification. Pure.
 //!
-//! The marks are those that the web client draws (`crates/web/assets/store/text/text.js`). Struck text keeps its marks, because without them it would
-//! say the opposite. Lists and quotes read well as they are.
+//! The marks are those that the web client draws (`crates/web/assets/store/text/inline.js`). Struck text keeps its marks, because
+//! without them it would say the opposite. Lists and quotes read well as they are.
 
-use super::code::FENCE;
+use chat::{Fenced, is_cjk_punctuation, is_unspaced};
+
 use super::{LINE_SEPARATOR, emoji};
 
 /// Bold and italic. `**` comes before `*`, which would also match it.
@@ -19,9 +20,9 @@ pub fn without_markup(sender: &str, text: &str) -> String {
         out = format!("{sender} ");
         rest = action;
     }
-    while let Some((before, after)) = rest.split_once(FENCE).filter(|(_, after)| !after.is_empty()) {
+    while let Some(Fenced { before, code, after, .. }) = Fenced::find(rest).filter(|fenced| !fenced.code.is_empty()) {
         write_prose(before, &mut out);
-        let (code, after) = after.split_once(FENCE).unwrap_or((after, ""));
+        let after = after.unwrap_or_default();
         let code = code.strip_prefix('\n').unwrap_or(code);
         out += if after.is_empty() || after.starts_with('\n') { code.strip_suffix('\n').unwrap_or(code) } else { code };
         rest = after;
@@ -37,7 +38,10 @@ fn write_prose(text: &str, out: &mut String) {
     let mut previous = ' ';
     while let Some(next) = text[at..].chars().next() {
         let rest = &text[at..];
-        let may_open = previous.is_whitespace() || ",([{\"'".contains(previous);
+        // Between two letters an underscore may be a part of a file name, and Korean has spaces before its words.
+        let follows_word = next == '*' && is_unspaced(previous) && !('가'..='힣').contains(&previous);
+        let may_open =
+            previous.is_whitespace() || ",([{\"'".contains(previous) || is_cjk_punctuation(previous) || follows_word;
         let verbatim = code_span(rest).or_else(|| link(rest));
         let Some((inside, length)) = verbatim.or_else(|| may_open.then(|| emphasis(rest)).flatten()) else {
             previous = next;
@@ -93,7 +97,9 @@ fn emphasis(text: &str) -> Option<(&str, usize)> {
     let inside = &rest[..end];
     let after = rest[end..].strip_prefix(mark)?;
     let ends_in_word = inside.chars().next_back().is_some_and(|last| !last.is_whitespace());
-    let is_apart = after.chars().next().is_none_or(|next| next.is_whitespace() || ".,:;!?)]}\"'".contains(next));
+    let is_apart = after.chars().next().is_none_or(|next| {
+        next.is_whitespace() || ".,:;!?)]}\"'".contains(next) || is_cjk_punctuation(next) || is_unspaced(next)
+    });
     (ends_in_word && is_apart).then_some((inside, end + 2 * mark.len()))
 }
 
@@ -114,6 +120,8 @@ mod tests {
             ("log:\u{2028}```\u{2028}*a* :x:\u{2028}```\u{2028}*end*", "log:\n*a* :x:\nend"),
             ("```one``` and ```\u{2028}never closed", "one and never closed"),
             ("*see https://a.example/x*", "see https://a.example/x"),
+            ("````\u{2028}```\u{2028}*a*\u{2028}```\u{2028}````", "```\n*a*\n```"),
+            ("这是*重要*的通知，*注意*：*중요*합니다", "这是重要的通知，注意：중요합니다"),
         ] {
             assert_eq!(without_markup("alice", text), expected);
         }
@@ -129,6 +137,7 @@ mod tests {
             "https://a.example/:fire:/(_x_)",
             "a ` b",
             "*open",
+            "会議_議事録_最終版.docx",
             "/method /me x",
             "```",
         ] {

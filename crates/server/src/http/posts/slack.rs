@@ -7,7 +7,6 @@ use chat::{Alert, AlertLink, ErrCode, Refusal, Severity};
 use serde_json::{Map, Value};
 
 use super::mrkdwn::{self, Paragraph, format_link};
-use crate::text::code::{FENCE, ends_in_code};
 use crate::text::without_mark;
 
 /// The parts of a block that have words, in the order in which Slack shows them.
@@ -104,8 +103,9 @@ impl SlackLines {
     /// Joins the lines. A block of code that a sender has cut off ends with its field, so that it hides no mention in the next one.
     fn finish(self) -> String {
         let last = self.0.len().saturating_sub(1);
-        let close = |(at, line): (usize, String)| {
-            if at < last && ends_in_code(&line) { format!("{line}\n{FENCE}") } else { line }
+        let close = |(at, line): (usize, String)| match chat::Fenced::open_fence(&line) {
+            Some(fence) if at < last => format!("{line}\n{fence}"),
+            _ => line,
         };
         self.0.into_iter().enumerate().map(close).collect::<Vec<_>>().join("\n")
     }
