@@ -307,7 +307,7 @@ type Page = { [id: string]: Row; problem: Row & { timer?: number } } & {
 type Part =
   | string
   | {
-      tag: 'a' | 'blockquote' | 'code' | 'em' | 'li' | 'ol' | 's' | 'span' | 'strong' | 'ul';
+      tag: 'a' | 'blockquote' | 'code' | 'div' | 'em' | 'li' | 'ol' | 's' | 'span' | 'strong' | 'table' | 'td' | 'th' | 'tr' | 'ul';
       look?: string;
       link?: string;
       width?: number;
@@ -315,11 +315,9 @@ type Part =
       title?: string;
       code?: string;
       dir?: string;
+      tabIndex?: number;
       inside: Part[];
     };
-/** Lines, and what makes parts of them. Of a long block, `text` is only a part of the `whole`. */
-type Show = (text: string, whole?: string) => Part[];
-type Block = [text: string, show: Show];
 
 /** A ticket to be revoked. */
 type Ending = [name: string, hash: string];

@@ -6,7 +6,6 @@ import { test } from 'node:test';
 
 import { SHOWN_BYTES, decodeText, mayBeText } from '../../../crates/web/assets/features/attachments/text-files.js';
 import { learnEmoji, withEmoji } from '../../../crates/web/assets/store/text/emoji.js';
-import { readBlock } from '../../../crates/web/assets/store/text/fences.js';
 import { flat, shape } from '../../../crates/web/assets/store/text/text.js';
 
 test('a language after a fence is not code, but a first line of code is', () => {
@@ -18,7 +17,8 @@ test('a language after a fence is not code, but a first line of code is', () => 
     ['```uptime\n```', '', 'uptime'],
     ['```df -h\npwd\n```', '', 'df -h\npwd'],
   ]) {
-    assert.deepEqual(readBlock(block), { language, code }, block);
+    const shown = /** @type {Exclude<Part, string>} */ (shape(block).first[0]);
+    assert.deepEqual([shown.title ?? '', shown.code], [language, code], block);
   }
   assert.equal(flat('```sh\u2028ls\u2028```').trim(), 'ls');
 });

@@ -12,7 +12,8 @@ import { leave } from '../../../crates/web/assets/store/left.js';
 import { dayName } from '../../../crates/web/assets/store/log.js';
 import { arrange, counted } from '../../../crates/web/assets/store/order.js';
 import { sha256 } from '../../../crates/web/assets/features/login/sha256.js';
-import { BREAK, asName, asText, mayHoldPassword, pieces, read, request, sentence } from '../../../crates/web/assets/connection/wire.js';
+import { BREAK, asName, asText, mayHoldPassword, read, request, sentence } from '../../../crates/web/assets/connection/wire.js';
+import { pieces } from '../../../crates/web/assets/store/text/pieces.js';
 import { Fake } from '../support/fake.mjs';
 import { Page, joined, numbers } from '../support/pages.mjs';
 

@@ -1,16 +1,18 @@
 // @ts-check
-// How the page shows a text (crates/web/assets/store/text/text.js), without a browser: `node --test tests/browser/logic/text.test.mjs`.
+// How the page shows a text (crates/web/assets/store/text), without a browser: `node --test tests/browser/logic/text.test.mjs`.
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
 import { EMOJI, findEmoji, learnEmoji } from '../../../crates/web/assets/store/text/emoji.js';
-import { findMentions, findTypedMention } from '../../../crates/web/assets/store/text/mentions.js';
+import { findMentions, findTypedMention, foldName } from '../../../crates/web/assets/store/text/mentions.js';
 import { isFromBot } from '../../../crates/web/assets/store/text/bots.js';
 import { highlightMentions } from '../../../crates/web/assets/store/text/mention-highlights.js';
+import { scan } from '../../../crates/web/assets/store/text/scanner.js';
 import { flat, shape, toPlainText } from '../../../crates/web/assets/store/text/text.js';
-import { BREAK, pieces } from '../../../crates/web/assets/connection/wire.js';
+import { BREAK } from '../../../crates/web/assets/connection/wire.js';
+import { pieces } from '../../../crates/web/assets/store/text/pieces.js';
 
 /** @typedef {Exclude<Part, string>} Made */
 
@@ -34,6 +36,14 @@ const blocks = (/** @type {string} */ text) =>
   elements(shown(text))
     .filter(({ look }) => look === 'block')
     .map(seen);
+/** @param {string} text @param {string[]} names */
+const highlights = (text, names) =>
+  elements(highlightMentions(shown(text), names, 'ann')).filter(({ look }) => look?.startsWith('mention'));
+/** The kinds of the blocks of a text, each with its number of lines. @param {string} text */
+const kinds = (text) =>
+  scan(text)
+    .map(({ kind, lines }) => `${kind} ${lines.length}`)
+    .join(', ');
 
 const DF = 'Filesystem  Size  Used\n/dev/sda1   100G   94G\n';
 const TRACE = `Exception in thread "main" java.lang.IllegalStateException: no disk
@@ -304,15 +314,24 @@ test('a notification has no markup, no names of emoji and no command', () => {
   }
 });
 
-test('each text of the table that the server is tested with mentions the same accounts', () => {
+test('each text of the table that the server is tested with mentions and highlights the same accounts', () => {
   const accounts = ['all', 'anna', 'bob', 'ann_a', 'anna.kim', '田中', '田中太郎', '철수', 'ユーザー', 'สมชาย'];
   const table = readFileSync(new URL('../../../chat/src/types/mention/cases.txt', import.meta.url), 'utf8');
   const cases = [...table.matchAll(/^([^#].*?)\t(.*)$/gm)];
   assert.ok(cases.length > 50);
-  for (const [, expected, text] of cases) {
-    const meant = findMentions(text.replaceAll('\\n', BREAK)).flatMap((names) => names.find((name) => accounts.includes(name)) ?? []);
-    assert.equal(meant.join(' ') || '-', expected, text);
+  for (const [, expected, written] of cases) {
+    const text = written.replaceAll('\\n', BREAK);
+    const meant = findMentions(text).flatMap((names) => names.find((name) => accounts.includes(name)) ?? []);
+    assert.equal(meant.join(' ') || '-', expected, written);
+    // With all accounts as candidates, only the scanner keeps a name in code from being highlighted.
+    const highlighted = highlights(text, accounts).map((part) => foldName(letters(part).slice(1)));
+    assert.equal(highlighted.join(' ') || '-', expected, written);
   }
+});
+
+test('beyond the limit of 50 mentions, a name is highlighted only once', () => {
+  const found = highlights(`${'*@ann'.repeat(1580)} @bob @bob`, ['ann', 'bob']).map(letters);
+  assert.deepEqual(found, [...Array(50).fill('@ann'), '@bob']);
 });
 
 test('names are suggested only where they would be mentions', () => {
@@ -334,87 +353,168 @@ test('names are suggested only where they would be mentions', () => {
   }
 });
 
-test('no letter is lost, so that a copy is what was typed', () => {
-  const words = [
-    '*',
-    '**',
-    '_',
-    '`',
-    '```',
-    '\n',
-    '\n',
-    '> ',
-    '#',
-    '  ',
-    ' ',
-    'a',
-    'b.',
-    '(',
-    ')',
-    'www.a',
-    'http://a',
-    '/',
-    '#ops',
-    'FIRING ',
-    '1',
-    '\t',
-    '- ',
-    '1. ',
-    '~~',
-    '[a](http://a',
-    '[',
-  ];
-  let seed = 1;
-  const next = () => words[(seed = (seed * 48271) % 2147483647) % words.length];
-  for (let round = 0; round < 5000; round++) {
-    const text = Array.from({ length: 1 + (round % 60) }, next).join('');
-    assert.equal(shown(text).map(letters).join(''), text);
+test('a line belongs to the first of fence, quote, list, table and prose that takes it', () => {
+  for (const [text, expected] of [
+    ['```\n> a\n- b\n- c\nd  e\nf  g\n```\nend', 'fence 7, prose 1'],
+    ['> a  b\n>\n> - c  d\n> - e', 'quote 4'],
+    ['- a  b\n- c  d', 'list 2'],
+    ['a  b\n> c  d\n• e  f\ng  h', 'prose 1, quote 1, list 1, prose 1'],
+    [`${DF}- check it\n- fix it`, 'columns 2, list 2'],
+    ['see ```a\nb```> c', 'prose 1, fence 2, prose 1'],
+    ['- run ```ls```\n- then `a  b`', 'list 2'],
+    ['`a  b`\n`c  d`', 'prose 2'],
+    // As Slack, word processors and people write lists.
+    ['Plan:\n• db\n    ◦ drain\n    ◦ stop\n        ▪\ufe0e wait\n• web', 'prose 1, list 5'],
+    ['1. db\n    a. drain\n        i. wait\n        ii. look\n2. web', 'list 5'],
+    ['Before:\n1.\tDrain\n2.\tInstall\n•\tTell\no\tthem\n\uf0a7\tnow', 'prose 1, list 5'],
+    ['1.\tDrain\n\n2.\tInstall\n\nDone', 'list 3, prose 2'],
+    ['1. Drain the host,\n   and wait\n2. Install,\n   and look', 'list 4'],
+    ['◦ alone', 'list 1'],
+    // What only resembles a list.
+    ['A. Smith\nB. Jones', 'prose 2'],
+    ['1.\tdb1\t91%\n2.\tdb2\t7%', 'columns 2'],
+    ['- name: a\n  image: b\n- name: c\n  image: d', 'columns 4'],
+    ['web:\n  ports:\n    - 80\n    - 443', 'columns 4'],
+    ['on:\n  - push\n  - tag\njobs:\n  build: make', 'columns 5'],
+    ['● db.service\n     Loaded: yes\n     Active: no', 'columns 3'],
+    ['-\told()\n+\tnew()', 'columns 2'],
+    ['- a\n- b\n\n+ c', 'list 2, prose 2'],
+    ['Disks\n| a | b |\n|---|--:|\n| 1 | 2 |\nend', 'prose 1, pipes 3, prose 1'],
+    ['a | b\n--- | ---\n1 | 2', 'pipes 3'],
+    ['+---+---+\n| a | b |\n+---+---+', 'columns 3'],
+    ['ps | grep a\nls | wc', 'prose 2'],
+  ]) {
+    assert.equal(kinds(text), expected, text);
   }
 });
 
-test('8 KB of any sign take some milliseconds', () => {
-  const signs = [
-    '*',
-    '_',
-    '#',
-    '>',
-    '`',
-    '> ',
-    '*a ',
-    '_a ',
-    '_a_',
-    '`a',
-    '*`',
-    '*a`_',
-    '#a ',
-    '```',
-    '(',
-    'http://a/)',
-    '{',
-    BREAK,
-    '  a',
-    '> \u2028',
-    'a\t',
-    'a\t\u2028',
-    '[',
-    '[a](http://a',
-    '[a](http://a/()',
-    '~',
-    '~~a ',
-    ':',
-    ':a:',
-    ' ',
-    '- \u2028',
-    ' \u2028',
-  ];
-  for (const text of signs.flatMap((sign) => [sign.repeat(8192 / sign.length), `http://a.example/${sign.repeat(8192 / sign.length)}x`])) {
-    // The best of some: the machine may be busy.
-    const times = Array.from({ length: 5 }, () => {
-      const from = process.cpuUsage();
-      shape(text);
-      const { user, system } = process.cpuUsage(from);
-      return (user + system) / 1000;
-    });
-    assert.ok(Math.min(...times) < 50, `${text.slice(0, 30)}: ${times}`);
+test('items keep their depth, their numbers and their letters', () => {
+  const text = '1.\tone *all*\n    a. first\n        ◦ deep\n       more\n7.\tseven\n•\tdot';
+  const items = elements(shown(text)).filter(({ tag }) => tag === 'li');
+  assert.deepEqual(
+    items.map((item) => [item.look, item.value, seen(item)]),
+    [
+      ['number depth-0', 1, 'one all\n'],
+      ['lettered depth-1', undefined, 'a.first\n'],
+      ['bullet depth-2', undefined, 'deep\nmore\n'],
+      ['number depth-0', 7, 'seven\n'],
+      ['bullet depth-0', undefined, 'dot'],
+    ],
+  );
+  assert.deepEqual([all('ol', text).length, all('ul', text), all('strong', text)], [1, ['dot'], ['all']]);
+});
+
+test('the cells of a Markdown table have markup, and pipes in code or after a backslash', () => {
+  const text = '| Host | Used |\n|:-:|--:|\n| *db1* | `a|b` |\n| c\\|d |';
+  assert.deepEqual([all('th', text), all('td', text), all('strong', text)], [[' Host ', ' Used '], [' db1 ', ' a|b ', ' c|d '], ['db1']]);
+  assert.deepEqual(
+    elements(shown(text)).flatMap(({ tag, look }) => (tag === 'th' ? look : [])),
+    ['centre', 'end'],
+  );
+  assert.equal(flat(text).trim(), 'Host | Used db1 | a|b c|d');
+});
+
+test('a longer fence holds shorter ones, also when the text is cut', () => {
+  const code = 'Install it:\n```sh\nmake install\n```\n';
+  assert.deepEqual(blocks(`The README should say:\n\`\`\`\`\n${code}\`\`\`\``), [code]);
+  const parts = pieces(`\`\`\`\`diff\n${'+```\n+@all\n'.repeat(1000)}\`\`\`\``.replaceAll('\n', BREAK));
+  assert.ok(parts.length > 1);
+  for (const part of parts) assert.deepEqual([part.slice(0, 8), blocks(part).length, findMentions(part)], ['````diff', 1, []]);
+  for (const text of ['`'.repeat(20_000), `\`\`\`${BREAK}${'x'.repeat(20_000)}`]) assert.ok(pieces(text).length <= 4);
+});
+
+test('the lines of a diff are coloured, also at the end of a long one', () => {
+  const looks = (/** @type {Part[]} */ parts) => elements(parts).flatMap(({ look }) => look?.match(/^diff-(.*)/)?.[1] ?? []);
+  const diff = '--- a/x\n+++ b/x\n@@ -1 +1 @@\n same\n--- a comment in SQL\n-old\n+new\n';
+  assert.deepEqual(looks(shown(`\`\`\`diff\n${diff}\`\`\``)), ['head', 'head', 'head', 'removed', 'removed', 'added']);
+  assert.deepEqual(looks(shown(`\`\`\`sh\n${diff}\`\`\``)), []);
+  assert.deepEqual(looks(shape(`\`\`\`diff\n${' same\n'.repeat(30)}+new\n\`\`\``).last), ['added']);
+});
+
+test('scripts without spaces need none around their marks', () => {
+  const text = '这是*重要*的通知\n*注意*：明日\n会議は~三時~四時から、これは_斜体_です。「**太字**」\n*중요*합니다';
+  assert.deepEqual([all('strong', text), all('s', text), all('em', text)], [['重要', '注意', '太字', '중요'], ['三時'], ['斜体']]);
+  for (const plain of ['3時~5時', '三時~四時、五時~六時', '好的~谢谢~', '안녕~반가워~요', '会議_議事録_最終版.docx']) {
+    assert.deepEqual(shown(plain), [plain]);
+  }
+});
+
+test('a link has all of its JSON, but not the quotation marks around it', () => {
+  for (const link of [
+    'https://grafana.example/explore?left={"queries":[{"expr":"up"}],"range":{"from":"now-1h"}}',
+    'https://grafana.example/explore?left=["now-1h","now",{"expr":"up"}]&orgId=1',
+  ]) {
+    for (const text of [link, `see "${link}".`, `{"url":"${link}","a":1}`, `[graph](${link})`]) assert.deepEqual(links(text), [link], text);
+  }
+});
+
+/** What markup is made of. */
+const FRAGMENTS = [
+  ...['*', '**', '_', '~', '~~', '`', '```', '````', '```diff\n', '\n', '\n', '\n', ' ', '  ', '\t', '> ', '>', '#', '#ops', 'FIRING '],
+  ...[
+    '- ',
+    '+ ',
+    '• ',
+    '    ◦ ',
+    '1. ',
+    '1.\t',
+    '  a. ',
+    'key: ',
+    '|',
+    '\\|',
+    '\n|a|b|\n|-|-|\n',
+    '\n-|-\n',
+    'a',
+    'b.',
+    '1',
+    '重',
+    '。',
+    '👋',
+  ],
+  ...['(', ')', '[', ']', '{', '}', '"', '/', 'www.a', 'http://a', '[a](http://a', '@ann', '@'],
+];
+
+/** Returns a function that draws texts of so many fragments. @param {number} seed */
+function drawTexts(seed) {
+  const next = () => FRAGMENTS[(seed = (seed * 48271) % 2147483647) % FRAGMENTS.length];
+  return (/** @type {number} */ length) => Array.from({ length }, next).join('');
+}
+
+test('no character is dropped, from a text or from any of its lines', () => {
+  const draw = drawTexts(1);
+  for (let round = 0; round < 5000; round++) {
+    const text = draw(1 + (round % 60));
+    const { all: show, count } = shape(text);
+    const cut = round % count;
+    assert.equal(highlightMentions(show(), ['ann'], 'ann').map(letters).join(''), text);
+    assert.equal([...show(0, cut), ...show(cut)].map(letters).join(''), text);
+  }
+});
+
+test('the time for a text grows as its length does', () => {
+  const units = ['*a ', '_a_', '`a', '*a`_', '#1 ', '*@ann', '@aא!', 'http://a/)', 'http://a/{"', 'http://@ ', '[a](http://a/()', 'a.b'];
+  units.push(':a:', '👋\u200d', '\u0301\u0323', '> \n', '- \n', '- a: b\n  c: d\n', '-\n+ ', 'a\t\n', '|\n', '```\n', '重*', '重_a');
+  const draw = drawTexts(2);
+  /** The processor's time for all that rows do with their texts, in milliseconds. @param {string[]} texts */
+  function measure(texts) {
+    const start = process.cpuUsage();
+    for (const text of texts) {
+      findMentions(text);
+      highlightMentions(shape(text).all(), ['ann', 'bob'], 'ann');
+    }
+    const { user, system } = process.cpuUsage(start);
+    return (user + system) / 1000;
+  }
+  for (const unit of [...FRAGMENTS, ...units, ...Array.from({ length: 20 }, () => draw(3))]) {
+    for (const start of ['', '@bob http://a.example/']) {
+      const write = (/** @type {number} */ length, /** @type {string} */ end) => start + unit.repeat(length / unit.length) + end;
+      /** One long text takes as long as 32 short ones, or 32 times as long if time grows with the square. @param {string} end */
+      function isLinear(end) {
+        const long = measure([write(16_000, end)]);
+        return long < 25 || long < 4 * measure(Array.from({ length: 32 }, (_, at) => write(500, end + at)));
+      }
+      // A collection of garbage may fall into one attempt.
+      assert.ok(['x', 'y', 'z'].some(isLinear), JSON.stringify(start + unit));
+    }
   }
 });

@@ -7,9 +7,7 @@ export const BREAK = '\u2028';
 /** The sender of the cluster's own notices about paging. It is not an account. */
 export const PAGER = '@pager';
 
-/** A longer text is sent in parts. With key and name, one fits the server's usual limit for a line. */
-const PART_BYTES = 8000;
-/** A text in more parts is hardly meant. */
+/** A longer text is hardly meant to be sent, even in parts. */
 const TEXT_MAX = 200_000;
 
 /** Colours, titles and cursor movements of a terminal. */
@@ -100,25 +98,6 @@ export function asText(typed) {
 
 /** @param {string} text */
 export const isTooLong = (text) => text.length > TEXT_MAX;
-
-/**
- * A text in parts that can be sent: cut at a line break or a space, if there is one. Code that is cut is code in both parts.
- * @param {string} text
- */
-export function pieces(text) {
-  const found = [];
-  const fence = '```';
-  const room = new Uint8Array(PART_BYTES);
-  for (let rest = text; rest; ) {
-    const fits = new TextEncoder().encodeInto(rest, room).read;
-    const begin = rest.slice(0, fits);
-    const end = fits === rest.length ? fits : Math.max(begin.lastIndexOf(BREAK), 0) || Math.max(begin.lastIndexOf(' '), 0) || fits;
-    const isCode = end < rest.length && begin.slice(0, end).split(fence).length % 2 === 0;
-    found.push(rest.slice(0, end) + (isCode ? BREAK + fence : ''));
-    rest = (isCode ? fence + BREAK : '') + rest.slice(end).replace(/^[\u2028 ]/, '');
-  }
-  return found;
-}
 
 /** The command that was typed, such as `/help`. `/me` is none, and neither is `/etc/passwd`. @param {string} typed */
 export const commandIn = (typed) => typed.match(/^\/(?!me\s)\p{L}+(?=\s|$)/u)?.[0] ?? '';

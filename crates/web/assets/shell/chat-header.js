@@ -4,13 +4,13 @@
 import { inside } from '../connection/wire.js';
 import { describeAbsence } from '../features/oncall/wording.js';
 import { describePause } from '../features/people/quiet-hours.js';
-import { parts } from '../store/text/text.js';
+import { readInline } from '../store/text/inline.js';
 import { chatIcon, drawChatLabel } from '../widgets/chat-label.js';
 import { $, el, made, put } from '../widgets/dom.js';
 
 /** Shows a topic with its links and emoji. @param {HTMLElement} element @param {string} topic */
 export function drawTopic(element, topic) {
-  const shown = parts(topic).map(made);
+  const shown = readInline(topic).map(made);
   const text = shown.map((node) => (typeof node === 'string' ? node : node.textContent)).join('');
   // A link that is replaced would lose the focus.
   if (element.textContent !== text) element.replaceChildren(...shown);

@@ -1,7 +1,8 @@
 // @ts-check
 // Offers to send a text as a file if it is too long for one message.
 
-import { asText, isTooLong, pieces } from '../connection/wire.js';
+import { asText, isTooLong } from '../connection/wire.js';
+import { pieces } from '../store/text/pieces.js';
 import { put } from '../widgets/dom.js';
 
 /** A text with fewer characters always fits into one message. */

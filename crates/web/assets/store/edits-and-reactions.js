@@ -2,7 +2,8 @@
 // What is said about messages: edits, reactions, and erasing them. Pure.
 
 import { plain } from './log.js';
-import { BLOCKED, asText, mayHoldPassword, pieces, sentence } from '../connection/wire.js';
+import { BLOCKED, asText, mayHoldPassword, sentence } from '../connection/wire.js';
+import { pieces } from './text/pieces.js';
 
 /** Events about one message. */
 const ABOUT = ['file', 'replied', 'broadcast', 'mentioned', 'edited', 'reacted', 'unreacted'];

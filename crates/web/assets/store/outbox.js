@@ -6,7 +6,8 @@
 // - One line is on its way at a time, so they are there in the order in which they were typed, whatever is refused for now.
 // - Lines and files of a chat keep their order, too. Only a file that is slow on a working connection lets later lines pass.
 
-import { BLOCKED, asText, commandIn, isTooLong, mayHoldPassword, pieces, sentence } from '../connection/wire.js';
+import { BLOCKED, asText, commandIn, isTooLong, mayHoldPassword, sentence } from '../connection/wire.js';
+import { pieces } from './text/pieces.js';
 import { warnAboutMentions } from './unmatched-mentions.js';
 
 export class Outbox {

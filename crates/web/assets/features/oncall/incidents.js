@@ -4,7 +4,8 @@
 // Three sources tell the state of an incident: the reply to `incidents`, events, and the replies to this connection's own requests,
 // which cause no event here. When their order is in doubt, the incidents are listed again.
 
-import { asText, message, pieces, sentence } from '../../connection/wire.js';
+import { asText, message, sentence } from '../../connection/wire.js';
+import { pieces } from '../../store/text/pieces.js';
 import { describeLeftOut, gravityOf, sendAnswer } from './answers.js';
 import { Cards } from './cards.js';
 import { change, sumUp } from './requests.js';

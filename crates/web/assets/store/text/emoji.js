@@ -17,7 +17,7 @@ const isSlice = (text, start, end) =>
   /^:[+-]?\d+:$/.test(text.slice(start, end)) && (text[start - 1] === '[' || /\d/.test(text.charAt(end)));
 
 /** An emoji that Slack's name of a skin tone follows. */
-const TONE = /(\p{Emoji_Modifier_Base})\ufe0f?((?:\u200d.\ufe0f?)*):skin-tone-([2-6]):/gu;
+const TONE = /(\p{Emoji_Modifier_Base})\ufe0f?((?:\u200d.\ufe0f?){0,4}):skin-tone-([2-6]):/gu;
 const COUNTRIES = new Intl.DisplayNames('en', { type: 'region', fallback: 'none' });
 
 /** Returns the emoji of the list, or the flag for a name such as `flag-de`. @param {string} name */

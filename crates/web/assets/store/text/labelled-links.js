@@ -5,12 +5,12 @@ import { unturned } from '../../connection/wire.js';
 import { withEmoji } from './emoji.js';
 
 /** A character of the address. Those that change the direction of writing end it. */
-const IN_URL = String.raw`[^\s()<>"\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]`;
+const IN_URL = String.raw`[^\s()<>\x60\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]`;
 
-/** Finds such a link. Its address may contain pairs of parentheses. */
+/** Matches such a link at `lastIndex`. Its address may contain pairs of parentheses. */
 export const LABELLED_LINK = new RegExp(
   String.raw`\[(?<label>[^\s\[\]][^\[\]\n]{0,199})\]\((?<url>https?:\/\/${IN_URL}+(?:\(${IN_URL}*\)${IN_URL}*)*)\)`,
-  'u',
+  'uy',
 );
 
 /** Text that is not displayed, but copied. @param {string} text @returns {Part} */

@@ -1,8 +1,12 @@
 // @ts-check
 // Finds the mentions in a text by the server's rule (chat/src/types/mention.rs). Both are tested against one table of cases. Pure.
 
+import { maskCode } from './fences.js';
+import { findPathEnd } from './links.js';
+import { CJK_PUNCTUATION, UNSPACED } from './scripts.js';
+
 /** The server reads so many mentions of a text, and tries so many ends of a word and of a letter for each. */
-const MENTIONS_MAX = 50;
+export const MENTIONS_MAX = 50;
 const WORD_ENDS_MAX = 4;
 const LETTER_ENDS_MAX = 12;
 /** No name that is typed has more characters. */
@@ -11,17 +15,12 @@ const TYPED_MAX = 96;
 /** The names that mention all members of a room. All but the first do so only if no member has that name. */
 export const EVERYONE = ['all', 'here', 'channel', 'everyone'];
 
-/** The scripts that put no spaces around names: Thai, Lao, Tibetan, Burmese, Khmer, Chinese, Japanese and Korean. */
-const UNSPACED =
-  /[\u0e00-\u109f\u1100-\u11ff\u1780-\u17ff\u3005-\u3007\u3040-\u31ff\u3400-\u9fff\uac00-\ud7ff\uf900-\ufaff\uff66-\uffdc\u{20000}-\u{3ffff}]/u;
-const CJK_PUNCTUATION = '\u3001-\u3004\u3008-\u301f！（），：；？｡､';
 const LETTER = /(?![_·・･]|\ufe0e|\ufe0f)\p{XIDC}/u;
 const SPACED_LETTER = `(?!${UNSPACED.source})${LETTER.source}`;
 const HOST = '[a-zA-Z\\d.-]*[a-zA-Z\\d]\\.[a-zA-Z]{2,}';
 
-const FENCED_CODE = /`{3,}[^]*?(?:```|$)/g;
-const INLINE_CODE = /`[^`\n\u2028]+`/g;
-const ADDRESS = new RegExp(`(?:://|(?<![@＠﹫a-zA-Z\\d.-])${HOST}/)[^\\s<>"${CJK_PUNCTUATION}]*`, 'gu');
+const ADDRESS_START = new RegExp(`://|(?<![@＠﹫a-zA-Z\\d.-])${HOST}/`, 'gu');
+const ADDRESS_END = new RegExp(`[\\s<>${CJK_PUNCTUATION}]`, 'u');
 /** Chinese and Japanese writers put no space between an address and a mention. */
 const SIGN_IN_ADDRESS = new RegExp(`(?<!${UNSPACED.source})[@＠﹫]`, 'gu');
 /** An at sign that can begin a mention, and the word after it. */
@@ -39,49 +38,81 @@ export function foldName(typed) {
     .normalize('NFC');
 }
 
+/** Overwrites the at signs in web addresses. @param {string} text */
+function maskAddresses(text) {
+  let masked = '';
+  for (const { index } of text.matchAll(ADDRESS_START)) {
+    if (index < masked.length) continue;
+    const address = text.slice(
+      index,
+      findPathEnd(text, index, (at) => ADDRESS_END.test(text[at])),
+    );
+    masked += text.slice(masked.length, index) + address.replace(SIGN_IN_ADDRESS, '/');
+  }
+  return masked + text.slice(masked.length);
+}
+
 /** Finds the at signs outside of code and web addresses. Each match has the word after its sign. @param {string} text */
 function findSigns(text) {
   if (!/[@＠﹫]/.test(text)) return [];
-  const blank = (/** @type {string} */ code) => '\n'.repeat(code.length);
-  const prose = text.replace(FENCED_CODE, blank).replace(INLINE_CODE, blank);
-  return [...prose.replace(ADDRESS, (address) => address.replace(SIGN_IN_ADDRESS, '/')).matchAll(MENTION)];
+  const prose = maskCode(text, '\n');
+  return (prose.includes('/') ? maskAddresses(prose) : prose).matchAll(MENTION);
 }
 
-/** Lists the names with which a word can begin, the longest first. @param {string} word */
+/** Lists the names with which a word can begin, the longest first, and the length of each as it was typed. @param {string} word */
 function listNames(word) {
   const letters = [...word];
   const names = [];
-  let [wordEnds, letterEnds] = [0, 0];
+  let [wordEnds, letterEnds, length] = [0, 0, 0];
   for (let end = 1; end <= letters.length && wordEnds < WORD_ENDS_MAX; end++) {
-    const typed = letters.slice(0, end).join('');
+    length += letters[end - 1].length;
     const isUnspacedEnd = UNSPACED.test(letters[end - 1] + letters[end]) && NEW_LETTER.test(letters[end]);
-    if (!MORE_OF_WORD.test(word.slice(typed.length))) wordEnds++;
+    if (!MORE_OF_WORD.test(word.slice(length))) wordEnds++;
     else if (isUnspacedEnd && letterEnds < LETTER_ENDS_MAX) letterEnds++;
     else continue;
-    names.unshift(foldName(typed));
+    names.unshift({ name: foldName(word.slice(0, length)), length });
   }
   return names;
 }
 
+/** The mentions of recent texts, the oldest first. Every draw asks for those of each row. @type {Map<string, string[][]>} */
+const remembered = new Map();
+const REMEMBERED_MAX = 500;
+
 /**
  * Lists the names that fit each mention of a text, the longest first. The first one that has an account is meant.
- * @param {string} text
+ * @param {string} text @returns {string[][]}
  */
 export function findMentions(text) {
-  const words = new Set(findSigns(text).map(([, word]) => word));
-  return [...words].slice(0, MENTIONS_MAX).map(listNames);
+  const known = remembered.get(text);
+  if (known) return known;
+  const words = new Set();
+  for (const [, word] of findSigns(text)) {
+    if (words.add(word).size === MENTIONS_MAX) break;
+  }
+  const mentions = [...words].map((word) => listNames(word).map(({ name }) => name));
+  if (mentions.length) remembered.set(text, mentions);
+  if (remembered.size > REMEMBERED_MAX) remembered.delete(remembered.keys().next().value ?? '');
+  return mentions;
 }
 
 /** Finds where a text mentions any of these names. @param {string} text @param {string[]} names */
 export function locateMentions(text, names) {
-  return findSigns(text).flatMap(({ index, 1: word }) => {
-    const name = listNames(word).find((one) => names.includes(one));
-    if (!name) return [];
-    // Folding can change the length of a name.
-    let length = word.length;
-    while (length > 0 && foldName(word.slice(0, length)) !== name) length--;
-    return { start: index, end: index + 1 + length, name };
-  });
+  const places = [];
+  /** @type {Map<string, { name: string, length: number } | undefined>} */
+  const meant = new Map();
+  for (const { index, 1: word } of findSigns(text)) {
+    if (!meant.has(word)) {
+      if (meant.size === MENTIONS_MAX) break;
+      meant.set(
+        word,
+        listNames(word).find(({ name }) => names.includes(name)),
+      );
+    }
+    const mention = meant.get(word);
+    if (mention) places.push({ start: index, end: index + 1 + mention.length, name: mention.name });
+  }
+  return places;
 }
 
 /** Whether a text mentions this name, unless a longer one that also fits has an account. @param {string} text @param {string} name */
@@ -89,7 +120,7 @@ export const mayMention = (text, name) => findMentions(text).some((names) => nam
 
 /** Returns the mention that ends at the cursor, with its at sign, or an empty string. @param {string} text @param {number} cursor */
 export function findTypedMention(text, cursor) {
-  const sign = findSigns(text).findLast(({ index }) => index < cursor);
+  const sign = [...findSigns(text)].findLast(({ index }) => index < cursor);
   if (!sign || cursor > sign.index + 1 + sign[1].length) return '';
   const typed = text.slice(sign.index, cursor);
   return /^.[^@＠﹫]+$/.test(typed) ? typed : '';
