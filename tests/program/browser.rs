@@ -126,6 +126,12 @@ fn a_browser_signs_a_lost_device_out() {
 
 #[test]
 #[ignore = "needs Chromium"]
+fn a_browser_deletes_the_chats_to_which_it_has_lost_access() {
+    browse("accounts/lost-access.mjs");
+}
+
+#[test]
+#[ignore = "needs Chromium"]
 fn a_browser_sets_up_a_rotation_and_acknowledges_incidents() {
     browse("oncall/basics.mjs");
 }

@@ -182,7 +182,7 @@ test('a team of six is set up with one shell command, and works in the browser',
     await told(mal, 'suspended');
     await button(ann, 'Resume mal').click();
     await button(ann, 'Suspend mal').waitFor();
-    await signIn(mal, 'mal', PASSWORD);
+    await mal.reload();
     await chat(mal, '#ops').waitFor();
     await mal.context().close();
     await ann.getByRole('tab', { name: 'Rooms' }).click();

@@ -12,6 +12,7 @@ import { addressOf, asName, chatOf, messageIn, nameIn } from '../connection/wire
 import { setUpCompanyLogin } from '../features/login/company.js';
 import { setUpLinkPage } from '../features/login/link-page.js';
 import { takeCallback } from '../features/login/provider.js';
+import { setUpResumption } from '../features/login/resumption.js';
 import { setUpAway } from '../features/login/sign-out-elsewhere.js';
 import { canNotify } from '../features/notifications/browser-push.js';
 import { Notes } from '../features/notifications/notes.js';
@@ -94,6 +95,7 @@ export function setUpApp(talk, connection, changed) {
   const drawThread = setUpThreadPanel(talk, () => router.goToThread());
   const away = setUpAway(talk, link, changed);
   const drawCompanyLogin = setUpCompanyLogin(talk, connection, acts, callback);
+  const drawResumption = setUpResumption(talk, connection);
   const drawGate = setUpSignIn(talk, connection, acts);
 
   function draw() {
@@ -114,6 +116,7 @@ export function setUpApp(talk, connection, changed) {
     else if (talk.me) onCall.card.draw(false);
     files.draw();
     away.draw();
+    drawResumption();
     notes.tidy();
     const unread = isApp ? formatBadge(talk.alerts.badge, talk.chats.unread()) : '';
     document.title = `${onCall.card.isPagingMe() ? '🚨 ' : ''}${unread ? `${unread.replace(/\d+\+?/, '($&)')} ` : ''}${isApp && talk.open ? `${talk.groups.title(talk.open)} · ` : ''}Plainsong`;

@@ -20,7 +20,7 @@ import { PASSWORD_REFUSALS, currentPass, exchangeWithPassword, isLinked, request
 /** @typedef {import('./company-flow.js').Purpose} Purpose */
 
 /** Returns the function that draws the buttons. @param {Talk} talk @param {Connection} connection @param {Acts} acts @param {Callback} [callback] */
-export function setUpCompanyLogin(talk, connection, { changed, fail, showNotice }, callback) {
+export function setUpCompanyLogin(talk, connection, { changed, fail, showNotice, signOut }, callback) {
   /** @type {Record<string, (...args: any[]) => unknown>} */
   const dialogs = {
     devices: () => openDevices(talk),
@@ -87,7 +87,7 @@ export function setUpCompanyLogin(talk, connection, { changed, fail, showNotice 
     const note = `All your devices, this one too, get no notifications or pages until you sign in on them again. Your phones must be confirmed again. If a device was stolen, first end its session at ${providerName(talk)}.`;
     showRequestForm('Sign out everywhere?', 'Sign out everywhere', [el('p', {}, note), password.row], async () => {
       const { problem } = await requestWithPassword(talk, password.read(), ['company', 'signout']);
-      if (!problem) talk.login.signOut();
+      if (!problem) signOut();
       return problem;
     });
   }

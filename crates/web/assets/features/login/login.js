@@ -3,12 +3,11 @@
 
 import { codeOf } from '../../connection/codes.js';
 import { addEndings, clear, ended, endings, isTicket } from './ending.js';
-import { SAVED_ON_CALL } from '../oncall/saved-copy.js';
 import { labelFor } from '../devices/devices.js';
-import { clearPins } from '../pins/saved-pins.js';
 import { saved } from '../../store/recent-messages.js';
 import { take } from '../../store/left.js';
 import { explainRefusal } from '../../store/rooms.js';
+import { LOSS, SIGNED_OUT, SIGNED_OUT_SUSPENDED, SUSPENDED, deleteChats, deleteUnsent, endLoss, markPasswordChange, recordLoss } from './lost-login.js';
 import { sha256 } from './sha256.js';
 import { storePass } from './with-password.js';
 import { sentence } from '../../connection/wire.js';
@@ -41,8 +40,8 @@ export class Login {
     const isOther = (/** @type {Keep} */ storage, /** @type {string} */ key) => this.account?.isNew || storage.get(key) !== name;
     if (isOther(talk.tab, 'of')) talk.tab.clear();
     if (isOther(talk.keep, 'name')) {
-      ['ticket', 'muted', 'marked', 'last', 'people', 'groups', 'seenReset', SAVED_ON_CALL].forEach((key) => talk.keep.set(key));
-      clearPins(talk.keep);
+      deleteChats(talk.keep);
+      talk.keep.set('seenReset');
     }
     talk.tab.set('of', name);
     talk.keep.set('name', name);
@@ -86,20 +85,20 @@ export class Login {
     }
     if (code === 'WRONG_PASSWORD' && this.renew()) return;
     if (code) {
-      // An account that is suspended can come back.
-      if (code !== 'FORBIDDEN') this.dropStoredLogin();
       // Another account may have this name one day.
       if (code === 'NO_SUCH_USER' && talk.tab.get('of') === login.name) talk.tab.clear();
+      if (code === 'NO_SUCH_USER' && talk.keep.get('name') === login.name) deleteUnsent(talk.keep);
       const isNew = login.op === 'create';
       const closed = 'Sign-up is closed here. Ask an admin for an invitation link, or the operator of this server for an account.';
       /** @type {Texts} */
-      const own = { FORBIDDEN: isNew ? closed : 'This account is suspended, or has no password. Ask an admin, or the operator of this server.' };
+      const own = { FORBIDDEN: isNew ? closed : login.isKnown ? SIGNED_OUT_SUSPENDED : SUSPENDED };
       if (!isNew && !isTicket(login.secret) && !talk.shell.isSignUpClosed) own.NO_SUCH_USER = 'No account has this name. Sign up creates it.';
-      if (isTicket(login.secret)) own.WRONG_PASSWORD = 'You were signed out. Sign in again.';
+      if (isTicket(login.secret)) own.WRONG_PASSWORD = SIGNED_OUT;
       own.BAD_NAME = explainRefusal(code, reason);
-      return this.out(sentence(code, own));
+      return this.lose(sentence(code, own), code === 'FORBIDDEN');
     }
     Object.assign(login, { op: 'login', isUnsure: false, isKnown: true, name: fields?.[2] });
+    endLoss(talk.keep, login.secret);
     this.speakFor(login.name);
     if (login.secret.startsWith('ticket-pass-')) storePass(talk, login.secret);
     talk.isIn = talk.hasQuorum = true;
@@ -113,30 +112,38 @@ export class Login {
       if (!this.account || !fields?.[2]) return;
       this.account.secret = fields[2];
       this.talk.keep.set('ticket', fields[2]);
+      markPasswordChange(this.talk.keep, false);
       this.talk.ask(['device', 'suggest', labelFor(globalThis.navigator?.userAgent)]);
       // A subscription belongs to the ticket.
       this.talk.push.sync();
     });
   }
 
-  /** Removes this login's ticket, which is no longer valid. The stored messages go with it, because the device may be lost. */
-  dropStoredLogin() {
-    const { keep } = this.talk;
-    if (keep.get('ticket') !== this.account?.secret) return;
-    ['ticket', 'last', 'people', 'groups', SAVED_ON_CALL].forEach((key) => keep.set(key));
-    clearPins(keep);
-  }
-
   /** Handles `note|LOGGED_OUT`. @param {string} reason */
   onLoggedOut(reason) {
     if (this.renew()) return;
-    const code = codeOf(reason);
-    if (code === 'ACCOUNT_CHANGED') return this.out('You were signed out: the account has a new password, or was suspended or deleted.');
     const { keep, tab } = this.talk;
-    // A reason without a code may be a revocation, too.
-    this.dropStoredLogin();
-    const why = code === 'TICKET_REVOKED' ? 'This device was signed out. Sign in again.' : `You were signed out: ${reason}.`;
-    this.out(keep.get('name') === tab.get('of') ? why : '');
+    const code = codeOf(reason);
+    /** @type {Texts} */
+    const reasons = {
+      ACCOUNT_CHANGED: 'You were signed out: the account has a new password, or was suspended or deleted.',
+      TICKET_REVOKED: 'This device was signed out. Sign in again.',
+    };
+    // *Sign out* in another tab revokes the ticket, too.
+    if (keep.get('name') !== tab.get('of')) return this.out('');
+    this.lose(reasons[`${code}`] ?? `You were signed out: ${reason}.`, code !== 'TICKET_REVOKED');
+  }
+
+  /**
+   * The cluster has ended or refused this login, in whatever way. If the browser's copy of the chats is that login's, it is deleted, and
+   * the other tabs and addresses follow. A mistyped password deletes nothing.
+   * @param {string} why @param {boolean} [mayReturn] whether the ticket may work again
+   */
+  lose(why, mayReturn = false) {
+    const { keep } = this.talk;
+    const { name, secret, isKnown } = this.account ?? {};
+    if (name && keep.get('name') === name && (isKnown || keep.get('ticket') === secret)) recordLoss(keep, why, mayReturn);
+    this.out(why);
   }
 
   /** Another tab of this browser may have a newer ticket: it has set a new password. */
@@ -155,14 +162,14 @@ export class Login {
    * @param {string} why
    */
   out(why) {
-    // A device that was signed out must not get back in with it.
-    this.talk.tab.set('pass');
+    deleteChats(this.talk.tab);
     this.talk.forget();
     this.talk.shell.ended(why);
   }
 
   /** Removes all that the browser has stored for all tabs. They then leave, too. */
   signOut() {
+    endLoss(this.talk.keep, '');
     clear(this.talk.keep);
     this.leave();
   }
@@ -175,6 +182,8 @@ export class Login {
     const { name = '', secret = '' } = this.account ?? {};
     if (isTicket(secret)) addEndings(talk.keep, [[name, sha256(secret)]]);
     talk.tab.clear();
+    // This tab may have heard of the revocation first.
+    if (!talk.keep.get('name')) talk.keep.set(LOSS);
     this.out('');
   }
 
@@ -199,13 +208,18 @@ export class Login {
     const { talk } = this;
     const login = this.account;
     talk.isIn = false;
-    const lost = () => done('The connection was lost. Try the new password, or change it again.');
+    const lost = () => {
+      markPasswordChange(talk.keep, false);
+      done('The connection was lost. Try the new password, or change it again.');
+    };
     talk.ask(['login', talk.me, old], ({ code }) => {
       if (code) {
         this.enter();
         return done(code === 'WRONG_PASSWORD' ? 'The old password is wrong.' : sentence(code));
       }
+      markPasswordChange(talk.keep, true);
       talk.ask(['passwd', fresh], (reply) => {
+        if (reply.code) markPasswordChange(talk.keep, false);
         if (login && !reply.code) login.secret = fresh;
         talk.isIn = true;
         if (!reply.code) this.fetchTicket();

@@ -1,9 +1,12 @@
 // @ts-check
 // Ends the logins that this browser has at the other addresses of the cluster. Their `out.html` does it: in a hidden frame, or in one
 // window that visits them in turn. An address that has not answered is named on a button.
+//
+// When the cluster ends this login, a frame asks each address to check its own. No window can be opened then, because nobody has clicked.
 
 import { $, el, put } from '../../widgets/dom.js';
 import { addEndings } from './ending.js';
+import { readLoss } from './lost-login.js';
 import { fetchSites, isAnswering, sharesStorage } from '../../connection/addresses.js';
 
 /** An address answers within this, or not at all. */
@@ -21,6 +24,7 @@ export function setUpAway(talk, link, changed) {
   /** @type {Window | null} */
   let visitor = null;
   let timer = 0;
+  let wasLost = false;
 
   function know() {
     sites.clear();
@@ -71,12 +75,17 @@ export function setUpAway(talk, link, changed) {
       far(),
       far().filter((site) => link.doors.includes(site)),
     );
+    openFrames('out.html', (site) => failed.add(site));
+  }
+
+  /** @param {string} page @param {(site: string) => void} [onSilence] */
+  function openFrames(page, onSilence) {
     for (const [site, isNear] of sites) {
       if (!isNear) continue;
-      const frame = el('iframe', { src: `${site}/out.html`, hidden: true });
+      const frame = el('iframe', { src: `${site}/${page}`, hidden: true });
       document.body.append(frame);
       setTimeout(() => {
-        if (frame.isConnected) failed.add(site);
+        if (frame.isConnected) onSilence?.(site);
         frame.remove();
         changed();
       }, PATIENCE);
@@ -98,10 +107,13 @@ export function setUpAway(talk, link, changed) {
   });
 
   function draw() {
+    const isLost = !talk.login.account && Boolean(readLoss(keep));
+    if (isLost && !wasLost) openFrames('out.html#check');
+    wasLost = isLost;
     const hosts = tour.length ? [] : [...failed].map((site) => new URL(site).host);
     $('away').hidden = !hosts.length;
     put($('away'), hosts.length ? `You may still be signed in at ${hosts.join(', ')}. Sign out there (opens a window)` : '');
-    if (!talk.login.account) return;
+    if (!talk.login.account && !isLost) return;
     for (const id of ['out', 'stop']) put($(id), far().length ? 'Sign out (opens a window for the other addresses)' : 'Sign out');
   }
 

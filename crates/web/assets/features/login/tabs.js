@@ -4,6 +4,7 @@
 import { addressOf } from '../../connection/wire.js';
 import { leave } from '../../store/left.js';
 import { saved } from '../../store/recent-messages.js';
+import { readLoss } from './lost-login.js';
 
 /** Signs in with the stored ticket, now and whenever another tab gets a new one. @param {Talk} talk @param {Connection} connection @param {() => void} changed */
 export function followStoredLogin(talk, connection, changed) {
@@ -13,10 +14,17 @@ export function followStoredLogin(talk, connection, changed) {
     if (keep.get('ticket')) connection.signIn('login', keep.get('name'), keep.get('ticket'));
   }
 
+  /** Another tab or address may have found out that the login is lost, while this tab has no connection. */
+  function followLoss() {
+    const loss = readLoss(keep);
+    if (loss && talk.me) talk.login.lose(loss.why);
+  }
+
   addEventListener('storage', ({ key, newValue }) => {
     const of = tab.get('of');
     if (!newValue && [null, 'plainsong.name'].includes(key) && of) talk.login.leave();
-    // A new password has ended this login, and the tab in which it was set has a new ticket.
+    followLoss();
+    // This login has ended, and another tab has set the new password or signed in again.
     if (newValue && key === 'plainsong.ticket' && !talk.login.account && of && of === keep.get('name')) resume();
     changed();
   });
@@ -27,12 +35,15 @@ export function followStoredLogin(talk, connection, changed) {
   });
   addEventListener('pageshow', () => {
     if (talk.me && keep.get('name') !== talk.me) talk.login.leave();
+    followLoss();
     document.body.hidden = false;
   });
 
   // Signed out while this tab was closed.
   if (!keep.get('name')) tab.clear();
-  if (history.state && history.state.of !== keep.get('name')) history.replaceState(null, '', location.pathname);
+  // A tab that starts without the login follows the next sign-in, as the tabs do that have lost it.
+  if (readLoss(keep) && !tab.get('of')) tab.set('of', keep.get('name'));
+  if (history.state && (history.state.of !== keep.get('name') || readLoss(keep))) history.replaceState(null, '', location.pathname);
   resume();
   // The stored copy is shown while the login is on its way. An address that names no chat leads to the one that was open last.
   talk.login.readStored();

@@ -30,9 +30,3 @@ export const loadCurrentAt = (keep) => keep.get(CURRENT_AT, 0);
 
 /** @param {Keep} keep @param {number} time */
 export const saveCurrentAt = (keep, time) => keep.set(CURRENT_AT, time);
-
-/** Removes all copies. @param {Keep} keep */
-export function clearPins(keep) {
-  for (const room of listSavedRooms(keep)) savePins(keep, room);
-  keep.set(CURRENT_AT);
-}
