@@ -10,10 +10,19 @@ export const fetchHeaders = () =>
     () => new Headers(),
   );
 
-/** Resolves with the address to hand out to others, with a final slash: the one that leads to all hosts, or else this one. */
-export async function fetchCommonAddress() {
-  const url = (await fetchHeaders()).get('plainsong-common-url');
-  return `${url ?? location.origin}/`;
+/**
+ * Resolves with the address to hand out to others, with a final slash: the one that leads to all hosts, or else this one. While this one
+ * is down, another replica that answers takes its place.
+ * @param {Keep} keep
+ */
+export async function fetchCommonAddress(keep) {
+  const headers = await fetchHeaders();
+  if (headers.has('plainsong-files')) return `${headers.get('plainsong-common-url') ?? location.origin}/`;
+  // The stored page remembers what this host has last said.
+  const common = (await globalThis.caches?.match('./').catch(() => undefined))?.headers.get('plainsong-common-url');
+  if (common && common !== location.origin) return `${common}/`;
+  const answers = keep.get('doors', []).map(async (/** @type {string} */ door) => ((await isAnswering(door)) ? door : Promise.reject()));
+  return `${await Promise.any(answers).catch(() => location.origin)}/`;
 }
 
 /**

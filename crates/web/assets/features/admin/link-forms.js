@@ -86,7 +86,7 @@ export function askForInvitation(talk, created, proposed = [], people = 1) {
     if (chosen.length > ROOMS_MAX) return `Choose at most ${ROOMS_MAX} rooms.`;
     const [{ token, problem }, address] = await Promise.all([
       createLink(talk, password.read(), 'invite', [lifetime.value, count, ...chosen]),
-      fetchCommonAddress(),
+      fetchCommonAddress(talk.keep),
     ]);
     password.clear();
     if (!token) return problem;
@@ -113,7 +113,10 @@ export function askForReset(talk, name, created) {
   const note = el('p', { className: 'hint' }, `Using the link signs ${who} out on all devices, and ${who} sees that you made it.`);
   const password = passwordField(talk, ['reset', name], PASSWORD_HINT);
   showRequestForm(`Reset the password of ${name}`, 'Create link', [warning, note, password.row], async (dialog) => {
-    const [{ token, problem }, address] = await Promise.all([createLink(talk, password.read(), 'reset', [name]), fetchCommonAddress()]);
+    const [{ token, problem }, address] = await Promise.all([
+      createLink(talk, password.read(), 'reset', [name]),
+      fetchCommonAddress(talk.keep),
+    ]);
     password.clear();
     if (!token) return problem;
     created();
@@ -139,7 +142,10 @@ export function askForWelcome(talk, names, done) {
   const note = el('p', { className: 'hint' }, 'A link works once, within 14 days, and replaces an earlier one for the same person.');
   const password = passwordField(talk, ['welcome', names], PASSWORD_HINT);
   showRequestForm(title, names.length > 1 ? 'Create links' : 'Create link', [warning, note, password.row], async (dialog) => {
-    const [{ created, problem }, address] = await Promise.all([createWelcomeLinks(talk, password.read(), names), fetchCommonAddress()]);
+    const [{ created, problem }, address] = await Promise.all([
+      createWelcomeLinks(talk, password.read(), names),
+      fetchCommonAddress(talk.keep),
+    ]);
     password.clear();
     if (!created.length) return problem;
     done();

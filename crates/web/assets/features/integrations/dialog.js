@@ -27,7 +27,7 @@ export function mayManageIntegrations(talk) {
 
 /** Fetches the addresses for a recipe. A page that came by HTTPS offers none without it. @param {Talk} talk */
 async function fetchAddresses(talk) {
-  const [{ data }, address] = await Promise.all([submit(talk, ['status']), fetchCommonAddress()]);
+  const [{ data }, address] = await Promise.all([submit(talk, ['status']), fetchCommonAddress(talk.keep)]);
   const common = address.slice(0, -1);
   const urls = webAddressesIn(data);
   const hosts = [...new Set(urls)].filter((url) => location.protocol === 'http:' || url.startsWith('https:')).sort();
