@@ -137,7 +137,7 @@ for (const [name, start] of [
     await bob.getByText('First confirm that it is you').waitFor();
     await shoot(bob, 'confirm');
     await Promise.all([bob.waitForEvent('load'), button(bob, `Confirm with ${name}`).click()]);
-    await box(bob, 'Name of the device').fill('IRC');
+    assert.equal(await box(bob, 'Name of the device').inputValue(), 'IRC');
     await button(bob, 'Create ticket').click();
     const ticket = await box(bob, 'Ticket').inputValue();
     await button(bob, 'Done').click();
@@ -158,6 +158,27 @@ for (const [name, start] of [
     await admin.getByText('admin · still has a password').waitFor();
     await admin.getByText(new RegExp(`signs in with ${name} as .?${provider.nameOf('zoe')}`)).waitFor();
     await shoot(admin, 'people');
+
+    // The forms keep what was entered over a visit to the provider.
+    await run('account', 'admin', 'bob');
+    await ann.ok('join|#general');
+    await ann.ok('join|#lunch');
+    /** Drops the pass, as ten minutes would. */
+    const reloadWithoutPass = () => bob.evaluate(() => delete sessionStorage['plainsong.pass']).then(() => bob.reload());
+    const confirm = () => Promise.all([bob.waitForEvent('load'), button(bob, `Confirm with ${name}`).click()]);
+    const isChosen = (room) => bob.locator(`[type=checkbox][value="${room}"]`).isChecked();
+    await reloadWithoutPass();
+    await openAdmin(bob);
+    await bob.getByText(new RegExp(`signs in with ${name} as .?${provider.nameOf('zoe')}`)).waitFor();
+    await button(bob, 'Invite people').click();
+    await bob.getByLabel('Expires after').selectOption('1d');
+    await bob.getByLabel('Number of people').fill('7');
+    await bob.locator('[type=checkbox][value="#general"]').uncheck();
+    await bob.locator('[type=checkbox][value="#lunch"]').check();
+    await confirm();
+    const entered = ['Expires after', 'Number of people'].map((label) => bob.getByLabel(label).inputValue());
+    assert.deepEqual(await Promise.all([...entered, isChosen('#general'), isChosen('#lunch')]), ['1d', '7', false, true]);
+    await reloadWithoutPass();
     await zoe.reload();
     await zoe.locator('#me').click();
     await button(zoe, 'Sign out everywhere').click();

@@ -53,14 +53,15 @@ export function showOnce(title, note, link, kind = 'Link') {
 
 const PASSWORD_HINT = 'Creating a link needs your password.';
 
-/** Offers the rooms that the admin can see. @param {Talk} talk @param {string[]} chosen */
-function roomsField(talk, chosen) {
-  const names = [...new Set([...talk.directory.rooms.keys(), ...talk.chats.listed])].filter((name) => name.startsWith('#')).sort();
+/** Offers the rooms that the admin can see. @param {Talk} talk @param {string[]} chosen @param {string[]} [offered] if the form was open before */
+function roomsField(talk, chosen, offered) {
+  const names =
+    offered ?? [...new Set([...talk.directory.rooms.keys(), ...talk.chats.listed])].filter((name) => name.startsWith('#')).sort();
   const boxes = names.map((name) =>
     el('input', {
       type: 'checkbox',
       value: name,
-      checked: chosen.includes(name) || (name === '#general' && !talk.directory.isPrivate(name)),
+      checked: chosen.includes(name) || (!offered && name === '#general' && !talk.directory.isPrivate(name)),
     }),
   );
   const labels = boxes.map((box) => {
@@ -70,15 +71,23 @@ function roomsField(talk, chosen) {
   });
   const hint = names.length ? 'They can read all earlier messages of these rooms.' : 'There are no rooms yet.';
   const row = el('fieldset', {}, el('legend', {}, 'Rooms to join'), el('div', { className: 'choices' }, ...labels), el('small', {}, hint));
-  return { row, read: () => boxes.filter((box) => box.checked).map((box) => box.value) };
+  return { row, names, read: () => boxes.filter((box) => box.checked).map((box) => box.value) };
 }
 
-/** @param {Talk} talk @param {() => void} created is called when the link exists @param {string[]} proposed rooms */
-export function askForInvitation(talk, created, proposed = [], people = 1) {
-  const lifetime = el('select', {}, ...LIFETIMES.map(([value, text]) => el('option', { value, selected: value === '7d' }, text)));
+/**
+ * @param {Talk} talk @param {() => void} created is called when the link exists @param {string[]} proposed rooms
+ * @param {number | string} people @param {{ lifetime: string, offered: string[] }} [entered] before a visit to the provider
+ */
+export function askForInvitation(talk, created, proposed = [], people = 1, entered) {
+  const lifetime = el('select', {}, ...LIFETIMES.map(([value, text]) => el('option', { value }, text)));
+  lifetime.value = entered?.lifetime ?? '7d';
   const uses = textField('Number of people', { type: 'number', value: `${people}`, min: '1', max: `${USES_MAX}`, required: true });
-  const rooms = roomsField(talk, proposed);
-  const password = passwordField(talk, ['invitation', proposed, people], PASSWORD_HINT);
+  const rooms = roomsField(talk, proposed, entered?.offered);
+  const password = passwordField(
+    talk,
+    () => ['invitation', rooms.read(), uses.input.value, { lifetime: lifetime.value, offered: rooms.names }],
+    PASSWORD_HINT,
+  );
   const parts = [el('div', { className: 'pair' }, labelControl('Expires after', lifetime), uses.row), rooms.row, password.row];
   showRequestForm('Invite people', 'Create link', parts, async (dialog) => {
     const chosen = rooms.read();

@@ -10,9 +10,9 @@ import { explain } from '../people/requests.js';
 import { showRequestForm, textField } from '../../widgets/forms.js';
 
 /** @param {Talk} talk @param {() => unknown} created */
-export function askForTicket(talk, created) {
-  const name = textField('Name of the device', { required: true, dir: 'auto' }, 'Such as “IRC on my laptop”.');
-  const password = passwordField(talk, ['ticket']);
+export function askForTicket(talk, created, value = '') {
+  const name = textField('Name of the device', { value, required: true, dir: 'auto' }, 'Such as “IRC on my laptop”.');
+  const password = passwordField(talk, () => ['ticket', name.input.value]);
   showRequestForm('Add a terminal or IRC client', 'Create ticket', [name.row, password.row], async (dialog) => {
     const label = asDisplayName(name.input.value);
     if (!label || checkDisplayName(label)) return 'Type a short name for the device.';

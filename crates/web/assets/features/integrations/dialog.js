@@ -50,13 +50,18 @@ function makeKindGroups(chosen) {
 /**
  * Asks what to connect, creates its key, and shows the recipe.
  * @param {Talk} talk @param {string} room @param {string} chosen is one of `KINDS` @param {() => void} closed is called after the recipe
+ * @param {{ purpose: string, name: string }} [entered] before a visit to the provider
  */
-export function openAddIntegration(talk, room, chosen = 'alertmanager', closed = () => {}) {
+export function openAddIntegration(talk, room, chosen = 'alertmanager', closed = () => {}, entered) {
   const kind = el('select', {}, ...makeKindGroups(chosen));
   const purpose = el('select');
   const nameHint = 'It posts under this name. Give each installation or job its own. To replace a key, use the same name again.';
   const name = textField('Name', { required: true, autocapitalize: 'none', spellcheck: false }, nameHint);
-  const password = passwordField(talk, ['integration', room, chosen], 'Creating a key needs your password.');
+  const password = passwordField(
+    talk,
+    () => ['integration', room, kind.value, { purpose: purpose.value, name: name.input.value }],
+    'Creating a key needs your password.',
+  );
   /** @type {string[]} */
   let usedNames = [];
 
@@ -72,6 +77,7 @@ export function openAddIntegration(talk, room, chosen = 'alertmanager', closed =
   }
   kind.onchange = drawKind;
   drawKind();
+  if (entered) [purpose.value, name.input.value] = [entered.purpose, entered.name];
   const suggesting = listKeys(talk, room).then(({ keys }) => {
     usedNames = keys.map((key) => key.name);
     suggestName();

@@ -24,10 +24,10 @@ export function setUpCompanyLogin(talk, connection, { changed, fail, showNotice,
   /** @type {Record<string, (...args: any[]) => unknown>} */
   const dialogs = {
     devices: () => openDevices(talk),
-    ticket: () => askForTicket(talk, changed),
+    ticket: (label) => askForTicket(talk, changed, label),
     phones: () => openPhoneGuide(talk),
-    integration: (room, kind) => openAddIntegration(talk, room, kind),
-    invitation: (rooms, people) => askForInvitation(talk, changed, rooms, people),
+    integration: (room, kind, entered) => openAddIntegration(talk, room, kind, undefined, entered),
+    invitation: (rooms, people, entered) => askForInvitation(talk, changed, rooms, people, entered),
     reset: (name) => askForReset(talk, name, changed),
     welcome: (names) => askForWelcome(talk, names, changed),
     signOut: askToSignOutEverywhere,

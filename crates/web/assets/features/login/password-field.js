@@ -6,14 +6,21 @@ import { textField } from '../../widgets/forms.js';
 import { goToProvider, providerName } from './provider.js';
 import { currentPass, isLinked } from './with-password.js';
 
-/** @param {Talk} talk @param {import('./company-flow.js').Reopening} dialog is opened again after a visit to the provider */
+/** @typedef {import('./company-flow.js').Reopening} Reopening */
+
+/**
+ * @param {Talk} talk
+ * @param {Reopening | (() => Reopening)} dialog is opened again after a visit to the provider. A function can add what was entered.
+ */
 export function passwordField(talk, dialog, hint = '') {
   if (!isLinked(talk)) {
     const { row, input } = textField('Your password', { type: 'password', autocomplete: 'current-password' }, hint);
     return { row, read: () => input.value, clear: () => (input.value = '') };
   }
   const status = el('small', { role: 'status' }, 'Do this first. It lasts for ten minutes.');
-  const onclick = async () => put(status, await goToProvider(talk, { kind: 'confirm', account: talk.me, dialog }));
+  async function onclick() {
+    put(status, await goToProvider(talk, { kind: 'confirm', account: talk.me, dialog: Array.isArray(dialog) ? dialog : dialog() }));
+  }
   const row = el(
     'div',
     { className: 'field needs-pass', hidden: Boolean(currentPass(talk)) },
