@@ -158,6 +158,9 @@ for (const [name, start] of [
     await admin.getByText('admin · still has a password').waitFor();
     await admin.getByText(new RegExp(`signs in with ${name} as .?${provider.nameOf('zoe')}`)).waitFor();
     await shoot(admin, 'people');
+    await admin.getByRole('searchbox', { name: 'Search people' }).fill(provider.nameOf('zoe').toUpperCase());
+    await button(admin, 'Suspend bob').waitFor({ state: 'detached' });
+    await button(admin, 'Suspend zoe').waitFor();
 
     // The forms keep what was entered over a visit to the provider.
     await run('account', 'admin', 'bob');

@@ -6,6 +6,7 @@ import { describeLabel } from '../people/traits.js';
 import { avatar } from '../../widgets/avatar.js';
 import { confirmLoss } from '../../widgets/dialogs.js';
 import { button, el, put, said, sync } from '../../widgets/dom.js';
+import { fetchCompanyNames, findByCompanyName } from './company-search.js';
 import { askForReset } from './link-forms.js';
 import { listPeople, setSuspended } from './moderation.js';
 
@@ -32,12 +33,16 @@ export function makePeopleTab(talk, { changed, fail }) {
   let next = '';
   /** Counts the loads, so that a late reply does not replace a newer one. */
   let loads = 0;
+  /** They are fetched at the first search. @type {Promise<Map<string, string>> | undefined} */
+  let companyNames;
 
   async function load(after = '') {
     const own = ++loads;
-    const page = await listPeople(talk, field.value, after);
+    const typed = field.value;
+    const page = await listPeople(talk, typed, after);
+    const linked = typed.trim() && talk.shell.provider ? findByCompanyName(await (companyNames ??= fetchCompanyNames(talk)), typed) : [];
     if (own !== loads) return;
-    names = [...(after ? names : []), ...page.people.map(({ name }) => name)];
+    names = [...new Set([...(after ? names : []), ...page.people.map(({ name }) => name), ...linked])];
     talk.traits.refresh(page.people.map(({ name }) => name));
     next = page.next;
     put(status, page.problem || (names.length || next ? '' : 'Nobody has this name.'));
