@@ -16,7 +16,11 @@ const NOTE =
 async function askForOwner(talk, { fail, showNotice }, room) {
   const { owner, others, problem } = await listMembers(talk, room);
   if (problem || !others.length) return fail(problem || `${inside(room)} has no other member who could own it.`);
-  const select = el('select', {}, ...others.map((name) => el('option', { value: name }, talk.people.label(name))));
+  const isSuspended = (/** @type {string} */ name) => talk.people.get(name).isSuspended;
+  const options = others
+    .toSorted((a, b) => Number(isSuspended(a)) - Number(isSuspended(b)))
+    .map((name) => el('option', { value: name }, `${talk.people.label(name)}${isSuspended(name) ? ' · suspended' : ''}`));
+  const select = el('select', {}, ...options);
   const note = el(
     'p',
     { className: 'hint' },

@@ -13,7 +13,8 @@ import { describePeriod, named } from './wording.js';
 /** Fetches a room's members, their absences, and how those in its schedule can be reached. @param {Talk} talk @param {string} room */
 export async function fetchCandidates(talk, room) {
   const [members, reach, outlook] = await Promise.all([fetchMembers(talk, room), fetchReach(talk, room), fetchOutlook(talk, room)]);
-  return { ...members, reach, absences: outlook?.absences ?? [] };
+  const suspended = members.members.filter((name) => talk.people.get(name).isSuspended);
+  return { ...members, suspended, reach, absences: outlook?.absences ?? [] };
 }
 
 /** The server tells only the phones of people in the schedule. @param {Reach | undefined} reach @param {string} name */
@@ -29,15 +30,18 @@ export const labelPerson = (reach, name) => [named(name), gapOf(reach, name)].fi
 export const warnAboutAbsence = (absence) => (absence ? `${named(absence.name)} is absent: ${describePeriod(absence, Date.now())}.` : '');
 
 /**
- * A choice of people for a duty, with a warning about the chosen one. Unless a `value` is given, the first who is not absent is chosen.
- * @param {{ reach?: Reach, absences: Absence[] }} known @param {string[]} names @param {() => Omit<Shift, 'name'>} readPeriod @param {string} [value]
+ * A choice of people for a duty, with a warning about the chosen one. Unless a `value` is given, the first who is available is chosen.
+ * @param {{ reach?: Reach, absences: Absence[], suspended: string[] }} known @param {string[]} names @param {() => Omit<Shift, 'name'>} readPeriod @param {string} [value]
  */
-export function personChoice({ reach, absences }, names, readPeriod, value) {
+export function personChoice({ reach, absences, suspended }, names, readPeriod, value) {
   const absenceOf = (/** @type {string} */ name) => findAbsence(absences, { ...readPeriod(), name });
-  const select = choice(names, value ?? names.find((name) => !absenceOf(name)) ?? names[0], named);
+  const select = choice(names, value ?? names.find((name) => !absenceOf(name) && !suspended.includes(name)) ?? names[0], named);
   const warning = el('p', { className: 'caution', ariaLive: 'polite' });
   function warn() {
-    for (const option of select.options) put(option, `${labelPerson(reach, option.value)}${absenceOf(option.value) ? ' · Absent' : ''}`);
+    for (const option of select.options) {
+      const label = `${labelPerson(reach, option.value)}${absenceOf(option.value) ? ' · Absent' : ''}`;
+      put(option, suspended.includes(option.value) ? `${named(option.value)} · suspended` : label);
+    }
     const gap = reach?.isListed && gapOf(reach, select.value);
     put(warning, `${warnAboutAbsence(absenceOf(select.value))} ${gap ? `${gap}: a page may not wake ${named(select.value)}.` : ''}`.trim());
   }
