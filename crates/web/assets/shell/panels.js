@@ -16,13 +16,12 @@ import { describeAbsence } from '../features/oncall/wording.js';
 import { describePause } from '../features/people/quiet-hours.js';
 import { setUpProfileSettings } from '../features/people/settings.js';
 import { askForPeople, askForTopic } from './room-questions.js';
-import { addressOf, exactly, isPassword, sentence } from '../connection/wire.js';
-import { PASSWORD_HINT, checkNewPassword } from '../features/login/new-password.js';
-import { showRequestForm, textField } from '../widgets/forms.js';
+import { addressOf, exactly, sentence } from '../connection/wire.js';
+import { askForNewPassword } from '../features/login/change-password.js';
 
 /** @param {Talk} talk @param {Acts} acts */
 export function setUpPanels(talk, acts) {
-  const { changed, fail, showNotice, signOut } = acts;
+  const { changed, fail, signOut } = acts;
   const defaultLevel = setUpDefaultLevel(talk, acts);
   const drawProfile = setUpProfileSettings(talk, acts);
   const room = $('room');
@@ -125,15 +124,7 @@ export function setUpPanels(talk, acts) {
   };
   $('newpassword').onclick = () => {
     account.close();
-    const old = textField('Old password', { type: 'password', autocomplete: 'current-password' });
-    const fresh = textField('New password', { type: 'password', autocomplete: 'new-password' }, PASSWORD_HINT);
-    const note = 'This signs out your other devices. They get no notifications, not even on-call pages, until you sign in on them again.';
-    const done = (/** @type {string} */ problem) => (problem ? fail(problem) : showNotice('Your password was changed. Other devices have to sign in again.'));
-    showRequestForm('Change password', 'Change', [el('p', { className: 'hint' }, note), old.row, fresh.row], async () => {
-      const problem = isPassword(old.input.value) ? checkNewPassword(fresh.input.value) : 'The old password is wrong.';
-      if (!problem) talk.login.setPassword(old.input.value, fresh.input.value, done);
-      return problem;
-    });
+    askForNewPassword(talk);
   };
   /** The button outside the dialog was clicked, so a failure is told outside, too. */
   let isAwaited = false;

@@ -2,6 +2,7 @@
 // The buttons of the company login, and what follows a return from its provider. `link-page.js` handles the return for a link.
 
 import { askForInvitation, askForReset, askForWelcome } from '../admin/link-forms.js';
+import { warnAboutOwnLinks } from '../admin/own-links.js';
 import { inside } from '../../connection/wire.js';
 import { openDevices } from '../devices/dialog.js';
 import { askForTicket } from '../devices/new-ticket.js';
@@ -85,7 +86,7 @@ export function setUpCompanyLogin(talk, connection, { changed, fail, showNotice,
   function askToSignOutEverywhere() {
     const password = passwordField(talk, ['signOut']);
     const note = `All your devices, this one too, get no notifications or pages until you sign in on them again. Your phones must be confirmed again. If a device was stolen, first end its session at ${providerName(talk)}.`;
-    showRequestForm('Sign out everywhere?', 'Sign out everywhere', [el('p', {}, note), password.row], async () => {
+    showRequestForm('Sign out everywhere?', 'Sign out everywhere', [el('p', {}, note), warnAboutOwnLinks(talk), password.row], async () => {
       const { problem } = await requestWithPassword(talk, password.read(), ['company', 'signout']);
       if (!problem) signOut();
       return problem;

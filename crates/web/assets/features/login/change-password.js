@@ -1,0 +1,31 @@
+// @ts-check
+// The dialog that changes the password.
+
+import { isPassword } from '../../connection/wire.js';
+import { el } from '../../widgets/dom.js';
+import { showRequestForm, textField } from '../../widgets/forms.js';
+import { warnAboutOwnLinks } from '../admin/own-links.js';
+import { PASSWORD_HINT, checkNewPassword } from './new-password.js';
+
+const NOTE =
+  'This signs out your other devices. They get no notifications until you sign in on them again. A phone with ntfy or Pushover still rings, but gets no texts until you confirm it.';
+
+/** @param {Talk} talk */
+export function askForNewPassword(talk) {
+  const old = textField('Old password', { type: 'password', autocomplete: 'current-password' });
+  const fresh = textField('New password', { type: 'password', autocomplete: 'new-password' }, PASSWORD_HINT);
+  const parts = [el('p', { className: 'hint' }, NOTE), warnAboutOwnLinks(talk), old.row, fresh.row];
+  showRequestForm('Change password', 'Change', parts, async (dialog) => {
+    const password = fresh.input.value;
+    const flaw = isPassword(old.input.value) ? checkNewPassword(password) : 'The old password is wrong.';
+    if (flaw) return flaw;
+    if (!talk.isIn || !talk.hasQuorum) return 'The password cannot be changed while the servers are out of reach.';
+    /** @type {string} */
+    const problem = await new Promise((resolve) => talk.login.setPassword(old.input.value, password, resolve));
+    if (problem && !dialog.open) talk.fail(problem);
+    if (problem) return problem;
+    dialog.close();
+    talk.showNotice('Your password was changed. Other devices have to sign in again.');
+    return '';
+  });
+}
