@@ -3,11 +3,10 @@
 
 import { passwordField } from '../login/password-field.js';
 import { LAST_WAY_WARNING, listDevices } from '../devices/devices.js';
-import { copyBox } from '../integrations/recipe-view.js';
 import { button, el, put } from '../../widgets/dom.js';
 import { onSubmit, textField } from '../../widgets/forms.js';
 import { askWithPassword, listContacts, parseContacts, sendTestPage } from './contacts.js';
-import { drawQrCode } from './qr-code.js';
+import { drawTopic } from './topic.js';
 
 /** `onChange` is called when the method's state has changed, and `onDone` folds what is shown. @typedef {{ talk: Talk, method: string, onChange(): void, onDone(): void }} Guide */
 
@@ -64,33 +63,7 @@ function topicStep({ talk, onChange }, exists) {
       if (problem) return problem;
       hasTopic = true;
       onChange();
-      const listed = parseContacts(await askWithPassword(talk, password));
-      const topic = listed.contacts.get('ntfy')?.address;
-      if (!topic) return listed.problem || 'Your topic was removed meanwhile. Close this, and set it up again.';
-      const { data, fields, problem: refusal } = await askWithPassword(talk, password, 'qr');
-      if (!fields) return refusal;
-      const code = el(
-        'div',
-        { className: 'scan' },
-        drawQrCode(
-          data.filter(([word]) => word === 'qr').map(([, row]) => row),
-          'QR code of your topic',
-        ),
-        el(
-          'p',
-          {},
-          'On Android, scan this code with the camera. If you are reading this on the phone, ',
-          el('a', { href: fields.slice(3).join('|') }, 'open it in the app'),
-          '.',
-        ),
-      );
-      return [
-        code,
-        el('p', {}, 'On an iPhone, tap + in the app, and enter this topic and server.'),
-        copyBox('Topic', topic),
-        copyBox('Server', listed.services.get('ntfy') ?? ''),
-        el('p', { className: 'hint' }, 'Keep the topic secret. Whoever knows it can read and acknowledge your pages.'),
-      ];
+      return drawTopic(talk, password);
     }),
   );
 }
