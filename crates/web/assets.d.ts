@@ -17,50 +17,109 @@ type WaitingChat = { chat: string; id: number; count: number; line?: Line };
 type ThreadSummary = { replies: number; newest: number; time: number; names: string[]; isFollowing?: boolean };
 type Chat = { name: string; newest: number; read: number; unread: number; topic: string };
 
-/** One's own line without an answer. Its id will be greater than `after`. It may reply to an `original`, in the panel of a `thread`. */
-type Unsent = {
+/** Something that a person has done, in the outbox. Which of the optional fields it has depends on its kind. */
+type Action = {
+  /** Its idempotency key. */
   key: string;
+  kind: string;
+  account: string;
+  /** The id of the cluster in which it was made. It is empty until that is known. */
+  cluster: string;
+  order: number;
   chat: string;
+  /** What the person has written. It is shown to them if the action is refused. */
   text: string;
-  after: number;
-  time: number;
+  /** The message that it names, or one of them. Such an action is refused after a restore. */
+  target?: number;
+  /** Why it was refused. */
   error?: string;
-  original?: number;
-  thread?: number;
+  /** Whether a replica may have it. */
   isBegun?: boolean;
+  /** Grows while a tab is uploading it. */
+  touches?: number;
+  time?: number;
+  value?: string;
+  isOn?: boolean;
+  fields?: Fields;
+  /** For a message or a file: the root of the thread in whose panel it was written. */
+  thread?: number;
   isBroadcast?: boolean;
+  /** For a message: its id will be greater than this. */
+  after?: number;
+  file?: { name: string; isPrepared: boolean };
+  seen?: Seen;
 };
-/**
- * A file that is to be sent to a chat, with a `text`. `body`: its bytes, once they were checked. `done`: the part that is sent, from
- * 0 to 1. `error`: why it is not sent. It was refused, or no replica has answered. `forms`: a photo as it was drawn again, and its original.
- * `earlierLines`: the keys of its chat's lines that had no answer when it was sent. `isSlow`: it was sent a while ago.
- * `isInterrupted`: a failure has held it up. `pane`: the key of the pane that shows it. It may reply to an `original`.
- */
-type Upload = {
+type NewAction = Pick<Action, 'kind' | 'chat'> & Partial<Omit<Action, 'account' | 'cluster'>>;
+/** A row of the outbox's table. It needs only `describe` and `toRequest`. */
+type ActionKind = {
+  /** Names an action in the lists of those that wait or were refused. */
+  describe(action: Action): string;
+  /** Stands before the reason of a refusal. The default is "Not done". */
+  failure?: string;
+  /** Reasons by their codes, where the usual ones do not fit. `explain` replaces this. */
+  refusals?: Texts;
+  explain?(reply: Reply, action: Action): string;
+  /** Whether a refusal counts as a success. */
+  isHarmless?(code: string, action: Action): boolean;
+  /** Changes a copy of the message that a waiting action names. */
+  preview?(item: Item, action: Action): void;
+  /** It `isRepeat` if the reply may be that of an earlier attempt, and `isAwaited` if a caller shows the result. */
+  onDone?(action: Action, reply: ActionReply, how: { isRepeat: boolean; isAwaited: boolean }): void;
+  onRefused?(action: Action): void;
+  /** Gets all actions of this kind, whenever the outbox has changed. */
+  onChanged?(actions: Action[]): void;
+  listLanes?(action: Action): string[];
+  /** It is sent before all others, and accepted when the outbox is full. */
+  isUrgent?: boolean;
+  /** It may take long to send. */
+  isBulky?: boolean;
+} & ({ toRequest(action: Action): Fields } | { send(action: Action, attempt: Attempt): void });
+/** What a kind's own `send` can do. If a request is lost or refused for now, the outbox begins a new attempt. */
+type Attempt = {
+  hasWaited: boolean;
+  /** Aborts when the action has left the outbox. */
+  signal: AbortSignal;
+  /** The default key is that of the action. */
+  ask(fields: Fields, done: Done, key?: string): void;
+  /** Reports a failure that the attempt outlasts. */
+  onSetback(): void;
+  finish(reply: ActionReply): void;
+};
+/** The reply to an action, with what its kind has added. */
+type ActionReply = Reply & Partial<Outcome> & { isInDoubt?: boolean };
+/** The `problem` is empty unless the action was refused. */
+type ActionResult = ActionReply & { problem: string };
+/** What the outbox needs from the conversation. `recheck` fetches a chat's messages again. */
+type OutboxHost = {
+  ask: Talk['ask'];
+  createKey(): string;
+  getCluster(): string;
+  isLoggedIn(): boolean;
+  isServed(): boolean;
+  now(): number;
+  onChanged(): void;
+  recheck(chat: string): void;
+  showNotice(text: string): void;
+};
+/** A file as it can be sent. */
+type FileForm = { name: string; body: Blob };
+/** The first form is the default, and a second one is the original. A file with a `problem` has none. */
+type PreparedFile = { forms: FileForm[]; problem?: string; warning?: string };
+/** A file above the message field of a `pane`, before it is sent. It has its `forms`, and the chosen `form`, once it is prepared. */
+type Attachment = {
   key: string;
-  chat: string;
+  pane: string;
   file: File;
   name: string;
-  text: string;
-  done: number;
-  body?: Blob;
-  isSent?: boolean;
-  isRefused?: boolean;
-  error?: string;
-  stop?: () => void;
-  forms?: { body: Blob; name: string }[];
-  earlierLines?: string[];
-  isSlow?: boolean;
-  isInterrupted?: boolean;
-  pane?: string;
-  original?: number;
-  isBroadcast?: boolean;
+  prepared: Promise<PreparedFile>;
+  forms: FileForm[];
+  form?: FileForm;
 };
 /** Some accounts that have reacted, and the number of `others`. */
 type Reaction = { kind: string; names: string[]; others: number };
 /** The file of a message. */
 type Attached = { bytes: number; type: string; name: string };
-/** What is known about a line. `fresh` is its next text, until a replica has answered. */
+/** What is known about a line. */
 type Known = {
   reactions: Reaction[];
   file?: Attached;
@@ -68,7 +127,6 @@ type Known = {
   isBroadcast?: boolean;
   isCall?: boolean;
   isEdited?: boolean;
-  fresh?: string;
 };
 /** A line. Or a note, a day or a separator: each has only some of these. */
 type Item = Line &
@@ -79,6 +137,8 @@ type Item = Line &
     isNew?: boolean;
     begun?: number;
     state?: string;
+    /** Says what waits in the outbox for this message. */
+    waitingLabel?: string;
     error?: string;
     isNext?: boolean;
     isMine?: boolean;
@@ -141,8 +201,6 @@ type Incident = {
   seen?: Gravity;
   card?: Card;
 };
-/** A request about incidents that has no reply yet. `time` is when the person asked for it. */
-type WaitingAction = { fields: Fields; key: string; time?: number; seen?: Seen };
 /** How bad an incident is. The number of `firing` alerts is known only with its card. */
 type Gravity = { severity?: Incident['severity']; firing?: number };
 /** How bad incidents were when the person saw them, by their ids. */
@@ -216,8 +274,6 @@ type Flight = {
   isAct?: boolean;
   isEntry?: boolean;
   isOnce?: boolean;
-  /** Is called in place of sending it, once it has waited. */
-  resume?: () => void;
   lost?: () => void;
   /** The log that the answer is for. */
   log?: Log;
@@ -256,6 +312,7 @@ type Acts = {
   changed(): void;
   fail(problem: string): void;
   go(name: string, id?: number): void;
+  moveToDraft(action: Action): void;
   sent(): void;
   showNotice(text: string): void;
   signOut(): void;
@@ -294,6 +351,7 @@ type Page = { [id: string]: Row; problem: Row & { timer?: number } } & {
   usual: HTMLSelectElement;
   manual: HTMLTemplateElement;
   more: HTMLDetailsElement;
+  waitingactions: HTMLDetailsElement;
 } & Record<'name' | 'password' | 'open' | 'query' | 'file' | 'broadcast', HTMLInputElement> &
   Record<'open' | 'message', { oninput(event?: Event): void }> &
   Record<'in' | 'up' | 'company' | 'notify' | 'testpush' | 'asfile', HTMLButtonElement> &

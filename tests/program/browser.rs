@@ -53,6 +53,12 @@ fn a_browser_sends_and_shows_pictures_and_files() {
 
 #[test]
 #[ignore = "needs Chromium"]
+fn each_action_in_a_browser_takes_effect_once_or_is_shown_as_refused() {
+    browse("connection/outbox.mjs");
+}
+
+#[test]
+#[ignore = "needs Chromium"]
 fn a_browser_signs_out_at_all_addresses_and_keeps_releases_apart() {
     browse("connection/addresses.mjs");
 }

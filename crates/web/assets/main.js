@@ -76,4 +76,5 @@ function draw() {
 
 if (!keep.get('ticket')) goHome();
 followStoredLogin(talk, connection, changed);
+addEventListener('storage', ({ key }) => key?.startsWith('plainsong.outbox ') && talk.onOutboxStored(performance.now()));
 draw();

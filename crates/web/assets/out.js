@@ -6,6 +6,7 @@
 
 import { clear } from './features/login/ending.js';
 import { SIGNED_OUT, endLoss, readLoss, recordLoss } from './features/login/lost-login.js';
+import { deleteAllFiles } from './features/attachments/file-storage.js';
 import { Keep } from './store/keep.js';
 import { clearWorker } from './features/notifications/browser-push.js';
 import { fetchSites } from './connection/addresses.js';
@@ -27,7 +28,7 @@ async function leave(keep) {
   const endings = clear(keep);
   keep.clear();
   // The answer ends this page, so the notifications and the subscription of this address go first.
-  await Promise.race([clearWorker(true).catch(() => {}), new Promise((end) => setTimeout(end, WORKER_WAIT))]);
+  await Promise.race([Promise.all([clearWorker(true).catch(() => {}), deleteAllFiles()]), new Promise((end) => setTimeout(end, WORKER_WAIT))]);
   asker?.postMessage(endings, '*');
 }
 

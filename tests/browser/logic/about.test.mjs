@@ -13,7 +13,7 @@ function pair() {
   const [ann, bob] = [joined(fake, 'ann'), joined(fake, 'bob')];
   const settle = () => [ann, bob, ann].forEach((page) => page.settle());
   const says = (/** @type {Page} */ page, /** @type {string} */ text, /** @type {number} */ original = 0) => {
-    page.talk.outbox.say(text, page.now, original || undefined);
+    page.talk.messages.say(text, page.now, original || undefined);
     settle();
     return fake.said.at(-1)?.id ?? 0;
   };
@@ -30,10 +30,10 @@ const reactions = (/** @type {Page} */ page, /** @type {number} */ id) =>
 test('reactions are counted once, live and in a history, and taken back', () => {
   const { fake, ann, bob, settle, says } = pair();
   const id = says(ann, 'the deploy is done');
-  bob.talk.about.react(id, '👀');
+  bob.talk.messages.react(id, '👀');
   assert.equal(reactions(bob, id), '👀 bob 0', 'at once');
   settle();
-  ann.talk.about.react(id, '👀');
+  ann.talk.messages.react(id, '👀');
   settle();
   assert.deepEqual([reactions(ann, id), reactions(bob, id)], ['👀 bob,ann 0', '👀 bob,ann 0']);
   ann.reload();
@@ -43,10 +43,10 @@ test('reactions are counted once, live and in a history, and taken back', () => 
   assert.equal(reactions(ann, id), '👀 ann,bob 0');
   // Taken back while the other page is away.
   ann.cut();
-  bob.talk.about.react(id, '👀');
+  bob.talk.messages.react(id, '👀');
   settle();
   assert.equal(reactions(ann, id), '👀 ann 0');
-  ann.talk.about.react(id, '👀');
+  ann.talk.messages.react(id, '👀');
   settle();
   assert.deepEqual([reactions(ann, id), reactions(bob, id), fake.said[0].reactions?.size], ['', '', 0]);
 });
@@ -63,7 +63,7 @@ test('of many reactions, the names of some and the number of others are known', 
   ann.talk.show('#ops');
   ann.settle();
   assert.match(reactions(ann, id) ?? '', /^👍 p0,.*,p9 4$/);
-  ann.talk.about.react(id, '👍');
+  ann.talk.messages.react(id, '👍');
   ann.settle();
   assert.match(reactions(ann, id) ?? '', /,ann 4$/);
 });
@@ -72,29 +72,29 @@ test('a reaction that is refused disappears, with a sentence', () => {
   const { fake, ann, says } = pair();
   const id = says(ann, 'one');
   fake.said = [];
-  ann.talk.about.react(id, '✅');
+  ann.talk.messages.react(id, '✅');
   ann.settle();
-  assert.equal(reactions(ann, id), '');
-  assert.match(ann.talk.problem, /^This message does not exist any more/);
+  assert.equal(reactions(ann, id), undefined);
+  assert.match(`${ann.talk.outbox.refused[0].error}`, /^This message does not exist any more/);
 });
 
 test('an edit replaces the text everywhere, and waits while there is no majority', () => {
   const { fake, ann, bob, settle, says } = pair();
   const id = says(ann, 'the deploi');
-  assert.ok(ann.talk.about.edit(id, 'the deploy'));
+  assert.ok(ann.talk.messages.edit(id, 'the deploy'));
   assert.deepEqual([row(ann, id).text, row(ann, id).state], ['the deploy', 'sending']);
   settle();
   for (const page of [ann, bob])
     assert.deepEqual([row(page, id).text, row(page, id).isEdited, row(page, id).state], ['the deploy', true, undefined]);
   fake.hasQuorum = false;
-  ann.talk.about.edit(id, 'the | deploy');
+  ann.talk.messages.edit(id, 'the | deploy');
   ann.talk.tick((ann.now += 100));
   while (ann.hear());
   assert.equal(row(ann, id).state, 'sending');
   fake.hasQuorum = true;
   settle();
   assert.deepEqual([row(ann, id).text, row(bob, id).text], ['the | deploy', 'the | deploy']);
-  for (const text of ['/login ann secret', 'x'.repeat(9000)]) assert.ok(!ann.talk.about.edit(id, text));
+  for (const text of ['/login ann secret', 'x'.repeat(9000)]) assert.ok(!ann.talk.messages.edit(id, text));
   assert.match(ann.talk.problem, /^Not saved/);
 });
 
@@ -104,7 +104,7 @@ test('a reply names its original, which may be old, or gone', () => {
   bob.talk.show('ann');
   settle();
   const first = says(ann, 'who has the key?');
-  for (let at = 0; at < 70; at++) bob.talk.outbox.say(`line ${at}`, bob.now);
+  for (let at = 0; at < 70; at++) bob.talk.messages.say(`line ${at}`, bob.now);
   settle();
   const id = says(bob, 'I have it', first);
   assert.equal(row(ann, id).quoted?.text, 'who has the key?');
@@ -117,15 +117,15 @@ test('a reply names its original, which may be old, or gone', () => {
   ann.settle();
   assert.ok(!ann.texts().includes('who has the key?'), 'it is older than the lines that are there');
   assert.equal(row(ann, id).quoted?.text, 'who has the key?');
-  ann.talk.about.erase(first, 'unsend');
+  ann.talk.messages.erase(first, 'unsend');
   settle();
   assert.equal(row(bob, id).quoted, null);
-  bob.talk.outbox.say('too late', bob.now, first);
+  bob.talk.messages.say('too late', bob.now, first);
   settle();
   assert.match(bob.shown().at(-1)?.error ?? '', /does not exist any more/);
-  bob.talk.outbox.again(bob.shown().at(-1)?.key ?? '');
+  bob.talk.outbox.retry(bob.shown().at(-1)?.key ?? '');
   settle();
-  assert.equal(ann.texts().at(-1), 'too late');
+  assert.deepEqual([ann.texts().includes('too late'), bob.shown().at(-1)?.state], [false, 'failed'], 'it stays a reply');
 });
 
 test('a mention is told once, also by @all, a reply, or while no page was connected', () => {
@@ -138,7 +138,7 @@ test('a mention is told once, also by @all, a reply, or while no page was connec
   says(bob, 'the answer', own);
   assert.deepEqual(ann.told, ['lunch, @all', 'the answer']);
   ann.cut();
-  bob.talk.outbox.say('wake up, @all', bob.now);
+  bob.talk.messages.say('wake up, @all', bob.now);
   bob.settle();
   settle();
   assert.deepEqual(ann.told, ['lunch, @all', 'the answer', 'wake up, @all']);
@@ -201,7 +201,7 @@ test('without a majority the newest lines can be read, also after a reload, and 
   ann.settle();
   assert.deepEqual(ann.texts(), ['one', 'two', 'an error']);
   assert.match(ann.talk.state, /^Too many servers are down/);
-  assert.ok(ann.talk.outbox.say('two', ann.now));
+  assert.ok(ann.talk.messages.say('two', ann.now));
   assert.deepEqual(ann.texts(), ['one', 'two', 'an error', 'two']);
   // Erased while it could not be seen.
   fake.said.splice(2, 1);
@@ -224,8 +224,8 @@ test('at random: two people react and edit while connections break, and see the 
       const page = random() < 0.5 ? ann : bob;
       const at = Math.floor(random() * 2);
       const dice = random();
-      if (dice < 0.2) page.talk.about.react(ids[at], random() < 0.5 ? '👀' : '👍');
-      else if (dice < 0.25) page.talk.about.edit(ids[page === ann ? 0 : 1], `text ${step}`);
+      if (dice < 0.2) page.talk.messages.react(ids[at], random() < 0.5 ? '👀' : '👍');
+      else if (dice < 0.25) page.talk.messages.edit(ids[page === ann ? 0 : 1], `text ${step}`);
       else if (dice < 0.3) page.cut();
       else if (dice < 0.4) {
         page.now += 700;
@@ -262,7 +262,7 @@ test('who calls people that are not in the room is told so', () => {
   ];
   for (const [text, told] of cases) {
     ann.talk.problem = '';
-    ann.talk.outbox.say(text, ann.now);
+    ann.talk.messages.say(text, ann.now);
     ann.settle();
     assert.ok(told ? ann.talk.problem.startsWith(told) : !ann.talk.problem, `${text}: ${ann.talk.problem}`);
   }
@@ -272,7 +272,7 @@ test('a stored line that was erased unnoticed came back without a majority, and 
   const { fake, ann, bob, says } = pair();
   const id = says(bob, 'hunter2');
   ann.reload();
-  bob.talk.about.erase(id);
+  bob.talk.messages.erase(id);
   ann.dial();
   while (ann.hear());
   fake.hasQuorum = false;
@@ -294,8 +294,8 @@ test('what is erased or corrected leaves the storage, also if its chat is not op
     ann.settle();
     assert.match(JSON.stringify(ann.keep), /hunter2.*hunter3/);
     if (isMissed) ann.cut();
-    bob.talk.about.erase(ids[0]);
-    bob.talk.about.edit(ids[1], 'it is secret');
+    bob.talk.messages.erase(ids[0]);
+    bob.talk.messages.edit(ids[1], 'it is secret');
     settle();
     assert.deepEqual(
       ann.keep.get('last')['#ops'].map((/** @type {Line} */ { text }) => text),
@@ -310,7 +310,7 @@ test('the quote of an old line follows its correction and its end', () => {
   bob.talk.show('ann');
   settle();
   const first = says(bob, 'hunter2');
-  for (let at = 0; at < 70; at++) bob.talk.outbox.say(`line ${at}`, bob.now);
+  for (let at = 0; at < 70; at++) bob.talk.messages.say(`line ${at}`, bob.now);
   const id = says(bob, 'sorry', first);
   ann.talk.marks.see();
   settle();
@@ -321,9 +321,9 @@ test('the quote of an old line follows its correction and its end', () => {
   assert.ok(!ann.texts().includes('hunter2'));
   const quote = () => (settle(), row(ann, id).quoted);
   assert.equal(quote()?.text, 'hunter2');
-  bob.talk.about.edit(first, 'secret');
+  bob.talk.messages.edit(first, 'secret');
   assert.equal(quote()?.text, 'secret');
-  bob.talk.about.erase(first, 'unsend');
+  bob.talk.messages.erase(first, 'unsend');
   assert.equal(quote(), null);
 });
 
@@ -331,12 +331,12 @@ test('a request that needs an upgrade is refused like any other, and is not repe
   const fake = new Fake();
   const [ann] = [joined(fake, 'ann'), joined(fake, 'bob')];
   ann.talk.show('bob');
-  ann.talk.outbox.say('hunter2', ann.now);
+  ann.talk.messages.say('hunter2', ann.now);
   ann.settle();
   fake.do_unsend = () => 'retry|UPGRADING|missing: 3';
-  ann.talk.about.erase(fake.said[0].id, 'unsend');
+  ann.talk.messages.erase(fake.said[0].id, 'unsend');
   ann.settle();
-  assert.equal(ann.talk.problem, 'Not deleted. This is not available until all servers are upgraded.');
+  assert.equal(ann.talk.outbox.refused[0].error, 'This is not available until all servers are upgraded.');
   assert.deepEqual([ann.texts(), ann.talk.requests.later], [['hunter2'], []]);
 });
 
@@ -347,10 +347,10 @@ test('the default of a room was unknown if its first message overtook the list o
   Object.assign(fake.rooms.get('#pager') ?? {}, { level: 'all' });
   const phone = fake.connect();
   for (const text of ['login|ann|secret', 'join|#pager']) phone.write(text);
-  bob.talk.outbox.say('db1 is down', bob.now);
+  bob.talk.messages.say('db1 is down', bob.now);
   ann.settle();
   bob.settle();
-  bob.talk.outbox.say('db2 is down', bob.now);
+  bob.talk.messages.say('db2 is down', bob.now);
   ann.settle();
   assert.equal(ann.told.at(-1), 'db2 is down');
 });
@@ -361,7 +361,7 @@ test('the writer is told when an edit adds a mention, and only then', () => {
   const id = says(ann, 'db1 is down');
   const told = ['db1 is down @nobody `@bob` @ann', '@bob db1', '@bob, db1', '@bob @田中さん', '@田中 @all'].map((text) => {
     ann.talk.problem = '';
-    ann.talk.about.edit(id, text);
+    ann.talk.messages.edit(id, text);
     settle();
     return ann.talk.problem.replace(/[\u2068\u2069]/g, '');
   });

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { fileName, sizeOf } from '../../../crates/web/assets/features/attachments/files.js';
+import { fileName, sizeOf } from '../../../crates/web/assets/features/attachments/prepare-file.js';
 import { isPicture } from '../../../crates/web/assets/features/attachments/pictures.js';
 import { Fake } from '../support/fake.mjs';
 import { joined } from '../support/pages.mjs';
@@ -43,7 +43,7 @@ test('a file is known live and from a history, also after a correction', () => {
   const told = { name: 'a|b.png', type: 'image/png', bytes: 4 };
   const files = () => [ann, bob].map((page) => (page.settle(), page.shown().find((item) => item.id === id)?.file));
   assert.deepEqual(files(), [told, told]);
-  ann.talk.about.edit(id, 'our disks');
+  ann.talk.messages.edit(id, 'our disks');
   assert.deepEqual(files(), [told, told]);
   bob.reload();
   bob.settle();

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { createLink, listLinks, revokeLink } from '../../../crates/web/assets/features/admin/links.js';
-import { eraseAsAdmin, handOver, listMembers, listPeople, setSuspended } from '../../../crates/web/assets/features/admin/moderation.js';
+import { handOver, listMembers, listPeople, setSuspended } from '../../../crates/web/assets/features/admin/moderation.js';
 import { Redemption, tokenIn } from '../../../crates/web/assets/features/login/redemption.js';
 import { Fake } from '../support/fake.mjs';
 import { exchange, joined } from '../support/pages.mjs';
@@ -175,10 +175,11 @@ test('an admin searches, suspends, erases and hands over, until the role is take
   );
   assert.equal((await ann.finish(listPeople(ann.talk, ''))).next, 'ann');
 
-  bob.talk.outbox.say('spam', bob.now);
+  bob.talk.messages.say('spam', bob.now);
   bob.settle();
   ann.talk.show('#ops');
-  assert.equal(await ann.finish(eraseAsAdmin(ann.talk, fake.said[0].id)), '');
+  ann.talk.messages.erase(fake.said[0].id, 'admin erase');
+  ann.settle();
   bob.settle();
   assert.deepEqual([ann.texts(), bob.texts()], [[], []]);
 

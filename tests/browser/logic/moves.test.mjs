@@ -63,7 +63,7 @@ test('a refused message moves the page without a note, and is stored once', () =
   for (const code of CODES) {
     const { fake, page, run } = tab(DOORS);
     fake.cutOff.set(DOORS[0], code);
-    for (const text of ['one', 'two']) page.talk.outbox.say(text, page.now);
+    for (const text of ['one', 'two']) page.talk.messages.say(text, page.now);
     run(2000);
     assert.deepEqual(
       [fake.said.map(({ text }) => text), page.texts()],
@@ -80,7 +80,7 @@ test('a message whose answer is overtaken by the note is stored once, and no out
   const { fake, page, run, states } = tab(DOORS);
   fake.cut(DOORS[0], 'NO_LEADER');
   fake.cutOff.clear();
-  page.talk.outbox.say('stored', page.now);
+  page.talk.messages.say('stored', page.now);
   run(2000);
   assert.deepEqual([fake.said.length, page.texts()], [1, ['stored']]);
   assert.deepEqual([...states].sort(), ['connected', 'connecting']);
@@ -91,7 +91,7 @@ test('while no replica has a leader, each address is tried once, and then one in
     const { fake, page, link, run } = tab(DOORS);
     const before = link.dials;
     for (const door of DOORS) fake.cut(door, code);
-    page.talk.outbox.say('waits', page.now);
+    page.talk.messages.say('waits', page.now);
     run(9000);
     assert.equal(link.dials - before, DOORS.length - 1);
     assert.match(page.talk.state, /^Too many servers are down/);
@@ -126,7 +126,7 @@ test('a page that meets a cut-off replica after a long time without a network mo
 test('with a single address the page stays, and goes on when the leader is back', () => {
   const { fake, page, link, run } = tab(DOORS.slice(0, 1));
   fake.cut(DOORS[0], 'NO_LEADER');
-  page.talk.outbox.say('waits', page.now);
+  page.talk.messages.say('waits', page.now);
   run(9000);
   fake.cutOff.clear();
   page.connection?.queue.push('note|QUORUM_BACK|back');

@@ -16,7 +16,7 @@ import {
   describeState,
   formatTime,
 } from '../../../crates/web/assets/features/oncall/wording.js';
-import { leave } from '../../../crates/web/assets/store/left.js';
+import { loadActions } from '../../../crates/web/assets/store/action-storage.js';
 import { Fake } from '../support/fake.mjs';
 import { joined, numbers } from '../support/pages.mjs';
 
@@ -201,7 +201,7 @@ test('editing or removing the message, and joining or leaving the room, change t
   assert.equal(ann.texts().at(-1), 'three\u2028lines');
   by(`erase|${first}`, `edit|${second}|2`, 'join|#db');
   trigger('four', '#db');
-  ann.talk.about.erase(own);
+  ann.talk.messages.erase(own);
   by('join|#db|ann');
   await settle(ann);
   assert.deepEqual(shown(ann), ['2: triggered', 'four: triggered']);
@@ -244,12 +244,11 @@ for (const ending of ['a reload', 'a closed tab']) {
     ann.talk.incidents.act('acknowledge', second, 1);
     ann.talk.incidents.trigger('#ops', '', 'waited');
     by(`escalate|${first}`);
-    leave(ann.keep, ann.tab, 'ann');
     if (ending === 'a closed tab') ann.tab.clear();
     ann.reload();
     await settle(ann);
     assert.deepEqual(shown(ann), ['one: triggered', 'two: acknowledged ann', 'arrived: triggered', 'waited: triggered']);
-    assert.deepEqual([oncall.eventsOf(first).length, ann.tab.get('incidentActions')], [3, undefined]);
+    assert.deepEqual([oncall.eventsOf(first).length, loadActions(ann.keep)], [3, []]);
   });
 }
 

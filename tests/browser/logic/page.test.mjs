@@ -8,7 +8,8 @@ import { test } from 'node:test';
 import { endings } from '../../../crates/web/assets/features/login/ending.js';
 import { Keep } from '../../../crates/web/assets/store/keep.js';
 import { Link } from '../../../crates/web/assets/connection/link.js';
-import { leave } from '../../../crates/web/assets/store/left.js';
+import { loadActions } from '../../../crates/web/assets/store/action-storage.js';
+import { leaveDrafts } from '../../../crates/web/assets/store/drafts.js';
 import { dayName } from '../../../crates/web/assets/store/log.js';
 import { arrange, counted } from '../../../crates/web/assets/store/order.js';
 import { sha256 } from '../../../crates/web/assets/features/login/sha256.js';
@@ -44,13 +45,13 @@ test('a long text is sent in parts, cut where it hurts least', () => {
 test('a command of another chat program reaches nobody', () => {
   const fake = new Fake();
   const ann = joined(fake, 'ann');
-  for (const typed of ['/msg bob my secret', '/help']) assert.equal(ann.talk.outbox.say(typed, ann.now), false, typed);
+  for (const typed of ['/msg bob my secret', '/help']) assert.equal(ann.talk.messages.say(typed, ann.now), false, typed);
   assert.match(ann.talk.problem, /Unknown command: \/help/);
   const typed = ['/me waves', '/etc/passwd is gone', '//help is a word', '//TODO: a comment', '/ 2'];
-  for (const text of typed) assert.ok(ann.talk.outbox.say(text, ann.now), text);
+  for (const text of typed) assert.ok(ann.talk.messages.say(text, ann.now), text);
   ann.settle();
   assert.deepEqual(ann.texts(), ['/me waves', '/etc/passwd is gone', '/help is a word', '//TODO: a comment', '/ 2']);
-  assert.equal(ann.talk.outbox.last()?.text, '/ 2');
+  assert.equal(ann.talk.messages.findLast()?.text, '/ 2');
 });
 
 test('a command or a request with a password is not sent, whatever stands in front of it', () => {
@@ -75,7 +76,7 @@ test('a command or a request with a password is not sent, whatever stands in fro
     '/redeem link-0123 ann secret',
   ]) {
     assert.ok(mayHoldPassword(typed), typed);
-    assert.equal(ann.talk.outbox.say(typed, ann.now), false, typed);
+    assert.equal(ann.talk.messages.say(typed, ann.now), false, typed);
     assert.match(ann.talk.problem, /^Not sent\..*password/, typed);
   }
   assert.doesNotMatch(JSON.stringify([ann.keep, ann.tab]), /secret/);
@@ -88,7 +89,7 @@ test('a page that has left a replica without a majority does not leave again', (
   const fake = new Fake();
   const ann = joined(fake, 'ann');
   fake.hasQuorum = false;
-  ann.talk.outbox.say('are you there?', ann.now);
+  ann.talk.messages.say('are you there?', ann.now);
   while (ann.connection && ann.leaves === 0) {
     while (ann.hear());
     ann.talk.tick((ann.now += 200));
@@ -204,7 +205,7 @@ test('a line that is refused for now keeps its place', () => {
   const fake = new Fake();
   const alice = joined(fake, 'alice');
   fake.tooFast = 1;
-  for (const text of ['one', 'two', 'three']) alice.talk.outbox.say(text, alice.now);
+  for (const text of ['one', 'two', 'three']) alice.talk.messages.say(text, alice.now);
   alice.settle();
   assert.deepEqual(fake.said.map(({ text }) => text), ['one', 'two', 'three']);
 });
@@ -212,8 +213,8 @@ test('a line that is refused for now keeps its place', () => {
 test('the same text twice is there twice, also while the second has no answer', () => {
   const fake = new Fake();
   const alice = joined(fake, 'alice');
-  alice.talk.outbox.say('ok', alice.now);
-  alice.talk.outbox.say('ok', alice.now);
+  alice.talk.messages.say('ok', alice.now);
+  alice.talk.messages.say('ok', alice.now);
   while (fake.said.length < 2) alice.hear();
   fake.tooFast = 1000;
   alice.reload();
@@ -231,7 +232,7 @@ test('what one types, another page of the same account is shown once', () => {
   phone.settle();
   phone.talk.show('#ops');
   phone.settle();
-  alice.talk.outbox.say('hello', alice.now);
+  alice.talk.messages.say('hello', alice.now);
   alice.settle();
   phone.settle();
   assert.deepEqual(phone.texts(), ['hello']);
@@ -243,13 +244,13 @@ test('a line that was refused stays, and goes out again or not', () => {
   const alice = joined(fake, 'alice');
   const room = fake.rooms.get('#ops') ?? assert.fail('no room');
   room.members = [];
-  alice.talk.outbox.say('hello', alice.now);
+  alice.talk.messages.say('hello', alice.now);
   alice.settle();
   const { state, error, key } = alice.shown().at(-1) ?? assert.fail('it is gone');
   assert.equal(state, 'failed');
   assert.match(error ?? '', /not in this room/);
   room.members = ['alice'];
-  alice.talk.outbox.again(key ?? '');
+  alice.talk.outbox.retry(key ?? '');
   alice.settle();
   assert.deepEqual(fake.said.map(({ text }) => text), ['hello']);
 });
@@ -258,15 +259,15 @@ test('what was erased while the page was away is gone, and mail that came is cou
   const fake = new Fake();
   const alice = joined(fake, 'alice');
   const bob = joined(fake, 'bob');
-  for (const text of ['one', 'two', 'three']) bob.talk.outbox.say(text, bob.now);
+  for (const text of ['one', 'two', 'three']) bob.talk.messages.say(text, bob.now);
   bob.settle();
   alice.settle();
   assert.deepEqual(alice.texts(), ['one', 'two', 'three']);
   alice.cut();
-  bob.talk.about.erase(fake.said[1].id);
+  bob.talk.messages.erase(fake.said[1].id);
   bob.talk.search.find('alice', (name) => bob.talk.show(name));
   bob.settle();
-  bob.talk.outbox.say('are you there?', bob.now);
+  bob.talk.messages.say('are you there?', bob.now);
   bob.settle();
   alice.settle();
   assert.deepEqual(alice.texts(), ['one', 'three']);
@@ -280,7 +281,7 @@ test('the unread line stands where the chat was read when it was opened', () => 
   const alice = joined(fake, 'alice');
   const bob = joined(fake, 'bob');
   alice.talk.show('');
-  bob.talk.outbox.say('first', bob.now);
+  bob.talk.messages.say('first', bob.now);
   bob.settle();
   alice.settle();
   assert.equal(alice.talk.chats.unread(), 1);
@@ -301,7 +302,7 @@ test('a new account with the name of a deleted one begins under a line of its ow
   const write = (/** @type {Page} */ page, /** @type {string} */ to, /** @type {string} */ text) => {
     page.talk.search.find(to, (name) => page.talk.show(name));
     page.settle();
-    page.talk.outbox.say(text, page.now);
+    page.talk.messages.say(text, page.now);
     page.settle();
     alice.settle();
   };
@@ -341,7 +342,7 @@ test('a new account with the name of a deleted one begins under a line of its ow
 test('a push before the first history hides no gap', () => {
   const fake = new Fake();
   const bob = joined(fake, 'bob');
-  for (let at = 0; at < 5; at++) bob.talk.outbox.say(`old ${at}`, bob.now);
+  for (let at = 0; at < 5; at++) bob.talk.messages.say(`old ${at}`, bob.now);
   bob.settle();
   const alice = new Page(fake, 'alice');
   alice.talk.login.sign('create', 'alice', 'secret');
@@ -351,7 +352,7 @@ test('a push before the first history hides no gap', () => {
   const connection = alice.connection ?? assert.fail('no connection');
   const { queue } = connection;
   connection.queue = [];
-  bob.talk.outbox.say('new', bob.now);
+  bob.talk.messages.say('new', bob.now);
   bob.settle();
   alice.hear();
   queue.length = 0;
@@ -377,14 +378,14 @@ test('an account whose making lost its answer is logged in to', () => {
 test('signing out ends the ticket and leaves nothing', () => {
   const fake = new Fake();
   const alice = joined(fake, 'alice');
-  alice.talk.outbox.say('hello', alice.now);
+  alice.talk.messages.say('hello', alice.now);
   assert.ok(alice.keep.get('ticket').startsWith('ticket-'));
   assert.ok(!JSON.stringify(alice.keep).includes('secret'));
   alice.talk.login.signOut();
   assert.equal(fake.accounts.get('alice')?.tickets.size, 0);
   alice.settle();
   assert.deepEqual([alice.keep.storage, alice.tab.storage], [{}, {}]);
-  assert.ok(!JSON.stringify([alice.talk.outbox.lines, [...alice.talk.logs.all], [...alice.talk.chats.all], alice.talk.me]).includes('alice'));
+  assert.ok(!JSON.stringify([alice.talk.outbox.actions, [...alice.talk.logs.all], [...alice.talk.chats.all], alice.talk.me]).includes('alice'));
 });
 
 test('a ticket that was left while no replica answered is ended before the next login', () => {
@@ -443,7 +444,7 @@ test('a new password ends the login of other pages, and one with the new ticket 
   }
   phone.talk.show('#ops');
   fake.tooFast = 1000;
-  phone.talk.outbox.say('not sent', phone.now);
+  phone.talk.messages.say('not sent', phone.now);
   phone.settle();
   alice.talk.login.setPassword('secret', 'new', () => {});
   alice.settle();
@@ -454,8 +455,8 @@ test('a new password ends the login of other pages, and one with the new ticket 
   phone.settle();
   assert.deepEqual([tab.talk.isIn, tab.why], [true, null]);
   assert.match(phone.why ?? '', /has a new password/);
-  assert.deepEqual([phone.talk.me, phone.talk.logs.all.size, phone.talk.outbox.lines], ['', 0, []]);
-  assert.equal(phone.tab.get('lines')[0].text, 'not sent');
+  assert.deepEqual([phone.talk.me, phone.talk.logs.all.size, phone.talk.outbox.actions], ['', 0, []]);
+  assert.equal(loadActions(phone.keep)[0].text, 'not sent');
 });
 
 test('a connection that is lost while a password is set is told', () => {
@@ -474,11 +475,11 @@ test('what was typed for a deleted account is not there for a new one of its nam
   const fake = new Fake();
   const alice = joined(fake, 'alice');
   alice.cut();
-  alice.talk.outbox.say('not sent', alice.now);
+  alice.talk.messages.say('not sent', alice.now);
   fake.accounts.delete('alice');
   alice.talk.login.sign('create', 'alice', 'another');
   alice.settle();
-  assert.deepEqual([alice.talk.outbox.lines, fake.said, alice.tab.get('lines')], [[], [], undefined]);
+  assert.deepEqual([alice.talk.outbox.actions, fake.said, loadActions(alice.keep)], [[], [], []]);
 });
 
 test('at random: cut connections, lost answers and reloads leave each line there once, in order, and never shown twice', () => {
@@ -504,7 +505,7 @@ test('at random: cut connections, lost answers and reloads leave each line there
       if (dice < 0.15) {
         const text = random() < 0.5 ? 'ok' : `${page.name} ${step}`;
         // Before the first login of a page nothing can be typed.
-        if (page.talk.outbox.say(text, page.now)) typed.get(page)?.push(text);
+        if (page.talk.messages.say(text, page.now)) typed.get(page)?.push(text);
       } else if (dice < 0.2) page.cut();
       else if (dice < 0.22) {
         page.reload();
@@ -534,11 +535,11 @@ test('a call that came while no page was connected is told once, and marks its r
   const bob = joined(fake, 'bob');
   ann.talk.show('');
   ann.settle();
-  bob.talk.outbox.say('before, @ann', bob.now);
+  bob.talk.messages.say('before, @ann', bob.now);
   [bob, ann].forEach((page) => page.settle());
   assert.deepEqual(ann.told, ['before, @ann']);
   ann.cut();
-  for (const text of ['quiet', 'wake up, @ann', '@ann.k is another']) bob.talk.outbox.say(text, bob.now);
+  for (const text of ['quiet', 'wake up, @ann', '@ann.k is another']) bob.talk.messages.say(text, bob.now);
   bob.settle();
   ann.settle();
   assert.deepEqual(ann.told, ['before, @ann', 'wake up, @ann']);
@@ -560,7 +561,7 @@ test('the unread line stands above what was not seen, and goes with the own answ
   const ann = joined(fake, 'ann');
   const bob = joined(fake, 'bob');
   const says = (/** @type {Page} */ page, /** @type {string} */ text) => {
-    page.talk.outbox.say(text, page.now);
+    page.talk.messages.say(text, page.now);
     [bob, ann].forEach((one) => one.settle());
   };
   const marks = () => ann.shown().flatMap(({ isNew }, at, items) => (isNew ? items[at + 1].text : []));
@@ -610,12 +611,12 @@ test('behind thousands of unread lines, the first one is found', () => {
 test('what a closed tab has left is there in the next one', () => {
   const fake = new Fake();
   const ann = joined(fake, 'ann');
-  ann.talk.outbox.say('said', ann.now);
+  ann.talk.messages.say('said', ann.now);
   ann.settle();
   fake.hasQuorum = false;
-  ann.talk.outbox.say('waits', ann.now);
+  ann.talk.messages.say('waits', ann.now);
   ann.tab.set('draft #ops', 'half a sen');
-  leave(ann.keep, ann.tab, 'ann');
+  leaveDrafts(ann.keep, ann.tab, 'ann');
   ann.tab = new Keep({});
   fake.hasQuorum = true;
   ann.reload();

@@ -6,6 +6,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { loadActions } from '../../../crates/web/assets/store/action-storage.js';
 import { saved } from '../../../crates/web/assets/store/recent-messages.js';
 import { Fake } from '../support/fake.mjs';
 import { joined, numbers } from '../support/pages.mjs';
@@ -47,7 +48,7 @@ class World {
   type(page) {
     const { open, me } = page.talk;
     const text = `${me} to ${open}, ${this.typed.size}`;
-    if (page.talk.outbox.say(text, page.now)) this.typed.add(text);
+    if (page.talk.messages.say(text, page.now)) this.typed.add(text);
   }
 
   /** Opens a room or a person, while lines wait. @param {Page} page */
@@ -61,8 +62,8 @@ class World {
     const own = page.shown().filter(({ id, isMine, text, to }) => id && isMine && text && to?.startsWith('#')).slice(-3);
     if (!own.length || !page.talk.isIn || !this.fake.hasQuorum) return;
     const line = this.one(own);
-    if (this.random() < 0.6) page.talk.about.erase(line.id);
-    else page.talk.about.edit(line.id, `${line.text}!`);
+    if (this.random() < 0.6) page.talk.messages.erase(line.id);
+    else page.talk.messages.edit(line.id, `${line.text}!`);
     this.erased.add(line.text);
   }
 
@@ -90,7 +91,7 @@ class World {
     if (page.talk.login.account) return;
     this.heard.delete(page.talk);
     const next = this.one(PEOPLE);
-    if (next !== account.name) page.tab.get('lines', []).forEach((/** @type {{ text: string }} */ { text }) => this.lost.add(text));
+    if (next !== account.name) loadActions(page.keep).forEach((/** @type {{ text: string }} */ { text }) => this.lost.add(text));
     page.name = next;
     page.cut();
     page.talk.login.sign('login', next, 'secret');
@@ -133,7 +134,7 @@ class World {
     for (let round = 0; round < 3; round++) this.pages.forEach((page) => page.settle());
     this.checkSaid(seed);
     const said = new Set(this.fake.said.map(({ text }) => text));
-    const texts = (/** @type {Page} */ page) => page.tab.get('lines', []).map((/** @type {{ text: string }} */ { text }) => text);
+    const texts = (/** @type {Page} */ page) => loadActions(page.keep).map((/** @type {{ text: string }} */ { text }) => text);
     const waiting = new Set(this.pages.flatMap(texts));
     for (const text of this.typed) {
       const isThere = said.has(text) || this.erased.has(text) || this.lost.has(text) || waiting.has(text);

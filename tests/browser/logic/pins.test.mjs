@@ -44,16 +44,18 @@ test('the copy of a room that is not open follows pins, edits, unpins and erasur
   assert.doesNotMatch(JSON.stringify(ann.keep), /hunter2/);
 });
 
-test('own pins, edits and unpins reach the copy, although no event reports them', async () => {
+test('own pins, edits and unpins reach the copy, although no event reports them', () => {
   const { fake, ann } = team();
-  ann.talk.outbox.say('wifi', ann.now);
+  ann.talk.messages.say('wifi', ann.now);
   ann.settle();
   const { id } = fake.said[0];
-  assert.equal(await ann.finish(ann.talk.pins.setPinned('#lobby', id, true)), '');
-  ann.talk.about.edit(id, 'wifi: guest');
+  ann.talk.pins.setPinned('#lobby', id, true);
+  ann.settle();
+  ann.talk.messages.edit(id, 'wifi: guest');
   ann.settle();
   assert.deepEqual(stored(ann, '#lobby'), ['wifi: guest']);
-  await ann.finish(ann.talk.pins.setPinned('#lobby', id, false));
+  ann.talk.pins.setPinned('#lobby', id, false);
+  ann.settle();
   assert.deepEqual(stored(ann, '#lobby'), []);
 });
 
@@ -174,6 +176,6 @@ test('members set the topic only while the owner lets them', async () => {
   ann.settle();
   assert.ok(ann.talk.pins.isTopicShared('#ops'));
   assert.equal(await ann.finish(setTopic(ann.talk, '#ops', 'mine')), '');
-  assert.equal(await ann.finish(ann.talk.pins.setTopicShared('#lobby', true)), '');
+  assert.equal((await ann.finish(ann.talk.outbox.submit({ kind: 'topicBy', chat: '#lobby', value: 'members' }))).problem, '');
   assert.ok(ann.talk.pins.isTopicShared('#lobby') && fake.people.sharedTopics.has('#lobby'));
 });

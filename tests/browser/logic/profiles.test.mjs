@@ -22,7 +22,7 @@ function pair() {
   /** @param {Page} page @param {string} text */
   const says = (page, text) => {
     page.talk.problem = '';
-    page.talk.outbox.say(text, page.now);
+    page.talk.messages.say(text, page.now);
     for (const one of [page, ann, bob]) one.settle();
     return plain(page.talk.problem);
   };

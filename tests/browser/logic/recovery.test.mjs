@@ -14,7 +14,7 @@ function chatWith(texts) {
   const fake = new Fake();
   const ann = joined(fake, 'ann');
   const bob = joined(fake, 'bob');
-  for (const text of texts) bob.talk.outbox.say(text, bob.now);
+  for (const text of texts) bob.talk.messages.say(text, bob.now);
   bob.settle();
   ann.settle();
   assert.deepEqual(ann.texts(), texts);
@@ -54,15 +54,15 @@ for (const { code, leaves } of [
   test(`a message that gets retry|${code} is sent again with its key, ${leaves ? 'at another' : 'at the same'} replica`, () => {
     const { fake, ann, bob } = chatWith([]);
     const requests = refuseOnce(fake, 'send', code);
-    ann.talk.outbox.say('one', ann.now);
-    ann.talk.outbox.say('two', ann.now);
+    ann.talk.messages.say('one', ann.now);
+    ann.talk.messages.say('two', ann.now);
     while (ann.hear());
     assert.equal(requests.length, 1, 'the client pauses before it tries again');
     ann.settle();
     bob.settle();
     assert.equal(requests[1], requests[0]);
     assert.deepEqual(bob.texts(), ['one', 'two']);
-    assert.deepEqual(ann.talk.outbox.lines, []);
+    assert.deepEqual(ann.talk.outbox.actions, []);
     assert.equal(ann.talk.problem, '');
     assert.equal(ann.leaves, leaves);
   });
@@ -71,9 +71,9 @@ for (const { code, leaves } of [
 test('an edit that gets a retry is repeated, and a later edit does not overtake it', () => {
   const { fake, ann, bob, ids } = chatWith(['first']);
   const requests = refuseOnce(fake, 'edit', 'BUSY');
-  bob.talk.about.edit(ids[0], 'second');
+  bob.talk.messages.edit(ids[0], 'second');
   while (bob.hear());
-  bob.talk.about.edit(ids[0], 'third');
+  bob.talk.messages.edit(ids[0], 'third');
   bob.settle();
   ann.settle();
   assert.equal(requests.length, 3);

@@ -122,7 +122,9 @@ export class Page {
   shown() {
     const { talk } = this;
     const log = talk.log ?? new Log();
-    return view(log, talk.outbox.lines.filter(({ chat }) => chat === talk.open), talk.me, talk.marks.mark, this.now);
+    const items = view(log, talk.messages.listUnsent(talk.open), talk.me, talk.marks.mark, this.now);
+    talk.outbox.preview(items);
+    return items;
   }
 
   texts = () => this.shown().filter((item) => item.text).map((item) => item.text);

@@ -9,8 +9,6 @@ const AGAIN = 1000;
 const ELSEWHERE = ['DRAINING', 'NOT_READY', 'DISK_FULL'];
 /** The codes of a replica that cannot reach a leader. */
 export const CUT_OFF = ['NO_LEADER', 'NO_QUORUM'];
-/** What an answer to these says to others. @type {Record<string, string>} */
-const SAID = { edit: 'edited', react: 'reacted', unreact: 'unreacted' };
 /** A replica answers these without a majority. */
 const LOCAL = ['ack', 'ping', 'status', 'typing', 'who'];
 
@@ -40,7 +38,7 @@ export class Requests {
     const { now, isIn } = this.talk;
     const due = this.later.filter((flight) => Number(flight.due) <= now && (isIn || flight.isEntry));
     this.later = this.later.filter((flight) => !due.includes(flight));
-    due.forEach(({ fields, done, ...more }) => (more.resume ? more.resume() : this.ask(fields, done, more)));
+    due.forEach(({ fields, done, ...more }) => this.ask(fields, done, more));
   }
 
   /**
@@ -55,45 +53,15 @@ export class Requests {
   }
 
   /**
-   * Asks for something that a person wants done: once, whatever happens to the connection.
+   * Like `ask`, but once, whatever happens to the connection. It ends with the page: what must outlast that belongs in the outbox.
    * @param {Fields} fields @param {Done} done @param {Partial<Flight>} more
    */
   act(fields, done = () => {}, more = {}) {
-    const flight = {
-      fields,
-      done: (/** @type {Reply} */ reply) => (done(reply), this.keepActs()),
-      key: this.talk.shell.key(),
-      isAct: true,
-      ...more,
-    };
-    // Of two edits, the last one counts: none may overtake another.
+    const flight = { fields, done, key: this.talk.shell.key(), isAct: true, ...more };
+    // Of two changes to a setting, the last one counts: none may overtake another.
     const before = this.later.filter((other) => other.isAct).map((other) => Number(other.due));
     if (this.talk.isIn && !before.length) this.ask(fields, done, flight);
     else this.later.push({ ...flight, due: Math.max(0, ...before) });
-    this.keepActs();
-  }
-
-  /** Corrections and reactions that have no answer outlast a reload. */
-  keepActs() {
-    const acts = [...this.flights, ...this.later].filter(({ isAct, fields: [op] }) => isAct && SAID[`${op}`]);
-    this.talk.tab.set(
-      'acts',
-      acts.map(({ fields, key }) => ({ fields, key })),
-    );
-  }
-
-  /** The page was loaded again. */
-  resumeActs() {
-    const { talk } = this;
-    for (const { fields, key } of talk.tab.get('acts', /** @type {{ fields: string[], key: string }[]} */ ([]))) {
-      const [op, id, value] = fields;
-      const done = (/** @type {Reply} */ { code }) => {
-        for (const log of talk.logs.list()) if (!code && log.find(Number(id))) log.learn(SAID[op], talk.me, `${id}|${value}`);
-        if (!code && op === 'edit') talk.logs.amend([Number(id)], value);
-        this.keepActs();
-      };
-      this.later.push({ fields, key, done, isAct: true, due: 0 });
-    }
   }
 
   /** Answers come in the order of the requests. @param {string} word @param {string[]} fields */

@@ -4,11 +4,12 @@
 import { formatBadge } from '../store/order.js';
 import { setUpCatchUpKeys } from '../features/activity/keys.js';
 import { setUpActivity } from '../features/activity/view.js';
-import { eraseAsAdmin } from '../features/admin/moderation.js';
 import { setUpAdmin } from '../features/admin/panel.js';
+import { setUpAttaching } from '../features/attachments/attach.js';
 import { setUpFiles } from '../features/attachments/files.js';
+import { createTransfer } from '../features/attachments/transfer.js';
 import { setUpClusterWatch } from '../features/cluster/watch.js';
-import { addressOf, asName, chatOf, messageIn, nameIn } from '../connection/wire.js';
+import { BREAK, addressOf, asName, chatOf, messageIn, nameIn } from '../connection/wire.js';
 import { setUpCompanyLogin } from '../features/login/company.js';
 import { setUpLinkPage } from '../features/login/link-page.js';
 import { takeCallback } from '../features/login/provider.js';
@@ -28,6 +29,7 @@ import { $, all, around, isNarrow, isTouch, remember, visible } from '../widgets
 import { addIcons } from '../widgets/icons.js';
 import { setUpTools } from './message-actions.js';
 import { setUpRows } from './message-list.js';
+import { setUpOutboxBar } from './outbox-bar.js';
 import { setUpPanels } from './panels.js';
 import { Pane } from '../widgets/panes.js';
 import { setUpRouter } from './router.js';
@@ -63,6 +65,7 @@ export function setUpApp(talk, connection, changed) {
     changed,
     fail,
     go,
+    moveToDraft,
     sent,
     showNotice,
     signOut,
@@ -80,8 +83,11 @@ export function setUpApp(talk, connection, changed) {
   const drawPins = setUpPins(talk, acts);
   const drawAdmin = setUpAdmin(talk, acts);
   const [chatPane, threadPane] = [new Pane(talk, false), new Pane(talk, true)];
-  const files = setUpFiles(talk, [chatPane, threadPane], tab, link, acts);
-  const message = setUpMessage(talk, chatPane, tab, acts, files, erase);
+  const transfer = createTransfer(talk, link);
+  const files = setUpFiles(talk, transfer.download, acts);
+  const attaching = setUpAttaching(talk, [chatPane, threadPane], transfer, acts);
+  const drawOutbox = setUpOutboxBar(talk, acts, isInSight);
+  const message = setUpMessage(talk, chatPane, tab, acts, attaching, erase);
   const rows = setUpRows(
     talk,
     chatPane,
@@ -91,7 +97,7 @@ export function setUpApp(talk, connection, changed) {
     router.seekElsewhere,
   );
   const threadRows = setUpRows(talk, threadPane, changed, (item) => files.show(threadPane, item), setUpRoomCards(talk, acts, threadPane));
-  const threadMessage = setUpMessage(talk, threadPane, tab, { ...acts, sent: sentInThread }, files, erase);
+  const threadMessage = setUpMessage(talk, threadPane, tab, { ...acts, sent: sentInThread }, attaching, erase);
   const drawThread = setUpThreadPanel(talk, () => router.goToThread());
   const away = setUpAway(talk, link, changed);
   const drawCompanyLogin = setUpCompanyLogin(talk, connection, acts, callback);
@@ -114,7 +120,8 @@ export function setUpApp(talk, connection, changed) {
     else if (isGate) drawGate();
     // An on-call page also rings while a link covers the chats.
     else if (talk.me) onCall.card.draw(false);
-    files.draw();
+    attaching.draw();
+    files.releasePictures();
     away.draw();
     drawResumption();
     notes.tidy();
@@ -178,10 +185,29 @@ export function setUpApp(talk, connection, changed) {
     threadRows.draw();
     if (isInThread()) moveThreadTools();
     else moveTools();
+    drawOutbox(connection.isOffline || !talk.hasQuorum);
     drawPins();
     drawAdmin();
     if (wantsFocus && !talk.threads.log) $('message').focus();
     wantsFocus = false;
+  }
+
+  /** Whether a pane shows a message or a file of the outbox, so that the person sees its refusal there. @param {Action} action */
+  function isInSight(action) {
+    // Another view may cover the chat, and an archived room has no message field.
+    const isShownIn = (/** @type {Pane} */ pane, /** @type {string} */ part) => pane.shows(action) && Boolean(pane.part(part).offsetParent);
+    if (action.kind === 'file') return [chatPane, threadPane].some((pane) => pane.isVisible && isShownIn(pane, 'say'));
+    if (action.kind !== 'message') return false;
+    return (rows.showsNewest() && isShownIn(chatPane, 'log')) || (threadRows.showsNewest() && isShownIn(threadPane, 'log'));
+  }
+
+  /** Takes an action out of the outbox, and adds its text to the draft of its open thread, or else of its chat. @param {Action} action */
+  function moveToDraft(action) {
+    const { key, chat, text } = action;
+    if (text && threadPane.shows(action)) threadMessage.addDraft(threadPane.key, text.replaceAll(BREAK, '\n'));
+    else if (text) message.addDraft(chat, text.replaceAll(BREAK, '\n'));
+    talk.outbox.discard(key);
+    if (text && chat !== talk.open) go(chat);
   }
 
   /** It leaves the page with a dialog in which it stands. */
@@ -241,31 +267,32 @@ export function setUpApp(talk, connection, changed) {
 
   /** Deletes one's own message after a question. Resolves with whether the answer was yes. @param {{ id: number, to: string }} line */
   async function erase({ id, to }) {
-    const isRoom = to.startsWith('#');
+    const [chat, isRoom] = [talk.open, to.startsWith('#')];
     const note = 'This cannot be undone. The text stays in the log of the server, so if it had a password, change that password.';
     const isSure = await confirmLoss(`Delete this message for ${isRoom ? 'everyone' : 'both of you'}?`, 'Delete', note);
-    if (isSure) talk.about.erase(id, isRoom ? 'erase' : 'unsend');
+    if (isSure) talk.messages.erase(id, isRoom ? 'erase' : 'unsend', chat);
     return Boolean(isSure);
   }
 
   /** Deletes another person's message from a room after a question. @param {Line} line */
-  async function moderate({ id, from }) {
+  async function moderate({ id, from, to }) {
     const isSure = await confirmLoss(
       `Delete this message of ${from} for everyone?`,
       'Delete',
       'You do this as an admin, and the server records it under your name. It cannot be undone.',
     );
-    if (isSure) fail(await eraseAsAdmin(talk, id));
+    if (isSure) talk.messages.erase(id, 'admin erase', to);
   }
 
   /** @type {Deeds} */
   const deeds = {
     erase: (item) => (item.isMine ? erase(item) : moderate(item)),
-    pin: async ({ id, isPinned }) => fail(await talk.pins.setPinned(talk.open, id, !isPinned)),
-    drop: (item, key) => talk.outbox.drop(key),
-    again: (item, key) => talk.outbox.again(key),
-    react: ({ id }, kind) => talk.about.react(id, kind),
-    more: ({ id }) => pickEmoji('Add a reaction', all('#tools [name=more]')[0], (kind) => talk.about.react(id, kind)),
+    pin: ({ id, isPinned }) => talk.pins.setPinned(talk.open, id, !isPinned),
+    drop: (item, key) => talk.outbox.discard(key),
+    redraft: (item, key) => talk.outbox.refused.filter((action) => action.key === key).forEach(moveToDraft),
+    again: (item, key) => talk.outbox.retry(key),
+    react: ({ id }, kind) => talk.messages.react(id, kind),
+    more: ({ id }) => pickEmoji('Add a reaction', all('#tools [name=more]')[0], (kind) => talk.messages.react(id, kind)),
     replies: ({ id, summary }) =>
       talk.threads.findFirstNew(summary?.root ?? id, summary?.isUnread, (first) => router.goToThread(first ?? id)),
     thread: (item, value) => deeds.replies(item, value),

@@ -5,6 +5,7 @@ import { findCommands, runCommand } from './commands.js';
 import { pickEmoji } from '../widgets/dialogs.js';
 import { setUpLongText } from './long-text.js';
 import { isComposing, isTouch, put } from '../widgets/dom.js';
+import { appendToDraft } from '../store/drafts.js';
 import { directionOf } from '../store/text/direction.js';
 import { findEmoji } from '../store/text/emoji.js';
 import { endsInCode } from '../store/text/fences.js';
@@ -51,17 +52,17 @@ function hasKeys() {
 /**
  * `files.send` sends what was typed, with the files that wait. `remove` deletes a message after a question.
  * @param {Talk} talk @param {Pane} pane @param {Keep} tab @param {Acts} acts
- * @param {{ send(pane: Pane, typed: string, original?: number): boolean, add(pane: Pane, files: File[]): Promise<unknown> }} files
+ * @param {{ send(pane: Pane, typed: string, original?: number): boolean, add(pane: Pane, files: File[]): Promise<boolean> }} files
  * @param {(line: { id: number, to: string }) => Promise<boolean>} remove
  */
 export function setUpMessage(talk, pane, tab, acts, files, remove) {
   const message = pane.part('message');
-  const drawLongText = setUpLongText(talk, pane, (added) => files.add(pane, added));
+  const drawLongText = setUpLongText(pane, (added) => files.add(pane, added));
   /** The key of the pane that the field was filled for. */
   let chat = '';
-  /** The message that is answered. Its text is not kept: it may be erased. @type {{ id: number, from: string } | undefined} */
+  /** The message that is answered. Its text is not kept: it may be erased. @type {{ id: number, from: string, cluster?: string } | undefined} */
   let reply;
-  /** The message that is corrected, and its next text. Reply and draft wait meanwhile. @type {{ id: number, text: string } | undefined} */
+  /** The message that is corrected, and its next text. Reply and draft wait meanwhile. @type {{ id: number, text: string, cluster?: string } | undefined} */
   let edit;
 
   const isInCode = () => endsInCode(message.value.slice(0, message.selectionStart));
@@ -74,10 +75,25 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
     draw();
   }
 
+  /** After a restore, the id may be that of another message. The text of an edit stays as a draft. */
+  function dropOutdatedTask() {
+    if (reply?.cluster && reply.cluster !== talk.cluster) reply = undefined;
+    if (!edit?.cluster || edit.cluster === talk.cluster) return;
+    tab.set(`draft ${chat}`, appendToDraft(tab.get(`draft ${chat}`, ''), edit.text));
+    edit = undefined;
+  }
+
+  /** Adds a text to the draft of a chat or thread, which need not be open. @param {string} key @param {string} text */
+  function addDraft(key, text) {
+    if (key === chat && !edit) fill(appendToDraft(message.value, text));
+    else tab.set(`draft ${key}`, appendToDraft(tab.get(`draft ${key}`, ''), text));
+  }
+
   function draw() {
     if (chat !== pane.key) {
       chat = pane.key;
       [reply, edit] = [tab.get(`reply ${chat}`), tab.get(`edit ${chat}`)];
+      dropOutdatedTask();
       if (chat) fill();
     }
     put(pane.part('typing'), talk.typing.describe(chat));
@@ -95,14 +111,14 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
 
   /** @param {Item} item */
   function answer({ id, from }) {
-    reply = { id, from };
+    reply = { id, from, cluster: talk.cluster };
     end(true);
     message.focus();
   }
 
   /** @param {Partial<Item>} item */
   function correct({ id = 0, text = '' }) {
-    if (edit?.id !== id) edit = { id, text: text.replaceAll(BREAK, '\n') };
+    if (edit?.id !== id) edit = { id, text: text.replaceAll(BREAK, '\n'), cluster: talk.cluster };
     fill();
     message.focus();
   }
@@ -139,7 +155,7 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
     // As a reply, a question mark is a question.
     const command = !edit && runCommand(talk, acts, typed === '?' && !original ? '/help' : typed);
     if (command) return followCommand(command, typed);
-    if (!(edit ? talk.about.edit(edit.id, message.value) : files.send(pane, message.value, original))) return;
+    if (!(edit ? talk.messages.edit(edit.id, message.value) : files.send(pane, message.value, original))) return;
     message.value = '';
     if (!edit) acts.sent();
     end();
@@ -179,10 +195,10 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
       end();
     } else if (event.key === 'ArrowUp' && !message.value && !edit) {
       event.preventDefault();
-      const last = talk.outbox.last(pane.isThread ? pane.log : undefined);
+      const last = talk.messages.findLast(pane.isThread ? pane.log : undefined);
       if (last?.id) return correct(last);
       // What a replica may have stored is corrected once it has its answer.
-      if (last && !last.id && !talk.outbox.takeBack(`${last.key}`)) return;
+      if (last && !last.id && !talk.messages.takeBack(`${last.key}`)) return;
       fill(last?.text?.replaceAll(BREAK, '\n') ?? '');
     } else if (event.key === 'PageUp' || event.key === 'PageDown') {
       pane.part('log').scrollBy(0, (event.key === 'PageUp' ? -0.8 : 0.8) * pane.part('log').clientHeight);
@@ -200,5 +216,5 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
     // A slip must not alert the whole room: `@all` and its synonyms come last.
     talk.search.people(begun, (names) => show([...names.filter((name) => !everybody.includes(name)), ...everybody].map(toChoice)));
   });
-  return { answer, correct, draw };
+  return { addDraft, answer, correct, draw };
 }

@@ -1,8 +1,7 @@
 // @ts-check
 // *Default for members* in the dialog of a room: the notification level of members who have not chosen one.
 
-import { sentence } from '../connection/wire.js';
-import { readDefault, request } from '../store/rooms.js';
+import { readDefault } from '../store/rooms.js';
 import { $ } from '../widgets/dom.js';
 
 /** @param {Talk} talk @param {Acts} acts */
@@ -29,12 +28,10 @@ export function setUpDefaultLevel(talk, { changed, fail }) {
   }
 
   $('usual').onchange = async () => {
-    const { code } = await request(talk, ['set', talk.open, 'notify', $('usual').value]);
-    if (code) {
-      fail(sentence(code));
-      reset();
-    }
-    talk.alerts.fetchLevels();
+    const { problem } = await talk.outbox.submit({ kind: 'defaultLevel', chat: talk.open, value: $('usual').value });
+    if (!problem) return;
+    fail(problem);
+    reset();
   };
   return { show, reset };
 }

@@ -10,9 +10,9 @@ const SHORT = 2000;
 
 /**
  * Returns the function that draws the offer. `attach` puts files above the message field.
- * @param {Talk} talk @param {Pane} pane @param {(files: File[]) => Promise<unknown>} attach
+ * @param {Pane} pane @param {(files: File[]) => Promise<boolean>} attach
  */
-export function setUpLongText(talk, pane, attach) {
+export function setUpLongText(pane, attach) {
   const message = pane.part('message');
 
   pane.part('asfile').onclick = async () => {
@@ -20,10 +20,10 @@ export function setUpLongText(talk, pane, attach) {
     const { key } = pane;
     const file = new File([text], 'pasted text.txt', { type: 'text/plain' });
     pane.part('asfile').disabled = true;
-    await attach([file]);
+    const isAttached = await attach([file]);
     pane.part('asfile').disabled = false;
     // The text stays in the field if the server takes no such file.
-    if (!talk.uploads.some((upload) => upload.file === file) || pane.key !== key || message.value !== text) return;
+    if (!isAttached || pane.key !== key || message.value !== text) return;
     message.value = '';
     pane.part('say').requestSubmit();
   };

@@ -89,6 +89,8 @@ export function setUpRows(talk, pane, changed, showFile, cards, onMissing) {
     [hasAbove, hasBelow] = [from > 0, from + shown.length < items.length];
     wasLive = log.isLive;
     if (!pane.isThread) talk.threads.annotate(log, shown);
+    for (const item of shown) item.isPinned = talk.pins.has(open, item.id);
+    talk.outbox.preview(shown);
     // Until a replica says which messages mention this person, the text decides.
     if (!talk.alerts.isKnown) for (const item of shown) item.isCall ||= !item.isMine && mayMention(item.text ?? '', me);
     const { everyone } = talk.directory;
@@ -99,7 +101,6 @@ export function setUpRows(talk, pane, changed, showFile, cards, onMissing) {
       item.everyone = item.mentioned?.filter((name) => everyone.includes(name));
       // The server also counts a reply as a mention of the original's author.
       if (log.about.get(item.id)?.original) item.isCall &&= item.mentioned?.some((name) => name === me || everyone.includes(name));
-      item.isPinned = talk.pins.has(open, item.id);
     }
     cards.annotate(shown);
     sync(

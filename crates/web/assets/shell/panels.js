@@ -16,7 +16,7 @@ import { describeAbsence } from '../features/oncall/wording.js';
 import { describePause } from '../features/people/quiet-hours.js';
 import { setUpProfileSettings } from '../features/people/settings.js';
 import { askForPeople, askForTopic } from './room-questions.js';
-import { addressOf, exactly, sentence } from '../connection/wire.js';
+import { addressOf, exactly } from '../connection/wire.js';
 import { askForNewPassword } from '../features/login/change-password.js';
 
 /** @param {Talk} talk @param {Acts} acts */
@@ -32,14 +32,12 @@ export function setUpPanels(talk, acts) {
     if (clicked.matches('.close') || (clicked.matches('dialog:not(.question)') && isOutside(event, clicked))) clicked.closest('dialog')?.close();
   });
 
-  /** @param {string[]} fields @param {() => void} [done] @param {Texts} [own] */
-  const act = (fields, done, own) => {
-    talk.act(fields, ({ code }) => {
-      if (code) fail(sentence(code, own));
-      else done?.();
-      talk.presence.look();
-      ask();
-    });
+  /** @param {NewAction} action */
+  const act = async (action) => {
+    const { problem } = await talk.outbox.submit(action);
+    if (problem) fail(problem);
+    talk.presence.look();
+    ask();
   };
 
   let isBlocked = false;
@@ -71,19 +69,19 @@ export function setUpPanels(talk, acts) {
   $('bring').onclick = () => askForPeople(talk, acts);
   $('openintegrations').onclick = () => openIntegrations(talk, talk.open);
   $('settopic').onclick = () => askForTopic(talk, acts);
-  $('topicby').onclick = async () => fail(await talk.pins.setTopicShared(talk.open, !talk.pins.isTopicShared(talk.open)));
+  $('topicby').onclick = () => act({ kind: 'topicBy', chat: talk.open, value: talk.pins.isTopicShared(talk.open) ? 'owner' : 'members' });
   $('access').onclick = async () => {
     const name = talk.open;
     const isPrivate = talk.directory.isPrivate(name);
     const isSure = isPrivate
       ? await confirmLoss(`Make ${name} public?`, 'Make public', 'Anyone on this server will be able to join it, and to read all of its messages, including the earlier ones.')
       : await question(`Make ${name} private?`, 'Make private', [], 'Its members stay. Others can find and read it only after a member has added them.');
-    if (isSure) act(['set', name, 'access', isPrivate ? 'open' : 'closed']);
+    if (isSure) act({ kind: 'private', chat: name, isOn: !isPrivate });
   };
   $('block').onclick = async () => {
     const name = talk.open;
-    if (isBlocked) return act(['unblock', name]);
-    if (await confirmLoss(`Block ${name}?`, 'Block', 'They can no longer send you direct messages or add you to rooms.')) act(['block', name]);
+    if (isBlocked) return act({ kind: 'block', chat: name, isOn: false });
+    if (await confirmLoss(`Block ${name}?`, 'Block', 'They can no longer send you direct messages or add you to rooms.')) act({ kind: 'block', chat: name, isOn: true });
   };
   $('level').onchange = () => talk.alerts.setLevel(talk.open, $('level').value);
   $('leave').onclick = async () => {
@@ -92,20 +90,20 @@ export function setUpPanels(talk, acts) {
     if (talk.schedule.includes(talk.me)) warnings.push('You are in its on-call schedule. If you leave, its incidents no longer page you.');
     if (talk.directory.isPrivate(name)) warnings.push('It is private, so you can return only if a member adds you again.');
     const isSure = !warnings.length || (await confirmLoss(`Leave ${name}?`, 'Leave', warnings.join(' ')));
-    if (isSure) act(['leave', name], () => talk.chats.gone(name), { FORBIDDEN: 'You are the last member of this private room. Delete it instead.' });
+    if (isSure) act({ kind: 'leave', chat: name });
   };
   $('archive').onclick = async () => {
     const name = talk.open;
     const note = 'It takes no new messages, and leaves the sidebar. It can still be read and searched, and you can reopen it.';
     if (!(await question(`Archive ${name}?`, 'Archive', [], note))) return;
     room.close();
-    talk.directory.setArchived(name, true);
+    act({ kind: 'archive', chat: name, isOn: true });
   };
-  $('reopen').onclick = () => talk.directory.setArchived(talk.open, false);
+  $('reopen').onclick = () => act({ kind: 'archive', chat: talk.open, isOn: false });
   $('end').onclick = async () => {
     const name = talk.open;
     const isSure = await confirmLoss(`Delete ${name}?`, 'Delete room', 'All of its messages and files are deleted for everyone. This cannot be undone.');
-    if (isSure) act(['end', name], () => talk.chats.gone(name));
+    if (isSure) act({ kind: 'deleteRoom', chat: name });
   };
   room.onclick = async (event) => {
     const name = talk.open;
@@ -113,7 +111,7 @@ export function setUpPanels(talk, acts) {
     if (around(event, '[href^="#"]')) room.close();
     const note = talk.directory.isPrivate(name) ? 'Only you can add them again.' : 'The room is public, so they can join it again.';
     const warning = member && talk.schedule.includes(member) ? 'They are in its on-call schedule, and will no longer be paged. ' : '';
-    if (member && (await confirmLoss(`Remove ${member} from ${name}?`, 'Remove', warning + note))) act(['leave', name, member]);
+    if (member && (await confirmLoss(`Remove ${member} from ${name}?`, 'Remove', warning + note))) act({ kind: 'removeMember', chat: name, value: member });
   };
 
   $('me').onclick = () => {
@@ -151,7 +149,7 @@ export function setUpPanels(talk, acts) {
   $('testpush').onclick = () => talk.push.sendTest();
   $('out').onclick = async () => {
     account.close();
-    const isSure = !(talk.outbox.lines.length + talk.uploads.length) || (await confirmLoss('Sign out?', 'Sign out', 'Some messages were not sent yet. They will be lost.'));
+    const isSure = !(talk.outbox.actions.length + talk.attachments.length) || (await confirmLoss('Sign out?', 'Sign out', 'Some messages were not sent yet. They will be lost.'));
     if (isSure) signOut();
   };
 

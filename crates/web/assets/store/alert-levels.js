@@ -43,13 +43,10 @@ export class Alerts {
   setLevel(name, level) {
     const { talk } = this;
     this.levels.set(name, level);
-    talk.act(['notify', name, level], ({ code }) => {
-      // Earlier releases of the page stored this in the browser.
-      const old = talk.keep.get('muted', []).filter((/** @type {string} */ other) => other !== name);
-      talk.keep.set('muted', old.length ? old : undefined);
-      if (code) this.fetchLevels();
-    });
-    talk.shell.changed();
+    // Earlier releases of the page stored this in the browser.
+    const old = talk.keep.get('muted', []).filter((/** @type {string} */ other) => other !== name);
+    talk.keep.set('muted', old.length ? old : undefined);
+    talk.outbox.add({ kind: 'level', chat: name, value: level });
   }
 
   /** Fetches the levels. */

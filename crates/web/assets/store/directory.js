@@ -1,7 +1,6 @@
 // @ts-check
 // The rooms and accounts of the server that this account can see. No event announces a new one, so they are fetched from time to time. Pure.
 
-import { sentence } from '../connection/wire.js';
 import { EVERYONE } from './text/mentions.js';
 import { mayBeGroup } from './groups.js';
 
@@ -112,16 +111,6 @@ export class Directory {
       if (fields?.[3]) return this.fetchArchived(names);
       this.archived = new Set(names);
     });
-  }
-
-  /** Archives or reopens a room. @param {string} room @param {boolean} archives */
-  setArchived(room, archives) {
-    const refusals = {
-      BAD_REQUEST: 'This room pages. To archive it, first resolve its incidents, and remove its rotation, heartbeats and paging keys.',
-    };
-    this.talk.act([archives ? 'archive' : 'unarchive', room], ({ code }) =>
-      code ? this.talk.fail(sentence(code, refusals)) : this.fetchArchived(),
-    );
   }
 
   /** Fetches the accounts, and asks which of those in the sidebar are online. @param {() => void} [done] */

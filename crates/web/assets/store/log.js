@@ -298,11 +298,11 @@ export const clock = (time) => new Date(time).toLocaleTimeString('en-GB', { hour
  * opened.
  *
  * While a line has no answer, a newer one of one's own with the same text may be this very line: it is not shown.
- * @param {Log} log @param {Unsent[]} waiting @param {string} me @param {number | undefined} mark @param {number} now
+ * @param {Log} log @param {Action[]} waiting @param {string} me @param {number | undefined} mark @param {number} now
  */
 export function view(log, waiting, me, mark, now) {
   const isTwin = (/** @type {Item} */ line) =>
-    line.from === me && !line.key && waiting.some((own) => !own.error && own.text === line.text && line.id > own.after);
+    line.from === me && !line.key && waiting.some((own) => !own.error && own.text === line.text && line.id > Number(own.after));
   /** @type {Partial<Item>[]} */
   const items = [];
   // The day of the last line, from its first moment to that of the next.
@@ -336,10 +336,8 @@ export function view(log, waiting, me, mark, now) {
     const canFollow = line.from !== undefined && line.from === last.from && last.id !== log.root && line.time - Number(items.at(-1)?.time) < TOGETHER;
     const isNext = canFollow && (log.grouped.get(line) ?? line.time - Number(last.time) < TOGETHER);
     if (log.from && (canFollow || line === log.lines[0])) log.grouped.set(line, isNext);
-    const { fresh, ...about } = log.about.get(line.id) ?? {};
-    const item = Object.assign({ isNext, isMine: line.from === me }, line, about, more);
+    const item = Object.assign({ isNext, isMine: line.from === me }, line, log.about.get(line.id), more);
     if (item.reactions) item.reactions = merged(item.reactions);
-    if (fresh) Object.assign(item, { text: fresh, state: 'sending' });
     if (replies?.get(line.id)) item.replies = replies.get(line.id);
     if (line.id === log.root) item.isRoot = true;
     // In a thread, only a reply to another reply needs its quote.
@@ -355,7 +353,7 @@ export function view(log, waiting, me, mark, now) {
     add(line, { key: line.key ?? `${line.id}` });
   }
   begin(Infinity);
-  for (const { key, text, time, error, original } of log.isLive ? waiting : []) {
+  for (const { key, text, time = now, error, target: original } of log.isLive ? waiting : []) {
     // A clock that is behind must not put it under yesterday.
     add(/** @type {Item} */ ({ key, text, original, time: Math.max(time, last.time ?? 0), from: me }), { state: error ? 'failed' : 'sending', error });
   }

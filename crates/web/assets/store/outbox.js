@@ -1,174 +1,333 @@
 // @ts-check
-// What was typed and has no answer yet. Pure.
+// The one place where a person's actions wait for a replica's answer. An *action* is plain data, and the row of its *kind*
+// (`ActionKind` in assets.d.ts) says how it is sent and shown. Pure.
 //
 // Promises
-// - A line that was typed is stored before it is sent, and goes out under one key until it is answered: it is there once.
-// - One line is on its way at a time, so they are there in the order in which they were typed, whatever is refused for now.
-// - Lines and files of a chat keep their order, too. Only a file that is slow on a working connection lets later lines pass.
+// - An action is stored before it is sent, for all tabs. Any tab may send it, always under the same idempotency key, so it takes effect
+//   once.
+// - An action is sent only after the earlier ones of its *lanes* have their answers. Its lane is its chat, unless its kind names others.
+//   The exception is a bulky action that is merely slow: it lets small ones pass.
+// - A refused action stays, with its reason, until the person retries or discards it. It holds up nothing.
+// - An action that names a message is sent only to the cluster in which it was made, because a restore uses ids again.
 
-import { BLOCKED, asText, commandIn, isTooLong, mayHoldPassword, sentence } from '../connection/wire.js';
-import { pieces } from './text/pieces.js';
-import { warnAboutMentions } from './unmatched-mentions.js';
+import { sentence } from '../connection/wire.js';
+import { ActionStorage } from './action-storage.js';
+
+/** The cluster remembers 1,024 keys of an account, which must cover all actions that another tab may repeat. */
+const ACTIONS_MAX = 1000;
+/** The pause after a refusal for now. */
+const RETRY_AFTER = 1000;
+/** An action that another tab has just touched is left to that tab for this long. */
+const TAKE_OVER_AFTER = 3000;
+/** While a bulky action is being sent, its tab touches it this often. */
+const TOUCH_EVERY = 1000;
+/** On a working connection, small actions wait at most this long for a bulky one. */
+const PASS_AFTER = 2000;
+
+const RESTORED = 'The server was restored from a backup, so this might affect a different message.';
+
+/**
+ * An action, and what only this tab knows about it.
+ * @typedef {object} Entry
+ * @property {Action} action
+ * @property {boolean} isStored
+ * @property {boolean} isDelayed whether an outage, a reload or a failed attempt has held it up
+ * @property {number} due the earliest time of its next attempt
+ * @property {number} [addedAt]
+ * @property {number} [touchedAt]
+ * @property {AbortController} [attempt] exists while this tab is sending it
+ * @property {(result: ActionResult) => void} [resolve] tells a caller that awaits the result
+ */
 
 export class Outbox {
-  /** @type {Unsent[]} */
-  lines = [];
-  /** @type {Unsent | null} */
-  sending = null;
-  /** The command that was refused last. */
-  unknown = '';
+  /** @type {Record<string, ActionKind>} */
+  #kinds = {};
+  /** By their keys. @type {Map<string, Entry>} */
+  #entries = new Map();
+  /** Exists while the outbox is open for an account. @type {ActionStorage | undefined} */
+  #storage;
+  #host;
 
-  /** @param {Talk} talk */
-  constructor(talk) {
-    this.talk = talk;
+  /** @param {OutboxHost} host */
+  constructor(host) {
+    this.#host = host;
+  }
+
+  /** Adds rows to the table of kinds, or replaces them. @param {Record<string, ActionKind>} kinds */
+  define(kinds) {
+    Object.assign(this.#kinds, kinds);
+  }
+
+  /** @param {Action} action */
+  kindOf(action) {
+    return this.#kinds[action.kind];
+  }
+
+  /** All actions, in the order in which they were made. */
+  get actions() {
+    return this.#sortEntries().map(({ action }) => action);
+  }
+
+  get waiting() {
+    return this.actions.filter(({ error }) => !error);
+  }
+
+  get refused() {
+    return this.actions.filter(({ error }) => error);
+  }
+
+  /** Whether the browser has failed to store an action, so that it would be lost with this page. */
+  get hasUnstored() {
+    return [...this.#entries.values()].some(({ isStored }) => !isStored);
+  }
+
+  /** Whether an action names a message of another cluster, and so can never be sent. @param {Action} action */
+  isOutdated({ target, cluster }) {
+    return Boolean(target && cluster) && cluster !== this.#host.getCluster();
+  }
+
+  /** Changes copies of messages to show the waiting actions that name them. @param {Item[]} items */
+  preview(items) {
+    for (const action of this.waiting) {
+      const item = !this.isOutdated(action) && items.find(({ id }) => id && id === action.target);
+      if (item) this.kindOf(action).preview?.(item, action);
+    }
+  }
+
+  /** Loads an account's actions, and deletes those of all others. @param {Keep} keep @param {Keep} tab @param {string} account */
+  open(keep, tab, account) {
+    this.#storage = new ActionStorage(keep, account);
+    for (const action of this.#storage.adopt(tab, this.#host.createKey)) {
+      if (this.kindOf(action)) this.#entries.set(action.key, { action, isStored: this.#storage.has(action.key), isDelayed: true, due: 0 });
+    }
+    this.#announce();
+  }
+
+  /** The login has ended. The actions stay stored for the next one. */
+  close() {
+    for (const { attempt } of this.#entries.values()) attempt?.abort();
+    this.#entries.clear();
+    this.#storage = undefined;
+    this.#announce();
+  }
+
+  /** Follows what other tabs have stored. */
+  sync() {
+    if (!this.#storage?.isOwn) return;
+    const stored = new Map(this.#storage.load().map((action) => [action.key, action]));
+    for (const [key, entry] of this.#entries) if (entry.isStored && !stored.has(key)) this.#onGone(entry);
+    for (const action of stored.values()) {
+      const known = this.#entries.get(action.key);
+      if (!this.kindOf(action) || (known && (!known.isStored || JSON.stringify(known.action) === JSON.stringify(action)))) continue;
+      const entry = known ?? { action, isStored: true, isDelayed: !this.#host.isServed(), due: 0 };
+      Object.assign(entry, { action, due: this.#host.now() + TAKE_OVER_AFTER });
+      this.#entries.set(action.key, entry);
+      if (action.error) this.#resolve(entry, { data: [], problem: action.error });
+    }
+    this.#announce();
+    this.pump();
+  }
+
+  /** Adds actions: all of them, or none if there is no room. Returns whether it has. @param {NewAction[]} actions */
+  add(...actions) {
+    const problem = this.#enqueue(actions);
+    if (problem) this.#host.showNotice(problem);
+    return !problem;
   }
 
   /**
-   * Whether it is on its way. Otherwise it stays in the box. It may reply to the message `original`, in the panel of a `thread`.
-   * @param {string} typed @param {number} time @param {number} [original] @param {number} [thread]
+   * Adds an action for a caller that shows the result. A refusal stays in the outbox only if it comes late, when the person may be
+   * elsewhere.
+   * @param {NewAction} action @returns {Promise<ActionResult>}
    */
-  say(typed, time, original, thread, isBroadcast = false) {
-    const text = this.checked(typed);
-    // An answer shows that the chat was read.
-    if (text && !thread) this.talk.marks.mark = Infinity;
-    if (text) this.queue(text, this.talk.open, time, original, thread, isBroadcast);
-    return Boolean(text);
+  submit(action) {
+    return new Promise((resolve) => {
+      const problem = this.#enqueue([action], resolve);
+      if (problem) resolve({ data: [], problem });
+    });
   }
 
-  /** What was typed, as the text of a message. Nothing if it must not be sent. @param {string} typed */
-  checked(typed) {
-    const { talk } = this;
-    const text = asText(typed);
-    if (!text || !talk.open || !talk.me) return '';
-    // Meant for one person perhaps, it must not reach a room.
-    const command = commandIn(text);
-    const isSecret = mayHoldPassword(text);
-    if (isSecret || command || isTooLong(text)) {
-      this.unknown = command;
-      const unknown = command
-        ? `Unknown command: ${command}. Type /help for the commands, or begin with // to send this as a message.`
-        : sentence('TOO_LONG');
-      talk.problem = `Not sent. ${isSecret ? 'This looks like a command with a password, and others would read it.' : unknown}`;
-      talk.shell.changed();
-      return '';
-    }
-    // `//TODO` is code, unless `/TODO` was refused before.
-    const isAgain = this.unknown && commandIn(text.slice(1)) === this.unknown;
-    return isAgain ? text.slice(1) : text;
-  }
-
-  /** Sends a text to a chat, in parts if it is long. @param {string} text @param {string} chat @param {number} time @param {number} [original] @param {number} [thread] */
-  queue(text, chat, time, original, thread, isBroadcast = false) {
-    for (const piece of pieces(text)) {
-      this.lines.push({
-        key: this.talk.shell.key(),
-        chat,
-        text: piece,
-        after: this.talk.chats.newest,
-        time,
-        original,
-        thread,
-        ...(isBroadcast && { isBroadcast }),
-      });
-      if (!thread) original = undefined;
-    }
-    this.store();
-  }
-
-  /** Sends the text that was too long to go with a file, ahead of all that was sent after that file. @param {string} text @param {string} chat @param {number} time */
-  queueAfterFile(text, chat, time) {
-    const lines = pieces(text).map((piece) => ({ key: this.talk.shell.key(), chat, text: piece, after: this.talk.chats.newest, time }));
-    this.lines.unshift(...lines);
-    for (const upload of this.talk.uploads) if (upload.chat === chat) upload.earlierLines?.push(...lines.map(({ key }) => key));
-    this.store();
-  }
-
-  /** Whether a line must wait for a file that was sent to its chat before it. @param {Unsent} line */
-  isBehindFile(line) {
-    for (const { chat, isSent, isRefused, error, earlierLines, isSlow, isInterrupted } of this.talk.uploads) {
-      if (!isSent || isRefused) continue;
-      // This file and those after it wait until the person tries again or cancels.
-      if (error) return false;
-      if (chat === line.chat && !earlierLines?.includes(line.key) && (isInterrupted || !isSlow)) return true;
-    }
-    return false;
-  }
-
-  /** Whether a file must wait for a line that was sent to its chat before it. @param {Upload} upload */
-  isBehindLine(upload) {
-    return this.lines.some(({ key, error }) => !error && upload.earlierLines?.includes(key));
-  }
-
-  /** What one has said last in the open chat or in a thread of it, to correct it. @param {Log} [thread] */
-  last(thread) {
-    const { talk } = this;
-    const unsent = this.lines.filter((line) => line.chat === talk.open && (!thread || line.thread === thread.root));
-    /** @type {Partial<Item>[]} */
-    const lines = [...((thread ?? talk.logs.get(talk.open))?.lines ?? []), ...unsent];
-    return lines.findLast((line) => line.text && (line.from ?? talk.me) === talk.me);
-  }
-
-  store() {
-    this.talk.tab.set('lines', this.lines);
+  /** Sends a refused action again, after the others. It keeps its key, in case an earlier attempt has taken effect. @param {string} key */
+  retry(key) {
+    const entry = this.#entries.get(key);
+    if (!entry?.action.error) return;
+    Object.assign(entry, { due: 0, isDelayed: true });
+    this.update(key, { error: undefined, order: this.#nextOrder() });
     this.pump();
-    this.talk.shell.changed();
   }
 
-  pump() {
-    const line = this.lines.find((own) => !own.error && !this.isBehindFile(own));
-    if (!this.talk.isIn || this.sending || !line) return;
-    this.sending = line;
-    line.isBegun = true;
-    const to = line.original ? [line.isBroadcast ? 'broadcast' : 'reply', line.original] : ['send', line.chat];
-    this.talk.ask([...to, line.text], (reply) => this.said(line, reply), { key: line.key });
+  /** Removes an action. If it `isBegun`, it may still take effect. @param {string} key */
+  discard(key) {
+    this.#entries.get(key)?.attempt?.abort();
+    this.#entries.delete(key);
+    this.#storage?.remove(key);
+    this.#announce();
+    this.pump();
   }
 
-  /** @param {Unsent} line @param {Reply} reply */
-  said(line, { fields, code }) {
-    const { talk } = this;
-    this.sending = null;
-    if (code) {
-      line.error = sentence(code, BLOCKED);
-      if (code === 'NO_SUCH_MESSAGE') line.original = undefined;
-      // Refused for good, so nothing was stored: the next try is a line of its own.
-      line.key = talk.shell.key();
-    } else {
-      const [, , to, id, time] = fields ?? [];
-      /** @type {Item} */
-      const said = { id: Number(id), from: talk.me, to, time: Date.parse(time), text: line.text, key: line.key };
-      this.lines = this.lines.filter((own) => own !== line);
-      // Those behind it are sent only now: an older line of the same text is none of them.
-      this.lines.forEach((own) => (own.after = Math.max(own.after, said.id)));
-      if (line.original) for (const log of talk.logs.list(to)) log.learn('replied', talk.me, `${id}|${line.original}`);
-      if (line.original && line.isBroadcast) for (const log of talk.logs.list(to)) log.learn('broadcast', talk.me, id);
-      else if (line.original && talk.threads.folds(to)) said.isFolded = true;
-      talk.logs.add(to, said);
-      // After a lost connection, this can answer a repeat of a message that another device has since erased or edited.
-      if (talk.logs.get(to)?.asked) talk.logs.checkNext(to);
-      talk.chats.count(said);
-      warnAboutMentions(talk, said);
+  /** @param {string} key @param {Partial<Action>} changes must not alter its request */
+  update(key, changes) {
+    const entry = this.#entries.get(key);
+    if (!entry) return;
+    entry.action = { ...entry.action, ...changes };
+    // What another tab has removed must not come back.
+    if (entry.isStored && this.#storage?.has(key)) entry.isStored = this.#storage.save(entry.action);
+    this.#announce();
+  }
+
+  /** The connection or the majority is lost. */
+  onOutage() {
+    for (const entry of this.#entries.values()) entry.isDelayed = true;
+  }
+
+  /** Does what is due while the account is logged in. */
+  tick() {
+    const now = this.#host.now();
+    for (const [key, entry] of this.#entries) {
+      entry.addedAt ??= now;
+      if (!entry.attempt || !this.kindOf(entry.action).isBulky || now - (entry.touchedAt ?? 0) < TOUCH_EVERY) continue;
+      entry.touchedAt = now;
+      this.update(key, { touches: (entry.action.touches ?? 0) + 1 });
     }
-    this.store();
+    this.pump();
   }
 
-  /** @param {string} key */
-  again(key) {
-    const line = /** @type {Unsent} */ (this.lines.find((own) => own.key === key));
-    this.lines = [...this.lines.filter((own) => own !== line), { ...line, error: undefined, after: this.talk.chats.newest }];
-    this.store();
+  /** Sends the actions whose turn it is. */
+  pump() {
+    if (!this.#host.isLoggedIn()) return;
+    const now = this.#host.now();
+    /** The lanes that have an earlier action, and those in which it cannot be passed. @type {Set<string>[]} */
+    const [used, closed] = [new Set(), new Set()];
+    /** @type {Entry[][]} */
+    const [urgent, others] = [[], []];
+    for (const entry of this.#sortEntries()) {
+      const { action, isDelayed, addedAt = now } = entry;
+      if (action.error) continue;
+      if (!action.cluster) this.update(action.key, { cluster: this.#host.getCluster() });
+      const { isBulky, isUrgent, listLanes } = this.kindOf(action);
+      const lanes = listLanes?.(action) ?? [action.chat];
+      const isBehind = lanes.some((lane) => (isBulky ? used : closed).has(lane));
+      if (!isBehind && entry.due <= now) (isUrgent ? urgent : others).push(entry);
+      const canBePassed = isBulky && !isDelayed && now - addedAt >= PASS_AFTER;
+      for (const lane of lanes) {
+        used.add(lane);
+        if (!canBePassed) closed.add(lane);
+      }
+    }
+    for (const entry of [...urgent, ...others]) this.#send(entry);
   }
 
-  /** @param {string} key */
-  drop(key) {
-    this.lines = this.lines.filter((own) => own.key !== key);
-    this.store();
+  #sortEntries() {
+    return [...this.#entries.values()].sort(({ action: a }, { action: b }) => a.order - b.order || (a.key < b.key ? -1 : 1));
   }
 
-  /** Takes a line out that no replica has yet, to correct it. @param {string} key @returns {boolean} */
-  takeBack(key) {
-    const line = this.lines.find((own) => own.key === key);
-    if (!line || (line.isBegun && !line.error)) return false;
-    this.drop(key);
-    return true;
+  #nextOrder() {
+    return Math.floor(this.actions.at(-1)?.order ?? 0) + 1;
+  }
+
+  /** Returns why the actions were not added, if they were not. @param {NewAction[]} actions @param {Entry['resolve']} [resolve] */
+  #enqueue(actions, resolve) {
+    const storage = this.#storage;
+    if (!storage) return 'You are not signed in.';
+    const isFull = this.#entries.size + actions.length > ACTIONS_MAX;
+    if (isFull && !this.#kinds[actions[0].kind].isUrgent) return 'Too much is waiting to be sent. Try again when the servers are back.';
+    for (const fields of actions) {
+      // The time also orders it after an action of another tab that this one has not heard of yet.
+      const { key = this.#host.createKey(), order = Math.max(this.#nextOrder(), fields.time ?? 0) } = fields;
+      if (this.#entries.has(key)) continue;
+      const action = { text: '', ...fields, key, order, account: storage.account, cluster: this.#host.getCluster() };
+      this.#entries.set(key, { action, isStored: storage.save(action), isDelayed: !this.#host.isServed(), due: 0, resolve });
+    }
+    this.#announce();
+    this.pump();
+    return '';
+  }
+
+  /** Makes one attempt, unless an earlier step of `pump` has changed the entry. @param {Entry} entry */
+  #send(entry) {
+    const { key, isBegun = false, error } = entry.action;
+    if (entry.attempt || error || this.#entries.get(key) !== entry) return undefined;
+    // A tab that has slept may not have heard yet.
+    if (entry.isStored && this.#storage?.isOwn && !this.#storage.has(key)) return this.sync();
+    if (this.isOutdated(entry.action)) return this.#refuse(entry, { data: [], problem: RESTORED });
+
+    entry.attempt = new AbortController();
+    if (!isBegun) this.update(key, { isBegun: true });
+    const storage = this.#storage;
+    const postpone = (/** @type {number} */ due) => Object.assign(entry, { attempt: undefined, isDelayed: true, due });
+    /** @type {Attempt} */
+    const attempt = {
+      hasWaited: isBegun || entry.isDelayed,
+      signal: entry.attempt.signal,
+      ask: (fields, done, ownKey = key) => {
+        const onReply = (/** @type {Reply} */ reply) => (reply.isForNow ? postpone(this.#host.now() + RETRY_AFTER) : done(reply));
+        this.#host.ask(fields, onReply, { key: ownKey, isOnce: true, lost: () => postpone(0) });
+      },
+      onSetback: () => (entry.isDelayed = true),
+      finish: (reply) => storage === this.#storage && this.#finish(entry, reply, isBegun),
+    };
+    const kind = this.kindOf(entry.action);
+    try {
+      if ('send' in kind) kind.send(entry.action, attempt);
+      else attempt.ask(kind.toRequest(entry.action), attempt.finish);
+    } catch (thrown) {
+      // Fields that make no request would otherwise block their lane for ever.
+      if (!(thrown instanceof RangeError)) throw thrown;
+      attempt.finish({ code: 'BAD_REQUEST', reason: 'it has a character that is not allowed', data: [] });
+    }
+    return undefined;
+  }
+
+  /** @param {Entry} entry @param {ActionReply} reply @param {boolean} wasBegun whether there was an earlier attempt */
+  #finish(entry, reply, wasBegun) {
+    const { action } = entry;
+    const kind = this.kindOf(action);
+    const { code } = reply;
+    if (code && !kind.isHarmless?.(code, action)) {
+      const problem = reply.problem ?? kind.explain?.(reply, action) ?? sentence(code, kind.refusals);
+      this.#refuse(entry, { ...reply, problem });
+      return;
+    }
+    // The reply to a repeat may be an old one, and the message may have changed since.
+    const isRepeat = wasBegun || this.#entries.get(action.key) !== entry;
+    // The entry still holds its lanes, so that the kind can add actions that follow it.
+    kind.onDone?.(action, reply, { isRepeat, isAwaited: Boolean(entry.resolve) });
+    if (isRepeat && action.chat) this.#host.recheck(action.chat);
+    this.#resolve(entry, { ...reply, problem: '' });
+    this.discard(action.key);
+  }
+
+  /** @param {Entry} entry @param {ActionResult} result */
+  #refuse(entry, result) {
+    const { action } = entry;
+    const isShownByCaller = entry.resolve && !entry.isDelayed;
+    entry.attempt = undefined;
+    this.kindOf(action).onRefused?.(action);
+    this.#resolve(entry, result);
+    if (isShownByCaller) this.discard(action.key);
+    else this.update(action.key, { error: result.problem });
+    this.pump();
+  }
+
+  /** @param {Entry} entry @param {ActionResult} result */
+  #resolve(entry, result) {
+    entry.resolve?.(result);
+    entry.resolve = undefined;
+  }
+
+  /** Another tab has finished or discarded an action. A caller that awaits it gets the result by a repeat. @param {Entry} entry */
+  #onGone(entry) {
+    if (entry.resolve) {
+      Object.assign(entry, { isStored: false, action: { ...entry.action, isBegun: true } });
+      return;
+    }
+    entry.attempt?.abort();
+    this.#entries.delete(entry.action.key);
+  }
+
+  #announce() {
+    const { actions } = this;
+    for (const [name, kind] of Object.entries(this.#kinds)) kind.onChanged?.(actions.filter((action) => action.kind === name));
+    this.#host.onChanged();
   }
 }

@@ -45,10 +45,7 @@ export async function addPeople(talk, room, names) {
 
 /** Sets the topic of a room. Returns why it failed, if it did. @param {Talk} talk @param {string} room @param {string} topic */
 export async function setTopic(talk, room, topic) {
-  const { code } = await request(talk, ['set', room, 'topic', topic]);
-  if (code) return sentence(code, { FORBIDDEN: 'Only the owner of the room can change its topic.', TOO_LONG: 'The topic is too long.' });
-  talk.chats.meet(room).topic = topic;
-  return '';
+  return (await talk.outbox.submit({ kind: 'topic', chat: room, text: topic })).problem;
 }
 
 /**

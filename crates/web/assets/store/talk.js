@@ -14,9 +14,13 @@ import { Chats } from './chats.js';
 import { Directory } from './directory.js';
 import { endings } from '../features/login/ending.js';
 import { Groups } from './groups.js';
+import { listIncidentKinds } from '../features/oncall/actions.js';
 import { Incidents } from '../features/oncall/incidents.js';
 import { Login } from '../features/login/login.js';
 import { Logs } from './history.js';
+import { Messages } from './messages.js';
+import { listChatKinds } from './chat-actions.js';
+import { warnAboutMentions } from './unmatched-mentions.js';
 import { Marks } from './read-marks.js';
 import { Outbox } from './outbox.js';
 import { People } from '../features/people/people.js';
@@ -41,7 +45,6 @@ const TICK_IDLE = 30_000;
 export class Talk {
   login = new Login(this);
   requests = new Requests(this);
-  outbox = new Outbox(this);
   chats = new Chats(this);
   logs = new Logs(this);
   threads = new Threads(this);
@@ -65,8 +68,8 @@ typing = new Typing(this);
   groups = new Groups(this);
   profile = new Profile(this);
   pins = new Pins(this);
-  /** @type {Upload[]} */
-  uploads = [];
+  /** @type {Attachment[]} */
+  attachments = [];
 
   /** The account, and its open chat. */
   me = '';
@@ -79,6 +82,8 @@ typing = new Typing(this);
   isUp = false;
   /** The id of the replica that has greeted last. */
   replica = 0;
+  /** The id of that replica's cluster, if it knows it yet. */
+  greetedCluster = '';
   isIn = false;
   hasQuorum = true;
   /** Since when there is no majority. */
@@ -92,13 +97,49 @@ typing = new Typing(this);
     this.keep = keep;
     this.tab = tab;
     this.shell = shell;
+    /** The id of the cluster to which the ids of all known messages belong. A restore changes it. @type {string} */
+    this.cluster = keep.get('cluster', '');
+    this.outbox = new Outbox({
+      ask: (...all) => this.ask(...all),
+      createKey: shell.key,
+      getCluster: () => this.cluster,
+      isLoggedIn: () => this.isIn,
+      isServed: () => this.isServed,
+      now: () => this.now,
+      onChanged: shell.changed,
+      recheck: (chat) => this.logs.get(chat) && this.logs.checkNext(chat),
+      showNotice: (text) => this.showNotice(text),
+    });
+    this.messages = this.defineActions();
   }
 
-  /** Nothing is known of any account or chat: all parts are replaced by those of a new conversation. */
+  /** Fills the outbox's table with the rows of the present parts. Returns the part that acts on messages. */
+  defineActions() {
+    const { outbox, alerts, chats, directory, logs, marks, search, threads, unreadMarks } = this;
+    const messages = new Messages({
+      outbox,
+      logs,
+      chats,
+      marks,
+      threads,
+      getPlace: () => ({ open: this.open, me: this.me }),
+      showNotice: (text) => this.showNotice(text),
+      onSent: (line) => warnAboutMentions(this, line),
+      onEdited: (before, after) => search.checkEdit(before, after),
+    });
+    outbox.define({ ...messages.kinds, ...listChatKinds({ alerts, chats, directory, unreadMarks }) });
+    outbox.define({ ...threads.kinds, ...this.pins.kinds, ...listIncidentKinds(this.incidents, (text) => this.showNotice(text)) });
+    return messages;
+  }
+
+  /** Nothing is known of any account or chat: all parts but the outbox are replaced by those of a new conversation. */
   forget() {
+    const { outbox } = this;
+    outbox.close();
     const fresh = new Talk(this.keep, this.tab, this.shell);
     for (const part of Object.values(fresh)) if (part.talk === fresh) part.talk = this;
-    Object.assign(this, fresh);
+    Object.assign(this, fresh, { outbox });
+    this.messages = this.defineActions();
   }
 
   /** @type {Requests['ask']} */
@@ -129,8 +170,7 @@ typing = new Typing(this);
     this.activity.down();
     this.incidents.down();
     this.schedule.refresh();
-    this.outbox.sending = null;
-    for (const upload of this.uploads) upload.isInterrupted = upload.isSent;
+    this.outbox.onOutage();
     this.chats.isListing = this.chats.isStale = false;
     Object.assign(this, { isUp: false, isIn: false, toAck: 0, acked: 0 });
   }
@@ -143,6 +183,7 @@ typing = new Typing(this);
       this.shell.learned(webAddressesIn(data));
     });
     this.login.fetchTicket();
+    this.outbox.sync();
     this.outbox.pump();
     this.unreadMarks.fetch();
 this.directory.fetchArchived();
@@ -168,7 +209,7 @@ this.marks.resume();
     else if (word === 'note') this.noted(fields[1], fields[2]);
     else if (word === 'bye') this.shell.leave();
     else if (['ok', 'err', 'retry'].includes(word)) this.requests.answered(word, fields);
-    else if (word === 'hello') this.replica = Number(fields[2]);
+    else if (word === 'hello') Object.assign(this, { replica: Number(fields[2]), greetedCluster: fields[4] === '-' ? '' : fields[4] });
     else this.requests.data.push(fields);
     this.shell.changed();
   }
@@ -198,6 +239,7 @@ this.directory.fetchArchived();
     // Most replicas are up, so there is no outage to report.
     if (hasMoved && code === 'NO_LEADER') return;
     this.login.readStored();
+    this.outbox.onOutage();
     if (this.hasQuorum) Object.assign(this, { hasQuorum: false, lostAt: this.now });
   }
 
@@ -210,6 +252,7 @@ this.typing.tick();
     if (this.isUp && !this.hasQuorum && now - this.lostAt >= QUORUM_WAIT) return this.shell.leave();
     if (!this.isIn) return;
     if (this.toAck > this.acked) this.ask(['ack', (this.acked = this.toAck)]);
+    this.outbox.tick();
     this.marks.tick();
     this.presence.tick();
     this.push.tick();
@@ -223,10 +266,16 @@ this.typing.tick();
     this.pins.tick();
   }
 
+  /** Another tab has changed the outbox. @param {number} now */
+  onOutboxStored(now) {
+    this.now = now;
+    this.outbox.sync();
+  }
+
   /** How long `tick` has nothing to do. */
   wait() {
     const isBusy = this.requests.later.length || this.marks.toRead || this.typing.others.length || this.logs.unchecked.size || this.toAck > this.acked || !this.hasQuorum;
-    return isBusy || (this.isIn && this.pins.isBusy) ? TICK_BUSY : TICK_IDLE;
+    return isBusy || (this.isIn && (this.pins.isBusy || this.outbox.waiting.length)) ? TICK_BUSY : TICK_IDLE;
   }
 
   /** @param {string} problem */
@@ -340,6 +389,11 @@ owner: `${whom} owns the room now`,
   /** The log that the open chat shows. */
   get log() {
     return this.logs.window ?? this.logs.get(this.open);
+  }
+
+  /** Whether a request can be expected to get its answer. */
+  get isServed() {
+    return this.isIn && this.hasQuorum;
   }
 
   /** Whether a replica is needed. */

@@ -1,13 +1,12 @@
 // @ts-check
-// The chats that the person has marked as unread, each with the first message to read again. The cluster keeps the marks, and this browser
-// keeps those that have no reply yet. Pure.
-
-import { sentence } from '../connection/wire.js';
+// The chats that the person has marked as unread, each with the first message to read again. The cluster keeps the marks. Pure.
 
 export class UnreadMarks {
   /** @type {Map<string, number>} */
   stored = new Map();
   isKnown = false;
+  /** The changes that are in the outbox. @type {Action[]} */
+  waiting = [];
 
   /** @param {Talk} talk */
   constructor(talk) {
@@ -16,7 +15,12 @@ export class UnreadMarks {
 
   /** @returns {Map<string, number>} */
   get all() {
-    return new Map([...Object.entries(this.talk.keep.get('marked', {})), ...this.stored]);
+    const all = new Map(this.stored);
+    for (const { chat, target } of this.waiting) {
+      if (target) all.set(chat, target);
+      else all.delete(chat);
+    }
+    return all;
   }
 
   fetch() {
@@ -29,16 +33,7 @@ export class UnreadMarks {
 
   /** Sets a chat's mark, or removes it without an id. @param {string} chat @param {number} [id] */
   set(chat, id) {
-    const { talk } = this;
-    const keepLocally = (/** @type {number | undefined} */ value) =>
-      talk.keep.set('marked', { ...talk.keep.get('marked', {}), [chat]: value });
-    keepLocally(id);
-    this.learn(chat, undefined);
-    talk.act(['unread', chat, id ?? 'off'], ({ code }) => {
-      this.learn(chat, code ? undefined : id);
-      keepLocally(undefined);
-      if (code && id) talk.fail(sentence(code));
-    });
+    this.talk.outbox.add({ kind: 'unread', chat, target: id });
   }
 
   /** @param {string} chat @param {number | undefined} id */

@@ -218,7 +218,7 @@ export const stepRow = ({ label, isFailure }) => (isFailure ? el('li', { classNa
 export function updateItem(node, item, me, showFile, card) {
   if (!item.text) return;
   const { id, state, isNext, isMine, isCall, text, time, error, isEdited, original, quoted, file, reactions = [], replies, gist } = item;
-  const sign = JSON.stringify([id, state, isNext, isCall, time, error, text, isEdited, quoted, file, reactions, replies, item.summary, item.isRoot, item.mentioned, item.isIncident, gist, item.everyone, item.displayName, item.isBot, item.isPinned, item.titles]);
+  const sign = JSON.stringify([id, state, isNext, isCall, time, error, text, isEdited, quoted, file, reactions, replies, item.summary, item.isRoot, item.mentioned, item.isIncident, gist, item.everyone, item.displayName, item.isBot, item.isPinned, item.titles, item.waitingLabel]);
   if (node.sign === sign && (!card || card.parentNode)) return;
   const look = ['line', state, isNext && 'next', isMine && 'mine', isCall && item.from !== PAGER && 'call', isAction(text) && 'action', isNotice(text) && 'notice', isEdited && 'edited'];
   if (item.isRoot) look.push('root');
@@ -249,7 +249,7 @@ export function updateItem(node, item, me, showFile, card) {
   stamp.textContent = clock(time);
   stamp.title = new Date(time).toLocaleString('en-GB');
   const [tail] = node.getElementsByClassName('tail');
-  if (state !== 'failed') return tail.replaceChildren(state ? 'sending…' : '');
+  if (state !== 'failed') return tail.replaceChildren(item.waitingLabel ?? (state ? 'sending…' : ''));
   const value = item.key;
-  tail.replaceChildren(el('span', {}, `Not sent: ${error}`), button('Try again', { name: 'again', value }), button('Delete', { name: 'drop', value }));
+  tail.replaceChildren(el('span', {}, `Not sent: ${error}`), button('Try again', { name: 'again', value }), button('Move to draft', { name: 'redraft', value }), button('Delete', { name: 'drop', value }));
 }

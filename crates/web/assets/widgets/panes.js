@@ -25,13 +25,20 @@ export class Pane {
     return this.log ? `${this.log.chat} ${this.log.root}` : '';
   }
 
-  /** Its messages that have no answer yet. */
-  get unsent() {
-    const { outbox, open, threads } = this.talk;
-    const own = outbox.lines.filter(({ chat }) => chat === open);
-    if (this.isThread) return own.filter(({ thread }) => thread === this.log?.root);
+  /** Whether a message or a file in the outbox is shown here. @param {Action} action */
+  shows(action) {
+    const { chat, thread, isBroadcast } = action;
+    const { open, outbox, threads } = this.talk;
+    // Its ids would lead to other messages.
+    if (chat !== open || outbox.isOutdated(action)) return false;
+    if (this.isThread) return Boolean(thread) && thread === this.log?.root;
     // A reply that is not sent must stay in sight after its thread is closed.
-    return own.filter(({ thread, isBroadcast }) => !thread || isBroadcast || thread !== threads.log?.root || !threads.folds(open));
+    return !thread || Boolean(isBroadcast) || thread !== threads.log?.root || !threads.folds(open);
+  }
+
+  /** Its messages that wait or were refused. */
+  get unsent() {
+    return this.talk.messages.listUnsent(this.talk.open).filter((action) => this.shows(action));
   }
 
   /** Whether its next message is also sent to the room. */

@@ -44,14 +44,6 @@ export async function setSuspended(talk, name, isSuspended) {
   return problem;
 }
 
-/** Deletes anyone's message from a room. @param {Talk} talk @param {number} id */
-export async function eraseAsAdmin(talk, id) {
-  const { code, problem } = await submit(talk, ['admin', 'erase', id]);
-  if (code && code !== 'NO_SUCH_MESSAGE') return problem;
-  talk.logs.amend([id]);
-  return '';
-}
-
 /** Fetches the members of a room, and their display names. @param {Talk} talk @param {string} room */
 export async function listMembers(talk, room) {
   /** @type {Map<string, boolean>} */

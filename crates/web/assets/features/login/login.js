@@ -5,7 +5,7 @@ import { codeOf } from '../../connection/codes.js';
 import { addEndings, clear, ended, endings, isTicket } from './ending.js';
 import { labelFor } from '../devices/devices.js';
 import { saved } from '../../store/recent-messages.js';
-import { take } from '../../store/left.js';
+import { takeDrafts } from '../../store/drafts.js';
 import { explainRefusal } from '../../store/rooms.js';
 import { LOSS, SIGNED_OUT, SIGNED_OUT_SUSPENDED, SUSPENDED, deleteChats, deleteUnsent, endLoss, markPasswordChange, recordLoss } from './lost-login.js';
 import { sha256 } from './sha256.js';
@@ -43,12 +43,12 @@ export class Login {
       deleteChats(talk.keep);
       talk.keep.set('seenReset');
     }
+    if (this.account?.isNew) deleteUnsent(talk.keep);
     talk.tab.set('of', name);
     talk.keep.set('name', name);
-    take(talk.keep, talk.tab, name);
     talk.me = name;
-    talk.outbox.lines = talk.tab.get('lines', []);
-    talk.requests.resumeActs();
+    talk.outbox.open(talk.keep, talk.tab, name);
+    takeDrafts(talk.keep, talk.tab, name);
     talk.people.restore();
     talk.groups.restore();
     talk.pins.restore();
@@ -101,9 +101,28 @@ export class Login {
     endLoss(talk.keep, login.secret);
     this.speakFor(login.name);
     if (login.secret.startsWith('ticket-pass-')) storePass(talk, login.secret);
+    // The replica has greeted before it knew its cluster. The next greeting has the id.
+    if (!talk.greetedCluster) return talk.shell.leave();
+    if (talk.cluster && talk.cluster !== talk.greetedCluster) return this.startOver();
+    talk.keep.set('cluster', (talk.cluster = talk.greetedCluster));
     talk.isIn = talk.hasQuorum = true;
     talk.shell.served();
     talk.catchUp();
+  }
+
+  /** The cluster was restored, and uses ids again. All that is known of its chats goes, and the login begins anew. */
+  startOver() {
+    const { talk, account } = this;
+    const { keep, greetedCluster } = talk;
+    const ticket = keep.get('ticket');
+    // Another tab may have done this already.
+    if (keep.get('cluster') !== greetedCluster) deleteChats(keep);
+    keep.set('ticket', ticket);
+    keep.set('cluster', greetedCluster);
+    this.out('The server was restored from a backup.');
+    talk.cluster = greetedCluster;
+    talk.login.account = account && { ...account, isNew: false };
+    talk.login.speakFor(`${account?.name}`);
   }
 
   /** One that logged in with a ticket is given the same again. */
@@ -184,6 +203,8 @@ export class Login {
     talk.tab.clear();
     // This tab may have heard of the revocation first.
     if (!talk.keep.get('name')) talk.keep.set(LOSS);
+    // It may also have stored an action before it heard of the sign-out.
+    if (!talk.keep.get('name')) deleteUnsent(talk.keep);
     this.out('');
   }
 

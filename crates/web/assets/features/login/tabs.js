@@ -2,7 +2,7 @@
 // Keeps the login of this tab in step with the browser's other tabs, and resumes a stored login.
 
 import { addressOf } from '../../connection/wire.js';
-import { leave } from '../../store/left.js';
+import { leaveDrafts } from '../../store/drafts.js';
 import { saved } from '../../store/recent-messages.js';
 import { readLoss } from './lost-login.js';
 
@@ -30,7 +30,7 @@ export function followStoredLogin(talk, connection, changed) {
   });
   // The browser may keep a page that is left, and show it to the next person who goes back.
   addEventListener('pagehide', () => {
-    if (talk.me) leave(keep, tab, talk.me);
+    if (talk.me) leaveDrafts(keep, tab, talk.me);
     document.body.hidden = true;
   });
   addEventListener('pageshow', () => {

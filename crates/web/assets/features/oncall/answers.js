@@ -2,7 +2,6 @@
 // Sends a person's answers to incidents, so that they cover only what the person has seen. Pure.
 
 import { parseCards } from './cards.js';
-import { explain, sumUp } from './requests.js';
 import { urgencyOf } from './urgency.js';
 
 /** The rank of `error`. An unknown word may mean more. */
@@ -28,54 +27,50 @@ export function describeLeftOut(ids) {
 }
 
 /**
- * Sends a request whose second field lists incidents, without those that have worsened. Whenever it has had to wait, it first reads them
- * again. All attempts have one key, so at most one takes effect.
- * @param {Talk} talk @param {WaitingAction} action @returns {Promise<Outcome & { code?: string }>}
+ * Makes one attempt to send an answer, without the incidents that have worsened. If it has had to wait, it first reads them again. All
+ * attempts have one key, so at most one takes effect.
+ * @param {Action} action the second of its `fields` lists the incidents @param {Attempt} attempt
+ * @param {((id: number) => Pick<Incident, 'severity' | 'card'> | undefined) | undefined} findCurrent is missing if the incidents may be out of date
  */
-function sendOnce(talk, { fields: [op, list, ...rest], key, seen = {} }) {
-  let ids = `${list}`.split(',').map(Number);
-  /** @type {number[]} */
-  const leftOut = [];
-  return new Promise((resolve) => {
-    /** @param {Reply} reply */
-    function finish({ code, reason, fields = [] }) {
-      // An earlier attempt, with other incidents, has taken effect.
-      if (code === 'KEY_REUSED') resolve({ problem: '', count: ids.length, leftOut });
-      else resolve({ problem: code ? explain(code, reason, '') : '', code, count: Number(fields[2] ?? 0), leftOut });
-    }
+export function sendAnswer({ fields: [op, list, ...rest] = [], key, seen = {} }, { ask, finish, hasWaited }, findCurrent) {
+  const ids = `${list}`.split(',').map(Number);
 
-    /** @param {(id: number) => Pick<Incident, 'severity' | 'card'> | undefined} find */
-    function send(find) {
-      for (const id of ids) {
-        const current = find(id);
-        if (seen[id] && current && hasWorsened(seen[id], gravityOf(current))) leftOut.push(id);
-      }
-      ids = ids.filter((id) => !leftOut.includes(id));
-      if (ids.length) talk.act([op, ids.join(), ...rest], finish, { key, resume: readAgain });
-      else finish({ data: [] });
-    }
+  /** With `KEY_REUSED`, an earlier attempt with other incidents has taken effect. @param {Reply} reply @param {number} named */
+  const countAnswered = ({ code, fields = [] }, named) => (code === 'KEY_REUSED' ? named : Number(fields[2] ?? 0));
 
-    function readAgain() {
-      const done = (/** @type {Reply} */ reply) => {
-        const cards = parseCards(reply.data);
-        if (reply.code) finish(reply);
-        else send((id) => cards.get(id));
-      };
-      talk.act(['incidents', ids.join(), 'cards'], done, { key: '' });
-    }
+  /** @param {NonNullable<typeof findCurrent>} find */
+  function send(find) {
+    const leftOut = ids.filter((id) => {
+      const current = find(id);
+      return seen[id] && current && hasWorsened(seen[id], gravityOf(current));
+    });
+    const kept = ids.filter((id) => !leftOut.includes(id));
+    if (!kept.length) return finish({ data: [], count: 0, leftOut });
+    return ask([op, kept.join(), ...rest], (reply) => {
+      if (reply.code === 'TOO_LONG' && kept.length > 1) sendSingly(kept, leftOut);
+      else finish({ ...reply, count: countAnswered(reply, kept.length), leftOut });
+    });
+  }
 
-    if (talk.incidents.isCurrent) send(talk.incidents.get);
-    else readAgain();
-  });
-}
+  /** The line was too long. @param {number[]} kept @param {number[]} leftOut */
+  function sendSingly([id, ...others], leftOut, count = 0) {
+    const onReply = (/** @type {Reply} */ reply) => {
+      const sum = count + countAnswered(reply, 1);
+      // A list would skip an incident that has been erased.
+      if (reply.code && !['KEY_REUSED', 'NO_SUCH_MESSAGE'].includes(reply.code)) finish({ ...reply, count, leftOut });
+      else if (others.length) sendSingly(others, leftOut, sum);
+      else finish({ data: [], count: sum, leftOut });
+    };
+    ask([op, id, ...rest], onReply, `${key}-${id}`);
+  }
 
-/** If the line is too long, each incident gets a request of its own. @param {Talk} talk @param {WaitingAction} action @returns {Promise<Outcome>} */
-export async function sendAnswer(talk, action) {
-  const [op, list, ...rest] = action.fields;
-  const ids = `${list}`.split(',');
-  const outcome = await sendOnce(talk, action);
-  if (ids.length === 1 || outcome.code !== 'TOO_LONG') return outcome;
-  const parts = await Promise.all(ids.map((id) => sendOnce(talk, { ...action, fields: [op, id, ...rest], key: `${action.key}-${id}` })));
-  // A list would skip an incident that has been erased.
-  return sumUp(parts.filter(({ code }) => code !== 'NO_SUCH_MESSAGE'));
+  /** @param {Reply} reply */
+  function onRead(reply) {
+    const cards = parseCards(reply.data);
+    if (reply.code) finish(reply);
+    else send((id) => cards.get(id));
+  }
+
+  if (findCurrent && !hasWaited) send(findCurrent);
+  else ask(['incidents', list, 'cards'], onRead, '');
 }

@@ -6,9 +6,10 @@
 
 import { asText, message, sentence } from '../../connection/wire.js';
 import { pieces } from '../../store/text/pieces.js';
-import { describeLeftOut, gravityOf, sendAnswer } from './answers.js';
+import { listAnswered } from './actions.js';
+import { gravityOf } from './answers.js';
 import { Cards } from './cards.js';
-import { change, sumUp } from './requests.js';
+import { sumUp } from './requests.js';
 import { isHeld } from './shifts.js';
 
 const EVENTS = ['triggered', 'paged', 'page_result', 'acknowledged', 'escalated', 'resolved', 'expired'];
@@ -37,8 +38,8 @@ export class Incidents {
   isListed = false;
   /** Whether this connection has listed the incidents. */
   isFresh = false;
-  /** The person's requests that have no reply yet. They are stored, and outlast a reload. @type {WaitingAction[]} */
-  waiting = [];
+  /** The request that waits in the outbox for each incident. @type {Map<number, string>} */
+  pending = new Map();
   /** Grows with every change, so that views can skip their work. */
   version = 0;
   /** The rooms to list again. @type {Set<string>} */
@@ -178,7 +179,16 @@ export class Incidents {
     const known = this.get(id);
     if (known) return known;
     /** @type {Incident} */
-    const incident = { id, room, state: 'triggered', name: '', text: '', steps: [], hasAllSteps: false, pending: '' };
+    const incident = {
+      id,
+      room,
+      state: 'triggered',
+      name: '',
+      text: '',
+      steps: [],
+      hasAllSteps: false,
+      pending: this.pending.get(id) ?? '',
+    };
     this.unresolved.set(id, incident);
     return incident;
   }
@@ -348,7 +358,8 @@ export class Incidents {
   async trigger(room, name, typed) {
     const text = asText(typed);
     if (pieces(text).length > 1) return { problem: sentence('TOO_LONG'), id: 0 };
-    return this.sendTrigger({ fields: ['trigger', room, name, '', text], key: this.talk.shell.key() });
+    const { problem, fields = [] } = await this.talk.outbox.submit({ kind: 'page', chat: room, value: name, text });
+    return { problem, id: problem ? 0 : Number(fields[2]) };
   }
 
   /** Opens an incident that pages only this account, unless that is being done, or has just been. @param {string} room */
@@ -361,12 +372,9 @@ export class Incidents {
     return test.result.finally(() => (test.until = until));
   }
 
-  /** @param {WaitingAction} action */
-  async sendTrigger(action) {
+  /** The person's page has opened an incident. @param {Action} action @param {Reply} reply */
+  onTriggered({ chat: room, text }, { fields = [] }) {
     const { talk } = this;
-    const [, room, name, , text] = action.fields.map(String);
-    const { problem, fields } = await this.keepUntil(action, change(talk, action.fields, name, action.key));
-    if (problem) return { problem, id: 0 };
     const line = { id: Number(fields[2]), from: talk.me, to: room, time: Date.parse(fields[4]), text };
     talk.logs.add(room, line);
     talk.chats.count(line);
@@ -374,33 +382,6 @@ export class Incidents {
     Object.assign(incident, { text, seen: {} });
     this.overtaken?.add(line.id);
     this.addSteps(incident, [{ time: line.time, what: 'triggered', name: talk.me }]);
-    talk.shell.changed();
-    return { problem, id: line.id };
-  }
-
-  /** Stores an action until it has its reply. @template T @param {WaitingAction} action @param {Promise<T>} reply */
-  async keepUntil(action, reply) {
-    const store = (/** @type {WaitingAction[]} */ waiting) => {
-      this.waiting = waiting;
-      this.talk.tab.set('incidentActions', waiting.length ? waiting : undefined);
-      this.talk.shell.changed();
-    };
-    store([...this.waiting, action]);
-    const result = await reply;
-    store(this.waiting.filter((other) => other !== action));
-    return result;
-  }
-
-  /** Sends the actions that were waiting when the page ended, under the keys that they had. */
-  resume() {
-    this.talk.tab.get('incidentActions', []).forEach(async (/** @type {WaitingAction} */ action) => {
-      const isPage = action.fields[0] === 'trigger';
-      const { problem, leftOut } = isPage ? { ...(await this.sendTrigger(action)), leftOut: [] } : await this.sendAction(action);
-      if (problem) this.talk.fail(`Your ${isPage ? 'page' : `request to ${action.fields[0]}`} has failed. ${problem}`);
-      else if (leftOut.length) this.talk.fail(describeLeftOut(leftOut));
-      // The reply may be that of an attempt long ago.
-      this.refresh();
-    });
   }
 
   /**
@@ -415,36 +396,42 @@ export class Incidents {
       const part = ids.splice(0, IDS_MAX);
       const fields = [op, part.join(), ...more.flatMap((field) => field || [])];
       const compared = Object.fromEntries(op === 'escalate' ? [] : part.map((id) => [id, seen[id]]));
-      results.push(this.sendAction({ fields, key: this.talk.shell.key(), time: now, seen: compared }));
+      results.push(this.talk.outbox.submit({ kind: 'answer', chat: '', target: part[0], fields, time: now, seen: compared }));
     }
     return sumUp(await Promise.all(results));
   }
 
-  /** @param {WaitingAction} action */
-  async sendAction(action) {
-    const { talk } = this;
-    const [op, ids] = action.fields.map(String);
-    const matched = ids.split(',').flatMap((id) => this.unresolved.get(Number(id)) ?? []);
-    const describe = () => matched.map(({ state, name, steps }) => `${state} ${name} ${steps.at(-1)?.time}`).join();
-    const before = describe();
-    for (const incident of matched) incident.pending = op;
+  /** Shows which incidents these answers wait for. @param {Action[]} actions */
+  markPending(actions) {
+    if (!actions.length && !this.pending.size) return;
+    const before = this.pending;
+    this.pending = new Map(actions.flatMap((action) => listAnswered(action).map((id) => [id, `${action.fields?.[0]}`])));
+    for (const id of [...before.keys(), ...this.pending.keys()]) Object.assign(this.get(id) ?? {}, { pending: this.pending.get(id) ?? '' });
     this.version++;
+  }
 
-    const { problem, count, leftOut } = await this.keepUntil(action, sendAnswer(talk, action));
-    // Somebody else has acted meanwhile, and it is not known who was first.
-    const isInDoubt = describe() !== before || count !== matched.length || Boolean(problem);
+  /** Returns a text that changes when somebody acts on one of these incidents. @param {number[]} ids */
+  describeStates(ids) {
+    return ids
+      .flatMap((id) => this.get(id) ?? [])
+      .map(({ state, name, steps }) => `${state} ${name} ${steps.at(-1)?.time}`)
+      .join();
+  }
+
+  /** The person's answer has taken effect. If it `isInDoubt`, somebody else may have acted before or after. @param {Action} action @param {ActionReply} reply */
+  onAnswered(action, { count = 0, leftOut = [], isInDoubt }) {
+    const op = `${action.fields?.[0]}`;
+    const matched = listAnswered(action).flatMap((id) => this.unresolved.get(id) ?? []);
+    const needsList = isInDoubt || count !== matched.length;
     for (const incident of matched) {
-      incident.pending = '';
       if (op === 'escalate') this.cards.invalidate(incident);
-      if (problem || !count || leftOut.includes(incident.id) || !this.get(incident.id)) continue;
+      if (!count || leftOut.includes(incident.id)) continue;
       this.overtaken?.add(incident.id);
-      this.addSteps(incident, [{ time: incident.steps.at(-1)?.time ?? 0, doneAt: action.time, what: STEP_OF[op], name: talk.me }]);
-      if (isInDoubt) incident.hasAllSteps = false;
+      this.addSteps(incident, [{ time: incident.steps.at(-1)?.time ?? 0, doneAt: action.time, what: STEP_OF[op], name: this.talk.me }]);
+      if (needsList) incident.hasAllSteps = false;
     }
-    if (isInDoubt) this.list();
+    if (needsList) this.list();
     this.version++;
-    talk.shell.changed();
-    return { problem, count, leftOut };
   }
 }
 

@@ -11,19 +11,19 @@ export const NO_CONNECTION = 'This is not available until the servers answer.';
  * The result has a `problem` if the change was refused. `account` is the one that the request names, if any.
  * @param {Talk} talk @param {Fields} request @returns {Promise<{ problem: string, code?: string, fields: string[] }>}
  */
-export function change(talk, request, account = '', key = talk.shell.key()) {
+export function change(talk, request, account = '') {
   return new Promise((resolve) => {
     const done = (/** @type {Reply} */ { code, reason, fields = [] }) =>
       resolve({ problem: code ? explain(code, reason, account) : '', code, fields });
-    talk.act(request, done, { key });
+    talk.act(request, done);
   });
 }
 
-/** @param {Outcome[]} results @returns {Outcome} */
+/** @param {ActionResult[]} results @returns {Outcome} */
 export const sumUp = (results) => ({
   problem: results.find(({ problem }) => problem)?.problem ?? '',
-  count: results.reduce((sum, { count }) => sum + count, 0),
-  leftOut: results.flatMap(({ leftOut }) => leftOut),
+  count: results.reduce((sum, { count = 0 }) => sum + count, 0),
+  leftOut: results.flatMap(({ leftOut = [] }) => leftOut),
 });
 
 /** Sends a read, which fails if the connection is lost. @param {Talk} talk @param {Fields} request @returns {Promise<Reply & { problem: string }>} */

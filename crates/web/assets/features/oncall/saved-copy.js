@@ -31,14 +31,13 @@ export class SavedOnCall {
     this.talk = talk;
   }
 
-  /** Loads the copy, and sends the actions that were waiting when the page ended. */
+  /** Loads the copy. */
   restore() {
     const { keep, incidents, schedule } = this.talk;
     const copy = JSON.parse(JSON.stringify(keep.get(SAVED_ON_CALL, {})), reviveInfinity);
     this.currentAt = this.savedAt = copy.currentAt ?? 0;
     for (const saved of copy.incidents ?? []) Object.assign(incidents.meet(saved.id, saved.room), saved);
     schedule.rooms = new Map(copy.rooms);
-    incidents.resume();
   }
 
   /** Saves the copy if that is due. @param {number} now the wall clock */

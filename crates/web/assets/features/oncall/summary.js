@@ -48,15 +48,13 @@ function describeOwnDuty({ schedule, incidents, savedOnCall, me }, now) {
 }
 
 /** What an outage means for an account that uses on-call. @param {Talk} talk @param {number} now */
-function listWarnings({ hasQuorum, incidents, schedule, savedOnCall }, now) {
-  if (!incidents.open.length && !schedule.inUse.length && !incidents.waiting.length) return [];
-  const pages = incidents.waiting.filter(({ fields }) => fields[0] === 'trigger');
+function listWarnings({ hasQuorum, incidents, outbox, schedule, savedOnCall }, now) {
+  const pages = outbox.waiting.filter(({ kind }) => kind === 'page');
+  if (!incidents.open.length && !schedule.inUse.length && !incidents.pending.size && !pages.length) return [];
   return [
     hasQuorum ? 'Paging may have stopped: no server answers.' : 'Paging has stopped.',
     ...(savedOnCall.currentAt ? [`Incidents and schedules are as of ${describeAge(savedOnCall.currentAt, now)}.`] : []),
-    ...pages.map(
-      ({ fields: [, room, , , text] }) => `Your page in ${inside(`${room}`)} is waiting to be sent: ${inside(summarise(`${text}`))}`,
-    ),
+    ...pages.map(({ chat, text }) => `Your page in ${inside(chat)} is waiting to be sent: ${inside(summarise(text))}`),
   ];
 }
 

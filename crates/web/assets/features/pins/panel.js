@@ -8,7 +8,7 @@ import { $, button, el, makeItem, put, sync, updateItem } from '../../widgets/do
 const formatTime = (time) => new Date(time).toLocaleString('en-GB', { dateStyle: 'medium', timeStyle: 'short' });
 
 /** Returns the function that draws the button and the dialog. @param {Talk} talk @param {Acts} acts */
-export function setUpPins(talk, { fail, go }) {
+export function setUpPins(talk, { go }) {
   /** @type {{ room: string, dialog: HTMLDialogElement, notice: HTMLElement, list: HTMLElement, empty: HTMLElement } | undefined} */
   let shown;
 
@@ -31,10 +31,10 @@ export function setUpPins(talk, { fail, go }) {
       go(room, id);
     };
     const unpin = button('Unpin', { className: 'quiet' });
-    unpin.onclick = async () => {
+    unpin.onclick = () => {
       // The row is about to disappear.
       shown?.dialog.querySelector('button')?.focus();
-      fail(await talk.pins.setPinned(room, id, false));
+      talk.pins.setPinned(room, id, false);
     };
     return el('li', {}, makeItem(line, room), el('div', { className: 'buttons' }, jump, unpin));
   }
@@ -59,7 +59,9 @@ export function setUpPins(talk, { fail, go }) {
     const isDown = !talk.isIn || !talk.hasQuorum;
     const why = isDown ? 'The servers are out of reach, so it may be out of date.' : 'Checking for changes…';
     put(notice, hasCopy && !pins.isCurrent(room) ? `Saved copy from ${formatTime(pins.savedAt(room))}. ${why}` : '');
-    sync(list, lines.map((line) => ({ key: `${line.id}`, ...line })).reverse(), makeRow, updateRow);
+    const items = lines.map((line) => ({ key: `${line.id}`, ...line })).reverse();
+    talk.outbox.preview(items);
+    sync(list, items, makeRow, updateRow);
     if (hasCopy || pins.isCurrent(room))
       put(
         empty,

@@ -6,7 +6,7 @@
 // the message is not known to be pinned.
 
 import { message } from '../../connection/wire.js';
-import { submit } from '../people/requests.js';
+import { explain } from '../people/requests.js';
 import { listSavedRooms, loadCurrentAt, loadPins, saveCurrentAt, savePins } from './saved-pins.js';
 
 /** After a login, this many rooms are fetched one after the other, and the rest at the interval. */
@@ -27,6 +27,26 @@ export class Pins {
   burstLeft = BURST;
   fetchedAt = -Infinity;
   stampedAt = -Infinity;
+
+  /** @type {Record<string, ActionKind>} */
+  kinds = {
+    pin: {
+      describe: ({ isOn }) => (isOn ? 'Pin a message' : 'Unpin a message'),
+      explain: (reply) => explain(reply, { TOO_MANY: 'This room has too many pins. Unpin a message first.' }),
+      toRequest: ({ isOn, target = 0 }) => [isOn ? 'pin' : 'unpin', target],
+      preview: (item, { isOn }) => Object.assign(item, { isPinned: isOn, waitingLabel: isOn ? 'pinning…' : 'unpinning…' }),
+      onDone: ({ chat, target = 0, isOn }) => {
+        if (!isOn) this.onUnpinned(chat, target);
+        this.refresh(chat);
+      },
+    },
+    topicBy: {
+      describe: () => 'Change who sets the topic',
+      explain: (reply) => explain(reply),
+      toRequest: ({ chat, value = '' }) => ['set', chat, 'topic_by', value],
+      onDone: ({ chat, value = '' }) => this.onTopicBy(chat, value),
+    },
+  };
 
   /** @param {Talk} talk */
   constructor(talk) {
@@ -202,26 +222,13 @@ export class Pins {
     this.save(room);
   }
 
-  /** Pins a message or removes its pin, and resolves with the reason if that has failed. @param {string} room @param {number} id @param {boolean} isPinned */
-  async setPinned(room, id, isPinned) {
-    const { problem } = await submit(this.talk, [isPinned ? 'pin' : 'unpin', id], {
-      TOO_MANY: 'This room has too many pins. Unpin a message first.',
-    });
-    if (!problem && !isPinned) this.onUnpinned(room, id);
-    this.refresh(room);
-    return problem;
+  /** @param {string} room @param {number} id @param {boolean} isPinned */
+  setPinned(room, id, isPinned) {
+    this.talk.outbox.add({ kind: 'pin', chat: room, target: id, isOn: isPinned });
   }
 
   /** Whether all members may set the topic of a room. @param {string} room */
   isTopicShared(room) {
     return this.rooms.get(room)?.topicBy === 'members';
-  }
-
-  /** Sets who may change the topic of a room, and resolves with the reason if that has failed. @param {string} room @param {boolean} isShared */
-  async setTopicShared(room, isShared) {
-    const topicBy = isShared ? 'members' : 'owner';
-    const { problem } = await submit(this.talk, ['set', room, 'topic_by', topicBy]);
-    if (!problem) this.onTopicBy(room, topicBy);
-    return problem;
   }
 }

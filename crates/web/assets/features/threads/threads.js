@@ -2,7 +2,6 @@
 // The open thread, and a summary of each other one. A thread is a message, its *root*, with all replies below it. In a room, a reply is
 // *folded*: it is shown only in its thread, unless it was broadcast. Pure.
 
-import { sentence } from '../../connection/wire.js';
 import { Log } from '../../store/log.js';
 
 /** The most ids that the request `threads` takes. */
@@ -26,6 +25,16 @@ export class Threads {
   /** Messages that have new replies, and may themselves be replies. @type {Set<number>} */
   answered = new Set();
   isCounting = false;
+
+  /** @type {Record<string, ActionKind>} */
+  kinds = {
+    follow: {
+      describe: ({ isOn }) => (isOn ? 'Follow a thread' : 'Unfollow a thread'),
+      refusals: { TOO_MANY: 'This thread cannot have more followers.' },
+      toRequest: ({ isOn, target = 0 }) => [isOn ? 'follow' : 'unfollow', target],
+      onDone: ({ target = 0 }) => this.counted.delete(target),
+    },
+  };
 
   /** @param {Talk} talk */
   constructor(talk) {
@@ -93,10 +102,7 @@ export class Threads {
 
   /** @param {number} root @param {boolean} follows */
   setFollowing(root, follows) {
-    this.talk.act([follows ? 'follow' : 'unfollow', root], ({ code }) => {
-      if (code) this.talk.fail(sentence(code, { TOO_MANY: 'This thread cannot have more followers.' }));
-      this.counted.delete(root);
-    });
+    this.talk.outbox.add({ kind: 'follow', chat: this.talk.open, target: root, isOn: follows });
   }
 
   /** Fills a thread with what the chat has of it, while no replica can send it. @param {Log} log */

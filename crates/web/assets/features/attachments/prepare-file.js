@@ -1,0 +1,46 @@
+// @ts-check
+// Checks a file that a person has chosen, and makes the forms in which it can be sent.
+
+import { inside, unturned } from '../../connection/wire.js';
+import { mayHaveLocation, preparePicture } from './prepare-picture.js';
+import { removeVideoLocation } from './video-location.js';
+
+/** The server's limit for the name of a file. */
+const NAME_BYTES = 128;
+
+/** A name that the server takes, with the same extension. @param {string} name */
+export function fileName(name) {
+  const clean =
+    unturned(name)
+      .replace(/[/\p{Cc}\p{Cs}\p{Zl}\p{Zp}]/gu, '_')
+      .trim() || 'file';
+  const [end] = clean.match(/\.[^.]{1,16}$/u) ?? [''];
+  const begin = clean.slice(0, clean.length - end.length);
+  const room = new Uint8Array(NAME_BYTES - new TextEncoder().encode(end).length);
+  return begin.slice(0, new TextEncoder().encodeInto(begin, room).read) + end;
+}
+
+/** @param {number} bytes */
+export function sizeOf(bytes) {
+  const size = bytes / 1024;
+  return size < 1000 ? `${Math.ceil(size)} KB` : `${Number((size / 1024).toFixed(1))} MB`;
+}
+
+/** @param {File} file @param {string} name @param {number} limit in bytes @returns {Promise<PreparedFile>} */
+export async function prepareFile(file, name, limit) {
+  const refuse = (/** @type {string} */ problem) => ({ forms: [], problem });
+  if (!limit) return refuse('Files cannot be sent here. Send a link, or paste the text of the file.');
+  const cleaned = (await preparePicture(file, limit).catch(() => null)) ?? (await removeVideoLocation(file));
+  if ((cleaned ?? file).size > limit) return refuse(`${inside(name)} is too large: this server takes files of up to ${sizeOf(limit)}.`);
+  // A copy: the file can change before it is sent.
+  const bytes = await (file.size > limit ? cleaned : file)?.arrayBuffer().catch(() => null);
+  if (!bytes) return refuse(`${inside(name)} is a folder or cannot be read. Folders can be sent as an archive.`);
+  if (!bytes.byteLength) return refuse(`${inside(name)} is empty.`);
+  const original = { body: new Blob([bytes]), name };
+  if (!cleaned && mayHaveLocation(file))
+    return { forms: [original], warning: `${inside(name)} will be sent as it is, and may tell where it was taken.` };
+  if (!cleaned || cleaned === file) return { forms: [original] };
+  const ending = cleaned.type === 'image/jpeg' ? '.jpg' : cleaned.type.replace('image/', '.');
+  const safe = { body: cleaned, name: cleaned.type === file.type ? name : fileName(name.replace(/(\.\w+)?$/, ending)) };
+  return { forms: file.size <= limit ? [safe, original] : [safe] };
+}

@@ -1,0 +1,48 @@
+// @ts-check
+// The outbox's rows for pages and for answers to incidents. They wait for no chat. Pure.
+
+import { describeLeftOut, sendAnswer } from './answers.js';
+import { explain } from './requests.js';
+
+/** The incidents that an answer names. @param {Action} action */
+export const listAnswered = ({ fields = [] }) => `${fields[1]}`.split(',').map(Number);
+
+/** @param {Talk['incidents']} incidents @param {(text: string) => void} showNotice @returns {Record<string, ActionKind>} */
+export const listIncidentKinds = (incidents, showNotice) => ({
+  page: {
+    describe: ({ value }) => `Page ${value || 'whoever is on call'}`,
+    failure: 'Your page has failed',
+    explain: ({ code = '', reason }, { value = '' }) => explain(code, reason, value),
+    isUrgent: true,
+    listLanes: () => [],
+    toRequest: ({ chat, value = '', text }) => ['trigger', chat, value, '', text],
+    onDone: (action, reply, { isRepeat }) => {
+      incidents.onTriggered(action, reply);
+      if (isRepeat) incidents.refresh();
+    },
+  },
+  answer: {
+    describe: (action) => {
+      const [op, ids] = [`${action.fields?.[0]}`, listAnswered(action)];
+      return `${op[0].toUpperCase()}${op.slice(1)} ${ids.length > 1 ? `${ids.length} incidents` : `incident ${ids}`}`;
+    },
+    explain: ({ code = '', reason }) => explain(code, reason, ''),
+    isHarmless: (code) => code === 'KEY_REUSED',
+    isUrgent: true,
+    // Only the answers to one incident keep their order.
+    listLanes: (action) => listAnswered(action).map((id) => `incident ${id}`),
+    send: (action, attempt) => {
+      const ids = listAnswered(action);
+      const before = incidents.describeStates(ids);
+      const finish = (/** @type {ActionReply} */ reply) =>
+        attempt.finish({ ...reply, isInDoubt: attempt.hasWaited || incidents.describeStates(ids) !== before });
+      sendAnswer(action, { ...attempt, finish }, incidents.isCurrent ? incidents.get : undefined);
+    },
+    onDone: (action, reply, { isRepeat, isAwaited }) => {
+      incidents.onAnswered(action, { ...reply, isInDoubt: reply.isInDoubt || isRepeat });
+      if (!isAwaited && reply.leftOut?.length) showNotice(describeLeftOut(reply.leftOut));
+    },
+    onRefused: () => incidents.refresh(),
+    onChanged: (actions) => incidents.markPending(actions.filter(({ error }) => !error)),
+  },
+});

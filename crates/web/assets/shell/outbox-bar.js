@@ -1,0 +1,69 @@
+// @ts-check
+// The bar at the top that shows the outbox wherever the person is: the refused actions that are not in sight anyway, and during an
+// outage, all that waits.
+
+import { BREAK, inside } from '../connection/wire.js';
+import { copyButton } from '../widgets/copy-button.js';
+import { $, all, button, counting, el, put, said, sync } from '../widgets/dom.js';
+
+/** Each list shows this many actions. The others move up as these go. */
+const SHOWN_MAX = 50;
+
+/**
+ * Returns the function that draws the bar.
+ * @param {Pick<Talk, 'chats' | 'groups' | 'outbox'>} talk @param {Pick<Acts, 'changed' | 'moveToDraft' | 'showNotice'>} acts
+ * @param {(action: Action) => boolean} isInSight whether a pane shows the action itself
+ */
+export function setUpOutboxBar(talk, { changed, moveToDraft, showNotice }, isInSight) {
+  const { outbox } = talk;
+  $('waitingactions').addEventListener('toggle', changed);
+
+  /** @param {Action} action */
+  function describe(action) {
+    const what = outbox.kindOf(action).describe(action);
+    return action.chat ? `${inside(talk.groups.title(action.chat))}: ${what}` : what;
+  }
+
+  /** @param {Action} action */
+  const toPlainText = ({ text }) => text.replaceAll(BREAK, '\n');
+
+  /** @param {Action} action */
+  const makeText = (action) => (action.text ? Object.assign(said('p', 'unsent', toPlainText(action)), { tabIndex: 0 }) : '');
+
+  /** @param {Action} action */
+  function makeRefusedRow(action) {
+    const { key, text, chat, error } = action;
+    const reason = `${outbox.kindOf(action).failure ?? 'Not done'}: ${error}`;
+    // An open dialog covers the bar.
+    if (all('dialog[open]').length) showNotice(reason);
+    const buttons = [
+      outbox.isOutdated(action) ? '' : button('Try again', { onclick: () => outbox.retry(key) }),
+      text && talk.chats.get(chat) ? button('Move to draft', { onclick: () => moveToDraft(action) }) : '',
+      text && copyButton(toPlainText(action), 'Copy the text'),
+      button('Discard', { onclick: () => outbox.discard(key) }),
+    ];
+    const summary = el('p', { role: 'alert' }, el('b', {}, `${describe(action)}.`), ' ', el('span', {}, reason));
+    return el('li', {}, el('div', {}, summary, makeText(action)), el('div', { className: 'choices' }, ...buttons));
+  }
+
+  /** @param {Action} action */
+  const makeWaitingRow = (action) => el('li', {}, el('div', {}, el('p', {}, describe(action)), makeText(action)));
+
+  /** @param {boolean} isOutage */
+  return function draw(isOutage) {
+    const refused = outbox.refused.filter((action) => !isInSight(action));
+    $('refusedactions').hidden = !refused.length;
+    // A row is made again when its buttons change.
+    const rows = refused
+      .slice(0, SHOWN_MAX)
+      .map((action) => ({ key: `${action.key} ${action.order} ${Boolean(talk.chats.get(action.chat))}`, action }));
+    sync($('refusedactions'), rows, ({ action }) => makeRefusedRow(action));
+
+    const waiting = isOutage ? outbox.waiting : [];
+    const details = $('waitingactions');
+    details.hidden = !waiting.length;
+    $('outbox').hidden = !waiting.length && !refused.length;
+    put(all('summary', details)[0], waiting.length ? `${counting(waiting.length, 'action is', 'actions are')} waiting` : '');
+    sync(all('ul', details)[0], details.open ? waiting.slice(0, SHOWN_MAX) : [], makeWaitingRow);
+  };
+}

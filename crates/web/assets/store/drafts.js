@@ -1,0 +1,24 @@
+// @ts-check
+// What a person has typed and not yet sent. Each tab has its own drafts, and one that closes hands them to the next. Pure.
+
+const LEFT = 'left';
+const DRAFT = /^(draft|reply|edit) /;
+
+/** The page ends, or is only loaded again. @param {Keep} keep what all tabs see @param {Keep} tab @param {string} me */
+export function leaveDrafts(keep, tab, me) {
+  // A tab of 0.9.0 may have left more than drafts.
+  const { drafts = {}, lines = [], actions = [] } = keep.get(LEFT)?.of === me ? keep.get(LEFT) : {};
+  for (const name of tab.names()) if (DRAFT.test(name)) drafts[name] = tab.get(name);
+  keep.set(LEFT, Object.keys(drafts).length + lines.length + actions.length ? { of: me, drafts, lines, actions } : undefined);
+}
+
+/** Takes the drafts that closed tabs of this account have left. @param {Keep} keep @param {Keep} tab @param {string} me */
+export function takeDrafts(keep, tab, me) {
+  const left = keep.get(LEFT);
+  keep.set(LEFT);
+  if (left?.of !== me) return;
+  for (const [name, text] of Object.entries(left.drafts)) if (!tab.get(name)) tab.set(name, text);
+}
+
+/** Returns a draft with another text added below it. @param {string} draft @param {string} text */
+export const appendToDraft = (draft, text) => [draft, text].filter(Boolean).join('\n');

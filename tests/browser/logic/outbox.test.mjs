@@ -1,0 +1,237 @@
+// @ts-check
+// The outbox: tabs that share it, its order, refusals, restores, and what release 0.9.0 has stored.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { loadActions } from '../../../crates/web/assets/store/action-storage.js';
+import { Fake } from '../support/fake.mjs';
+import { Page, joined, numbers } from '../support/pages.mjs';
+
+/** Ann is in `#ops`, where she has written these texts. @param {string[]} texts */
+function start(...texts) {
+  const fake = new Fake();
+  const ann = joined(fake, 'ann');
+  for (const text of texts) ann.talk.messages.say(text, ann.now);
+  ann.settle();
+  return { fake, ann, ids: fake.said.map(({ id }) => id), said: () => fake.said.map(({ text }) => text) };
+}
+
+/** Another tab of the same browser. @param {Page} page */
+function openTab({ fake, name, keep }) {
+  const tab = Object.assign(new Page(fake, name), { keep, keys: 10_000 });
+  reload(tab);
+  return tab;
+}
+
+/** @param {Page} page */
+function reload(page) {
+  page.reload().login.readStored();
+  page.talk.show('#ops');
+  page.talk.tick(page.now);
+}
+
+/** From now on, the replicas greet with these ids of their cluster, and then with the last. @param {Fake} fake @param {string[]} ids */
+function greetWith(fake, ...ids) {
+  const connect = fake.connect.bind(fake);
+  fake.connect = (...all) => Object.assign(connect(...all), { queue: [`hello|1|1|fake|${ids.length > 1 ? ids.shift() : ids[0]}`] });
+}
+
+test('at random: two tabs that share the outbox send each message once and in order, and the last edit wins', () => {
+  for (let seed = 0; seed < Number(process.env.PAGE_SEEDS ?? 30); seed++) {
+    const random = numbers(seed * 7919);
+    const { fake, ann, ids, said } = start('first');
+    const tabs = [ann, openTab(ann)];
+    const typed = ['first'];
+    for (let step = 0; step < 150; step++) {
+      const tab = tabs[Math.floor(random() * 2)];
+      const dice = random();
+      if (dice < 0.2) tab.talk.onOutboxStored(tab.now);
+      if (dice < 0.1) tab.talk.messages.say(`${typed[typed.push(`line ${step}`) - 1]}`, tab.now);
+      else if (dice < 0.15) tab.talk.messages.edit(ids[0], (typed[0] = `edit ${step}`));
+      else if (dice < 0.25) tab.cut();
+      else if (dice < 0.28) reload(tab);
+      else if (dice < 0.3) fake.hasQuorum = !fake.hasQuorum;
+      else if (dice < 0.5) {
+        if (!tab.connection) tab.dial();
+        tab.talk.tick((tab.now += 1500));
+      } else for (let lines = 0; lines < 5; lines++) tab.hear();
+    }
+    fake.hasQuorum = true;
+    for (const tab of [...tabs, ...tabs]) {
+      tab.talk.onOutboxStored(tab.now);
+      tab.settle();
+    }
+    assert.deepEqual([said(), ...tabs.map((tab) => tab.texts()), loadActions(ann.keep)], [typed, typed, typed, []], `seed ${seed}`);
+  }
+});
+
+test('a tab leaves an action to the tab that has made it, and takes over when that one is gone', () => {
+  const { ann, said } = start();
+  const other = openTab(ann);
+  other.settle();
+  ann.cut();
+  ann.talk.messages.say('hello', ann.now);
+  other.talk.onOutboxStored(other.now);
+  assert.deepEqual([other.texts(), said()], [['hello'], []]);
+  other.settle();
+  assert.deepEqual(said(), ['hello']);
+});
+
+test('a tab that has slept does not send what another has taken back', () => {
+  const { fake, ann, said } = start();
+  const other = openTab(ann);
+  other.settle();
+  ann.cut();
+  ann.talk.messages.say('oops', ann.now);
+  other.talk.onOutboxStored(other.now);
+  assert.ok(ann.talk.messages.takeBack(loadActions(ann.keep)[0].key));
+  other.settle();
+  assert.deepEqual([said(), other.texts(), fake.said], [[], [], []]);
+});
+
+test('the caller of a page gets its incident, also if another tab has sent it', async () => {
+  const { fake, ann } = start();
+  ann.cut();
+  const result = ann.talk.incidents.trigger('#ops', '', 'help');
+  openTab(ann).settle();
+  ann.talk.onOutboxStored(ann.now);
+  assert.deepEqual([await ann.finish(result), fake.oncall.stored.length], [{ problem: '', id: fake.said[0].id }, 1]);
+});
+
+test('a chat that is held up holds up neither another chat, nor a page, nor an answer', async () => {
+  const { fake, ann, said } = start();
+  joined(fake, 'bob');
+  const send = fake.do_send;
+  fake.do_send = (connection, args, account) => (args[0] === '#ops' ? 'retry|SLOW_DOWN|later' : send.call(fake, connection, args, account));
+  ann.talk.messages.say('stuck', ann.now);
+  ann.talk.show('bob');
+  ann.talk.messages.say('direct', ann.now);
+  const { id } = await ann.finish(ann.talk.incidents.trigger('#ops', '', 'help'));
+  assert.equal((await ann.finish(ann.talk.incidents.act('acknowledge', id, 1))).count, 1);
+  assert.deepEqual(said(), ['direct', 'help']);
+});
+
+test('after an outage a page goes first, and it is accepted when the outbox is full', () => {
+  const { ann, said } = start();
+  ann.cut();
+  assert.ok(ann.talk.outbox.add(...Array.from({ length: 1000 }, () => ({ kind: 'message', chat: '#ops', text: 'more' }))));
+  assert.ok(!ann.talk.messages.say('too much', ann.now));
+  assert.match(ann.talk.problem, /^Too much is waiting/);
+  ann.talk.incidents.trigger('#ops', '', 'help');
+  ann.dial();
+  while (!said().length) ann.hear();
+  assert.equal(said()[0], 'help');
+});
+
+test('a refusal stays if its caller cannot show it in time, and holds nothing up', async () => {
+  const { fake, ann, said } = start();
+  fake.do_trigger = () => 'err|FORBIDDEN|no';
+  assert.match((await ann.finish(ann.talk.incidents.trigger('#ops', '', 'at once'))).problem, /refused/);
+  ann.cut();
+  ann.talk.outbox.add({ kind: 'message', chat: '#ops', text: 'no\nline' });
+  ann.talk.messages.say('next', ann.now);
+  await ann.finish(ann.talk.incidents.trigger('#ops', '', 'late'));
+  reload(ann);
+  assert.deepEqual([ann.talk.outbox.refused.map(({ text }) => text), said()], [['no\nline', 'late'], ['next']]);
+});
+
+test('a small action passes a bulky one only if that is merely slow', () => {
+  for (const trouble of ['none', 'a setback', 'an outage']) {
+    const { ann, said } = start();
+    const { outbox, messages } = ann.talk;
+    outbox.define({ bulky: { describe: () => '', isBulky: true, send: (_, { onSetback }) => trouble === 'a setback' && onSetback() } });
+    outbox.add({ kind: 'bulky', chat: '#ops' });
+    messages.say('small', ann.now);
+    assert.deepEqual(said(), []);
+    if (trouble === 'an outage') ann.cut();
+    ann.settle();
+    assert.deepEqual(said(), trouble === 'none' ? ['small'] : [], trouble);
+  }
+});
+
+test('an action that the browser cannot store is sent all the same', () => {
+  const { ann, said } = start();
+  ann.cut();
+  Object.preventExtensions(ann.keep.storage);
+  ann.talk.messages.say('hello', ann.now);
+  assert.ok(ann.talk.outbox.hasUnstored);
+  ann.settle();
+  assert.deepEqual([said(), ann.talk.outbox.hasUnstored], [['hello'], false]);
+});
+
+test('another account neither sees nor sends the actions, and a tab of the first one keeps them', () => {
+  const { fake, ann } = start();
+  joined(fake, 'bob');
+  ann.cut();
+  ann.talk.messages.say('mine', ann.now);
+  const bob = openTab(ann);
+  bob.talk.login.sign('login', 'bob', 'secret');
+  bob.settle();
+  assert.deepEqual([bob.talk.outbox.actions, loadActions(ann.keep), fake.said], [[], [], []]);
+  ann.talk.onOutboxStored(ann.now);
+  ann.settle();
+  assert.equal(`${fake.said.map(({ from, text }) => `${from}: ${text}`)}`, 'ann: mine');
+});
+
+for (const ids of [['restored'], ['-', 'restored']]) {
+  test(`at a cluster that greets with ${ids.join(' and then ')}, only what names no message is sent`, () => {
+    const { fake, ann, ids: targets, said } = start('one');
+    const [id] = targets;
+    ann.cut();
+    const { messages, pins, incidents } = ann.talk;
+    messages.say('reply', ann.now, id);
+    messages.edit(id, 'edited');
+    messages.react(id, '👀');
+    pins.setPinned('#ops', id, true);
+    incidents.act('resolve', id, 1);
+    messages.erase(id);
+    messages.say('plain', ann.now);
+    greetWith(fake, ...ids);
+    ann.settle();
+    for (const { key } of ann.talk.outbox.refused) ann.talk.outbox.retry(key);
+    ann.settle();
+    assert.deepEqual([said(), ann.talk.outbox.refused.length], [['one', 'plain'], 6]);
+    assert.equal(ann.talk.logs.get('#ops'), undefined, 'the old ids are forgotten');
+    ann.talk.show('#ops');
+    ann.talk.messages.edit(id, 'new');
+    ann.settle();
+    assert.equal(said()[0], 'new');
+  });
+}
+
+test('what 0.9.0 has stored is sent once, under its keys', () => {
+  const { fake, ann, ids, said } = start('typo', 'other');
+  const device = fake.connect();
+  for (const request of ['login|ann|secret', '@a|send|#ops|arrived', 'trigger|#ops|||disk']) device.write(request);
+  const incident = fake.said.at(-1)?.id;
+  const toLine = (/** @type {string} */ key, /** @type {string} */ text) => ({ key, chat: '#ops', text, after: 0, time: 1 });
+  const page = { fields: ['trigger', '#ops', '', '', 'help'], key: 'p' };
+  ann.keep.set('cluster');
+  ann.keep.set('left', {
+    of: 'ann',
+    lines: [toLine('a', 'arrived'), toLine('b', 'both')],
+    drafts: { 'draft #ops': 'half' },
+    actions: [page],
+  });
+  ann.keep.set('marked', { '#ops': ids[1] });
+  ann.tab.set('lines', [
+    toLine('b', 'both'),
+    { ...toLine('c', 'reply'), original: ids[0] },
+    { ...toLine('d', 'refused'), thread: 9, error: 'No.' },
+  ]);
+  ann.tab.set('acts', [
+    { fields: ['edit', ids[0], 'fixed'], key: 'e' },
+    { fields: ['react', ids[1], '👀'], key: 'r' },
+  ]);
+  ann.tab.set('incidentActions', [page, { fields: ['acknowledge', `${incident}`], key: 'k', time: 1 }]);
+  for (let load = 0; load < 2; load++) ann.reload().login.readStored();
+  ann.settle();
+  assert.deepEqual(said(), ['fixed', 'other', 'arrived', 'disk', 'help', 'both', 'reply']);
+  assert.deepEqual([fake.said.at(-1)?.original, fake.said[1].reactions?.size, fake.oncall.stored[0].state], [ids[0], 1, 'acknowledged']);
+  assert.deepEqual(
+    loadActions(ann.keep).map(({ text, target, error }) => [text, target, error]),
+    [['refused', 9, 'No.']],
+  );
+  assert.deepEqual([ann.tab.get('draft #ops'), ann.talk.unreadMarks.all.get('#ops')], ['half', ids[1]]);
+});
