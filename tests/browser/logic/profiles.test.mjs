@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { asDisplayName, matchesPerson } from '../../../crates/web/assets/store/names.js';
-import { isQuiet, parseQuietHours, tomorrowMorning } from '../../../crates/web/assets/features/people/quiet-hours.js';
+import { isQuiet, parseQuietHours, tomorrowMorning } from '../../../crates/web/assets/store/people/quiet-hours.js';
 import { Fake } from '../support/fake.mjs';
 import { Page, joined } from '../support/pages.mjs';
 

@@ -3,7 +3,7 @@
 
 import { inside } from '../connection/wire.js';
 import { describeAbsence } from '../features/oncall/wording.js';
-import { describePause } from '../features/people/quiet-hours.js';
+import { describePause } from '../store/people/quiet-hours.js';
 import { readInline } from '../store/text/inline.js';
 import { chatIcon, drawChatLabel } from '../widgets/chat-label.js';
 import { $, el, made, put } from '../widgets/dom.js';

@@ -13,7 +13,7 @@ import { mayManageIntegrations, openIntegrations } from '../features/integration
 import { canNotify, needsInstalling } from '../features/notifications/browser-push.js';
 import { drawName } from '../widgets/person-name.js';
 import { describeAbsence } from '../features/oncall/wording.js';
-import { describePause } from '../features/people/quiet-hours.js';
+import { describePause } from '../store/people/quiet-hours.js';
 import { setUpProfileSettings } from '../features/people/settings.js';
 import { askForPeople, askForTopic } from './room-questions.js';
 import { addressOf, exactly } from '../connection/wire.js';

@@ -2,7 +2,7 @@
 // Finds people by their company accounts, which `people` does not search. Pure.
 
 import { fold } from '../../store/names.js';
-import { submit } from '../people/requests.js';
+import { submit } from '../../store/people/requests.js';
 
 /** A page has a hundred people. */
 const PAGES_MAX = 100;

@@ -2,7 +2,7 @@
 // Creates, lists and revokes invitations, welcome links and reset links. Pure.
 
 import { PASSWORD_REFUSALS, exchangeWithPassword, isLinked } from '../login/with-password.js';
-import { explain, submit } from '../people/requests.js';
+import { explain, submit } from '../../store/people/requests.js';
 
 /** A link is requested at most this often while the outcome is unknown. */
 const ATTEMPTS_MAX = 3;

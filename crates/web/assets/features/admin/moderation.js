@@ -2,7 +2,7 @@
 // What an admin does to accounts, messages and rooms. A function that changes something resolves with the reason if it has failed. Pure.
 
 import { asText, inside } from '../../connection/wire.js';
-import { submit } from '../people/requests.js';
+import { submit } from '../../store/people/requests.js';
 
 /** One step of the list of people reads at most this many pages, because a page of a search can be empty. */
 const PEOPLE_PAGES_MAX = 10;

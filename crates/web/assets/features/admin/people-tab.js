@@ -2,7 +2,7 @@
 // The admin panel's list of people, with the buttons that suspend an account and reset its password.
 
 import { drawName } from '../../widgets/person-name.js';
-import { describeLabel } from '../people/traits.js';
+import { describeLabel } from '../../store/people/traits.js';
 import { avatar } from '../../widgets/avatar.js';
 import { confirmLoss } from '../../widgets/dialogs.js';
 import { button, el, put, said, sync } from '../../widgets/dom.js';

@@ -6,7 +6,7 @@ import { inside } from '../../connection/wire.js';
 import { passwordField } from '../login/password-field.js';
 import { PASSWORD_REFUSALS, exchangeWithPassword } from '../login/with-password.js';
 import { asDisplayName, checkDisplayName } from '../../store/names.js';
-import { explain } from '../people/requests.js';
+import { explain } from '../../store/people/requests.js';
 import { showRequestForm, textField } from '../../widgets/forms.js';
 
 /** @param {Talk} talk @param {() => unknown} created */

@@ -4,7 +4,7 @@
 import { passwordField } from '../login/password-field.js';
 import { fetchCommonAddress } from '../../connection/addresses.js';
 import { asName, inside, webAddressesIn } from '../../connection/wire.js';
-import { submit } from '../people/requests.js';
+import { submit } from '../../store/people/requests.js';
 import { confirmLoss, showDialog } from '../../widgets/dialogs.js';
 import { button, counting, el, put, said } from '../../widgets/dom.js';
 import { labelControl, showRequestForm, textField } from '../../widgets/forms.js';

@@ -3,7 +3,7 @@
 
 import { sentence } from '../../connection/wire.js';
 import { PASSWORD_REFUSALS, exchangeWithPassword } from '../login/with-password.js';
-import { explain, submit } from '../people/requests.js';
+import { explain, submit } from '../../store/people/requests.js';
 
 /** @typedef {'page' | 'post' | 'calendar'} Purpose */
 /** How a key's `first` request was understood, and what it stored. The numbers are 0 for none. @typedef {{ first: string, message: number, recovered: number }} Readings */

@@ -2,7 +2,7 @@
 // Shows a new key in its recipe, and watches for its first request and its first recovery. Closing the dialog removes the key from the page.
 
 import { BREAK, inside, message } from '../../connection/wire.js';
-import { submit } from '../people/requests.js';
+import { submit } from '../../store/people/requests.js';
 import { showDialog } from '../../widgets/dialogs.js';
 import { button, el, put } from '../../widgets/dom.js';
 import { listKeys } from './keys.js';

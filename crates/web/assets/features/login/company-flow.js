@@ -2,7 +2,7 @@
 // The browser's side of the code flow of OpenID Connect. Pure.
 
 import { sentence } from '../../connection/wire.js';
-import { explain } from '../people/requests.js';
+import { explain } from '../../store/people/requests.js';
 import { sha256 } from './sha256.js';
 
 /**

@@ -7,7 +7,7 @@ import { inside } from '../../connection/wire.js';
 import { openDevices } from '../devices/dialog.js';
 import { askForTicket } from '../devices/new-ticket.js';
 import { openAddIntegration } from '../integrations/dialog.js';
-import { describeLabel } from '../people/traits.js';
+import { describeLabel } from '../../store/people/traits.js';
 import { openPhoneGuide } from '../phones/guide.js';
 import { $, all, el, put } from '../../widgets/dom.js';
 import { showRequestForm } from '../../widgets/forms.js';

@@ -2,7 +2,7 @@
 // The use of an invitation, a welcome link, a reset link or the link for the first admin. Pure.
 
 import { asName, inside, sentence } from '../../connection/wire.js';
-import { explain, submit } from '../people/requests.js';
+import { explain, submit } from '../../store/people/requests.js';
 import { explainRefusal } from '../../store/rooms.js';
 import { checkNewPassword } from './new-password.js';
 

@@ -2,7 +2,7 @@
 // Sends a request that a login by ticket may not send. For a linked account, the pass of its company login stands for the password.
 
 import { isPassword } from '../../connection/wire.js';
-import { explain } from '../people/requests.js';
+import { explain } from '../../store/people/requests.js';
 import { isTicket } from './ending.js';
 
 /** A request is tried this often while the servers refuse it for now. */

@@ -2,7 +2,7 @@
 // The slash commands that pause notifications.
 
 import { parseDuration, parseTime, splitHours } from '../oncall/typed.js';
-import { describePause, tomorrowMorning } from './quiet-hours.js';
+import { describePause, tomorrowMorning } from '../../store/people/quiet-hours.js';
 
 /** @type {Command} */
 export async function resume(talk, acts) {

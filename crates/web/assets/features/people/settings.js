@@ -4,7 +4,7 @@
 import { inside } from '../../connection/wire.js';
 import { showRequestForm, textField } from '../../widgets/forms.js';
 import { $, counting, el, put, sync } from '../../widgets/dom.js';
-import { describePause, tomorrowMorning } from './quiet-hours.js';
+import { describePause, tomorrowMorning } from '../../store/people/quiet-hours.js';
 
 const ownZone = () => Intl.DateTimeFormat().resolvedOptions().timeZone;
 

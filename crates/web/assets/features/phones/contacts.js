@@ -3,7 +3,7 @@
 
 import { PASSWORD_REFUSALS, requestWithPassword } from '../login/with-password.js';
 import { query } from '../oncall/requests.js';
-import { explain } from '../people/requests.js';
+import { explain } from '../../store/people/requests.js';
 
 /** `tested` is a time, or empty. `address` is known only after a login by password. @typedef {{ state: string, tested: string, address: string }} Contact */
 /** Both maps are by method. A service's value is its URL. @typedef {{ services: Map<string, string>, contacts: Map<string, Contact>, problem: string }} Contacts */

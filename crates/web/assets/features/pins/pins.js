@@ -6,7 +6,7 @@
 // the message is not known to be pinned.
 
 import { message } from '../../connection/wire.js';
-import { explain } from '../people/requests.js';
+import { explain } from '../../store/people/requests.js';
 import { listSavedRooms, loadCurrentAt, loadPins, saveCurrentAt, savePins } from './saved-pins.js';
 
 /** After a login, this many rooms are fetched one after the other, and the rest at the interval. */

@@ -1,7 +1,7 @@
 // @ts-check
 // This account's own profile: its display name, role, pause, quiet hours and password resets. Pure, except that it reads the date.
 
-import { asDisplayName, checkDisplayName } from '../../store/names.js';
+import { asDisplayName, checkDisplayName } from '../names.js';
 import { isQuiet, parseQuietHours, printQuietHours } from './quiet-hours.js';
 import { submit } from './requests.js';
 

@@ -2,7 +2,7 @@
 // The mentions of this person, and the replies in the threads that they follow. Only the server knows which messages those are, so an
 // event is merely a reason to ask it. Pure.
 
-import { message } from '../../connection/wire.js';
+import { message } from '../connection/wire.js';
 
 /** The most items in one answer, and the most ids in one `seen`. */
 const ITEMS_MAX = 1000;
@@ -137,14 +137,14 @@ export class Activity {
     });
   }
 
-  /** Marks these rows of the view as read, and nothing that they do not stand for. @param {import('./rows.js').ActivityRow[]} rows */
+  /** Marks these rows of the view as read, and nothing that they do not stand for. @param {import('../features/activity/rows.js').ActivityRow[]} rows */
   dismiss(rows) {
     const { marks, threads } = this.talk;
     for (const { chat, id, count } of rows) if (count) marks.send(threads.folds(chat) ? 'skim' : 'read', chat, id);
     this.see(rows.flatMap((row) => this.listNew(row)));
   }
 
-  /** Returns the ids of a row's new items, the newest first. @param {import('./rows.js').ActivityRow} row */
+  /** Returns the ids of a row's new items, the newest first. @param {import('../features/activity/rows.js').ActivityRow} row */
   listNew(row) {
     return row.ids.filter((id) => this.isNew({ ...row, id }));
   }

@@ -2,7 +2,7 @@
 // The open thread, and a summary of each other one. A thread is a message, its *root*, with all replies below it. In a room, a reply is
 // *folded*: it is shown only in its thread, unless it was broadcast. Pure.
 
-import { Log } from '../../store/log.js';
+import { Log } from './log.js';
 
 /** The most ids that the request `threads` takes. */
 const IDS_MAX = 100;

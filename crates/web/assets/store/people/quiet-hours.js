@@ -1,7 +1,7 @@
 // @ts-check
 // Daily quiet hours and pauses: their format in the protocol, when they apply, and how their end is worded. Pure.
 
-import { clock } from '../../store/log.js';
+import { clock } from '../log.js';
 
 /** A pause until tomorrow ends at this hour. */
 const MORNING = 9;

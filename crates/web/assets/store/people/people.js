@@ -5,7 +5,7 @@
 // afterwards, in batches.
 
 import { asText, inside } from '../../connection/wire.js';
-import { matchesPerson } from '../../store/names.js';
+import { matchesPerson } from '../names.js';
 import { submit } from './requests.js';
 
 /** One `whois` takes at most this many names. */
