@@ -5,12 +5,16 @@ type Keep = import('./assets/store/keep.js').Keep;
 type Link = import('./assets/connection/link.js').Link;
 type Log = import('./assets/store/log.js').Log;
 type Pane = import('./assets/widgets/panes.js').Pane;
-type Talk = import('./assets/store/talk.js').Talk;
+/** What the store and the widgets may use. Features and the shell get the whole `Talk`. */
+type Store = import('./assets/store/talk.js').Store;
+type Talk = import('./assets/shell/talk.js').Talk;
 
 /** A message. A reply that has arrived `isFolded` if only its thread shows it. */
 type Line = { id: number; from: string; to: string; text: string; time: number; isFolded?: boolean };
 /** A mention or a followed reply, with a shortened text. `subject` is the text of its `root`, and `wasNew` its state when it was fetched. */
 type ActivityItem = Line & { chat: string; isMention: boolean; wasNew: boolean; root: number; subject?: string };
+/** A row shows its newest item. `ids` has all of them, the newest first. The row of a chat has none, but the `count` of its unread messages. */
+type ActivityRow = ActivityItem & { key: string; ids: number[]; count?: number };
 /** A chat with `count` unread messages that alert. `id` is its newest one, and `line` the newest that has been fetched. */
 type WaitingChat = { chat: string; id: number; count: number; line?: Line };
 /** `newest` and `time` are those of the last reply, and `names` begins with its sender. */
@@ -91,7 +95,7 @@ type ActionReply = Reply & Partial<Outcome> & { isInDoubt?: boolean };
 type ActionResult = ActionReply & { problem: string };
 /** What the outbox needs from the conversation. `recheck` fetches a chat's messages again. */
 type OutboxHost = {
-  ask: Talk['ask'];
+  ask: Store['ask'];
   createKey(): string;
   getCluster(): string;
   isLoggedIn(): boolean;

@@ -1,5 +1,5 @@
 // @ts-check
-// The entry point: joins the conversation (store/talk.js), the connection (connection/socket.js) and the shell (shell/app.js).
+// The entry point: joins the conversation (shell/talk.js), the connection (connection/socket.js) and the shell (shell/app.js).
 
 import { createExchange } from './connection/exchange.js';
 import { Link } from './connection/link.js';
@@ -10,7 +10,7 @@ import { followSignInLinks } from './features/login/sign-in-link.js';
 import { followStoredLogin } from './features/login/tabs.js';
 import { canNotify, findWorker, startWorker, storeLogin, subscribe, unsubscribe } from './features/notifications/browser-push.js';
 import { Keep } from './store/keep.js';
-import { Talk } from './store/talk.js';
+import { Talk } from './shell/talk.js';
 import { setUpApp } from './shell/app.js';
 
 /** @param {'localStorage' | 'sessionStorage'} name */

@@ -5,7 +5,7 @@ import { parseFinalLine } from '../../../crates/web/assets/connection/exchange.j
 import { request } from '../../../crates/web/assets/connection/wire.js';
 import { Keep } from '../../../crates/web/assets/store/keep.js';
 import { Log, view } from '../../../crates/web/assets/store/log.js';
-import { Talk } from '../../../crates/web/assets/store/talk.js';
+import { Talk } from '../../../crates/web/assets/shell/talk.js';
 
 /** @typedef {import('./fake.mjs').Fake} Fake */
 

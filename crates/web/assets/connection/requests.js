@@ -20,7 +20,7 @@ export class Requests {
   /** The data lines of the next answer. @type {string[][]} */
   data = [];
 
-  /** @param {Talk} talk */
+  /** @param {Store} talk */
   constructor(talk) {
     this.talk = talk;
   }
@@ -67,7 +67,7 @@ export class Requests {
   /** Answers come in the order of the requests. @param {string} word @param {string[]} fields */
   answered(word, fields) {
     const data = this.data.splice(0);
-    this.talk.incidents.onReply(data);
+    this.talk.onReply(data);
     const flight = /** @type {Flight} */ (this.flights.shift());
     // An upgrade can take days, so nothing waits for one.
     if ((word === 'retry' && fields[1] !== 'UPGRADING') || fields[1] === 'NOT_LOGGED_IN') return this.refused(flight, fields[1]);
@@ -78,13 +78,9 @@ export class Requests {
   /** Not done, and it may work later. @param {Flight} flight @param {string} code */
   refused(flight, code) {
     const { talk } = this;
-    if (code === 'UNKNOWN' && flight.fields[0] === 'create' && talk.login.account) {
-      Object.assign(talk.login.account, { op: 'login', isUnsure: true });
-      flight = { ...flight, fields: ['login', talk.login.account.name, talk.login.account.secret] };
-    }
+    talk.onRefusedForNow(flight, code);
     if (flight.isOnce) flight.done({ code, data: [], isForNow: true });
     else this.later.push({ ...flight, due: talk.now + AGAIN });
-    if (code === 'NOT_LOGGED_IN' && talk.isIn) talk.login.enter();
     if (CUT_OFF.includes(code)) talk.cutOff(code);
     if (ELSEWHERE.includes(code)) talk.shell.leave();
   }

@@ -36,7 +36,7 @@ export class Activity {
   /** For the open view, the newest message of each chat that it lists. @type {Map<string, { newest: number, line?: Line }>} */
   previews = new Map();
 
-  /** @param {Talk} talk */
+  /** @param {Store} talk */
   constructor(talk) {
     this.talk = talk;
   }
@@ -137,14 +137,14 @@ export class Activity {
     });
   }
 
-  /** Marks these rows of the view as read, and nothing that they do not stand for. @param {import('../features/activity/rows.js').ActivityRow[]} rows */
+  /** Marks these rows of the view as read, and nothing that they do not stand for. @param {ActivityRow[]} rows */
   dismiss(rows) {
     const { marks, threads } = this.talk;
     for (const { chat, id, count } of rows) if (count) marks.send(threads.folds(chat) ? 'skim' : 'read', chat, id);
     this.see(rows.flatMap((row) => this.listNew(row)));
   }
 
-  /** Returns the ids of a row's new items, the newest first. @param {import('../features/activity/rows.js').ActivityRow} row */
+  /** Returns the ids of a row's new items, the newest first. @param {ActivityRow} row */
   listNew(row) {
     return row.ids.filter((id) => this.isNew({ ...row, id }));
   }

@@ -24,7 +24,7 @@ export class Alerts {
   covered = new Set();
   isKnown = false;
 
-  /** @param {Talk} talk */
+  /** @param {Store} talk */
   constructor(talk) {
     this.talk = talk;
   }

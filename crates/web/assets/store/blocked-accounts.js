@@ -11,7 +11,7 @@ export class Blocks {
   /** What runs when the list has arrived. @type {(() => void)[]} */
   waiting = [];
 
-  /** @param {Talk} talk */
+  /** @param {Store} talk */
   constructor(talk) {
     this.talk = talk;
   }

@@ -2,7 +2,7 @@
 // The outbox's rows for what a person does to a whole chat. Pure.
 
 /**
- * @param {Pick<Talk, 'alerts' | 'chats' | 'directory' | 'unreadMarks'>} parts
+ * @param {Pick<Store, 'alerts' | 'chats' | 'directory' | 'unreadMarks'>} parts
  * @returns {Record<string, ActionKind>}
  */
 export const listChatKinds = ({ alerts, chats, directory, unreadMarks }) => ({

@@ -22,7 +22,7 @@ export class Chats {
   /** Something has changed that the answer may not know. */
   isStale = false;
 
-  /** @param {Talk} talk */
+  /** @param {Store} talk */
   constructor(talk) {
     this.talk = talk;
   }
@@ -79,8 +79,7 @@ export class Chats {
     this.listed.delete(name);
     this.doubt();
     talk.logs.drop(name);
-    talk.incidents.drop(name);
-    talk.pins.drop(name);
+    talk.onChatGone(name);
     talk.activity.drop(({ chat }) => chat === name);
     talk.problem ||= why;
     if (talk.open === name) talk.show('');
@@ -133,18 +132,15 @@ export class Chats {
       this.since.forEach((line) => this.count(line));
       this.all.forEach((chat) => (this.newest = Math.max(this.newest, chat.newest)));
       const hasNewRoom = data.some(([, name]) => name.startsWith('#') && !this.listed.has(name));
-      if (this.isListed && hasNewRoom) {
-        talk.incidents.list();
-        talk.directory.fetchArchived();
-      }
+      if (this.isListed && hasNewRoom) talk.directory.fetchArchived();
       this.listed = new Set(fresh.keys());
       if (!this.isListed) Object.assign(talk.alerts, { floor: this.newest, covered: this.listed });
       // A room that was joined may have a default of its own.
       else if (hasNewRoom) talk.alerts.fetchLevels();
       // Some of the mentions that were counted may be read or erased.
       else if (talk.alerts.isMentioned) talk.alerts.count();
+      talk.onChatsListed({ isComplete: isAll, hasNewRoom: this.isListed && hasNewRoom });
       this.isListed = true;
-      if (isAll) talk.pins.onListed();
       if (talk.open && !this.all.has(talk.open)) {
         if (isAll && talk.open.startsWith('#')) this.stayOutside(talk.open);
         else this.meet(talk.open);

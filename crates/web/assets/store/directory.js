@@ -17,7 +17,7 @@ export class Directory {
   /** @type {Set<string>} */
   archived = new Set();
 
-  /** @param {Talk} talk */
+  /** @param {Store} talk */
   constructor(talk) {
     this.talk = talk;
   }

@@ -5,7 +5,7 @@
 const ABOUT = ['file', 'replied', 'broadcast', 'mentioned', 'edited', 'reacted', 'unreacted'];
 
 export class About {
-  /** @param {Talk} talk */
+  /** @param {Store} talk */
   constructor(talk) {
     this.talk = talk;
   }

@@ -18,7 +18,7 @@ export class Groups {
   isStale = false;
   isAsking = false;
 
-  /** @param {Talk} talk */
+  /** @param {Store} talk */
   constructor(talk) {
     this.talk = talk;
   }

@@ -42,7 +42,7 @@ export class Logs {
   /** Their ids. @type {number[]} */
   erased = [];
 
-  /** @param {Talk} talk */
+  /** @param {Store} talk */
   constructor(talk) {
     this.talk = talk;
   }
@@ -114,8 +114,7 @@ export class Logs {
     if (!text) this.talk.threads.recount();
     this.list().forEach((log) => log.amend(ids, text));
     amend(this.talk.keep, ids, text);
-    this.talk.incidents.amend(ids, text);
-    this.talk.pins.amend(ids, text);
+    this.talk.onAmended(ids, text);
     this.talk.activity.amend(ids, text);
   }
 

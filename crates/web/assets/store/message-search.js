@@ -29,7 +29,7 @@ export class MessageSearch {
   requestsLeft = REQUESTS_MAX;
   isAsking = false;
 
-  /** @param {Talk} talk @param {string} typed @param {number} now */
+  /** @param {Store} talk @param {string} typed @param {number} now */
   constructor(talk, typed, now) {
     this.talk = talk;
     this.typed = typed;

@@ -7,11 +7,11 @@ import { pieces } from './text/pieces.js';
 
 /**
  * @typedef {object} Needs
- * @property {Talk['outbox']} outbox
- * @property {Talk['logs']} logs
- * @property {Talk['chats']} chats
- * @property {Pick<Talk['marks'], 'mark'>} marks
- * @property {Pick<Talk['threads'], 'folds' | 'onErased'>} threads
+ * @property {Store['outbox']} outbox
+ * @property {Store['logs']} logs
+ * @property {Store['chats']} chats
+ * @property {Pick<Store['marks'], 'mark'>} marks
+ * @property {Pick<Store['threads'], 'folds' | 'onErased'>} threads
  * @property {() => { open: string, me: string }} getPlace the open chat, and the account
  * @property {(text: string) => void} showNotice
  * @property {(line: Line) => void} onSent

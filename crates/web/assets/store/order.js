@@ -9,7 +9,7 @@ const ALPHABET = new Intl.Collator('en', { numeric: true });
 /**
  * Rooms and people are each sorted by name, whatever is unread, because a list that moves is hard to hit. Group chats are among
  * the people.
- * @template {Counted} T @param {T[]} chats @param {Talk['groups']} [groups]
+ * @template {Counted} T @param {T[]} chats @param {Store['groups']} [groups]
  */
 export function arrange(chats, groups) {
   const titleOf = (/** @type {T} */ { name }) => groups?.title(name) ?? name;

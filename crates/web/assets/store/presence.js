@@ -18,7 +18,7 @@ export class Presence {
   online = new Set();
   lookAt = 0;
 
-  /** @param {Talk} talk */
+  /** @param {Store} talk */
   constructor(talk) {
     this.talk = talk;
   }

@@ -27,7 +27,7 @@ export class Marks {
   /** What came while the page was asleep or without a connection is not counted yet. */
   isBehind = false;
 
-  /** @param {Talk} talk */
+  /** @param {Store} talk */
   constructor(talk) {
     this.talk = talk;
   }

@@ -8,7 +8,7 @@ const GROUP_NAME_BYTES = 60;
 /** If other rooms have the name of a group chat, this many numbered names are tried. */
 const GROUP_NAMES_MAX = 9;
 
-/** Sends a request that outlasts a lost connection. @param {Talk} talk @param {Fields} fields @returns {Promise<Reply>} */
+/** Sends a request that outlasts a lost connection. @param {Store} talk @param {Fields} fields @returns {Promise<Reply>} */
 export const request = (talk, fields) => new Promise((resolve) => talk.act(fields, resolve));
 
 /** Turns what was typed into the name of a room: `Book club` becomes `#book-club`. Empty if it cannot be one. @param {string} typed */
@@ -20,14 +20,14 @@ export function nameGroup(members) {
   return name.slice(0, new TextEncoder().encodeInto(name, new Uint8Array(GROUP_NAME_BYTES)).read);
 }
 
-/** Returns a sentence about the names that have no account, if there are any. @param {Talk} talk @param {string[]} names */
+/** Returns a sentence about the names that have no account, if there are any. @param {Store} talk @param {string[]} names */
 export async function checkAccounts(talk, names) {
   const replies = await Promise.all(names.map((name) => request(talk, ['list', exactly(name)])));
   const unknown = names.filter((_, at) => !replies[at].data.length);
   return unknown.length ? `No account is called ${unknown.map(inside).join(' or ')}.` : '';
 }
 
-/** Adds people to a room. Returns why some were not added, if so. @param {Talk} talk @param {string} room @param {string[]} names */
+/** Adds people to a room. Returns why some were not added, if so. @param {Store} talk @param {string} room @param {string[]} names */
 export async function addPeople(talk, room, names) {
   const problems = await Promise.all(
     names.map(async (name) => {
@@ -43,14 +43,14 @@ export async function addPeople(talk, room, names) {
   return problems.filter(Boolean).join(' ');
 }
 
-/** Sets the topic of a room. Returns why it failed, if it did. @param {Talk} talk @param {string} room @param {string} topic */
+/** Sets the topic of a room. Returns why it failed, if it did. @param {Store} talk @param {string} room @param {string} topic */
 export async function setTopic(talk, room, topic) {
   return (await talk.outbox.submit({ kind: 'topic', chat: room, text: topic })).problem;
 }
 
 /**
  * Makes a new room private. The server creates every room as a public one, so whoever has joined in between is removed again.
- * @param {Talk} talk @param {string} room
+ * @param {Store} talk @param {string} room
  */
 async function makePrivate(talk, room) {
   const { code } = await request(talk, ['set', room, 'access', 'closed']);
@@ -64,7 +64,7 @@ async function makePrivate(talk, room) {
 
 /**
  * Creates a room. The result has its `name` if it exists now, and a `problem` if anything has failed.
- * @param {Talk} talk @param {string} wanted @param {boolean} isPrivate @param {string[]} people
+ * @param {Store} talk @param {string} wanted @param {boolean} isPrivate @param {string[]} people
  * @returns {Promise<{ name?: string, problem: string }>}
  */
 export async function createRoom(talk, wanted, isPrivate, people) {
@@ -90,7 +90,7 @@ export async function createRoom(talk, wanted, isPrivate, people) {
 
 /**
  * Finds or creates the private room of exactly these people and this account.
- * @param {Talk} talk @param {string[]} people @returns {ReturnType<typeof createRoom>}
+ * @param {Store} talk @param {string[]} people @returns {ReturnType<typeof createRoom>}
  */
 export async function openGroup(talk, people) {
   const existing = talk.groups.find(people);
@@ -112,7 +112,7 @@ export const explainRefusal = (code, reason) => (code === 'BAD_NAME' && reason ?
 
 /**
  * Returns the notification level of a room for members who have not chosen one, or an empty string if the server does not tell.
- * @param {Talk} talk @param {string} room
+ * @param {Store} talk @param {string} room
  */
 export async function readDefault(talk, room) {
   const { code, fields } = await request(talk, ['notify', room]);

@@ -51,7 +51,7 @@ function translateTime(filter, value, now) {
   return isOneDay ? [after, `before:${next.toISOString()}`] : [after];
 }
 
-/** Translates a filter by name. `in:ops` means the room, unless only a person has that name. @param {Talk} talk @param {string} filter @param {string} value */
+/** Translates a filter by name. `in:ops` means the room, unless only a person has that name. @param {Store} talk @param {string} filter @param {string} value */
 function translateName(talk, filter, value) {
   const typed = foldName(value);
   const bare = typed.replace(/^@/, '');
@@ -72,7 +72,7 @@ function listSpellings(text) {
   return spellings;
 }
 
-/** @param {Talk} talk @param {string} typed @param {number} now @returns {Query} */
+/** @param {Store} talk @param {string} typed @param {number} now @returns {Query} */
 export function translateQuery(talk, typed, now) {
   const filters = [];
   const terms = [];

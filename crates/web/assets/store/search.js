@@ -13,7 +13,7 @@ export class Search {
   /** Sends the last request for suggested names again, as long as it has no answer. @type {(() => void) | null} */
   askForPeople = null;
 
-  /** @param {Talk} talk */
+  /** @param {Store} talk */
   constructor(talk) {
     this.talk = talk;
   }

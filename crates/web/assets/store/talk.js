@@ -1,22 +1,19 @@
 // @ts-check
 // One account's conversation with a replica. Lines in, lines out: it hands each line to the part that it concerns. Pure, and so are
 // its parts: they know neither the page nor sockets, and are told the time.
+//
+// The store knows no feature. It calls the hooks at the end of its class, and shell/talk.js passes those on to the features.
 
 import { Typing } from './typing.js';
 import { UnreadMarks } from './unread-marks.js';
 import { learnCodes } from '../connection/codes.js';
 import { About } from './edits-and-reactions.js';
-import { Absences } from '../features/people/absences.js';
 import { Activity } from './activity.js';
 import { Alerts } from './alert-levels.js';
 import { Blocks } from './blocked-accounts.js';
 import { Chats } from './chats.js';
 import { Directory } from './directory.js';
-import { endings } from '../features/login/ending.js';
 import { Groups } from './groups.js';
-import { listIncidentKinds } from '../features/oncall/actions.js';
-import { Incidents } from '../features/oncall/incidents.js';
-import { Login } from '../features/login/login.js';
 import { Logs } from './history.js';
 import { Messages } from './messages.js';
 import { listChatKinds } from './chat-actions.js';
@@ -24,13 +21,9 @@ import { warnAboutMentions } from './unmatched-mentions.js';
 import { Marks } from './read-marks.js';
 import { Outbox } from './outbox.js';
 import { People } from './people/people.js';
-import { Pins } from '../features/pins/pins.js';
 import { Presence } from './presence.js';
 import { Profile } from './people/profile.js';
-import { Push } from '../features/notifications/push-subscription.js';
 import { CUT_OFF, Requests } from '../connection/requests.js';
-import { SavedOnCall } from '../features/oncall/saved-copy.js';
-import { Schedule } from '../features/oncall/schedule.js';
 import { Search } from './search.js';
 import { Threads } from './threads.js';
 import { Traits } from './people/traits.js';
@@ -42,8 +35,7 @@ const QUORUM_WAIT = 10_000;
 const TICK_BUSY = 200;
 const TICK_IDLE = 30_000;
 
-export class Talk {
-  login = new Login(this);
+export class Store {
   requests = new Requests(this);
   chats = new Chats(this);
   logs = new Logs(this);
@@ -55,19 +47,13 @@ unreadMarks = new UnreadMarks(this);
 typing = new Typing(this);
   alerts = new Alerts(this);
   blocks = new Blocks(this);
-  push = new Push(this);
   about = new About(this);
   search = new Search(this);
   directory = new Directory(this);
-  incidents = new Incidents(this);
-  schedule = new Schedule(this);
-  savedOnCall = new SavedOnCall(this);
   people = new People(this);
   traits = new Traits(this);
-  absences = new Absences(this);
   groups = new Groups(this);
   profile = new Profile(this);
-  pins = new Pins(this);
   /** @type {Attachment[]} */
   attachments = [];
 
@@ -127,8 +113,7 @@ typing = new Typing(this);
       onSent: (line) => warnAboutMentions(this, line),
       onEdited: (before, after) => search.checkEdit(before, after),
     });
-    outbox.define({ ...messages.kinds, ...listChatKinds({ alerts, chats, directory, unreadMarks }) });
-    outbox.define({ ...threads.kinds, ...this.pins.kinds, ...listIncidentKinds(this.incidents, (text) => this.showNotice(text)) });
+    outbox.define({ ...messages.kinds, ...threads.kinds, ...listChatKinds({ alerts, chats, directory, unreadMarks }) });
     return messages;
   }
 
@@ -136,7 +121,7 @@ typing = new Typing(this);
   forget() {
     const { outbox } = this;
     outbox.close();
-    const fresh = new Talk(this.keep, this.tab, this.shell);
+    const fresh = new /** @type {typeof Store} */ (this.constructor)(this.keep, this.tab, this.shell);
     for (const part of Object.values(fresh)) if (part.talk === fresh) part.talk = this;
     Object.assign(this, fresh, { outbox });
     this.messages = this.defineActions();
@@ -157,19 +142,15 @@ typing = new Typing(this);
     Object.assign(this, { now, lostAt: now, isUp: true });
     // Before the login: not one message may count as delivered because a kernel or a proxy has it.
     this.ask(['ack', 0]);
-    this.login.endTickets();
-    if (this.login.account) this.login.enter();
+    this.onConnected();
   }
 
   /** There is none. What was asked may have been done. */
   down() {
-    const { account } = this.login;
-    if (account && this.requests.flights.some((flight) => flight.fields[0] === 'create')) Object.assign(account, { op: 'login', isUnsure: true });
+    this.onDisconnected();
     this.requests.down();
     this.logs.down();
     this.activity.down();
-    this.incidents.down();
-    this.schedule.refresh();
     this.outbox.onOutage();
     this.chats.isListing = this.chats.isStale = false;
     Object.assign(this, { isUp: false, isIn: false, toAck: 0, acked: 0 });
@@ -182,7 +163,7 @@ typing = new Typing(this);
     this.ask(['status'], ({ data }) => {
       this.shell.learned(webAddressesIn(data));
     });
-    this.login.fetchTicket();
+    this.onLoggedIn();
     this.outbox.sync();
     this.outbox.pump();
     this.unreadMarks.fetch();
@@ -190,11 +171,10 @@ this.directory.fetchArchived();
 this.marks.resume();
     this.activity.sendSeen();
     this.activity.check();
-    this.incidents.refresh();
+    this.onEventsMissed();
     this.alerts.fetchLevels();
     this.logs.check();
     this.profile.fetch();
-    this.pins.check();
     this.typing.subscribe();
     this.search.askForPeople?.();
     this.deliver();
@@ -218,18 +198,16 @@ this.marks.resume();
   noted(code, reason = '') {
     if (CUT_OFF.includes(code)) this.cutOff(code);
     if (code === 'QUORUM_BACK') this.hasQuorum = true;
-    if (code === 'LOGGED_OUT') this.login.onLoggedOut(reason);
+    if (code === 'LOGGED_OUT') this.onLoggedOut(reason);
     if (code === 'EVENTS_MISSED') {
 this.unreadMarks.fetch();
 this.directory.fetchArchived();
       this.chats.list();
       this.activity.check();
-      this.incidents.refresh();
-      this.schedule.refresh();
+      this.onEventsMissed();
       this.alerts.fetchLevels();
       this.logs.check();
       this.profile.fetch();
-      this.pins.check();
     }
   }
 
@@ -238,7 +216,7 @@ this.directory.fetchArchived();
     const hasMoved = this.shell.moveOn();
     // Most replicas are up, so there is no outage to report.
     if (hasMoved && code === 'NO_LEADER') return;
-    this.login.readStored();
+    this.onCutOff();
     this.outbox.onOutage();
     if (this.hasQuorum) Object.assign(this, { hasQuorum: false, lostAt: this.now });
   }
@@ -255,15 +233,12 @@ this.typing.tick();
     this.outbox.tick();
     this.marks.tick();
     this.presence.tick();
-    this.push.tick();
     this.logs.tick();
-    this.incidents.tick();
     this.alerts.tick();
     this.groups.tick();
     this.traits.tick();
-    this.absences.tick();
     this.people.tick();
-    this.pins.tick();
+    this.onTick();
   }
 
   /** Another tab has changed the outbox. @param {number} now */
@@ -275,7 +250,7 @@ this.typing.tick();
   /** How long `tick` has nothing to do. */
   wait() {
     const isBusy = this.requests.later.length || this.marks.toRead || this.typing.others.length || this.logs.unchecked.size || this.toAck > this.acked || !this.hasQuorum;
-    return isBusy || (this.isIn && (this.pins.isBusy || this.outbox.waiting.length)) ? TICK_BUSY : TICK_IDLE;
+    return isBusy || (this.isIn && (this.hasWork() || this.outbox.waiting.length)) ? TICK_BUSY : TICK_IDLE;
   }
 
   /** @param {string} problem */
@@ -296,9 +271,7 @@ this.typing.tick();
     this.logs.add(chatOf(line, this.me), line);
     this.chats.count(line);
     this.typing.onMessage(line);
-this.incidents.onMessage(line);
-    this.incidents.cards.onMessage(line);
-    this.schedule.onMessage(line);
+    this.onMessage(line);
     if (line.to === this.me) this.toAck = Math.max(this.toAck, line.id);
     this.alerts.call(line);
   }
@@ -307,13 +280,12 @@ this.incidents.onMessage(line);
   happened(event) {
     const [, name, time, what, by, value] = event;
     if (what === 'typing') return this.typing.onEvent(event);
-this.incidents.cards.onEvent(event);
+    if (this.onEvent(event)) return;
     this.threads.onEvent(event);
     if (this.activity.onEvent(event)) return;
-    if (this.about.learned(event) || this.incidents.onEvent(event) || this.pins.onEvent(event)) return;
+    if (this.about.learned(event)) return;
     if (what === 'unread') return this.unreadMarks.learn(name, Number(value));
 if (what === 'profile') return this.profile.fetch();
-    this.schedule.onEvent(event);
     const chat = this.chats.get(name);
     const logs = this.logs.list(name).filter((log) => !log.root);
     // The event may overtake a list of chats that does not know it.
@@ -396,14 +368,44 @@ owner: `${whom} owns the room now`,
     return this.isIn && this.hasQuorum;
   }
 
-  /** Whether a replica is needed. */
-  get isWaiting() {
-    return Boolean(this.login.account) || endings(this.keep).length > 0;
-  }
-
   /** `connected`, `connecting`, or why not. */
   get state() {
     if (!this.hasQuorum) return 'Too many servers are down. You can read; what you write is sent when they are back.';
     return this.isIn ? 'connected' : 'connecting';
   }
+
+  // ---- hooks for the features
+
+  onConnected() {}
+  /** The requests without an answer are still there. */
+  onDisconnected() {}
+  onLoggedIn() {}
+  /** @type {(reason: string) => void} */
+  onLoggedOut() {}
+  /** The replica cannot reach a leader, and no other one serves. */
+  onCutOff() {}
+  /** This also follows each login. */
+  onEventsMissed() {}
+  /** Time has passed, and the account is logged in. */
+  onTick() {}
+  /** Whether the next tick should come soon. */
+  hasWork() {
+    return false;
+  }
+  /** @type {(line: Line) => void} */
+  onMessage() {}
+  /** Returns whether the event concerns only a feature. @type {(event: string[]) => boolean} */
+  onEvent() {
+    return false;
+  }
+  /** Gets the data lines of each reply. @type {(data: string[][]) => void} */
+  onReply() {}
+  /** A request was refused for now. It is repeated with the `fields` that it has afterwards. @type {(flight: Flight, code: string) => void} */
+  onRefusedForNow() {}
+  /** These messages have a new text, or are erased. @type {(ids: number[], text?: string) => void} */
+  onAmended() {}
+  /** The account cannot read this chat any more. @type {(name: string) => void} */
+  onChatGone() {}
+  /** @type {(list: { isComplete: boolean, hasNewRoom: boolean }) => void} */
+  onChatsListed() {}
 }

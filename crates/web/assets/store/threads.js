@@ -36,7 +36,7 @@ export class Threads {
     },
   };
 
-  /** @param {Talk} talk */
+  /** @param {Store} talk */
   constructor(talk) {
     this.talk = talk;
   }

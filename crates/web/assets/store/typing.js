@@ -13,7 +13,7 @@ export class Typing {
   /** The last notice that this tab has sent. */
   own = { place: '', time: 0 };
 
-  /** @param {Talk} talk */
+  /** @param {Store} talk */
   constructor(talk) {
     this.talk = talk;
   }

@@ -18,7 +18,7 @@ function describeOutsiders(names, chat) {
   return `${subject} not in ${inside(chat)}, and cannot read this. Add them with /invite, or by clicking the room's name.`;
 }
 
-/** Asks which names in a message that was just sent match no one in its chat, and tells the writer. @param {Talk} talk @param {Line} line */
+/** Asks which names in a message that was just sent match no one in its chat, and tells the writer. @param {Store} talk @param {Line} line */
 export function warnAboutMentions(talk, { id, to, text }) {
   if (!findMentions(text).length) return;
   talk.ask(['mentions', id], ({ data }) => {

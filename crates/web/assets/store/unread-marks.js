@@ -8,7 +8,7 @@ export class UnreadMarks {
   /** The changes that are in the outbox. @type {Action[]} */
   waiting = [];
 
-  /** @param {Talk} talk */
+  /** @param {Store} talk */
   constructor(talk) {
     this.talk = talk;
   }

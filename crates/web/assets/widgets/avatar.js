@@ -49,7 +49,7 @@ function paint({ dataset, style }) {
   style.color = ink;
 }
 
-/** Updates all avatars of the page. @param {Talk} talk */
+/** Updates all avatars of the page. @param {Store} talk */
 export function drawAvatars(talk) {
   displayNameOf = (name) => talk.people.get(name).displayName;
   if (team !== talk.directory.people) {

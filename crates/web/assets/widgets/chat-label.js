@@ -9,14 +9,14 @@ import { icon } from './icons.js';
 /** A group chat with more other people than this shows only their account names. */
 const FULL_NAMES_MAX = 3;
 
-/** @param {Talk} talk @param {string} name */
+/** @param {Store} talk @param {string} name */
 export function chatIcon(talk, name) {
   if (!name.startsWith('#')) return avatar(name);
   if (talk.groups.has(name)) return el('span', { className: 'group-icon' }, icon('people', 'group'));
   return talk.directory.isPrivate(name) ? icon('lock', 'private') : icon('hash');
 }
 
-/** Fills `element` with the label of a chat, unless it already has that label. @param {HTMLElement} element @param {Talk} talk @param {string} name */
+/** Fills `element` with the label of a chat, unless it already has that label. @param {HTMLElement} element @param {Store} talk @param {string} name */
 export function drawChatLabel(element, talk, name) {
   const person = name.startsWith('#') ? undefined : talk.people.get(name);
   const others = talk.groups.others(name).map((other) => talk.people.get(other));

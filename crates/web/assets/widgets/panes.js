@@ -4,7 +4,7 @@
 import { $ } from './dom.js';
 
 export class Pane {
-  /** @param {Talk} talk @param {boolean} isThread */
+  /** @param {Store} talk @param {boolean} isThread */
   constructor(talk, isThread) {
     this.talk = talk;
     this.isThread = isThread;

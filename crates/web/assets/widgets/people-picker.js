@@ -23,7 +23,7 @@ export const splitNames = (typed) =>
 
 /**
  * `names` returns the chosen people, including a name that is typed but not yet a chip.
- * @param {Talk} talk @param {string[]} excluded the people who are not offered @param {() => void} [changed] is called when the choice changes
+ * @param {Store} talk @param {string[]} excluded the people who are not offered @param {() => void} [changed] is called when the choice changes
  */
 export function makePeoplePicker(talk, excluded, changed) {
   /** @type {Set<string>} */

@@ -1,11 +1,6 @@
 // @ts-check
 // The rows of *Activity*: one for each mention, one for all other replies of a thread, and one for each chat whose every message alerts. Pure.
 
-/**
- * A row shows its newest item. `ids` has all of them, the newest first. The row of a chat has none, but the `count` of its unread messages.
- * @typedef {ActivityItem & { key: string, ids: number[], count?: number }} ActivityRow
- */
-
 /** @type {Record<string, (item: ActivityItem) => unknown>} */
 export const FILTERS = { All: () => true, Mentions: (item) => item.isMention, Threads: (item) => item.root };
 

@@ -13,8 +13,6 @@ import { $, all, button, counting, el, isNarrow, put, said, sync } from '../../w
 import { icon } from '../../widgets/icons.js';
 import { FILTERS, arrangeItems } from './rows.js';
 
-/** @typedef {import('./rows.js').ActivityRow} ActivityRow */
-
 /** So many rows are added at a time. To find them, at most so many pages are fetched. */
 const ROWS = 30;
 const PAGES_MAX = 10;

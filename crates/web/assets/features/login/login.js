@@ -68,6 +68,11 @@ export class Login {
     for (const room of [...talk.schedule.rooms.keys(), ...talk.incidents.open.map((incident) => incident.room)]) talk.chats.meet(room);
   }
 
+  /** The answer to `create` was lost, so the account may exist. A login finds out. */
+  doubtCreation() {
+    if (this.account) Object.assign(this.account, { op: 'login', isUnsure: true });
+  }
+
   enter() {
     const { op, name, secret } = /** @type {Account} */ (this.account);
     this.talk.isIn = false;

@@ -35,7 +35,7 @@ export class People {
   /** Grows whenever a display name changes. */
   version = 0;
 
-  /** @param {Talk} talk */
+  /** @param {Store} talk */
   constructor(talk) {
     this.talk = talk;
   }

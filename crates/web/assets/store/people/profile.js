@@ -18,7 +18,7 @@ export class Profile {
   /** The resets of the password, the oldest first. @type {{ by: string, time: number }[]} */
   resets = [];
 
-  /** @param {Talk} talk */
+  /** @param {Store} talk */
   constructor(talk) {
     this.talk = talk;
   }

@@ -22,7 +22,7 @@ export class Traits {
   wanted = new Set();
   isAsking = false;
 
-  /** @param {Talk} talk */
+  /** @param {Store} talk */
   constructor(talk) {
     this.talk = talk;
   }
