@@ -223,6 +223,8 @@ features! {
     TimelineDetails = 20,
     /// A room that is no longer listed is a problem at once, so its failed pages are not recorded.
     DroppedRooms = 20,
+    /// A connection that has outlived its ticket is listed on all replicas, and can be signed out.
+    LingeringLogins = 20,
 }
 
 #[cfg(test)]

@@ -116,6 +116,7 @@ pub use requests::rooms::changes::RoomRequest;
 pub use requests::rooms::groups::may_be_group;
 pub use requests::threads::followers::FollowRequest;
 pub use requests::tickets::devices::{DeviceId, DeviceRequest, LabelChange};
+pub use requests::tickets::lingering::{FormerTicket, LingeringSignOut};
 pub use requests::tickets::push::{PushChange, PushRequest, Pushed};
 pub use requests::typing::{Audience, TypingNotice};
 pub use requests::unread_marks::UnreadRequest;

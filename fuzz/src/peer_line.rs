@@ -87,6 +87,7 @@ fn check_invariants(line: &PeerLine) {
         | PeerLine::Forget(_)
         | PeerLine::Typing(_)
         | PeerLine::LowSpace(_)
+        | PeerLine::Lingering(_)
         | PeerLine::Paging(_) => {}
         PeerLine::Fetch(fetch) => assert!(fetch.offset <= NUMBER_MAX),
         PeerLine::File(FileLine::Fetch { offset, .. } | FileLine::Part { offset, .. }) => {

@@ -122,7 +122,7 @@ pub enum DataLine<'a> {
     Service { method: &'a str, url: &'a str },
     /// For `contact`: one of the account's contacts. `address` is empty after a login by ticket.
     Contact { method: &'a str, state: &'a str, tested: Option<Millis>, address: &'a str },
-    /// For `device`: a ticket or a phone. `words` are some of `own`, `phone`, `pages` and `last`.
+    /// For `device`: a ticket or a phone. `words` are some of `own`, `phone`, `pages`, `last`, `unconfirmed` and `revoked`.
     Device { id: &'a str, used: Option<Millis>, words: Vec<&'a str>, label: &'a str },
     /// For `contact` with a room: the methods by which that room can page a person, and those that are tested.
     Reach { name: &'a str, methods: Vec<&'a str>, tested: Vec<&'a str> },

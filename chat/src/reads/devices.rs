@@ -1,12 +1,16 @@
 //! The query behind the `device` request.
 
-use crate::{AccountId, Contact, PasswordFingerprint, Storage, Subscribed, TicketDetails, TicketHash, TicketId};
+use crate::{
+    AccountId, Contact, FormerTicket, PasswordFingerprint, Storage, Subscribed, TicketDetails, TicketHash, TicketId,
+};
 
 /// The devices of an account.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Devices {
     /// Its tickets, the oldest first.
     pub tickets: Vec<ListedTicket>,
+    /// The tickets of its lingering connections, each with whether the one that asks is among those. The replica adds them.
+    pub lingering: Vec<(FormerTicket, bool)>,
     /// Its phones that get pages.
     pub phones: Vec<Contact>,
     /// Whether its calendar has a key that works.
@@ -41,5 +45,5 @@ pub(super) fn list<S: Storage>(storage: &S, account: AccountId) -> Result<Device
     let has_calendar_key = storage
         .feed_key(account)?
         .is_some_and(|key| key.password_fingerprint == PasswordFingerprint::of(password.as_ref()));
-    Ok(Devices { has_calendar_key, tickets, phones })
+    Ok(Devices { has_calendar_key, tickets, lingering: Vec::new(), phones })
 }

@@ -17,6 +17,7 @@ use super::rooms::archive::ArchiveRequest;
 use super::rooms::changes::RoomRequest;
 use super::threads::followers::FollowRequest;
 use super::tickets::devices::LabelChange;
+use super::tickets::lingering::LingeringSignOut;
 use super::tickets::push::PushChange;
 use super::unread_marks::UnreadRequest;
 use crate::rules::context::{ApplyContext, OrRefused};
@@ -134,6 +135,8 @@ changes! {
     Contact(ContactChange),
     /// A new label for one of the account's tickets.
     Label(LabelChange),
+    /// The end of the connections that have outlived one of the account's tickets.
+    SignOut(LingeringSignOut),
 }
 
 impl Change {

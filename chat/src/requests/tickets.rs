@@ -1,6 +1,7 @@
 //! The `ticket` request. A ticket is a random token that replaces the password at later logins.
 
 pub(crate) mod devices;
+pub(crate) mod lingering;
 pub(crate) mod push;
 
 use super::arguments::{BadArguments, pair};
@@ -49,8 +50,7 @@ pub(crate) fn create<S: Storage>(
         let subscriptions = storage.subscriptions(Subscribed::Account(account))?;
         let unsubscribed =
             known.iter().find(|(_, hash)| subscriptions.iter().all(|subscription| subscription.ticket != *hash));
-        let (_, evicted) = unsubscribed.unwrap_or(&known[0]);
-        storage.remove_tickets(account, Some(evicted))?;
+        remove(storage, entry, account, unsubscribed.unwrap_or(&known[0]))?;
         chat_changes::after_lost_ticket(storage, entry, account)?;
     }
     let id = TicketId(entry.index);
@@ -72,15 +72,26 @@ pub(crate) fn revoke<S: Storage>(
     is_sign_out: bool,
 ) -> Result<Outcome, S::Error> {
     let known = storage.tickets(account)?;
-    storage.remove_tickets(account, Some(ticket))?;
-    if let Some((id, _)) = known.iter().find(|(_, hash)| hash == ticket) {
+    if let Some(found @ (id, _)) = known.iter().find(|(_, hash)| hash == ticket) {
         entry.effects.push(Effect::TicketRevoked { at: MessageId(entry.index), account, ticket: *id, is_sign_out });
+        remove(storage, entry, account, found)?;
         if known.len() == 1 {
             chat_changes::after_lost_ticket(storage, entry, account)?;
         }
     }
     push::remove_orphaned_subscriptions(storage, entry, account)?;
     Ok(Outcome::Ticket)
+}
+
+fn remove<S: Storage>(
+    storage: &mut S,
+    entry: &mut ApplyContext<'_>,
+    account: AccountId,
+    (ticket, hash): &(TicketId, TicketHash),
+) -> Result<(), S::Error> {
+    let label = storage.ticket_details(account, *ticket)?.and_then(|details| details.label);
+    entry.effects.push(Effect::TicketRemoved { at: MessageId(entry.index), account, ticket: *ticket, label });
+    storage.remove_tickets(account, Some(hash))
 }
 
 /// Records that a ticket is in use at the time of this entry, unless it has been revoked.

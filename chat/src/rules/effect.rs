@@ -1,8 +1,8 @@
 //! What the rules tell a replica about the changes that they have made.
 
 use crate::{
-    AccountId, ActivityKind, ConversationEvent, Fact, FileHash, Message, MessageId, Millis, ReadMark, SubscriptionId,
-    TicketId, Timer,
+    AccountId, ActivityKind, ConversationEvent, DisplayName, Fact, FileHash, Message, MessageId, Millis, ReadMark,
+    SubscriptionId, TicketId, Timer,
 };
 
 /// Something that a replica must do after it has applied a command, usually to notify connected clients. In every
@@ -43,6 +43,8 @@ pub enum Effect {
     /// The ticket was revoked: log out its connections, except the one that asked. `is_sign_out` says that somebody with the password has
     /// removed it from the account's devices.
     TicketRevoked { at: MessageId, account: AccountId, ticket: TicketId, is_sign_out: bool },
+    /// The ticket with this label was revoked or evicted, so the connections that still have it are lingering.
+    TicketRemoved { at: MessageId, account: AccountId, ticket: TicketId, label: Option<DisplayName> },
     /// The next message is the first between `reader` and a new account that has the name of an earlier partner: send `event` before it.
     NameReused { reader: AccountId, event: ConversationEvent },
     /// The account joined the room: notify all members, including this one.
@@ -75,6 +77,7 @@ impl Effect {
             | Effect::TicketCreated { at, .. }
             | Effect::TicketLabelled { at, .. }
             | Effect::TicketRevoked { at, .. }
+            | Effect::TicketRemoved { at, .. }
             | Effect::Suspended { at, .. }
             | Effect::Subscribed { at, .. }
             | Effect::PagingTimer { at, .. }

@@ -1,6 +1,7 @@
 //! A lost device: its revocation at every replica and port, and the list in which its owner finds it.
 
 use chat::TicketHash;
+use chat::limits::TICKETS_PER_ACCOUNT_MAX;
 use drill::wait_until;
 use sha2::{Digest as _, Sha256};
 
@@ -76,4 +77,54 @@ fn a_post_counts_as_a_use_of_its_ticket() {
     let id = &used[0].0;
     owner.expect(&format!("device|remove|{id}"), &format!("ok|device|remove|{id}"));
     assert_eq!(send(), 401);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_connection_that_outlives_its_ticket_is_listed_until_it_ends() {
+    let _turn = together();
+    let mut cluster = with_web_ports("");
+    let mut owner = Person::at(&cluster, 1);
+    owner.expect("create|bob|right", "ok|create|bob");
+    let [mut hider, quitter, mut evicted] = ["hider", "quitter", "evicted"].map(|label| {
+        let mut person = Person::at(&cluster, 2);
+        person.expect(&format!("login|bob|{}", ticket(&mut owner)), "ok|login|bob|*");
+        person.expect(&format!("device|label|{label}"), "ok|device|label");
+        if label != "evicted" {
+            person.expect("ticket|end", "ok|ticket|");
+        }
+        person
+    });
+    // Returns the ids, once the connections without a ticket have these words and labels.
+    let await_lingering = |reader: &mut Person, expected: &[&str]| {
+        let ids = wait_until("the list changes", PATIENCE, || {
+            let lines = reader.reply_to("device").data;
+            let fields =
+                lines.iter().filter(|line| line.contains("revoked")).map(|line| Vec::from_iter(line.splitn(4, '|')));
+            let (ids, rests): (Vec<_>, Vec<_>) = fields.map(|fields| (fields[1].to_owned(), fields[3])).unzip();
+            (rests == expected).then_some(ids)
+        });
+        ids.expect("it does")
+    };
+    let ids = await_lingering(&mut owner, &["revoked|hider", "revoked|quitter"]);
+    await_lingering(&mut hider, &["own revoked|hider", "revoked|quitter"]);
+    hider.expect(&format!("device|remove|{}", ids[1]), "err|FORBIDDEN|*");
+    drop(quitter);
+    await_lingering(&mut owner, &["revoked|hider"]);
+
+    for _ in 0..TICKETS_PER_ACCOUNT_MAX {
+        ticket(&mut owner);
+    }
+    // A replica learns of them when its link comes up.
+    cluster.kill(3).expect("it runs");
+    cluster.restart(3).expect("it starts");
+    let mut elsewhere = Person::at(&cluster, 3);
+    elsewhere.insists("login|bob|right");
+    for id in await_lingering(&mut elsewhere, &["revoked|hider", "revoked|evicted"]) {
+        assert_eq!(elsewhere.insists(&format!("device|remove|{id}")), format!("ok|device|remove|{id}"));
+    }
+    for person in [&mut hider, &mut evicted] {
+        assert!(person.client().note().expect("a note").contains("LOGGED_OUT"));
+    }
+    await_lingering(&mut owner, &[]);
 }

@@ -1,6 +1,6 @@
 //! The `device` request, with which people list, label and sign out their devices. A *device* is a ticket or a phone.
 //!
-//! Only a label has a log entry of its own. A removal is logged as `ticket|end` or `contact|remove`, so it also works during an upgrade.
+//! A removal is logged as `ticket|end` or `contact|remove`, unless it concerns a [lingering](super::lingering) connection.
 //!
 //! ```text
 //! bob#12|69|57|Firefox on Linux      ticket 57 has this label

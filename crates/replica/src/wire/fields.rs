@@ -3,7 +3,7 @@
 //! `variants!` and `records!` say both at once for types that are made of others.
 
 use bytes::{BufMut as _, Bytes, BytesMut};
-use chat::{AccountId, FileHash, MessageId, Name};
+use chat::{AccountId, DisplayName, FileHash, MessageId, Name, TicketId};
 use plainsong_consensus::{
     Address, Body, Boot, ClusterId, DurableIndex, Entry, Format, Founding, Index, Member, ReplicaId, Round, Term, View,
     ViewId,
@@ -141,6 +141,7 @@ alike! {
     bool: value => u64::from(*value), bit: u64 => (bit < 2).then_some(bit == 1);
     AccountId: id => id.0, number: u64 => Some(Self(number));
     Option<MessageId>: id => id.map_or(0, |id| id.0), number: u64 => Some((number > 0).then_some(MessageId(number)));
+    TicketId: id => id.0, number: u64 => Some(Self(number));
     Boot: boot => boot.0, number: u64 => Some(Self(number));
     Format: format => format.0, number: u64 => Some(Self(number));
     Index: index => index.0, number: u64 => Some(Self(number));
@@ -171,6 +172,7 @@ macro_rules! texts {
 texts! {
     String: name => *name, text: word => Some(text.to_owned());
     Name: name => *name.as_str(), text: word => Name::fold_either(text).ok();
+    Option<DisplayName>: name => *name.as_ref().map_or("", DisplayName::as_str), text: rest => Some(DisplayName::parse(text));
     FileHash: hash => hash.to_string(), text: word => FileHash::parse(text);
     Member: member => member.to_string(), text: word => parse_member(text);
     Address: address => address_text(address), text: word => parse_address(text);

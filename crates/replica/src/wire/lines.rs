@@ -1,7 +1,7 @@
 //! The messages between replicas, and their keywords and fields on the wire.
 
 use bytes::{BufMut as _, Bytes, BytesMut};
-use chat::{AccountId, Audience, FileHash, Name, TypingNotice};
+use chat::{AccountId, Audience, FileHash, FormerTicket, Name, TypingNotice};
 use plainsong_consensus::{
     Base, ChangeRefusal, ChangeVerdict, Checkpoint, Format, Frame, Index, Member, MemberChange, ReplicaId, Run,
     Snapshot, ViewFrame,
@@ -54,6 +54,15 @@ pub enum PeerLine {
     Typing(Box<TypingNotice>),
     /// Whether the sender's disk has little space left.
     LowSpace(bool),
+    Lingering(LingeringLine),
+}
+
+/// A change to the sender's connections that have outlived their tickets. Every link begins with all of them. `session` tells them
+/// apart.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum LingeringLine {
+    Began { account: AccountId, session: u64, ticket: FormerTicket },
+    Ended { account: AccountId, session: u64 },
 }
 
 /// One replica's report on its connections to the other replicas.
@@ -170,7 +179,13 @@ variants!(PeerLine {
     "paging" Paging(line),
     "typing" Typing(notice),
     "lowspace" LowSpace(is_low),
+    "lingering" Lingering(line),
     else Frame
+});
+
+variants!(LingeringLine {
+    "began" Began { account, session, ticket },
+    "ended" Ended { account, session },
 });
 
 variants!(FileLine {
@@ -251,6 +266,7 @@ records! {
     Checkpoint { index, digest: hex }
     Chunk { copy: hex, offset, bytes }
     FetchChunk { copy: hex, offset }
+    FormerTicket { id, label }
     LinkReport { from, leader, is_complete, links }
     PeerLink { peer, is_up, round_trip_ms }
     ReplicaReport { id, up, votes, full, applied, checkpoint }

@@ -46,4 +46,4 @@ mod tests;
 pub use decode::{BadLine, Decoder};
 pub use encode::encode;
 pub use fields::{parse, print};
-pub use lines::{Chunk, FetchChunk, FileLine, LinkReport, PeerLine, PeerLink, Presence, ReplicaReport};
+pub use lines::{Chunk, FetchChunk, FileLine, LingeringLine, LinkReport, PeerLine, PeerLink, Presence, ReplicaReport};

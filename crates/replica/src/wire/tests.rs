@@ -3,13 +3,18 @@
 //! Holds: No input crashes a replica or makes its memory grow without a bound.
 
 use bytes::{Bytes, BytesMut};
-use chat::{FileHash, Name};
+use chat::{AccountId, DisplayName, FileHash, FormerTicket, Name, TicketId};
 use plainsong_consensus::Checkpoint;
 use plainsong_consensus::*;
 
 use super::handshake::{Credentials, Hello, LinkRefusal, Side, Transcript, parse_refusal, print_nonce};
 use super::testkit::{hello, member};
 use super::*;
+
+fn lingering(label: Option<&str>) -> PeerLine {
+    let ticket = FormerTicket { id: TicketId(57), label: label.and_then(DisplayName::parse) };
+    PeerLine::Lingering(LingeringLine::Began { account: AccountId(3), session: 9, ticket })
+}
 use crate::machine::FLOOR;
 
 fn address(id: u16) -> Address {
@@ -108,6 +113,9 @@ fn samples() -> Vec<PeerLine> {
             PeerLine::Disk(2_000),
             PeerLine::Behind(true),
             PeerLine::LowSpace(true),
+            lingering(None),
+            lingering(Some("a|b")),
+            PeerLine::Lingering(LingeringLine::Ended { account: AccountId(3), session: 9 }),
             PeerLine::Release("0.3.0".into()),
             PeerLine::Ping(41),
             PeerLine::Pong(41),

@@ -25,6 +25,7 @@ pub fn check_change(model: &Model, asked: &TypedRequest, answer: &str) -> Option
     let (op, args) = asked.line.split_once('|')?;
     let last = answer.rsplit('|').next()?;
     let link = |token| model.link_of(token).map_or(0, |link| link.id);
+    let has_logged = |end: &str| model.commands_after(asked.floor).any(|(_, command)| command.ends_with(end));
     // A line feed stands for the end of the command.
     let (part, count) = match (op, &args.split('|').collect::<Vec<_>>()[..]) {
         ("admin", ["links" | "newcomers" | "setup", ..]) | ("integration", [_] | [_, "readings"]) => return None,
@@ -39,6 +40,9 @@ pub fn check_change(model: &Model, asked: &TypedRequest, answer: &str) -> Option
         ("absence", [.., first, _]) => (format!("|66|{args}\n"), Some(last).filter(|_| *first != "remove")),
         ("device", ["label", label]) => (format!("|{label}\n"), None),
         ("device", ["remove", method @ ("ntfy" | "pushover"), ..]) => (format!("|54|remove|{method}|"), None),
+        ("device", ["remove", id, ..]) if has_logged(&format!("|69|remove|{id}")) => {
+            (format!("|69|remove|{id}\n"), None)
+        }
         ("device", ["remove", ..]) => ("|22|end|".to_owned(), None),
         ("contact", ["ntfy"]) => (format!(":{last}\n"), None),
         ("contact", ["pushover", key]) => (format!(":{key}\n"), None),

@@ -27,6 +27,8 @@ pub fn check_listing(
         let fault = model.find_activity_fault(me, lines, during.clone());
         ensure!(Listings, fault.is_none(), "the activity of {me} is {lines:?}, but {fault:?}");
     }
+    let stored = actual.ok().filter(|_| request == "device").map(|lines| without_lingering(model, me, lines));
+    let actual = actual.map(|lines| stored.as_deref().unwrap_or(lines));
     let mut versions = Vec::new();
     let mut final_lines = Vec::new();
     for index in during.rev() {
@@ -63,6 +65,22 @@ pub fn check_listing(
         is_mixed,
         "{request} by {me} is answered with {actual:?}, but it was {versions:?} and {final_lines:?}"
     );
+}
+
+/// Returns the reply to `device` without the connections that have outlived their tickets, which the log does not show.
+fn without_lingering(model: &Model, me: u64, lines: &[String]) -> Vec<String> {
+    let mut stored = Vec::new();
+    for line in lines {
+        match line.split('|').collect::<Vec<_>>()[..] {
+            ["device", id, _, "revoked" | "own revoked", ..] => {
+                let is_former = model.tickets.former_ids(me).iter().any(|former| former.to_string() == id);
+                ensure!(Listings, is_former, "{line:?} is no former ticket of {me}");
+            }
+            ["ok", ..] => stored.push(format!("ok|device|{}", stored.len())),
+            _ => stored.push(line.clone()),
+        }
+    }
+    stored
 }
 
 fn is_final(line: &str) -> bool {

@@ -508,6 +508,11 @@ impl Model {
                 }
                 Expected::Ticket
             }
+            Some(("69", args)) if let Some(ticket) = args.strip_prefix("remove|") => {
+                self.tickets.sign_out_lingering(index, number(ticket));
+                self.tally("lingering_sign_outs");
+                Expected::Noted
+            }
             Some(("69", label)) => {
                 let (ticket, _) = label.split_once('|').expect("a ticket and a label");
                 let exists = self.tickets.ids_at(id, index).contains(&number(ticket));

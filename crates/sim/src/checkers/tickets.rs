@@ -17,6 +17,8 @@ struct Ticket {
     to: u64,
     /// Whether a request for this one ticket has revoked it, and if so, whether that was a sign-out with the password.
     revoked_by_sign_out: Option<bool>,
+    /// The id at which the connections that had outlived it were first signed out.
+    lingered_until: Option<u64>,
     /// The id and the device of its subscription.
     subscription: Option<(u64, String)>,
 }
@@ -53,6 +55,7 @@ impl Tickets {
             from: index,
             to: NEVER,
             revoked_by_sign_out: None,
+            lingered_until: None,
             subscription: None,
         });
         evicted.is_some()
@@ -95,10 +98,23 @@ impl Tickets {
 
     /// Returns the id at which a request has revoked this one ticket, and whether it was a sign-out.
     pub fn revocation_of(&self, hash: &str) -> Option<(u64, bool)> {
+        let ticket = self.all.iter().find(|ticket| ticket.hash == hash)?;
+        let revocation = ticket.revoked_by_sign_out.map(|is_sign_out| (ticket.to, is_sign_out));
+        revocation.or(ticket.lingered_until.map(|id| (id, false)))
+    }
+
+    /// Returns the ids of the tickets that an account has lost, the oldest first.
+    pub fn former_ids(&self, account: u64) -> Vec<u64> {
         self.all
             .iter()
-            .find(|ticket| ticket.hash == hash)
-            .and_then(|ticket| Some((ticket.to, ticket.revoked_by_sign_out?)))
+            .filter(|ticket| ticket.account == account && ticket.to != NEVER)
+            .map(|ticket| ticket.from)
+            .collect()
+    }
+
+    pub fn sign_out_lingering(&mut self, index: u64, id: u64) {
+        let ticket = self.all.iter_mut().find(|ticket| ticket.from == id && ticket.to != NEVER);
+        ticket.expect("only a ticket that is gone has lingering connections").lingered_until.get_or_insert(index);
     }
 
     pub fn had_any(&self, account: u64, at: u64) -> bool {

@@ -21,7 +21,11 @@ impl World {
     }
 
     pub(super) fn draw_device_request(&mut self, account: u64) -> Vec<String> {
-        let id = self.rng.choice(self.checkers.model.tickets.ids_at(account, u64::MAX - 1)).unwrap_or(1);
+        let tickets = &self.checkers.model.tickets;
+        // The connections of the ticket that was lost last may still be open.
+        let mut ids = tickets.ids_at(account, u64::MAX - 1);
+        ids.extend(tickets.former_ids(account).last());
+        let id = self.rng.choice(ids).unwrap_or(1);
         let request = match (self.rng.u8(..8), self.draw_ticket()) {
             (0 | 1, Some((name, ticket))) => format!("ticket|end|{name}|{}", sha256(&ticket)),
             (0..3, _) => "ticket|end".to_owned(),

@@ -77,7 +77,8 @@ impl ClusterFormats {
         voters.iter().map(|voter| voter.id).filter(|id| !self.is_read_by(*id, format)).collect()
     }
 
-    fn is_read_by(&self, id: ReplicaId, format: Format) -> bool {
+    /// Returns whether the replica `id` is linked, and reads `format`.
+    pub fn is_read_by(&self, id: ReplicaId, format: Format) -> bool {
         self.reads.get(&id).is_some_and(|reads| *reads >= format)
     }
 

@@ -7,6 +7,7 @@ use chat::{
 };
 use plainsong_consensus::Index;
 
+use super::lingering::LingeringLogins;
 use super::logins::Logins;
 use super::outage::OutageNotes;
 use super::presence::Online;
@@ -36,6 +37,7 @@ pub(crate) struct Clients {
     pub registry: Registry,
     pub receipts: Receipts,
     pub online: Online,
+    pub lingering: LingeringLogins,
     pub typing: TypingRelay,
     pub metrics: RequestMetrics,
     logins: Logins<AccountId>,
@@ -81,6 +83,14 @@ impl Clients {
         if let Some(presence) = self.online.leave(name) {
             cx.send_to_all_peers(PeerLine::Presence(presence));
         }
+        self.announce_lingering(cx);
+    }
+
+    #[inline]
+    fn announce_lingering(&mut self, cx: &mut Context) {
+        for line in self.registry.lingering.drain(..) {
+            self.lingering.announce(cx, line);
+        }
     }
 
     /// Queues a login of `account` to be recorded in the state.
@@ -103,6 +113,7 @@ impl Clients {
         for name in self.registry.on_applied(effect) {
             self.announce_logout(cx, &name);
         }
+        self.announce_lingering(cx);
     }
 
     /// Notifies the sessions of an outage, and proposes entries for the recent logins and uses of tickets.
@@ -170,7 +181,7 @@ impl Clients {
             Answer::CheckTicket((principal, ticket)) => self.record_ticket_use(cx, principal.id, *ticket),
             _ => {}
         }
-        self.complete(cx, &mut answer, applied);
+        self.complete(cx, session, &mut answer, applied);
         let response = match login {
             None => SessionResponse::Answer(answer),
             Some(login) => SessionResponse::LoginConfirmed(self.finish_login(cx, session, login, answer, applied)),
@@ -179,12 +190,17 @@ impl Clients {
     }
 
     /// Adds the values that this replica knows, but its state does not.
-    fn complete(&self, cx: &Context, answer: &mut Answer, applied: Index) {
+    fn complete(&self, cx: &Context, session: SessionId, answer: &mut Answer, applied: Index) {
         match answer {
             Answer::ListMembers((members, _)) => {
                 for member in members {
                     member.online = self.online.is_online(member.name.as_str(), |id| cx.cluster.is_silent(id));
                 }
+            }
+            Answer::ListDevices(devices) if let Some(account) = self.registry.account(session) => {
+                devices.lingering = self.lingering.list(account, (cx.id(), session));
+                // Another replica may have applied more of the log.
+                devices.lingering.retain(|(former, _)| devices.tickets.iter().all(|ticket| ticket.id != former.id));
             }
             // A read mark cannot be newer than the newest entry.
             Answer::FindReadPosition(ReadPosition { current_mark, up_to, .. }) => {

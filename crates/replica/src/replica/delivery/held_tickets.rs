@@ -9,6 +9,8 @@ pub struct HeldTickets {
     pub own: Option<TicketId>,
     /// The last ticket that it created.
     pub created: Option<TicketId>,
+    /// Whether `own` is gone from the state.
+    pub is_lingering: bool,
 }
 
 impl HeldTickets {

@@ -3,6 +3,7 @@
 mod clients;
 pub(super) mod fanout;
 mod held_tickets;
+mod lingering;
 mod logins;
 mod outage;
 pub(super) mod presence;

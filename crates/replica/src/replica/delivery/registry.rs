@@ -16,7 +16,8 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use chat::{
-    AccountId, Audience, ByeCode, ConversationEvent, Effect, Fact, MessageId, Name, Outcome, ReadMark, TicketId,
+    AccountId, Audience, ByeCode, ConversationEvent, Effect, Fact, FormerTicket, MessageId, Name, Outcome, ReadMark,
+    TicketId,
 };
 use foldhash::HashMap;
 
@@ -28,6 +29,7 @@ use super::roster::Roster;
 use crate::replica::fair_use::user::User;
 use crate::session::delivery::backlog::{Backlog, Missed};
 use crate::session::messages::{AsOf, PushKind, RetryLater, SessionId, SessionResponse, SessionUpdate, Slot};
+use crate::wire::LingeringLine;
 
 /// The longest time that new messages for a session are held back while it waits for the answer to a write. With 1,000 requests in flight,
 /// an answer takes about this long.
@@ -38,6 +40,8 @@ pub struct Registry {
     sessions: HashMap<SessionId, SessionEntry>,
     by_account: HashMap<AccountId, Vec<SessionId>>,
     roster: Roster,
+    /// The changes to lingering connections that the other replicas have yet to be told.
+    pub(super) lingering: Vec<LingeringLine>,
     /// The last write that was answered, and the session that requested it.
     answered: Option<(MessageId, SessionId)>,
     fanout: FanoutScheduler,
@@ -167,9 +171,37 @@ impl Registry {
 
     /// Records that a session has logged in with `ticket`, or has labelled it as its own.
     pub fn set_own_ticket(&mut self, session: SessionId, ticket: TicketId) {
+        self.end_lingering(session);
         if let Some(entry) = self.sessions.get_mut(&session) {
             entry.tickets.own = Some(ticket);
         }
+    }
+
+    fn begin_lingering(&mut self, account: AccountId, ticket: &FormerTicket) {
+        for &session in self.by_account.get(&account).into_iter().flatten() {
+            if let Some(entry) = self.sessions.get_mut(&session).filter(|entry| entry.tickets.own == Some(ticket.id)) {
+                entry.tickets.is_lingering = true;
+                self.lingering.push(LingeringLine::Began { account, session: session.0, ticket: ticket.clone() });
+            }
+        }
+    }
+
+    fn end_lingering(&mut self, session: SessionId) {
+        if let Some(SessionEntry { logged_in_as: Some((_, account)), tickets, .. }) = self.sessions.get_mut(&session)
+            && std::mem::take(&mut tickets.is_lingering)
+        {
+            self.lingering.push(LingeringLine::Ended { account: *account, session: session.0 });
+        }
+    }
+
+    /// Returns the account to which a session is logged in.
+    pub fn account(&self, session: SessionId) -> Option<AccountId> {
+        Some(self.sessions.get(&session)?.logged_in_as.as_ref()?.1)
+    }
+
+    /// Returns whether an account that has a connection here is a member of a room.
+    pub fn is_member(&self, account: AccountId, room: &Name) -> bool {
+        self.roster.has(room, account)
     }
 
     /// Returns the own tickets of the sessions that are logged in, in ascending order.
@@ -179,6 +211,7 @@ impl Registry {
 
     /// Records that a session has logged out. Returns the account to which it was logged in.
     pub fn log_out(&mut self, session: SessionId) -> Option<Name> {
+        self.end_lingering(session);
         let (name, account) = self.sessions.get_mut(&session)?.logged_in_as.take()?;
         if let Some(sessions) = self.by_account.get_mut(&account)
             && let Some(position) = sessions.iter().rposition(|of| *of == session)
@@ -427,6 +460,9 @@ impl Registry {
             Effect::TicketRevoked { at, account, ticket, is_sign_out } => {
                 let ends = |held: HeldTickets| held.ends_with(ticket, is_sign_out);
                 return self.log_out_others(account, self.requester(at), &SessionUpdate::TicketRevoked(account), ends);
+            }
+            Effect::TicketRemoved { account, ticket, label, .. } => {
+                self.begin_lingering(account, &FormerTicket { id: ticket, label });
             }
             Effect::Gone { account, .. } => return self.log_out_all(account, &[SessionUpdate::LoggedOut(account)]),
         }

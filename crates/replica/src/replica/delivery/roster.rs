@@ -43,6 +43,10 @@ impl Roster {
         self.members.get(room).into_iter().flatten().copied().collect()
     }
 
+    pub fn has(&self, room: &Name, account: AccountId) -> bool {
+        self.members.get(room).is_some_and(|members| members.contains(&account))
+    }
+
     pub fn count(&self, room: &Name) -> u32 {
         self.members.get(room).map_or(0, |members| u32::try_from(members.len()).unwrap_or(u32::MAX))
     }

@@ -22,6 +22,7 @@ impl Replica {
         for presence in self.clients.online.initial_updates() {
             cx.send_to_peer(id, PeerLine::Presence(presence));
         }
+        self.clients.lingering.on_link_up(cx, id);
         self.requests.on_link_up(id);
         self.files.on_link_up(cx, id);
         self.forgetting.on_link_up(cx, id);
@@ -39,6 +40,7 @@ impl Replica {
         self.leadership.history.link_down(id, cx.now.at);
         self.peers.on_link_down(id);
         self.clients.online.on_link_down(id);
+        self.clients.lingering.on_link_down(id);
         self.files.on_link_down(id);
         self.snapshots.on_link_down(id);
         self.disks.on_link_down(id);
@@ -77,6 +79,7 @@ impl Replica {
             }
             PeerLine::Paging(line) => self.on_paging_line(from.id, *line),
             PeerLine::Presence(presence) => self.clients.online.on_peer_update(from.id, presence),
+            PeerLine::Lingering(line) => self.clients.lingering.record(from.id, line),
             PeerLine::Typing(notice) => {
                 self.clients.typing.deliver(cx, &mut self.clients.registry, &notice);
             }

@@ -10,6 +10,12 @@ use super::{Console, PendingRequest};
 use crate::client::render::{counted, refusal, server_error_text};
 
 const USAGE: &str = "/devices remove ID signs one out, and /devices label TEXT names this one";
+/// What the words of a `device` line mean.
+const FACTS: [(&str, &str); 3] = [
+    ("pages", "gets pages"),
+    ("unconfirmed", "shows no text until you confirm it with /phone"),
+    ("revoked", "still connected, although its ticket is gone"),
+];
 
 impl Console {
     pub(super) fn run_devices_command(&mut self, rest: &str, now: Instant) {
@@ -32,7 +38,7 @@ impl Console {
                 Some(time) => format!("last used around {time}"),
                 None => "no use recorded yet".to_owned(),
             }];
-            facts.extend(words.contains(&"pages").then(|| "gets pages".to_owned()));
+            facts.extend(FACTS.iter().filter(|(word, _)| words.contains(word)).map(|(_, fact)| (*fact).to_owned()));
             let label = if label.is_empty() { "unnamed login" } else { label };
             self.screen.print(&escape_for_terminal(&format!("  {id}  {label}: {}", facts.join(", "))));
         }

@@ -2,9 +2,9 @@
 
 use bytes::BytesMut;
 use chat::{
-    Change, Command, Contact, ContactAction, ContactChange, ContactMethod, DataLine, DeviceId, DeviceRequest, Devices,
-    DisplayName, ErrCode, LabelChange, ListedTicket, Millis, OkLine, Outcome, PasswordFingerprint, Principal, Refusal,
-    Reply, ScheduleChange, TicketHash, reads,
+    Change, Command, Contact, ContactAction, ContactChange, ContactMethod, ContactState, DataLine, DeviceId,
+    DeviceRequest, Devices, DisplayName, ErrCode, FormerTicket, LabelChange, LingeringSignOut, ListedTicket, Millis,
+    OkLine, Outcome, PasswordFingerprint, Principal, Refusal, Reply, ScheduleChange, TicketHash, reads,
 };
 
 use crate::session::handlers::changes::handle_change;
@@ -27,32 +27,39 @@ struct ListedDevice<'a> {
     label: &'a str,
     used: Option<Millis>,
     gets_pages: bool,
+    /// Whether it is the connection that asks.
+    is_own: bool,
+    is_unconfirmed: bool,
 }
 
 impl<'a> ListedDevice<'a> {
-    fn of_ticket(ticket: &'a ListedTicket) -> Self {
+    fn new(id: DeviceId, label: &'a str) -> Self {
+        Self { id, label, hash: None, used: None, gets_pages: false, is_own: false, is_unconfirmed: false }
+    }
+
+    fn of_ticket(ticket: &'a ListedTicket, owner: &DeviceOwner) -> Self {
         Self {
-            id: DeviceId::Ticket(ticket.id),
             hash: Some(ticket.hash),
-            label: ticket.details.label.as_ref().map_or("", DisplayName::as_str),
             used: ticket.details.used,
             gets_pages: ticket.is_subscribed,
+            is_own: owner.ticket == Some(ticket.hash),
+            ..Self::new(DeviceId::Ticket(ticket.id), ticket.details.label.as_ref().map_or("", DisplayName::as_str))
         }
+    }
+
+    fn of_lingering(ticket: &'a FormerTicket, is_own: bool, now: Millis) -> Self {
+        let label = ticket.label.as_ref().map_or("", DisplayName::as_str);
+        Self { used: Some(now), is_own, ..Self::new(DeviceId::Ticket(ticket.id), label) }
     }
 
     /// `services` are those that the operator has set up.
     fn of_phone(phone: &Contact, services: &[ContactMethod]) -> Self {
         Self {
-            id: DeviceId::Phone(phone.method),
-            hash: None,
-            label: phone.method.title(),
             used: phone.tested.map(|(_, time)| time),
             gets_pages: services.contains(&phone.method),
+            is_unconfirmed: phone.state == ContactState::Unconfirmed,
+            ..Self::new(DeviceId::Phone(phone.method), phone.method.title())
         }
-    }
-
-    fn is_of(&self, owner: &DeviceOwner) -> bool {
-        self.hash.is_some() && self.hash == owner.ticket
     }
 
     fn is_last_paged_of(&self, all: &[Self]) -> bool {
@@ -69,8 +76,9 @@ pub async fn device(ctx: HandlerContext, owner: DeviceOwner, request: DeviceRequ
         ctx.room().await?;
     }
     let devices = ctx.read(reads::ListDevices { account: owner.principal.id }).await?;
+    let now = if devices.lingering.is_empty() { Millis(0) } else { ctx.now().await? };
     match request {
-        DeviceRequest::List => Ok(ctx.done(print(&ctx, &owner, &listed(&devices, &services.methods)))),
+        DeviceRequest::List => Ok(ctx.done(print(&ctx, &listed(&devices, &owner, &services.methods, now)))),
         DeviceRequest::Label { label, is_suggestion } => {
             let Some(change) = label_change(&owner, devices, label, is_suggestion)? else {
                 return Ok(ctx.done(OkLine::DeviceLabel));
@@ -78,7 +86,9 @@ pub async fn device(ctx: HandlerContext, owner: DeviceOwner, request: DeviceRequ
             handle_change(ctx, owner.principal, None, Change::Label(change)).await
         }
         DeviceRequest::Remove { id, is_confirmed } => {
-            let command = removal(owner, &listed(&devices, &services.methods), id, is_confirmed)?;
+            let all = listed(&devices, &owner, &services.methods, now);
+            let command = removal(owner, &all, id, is_confirmed)?;
+            drop(all);
             drop(devices);
             match ctx.write(command).await? {
                 Outcome::Refused(refusal) => Err(Reply::from(refusal)),
@@ -88,28 +98,30 @@ pub async fn device(ctx: HandlerContext, owner: DeviceOwner, request: DeviceRequ
     }
 }
 
-fn listed<'a>(devices: &'a Devices, services: &[ContactMethod]) -> Vec<ListedDevice<'a>> {
-    let phones = devices.phones.iter().map(|phone| ListedDevice::of_phone(phone, services));
-    let calendar =
-        ListedDevice { id: DeviceId::Calendar, hash: None, label: "Calendar link", used: None, gets_pages: false };
-    devices
-        .tickets
-        .iter()
-        .map(ListedDevice::of_ticket)
-        .chain(phones)
-        .chain(devices.has_calendar_key.then_some(calendar))
-        .collect()
+fn listed<'a>(
+    devices: &'a Devices,
+    owner: &DeviceOwner,
+    services: &[ContactMethod],
+    now: Millis,
+) -> Vec<ListedDevice<'a>> {
+    let mut all = Vec::from_iter(devices.tickets.iter().map(|ticket| ListedDevice::of_ticket(ticket, owner)));
+    all.extend(devices.lingering.iter().map(|(ticket, is_own)| ListedDevice::of_lingering(ticket, *is_own, now)));
+    all.extend(devices.phones.iter().map(|phone| ListedDevice::of_phone(phone, services)));
+    all.extend(devices.has_calendar_key.then(|| ListedDevice::new(DeviceId::Calendar, "Calendar link")));
+    all
 }
 
 /// Prints the data lines, and returns the final one.
-fn print(ctx: &HandlerContext, owner: &DeviceOwner, all: &[ListedDevice<'_>]) -> OkLine<'static> {
+fn print(ctx: &HandlerContext, all: &[ListedDevice<'_>]) -> OkLine<'static> {
     let mut lines = BytesMut::new();
     for device in all {
         let words = [
-            ("own", device.is_of(owner)),
+            ("own", device.is_own),
             ("phone", matches!(device.id, DeviceId::Phone(_))),
             ("pages", device.gets_pages),
             ("last", device.is_last_paged_of(all)),
+            ("unconfirmed", device.is_unconfirmed),
+            ("revoked", matches!((device.id, device.hash), (DeviceId::Ticket(_), None))),
         ];
         let words = words.into_iter().filter_map(|(word, applies)| applies.then_some(word)).collect();
         DataLine::Device { id: &device.id.to_string(), used: device.used, words, label: device.label }
@@ -144,7 +156,7 @@ fn removal(owner: DeviceOwner, all: &[ListedDevice<'_>], id: DeviceId, is_confir
         return Err(Refusal::new(ErrCode::BadRequest, "you have no device with this id; 'device' lists your devices"));
     };
     // Otherwise a thief could sign the owner out, and silence their pages.
-    if owner.password.is_none() && !device.is_of(&owner) && id != DeviceId::Calendar {
+    if owner.password.is_none() && !device.is_own && id != DeviceId::Calendar {
         return Err(Refusal::by_ticket());
     }
     if device.is_last_paged_of(all) && !is_confirmed {
@@ -154,6 +166,9 @@ fn removal(owner: DeviceOwner, all: &[ListedDevice<'_>], id: DeviceId, is_confir
     let DeviceOwner { principal, password, .. } = owner;
     Ok(match (id, device.hash, password) {
         (_, Some(ticket), _) => Command::Ticket { principal, password_fingerprint: password, ticket, ends: true },
+        (DeviceId::Ticket(ticket), None, _) => {
+            Command::Change { principal, key: None, change: Change::SignOut(LingeringSignOut(ticket)) }
+        }
         (DeviceId::Phone(method), _, Some(password)) => {
             let change = Change::Contact(ContactChange { method, action: ContactAction::Remove(password) });
             Command::Change { principal, key: None, change }
@@ -161,6 +176,6 @@ fn removal(owner: DeviceOwner, all: &[ListedDevice<'_>], id: DeviceId, is_confir
         (DeviceId::Calendar, ..) => {
             Command::Change { principal, key: None, change: Change::Schedule(Box::new(ScheduleChange::FeedKey(None))) }
         }
-        _ => unreachable!("a ticket has a hash, and a phone needs the password"),
+        (DeviceId::Phone(_), _, None) => unreachable!("a phone needs the password"),
     })
 }

@@ -1,0 +1,64 @@
+//! Knows the connections that have outlived their tickets, here and at the linked replicas, so that `device` can list them.
+
+use std::collections::BTreeMap;
+
+use chat::limits::TICKETS_PER_ACCOUNT_MAX;
+use chat::{AccountId, Feature, FormerTicket};
+use plainsong_consensus::{Format, ReplicaId};
+
+use crate::replica::context::Context;
+use crate::session::messages::SessionId;
+use crate::wire::{LingeringLine, PeerLine};
+
+/// Has at most one entry for each connection in the cluster.
+#[derive(Debug, Default)]
+pub(crate) struct LingeringLogins(BTreeMap<(AccountId, ReplicaId, SessionId), FormerTicket>);
+
+impl LingeringLogins {
+    /// Records a change at this replica, and tells the others.
+    pub fn announce(&mut self, cx: &mut Context, line: LingeringLine) {
+        for peer in cx.cluster.links.ids() {
+            send(cx, peer, line.clone());
+        }
+        self.record(cx.id(), line);
+    }
+
+    pub fn record(&mut self, at: ReplicaId, line: LingeringLine) {
+        match line {
+            LingeringLine::Began { account, session, ticket } => {
+                self.0.insert((account, at, SessionId(session)), ticket)
+            }
+            LingeringLine::Ended { account, session } => self.0.remove(&(account, at, SessionId(session))),
+        };
+    }
+
+    pub fn on_link_up(&mut self, cx: &mut Context, peer: ReplicaId) {
+        self.on_link_down(peer);
+        for (&(account, at, SessionId(session)), ticket) in &self.0 {
+            if at == cx.id() {
+                send(cx, peer, LingeringLine::Began { account, session, ticket: ticket.clone() });
+            }
+        }
+    }
+
+    pub fn on_link_down(&mut self, peer: ReplicaId) {
+        self.0.retain(|(_, at, _), _| *at != peer);
+    }
+
+    /// Returns the oldest tickets of an account's connections, each with whether `asker` has had it.
+    pub fn list(&self, account: AccountId, asker: (ReplicaId, SessionId)) -> Vec<(FormerTicket, bool)> {
+        let of_account = self.0.range((account, ReplicaId(0), SessionId(0))..).take_while(|(key, _)| key.0 == account);
+        let mut tickets = BTreeMap::new();
+        for (&(_, at, session), ticket) in of_account {
+            tickets.entry(ticket.id).or_insert((ticket, false)).1 |= (at, session) == asker;
+        }
+        tickets.into_values().take(TICKETS_PER_ACCOUNT_MAX).map(|(ticket, is_own)| (ticket.clone(), is_own)).collect()
+    }
+}
+
+/// The previous release would end the link at such a line.
+fn send(cx: &mut Context, peer: ReplicaId, line: LingeringLine) {
+    if cx.formats.is_read_by(peer, Format(Feature::LingeringLogins.format())) {
+        cx.send_to_peer(peer, PeerLine::Lingering(line));
+    }
+}
