@@ -220,10 +220,10 @@ describe('pages to phones', { concurrency: 3 }, () => {
     await reaches((await anna.ok('trigger|#lunch|||soup'))[0], /unreachable/);
     await anna.ok(`passwd|new ${PASSWORD}`);
     await page('', 'disk');
-    assert.deepEqual(
-      (await phone.awaitNote('cannot acknowledge')).actions?.map(({ action }) => action),
-      ['view'],
-    );
+    const note = await phone.awaitNote('cannot acknowledge');
+    assert.deepEqual([note.title, note.actions?.map(({ action }) => action)], ['An incident needs you', ['view']]);
+    assert.doesNotMatch(JSON.stringify(note), /disk|ops\b/);
+    await awaitLine(anna, 'device', /^device\|ntfy\|.*unconfirmed/);
     assert.equal(phone.pages.length, 1);
     await anna.ok('contact|confirm|ntfy');
     await passTest(anna, phone);

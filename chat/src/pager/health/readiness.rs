@@ -7,7 +7,9 @@ use super::listed_rooms::{self, ListedRooms};
 use super::problems::{self, PagingProblem};
 use crate::pager::schedule::held::Holding;
 use crate::pager::schedule::room_schedule::{Schedule, everyone, schedule};
-use crate::{AccountId, ContactMethod, Incident, IntegrationFilter, KeyPurpose, Millis, Name, Storage};
+use crate::{
+    AccountId, ContactMethod, ContactState, Incident, IntegrationFilter, KeyPurpose, Millis, Name, Room, Storage,
+};
 
 /// One listed room.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -57,6 +59,8 @@ pub struct PagedPhone {
     pub is_left_behind: bool,
     /// Whether it has ever acknowledged a page.
     pub is_tested: bool,
+    /// Whether it was added or confirmed under the present password.
+    pub is_confirmed: bool,
 }
 
 /// Reads the `listed` rooms. They are followed by those that were listed once, and still have a rotation or a page key.
@@ -92,6 +96,7 @@ fn read<S: Storage>(storage: &S, known: &ListedRooms, name: &Name, now: Millis) 
                 proven_at: phone.proven_at(),
                 is_left_behind: servers.has_left_behind(phone),
                 is_tested: phone.tested.is_some(),
+                is_confirmed: phone.state == ContactState::Active,
             });
         }
         people.insert(account, PagedPerson { name, phones });

@@ -37,7 +37,7 @@ tokens! {
     ContactState {
         /// It rings, and can acknowledge.
         Active = "active",
-        /// It was added under an earlier password. It rings, but cannot acknowledge.
+        /// It was added under an earlier password. It rings, but shows no text, and cannot acknowledge.
         Unconfirmed = "unconfirmed",
         /// Somebody else has reset the password. Its address is erased.
         Disabled = "disabled",

@@ -75,7 +75,7 @@ pub enum ContactRequest {
     AddPushover(ServiceId),
     /// Removes a contact.
     Remove(ContactMethod),
-    /// Lets a phone acknowledge again after a change of the password.
+    /// Lets a phone show texts and acknowledge again after a change of the password.
     Confirm(ContactMethod),
     /// Sends a test page.
     Test(ContactMethod),

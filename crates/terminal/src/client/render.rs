@@ -236,7 +236,9 @@ fn outcome(last: &FinalLine) -> String {
         }
         OkLine::Erase { count } => format!("deleted {}", counted(count, "message")),
         OkLine::Who { count } => format!("{count} online"),
-        OkLine::Passwd { name } => format!("changed the password of {name}"),
+        OkLine::Passwd { name } => format!(
+            "changed the password of {name}; if you have a phone for pages, /phone shows how to confirm or replace it"
+        ),
         OkLine::Ack { id } => format!("acknowledged up to {id}"),
         OkLine::Status { .. } => "the status of the cluster".to_owned(),
         OkLine::Join { room, members } => format!("{room} now has {}", counted(members, "member")),

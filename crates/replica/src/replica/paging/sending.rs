@@ -106,7 +106,7 @@ impl Pager {
                 };
                 let content = Content::Page {
                     page,
-                    can_acknowledge: phone.state == ContactState::Active,
+                    is_confirmed: phone.state == ContactState::Active,
                     is_repeat: confirmed.is_repeat,
                 };
                 self.channels.ring(cx, Requester::Pager(id), key, phone, named, content);

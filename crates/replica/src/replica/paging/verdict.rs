@@ -155,6 +155,16 @@ impl Judge<'_> {
             let (cause, remedy) = obstacle.describe(&list_names(people));
             verdict.add(if is_cause { Level::Problem } else { Level::Warning }, &cause, &remedy);
         }
+        let mut unconfirmed = people.to_vec();
+        unconfirmed.retain(|(_, person)| self.phones(person).any(|phone| !phone.is_confirmed));
+        if !unconfirmed.is_empty() {
+            let names = list_names(&unconfirmed);
+            verdict.add(
+                Level::Warning,
+                &format!("a phone of {names} is unconfirmed after a new password, so its pages have no text"),
+                "they can confirm or replace it under \"Set up your phone\", or with /phone",
+            );
+        }
         let phones = Vec::from_iter(people.iter().flat_map(|(_, person)| self.phones(person)));
         if can_page && !phones.is_empty() && !phones.iter().any(|phone| phone.is_tested) {
             verdict.add(

@@ -58,7 +58,7 @@ impl Api<'_> {
         let Wording { title, text, link, runbook } = Wording::new(content, self.web_url);
         let priority = match content {
             Content::Page { .. } | Content::Test => 5,
-            Content::Notice { .. } | Content::Tapped { paging: 1.., .. } => 3,
+            Content::Notice { .. } | Content::Withheld | Content::Tapped { paging: 1.., .. } => 3,
             Content::Tested | Content::Tapped { .. } => 2,
         };
         let mut body = json!({ "topic": topic.as_str(), "title": title, "message": text, "priority": priority });

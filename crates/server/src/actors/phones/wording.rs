@@ -10,7 +10,8 @@ use crate::actors::threads::paging_command::link;
 const TEXT_BYTES_MAX: usize = 1_000;
 /// Pushover refuses a message with a longer link.
 const LINK_BYTES_MAX: usize = 512;
-const UNCONFIRMED: &str = "This phone cannot acknowledge, because your password has changed. Acknowledge in Plainsong, and confirm the phone there.";
+const UNCONFIRMED: &str = "This phone shows no details and cannot acknowledge, because your password has changed. Sign in to Plainsong, and \
+    confirm the phone under \"Set up your phone\".";
 
 pub(super) struct Wording {
     pub title: String,
@@ -32,18 +33,19 @@ impl Wording {
             runbook: None,
         };
         match content {
-            Content::Page { page, can_acknowledge, .. } => {
-                let PageText { title, body, runbook } = PageText::new(page);
-                let mut wording =
-                    Self { runbook: runbook.filter(|link| link.len() <= LINK_BYTES_MAX), ..plain(&title, &body) };
-                if !can_acknowledge {
-                    wording.text += &format!("\n\n{UNCONFIRMED}");
-                }
-                wording.link = web_url
-                    .map(|url| link(url, &page.room, page.summary.lead))
-                    .filter(|link| link.len() <= LINK_BYTES_MAX);
-                wording
+            Content::Page { is_confirmed: false, .. } => {
+                Self { link: web_url.map(str::to_owned), ..plain("An incident needs you", UNCONFIRMED) }
             }
+            Content::Page { page, .. } => {
+                let PageText { title, body, runbook } = PageText::new(page);
+                let fits = |link: &String| link.len() <= LINK_BYTES_MAX;
+                Self {
+                    link: web_url.map(|url| link(url, &page.room, page.summary.lead)).filter(fits),
+                    runbook: runbook.filter(fits),
+                    ..plain(&title, &body)
+                }
+            }
+            Content::Withheld => plain("News from Plainsong", UNCONFIRMED),
             Content::Test => plain("Test page from Plainsong", "Tap Acknowledge to finish the test."),
             Content::Notice { title, text } => plain(title, text),
             Content::Tested => plain("Acknowledged", "This phone is now tested."),

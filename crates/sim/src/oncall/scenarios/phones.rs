@@ -325,3 +325,23 @@ fn a_tap_just_after_a_flap_has_ended_keeps_the_others_asleep() {
         assert_eq!(world.names_in_events("acknowledged"), [""; 0]);
     }
 }
+
+#[test]
+fn an_unconfirmed_phone_gets_no_notice_and_is_a_warning() {
+    let mut world = start_with_phones(10, &SERVICES, false);
+    let has_warning = |world: &mut World| {
+        world.run_for(2 * SECOND);
+        world.paging_findings(0, None).iter().any(|finding| finding.cause.contains("a phone of anna is unconfirmed"))
+    };
+    assert!(!has_warning(&mut world));
+    world.request("passwd|pw");
+    world.request("override|#ops|bob||3s");
+    world.run_for(8 * SECOND);
+    assert!(has_warning(&mut world));
+    let contents = Vec::from_iter(world.services.notifications.iter().map(|one| &one.content));
+    assert_eq!(contents, [&Content::Withheld; 2]);
+    for method in SERVICES {
+        world.request(&format!("contact|confirm|{method}"));
+    }
+    assert!(!has_warning(&mut world));
+}

@@ -56,7 +56,7 @@ impl Console {
                             "disabled by a reset of your password; add it again".to_owned()
                         }
                         (Some(ContactState::Unconfirmed), _) => {
-                            format!("rings, but cannot acknowledge until /phone confirm {method}")
+                            format!("rings, but shows no text and cannot acknowledge until /phone confirm {method}")
                         }
                         (_, Some(time)) => format!("tested on {}", self.formatter.day_and_time(time)),
                         (_, None) => "not tested".to_owned(),

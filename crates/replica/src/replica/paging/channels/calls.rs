@@ -71,7 +71,8 @@ impl Call {
 pub enum Content {
     Page {
         page: Arc<Page>,
-        can_acknowledge: bool,
+        /// An unconfirmed phone may be lost. It rings, but is shown nothing of `page`, and cannot acknowledge.
+        is_confirmed: bool,
         /// Whether the phone has rung for all of its incidents before.
         is_repeat: bool,
     },
@@ -79,6 +80,8 @@ pub enum Content {
     Test,
     /// An ordinary notification.
     Notice { title: String, text: String },
+    /// Takes the place of anything but a page on an unconfirmed phone.
+    Withheld,
     /// Confirms the tap on a test page.
     Tested,
     /// Says how many incidents a tap has silenced, and how many go on paging.

@@ -22,8 +22,8 @@ pub(super) mod web_push;
 use std::time::{Duration, Instant};
 
 use chat::{
-    AccountId, Answer, Contact, ContactMethod, Name, Outcome, PageRecord, PageResult, PhoneEntry, PhoneKey, PhonePage,
-    reads,
+    AccountId, Answer, Contact, ContactMethod, ContactState, Name, Outcome, PageRecord, PageResult, PhoneEntry,
+    PhoneKey, PhonePage, reads,
 };
 
 use super::context::{Cx, PhoneTag};
@@ -161,12 +161,13 @@ impl Channels {
             }
             (_, TaskReply::Answer(Answer::ListPushoverUsers(phones), _)) => self.pushover.probe(&phones, cx.now.at),
             (PhoneTag::Recipient(content, only), TaskReply::Answer(Answer::ReadContacts(own), _)) => {
-                for Contact { method, address, .. } in own.contacts.into_iter().filter(Contact::rings) {
+                for Contact { method, address, state, .. } in own.contacts.into_iter().filter(Contact::rings) {
+                    let content = if state == ContactState::Active { content.clone() } else { Content::Withheld };
                     match method {
                         _ if only.is_some_and(|only| only != method)
                             || !cx.paging_setups.has_service(cx.id(), method) => {}
-                        ContactMethod::Ntfy => self.ntfy.notify(cx, address, content.clone()),
-                        _ => self.pushover.notify(address, content.clone(), cx.now.at),
+                        ContactMethod::Ntfy => self.ntfy.notify(cx, address, content),
+                        _ => self.pushover.notify(address, content, cx.now.at),
                     }
                 }
             }
