@@ -272,6 +272,7 @@ lines! { DataLine {
     "integration" Integration { id, purpose, name, creator, created, used: OrDash },
     "reading" Reading { id, first, message: OrEmpty, recovered: OrDash },
     "link" Link { id, kind, creator, expires, uses_left, targets: Spaces },
+    "access" Access { kind, id, state, name, rooms: Spaces },
     else |out| {}
 } }
 

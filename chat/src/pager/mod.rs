@@ -81,6 +81,7 @@ pub use arguments::{
 pub use due_work::DueWork;
 pub use frozen::arrivals::{AlertArrivals, HookHistory, ResolveCopy};
 pub use health::cluster_reports::{ClusterCondition, ClusterReport, ReportedIncident, ReportedState};
+pub use health::held_rooms::HeldRooms;
 pub use health::problems::PagingProblem;
 pub use health::readiness::{PagedPerson, PagedPhone, RoomReadiness, Team};
 pub use health::removal_impact::{ImpactKind, ImpactSearch, PagingImpact, PagingImpacts, PlannedRemoval};

@@ -13,7 +13,6 @@ use crate::storage::rows::CLUSTER;
 use crate::{AccountId, DraftRotation, JobHeartbeat, KeyPurpose, Millis, Name, Storage, Subscribed};
 
 pub(crate) use super::health::cluster_reports::read_state as reported_state;
-pub(crate) use super::health::problems::describe_holds;
 pub(crate) use super::health::readiness::read_all as readiness;
 pub(crate) use super::health::removal_impact::search as impact;
 pub(crate) use super::incidents::cards::lines as card_lines;

@@ -293,8 +293,8 @@ reads! {
     FindUnreached { room: AccountId, method: ContactMethod } -> Option<Box<Unreached>>,
         "paging" => pager::unreached(storage, *room, *method)?.map(Box::new);
     /// Reads whether these rooms, followed by those that the config has lost, can page at the time `now`. Also describes their holds.
-    ReadReadiness { rooms: Vec<Name>, now: Millis } -> (Vec<RoomReadiness>, Vec<String>),
-        "paging" => (pager::readiness(storage, rooms, *now)?, pager::describe_holds(storage, rooms)?);
+    ReadReadiness { rooms: Vec<Name>, now: Millis } -> (Vec<RoomReadiness>, HeldRooms),
+        "paging" => (pager::readiness(storage, rooms, *now)?, HeldRooms::read(storage, rooms)?);
     /// Reads what a room has been told about the cluster's health, if it exists.
     ReadReported { room: Name } -> Option<Box<ReportedState>>,
         "paging" => pager::reported_state(storage, room)?.map(Box::new);

@@ -5,16 +5,10 @@ use std::fmt;
 use crate::limits::INCIDENTS_MAX;
 use crate::pager::intake::job_heartbeats;
 use crate::pager::schedule::held::Holding;
-use crate::{
-    AccountId, Hold, HoldReason, HoursFor, IncidentRecord, MessageId, Millis, Name, PageResult, Storage, Timer,
-};
+use crate::{AccountId, IncidentRecord, MessageId, Millis, Name, PageResult, Storage, Timer};
 
 /// A timer is overdue this long after its deadline and any pause for bundling. That allows for a command that hangs on one replica.
 const OVERDUE_MILLIS: u64 = 60_000;
-/// Holds outside `oncall.rooms` are looked for in this many rooms.
-const HELD_ROOMS_MAX: usize = 100;
-/// This many public rooms outside `oncall.rooms` are named.
-const NAMED_ROOMS_MAX: usize = 10;
 
 /// A reason to think that a room's alerts wake nobody.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -27,7 +21,7 @@ pub enum PagingProblem {
     Overdue(Name),
 }
 
-/// Names no person, because `status` needs no login.
+/// Names no person, because `status` shows it to all who can see the room.
 impl fmt::Display for PagingProblem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -76,42 +70,6 @@ pub(super) fn open_failures<S: Storage>(
         }
     }
     Ok(open)
-}
-
-/// Describes the holds of all rooms, and the paging hours of the listed ones. They are intended, and so are no problems.
-/// A private room that is not listed is only counted, because `status` needs no login.
-pub(crate) fn describe_holds<S: Storage>(storage: &S, listed: &[Name]) -> Result<Vec<String>, S::Error> {
-    let held = storage.held_rooms(listed.len() + HELD_ROOMS_MAX)?;
-    let at_least = if held.len() == listed.len() + HELD_ROOMS_MAX { "at least " } else { "" };
-    let mut named = Vec::new();
-    let mut unnamed = 0;
-    for id in held {
-        match storage.room(id)?.filter(|room| !listed.contains(&room.name)) {
-            Some(room) if room.open && named.len() < NAMED_ROOMS_MAX => named.push(room.name),
-            Some(_) => unnamed += 1,
-            None => {}
-        }
-    }
-    let mut holds = Vec::new();
-    for name in listed.iter().chain(&named) {
-        let Some(room) = storage.account_id(name)? else { continue };
-        let duty = storage.duty(room)?;
-        if let Some(maintenance) = duty.maintenance {
-            holds.push(format!("{name} is in maintenance, so its pages are held until {}", maintenance.until));
-        }
-        let held = HoursFor::read(storage, room)?.noun();
-        holds.extend(duty.hours.map(|hours| match duty.hold {
-            Some(Hold { reason: HoldReason::Hours, until }) => {
-                format!("{name} is outside its paging hours, {hours}, so its {held} are held until {until}")
-            }
-            _ => format!("{name} has the paging hours {hours}"),
-        }));
-    }
-    if unnamed > 0 {
-        let rooms = if unnamed == 1 { "room that is" } else { "rooms that are" };
-        holds.push(format!("pages are held in {at_least}{unnamed} {rooms} not named here"));
-    }
-    Ok(holds)
 }
 
 fn has_overdue_timer<S: Storage>(storage: &S, room: AccountId, now: Millis) -> Result<bool, S::Error> {

@@ -27,6 +27,8 @@ pub struct RoomReadiness {
 pub struct Team {
     /// The id of the room.
     pub room: AccountId,
+    /// Whether the room is public.
+    pub is_open: bool,
     /// The room's schedule.
     pub schedule: Schedule,
     /// The available people of the schedule. Without a rotation, also those whom `@all` pages.
@@ -80,7 +82,7 @@ pub(crate) fn read_all<S: Storage>(storage: &S, listed: &[Name], now: Millis) ->
 }
 
 fn read<S: Storage>(storage: &S, known: &ListedRooms, name: &Name, now: Millis) -> Result<RoomReadiness, S::Error> {
-    let Some(room) = storage.account_id(name)? else {
+    let Some(Room { id: room, open, .. }) = storage.account_id(name)?.map_or(Ok(None), |id| storage.room(id))? else {
         return Ok(RoomReadiness { name: name.clone(), problems: Vec::new(), team: None });
     };
     let schedule = schedule(storage, room)?;
@@ -116,6 +118,7 @@ fn read<S: Storage>(storage: &S, known: &ListedRooms, name: &Name, now: Millis) 
         problems,
         team: Some(Team {
             room,
+            is_open: open,
             schedule,
             people,
             most_paged,

@@ -39,7 +39,7 @@ impl World {
 
     fn holds_in_status(&self, listed: &[&str]) -> Vec<String> {
         let rooms = listed.iter().map(|name| Name::from_stored(name)).collect();
-        self.read(reads::ReadReadiness { rooms, now: time_of(self.index) }).1
+        self.read(reads::ReadReadiness { rooms, now: time_of(self.index) }).1.lines(|_, is_open| is_open)
     }
 
     fn due_ids(&self) -> Vec<u64> {
@@ -193,17 +193,20 @@ fn held_pages_are_overdue_only_if_the_hold_is_not_ended_in_time() {
 }
 
 #[test]
-fn status_names_held_rooms_that_are_listed_or_public_and_counts_the_others() {
+fn status_names_the_held_rooms_that_its_reader_can_see_and_counts_the_others() {
     let mut world = rotation();
     assert!(world.may_hold("bob", "1h"));
     let until = time_of(world.index + HOUR * 1_000);
     let named = [format!("#ops is in maintenance, so its pages are held until {until}")];
     assert_eq!(world.holds_in_status(&[]), named);
     assert!(world.request("ann", "set|#ops|access|closed").starts_with("ok|"));
-    assert_eq!(world.holds_in_status(&[]), ["pages are held in 1 room that is not named here"]);
-    assert_eq!(world.holds_in_status(&["#ops"]), named);
+    for listed in [&[][..], &["#ops"]] {
+        assert_eq!(world.holds_in_status(listed), ["pages are held in 1 room that is not named here"]);
+    }
     world.end_hold();
-    assert!(world.holds_in_status(&[]).is_empty());
+    assert!(world.holds_in_status(&["#ops"]).is_empty());
+    assert!(world.request("ann", "set|#ops|hours|00:00-23:59[UTC]").starts_with("ok|"));
+    assert_eq!(world.holds_in_status(&["#ops"]), ["paging hours are set in 1 room that is not named here"]);
     for room in 0..120 {
         let name = ["ann", "bob"][room % 2];
         world.request(name, &format!("join|#r{room}"));

@@ -70,7 +70,8 @@ pub fn run(args: &StatusArgs, file: &Path) -> Result<(), Failure> {
     let config = (file.is_file() || servers.is_complete).then(|| Config::load(file).ok()).flatten();
     let findings = block_on(paging::findings(&all, config.as_ref()))?;
     let (host_lines, differences) = host_lines(&servers, file, &all);
-    output::print(&(report.table(replication) + &host_lines + &warnings(&all, &findings)))?;
+    let holds = block_on(paging::hold_lines(&all, config.as_ref()))?;
+    output::print(&(report.table(replication) + &host_lines + &warnings(&all, &findings) + &holds))?;
     if report.health(replication).is_err() {
         let next = if report.broken_links.is_empty() {
             "start the replicas that are down, and free space on full disks; if they all look healthy, try again in a second"
@@ -130,7 +131,8 @@ pub(crate) fn conclusion(given: &[String], file: &Path, has_table: bool) -> Resu
     let config = (file.is_file() || servers.is_complete).then(|| Config::load(file).ok()).flatten();
     let findings = block_on(paging::findings(&all, config.as_ref()))?;
     let cluster = if has_table { report.table(servers.replication) } else { report.summary(servers.replication) };
-    Ok(cluster + &host_lines(&servers, file, &all).0 + &warnings(&all, &findings))
+    let holds = block_on(paging::hold_lines(&all, config.as_ref()))?;
+    Ok(cluster + &host_lines(&servers, file, &all).0 + &warnings(&all, &findings) + &holds)
 }
 
 /// Prints those findings to standard error, because scripts read the other lines of `apply` and `upgrade`.
@@ -143,10 +145,10 @@ pub async fn for_report(file: &Path) -> Result<String, Failure> {
     let servers = Servers::find(&[], file)?;
     let (report, all) =
         wait_for_report(&servers, file).await.map_err(|response| Failure::new(Exit::Unavailable, response))?;
-    // A report is for strangers, so it names no people.
-    let findings = paging::findings(&all, None).await;
+    // A report is for strangers, so it names no people and no rooms.
+    let warnings = warnings(&all, &paging::findings(&all, None).await) + &paging::hold_lines(&all, None).await;
     let equal = report.release_line(1..2);
-    Ok(report.table(servers.replication) + &equal + &host_lines(&servers, file, &all).0 + &warnings(&all, &findings))
+    Ok(report.table(servers.replication) + &equal + &host_lines(&servers, file, &all).0 + &warnings)
 }
 
 /// Returns the best report and those of all replicas, as soon as the best says that the cluster serves, or else after
@@ -196,7 +198,6 @@ fn warnings(reports: &[Report], findings: &[Finding]) -> String {
         .chain(lost_files(reports))
         .chain(low_space(reports))
         .chain(findings.iter().map(paging::line))
-        .chain(paging::hold_lines(reports))
         .collect()
 }
 

@@ -35,7 +35,7 @@ pub(crate) async fn findings(reports: &[Report], config: Option<&Config>) -> Vec
         ));
     }
     if let Some(config) = config.filter(|_| !findings.is_empty())
-        && let Some(explained) = ask(config, best).await
+        && let Some(OperatorReply::PagingVerdict(explained)) = ask(config, best, &OperatorRequest::PagingVerdict).await
     {
         // Another replica can know of a setup that this one does not.
         let is_new = |cause: &&str| explained.iter().all(|finding| finding.cause != *cause);
@@ -45,18 +45,16 @@ pub(crate) async fn findings(reports: &[Report], config: Option<&Config>) -> Vec
     findings
 }
 
-async fn ask(config: &Config, report: &Report) -> Option<Vec<Finding>> {
+/// Asks the replica that has given `report`, with the cluster's secret.
+async fn ask(config: &Config, report: &Report, request: &OperatorRequest) -> Option<OperatorReply> {
     let address =
         config.replicas.iter().find(|replica| u64::from(replica.id) == report.answered_by)?.internal_address();
     let access = PeerAccess::of(config).ok()?;
     let limit = if routes::has_tunnel(&address) { ASK_MAX + routes::LOGIN_MAX } else { ASK_MAX };
-    let answer = timeout(limit, operator::ask(&address, &access, &OperatorRequest::PagingVerdict)).await.ok()?.ok()?;
+    let answer = timeout(limit, operator::ask(&address, &access, request)).await.ok()?.ok()?;
     // With `--server`, the report may be that of another cluster.
     let is_same_cluster = answer.members.cluster?.to_string() == report.cluster;
-    match answer.reply? {
-        OperatorReply::PagingVerdict(findings) if is_same_cluster => Some(findings),
-        _ => None,
-    }
+    answer.reply.filter(|_| is_same_cluster)
 }
 
 pub(crate) fn line(finding: &Finding) -> String {
@@ -82,10 +80,17 @@ pub(super) fn removal(reports: &[Report], config: &Config) -> Option<String> {
         .then(|| "warning: this config removes paging: with it, no alert rings a phone".to_owned())
 }
 
-/// Returns a line for each room's maintenance and paging hours. They never affect the exit code.
-pub(super) fn hold_lines(reports: &[Report]) -> impl Iterator<Item = String> {
-    let best = reports.iter().max_by_key(|report| report.rank());
-    best.into_iter().flat_map(|report| report.details(HOLD_DETAIL)).map(|(_, text)| format!("hold: {text}\n"))
+/// Returns a line for each room's maintenance and paging hours, or only their numbers unless `config` leads to the cluster's secret. They
+/// never affect the exit code.
+pub(super) async fn hold_lines(reports: &[Report], config: Option<&Config>) -> String {
+    let Some(best) = reports.iter().max_by_key(|report| report.rank()) else { return String::new() };
+    let mut holds = Vec::from_iter(best.details(HOLD_DETAIL).map(|(_, text)| text.to_owned()));
+    if let Some(config) = config.filter(|_| !holds.is_empty())
+        && let Some(OperatorReply::Holds(named)) = ask(config, best, &OperatorRequest::Holds).await
+    {
+        holds = named;
+    }
+    holds.iter().map(|text| format!("hold: {text}\n")).collect()
 }
 
 #[cfg(test)]

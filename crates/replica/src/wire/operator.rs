@@ -27,6 +27,9 @@
 //!
 //! caller:  verdict|<proof>                                 can the rooms in `oncall.rooms` page?
 //! member:  finding|<level>|<cause>|<remedy>               one line for each finding, and `ok`
+//! caller:  holds|<proof>                                   where are pages held?
+//! member:  hold|<text>                                    one line for each hold, and `ok`
+//!
 //!
 //! caller:  leaders|<proof>
 //! member:  leader|<term>|<id>|<time>|<witness>|<why>      one line for each change of the leader, and `ok`
@@ -117,6 +120,8 @@ pub enum OperatorRequest {
     PagingImpact(ImpactSearch),
     /// Asks what is wrong with paging.
     PagingVerdict,
+    /// Asks where pages are held.
+    Holds,
     /// Asks for the leader changes that the replica has seen.
     Leaders,
     /// Asks the leader to hand leadership to this replica.
@@ -228,6 +233,7 @@ variants!(OperatorRequest {
     "erasable" Erasable(search),
     "impact" PagingImpact(search),
     "verdict" PagingVerdict {},
+    "holds" Holds {},
     "leaders" Leaders {},
     "lead" Lead(id),
     "forgetting" ForgetStatus {},
@@ -313,6 +319,7 @@ impl OperatorRequest {
             | Self::Erasable(_)
             | Self::PagingImpact(_)
             | Self::PagingVerdict
+            | Self::Holds
             | Self::Leaders
             | Self::ForgetStatus
             | Self::ImportStatus(_)

@@ -48,6 +48,8 @@ pub enum OperatorReply {
     PagingImpact(PagingImpacts),
     /// What is wrong with paging, with the problems first.
     PagingVerdict(Vec<Finding>),
+    /// The descriptions of the rooms' holds and paging hours.
+    Holds(Vec<String>),
     /// The changes of leader that the replica has seen, oldest first.
     Leaders(Vec<LeaderChange>),
     /// The requested replica leads, or the leader has begun to hand over to it.
@@ -90,7 +92,9 @@ impl OperatorReply {
 
     /// Returns whether `line` is a row of a list, after which the reply has more lines.
     pub fn is_row(line: &str) -> bool {
-        ["room|", "account|", "leader|", "impact|", "finding|"].iter().any(|start| line.starts_with(start))
+        ["room|", "account|", "leader|", "impact|", "finding|", "hold|", "access|"]
+            .iter()
+            .any(|start| line.starts_with(start))
     }
 
     /// Parses the reply to `request` from its `rows` and its `last` line. Rows that this release cannot read are skipped.
@@ -105,6 +109,9 @@ impl OperatorReply {
                 Some(Self::Accounts(AccountOverview::parse_all(rows.iter().map(String::as_str))))
             }
             (OperatorRequest::PagingVerdict, "ok") => Some(Self::PagingVerdict(parse_findings(rows, rest))),
+            (OperatorRequest::Holds, "ok") => {
+                Some(Self::Holds(parse_all(rows, |row| row.strip_prefix("hold|").map(str::to_owned))))
+            }
             (OperatorRequest::Leaders, "ok") => Some(Self::Leaders(parse_all(rows, LeaderChange::parse))),
             (OperatorRequest::Count(..), "ok") => Self::parse_count(rest),
             (OperatorRequest::Erasable(_), "ok") => ErasurePage::parse(rest).map(Self::Erasable),
@@ -173,6 +180,10 @@ impl fmt::Display for OperatorReply {
                 write_rows(f, &Vec::from_iter(findings.iter().map(Finding::line)))?;
                 let kinds = findings.iter().map(|finding| if finding.is_failed_probe { "probe" } else { "other" });
                 write!(f, "ok|{}", Vec::from_iter(kinds).join(","))
+            }
+            Self::Holds(holds) => {
+                write_rows(f, &Vec::from_iter(holds.iter().map(|hold| format!("hold|{hold}"))))?;
+                f.write_str("ok")
             }
             Self::Leaders(changes) => {
                 write_rows(f, changes)?;

@@ -96,7 +96,7 @@ fn text(condition: &ReplicaHealth, host: &HostStats) -> String {
         (
             "paging_problems",
             "Reasons why pages may wake nobody; `plainsong status` names them",
-            condition.paging_problems().count() as u64,
+            condition.paging_problem_count as u64,
         ),
         (
             "paging_warnings",
@@ -221,6 +221,7 @@ mod tests {
                 start: StartupStatus::default(),
                 committed: 42,
                 status,
+                paging_problem_count: 0,
                 files: FileStats { count: 2, bytes: 9, lacking: 1, lacking_bytes: 5, lost: 1 },
                 fsyncs: request_metrics.stored,
                 request_metrics,

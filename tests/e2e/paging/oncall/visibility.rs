@@ -16,6 +16,7 @@ use super::team::{Team, assert_lines, field, recorder, start_cluster, start_clus
 use crate::messaging::web::{get, web};
 use crate::paging::relay::enclose;
 use crate::support::harness::{PATIENCE, await_log, binary, last_follower, run, said, says, together};
+use crate::support::person::Person;
 
 const ROTATION: [&str; 2] = ["rotation|bob,carol", "escalate|1h"];
 
@@ -98,6 +99,38 @@ fn a_failure_everywhere_passes_on_and_is_reported_until_a_test_page_succeeds() {
     rig_all(&cluster, "");
     team.trigger("anna||a test");
     await_check(&cluster, 0, "");
+}
+
+#[test]
+fn whoever_cannot_see_a_room_learns_only_counts() {
+    let _turn = together();
+    let cluster = start_cluster(3);
+    let mut team = Team::on(&cluster, &ROTATION);
+    rig_all(&cluster, "exit 7");
+    team.trigger("||disk");
+    await_check(&cluster, 1, "the last page in #ops");
+    team.by("anna").expect("maintenance|#ops|2h", "ok|*");
+    await_check(&cluster, 1, &format!("hold: {} is in maintenance", team.real_name("#ops")));
+    team.add_account(&cluster, "erin");
+    let await_named = |request: &mut dyn FnMut() -> Vec<String>, is_named: bool| {
+        let found = wait_until("the status follows", PATIENCE, || {
+            let status = request().join("\n");
+            let named =
+                ["the last page in #ops failed", "#ops is in maintenance"].iter().all(|text| status.contains(text));
+            let counted =
+                ["cannot page", "held in 1 room"].iter().all(|text| status.contains(text)) && !status.contains('#');
+            if is_named { named } else { counted }.then_some(())
+        });
+        assert!(found.is_ok(), "{:#?}", request());
+    };
+    let mut stranger = Person::at(&cluster, 2);
+    await_named(&mut || stranger.reply_to("status").data, false);
+    await_named(&mut || team.by("erin").request("status"), true);
+    team.set("access|closed");
+    await_named(&mut || team.by("erin").request("status"), false);
+    await_named(&mut || team.by("bob").request("status"), true);
+    let (code, _, body) = get(web(&cluster, 2), "/health/paging", "");
+    assert!(code == 503 && !body.contains('#'), "{body}");
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use chat::Name;
 use plainsong_consensus::{Index, ReplicaId};
 
 use super::condition;
@@ -46,8 +47,10 @@ pub struct ReplicaHealth {
     pub start: StartupStatus,
     /// How many entries are committed, as far as this replica knows.
     pub committed: u64,
-    /// The cluster's status, as the `status` request shows it.
+    /// The cluster's status, as the `status` request shows it without a login.
     pub status: ClusterStatus,
+    /// The number of problems with paging that `status` lists for somebody who can see all rooms.
+    pub paging_problem_count: usize,
     /// Statistics on the attached files on this replica's disk.
     pub files: FileStats,
     /// Counts and latencies of the messages that this replica's clients have sent.
@@ -63,11 +66,12 @@ pub struct ReplicaHealth {
 impl ReplicaHealth {
     /// Returns what is wrong with paging. None of it makes the replica unhealthy.
     pub fn paging_problems(&self) -> impl Iterator<Item = &str> {
-        let details = self.status.details.iter();
-        details
-            .filter(|detail| [PAGING_DETAIL, PAGING_SETUP_DETAIL].contains(&detail.what))
-            .map(|detail| &*detail.value)
+        self.status.details.iter().filter(|detail| is_paging_problem(detail)).map(|detail| &*detail.value)
     }
+}
+
+fn is_paging_problem(detail: &DetailStatus) -> bool {
+    [PAGING_DETAIL, PAGING_SETUP_DETAIL].contains(&detail.what)
 }
 
 /// The state of this replica's link to a peer.
@@ -104,13 +108,14 @@ impl HealthCheck<'_> {
     /// Returns the replica's health and statistics, for load balancers and monitoring.
     pub fn report(&self, request_metrics: RequestMetrics, disk: &WriteTimes) -> ReplicaHealth {
         let cx = self.cx;
-        let status = self.status();
+        let status = self.status(|_, _| false);
         let unhealthy_reason = self.unhealthy_reason(&status, disk);
         ReplicaHealth {
             start: self.start(&status, unhealthy_reason.as_deref()),
             unhealthy_reason,
             committed: cx.node.commit().0,
             status,
+            paging_problem_count: self.paging_details(|_, _| true).filter(is_paging_problem).count(),
             files: self.files,
             request_metrics,
             fsyncs: disk.histogram,
@@ -130,8 +135,9 @@ impl HealthCheck<'_> {
         self.cx.cluster.addresses().keys().filter(|id| **id != me).map(|id| (*id, health(*id))).collect()
     }
 
-    /// Returns the content of the reply to `status`.
-    pub fn status(&self) -> ClusterStatus {
+    /// Returns the content of the reply to `status`. `can_see` gets a room's name and whether it is public, and says whether the reader may
+    /// learn of it.
+    pub fn status(&self, can_see: impl Fn(&Name, bool) -> bool) -> ClusterStatus {
         let now = self.now;
         let mut status = condition::status(&self.cx.cluster, self.cx.node.applied(), now);
         for (id, release) in &self.peers.releases {
@@ -174,20 +180,26 @@ impl HealthCheck<'_> {
                 value: lost.to_string().into(),
             });
         }
-        status.details.extend(self.paging_details());
+        status.details.extend(self.paging_details(can_see));
         status
     }
 
-    /// Needs no login, so it only counts the rooms with private findings.
-    fn paging_details(&self) -> impl Iterator<Item = DetailStatus> {
+    /// Names the rooms that the reader can see if their pages have failed or are held, and counts all others that have a problem.
+    fn paging_details(&self, can_see: impl Fn(&Name, bool) -> bool) -> impl Iterator<Item = DetailStatus> {
         let verdicts = &self.paging.verdicts;
         let of_cluster = cluster_findings(self.cx, self.now);
-        let public = verdicts.iter().flat_map(|verdict| &verdict.public).map(|finding| (PAGING_DETAIL, finding));
-        let public = public.chain(of_cluster.iter().map(|finding| (PAGING_SETUP_DETAIL, finding)));
+        let is_visible = |verdict: &Verdict| can_see(&verdict.room, verdict.is_open);
+        let failures = verdicts.iter().filter(|verdict| is_visible(verdict)).flat_map(|verdict| &verdict.failures);
+        let shown = failures.map(|finding| (PAGING_DETAIL, finding));
+        let shown = shown.chain(of_cluster.iter().map(|finding| (PAGING_SETUP_DETAIL, finding)));
         let mut details = Vec::from_iter(
-            public.filter(|(_, finding)| finding.is_problem()).map(|(what, finding)| (what, finding.cause.clone())),
+            shown.filter(|(_, finding)| finding.is_problem()).map(|(what, finding)| (what, finding.cause.clone())),
         );
-        match verdicts.iter().filter(|verdict| verdict.private.iter().any(Finding::is_problem)).count() {
+        let has_hidden_problem = |verdict: &&Verdict| match is_visible(verdict) {
+            true => verdict.private.iter().any(Finding::is_problem),
+            false => verdict.findings().any(Finding::is_problem),
+        };
+        match verdicts.iter().filter(has_hidden_problem).count() {
             0 => {}
             1 => details.push((PAGING_DETAIL, ROOM_CANNOT_PAGE.to_owned())),
             count => details.push((PAGING_DETAIL, ROOMS_CANNOT_PAGE.replace("{}", &count.to_string()))),
@@ -199,7 +211,7 @@ impl HealthCheck<'_> {
             .filter(|finding| !finding.is_problem())
             .count();
         details.extend((warnings > 0).then(|| (PAGING_WARNINGS_DETAIL, warnings.to_string())));
-        details.extend(self.paging.holds.iter().map(|hold| (HOLD_DETAIL, hold.clone())));
+        details.extend(self.paging.holds.lines(&can_see).into_iter().map(|hold| (HOLD_DETAIL, hold)));
         details.into_iter().map(|(what, text)| DetailStatus { id: self.cx.id().0, what, value: text.into() })
     }
 
@@ -365,7 +377,7 @@ mod tests {
 
     /// The values of the details of `status` with this name.
     fn details(check: &HealthCheck<'_>, what: &str) -> Vec<String> {
-        let details = check.status().details.into_iter();
+        let details = check.status(|_, _| false).details.into_iter();
         details.filter(|detail| detail.what == what).map(|detail| detail.value.to_string()).collect()
     }
 

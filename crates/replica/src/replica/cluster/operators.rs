@@ -51,6 +51,7 @@ pub(crate) fn on_request(
         | OperatorRequest::Import(_)
         | OperatorRequest::KeepFile(..)
         | OperatorRequest::PagingVerdict
+        | OperatorRequest::Holds
         | OperatorRequest::FileUsage => {
             unreachable!("it is routed to the part that owns its subject")
         }

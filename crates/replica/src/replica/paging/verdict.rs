@@ -27,10 +27,12 @@ const CERTIFICATE_REMEDY: &str = "renew that certificate, or add its authority t
 #[derive(Debug)]
 pub(crate) struct Verdict {
     pub room: Name,
+    /// Whether the room is public.
+    pub is_open: bool,
     /// What only members and the operator may know. It names people, and anybody could create a room that is missing.
     pub private: Vec<Finding>,
-    /// The pages that have failed, which `status` shows to anybody.
-    pub public: Vec<Finding>,
+    /// The pages that have failed, which `status` shows to all who can see the room.
+    pub failures: Vec<Finding>,
     /// The people whose phones are all broken, each with a position in `private` that says why.
     unreachable: BTreeMap<AccountId, usize>,
 }
@@ -56,8 +58,13 @@ impl Verdict {
     pub fn of(cx: &Context, room: &RoomReadiness) -> Self {
         let channels = cx.paging_setups.channels(&room.name);
         let judge = Judge { health: &cx.paging_health, channels, at: cx.now.at, now: Millis(cx.agreed_time()) };
-        let mut verdict =
-            Self { room: room.name.clone(), private: Vec::new(), public: Vec::new(), unreachable: BTreeMap::new() };
+        let mut verdict = Self {
+            room: room.name.clone(),
+            is_open: room.team.as_ref().is_some_and(|team| team.is_open),
+            private: Vec::new(),
+            failures: Vec::new(),
+            unreachable: BTreeMap::new(),
+        };
         match &room.team {
             Some(_) if !cx.paging_setups.is_listed(&room.name) => verdict.add(
                 Level::Problem,
@@ -76,7 +83,7 @@ impl Verdict {
     }
 
     pub fn findings(&self) -> impl Iterator<Item = &Finding> {
-        self.private.iter().chain(&self.public)
+        self.private.iter().chain(&self.failures)
     }
 
     /// Returns what a handoff to this account must warn of.
@@ -127,7 +134,7 @@ impl Judge<'_> {
             }
             _ => self.is_repaired(result, time),
         };
-        verdict.public.extend(problems.iter().map(|problem| Self::judge_failure(problem, is_past)));
+        verdict.failures.extend(problems.iter().map(|problem| Self::judge_failure(problem, is_past)));
     }
 
     /// Looks at the `people` who are on duty now or soon. `can_page` is whether one of today's can be woken.

@@ -5,8 +5,8 @@
 use std::time::{Duration, Instant};
 
 use chat::{
-    Command, Effect, EventKind, LeaderEntry, LeaderRecord, Millis, Name, PagingProblem, RoomReadiness, ServiceFailure,
-    reads,
+    Command, Effect, EventKind, HeldRooms, LeaderEntry, LeaderRecord, Millis, Name, PagingProblem, RoomReadiness,
+    ServiceFailure, reads,
 };
 
 use super::verdict::{Verdict, cluster_findings};
@@ -32,8 +32,7 @@ pub(crate) struct PagingWatch {
     pub verdicts: Vec<Verdict>,
     /// Why the last request to the watchdog has failed, while this replica leads.
     pub watchdog_failure: Option<ServiceFailure>,
-    /// The descriptions of the rooms' holds and paging hours.
-    pub holds: Vec<String>,
+    pub holds: HeldRooms,
     /// Whether one of the rooms has had an event since the last read began.
     has_news: bool,
     /// When the next read for `status` is due, or `None` while one is in flight.
@@ -60,7 +59,7 @@ impl PagingWatch {
             rooms: Vec::new(),
             verdicts: Vec::new(),
             watchdog_failure: None,
-            holds: Vec::new(),
+            holds: HeldRooms::default(),
             has_news: false,
             status_due: Some(now),
             watchdog_due: Some(now),

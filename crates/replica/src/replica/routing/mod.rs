@@ -113,6 +113,7 @@ impl Replica {
             }
             Event::OperatorRequest(number, OperatorRequest::FileUsage) => self.files.report_usage(cx, number),
             Event::OperatorRequest(number, OperatorRequest::PagingVerdict) => self.report_paging_findings(number),
+            Event::OperatorRequest(number, OperatorRequest::Holds) => self.report_holds(number),
             Event::OperatorRequest(number, request) => {
                 let Self { requests, members, leadership, .. } = self;
                 operators::on_request(cx, requests, members, leadership, number, request);

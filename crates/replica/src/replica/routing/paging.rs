@@ -31,6 +31,12 @@ impl Replica {
         operators::answer(&mut self.cx, number, done, Some(OperatorReply::PagingVerdict(findings)));
     }
 
+    pub(super) fn report_holds(&mut self, number: u64) {
+        let holds = self.tasks.paging_watch.task().holds.lines(|_, _| true);
+        let done = ChangeVerdict::Done(self.cx.node.commit());
+        operators::answer(&mut self.cx, number, done, Some(OperatorReply::Holds(holds)));
+    }
+
     pub(super) fn on_watchdog_answered(&mut self, failure: Option<ServiceFailure>) {
         let Self { cx, requests, clients, tasks, .. } = self;
         tasks

@@ -92,7 +92,11 @@ impl Replica {
             }
             SessionOp::Time => clients.answer(session, slot, Ok(SessionResponse::Time(Millis(cx.agreed_time())))),
             SessionOp::Status => {
-                let status = self.health_check(self.cx.now.at).status();
+                let registry = &self.clients.registry;
+                let reader = registry.account(session);
+                let status = self
+                    .health_check(self.cx.now.at)
+                    .status(|room, is_open| reader.is_some_and(|account| is_open || registry.is_member(account, room)));
                 self.clients.answer(session, slot, Ok(SessionResponse::Status(Arc::new(status))));
             }
             SessionOp::Who { after, limit } => {

@@ -107,6 +107,22 @@ impl Model {
         self.revoke_links(index, |link| link.creator == account || link.resets == Some(account));
     }
 
+    /// Revokes the invitations that an account has used, and tells their rooms.
+    pub(super) fn revoke_used_invitations(&mut self, entry: Applying, account: u64, what: &str) {
+        let mut used = Vec::from_iter(self.links.iter().filter(|link| link.users.contains_key(&account)));
+        used.retain(|link| link.is_open(NEVER) && entry.time < link.expires);
+        used.sort_by_key(|link| link.users[&account]);
+        for (id, room) in Vec::from_iter(used.iter().flat_map(|link| link.rooms.iter().map(|room| (link.id, *room)))) {
+            let name = self.name_of(account);
+            self.tell_owner(
+                entry,
+                room,
+                format!("{name} {what}, so invitation {id}, which they have used, is revoked."),
+            );
+        }
+        self.revoke_links(entry.id, |link| link.users.contains_key(&account));
+    }
+
     pub(super) fn revoke_links(&mut self, index: u64, is_meant: impl Fn(&Link) -> bool) {
         while let Some(link) = self.links.iter_mut().find(|link| link.is_open(NEVER) && is_meant(link)) {
             *link.is_revoked.change(index) = true;
