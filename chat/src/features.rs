@@ -225,6 +225,8 @@ features! {
     DroppedRooms = 20,
     /// A connection that has outlived its ticket is listed on all replicas, and can be signed out.
     LingeringLogins = 20,
+    /// The invitations that an account has used are recorded, and end with its access. Rooms are told of those, and of its keys.
+    Leavers = 20,
 }
 
 #[cfg(test)]

@@ -69,6 +69,7 @@ pub use grammar::reply::{Reply, Role};
 pub use grammar::server_line::ServerLine;
 pub use grammar::time::Millis;
 pub use pager::*;
+pub use reads::access::{Access, AccessState};
 pub use reads::activity::{ActivityItem, ActivityPage};
 pub use reads::away::{RecentMessage, UnreadSummary};
 pub use reads::batch::RenderedMessage;

@@ -28,7 +28,7 @@ use plainsong_server::config::Config;
 use plainsong_server::hash_password;
 use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr};
 
-use super::{deletion, erasure, operate};
+use super::{access, deletion, erasure, operate};
 
 pub(crate) const HELP: &str = "\
 This command needs the cluster's secret, so run it as the user that runs the replicas. Any member of the cluster can carry out the \
@@ -152,15 +152,14 @@ pub fn run(args: &AccountArgs, config: &Config, file: &Path) -> Result<(), Failu
             return erasure::close_account(&args.operator, config, name);
         }
         (Some(name), AccountAction::Close) => return deletion::run(&args.operator, config, name),
+        (Some(name), AccountAction::Suspend) => return suspend(&args.operator, config, name),
         (Some(name), AccountAction::Admin) => return set_admin(args, config, name, !args.remove),
         (Some(name), _) => name,
     };
     let access = args.operator.access(config)?;
     let mut generated_password = None;
     let mut known = String::new();
-    let change = if args.action == AccountAction::Suspend {
-        AccountChange::Suspend
-    } else if args.action == AccountAction::Resume {
+    let change = if args.action == AccountAction::Resume {
         AccountChange::Resume
     } else {
         let is_new = args.action == AccountAction::Create;
@@ -199,11 +198,12 @@ pub fn run(args: &AccountArgs, config: &Config, file: &Path) -> Result<(), Failu
     output::print_stderr(&match args.action {
         AccountAction::Create => format!("created account {name}"),
         AccountAction::Password => format!("changed the password of {name}, and logged it out everywhere"),
-        AccountAction::Suspend => {
-            format!("suspended account {name}; `plainsong account resume {name}` lifts the suspension")
-        }
         AccountAction::Resume => format!("{name} can log in again"),
-        AccountAction::Close | AccountAction::List | AccountAction::Admin | AccountAction::FirstAdmin => {
+        AccountAction::Close
+        | AccountAction::List
+        | AccountAction::Admin
+        | AccountAction::FirstAdmin
+        | AccountAction::Suspend => {
             unreachable!("they have returned")
         }
     });
@@ -217,6 +217,16 @@ pub fn run(args: &AccountArgs, config: &Config, file: &Path) -> Result<(), Failu
         set_admin(args, config, name, true).map_err(|failure| failure.within(&context))?;
     }
     start::run(args, name, &known, file)
+}
+
+fn suspend(operator: &OperatorArgs, config: &Config, name: &Name) -> Result<(), Failure> {
+    access::reporting(operator, config, name, || {
+        operate(operator, config, name, AccountChange::Suspend)?;
+        output::print_stderr(&format!(
+            "suspended account {name}; `plainsong account resume {name}` lifts the suspension"
+        ));
+        Ok(())
+    })
 }
 
 fn set_admin(args: &AccountArgs, config: &Config, name: &Name, is_admin: bool) -> Result<(), Failure> {

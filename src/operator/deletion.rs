@@ -11,7 +11,7 @@ use plainsong_replica::wire::operator_reply::OperatorReply;
 use plainsong_server::config::Config;
 
 use super::paging_impact::{self, ImpactReport};
-use super::{operate, quoted};
+use super::{access, operate, quoted};
 
 /// The maximum number of requests for counting a mailbox. For a mailbox that needs more, no number is shown.
 const STEPS_MAX: usize = 100_000;
@@ -52,7 +52,8 @@ pub(super) fn run(operator: &OperatorArgs, config: &Config, name: &Name) -> Resu
         // More messages may have arrived while the operator was deciding.
         counted = counted.map(|so_far| count(operator, config, name, so_far)).transpose()?.flatten();
     }
-    let (entry, is_repeat) = operate(operator, config, name, change)?;
+    let delete = || operate(operator, config, name, change);
+    let (entry, is_repeat) = if name.is_room() { delete() } else { access::reporting(operator, config, name, delete) }?;
     let before = match &counted {
         // A member that has failed may have made the change before `entry`.
         Some(count) if is_repeat => count.applied,

@@ -21,8 +21,8 @@ use plainsong_replica::wire::operator_reply::OperatorReply;
 use plainsong_server::config::Config;
 use plainsong_server::random_key;
 
-use super::operate;
 use super::paging_impact::{self, ImpactReport};
+use super::{access, operate};
 
 /// The number of messages that one log entry erases from a large set.
 const BATCH_MESSAGES: usize = 256;
@@ -94,7 +94,8 @@ pub(super) fn close_account(operator: &OperatorArgs, config: &Config, name: &Nam
     let amount = messages(search.found.len());
     search.confirm(&format!("{closing} erases {amount} that it sent, for everyone\ngo on?"))?;
     if !was_deleted {
-        operate(operator, config, name, AccountChange::CloseById(search.cursor.subject))?;
+        let change = AccountChange::CloseById(search.cursor.subject);
+        access::reporting(operator, config, name, || operate(operator, config, name, change))?;
         output::print_stderr(&format!("deleted account {name}"));
         // The account could still write until it was closed.
         search.run_to_end().map_err(|failure| unfinished(failure, 0, search.found.len()))?;

@@ -1,5 +1,6 @@
 //! The commands with which an operator manages a running cluster.
 
+mod access;
 pub(super) mod account;
 mod deletion;
 mod erasure;

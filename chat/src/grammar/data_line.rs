@@ -198,6 +198,8 @@ pub enum DataLine<'a> {
     Reading { id: IntegrationId, first: Reading, message: Option<MessageId>, recovered: Option<Millis> },
     /// For `admin|links`: `targets` are the rooms of an invitation, or the account of a reset.
     Link { id: LinkId, kind: LinkKind, creator: &'a str, expires: Millis, uses_left: u64, targets: Vec<&'a str> },
+    /// For `admin|suspend`: an invitation or a key that the account knows.
+    Access { kind: &'a str, id: u64, state: &'a str, name: &'a str, rooms: Vec<&'a str> },
 }
 
 lines! { DataLine {
@@ -469,6 +471,10 @@ mod tests {
                 DataLine::Device { id: "57", used: None, words: vec!["own", "pages"], label: "a|b" },
             ),
             ("device|57|||", DataLine::Device { id: "57", used: None, words: vec![], label: "" }),
+            (
+                "access|invite|3|revoked|ann|#a #b",
+                DataLine::Access { kind: "invite", id: 3, state: "revoked", name: "ann", rooms: vec!["#a", "#b"] },
+            ),
             ("traits|jira|bot", DataLine::Traits { name: "jira", words: vec!["bot"] }),
             ("unmatched|bob|outside", DataLine::Unmatched { name: "bob", has_account: true }),
             ("unmatched|bob|unknown", DataLine::Unmatched { name: "bob", has_account: false }),

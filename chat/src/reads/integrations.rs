@@ -1,5 +1,6 @@
 //! The queries about integration keys.
 
+use crate::requests::admin::leavers::is_stopped;
 use crate::requests::integrations::access::managed_room;
 use crate::rules::context::{OrRefused, Refused};
 use crate::{AccountId, ErrCode, Integration, IntegrationFilter, KeyReadings, Name, Storage, TicketHash};
@@ -31,6 +32,7 @@ pub(super) fn list<S: Storage>(storage: &S, account: AccountId, room: &Name) -> 
 pub(super) fn find<S: Storage>(storage: &S, hash: TicketHash) -> OrRefused<Option<NamedIntegration>, S> {
     match storage.integrations(IntegrationFilter::Hash(hash))?.into_iter().next() {
         Some(integration) if storage.is_suspended(integration.program)? => Err(Refused(ErrCode::Forbidden)),
+        Some(integration) if is_stopped(storage, &integration)? => Err(Refused(ErrCode::WrongPassword)),
         Some(integration) => Ok(named(storage, integration, None)?),
         None => Ok(None),
     }

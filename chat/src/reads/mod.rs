@@ -9,6 +9,7 @@
 #[macro_use]
 pub(super) mod declaration;
 
+pub(super) mod access;
 pub(super) mod activity;
 pub(crate) mod alerts;
 pub(super) mod away;

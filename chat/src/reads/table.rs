@@ -11,8 +11,8 @@ use bytes::Bytes;
 
 use super::batch::MessageBatch;
 use super::{
-    activity, away, chats, choices, devices, erasable, groups, history, integrations, login, metadata, names, people,
-    rooms, search, threads, top_level, undelivered, unpushed,
+    access, activity, away, chats, choices, devices, erasable, groups, history, integrations, login, metadata, names,
+    people, rooms, search, threads, top_level, undelivered, unpushed,
 };
 use crate::pager::queries as pager;
 use crate::requests::{company, typing, unread_marks};
@@ -186,6 +186,9 @@ reads! {
     /// Reads the account's own profile, and who has reset its password, and when.
     ReadProfile { account: AccountId } -> (Box<Profile>, Vec<(Name, Millis)>),
         "profile" => (Box::new(storage.profile(*account)?), people::resets(storage, *account)?);
+    /// Lists the invitations and keys that the account `name` knows, for an admin or else for the operator.
+    ListAccess { name: Name, admin: Option<AccountId>, now: Millis } -> Vec<Access>,
+        "admin" => access::list(storage, name, *admin, *now)?;
     /// Lists, for an admin, a page of the links that are valid at the time `now`, the oldest first. The list ends with an empty page.
     ListLinks { admin: AccountId, after: LinkId, now: Millis } -> Vec<NamedLink>,
         "admin" => people::links(storage, *admin, *after, *now)?;

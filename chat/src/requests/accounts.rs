@@ -116,12 +116,14 @@ pub(crate) fn delete<S: Storage>(
     let account = storage.account(&me.name)?.filter(|account| account.id == me.id);
     let account = account.ok_or(Refused(ErrCode::NoSuchUser))?;
     entry.revoke_links_of(storage, account.id)?;
+    entry.revoke_used_invitations(storage, me, "was deleted")?;
     if entry.leave_some_rooms(storage, account.id)? || entry.release_abandoned_rooms(storage, me)? {
         return Ok(Outcome::Unfinished);
     }
     if entry.revoke_some_keys(storage, account.id)? {
         return Ok(Outcome::Unfinished);
     }
+    entry.tell_of_created_keys(storage, me, "was deleted", None)?;
     unlink(storage, account.id)?;
     storage.remove_account(&account)?;
     entry.effects.push(Effect::Gone { at: MessageId(entry.index), account: account.id });
@@ -164,7 +166,7 @@ pub(crate) fn set_password<S: Storage>(
 pub(super) fn set_suspended<S: Storage>(
     storage: &mut S,
     entry: &mut ApplyContext<'_>,
-    Account { id: account, password, .. }: Account,
+    Account { id: account, name, password }: Account,
     suspends: bool,
 ) -> Result<(), S::Error> {
     if storage.is_suspended(account)? == suspends {
@@ -180,7 +182,10 @@ pub(super) fn set_suspended<S: Storage>(
     entry.effects.push(Effect::Suspended { at: MessageId(entry.index), account });
     entry.tell_rooms_of_keys(storage, account, "is suspended, so its keys are refused")?;
     chat_changes::after_suspension(storage, entry, account)?;
-    entry.revoke_links_of(storage, account)
+    entry.revoke_links_of(storage, account)?;
+    let leaver = Principal { name, id: account };
+    entry.revoke_used_invitations(storage, &leaver, "is suspended")?;
+    entry.tell_of_created_keys(storage, &leaver, "is suspended", None)
 }
 
 /// Applies an operator's change to the account or room `name`.

@@ -10,6 +10,8 @@ pub enum IntegrationFilter {
     Room(AccountId),
     /// The keys of this program account, in all rooms.
     Program(AccountId),
+    /// The keys that this account has created, in all rooms.
+    Creator(AccountId),
     /// The key with this hash.
     Hash(TicketHash),
 }
@@ -20,6 +22,7 @@ impl IntegrationFilter {
         match self {
             Self::Room(room) => integration.room == *room,
             Self::Program(program) => integration.program == *program,
+            Self::Creator(creator) => integration.creator == *creator,
             Self::Hash(hash) => integration.hash == *hash,
         }
     }

@@ -1,5 +1,6 @@
 //! Admins, and the links that they create.
 
+mod leavers;
 mod links;
 mod recovery;
 mod roles;

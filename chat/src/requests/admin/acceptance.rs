@@ -68,6 +68,7 @@ impl Rule for Acceptance {
         if link.state(entry.time) == LinkState::Expired {
             return Err(Refused(ErrCode::Forbidden));
         }
+        entry.record_invitation_use(storage, me.id, link.id)?;
         let mut entered = 0;
         for room in rooms {
             if catch_refusal(check_limits(storage, entry.quota, &room, me.id, None))?.is_ok() {

@@ -187,6 +187,7 @@ impl Rule for Box<NewLink> {
             is_revoked: false,
             purpose,
         })?;
+        entry.record_new_link(storage, id)?;
         Ok(Outcome::LinkCreated(id))
     }
 

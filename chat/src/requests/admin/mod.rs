@@ -6,6 +6,7 @@
 pub(crate) mod acceptance;
 pub(crate) mod actions;
 pub(crate) mod first_admin;
+pub(crate) mod leavers;
 pub(crate) mod links;
 pub(crate) mod redemption;
 
@@ -47,7 +48,7 @@ pub(super) const ADMIN: Op = Op {
         "admin|newcomers",
         "admin|setup",
     ],
-    reply: ReplyShape::Pages(&["link", "person", "setup"]),
+    reply: ReplyShape::Pages(&["link", "person", "setup", "access"]),
     read: |args| {
         let (action, args) = split_field(args).unwrap_or((args, ""));
         let name = |typed| Ok::<_, BadArguments>(Name::fold(required(typed, "name")?)?);

@@ -75,6 +75,7 @@ impl Redemption {
             }
             LinkPurpose::Invitation(rooms) => {
                 let outcome = create(storage, newcomer)?;
+                entry.record_invitation_use(storage, id, link.id)?;
                 enter_rooms(storage, entry, link.creator, &Principal { name: self.name.clone(), id }, &rooms)?;
                 Ok(outcome)
             }

@@ -319,6 +319,9 @@ impl ApplyContext<'_> {
             let added_by = member.added_by.filter(|_| leaves);
             storage.set_departure(&Departure { room: room.id, account: member.account, added_by }, true)?;
         }
+        if !leaves && !room.open {
+            self.shut_out(storage, &room, &Principal { name: member.name.clone(), id: member.account })?;
+        }
         room.members = room.members.saturating_sub(1);
         if room.members == 0 {
             if abandoned::ends_when_left(storage, &room) {

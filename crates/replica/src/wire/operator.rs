@@ -27,9 +27,12 @@
 //!
 //! caller:  verdict|<proof>                                 can the rooms in `oncall.rooms` page?
 //! member:  finding|<level>|<cause>|<remedy>               one line for each finding, and `ok`
+//!
 //! caller:  holds|<proof>                                   where are pages held?
 //! member:  hold|<text>                                    one line for each hold, and `ok`
 //!
+//! caller:  access|bob|<proof>                              which invitations and keys does this account know?
+//! member:  access|<kind>|<id>|<state>|<name>|<rooms>      one line for each, and `ok`
 //!
 //! caller:  leaders|<proof>
 //! member:  leader|<term>|<id>|<time>|<witness>|<why>      one line for each change of the leader, and `ok`
@@ -65,7 +68,7 @@ use std::fmt::{self, Write as _};
 
 use chat::{
     AccountChange, Command, Erasure, ErasureSearch, FileHash, ImpactSearch, ImportInquiry, ImportRecord, ImportSurvey,
-    Millis,
+    Millis, Name,
 };
 use plainsong_consensus::{Address, ClusterId, Index, MemberChange, ReplicaId, Term};
 
@@ -122,6 +125,8 @@ pub enum OperatorRequest {
     PagingVerdict,
     /// Asks where pages are held.
     Holds,
+    /// Asks for the invitations and keys that an account knows.
+    Access(Name),
     /// Asks for the leader changes that the replica has seen.
     Leaders,
     /// Asks the leader to hand leadership to this replica.
@@ -234,6 +239,7 @@ variants!(OperatorRequest {
     "impact" PagingImpact(search),
     "verdict" PagingVerdict {},
     "holds" Holds {},
+    "access" Access(name),
     "leaders" Leaders {},
     "lead" Lead(id),
     "forgetting" ForgetStatus {},
@@ -320,6 +326,7 @@ impl OperatorRequest {
             | Self::PagingImpact(_)
             | Self::PagingVerdict
             | Self::Holds
+            | Self::Access(_)
             | Self::Leaders
             | Self::ForgetStatus
             | Self::ImportStatus(_)

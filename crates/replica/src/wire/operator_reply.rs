@@ -3,7 +3,7 @@
 use std::fmt;
 
 use chat::{
-    AccountId, AccountOverview, Code, ErasurePage, ImportStatus, MessageId, PagingImpact, PagingImpacts, Reply,
+    Access, AccountId, AccountOverview, Code, ErasurePage, ImportStatus, MessageId, PagingImpact, PagingImpacts, Reply,
     RetryCode, RoomOverview, SurveyPage,
 };
 
@@ -50,6 +50,8 @@ pub enum OperatorReply {
     PagingVerdict(Vec<Finding>),
     /// The descriptions of the rooms' holds and paging hours.
     Holds(Vec<String>),
+    /// The invitations and keys that an account knows.
+    Access(Vec<Access>),
     /// The changes of leader that the replica has seen, oldest first.
     Leaders(Vec<LeaderChange>),
     /// The requested replica leads, or the leader has begun to hand over to it.
@@ -112,6 +114,7 @@ impl OperatorReply {
             (OperatorRequest::Holds, "ok") => {
                 Some(Self::Holds(parse_all(rows, |row| row.strip_prefix("hold|").map(str::to_owned))))
             }
+            (OperatorRequest::Access(_), "ok") => Some(Self::Access(parse_all(rows, Access::parse))),
             (OperatorRequest::Leaders, "ok") => Some(Self::Leaders(parse_all(rows, LeaderChange::parse))),
             (OperatorRequest::Count(..), "ok") => Self::parse_count(rest),
             (OperatorRequest::Erasable(_), "ok") => ErasurePage::parse(rest).map(Self::Erasable),
@@ -183,6 +186,10 @@ impl fmt::Display for OperatorReply {
             }
             Self::Holds(holds) => {
                 write_rows(f, &Vec::from_iter(holds.iter().map(|hold| format!("hold|{hold}"))))?;
+                f.write_str("ok")
+            }
+            Self::Access(access) => {
+                write_rows(f, &Vec::from_iter(access.iter().map(Access::line)))?;
                 f.write_str("ok")
             }
             Self::Leaders(changes) => {

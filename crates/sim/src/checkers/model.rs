@@ -316,7 +316,7 @@ impl Model {
         }
         let view = if self.has_views { entry.term.0 } else { 0 };
         self.ids.push((view << INDEX_BITS) + entry.index.0);
-        self.paging.has_unseen_triggers |= entry.body.allows().is_some_and(|format| format >= Format(20));
+        self.paging.has_format_20 |= entry.body.allows().is_some_and(|format| format >= Format(20));
         self.times.push(entry.time);
         let result = match &entry.body {
             Body::Noop | Body::Founding(_) | Body::Membership(_) | Body::Allow(_) => EntryResult::Nothing,
@@ -562,12 +562,14 @@ impl Model {
 
     fn delete(&mut self, entry: Applying, name: &str, id: u64) -> Expected {
         let index = entry.id;
-        self.report_loss(entry, id, Loss::Membership);
         self.revoke_links_of(index, id);
+        self.revoke_used_invitations(entry, id, "was deleted");
+        self.report_loss(entry, id, Loss::Membership);
         if !self.rooms.remove_account(index, id) {
             return Expected::Unfinished;
         }
         self.revoke_keys_of(entry, id);
+        self.tell_of_created_keys(entry, id, "was deleted");
         self.living.remove(name);
         self.tickets.revoke_all(index, id);
         if let Some(owner) = self.accounts.get_mut(&id) {

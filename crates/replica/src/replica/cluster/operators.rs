@@ -1,7 +1,7 @@
 //! Handles administrative requests from operators and other replicas: for the members' addresses, to change the membership or an account,
 //! and to found the cluster. Each request has a number, which its answer carries.
 
-use chat::{Answer, Command, MessageId, Name, Outcome, Read, Refusal, Reply, reads};
+use chat::{Answer, Command, MessageId, Millis, Name, Outcome, Read, Refusal, Reply, reads};
 use plainsong_consensus::{ChangeVerdict, Index, Input, Mode};
 
 use super::members;
@@ -81,6 +81,9 @@ pub(crate) fn on_request(
         },
         OperatorRequest::Erasable(search) => read(cx, requests, number, reads::FindErasable { search }),
         OperatorRequest::PagingImpact(search) => read(cx, requests, number, reads::PredictPagingImpact { search }),
+        OperatorRequest::Access(name) => {
+            read(cx, requests, number, reads::ListAccess { name, admin: None, now: Millis(cx.agreed_time()) });
+        }
         OperatorRequest::Leaders => {
             let changes = leadership.history.changes().cloned().collect();
             answer(cx, number, ChangeVerdict::Done(cx.node.commit()), Some(OperatorReply::Leaders(changes)));
@@ -171,6 +174,7 @@ pub(crate) fn on_listed(cx: &mut Context, number: u64, found: Answer, applied: I
         Answer::CountMessages((messages, last)) => OperatorReply::Count { messages: messages as u64, last },
         Answer::FindErasable(page) => OperatorReply::Erasable(page),
         Answer::PredictPagingImpact(found) => OperatorReply::PagingImpact(found),
+        Answer::ListAccess(access) => OperatorReply::Access(access),
         Answer::SurveyImports(page) => OperatorReply::ImportSurvey(page),
         Answer::ReadImportStatus(status) => OperatorReply::ImportStatus(status),
         Answer::Refused(code) => Reply::from(Refusal::of(code)).into(),

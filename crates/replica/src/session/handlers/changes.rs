@@ -3,8 +3,8 @@
 
 use bytes::BytesMut;
 use chat::{
-    AccountId, Change, Command, DataLine, ErrCode, Key, Mentions, MessageExtras, MessageId, Name, OkLine, Outcome,
-    Principal, Refusal, Reply, RoomChange, RoomRequest, Text, reads,
+    Access, AccountId, AdminAction, Change, Command, DataLine, ErrCode, Key, Mentions, MessageExtras, MessageId, Name,
+    OkLine, Outcome, Principal, Refusal, Reply, RoomChange, RoomRequest, Text, reads,
 };
 
 use super::context::{HandlerContext, HandlerOutcome, HandlerResult};
@@ -32,10 +32,21 @@ pub async fn handle_change(
             if let Change::Admin(action) = &change {
                 log::info!("the admin {} {}", principal.name, action.describe());
             }
+            if let Change::Admin(AdminAction::Suspend(name)) = &change {
+                // A refusal would say that nothing was done.
+                print_access(&ctx, principal.id, name.clone()).await.map_err(|_| unknown())?;
+            }
             Ok(ctx.done(answer))
         }
         _ => Err(unexpected_answer(&outcome)),
     }
+}
+
+/// Prints the invitations and keys that a suspended account knows.
+async fn print_access(ctx: &HandlerContext, admin: AccountId, name: Name) -> Result<(), Reply<'static>> {
+    let access = ctx.read(reads::ListAccess { name, admin: Some(admin), now: ctx.now().await? }).await?;
+    ctx.room().await?;
+    ctx.print_in_pieces(written(access.iter().map(Access::line)).into()).await
 }
 
 /// Writes a change, unless the state already shows its outcome: a refusal, or the first answer to its key.

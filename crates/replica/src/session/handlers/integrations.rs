@@ -71,7 +71,10 @@ pub async fn accept_key(ctx: HandlerContext, login: KeyLogin) -> HandlerResult {
         return accept_feed_key(ctx, name.clone(), hash(&login.key)).await;
     }
     let found = ctx.read(reads::FindIntegration { hash: hash(&login.key) }).await;
-    let found = found.map_err(|reply| explain(reply, Refusal::suspended()))?;
+    let stopped =
+        "this key has stopped, because the person who created it has left; ask the room's owner for a new one";
+    let found = found.map_err(|reply| explain(reply, Refusal::suspended()));
+    let found = found.map_err(|reply| explain(reply, Refusal::new(ErrCode::WrongPassword, stopped)))?;
     let NamedIntegration { integration, room, program, .. } = *found.ok_or_else(IntegrationKey::unknown)?;
     if login.purpose != integration.purpose {
         let text = format!("this is a {} key, but this URL needs a {} key", integration.purpose, login.purpose);

@@ -258,7 +258,7 @@ pub struct Incidents {
     pub(super) events: Vec<(u64, String)>,
     pub(super) transitions: Vec<Transition>,
     /// Whether the log has allowed format 20.
-    pub has_unseen_triggers: bool,
+    pub has_format_20: bool,
     /// The ids of the overflow incidents.
     pub overflows: BTreeSet<u64>,
     pub(super) duties: BTreeMap<u64, Timeline<Duty>>,

@@ -131,6 +131,28 @@ impl Model {
         }
     }
 
+    pub(super) fn tell_of_created_keys(&mut self, entry: Applying, creator: u64, what: &str) {
+        let keys = self.keys_at(entry.id).filter(|key| key.creator == creator && self.paging.has_format_20);
+        let describe = |Key { id, room, purpose, program, .. }: &Key| {
+            let [name, program] = [creator, *program].map(|account| self.name_of(account));
+            let effect = match purpose.as_str() {
+                "calendar" => "It has stopped working, so create another.",
+                _ => "It keeps working, so replace it if they may still have it.",
+            };
+            (*room, format!("{name} {what}, and has created the {purpose} key {id} of {program}. {effect}"))
+        };
+        for (room, line) in Vec::from_iter(keys.map(describe)) {
+            self.tell_owner(entry, room, line);
+        }
+    }
+
+    pub(super) fn tell_owner(&mut self, entry: Applying, room: u64, line: String) {
+        if !self.rooms.has_ended(room) {
+            self.paging.rosters.entry(room).or_default();
+            self.tell_room(entry, room, line);
+        }
+    }
+
     pub(super) fn revoke_keys_of(&mut self, entry: Applying, program: u64) {
         self.tell_rooms_of_keys(entry, program, "was deleted, so its keys are revoked");
         for key in self.keys.iter_mut().filter(|key| key.program == program) {
@@ -160,10 +182,12 @@ impl Model {
         let hash = sha256(secret);
         let key = self.keys_at(now).find(|key| key.hash == hash).ok_or("WRONG_PASSWORD")?;
         let own_room = self.rooms.name(key.room);
-        if key.purpose != purpose
-            || !["", own_room].contains(&room)
-            || self.rooms.was_suspended(key.program, now..now + 1)
-        {
+        let is_suspended = |account| self.rooms.was_suspended(account, now..now + 1);
+        let has_left = is_suspended(key.creator) || self.accounts[&key.creator].deleted <= now;
+        if key.purpose == "calendar" && has_left && !is_suspended(key.program) {
+            return Err("WRONG_PASSWORD");
+        }
+        if key.purpose != purpose || !["", own_room].contains(&room) || is_suspended(key.program) {
             return Err("FORBIDDEN");
         }
         Ok(vec![format!("ok|key|{}|{own_room}|{}", key.id, self.name_of(key.program))])

@@ -1,5 +1,7 @@
 //! Invitations, reset links, welcome links and the link for the first admin. Terminals create too few of them to reach the limits on their number.
 
+use std::collections::BTreeMap;
+
 use super::roster::parse_duration;
 use super::{Applying, Expected, Model, NEVER, OrRefused, Timeline, number};
 use crate::checkers::ensure;
@@ -25,6 +27,8 @@ pub struct Link {
     expires: u64,
     pub uses_left: Timeline<u64>,
     pub is_revoked: Timeline<bool>,
+    /// The accounts that are known to have used it, each with the id at which it last did.
+    users: BTreeMap<u64, u64>,
 }
 
 impl Link {
@@ -151,6 +155,7 @@ impl Model {
         for room in &rooms {
             self.rooms.enter(entry.id, me, *room);
         }
+        self.record_use(entry, id, me);
         Ok(Expected::Counted(rooms.len() as u64))
     }
 
@@ -185,7 +190,14 @@ impl Model {
                 self.rooms.enter(entry.id, entry.id, room);
             }
         }
+        self.record_use(entry, number(id), entry.id);
         self.tally("used_invitations");
         Ok(Expected::Created(entry.id))
+    }
+
+    fn record_use(&mut self, entry: Applying, id: u64, account: u64) {
+        if let Some(link) = self.links.iter_mut().find(|link| link.id == id).filter(|_| self.paging.has_format_20) {
+            link.users.insert(account, entry.id);
+        }
     }
 }

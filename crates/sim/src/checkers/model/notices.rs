@@ -136,6 +136,8 @@ impl Model {
             self.revoke_links_of(entry.id, account);
             self.tell_rooms_of_keys(entry, account, "is suspended, so its keys are refused");
             self.report_loss(entry, account, Loss::Access);
+            self.revoke_used_invitations(entry, account, "is suspended");
+            self.tell_of_created_keys(entry, account, "is suspended");
             self.count("suspensions");
         }
     }

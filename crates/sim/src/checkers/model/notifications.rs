@@ -100,7 +100,7 @@ impl Model {
         let rating = Rating::of(details.severity.as_ref());
         notification.is_worse =
             before.is_some_and(|id| !self.paging.incidents[&id].group.coverage.firing.rating.covers(rating));
-        notification.counts_if_unseen = self.paging.has_unseen_triggers;
+        notification.counts_if_unseen = self.paging.has_format_20;
         let arrival = notification.statement.arrival;
         let key = (room, alert.clone());
         let history: KeyHistory = self.paging.keys.get(&key).cloned().unwrap_or_default();

@@ -400,7 +400,7 @@ impl Paging {
         let Notified { room, alert, arrival, previous, before, after } = notified;
         let post = self.outages.posts[&(arrival.receiver, arrival.position, alert.1.clone())];
         let opened = model.paging.incident(id);
-        let has_old_rules = !model.paging.has_unseen_triggers;
+        let has_old_rules = !model.paging.has_format_20;
         let new = Logged { id, post, arrival, before, after, has_opened: opened.is_some(), has_old_rules };
         let earlier = self.outages.logged.entry((room, alert)).or_default();
         let story = Story {

@@ -54,6 +54,7 @@ impl IntegrationStorage for StateStore {
         let rows = match filter {
             IntegrationFilter::Room(room) => select("room", &Num::bound(room.0))?,
             IntegrationFilter::Program(program) => select("program", &Num::bound(program.0))?,
+            IntegrationFilter::Creator(creator) => select("creator", &Num::bound(creator.0))?,
             IntegrationFilter::Hash(hash) => select("hash", &hash.to_string())?,
         };
         // An index has no checksum, so a damaged one must not lead to another key.

@@ -279,4 +279,5 @@ const MIGRATIONS: &[(Feature, &str)] = &[
             message INTEGER NOT NULL, kind TEXT NOT NULL, key TEXT NOT NULL, version INTEGER NOT NULL, value TEXT NOT NULL,
             crc INTEGER NOT NULL, PRIMARY KEY (message, kind, key)) STRICT, WITHOUT ROWID;",
     ),
+    (Feature::Leavers, "CREATE INDEX created_integrations ON integrations (creator);"),
 ];
