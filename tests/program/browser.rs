@@ -125,6 +125,12 @@ fn ordinary_slips_in_a_browser_silence_no_outage_and_wake_no_other_team() {
 }
 
 #[test]
+#[ignore = "needs Chromium, OpenSSL and ntfy"]
+fn each_way_of_losing_access_leaves_what_the_manual_says() {
+    browse("accounts/access-table.mjs");
+}
+
+#[test]
 #[ignore = "needs Chromium"]
 fn a_browser_signs_a_lost_device_out() {
     browse("accounts/devices.mjs");
