@@ -11,7 +11,8 @@ import { authority } from '../../push/certificates.mjs';
 import { Client } from '../../push/client.mjs';
 import { NtfyPhone, startNtfy } from '../../push/ntfy.mjs';
 import { Service } from '../../push/service.mjs';
-import { PASSWORD, box, button, line, open, proxies, replicas, sign, startReplicas, until, visit } from '../support/real.mjs';
+import { until } from '../../push/wait.mjs';
+import { PASSWORD, box, button, line, open, proxies, replicas, sign, startReplicas, visit } from '../support/real.mjs';
 
 const manual = readFileSync(new URL('../../../docs/reference/security.md', import.meta.url), 'utf8');
 const [[, ...ways], , ...rows] = /** @type {RegExpMatchArray} */ (manual.match(/### Losing access\n[^|]*((?:\|.*\n)+)/))[1]
@@ -55,7 +56,7 @@ async function createPerson(index) {
   const invitation = await lastField(admin, `admin|invite|1d|10|${room}`);
   const own = await connect();
   await own.ok(`redeem|${invitation}|${name}|${PASSWORD}`);
-  for (const setting of [`rotation|${name},root`, `owner|${name}`]) await admin.ok(`set|${room}|${setting}`);
+  for (const setting of ['escalate|10s', `rotation|${name},root`, `owner|${name}`]) await admin.ok(`set|${room}|${setting}`);
   const createKey = (/** @type {string} */ purpose) => lastField(own, `integration|${room}|create|${purpose}|${purpose}-bot`);
   const keys = { page: await createKey('page'), post: await createKey('post'), calendar: await createKey('calendar') };
   await own.ok(`set|${room}|owner|root`);
@@ -90,8 +91,8 @@ async function request(path, key, body) {
   return response.ok ? response.text() : '';
 }
 
-/** @param {string} login */
-async function readsHistory(login, /** @type {string} */ room) {
+/** @param {string} login is a request that logs in @param {string} room */
+async function readsHistory(login, room) {
   const client = await connect();
   await client.ask(login);
   return (await client.ask(`history|${room}`)).startsWith('ok|');
@@ -115,11 +116,11 @@ async function probe(person, round) {
   const { name, room, page, keys } = person;
   const text = `secret-${round}`;
   const path = `rooms/${room.slice(1)}`;
-  const { notes, pushes } = await pageRoom(person, `${text}-page`);
+  const { notes, pushes } = await pageRoom(person, 'disk is full');
   await admin.send(room, text);
   const isShutOut = async () => !(await page.getByPlaceholder(`Message ${room}`).first().isVisible());
   const stores = (/** @type {string} */ text) => page.evaluate((text) => JSON.stringify({ ...localStorage }).includes(text), text);
-  await until('the tab has the message, or has lost the room', async () => (await stores(`|${text}"`)) || isShutOut());
+  await until('the tab has the message, or has lost the room', async () => (await stores(text)) || isShutOut());
   const hasTab = await line(page, text).isVisible();
   proxies.forEach((proxy) => proxy.cut());
   await page.reload();
@@ -127,7 +128,7 @@ async function probe(person, round) {
   const hasCopy = (await stores('secret-')) || (await page.content()).includes('secret-');
   proxies.forEach((proxy) => (proxy.isCut = false));
   const cell = (/** @type {unknown} */ works) => (works ? 'works' : 'nothing');
-  const showsPage = JSON.stringify(notes).includes(text) || JSON.stringify(notes).includes(room.slice(1));
+  const showsPage = /disk is full|private/.test(JSON.stringify(notes));
   return {
     'an open tab': cell(hasTab),
     'its offline copy': cell(hasCopy),
