@@ -113,7 +113,7 @@ impl World {
             18 => vec![format!("admin|newcomers{}", self.pick(&["", "|>pg3"]))],
             19 => self.draw_integration_request(&room),
             0..4 if may_create => {
-                vec![format!("admin|invite|{}|{}|{room}", self.pick(&["1s", "24h", "24h"]), self.rng.u8(1..3))]
+                vec![format!("admin|invite|{}|{}|{room}", self.pick(&["1s", "24h", "24h"]), self.rng.u8(1..5))]
             }
             4..7 if may_create => vec![format!("admin|reset|{name}")],
             7 => vec![format!("admin|revoke|{link}"), "admin|links".to_owned()],
