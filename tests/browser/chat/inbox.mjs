@@ -100,6 +100,53 @@ test('an old mention keeps its red count behind 1,200 newer replies, and the own
   assert.deepEqual(await page.locator('#rooms .count').allTextContents(), ['@ 999+', '•', '@ 1']);
 });
 
+test('a group chat counts its messages and its replies, each once', async (t) => {
+  const [ida, jon] = [await createMember(t, 'ida'), await createMember(t, 'jon'), await createMember(t, 'kim')];
+  const group = '#ida-jon-kim';
+  for (const request of [`join|${group}`, `set|${group}|access|closed`, `join|${group}|jon`, `join|${group}|kim`]) await ida.ok(request);
+  const root = await ida.send(group, 'Lunch?');
+  for (const request of [`send|${group}|one`, `send|${group}|two`, `reply|${root.id}|three`, `reply|${root.id}|four`])
+    await jon.post(request);
+  const page = await enter('ida');
+  const counts = (/** @type {number} */ count) => until(`it counts ${count}`, async () => (await page.title()).startsWith(`(${count})`));
+  await counts(4);
+  await jon.post(`broadcast|${root.id}|five`);
+  await page.locator('#items').getByText('3 new replies').waitFor();
+  await page.locator('#items').getByText('2 new messages').waitFor();
+  await counts(5);
+});
+
+test('a thread whose first message is deleted has one row, in Activity and in its room', async (t) => {
+  const [lea, max] = [await createMember(t, 'lea', '#gone'), await createMember(t, 'max', '#gone')];
+  await lea.ok('notify|#gone|all');
+  const root = await lea.send('#gone', 'oops');
+  for (const request of [`reply|${root.id}|first`, `broadcast|${root.id}|second`]) await max.post(request);
+  await lea.ok(`erase|${root.id}`);
+  const page = await enter('lea');
+  await page.locator('#items').getByText('2 new replies').waitFor();
+  await until('it has one row', async () => (await page.locator('#items li').count()) === 1 && (await page.title()).startsWith('(2)'));
+  await button(page, 'Mark all as read').click();
+  await until('nothing waits', async () => !(await listWaiting(lea)).length);
+  await open(page, '#gone');
+  await page.locator('#log .line', { hasText: 'first' }).getByText('Last: ').waitFor();
+  assert.equal(await page.locator('#log .replies').count(), 1);
+});
+
+test('Mentions lists those in direct chats as they come, and says if an edit has removed the name', async (t) => {
+  const [ned] = [await createMember(t, 'ned', '#edits'), await createMember(t, 'ola', '#edits')];
+  const page = await enter('ola');
+  await ned.send('#edits', `${'long '.repeat(100)}@ola`);
+  const { id } = await ned.send('#edits', '@ola please restart db1');
+  await ned.ok(`edit|${id}|@carol please restart db1`);
+  await page.locator('#activityentry').click();
+  await button(page, 'Mentions').click();
+  const row = (/** @type {string} */ hasText) => page.locator('#items .fresh', { hasText });
+  await row('@carol').getByText('edited a message that mentioned you').waitFor();
+  await ned.send('ola', '@ola are you there?');
+  await row('are you there?').getByText('mentioned you in a direct message').waitFor();
+  assert.doesNotMatch(await row('long long').innerText(), /edited/);
+});
+
 test('without anything waiting, signing in shows the welcome page', async (t) => {
   await createMember(t, 'fay', '#quiet');
   await (await enter('fay')).getByRole('heading', { name: 'Welcome to Plainsong' }).waitFor();

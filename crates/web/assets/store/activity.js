@@ -2,7 +2,8 @@
 // The mentions of this person, and the replies in the threads that they follow. Only the server knows which messages those are, so an
 // event is merely a reason to ask it. Pure.
 
-import { message } from '../connection/wire.js';
+import { PAGER, message } from '../connection/wire.js';
+import { EVERYONE, mayMention } from './text/mentions.js';
 
 /** The most items in one answer, and the most ids in one `seen`. */
 const ITEMS_MAX = 1000;
@@ -11,6 +12,8 @@ const SEEN_MAX = 100;
 const ANSWERS_MAX = 30;
 /** The number of items that the view fetches at a time. */
 const PAGE = 100;
+/** So many top-level messages are fetched at a time, to find the replies among them. */
+const TOP_LEVEL_PAGE = 100;
 /** So many seen items are remembered, because an answer that is on its way may still call them new. */
 const REMEMBERED_MAX = 2000;
 
@@ -35,6 +38,11 @@ export class Activity {
   isPartial = false;
   /** For the open view, the newest message of each chat that it lists. @type {Map<string, { newest: number, line?: Line }>} */
   previews = new Map();
+  /** Whether a new reply is also shown in its room, and so counts as unread. Known only where every message alerts. @type {Map<number, boolean>} */
+  topLevel = new Map();
+  isSortingReplies = false;
+  /** For the open view, whether a mention that no longer names this person was edited. @type {Map<number, boolean>} */
+  edited = new Map();
 
   /** @param {Store} talk */
   constructor(talk) {
@@ -72,7 +80,54 @@ export class Activity {
       // A room has one notification, which shows its newest item.
       for (const item of new Map(arrived.reverse().map((one) => [one.chat, one])).values()) talk.alerts.announce(item);
       this.refresh(Infinity);
+      this.findTopLevelReplies();
     });
+  }
+
+  /** Adds a mention in a direct chat to the open view. The new items of the server are only those of rooms. @param {number} id */
+  fetchDirectMention(id) {
+    const { listed } = this;
+    if (!listed) return;
+    this.talk.ask(['activity', id + 1, 1], ({ data }) => {
+      for (const item of this.readItems(data)) if (!listed.has(item.id)) listed.set(item.id, item);
+    });
+  }
+
+  /** Finds out, one room at a time, which new replies were broadcast or stand for a deleted root. */
+  findTopLevelReplies() {
+    const { talk, topLevel, unseen } = this;
+    if (this.isSortingReplies || !talk.isIn) return;
+    for (const id of topLevel.keys()) if (!unseen.has(id)) topLevel.delete(id);
+    const unknown = [...unseen.values()].filter(({ id, chat, root }) => root && !topLevel.has(id) && talk.alerts.level(chat) === 'all');
+    if (!unknown.length) return;
+    const { chat } = unknown[0];
+    const ids = unknown.flatMap((item) => (item.chat === chat ? item.id : [])).sort((a, b) => a - b);
+    this.isSortingReplies = true;
+    talk.ask(['toplevel', chat, `>${ids[0] - 1}`, Math.min(TOP_LEVEL_PAGE, ids.length)], ({ data, fields = [] }) => {
+      const found = new Set(data.map((line) => message(line).id));
+      const end = Number(fields[3]) || Infinity;
+      for (const id of ids) if (id <= end) topLevel.set(id, found.has(id));
+      this.isSortingReplies = false;
+      this.findTopLevelReplies();
+    });
+  }
+
+  /** Lists the new items of a room that are also among its unread messages. @param {string} chat */
+  listUnread(chat) {
+    const read = this.talk.chats.get(chat)?.read ?? 0;
+    return [...this.unseen.values()].filter((item) => item.chat === chat && item.id > read && (!item.root || this.topLevel.get(item.id)));
+  }
+
+  /** Whether a mention was edited, and does not name this person now. If that is not known, it asks. @param {ActivityItem} item */
+  isMentionEdited({ id, chat, from, text }) {
+    const { talk } = this;
+    if (from === PAGER || [talk.me, ...EVERYONE].some((name) => mayMention(text, name))) return false;
+    // The name may be in the part of the text that an item leaves out. An edited message comes with an event.
+    if (!this.edited.has(id) && talk.isIn) {
+      this.edited.set(id, false);
+      talk.ask(['history', chat, id + 1, 1], undefined, { lost: () => this.edited.delete(id) });
+    }
+    return this.edited.get(id) === true;
   }
 
   /** Reads an answer to `activity`, without the messages that were erased meanwhile. @param {string[][]} lines */
@@ -113,6 +168,7 @@ export class Activity {
   closeList() {
     this.listed = undefined;
     this.previews.clear();
+    this.edited.clear();
   }
 
   /** Lists the chats whose red counts include more than items, each as its newest message. @returns {WaitingChat[]} */
@@ -122,7 +178,9 @@ export class Activity {
     return [...alerts.counts(true)].flatMap(([name, count]) => {
       const chat = chats.get(name);
       if (!chat?.unread || (items.has(name) && alerts.level(name) !== 'all')) return [];
-      return { chat: name, id: chat.newest, count: Math.min(count, chat.unread), line: this.previews.get(name)?.line };
+      // The row of a thread stands for its replies.
+      const others = chat.unread - this.listUnread(name).filter(({ root }) => root).length;
+      return others > 0 ? { chat: name, id: chat.newest, count: Math.min(count, others), line: this.previews.get(name)?.line } : [];
     });
   }
 
@@ -139,9 +197,15 @@ export class Activity {
 
   /** Marks these rows of the view as read, and nothing that they do not stand for. @param {ActivityRow[]} rows */
   dismiss(rows) {
-    const { marks, threads } = this.talk;
+    const { chats, marks, threads } = this.talk;
+    const ids = rows.flatMap((row) => this.listNew(row));
     for (const { chat, id, count } of rows) if (count) marks.send(threads.folds(chat) ? 'skim' : 'read', chat, id);
-    this.see(rows.flatMap((row) => this.listNew(row)));
+    // A room whose unread messages are all replies in these rows has no row of its own.
+    for (const chat of new Set(rows.map((row) => row.chat))) {
+      const replies = this.listUnread(chat).flatMap(({ id, root }) => (root && ids.includes(id) ? id : []));
+      if (replies.length && replies.length === chats.get(chat)?.unread) marks.send('skim', chat, Math.max(...replies));
+    }
+    this.see(ids);
   }
 
   /** Returns the ids of a row's new items, the newest first. @param {ActivityRow} row */
@@ -207,7 +271,8 @@ export class Activity {
 
   /** Handles an event that may change the items. Returns whether it means nothing else. @param {string[]} event */
   onEvent([, chat, , what, , value]) {
-    if (what === 'followed') this.refresh(Number(value) - 1);
+    if (what === 'edited' && this.listed?.has(parseInt(value))) this.edited.set(parseInt(value), true);
+    else if (what === 'followed') this.refresh(Number(value) - 1);
     else if (what === 'seen' && value) this.forget(value.split(',').map(Number));
     // The event of a `skim` looks like that of a `read`.
     else if ((what === 'seen' || what === 'read') && (this.isFetching || this.counts().has(chat))) this.refresh();
@@ -222,6 +287,8 @@ export class Activity {
     }
     for (const [chat, { line }] of this.previews) if (line && ids.includes(line.id)) this.previews.delete(chat);
     this.drop((item) => !item.text);
+    // A reply may take the place of an erased message.
+    if (!text) this.topLevel.clear();
   }
 
   /** Removes items that the person must not be shown any more. @param {(item: ActivityItem) => boolean} isGone */
@@ -233,7 +300,7 @@ export class Activity {
   }
 
   down() {
-    Object.assign(this, { isFetching: false, isPaging: false, isKnown: false });
+    Object.assign(this, { isFetching: false, isPaging: false, isKnown: false, isSortingReplies: false });
     for (const preview of this.previews.values()) preview.newest = 0;
   }
 }

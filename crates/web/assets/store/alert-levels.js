@@ -108,7 +108,9 @@ export class Alerts {
     /** @type {Map<string, number>} */
     const counts = new Map();
     for (const { name, unread } of this.talk.chats.all.values()) {
-      const count = Math.max(this.level(name) === 'all' ? unread : 0, items.get(name) ?? 0);
+      const forMe = items.get(name) ?? 0;
+      const alsoUnread = forMe && this.talk.threads.folds(name) ? this.talk.activity.listUnread(name).length : forMe;
+      const count = this.level(name) === 'all' ? Math.max(forMe, unread + forMe - alsoUnread) : forMe;
       if (count && (withMuted || this.level(name) !== 'nothing')) counts.set(name, count);
     }
     return counts;
@@ -124,6 +126,7 @@ export class Alerts {
     const { talk } = this;
     const name = chatOf(line, talk.me);
     if (this.mentions.has(line.id) && talk.threads.folds(name)) return talk.activity.refresh(line.id - 1);
+    if (this.mentions.has(line.id)) talk.activity.fetchDirectMention(line.id);
     if (line.from === talk.me || talk.chats.isRead(line)) return;
     const isCall = this.mentions.has(line.id);
     if (!isCall && this.level(name) !== 'all') {

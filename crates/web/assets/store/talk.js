@@ -235,6 +235,7 @@ this.typing.tick();
     this.presence.tick();
     this.logs.tick();
     this.alerts.tick();
+    this.activity.findTopLevelReplies();
     this.groups.tick();
     this.traits.tick();
     this.people.tick();

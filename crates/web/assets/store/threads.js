@@ -158,10 +158,12 @@ export class Threads {
     // Such a log has all replies to its lines.
     if (log.isLive && !folds) return;
     const roots = this.log ? [this.log.root] : [];
+    const placed = new Set();
     for (const row of rows) {
-      // A reply whose original is gone stands for its thread.
+      // The first reply whose original is gone stands for its thread. Later ones are in the room because they were broadcast.
       const root = row.original ? folds && row.quoted === null && row.original : row.text && row.id;
-      if (!root) continue;
+      if (!root || placed.has(root)) continue;
+      placed.add(root);
       roots.push(root);
       const summary = this.summaries.get(root);
       if (!summary) continue;

@@ -46,7 +46,7 @@ export function setUpActivity(talk, acts) {
   /** Opens the view in place of the welcome page, if something waits. A phone has its list there, which begins with such chats. */
   function arrive() {
     const { chats, activity, alerts } = talk;
-    if (talk.open || location.hash.length > 1 || history.state?.isSearch || isNarrow()) isArriving = false;
+    if (talk.open || location.hash.length > 1 || isNarrow()) isArriving = false;
     if (isArriving && chats.isListed && activity.isKnown && alerts.isKnown) {
       isArriving = false;
       if (alerts.badge) show();
@@ -61,9 +61,10 @@ export function setUpActivity(talk, acts) {
   }
 
   /** @param {ActivityRow} row @param {number} unseen */
-  function describeCause({ isMention, root, ids, count }, unseen) {
+  function describeCause(row, unseen) {
+    const { isMention, root, ids, count } = row;
     if (count) return `· ${counted(count)} new ${count > 1 ? 'messages' : 'message'}`;
-    if (isMention) return 'mentioned you';
+    if (isMention) return talk.activity.isMentionEdited(row) ? 'edited a message that mentioned you' : 'mentioned you';
     if (unseen) return `· ${counting(unseen, 'new reply', 'new replies')}`;
     return `· ${counting(Math.max(ids.length, talk.threads.summaries.get(root)?.replies ?? 0), 'reply', 'replies')}`;
   }
