@@ -77,7 +77,7 @@ export function setUpApp(talk, connection, changed) {
   const drawCluster = setUpClusterWatch(talk, connection);
   const activity = setUpActivity(talk, acts);
   setUpCatchUpKeys(talk, acts, activity.show);
-  const search = setUpSearch(talk, acts);
+  const search = setUpSearch(talk, acts, router.route);
   const { draw: drawSide, find, forget } = setUpSide(talk, acts, search.start);
   const drawPanels = setUpPanels(talk, acts);
   const drawPins = setUpPins(talk, acts);
@@ -235,7 +235,7 @@ export function setUpApp(talk, connection, changed) {
     else if (canNotify(keep)) notes.tell(line);
   }
 
-  $('back').onclick = () => go('');
+  $('back').onclick = () => search.returnToResults() || go('');
   $('unread').onclick = () => rows.seek('new');
   function sent() {
     // A reload must not lead back to a message that was left.

@@ -1,17 +1,21 @@
 // @ts-check
-// The search field, and its results in the main pane. The results have an entry in the browser's history, so *Back* returns to them.
+// The search field, and its results in the main pane. Their address is `#/search?q=…`, so *Back* and a reload return to them.
 
 import { addressOf, chatOf, inside } from '../connection/wire.js';
 import { drawName } from '../widgets/person-name.js';
 import { clock, shortDay } from '../store/log.js';
 import { MessageSearch } from '../store/message-search.js';
 import { directionOf } from '../store/text/direction.js';
+import { EMOJI } from '../store/text/emoji.js';
 import { flat } from '../store/text/text.js';
 import { avatar } from '../widgets/avatar.js';
 import { $, all, around, counting, el, isTouch, put, said, sync, visible } from '../widgets/dom.js';
 
 /** An excerpt begins this many characters before the first word that was found. */
 const BEFORE = 60;
+const ADDRESS = '#/search?';
+/** So many searches keep their results and their position. An older one is run again. */
+const KEPT_MAX = 10;
 const SCOPE = 'Search covers your direct messages, and only the rooms that you have joined.';
 
 /** Shows the part of a text that has the first of the words, with all of them marked. @param {string} text @param {string[]} words */
@@ -34,15 +38,28 @@ function summarize({ talk, typed, hits, problem, isLoading, hasMore }) {
   return `${hasMore ? 'The newest ' : ''}${counting(hits.length, 'result')} for ${words}`;
 }
 
-/** @param {Talk} talk @param {Acts} acts */
-export function setUpSearch(talk, { changed, go }) {
-  const field = $('query');
-  /** @type {MessageSearch | undefined} */
-  let search;
-  /** Where the results were scrolled to. A hidden element forgets that. */
-  let scrolled = 0;
+/** Returns the words of the search that the address names, if it names one. */
+const readAddress = () => (location.hash.startsWith(ADDRESS) && new URLSearchParams(location.hash.slice(ADDRESS.length)).get('q')) || '';
 
-  const isShown = () => Boolean(search && !talk.open && history.state?.isSearch);
+/** @param {Talk} talk @param {Acts} acts @param {() => void} route opens what the address names */
+export function setUpSearch(talk, { changed, go }, route) {
+  const field = $('query');
+  /**
+   * The recent searches by their words, the oldest first. A hidden element forgets where it was `scrolled` to. `basis` stands for what
+   * was known when the words were translated.
+   * @type {Map<string, { search: MessageSearch, scrolled: number, basis: string }>}
+   */
+  const kept = new Map();
+  /** The search whose results are in the page. @type {MessageSearch | undefined} */
+  let search;
+
+  const isShown = () => !talk.open && readAddress() !== '';
+
+  /** @param {string} address */
+  function visit(address) {
+    if (address !== location.hash) history.pushState({ of: talk.me }, '', address);
+    route();
+  }
 
   /** @param {string} typed */
   function start(typed) {
@@ -51,19 +68,42 @@ export function setUpSearch(talk, { changed, go }) {
     if (typed && isTouch()) field.blur();
     else field.focus();
     if (!typed) return;
-    search = new MessageSearch(talk, typed, Date.now());
-    $('hits').replaceChildren();
-    scrolled = 0;
-    if (!history.state?.isSearch) history.pushState({ of: talk.me, isSearch: true }, '', addressOf(''));
-    talk.show('');
+    if (!isShown()) talk.tab.set('beforeSearch', location.hash);
+    kept.delete(typed);
+    visit(ADDRESS + new URLSearchParams({ q: typed }));
   }
 
   function close() {
     field.value = '';
     if (!isShown()) return;
     forget();
-    history.back();
-    changed();
+    visit(talk.tab.get('beforeSearch') || addressOf(''));
+  }
+
+  /** @param {string} chat @param {number} id */
+  function openHit(chat, id) {
+    talk.tab.set('openedHit', { chat, results: location.hash });
+    go(chat, id);
+  }
+
+  /** Returns to the results if one of them has led to the open chat. Returns whether it has. */
+  function returnToResults() {
+    const hit = talk.tab.get('openedHit');
+    if (hit?.chat !== talk.open) return false;
+    visit(hit.results);
+    return true;
+  }
+
+  /** Returns the search that the address names, and starts it if need be. After a reload, the chats and the emoji come later. */
+  function findSearch() {
+    const typed = readAddress();
+    const basis = `${talk.chats.isListed} ${EMOJI.size}`;
+    const known = kept.get(typed);
+    if (known?.basis === basis) return known;
+    const fresh = { search: new MessageSearch(talk, typed, Date.now()), scrolled: 0, basis };
+    kept.set(typed, fresh);
+    if (kept.size > KEPT_MAX) kept.delete([...kept.keys()][0]);
+    return fresh;
   }
 
   /** @param {Line} line */
@@ -81,13 +121,21 @@ export function setUpSearch(talk, { changed, go }) {
     return el(
       'li',
       {},
-      el('button', { onclick: () => go(chat, line.id) }, avatar(line.from), head, ' ', excerpt(line.text, search?.query.words ?? [])),
+      el('button', { onclick: () => openHit(chat, line.id) }, avatar(line.from), head, ' ', excerpt(line.text, search?.query.words ?? [])),
     );
   }
 
   function draw() {
     const wasHidden = $('results').hidden;
     $('results').hidden = !isShown();
+    if (!talk.open && talk.tab.get('openedHit')) talk.tab.set('openedHit');
+    const shown = isShown() ? findSearch() : undefined;
+    const isAnother = shown && shown.search !== search;
+    if (isAnother) {
+      if (shown.search.typed !== search?.typed) field.value = shown.search.typed;
+      search = shown.search;
+      $('hits').replaceChildren();
+    }
     if (!search) return;
     const { hits, isLoading, hasMore } = search;
     sync(
@@ -96,14 +144,14 @@ export function setUpSearch(talk, { changed, go }) {
       makeHit,
       (row, { from }) => drawName(row.getElementsByClassName('who')[0], talk.people.get(from)),
     );
-    if (!isShown()) return;
+    if (!shown) return;
     search.fetchNext();
     put($('found'), summarize(search));
     const notes = search.query.unknownFilters.map((filter) => `“${inside(filter)}” is not a filter, so it counts as a word.`);
     put($('scope'), [...notes, SCOPE].join(' '));
     $('older').hidden = !hasMore || (isLoading && !hits.length);
     $('tips').hidden = hits.length > 0 || isLoading;
-    if (wasHidden) $('hitlist').scrollTop = scrolled;
+    if (wasHidden || isAnother) $('hitlist').scrollTop = shown.scrolled;
   }
 
   $('seek').onsubmit = (event) => {
@@ -117,7 +165,7 @@ export function setUpSearch(talk, { changed, go }) {
     changed();
   };
   $('endsearch').onclick = close;
-  $('hitlist').onscroll = () => isShown() && (scrolled = $('hitlist').scrollTop);
+  $('hitlist').onscroll = () => isShown() && (findSearch().scrolled = $('hitlist').scrollTop);
   field.onkeydown = $('results').onkeydown = (event) => {
     if (event.key === 'Escape') return close();
     const step = { ArrowUp: -1, ArrowDown: 1 }[event.key];
@@ -127,10 +175,11 @@ export function setUpSearch(talk, { changed, go }) {
     places[places.findIndex((place) => place === around(event, 'input, button')) + step]?.focus();
   };
 
-  /** Drops the search and its results. */
+  /** Drops the searches and their results. */
   function forget() {
+    kept.clear();
     search = undefined;
     $('hits').replaceChildren();
   }
-  return { start, draw, isShown, forget };
+  return { start, draw, isShown, forget, returnToResults };
 }
