@@ -75,6 +75,15 @@ test('names in filters are translated to those that the server knows', () => {
   assert.match(translateQuery(ann.talk, 'disk from:', NOW).problem, /^Type a name/);
 });
 
+test('a colon and a space begin a filter only before a known name or day', () => {
+  const { ann, write, find } = team();
+  write('send|#ops|not logged in: timeout', 'send|#ops|failed on: db1 with: status 3');
+  assert.deepEqual(find('not logged in: timeout'), ['not logged in: timeout']);
+  assert.deepEqual(find('failed on: db1 with: "status 3" from: dev in: ops'), ['failed on: db1 with: status 3']);
+  assert.deepEqual(translateQuery(ann.talk, 'after: from:dev with: @zoe', NOW).filters, ['from:dev', 'in:zoe']);
+  assert.equal(translateQuery(ann.talk, 'disk on: today', NOW).filters.length, 2);
+});
+
 test('days begin at local midnight, and after: includes the day that it names', () => {
   const { ann } = team();
   for (const [typed, ...filters] of [

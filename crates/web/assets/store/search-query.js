@@ -8,7 +8,7 @@ import { plain } from './log.js';
 
 /** A filter, a phrase in the quotation marks that the server knows, or a word. */
 const TOKEN =
-  /(?<filter>from|in|with|after|since|before|on|during):\s*(?<value>\S*)|["“”„«»「」](?<phrase>[^"“”„«»「」]*)["“”„«»「」]?(?<star>\*?)|\S+/giu;
+  /(?<filter>from|in|with|after|since|before|on|during):(?<gap>\s*)(?<value>\S*)|["“”„«»「」](?<phrase>[^"“”„«»「」]*)["“”„«»「」]?(?<star>\*?)|\S+/giu;
 /** A word that looks like a filter, such as `has:link`, and not like a URL or a path. */
 const FILTER_LIKE = /^\p{L}{2,}:(?=[^/\\:])/u;
 /** A word that may be the beginning of a longer one: *disk* also finds *disks*. */
@@ -16,6 +16,7 @@ const PREFIX = /^[\p{L}\p{N}]{3,}$/u;
 const PICTOGRAPH = /\p{Extended_Pictographic}/gu;
 /** The server's own ways to name a point in time: the id of a message, or a date with a time. */
 const POINT = /^(?:\d+|\d{4}-\d\d-\d\dT\S+)$/i;
+const NAME_FILTERS = ['from', 'in', 'with'];
 const WEEKDAYS = ['sunday', 'monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'saturday'];
 /** Each emoji can be stored in several ways. At most this many combinations are searched. */
 const SPELLINGS_MAX = 9;
@@ -62,6 +63,16 @@ function translateName(talk, filter, value) {
   return [`in:${isWhole ? '' : '#'}${name}`];
 }
 
+/**
+ * Whether the word after a filter and a space is its value, as in `from: bob`. In `not logged in: timeout` it is not.
+ * @param {Store} talk @param {string} filter @param {string} value @param {number} now
+ */
+function isValue(talk, filter, value, now) {
+  if (!NAME_FILTERS.includes(filter)) return findDay(value.toLowerCase(), now) !== null;
+  const name = foldName(value);
+  return /^[@#]|^me$/.test(name) || talk.directory.hasAccount(name) || (filter === 'in' && talk.chats.all.has(`#${name}`));
+}
+
 /** Lists the ways in which the emoji of a text may be stored: as themselves, or by a name, which the server indexes as words. @param {string} text */
 function listSpellings(text) {
   let spellings = [text];
@@ -77,12 +88,19 @@ export function translateQuery(talk, typed, now) {
   const filters = [];
   const terms = [];
   let problem = '';
-  for (const { 0: token, groups = {} } of asText(typed).matchAll(TOKEN)) {
-    const { value, phrase, star } = groups;
+  const query = asText(typed);
+  const tokens = new RegExp(TOKEN);
+  for (let match; (match = tokens.exec(query));) {
+    const { 0: token, groups = {} } = match;
+    const { gap, value, phrase, star } = groups;
     const filter = groups.filter?.toLowerCase();
     if (!filter) {
       terms.push(phrase === undefined ? token : `"${phrase}"${star}`);
-    } else if (['from', 'in', 'with'].includes(filter)) {
+    } else if (gap && !isValue(talk, filter, value, now)) {
+      // With its colon, the server would take the word for a filter.
+      terms.push(groups.filter);
+      tokens.lastIndex -= value.length;
+    } else if (NAME_FILTERS.includes(filter)) {
       if (!value) problem = `Type a name after ${filter}:`;
       filters.push(...translateName(talk, filter, value));
     } else {
