@@ -9,6 +9,7 @@ import { findVideoType } from './videos.js';
 
 const CANNOT_SHOW = 'This file cannot be shown here. Save it, and open it with another program.';
 
+const NO_PICTURE = 'The picture cannot be shown in this browser. Save the file, and open it with another program.';
 /** @param {HTMLDialogElement} dialog @param {HTMLElement} state @param {Blob} video */
 function play(dialog, state, video) {
   const player = el('video', { controls: true, autoplay: true, playsInline: true, src: URL.createObjectURL(video) });
@@ -17,6 +18,8 @@ function play(dialog, state, video) {
     put(state, CANNOT_SHOW);
   };
   dialog.addEventListener('close', () => URL.revokeObjectURL(player.src));
+  // A browser that cannot decode the picture reports no error, and plays the sound.
+  player.onloadeddata = player.onresize = () => put(state, player.videoWidth ? '' : NO_PICTURE);
   put(state, '');
   dialog.append(player);
 }
