@@ -1,6 +1,7 @@
 // @ts-check
 // Shows the pictures in the conversation, and the large view of one.
 
+import { closeOnBack } from '../../widgets/close-on-back.js';
 import { $, all, button, el, put } from '../../widgets/dom.js';
 import { inside } from '../../connection/wire.js';
 
@@ -49,7 +50,10 @@ export function setUpPictures(talk, load, save) {
     empty(large);
     put($('picturename'), (large.alt = name));
     $('save').onclick = null;
-    if (!dialog.open) dialog.showModal();
+    if (!dialog.open) {
+      dialog.showModal();
+      closeOnBack(dialog);
+    }
     const found = known ?? (await load(id, signal));
     if (signal.aborted) return;
     if (typeof found === 'string') return talk.fail(found);

@@ -1,6 +1,7 @@
 // @ts-check
 // Shows a text or a video in a dialog. Its bytes decide which it is.
 
+import { closeOnBack } from '../../widgets/close-on-back.js';
 import { copyButton } from '../../widgets/copy-button.js';
 import { showDialog } from '../../widgets/dialogs.js';
 import { el, put } from '../../widgets/dom.js';
@@ -8,8 +9,8 @@ import { ENCODINGS, SHOWN_BYTES, decodeText, guessEncoding } from './text-files.
 import { findVideoType } from './videos.js';
 
 const CANNOT_SHOW = 'This file cannot be shown here. Save it, and open it with another program.';
-
 const NO_PICTURE = 'The picture cannot be shown in this browser. Save the file, and open it with another program.';
+
 /** @param {HTMLDialogElement} dialog @param {HTMLElement} state @param {Blob} video */
 function play(dialog, state, video) {
   const player = el('video', { controls: true, autoplay: true, playsInline: true, src: URL.createObjectURL(video) });
@@ -17,9 +18,9 @@ function play(dialog, state, video) {
     player.remove();
     put(state, CANNOT_SHOW);
   };
-  dialog.addEventListener('close', () => URL.revokeObjectURL(player.src));
   // A browser that cannot decode the picture reports no error, and plays the sound.
   player.onloadeddata = player.onresize = () => put(state, player.videoWidth ? '' : NO_PICTURE);
+  dialog.addEventListener('close', () => URL.revokeObjectURL(player.src));
   put(state, '');
   dialog.append(player);
 }
@@ -28,6 +29,7 @@ function play(dialog, state, video) {
 export async function showAttachment(name, load) {
   const state = el('p', { className: 'hint', role: 'status' }, 'Loading…');
   const dialog = showDialog('text-file', name, state);
+  closeOnBack(dialog);
   const loading = new AbortController();
   dialog.addEventListener('close', () => loading.abort());
   const file = await load(loading.signal);
