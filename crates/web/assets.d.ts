@@ -123,6 +123,8 @@ type Attachment = {
 type Reaction = { kind: string; names: string[]; others: number };
 /** The file of a message. */
 type Attached = { bytes: number; type: string; name: string };
+/** Messages whose pictures can be paged through, and the element that scrolls them. A pane is one. */
+type Gallery = { log?: { lines: { id: number }[]; about: Map<number, { file?: Attached }> }; part(id: 'log'): HTMLElement };
 /** What is known about a line. */
 type Known = {
   reactions: Reaction[];
@@ -253,9 +255,16 @@ type Person = { name: string; displayName: string; isAdmin: boolean; isSuspended
 /** Daily quiet hours. `from` and `until` are times of day as `HH:MM` in the time zone `zone`. */
 type QuietHours = { from: string; until: string; zone: string };
 /** The pinned messages of a room as of the time `savedAt`, and who may set its topic. */
-type RoomPins = { lines: Line[]; savedAt: number; topicBy: string };
+type RoomPins = { lines: (Line & { file?: Attached })[]; savedAt: number; topicBy: string };
 /** A `pins` request without a reply, and the changes that events have reported since it was sent. */
-type PinFetch = { room: string; pinned: Set<number>; unpinned: Set<number>; edited: Map<number, string>; topicBy?: string };
+type PinFetch = {
+  room: string;
+  pinned: Set<number>;
+  unpinned: Set<number>;
+  edited: Map<number, string>;
+  files: Map<number, Attached>;
+  topicBy?: string;
+};
 /** A valid link. `target` has the rooms of an invitation, or the account of a reset link. */
 type AdminLink = { id: string; kind: string; by: string; expires: number; usesLeft: number; target: string };
 /** A tab of the admin panel. `load` fetches what it shows. */

@@ -80,7 +80,7 @@ export function setUpApp(talk, connection, changed) {
   const search = setUpSearch(talk, acts, router.route);
   const { draw: drawSide, find, forget } = setUpSide(talk, acts, search.start);
   const drawPanels = setUpPanels(talk, acts);
-  const drawPins = setUpPins(talk, acts);
+  const drawPins = setUpPins(talk, acts, (gallery, item) => files.show(gallery, item));
   const drawAdmin = setUpAdmin(talk, acts);
   const [chatPane, threadPane] = [new Pane(talk, false), new Pane(talk, true)];
   const transfer = createTransfer(talk, link);

@@ -7,6 +7,12 @@ import { inside, unturned } from '../connection/wire.js';
 const TOGETHER = 5 * 60_000;
 const FOLDED_MAX = 200;
 
+/** Reads the value of the event `file`. @param {string} value @returns {Attached} */
+export function readFileEvent(value) {
+  const [, bytes, type, ...name] = value.split('|');
+  return { bytes: Number(bytes), type, name: unturned(name.join('|')) };
+}
+
 export class Log {
   /** @type {Item[]} */
   lines = [];
@@ -152,7 +158,7 @@ export class Log {
     if (what === 'replied') about.original = Number(rest[0]);
     else if (what === 'broadcast') about.isBroadcast = true;
     else if (what === 'mentioned') about.isCall = true;
-    else if (what === 'file') about.file = { bytes: Number(rest[0]), type: rest[1], name: unturned(rest.slice(2).join('|')) };
+    else if (what === 'file') about.file = readFileEvent(value);
     else if (what === 'edited') about.isEdited = true;
     else this.count(about, what === 'reacted', by.split(','), rest);
   }

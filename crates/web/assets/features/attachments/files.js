@@ -25,7 +25,7 @@ export function save(name, blob) {
 export function setUpFiles(talk, load, { fail }) {
   const pictures = setUpPictures(talk, load, save);
 
-  /** The file of a message. @param {Pane} pane @param {Item} item */
+  /** The file of a message. @param {Gallery} pane @param {Item} item */
   function show(pane, { id, file }) {
     const { type, bytes, name } = /** @type {Attached} */ (file);
     const saver = button('Save');

@@ -36,7 +36,7 @@ export function setUpPictures(talk, load, save) {
     image.removeAttribute('src');
   }
 
-  /** @param {Pane} pane @param {number} id @param {Blob} [known] */
+  /** @param {Gallery} pane @param {number} id @param {Blob} [known] */
   async function enlarge(pane, id, known) {
     const fileOf = (/** @type {number} */ of) => pane.log?.about.get(of)?.file;
     const ids = pane.log?.lines.map((line) => line.id).filter((one) => isPicture(`${fileOf(one)?.type}`)) ?? [];
@@ -70,7 +70,7 @@ export function setUpPictures(talk, load, save) {
 
   /**
    * A box that has its size before the picture is there. `row` offers it as a file.
-   * @param {Pane} pane @param {number} id @param {Attached} file @param {string} size @param {(Node | string)[]} row
+   * @param {Gallery} pane @param {number} id @param {Attached} file @param {string} size @param {(Node | string)[]} row
    */
   function show(pane, id, { name, bytes }, size, row) {
     const image = el('img', { alt: name });

@@ -7,10 +7,22 @@ import { $, button, el, makeItem, put, sync, updateItem } from '../../widgets/do
 /** @param {number} time */
 const formatTime = (time) => new Date(time).toLocaleString('en-GB', { dateStyle: 'medium', timeStyle: 'short' });
 
-/** Returns the function that draws the button and the dialog. @param {Talk} talk @param {Acts} acts */
-export function setUpPins(talk, { go }) {
+/**
+ * Returns the function that draws the button and the dialog.
+ * @param {Talk} talk @param {Acts} acts @param {(gallery: Gallery, item: Item) => Node} showFile
+ */
+export function setUpPins(talk, { go }, showFile) {
   /** @type {{ room: string, dialog: HTMLDialogElement, notice: HTMLElement, list: HTMLElement, empty: HTMLElement } | undefined} */
   let shown;
+
+  /** @type {Gallery} */
+  const gallery = {
+    get log() {
+      const lines = talk.pins.linesOf(shown?.room ?? '');
+      return { lines, about: new Map(lines.map((line) => [line.id, line])) };
+    },
+    part: () => shown?.dialog ?? document.body,
+  };
 
   $('pins').onclick = () => {
     const room = talk.open;
@@ -45,7 +57,7 @@ export function setUpPins(talk, { go }) {
       message,
       { ...line, displayName: talk.people.get(line.from).displayName, isBot: talk.traits.isBot(line.from) },
       talk.me,
-      () => el('span'),
+      (item) => showFile(gallery, item),
     );
     put(message.getElementsByTagName('time')[0], formatTime(line.time));
     buttons.lastChild.hidden = !talk.pins.isCurrent(line.to);

@@ -6,6 +6,7 @@
 // the message is not known to be pinned.
 
 import { message } from '../../connection/wire.js';
+import { readFileEvent } from '../../store/log.js';
 import { explain } from '../../store/people/requests.js';
 import { listSavedRooms, loadCurrentAt, loadPins, saveCurrentAt, savePins } from './saved-pins.js';
 
@@ -150,7 +151,7 @@ export class Pins {
   fetch(room) {
     const { talk } = this;
     /** @type {PinFetch} */
-    const fetching = { room, pinned: new Set(), unpinned: new Set(), edited: new Map() };
+    const fetching = { room, pinned: new Set(), unpinned: new Set(), edited: new Map(), files: new Map() };
     this.fetching = fetching;
     this.fetchedAt = talk.now;
     this.urgent.delete(room);
@@ -165,14 +166,14 @@ export class Pins {
   }
 
   /** Stores the reply to `pins`. Events may have overtaken it. @param {PinFetch} fetched @param {Reply} reply */
-  onFetched({ room, pinned, unpinned, edited, topicBy }, { code, data, fields }) {
+  onFetched({ room, pinned, unpinned, edited, files, topicBy }, { code, data, fields }) {
     if (code === 'NOT_A_MEMBER' || code === 'NO_SUCH_ROOM') this.drop(room);
     this.checked.add(room);
     if (code) return;
     const fetched = data.map(message);
     const lines = fetched
       .filter(({ id }) => !unpinned.has(id) && !this.talk.logs.erased.includes(id))
-      .map((line) => ({ ...line, text: edited.get(line.id) ?? line.text }));
+      .map((line) => ({ ...line, text: edited.get(line.id) ?? line.text, ...(files.has(line.id) && { file: files.get(line.id) }) }));
     this.rooms.set(room, { lines, savedAt: Date.now(), topicBy: topicBy ?? fields?.[4] ?? 'owner' });
     this.save(room);
     if ([...pinned].some((id) => !this.has(room, id))) this.urgent.add(room);
@@ -180,6 +181,7 @@ export class Pins {
 
   /** Handles an event, and returns whether it was about pins or `topic_by`. @param {string[]} event */
   onEvent([, room, , what, , value]) {
+    if (what === 'file' && this.fetching?.room === room) this.fetching.files.set(parseInt(value), readFileEvent(value));
     if (what === 'pinned') this.onPinned(room, parseInt(value));
     else if (what === 'unpinned') this.onUnpinned(room, parseInt(value));
     else if (what === 'topic_by') this.onTopicBy(room, value);
