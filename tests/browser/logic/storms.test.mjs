@@ -4,6 +4,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { inside } from '../../../crates/web/assets/connection/wire.js';
+import { titleOfText } from '../../../crates/web/assets/features/oncall/titles.js';
 import { findStorms } from '../../../crates/web/assets/features/oncall/storms.js';
 import { parseAlertLine } from '../../../crates/web/assets/store/text/alerts.js';
 
@@ -33,4 +35,10 @@ test('only the first word of a text gives the state of an alert', () => {
   assert.deepEqual(parseAlertLine('RESOLVED DiskFull'), { isFiring: false, rest: 'DiskFull' });
   for (const text of ['FIRING', 'firing DiskFull', 'FIRINGS today', 'see\nFIRING DiskFull'])
     assert.equal(parseAlertLine(text), undefined, text);
+});
+
+test('neither a title nor any other text in a sentence can turn the words after it around', () => {
+  assert.equal(titleOfText('disk\u2069\u202e is full'), 'disk is full');
+  assert.equal(inside('disk\u2069\u202e is \u2067full'), '\u2068disk is \u2067full\u2069\u2069');
+  assert.equal(inside(`to ${inside('שרה')}`), '\u2068to \u2068שרה\u2069\u2069');
 });

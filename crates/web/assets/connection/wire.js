@@ -33,8 +33,20 @@ export function message([, id, from, to, time, text]) {
 /** The chat that a message belongs to: a room, or the other person. @param {{ from: string, to: string }} line @param {string} me */
 export const chatOf = ({ from, to }, me) => (to.startsWith('#') || from === me ? to : from);
 
-/** A name or a text inside a sentence. Written from right to left, it must not turn the others around. @param {string} text */
-export const inside = (text) => `\u2068${text}\u2069`;
+/**
+ * A name or a text inside a sentence. Written from right to left, it must not turn the others around. So it may neither end its isolation
+ * nor leave one open, and loses the characters that override a direction.
+ * @param {string} text
+ */
+export function inside(text) {
+  let depth = 0;
+  const balanced = `${text}`.replace(/[\u202a-\u202e\u2066-\u2069]/g, (mark) => {
+    if (mark < '\u2066' || (mark === '\u2069' && depth === 0)) return '';
+    depth += mark === '\u2069' ? -1 : 1;
+    return mark;
+  });
+  return `\u2068${balanced}${'\u2069'.repeat(depth + 1)}`;
+}
 
 /** Without the characters that reverse the text after them: `\u202egnp.exe` looks like `exe.png`. @param {string} name */
 export const unturned = (name) => name.replace(/[\u202a-\u202e\u2066-\u2069]/g, '');

@@ -1,7 +1,7 @@
 // @ts-check
 // The titles of incidents, and the order that pages, the banner and the list share. Pure.
 
-import { BREAK } from '../../connection/wire.js';
+import { BREAK, unturned } from '../../connection/wire.js';
 import { parseAlertLine } from '../../store/text/alerts.js';
 import { urgencyOf } from './urgency.js';
 import { summarise } from './wording.js';
@@ -9,8 +9,9 @@ import { summarise } from './wording.js';
 /** A storm's row names this many kinds of incidents. */
 const GROUPS_SHOWN = 3;
 
-/** Makes a title of a text's first line, where no card is known. @param {string} text */
-export function titleOfText(text) {
+/** Makes a title of a text's first line, where no card is known. No title turns the words after it around. @param {string} written */
+export function titleOfText(written) {
+  const text = unturned(written);
   const alert = parseAlertLine(text.trim().split(BREAK)[0]);
   if (!alert) return summarise(text).split('\n')[0];
   return alert.rest.split(/; | \(\w+=| runbook: | https?:\/\/\S*(?:$| runbook: | http)/)[0];
@@ -19,7 +20,7 @@ export function titleOfText(text) {
 /** The title of an incident in every view, with the number of its alerts as a page has it. @param {Pick<Incident, 'text' | 'card'>} incident */
 export function titleOf({ text, card }) {
   if (!card) return titleOfText(text);
-  const [{ title }] = card.alerts;
+  const title = unturned(card.alerts[0].title);
   return `${card.traits.includes('text') ? summarise(title) : title}${card.firing > 1 ? ` (1 of ${card.firing} alerts)` : ''}`;
 }
 
