@@ -17,8 +17,8 @@ import { BREAK, mayHoldPassword } from '../connection/wire.js';
 /** The shorter side of a tablet has so many pixels. Its bars take less of the screen than this, and a keyboard on it more. */
 const TABLET = 600;
 const BARS = 280;
-/** The beginning of an `:emoji:`. A time of day is none. */
-const EMOJI_BEGUN = /(?<![^\s(]):[\w+-]{2,}$/u;
+/** The beginning of an `:emoji:`. A number, such as a time of day, a score or a port, is none. */
+const EMOJI_BEGUN = /(?<![^\s(]):(?!\d+$)[\w+-]{2,}$/u;
 /** The beginning of a `#room`. A number, such as that of an issue, is none. */
 const ROOM_BEGUN = /(?<![^\s(])#(?!\d+$)[\p{L}\p{M}\p{N}._-]+$/u;
 
