@@ -9,6 +9,7 @@ import { EMOJI, findEmoji, learnEmoji } from '../../../crates/web/assets/store/t
 import { findMentions, findTypedMention, foldName } from '../../../crates/web/assets/store/text/mentions.js';
 import { isFromBot } from '../../../crates/web/assets/store/text/bots.js';
 import { highlightMentions } from '../../../crates/web/assets/store/text/mention-highlights.js';
+import { withLinks } from '../../../crates/web/assets/store/text/pasted-links.js';
 import { scan } from '../../../crates/web/assets/store/text/scanner.js';
 import { flat, shape, toPlainText } from '../../../crates/web/assets/store/text/text.js';
 import { BREAK } from '../../../crates/web/assets/connection/wire.js';
@@ -446,6 +447,20 @@ test('a link has all of its JSON, but not the quotation marks around it', () => 
   ]) {
     for (const text of [link, `see "${link}".`, `{"url":"${link}","a":1}`, `[graph](${link})`]) assert.deepEqual(links(text), [link], text);
   }
+});
+
+test('a pasted link keeps its address, at its own place, unless the text has that already', () => {
+  const url = 'https://a.example/x';
+  for (const [text, words, offset, expected] of /** @type {const} */ ([
+    ['Follow the runbook first', 'the\n  runbook', 6, `Follow [the runbook](${url}) first`],
+    ['not here but here', 'here', 10, `not here but [here](${url})`],
+    ['see [1]', '[1]', 3, `see [1] (${url})`],
+    ['see a.example/x', 'a.example/x', 3, 'see a.example/x'],
+    ['ask #ops', '#ops', 3, 'ask #ops'],
+  ])) {
+    assert.equal(withLinks(text, [{ words, url, offset }]), expected);
+  }
+  assert.equal(withLinks('run', [{ words: 'run', url: 'javascript:run()', offset: 0 }]), 'run');
 });
 
 /** What markup is made of. */

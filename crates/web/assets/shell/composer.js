@@ -4,6 +4,7 @@
 import { findCommands, runCommand } from './commands.js';
 import { pickEmoji } from '../widgets/dialogs.js';
 import { setUpLongText } from './long-text.js';
+import { keepPastedLinks } from './paste-links.js';
 import { isComposing, isTouch, put } from '../widgets/dom.js';
 import { appendToDraft } from '../store/drafts.js';
 import { directionOf } from '../store/text/direction.js';
@@ -205,6 +206,7 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
     }
   };
 
+  keepPastedLinks(message);
   suggest(message, findWord, (word, show) => {
     const begun = word.slice(1);
     if (word[0] === '/') return show(edit ? [] : findCommands(word), Infinity);
