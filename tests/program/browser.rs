@@ -257,6 +257,12 @@ fn activity_lists_all_that_waits_and_clears_only_that() {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
+fn texts_searches_and_files_arrive_as_they_were_written() {
+    browse("chat/texts.mjs");
+}
+
+#[test]
 #[ignore = "needs Chromium and Gitea"]
 fn a_team_signs_in_through_two_real_providers() {
     browse("accounts/company-login.mjs");
