@@ -75,6 +75,27 @@ test('the field keeps the address of a pasted link, and takes a number after a c
   await line(page, '1 :10').waitFor();
 });
 
+test('a text that looks like a login is sent only after a question, each time', async (t) => {
+  const { page } = await enter(t, 'eve');
+  const field = page.locator('#message');
+  const answer = async (/** @type {string} */ text, /** @type {string} */ label) => {
+    await field.fill(text);
+    await field.press('Enter');
+    await button(page.getByRole('dialog'), label).click();
+  };
+  for (const text of ['/login is broken', '2|3 replicas up']) {
+    await answer(text, 'Send anyway');
+    await page.locator('#log .line:not(.sending)').getByText(text).waitFor();
+  }
+  await answer('2|3 replicas up', 'Cancel');
+  assert.equal(await field.inputValue(), '2|3 replicas up');
+  await field.fill('');
+  await field.press('ArrowUp');
+  await answer('1|3 replicas up', 'Save anyway');
+  await page.locator('#log .edited').waitFor();
+  assert.deepEqual(await page.locator('#log .line .text').allTextContents(), ['/login is broken', '1|3 replicas up']);
+});
+
 test('search results survive a reload, the back arrow of a phone, and a second search', async (t) => {
   const { page, post } = await enter(t, 'cyd', PHONE);
   await post('not logged in: timeout');

@@ -2,7 +2,7 @@
 // The message field: it sends, replies and corrects. What is not sent yet is kept for each chat and thread, also over a reload.
 
 import { findCommands, runCommand } from './commands.js';
-import { pickEmoji } from '../widgets/dialogs.js';
+import { pickEmoji, question } from '../widgets/dialogs.js';
 import { setUpLongText } from './long-text.js';
 import { keepPastedLinks } from './paste-links.js';
 import { isComposing, isTouch, put } from '../widgets/dom.js';
@@ -148,6 +148,14 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
     if (chat === typedIn && !message.value && !edit) fill(typed);
   }
 
+  /** A text that begins like a login may be one that was meant for another window, or a report such as `/login is broken`. */
+  async function askAboutPassword() {
+    const [typed, typedIn] = [message.value, chat];
+    const note = 'This looks like a command with a password. If it has one, others will read it.';
+    const isSure = await question(edit ? 'Save this text?' : 'Send this message?', edit ? 'Save anyway' : 'Send anyway', [], note);
+    if (isSure && chat === typedIn && message.value === typed) talk.messages.confirm(typed, () => pane.part('say').requestSubmit());
+  }
+
   pane.part('say').onsubmit = (event) => {
     event.preventDefault();
     const typed = message.value.trim();
@@ -156,6 +164,7 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
     // As a reply, a question mark is a question.
     const command = !edit && runCommand(talk, acts, typed === '?' && !original ? '/help' : typed);
     if (command) return followCommand(command, typed);
+    if (talk.messages.needsConfirmation(message.value)) return askAboutPassword();
     if (!(edit ? talk.messages.edit(edit.id, message.value) : files.send(pane, message.value, original))) return;
     message.value = '';
     if (!edit) acts.sent();

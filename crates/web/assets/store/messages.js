@@ -22,6 +22,8 @@ export class Messages {
   #needs;
   /** The unknown command that was refused last. */
   #unknown = '';
+  /** The text that the person is sending although it looks like a password. */
+  #confirmed = '';
 
   /** @param {Needs} needs */
   constructor(needs) {
@@ -102,14 +104,27 @@ export class Messages {
     }));
   }
 
+  /** Whether a text looks like a command with a password, and the person has not confirmed it. @param {string} typed */
+  needsConfirmation(typed) {
+    const text = asText(typed);
+    return text !== this.#confirmed && mayHoldPassword(text);
+  }
+
+  /** Lets `send` send such a text, this once. @param {string} typed @param {() => void} send */
+  confirm(typed, send) {
+    this.#confirmed = asText(typed);
+    send();
+    this.#confirmed = '';
+  }
+
   /** What was typed, as the text of a message. Nothing if it must not be sent. @param {string} typed */
   checked(typed) {
     const { open, me } = this.#needs.getPlace();
     const text = asText(typed);
     if (!text || !open || !me) return '';
     // Meant for one person perhaps, it must not reach a room.
-    const command = commandIn(text);
-    const isSecret = mayHoldPassword(text);
+    const command = text === this.#confirmed ? '' : commandIn(text);
+    const isSecret = this.needsConfirmation(text);
     if (isSecret || command || isTooLong(text)) {
       this.#unknown = command;
       const unknown = command
@@ -148,7 +163,7 @@ export class Messages {
   edit(target, typed) {
     const text = asText(typed);
     const isLong = pieces(text).length > 1;
-    const isSecret = mayHoldPassword(text);
+    const isSecret = this.needsConfirmation(text);
     if (isLong || isSecret) this.#needs.showNotice(`Not saved. ${isSecret ? 'Others would read the password.' : sentence('TOO_LONG')}`);
     if (!text || isLong || isSecret) return false;
     return text === this.#findShown(target).text || this.#add({ kind: 'edit', target, text });
