@@ -16,11 +16,16 @@ test('a name becomes one that the server takes, and keeps its extension', () => 
   assert.equal(fileName(' '), 'file');
   for (const letter of ['a', 'é', '页', '😀']) {
     const name = fileName(`${letter.repeat(200)}.tar.gz`);
-    assert.match(name, /^[\p{L}\p{So}]+(\.tar)?\.gz$/u);
+    assert.match(name, /^[\p{L}\p{So}]+…[\p{L}\p{So}]+\.tar\.gz$/u);
     const bytes = Buffer.byteLength(name);
     assert.ok(bytes <= 128 && bytes > 124, `${bytes}`);
   }
-  assert.equal(fileName(`${'.'.repeat(10)}${'a'.repeat(200)}`).length, 128);
+  assert.equal(Buffer.byteLength(fileName(`${'.'.repeat(10)}${'a'.repeat(200)}`)), 128);
+  assert.equal(fileName('a'.repeat(128)), 'a'.repeat(128));
+  assert.equal(
+    fileName('Протокол совещания о переносе базы данных в новый центр обработки, редакция 2.docx'),
+    'Протокол совещания о переносе базы данных…тр обработки, редакция 2.docx',
+  );
 });
 
 test('sizes are readable', () => {

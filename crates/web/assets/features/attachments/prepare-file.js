@@ -7,17 +7,31 @@ import { removeVideoLocation } from './video-location.js';
 
 /** The server's limit for the name of a file. */
 const NAME_BYTES = 128;
+/** A name that is shortened keeps so much of its end, which has the extension, and often a version or a date. */
+const NAME_END_BYTES = 48;
+const ELLIPSIS = '…';
 
-/** A name that the server takes, with the same extension. @param {string} name */
+const countBytes = (/** @type {string} */ text) => new TextEncoder().encode(text).length;
+
+/** Returns the first characters that fit into so many bytes. @param {string[]} characters @param {number} bytes */
+function takeFitting(characters, bytes) {
+  let used = 0;
+  return characters.filter((character) => (used += countBytes(character)) <= bytes);
+}
+
+/** A name that the server takes. One that is too long loses its middle. @param {string} name */
 export function fileName(name) {
   const clean =
     unturned(name)
       .replace(/[/\p{Cc}\p{Cs}\p{Zl}\p{Zp}]/gu, '_')
       .trim() || 'file';
-  const [end] = clean.match(/\.[^.]{1,16}$/u) ?? [''];
-  const begin = clean.slice(0, clean.length - end.length);
-  const room = new Uint8Array(NAME_BYTES - new TextEncoder().encode(end).length);
-  return begin.slice(0, new TextEncoder().encodeInto(begin, room).read) + end;
+  if (countBytes(clean) <= NAME_BYTES) return clean;
+  const end =
+    ELLIPSIS +
+    takeFitting([...clean].reverse(), NAME_END_BYTES)
+      .reverse()
+      .join('');
+  return takeFitting([...clean], NAME_BYTES - countBytes(end)).join('') + end;
 }
 
 /** @param {number} bytes */
