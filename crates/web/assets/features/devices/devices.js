@@ -4,8 +4,8 @@
 import { query } from '../oncall/requests.js';
 
 /**
- * `used` is a time, or empty. `isLast` says that no other device gets pages.
- * @typedef {{ id: string, label: string, used: string, isOwn: boolean, isPhone: boolean, getsPages: boolean, isLast: boolean }} Device
+ * `used` is a time, or empty. `isLast` says that no other device gets pages. `isRevoked` marks a connection that has outlasted its ticket.
+ * @typedef {{ id: string, label: string, used: string, isOwn: boolean, isPhone: boolean, getsPages: boolean, isLast: boolean, isUnconfirmed: boolean, isRevoked: boolean }} Device
  */
 
 /** The id under which the key of the account's calendar is listed. */
@@ -52,6 +52,8 @@ function parseDevice([, id, used, list, ...label]) {
     isPhone: words.includes('phone'),
     getsPages: words.includes('pages'),
     isLast: words.includes('last'),
+    isUnconfirmed: words.includes('unconfirmed'),
+    isRevoked: words.includes('revoked'),
   };
 }
 
@@ -67,8 +69,10 @@ export async function listDevices(talk) {
 export const nameOf = ({ id, label, isPhone }) => (isPhone ? `Phone with ${label}` : label || `Unnamed login ${id}`);
 
 /** @param {Device} device @param {number} now */
-export function describeUse({ id, used, isOwn, isPhone }, now) {
+export function describeUse({ id, used, isOwn, isPhone, isUnconfirmed, isRevoked }, now) {
   if (isOwn) return 'This device';
+  if (isUnconfirmed) return 'Unconfirmed: it rings, but shows no texts';
+  if (isRevoked) return 'Still connected, without a stored sign-in';
   if (id === CALENDAR) return 'Shows your shifts to whoever has it';
   if (!used) return isPhone ? 'Not tested yet' : 'No use recorded yet';
   const when = new Date(used).toLocaleString('en-GB', { dateStyle: 'medium', timeStyle: 'short' });

@@ -8,6 +8,7 @@ import { query } from '../oncall/requests.js';
 import { confirmLoss, showDialog } from '../../widgets/dialogs.js';
 import { button, el, put, sync } from '../../widgets/dom.js';
 import { showRequestForm, textField } from '../../widgets/forms.js';
+import { openPhoneGuide } from '../phones/guide.js';
 import { CALENDAR, LAST_WAY_WARNING, describeUse, labelFor, listDevices, nameOf } from './devices.js';
 import { askForTicket } from './new-ticket.js';
 
@@ -73,6 +74,11 @@ export async function openDevices(talk) {
     else load();
   }
 
+  function confirmPhones() {
+    dialog.close();
+    openPhoneGuide(talk);
+  }
+
   /** Resolves with the devices, unless they cannot be listed. */
   async function load() {
     const { devices, problem } = await listDevices(talk);
@@ -97,12 +103,13 @@ export async function openDevices(talk) {
     const facts = [describeUse(device, Date.now()), device.getsPages && 'gets pages'].filter(Boolean).join(' · ');
     item.firstChild.replaceChildren(
       el('div', {}, el('b', { dir: 'auto' }, name), el('small', {}, facts)),
+      device.isUnconfirmed ? button('Confirm', { ariaLabel: `Confirm ${name}`, onclick: confirmPhones }) : '',
       button(label, { ariaLabel: `${label} ${name}`, onclick }),
     );
   }
 
   const add = button('Add a terminal or IRC client', { hidden: !talk.shell.provider, onclick: () => askForTicket(talk, load) });
-  showDialog('wide devices', 'Your devices', list, status, add);
+  const dialog = showDialog('wide devices', 'Your devices', list, status, add);
   // A ticket can be older than labels.
   if ((await load())?.some(({ isOwn, label }) => isOwn && !label)) {
     await query(talk, ['device', 'label', labelFor(navigator.userAgent)]);

@@ -5,6 +5,7 @@ import { isPassword } from '../../connection/wire.js';
 import { el } from '../../widgets/dom.js';
 import { showRequestForm, textField } from '../../widgets/forms.js';
 import { warnAboutOwnLinks } from '../admin/own-links.js';
+import { askAboutLostDevice } from '../phones/lost-device.js';
 import { PASSWORD_HINT, checkNewPassword } from './new-password.js';
 
 const NOTE =
@@ -26,6 +27,7 @@ export function askForNewPassword(talk) {
     if (problem) return problem;
     dialog.close();
     talk.showNotice('Your password was changed. Other devices have to sign in again.');
+    askAboutLostDevice(talk, password);
     return '';
   });
 }

@@ -85,7 +85,7 @@ export function setUpCompanyLogin(talk, connection, { changed, fail, showNotice,
 
   function askToSignOutEverywhere() {
     const password = passwordField(talk, ['signOut']);
-    const note = `All your devices, this one too, get no notifications or pages until you sign in on them again. Your phones must be confirmed again. If a device was stolen, first end its session at ${providerName(talk)}.`;
+    const note = `All your devices, this one too, get no notifications until you sign in on them again. A phone with ntfy or Pushover still rings, but gets no texts until you confirm it. If a device was stolen, first end its session at ${providerName(talk)}.`;
     showRequestForm('Sign out everywhere?', 'Sign out everywhere', [el('p', {}, note), warnAboutOwnLinks(talk), password.row], async () => {
       const { problem } = await requestWithPassword(talk, password.read(), ['company', 'signout']);
       if (!problem) signOut();

@@ -44,6 +44,6 @@ export function sendTestPage(talk, method) {
 export function describeContact(contact) {
   if (!contact) return 'Not set up';
   if (contact.state === 'disabled') return 'Disabled, because your password was reset';
-  if (contact.state === 'unconfirmed') return 'Rings, but cannot acknowledge since your password changed';
+  if (contact.state === 'unconfirmed') return 'Rings, but shows no texts and cannot acknowledge since your password changed';
   return contact.tested ? `Tested on ${new Date(contact.tested).toLocaleDateString('en-GB', { dateStyle: 'medium' })}` : 'Not tested yet';
 }

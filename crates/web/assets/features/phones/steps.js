@@ -6,6 +6,7 @@ import { LAST_WAY_WARNING, listDevices } from '../devices/devices.js';
 import { button, el, put } from '../../widgets/dom.js';
 import { onSubmit, textField } from '../../widgets/forms.js';
 import { askWithPassword, listContacts, parseContacts, sendTestPage } from './contacts.js';
+import { makePhoneCheck } from './lost-device.js';
 import { drawTopic } from './topic.js';
 
 /** `onChange` is called when the method's state has changed, and `onDone` folds what is shown. @typedef {{ talk: Talk, method: string, onChange(): void, onDone(): void }} Guide */
@@ -166,23 +167,16 @@ export function makeRemoval(guide) {
 
 /** @param {Guide} guide */
 export function makeConfirmation(guide) {
-  const { talk, method, onDone } = guide;
+  const { talk, method } = guide;
   const form = passwordForm(
     guide.talk,
     'Confirm',
     [el('p', {}, 'Whoever knew your old password could have added this phone.')],
     async (password) => {
       const { contacts, problem } = parseContacts(await askWithPassword(talk, password));
-      const address = contacts.get(method)?.address;
-      if (!address) return problem || 'This phone was removed meanwhile.';
-      const [submit, error] = [el('button', { className: 'main' }, 'It is mine'), el('p', { className: 'error', role: 'alert' })];
-      const check = el('form', {}, el('p', {}, 'Is this your phone? Check that your app shows ', el('code', {}, address)), error, submit);
-      onSubmit(check, submit, error, async () => {
-        const reply = await askWithPassword(talk, password, 'confirm', method);
-        if (!reply.problem) onDone();
-        return reply.problem;
-      });
-      return [check];
+      const contact = contacts.get(method);
+      if (!contact?.address) return problem || 'This phone was removed meanwhile.';
+      return [makePhoneCheck(guide, password, [[method, contact]], { confirm: 'It is mine', lost: 'A device was lost' })];
     },
   );
   return [form, foldButton('Cancel', guide)];
