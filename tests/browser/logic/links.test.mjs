@@ -189,11 +189,11 @@ test('an admin searches, suspends, erases and hands over, until the role is take
   assert.deepEqual(fake.rooms.get('#dev')?.members, ['bob', 'zoe']);
 
   for (const isSuspended of [true, false]) {
-    assert.equal(await ann.finish(setSuspended(ann.talk, 'bob', isSuspended)), '');
+    assert.equal((await ann.finish(setSuspended(ann.talk, 'bob', isSuspended))).problem, '');
     assert.equal(ann.talk.people.get('bob').isSuspended, isSuspended);
   }
   assert.ok(ann.talk.profile.isAdmin);
   fake.people.setAdmin('ann', false);
-  assert.match(await ann.finish(setSuspended(ann.talk, 'bob', true)), /refused/);
+  assert.match((await ann.finish(setSuspended(ann.talk, 'bob', true))).problem, /refused/);
   assert.ok(!ann.talk.profile.isAdmin);
 });

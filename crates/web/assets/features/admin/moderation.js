@@ -36,12 +36,12 @@ export async function listNewcomers(talk) {
   return { people, hasMore: true, problem: '' };
 }
 
-/** @param {Talk} talk @param {string} name @param {boolean} isSuspended */
+/** The result's `data` says what a suspension has revoked, and what still works. @param {Talk} talk @param {string} name @param {boolean} isSuspended */
 export async function setSuspended(talk, name, isSuspended) {
-  const { problem } = await submit(talk, ['admin', isSuspended ? 'suspend' : 'resume', name]);
+  const { data, problem } = await submit(talk, ['admin', isSuspended ? 'suspend' : 'resume', name]);
   talk.traits.refresh([name]);
   await talk.people.lookUp([name]);
-  return problem;
+  return { data, problem };
 }
 
 /** Fetches the members of a room, and their display names. @param {Talk} talk @param {string} room */

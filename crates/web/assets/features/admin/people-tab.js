@@ -9,6 +9,7 @@ import { button, el, put, said, sync } from '../../widgets/dom.js';
 import { fetchCompanyNames, findByCompanyName } from './company-search.js';
 import { askForReset } from './link-forms.js';
 import { listPeople, setSuspended } from './moderation.js';
+import { drawRemainingAccess, parseAccess } from './remaining-access.js';
 
 /** @param {Talk} talk @param {Acts} acts @returns {AdminTab} */
 export function makePeopleTab(talk, { changed, fail }) {
@@ -27,6 +28,7 @@ export function makePeopleTab(talk, { changed, fail }) {
     { className: 'caution', hidden: true },
     'No admin has a password. While the company login is down, only the operator can let a new device in.',
   );
+  const report = el('div', { className: 'remaining-access', tabIndex: -1 });
   const more = button('Show more people', { hidden: true, onclick: () => load(next) });
   /** @type {string[]} */
   let names = [];
@@ -61,8 +63,13 @@ export function makePeopleTab(talk, { changed, fail }) {
   /** @param {string} name */
   async function toggleSuspension(name) {
     const { isSuspended } = talk.people.get(name);
-    const note = 'They are signed out everywhere, and cannot sign in until an admin resumes the account. Their messages stay.';
-    if (isSuspended || (await confirmLoss(`Suspend ${name}?`, 'Suspend', note))) fail(await setSuspended(talk, name, !isSuspended));
+    const note =
+      'They are signed out everywhere, and cannot sign in until an admin resumes the account. Invitations that they have used are revoked. Their messages stay.';
+    if (!isSuspended && !(await confirmLoss(`Suspend ${name}?`, 'Suspend', note))) return;
+    const { data, problem } = await setSuspended(talk, name, !isSuspended);
+    fail(problem);
+    report.replaceChildren(...drawRemainingAccess(talk, name, parseAccess(data)));
+    if (report.firstChild) report.focus();
   }
 
   /** @param {{ key: string }} person */
@@ -114,5 +121,5 @@ export function makePeopleTab(talk, { changed, fail }) {
     const admins = next || field.value ? [] : names.filter((name) => talk.people.get(name).isAdmin);
     caution.hidden = !admins.length || !admins.every((name) => talk.traits.has(name, 'company'));
   }
-  return { element: el('div', {}, field, caution, list, status, more), load, draw };
+  return { element: el('div', {}, report, field, caution, list, status, more), load, draw };
 }
