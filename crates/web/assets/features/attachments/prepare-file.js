@@ -44,17 +44,19 @@ export function sizeOf(bytes) {
 export async function prepareFile(file, name, limit) {
   const refuse = (/** @type {string} */ problem) => ({ forms: [], problem });
   if (!limit) return refuse('Files cannot be sent here. Send a link, or paste the text of the file.');
-  const cleaned = (await preparePicture(file, limit).catch(() => null)) ?? (await removeVideoLocation(file));
-  if ((cleaned ?? file).size > limit) return refuse(`${inside(name)} is too large: this server takes files of up to ${sizeOf(limit)}.`);
-  // A copy: the file can change before it is sent.
-  const bytes = await (file.size > limit ? cleaned : file)?.arrayBuffer().catch(() => null);
-  if (!bytes) return refuse(`${inside(name)} is a folder or cannot be read. Folders can be sent as an archive.`);
-  if (!bytes.byteLength) return refuse(`${inside(name)} is empty.`);
-  const original = { body: new Blob([bytes]), name };
-  if (!cleaned && mayHaveLocation(file))
+  const picture = await preparePicture(file, limit).catch(() => null);
+  if ((picture ?? file).size > limit) return refuse(`${inside(name)} is too large: this server takes files of up to ${sizeOf(limit)}.`);
+  // The file can change before it is sent. A copy through a stream need not fit into the page's memory.
+  const copy = await new Response((file.size > limit ? picture : file)?.stream()).blob().catch(() => null);
+  if (!copy) return refuse(`${inside(name)} is a folder or cannot be read. Folders can be sent as an archive.`);
+  if (!copy.size) return refuse(`${inside(name)} is empty.`);
+  const original = { body: copy, name };
+  const video = picture ? null : await removeVideoLocation(copy);
+  if (video) return { forms: video === copy ? [original] : [{ body: video, name }, original] };
+  if (!picture && mayHaveLocation(file))
     return { forms: [original], warning: `${inside(name)} will be sent as it is, and may tell where it was taken.` };
-  if (!cleaned || cleaned === file) return { forms: [original] };
-  const ending = cleaned.type === 'image/jpeg' ? '.jpg' : cleaned.type.replace('image/', '.');
-  const safe = { body: cleaned, name: cleaned.type === file.type ? name : fileName(name.replace(/(\.\w+)?$/, ending)) };
+  if (!picture || picture === file) return { forms: [original] };
+  const ending = picture.type === 'image/jpeg' ? '.jpg' : picture.type.replace('image/', '.');
+  const safe = { body: picture, name: picture.type === file.type ? name : fileName(name.replace(/(\.\w+)?$/, ending)) };
   return { forms: file.size <= limit ? [safe, original] : [safe] };
 }
