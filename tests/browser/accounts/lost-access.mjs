@@ -1,6 +1,6 @@
 // @ts-check
-// What a browser still shows and stores after each way of losing access, on real replicas (real.mjs). These are the columns *tab* and
-// *offline copy* of the table in docs/reference/security.md. tests/program/browser.rs runs it.
+// What a browser's stores, tabs and addresses keep after it has lost access, on real replicas (real.mjs). access-table.mjs has all ways of
+// losing it, and this file one for each answer that a browser can get. tests/program/browser.rs runs it.
 
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
@@ -38,14 +38,6 @@ async function removeDevices({ own }) {
 /** `says` is what the tab says, and `keeps` what the tab and the offline copy still have. @type {Record<string, { lose(person: Person): Promise<unknown>, says: RegExp, keeps: string[] }>} */
 const WAYS = {
   'a new password': { lose: ({ own }) => own.ok('passwd|another one'), says: /You were signed out/, keeps: [] },
-  'a reset': {
-    async lose({ name, own }) {
-      await own.ok(`redeem|${(await admin.ok(`admin|reset|${name}`)).at(-1)}|${name}|another one`);
-    },
-    says: /You were signed out/,
-    keeps: [],
-  },
-  'the removal of the device': { lose: removeDevices, says: /signed out\. Sign in again/, keeps: [] },
   'a suspension': { lose: ({ name }) => admin.ok(`admin|suspend|${name}`), says: /This account is suspended/, keeps: [] },
   'closing the account': { lose: ({ name }) => cluster.run('account', 'close', name), says: /signed out|No account has/, keeps: [] },
   'the removal from a private room': {
@@ -119,29 +111,27 @@ async function openTab(page, id) {
 const goOffline = () => proxies.forEach((proxy) => proxy.cut());
 const goOnline = () => proxies.forEach((proxy) => (proxy.isCut = false));
 
-for (const [way, { lose, says, keeps }] of Object.entries(WAYS)) {
-  test(`after ${way}, a tab and the offline copy keep ${keeps.join() || 'nothing'}`, async () => {
+for (const way of ['a new password', 'the removal from a private room']) {
+  test(`after ${way}, an open tab deletes messages, pins, incidents and notifications`, async () => {
     const person = await createPerson();
     const page = await readChats(await visit(1, { permissions: ['notifications'] }), person);
     await page.evaluate(async (tag) => {
       await (await navigator.serviceWorker.ready).showNotification('root', { tag, body: 'room-message' });
     }, person.room);
-    // This device hears of it only at its next start.
-    const closed = await readChats(await visit(2), person);
-    await closed.goto('about:blank');
+    await WAYS[way].lose(person);
+    await awaitTexts(page, WAYS[way].keeps);
+  });
+}
 
+for (const [way, { lose, says, keeps }] of Object.entries(WAYS)) {
+  test(`${way} is found out at the next start`, async () => {
+    const person = await createPerson();
+    const page = await readChats(await visit(1), person);
+    await page.goto('about:blank');
     await lose(person);
-    await closed.goto(url(2));
-    for (const device of [page, closed]) {
-      await device.getByText(says).first().waitFor({ state: 'attached' });
-      await awaitTexts(device, keeps);
-    }
-    goOffline();
-    for (const device of [page, closed]) {
-      await device.reload();
-      await (keeps.length ? box(device, 'Open') : button(device, 'Sign in')).waitFor();
-      assert.deepEqual(await listTexts(device), keeps);
-    }
+    await page.goto(url(1));
+    await page.getByText(says).first().waitFor({ state: 'attached' });
+    await awaitTexts(page, keeps);
   });
 }
 
