@@ -144,6 +144,12 @@ fn a_browser_deletes_the_chats_to_which_it_has_lost_access() {
 
 #[test]
 #[ignore = "needs Chromium"]
+fn the_web_client_says_what_a_new_password_or_a_suspension_does() {
+    browse("accounts/no-surprises.mjs");
+}
+
+#[test]
+#[ignore = "needs Chromium"]
 fn a_browser_sets_up_a_rotation_and_acknowledges_incidents() {
     browse("oncall/basics.mjs");
 }
