@@ -31,6 +31,9 @@ export function setUpOutboxBar(talk, { changed, moveToDraft, showNotice }, isInS
   const makeText = (action) => (action.text ? Object.assign(said('p', 'unsent', toPlainText(action)), { tabIndex: 0 }) : '');
 
   /** @param {Action} action */
+  const makeDraftButton = (action) => button('Move to draft', { onclick: () => moveToDraft(action) });
+
+  /** @param {Action} action */
   function makeRefusedRow(action) {
     const { key, text, chat, error } = action;
     const reason = `${outbox.kindOf(action).failure ?? 'Not done'}: ${error}`;
@@ -38,8 +41,7 @@ export function setUpOutboxBar(talk, { changed, moveToDraft, showNotice }, isInS
     if (all('dialog[open]').length) showNotice(reason);
     const buttons = [
       outbox.isOutdated(action) ? '' : button('Try again', { onclick: () => outbox.retry(key) }),
-      text && talk.chats.get(chat) ? button('Move to draft', { onclick: () => moveToDraft(action) }) : '',
-      text && copyButton(toPlainText(action), 'Copy the text'),
+      text && (talk.chats.get(chat) ? makeDraftButton(action) : copyButton(toPlainText(action), 'Copy the text')),
       button('Discard', { onclick: () => outbox.discard(key) }),
     ];
     const summary = el('p', { role: 'alert' }, el('b', {}, `${describe(action)}.`), ' ', el('span', {}, reason));
