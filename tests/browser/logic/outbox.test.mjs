@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { endSnooze } from '../../../crates/web/assets/features/oncall/incident-actions.js';
 import { loadActions } from '../../../crates/web/assets/store/action-storage.js';
 import { Fake } from '../support/fake.mjs';
 import { Page, joined, numbers } from '../support/pages.mjs';
@@ -150,6 +151,23 @@ test('a small action passes a bulky one only if that is merely slow', () => {
   }
 });
 
+test('a tab leaves a bulky action alone for as long as another one is sending it', () => {
+  const { ann } = start();
+  const other = openTab(ann);
+  other.settle();
+  /** @type {Page[]} */
+  const senders = [];
+  for (const tab of [ann, other]) tab.talk.outbox.define({ bulky: { describe: () => '', isBulky: true, send: () => senders.push(tab) } });
+  ann.talk.outbox.add({ kind: 'bulky', chat: '#ops' });
+  for (let second = 0; second < 10; second++) {
+    other.talk.onOutboxStored(other.now);
+    for (const tab of [ann, other]) tab.talk.tick((tab.now += 1000));
+  }
+  assert.equal(senders.length, 1);
+  other.settle();
+  assert.equal(senders[1], other);
+});
+
 test('an action that the browser cannot store is sent all the same', () => {
   const { ann, said } = start();
   ann.cut();
@@ -185,13 +203,14 @@ for (const ids of [['restored'], ['-', 'restored']]) {
     messages.react(id, '👀');
     pins.setPinned('#ops', id, true);
     incidents.act('resolve', id, 1);
+    endSnooze(ann.talk, [id]);
     messages.erase(id);
     messages.say('plain', ann.now);
     greetWith(fake, ...ids);
     ann.settle();
     for (const { key } of ann.talk.outbox.refused) ann.talk.outbox.retry(key);
     ann.settle();
-    assert.deepEqual([said(), ann.talk.outbox.refused.length], [['one', 'plain'], 6]);
+    assert.deepEqual([said(), ann.talk.outbox.refused.length], [['one', 'plain'], 7]);
     assert.equal(ann.talk.logs.get('#ops'), undefined, 'the old ids are forgotten');
     ann.talk.show('#ops');
     ann.talk.messages.edit(id, 'new');

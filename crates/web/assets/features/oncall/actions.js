@@ -7,6 +7,9 @@ import { explain } from './requests.js';
 /** The incidents that an answer names. @param {Action} action */
 export const listAnswered = ({ fields = [] }) => `${fields[1]}`.split(',').map(Number);
 
+/** Only the answers to one incident keep their order. @param {Action} action */
+const listIncidentLanes = (action) => listAnswered(action).map((id) => `incident ${id}`);
+
 /** @param {Talk['incidents']} incidents @param {(text: string) => void} showNotice @returns {Record<string, ActionKind>} */
 export const listIncidentKinds = (incidents, showNotice) => ({
   page: {
@@ -21,6 +24,13 @@ export const listIncidentKinds = (incidents, showNotice) => ({
       if (isRepeat) incidents.refresh();
     },
   },
+  endSnooze: {
+    describe: () => 'End a snooze',
+    explain: ({ code = '', reason }) => explain(code, reason, ''),
+    isUrgent: true,
+    listLanes: listIncidentLanes,
+    toRequest: ({ fields = [] }) => fields,
+  },
   answer: {
     describe: (action) => {
       const [op, ids] = [`${action.fields?.[0]}`, listAnswered(action)];
@@ -29,8 +39,7 @@ export const listIncidentKinds = (incidents, showNotice) => ({
     explain: ({ code = '', reason }) => explain(code, reason, ''),
     isHarmless: (code) => code === 'KEY_REUSED',
     isUrgent: true,
-    // Only the answers to one incident keep their order.
-    listLanes: (action) => listAnswered(action).map((id) => `incident ${id}`),
+    listLanes: listIncidentLanes,
     send: (action, attempt) => {
       const ids = listAnswered(action);
       const before = incidents.describeStates(ids);

@@ -7,7 +7,6 @@ import { labelControl } from '../../widgets/forms.js';
 import { describeLeftOut } from './answers.js';
 import { durationField } from './fields.js';
 import { fetchCandidates, personChoice } from './person-choice.js';
-import { change } from './requests.js';
 import { secondsIn } from './typed.js';
 
 /** The longest snooze across flaps. */
@@ -90,7 +89,8 @@ async function prepare(talk, acts, action, incidents) {
 
 /** Ends a snooze across flaps. Resolves with the problem, if any. @param {Talk} talk @param {number[]} ids */
 export async function endSnooze(talk, ids) {
-  return (await change(talk, ['acknowledge', ids.join(), 0, 'flaps'])).problem;
+  const fields = ['acknowledge', ids.join(), 0, 'flaps'];
+  return (await talk.outbox.submit({ kind: 'endSnooze', chat: '', target: ids[0], fields })).problem;
 }
 
 /**
