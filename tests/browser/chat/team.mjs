@@ -494,12 +494,13 @@ test('without a majority, a correction was lost by a reload, and a line that wai
   await say(page, 'the firts');
   await until('it is sent', async () => (await page.getByText('sending').count()) === 0);
   fake.hasQuorum = false;
-  await box(page, 'Message').press('ArrowUp');
-  await box(page, 'Message').fill('the first');
-  await box(page, 'Message').press('Enter');
   await say(page, 'waits');
   await box(page, 'Message').press('ArrowUp');
   assert.equal(await box(page, 'Message').inputValue(), '', 'a replica may have it');
+  await line(page, 'the firts').hover();
+  await useAction(page, 'Edit');
+  await box(page, 'Message').fill('the first');
+  await box(page, 'Message').press('Enter');
   await say(page, 'waits behind it');
   await box(page, 'Message').press('ArrowUp');
   assert.equal(await box(page, 'Message').inputValue(), 'waits behind it');
