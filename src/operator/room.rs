@@ -30,7 +30,8 @@ pub struct RoomArgs {
 
 #[derive(Debug, Subcommand)]
 enum RoomAction {
-    /// List all rooms, including private ones: name, number of members, `open` or `closed`, creator, time of the newest message, and topic
+    /// List all rooms, including private ones: name, number of members, `open` or `closed`, creator, time of the newest message, topic,
+    /// and owner
     #[command(after_help = "Example:\n  plainsong room list | grep '^#test'")]
     List(OperatorArgs),
     /// Give a room to another of its members, for example because its owner is suspended
@@ -90,11 +91,12 @@ fn list(operator: &OperatorArgs, config: &Config) -> Result<(), Failure> {
 
 /// Formats a room as one row, separated by tabs so that `cut` finds the columns.
 fn row(room: &RoomOverview) -> String {
-    let RoomOverview { name, members, open, creator, newest, topic } = room;
+    let RoomOverview { name, members, open, creator, newest, topic, owner } = room;
     let access = if *open { "open" } else { "closed" };
     let newest = newest.map_or_else(|| "-".to_owned(), |time| time.to_string());
-    let [name, creator, topic] = [name, creator.as_deref().unwrap_or("-"), topic].map(output::column);
-    format!("{name}\t{members}\t{access}\t{creator}\t{newest}\t{topic}\n")
+    let [creator, owner] = [creator, owner].map(|account| account.as_deref().unwrap_or("-"));
+    let [name, creator, topic, owner] = [name, creator, topic, owner].map(output::column);
+    format!("{name}\t{members}\t{access}\t{creator}\t{newest}\t{topic}\t{owner}\n")
 }
 
 #[cfg(test)]
@@ -105,7 +107,7 @@ mod tests {
     fn a_topic_stays_in_one_column_and_cannot_control_the_terminal() {
         let name = "#ops".to_owned();
         let topic = "a\tb\u{2028}#fake\u{202e}".to_owned();
-        let room = RoomOverview { name, members: 1, open: true, creator: None, newest: None, topic };
-        assert_eq!(row(&room), "#ops\t1\topen\t-\t-\ta\\u{9}b\\u{2028}#fake\\u{202e}\n");
+        let room = RoomOverview { name, members: 1, open: true, creator: None, newest: None, topic, owner: None };
+        assert_eq!(row(&room), "#ops\t1\topen\t-\t-\ta\\u{9}b\\u{2028}#fake\\u{202e}\t-\n");
     }
 }

@@ -26,6 +26,8 @@ pub struct RoomOverview {
     pub newest: Option<Millis>,
     /// The room's topic, which may be empty.
     pub topic: String,
+    /// The room's owner, if it has one. It is printed as a second line, which earlier releases skip.
+    pub owner: Option<String>,
 }
 
 /// The placeholder for a missing value in a printed line.
@@ -33,16 +35,30 @@ const NONE: &str = "-";
 
 impl fmt::Display for RoomOverview {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { name, members, open, creator, newest, topic } = self;
+        let Self { name, members, open, creator, newest, topic, owner } = self;
         let newest = newest.map_or_else(|| NONE.to_owned(), |time| time.to_string());
         let creator = creator.as_deref().unwrap_or(NONE);
-        write!(f, "room|{name}|{members}|{}|{creator}|{newest}|{topic}", access_word(*open))
+        write!(f, "room|{name}|{members}|{}|{creator}|{newest}|{topic}", access_word(*open))?;
+        owner.iter().try_for_each(|owner| write!(f, "\nroom|{name}|owner|{owner}"))
     }
 }
 
 impl RoomOverview {
-    /// Parses the `room|…` line that `Display` prints.
-    pub fn parse(line: &str) -> Option<Self> {
+    /// Parses the lines that `Display` has printed for some rooms, and skips those that it cannot read.
+    pub fn parse_all<'a>(lines: impl IntoIterator<Item = &'a str>) -> Vec<Self> {
+        let mut rooms: Vec<Self> = Vec::new();
+        for line in lines {
+            match (&line.split('|').collect::<Vec<_>>()[..], rooms.last_mut()) {
+                (["room", name, "owner", owner], Some(last)) if last.name == *name => {
+                    last.owner = Some((*owner).to_owned());
+                }
+                _ => rooms.extend(Self::parse(line)),
+            }
+        }
+        rooms
+    }
+
+    fn parse(line: &str) -> Option<Self> {
         let mut fields = line.strip_prefix("room|")?.splitn(6, '|');
         let mut field = || fields.next();
         let known = |field: &str| field != NONE;
@@ -56,6 +72,7 @@ impl RoomOverview {
                 time => Some(Millis::parse(time)?),
             },
             topic: field()?.to_owned(),
+            owner: None,
         })
     }
 }
@@ -74,6 +91,7 @@ pub(crate) fn rooms<S: Storage>(
     let mut listed = Vec::with_capacity(found.len());
     for room in found {
         let creator = room.creator.map(|creator| storage.name_of(creator)).transpose()?.flatten();
+        let owner = room.owner.map(|owner| storage.name_of(owner)).transpose()?.flatten();
         listed.push(RoomOverview {
             name: room.name.to_string(),
             members: room.members,
@@ -81,6 +99,7 @@ pub(crate) fn rooms<S: Storage>(
             creator: creator.map(|name| name.to_string()),
             newest: storage.message_in_mailbox(room.id, room.newest)?.map(|message| message.time),
             topic: room.topic.map(|topic| topic.as_str().to_owned()).unwrap_or_default(),
+            owner: owner.map(|name| name.to_string()),
         });
     }
     Ok(listed)

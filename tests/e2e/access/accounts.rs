@@ -196,8 +196,8 @@ fn an_operator_lists_junk_rooms_and_deletes_them() {
     }
     let rooms = says(&cluster, 0, &["room", "list"]);
     assert_eq!(rooms.lines().count(), 258);
-    assert!(rooms.contains("#team\t1\tclosed\t") && rooms.ends_with("\tann\t-\tours\n"), "{rooms}");
-    assert!(rooms.contains("#junk007\t1\topen\teve\t-\t\n"), "{rooms}");
+    assert!(rooms.contains("#team\t1\tclosed\t") && rooms.ends_with("\tann\t-\tours\tann\n"), "{rooms}");
+    assert!(rooms.contains("#junk007\t1\topen\teve\t-\t\teve\n"), "{rooms}");
     says(&cluster, 0, &["room", "end", "#junk007", "--yes"]);
     let event = eve.client().event().expect("it is told");
     assert!(matches("event|#junk007|*|ended|@operator|", &event), "{event}");

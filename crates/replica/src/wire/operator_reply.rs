@@ -106,7 +106,9 @@ impl OperatorReply {
         }
         let (status, rest) = last.split_once('|').unwrap_or((last, ""));
         let reply = match (request, status) {
-            (OperatorRequest::Rooms(_), "ok") => Some(Self::Rooms(parse_all(rows, RoomOverview::parse))),
+            (OperatorRequest::Rooms(_), "ok") => {
+                Some(Self::Rooms(RoomOverview::parse_all(rows.iter().map(String::as_str))))
+            }
             (OperatorRequest::Accounts(_) | OperatorRequest::Admins(_) | OperatorRequest::AnyAccount, "ok") => {
                 Some(Self::Accounts(AccountOverview::parse_all(rows.iter().map(String::as_str))))
             }
@@ -245,9 +247,10 @@ mod tests {
     #[test]
     fn lists_and_counts_are_read_back() {
         let (name, topic) = ("#ops".to_owned(), "a|b".to_owned());
-        let room = RoomOverview { name, members: 3, open: true, creator: None, newest: None, topic };
+        let room = RoomOverview { name, members: 3, open: true, creator: None, newest: None, topic, owner: None };
+        let owned = RoomOverview { owner: Some("ann".to_owned()), ..room.clone() };
         let rooms = OperatorRequest::Rooms(String::new());
-        assert_eq!(parse(&rooms, &format!("{room}\n{room}\nok|2")), OperatorReply::Rooms(vec![room.clone(), room]));
+        assert_eq!(parse(&rooms, &format!("{owned}\n{room}\nok|2")), OperatorReply::Rooms(vec![owned, room]));
         assert!(parse(&rooms, "retry|NO_LEADER|wait").is_retry(RetryCode::NoLeader));
         assert_eq!(parse(&OperatorRequest::Accounts(String::new()), "ok|0"), OperatorReply::Accounts(Vec::new()));
         let leaders =
