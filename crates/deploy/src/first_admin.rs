@@ -29,7 +29,8 @@ pub fn run(operator: &OperatorArgs, config: &Config) -> Result<(), Failure> {
     let link = create_link(operator, config, None)?;
     output::print_stderr(
         "whoever opens this link becomes the first admin; it works once, within an hour\n\
-         if you have an account already, run `plainsong account admin NAME` instead",
+         if you have an account already, run `plainsong account admin NAME` instead\n\
+         if it was imported, and you have no password for it, first run `plainsong account password NAME`",
     );
     Ok(output::print(&format!("{link}\n"))?)
 }

@@ -97,7 +97,8 @@ export class Redemption {
     if (reply.code === 'FORBIDDEN') await this.describe();
     const NAME_TAKEN =
       this.link?.kind === 'admin'
-        ? 'This account name is taken. If it is yours, the command “plainsong account admin NAME” makes it an admin.'
+        ? 'This account name is taken. If it is yours, the command “plainsong account admin NAME” makes it an admin. ' +
+          'If it was imported, also run “plainsong account password NAME”.'
         : 'This account name is taken. If it is yours, sign in below. If your history was imported and you have no password yet, ' +
           `ask ${inside(this.link?.by ?? 'an admin')} for a welcome link, because a new account would not have your messages.`;
     return this.problem || explain(reply, { BAD_NAME: explainRefusal('BAD_NAME', reply.reason), NAME_TAKEN });
