@@ -111,3 +111,9 @@ test('a config that has the section oncall gets no second one, and names stay st
     ['  rooms: ["#a\\"b"]', 'sudo plainsong apply'],
   );
 });
+
+test('the lag of a replica that has been down since a restart is unknown', () => {
+  const data = ['replica|1|leader|h:1|up|9|0', 'replica|2|follower|h:2|down|0|0'].map((line) => line.split('|'));
+  const lags = parseReport({ data, fields: 'ok|status|1|1|1|0'.split('|') })?.replicas.map(({ lag }) => lag);
+  assert.deepEqual(lags, [0, undefined]);
+});

@@ -26,7 +26,10 @@ impl Report {
                 false if self.has_broken_link(id) => "cut off",
                 false => "down",
             };
-            [id.to_string(), role.as_str().into(), address.into(), state.into(), applied.to_string(), lag.to_string()]
+            let is_unheard = applied == 0 && id != self.answered_by && (!up || self.leader.is_none());
+            let [applied, lag] =
+                [applied, lag].map(|count| if is_unheard { "?".to_owned() } else { count.to_string() });
+            [id.to_string(), role.as_str().into(), address.into(), state.into(), applied, lag]
         }));
         let widths: Vec<_> = (0..HEADINGS.len())
             .map(|column| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or_default())
@@ -169,6 +172,18 @@ mod tests {
              3   follower  127.0.0.1:5003  up     1204     0\n\
              replica 2 leads, term 7; the cluster serves, but the next failure stops it (as replica 1 knows it)\n"
         );
+    }
+
+    #[test]
+    fn the_position_of_a_replica_that_was_not_heard_is_unknown() {
+        let lines = [
+            "replica|1|leader|h:1|up|9|0",
+            "replica|2|follower|h:2|up|0|9",
+            "replica|3|follower|h:3|down|0|0",
+            "ok|status|1|1|7|0",
+        ];
+        let table = report(&lines).expect("well-formed").table(Replication::Quorum);
+        assert!(table.contains("up     0        9\n") && table.contains("down   ?        ?\n"), "{table}");
     }
 
     #[test]

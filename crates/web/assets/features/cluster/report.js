@@ -3,7 +3,7 @@
 
 import { counting } from '../../widgets/dom.js';
 
-/** `site` is its address for browsers, if it has one. @typedef {{ id: number, role: string, address: string, site: string, isUp: boolean, lag: number }} Replica */
+/** `site` is its address for browsers, if it has one. @typedef {{ id: number, role: string, address: string, site: string, isUp: boolean, lag?: number }} Replica */
 /** `by` has answered. `leader` is 0 if it knows none. @typedef {{ by: number, leader: number, term: number, spare: number, replicas: Replica[], details: string[][] }} Report */
 /** @typedef {'good' | 'warning' | 'problem'} Level */
 
@@ -14,13 +14,13 @@ export function parseReport({ data, fields }) {
   const siteOf = (/** @type {string} */ wanted) =>
     data.find(([word, id, kind]) => word === 'door' && id === wanted && kind === 'web')?.[3] ?? '';
   const rows = data.filter(([word]) => word === 'replica');
-  const replicas = rows.map(([, id, role, address, state, , lag]) => ({
+  const replicas = rows.map(([, id, role, address, state, applied, lag]) => ({
     id: Number(id),
     role,
     address,
     site: siteOf(id),
     isUp: state === 'up',
-    lag: Number(lag),
+    lag: applied === '0' && (state !== 'up' || !leader) ? undefined : Number(lag),
   }));
   return { by, leader, term, spare, replicas: replicas.sort((a, b) => a.id - b.id), details: data.filter(([word]) => word === 'detail') };
 }

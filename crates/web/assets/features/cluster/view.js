@@ -57,7 +57,8 @@ function drawRow(row, replica, { best, all, used }) {
   role.className = replica.role;
   put(state, text);
   state.className = `state-${level}`;
-  put(lag, replica.lag ? counting(replica.lag, 'entry', 'entries') : 'None');
+  const noLag = replica.lag === 0 ? 'None' : 'Unknown';
+  put(lag, replica.lag ? counting(replica.lag, 'entry', 'entries') : noLag);
 }
 
 /**

@@ -20,13 +20,17 @@ pub fn status(cluster: &Cluster, applied: Index, now: Instant) -> ClusterStatus 
             report.up &= cluster.is_reachable(report.id, now);
         }
     }
+    // Positions come with heartbeats, and no replica stores those of the others. So after a restart, 0 only says that none has come.
+    let is_unheard = |report: &ReplicaReport| {
+        report.applied == Index(0) && report.id != cluster.me.id && (!report.up || leader.is_none())
+    };
     let row = |report: &ReplicaReport| ReplicaStatus {
         id: report.id.0,
         role: role(cluster, report),
         address: cluster.addresses().get(&report.id).map(|at| at.clients.clone()).unwrap_or_default(),
         up: report.up,
         applied: report.applied.0,
-        lag: readiness.front.0 - report.applied.0,
+        lag: if is_unheard(report) { 0 } else { readiness.front.0 - report.applied.0 },
     };
     let mut replicas: Vec<ReplicaStatus> = readiness.reports.iter().map(row).collect();
     replicas.sort_by_key(|row| (Some(row.id) != leader.map(|id| id.0), row.id));

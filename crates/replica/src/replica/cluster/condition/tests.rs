@@ -166,6 +166,22 @@ fn a_follower_prints_what_the_leader_reports() {
 }
 
 #[test]
+fn a_replica_that_was_not_heard_since_a_restart_has_no_lag_but_one_with_a_new_disk_has() {
+    let now = Instant::now();
+    let lags =
+        |cluster: &Cluster| Vec::from_iter(super::status(cluster, Index(40), now).replicas.iter().map(|row| row.lag));
+    assert_eq!(lags(&cluster(None, now)), [0, 0, 0]);
+    for (is_up, lag) in [(false, 0), (true, 40)] {
+        let mut cluster = cluster(Some(1), now);
+        let mut reports = cluster.all_reports(Index(40));
+        reports[0].applied = Index(40);
+        reports[2].up = is_up;
+        cluster.record_reports(reports);
+        assert_eq!(lags(&cluster), [0, 0, lag]);
+    }
+}
+
+#[test]
 fn a_replica_that_lacks_a_few_old_entries_is_not_a_spare() {
     let now = Instant::now();
     let front = Index(2_000);
