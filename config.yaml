@@ -52,7 +52,7 @@ avoid_as_leader: []
 # with its private key. With them, `web_port` serves HTTPS; without them, clients and browsers connect unencrypted. Replicas load renewed
 # files within ten seconds, without a restart.
 # `ca` (optional) is a PEM file with the certificate of your own certificate authority. `client`, `send`, `status` and `bench` then trust
-# every replica whose certificate it has issued, and replicas trust it for the services in `oncall`. It needs neither `cert` nor `key`.
+# every replica whose certificate it has issued, and replicas trust it for `oncall` and `login`. It needs neither `cert` nor `key`.
 # tls: { cert: /etc/plainsong/fullchain.pem, key: /etc/plainsong/privkey.pem, ca: /etc/plainsong/ca.pem }
 
 # Automatic certificates, in place of `tls.cert` and `tls.key`. `plainsong init` writes this section. Each replica

@@ -137,7 +137,7 @@ fn name_in(claims: &Value) -> Option<&str> {
 }
 
 /// Returns the error code of a refusal, or else its status. The description of the error is not read, because it may repeat the code.
-fn error_code(response: &Response<Bytes>) -> Option<String> {
+pub fn error_code(response: &Response<Bytes>) -> Option<String> {
     let body: Value = serde_json::from_slice(response.body()).unwrap_or_default();
     (!response.status().is_success()).then(|| quoted(body["error"].as_str().unwrap_or(response.status().as_str())))
 }

@@ -22,9 +22,9 @@ use crate::config::LoginConfig;
 use crate::outbound::{HttpClient, with_causes};
 use documents::{Endpoints, SecretForm};
 
-/// The error code of OAuth for a code that is not valid. Only a client with the right secret gets it.
+/// The error code of OAuth for a code that is not valid. Most providers check the secret first, but Entra does not.
 pub const INVALID_GRANT: &str = "invalid_grant";
-/// The error code of OAuth for a wrong client id or secret.
+/// The error code of OAuth for a wrong client id or secret. Authentik also gives it for a redirect URI that is not registered.
 pub const INVALID_CLIENT: &str = "invalid_client";
 
 /// The time limit of one request. Two must fit into the 20 seconds for which the web client waits.
@@ -51,7 +51,9 @@ pub enum ProviderError {
 fn advice_for(code: &str) -> &'static str {
     match code {
         INVALID_GRANT => "its code has waited too long or was used already, so start again",
-        INVALID_CLIENT => "tell the operator that the client's secret is wrong or has expired",
+        INVALID_CLIENT => {
+            "tell the operator that the client's secret is wrong or has expired, or that this address is not a registered redirect URI"
+        }
         "invalid_scope" => "tell the operator that the client must be allowed the scopes `openid` and `profile`",
         _ => "start again, and tell the operator if that does not help",
     }
@@ -91,7 +93,8 @@ impl Provider {
     /// Redeems a code. The secret is read each time, so a new one needs no restart.
     pub async fn identify(&self, grant: &Grant) -> Result<CompanyAccount, ProviderError> {
         let endpoints = self.discover().await?;
-        let response = self.request_token(&endpoints, grant).await?;
+        let secret = self.config.read_secret().map_err(ProviderError::Invalid)?;
+        let response = self.request_token(&endpoints, &secret, grant).await?;
         let token =
             documents::read_token(&self.config, &response, grant.verifier.as_str(), Timestamp::now().as_second())?;
         // A sign-in does not fail for want of a name.
@@ -102,9 +105,19 @@ impl Provider {
         Ok(token.account(&self.config.issuer, user_info.as_ref()))
     }
 
-    async fn request_token(&self, endpoints: &Endpoints, grant: &Grant) -> Result<Response<Bytes>, ProviderError> {
-        let secret = self.config.read_secret().map_err(ProviderError::Invalid)?;
-        let send = |form| self.fetch(endpoints.token_request(&self.config, (&secret, form), grant));
+    /// Tries to redeem a code with this secret. Returns the error code of the refusal, if any.
+    pub async fn try_secret(&self, secret: &str, grant: &Grant) -> Result<Option<String>, ProviderError> {
+        let response = self.request_token(&self.discover().await?, secret, grant).await?;
+        Ok(documents::error_code(&response))
+    }
+
+    async fn request_token(
+        &self,
+        endpoints: &Endpoints,
+        secret: &str,
+        grant: &Grant,
+    ) -> Result<Response<Bytes>, ProviderError> {
+        let send = |form| self.fetch(endpoints.token_request(&self.config, (secret, form), grant));
         let form = self.secret_form.get();
         let first = send(form).await?;
         if !documents::may_want_other_form(&first) {

@@ -32,10 +32,7 @@ fn serve(refusals: &[(u16, &'static str)]) -> (String, Receiver<String>) {
 
 #[actix_macros::test]
 async fn the_secret_is_sent_first_in_the_form_that_was_last_accepted() {
-    let secret = tempfile::NamedTempFile::new().expect("a file");
-    std::fs::write(&secret, "s3cret").expect("it is writable");
-    let config = LoginConfig { client_secret_file: secret.path().to_owned(), ..LoginConfig::default() };
-    let provider = Provider::new(config, Vec::new());
+    let provider = Provider::new(LoginConfig::default(), Vec::new());
     let [verifier, code] = ["v", "c"].map(|text| Password::new(text).expect("it is not empty"));
     let grant = Grant { redirect_uri: "https://chat.example/".to_owned(), verifier, code };
     let (refused, accepted) = ((401, INVALID_CLIENT), (400, INVALID_GRANT));
@@ -47,7 +44,7 @@ async fn the_secret_is_sent_first_in_the_form_that_was_last_accepted() {
         (&[refused, accepted], &["body", "header"]),
     ] {
         let (url, requests) = serve(answers);
-        provider.request_token(&Endpoints::at(&url), &grant).await.expect("the provider answers");
+        provider.request_token(&Endpoints::at(&url), "s3cret", &grant).await.expect("the provider answers");
         let place = |request: String| match ["authorization: Basic", "secret=s3cret"].map(|it| request.contains(it)) {
             [true, false] => "header",
             [false, true] => "body",
