@@ -174,7 +174,7 @@ pub struct Client {
 pub struct Events {
     events: mpsc::Receiver<Event>,
     /// The number of messages that the reader has handled.
-    done: watch::Sender<u64>,
+    done: Acknowledger,
     /// The number of messages that the reader has been given.
     given: u64,
     /// The counter of queued bytes, which exists only with [`ClientExtras::bounded_in_bytes`].
@@ -218,7 +218,7 @@ impl Client {
         let abort = Arc::clone(&link.abort);
         let queued = link.queued.clone().map(QueueReader);
         tokio::spawn(link.run());
-        Ok((Client { calls, cluster, abort }, Events { events, done, given: 0, queued }))
+        Ok((Client { calls, cluster, abort }, Events { events, done: Acknowledger(done), given: 0, queued }))
     }
 
     /// Returns the name of the cluster, or `None` before the first [`Event::Connected`].
@@ -341,7 +341,8 @@ impl Client {
     }
 
     /// Shuts the client down without sending the requests that still wait, and returns when it has ended. If it is connected, it first
-    /// revokes its own tickets. Drop the [`Events`] or keep reading them, and use a timeout, because the replica may be slow to answer.
+    /// sends what was acknowledged, and revokes its own tickets. Drop the [`Events`] or keep reading them, and use a timeout, because the
+    /// replica may be slow to answer.
     pub async fn abort(&self) {
         self.abort.notify_one();
         self.calls.closed().await;
@@ -361,6 +362,23 @@ fn account_line(op: &str, name: &str, password: Option<&str>) -> String {
     }
 }
 
+/// Acknowledges the messages of one client. [`Events::acknowledger`] creates it.
+#[derive(Clone, Debug)]
+pub struct Acknowledger(watch::Sender<u64>);
+
+impl Acknowledger {
+    /// Works like [`Events::acknowledge`]. `messages` must not exceed the number that the program has received.
+    pub fn acknowledge(&self, messages: u64) {
+        self.0.send_if_modified(|done| {
+            let is_further = messages > *done;
+            if is_further {
+                *done = messages;
+            }
+            is_further
+        });
+    }
+}
+
 impl Events {
     /// Waits for the next event, and returns `None` after [`Event::Ended`]. Calling it acknowledges all messages that it returned earlier.
     /// Cancel-safe.
@@ -372,14 +390,12 @@ impl Events {
     /// Reports that the program has handled the first `messages` [`Event::Message`]s, counted from the start of this
     /// client. The direct messages among them are marked as delivered.
     pub fn acknowledge(&self, messages: u64) {
-        let messages = messages.min(self.given);
-        self.done.send_if_modified(|done| {
-            let is_further = messages > *done;
-            if is_further {
-                *done = messages;
-            }
-            is_further
-        });
+        self.done.acknowledge(messages.min(self.given));
+    }
+
+    /// Returns a handle that acknowledges messages while another part of the program waits for the next event.
+    pub fn acknowledger(&self) -> Acknowledger {
+        self.done.clone()
     }
 
     /// Waits for the next event like [`Events::next`], but leaves acknowledging messages to [`Events::acknowledge`]. Cancel-safe.

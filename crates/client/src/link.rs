@@ -317,7 +317,8 @@ impl Link {
         if self.over.is_some() {
             return self.over;
         }
-        if self.is_closing && self.is_settled() && !self.session.is_ending_ticket() && self.outbox.is_empty() {
+        let awaits_answer = self.session.is_ending_ticket() || self.session.is_acknowledging();
+        if self.is_closing && self.is_settled() && !awaits_answer && self.outbox.is_empty() {
             return Some(End::Closed);
         }
         None
@@ -327,6 +328,7 @@ impl Link {
         self.is_closing = true;
         self.is_aborted = true;
         self.session.give_up();
+        self.session.done(*self.done.borrow());
     }
 
     fn on_call(&mut self, call: ClientCall) {

@@ -8,6 +8,7 @@
 pub mod disk;
 pub mod memory;
 pub mod name_service;
+pub mod pipe;
 #[cfg(target_os = "linux")]
 mod sigbus;
 pub mod tcp;

@@ -2,11 +2,11 @@
 
 use std::process::{Output, Stdio};
 
-use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
+use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::process::{Child, Command};
 use tokio::time::timeout;
 
-use super::fake::{Fake, PATIENCE, msg};
+use super::fake::{Fake, PATIENCE, Peer, msg};
 
 /// The command, connected to these replicas and with both ends piped.
 fn start(replicas: &[&Fake], args: &[&str]) -> Child {
@@ -22,6 +22,15 @@ fn start(replicas: &[&Fake], args: &[&str]) -> Child {
 
 async fn type_in(child: &mut Child, lines: &str) {
     child.stdin.as_mut().expect("piped").write_all(lines.as_bytes()).await.expect("the client reads");
+}
+
+/// Takes exactly these lines from the pipe.
+async fn take(child: &mut Child, lines: &[&str]) {
+    let expected = lines.join("\n") + "\n";
+    let mut taken = vec![0; expected.len()];
+    let reading = child.stdout.as_mut().expect("piped").read_exact(&mut taken);
+    timeout(PATIENCE, reading).await.expect("they come").expect("the pipe is open");
+    assert_eq!(String::from_utf8_lossy(&taken), expected);
 }
 
 /// Ends the input and waits for the rest.
@@ -93,6 +102,7 @@ async fn a_failover_is_reported_on_standard_error_and_shows_nothing_twice() {
     let mut peer = one.greet().await;
     peer.answer("2|alice", "ok|login|alice|0").await;
     peer.say(&msg(7, "once")).await;
+    take(&mut child, &["ok|login|alice|0", &msg(7, "once")]).await;
     peer.expect("9|7").await;
     type_in(&mut child, "5|bob|hi\n").await;
     let key = peer.hear_keyed("5|bob|hi").await;
@@ -106,14 +116,53 @@ async fn a_failover_is_reported_on_standard_error_and_shows_nothing_twice() {
     peer.say(&format!("{}\nok|deliver|1|0\n@{key}|ok|sent|bob|8|2026-11-21T14:40:00.000Z", msg(7, "once"))).await;
     peer.answer("9|7", "ok|ack|7").await;
     let (code, stdout, stderr) = ended.await.expect("no panic");
-    assert_eq!(
-        stdout.lines().collect::<Vec<_>>(),
-        ["ok|login|alice|0", &msg(7, "once"), "ok|sent|bob|8|2026-11-21T14:40:00.000Z"]
-    );
+    assert_eq!(stdout.lines().collect::<Vec<_>>(), ["ok|sent|bob|8|2026-11-21T14:40:00.000Z"]);
     assert_eq!(code, Some(0), "{stderr}");
     assert!(stderr.lines().count() >= 3, "goodbye, loss and arrival are told: {stderr}");
     assert!(stderr.lines().all(|line| line.starts_with("plainsong: ")), "{stderr}");
     assert!(!stderr.contains('\u{1b}'), "a replica's words may reach a terminal: {stderr}");
+}
+
+/// Starts a client whose reader has taken the message 7, while 8 is still in the pipe.
+async fn with_a_message_in_the_pipe(replica: &Fake) -> (Child, Peer) {
+    let mut child = start(&[replica], &["--login", "alice"]);
+    let mut peer = replica.greet().await;
+    peer.answer("2|alice", "ok|login|alice|0").await;
+    peer.say(&format!("{}\n{}", msg(7, "taken"), msg(8, "left"))).await;
+    take(&mut child, &["ok|login|alice|0", &msg(7, "taken")]).await;
+    peer.answer("9|7", "ok|ack|7").await;
+    (child, peer)
+}
+
+#[tokio::test]
+async fn a_message_is_acknowledged_when_it_is_taken_from_the_pipe_and_before_a_quit() {
+    let one = Fake::listen(1).await;
+    let (mut child, mut peer) = with_a_message_in_the_pipe(&one).await;
+    type_in(&mut child, "0|\nquit\n").await;
+    peer.answer("0|", "ok|list|0|0").await;
+    take(&mut child, &[&msg(8, "left")]).await;
+    peer.answer("9|8", "ok|ack|8").await;
+    peer.answer("quit", "ok|quit").await;
+    assert_eq!(finish(child).await.0, Some(0));
+}
+
+#[tokio::test]
+async fn the_client_of_a_killed_bot_exits_and_leaves_the_unread_message_undelivered() {
+    let one = Fake::listen(1).await;
+    let (mut child, mut peer) = with_a_message_in_the_pipe(&one).await;
+    drop(child.stdout.take());
+    assert_eq!(finish(child).await.0, Some(0));
+    peer.hear_end().await;
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn the_client_exits_although_its_parent_reads_only_afterwards() {
+    let one = Fake::listen(1).await;
+    let (mut child, mut peer) = with_a_message_in_the_pipe(&one).await;
+    assert!(timeout(PATIENCE, child.wait()).await.expect("it ends").expect("it ran").success());
+    peer.hear_end().await;
+    take(&mut child, &[&msg(8, "left")]).await;
 }
 
 #[tokio::test]

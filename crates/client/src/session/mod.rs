@@ -414,6 +414,10 @@ impl ClientSession {
         !self.flights.is_empty() || self.phase == LinkPhase::Greeting
     }
 
+    pub(crate) fn is_acknowledging(&self) -> bool {
+        self.flights.contains(&InFlightLine::Ack)
+    }
+
     pub(crate) fn is_greeting(&self) -> bool {
         self.phase == LinkPhase::Greeting
     }

@@ -33,7 +33,7 @@ struct Info {
 }
 
 /// Bytes written and not yet acknowledged, sent or not (`SIOCOUTQ`, which is `TIOCOUTQ`).
-pub(super) fn send_queue_bytes(fd: RawFd) -> io::Result<u64> {
+pub(crate) fn send_queue_bytes(fd: RawFd) -> io::Result<u64> {
     let mut bytes: libc::c_int = 0;
     // SAFETY: the request writes one int through a pointer that is valid for the call; a wrong descriptor is an
     // error, not undefined.

@@ -21,7 +21,7 @@ const TCP_RXT_CONNDROPTIME: c_int = 0x80;
 const PERSIST_TIMEOUT: c_int = 0x40;
 
 /// Bytes written and not yet acknowledged, sent or not.
-pub(super) fn send_queue_bytes(fd: RawFd) -> io::Result<u64> {
+pub(crate) fn send_queue_bytes(fd: RawFd) -> io::Result<u64> {
     let bytes = c_int::from_ne_bytes(get(fd, libc::SOL_SOCKET, libc::SO_NWRITE)?);
     Ok(u64::try_from(bytes).unwrap_or(0))
 }

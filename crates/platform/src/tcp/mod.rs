@@ -23,6 +23,7 @@ use std::time::Duration;
 
 use socket2::{Domain, SockRef, Socket, Type};
 
+pub(crate) use self::system::send_queue_bytes;
 use crate::is_linux;
 
 /// The number of unanswered TCP transmissions above which the peer counts as vanished. On a fast network this takes about 25 s, because the

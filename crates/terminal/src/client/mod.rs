@@ -6,8 +6,8 @@
 //! Promises
 //! - **A pipeline gets the same lines as with `nc`,** with these exceptions: the client adds idempotency keys to changes and hides them in
 //!   the replies, does not print the greeting, and reports a failover on standard error.
-//! - **Messages are acknowledged when they are printed.** To the user or script, this looks like automatic acknowledgement: `6|` does not
-//!   repeat messages that were shown, and counts only the new ones.
+//! - **Messages are acknowledged when they are shown, or taken from the pipe.** To the user or script, this looks like automatic
+//!   acknowledgement: `6|` does not repeat messages that were shown, and counts only the new ones.
 //! - After a failover, the client prints all undelivered messages, and those that it missed in rooms.
 //! - In a terminal, it shows direct messages and those of the open room. For any other room, it reports once that there are new messages.
 //! - In a terminal, it shows the events of incidents in every room, and rings the bell when its account is paged. A page in a history does
@@ -35,6 +35,7 @@ mod periods;
 mod pipe;
 mod quiet_hours;
 mod raw;
+mod receipts;
 mod render;
 mod rooms;
 mod screen;
@@ -43,6 +44,7 @@ mod signals;
 mod terminal;
 
 use std::io::{self, IsTerminal};
+use std::os::fd::AsFd as _;
 use std::path::Path;
 use std::time::Duration;
 
@@ -158,7 +160,9 @@ async fn run_session(servers: Servers, login: Option<Login>, is_raw: bool) -> Re
     let (client, events) = Client::connect(options).await?;
     let login = login.map(|Login { name, password }| login_line(&name, password.as_deref()));
     let input = tokio::io::BufReader::new(tokio::io::stdin());
-    let session = pipe::run(client.clone(), events, login, input, tokio::io::stdout(), is_seen);
+    let backlog = || plainsong_platform::pipe::backlog(io::stdout().as_fd());
+    let output = pipe::Output { writer: tokio::io::stdout(), backlog: &backlog, is_read_by_person: is_seen };
+    let session = pipe::run(client.clone(), events, login, input, output);
     run_and_revoke(&client, session, &[]).await
 }
 

@@ -1,5 +1,5 @@
-//! The non-interactive client. It reads request lines, and writes the replies in the same order. It acknowledges a message only after it
-//! has flushed the message to the output.
+//! The non-interactive client. It reads request lines, and writes the replies in the same order. It acknowledges a message only after the
+//! reader of the output has taken it: see [`super::receipts`].
 //!
 //! A `create`, `login` or `redeem` is answered before the next line is sent. If it fails, no account is logged in, as with `nc`: the client
 //! library would log in to the previous one again, and the next lines would take effect under the wrong name.
@@ -7,22 +7,25 @@
 use std::borrow::Cow;
 use std::io;
 
-use chat::requests;
+use chat::{Request, requests};
 use plainsong_client::{Client, End, Event, Events, RequestError, Verdict};
 use plainsong_command::escape::escape_for_terminal;
 use plainsong_command::output::print_stderr;
 use plainsong_command::{Exit, Failure};
+use plainsong_platform::pipe::Backlog;
 use plainsong_server::config::LINE_BYTES_MAX;
 use plainsong_server::text::to_utf8;
 use tokio::io::{AsyncBufRead, AsyncBufReadExt, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::sync::watch;
 
 use super::raw::{raw_lines, status_line};
+use super::receipts::{Reader, Receipts};
 
 /// How many bytes of an input line are kept: more than any replica accepts.
 const INPUT_LINE_BYTES_MAX: u64 = LINE_BYTES_MAX as u64 + 1;
 
-const OUTPUT_BYTES: usize = 1 << 20;
+/// The size of one batch of output. No message is acknowledged before its whole batch is in the pipe, so that must hold several.
+const OUTPUT_BYTES: usize = 16 << 10;
 
 /// The number of replies received so far.
 #[derive(Clone, Copy, Default)]
@@ -32,23 +35,41 @@ struct ReplyCount {
     is_ok: bool,
 }
 
+/// Where the client's lines go.
+pub(super) struct Output<'a, W> {
+    pub writer: W,
+    /// Asks how much of it is unread.
+    pub backlog: &'a dyn Fn() -> Backlog,
+    /// Whether it is a terminal.
+    pub is_read_by_person: bool,
+}
+
 /// Runs the client until the input has ended and everything is answered, or until a `quit`. `first` is a request to send before the input.
-/// `is_read_by_person` says that the output is a terminal.
 pub(super) async fn run(
     client: Client,
     mut events: Events,
     first: Option<String>,
     input: impl AsyncBufRead + Unpin,
-    output: impl AsyncWrite + Unpin,
-    is_read_by_person: bool,
+    output: Output<'_, impl AsyncWrite + Unpin>,
 ) -> Result<(), Failure> {
     let (sender, replies) = watch::channel(ReplyCount::default());
+    let (total_sender, total) = watch::channel(None);
+    let receipts = Receipts::new(events.acknowledger(), output.backlog);
     let feeding = async {
-        let fed = feed(&client, first, input, replies).await;
+        let mut feeder = Feeder { client: &client, receipts: &receipts, replies, asked: 0 };
+        let fed = feeder.feed(first, input).await;
+        total_sender.send_replace(Some(feeder.asked));
         client.close().await;
         fed
     };
-    let printing = print(&mut events, &sender, output, is_read_by_person);
+    let printing = async {
+        let printed = tokio::select! {
+            printed = print(&mut events, &sender, total, &receipts, output) => printed,
+            never = receipts.watch() => match never {},
+        };
+        receipts.acknowledge_taken();
+        printed
+    };
     tokio::pin!(feeding, printing);
     tokio::select! {
         printed = &mut printing => printed,
@@ -59,50 +80,63 @@ pub(super) async fn run(
     }
 }
 
-async fn feed(
-    client: &Client,
-    first: Option<String>,
-    mut input: impl AsyncBufRead + Unpin,
-    mut replies: watch::Receiver<ReplyCount>,
-) -> io::Result<()> {
-    let mut asked = 0;
-    if let Some(first) = first
-        && !submit(client, first.as_bytes(), &mut asked, &mut replies).await
-    {
-        return Ok(());
-    }
-    let mut line = Vec::new();
-    // Editors on Windows begin a file with a byte order mark.
-    let mut is_first = true;
-    while read_line(&mut input, &mut line).await? {
-        let unmarked = std::mem::take(&mut is_first).then(|| to_utf8(&line).ok()).flatten();
-        if !submit(client, unmarked.as_deref().unwrap_or(&line), &mut asked, &mut replies).await {
-            break;
-        }
-    }
-    Ok(())
+/// Sends the lines of the input.
+struct Feeder<'a> {
+    client: &'a Client,
+    receipts: &'a Receipts<'a>,
+    replies: watch::Receiver<ReplyCount>,
+    /// The number of requests sent.
+    asked: u64,
 }
 
-/// Sends a request, and waits for its reply if it is a `create` or a `login`. Returns whether the next one may be sent. `asked` counts the
-/// requests sent.
-async fn submit(client: &Client, request: &[u8], asked: &mut u64, replies: &mut watch::Receiver<ReplyCount>) -> bool {
-    match client.submit(request).await {
-        Ok(()) => *asked += 1,
-        // The client has ended, and its events say why.
-        Err(RequestError::Ended) => return false,
-        Err(_) => return true,
+impl Feeder<'_> {
+    async fn feed(&mut self, first: Option<String>, mut input: impl AsyncBufRead + Unpin) -> io::Result<()> {
+        if let Some(first) = first
+            && !self.submit(first.as_bytes()).await
+        {
+            return Ok(());
+        }
+        let mut line = Vec::new();
+        // Editors on Windows begin a file with a byte order mark.
+        let mut is_first = true;
+        while read_line(&mut input, &mut line).await? {
+            let unmarked = std::mem::take(&mut is_first).then(|| to_utf8(&line).ok()).flatten();
+            if !self.submit(unmarked.as_deref().unwrap_or(&line)).await {
+                break;
+            }
+        }
+        Ok(())
     }
-    if !requests::is_login_attempt(request) {
-        return true;
+
+    /// Sends a request, and waits for its reply if it is a `create` or a `login`. Returns whether the next one may be sent.
+    async fn submit(&mut self, request: &[u8]) -> bool {
+        if self.receipts.acknowledge_taken() == Reader::Reads && must_follow_acknowledgements(request) {
+            self.receipts.await_reader().await;
+        }
+        match self.client.submit(request).await {
+            Ok(()) => self.asked += 1,
+            // The client has ended, and its events say why.
+            Err(RequestError::Ended) => return false,
+            Err(_) => return true,
+        }
+        if !requests::is_login_attempt(request) {
+            return true;
+        }
+        let reply = self.replies.wait_for(|replies| replies.count == self.asked).await;
+        let Ok(is_in) = reply.map(|replies| replies.is_ok) else { return false };
+        let may_go_on = is_in || log_out(self.client).await;
+        if !may_go_on {
+            print_stderr("the lines after the failed login were not sent");
+        }
+        may_go_on
     }
-    let Ok(is_in) = replies.wait_for(|replies| replies.count == *asked).await.map(|replies| replies.is_ok) else {
-        return false;
-    };
-    let may_go_on = is_in || log_out(client).await;
-    if !may_go_on {
-        print_stderr("the lines after the failed login were not sent");
-    }
-    may_go_on
+}
+
+/// Returns whether a request ends the login, after which nothing can be acknowledged, or would fetch the printed messages again.
+fn must_follow_acknowledgements(request: &[u8]) -> bool {
+    let parsed = requests::parse(String::from_utf8_lossy(request).trim_end_matches('\r'), true).request;
+    requests::is_login_attempt(request)
+        || matches!(parsed, Ok(Request::Logout | Request::Quit | Request::Deliver { .. }))
 }
 
 /// Logs out of the account that was logged in before. Returns whether no account is logged in.
@@ -126,18 +160,36 @@ async fn read_line(input: &mut (impl AsyncBufRead + Unpin), line: &mut Vec<u8>) 
     Ok(read > 0)
 }
 
+/// Returns when all `total` requests have their reply, and only messages for a reader that has stopped keep the client from closing.
+async fn until_abandoned(total: &mut watch::Receiver<Option<u64>>, answered: u64, receipts: &Receipts<'_>) {
+    let is_answered = total.wait_for(|total| total.is_some_and(|total| total <= answered)).await.is_ok();
+    if !is_answered || receipts.await_reader().await == Reader::HasAll {
+        std::future::pending::<()>().await;
+    }
+}
+
+/// `total` gets the number of requests when the input has ended.
 async fn print(
     events: &mut Events,
     replies: &watch::Sender<ReplyCount>,
-    mut output: impl AsyncWrite + Unpin,
-    is_read_by_person: bool,
+    mut total: watch::Receiver<Option<u64>>,
+    receipts: &Receipts<'_>,
+    Output { mut writer, is_read_by_person, .. }: Output<'_, impl AsyncWrite + Unpin>,
 ) -> Result<(), Failure> {
     let mut gave_up = false;
     let mut is_refused = false;
-    // Taking the next event acknowledges the earlier messages, so they must have been flushed.
-    while let Some(first) = events.next().await {
+    let mut messages = 0;
+    loop {
+        let answered = replies.borrow().count;
+        let mut waiting = tokio::select! {
+            biased;
+            event = events.next_unacknowledged() => event,
+            () = until_abandoned(&mut total, answered, receipts) => None,
+        };
+        if waiting.is_none() {
+            break;
+        }
         let mut text = String::new();
-        let mut waiting = Some(first);
         while let Some(event) = waiting {
             // After a `LoginKept`, `feed` logs out.
             if let Some(status_line) = status_line(&event).filter(|_| !matches!(event, Event::LoginKept(_))) {
@@ -159,10 +211,17 @@ async fn print(
                 });
                 text.push('\n');
             }
+            if let Event::Message(message) = &event {
+                messages += 1;
+                if !message.to.starts_with('#') {
+                    receipts.expect(messages, text.len());
+                }
+            }
             waiting = if text.len() < OUTPUT_BYTES { events.try_next() } else { None };
         }
-        output.write_all(text.as_bytes()).await?;
-        output.flush().await?;
+        writer.write_all(text.as_bytes()).await?;
+        writer.flush().await?;
+        receipts.on_written(text.len());
     }
     match (is_refused, gave_up) {
         // With exit code 75, a script would repeat a request that can never succeed.
@@ -245,8 +304,10 @@ mod tests {
         let mut options = ClientOptions::new(vec![replica]);
         options.give_up = Duration::from_millis(20);
         let (client, events) = Client::connect(options).await.expect("a replica");
-        let (output, mut read) = tokio::io::duplex(1 << 20);
-        let ended = run(client, events, first.map(str::to_owned), BufReader::new(input), output, false).await;
+        let (writer, mut read) = tokio::io::duplex(1 << 20);
+        let output =
+            Output { writer, backlog: &|| Backlog { unread_max: 0, is_closed: false }, is_read_by_person: false };
+        let ended = run(client, events, first.map(str::to_owned), BufReader::new(input), output).await;
         let mut printed = String::new();
         read.read_to_string(&mut printed).await.expect("UTF-8");
         (printed, ended)
