@@ -217,6 +217,8 @@ features! {
 
     /// A hook's trigger that is no known copy counts, although its sender's clock was set back or it looks like an earlier one.
     UnseenTriggers = 20,
+    /// A program with a post key can reply to a message of its room.
+    PostedReplies = 20,
     /// The outcome of a tap says what it has not silenced.
     TapResults = 20,
     /// An incident records which answers were snoozes or hand-overs, and when it was released within a hold.

@@ -1,9 +1,9 @@
 //! Looks up a message on behalf of an account, which finds only messages that it may see.
 
-use crate::requests::integrations::access::{PAGING, has_key};
+use crate::requests::integrations::access::{PAGING, POSTING, has_key};
 use crate::requests::rooms::abandoned::account_exists;
 use crate::rules::context::{ApplyContext, OrRefused, Refused, catch_refusal};
-use crate::{AccountId, Effect, ErrCode, EventKind, Message, MessageId, Name, Storage};
+use crate::{AccountId, Effect, ErrCode, EventKind, Feature, Message, MessageId, Name, Storage};
 
 /// A message that an account can see.
 pub(crate) struct VisibleMessage {
@@ -23,13 +23,14 @@ pub(crate) fn visible_message<S: Storage>(storage: &S, me: AccountId, id: Messag
         .ok_or(Refused(ErrCode::NoSuchMessage))
 }
 
-/// Looks up the message to which `me` replies. A program account sees no message, but its repeated alert replies to its incident.
+/// Looks up the message to which `me` replies. A program account sees no message, but can reply to those of its key's room.
 pub(crate) fn replied_message<S: Storage>(storage: &S, me: AccountId, id: MessageId) -> OrRefused<VisibleMessage, S> {
     match catch_refusal(visible_message(storage, me, id))? {
         Ok(seen) => Ok(seen),
         Err(code) => {
             let (from, to) = storage.sender_and_recipient(id)?.ok_or(Refused(code))?;
-            let message = if has_key(storage, me, to, PAGING)? { storage.message_in_mailbox(to, id)? } else { None };
+            let purposes = if storage.has_feature(Feature::PostedReplies) { POSTING } else { PAGING };
+            let message = if has_key(storage, me, to, purposes)? { storage.message_in_mailbox(to, id)? } else { None };
             message.map(|message| VisibleMessage { message, from, to }).ok_or(Refused(code))
         }
     }

@@ -13,8 +13,9 @@ use tungstenite::{ClientRequestBuilder, Error, Message, WebSocket, client};
 
 pub use self::http::{basic, get, post};
 use crate::network::slow_readers::connect;
+use crate::paging::http::Team;
 use crate::support::harness::{PATIENCE, shared, together, with_web_ports};
-use crate::support::person::Person;
+use crate::support::person::{Person, sent};
 
 /// `limits.line_bytes` as shipped.
 const LINE_BYTES: usize = 8192;
@@ -122,6 +123,40 @@ fn only_the_clusters_own_origins_may_open_a_websocket() {
     let (_, _, sentence) = get(at, "/", "Host: evil.example\r\n");
     assert!(sentence.contains(&url(&cluster, 1)) && sentence.contains("web.origins"), "{sentence}");
     assert!(!sentence.contains('<'), "{sentence}");
+}
+
+#[test]
+fn the_steps_of_a_release_share_a_thread() {
+    let cluster = shared();
+    let mut team = Team::new(&cluster, "steps");
+    let key = team.create_key("post", "steps-ci");
+    let send = |query: &str, headers: &str, text: &str| {
+        post(web(&cluster, 1), &format!("/rooms/steps?{query}"), headers, text)
+    };
+    let (_, root) = sent("#steps", &send(&format!("key={key}"), "", "release 7").2);
+    let reply = format!("key={key}&reply={root}");
+    let long = "a line of the log\n".repeat(600);
+    for _ in 0..2 {
+        assert_eq!(send(&reply, "Idempotency-Key: build\r\n", &long).0, 200);
+    }
+    assert_eq!(send(&format!("{reply}&slack"), "", r#"{"text":"tested"}"#).2, "ok");
+    assert_eq!(send(&format!("{reply}&file=log.txt"), "", "a file").0, 200);
+    assert_eq!(send(&format!("reply={root}&broadcast"), &team.login(), "@here it is out").0, 200);
+
+    let (_, elsewhere) = team.owner.sends("steps", "a direct message");
+    assert_eq!(send(&format!("key={key}&reply={elsewhere}"), "", "lost").0, 404);
+    let (status, _, refusal) = send(&format!("reply={elsewhere}"), &team.login(), "lost");
+    assert!(status == 404 && refusal.contains("`reply`"), "{refusal}");
+    assert_eq!(send(&format!("key={key}&reply=last"), "", "lost").0, 400);
+
+    let mut count =
+        |request: &str| team.owner.reply_to(request).data.iter().filter(|line| line.starts_with("past|")).count();
+    // The room also has the notice of the new key.
+    assert_eq!([count(&format!("thread|{root}")), count("toplevel|#steps")], [6, 3]);
+    let events = team.owner.client().events_so_far();
+    assert!(!events.iter().any(|event| event.contains("|mentioned|")), "{events:?}");
+    let page = format!("/rooms/steps/incidents?reply={elsewhere}");
+    assert_eq!(post(web(&cluster, 1), &page, &team.login(), "db1 is down").0, 200);
 }
 
 #[test]

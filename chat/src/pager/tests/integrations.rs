@@ -4,7 +4,7 @@
 
 use super::*;
 use crate::limits::{CREATED_PROGRAMS_MAX, KEYS_PER_ACCOUNT_MAX, PROGRAM_KEYS_BATCH, ROOM_KEYS_MAX};
-use crate::requests::numbers::INTEGRATION;
+use crate::requests::numbers::{INTEGRATION, REPLY};
 use crate::{HistoryPage, Integration, IntegrationFilter, IntegrationId, KeyReadings, PasswordFingerprint, Reading};
 
 /// Returns the entry with which `by` creates a key. `what` is `purpose|name`.
@@ -64,6 +64,23 @@ fn a_request_in_progress_needs_a_key_of_its_purpose_when_it_is_applied() {
         world.request("ann", "integration|#ops|revoke|8");
         assert_eq!(accepted(&mut world), [false, false], "{purpose}");
     }
+}
+
+#[test]
+fn a_post_key_replies_only_in_its_own_room_and_since_format_20() {
+    let mut world = with_key("post");
+    let mut send = |line: &str| {
+        assert!(world.say(line).starts_with("ok|"), "{line}");
+        world.index
+    };
+    send("cy#5|14|#dev");
+    let [here, elsewhere] = ["bot#8|5|#ops|release 7", "cy#5|5|#dev|private"].map(&mut send);
+    let reply_to = |id| format!("bot#8|{REPLY}|#ops|{id}|built");
+    world.state.set_format(Feature::PostedReplies.format() - 1);
+    assert_eq!(world.say(&reply_to(here)), "err|NO_SUCH_MESSAGE");
+    world.state.set_format(Feature::PostedReplies.format());
+    assert!(world.say(&reply_to(here)).starts_with("ok|sent"));
+    assert_eq!(world.say(&reply_to(elsewhere)), "err|NO_SUCH_MESSAGE");
 }
 
 #[test]

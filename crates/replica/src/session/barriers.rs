@@ -1,19 +1,21 @@
 //! Starts barriers: the requests that read or change the connection's state, and so run alone. Most of them have an `async` handler
 //! ([`super::handlers`]).
 
-use chat::{Answer, Command, ErrCode, Key, KeyLogin, LineItem, Name, Outcome, Reply, Request, TicketHash, reads};
+use chat::{
+    Answer, Command, ErrCode, Key, KeyLogin, LineItem, Name, Outcome, Principal, Reply, Request, TicketHash, reads,
+};
 
 use super::barrier::{Deliver, Step};
 use super::core::SessionCore;
 use super::handlers::tickets::devices::{self, DeviceOwner};
 use super::handlers::tickets::{self, hash, push};
 use super::handlers::{
-    activity, changes, codes, company, contacts, create, files, help, history, host_setup, integrations, links, login,
+    activity, changes, codes, company, contacts, create, help, history, host_setup, integrations, links, login,
     look_back, names, paging, people, rooms, schedule, shifts, status, threads, top_level, typing,
 };
 use super::jobs::JobResult;
-use super::messages::{FileRequest, RetryLater, SessionResponse, unknown};
-use crate::session::handlers::context::HandlerSignal;
+use super::messages::{RetryLater, SessionResponse, unknown};
+use crate::session::handlers::context::{HandlerContext, HandlerResult, HandlerSignal};
 
 impl SessionCore {
     /// Starts a barrier. No other request may be in progress, and if the answer can have many lines, the output must have room for a page.
@@ -161,21 +163,26 @@ impl SessionCore {
         self.ticket.as_ref().map(|ticket| hash(&ticket.text))
     }
 
-    /// Starts a request of the HTTP listener about a file. Returns `false` if it must wait until earlier requests are answered.
-    pub(super) fn begin_file(&mut self, item: &LineItem, key: Option<Key>, asked: FileRequest) -> bool {
+    /// Starts a request of the HTTP listener for an account. Returns `false` if it must wait until earlier requests are answered.
+    pub(super) fn begin_posted<F: Future<Output = HandlerResult> + 'static>(
+        &mut self,
+        item: &LineItem,
+        key: Option<Key>,
+        handler: impl FnOnce(HandlerContext, Principal) -> F,
+    ) -> bool {
         let Some(principal) = self.principal.clone() else {
             return self.refuse(item, &Reply::err(ErrCode::NotLoggedIn));
         };
         self.next_line_is_blocked = !self.replies.is_empty();
         if !self.next_line_is_blocked {
             self.open_barrier(key, 0, false);
-            self.start(|ctx| files::file(ctx, principal, asked));
+            self.start(|ctx| handler(ctx, principal));
         }
         !self.next_line_is_blocked
     }
 
     /// Starts the HTTP listener's request for the calendar of a room or a person. Returns `false` if it must wait, like
-    /// [`Self::begin_file`].
+    /// [`Self::begin_posted`].
     pub(super) fn begin_calendar(&mut self, item: &LineItem, name: Name) -> bool {
         let Some(principal) = self.principal.clone() else {
             return self.refuse(item, &Reply::err(ErrCode::NotLoggedIn));
@@ -194,7 +201,7 @@ impl SessionCore {
         true
     }
 
-    /// Starts the HTTP listener's check of an integration key. Returns `false` if it must wait, like [`Self::begin_file`].
+    /// Starts the HTTP listener's check of an integration key. Returns `false` if it must wait, like [`Self::begin_posted`].
     pub(super) fn begin_key_login(&mut self, login: KeyLogin) -> bool {
         self.next_line_is_blocked = !self.replies.is_empty();
         if !self.next_line_is_blocked {

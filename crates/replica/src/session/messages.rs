@@ -304,6 +304,38 @@ pub(super) fn unknown() -> Reply<'static> {
     Reply::retry(RetryCode::Unknown, "it may have been done; check, or repeat it with the same key")
 }
 
+/// A text that the HTTP listener sends as a reply. Unlike `reply`, it names its chat, which a key or a URL has chosen. It is passed to a
+/// session as a line that no other client can send.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PostedReply {
+    pub(super) original: MessageId,
+    pub(super) is_broadcast: bool,
+    pub(super) to: Name,
+    pub(super) text: Text,
+}
+
+impl PostedReply {
+    /// Returns the fields of the line between its key and its text.
+    pub fn head(original: MessageId, is_broadcast: bool, to: &Name) -> String {
+        format!("post|{}|{original}|{to}", if is_broadcast { "broadcast" } else { "reply" })
+    }
+
+    /// Parses a request line with its idempotency key. Returns `None` for any other request.
+    pub(super) fn read(line: &str) -> Option<(Key, Self)> {
+        let (key, line) = split_field(line.strip_prefix('@')?)?;
+        let (what, args) = split_field(line.strip_prefix("post|")?)?;
+        let (original, args) = split_field(args)?;
+        let (to, text) = split_field(args)?;
+        let reply = Self {
+            original: MessageId(original.parse().ok()?),
+            is_broadcast: what == "broadcast",
+            to: Name::fold_either(to).ok()?,
+            text: Text::new(text).ok()?,
+        };
+        Some((Key::new(key).ok()?, reply))
+    }
+}
+
 /// A request of the HTTP listener about an attached file. It is passed to a session as a line that no other client can send.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum FileRequest {

@@ -21,8 +21,9 @@ use chat::{
 
 use super::barriers::is_pipelined;
 use super::core::{SessionCore, SessionPhase};
+use super::handlers::{changes, files};
 use super::limits::REQUESTS_MAX;
-use super::messages::{FileRequest, RetryLater, SessionResponse, Slot};
+use super::messages::{FileRequest, PostedReply, RetryLater, SessionResponse, Slot};
 use crate::session::limits::credit::{CreditDecision, ENTRY_BYTES};
 use crate::session::limits::pace;
 use crate::session::limits::window::IN_FLIGHT_BYTES_MAX;
@@ -145,7 +146,12 @@ impl SessionCore {
         if self.config.send_only
             && let Some((key, asked)) = FileRequest::read(line)
         {
-            return self.begin_file(item, key, asked);
+            return self.begin_posted(item, key, |ctx, me| files::file(ctx, me, asked));
+        }
+        if self.config.send_only
+            && let Some((key, reply)) = PostedReply::read(line)
+        {
+            return self.begin_posted(item, Some(key), |ctx, me| changes::posted_reply(ctx, me, reply));
         }
         if self.config.send_only
             && let Some(Ok(name)) = line.strip_prefix("calendar|").map(Name::fold_either)

@@ -23,7 +23,7 @@ use anstream::adapter::strip_str;
 use chat::{ErrCode, Refusal};
 
 pub use self::encoding::{to_utf8, without_mark};
-pub use self::parts::{REPORT_BYTES_MAX, key_of, parts, pieces, shortened, split_message};
+pub use self::parts::{REPORT_BYTES_MAX, key_of, parts, parts_after, pieces, shortened, split_message};
 pub use self::plain::without_markup;
 
 /// The character that stands for a line break inside a message text, because a line feed ends a line of the protocol:

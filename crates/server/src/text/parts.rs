@@ -42,7 +42,12 @@ pub fn shortened(text: &str) -> Cow<'_, str> {
 /// Returns the request lines that send `text` to `to`, split into several messages if needed. Each line fits into
 /// `line_bytes`, and has no line feed. Their idempotency keys are derived from `key`.
 pub fn parts(text: &str, to: &Name, key: &Key, line_bytes: usize) -> Vec<String> {
-    let line = |key: &Key, text: &str| format!("@{key}|{SEND}|{to}|{text}");
+    parts_after(&format!("{SEND}|{to}"), text, key, line_bytes)
+}
+
+/// Like [`parts`], for a request that has the fields `head` between its key and its text.
+pub fn parts_after(head: &str, text: &str, key: &Key, line_bytes: usize) -> Vec<String> {
+    let line = |key: &Key, text: &str| format!("@{key}|{head}|{text}");
     let whole = line(key, text);
     if whole.len() < line_bytes {
         return vec![whole];

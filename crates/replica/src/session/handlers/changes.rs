@@ -10,7 +10,7 @@ use chat::{
 use super::context::{HandlerContext, HandlerOutcome, HandlerResult};
 use super::lines::ListingKind;
 use super::operations::{unexpected_answer, written};
-use crate::session::messages::{SessionOp, unknown};
+use crate::session::messages::{PostedReply, SessionOp, unknown};
 
 /// The most log entries for one change. A full room needs 26, unless other requests keep adding to its work.
 const STEPS_MAX: usize = 200;
@@ -111,6 +111,26 @@ pub async fn reply(
     let command = Command::Send { principal, key, to, text, context };
     let outcome = ctx.write(command.clone()).await?;
     outcome.reply(&command).map(|reply| ctx.reply(&reply)).ok_or_else(|| unexpected_answer(&outcome))
+}
+
+/// Handles a `POST` of text with `reply=`. As in any such text, `@here` and `@channel` mention nobody.
+pub async fn posted_reply(ctx: HandlerContext, principal: Principal, reply: PostedReply) -> HandlerResult {
+    let PostedReply { original, is_broadcast, to, text } = reply;
+    let mut mentions = Mentions::of(text.as_str());
+    mentions.drop_aliases_of_all();
+    let no_chat = if to.is_room() { ErrCode::NoSuchRoom } else { ErrCode::NoSuchUser };
+    let context = MessageExtras { mentions, replies_to: Some(original), is_broadcast, file: None };
+    let command = Command::Send { principal, key: ctx.key.clone(), to, text, context };
+    let outcome = match ctx.predict_outcome(command.clone()).await? {
+        Some(outcome) => outcome,
+        None => ctx.write(command.clone()).await?,
+    };
+    let reply = outcome.reply(&command).ok_or_else(|| unexpected_answer(&outcome))?;
+    if matches!(&outcome, Outcome::Refused(refusal) if refusal.code == no_chat) {
+        let why = "the chat in the URL does not exist, or does not have the message that `reply` names";
+        return Err(Refusal::new(no_chat, why).into());
+    }
+    Ok(ctx.reply(&reply))
 }
 
 pub async fn levels(ctx: HandlerContext, principal: Principal) -> HandlerResult {

@@ -17,7 +17,7 @@ use crate::http::posts::query::{BodyFormat, PostParameters};
 use crate::http::posts::reminders::Likeness;
 use crate::http::posts::reply::{PostReply, RefusedPost, Success};
 use crate::http::posts::sender::{KeyScope, Sender};
-use crate::http::posts::submission::{PostKind, Submission, text_bytes_max};
+use crate::http::posts::submission::{PostKind, Submission, Thread, text_bytes_max};
 use crate::text::key_of;
 
 /// The length of generated idempotency keys: the chance that two keys of one account are equal is 1 in 10^35.
@@ -55,6 +55,9 @@ pub(super) async fn send(
             let why = "the body is a form, and not the text alone; curl sends a text with -d TEXT, and not with -F";
             return Err(Refusal::new(ErrCode::BadRequest, why).into());
         }
+        // An incident begins a thread of its own, and a needless parameter must not keep it from paging.
+        let original = if kind == PostKind::Message { query.replies_to()? } else { None };
+        let thread = original.map(|original| Thread { original, is_broadcast: query.is_broadcast });
         let mut posting = PostContext::new(listener, origin.client, &config, sender);
         // Only an account may fill memory with a body.
         let mut session = match kind {
@@ -71,7 +74,8 @@ pub(super) async fn send(
         let read = move |body: &[u8]| {
             let mut content = posts::post_content(body, form, text_bytes_max(line_bytes))?;
             content.severity = content.severity.or(severity).or_else(|| posts::implied_severity(body, content.form));
-            let submission = Submission::new(kind, to, content, dedup.as_deref(), line_bytes);
+            let mut submission = Submission::new(kind, to, content, dedup.as_deref(), line_bytes);
+            submission.thread = thread;
             // Accounts have keys of their own, and so chains of their own.
             let first =
                 (submission.needs_notification_key() && !has_key).then(|| submission.notification_key(&from, body));

@@ -63,7 +63,7 @@ impl<'q> PostParameters<'q> {
         found
     }
 
-    /// Returns the message to which the attached file replies, if any.
+    /// Returns the message to which the text or the file replies, if any.
     pub fn replies_to(&self) -> Result<Option<MessageId>, Refusal> {
         let Some(digits) = &self.reply else { return Ok(None) };
         match digits.parse() {

@@ -8,13 +8,14 @@
 
 use chat::limits::{DEDUP_BYTES_MAX, KEY_BYTES_MAX, NAME_BYTES_MAX};
 use chat::requests::numbers::SEND;
-use chat::{AlertList, Arrival, Dedup, ErrCode, Key, Name, Reading};
+use chat::{AlertList, Arrival, Dedup, ErrCode, Key, MessageId, Name, Reading};
+use plainsong_replica::session::messages::PostedReply;
 
 use super::PostContent;
 use super::dedup::fit_dedup;
 use super::monitor::MonitorPrefix;
 use super::reply::{RefusedPost, Stored};
-use crate::text::{key_of, parts, split_message};
+use crate::text::{key_of, parts, parts_after, split_message};
 
 /// The maximum bytes of a `send` line besides the message's text: the key, the recipient and the separators.
 const ENVELOPE_BYTES_MAX: usize = KEY_BYTES_MAX + NAME_BYTES_MAX + 10;
@@ -53,6 +54,17 @@ pub struct Submission {
     alerts: Option<AlertList>,
     /// When a monitor's `POST` arrived.
     pub arrival: Option<Arrival>,
+    /// Where the parts of an ordinary message go, if they are replies.
+    pub thread: Option<Thread>,
+}
+
+/// The parameters `reply` and `broadcast`.
+#[derive(Clone, Copy, Debug)]
+pub struct Thread {
+    /// The message that is replied to.
+    pub original: MessageId,
+    /// Whether the reply is also shown in the room.
+    pub is_broadcast: bool,
 }
 
 #[derive(Debug)]
@@ -78,7 +90,7 @@ impl Submission {
             PostKind::Incident => dedup().map_or(Action::Send, Action::SendAndResolve),
         };
         let alerts = matches!(action, Action::Trigger(_)).then(|| content.alerts());
-        Self { to, content, action, line_bytes, alerts, arrival: None }
+        Self { to, content, action, line_bytes, alerts, arrival: None, thread: None }
     }
 
     /// Returns whether the state recognizes copies of the first request.
@@ -122,7 +134,10 @@ impl Submission {
         let key = key_of(&[&from.as_str(), &self.to.as_str(), &self.content.text.as_str(), &body]);
         // The same notification may also be posted as an ordinary message, and a key belongs to one request.
         match &self.action {
-            Action::Send => key,
+            Action::Send => match self.reply_head() {
+                Some(head) => key_of(&[&key.as_str(), &head]),
+                None => key,
+            },
             Action::Trigger(None) => key_of(&[&key.as_str(), &"trigger"]),
             Action::Trigger(Some(dedup)) | Action::SendAndResolve(dedup) => {
                 key_of(&[&key.as_str(), &"incident", &dedup.as_str()])
@@ -186,7 +201,15 @@ impl Submission {
     }
 
     fn send_lines(&self, key: &Key) -> Vec<String> {
-        parts(self.content.text.as_str(), &self.to, key, self.line_bytes)
+        let text = self.content.text.as_str();
+        match self.reply_head() {
+            Some(head) => parts_after(&head, text, key, self.line_bytes),
+            None => parts(text, &self.to, key, self.line_bytes),
+        }
+    }
+
+    fn reply_head(&self) -> Option<String> {
+        self.thread.map(|thread| PostedReply::head(thread.original, thread.is_broadcast, &self.to))
     }
 
     /// Splits the text independently of the key, because a repeat with another key must have the same first message.
@@ -197,7 +220,7 @@ impl Submission {
 
 #[cfg(test)]
 mod tests {
-    use chat::{MessageId, Millis};
+    use chat::Millis;
 
     use super::*;
     use crate::http::posts::post_content;
@@ -258,6 +281,17 @@ mod tests {
             let key = |kind| submission(kind, &body, None).notification_key(&from, body.as_bytes());
             assert_ne!(key(PostKind::Message), key(PostKind::Incident), "{body}");
         }
+    }
+
+    #[test]
+    fn a_notification_has_another_key_in_each_thread() {
+        let from = Name::fold("alerts").expect("a name");
+        let body = notification("g", &["firing"]);
+        let [none, one, other] = [None, Some(5), Some(6)].map(|id| {
+            let thread = id.map(|id| Thread { original: MessageId(id), is_broadcast: false });
+            Submission { thread, ..submission(PostKind::Message, &body, None) }.notification_key(&from, body.as_bytes())
+        });
+        assert!(none != one && one != other);
     }
 
     #[test]
