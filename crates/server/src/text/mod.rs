@@ -13,6 +13,7 @@
 
 pub mod code;
 pub mod emoji;
+pub mod emoji_names;
 mod encoding;
 mod parts;
 mod plain;
