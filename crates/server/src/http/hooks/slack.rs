@@ -22,7 +22,10 @@ const RESOLVED_WORDS: [&str; 7] = ["up", "resolved", "recovered", "ok", "recover
 /// Reads a body, or says why it cannot be read.
 pub fn read(body: &str) -> Result<Notification, String> {
     let payload = slack::parse_payload(body.as_bytes()).map_err(|_| "it is not in Slack's format")?;
-    let text = clean(&slack::message_text(&payload).unwrap_or_default());
+    let text = slack::alert_text(&payload).unwrap_or_default();
+    let plain = without_markup("", &shorten(&clean(&slack::with_rare_emoji(&text)), LINE_BYTES_DEFAULT));
+    // The id must not depend on which emoji a release knows.
+    let text = clean(&text);
     if text.is_empty() {
         return Err("it has no text".to_owned());
     }
@@ -31,7 +34,6 @@ pub fn read(body: &str) -> Result<Notification, String> {
     let only = if let [only] = attachments { only } else { &Value::Null };
     let gatus = gatus_check(only);
 
-    let plain = without_markup("", &shorten(&text, LINE_BYTES_DEFAULT));
     let own_text = payload["text"].as_str().unwrap_or_default();
     let kuma = KumaReport::find(own_text).filter(|report| is_green || !report.is_up || attachments.is_empty());
     let is_resolved = kuma.map_or(is_green, |report| report.is_up);
@@ -46,12 +48,13 @@ pub fn read(body: &str) -> Result<Notification, String> {
         check.unwrap_or_else(|| without_state(&text, if is_resolved { &RESOLVED_WORDS } else { &FIRING_WORDS }));
     let id = Fingerprint::of([text_at(&payload, "/username"), check]);
     let reading = if is_resolved { Reading::Recovery } else { Reading::Alert };
+    let message = clean(&slack::with_rare_emoji(&slack::message_text(&payload).unwrap_or_default()));
     Ok(Notification {
         id: Some(format!("slack:{id}")),
         posts_recovery: true,
         implied_severity: severity_of_colors(&payload),
         alert,
-        ..Notification::of_text(reading, text)
+        ..Notification::of_text(reading, message)
     })
 }
 

@@ -46,6 +46,8 @@ pub struct PostContent {
     pub severity: Option<Severity>,
     /// The format that the request has declared.
     pub form: BodyFormat,
+    /// The text from which an alert is read, if that is not `text`.
+    alert_text: Option<String>,
 }
 
 impl PostContent {
@@ -54,7 +56,8 @@ impl PostContent {
         if let Some(group) = &self.alert_group {
             return group.alerts.clone();
         }
-        let text = text::without_markup("", &shorten(self.text.as_str(), LINE_BYTES_DEFAULT));
+        let text = self.alert_text.as_deref().unwrap_or(self.text.as_str());
+        let text = text::without_markup("", &shorten(text, LINE_BYTES_DEFAULT));
         let alert = if self.form == BodyFormat::Slack { slack::read_alert(&text) } else { Alert::from_text(&text) };
         AlertList::new([Alert { severity: self.severity.clone(), ..alert }], 0)
     }
@@ -65,6 +68,7 @@ pub fn post_content(body: &[u8], form: BodyFormat, text_bytes: usize) -> Result<
     let json = text::to_utf8(body)?;
     let is_notification =
         form == BodyFormat::Alertmanager || form == BodyFormat::Text && alerts::is_notification(&json);
+    let mut alert_text = None;
     let (text, severity, alert_group) = match form {
         _ if is_notification => {
             let (text, group) = alerts::read(&json, text_bytes)?;
@@ -72,11 +76,13 @@ pub fn post_content(body: &[u8], form: BodyFormat, text_bytes: usize) -> Result<
         }
         BodyFormat::Slack => {
             let (text, severity) = slack::read(&json)?;
+            alert_text = slack::alert_text(&slack::parse_payload(&json)?)
+                .map(|text| text::one_line(&slack::with_rare_emoji(&text)));
             (text::one_line(&text), severity, None)
         }
         BodyFormat::Text | BodyFormat::Alertmanager => (text::read(body)?, None, None),
     };
-    Ok(PostContent { text: Text::new(&text::shortened(&text))?, alert_group, severity, form })
+    Ok(PostContent { text: Text::new(&text::shortened(&text))?, alert_group, severity, form, alert_text })
 }
 
 /// Returns the severity of a body if neither it nor its URL names one.

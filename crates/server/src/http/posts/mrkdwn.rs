@@ -10,6 +10,8 @@
 //!
 //! Bold text, italic text, code and quotes are written the same way in both.
 
+use std::collections::HashMap;
+
 use crate::text::code::rewrite_outside_code;
 
 /// The mention that notifies all members of a room.
@@ -95,6 +97,19 @@ pub fn expand_references(text: &str) -> String {
         }
     }
     unescape(&paragraph.finish())
+}
+
+/// The names that a text gives to the ids of people, groups and channels, without their signs.
+pub type Labels<'a> = HashMap<&'a str, &'a str>;
+
+/// Collects the labels of references such as `<@U1|anna>`, `<#C1|ops>` and `<!subteam^S1|@dba>`.
+pub fn find_labels(text: &str) -> Labels<'_> {
+    let references = text.split_inclusive('>').filter_map(|piece| {
+        let (target, label) = piece.strip_suffix('>')?.rsplit_once('<')?.1.split_once('|')?;
+        let id = target.strip_prefix(['@', '#']).or_else(|| target.strip_prefix("!subteam^"))?;
+        Some((id, label.trim_start_matches(['@', '#'])))
+    });
+    references.filter(|(_, label)| (1..=chat::limits::NAME_BYTES_MAX).contains(&label.len())).collect()
 }
 
 /// Reads what stands between angle brackets, if it is a link, a mention or a date.

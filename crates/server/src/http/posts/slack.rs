@@ -3,11 +3,16 @@
 //! Many programs know only that form: JSON, or a form with it in the field `payload`. This reads all words and addresses in `text`,
 //! `blocks` and `attachments`, each at its place. Colours and icons are left out.
 
+pub mod copies;
+pub mod rich_text;
+mod values;
+
 use chat::{Alert, AlertLink, ErrCode, Refusal, Severity};
 use serde_json::{Map, Value};
 
-use super::mrkdwn::{self, Paragraph, format_link};
-use crate::text::without_mark;
+use self::values::{each, literal};
+use super::mrkdwn::{self, Labels, format_link};
+use crate::text::{emoji_names, without_mark};
 
 /// The parts of a block that have words, in the order in which Slack shows them.
 const PARTS: [&str; 11] = [
@@ -29,7 +34,7 @@ const LINKS: [&str; 4] = ["url", "title_url", "video_url", "image_url"];
 /// Returns the text of a Slack webhook request, and its [`severity`].
 pub fn read(body: &[u8]) -> Result<(String, Option<Severity>), Refusal> {
     let payload = parse_payload(body)?;
-    message_text(&payload).map(|text| (text, severity(&payload))).ok_or_else(|| {
+    message_text(&payload).map(|text| (with_rare_emoji(&text), severity(&payload))).ok_or_else(|| {
         Refusal::new(ErrCode::BadText, "the message has no `text`, `blocks` or `attachments` with words")
     })
 }
@@ -65,23 +70,41 @@ pub fn read_alert(text: &str) -> Alert {
 }
 
 /// Converts the `text`, `blocks` and `attachments` of a message in Slack's format. Returns `None` if they have no words.
+///
+/// Slack shows `text` only in notifications if there are blocks, so it often repeats them. It is then left out.
 pub fn message_text(payload: &Value) -> Option<String> {
-    let mut lines = SlackLines::default();
+    convert(payload, |text, blocks| copies::is_repeated_in(text, &blocks.join("\n")))
+}
+
+/// Like [`message_text`], for an alert, whose first line is its title. That is `text`, unless the blocks begin with it.
+pub fn alert_text(payload: &Value) -> Option<String> {
+    convert(payload, |text, blocks| {
+        let title = text.lines().next().unwrap_or_default();
+        blocks.first().is_some_and(|first| copies::is_repeated_in(title, first))
+            && copies::is_repeated_in(text, &blocks.join("\n"))
+    })
+}
+
+/// Replaces the emoji names that the clients do not know.
+pub fn with_rare_emoji(text: &str) -> String {
+    emoji_names::replace_in_prose(text, emoji_names::find_rare)
+}
+
+/// `is_copy` decides whether `text` is left out, given the lines of the blocks.
+fn convert(payload: &Value, is_copy: impl Fn(&str, &[String]) -> bool) -> Option<String> {
+    let source = literal(&payload["text"]);
+    let mut lines = SlackLines { lines: Vec::new(), labels: mrkdwn::find_labels(&source) };
     lines.block(&payload["blocks"]);
-    // If there are blocks, `text` is for notifications, and often a copy of the first.
-    let text = if payload["mrkdwn"] == false {
-        mrkdwn::expand_references(&literal(&payload["text"]))
-    } else {
-        plain(&payload["text"])
-    };
-    let is_copy = |first: &String| *first == text || *first == mrkdwn::expand_bare_broadcasts(&text);
-    if !text.is_empty() && !lines.0.first().is_some_and(is_copy) {
-        lines.0.insert(0, text);
+    let text = if payload["mrkdwn"] == false { mrkdwn::expand_references(&source) } else { mrkdwn::translate(&source) };
+    let is_said = !lines.lines.is_empty()
+        && (is_copy(&text, &lines.lines) || is_copy(&mrkdwn::expand_bare_broadcasts(&text), &lines.lines));
+    if !text.is_empty() && !is_said {
+        lines.lines.insert(0, text);
     }
     for attachment in each(&payload["attachments"]) {
         lines.attachment(attachment);
     }
-    if lines.0.is_empty() {
+    if lines.lines.is_empty() {
         return None;
     }
     let text = lines.finish();
@@ -90,31 +113,34 @@ pub fn message_text(payload: &Value) -> Option<String> {
 }
 
 #[derive(Default)]
-struct SlackLines(Vec<String>);
+struct SlackLines<'a> {
+    lines: Vec<String>,
+    labels: Labels<'a>,
+}
 
-impl SlackLines {
+impl SlackLines<'_> {
     fn add(&mut self, line: &str) {
         let line = line.trim();
         if !line.is_empty() {
-            self.0.push(line.to_owned());
+            self.lines.push(line.to_owned());
         }
     }
 
     /// Joins the lines. A block of code that a sender has cut off ends with its field, so that it hides no mention in the next one.
     fn finish(self) -> String {
-        let last = self.0.len().saturating_sub(1);
+        let last = self.lines.len().saturating_sub(1);
         let close = |(at, line): (usize, String)| match chat::Fenced::open_fence(&line) {
             Some(fence) if at < last => format!("{line}\n{fence}"),
             _ => line,
         };
-        self.0.into_iter().enumerate().map(close).collect::<Vec<_>>().join("\n")
+        self.lines.into_iter().enumerate().map(close).collect::<Vec<_>>().join("\n")
     }
 
     fn attachment(&mut self, attachment: &Value) {
         let link = |label: &str, to: &str| format_link(&plain(&attachment[label]), &plain(&attachment[to]));
         self.add(&plain(&attachment["pretext"]));
         self.add(&link("author_name", "author_link"));
-        let before = self.0.len();
+        let before = self.lines.len();
         self.add(&link("title", "title_link"));
         self.add(&plain(&attachment["text"]));
         for field in each(&attachment["fields"]) {
@@ -125,7 +151,7 @@ impl SlackLines {
         }
         self.block(&attachment["blocks"]);
         // The fallback is for clients that cannot show the fields above.
-        if self.0.len() == before {
+        if self.lines.len() == before {
             self.add(&plain(&attachment["fallback"]));
         }
         self.block(&attachment["actions"]);
@@ -147,8 +173,12 @@ impl SlackLines {
             }
             (_, "markdown") => self.add(&mrkdwn::expand_references(&literal(&block["text"]))),
             (_, "raw_text") => self.add(&literal(&block["text"])),
-            (_, "rich_text_section" | "rich_text_quote") => self.add(&paragraph(block)),
-            (_, "rich_text_preformatted") => self.add(&format!("```\n{}\n```", paragraph(block))),
+            (_, "rich_text_section") => self.add(&rich_text::paragraph(block, &self.labels)),
+            (_, "rich_text_list") if each(&block["elements"]).all(|item| item["type"] == "rich_text_section") => {
+                self.lines.extend(rich_text::list(block, &self.labels))
+            }
+            (_, "rich_text_quote") => self.lines.extend(rich_text::quote(block, &self.labels)),
+            (_, "rich_text_preformatted") => self.add(&rich_text::code(block, &self.labels)),
             (_, "table" | "data_table") => {
                 for row in each(&block["rows"]) {
                     self.add(&each(row).map(words).collect::<Vec<_>>().join(" | "));
@@ -177,57 +207,7 @@ impl SlackLines {
 fn words(block: &Value) -> String {
     let mut lines = SlackLines::default();
     lines.block(block);
-    lines.0.join(" ")
-}
-
-/// Returns the text of a paragraph in a `rich_text` block.
-fn paragraph(block: &Value) -> String {
-    let mut paragraph = Paragraph::default();
-    for piece in each(&block["elements"]) {
-        let field = |name: &str| literal(&piece[name]);
-        let styled = |text: String| apply_style(text, &piece["style"]);
-        match piece["type"].as_str().unwrap_or_default() {
-            "link" => paragraph.push_reference(&styled(format_link(&field("text"), &field("url")))),
-            "broadcast" => paragraph.push_reference(mrkdwn::EVERYBODY),
-            "user" | "usergroup" => {
-                paragraph.push_reference(&format!("@{}{}", field("user_id"), field("usergroup_id")))
-            }
-            "channel" => paragraph.push_reference(&format!("#{}", field("channel_id"))),
-            "emoji" => paragraph.push_text(&format!(":{}:", field("name"))),
-            "date" if piece["fallback"].is_null() => paragraph.push_text(&field("timestamp")),
-            _ => paragraph.push_text(&styled(field("text") + &field("fallback") + &field("value"))),
-        }
-    }
-    paragraph.finish()
-}
-
-/// Marks the styles of `rich_text` that change the meaning: code mentions no one, and struck text is no longer true.
-fn apply_style(mut text: String, style: &Value) -> String {
-    for (name, mark) in [("code", "`"), ("strike", "~~")] {
-        if style[name] == true && !text.trim().is_empty() {
-            text.insert_str(text.trim_end().len(), mark);
-            text.insert_str(text.len() - text.trim_start().len(), mark);
-        }
-    }
-    text
-}
-
-/// Iterates over the items of a JSON array. `null` counts as an empty list, and any other value as a list of one.
-fn each(value: &Value) -> std::slice::Iter<'_, Value> {
-    match value {
-        Value::Null => [].iter(),
-        Value::Array(items) => items.iter(),
-        one => std::slice::from_ref(one).iter(),
-    }
-}
-
-/// Returns a JSON string or number as text, because some programs send numbers where a text is expected.
-fn literal(value: &Value) -> String {
-    match value {
-        Value::Null => String::new(),
-        Value::String(text) => text.clone(),
-        other => other.to_string(),
-    }
+    lines.lines.join(" ")
 }
 
 /// The text of a value in Slack's markup.
@@ -237,7 +217,12 @@ fn plain(value: &Value) -> String {
 
 #[cfg(test)]
 mod tests {
+    use chat::AlertList;
+    use serde_json::json;
+
     use super::*;
+    use crate::http::posts::post_content;
+    use crate::http::posts::query::BodyFormat;
 
     fn text(body: &[u8]) -> Result<String, Refusal> {
         read(body).map(|(text, _)| text)
@@ -310,9 +295,84 @@ mod tests {
             (&struck, "~~down~~ up"),
             (&code, "`+@all`"),
             (&preformatted, "```\n+@all\n```"),
+            (&rich("preformatted", r#"{"type":"text","text":"``` @all"}"#), "````\n``` @all\n````"),
         ] {
             assert_eq!(text(body.as_bytes()).as_deref().ok(), Some(message), "{body}");
         }
+    }
+
+    fn section(text: &str) -> Value {
+        json!({ "type": "rich_text_section", "elements": [{ "type": "text", "text": text }] })
+    }
+
+    /// Converts a payload with this `text`, and one `rich_text` block.
+    fn rich(fallback: &str, elements: &Value) -> String {
+        let payload = json!({ "text": fallback, "blocks": [{ "type": "rich_text", "elements": elements }] });
+        text(payload.to_string().as_bytes()).expect("it has words")
+    }
+
+    fn steps() -> Value {
+        json!([
+            section("Failover:\n"),
+            { "type": "rich_text_list", "style": "ordered", "elements": [section("stop the writers")] },
+            { "type": "rich_text_list", "style": "ordered", "indent": 1, "elements": [section("all of them")] },
+            { "type": "rich_text_list", "style": "ordered", "offset": 1, "elements": [section("promote db2")] },
+            { "type": "rich_text_quote", "elements": [{ "type": "text", "text": "never\non a Friday\n" }] },
+        ])
+    }
+
+    const STEPS: &str = "Failover:\n1. stop the writers\n    1. all of them\n2. promote db2\n> never\n> on a Friday";
+
+    #[test]
+    fn rich_text_keeps_its_numbers_bullets_and_quotes() {
+        assert_eq!(rich("", &steps()), STEPS);
+        let lists = json!([
+            { "type": "rich_text_list", "style": "bullet", "elements": [section("a\nb"), section("c")] },
+            { "type": "rich_text_list", "style": "bullet", "indent": 1, "elements": [section("d")] },
+            { "type": "rich_text_list", "style": "bullet", "border": 1, "elements": [section("e")] },
+        ]);
+        assert_eq!(rich("", &lists), "• a\n  b\n• c\n    ◦ d\n> • e");
+        let huge = json!({
+            "type": "rich_text_list", "style": "ordered", "indent": u64::MAX, "offset": u64::MAX, "elements": [section("a")],
+        });
+        assert!(rich("", &huge).len() < 100);
+    }
+
+    #[test]
+    fn a_text_that_the_blocks_repeat_is_said_once() {
+        for copy in [
+            "*Failover:*\n1. stop the writers\n    a. all of them\n2. promote db2\n&gt; never\n&gt; on a Friday",
+            "Failover: stop the writers, all of them, promote db2",
+            "promote db2",
+        ] {
+            assert_eq!(rich(copy, &steps()), STEPS);
+        }
+        for other in ["promote db3", "<!here> Failover", "db2 promote", ":fire:", ":fire: Failover"] {
+            assert!(rich(other, &steps()).ends_with(&format!("\n{STEPS}")), "{other}");
+        }
+        let pieces = json!([
+            { "type": "user", "user_id": "U1" }, { "type": "text", "text": " thanks" }, { "type": "emoji", "name": "pray" },
+            { "type": "text", "text": " in " }, { "type": "channel", "channel_id": "C1" },
+        ]);
+        let thanks = json!({ "type": "rich_text_section", "elements": pieces });
+        assert_eq!(rich("<@U1|anna> thanks:pray: in <#C1|ops>", &thanks), "@anna thanks🙏 in #ops");
+    }
+
+    #[test]
+    fn a_repeated_text_remains_the_title_of_an_alert() {
+        let blocks = ["Alert", "db1 is *down*"].map(|text| json!({ "type": "section", "text": text }));
+        let body = json!({ "text": "db1 is down", "blocks": blocks }).to_string();
+        let content = post_content(body.as_bytes(), BodyFormat::Slack, 8_000).expect("it has words");
+        assert_eq!(content.text.as_str(), "Alert\u{2028}db1 is *down*");
+        assert_eq!(content.alerts(), AlertList::new([Alert::from_text("db1 is down\nAlert\ndb1 is down")], 0));
+    }
+
+    #[test]
+    fn rare_emoji_names_become_emoji() {
+        let body = br#"{"text":":green_book: :toolbox: :man-shrugging: :fire: :+1::skin-tone-2: `:otter:` a:otter: :custom:"}"#;
+        assert_eq!(text(body).as_deref().ok(), Some("📗 🧰 🤷‍♂️ :fire: :+1::skin-tone-2: `:otter:` a:otter: :custom:"));
+        let pieces = json!([{ "type": "emoji", "name": "new_name", "unicode": "1f44d-1f3fb" }, { "type": "emoji", "name": "custom" }]);
+        assert_eq!(rich("", &json!({ "type": "rich_text_section", "elements": pieces })), "👍🏻:custom:");
     }
 
     #[test]
