@@ -76,6 +76,7 @@ pub fn run(args: &ImportArgs, config: &Config) -> Result<(), Failure> {
         merges_accounts: args.merge_accounts,
         merged: args.merge.iter().cloned().collect(),
         imported_until: args.imported_until,
+        allows_out_of_order: args.allow_out_of_order,
     };
     let mut plan = source.plan_for(
         &inventory,
@@ -111,6 +112,7 @@ pub fn run(args: &ImportArgs, config: &Config) -> Result<(), Failure> {
             output::print_stderr(&passwords.advice());
         }
     }
+    order::mention_skipped(&plan.report);
     Ok(output::print(&plan.report.to_string())?)
 }
 

@@ -34,3 +34,14 @@ pub(super) fn warn_of_missing_roots(report: &Report) {
         ));
     }
 }
+
+/// Says how to get the messages that an earlier release has skipped.
+pub(super) fn mention_skipped(report: &Report) {
+    if let Some(count) = report.left_out.get(Report::SKIPPED_BEFORE) {
+        output::print_stderr(&format!(
+            "{count} of the messages have only a file that the export hides, and are older than those already imported into their \
+            chats; releases up to 0.9.0 skipped them\n\
+            to add them after the newer ones, repeat the command with --allow-out-of-order"
+        ));
+    }
+}

@@ -15,6 +15,7 @@ use drill::{Cluster, wait_until};
 use serde_json::{Value, json};
 
 use crate::messaging::web::{basic, get, web};
+use crate::released_programs::released_program;
 use crate::support::harness::{Killed, PATIENCE, binary, run, said, says, start, three, together, with_web_ports};
 use crate::support::person::Person;
 
@@ -368,4 +369,34 @@ fn periods_keep_their_threads_and_an_older_one_needs_consent() {
     assert!(printed(&cluster, &["import", &all, "--allow-out-of-order"]).contains("out-of-order\t#ops\t1\n"));
     assert!(markdown(&cluster, 1, "#ops").ends_with("hello\n"));
     assert!(says(&cluster, 0, &["import", &all]).contains("nothing is added"));
+}
+
+#[test]
+#[ignore = "needs the previous release"]
+fn an_export_that_release_0_9_0_has_imported_doubles_nothing_and_can_add_what_it_skipped() {
+    let _turn = together();
+    let cluster = start(1, "");
+    let hidden = json!([{ "id": "F1", "mode": "hidden_by_limit" }]);
+    let export = text_of(&slack_export(
+        &cluster,
+        &[
+            json!({ "ts": LONG_AGO, "user": "U1", "text": "", "files": hidden }),
+            json!({ "ts": LONG_AGO + 1, "thread_ts": LONG_AGO, "user": "U2", "text": "see <http://a.py|a.py>", "files": hidden }),
+        ],
+    ));
+    let mut earlier = Command::new(released_program("0.9.0"));
+    let earlier = earlier.args(["import", &export, "--config"]).arg(cluster.config()).output().expect("it runs");
+    assert!(said(&earlier).contains("left-out\tempty-message\t1\n"), "{}", said(&earlier));
+
+    let again = says(&cluster, 0, &["import", &export]);
+    for part in ["already-imported\t2\n", "skipped-before\t1\n", "messages\t0\n", "--allow-out-of-order"] {
+        assert!(again.contains(part), "{again}");
+    }
+    for added in [1, 0] {
+        let report = printed(&cluster, &["import", &export, "--allow-out-of-order"]);
+        assert!(report.contains(&format!("messages\t{added}\n")), "{report}");
+    }
+    let mut visitor = Person::new(&cluster, 1, "visitor");
+    visitor.expect("join|#ops", "ok|join|*");
+    assert_eq!(texts(&mut visitor, "history|#ops"), ["see http://a.py", "[file: hidden by Slack's free plan]"]);
 }

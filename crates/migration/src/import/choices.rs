@@ -13,4 +13,6 @@ pub struct Choices {
     pub merged: BTreeSet<Name>,
     /// When the export was made that release 0.5.0 has imported.
     pub imported_until: Option<Millis>,
+    /// Whether messages may stand after newer ones of an earlier import.
+    pub allows_out_of_order: bool,
 }

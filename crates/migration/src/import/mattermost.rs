@@ -399,8 +399,12 @@ impl LineReader<'_> {
         for file in message.attachments.iter() {
             let path = paths::normalize(&file.path);
             match file.plainsong.name.given().unwrap_or(paths::split(&path).1) {
-                "" => self.team.leave_out("file", 1),
-                name => post.files.push(Attachment { name: name.to_owned(), found: self.find(&path) }),
+                "" => {
+                    post.files.push(Attachment { name: Attachment::NO_NAME.to_owned(), found: None, was_dropped: true })
+                }
+                name => {
+                    post.files.push(Attachment { name: name.to_owned(), found: self.find(&path), was_dropped: false })
+                }
             }
         }
         post

@@ -207,6 +207,16 @@ impl<'a> Planner<'a> {
         )
     }
 
+    /// Returns whether a post that earlier releases skipped is left out again, because it would stand after newer messages. To refuse the
+    /// import instead would stop every later export of its workspace.
+    fn stays_skipped(&self, Spooled { chat, post, .. }: &Spooled) -> bool {
+        let RosterBuilder { team, names, known, .. } = self.roster;
+        let parties = [Party::Person(post.author), team.recipient(*chat, post.webhook_owner.unwrap_or(post.author))];
+        let [Some(from), Some(to)] = parties.map(|party| names.of(party)) else { return false };
+        let is_late = self.newest_imported.in_chat(&from.name, &to.name).is_some_and(|newest| self.reached < newest);
+        is_late && known.is_later && !known.adds_skipped
+    }
+
     fn add_message(&mut self, message: Spooled) -> Result<()> {
         let time = Millis(message.micros / 1_000);
         self.reached = self.reached.max(time);
@@ -215,9 +225,13 @@ impl<'a> Planner<'a> {
             return Ok(());
         }
         let RosterBuilder { team, names, .. } = self.roster;
+        let text = messages::text_of(&message.post.body, team, names);
+        if !message.post.files.is_empty() && message.post.was_skipped(&text) && self.stays_skipped(&message) {
+            self.report.leave_out(Report::SKIPPED_BEFORE);
+            return Ok(());
+        }
         let Spooled { chat, micros, mut thread, mut replies_to, post, .. } = message;
         let (files, paths, missing) = self.read_files(&post.files)?;
-        let text = messages::text_of(&post.body, team, names);
         let text_bytes = usize::try_from(self.settings.text_bytes).unwrap_or(usize::MAX);
         let parts = messages::parts(text, files, &missing, text_bytes, post.is_own);
         if parts.is_empty() {
@@ -300,7 +314,7 @@ impl<'a> Planner<'a> {
         let mut files = Vec::new();
         let mut paths = Vec::new();
         let mut missing = Vec::new();
-        for Attachment { name, found } in all {
+        for Attachment { name, found, .. } in all {
             match found.as_ref().filter(|(_, bytes)| (1..=self.settings.file_bytes).contains(bytes)) {
                 Some((path, bytes)) => {
                     let (hash, kind) = copy_file(self.archive, path, &mut std::io::sink())?;

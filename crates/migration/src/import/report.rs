@@ -42,6 +42,9 @@ pub struct OutOfOrder {
 }
 
 impl Report {
+    /// The name in `left_out` for the messages that earlier releases skipped, and that would now stand after newer ones.
+    pub const SKIPPED_BEFORE: &str = "skipped-before";
+
     /// Counts a message from this `time`, which follows one from the time `imported_until`.
     pub(super) fn add_out_of_order(&mut self, from: &Name, to: &Name, time: Millis, imported_until: Millis) {
         let chat = if to.is_room() { to.to_string() } else { format!("{},{}", from.min(to), from.max(to)) };

@@ -6,6 +6,7 @@ pub(super) mod rich;
 
 use std::collections::BTreeMap;
 
+use plainsong_server::http::posts::slack::rich_text::restore_emoji;
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::{Value, json};
@@ -90,6 +91,20 @@ struct Named {
     display_name: Scalar,
     /// The text of a mail that was sent to a channel.
     plain_text: Scalar,
+    title: Scalar,
+    /// Why a file is missing, among other things.
+    mode: Scalar,
+}
+
+impl Named {
+    /// Returns the name of a file, or else why it has none.
+    fn describe_file(&self) -> &str {
+        self.name.given().or(self.title.given()).unwrap_or(match &*self.mode {
+            "hidden_by_limit" => "hidden by Slack's free plan",
+            "tombstone" => "deleted",
+            _ => Attachment::NO_NAME,
+        })
+    }
 }
 
 #[derive(Default, Deserialize)]
@@ -299,7 +314,7 @@ impl ChatReader<'_> {
         let rich =
             rich::select(&message.blocks, &attachments, has_text, is_from_bot, self.team).map(|rich| rich.to_string());
         self.team.leave_out("pin", rich::items(&message.pinned_to).len() as u64);
-        let text = std::mem::take(&mut message.text.0);
+        let text = restore_emoji(&message.text, &message.blocks);
         let mut post = Post {
             author,
             body: Body::Slack { text, rich, is_action: &*message.subtype == "me_message" },
@@ -316,10 +331,13 @@ impl ChatReader<'_> {
         }
         let only_file = message.file.iter().filter(|_| message.files.iter().next().is_none());
         for file in message.files.iter().chain(only_file) {
-            match file.name.given() {
-                Some(name) => post.files.push(Attachment { name: name.to_owned(), found: self.find(file) }),
-                None => self.team.leave_out("file", 1),
-            }
+            post.files.push(self.attachment(file, file.name.given().is_none()));
+        }
+        let forwarded =
+            rich::items(&message.attachments).iter().flat_map(|attachment| rich::items(&attachment["files"]));
+        for file in forwarded {
+            let file = serde_json::from_str(&file.to_string()).unwrap_or_default();
+            post.files.push(self.attachment(&file, true));
         }
         let parent = micros_of(&message.thread_ts).filter(|parent| *parent != micros);
         if &*message.subtype == "thread_broadcast" {
@@ -348,6 +366,10 @@ impl ChatReader<'_> {
             person.display_name = names.into_iter().find_map(chat::DisplayName::from_foreign);
         }
         Some(id)
+    }
+
+    fn attachment(&self, file: &Named, was_dropped: bool) -> Attachment {
+        Attachment { name: file.describe_file().to_owned(), found: self.find(file), was_dropped }
     }
 
     /// Finds a file where the tool slackdump puts it. The tool changes characters in the name that some file systems refuse.

@@ -83,17 +83,19 @@ impl Source {
             return Ok((export, Known::default()));
         }
         self.stamp_posts(names, inventory)?;
-        let without = |ignored| -> Result<(ImportId, Known)> {
-            let known = Known::find(&self.team, &self.threads, names, inventory, choices, ignored)?;
-            Ok((known.import_id(export, inventory)?, known))
-        };
+        let without = |ignored| Known::find(&self.team, &self.threads, names, inventory, choices, ignored);
         for interrupted in imports.iter().filter(|import| import.is_traced() && !import.is_finished()) {
-            let (id, known) = without(Some(interrupted.id))?;
-            if id == interrupted.id {
-                return Ok((id, known));
+            let mut known = without(Some(interrupted.id))?;
+            // An import continues as it has begun, with or without `--allow-out-of-order`.
+            for adds_skipped in [false, true] {
+                known.adds_skipped = adds_skipped;
+                if known.import_id(export, inventory)? == interrupted.id {
+                    return Ok((interrupted.id, known));
+                }
             }
         }
-        without(None)
+        let known = without(None)?;
+        Ok((known.import_id(export, inventory)?, known))
     }
 
     fn stamp_posts(&mut self, names: &Names, inventory: &Inventory) -> Result<()> {
@@ -113,6 +115,7 @@ impl Source {
                 text: Fingerprint::of(&text),
                 thread: spooled.thread.or_else(|| without_root.take(&spooled.replies_to?)).unwrap_or(0),
                 reactions: post.reactions.iter().map(|(_, by)| by.len() as u64).sum(),
+                was_skipped: post.was_skipped(&text),
             })
         })
     }

@@ -141,6 +141,21 @@ pub(super) struct Attachment {
     pub name: String,
     /// The file's path in the export and its length, if the export contains it.
     pub found: Option<(String, u64)>,
+    /// Whether releases up to 0.9.0 left no line for it. Other files are serialized as they were, so that their imports keep their ids.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub was_dropped: bool,
+}
+
+impl Attachment {
+    /// What stands for the name of a file if the export gives neither that nor a reason.
+    pub const NO_NAME: &str = "no name";
+}
+
+impl Post {
+    /// Returns whether releases up to 0.9.0 took this post for empty, and skipped it. `text` is its converted text.
+    pub fn was_skipped(&self, text: &str) -> bool {
+        text.is_empty() && self.files.iter().all(|file| file.was_dropped)
+    }
 }
 
 impl Team {

@@ -31,6 +31,8 @@ pub(in crate::import) struct Known {
     pub unfinished: BTreeSet<AccountId>,
     /// The imported roots that the export lacks, by the numbers of their threads.
     pub roots: BTreeMap<u64, MessageId>,
+    /// Whether the posts that earlier releases skipped are added even where they stand after newer messages.
+    pub adds_skipped: bool,
 }
 
 impl Known {
@@ -44,7 +46,7 @@ impl Known {
         ignored: Option<ImportId>,
     ) -> Result<Self> {
         inventory.stamps.clear_old()?;
-        let mut known = Self::default();
+        let mut known = Self { adds_skipped: choices.allows_out_of_order, ..Self::default() };
         let mut identities = Identities::new();
         let mut untraced = Vec::new();
         let mut matched = Vec::new();
@@ -115,6 +117,9 @@ impl Known {
             hasher.update(format!("{party:?} {} {} {is_open_room}", holder.id.0, holder.is_gone()));
         }
         hasher.update(format!("{export} {:?} {:?} {:?}", self.memberships, self.untraced, self.unfinished));
+        if self.adds_skipped {
+            hasher.update("with skipped posts");
+        }
         for (thread, root) in &self.roots {
             hasher.update([*thread, root.0].map(u64::to_le_bytes).as_flattened());
         }

@@ -220,7 +220,15 @@ impl Comparison<'_> {
     pub fn mark_old_posts(&self, identities: &Identities) -> Result<()> {
         let stamps = &self.inventory.stamps;
         stamps.visit_shared_times(self.import.id, |posts, messages| {
-            let mut unmarked: Vec<&PostStamp> = posts.iter().collect();
+            // A post that an earlier import has stored, or that this one may have skipped, must not take the message of another post,
+            // which would then be imported again.
+            let mut ranked = Vec::new();
+            for post in posts {
+                let is_old = posts.len() > 1 && stamps.why_old(post.number)?.is_some();
+                ranked.push(((is_old, post.was_skipped), post));
+            }
+            ranked.sort_by_key(|(rank, _)| *rank);
+            let mut unmarked: Vec<&PostStamp> = ranked.into_iter().map(|(_, post)| post).collect();
             let mut used = BTreeSet::new();
             // The text only tells posts of one millisecond apart, since it may have been edited. In a room, so does the sender, since an
             // export can attribute a post to another bot than before.

@@ -13,7 +13,7 @@ use crate::scratch::ScratchDb;
 /// `old` lists the posts that were imported before, each with its first message, or 0 if that is unknown.
 const SCHEMA: &str = "
     CREATE TABLE messages (import, id, time, sender, recipient, text, reactions, PRIMARY KEY (import, time, id)) WITHOUT ROWID;
-    CREATE TABLE posts (number INTEGER PRIMARY KEY, time, chat, author, user, text, thread, reactions);
+    CREATE TABLE posts (number INTEGER PRIMARY KEY, time, chat, author, user, text, thread, reactions, was_skipped);
     CREATE TABLE old (post INTEGER PRIMARY KEY, message, thread);
     CREATE INDEX threads ON old (thread) WHERE thread > 0;";
 
@@ -43,6 +43,8 @@ pub(in crate::import) struct PostStamp {
     /// The number of the thread that it begins, or 0.
     pub thread: u64,
     pub reactions: u64,
+    /// Whether releases up to 0.9.0 left it out as empty.
+    pub was_skipped: bool,
 }
 
 pub(in crate::import) struct Stamps(ScratchDb);
@@ -61,9 +63,19 @@ impl Stamps {
     }
 
     pub fn add_post(&self, post: PostStamp) -> Result<()> {
-        let PostStamp { number, time, chat, author, user, text, thread, reactions } = post;
-        let row = [number, time.0, chat as u64, author as u64, user as u64, text.0.into(), thread, reactions];
-        self.execute("INSERT INTO posts VALUES (?, ?, ?, ?, ?, ?, ?, ?)", &row)
+        let PostStamp { number, time, chat, author, user, text, thread, reactions, was_skipped } = post;
+        let row = [
+            number,
+            time.0,
+            chat as u64,
+            author as u64,
+            user as u64,
+            text.0.into(),
+            thread,
+            reactions,
+            was_skipped.into(),
+        ];
+        self.execute("INSERT INTO posts VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)", &row)
     }
 
     /// Returns the import's messages that have this time, in the order of their ids.
@@ -132,9 +144,9 @@ impl Stamps {
         })
     }
 
-    /// Visits the posts that are not marked as old, in the order of time.
+    /// Visits the posts that are not marked as old, in the order of time, except those that release 0.5.0 would have skipped.
     pub(super) fn visit_new_posts(&self, mut visit: impl FnMut(PostStamp) -> Result<()>) -> Result<()> {
-        let sql = "SELECT * FROM posts WHERE NOT EXISTS (SELECT 1 FROM old WHERE post = number) ORDER BY number";
+        let sql = "SELECT * FROM posts WHERE NOT was_skipped AND NOT EXISTS (SELECT 1 FROM old WHERE post = number) ORDER BY number";
         self.visit(sql, &[], |row| visit(post_of(row)))
     }
 
@@ -217,7 +229,18 @@ fn message_of([_, id, time, from, to, text, reactions]: [u64; 7]) -> MessageStam
     MessageStamp { id: MessageId(id), time: Millis(time), from, to, text: Fingerprint(text as u32), reactions }
 }
 
-fn post_of([number, time, chat, author, user, text, thread, reactions]: [u64; 8]) -> PostStamp {
+fn post_of([number, time, chat, author, user, text, thread, reactions, was_skipped]: [u64; 9]) -> PostStamp {
     let [chat, author, user] = [chat, author, user].map(|id| id as usize);
-    PostStamp { number, time: Millis(time), chat, author, user, text: Fingerprint(text as u32), thread, reactions }
+    let was_skipped = was_skipped != 0;
+    PostStamp {
+        number,
+        time: Millis(time),
+        chat,
+        author,
+        user,
+        text: Fingerprint(text as u32),
+        thread,
+        reactions,
+        was_skipped,
+    }
 }

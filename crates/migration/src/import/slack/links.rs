@@ -1,4 +1,5 @@
-//! Restores what was typed where Slack has made a link of it: in code, and for mail addresses and phone numbers. Pure.
+//! Restores what was typed where Slack has made a link of it: in code, and for mail addresses, phone numbers and words such as
+//! `setup.py`. Pure.
 
 use plainsong_server::text::code::rewrite_outside_code;
 use serde_json::{Value, json};
@@ -43,6 +44,11 @@ fn restore_in_text(text: &str) -> String {
 /// Returns the text for a link, or `None` if it is to remain a link.
 fn as_typed(target: &str, label: &str, is_code: bool) -> Option<String> {
     let letters = |text: &str| text.chars().filter(|char| char.is_alphanumeric()).collect::<String>().to_lowercase();
+    // Slack adds the scheme to any word that looks like a host's name.
+    let word = target.strip_prefix("http://").map(|word| word.trim_end_matches('/'));
+    if !label.is_empty() && word.is_some_and(|word| word.eq_ignore_ascii_case(label.trim_end_matches('/'))) {
+        return Some(label.to_owned());
+    }
     let (whole, bare) = match target.strip_prefix("mailto:").or_else(|| target.strip_prefix("tel:")) {
         Some(address) => (address, address),
         None => (target, target.split_once("://").filter(|_| is_code)?.1),

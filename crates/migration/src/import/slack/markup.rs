@@ -1,6 +1,7 @@
 //! Converts the text of a Slack message as the webhook does, after it has put the imported names into its mentions. Pure.
 
 use chat::Name;
+use plainsong_server::http::posts::slack::copies::is_repeated_in;
 use plainsong_server::http::posts::slack::message_text;
 use serde_json::{Value, json};
 
@@ -19,13 +20,16 @@ pub(in crate::import) fn convert(text: &str, rich: Option<&str>, find: FindName<
     message_text(&payload).unwrap_or_default()
 }
 
-/// Returns whether the blocks are the formatted copy of the text that Slack adds by itself. The copy has the same letters and digits.
+/// Returns whether the blocks are the formatted copy of the text that Slack adds by itself, and have no list or quote that it lacks.
 fn only_repeats_text(payload: &Value) -> bool {
-    let letters = |part: &str| {
-        let text = message_text(&json!({ part: payload[part] })).unwrap_or_default();
-        text.chars().filter(|char| char.is_alphanumeric()).collect::<String>()
-    };
-    payload["blocks"][0]["type"] == "rich_text" && payload["text"] != "" && letters("blocks") == letters("text")
+    if payload["blocks"][0]["type"] != "rich_text" || payload["text"] == "" {
+        return false;
+    }
+    let [blocks, text] =
+        ["blocks", "text"].map(|part| message_text(&json!({ part: payload[part] })).unwrap_or_default());
+    let count_marked =
+        |text: &str| text.lines().filter(|line| line.trim_start().starts_with(['•', '◦', '▪', '>'])).count();
+    is_repeated_in(&blocks, &text) && count_marked(&blocks) <= count_marked(&text)
 }
 
 /// Puts the imported names into all mentions within a JSON value. The JSON parser limits the depth of the recursion.

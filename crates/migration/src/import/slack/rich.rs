@@ -21,17 +21,26 @@ pub(in crate::import) fn select(
         items(attachments).iter().partition(|attachment| has_more && is_link_preview(attachment));
     team.leave_out("link-preview", previews.len() as u64);
     for block in blocks.iter().copied().chain(attachments.iter().flat_map(|attachment| items(&attachment["blocks"]))) {
-        if block["type"] != "divider" && message_text(&json!({ "blocks": block })).is_none() {
+        if !is_only_layout(block) && message_text(&json!({ "blocks": block })).is_none() {
             team.leave_out(&format!("block:{}", block["type"].as_str().unwrap_or_default()), 1);
         }
     }
     for attachment in &attachments {
-        team.leave_out("file", items(&attachment["files"]).len() as u64);
-        if attachment["blocks"].is_null() && message_text(&json!({ "attachments": attachment })).is_none() {
+        let has_parts = !attachment["blocks"].is_null() || !items(&attachment["files"]).is_empty();
+        if !has_parts && message_text(&json!({ "attachments": attachment })).is_none() {
             team.leave_out("attachment", 1);
         }
     }
     (!blocks.is_empty() || !attachments.is_empty()).then(|| json!({ "blocks": blocks, "attachments": attachments }))
+}
+
+/// Returns whether nothing is lost if a block has no words. Slack gives a message that has only a file an empty `rich_text`.
+fn is_only_layout(block: &Value) -> bool {
+    match block["type"].as_str().unwrap_or_default() {
+        "divider" | "text" => true,
+        "rich_text" | "rich_text_section" => items(&block["elements"]).iter().all(is_only_layout),
+        _ => false,
+    }
 }
 
 fn is_link_preview(attachment: &Value) -> bool {

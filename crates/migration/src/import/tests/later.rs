@@ -177,6 +177,48 @@ fn a_later_export_adds_only_what_is_new() {
     }
 }
 
+/// Returns an export with messages that have only a hidden file, and the same as earlier releases have read it.
+fn with_hidden_files() -> [Files; 2] {
+    [json!([{ "id": "F1", "mode": "hidden_by_limit" }]), json!([])].map(|hidden| {
+        let mut files = trial();
+        let messages = json!([
+            { "ts": 15, "user": "b", "files": hidden, "reactions": [{ "name": "eyes", "users": ["a"] }] },
+            { "ts": 16, "user": "b", "files": hidden },
+            { "ts": "17.000001", "user": "a", "files": hidden },
+            { "ts": "17.000002", "user": "a", "text": "see", "files": hidden, "thread_ts": 15 },
+        ]);
+        files.push(json_file("ops/15.json", &messages));
+        files
+    })
+}
+
+#[test]
+fn messages_that_earlier_releases_skipped_stop_no_later_import_and_double_nothing() {
+    let [mut files, as_read_before] = with_hidden_files();
+    files.push(json_file("ops/60.json", &json!([{ "ts": 60, "user": "a", "text": "new" }])));
+    for mut cluster in Cluster::new().after_trial(&as_read_before) {
+        cluster.erase(20);
+        assert!(cluster.plan(&files).expect("a plan").report.out_of_order.is_empty());
+        assert!(left_out(&cluster.import(&files)).ends_with(" skipped-before|3"));
+        assert_eq!(cluster.times(), [10, 17, 30, 40, 50, 60]);
+    }
+}
+
+#[test]
+fn messages_that_earlier_releases_skipped_are_added_once_on_request() {
+    let [files, as_read_before] = with_hidden_files();
+    for mut cluster in Cluster::new().after_trial(&as_read_before) {
+        cluster.choices.allows_out_of_order = true;
+        cluster.import_some(&files, 1);
+        cluster.choices.allows_out_of_order = false;
+        cluster.import(&files);
+        assert_eq!(cluster.times(), [10, 17, 20, 30, 40, 50, 15, 16, 17]);
+        assert!(describe(&cluster.state).messages[6].ends_with("free plan] 👀=anna"));
+        cluster.choices.allows_out_of_order = true;
+        assert!(cluster.plan(&files).expect("a plan").adds_nothing());
+    }
+}
+
 #[test]
 fn messages_added_to_a_room_are_not_unread() {
     for mut cluster in Cluster::new().after_trial(&trial()) {

@@ -134,7 +134,7 @@ fn files_are_attached_or_named_and_long_texts_are_split() {
     }
     let (state, report) = import(&files, ImportSettings { text_bytes: 1_500, file_bytes: 10, ..SETTINGS });
     let expected = [
-        "1000 anna>#ops: see⏎[file: link.txt]⏎[file: big] <a.txt 3>",
+        "1000 anna>#ops: see⏎[file: link.txt]⏎[file: big]⏎[file: deleted] <a.txt 3>",
         "1000 anna>#ops: b_c <b_c 4>",
         &format!("2000 anna>#ops: {} ❌=bob", "x".repeat(1_000)),
         &format!("2000 anna>#ops: {}", "y".repeat(1_000)),
@@ -226,7 +226,7 @@ fn a_file_that_is_left_out_keeps_its_name_counts_once_and_leaves_no_token() {
     let shared = json!({ "ts": "1", "user": "U1", "files": [{ "name": "Q1/Q2\nplan" }, { "mode": "tombstone" }] });
     let graph = json!({ "ts": "2", "user": "U1", "text": format!("see <{image}|this>\nor <https://a.example/>") });
     let (state, report) = import(&with_messages(&json!([shared, shared, graph])), SETTINGS);
-    assert_eq!(state.messages[0], "1000 anna>#ops: [file: Q1/Q2 plan]");
+    assert_eq!(state.messages[0], "1000 anna>#ops: [file: Q1/Q2 plan]⏎[file: deleted]");
     assert_eq!(state.messages[1].replace(" ⏎", "⏎"), "2000 anna>#ops: see this⏎or https://a.example/");
     assert!(report.contains("left-out|file|2\n"), "{report}");
 }
@@ -266,7 +266,9 @@ fn code_addresses_and_emoji_appear_as_they_were_typed() {
         ("é ```export API=<https://a.example/?a&amp;b>```", "é ```export API=https://a.example/?a&b```"),
         ("`git clone <mailto:git@a.example|git@a.example>:ops.git`", "`git clone git@a.example:ops.git`"),
         ("<mailto:a@a.example|a@a.example> or <tel:+15555550100|+1 555 555 0100>", "a@a.example or +1 555 555 0100"),
-        ("<mailto:a@a.example|Anna> `a` <http://a.example|a.example>", "Anna a@a.example `a` http://a.example"),
+        ("<mailto:a@a.example|Anna> `a` <http://a.example|a.example>", "Anna a@a.example `a` a.example"),
+        ("run <http://setup.py|setup.py> on <http://node.js/|Node.js>", "run setup.py on Node.js"),
+        ("<http://a.example> <http://a.example|docs>", "http://a.example docs http://a.example"),
         (":+1::skin-tone-3: :flag-de: `:flag-de:` a:flag-de: :custom:", ":+1: 🇩🇪 `:flag-de:` a:flag-de: :custom:"),
     ] {
         let files = with_messages(&json!([{ "ts": "1", "user": "U1", "text": slack }]));
@@ -278,6 +280,67 @@ fn code_addresses_and_emoji_appear_as_they_were_typed() {
         json!([{ "type": "rich_text", "elements": [{ "type": "rich_text_preformatted", "elements": pieces }] }]);
     let files = with_messages(&json!([{ "ts": "1", "user": "U1", "blocks": blocks }]));
     assert_eq!(import(&files, SETTINGS).0.texts(), ["```⏎H=a.example⏎```"]);
+}
+
+#[test]
+fn what_the_blocks_call_an_emoji_is_one() {
+    let text = |text: &str| json!({ "type": "text", "text": text });
+    let emoji = |name: &str| json!({ "type": "emoji", "name": name });
+    let unknown = json!({ "type": "emoji", "name": "novel", "unicode": "1f9a6" });
+    for (slack, pieces, expected) in [
+        (
+            "*thanks*, Jo:pray::skin-tone-2: :tada:",
+            json!([text("thanks, Jo"), emoji("pray"), text(" "), emoji("tada")]),
+            "*thanks*, Jo🙏 :tada:",
+        ),
+        (
+            "root:x:0 no:x: `:x:`",
+            json!([text("root:x:0 no"), emoji("x"), text(" "), text(":x:")]),
+            "root:x:0 no❌ `:x:`",
+        ),
+        (
+            "a:x:b:x::novel: c:custom:",
+            json!([text("a"), emoji("x"), text("b"), emoji("x"), unknown, text(" c"), emoji("custom")]),
+            "a❌b❌🦦 c:custom:",
+        ),
+        ("", json!([text("done"), emoji("otter")]), "done🦦"),
+    ] {
+        let blocks =
+            json!([{ "type": "rich_text", "elements": [{ "type": "rich_text_section", "elements": pieces }] }]);
+        for author in ["user", "bot_id"] {
+            let files = with_messages(&json!([{ "ts": "1", author: "U1", "text": slack, "blocks": blocks }]));
+            assert_eq!(import(&files, SETTINGS).0.texts(), [expected], "{author}");
+        }
+    }
+}
+
+#[test]
+fn a_bots_list_is_kept_if_its_text_lacks_the_bullets() {
+    let item = json!({ "type": "rich_text_section", "elements": [{ "type": "text", "text": "db1" }] });
+    let blocks = json!([{ "type": "rich_text", "elements": [{ "type": "rich_text_list", "elements": [item] }] }]);
+    let files = with_messages(&json!([{ "ts": "1", "bot_id": "B1", "text": "db1", "blocks": blocks }]));
+    assert_eq!(import(&files, SETTINGS).0.texts(), ["• db1"]);
+}
+
+#[test]
+fn every_file_leaves_a_line_and_keeps_its_message() {
+    let hidden = json!([{ "id": "F1", "mode": "hidden_by_limit" }]);
+    let blank = json!([{ "type": "rich_text", "elements": [] }]);
+    let files = with_messages(&json!([
+        { "ts": "1", "user": "U1", "text": "", "files": hidden, "blocks": blank, "reactions": [{ "name": "eyes", "users": ["U2"] }] },
+        { "ts": "2", "user": "U2", "thread_ts": "1", "text": "the offer:", "files": hidden },
+        { "ts": "3", "user": "U1", "files": [{ "title": "Plan" }, { "id": "F2", "file_access": "check_file_info" }] },
+        { "ts": "4", "user": "U1", "attachments": [{ "is_share": true, "files": [{ "name": "a.png" }] }] },
+    ]));
+    let (state, report) = import(&files, SETTINGS);
+    let expected = [
+        "[file: hidden by Slack's free plan] 👀=bob",
+        "the offer:⏎[file: hidden by Slack's free plan] ^0",
+        "[file: Plan]⏎[file: no name]",
+        "[file: a.png]",
+    ];
+    assert_eq!(state.texts(), expected);
+    assert_eq!(left_out(&report), "file|5");
 }
 
 #[test]
