@@ -83,7 +83,7 @@ fn a_revocation_logs_out_the_connections_of_its_ticket() {
 }
 
 #[test]
-fn the_eviction_of_a_ticket_logs_nobody_out() {
+fn the_eviction_of_a_ticket_logs_nobody_out_and_leaves_its_connection_listed() {
     let mut world = World::new(7, Some(Scenario::plain(SECOND)), Trace::off());
     world.clients_enabled = false;
     world.run_for(3 * SECOND);
@@ -94,5 +94,11 @@ fn the_eviction_of_a_ticket_logs_nobody_out() {
     assert!(world.ask(1, &login).starts_with("ok|"));
     world.ask_all(0, vec!["ticket".to_owned(); 20]);
     assert!(world.ask(1, "history").starts_with("ok|"));
+    assert_eq!(world.ask(0, "device"), "ok|device|21");
+    let (_, account) = world.terminal_accounts()[0];
+    let id = world.checkers.model.tickets.former_ids(account)[0];
+    assert!(world.ask(0, &format!("device|remove|{id}")).starts_with("ok|"));
+    assert!(world.ask(1, "history").starts_with("err|NOT_LOGGED_IN|"));
+    assert_eq!(world.ask(0, "device"), "ok|device|20");
     assert!(world.ask(1, &login).starts_with("err|WRONG_PASSWORD|"));
 }

@@ -69,6 +69,9 @@ fn random_changes_to_integrations_give_the_same_state_as_in_memory() {
                 has_readings |= readings.is_some();
                 assert_eq!(state.key_readings(id).ok(), Some(readings));
             }
+            for creator in expected.iter().map(|key| IntegrationFilter::Creator(key.creator)) {
+                assert_eq!(state.integrations(creator).ok(), model.chat().integrations(creator).ok());
+            }
             assert_eq!(state.integrations(filter).ok(), Some(expected));
         }
     }
