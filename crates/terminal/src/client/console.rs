@@ -174,6 +174,8 @@ enum OpenPrompt {
     PageTarget(UnsentPage),
     /// Whether to page the open room with a text that begins like the name of another.
     PageHere { room: String, text: String },
+    /// Whether to send a text that looks like a login.
+    SendAnyway { to: String, text: String },
 }
 
 #[derive(Debug, Default)]
@@ -219,6 +221,8 @@ pub(super) struct Console {
     ticket: Option<String>,
     /// A text that was not sent because its recipient does not exist. It is offered again in the next conversation.
     returned: Option<TypedLine>,
+    /// The text that was put back into the input line, because it looks like a login.
+    refused: Option<String>,
     /// The recipient that was last reported as offline.
     reported_offline: Option<String>,
     /// New lines for the history file.
@@ -421,9 +425,11 @@ impl Console {
         }
         self.remember(&line);
         let is_typed = !line.is_pasted && !line.text.contains('\n');
+        let was_refused = self.refused.take().as_ref() == Some(&line.text);
         match self.to.clone() {
             Some(to) if !self.is_raw => match line.text.strip_prefix('/').filter(|_| is_typed) {
                 Some(word) if !word.starts_with('/') => self.run_command(&line.text, now),
+                _ if was_refused => self.question = Some(OpenPrompt::SendAnyway { to, text: line.text }),
                 _ if login_at(&line.text).is_some() => self.refuse(line),
                 text => {
                     self.send(&to, text.unwrap_or(&line.text), now);
@@ -549,6 +555,8 @@ impl Console {
             OpenPrompt::PageTarget(page) => self.answer_page_target(page, answer, now),
             OpenPrompt::PageHere { room, text } if is_yes(answer) => self.page_room(room, text, now),
             OpenPrompt::PageHere { .. } => self.print_alert("nobody was paged"),
+            OpenPrompt::SendAnyway { to, text } if is_yes(answer) => self.send(&to, &text, now),
+            OpenPrompt::SendAnyway { .. } => self.print_notice("nothing was sent"),
             OpenPrompt::Confirm { .. } => self.print_notice("nothing was deleted"),
         }
     }
@@ -590,10 +598,12 @@ impl Console {
     fn refuse(&mut self, line: TypedLine) {
         self.editor.forget(&line.text);
         self.history_lines.retain(|history_lines| !history_lines.contains(&line.text));
+        self.refused = Some(line.text.clone());
         self.editor.put(line);
-        self.print_notice(
-            "not sent: this looks like a login and may contain a password. Press Ctrl-C to discard it, or put a word in front to send it",
-        );
+        let choices = if self.to.is_some() { "Enter to send it anyway, or put" } else { "or put" };
+        self.print_notice(&format!(
+            "not sent: this looks like a login and may contain a password. Press Ctrl-C to discard it, {choices} a word in front"
+        ));
     }
 
     fn send(&mut self, to: &str, text: &str, now: Instant) {
@@ -655,6 +665,7 @@ impl Console {
             Some(OpenPrompt::NewPassword { .. }) => "New password: ".to_owned(),
             Some(OpenPrompt::Again { .. }) => "Repeat the password: ".to_owned(),
             Some(OpenPrompt::PageTarget(page)) => page.prompt(),
+            Some(OpenPrompt::SendAnyway { to, .. }) => format!("It may contain a password. Send it to {to}? [y/N] "),
             Some(OpenPrompt::PageHere { room, .. }) => format!("Page {room} with this text? [y/N] "),
             Some(OpenPrompt::ReplaceTopic) => {
                 "Replace your tested topic? Your phone gets no pages until it subscribes again. [y/N] ".to_owned()

@@ -16,6 +16,7 @@ impl OpenPrompt {
             OpenPrompt::Password { .. } | OpenPrompt::NewPassword { .. } | OpenPrompt::Again { .. } => true,
             OpenPrompt::PageTarget(_)
             | OpenPrompt::PageHere { .. }
+            | OpenPrompt::SendAnyway { .. }
             | OpenPrompt::Confirm { .. }
             | OpenPrompt::ReplaceTopic => false,
         }

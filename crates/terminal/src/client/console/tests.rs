@@ -154,6 +154,20 @@ fn pasted_log_lines_do_not_change_the_password() {
 }
 
 #[test]
+fn a_text_that_looks_like_a_login_is_sent_after_a_question() {
+    let mut alice = TestUser::connected();
+    alice.types("/to bob\r");
+    for (answer, requests) in [("\r", &[][..]), ("y\r", &["5|bob|2|3 replicas up"])] {
+        for keys in ["2|3 replicas up\r", "\r"] {
+            assert_eq!(alice.types(keys), [""; 0]);
+        }
+        assert!(alice.console.text().contains("Send it to bob?"));
+        assert_eq!(alice.types(answer), requests);
+    }
+    assert_eq!(alice.types("//login is broken\r"), ["5|bob|/login is broken"]);
+}
+
+#[test]
 fn spreadsheet_cells_pasted_into_a_conversation_are_sent_as_text() {
     let mut alice = TestUser::connected();
     alice.types("/to bob\r");
