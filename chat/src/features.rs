@@ -219,6 +219,8 @@ features! {
     UnseenTriggers = 20,
     /// A program with a post key can reply to a message of its room.
     PostedReplies = 20,
+    /// The cluster can add a new text to an incident about itself.
+    UpdatedReports = 20,
     /// The outcome of a tap says what it has not silenced.
     TapResults = 20,
     /// An incident records which answers were snoozes or hand-overs, and when it was released within a hold.

@@ -23,14 +23,19 @@ pub(crate) fn visible_message<S: Storage>(storage: &S, me: AccountId, id: Messag
         .ok_or(Refused(ErrCode::NoSuchMessage))
 }
 
-/// Looks up the message to which `me` replies. A program account sees no message, but can reply to those of its key's room.
+/// Looks up the message to which `me` replies. A program account sees no message, but can reply to those of its key's room. `@pager`
+/// can reply to its own.
 pub(crate) fn replied_message<S: Storage>(storage: &S, me: AccountId, id: MessageId) -> OrRefused<VisibleMessage, S> {
     match catch_refusal(visible_message(storage, me, id))? {
         Ok(seen) => Ok(seen),
         Err(code) => {
             let (from, to) = storage.sender_and_recipient(id)?.ok_or(Refused(code))?;
             let purposes = if storage.has_feature(Feature::PostedReplies) { POSTING } else { PAGING };
-            let message = if has_key(storage, me, to, purposes)? { storage.message_in_mailbox(to, id)? } else { None };
+            let is_own_report = storage.has_feature(Feature::UpdatedReports)
+                && from == me
+                && storage.first_account_named(&Name::pager())? == Some(me);
+            let may_reply = is_own_report || has_key(storage, me, to, purposes)?;
+            let message = if may_reply { storage.message_in_mailbox(to, id)? } else { None };
             message.map(|message| VisibleMessage { message, from, to }).ok_or(Refused(code))
         }
     }

@@ -232,6 +232,18 @@ fn only_the_clusters_own_incidents_pass_hours_that_hold_everything() {
 }
 
 #[test]
+fn the_cluster_updates_the_incident_about_itself_from_format_20_on() {
+    for (format, is_updated) in [(19, false), (20, true)] {
+        let mut world = rotation();
+        world.state.set_format(format);
+        world.say("|cluster|3|0|at-risk|replica 2 is lost");
+        let id = world.index;
+        world.say(&format!("|cluster|3|{id}|at-risk|replica 1 is lost"));
+        assert_eq!(world.incident(id).last_message.0 == world.index, is_updated);
+    }
+}
+
+#[test]
 fn a_trigger_without_a_severity_removes_a_lower_one_and_tells_the_room() {
     let mut story = Story::new(Hook, Feature::OneScale);
     story.play("fire warning");

@@ -5,7 +5,7 @@
 //! them and act on them rightly.
 
 use chat::{
-    AlertList, Arrival, Decision, KeyHistory, Latest, Millis, Notification, Novelty, Observation, Rating, Says,
+    Alert, AlertList, Arrival, Decision, KeyHistory, Latest, Millis, Notification, Novelty, Observation, Rating, Says,
     SenderKind, Severity, Statement, TriggerResult,
 };
 
@@ -177,8 +177,9 @@ impl Model {
 }
 
 impl Details {
-    pub(super) fn with_severity(word: &str) -> Self {
-        Self { severity: Severity::new(word), ..Self::default() }
+    pub(super) fn of_report(severity: &str, text: &str) -> Self {
+        let alerts = Some(AlertList::new([Alert::from_text(text)], 0));
+        Self { severity: Severity::new(severity), alerts, ..Self::default() }
     }
 
     /// Returns the arrival as an entry with the time `logged` shows it.

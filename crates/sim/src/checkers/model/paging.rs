@@ -488,12 +488,16 @@ impl Model {
         let sender = self.pager_account(entry);
         match (condition, self.find_by_dedup(room, sender, dedup)) {
             ("restored" | "enough-space", open) => open.into_iter().for_each(|id| self.resolve(entry, sender, id)),
-            (_, Some(id)) => _ = self.repeat_trigger(entry, sender, id, text),
-            (_, None) => {
-                let alert = Some((sender, dedup.to_owned()));
-                self.open_incident(entry, Incident { room, sender, alert, ..Incident::default() }, text);
-                let details = Details::with_severity(if condition == "low-space" { "error" } else { "critical" });
-                self.observe(entry, entry.id, details.observation(Novelty::Ordinary, false));
+            (_, open) => {
+                match open {
+                    Some(id) => _ = self.repeat_trigger(entry, sender, id, text),
+                    None => {
+                        let alert = Some((sender, dedup.to_owned()));
+                        self.open_incident(entry, Incident { room, sender, alert, ..Incident::default() }, text);
+                    }
+                }
+                let details = Details::of_report(if condition == "low-space" { "error" } else { "critical" }, text);
+                self.observe(entry, open.unwrap_or(entry.id), details.observation(Novelty::Ordinary, false));
             }
         }
     }
