@@ -210,7 +210,8 @@ test('a text that begins like a command with a password stays in the box, and is
   await open(page, '#ops');
   await box(page, 'Message').pressSequentially('//login alice hunter2');
   await box(page, 'Message').press('Enter');
-  await page.getByRole('alert').getByText('Not sent. This looks like a command with a password').waitFor();
+  await page.getByRole('dialog').getByText('This looks like a command with a password').waitFor();
+  await page.getByRole('dialog').getByRole('button', { name: 'Cancel' }).click();
   assert.equal(await box(page, 'Message').inputValue(), '//login alice hunter2');
   assert.doesNotMatch(JSON.stringify((await all(page)).stored), /hunter2/);
   assert.deepEqual(fake.said, []);
