@@ -141,7 +141,6 @@ for (const [name, start] of [
     await button(bob, 'Create ticket').click();
     const ticket = await box(bob, 'Ticket').inputValue();
     await button(bob, 'Done').click();
-    assert.match(await answerTo(sent.findLast((line) => line.startsWith('company|login'))), /^err\|FORBIDDEN\|the provider has refused/);
     await second.context().close();
     await bob.locator('#me').click();
     await button(bob, 'Show devices').click();
@@ -181,6 +180,8 @@ for (const [name, start] of [
     await confirm();
     const entered = ['Expires after', 'Number of people'].map((label) => bob.getByLabel(label).inputValue());
     assert.deepEqual(await Promise.all([...entered, isChosen('#general'), isChosen('#lunch')]), ['1d', '7', false, true]);
+    // A code works once. Its second use also withdraws bob's consent at the provider.
+    assert.match(await answerTo(sent.findLast((line) => line.startsWith('company|login'))), /^err\|FORBIDDEN\|the provider has refused/);
     await reloadWithoutPass();
     await zoe.reload();
     await zoe.locator('#me').click();
