@@ -170,7 +170,12 @@ impl Peer {
 
     /// Waits until the client has closed the connection.
     pub async fn hear_end(&mut self) {
-        assert_eq!(self.hear().await, "", "the end of the connection");
+        let mut line = self.hear().await;
+        // A client that has waited for some seconds has pinged.
+        while line == "12|" {
+            line = self.hear().await;
+        }
+        assert_eq!(line, "", "the end of the connection");
     }
 }
 
