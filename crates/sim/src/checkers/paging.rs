@@ -622,7 +622,10 @@ pub fn check_incident_events(model: &Model, first: u64, last: u64, effects: &[Ef
             {
                 actual.push((message.id.0, format!("triggered|{}|{}", message.from, message.id)));
             }
-            Effect::MessagePosted { message, .. } if message.from.as_str() == PAGER => {
+            // A reply is a new text of the cluster's own incident.
+            Effect::MessagePosted { message, facts, .. }
+                if message.from.as_str() == PAGER && !facts.iter().any(|it| matches!(it, Fact::Replied(_))) =>
+            {
                 actual.push((message.id.0, format!("notice|{}", message.text)));
             }
             _ => {}
