@@ -21,7 +21,7 @@ export async function fetchCommonAddress(keep) {
   // The stored page remembers what this host has last said.
   const common = (await globalThis.caches?.match('./').catch(() => undefined))?.headers.get('plainsong-common-url');
   if (common && common !== location.origin) return `${common}/`;
-  const answers = keep.get('doors', []).map(async (/** @type {string} */ door) => ((await isAnswering(door)) ? door : Promise.reject()));
+  const answers = keep.get('doors', []).map(async (/** @type {string} */ site) => ((await isAnswering(site)) ? site : Promise.reject()));
   return `${await Promise.any(answers).catch(() => location.origin)}/`;
 }
 

@@ -34,29 +34,29 @@ export function createTransfer(session, link) {
    */
   const attempt = (path, isOver, { upload, signal, onProgress }) =>
     new Promise((resolve) => {
-      const { door, dials } = link;
+      const { door: site, dials } = link;
       const http = new XMLHttpRequest();
       let movedAt = Date.now();
       let buffered = 0;
       const watch = setInterval(() => {
         // While the chat keeps its connection, the replica is there, and itself ends an upload that has stopped.
-        const patience = door === link.door ? SILENCE + (dials === link.dials ? buffered / SLOWEST : 0) : SILENCE_LEFT;
+        const patience = site === link.door ? SILENCE + (dials === link.dials ? buffered / SLOWEST : 0) : SILENCE_LEFT;
         // A replica without a leader may still take bytes, but cannot store them.
-        const isInVain = session.isIn && link.cutOff.has(door);
+        const isInVain = session.isIn && link.cutOff.has(site);
         if (isOver() || isInVain || Date.now() - movedAt > patience) http.abort();
       }, WATCH);
       if (signal) signal.onabort = () => http.abort();
-      http.open(upload ? 'POST' : 'GET', door + path);
+      http.open(upload ? 'POST' : 'GET', site + path);
       http.responseType = 'blob';
       const login = new TextEncoder().encode(`${session.me}:${session.login.account?.secret}`);
       http.setRequestHeader('Authorization', `Basic ${btoa(String.fromCharCode(...login))}`);
       if (upload) {
         http.setRequestHeader('Idempotency-Key', upload.key);
-        link.upload = door;
+        link.upload = site;
       }
       (upload ? http.upload : http).onprogress = ({ loaded: moved, total }) => {
         movedAt = Date.now();
-        link.moved(door, performance.now());
+        link.moved(site, performance.now());
         if (upload) buffered = Math.min(moved, BUFFERED);
         if (total) onProgress?.(moved / total);
       };
@@ -64,7 +64,7 @@ export function createTransfer(session, link) {
         clearInterval(watch);
         if (upload) link.upload = '';
         // The question of the chat may be right behind it.
-        if (http.status || isOver()) link.moved(door, performance.now());
+        if (http.status || isOver()) link.moved(site, performance.now());
         resolve(http);
       };
       http.send(upload?.body);
@@ -79,18 +79,18 @@ export function createTransfer(session, link) {
     let end = Infinity;
     const isOver = () => session.me !== me || options.signal?.aborted;
     while (!isOver() && Date.now() < end) {
-      const door = session.isIn ? link.door : '';
-      if (door) {
+      const site = session.isIn ? link.door : '';
+      if (site) {
         const http = await attempt(path, isOver, options);
         if (!/^(0|408|429|50[0-4])$/.test(`${http.status}`)) return http;
         const [, code] = (await http.response?.text())?.split('|') ?? [];
-        if (CUT_OFF.includes(code) && session.isIn && door === link.door) session.shell.moveOn();
+        if (CUT_OFF.includes(code) && session.isIn && site === link.door) session.shell.moveOn();
       }
       options.onSetback?.();
       end = options.upload && !session.isServed ? Infinity : Math.min(end, Date.now() + PATIENCE);
       // The pause ends early when another replica serves.
       const due = Date.now() + RETRY_AFTER;
-      while (Date.now() < due && !(session.isIn && link.door !== door)) await new Promise((next) => setTimeout(next, WATCH));
+      while (Date.now() < due && !(session.isIn && link.door !== site)) await new Promise((next) => setTimeout(next, WATCH));
     }
     return undefined;
   }
