@@ -7,6 +7,8 @@ use super::notices::Loss;
 use crate::rules::context::ApplyContext;
 use crate::{AccountId, Contact, ContactState, Delivery, MessageId, Name, Room, RoomMember, ServiceId, Storage};
 
+pub(crate) use super::callers::takes_callers;
+
 pub fn after_join<S: Storage>(
     storage: &mut S,
     entry: &mut ApplyContext<'_>,

@@ -53,6 +53,7 @@
 //! Other rules reach the pager only through the functions of [`chat_changes`], for example when a member leaves.
 
 mod arguments;
+mod callers;
 pub(crate) mod chat_changes;
 mod conversions;
 mod departures;
@@ -78,6 +79,7 @@ pub use arguments::{
     AlertText, DraftRotation, IncidentScope, IncidentSelector, JobAction, LookBack, PagingSetting, Period,
     ShiftsRequest, Until,
 };
+pub use callers::Callers;
 pub use due_work::DueWork;
 pub use frozen::arrivals::{AlertArrivals, HookHistory, ResolveCopy};
 pub use health::cluster_reports::{ClusterCondition, ClusterReport, ReportedIncident, ReportedState};
