@@ -16,7 +16,7 @@ plainsong client --login oracle <"$folder/requests" | {
     echo 'deliver|' >&3
     [ $# -eq 0 ] || echo "join|$1" >&3
     while IFS='|' read -r first id from to _ text; do
-        [ "$from" = oracle ] && continue
+        case $from in oracle | @pager) continue ;; esac
         case $to in '#'*) back=$to ;; *) back=$from ;; esac
         # The key names the answer: it is sent once, also if the message comes again.
         case $first/$to/$text in

@@ -231,6 +231,12 @@ features! {
     LingeringLogins = 20,
     /// The invitations that an account has used are recorded, and end with its access. Rooms are told of those, and of its keys.
     Leavers = 20,
+    /// `@pager` sends direct messages, and its chat has settings like any other.
+    PagerMessages = 20,
+    /// An account can star chats.
+    Stars = 20,
+    /// An account can save messages for later, and be reminded of them.
+    Later = 20,
 }
 
 #[cfg(test)]

@@ -357,6 +357,12 @@ pub const PAUSE_MILLIS_MAX: u64 = PAGING_DURATION_MILLIS_MAX;
 /// The maximum number of pinned messages in one room.
 pub const PINS_MAX: usize = 50;
 
+/// The maximum number of chats that one account has starred.
+pub const STARS_MAX: usize = 200;
+
+/// The maximum number of messages that one account has saved for later.
+pub const SAVED_MAX: usize = 1_000;
+
 /// The maximum number of invitations and reset links that are valid at the same time.
 pub const VALID_LINKS_MAX: usize = 100;
 

@@ -132,6 +132,7 @@ fn execute<S: Storage>(storage: &mut S, command: &Command, entry: &mut ApplyCont
         Command::Pushed(pushed) => pushed.apply(storage, entry)?,
         Command::Paging(record) => record.apply(storage, entry)?,
         Command::Phone(record) => record.apply(storage, entry)?,
+        Command::Tell(account) => entry.send_pager_message(storage, *account)?,
         Command::Expire(now) => retention::expire(storage, now.clamped_to(newest_before(index)), entry)?,
     })
 }

@@ -326,6 +326,9 @@ describe('the previous release', { concurrency: 2 }, () => {
     for (const line of [`skim|${room}|${reply}`, `seen|${reply}`, `read|${room}|${reply}`]) await watcher.ok(line);
     await owner.send(room, '@echo goodbye');
     for (const client of [terminal, irc]) await client.shows(/nobody.*you said: @echo goodbye/s);
+
+    for (const line of [`star|${room}`, `later|${question}|1s`]) await watcher.ok(line);
+    await terminal.shows(/@pager.*Reminder: /);
     assert.doesNotMatch(irc.everything(), /you said: nobody/);
     assert.doesNotMatch(terminal.everything(), /\w\|[#\w]+\|/, 'the terminal shows a line that it does not understand');
   });

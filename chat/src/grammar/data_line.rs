@@ -164,6 +164,10 @@ pub enum DataLine<'a> {
     ActivityRoot { id: MessageId, from: &'a str, text: &'a str },
     /// For `unread`: a chat that is marked as unread from this message on.
     Unread { chat: &'a str, from: MessageId },
+    /// For `star`: a starred chat.
+    Star { chat: &'a str },
+    /// For `later`: a saved message, with the time of its reminder.
+    Saved { id: MessageId, chat: &'a str, due: Option<Millis> },
     /// For `archive`: an archived room.
     Archived { room: &'a str },
     /// For `schedule` with `entries`: an override, one half of a swap, or an absence.
@@ -265,6 +269,8 @@ lines! { DataLine {
     "activity_message" ActivityMessage { id, root: OrEmpty, from, time, text: Rest },
     "activity_root" ActivityRoot { id, from, text: Rest },
     "unread" Unread { chat, from },
+    "star" Star { chat },
+    "later" Saved { id, chat, due: OrDash },
     "archived" Archived { room },
     "entry" Entry { id, kind, name, from, until, author, replaced, state },
     "group" Group { room, members, others: Spaces },

@@ -97,6 +97,14 @@ pub enum OkLine<'a> {
     UnreadMarks { count: u64 },
     /// An unread mark was set or removed.
     Unread,
+    /// Ends the list of starred chats.
+    Stars { count: u64 },
+    /// A star was set or removed.
+    Star,
+    /// Ends the list of saved messages.
+    Saved { count: u64 },
+    /// A message was saved for later, or removed from that list.
+    Save,
     /// Ends a page of archived rooms. Unless it is the last, the next one begins after the name.
     ArchivedRooms { count: u64, next_after: Option<&'a str> },
     /// The room is archived.
@@ -307,6 +315,10 @@ lines! { OkLine {
     "toplevel" TopLevel { count, next: OrEmpty },
     "unread" UnreadMarks { count },
     "unread" Unread {},
+    "star" Stars { count },
+    "star" Star {},
+    "later" Saved { count },
+    "later" Save {},
     "archive" ArchivedRooms { count, next_after },
     "archive" Archive { room },
     "unarchive" Unarchive { room },

@@ -35,7 +35,7 @@
 //! [`phones`] has each person's contacts, and what a page says. A *tap* on the page comes back through ntfy or Pushover, and acknowledges
 //! only what that page has shown.
 //!
-//! [`health`] reads whether a room can page, and [`notices`] tell the room when that changes.
+//! [`health`] reads whether a room can page, and [`notices`] tell the room when that changes. [`direct_messages`] reach one person.
 //!
 //! Each folder has the types, rules and queries of its subject. [`request`] and [`leader_entries`] dispatch to them, and [`queries`]
 //! collects what answers a read.
@@ -57,6 +57,7 @@ mod callers;
 pub(crate) mod chat_changes;
 mod conversions;
 mod departures;
+pub(crate) mod direct_messages;
 mod due_work;
 mod fields;
 mod frozen;

@@ -201,7 +201,12 @@ pub(super) fn read<S: Storage>(
         let (room, me) = room_and_membership(storage, account, chat)?;
         (room.id, None, room.id, me.read)
     } else {
-        let first = storage.first_account_named(chat)?.ok_or(Refused(ErrCode::NoSuchUser))?;
+        let Some(first) = storage.first_account_named(chat)? else {
+            // `@pager` gets its id with its first message. Until then, there is nothing to mark.
+            let current_mark = ReadMark { account, chat: AccountId::default(), up_to: MessageId(0) };
+            let unmoved = ReadPosition { current_mark, up_to: MessageId(0), sees_up_to: None };
+            return if chat.is_pager() { Ok(unmoved) } else { Err(Refused(ErrCode::NoSuchUser)) };
+        };
         (account, Some(chat), first, storage.read_up_to(account, first)?)
     };
     let up_to = match up_to {

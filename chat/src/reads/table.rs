@@ -14,8 +14,9 @@ use super::{
     access, activity, away, chats, choices, devices, erasable, groups, history, integrations, login, metadata, names,
     people, rooms, search, threads, top_level, undelivered, unpushed,
 };
+use crate::pager::direct_messages;
 use crate::pager::queries as pager;
-use crate::requests::{company, typing, unread_marks};
+use crate::requests::{company, later, typing, unread_marks};
 use crate::rules::operator;
 // The table names a type of almost every subject.
 use crate::*;
@@ -144,6 +145,12 @@ reads! {
     /// Lists the chats that the account has marked as unread, each with its first unread message.
     ListUnreadMarks { account: AccountId } -> Vec<(Name, MessageId)>,
         "unread" => unread_marks::list(storage, *account)?;
+    /// Lists the chats that the account has starred.
+    ListStars { account: AccountId } -> Vec<Name>,
+        "star" => starred_chats(storage, *account)?;
+    /// Examines the first of the account's saved messages, or of the `rest`. Returns the readable ones with their chats, and the next rest.
+    ListSaved { account: AccountId, rest: Option<Vec<SavedItem>> } -> (Vec<(SavedItem, Name)>, Vec<SavedItem>),
+        "later" => later::list_page(storage, *account, rest.as_deref())?;
     /// Examines `limit` rooms by name. Returns those that the account may see, and the name after which to continue, if any.
     ListRooms { account: AccountId, after: Option<Name>, limit: usize } -> (Vec<Room>, Option<Name>),
         "rooms" => rooms::rooms(storage, *account, after.as_ref(), *limit)?;
@@ -204,6 +211,9 @@ reads! {
 
     // ---- notifications
 
+    /// Lists the accounts for which a direct message from `@pager` waits, each with the time at which the first is due.
+    ListPagerMessageTimes {} -> Vec<(AccountId, Millis)>,
+        "later" => direct_messages::list_due_times(storage)?;
     /// Summarizes the unread direct messages and mentions of an account that is away, if there is anything to notify it of.
     SummarizeUnread { account: AccountId } -> Option<UnreadSummary>,
         "away" => away::summarize_unread(storage, *account)?;

@@ -9,12 +9,14 @@ use super::admin::actions::AdminAction;
 use super::admin::links::NewLink;
 use super::choices::ChoiceRequest;
 use super::integrations::changes::IntegrationChange;
+use super::later::LaterRequest;
 use super::message_changes::MessageRequest;
 use super::pins::PinRequest;
 use super::profiles::ProfileChange;
 use super::pruning::PruneBlocks;
 use super::rooms::archive::ArchiveRequest;
 use super::rooms::changes::RoomRequest;
+use super::stars::StarRequest;
 use super::threads::followers::FollowRequest;
 use super::tickets::devices::LabelChange;
 use super::tickets::lingering::LingeringSignOut;
@@ -117,6 +119,10 @@ changes! {
     Pin(PinRequest),
     /// A change to the chats that the account has marked as unread.
     Unread(UnreadRequest),
+    /// A change to the chats that the account has starred.
+    Star(StarRequest),
+    /// A change to the messages that the account has saved for later.
+    Later(LaterRequest),
     /// The archiving or reopening of a room.
     Archive(ArchiveRequest),
     /// A change to whether the account follows a thread.

@@ -3,10 +3,13 @@
 use std::num::NonZeroU32;
 
 use super::arguments::{after_name, count, pair, point, strip_option};
+use super::rooms::membership::room_and_membership;
 use super::{Op, OpKind, ReplyShape, Request};
 use crate::limits::{CHATS_DEFAULT, CHATS_MAX};
-use crate::rules::context::ApplyContext;
-use crate::{DataLine, Effect, EventKind, MessageId, Millis, Name, ReadMark, RoomMember, Storage, Text};
+use crate::rules::context::{ApplyContext, OrRefused, Refused};
+use crate::{
+    AccountId, DataLine, Effect, ErrCode, EventKind, MessageId, Millis, Name, ReadMark, RoomMember, Storage, Text,
+};
 
 pub(super) const CHATS: Op = Op {
     name: "chats",
@@ -18,7 +21,7 @@ pub(super) const CHATS: Op = Op {
     reply: ReplyShape::Pages(&["chat"]),
     read: |args| {
         let (args, counts_top_level) = strip_option(args, "toplevel");
-        let (after, limit) = after_name(args, Name::fold_either)?;
+        let (after, limit) = after_name(args, Name::fold_chat)?;
         let limit = count(limit, CHATS_MAX)?.map_or(CHATS_DEFAULT, NonZeroU32::get);
         Ok(Request::Chats { after, limit, counts_top_level })
     },
@@ -34,7 +37,7 @@ pub(super) const READ: Op = Op {
     read: |args| {
         let (chat, up_to) = pair(args, "name or room", "id")?;
         let up_to = point(up_to)?;
-        Ok(Request::Read { chat: Name::fold_either(chat)?, up_to })
+        Ok(Request::Read { chat: Name::fold_chat(chat)?, up_to })
     },
 };
 
@@ -56,6 +59,26 @@ impl ChatSummary {
         let topic = topic.as_ref().map_or("", Text::as_str);
         DataLine::Chat { name: name.as_str(), newest: *newest, read: *read, unread: *unread, topic }
     }
+}
+
+/// Returns the id under which an account's settings name one of its chats: that of the room, or of the first account that had the name.
+pub(super) fn chat_id<S: Storage>(storage: &S, account: AccountId, chat: &Name) -> OrRefused<AccountId, S> {
+    if chat.is_room() {
+        return Ok(room_and_membership(storage, account, chat)?.0.id);
+    }
+    storage.first_account_named(chat)?.ok_or(Refused(ErrCode::NoSuchUser))
+}
+
+/// Returns the name for a [`chat_id`], unless it is that of a room in which the account is no member any more.
+pub(super) fn chat_name<S: Storage>(
+    storage: &S,
+    account: AccountId,
+    chat: AccountId,
+) -> Result<Option<Name>, S::Error> {
+    Ok(match storage.room(chat)? {
+        Some(room) => storage.member(room.id, account)?.and(Some(room.name)),
+        None => storage.name_of(chat)?.filter(|name| !name.is_room()),
+    })
 }
 
 impl ApplyContext<'_> {

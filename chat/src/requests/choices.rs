@@ -34,7 +34,7 @@ pub(super) const NOTIFY: Op = Op {
             || BadArguments::unknown("level", word, Level::ALL.iter().map(|level| level.as_str()).chain([DEFAULT]));
         let word = word.to_ascii_lowercase();
         let level = if word == DEFAULT { None } else { Some(Level::from_token(&word).ok_or_else(unknown)?) };
-        Ok(choice_request(Name::fold_either(chat)?, ChoiceAction::Level(level)))
+        Ok(choice_request(Name::fold_chat(chat)?, ChoiceAction::Level(level)))
     },
 };
 
@@ -168,7 +168,7 @@ impl Rule for ChoiceRequest {
             UNBLOCKS => (args, ChoiceAction::Block(false)),
             _ => return None,
         };
-        Some(Self { about: Name::either_from_log(about).ok()?, action })
+        Some(Self { about: Name::chat_from_log(about).ok()?, action })
     }
 
     fn write(&self, out: &mut impl Write) -> fmt::Result {
@@ -237,6 +237,10 @@ impl Rule for ChoiceRequest {
 
     fn concerns(&self, name: &Name) -> bool {
         self.about == *name
+    }
+
+    fn feature(&self) -> Option<Feature> {
+        self.about.is_pager().then_some(Feature::PagerMessages)
     }
 
     fn cost(&self) -> Cost {

@@ -67,7 +67,7 @@ impl SearchQuery {
             let filter = filter.map(|(what, value)| (what.to_ascii_lowercase(), value));
             match filter.as_ref().map(|(what, value)| (what.as_str(), *value)) {
                 Some(("from", name)) => wanted.from = Some(Name::fold(name)?),
-                Some(("in", name)) => wanted.chat = Some(Name::fold_either(name)?),
+                Some(("in", name)) => wanted.chat = Some(Name::fold_chat(name)?),
                 Some(("before", before)) => wanted.before = Some(point(before)?),
                 Some(("after", after)) => wanted.after = Some(point(after)?),
                 _ => {

@@ -33,5 +33,5 @@ fn arguments(args: &str) -> Result<Request, BadArguments> {
         None => HistoryPage::Before(point(page)?),
     };
     let limit = count(limit, HISTORY_MESSAGES_MAX)?.map_or(HISTORY_MESSAGES_DEFAULT, NonZeroU32::get);
-    Ok(Request::History { with: given(name).map(Name::fold_either).transpose()?, page, limit })
+    Ok(Request::History { with: given(name).map(Name::fold_chat).transpose()?, page, limit })
 }

@@ -8,7 +8,7 @@ use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::rules::retention;
 use crate::{
     Account, AccountId, Effect, ErrCode, Feature, IdRange, Message, MessageExtras, MessageId, MessageIds, Name,
-    Outcome, Principal, Quota, Storage, Text,
+    Outcome, PAGER, Principal, Quota, Refusal, Storage, Text,
 };
 
 pub(super) const SEND: Op = Op {
@@ -21,6 +21,9 @@ pub(super) const SEND: Op = Op {
     read: |args| {
         let (to, text) = pair(args, "recipient", "text")?;
         let text = required(text, "text")?;
+        if to.eq_ignore_ascii_case(PAGER) {
+            return Err(Refusal::new(ErrCode::BadName, "nobody can write to @pager, which is not an account").into());
+        }
         Ok(Request::Send { to: Name::fold_either(to)?, text: Text::new(text)? })
     },
 };

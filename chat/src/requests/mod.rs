@@ -47,6 +47,7 @@ mod connection;
 pub(crate) mod find;
 mod history;
 pub(crate) mod integrations;
+pub(crate) mod later;
 pub(crate) mod message_changes;
 pub(crate) mod messages;
 pub(crate) mod names;
@@ -55,6 +56,7 @@ pub(crate) mod profiles;
 pub(crate) mod pruning;
 pub(crate) mod rooms;
 mod settings;
+pub(crate) mod stars;
 pub(crate) mod successors;
 pub(crate) mod threads;
 pub(crate) mod tickets;
@@ -138,7 +140,7 @@ pub enum Request {
     /// `passwd` (op 13): sets a new password for the account that is logged in.
     Passwd { new: Password },
     /// A change to a room, a message, an incident or the account's settings, or an admin's action (ops 14, 15, 20, 21, 23 to 25, 28 to 30,
-    /// 32, 34 to 38, 40, 43 to 45, 48, 59, 60, 62, 66 to 68), which becomes [`crate::Command::Change`].
+    /// 32, 34 to 38, 40, 43 to 45, 48, 59, 60, 62, 66 to 68, 71 to 73, 76, 77), which becomes [`crate::Command::Change`].
     Change(Change),
     /// `reply` (op 26) or `broadcast` (op 65): sends a reply to the message `id`, in the same chat. It becomes [`crate::Command::Send`].
     Reply { id: MessageId, text: Text, is_broadcast: bool },
@@ -238,6 +240,10 @@ pub enum Request {
     Typing { chat: Name, root: Option<MessageId>, is_active: bool },
     /// `company` (op 75): a step of the company login.
     Company(Box<company::CompanyRequest>),
+    /// `star` (op 76) without arguments.
+    Stars,
+    /// `later` (op 77) without arguments.
+    Saved,
     /// `help`, which is answered with one line for each op: [`help_lines`].
     Help,
     /// `quit`, which closes the connection after the replies to earlier requests.
@@ -402,6 +408,8 @@ ops! {
     "73" UNARCHIVE: archive,
     "74" TYPING: typing,
     "75" COMPANY: company,
+    "76" STAR: stars,
+    "77" LATER: later,
     "help" HELP: connection,
     "quit" QUIT: connection,
 }

@@ -7,15 +7,15 @@ use std::fmt::{self, Write};
 
 use super::arguments::{id, pair};
 use super::change::Change;
-use super::rooms::membership::room_and_membership;
+use super::chats::{chat_id, chat_name};
 use super::{Op, OpKind, ReplyShape, Request, numbers};
 use crate::grammar::number;
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::storage::encoding::encode_fields;
 use crate::{
-    AccountId, Effect, ErrCode, EventKind, MessageId, Name, OkLine, Outcome, Principal, Quota, Refusal, Row, Storage,
-    split_field,
+    AccountId, Effect, ErrCode, EventKind, Feature, MessageId, Name, OkLine, Outcome, Principal, Quota, Refusal, Row,
+    Storage, split_field,
 };
 
 const MARKS_MAX: usize = 100;
@@ -33,7 +33,7 @@ pub(super) const UNREAD: Op = Op {
         }
         let (chat, from) = pair(args, "name or room", "id")?;
         let from = if from.eq_ignore_ascii_case("off") { None } else { Some(id(from)?) };
-        Ok(Request::Change(Change::Unread(UnreadRequest { chat: Name::fold_either(chat)?, from })))
+        Ok(Request::Change(Change::Unread(UnreadRequest { chat: Name::fold_chat(chat)?, from })))
     },
 };
 
@@ -56,11 +56,7 @@ impl Row for Marks {
 fn read_marks<S: Storage>(storage: &S, account: AccountId) -> Result<Vec<(Name, Mark)>, S::Error> {
     let mut marks = Vec::new();
     for mark in storage.row::<Marks>(account, &())?.into_iter().flat_map(|marks| marks.0) {
-        let name = match storage.room(mark.chat)? {
-            Some(room) => storage.member(room.id, account)?.and(Some(room.name)),
-            None => storage.name_of(mark.chat)?.filter(|name| !name.is_room()),
-        };
-        marks.extend(name.map(|name| (name, mark)));
+        marks.extend(chat_name(storage, account, mark.chat)?.map(|name| (name, mark)));
     }
     Ok(marks)
 }
@@ -80,11 +76,7 @@ pub struct UnreadRequest {
 impl UnreadRequest {
     /// Returns the marks that the account would have.
     fn plan<S: Storage>(&self, storage: &S, me: &Principal) -> OrRefused<Marks, S> {
-        let chat = if self.chat.is_room() {
-            room_and_membership(storage, me.id, &self.chat)?.0.id
-        } else {
-            storage.first_account_named(&self.chat)?.ok_or(Refused(ErrCode::NoSuchUser))?
-        };
+        let chat = chat_id(storage, me.id, &self.chat)?;
         let others = read_marks(storage, me.id)?.into_iter().map(|(_, mark)| mark).filter(|mark| mark.chat != chat);
         let marks = Vec::from_iter(others.chain(self.from.map(|from| Mark { chat, from })));
         if marks.len() > MARKS_MAX { Err(Refused(ErrCode::TooMany)) } else { Ok(Marks(marks)) }
@@ -101,7 +93,7 @@ impl Rule for UnreadRequest {
     fn read(op: &str, args: &str) -> Option<Self> {
         let (chat, from) = split_field(args).filter(|_| op == numbers::UNREAD)?;
         let from = if from == "off" { None } else { Some(MessageId(number::parse(from)?)) };
-        Some(Self { chat: Name::either_from_log(chat).ok()?, from })
+        Some(Self { chat: Name::chat_from_log(chat).ok()?, from })
     }
 
     fn write(&self, out: &mut impl Write) -> fmt::Result {
@@ -138,6 +130,10 @@ impl Rule for UnreadRequest {
 
     fn concerns(&self, name: &Name) -> bool {
         self.chat == *name
+    }
+
+    fn feature(&self) -> Option<Feature> {
+        self.chat.is_pager().then_some(Feature::PagerMessages)
     }
 
     fn cost(&self) -> Cost {

@@ -14,6 +14,7 @@
 //! |login|12:1763717400125              account 12 has logged in at this time: see `notices.rs`
 //! |expire|1763717400125|812           removes some messages whose retention is over: see `retention.rs`
 //! |forget                             each replica rewrites its files without removed content: see `forget.rs`
+//! |tell|12                            `@pager` sends account 12 what is due: see `direct_messages.rs`
 //! |paged|7|12|52:52                   account 12 was paged for an incident of room 7: see `leader_entries.rs`
 //! bob#12|@k2|14|#ops|alice            bob brings alice into a room; 15, 20 and 21 as they are typed
 //! |mark|12:70-74|12:7:5000            the same, and how far account 12 has read chat 7
@@ -51,6 +52,8 @@ const OPERATOR_WORD: &str = "operator";
 
 /// The op of [`Command::Forget`].
 const FORGET: &str = "forget";
+/// The op of [`Command::Tell`].
+const TELL: &str = "tell";
 /// The op of [`Command::RevokeLinks`].
 const REVOKE_LINKS: &str = "revoke-links";
 /// The op of [`Command::FirstAdminLink`].
@@ -121,6 +124,8 @@ pub enum Command {
     Paging(LeaderEntry),
     /// Records what has become of a page to a phone.
     Phone(Box<PhoneEntry>),
+    /// `@pager` sends this account its next direct message, if one is due.
+    Tell(AccountId),
     /// Tells every replica to rewrite its files without the content that was removed before this entry.
     Forget,
     /// Revokes all invitations and reset links. `plainsong recover` writes it, because their uses and revocations may have been lost.
@@ -170,6 +175,7 @@ impl fmt::Display for Command {
             | Command::FirstAdminLink(_)
             | Command::Paging(_)
             | Command::Phone(_)
+            | Command::Tell(_)
             | Command::Expire(_) => {
                 f.write_char('|')?;
             }
@@ -273,6 +279,7 @@ impl Command {
             }
             REDEEM => Command::Redeem(Redemption::parse(args)?),
             COMPANY => Command::Company(Box::new(CompanyEntry::parse(args)?)),
+            TELL => Command::Tell(AccountId(number::parse(args)?)),
             FIRST_ADMIN => Command::FirstAdminLink(TicketHash::parse(args)?),
             "mark" => {
                 Command::Mark { marks: parse_marks(first)?, reads: second.map_or(Some(Vec::new()), parse_reads)? }
@@ -317,6 +324,7 @@ impl Command {
             | Command::Import(_)
             | Command::Paging(_)
             | Command::Phone(_)
+            | Command::Tell(_)
             | Command::Expire(_) => None,
         }
     }
@@ -361,6 +369,7 @@ impl Command {
             | Command::Import(_)
             | Command::Paging(_)
             | Command::Phone(_)
+            | Command::Tell(_)
             | Command::Expire(_) => None,
         }
     }
@@ -447,6 +456,7 @@ impl Command {
             Command::Pushed(pushed) => write_pairs(out, "pushed", &pushed.0, |(id, message)| (id.0, message.0)),
             Command::Paging(record) => record.write(out),
             Command::Phone(record) => record.write(out),
+            Command::Tell(account) => write!(out, "{TELL}|{account}"),
             Command::Forget => out.write_str(FORGET),
             Command::RevokeLinks => out.write_str(REVOKE_LINKS),
             Command::FirstAdminLink(hash) => write!(out, "{FIRST_ADMIN}|{hash}"),

@@ -26,6 +26,8 @@ pub enum Effect {
     Subscribed { at: MessageId, account: AccountId, all: Vec<SubscriptionId> },
     /// The entry has started an on-call timer in the room, so the leader must look at the room when that is due.
     PagingTimer { at: MessageId, room: AccountId, timer: Timer },
+    /// The account's next direct message from `@pager` is due at this time, so the leader must then send it.
+    PagerMessageDue { at: MessageId, account: AccountId, due: Millis },
     /// A `forget` entry with this time was applied, so each replica must rewrite its files without the removed content.
     Forget { at: MessageId, time: Millis },
     /// The cluster was restored or recovered at this time.
@@ -81,6 +83,7 @@ impl Effect {
             | Effect::Suspended { at, .. }
             | Effect::Subscribed { at, .. }
             | Effect::PagingTimer { at, .. }
+            | Effect::PagerMessageDue { at, .. }
             | Effect::Forget { at, .. }
             | Effect::Recovered { at, .. }
             | Effect::FileImported { at, .. }

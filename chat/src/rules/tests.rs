@@ -19,6 +19,7 @@ mod first_admin;
 mod followers;
 mod groups;
 mod import;
+mod later;
 mod leavers;
 mod message_changes;
 mod mixed;

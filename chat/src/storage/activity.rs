@@ -23,6 +23,8 @@ pub enum ActivityRecord {
     Bot,
     /// The number of program accounts that the account has created. Requires log format 16.
     CreatedPrograms,
+    /// When the account's next direct message from `@pager` is due, in Unix milliseconds. Requires log format 20.
+    PagerMessageDue,
 }
 
 /// Stores the activity records of accounts, such as the last login.

@@ -17,7 +17,7 @@ pub struct Envelope {
 /// Stores messages as they are sent, edited and erased.
 pub trait MessageStorage: StorageBase {
     /// Stores one message in the mailboxes of sender and recipient, and as undelivered for the recipient. A message to oneself is stored
-    /// once. One to a room is only in the room's mailbox, and is never undelivered.
+    /// once. One to a room is only in the room's mailbox, and is never undelivered. `@pager`, which is no existing account, keeps no copy.
     fn insert_message(
         &mut self,
         id: MessageId,

@@ -11,6 +11,7 @@ pub(super) mod key;
 pub(super) mod link;
 pub(super) mod mention;
 pub(super) mod message;
+pub(super) mod message_link;
 pub(super) mod name;
 pub(super) mod password;
 pub(super) mod pattern;

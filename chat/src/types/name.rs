@@ -117,6 +117,9 @@ const NOT_IN_NEW_NAMES: [char; 6] = [',', '*', '?', '!', '@', ':'];
 /// The name under which the web client and `plainsong client` show the reader's own account.
 const READER: &str = "you";
 
+/// The sender of the cluster's own messages.
+pub const PAGER: &str = "@pager";
+
 /// `@all` mentions the members of the room.
 pub(crate) const ALL: &str = "all";
 
@@ -153,6 +156,16 @@ impl Name {
     #[inline]
     pub fn fold_either(typed: &str) -> Result<Self, BadName> {
         if typed.starts_with(ROOM_FORMS) { Self::fold_room(typed) } else { Self::fold(typed) }
+    }
+
+    /// Normalizes and validates the typed name of a chat that can be read: that of an account, of a room, or `@pager`.
+    pub fn fold_chat(typed: &str) -> Result<Self, BadName> {
+        if typed.eq_ignore_ascii_case(PAGER) { Ok(Self::pager()) } else { Self::fold_either(typed) }
+    }
+
+    /// Returns whether this is [`Name::pager`].
+    pub fn is_pager(&self) -> bool {
+        self.0 == PAGER
     }
 
     /// Returns whether this is the name of a room.
@@ -238,10 +251,7 @@ impl Name {
 
     /// Wraps a name from storage or from the log, which hold only normalized names. Only debug builds check it.
     pub fn from_stored(stored: &str) -> Self {
-        debug_assert!(
-            check_either(stored).is_ok() || stored == Self::pager().as_str(),
-            "{stored:?} was stored as a name"
-        );
+        debug_assert!(check_either(stored).is_ok() || stored == PAGER, "{stored:?} was stored as a name");
         Self(stored.into())
     }
 
@@ -260,14 +270,19 @@ impl Name {
         Ok(Self(word.into()))
     }
 
+    /// Parses what [`Name::fold_chat`] has returned. Only its shape is checked.
+    pub(crate) fn chat_from_log(word: &str) -> Result<Self, BadName> {
+        if word == PAGER { Ok(Self::pager()) } else { Self::either_from_log(word) }
+    }
+
     /// Returns the name that stands for an operator in events. No account can have it.
     pub(crate) fn operator() -> Self {
         Self("@operator".into())
     }
 
-    /// Returns the sender of the messages that tell a room about its paging. No account can have this name.
+    /// Returns the sender of the cluster's own messages. No account can have this name.
     pub fn pager() -> Self {
-        Self("@pager".into())
+        Self(PAGER.into())
     }
 
     /// Returns the name that stands for all members of a room in the events of incidents. No account can have it.

@@ -205,6 +205,10 @@ tokens! {
         Unarchived = "unarchived",
         /// The account has marked the chat as unread from the message `value` on, or `value` is `off`.
         Unread = "unread",
+        /// The account has starred the chat, or removed its star. `value` is `on` or `off`.
+        Star = "star",
+        /// A saved message has changed. `value` has the fields of its `later` line, or its id and `done`.
+        Later = "later",
     }
 }
 

@@ -82,7 +82,7 @@ async fn answer(client: &Client, name: &str, message: &Message) -> Result<(), Re
     let Message { id, from, to, text, .. } = message;
     let is_room = to.starts_with('#');
     let is_called = !is_room || text.strip_prefix('@').is_some_and(|called| called.starts_with(name));
-    if from != name && is_called {
+    if from != name && !message.is_from_pager() && is_called {
         let back = if is_room { to } else { from };
         client.submit(format!("@answer-{id}|send|{back}|{from}, you said: {text}")).await?;
     }

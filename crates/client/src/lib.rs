@@ -43,7 +43,7 @@
 //! **On call.** [`Client::trigger`] opens an incident, and [`Client::report_heartbeat`] reports that a scheduled job has run. Each step of an
 //! incident is an [`Event::Happened`], for which [`ChatEvent::incident`] returns the id. A `history` repeats old steps in the same form, so
 //! a program that acts on pages needs [`ClientExtras::incident_events_with_replies`]. [`ChatEvent::page_result`] says whether a page went
-//! out. The cluster reports broken paging in messages from `@pager`, which is not an account.
+//! out. The cluster's own messages, in rooms and to one person, come from `@pager`, which is not an account ([`Message::is_from_pager`]).
 //!
 //! **People and pins.** [`Reply::people`], [`Reply::profile`] and [`Reply::unmatched_mentions`] parse the replies to `people` and `whois`,
 //! `profile` and `mentions`. The reply to `pins` has the form of a history. [`Client::redeem`] uses an invitation or a reset link.

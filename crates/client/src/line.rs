@@ -119,6 +119,11 @@ impl FinalLine {
 }
 
 impl Message {
+    /// Returns whether the cluster itself has sent the message. Nobody can write to its sender, so a bot must not answer it.
+    pub fn is_from_pager(&self) -> bool {
+        self.from == chat::PAGER
+    }
+
     /// The approximate bytes of memory that the message takes.
     pub(crate) fn memory(&self) -> usize {
         size_of::<Self>() + self.from.len() + self.to.len() + self.text.len()

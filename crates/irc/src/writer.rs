@@ -134,6 +134,8 @@ impl IrcWriter {
             out.extend([":", author.name, "!", USER, "@", HOST]);
         }
         for word in words {
+            // The messages of `@pager` come from the server, so its chat has the server's name.
+            let word = if *word == chat::PAGER { self.server.as_str() } else { word };
             let is_word = !word.is_empty() && !word.starts_with(':') && word.bytes().all(|byte| byte > b' ');
             out.extend([" ", if is_word { cut(word, WORD_BYTES_MAX) } else { "*" }]);
         }

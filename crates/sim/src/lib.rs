@@ -53,6 +53,7 @@ mod oncall;
 mod operator;
 mod process;
 mod push;
+mod reminders;
 mod run;
 mod scenario;
 mod seeds;

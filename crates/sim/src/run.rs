@@ -8,7 +8,7 @@ use plainsong_consensus::{ReplicaId, Term};
 use plainsong_replica::machine::FLOOR;
 use plainsong_replica::machine::MachineStorage;
 
-use super::checkers::{Invariant, ensure, fail};
+use super::checkers::{Invariant, Model, ensure, fail};
 use super::clients::name;
 use super::scenario::Scenario;
 use super::terminals::{Terminal, is_terminal_account};
@@ -78,6 +78,7 @@ pub fn run_scenario(seed: u64, scenario: Option<Scenario>, trace: Trace) -> (Sum
         world.hang_up(client);
     }
     await_settled(&mut world);
+    world.await_reminders();
     world.await_all_pushed();
     await_settled(&mut world);
     check_each_replica_serves(&mut world);
@@ -210,7 +211,9 @@ fn check_redelivery(world: &mut World) {
             ensure!(Serves, world.now < deadline, "{name} is not served: {:?}", world.terminals[0]);
             world.run_until(world.now + MS);
         }
-        let shown = world.checkers.deliveries.take_delivered();
+        let mut shown = world.checkers.deliveries.take_delivered();
+        // Where clocks were wrong, a reminder can still come due.
+        shown.retain(|id| Model::index_of(*id) <= at || !world.checkers.model.later.sent.contains_key(id));
         ensure!(Delivery, shown == waiting, "{waiting:?} wait for {name}, who is shown {shown:?}");
     }
 }

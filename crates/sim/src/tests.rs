@@ -118,7 +118,8 @@ fn invariants_hold_while_replicas_forget() {
 }
 
 /// The minimum average of each case per world with a team.
-const MINIMUM_TEAM_ACTIVITY: [(&str, f64); 13] = [
+const MINIMUM_TEAM_ACTIVITY: [(&str, f64); 14] = [
+    ("pager_messages", 0.5),
     ("first_admins", 0.04),
     ("pinned", 0.5),
     ("unpinned", 0.04),

@@ -243,6 +243,7 @@ pub fn word(what: &SessionOp) -> &'static str {
             | Command::Import(_)
             | Command::Paging(_)
             | Command::Phone(_)
+            | Command::Tell(_)
             | Command::Expire(_),
         ) => "mark?",
         SessionOp::Read(Query::ReadFeed(_)) => "sync",

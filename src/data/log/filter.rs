@@ -131,7 +131,7 @@ fn kind(body: &Body, command: Option<&Command>) -> EntryKind {
         (Body::Command(_), Some(command)) => match command {
             Command::Create { .. } => EntryKind::Create,
             Command::Delete { .. } => EntryKind::Delete,
-            Command::Send { .. } => EntryKind::Send,
+            Command::Send { .. } | Command::Tell(_) => EntryKind::Send,
             Command::Erase { .. } => EntryKind::Erase,
             Command::Passwd { .. } => EntryKind::Passwd,
             Command::Ticket { .. } => EntryKind::Ticket,
@@ -187,6 +187,7 @@ fn concerns(command: &Command, account: &Name) -> bool {
         | Command::FirstAdminLink(_)
         | Command::Paging(_)
         | Command::Phone(_)
+        | Command::Tell(_)
         | Command::Expire(_) => false,
     }
 }

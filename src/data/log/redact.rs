@@ -80,6 +80,7 @@ fn ends_with_secret(command: &Command) -> bool {
         | Command::Forget
         | Command::RevokeLinks
         | Command::Paging(_)
+        | Command::Tell(_)
         | Command::Expire(_) => false,
     }
 }

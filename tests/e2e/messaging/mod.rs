@@ -3,6 +3,7 @@
 pub mod erasing;
 pub mod files;
 pub mod irc;
+pub mod later;
 pub mod ownership;
 pub mod presence;
 pub mod profiles;

@@ -103,7 +103,7 @@ impl Run {
             Request::Erase { ids } => Command::Erase { principal, key, ids },
             Request::Ack { id } => Command::Ack { principal, key, id, ranges: vec![IdRange::new(MessageId(0), id)] },
             // A replica refuses these before their format.
-            Request::Change(Change::Unread(_) | Change::Archive(_))
+            Request::Change(Change::Unread(_) | Change::Archive(_) | Change::Star(_) | Change::Later(_))
                 if !self.world.state.has_feature(Feature::UnreadMarks) =>
             {
                 return;
@@ -172,6 +172,10 @@ impl Run {
             Request::Skim { room, up_to } => {
                 Command::Change { principal, key, change: Change::Seen(crate::SeenChange::Skim(room, up_to)) }
             }
+            Request::Saved => {
+                let ids = |items: Vec<(crate::SavedItem, Name)>| items.iter().map(|(item, _)| item.id).collect();
+                return self.print(me, reads::ListSaved { account, rest: None }, |(items, _)| (None, ids(items)));
+            }
             Request::Pins(room) => {
                 return self.print(me, reads::SelectPins { account, room }, |pins| (Some(pins.room), pins.ids));
             }
@@ -226,6 +230,7 @@ impl Run {
             | Request::Typing { .. }
             | Request::ArchivedRooms { .. }
             | Request::UnreadMarks
+            | Request::Stars
             | Request::Help
             | Request::Device(_)
             | Request::Quit => return,

@@ -1,7 +1,7 @@
 //! Handles `CHATHISTORY` and `MARKREAD`, and shows read marks that other devices have moved.
 
 use chat::limits::HISTORY_MESSAGES_MAX;
-use chat::{MessageId, Millis, OkLine};
+use chat::{MessageId, Millis, Name, OkLine};
 use plainsong_client::Chat;
 
 use super::messages::message_id;
@@ -25,6 +25,12 @@ impl Anchor {
 }
 
 impl Dialog {
+    /// Like [`chat_name`], but the server's name stands for the chat with `@pager`.
+    fn readable_chat(&self, typed: &str) -> ReplyResult<Name> {
+        let is_pager = [self.out.server.as_str(), chat::PAGER].iter().any(|name| name.eq_ignore_ascii_case(typed));
+        if is_pager { Ok(Name::pager()) } else { chat_name(typed) }
+    }
+
     // ---- CHATHISTORY
 
     pub(super) async fn chathistory(&mut self, line: &IrcLine) {
@@ -72,7 +78,7 @@ impl Dialog {
         second: Option<Anchor>,
         limit: usize,
     ) -> ReplyResult<()> {
-        let chat = chat_name(typed)?.to_string();
+        let chat = self.readable_chat(typed)?.to_string();
         let mut span = MessageSpan::default();
         let (range, stop) = match (verb, second) {
             ("LATEST", _) => ((END, PageDirection::Older, limit), Some(first)),
@@ -167,7 +173,7 @@ impl Dialog {
         }
         let marked = async {
             // A mark never moves back, so the beginning of time only asks for it.
-            let reply = self.ask(format!("read|{}|{}", chat_name(typed)?, up_to.unwrap_or_default())).await?;
+            let reply = self.ask(format!("read|{}|{}", self.readable_chat(typed)?, up_to.unwrap_or_default())).await?;
             let Some(OkLine::Read { chat, up_to }) = reply.final_line.ok_line() else { return Err(reply.final_line) };
             self.rooms.entry(chat.to_owned()).and_modify(|joined| joined.read = up_to);
             Ok((chat.to_owned(), self.time_up_to(chat, up_to).await?))

@@ -87,6 +87,9 @@ impl Dialog {
         // IRC clients highlight the name. At the beginning of the line, it would command a bot.
         let is_mention = metadata.mentions_me && to.starts_with('#') && !has_name(text, &self.me);
         let mut text = match (&metadata.file, &self.web) {
+            (None, Some(web)) if message.is_from_pager() && chat::reminder_link(text).is_some() => {
+                text.replacen("/#", &format!("{}/#", web.trim_end_matches('/')), 1).into()
+            }
             (None, _) => Cow::Borrowed(text),
             (Some(_), Some(web)) => format!("{text} {}/files/{id}", web.trim_end_matches('/')).into(),
             (Some((bytes, name)), None) => {

@@ -101,6 +101,17 @@ fn a_message_of_the_pager_comes_from_the_server() {
 }
 
 #[test]
+fn the_direct_chat_with_the_pager_has_the_name_of_the_server() {
+    let mut rig = Rig::alice("draft/read-marker");
+    rig.lines();
+    rig.pushes("msg|80|@pager|alice|TIME|Reminder: /#ops/7");
+    assert_eq!(rig.lines(), [":chat.irc PRIVMSG alice :Reminder: /#ops/7"]);
+    rig.send("MARKREAD chat.irc");
+    rig.answers("read|@pager|1970-01-01T00:00:00.000Z", "ok|read|@pager|0");
+    assert_eq!(rig.lines(), [":chat.irc MARKREAD chat.irc *"]);
+}
+
+#[test]
 fn only_a_user_in_the_schedule_is_warned_after_parting() {
     for (line, is_warned) in [("oncall|alice|0", true), ("override|alice|TIME|TIME", true), ("oncall|alice2|0", false)]
     {

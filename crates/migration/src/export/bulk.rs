@@ -141,7 +141,25 @@ where
             let name = exported.original.as_ref().map(|name| name.as_str());
             let bot = state.activity_record(*id, ActivityRecord::Bot)?.map(|_| true);
             add_own(&mut user, [("name", name.into()), ("display_name", exact.into()), ("bot", bot.into())]);
+            if self.survey.includes(*id) && existing.contains(id) {
+                self.add_stars_and_saved(*id, &mut user)?;
+            }
             self.write_line("user", &user)?;
+        }
+        Ok(())
+    }
+
+    /// Adds the names of an account's starred chats, and the ids of the messages that it has saved and can still read.
+    fn add_stars_and_saved(&self, account: AccountId, user: &mut Value) -> Result<()> {
+        let state = self.survey.state;
+        let stars = Vec::from_iter(chat::starred_chats(state, account)?.iter().map(|chat| json!(chat.as_str())));
+        let later = Vec::from_iter(chat::saved_messages(state, account)?.iter().map(
+            |(item, chat)| json!({ "id": item.id.0, "chat": chat.as_str(), "remind_at": item.due.map(|due| due.0) }),
+        ));
+        for (field, values) in [("stars", stars), ("later", later)] {
+            if !values.is_empty() {
+                user["plainsong"][field] = values.into();
+            }
         }
         Ok(())
     }

@@ -223,3 +223,27 @@ fn a_bot_is_still_one_after_an_export_and_an_import() {
     });
     assert_eq!(bots.collect::<Vec<_>>(), ["jira"]);
 }
+
+#[test]
+fn an_export_has_the_stars_and_saved_messages_of_its_accounts_and_the_messages_of_the_pager() {
+    let mut chat = Chat::new();
+    chat.state.set_format(Feature::Later.format());
+    for (who, request) in
+        [(0, "14|#ops"), (0, "5|#ops|x"), (1, "5|ann|y"), (0, "76|#ops"), (0, "77|7|1"), (0, "77|8|1s")]
+    {
+        chat.by(who, request);
+    }
+    chat.apply("|tell|1");
+    let own_fields_of_ann = |selection| {
+        let lines = lines_of(&chat.export(&selection));
+        lines.iter().find(|line| line["user"]["username"] == "ann").expect("ann is there")["user"]["plainsong"].clone()
+    };
+    let later = serde_json::json!([
+        { "id": 7, "chat": "#ops", "remind_at": null },
+        { "id": 8, "chat": "j-rgen", "remind_at": START.0 + 1_000 },
+    ]);
+    let account = |name| Selection::Account(Name::from_stored(name));
+    assert_eq!(own_fields_of_ann(account("ann")), serde_json::json!({ "stars": ["#ops"], "later": later }));
+    assert_eq!(own_fields_of_ann(account("j-rgen")), Value::Null);
+    assert!(format!("{:?}", chat.after_round_trip(&Selection::Everything)).contains("Reminder: /#ops/7"));
+}

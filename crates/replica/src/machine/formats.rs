@@ -44,6 +44,7 @@ pub const fn format_of(feature: Feature) -> Format {
 fn required_feature(command: &Command) -> Option<Feature> {
     match command {
         Command::Change { change, .. } => change.feature(),
+        Command::Tell(_) => Some(Feature::PagerMessages),
         _ => None,
     }
 }

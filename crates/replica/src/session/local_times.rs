@@ -27,7 +27,7 @@ fn in_utc(line: &str) -> Result<Option<String>, Refusal> {
     let mut fields: Vec<String> = line.splitn(9, '|').map(str::to_owned).collect();
     let first_time = match fields.get(op_at).and_then(|op| requests::classify(op, "")) {
         Some((numbers::OVERRIDE | numbers::SWAP | numbers::SCHEDULE, _)) => 3,
-        Some((numbers::ONCALL | numbers::PROFILE | numbers::MAINTENANCE, _)) => 2,
+        Some((numbers::ONCALL | numbers::PROFILE | numbers::MAINTENANCE | numbers::LATER, _)) => 2,
         Some((numbers::ABSENCE, _)) => 1,
         _ => return Ok(None),
     };
@@ -55,6 +55,7 @@ mod tests {
             ("absence|2027-01-12T09:00[Asia/Tokyo]|2027-01-13T09:00[Asia/Tokyo]", "absence|2027-01-12|2027-01-13"),
             ("maintenance|#ops|2027-01-12T09:00[Asia/Tokyo]|2h", "maintenance|#ops|2027-01-12|2h"),
             ("@k|swap|#ops|a||1h|b||2027-01-12T09:00[Asia/Tokyo]", "@k|swap|#ops|a||1h|b||2027-01-12"),
+            ("later|7|2027-01-12T09:00[Asia/Tokyo]", "later|7|2027-01-12"),
             ("profile|pause|1h30m", "profile|pause|90m"),
             ("profile|quiet|22-24[UTC]", "profile|quiet|22:00-00:00[UTC]"),
             ("set|#ops|escalate|1h30m", "set|#ops|escalate|90m"),

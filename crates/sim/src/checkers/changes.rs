@@ -6,7 +6,7 @@ use super::tickets::sha256;
 use super::{EntryResult, Expected, Model, TypedRequest, ensure};
 
 /// The requests whose arguments appear unchanged in the log, each with its number.
-const LOGGED_AS_TYPED: [(&str, u8); 11] = [
+const LOGGED_AS_TYPED: [(&str, u8); 13] = [
     ("end", 21),
     ("notify", 28),
     ("block", 29),
@@ -18,6 +18,8 @@ const LOGGED_AS_TYPED: [(&str, u8); 11] = [
     ("integration", 53),
     ("maintenance", 57),
     ("swap", 67),
+    ("star", 76),
+    ("later", 77),
 ];
 
 /// Returns the first entry that fits, or `None` for a request that is not checked here.

@@ -24,8 +24,8 @@ use crate::world::Time;
 
 /// The first fields of the data lines that are compared with the model.
 const PREDICTED_LINES: &str = "activity alert card card_snooze chat contact device group hold hours hours_for incident incident_event \
-    incident_summary integration link maintenance member oncall override past person profile reach reading reset room rotation service \
-    shift thread traits turns unmatched user";
+    incident_summary integration later link maintenance member oncall override past person profile reach reading reset room rotation service \
+    shift star thread traits turns unmatched user";
 
 /// Stands for the recipient of messages after a login whose name has belonged to several accounts meanwhile.
 const UNKNOWN_ACCOUNT: u64 = 0;

@@ -9,7 +9,7 @@
 //! - [`rooms`]: the members of a room, and what they see;
 //! - [`listings`]: the replies that list something;
 //! - [`changes`]: that a change which was answered has been committed;
-//! - [`notifications`]: the events that announce pins, profiles and erasures;
+//! - [`notifications`]: the events that announce pins, profiles and erasures, and the direct messages from `@pager`;
 //! - [`state_jobs`]: the commits and queries of the state's thread;
 //! - [`tickets`]: which login tickets are valid;
 //! - [`revocations`]: that a revoked ticket's connections get nothing new;
@@ -90,6 +90,7 @@ pub enum Invariant {
     Files,
     Forgetting,
     Pushes,
+    Reminders,
     Incidents,
     Outages,
     NoSkips,
@@ -137,6 +138,9 @@ impl fmt::Display for Invariant {
             Invariant::Files => "a file that was acknowledged is on enough disks, and others are not kept",
             Invariant::Forgetting => "each replica forgets, and only when the cluster can spare it",
             Invariant::Pushes => "each message that alerts is pushed to each subscription that is older",
+            Invariant::Reminders => {
+                "each reminder and each other direct message from @pager is sent exactly once, at its time"
+            }
             Invariant::Incidents => "incidents and their pages are what the requests made them",
             Invariant::Outages => "every outage that still lasts pages, and a recovery ends only what began before it",
             Invariant::NoSkips => "no account in the on-call order is skipped",

@@ -17,6 +17,7 @@ mod edits;
 mod imports;
 mod incidents;
 mod keys;
+mod later;
 mod links;
 mod listings;
 mod look_back;
@@ -247,6 +248,7 @@ pub struct Model {
     // What a team adds.
     /// Whether each message is pinned.
     pins: BTreeMap<u64, Timeline<bool>>,
+    pub later: later::Later,
     pub links: Vec<Link>,
     imports: BTreeMap<String, Import>,
     /// The ids of the imported messages.
@@ -409,6 +411,9 @@ impl Model {
         if let Some(args) = command.strip_prefix("|phone|") {
             return self.phone_entry(entry, args);
         }
+        if let Some(account) = command.strip_prefix("|tell|") {
+            return Ok(self.send_from_pager(entry, number(account)));
+        }
         if let Some(pairs) = command.strip_prefix("|login|") {
             self.record_logins(index, pairs);
             return Ok(Expected::Noted);
@@ -471,6 +476,8 @@ impl Model {
             Some(("71", args)) => {
                 self.room_of_member(id, args.split('|').next().expect("a room")).map(|_| Expected::Noted)?
             }
+            Some(("76", args)) => self.set_star(index, id, args)?,
+            Some(("77", args)) => self.save_for_later(entry, id, args)?,
             Some((op @ ("72" | "73"), room)) => self.set_archived(id, room, op == "72")?,
             Some(("32", message)) => self.unsend(index, id, message),
             Some(("21", room)) => self.rooms.end(index, self.owned_room(id, room)?),

@@ -112,7 +112,7 @@ impl World {
             }
             18 => vec![format!("admin|newcomers{}", self.pick(&["", "|>pg3"]))],
             19 => self.draw_integration_request(&room),
-            0..4 if may_create => {
+            0..4 | 14 if may_create => {
                 vec![format!("admin|invite|{}|{}|{room}", self.pick(&["1s", "24h", "24h"]), self.rng.u8(1..5))]
             }
             4..7 if may_create => vec![format!("admin|reset|{name}")],

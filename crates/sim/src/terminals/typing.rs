@@ -43,6 +43,10 @@ impl World {
         }
         if self.scenario.team && self.rng.u8(..100) < 52 {
             let lines = match account {
+                // These come on top of the others, so that the rare cases of those stay as frequent.
+                Some(account) if self.rng.u8(..7) == 0 => {
+                    [self.draw_later_request(account), self.draw_team_request(account)].concat()
+                }
                 Some(account) => self.draw_team_request(account),
                 None => self.draw_entry(),
             };

@@ -45,7 +45,9 @@ impl MapStorage {
         if message.to.is_room() {
             return;
         }
-        self.mailbox_mut(from).messages.insert(id, message);
+        if !message.from.is_pager() {
+            self.mailbox_mut(from).messages.insert(id, message);
+        }
         let mailbox = self.mailbox_mut(to);
         mailbox.undelivered.insert(id);
         mailbox.undelivered_bytes += text.as_str().len() as u64;

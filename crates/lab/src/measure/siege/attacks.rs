@@ -187,6 +187,7 @@ pub const ATTACKS: &[Attack] = &[
     beside_alerts("top-level", threads::top_level),
     Attack { bounds: &[("held_kib_each", AtMost(HELD_KIB_MAX))], ..plain("deaf-threads", threads::deaf_threads) },
     beside_alerts("groups", threads::groups),
+    beside_alerts("later", messages::later),
     beside_alerts("people", people::searches),
     Attack { pushes: true, ..beside_alerts("profiles", people::profiles) },
     beside_alerts("pins", people::pins),

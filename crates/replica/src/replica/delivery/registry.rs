@@ -425,6 +425,7 @@ impl Registry {
             Effect::AccountActivity { .. }
             | Effect::Subscribed { .. }
             | Effect::PagingTimer { .. }
+            | Effect::PagerMessageDue { .. }
             | Effect::Recovered { .. }
             | Effect::FileImported { .. }
             | Effect::Forget { .. } => {}

@@ -15,6 +15,7 @@
 pub mod channels;
 pub(super) mod cluster_watch;
 mod context;
+pub(super) mod direct_messages;
 mod dispatcher;
 mod duty;
 mod failover;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chat::{AccountId, Millis};
 
-/// A priority queue of rooms, in which each room has only its earliest time.
+/// A priority queue of rooms, or of accounts, in which each has only its earliest time.
 #[derive(Debug, Default)]
 pub(super) struct Wakeups {
     by_room: BTreeMap<AccountId, Millis>,

@@ -12,6 +12,7 @@ use crate::replica::maintenance::expiry::Expiry;
 use crate::replica::notifications::Notifier;
 use crate::replica::paging::Pager;
 use crate::replica::paging::cluster_watch::ClusterWatch;
+use crate::replica::paging::direct_messages::PagerMessages;
 use crate::replica::paging::watch::PagingWatch;
 use crate::replica::requests::{Requests, TaskRequest};
 use crate::replica::settings::ReplicaSettings;
@@ -22,6 +23,7 @@ pub(crate) struct LeaderTasks {
     pub expiry: TaskRunner<Expiry>,
     pub notifier: TaskRunner<Notifier>,
     pub pager: TaskRunner<Pager>,
+    pub pager_messages: TaskRunner<PagerMessages>,
     pub paging_watch: TaskRunner<PagingWatch>,
     pub cluster_watch: TaskRunner<ClusterWatch>,
     pub forget_schedule: TaskRunner<ForgetSchedule>,
@@ -33,17 +35,19 @@ impl LeaderTasks {
             expiry: TaskRunner::new(Expiry::new(settings.expiry_pace)),
             notifier: TaskRunner::new(Notifier::new(settings.away, settings.push, now)),
             pager: TaskRunner::new(Pager::default()),
+            pager_messages: TaskRunner::new(PagerMessages::default()),
             paging_watch: TaskRunner::new(PagingWatch::new(now)),
             cluster_watch: TaskRunner::new(ClusterWatch::new(now)),
             forget_schedule: TaskRunner::new(ForgetSchedule::new(&settings.forgetting)),
         }
     }
 
-    fn all(&mut self) -> [&mut dyn AnyTask; 6] {
+    fn all(&mut self) -> [&mut dyn AnyTask; 7] {
         [
             &mut self.expiry,
             &mut self.notifier,
             &mut self.pager,
+            &mut self.pager_messages,
             &mut self.paging_watch,
             &mut self.cluster_watch,
             &mut self.forget_schedule,

@@ -1,4 +1,4 @@
-//! Handlers for `activity`, `skim` and `unread`.
+//! Handlers for `activity` and `skim`, and for the lists of `unread`, `star` and `later`.
 
 use bytes::BytesMut;
 use chat::limits::ACTIVITY_ITEMS_MAX;
@@ -91,4 +91,33 @@ pub async fn unread_marks(ctx: HandlerContext, account: AccountId) -> HandlerRes
         ctx.print_data(&DataLine::Unread { chat: chat.as_str(), from: *from });
     }
     Ok(ctx.done(OkLine::UnreadMarks { count: marks.len() as u64 }))
+}
+
+/// Handles `star` without arguments.
+pub async fn stars(ctx: HandlerContext, account: AccountId) -> HandlerResult {
+    ctx.needs_login();
+    let chats = ctx.read(reads::ListStars { account }).await?;
+    for chat in &chats {
+        ctx.print_data(&DataLine::Star { chat: chat.as_str() });
+    }
+    Ok(ctx.done(OkLine::Stars { count: chats.len() as u64 }))
+}
+
+/// Handles `later` without arguments.
+pub async fn saved(ctx: HandlerContext, account: AccountId) -> HandlerResult {
+    ctx.needs_login();
+    let mut count = 0;
+    let mut rest = None;
+    loop {
+        let (items, unexamined) = ctx.read_page(rest.is_none(), reads::ListSaved { account, rest }).await?;
+        count += items.len() as u64;
+        for (item, chat) in items {
+            ctx.print_data(&DataLine::Saved { id: item.id, chat: chat.as_str(), due: item.due });
+        }
+        if unexamined.is_empty() {
+            return Ok(ctx.done(OkLine::Saved { count }));
+        }
+        ctx.holds(size_of_val(&unexamined[..]));
+        rest = Some(unexamined);
+    }
 }

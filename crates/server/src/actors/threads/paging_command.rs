@@ -8,8 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use chat::{MessageId, Name, PageResult};
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use chat::{MessageId, MessageLink, Name, PageResult};
 use plainsong_replica::replica::events::Event;
 use plainsong_replica::replica::paging::Page;
 use tokio::sync::mpsc::UnboundedSender;
@@ -24,9 +23,6 @@ use crate::config::program_problem;
 const NO_CONTACT: u8 = 67;
 /// How often the program's file is checked.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
-
-/// The characters of a room's name that are percent-encoded in a link: all but the unreserved ones of RFC 3986.
-const ENCODED_IN_LINK: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 /// A handle to the thread that runs `oncall.command`. Dropping it ends the thread, and kills the programs that are still running.
 #[derive(Debug)]
@@ -112,8 +108,7 @@ async fn watch_program(program: PathBuf, replicator: ActorSender<Event>) {
 
 /// Returns the address at which the web client shows an incident, such as `https://chat.example/#ops/52`.
 pub(crate) fn link(web_url: &str, room: &Name, incident: MessageId) -> String {
-    let name = room.as_str().strip_prefix('#').expect("an incident is in a room");
-    format!("{web_url}/#{}/{}", utf8_percent_encode(name, ENCODED_IN_LINK), incident.0)
+    format!("{web_url}{}", MessageLink { chat: room.clone(), id: incident })
 }
 
 #[cfg(test)]

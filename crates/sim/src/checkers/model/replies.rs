@@ -39,6 +39,8 @@ impl Model {
             ["thread", id, position, limit] => self.list_thread(me, [id, position, limit], at),
             ["threads", ids] => Ok(self.count_replies(me, ids, at)),
             ["toplevel", room] => self.list_top_level(me, room, at),
+            ["star"] => Ok(self.list_stars(me, now)),
+            ["later"] => Ok(self.list_saved(me, at)),
             ["groups"] => Ok(self.list_groups(me, now)),
             ["traits", ref names @ ..] => Ok(self.list_traits(me, names, at)),
             ["admin", "setup"] if self.accounts[&me].profile.at(now).is_admin => {

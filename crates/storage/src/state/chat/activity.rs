@@ -19,6 +19,7 @@ fn kind(what: ActivityRecord) -> u64 {
         ActivityRecord::NewerThanAlias => 6,
         ActivityRecord::CreatedPrograms => 7,
         ActivityRecord::Bot => 8,
+        ActivityRecord::PagerMessageDue => 9,
     }
 }
 

@@ -135,11 +135,13 @@ impl StateStore {
         text: &Text,
     ) -> Result<(), StorageError> {
         let accounts = self.accounts.get_mut();
-        let sender = accounts.name_id(&self.conn, from)?;
+        let (sender, has_mailbox) = accounts.sender(&self.conn, from)?;
         let recipient = accounts.recipient(&self.conn, to)?;
         let mut message = rows::MessageRow { id, from, to, time, text: text.clone(), waiting: true, erased: 0 };
         if let Some(recipient) = recipient {
-            self.memtable.write().add(id, (from, sender), (to, recipient), message.text_bytes());
+            message.erased = if has_mailbox { 0 } else { FROM_SENDER };
+            let from = (has_mailbox.then_some(from), sender);
+            self.memtable.write().add(id, from, (to, recipient), message.text_bytes());
         } else {
             // It is stored as erased from the sender's mailbox, so it is only in the room's.
             message.waiting = false;

@@ -95,6 +95,11 @@ impl AccountCache {
         self.with_any_row(conn, id, |row| row.name_id)
     }
 
+    /// Returns the id that stands for the name of a message's sender, and whether that has a mailbox. `@pager` has none.
+    pub fn sender(&self, conn: &Connection, id: AccountId) -> Result<(NameId, bool), StorageError> {
+        self.with_any_row(conn, id, |row| (row.name_id, row.living))
+    }
+
     /// Returns the id that stands for the name of a message's recipient, or `None` if the recipient is a room.
     pub fn recipient(&self, conn: &Connection, id: AccountId) -> Result<Option<NameId>, StorageError> {
         self.with_any_row(conn, id, |row| (!row.account.name.is_room()).then_some(row.name_id))

@@ -194,16 +194,16 @@ impl Memtable {
         self.flushed
     }
 
-    /// Adds a new direct message to the mailboxes of its sender and recipient. The caller stores the message itself.
+    /// Adds a new direct message to the mailboxes of its recipient, and of its sender if that has one. The caller stores the message itself.
     pub fn add(
         &mut self,
         id: MessageId,
-        (from, from_name): (AccountId, NameId),
+        (from, from_name): (Option<AccountId>, NameId),
         (to, to_name): (AccountId, NameId),
         text_bytes: u64,
     ) {
         assert!(id.0 > self.newest, "message {id} comes after message {}", self.newest);
-        if from != to {
+        if let Some(from) = from.filter(|from| *from != to) {
             self.put(from, MailboxRow { id: id.0, received: false, other: to_name, waiting: None });
         }
         self.put(to, MailboxRow { id: id.0, received: true, other: from_name, waiting: length(text_bytes) });

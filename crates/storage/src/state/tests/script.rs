@@ -129,6 +129,14 @@ impl Script {
                 let context = MessageExtras { is_broadcast, mentions: Mentions::of(mentioning), replies_to, file };
                 Command::Send { principal, key, to, text, context }
             }
+            72 if model.chat().has_feature(Feature::Later) => {
+                let id = self.ids(model, &principal).as_slice()[0];
+                Command::parse(&format!("{principal}|77|{id}|1")).expect("a command")
+            }
+            73 => {
+                let Ok(due) = model.chat().accounts_with_activity(chat::ActivityRecord::PagerMessageDue);
+                Command::Tell(self.rng.choice(due).unwrap_or(principal.id))
+            }
             72..80 => Command::Change { principal, key, change: self.change(model, newest) },
             // Some say what was true a while ago.
             80..82 => {

@@ -1,6 +1,7 @@
 //! Attacks on the features of messages: mentions, edits, reactions, searches, unread chats, pushes.
 
 use anyhow::Context as _;
+use chat::limits::SAVED_MAX;
 
 use super::super::context::{AttackContext, id_of};
 use super::super::swarm::{Next, attack_all_replicas, flood_logged_in, once, pipelined};
@@ -113,4 +114,21 @@ fn room_of(context: &AttackContext, members: usize) -> anyhow::Result<String> {
     let joins = names.flat_map(|name| [format!("create|{name}"), "join|#big".to_owned()]);
     let replies = context.prepare(joins.chain(["send|#big|first".to_owned()]))?;
     Ok(replies.last().and_then(id_of).context("the message has an id")?.to_owned())
+}
+
+/// Lists and changes a full list of saved messages, asks for one too many, makes reminders due at once, and stars a chat.
+pub fn later(context: &mut AttackContext) -> anyhow::Result<()> {
+    let note = format!("send|eve|{}", "x".repeat(500));
+    let sent = context.prepare(["create|eve"].into_iter().chain([note.as_str(); SAVED_MAX + 1]))?;
+    let ids = Vec::from_iter(sent[1..].iter().filter_map(id_of));
+    context
+        .prepare(["login|eve".to_owned()].into_iter().chain(ids[1..].iter().map(|id| format!("later|{id}|300d"))))?;
+    let too_many = format!("later|{}", ids[0]);
+    let due_at_once = Vec::from_iter(ids[1..100].iter().map(|id| format!("later|{id}|2000-01-01"))).join("\n");
+    flood_logged_in(
+        context,
+        60,
+        "login|eve",
+        &["later", &too_many, &due_at_once, "star|eve\nstar\nstar|eve|off"].map(pipelined),
+    )
 }
