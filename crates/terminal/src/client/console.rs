@@ -14,6 +14,7 @@ mod devices;
 mod files;
 mod incident_lines;
 mod integrations;
+mod later;
 mod look_back;
 mod message_actions;
 mod oncall;
@@ -29,6 +30,7 @@ mod rooms;
 mod schedule;
 mod search;
 mod slash_commands;
+mod stars;
 mod threads;
 
 use std::collections::VecDeque;
@@ -141,9 +143,13 @@ enum PendingRequest {
     Profile(ProfileRequest),
     /// A request that lists or changes pins.
     Pin(PinRequest),
+    /// A step of `/later` or `/remind`.
+    Later(later::LaterStep),
+    /// A step of `/star`.
+    Star,
     /// A list of mentions and replies.
     Activity(activity::ActivityPurpose),
-    /// The message with this id, to which a reply refers.
+    /// The message with this id, to which a reply, a reminder or a saved item refers.
     Original(chat::MessageId, originals::AfterOriginal),
     /// Any other request. The reply is printed.
     Other,

@@ -105,7 +105,7 @@ mod tests {
         let names = names(&["alice", "alan", "bob", "#ops"]);
         for (line, start, found) in [
             ("sen", 0, &["send|"][..]),
-            ("/st", 0, &["/status "]),
+            ("/stat", 0, &["/status "]),
             ("/to al", 4, &["alan", "alice"]),
             ("5|b", 2, &["bob"]),
             ("ask bo", 4, &["bob"]),

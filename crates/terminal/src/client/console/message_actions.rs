@@ -56,7 +56,7 @@ impl ShownMessages {
         self.ahead.get(&id).is_some_and(|ahead| ahead.is_followed)
     }
 
-    fn quote_of(&self, id: MessageId) -> Option<String> {
+    pub(super) fn quote_of(&self, id: MessageId) -> Option<String> {
         self.find(id)
             .map(quote)
             .or_else(|| self.quotes.iter().rfind(|(of, _)| *of == id).map(|(_, quote)| quote.clone()))

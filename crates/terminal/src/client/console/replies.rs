@@ -247,6 +247,8 @@ impl Console {
             (PendingRequest::People(request), _) => self.on_people_reply(request, reply, now),
             (PendingRequest::Profile(request), _) => self.on_profile_reply(&request, reply, now),
             (PendingRequest::Pin(request), _) => self.on_pin_reply(&request, reply),
+            (PendingRequest::Later(step), _) => self.on_later_reply(step, reply, now),
+            (PendingRequest::Star, _) => self.on_star_reply(reply, now),
             // The user has changed a setting with a line of the protocol.
             (PendingRequest::Other, _)
                 if matches!(last.ok_line(), Some(OkLine::Profile { .. } | OkLine::ProfileSet { .. })) =>

@@ -42,7 +42,8 @@ impl Console {
         self.opening = Some(OpeningChat { chat: name.to_owned(), waiting: Vec::new() });
         // The answer to the `history` repeats all facts that still hold.
         self.recent.ahead.clear();
-        if !is_room(name) {
+        let is_person = !is_room(name) && name != chat::PAGER;
+        if is_person {
             self.submit_as(format!("list|{}", exact_name_regex(name)), PendingRequest::Account(name.to_owned()), now);
         }
         if is_room(name) && self.chats.topic(name).is_none() {
@@ -53,7 +54,7 @@ impl Console {
         self.submit_as(format!("history|{name}||{count}"), PendingRequest::HistoryPage(name.to_owned()), now);
         if is_room(name) {
             self.submit_as(format!("members|{name}"), PendingRequest::Members(name.to_owned()), now);
-        } else {
+        } else if is_person {
             self.look_up_partner(name, now);
         }
         if let Some(line) = self.returned.take() {
@@ -188,6 +189,7 @@ impl Console {
                 console.screen.print(&line);
             }
         });
+        self.quote_reminder(message, now);
         self.chats.shown(chat_of(message, &me), message.id, now);
     }
 

@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use chat::{Change, Level, Name, Password, Request, RoomChange, RoomRequest, find_password_command, requests};
+use chat::{BadName, Change, Level, Name, Password, Request, RoomChange, RoomRequest, find_password_command, requests};
 
 use super::{Console, OpenPrompt, PendingRequest};
 use crate::client::commands::{KEYS, help_screens, nearest, resolve_alias, starts_with_request};
@@ -31,7 +31,7 @@ impl Console {
             }
             "/passwd" => self.submit(format!("passwd|{rest}"), now),
             "/to" if rest.is_empty() => self.close(now),
-            "/to" => match Name::fold_either(without_at_sign(name)) {
+            "/to" => match typed_chat(name) {
                 Ok(name) => {
                     self.open(name.as_str(), now);
                     self.send_unless_secret(name.as_str(), text.trim_start(), now);
@@ -97,6 +97,9 @@ impl Console {
             "/timeline" => self.show_timeline(rest, now),
             "/people" => self.search_people(rest, now),
             "/pin" | "/unpin" => self.change_pin(word, rest, now),
+            "/star" => self.change_star(rest, now),
+            "/later" => self.run_later_command(rest, now),
+            "/remind" => self.remind(rest, now),
             "/file" => self.send_file(rest, now),
             "/save" => self.save_file(rest, now),
             "/notify" if rest.is_empty() => self.submit("notify".to_owned(), now),
@@ -255,7 +258,7 @@ impl Console {
         }
         if !["keys", "people", "oncall"].contains(&topic) {
             let words: Vec<&str> = oncall_screen.iter().map(|(word, ..)| *word).collect();
-            self.print_notice("/help people explains display names, pauses, quiet hours, threads and pins");
+            self.print_notice("/help people explains display names, pauses, threads, pins, stars and reminders");
             self.print_notice(&format!("/help oncall explains {}", words.join(" ")));
         }
         self.print_notice(footer);
@@ -265,6 +268,11 @@ impl Console {
 /// Strips the `@` from a name that is written like a mention. A lone `@` is kept, so that it is refused as a name.
 pub(super) fn without_at_sign(name: &str) -> &str {
     name.strip_prefix('@').filter(|name| !name.is_empty()).unwrap_or(name)
+}
+
+/// Parses the name of a chat. That of an account may be written like a mention, but `@pager` is not the account `pager`.
+pub(super) fn typed_chat(typed: &str) -> Result<Name, BadName> {
+    Name::fold_chat(typed).or_else(|_| Name::fold_either(without_at_sign(typed)))
 }
 
 fn is_level(word: &str) -> bool {

@@ -21,7 +21,7 @@ impl Console {
     }
 
     /// Returns the message that an id or `^N` means, or else the newest one of the open chat.
-    fn find_message(&self, message: &str) -> Option<MessageId> {
+    pub(super) fn find_message(&self, message: &str) -> Option<MessageId> {
         match split_back_reference(message) {
             (back, "") => {
                 self.to.as_deref().and_then(|chat| self.recent.nth(chat, back, |_| true)).map(|shown| shown.id)
