@@ -26,6 +26,7 @@
 //! | [`dedup`](posts::dedup) | how a deduplication key is made to fit the line protocol |
 //! | [`paging`] | what PagerDuty events and the pings of jobs ask for, and the on-call calendar |
 //! | [`hooks`] | what the webhooks of hosted services mean |
+//! | [`preview`] | which bytes of a photo are its preview |
 //! | [`metrics`] | the text for Prometheus |
 //! | [`challenge`] | the responses at `http_port`: ACME challenges, and redirects to HTTPS |
 
@@ -38,6 +39,7 @@ pub mod metrics;
 pub mod metrics_access;
 pub mod paging;
 pub mod posts;
+pub mod preview;
 pub mod proxies;
 pub mod route;
 pub mod upgrade;

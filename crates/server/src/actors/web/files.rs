@@ -28,6 +28,7 @@ use super::{HttpBody, HttpListener, whole};
 use crate::actors::threads::files::FileThreads;
 use crate::http::posts::query::PostParameters;
 use crate::http::posts::reply::{PostReply, PostResult, RefusedPost, Success};
+use crate::http::preview::find_preview;
 use crate::text::{one_line, size};
 
 /// The size of the buffer in which an upload is collected between writes to the disk.
@@ -40,6 +41,8 @@ const SILENCE_MAX: Duration = Duration::from_secs(20);
 const KEPT_WITHIN: Duration = Duration::from_secs(120);
 /// How often a download tries to read a file that the replica has just reported. A damaged file must first come from another replica.
 const SHOW_TRIES: u32 = 3;
+/// The content security policy for what people have uploaded, so that a browser runs none of it.
+pub(super) const SANDBOX: HeaderValue = HeaderValue::from_static("default-src 'none'; sandbox");
 
 /// Handles a `POST` that uploads a file: stores the file, and sends `to` a message with the file attached.
 pub(super) async fn receive(
@@ -186,7 +189,8 @@ fn refused_by_disk(error: StorageError) -> RefusedPost {
     }
 }
 
-/// Answers `GET /files/ID` with the file attached to message `id`, if the requesting account can see that message.
+/// Answers `GET /files/ID` with the file attached to message `id`, if the requesting account can see that message. With `?preview`, it
+/// answers with the preview in the first chunk of that file, if there is one.
 pub(super) async fn show(listener: &HttpListener, client: IpAddr, id: MessageId, head: &Parts) -> Response<HttpBody> {
     let query = PostParameters::parse(head.uri.query());
     let config = listener.session_factory.limits().session;
@@ -208,7 +212,14 @@ pub(super) async fn show(listener: &HttpListener, client: IpAddr, id: MessageId,
         Err(RefusedPost::retry(RetryCode::NotReady, text))
     };
     match finding.await {
-        Ok((file, first)) => response(&file, first, listener.files.clone()),
+        Ok((file, first)) => match find_preview(&first).filter(|_| query.wants_preview) {
+            Some(preview) => response(
+                &File { bytes: preview.len() as u64, ..file },
+                first.slice_ref(preview),
+                listener.files.clone(),
+            ),
+            None => response(&file, first, listener.files.clone()),
+        },
         Err(refused) => refused.response(false).map(whole),
     }
 }
@@ -241,6 +252,6 @@ fn response(file: &File, first: Bytes, files: FileThreads) -> Response<HttpBody>
     headers.insert(CONTENT_TYPE, HeaderValue::from_static(file.kind.media_type()));
     headers.insert(CONTENT_LENGTH, HeaderValue::from(whole));
     headers.insert(CONTENT_DISPOSITION, HeaderValue::from_str(&disposition).expect("ASCII without control characters"));
-    headers.insert(CONTENT_SECURITY_POLICY, HeaderValue::from_static("default-src 'none'; sandbox"));
+    headers.insert(CONTENT_SECURITY_POLICY, SANDBOX);
     response
 }

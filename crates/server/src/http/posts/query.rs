@@ -28,6 +28,8 @@ pub struct PostParameters<'q> {
     pub file: Option<Cow<'q, str>>,
     /// The text of the message to which the file is attached.
     pub text: Option<Cow<'q, str>>,
+    /// Whether a download asks for the preview of its file, as with `preview`.
+    pub wants_preview: bool,
     /// The deduplication key of an incident.
     pub dedup: Option<Cow<'q, str>>,
     reply: Option<Cow<'q, str>>,
@@ -50,6 +52,7 @@ impl<'q> PostParameters<'q> {
                 "slack" => found.form = BodyFormat::Slack,
                 "file" => found.file = Some(value),
                 "text" => found.text = Some(value),
+                "preview" => found.wants_preview = true,
                 "reply" => found.reply = Some(value),
                 "broadcast" => found.is_broadcast = true,
                 "dedup" => found.dedup = Some(value),
