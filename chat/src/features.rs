@@ -221,6 +221,10 @@ features! {
     PostedReplies = 20,
     /// The cluster can add a new text to an incident about itself.
     UpdatedReports = 20,
+    /// An account can have a picture.
+    Pictures = 20,
+    /// An account can have a status.
+    Statuses = 20,
     /// The outcome of a tap says what it has not silenced.
     TapResults = 20,
     /// An incident records which answers were snoozes or hand-overs, and when it was released within a hold.

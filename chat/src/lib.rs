@@ -109,8 +109,9 @@ pub use requests::integrations::changes::{IntegrationAction, IntegrationChange, 
 pub use requests::later::{LaterRequest, SavedItem, reminder_link, saved_messages};
 pub use requests::message_changes::{MessageChange, MessageRequest};
 pub use requests::names::NameCollector;
+pub use requests::pictures::{PictureChange, picture_parts};
 pub use requests::pins::PinRequest;
-pub use requests::profiles::ProfileChange;
+pub use requests::profiles::{NewStatus, ProfileChange};
 pub use requests::pruning::PruneBlocks;
 pub use requests::rooms::MemberSummary;
 pub use requests::rooms::archive::ArchiveRequest;
@@ -175,12 +176,14 @@ pub use types::message_link::MessageLink;
 pub use types::name::{BadName, Name, PAGER};
 pub use types::password::{Password, PasswordFingerprint, PasswordHash, TicketText};
 pub use types::pattern::Pattern;
+pub use types::picture::Picture;
 pub use types::profile::{DisplayName, PasswordReset, Pause, Person, Profile, QuietHours, role_word};
 pub use types::push_hosts::PushHosts;
 pub use types::room::{
     ConversationEvent, Departure, EventKind, MemberRecord, ReadMark, Room, RoomChange, RoomMember, UNKNOWN_ADDER,
     topic_by_word,
 };
+pub use types::status::{Status, StatusText};
 pub use types::subscription::{Device, Endpoint, PushKey, Subscription, SubscriptionId};
 pub use types::terms::each_term;
 pub use types::text::{BadText, Text};

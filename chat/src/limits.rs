@@ -345,13 +345,19 @@ pub const PAGE_TEXT_CHARS_MAX: usize = 300;
 /// The maximum length of a display name.
 pub const DISPLAY_NAME_BYTES_MAX: usize = 128;
 
+/// The maximum length of the text of a status.
+pub const STATUS_BYTES_MAX: usize = 200;
+
+/// The maximum size of an account's picture.
+pub const PICTURE_BYTES_MAX: usize = 64 << 10;
+
 /// The maximum number of accounts in one answer to `people` or `whois`.
 pub const PEOPLE_MAX: usize = 100;
 
 /// The number of its last password resets that an account remembers.
 pub const PASSWORD_RESETS_MAX: usize = 10;
 
-/// The longest time for which an account can pause its notifications: 366 days.
+/// The longest time for which an account can pause its notifications, or after which its status can end: 366 days.
 pub const PAUSE_MILLIS_MAX: u64 = PAGING_DURATION_MILLIS_MAX;
 
 /// The maximum number of pinned messages in one room.

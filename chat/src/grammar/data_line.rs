@@ -136,6 +136,12 @@ pub enum DataLine<'a> {
     Code { code: &'a str, text: &'a str },
     /// For `heartbeat`: a watched job.
     Heartbeat { job: &'a str, timeout: &'a str, reported: Millis, is_up: bool },
+    /// For `people` and `whois`: follows the line of a person who has a picture. `hash` is its SHA-256.
+    Picture { name: &'a str, hash: &'a str },
+    /// For `whois`: follows the lines of a person who has a status.
+    Status { name: &'a str, until: Option<Millis>, text: &'a str },
+    /// For the web port: the next piece of a picture.
+    PicturePart { base64: &'a str },
     /// For `profile`: the display name, which may be empty.
     ProfileName { display_name: &'a str },
     /// For `profile`: the account's role.
@@ -258,6 +264,9 @@ lines! { DataLine {
     "code" Code { code, text: Rest },
     "setup" Setup { what, value: Rest },
     "heartbeat" Heartbeat { job, timeout, reported, is_up: Up },
+    "picture" Picture { name, hash },
+    "status" Status { name, until: OrDash, text: Rest },
+    "picture_part" PicturePart { base64 },
     "profile|name" ProfileName { display_name: Rest },
     "profile|role" ProfileRole { is_admin: Admin },
     "profile|pause" ProfilePause { until: OrEmpty },
@@ -463,6 +472,10 @@ mod tests {
                 "heartbeat|backup|2h|TIME|down",
                 DataLine::Heartbeat { job: "backup", timeout: "2h", reported: time, is_up: false },
             ),
+            ("picture|bob|9f86", DataLine::Picture { name: "bob", hash: "9f86" }),
+            ("status|bob|-|a|b", DataLine::Status { name: "bob", until: None, text: "a|b" }),
+            ("status|bob|TIME|out", DataLine::Status { name: "bob", until: Some(time), text: "out" }),
+            ("picture_part|/9j/", DataLine::PicturePart { base64: "/9j/" }),
             ("profile|name|A | B", DataLine::ProfileName { display_name: "A | B" }),
             ("profile|role|admin", DataLine::ProfileRole { is_admin: true }),
             ("profile|role|member", DataLine::ProfileRole { is_admin: false }),

@@ -265,6 +265,8 @@ pub enum OkLine<'a> {
     File { file: File },
     /// For the web port: the upload may begin.
     FileAllowed,
+    /// For the web port: a picture was printed, stored or removed.
+    Picture,
     /// For an operator: the command has no result to report.
     Noted,
     /// A result that this version does not know, as the text after `ok|`.
@@ -399,6 +401,7 @@ lines! { OkLine {
     "file|known" FileKnown {},
     "file" File { file },
     "file" FileAllowed {},
+    "picture" Picture {},
     "noted" Noted {},
     else |out| { OkLine::Later(words) => out.write_str(words), }
 } }
@@ -513,6 +516,7 @@ mod tests {
             ("file|known", OkLine::FileKnown),
             ("file|FILE", OkLine::File { file: File::parse(&file).expect("a file") }),
             ("file", OkLine::FileAllowed),
+            ("picture", OkLine::Picture),
             ("noted", OkLine::Noted),
         ] {
             let text = text.replace("TIME", TIME).replace("TOKEN", token.as_str()).replace("FILE", &file);

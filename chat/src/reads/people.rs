@@ -4,16 +4,17 @@
 
 use crate::requests::admin::{can_see, is_newcomer, require_admin};
 use crate::requests::company::links::{is_linked, label_of};
+use crate::requests::pictures::{picture_hash, picture_parts};
 use crate::requests::rooms::members_set_topic;
 use crate::requests::rooms::membership::room_and_membership;
 use crate::requests::visible::{VisibleMessage, visible_message};
-use crate::rules::context::OrRefused;
+use crate::rules::context::{OrRefused, Refused};
 use crate::rules::message_extras::resolve_mention;
 use crate::types::name::ALL;
 use crate::types::searchable::searchable;
 use crate::{
-    Account, AccountId, ActivityRecord, CompanyLabel, Link, LinkId, LinkPurpose, LinkState, Mentions, MessageId,
-    Millis, Name, OPERATOR, PasswordHash, Profile, Storage, TicketHash,
+    Account, AccountId, ActivityRecord, CompanyLabel, ErrCode, FileHash, Link, LinkId, LinkPurpose, LinkState,
+    Mentions, MessageId, Millis, Name, OPERATOR, PasswordHash, Profile, Status, Storage, TicketHash,
 };
 
 /// The maximum number of accounts that one search query examines.
@@ -52,6 +53,10 @@ pub struct AccountProfile {
     pub is_suspended: bool,
     /// The profile without the password resets, which only its owner may see.
     pub profile: Profile,
+    /// The hash of its picture, if it has one.
+    pub picture: Option<FileHash>,
+    /// Its status, which may have ended. Only a lookup by name reads it.
+    pub status: Option<Status>,
 }
 
 /// An `@` name in a message that matches no one in the message's chat.
@@ -120,7 +125,18 @@ pub(super) fn traits<S: Storage>(storage: &S, account: AccountId, names: &[Name]
 }
 
 pub(super) fn named<S: Storage>(storage: &S, names: &[Name]) -> Result<Vec<AccountProfile>, S::Error> {
-    names.iter().filter_map(|name| account_profile(storage, name).transpose()).collect()
+    let mut found = Vec::new();
+    for name in names {
+        let Some(account) = storage.account(name)? else { continue };
+        let (picture, status) = (picture_hash(storage, account.id)?, storage.row(account.id, &())?);
+        found.push(AccountProfile { picture, status, ..account_profile(storage, account)? });
+    }
+    Ok(found)
+}
+
+pub(super) fn picture<S: Storage>(storage: &S, name: &Name) -> OrRefused<Vec<String>, S> {
+    let account = storage.account_id(name)?.ok_or(Refused(ErrCode::NoSuchUser))?;
+    Ok(picture_parts(storage, account)?)
 }
 
 /// Returns who has reset the account's password, and when.
@@ -164,13 +180,11 @@ fn search<S: Storage>(
         if examined == EXAMINED_MAX || examined > 0 && found.len() >= limit {
             return Ok((found, Some(names[examined - 1].clone())));
         }
-        if storage.account(name)?.is_some_and(|account| account.is_program()) {
-            continue;
-        }
-        if let Some(account) = account_profile(storage, name)?
-            && is_wanted(&account)?
-        {
-            found.push(account);
+        let Some(account) = storage.account(name)?.filter(|account| !account.is_program()) else { continue };
+        let id = account.id;
+        let account = account_profile(storage, account)?;
+        if is_wanted(&account)? {
+            found.push(AccountProfile { picture: picture_hash(storage, id)?, ..account });
         }
     }
     Ok((found, None))
@@ -187,11 +201,11 @@ fn traits_of<S: Storage>(storage: &S, account: &Account, is_for_admin: bool) -> 
     Ok(traits.into_iter().filter(|(_, applies)| *applies).map(|(word, _)| word).collect())
 }
 
-fn account_profile<S: Storage>(storage: &S, name: &Name) -> Result<Option<AccountProfile>, S::Error> {
-    let Some(account) = storage.account(name)? else { return Ok(None) };
+/// Leaves out the picture and the status, which a search need not read for every account that it examines.
+fn account_profile<S: Storage>(storage: &S, account: Account) -> Result<AccountProfile, S::Error> {
     let is_suspended = account.password.as_ref().is_some_and(PasswordHash::is_suspended);
     let profile = Profile { resets: Vec::new(), ..storage.profile(account.id)? };
-    Ok(Some(AccountProfile { name: account.name, is_suspended, profile }))
+    Ok(AccountProfile { name: account.name, is_suspended, profile, picture: None, status: None })
 }
 
 /// Returns the name of an admin, who may have been deleted, or of the operator.

@@ -187,6 +187,9 @@ reads! {
     /// Looks up the accounts with these names.
     FindPeople { names: Vec<Name> } -> Vec<AccountProfile>,
         "whois" => people::named(storage, names)?;
+    /// Reads an account's picture in base64, in pieces. There are none if it has no picture.
+    ReadPicture { name: Name } -> Vec<String>,
+        "picture" => people::picture(storage, name)?;
     /// Lists those of the named accounts that have traits of which `account` may know.
     ListTraits { account: AccountId, names: Vec<Name> } -> Vec<Traits>,
         "traits" => people::traits(storage, *account, names)?;

@@ -11,6 +11,7 @@ use super::choices::ChoiceRequest;
 use super::integrations::changes::IntegrationChange;
 use super::later::LaterRequest;
 use super::message_changes::MessageRequest;
+use super::pictures::PictureChange;
 use super::pins::PinRequest;
 use super::profiles::ProfileChange;
 use super::pruning::PruneBlocks;
@@ -113,8 +114,10 @@ changes! {
     Schedule(Box<ScheduleChange>),
     /// An alert, a resolve or a report that a monitor has sent to the web port.
     Monitor(Box<MonitorRequest>),
-    /// A change to an account's display name, or to the times at which its notifications are paused.
+    /// A change to an account's display name or status, or to the times at which its notifications are paused.
     Profile(ProfileChange),
+    /// A new picture for an account, or the removal of its picture.
+    Picture(PictureChange),
     /// The pinning of a message, or the removal of its pin.
     Pin(PinRequest),
     /// A change to the chats that the account has marked as unread.

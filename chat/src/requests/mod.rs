@@ -51,6 +51,7 @@ pub(crate) mod later;
 pub(crate) mod message_changes;
 pub(crate) mod messages;
 pub(crate) mod names;
+pub(crate) mod pictures;
 pub(crate) mod pins;
 pub(crate) mod profiles;
 pub(crate) mod pruning;

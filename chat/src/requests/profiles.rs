@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Write};
 
-use super::arguments::{BadArguments, after_name, given};
+use super::arguments::{BadArguments, after_name, given, pair};
 use super::change::Change;
 use super::{Op, OpKind, ReplyShape, Request, numbers};
 use crate::grammar::control::Quoted;
@@ -12,7 +12,7 @@ use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::{
     AccountId, DisplayName, Effect, ErrCode, EventKind, Feature, Millis, Name, OkLine, Outcome, PasswordReset,
-    Principal, QuietHours, Quota, Refusal, Storage, TimeSpan, Until, split_field,
+    Principal, QuietHours, Quota, Refusal, Status, StatusText, Storage, TimeSpan, Until, split_field,
 };
 
 pub(super) const PEOPLE: Op = Op {
@@ -21,7 +21,7 @@ pub(super) const PEOPLE: Op = Op {
     kind: |_| OpKind::Read,
     help: "people|text or people|>after|text: the accounts whose name or display name contains the text (empty: all)",
     examples: &["people|b"],
-    reply: ReplyShape::Pages(&["person"]),
+    reply: ReplyShape::Pages(&["person", "picture"]),
     read: |args| {
         let (after, text) = after_name(args, Name::fold)?;
         if text.len() > DISPLAY_NAME_BYTES_MAX {
@@ -35,9 +35,9 @@ pub(super) const WHOIS: Op = Op {
     name: "whois",
     needs_login: true,
     kind: |_| OpKind::Read,
-    help: "whois|name or whois|name|name…: the role, the pause and the display name of up to 100 accounts",
+    help: "whois|name or whois|name|name…: the role, pause, display name, picture and status of up to 100 accounts",
     examples: &["whois|bob"],
-    reply: ReplyShape::Pages(&["person"]),
+    reply: ReplyShape::Pages(&["person", "picture", "status"]),
     read: |args| account_names(args).map(Request::Whois),
 };
 
@@ -66,9 +66,15 @@ pub(super) const PROFILE: Op = Op {
     name: "profile",
     needs_login: true,
     kind: |args| if args.is_empty() { OpKind::Read } else { OpKind::Keyed },
-    help: "profile or profile|name|text or profile|pause|1h or profile|quiet|22:00-07:00[Europe/Berlin]: shows your settings, or sets your \
-           display name, a pause of notifications, or daily quiet hours; an empty value removes the setting",
-    examples: &["profile", "profile|name|Bob", "profile|pause|8h", "profile|quiet|22:00-07:00[UTC]"],
+    help: "profile or profile|name|text or profile|status|until|text or profile|pause|1h or profile|quiet|22:00-07:00[Europe/Berlin]: shows \
+           your settings, or sets your display name, status, pause of notifications, or daily quiet hours; an empty value removes it",
+    examples: &[
+        "profile",
+        "profile|name|Bob",
+        "profile|status|2h|lunch",
+        "profile|pause|8h",
+        "profile|quiet|22:00-07:00[UTC]",
+    ],
     reply: ReplyShape::Pages(&["profile", "reset"]),
     read: |args| {
         if args.is_empty() {
@@ -80,20 +86,67 @@ pub(super) const PROFILE: Op = Op {
         };
         let change = match what.to_ascii_lowercase().as_str() {
             "name" => ProfileChange::DisplayName(DisplayName::new(value?)?),
-            "pause" => ProfileChange::Pause(given(value?).map(end_of_pause).transpose()?),
+            "pause" => ProfileChange::Pause(typed_end(value?, "pause")?),
+            "status" => ProfileChange::Status(typed_status(value?)?),
             "quiet" => ProfileChange::QuietHours(given(value?).map(QuietHours::new).transpose()?),
-            _ => return Err(BadArguments::unknown("setting", what, ["name", "pause", "quiet"])),
+            _ => return Err(BadArguments::unknown("setting", what, ["name", "pause", "quiet", "status"])),
         };
         Ok(Request::Change(Change::Profile(change)))
     },
 };
 
-fn end_of_pause(typed: &str) -> Result<Until, Refusal> {
+/// Parses the end of a pause or a status, which `what` names. Returns `None` for an empty field.
+fn typed_end(typed: &str, what: &str) -> Result<Option<Until>, Refusal> {
     let until = TimeSpan::parse_typed(typed).map(Until::After).or_else(|| Millis::parse_typed(typed).map(Until::Time));
-    until.ok_or_else(|| {
+    if until.is_none() && !typed.is_empty() {
         let forms = "write a duration such as 30m, 1h or 2d, or a time such as 2027-01-04T09:00:00Z";
-        Refusal::bad_request(format!("{} is not the end of a pause; {forms}", Quoted(typed)))
-    })
+        return Err(Refusal::bad_request(format!("{} is not the end of a {what}; {forms}", Quoted(typed))));
+    }
+    Ok(until)
+}
+
+/// Parses `until|text`. Returns `None` if there is no text.
+fn typed_status(typed: &str) -> Result<Option<Box<NewStatus>>, BadArguments> {
+    let Some(typed) = given(typed) else { return Ok(None) };
+    let (until, text) = pair(typed, "end", "text")?;
+    let until = typed_end(until, "status")?;
+    Ok(StatusText::new(text)?.map(|text| Box::new(NewStatus { until, text })))
+}
+
+/// Reads what [`write_end`] writes for an end.
+fn read_end(printed: &str) -> Option<Until> {
+    match number::parse(printed) {
+        Some(time) => Some(Until::Time(Millis(time))),
+        None => TimeSpan::parse(printed).map(Until::After),
+    }
+}
+
+fn write_end(until: Option<&Until>, out: &mut impl Write) -> fmt::Result {
+    match until {
+        Some(Until::Time(time)) => write!(out, "{}", time.0),
+        Some(Until::After(duration)) => out.write_str(duration.as_str()),
+        None => Ok(()),
+    }
+}
+
+/// Returns the time at which a pause or a status ends that begins `now`. Refuses one that is past, or too far ahead.
+fn time_of_end<S: Storage>(until: Option<&Until>, now: Millis) -> OrRefused<Option<Millis>, S> {
+    let millis = match until {
+        Some(Until::Time(time)) => time.0.saturating_sub(now.0),
+        Some(Until::After(duration)) => duration.millis(),
+        None => return Ok(None),
+    };
+    if !(1..=PAUSE_MILLIS_MAX).contains(&millis) {
+        return Err(Refused(ErrCode::BadRequest));
+    }
+    Ok(Some(Millis(now.0.saturating_add(millis))))
+}
+
+/// A status as it is requested, whose end may be a duration.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NewStatus {
+    until: Option<Until>,
+    text: StatusText,
 }
 
 /// A change that an account makes to its own profile. `None` removes the setting.
@@ -101,6 +154,8 @@ fn end_of_pause(typed: &str) -> Result<Until, Refusal> {
 pub enum ProfileChange {
     /// `profile|name`: sets the display name.
     DisplayName(Option<DisplayName>),
+    /// `profile|status`: sets the status.
+    Status(Option<Box<NewStatus>>),
     /// `profile|pause`: pauses notifications once.
     Pause(Option<Until>),
     /// `profile|quiet`: pauses notifications every day.
@@ -112,6 +167,7 @@ impl ProfileChange {
     fn setting(&self) -> &'static str {
         match self {
             Self::DisplayName(_) => "name",
+            Self::Status(_) => "status",
             Self::Pause(_) => "pause",
             Self::QuietHours(_) => "quiet",
         }
@@ -127,10 +183,13 @@ impl Rule for ProfileChange {
             ("name", "") => Self::DisplayName(None),
             ("name", name) => Self::DisplayName(Some(DisplayName::parse(name)?)),
             ("pause", "") => Self::Pause(None),
-            ("pause", until) => Self::Pause(Some(match number::parse(until) {
-                Some(time) => Until::Time(Millis(time)),
-                None => Until::After(TimeSpan::parse(until)?),
-            })),
+            ("pause", until) => Self::Pause(Some(read_end(until)?)),
+            ("status", "") => Self::Status(None),
+            ("status", status) => {
+                let (until, text) = split_field(status)?;
+                let until = if until.is_empty() { None } else { Some(read_end(until)?) };
+                Self::Status(Some(Box::new(NewStatus { until, text: StatusText::parse(text)? })))
+            }
             ("quiet", "") => Self::QuietHours(None),
             ("quiet", hours) => Self::QuietHours(Some(QuietHours::parse(hours)?)),
             _ => return None,
@@ -141,10 +200,13 @@ impl Rule for ProfileChange {
         write!(out, "{}|{}|", numbers::PROFILE, self.setting())?;
         match self {
             Self::DisplayName(Some(name)) => write!(out, "{name}"),
-            Self::Pause(Some(Until::Time(time))) => write!(out, "{}", time.0),
-            Self::Pause(Some(Until::After(duration))) => out.write_str(duration.as_str()),
+            Self::Pause(until) => write_end(until.as_ref(), out),
+            Self::Status(Some(status)) => {
+                write_end(status.until.as_ref(), out)?;
+                write!(out, "|{}", status.text)
+            }
             Self::QuietHours(Some(hours)) => write!(out, "{hours}"),
-            Self::DisplayName(None) | Self::Pause(None) | Self::QuietHours(None) => Ok(()),
+            Self::DisplayName(None) | Self::Status(None) | Self::QuietHours(None) => Ok(()),
         }
     }
 
@@ -162,16 +224,11 @@ impl Rule for ProfileChange {
         match self {
             Self::DisplayName(name) => profile.display_name = name.clone(),
             Self::QuietHours(hours) => profile.pause.quiet_hours = hours.clone(),
-            Self::Pause(None) => profile.pause.until = None,
-            Self::Pause(Some(until)) => {
-                let millis = match until {
-                    Until::Time(time) => time.0.saturating_sub(entry.time.0),
-                    Until::After(duration) => duration.millis(),
-                };
-                if !(1..=PAUSE_MILLIS_MAX).contains(&millis) {
-                    return Err(Refused(ErrCode::BadRequest));
-                }
-                profile.pause.until = Some(Millis(entry.time.0.saturating_add(millis)));
+            Self::Pause(until) => profile.pause.until = time_of_end::<S>(until.as_ref(), entry.time)?,
+            Self::Status(None) => storage.remove_row::<Status>(me.id, &())?,
+            Self::Status(Some(status)) => {
+                let until = time_of_end::<S>(status.until.as_ref(), entry.time)?;
+                storage.set_row(me.id, &(), entry.index, &Status { until, text: status.text.clone() })?;
             }
         }
         storage.set_profile(me.id, &profile)?;
@@ -181,7 +238,9 @@ impl Rule for ProfileChange {
 
     fn refusal(&self, code: ErrCode) -> Refusal {
         match code {
-            ErrCode::BadRequest => Refusal::new(code, "a pause must end in the future, and within 366 days"),
+            ErrCode::BadRequest => {
+                Refusal::new(code, format!("a {} must end in the future, and within 366 days", self.setting()))
+            }
             _ => Refusal::of(code),
         }
     }
@@ -194,8 +253,12 @@ impl Rule for ProfileChange {
         false
     }
 
+    fn feature(&self) -> Option<Feature> {
+        matches!(self, Self::Status(_)).then_some(Feature::Statuses)
+    }
+
     fn cost(&self) -> Cost {
-        Cost::Flat(2)
+        Cost::Flat(3)
     }
 }
 

@@ -271,7 +271,7 @@ fn a_usage_error_names_the_mistake_and_then_the_remedy() {
         ("set|#ops|X", "unknown setting 'X'", settings),
         ("set|#ops||y", "missing setting", settings),
         ("set|#ops|access|shut", "unknown value 'shut'", "use one of: open, closed"),
-        ("profile|\u{1b}|y", r"unknown setting '\u{1b}'", "use one of: name, pause, quiet"),
+        ("profile|\u{1b}|y", r"unknown setting '\u{1b}'", "use one of: name, pause, quiet, status"),
         ("send", "missing recipient", "usage: send|name|text or send|#room|text"),
         ("send|bob", "missing text", "usage: send|name|text or send|#room|text"),
         ("13|", "missing password", "usage: passwd|new"),

@@ -28,6 +28,7 @@ mod origins;
 mod ownership;
 mod people;
 mod permissions;
+mod pictures_and_statuses;
 mod room_lifetimes;
 mod rooms;
 mod safeguards;

@@ -149,8 +149,8 @@ fn invariants_hold_with_admins_links_imports_and_erasures() {
     assert!(too_low.is_empty());
 }
 
-/// The request with which the web port presents a key, and the forms that are counted on their own.
-const FORMS: &str = "key  contact_ntfy contact_pushover contact_remove contact_confirm contact_test contact_tested \
+/// The web port's requests that present a key and handle a picture, and the forms that are counted on their own.
+const FORMS: &str = "key picture profile_status contact_ntfy contact_pushover contact_remove contact_confirm contact_test contact_tested \
     integration_readings \
     integration_create integration_revoke set_hours shifts_several acknowledge_several resolve_several incidents_resolved \
     incidents_timeline incidents_cards acknowledge_flaps acknowledge_seen admin_newcomers admin_welcome link_accept \

@@ -37,7 +37,7 @@ pub fn line(of: &Body) -> Cow<'_, [u8]> {
     }
 }
 
-/// Whether the last field is a hash, the address of a phone or a receipt. None of them contains a `|`.
+/// Whether the last field is a hash, the address of a phone, a receipt or a picture. None of them contains a `|`.
 fn ends_with_secret(command: &Command) -> bool {
     match command {
         Command::Create { password, .. } => password.is_some(),
@@ -60,6 +60,7 @@ fn ends_with_secret(command: &Command) -> bool {
         Command::Change { change: Change::Integration(change), .. } => {
             matches!(change.action, IntegrationAction::Create(_))
         }
+        Command::Change { change: Change::Picture(change), .. } => change.picture.is_some(),
         Command::Change { change: Change::Contact(change), .. } => matches!(change.action, ContactAction::Add(..)),
         Command::Change { change: Change::Schedule(change), .. } => {
             matches!(**change, ScheduleChange::FeedKey(Some(_)))
@@ -121,6 +122,7 @@ mod tests {
             format!("bob#12|54|add|ntfy|0000000000000001|{:032}:topic", 7),
             "|phone|ringing|12.pushover.20.7.52.1000.52|1|receipt".to_owned(),
             "|phone|silenced|12.pushover.20.7.52.1000.52|1|receipt".to_owned(),
+            "bob#12|43|picture|bob|/9j/".to_owned(),
             format!("|50|90|zoe|{phc}"),
         ] {
             let (before, _) = command.rsplit_once('|').expect("fields");

@@ -5,6 +5,7 @@ pub mod files;
 pub mod irc;
 pub mod later;
 pub mod ownership;
+pub mod pictures;
 pub mod presence;
 pub mod profiles;
 pub mod protocol_examples;

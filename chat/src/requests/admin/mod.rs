@@ -48,7 +48,7 @@ pub(super) const ADMIN: Op = Op {
         "admin|newcomers",
         "admin|setup",
     ],
-    reply: ReplyShape::Pages(&["link", "person", "setup", "access"]),
+    reply: ReplyShape::Pages(&["link", "person", "picture", "setup", "access"]),
     read: |args| {
         let (action, args) = split_field(args).unwrap_or((args, ""));
         let name = |typed| Ok::<_, BadArguments>(Name::fold(required(typed, "name")?)?);

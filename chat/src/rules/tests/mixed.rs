@@ -103,9 +103,13 @@ impl Run {
             Request::Erase { ids } => Command::Erase { principal, key, ids },
             Request::Ack { id } => Command::Ack { principal, key, id, ranges: vec![IdRange::new(MessageId(0), id)] },
             // A replica refuses these before their format.
-            Request::Change(Change::Unread(_) | Change::Archive(_) | Change::Star(_) | Change::Later(_))
-                if !self.world.state.has_feature(Feature::UnreadMarks) =>
-            {
+            Request::Change(
+                Change::Unread(_)
+                | Change::Archive(_)
+                | Change::Star(_)
+                | Change::Later(_)
+                | Change::Profile(crate::ProfileChange::Status(_)),
+            ) if !self.world.state.has_feature(Feature::UnreadMarks) => {
                 return;
             }
             Request::Change(change) => Command::Change { principal, key, change },

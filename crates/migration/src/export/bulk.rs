@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::io::Write;
 
 use chat::{
-    AccountId, ActivityRecord, Choice, Envelope, Fact, FileHash, FileName, Level, Message, MessageId, Millis, Profile,
-    Room, Storage,
+    AccountId, ActivityRecord, Choice, Envelope, Fact, FileHash, FileName, Level, Message, MessageId, Millis, Picture,
+    Profile, Room, Status, Storage, picture_parts,
 };
 use plainsong_server::text::{LINE_SEPARATOR, one_line};
 use serde_json::{Map, Value, json};
@@ -32,6 +32,8 @@ const TEXT_CHARS_MAX: usize = 16_383;
 pub(super) struct Written {
     /// The attached files, by their paths below `data/`.
     pub files: BTreeMap<String, FileHash>,
+    /// The accounts that have a picture, by its path below `data/`.
+    pub pictures: BTreeMap<String, AccountId>,
     pub bytes: u64,
     /// The number of texts that were longer than [`TEXT_CHARS_MAX`].
     pub cut_texts: u64,
@@ -137,6 +139,9 @@ where
             {
                 user["delete_at"] = self.now.0.into();
             }
+            if existing.contains(id) && self.survey.includes(*id) {
+                self.add_picture_and_status(&mut user, *id)?;
+            }
             let exact = profile.display_name.as_ref().and_then(|name| add_full_name(&mut user, name.as_str()));
             let name = exported.original.as_ref().map(|name| name.as_str());
             let bot = state.activity_record(*id, ActivityRecord::Bot)?.map(|_| true);
@@ -159,6 +164,23 @@ where
         for (field, values) in [("stars", stars), ("later", later)] {
             if !values.is_empty() {
                 user["plainsong"][field] = values.into();
+            }
+        }
+        Ok(())
+    }
+
+    fn add_picture_and_status(&mut self, user: &mut Value, account: AccountId) -> Result<()> {
+        let state = self.survey.state;
+        if let Some(picture) = Picture::parse(&picture_parts(state, account)?.concat()) {
+            let path = format!("pictures/{}.{}", account.0, picture.kind().media_type().trim_start_matches("image/"));
+            user["profile_image"] = path.as_str().into();
+            self.written.pictures.insert(path, account);
+        }
+        if let Some(Status { until, text }) = state.row::<Status>(account, &())?.filter(|it| it.is_current(self.now)) {
+            user["custom_status"] = json!({ "emoji": "speech_balloon", "text": text.as_str() });
+            if let Some(until) = until {
+                user["custom_status"]["duration"] = "date_and_time".into();
+                user["custom_status"]["expires_at"] = until.to_string().into();
             }
         }
         Ok(())

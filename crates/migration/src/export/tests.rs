@@ -210,6 +210,29 @@ fn the_export_of_an_account_has_only_what_it_wrote() {
 }
 
 #[test]
+fn an_export_has_the_pictures_and_statuses_of_the_selected_accounts_that_exist() {
+    let mut chat = Chat::new();
+    chat.state.set_format(Feature::Pictures.format());
+    for (who, name) in ACCOUNTS[..2].iter().enumerate() {
+        chat.by(who, &format!("43|picture|{name}|/9j/"));
+        chat.by(who, "43|status|1s|out");
+        chat.by(who, "5|ann|hi");
+    }
+    let fields_of = |chat: &Chat, selection, name| {
+        let lines = lines_of(&chat.export(&selection));
+        let user = &lines.iter().find(|line| line["user"]["username"] == name).expect("it is there")["user"];
+        [&user["profile_image"], &user["custom_status"]["text"], &user["custom_status"]["expires_at"]].map(Value::clone)
+    };
+    let own = || Selection::Account(Name::from_stored("j-rgen"));
+    let end = Millis(START.0 + 1_000).to_string();
+    assert_eq!(fields_of(&chat, own(), "j-rgen"), ["pictures/2.jpeg", "out", &end]);
+    assert!(fields_of(&chat, own(), "ann").iter().all(Value::is_null));
+    assert_eq!(chat.after_round_trip(&Selection::Everything).messages.len(), 2);
+    chat.by(1, "4");
+    assert!(fields_of(&chat, Selection::Everything, "j-rgen").iter().all(Value::is_null));
+}
+
+#[test]
 fn a_bot_is_still_one_after_an_export_and_an_import() {
     let mut chat = Chat::new();
     let steps = ["begin-traced|3|0|8192|0", "account|jira|suspended|new|$hash", "identify|jira|5||bot"];

@@ -1,9 +1,9 @@
-//! Packs an export into a ZIP: `import.jsonl`, and the attached files under `data/`.
+//! Packs an export into a ZIP: `import.jsonl`, and the attached files and the pictures of accounts under `data/`.
 
 use std::fs::File;
-use std::io::{self, BufWriter, Read, Seek as _};
+use std::io::{self, BufWriter, Read, Seek as _, Write as _};
 
-use chat::{FileHash, Millis, Storage};
+use chat::{FileHash, Millis, Picture, Storage, picture_parts};
 use plainsong_storage::StateStore;
 use zip::write::SimpleFileOptions;
 use zip::{CompressionMethod, ZipWriter};
@@ -61,7 +61,7 @@ where
 {
     let survey = Survey::of(state, selection)?;
     let mut zip = ZipWriter::new(BufWriter::new(out));
-    let Written { files, bytes, cut_texts } =
+    let Written { files, pictures, bytes, cut_texts } =
         write_lines(&survey, now, &mut zip, CompressionMethod::Deflated, on_progress)?;
     // An import would take very repetitive texts for an attack. The length of the file lacks what is still buffered, which errs safely.
     if expands_too_much(out.metadata()?.len().saturating_sub(HEADER_BYTES_MAX), bytes) {
@@ -80,6 +80,11 @@ where
         ..ExportSummary::default()
     };
     zip.add_directory("data", SimpleFileOptions::default().unix_permissions(0o700)).map_err(io::Error::from)?;
+    for (path, account) in pictures {
+        let Some(picture) = Picture::parse(&picture_parts(state, account)?.concat()) else { continue };
+        zip.start_file(format!("data/{path}"), options(CompressionMethod::Stored)).map_err(io::Error::from)?;
+        zip.write_all(picture.as_bytes())?;
+    }
     for ((path, hash), done) in files.iter().zip(1..) {
         match open_file(*hash)? {
             Some(mut file) => {

@@ -31,7 +31,10 @@ fn in_utc(line: &str) -> Result<Option<String>, Refusal> {
         Some((numbers::ABSENCE, _)) => 1,
         _ => return Ok(None),
     };
-    for field in fields.iter_mut().skip(op_at + first_time) {
+    // The end of a status is followed by a text, which stays as it is.
+    let is_status = fields.get(op_at + 1).is_some_and(|setting| setting.eq_ignore_ascii_case("status"));
+    let times = if is_status && first_time == 2 { 1 } else { usize::MAX };
+    for field in fields.iter_mut().skip(op_at + first_time).take(times) {
         if let Some(local) = LocalStart::parse(field) {
             let time = to_unix(&time_zone(local.zone())?, signed(local.local()));
             *field = Millis(time.max(0).cast_unsigned()).to_string();
@@ -56,6 +59,10 @@ mod tests {
             ("maintenance|#ops|2027-01-12T09:00[Asia/Tokyo]|2h", "maintenance|#ops|2027-01-12|2h"),
             ("@k|swap|#ops|a||1h|b||2027-01-12T09:00[Asia/Tokyo]", "@k|swap|#ops|a||1h|b||2027-01-12"),
             ("later|7|2027-01-12T09:00[Asia/Tokyo]", "later|7|2027-01-12"),
+            (
+                "profile|status|2027-01-12T09:00[Asia/Tokyo]|2027-01-12T09:00[Asia/Tokyo]",
+                "profile|status|2027-01-12|2027-01-12T09:00[Asia/Tokyo]",
+            ),
             ("profile|pause|1h30m", "profile|pause|90m"),
             ("profile|quiet|22-24[UTC]", "profile|quiet|22:00-00:00[UTC]"),
             ("set|#ops|escalate|1h30m", "set|#ops|escalate|90m"),

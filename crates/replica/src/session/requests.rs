@@ -21,6 +21,7 @@ use chat::{
 
 use super::barriers::is_pipelined;
 use super::core::{SessionCore, SessionPhase};
+use super::handlers::pictures::{self, PictureRequest};
 use super::handlers::{changes, files};
 use super::limits::REQUESTS_MAX;
 use super::messages::{FileRequest, PostedReply, RetryLater, SessionResponse, Slot};
@@ -147,6 +148,11 @@ impl SessionCore {
             && let Some((key, asked)) = FileRequest::read(line)
         {
             return self.begin_posted(item, key, |ctx, me| files::file(ctx, me, asked));
+        }
+        if self.config.send_only
+            && let Some((key, asked)) = PictureRequest::read(line)
+        {
+            return self.begin_posted(item, key, |ctx, me| pictures::picture(ctx, me, asked));
         }
         if self.config.send_only
             && let Some((key, reply)) = PostedReply::read(line)

@@ -32,6 +32,8 @@ pub enum Route {
     Calendar(Result<Name, BadName>),
     /// Download the file attached to a message.
     FileOf(MessageId),
+    /// Show, store or remove the picture of an account.
+    Picture(Result<Name, BadName>),
     /// Report the maximum size of an attached file, in bytes.
     FileLimit,
     /// Answer a CORS preflight: a web client from another replica asks whether it may send or fetch.
@@ -56,6 +58,7 @@ impl Route {
             | Self::Ping
             | Self::Hook
             | Self::Calendar(_)
+            | Self::Picture(_)
             | Self::FileOf(_) => true,
             Self::File(_) | Self::FileLimit | Self::Preflight | Self::Health | Self::PagingHealth | Self::Metrics => {
                 false
@@ -103,6 +106,9 @@ pub fn route(method: &Method, path: &str) -> Result<Route, NoRoute> {
         ["", "hooks", _, ..] => (Route::Hook, "POST"),
         _ if is_enqueue(path) => (Route::Enqueue, "POST"),
         ["", "users", user, "oncall.ics" | "oncall.ics/"] => (Route::Calendar(Name::fold(&decoded(user))), "GET, HEAD"),
+        ["", "users", user, "picture" | "picture/"] => {
+            (Route::Picture(Name::fold(&decoded(user))), "GET, HEAD, PUT, DELETE")
+        }
         ["", "users", user] => (Route::Send(Name::fold(&decoded(user))), "POST"),
         _ => (Route::File(plainsong_web::file(path).ok_or(NoRoute::NotFound)?), "GET, HEAD"),
     };
@@ -186,7 +192,7 @@ mod tests {
         for path in ["/files/", "/files/x", "/files/-1", "/files/99999999999999999999", "/files/6/6"] {
             assert_eq!(route(&Method::GET, path), Err(NoRoute::NotFound), "{path}");
         }
-        for path in ["/files/66", "/files", "/rooms/ops", "/users/bob"] {
+        for path in ["/files/66", "/files", "/rooms/ops", "/users/bob", "/users/bob/picture"] {
             assert_eq!(route(&Method::OPTIONS, path), Ok(Route::Preflight), "{path}");
         }
         assert_eq!(route(&Method::DELETE, "/metrics"), Err(NoRoute::Method("GET, HEAD")));

@@ -33,6 +33,8 @@ pub fn check_change(model: &Model, asked: &TypedRequest, answer: &str) -> Option
         ("admin", ["links" | "newcomers" | "setup", ..]) | ("integration", [_] | [_, "readings"]) => return None,
         ("admin", ["invite" | "reset" | "welcome", ..]) => (format!("|{}\n", sha256(last)), None),
         ("integration", [_, "create", ..]) => (format!("|{}\n", sha256(last)), answer.split('|').nth(2)),
+        ("picture", [_]) => return None,
+        ("picture", _) => (format!("|43|picture|{args}\n"), None),
         ("redeem", [token, name, _]) => (format!("|50|{}|{name}|$sim$x\n", link(token)), None),
         ("link", [token, "accept"]) => (format!("|49|{}\n", link(token)), Some(last)),
         ("acknowledge", [ids, ..]) if ids.contains(',') => (format!("|36|{args}\n"), Some(last)),

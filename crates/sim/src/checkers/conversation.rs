@@ -25,14 +25,15 @@ use crate::world::Time;
 /// The first fields of the data lines that are compared with the model.
 const PREDICTED_LINES: &str = "activity alert card card_snooze chat contact device group hold hours hours_for incident incident_event \
     incident_summary integration later link maintenance member oncall override past person profile reach reading reset room rotation service \
-    shift star thread traits turns unmatched user";
+    picture picture_part shift star status thread traits turns unmatched user";
 
 /// Stands for the recipient of messages after a login whose name has belonged to several accounts meanwhile.
 const UNKNOWN_ACCOUNT: u64 = 0;
 
 /// The arguments that select a form of a request, which is counted on its own.
-const FORMS: [&str; 22] = [
+const FORMS: [&str; 23] = [
     "setup",
+    "status",
     "qr",
     "reading",
     "readings",

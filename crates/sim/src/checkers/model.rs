@@ -486,6 +486,9 @@ impl Model {
             Some(("tidy", request)) => {
                 self.unblock_deleted(index, id, request.strip_prefix("30|").expect("unblock"))?
             }
+            Some(("43", args)) if let Some(args) = args.strip_prefix("picture|") => {
+                self.set_picture(index, id, args)?
+            }
             Some(("43", args)) => self.set_profile(index, id, args),
             Some((op @ ("44" | "45"), message)) => self.set_pinned(index, id, message, op == "44")?,
             Some(("48", args)) => self.admin_request(entry, id, args)?,

@@ -88,6 +88,9 @@ impl World {
             return vec![line];
         }
         let program = account.filter(|account| self.checkers.model.is_program(*account));
+        if let Some(account) = account.filter(|_| program.is_none() && self.rng.u8(..8) == 0) {
+            return self.draw_picture_request(account);
+        }
         let room = &program.map_or(ROOMS[0].to_owned(), |program| self.draw_room_of_program(program));
         let severity = self.pick(&["", "severity=critical|", "severity=warning|"]);
         self.sessions += 1;

@@ -58,7 +58,13 @@ impl World {
                 let change = self.pick(&["name|", "pause|24h", "pause|", "quiet|01:00-09:00[UTC]", "quiet|"]);
                 vec![format!("profile|{change}"), "profile".to_owned()]
             }
-            12 | 13 => vec![format!("profile|name|Zoe {n}"), "people|zoe".to_owned()],
+            12 => vec![format!("profile|name|Zoe {n}"), "people|zoe".to_owned()],
+            13 => {
+                // By a wrong clock, any end may have passed.
+                let until = if self.checkers.model.has_wrong_clocks { "" } else { self.pick(&["", "24h"]) };
+                let status = if self.rng.u8(..4) == 0 { String::new() } else { format!("{until}|out | {n}") };
+                vec![format!("profile|status|{status}"), format!("whois|{}", self.checkers.model.name_of(account))]
+            }
             14 | 15 => vec![format!("whois|{name}|{}", self.draw_guest())],
             16 => vec!["people|p".to_owned(), "company|signout".to_owned()],
             17 => vec![format!("block|{name}"), "block".to_owned()],
@@ -75,6 +81,15 @@ impl World {
             36..42 => self.draw_entry(),
             _ => vec![format!("join|{room}"), format!("send|{room}|x{n} @{name}")],
         }
+    }
+
+    /// Returns the lines with which the web port changes a picture, usually that of its own account, and then reads it.
+    pub(super) fn draw_picture_request(&mut self, account: u64) -> Vec<String> {
+        let own = self.checkers.model.name_of(account).to_owned();
+        let name = if self.rng.u8(..4) == 0 { self.draw_account() } else { own };
+        // The first three bytes of a JPEG file, and six more.
+        let picture = if self.rng.u8(..3) == 0 { String::new() } else { format!("/9j/{:08x}", self.rng.u32(..)) };
+        vec![format!("picture|{name}|{picture}"), format!("picture|{name}"), format!("whois|{name}")]
     }
 
     /// Returns the lines that use one of the newest links, or log in to any account.

@@ -137,6 +137,8 @@ pub const ATTACKS: &[Attack] = &[
     Attack { pushes: true, ..beside_alerts("push", messages::push) },
     beside_alerts("slow-uploads", web::slow_uploads),
     beside_alerts("downloads", web::downloads),
+    beside_alerts("pictures", web::pictures),
+    beside_alerts("deaf-pictures", web::deaf_pictures),
     beside_alerts("alerts", web::alerts),
     Attack { login: true, ..beside_alerts("company", people::company) },
     Attack {

@@ -32,6 +32,11 @@ pub async fn handle_change(
             if let Change::Admin(action) = &change {
                 log::info!("the admin {} {}", principal.name, action.describe());
             }
+            if let Change::Picture(removal) = &change
+                && removal.name != principal.name
+            {
+                log::info!("the admin {} has removed the picture of {}", principal.name, removal.name);
+            }
             if let Change::Admin(AdminAction::Suspend(name)) = &change {
                 // A refusal would say that nothing was done.
                 print_access(&ctx, principal.id, name.clone()).await.map_err(|_| unknown())?;

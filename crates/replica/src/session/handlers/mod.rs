@@ -28,6 +28,7 @@ pub(super) mod names;
 mod operations;
 pub(super) mod paging;
 pub(super) mod people;
+pub(super) mod pictures;
 pub(super) mod printing;
 pub(super) mod rooms;
 pub(super) mod schedule;

@@ -13,7 +13,9 @@ use super::operations::explain;
 use crate::quiet_hours::paused_until;
 
 /// The maximum number of people that one query returns. Their lines fit into one page of the output.
-const PAGE_PEOPLE: usize = 25;
+const PAGE_PEOPLE: usize = 20;
+/// The same for `whois`, which also prints their statuses.
+const PAGE_WHOIS: usize = 12;
 /// The maximum number of queries for one `people` request. The client continues from where they have stopped.
 const SEARCH_QUERIES_MAX: usize = 20;
 /// The maximum number of queries for one `groups` request. They cover 3,000 group chats.
@@ -65,7 +67,7 @@ pub async fn whois(ctx: HandlerContext, names: Vec<Name>) -> HandlerResult {
     ctx.holds(size_of_val(&*names));
     let now = ctx.now().await?;
     let mut count = 0;
-    for (number, page) in names.chunks(PAGE_PEOPLE).enumerate() {
+    for (number, page) in names.chunks(PAGE_WHOIS).enumerate() {
         count += print_people(&ctx, ctx.read_page(number == 0, reads::FindPeople { names: page.to_vec() }).await?, now);
     }
     Ok(ctx.done(OkLine::Whois { count: count as u64 }))
@@ -113,12 +115,20 @@ pub async fn groups(ctx: HandlerContext, account: AccountId) -> HandlerResult {
     Ok(ctx.done(OkLine::Groups { count }))
 }
 
-/// Prints the `person` lines, and returns their number.
+/// Prints the lines about these people, and returns the number of people.
 fn print_people(ctx: &HandlerContext, found: Vec<AccountProfile>, now: Millis) -> usize {
     let count = found.len();
-    for AccountProfile { name, is_suspended, profile: Profile { display_name, is_admin, pause, .. } } in found {
+    for AccountProfile { name, is_suspended, profile, picture, status } in found {
+        let Profile { display_name, is_admin, pause, .. } = profile;
         let person = Person { name, is_admin, is_suspended, paused_until: paused_until(&pause, now), display_name };
         ctx.print_lines(format!("{person}\n").as_bytes());
+        let name = person.name.as_str();
+        if let Some(hash) = picture {
+            ctx.print_data(&DataLine::Picture { name, hash: &hash.to_string() });
+        }
+        if let Some(status) = status.filter(|status| status.is_current(now)) {
+            ctx.print_data(&DataLine::Status { name, until: status.until, text: status.text.as_str() });
+        }
     }
     count
 }

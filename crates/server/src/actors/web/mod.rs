@@ -17,6 +17,7 @@ mod hooks;
 mod memory;
 mod origin;
 mod paging;
+mod pictures;
 pub mod plain_http;
 mod post;
 pub mod relay;
@@ -361,12 +362,13 @@ impl HttpConnection {
             Route::Ping => paging::ping(&self.listener, origin(), request).await,
             Route::Hook => hooks::receive(&self.listener, origin(), request).await,
             Route::Calendar(room) => paging::show_calendar(&self.listener, client, room, &request.into_parts().0).await,
+            Route::Picture(name) => pictures::serve(&self.listener, client, name, request).await,
             Route::FileLimit => text(StatusCode::OK, self.listener.settings.file_bytes.to_string()),
             Route::Preflight => {
                 let mut response = Response::new(Bytes::new());
                 *response.status_mut() = StatusCode::NO_CONTENT;
                 for (name, value) in [
-                    (ACCESS_CONTROL_ALLOW_METHODS, "GET, POST"),
+                    (ACCESS_CONTROL_ALLOW_METHODS, "GET, POST, PUT, DELETE"),
                     (ACCESS_CONTROL_ALLOW_HEADERS, "authorization, content-type, idempotency-key"),
                     (ACCESS_CONTROL_MAX_AGE, "600"),
                 ] {

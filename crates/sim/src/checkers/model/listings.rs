@@ -2,6 +2,7 @@
 //!
 //! Each line is a pattern. The field `*` matches any value, `+` any but an empty one or `-`, and `a/b` either of the two.
 
+use chat::Picture;
 use plainsong_consensus::Index;
 
 use super::links::Link;
@@ -16,7 +17,8 @@ impl Model {
         let now = self.id_at(at);
         Some(match *request {
             ["list"] => Ok(self.names(at).iter().map(|name| format!("user|{name}")).collect()),
-            ["whois", ref names @ ..] => Ok(self.list_people(names, "", at)),
+            ["whois", ref names @ ..] => Ok(names.iter().flat_map(|name| self.describe_person(name, at)).collect()),
+            ["picture", name] => self.list_picture(name, at),
             ["people", text] => {
                 let mut names = self.names(at);
                 names.retain(|name| self.account(name, at).is_some_and(|account| !self.is_program(account)));
@@ -66,9 +68,33 @@ impl Model {
                     role(profile.is_admin),
                     profile.display_name
                 ));
+                lines.extend(
+                    Picture::parse(&profile.picture).map(|picture| format!("picture|{name}|{}", picture.hash())),
+                );
             }
         }
         lines
+    }
+
+    fn describe_person(&self, name: &str, at: Index) -> Vec<String> {
+        let mut lines = self.list_people(&[name], "", at);
+        if let Some(account) = self.account(name, at)
+            && let Some((until, text)) = self.accounts[&account].profile.at(self.id_at(at)).status.split_once('|')
+        {
+            lines.push(format!("status|{name}|{}|{text}", if until.is_empty() { "-" } else { "+" }));
+        }
+        lines
+    }
+
+    /// The pictures of terminals fit into one line.
+    fn list_picture(&self, name: &str, at: Index) -> OrRefused<Vec<String>> {
+        let account = self.account(name, at).ok_or("NO_SUCH_USER")?;
+        let profile = self.accounts[&account].profile.at(self.id_at(at));
+        if profile.picture.is_empty() {
+            Err("NO_SUCH_USER")
+        } else {
+            Ok(vec![format!("picture_part|{}", profile.picture)])
+        }
     }
 
     fn list_profile(&self, me: u64, now: u64) -> Vec<String> {

@@ -16,6 +16,10 @@ pub struct Profile {
     /// Whether a pause is set. Terminals pause for longer than a world lasts.
     pub is_paused: bool,
     pub quiet_hours: String,
+    /// The end and the text of the status, as they were typed, or nothing.
+    pub status: String,
+    /// The picture in base64, or nothing.
+    pub picture: String,
     /// The names of those who have reset the password, oldest first.
     pub resets: Vec<String>,
     pub blocked: BTreeSet<u64>,
@@ -37,11 +41,23 @@ impl Model {
             "name" => value.clone_into(&mut profile.display_name),
             "pause" => profile.is_paused = !value.is_empty(),
             "quiet" => value.clone_into(&mut profile.quiet_hours),
+            "status" => value.clone_into(&mut profile.status),
             _ => panic!("terminals do not set {setting}"),
         }
         let name = self.name_of(me);
         self.notify(index, format!("{name}|profile|{name}|{setting}"));
         Expected::Noted
+    }
+
+    pub(super) fn set_picture(&mut self, index: u64, me: u64, args: &str) -> OrRefused<Expected> {
+        let (name, picture) = args.split_once('|').expect("a name and a picture");
+        if name != self.name_of(me) && !(picture.is_empty() && self.is_admin(me)) {
+            return Err("FORBIDDEN");
+        }
+        let owner = self.living_account(name)?;
+        picture.clone_into(&mut self.profile_mut(index, owner).picture);
+        self.notify(index, format!("{name}|profile|{}|picture", self.name_of(me)));
+        Ok(Expected::Noted)
     }
 
     pub(super) fn record_reset(&mut self, index: u64, account: u64, by: String) {

@@ -116,9 +116,13 @@ pub fn invitations(context: &mut AttackContext) -> anyhow::Result<()> {
         .attack(context, |n, round| Next::Send(once(&format!("redeem|{token}|new{n}-{round}|secret"))))
 }
 
-/// Returns the requests that set the longest display name, which is slow to compare, and quiet hours.
-fn profile_changes(number: usize) -> [String; 2] {
-    [format!("profile|name|{}", "é".repeat(64)), format!("profile|quiet|00:01-00:00[{}]", ZONES[number % ZONES.len()])]
+/// Returns the requests that set the longest display name, which is slow to compare, the longest status, and quiet hours.
+fn profile_changes(number: usize) -> [String; 3] {
+    [
+        format!("profile|name|{}", "é".repeat(64)),
+        format!("profile|status|1h|{}", "é".repeat(100)),
+        format!("profile|quiet|00:01-00:00[{}]", ZONES[number % ZONES.len()]),
+    ]
 }
 
 /// Creates the accounts `p0`, `p1` and so on, with their profiles.

@@ -1,4 +1,4 @@
-//! Attacks at the web port, with files and with long bodies, and at `http_port`.
+//! Attacks at the web port, with files, pictures and long bodies, and at `http_port`.
 
 use std::io::Write as _;
 use std::rc::Rc;
@@ -18,6 +18,8 @@ const DOWNLOADS: usize = 1_000;
 const BODY_BYTES: usize = 1_000_000;
 const ANSWER_WAIT: Duration = Duration::from_secs(60);
 const UPLOAD: &str = "POST /users/eve?file=a";
+const PUT_PICTURE: &str = "PUT /users/eve/picture";
+const GET_PICTURE: &str = "GET /users/eve/picture";
 
 /// Starts many uploads from one account that each send one byte a second.
 pub fn slow_uploads(context: &mut AttackContext) -> anyhow::Result<()> {
@@ -47,6 +49,34 @@ pub fn downloads(context: &mut AttackContext) -> anyhow::Result<()> {
     let request: Rc<[u8]> = http::request(&format!("GET /files/{id}"), "eve", b"").into();
     Swarm { at: context.at.web.clone(), connections: DOWNLOADS, reads: false }
         .attack(context, |_, round| if round == 0 { Next::Send(request.clone()) } else { Next::Wait })
+}
+
+/// Returns the largest picture allowed.
+fn picture() -> Vec<u8> {
+    [0xff, 0xd8, 0xff].into_iter().cycle().take(chat::limits::PICTURE_BYTES_MAX).collect()
+}
+
+/// Stores, reads and removes the largest picture, and asks for the preview of a long file.
+pub fn pictures(context: &mut AttackContext) -> anyhow::Result<()> {
+    context.prepare(["create|eve"])?;
+    // As many segments as fit come before the preview.
+    let photo = [&b"\xff\xd8"[..], &b"\xff\xe0\0\x02".repeat(12_000), b"\xff\xef\0\x17Plainsong preview\0\xff\xd8\xff"];
+    let sent = http::send(context.at.web[0], UPLOAD, "eve", &photo.concat(), ANSWER_WAIT)?;
+    let preview = format!("GET /files/{}?preview", sent.split('|').nth(3).context("the message has an id")?);
+    let requests: [Rc<[u8]>; 4] =
+        [(PUT_PICTURE, picture()), (GET_PICTURE, vec![]), ("DELETE /users/eve/picture", vec![]), (&preview, vec![])]
+            .map(|(request, body)| http::request(request, "eve", &body).into());
+    Swarm { at: context.at.web.clone(), connections: 160, reads: true }
+        .attack(context, |n, _| Next::Send(requests[n % 4].clone()))
+}
+
+/// Asks for the largest picture again and again, and never reads it.
+pub fn deaf_pictures(context: &mut AttackContext) -> anyhow::Result<()> {
+    context.prepare(["create|eve"])?;
+    http::send(context.at.web[0], PUT_PICTURE, "eve", &picture(), ANSWER_WAIT)?;
+    let request: Rc<[u8]> = http::request(GET_PICTURE, "eve", b"").into();
+    Swarm { at: context.at.web.clone(), connections: DOWNLOADS, reads: false }
+        .attack(context, |_, _| Next::Send(request.clone()))
 }
 
 /// Posts the longest bodies, with as many alerts, labels, blocks or mentions as fit.

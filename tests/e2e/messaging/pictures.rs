@@ -1,0 +1,98 @@
+//! The pictures and statuses of accounts, and the previews of photos, over HTTP.
+
+use std::fs;
+
+use base64ct::{Base64, Encoding as _};
+use drill::Cluster;
+use sha2::{Digest as _, Sha256};
+
+use crate::messaging::web::{basic, http, web};
+use crate::storage::forgetting::{await_all_forgotten, files_with};
+use crate::support::harness::{says, together, with_web_ports};
+use crate::support::person::{Person, matches};
+
+const PICTURE_BYTES_MAX: usize = 64 << 10;
+
+fn ask(cluster: &Cluster, at: u16, name: &str, request: &str, body: &[u8]) -> http::Response<Vec<u8>> {
+    let login = if name.is_empty() { String::new() } else { basic(&format!("{name}:")) };
+    http::try_send(web(cluster, at), request, &login, body).expect("it serves")
+}
+
+fn jpeg(bytes: usize) -> Vec<u8> {
+    Vec::from_iter([0xff, 0xd8, 0xff].into_iter().chain(b"a face".iter().copied().cycle()).take(bytes))
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_picture_and_a_status_are_shown_everywhere_exported_and_forgotten_with_the_account() {
+    let _turn = together();
+    let cluster = with_web_ports("");
+    let [mut ann, mut bob] = ["ann", "bob"].map(|name| Person::new(&cluster, 1, name));
+    let picture = jpeg(PICTURE_BYTES_MAX);
+    for (name, request, body, status) in [
+        ("bob", "GET /users/ann/picture", &b""[..], 404),
+        ("bob", "GET /users/nobody/picture", b"", 404),
+        ("", "PUT /users/ann/picture", &picture, 401),
+        ("bob", "PUT /users/ann/picture", &picture, 403),
+        ("ann", "PUT /users/ann/picture", &jpeg(PICTURE_BYTES_MAX + 1), 413),
+        ("ann", "PUT /users/ann/picture", b"GIF89a", 400),
+        ("ann", "PUT /users/ann/picture", b"", 400),
+        ("ann", "PUT /users/Ann/picture", &picture, 200),
+        ("bob", "DELETE /users/ann/picture", b"", 403),
+        ("", "GET /users/ann/picture", b"", 401),
+        ("bob", "PUT /users/bob/picture", &jpeg(9), 200),
+        ("bob", "DELETE /users/bob/picture", b"", 200),
+        ("ann", "GET /users/bob/picture", b"", 404),
+    ] {
+        assert_eq!(ask(&cluster, 2, name, request, body).0, status, "{request} by {name:?}");
+    }
+    for id in cluster.ids() {
+        let (status, head, body) = ask(&cluster, id, "bob", "GET /users/ann/picture", b"");
+        assert!(status == 200 && body == picture, "{head}");
+        assert!(["content-type: image/jpeg", "no-store", "sandbox"].iter().all(|part| head.contains(part)), "{head}");
+    }
+
+    ann.expect("profile|status|1h|at the dentist", "ok|profile|status");
+    let hash_line = format!("picture|ann|{}", chat::Hex(&Sha256::digest(&picture)));
+    let seen = bob.reply_to("whois|ann|bob").data;
+    assert!(seen.len() == 4 && seen[1] == hash_line && matches("status|ann|*|at the dentist", &seen[2]), "{seen:?}");
+    assert_eq!(bob.reply_to("people|ann").data[1..], [hash_line]);
+
+    let export = cluster.dir().join("ann.zip");
+    says(&cluster, 0, &["export", "-i", "1", "--account", "ann", "--to", export.to_str().expect("a path")]);
+    assert!(memchr::memmem::find(&fs::read(export).expect("it is there"), &picture).is_some());
+
+    let stored = [Base64::encode_string(&picture[..300]), "at the dentist".to_owned()];
+    assert!(stored.iter().all(|text| !files_with(&cluster.data_dir(1), text).is_empty()));
+    ann.expect("delete", "ok|delete|*");
+    assert_eq!(ask(&cluster, 3, "bob", "GET /users/ann/picture", b"").0, 404);
+    says(&cluster, 0, &["forget"]);
+    await_all_forgotten(&cluster);
+    for (id, text) in cluster.ids().into_iter().flat_map(|id| stored.iter().map(move |text| (id, text))) {
+        assert_eq!(files_with(&cluster.data_dir(id), text), [""; 0]);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_preview_is_served_to_the_readers_of_its_file_for_as_long_as_that_exists() {
+    let _turn = together();
+    let cluster = with_web_ports("");
+    let [mut ann, _bob, _eve] = ["ann", "bob", "eve"].map(|name| Person::new(&cluster, 1, name));
+    let preview = jpeg(40 << 10);
+    let label = b"Plainsong preview\0";
+    let length = u16::try_from(2 + label.len() + preview.len()).expect("it fits").to_be_bytes();
+    let photo = [&b"\xff\xd8\xff\xef"[..], &length, label, &preview, &[7; 200_000]].concat();
+    let other = jpeg(200_000);
+    for (file, small) in [(&photo, &preview), (&other, &other)] {
+        let (_, _, line) = ask(&cluster, 1, "ann", "POST /users/bob?file=a.jpg", file);
+        let id = String::from_utf8_lossy(&line).split('|').nth(3).expect("an id").to_owned();
+        let request = format!("GET /files/{id}?preview");
+        let (_, head, body) = ask(&cluster, 2, "bob", &request, b"");
+        assert!(body == *small && head.contains("no-store"), "{head}");
+        assert!(ask(&cluster, 2, "bob", &format!("GET /files/{id}"), b"").2 == *file);
+        assert_eq!(["eve", ""].map(|name| ask(&cluster, 2, name, &request, b"").0), [404, 401]);
+        ann.expect(&format!("unsend|{id}"), "ok|*");
+        assert_eq!(ask(&cluster, 2, "bob", &request, b"").0, 404);
+    }
+}
