@@ -44,6 +44,7 @@ pub(super) const SLASH_COMMANDS: &[(&str, &str, &str)] = &[
     ("/owner", "NAME", "make another member the owner of the room"),
     ("/deleteroom", "", "delete the room and all its messages"),
     ("/name", "[TEXT|off]", "show, set or remove your display name"),
+    ("/mystatus", "[2h] TEXT", "set your status; /mystatus off removes it"),
     ("/devices", "", "list your logins and phones, or sign one out"),
     ("/who", "", "list who is online"),
     ("/people", "[TEXT]", "find people by either name, and see who is paused"),

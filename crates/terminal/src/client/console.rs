@@ -19,6 +19,7 @@ mod look_back;
 mod message_actions;
 mod oncall;
 mod originals;
+mod own_status;
 mod page_target;
 mod password_check;
 mod people;

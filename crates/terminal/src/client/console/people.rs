@@ -30,6 +30,10 @@ pub(super) enum PeopleRequest {
     Lookup,
     /// A `whois` for the other account of a conversation that was opened.
     Partner,
+    /// A `profile|status` for `/mystatus`.
+    StatusChange,
+    /// A `whois` that shows the account's own status.
+    OwnStatus,
     /// A page of `/people`. `listed` counts the accounts on the earlier pages.
     Search { text: String, page: u32, listed: u64 },
     /// The unmatched mentions of a message that was sent to this chat.
@@ -48,7 +52,7 @@ impl Console {
         self.ask_about_people("people".to_owned(), PeopleRequest::Directory { page: 1 }, now);
     }
 
-    /// Looks up the other account of a conversation, to tell the user if it is paused.
+    /// Looks up the other account of a conversation, to tell the user of its status and its pause.
     pub(super) fn look_up_partner(&mut self, name: &str, now: Instant) {
         if self.profile.is_known() {
             self.ask_about_people(format!("whois|{name}"), PeopleRequest::Partner, now);
@@ -85,7 +89,7 @@ impl Console {
         }
     }
 
-    fn ask_about_people(&mut self, line: String, request: PeopleRequest, now: Instant) {
+    pub(super) fn ask_about_people(&mut self, line: String, request: PeopleRequest, now: Instant) {
         if self.quit_deadline.is_none() {
             self.submit_as(line, PendingRequest::People(request), now);
         }
@@ -104,8 +108,13 @@ impl Console {
                 }
             }
             PeopleRequest::Lookup => {}
+            PeopleRequest::StatusChange | PeopleRequest::OwnStatus => self.on_status_reply(&request, reply, now),
             PeopleRequest::Partner => {
-                if let Some(Person { name, paused_until: Some(until), .. }) = reply.people().next() {
+                let Some(Person { name, paused_until, .. }) = reply.people().next() else { return };
+                if let Some(status) = self.describe_status(reply) {
+                    self.print_notice(&format!("the status of {name} is {status}"));
+                }
+                if let Some(until) = paused_until {
                     let until = self.formatter.day_and_time(until);
                     self.print_notice(&format!("{name} has paused notifications until {until}"));
                 }

@@ -93,6 +93,7 @@ impl Console {
                 self.run_schedule_command(word, rest, now)
             }
             "/name" | "/pause" | "/resume" | "/quiet" => self.run_profile_command(word, rest, now),
+            "/mystatus" => self.run_status_command(rest, now),
             "/review" => self.review(rest, now),
             "/timeline" => self.show_timeline(rest, now),
             "/people" => self.search_people(rest, now),

@@ -210,3 +210,22 @@ fn the_token_and_the_password_of_a_link_are_neither_shown_nor_remembered() {
     assert!(zoe.is_answered(OkLine::Create { name: "zoe" }).ends_with("[1] zoe> "));
     assert_eq!(zoe.console.take_history_lines(), [""; 0]);
 }
+
+#[test]
+fn mystatus_sets_a_status_with_an_optional_end_and_shows_it() {
+    let mut alice = TestUser::with_profile(&[]);
+    for (typed, value) in [
+        ("2h lunch | gym", "2h|lunch | gym"),
+        ("2026-12-20 skiing", "2026-12-21T00:00[UTC]|skiing"),
+        ("2 meetings", "|2 meetings"),
+        ("2h", "|2h"),
+        ("OFF", ""),
+    ] {
+        alice.enters(&format!("/mystatus {typed}"), &format!("profile|status|{value}"));
+        alice.answers("", &[], "profile|status");
+        assert!(alice.answers("whois|alice", &PEOPLE[..1], "whois|1").contains("you have no status"));
+    }
+    alice.enters("/mystatus", "whois|alice");
+    let shown = alice.answers("", &[PEOPLE[0], "status|alice|2026-12-17T14:00:00.000Z|lunch"], "whois|1");
+    assert!(shown.contains("your status is \"lunch\" until") && shown.contains("14:00"), "{shown}");
+}
