@@ -1,6 +1,7 @@
 // @ts-check
 // The store together with the state of the features. It passes the store's hooks on to them. Pure.
 
+import { PictureCache } from '../features/attachments/picture-cache.js';
 import { endings } from '../features/login/ending.js';
 import { Login } from '../features/login/login.js';
 import { Push } from '../features/notifications/push-subscription.js';
@@ -19,6 +20,7 @@ export class Talk extends Store {
   schedule = new Schedule(this);
   savedOnCall = new SavedOnCall(this);
   absences = new Absences(this);
+  pictures = new PictureCache();
   pins = new Pins(this);
 
   /** @param {Keep} keep @param {Keep} tab @param {Shell} shell */
@@ -69,9 +71,11 @@ export class Talk extends Store {
     this.incidents.refresh();
     this.schedule.refresh();
     this.pins.check();
+    this.pictures.doubt();
   }
 
   onTick() {
+    this.pictures.settle(this.logs);
     for (const feature of [this.push, this.incidents, this.absences, this.pins]) feature.tick();
   }
 
@@ -110,12 +114,14 @@ export class Talk extends Store {
   onAmended(ids, text) {
     this.incidents.amend(ids, text);
     this.pins.amend(ids, text);
+    if (!text) this.pictures.drop(ids);
   }
 
   /** @type {Store['onChatGone']} */
   onChatGone(name) {
     this.incidents.drop(name);
     this.pins.drop(name);
+    this.pictures.doubt();
   }
 
   /** @type {Store['onChatsListed']} */

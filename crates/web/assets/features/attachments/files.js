@@ -21,7 +21,7 @@ export function save(name, blob) {
   setTimeout(() => URL.revokeObjectURL(href), SAVE_WITHIN);
 }
 
-/** @param {Talk} talk @param {ReturnType<typeof import('./transfer.js').createTransfer>['download']} load @param {Acts} acts */
+/** @param {Talk} talk @param {Transfer['download']} load @param {Acts} acts */
 export function setUpFiles(talk, load, { fail }) {
   const pictures = setUpPictures(talk, load, save);
 
@@ -33,14 +33,14 @@ export function setUpFiles(talk, load, { fail }) {
     saver.onclick = async () => {
       if (isSaving) return;
       isSaving = true;
-      const found = await load(id, undefined, (part) => put(saver, formatPercent(part)));
+      const found = await load(id, { onProgress: (part) => put(saver, formatPercent(part)) });
       isSaving = false;
       put(saver, 'Save');
       if (typeof found === 'string') fail(found);
       else save(name, found);
     };
     const label = mayBeVideo(name) ? 'Play' : !isPicture(type) && mayBeText(name) && 'View';
-    const viewer = label ? [button(label, { onclick: () => showAttachment(name, (signal) => load(id, signal)) }), ' '] : [];
+    const viewer = label ? [button(label, { onclick: () => showAttachment(name, (signal) => load(id, { signal })) }), ' '] : [];
     const row = [icon('file'), el('div', {}, said('span', '', name), ' ', el('small', {}, sizeOf(bytes))), ' ', ...viewer, saver];
     return isPicture(type) ? pictures.show(pane, id, { type, bytes, name }, sizeOf(bytes), row) : el('div', { className: 'file' }, ...row);
   }

@@ -8,7 +8,7 @@ import { inside } from '../../connection/wire.js';
 /** A picture with more bytes is loaded only on a click. Photos are shrunk to less. */
 export const HEAVY = 2 * 1024 * 1024;
 /** A picture that is more than so many times as high as wide is scrolled in the large view, because it would be too narrow to read. */
-const TALL = 2.5;
+export const TALL = 2.5;
 /** A picture that is in view for less is only passed by. */
 const GLANCE = 100;
 /** So many pictures stay loaded when they are out of view. */
@@ -18,17 +18,27 @@ const LOADED = 30;
 export const isPicture = (type) => /^image\/(png|jpeg|gif|webp|avif)$/.test(type);
 
 /**
- * `load` gives the bytes of a file, or why there are none.
- * @param {Talk} talk @param {(id: number, signal?: AbortSignal) => Promise<Blob | string>} load
+ * @param {Talk} talk @param {Transfer['download']} download
  * @param {(name: string, blob: Blob) => void} save
  */
-export function setUpPictures(talk, load, save) {
+export function setUpPictures(talk, download, save) {
   /** Pictures that are loaded, and what releases them. @type {Map<Element, () => void>} */
   const loaded = new Map();
   const dialog = $('picture');
   const [large] = /** @type {HTMLImageElement[] & Row[]} */ (all('img', dialog));
   /** Ends the request for the large picture. */
   let wanted = new AbortController();
+  /** The message whose picture the large view shows. */
+  let enlarged = 0;
+
+  /** Downloads a picture, and keeps it. @type {typeof download} */
+  async function load(id, options) {
+    // After a sign-out, this is no longer the cache in use.
+    const { pictures } = talk;
+    const found = await download(id, options);
+    if (typeof found !== 'string' && !talk.logs.erased.includes(id)) pictures.set(id, found);
+    return found;
+  }
 
   /** @param {HTMLImageElement} image */
   function empty(image) {
@@ -36,8 +46,8 @@ export function setUpPictures(talk, load, save) {
     image.removeAttribute('src');
   }
 
-  /** @param {Gallery} pane @param {number} id @param {Blob} [known] */
-  async function enlarge(pane, id, known) {
+  /** @param {Gallery} pane @param {number} id @param {Blob} [known] the preview or the whole file */
+  async function enlarge(pane, id, known = talk.pictures.get(id)) {
     const fileOf = (/** @type {number} */ of) => pane.log?.about.get(of)?.file;
     const ids = pane.log?.lines.map((line) => line.id).filter((one) => isPicture(`${fileOf(one)?.type}`)) ?? [];
     const name = fileOf(id)?.name ?? '';
@@ -54,10 +64,15 @@ export function setUpPictures(talk, load, save) {
       dialog.showModal();
       closeOnBack(dialog);
     }
-    const found = known ?? (await load(id, signal));
+    enlarged = id;
+    if (known) large.src = URL.createObjectURL(known);
+    const found = known && known.size === fileOf(id)?.bytes ? known : await load(id, { signal });
     if (signal.aborted) return;
     if (typeof found === 'string') return talk.fail(found);
-    large.src = URL.createObjectURL(found);
+    if (found !== known) {
+      URL.revokeObjectURL(large.src);
+      large.src = URL.createObjectURL(found);
+    }
     $('save').onclick = () => save(name, found);
   }
 
@@ -72,11 +87,11 @@ export function setUpPictures(talk, load, save) {
    * A box that has its size before the picture is there. `row` offers it as a file.
    * @param {Gallery} pane @param {number} id @param {Attached} file @param {string} size @param {(Node | string)[]} row
    */
-  function show(pane, id, { name, bytes }, size, row) {
+  function show(pane, id, { type, name, bytes }, size, row) {
     const image = el('img', { alt: name });
     const opener = button(image, { className: 'face', title: name });
     const place = el('div', { className: 'file picture' }, opener);
-    let isWanted = bytes <= HEAVY;
+    let isWanted = bytes <= HEAVY || Boolean(talk.pictures.get(id));
     /** @type {Blob | undefined} */
     let blob;
     /** Ends the request that is on its way. @type {AbortController | undefined} */
@@ -95,8 +110,9 @@ export function setUpPictures(talk, load, save) {
       if (asked || blob || !isWanted) return;
       const { signal } = (asked = new AbortController());
       if (!opener.isConnected) place.replaceChildren(opener);
-      await new Promise((next) => setTimeout(next, GLANCE));
-      const found = await load(id, signal);
+      const cached = talk.pictures.get(id);
+      if (!cached) await new Promise((next) => setTimeout(next, GLANCE));
+      const found = cached ?? (await load(id, { signal, wantsPreview: type === 'image/jpeg' }));
       if (signal.aborted) return;
       asked = undefined;
       if (typeof found === 'string') return place.replaceChildren(`${inside(name)}: ${found} `, button('Try again', { onclick }));
@@ -104,7 +120,7 @@ export function setUpPictures(talk, load, save) {
       loaded.set(place, release);
     };
     if (!isWanted) place.replaceChildren(button(`${inside(name)}, ${size}\nLoad the picture`, { className: 'face', onclick }));
-    opener.onclick = () => blob && enlarge(pane, id, blob);
+    opener.onclick = () => blob && enlarge(pane, id, talk.pictures.get(id) ?? blob);
     // A long picture shows its top, because the whole of it would be a thin strip.
     image.onload = () => image.classList.toggle('long', image.naturalHeight > TALL * image.naturalWidth);
     // The browser does not know the format, or the file is damaged.
@@ -122,7 +138,10 @@ export function setUpPictures(talk, load, save) {
     return place;
   }
 
-  /** Releases pictures that have left the page. */
-  const tidy = () => loaded.forEach((release, place) => place.isConnected || release());
+  /** Releases pictures that have left the page, or whose message is erased. */
+  function tidy() {
+    loaded.forEach((release, place) => place.isConnected || release());
+    if (dialog.open && talk.logs.erased.includes(enlarged)) dialog.close();
+  }
   return { show, tidy };
 }

@@ -1,11 +1,13 @@
 // @ts-check
-// Prepares a picture for sending: without the camera's notes, and small enough to load without a click.
+// Prepares a picture for sending: without the camera's notes, small enough to load without a click, and with a preview if it is a photo.
 //
-// What the picture shows must survive. So a screenshot keeps its pixels unless it is heavy, a long picture keeps its width, transparency
-// and motion stay, and nothing is taken from a canvas that does not give back what was drawn on it.
+// What the picture shows must survive. So a screenshot keeps its pixels unless it is heavy, a long picture keeps its width, and
+// transparency and motion stay.
 
+import { drawScaled, encodeCanvas, hasTransparency } from './canvas.js';
 import { stripMetadata } from './metadata.js';
 import { HEAVY } from './pictures.js';
+import { PREVIEW_BYTES, addPreview } from './preview.js';
 
 /** The longer side of a photo that is sent, in pixels. */
 const LONG_SIDE = 2048;
@@ -14,10 +16,6 @@ const PHOTO_RATIO = 2;
 const SHORT_SIDE = 1440;
 /** The JPEG qualities that are tried, until the picture is light enough. */
 const QUALITIES = [0.8, 0.65, 0.5];
-/** Safari on iOS draws nothing on a larger canvas. */
-const CANVAS_PIXELS = 4096 * 4096;
-/** Privacy settings may add this much noise to a colour channel, which nobody sees. */
-const NOISE = 8;
 
 /** Whether this is a format of cameras, in which a location may be stored. @param {Blob} file */
 export const mayHaveLocation = (file) => /^image\/(?!gif|svg|bmp|x-icon|vnd)|^video\/(mp4|quicktime|3gpp|x-m4v)/.test(file.type);
@@ -30,45 +28,6 @@ export function findScale({ width, height }) {
 }
 
 /**
- * Whether a canvas gives back what is drawn on it. With `privacy.resistFingerprinting`, Firefox gives a made-up pattern instead.
- * @param {CanvasRenderingContext2D} pen
- */
-function isFaithful(pen) {
-  const isRight = [
-    [200, 30, 90],
-    [20, 180, 240],
-  ].every((colour) => {
-    pen.fillStyle = `rgb(${colour})`;
-    pen.fillRect(0, 0, 1, 1);
-    const { data } = pen.getImageData(0, 0, 1, 1);
-    return colour.every((value, channel) => Math.abs(data[channel] - value) <= NOISE);
-  });
-  pen.clearRect(0, 0, 1, 1);
-  return isRight;
-}
-
-/** Draws a picture on a new canvas, or returns null if this browser cannot do that faithfully. @param {ImageBitmap} image @param {number} scale */
-function draw(image, scale) {
-  const [width, height] = [image.width, image.height].map((side) => Math.round(side * scale) || 1);
-  if (width * height > CANVAS_PIXELS) return null;
-  const pen = Object.assign(document.createElement('canvas'), { width, height }).getContext('2d');
-  if (!pen || !isFaithful(pen)) return null;
-  pen.imageSmoothingQuality = 'high';
-  pen.drawImage(image, 0, 0, width, height);
-  return pen;
-}
-
-/** @param {CanvasRenderingContext2D} pen */
-function hasTransparency(pen) {
-  const { data } = pen.getImageData(0, 0, pen.canvas.width, pen.canvas.height);
-  for (let alpha = 3; alpha < data.length; alpha += 4) if (data[alpha] < 255 - NOISE) return true;
-  return false;
-}
-
-/** @param {CanvasRenderingContext2D} pen @param {string} type @param {number} [quality] @returns {Promise<Blob | null>} */
-const encode = (pen, type, quality) => new Promise((done) => pen.canvas.toBlob(done, type, quality));
-
-/**
  * Draws a picture again with at most `limit` bytes, or as few as its content allows. Returns null if the browser cannot.
  * @param {ImageBitmap} image @param {boolean} isLossless @param {number} limit
  */
@@ -77,11 +36,11 @@ async function shrink(image, isLossless, limit) {
   let blob = null;
   // The text of a screenshot suffers less from JPEG than from scaling.
   for (const scale of new Set([isLossless ? 1 : findScale(image), findScale(image)])) {
-    const pen = draw(image, scale);
+    const pen = drawScaled(image, scale);
     if (!pen) continue;
     const isTransparent = hasTransparency(pen);
     for (const quality of isTransparent ? [1] : QUALITIES) {
-      blob = await encode(pen, isTransparent ? 'image/png' : 'image/jpeg', quality);
+      blob = await encodeCanvas(pen, isTransparent ? 'image/png' : 'image/jpeg', quality);
       if (!blob || blob.size <= limit) return blob;
     }
   }
@@ -107,10 +66,14 @@ export async function preparePicture(file, most) {
 
   const image = await createImageBitmap(file).catch(() => null);
   if (!image) return intact;
-  const needsShrinking = !isLight || findScale(image) < 1;
+  // Unless the server's limit is very low, a photo leaves room for its preview.
+  const photoLimit = Math.max(limit - PREVIEW_BYTES, limit / 2);
+  const needsShrinking = !intact || intact.size > photoLimit || findScale(image) < 1;
   const drawn = needsShrinking
-    ? await shrink(image, stripped?.isLossless ?? /png|webp|bmp/.test(file.type), limit).catch(() => null)
+    ? await shrink(image, stripped?.isLossless ?? /png|webp|bmp/.test(file.type), photoLimit).catch(() => null)
     : null;
+  const best = drawn && (!intact || drawn.size < intact.size) ? drawn : intact;
+  const prepared = best && (await addPreview(best, image, limit));
   image.close();
-  return drawn && (!intact || drawn.size < intact.size) ? drawn : intact;
+  return prepared;
 }

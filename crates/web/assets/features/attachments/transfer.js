@@ -17,7 +17,7 @@ const PATIENCE = 60_000;
 
 /**
  * @typedef {object} Options
- * @property {{ key: string, body: Blob }} [upload] makes it a `POST` under an idempotency key
+ * @property {{ key: string, body: Blob, method?: string }} [upload] makes it a `POST`, or another change, under an idempotency key
  * @property {AbortSignal} [signal]
  * @property {(part: number) => void} [onProgress] gets a number from 0 to 1
  * @property {() => void} [onSetback] is called after each try that has failed
@@ -46,7 +46,7 @@ export function createTransfer(session, link) {
         if (isOver() || isInVain || Date.now() - movedAt > patience) http.abort();
       }, WATCH);
       if (signal) signal.onabort = () => http.abort();
-      http.open(upload ? 'POST' : 'GET', site + path);
+      http.open(upload ? (upload.method ?? 'POST') : 'GET', site + path);
       http.responseType = 'blob';
       const login = new TextEncoder().encode(`${session.me}:${session.login.account?.secret}`);
       http.setRequestHeader('Authorization', `Basic ${btoa(String.fromCharCode(...login))}`);
@@ -96,11 +96,11 @@ export function createTransfer(session, link) {
   }
 
   /**
-   * The bytes of a message's file, or why there are none.
-   * @param {number} id @param {AbortSignal} [signal] @param {Options['onProgress']} [onProgress] @returns {Promise<Blob | string>}
+   * The bytes of a message's file, or why there are none. With `wantsPreview`, those of its preview if it has one.
+   * @param {number} id @param {Pick<Options, 'signal' | 'onProgress'> & { wantsPreview?: boolean }} options @returns {Promise<Blob | string>}
    */
-  async function download(id, signal, onProgress) {
-    const http = await request(`/files/${id}`, { signal, onProgress });
+  async function download(id, { wantsPreview, ...options }) {
+    const http = await request(`/files/${id}${wantsPreview ? '?preview' : ''}`, options);
     if (http?.status === 200) return http.response;
     return http ? 'This file does not exist any more.' : 'No server answers.';
   }
