@@ -125,6 +125,8 @@ type Reaction = { kind: string; names: string[]; others: number };
 type Attached = { bytes: number; type: string; name: string };
 /** Messages whose pictures can be paged through, and the element that scrolls them. A pane is one. */
 type Gallery = { log?: { lines: { id: number }[]; about: Map<number, { file?: Attached }> }; part(id: 'log'): HTMLElement };
+/** The HTTP requests to the replicas. */
+type Transfer = ReturnType<typeof import('./assets/features/attachments/transfer.js').createTransfer>;
 /** What is known about a line. */
 type Known = {
   reactions: Reaction[];
@@ -250,8 +252,19 @@ type OnCallOptions = { room?: string; opensSettings?: boolean; order?: string; d
 type OnCallTab = { element: HTMLElement; open?(options: OnCallOptions): void; close?(): void; draw(): void };
 type JobHeartbeat = { name: string; timeout: string; reportedAt: number; isDown: boolean };
 
-/** An account as `people` and `whois` describe it. `pausedUntil` is 0 unless its notifications are paused. */
-type Person = { name: string; displayName: string; isAdmin: boolean; isSuspended: boolean; pausedUntil: number };
+/** An account as `people` and `whois` describe it. */
+type Person = {
+  name: string;
+  displayName: string;
+  isAdmin: boolean;
+  isSuspended: boolean;
+  /** It is 0 unless its notifications are paused. */
+  pausedUntil: number;
+  /** The hash of its picture. It is empty if there is none, and missing until that is known. */
+  picture?: string;
+  /** `until` is `Infinity` if it has no end. */
+  status?: { text: string; until: number };
+};
 /** Daily quiet hours. `from` and `until` are times of day as `HH:MM` in the time zone `zone`. */
 type QuietHours = { from: string; until: string; zone: string };
 /** The pinned messages of a room as of the time `savedAt`, and who may set its topic. */
@@ -356,7 +369,7 @@ type Row = {
 } & HTMLElement;
 type Field = HTMLInputElement | HTMLTextAreaElement;
 /** What a suggestion puts into its field, and its name, if that is another. */
-type Choice = [text: string, name?: string];
+type Choice = [text: string, name?: string, availability?: string];
 /** The elements of the page by their ids. */
 type Page = { [id: string]: Row; problem: Row & { timer?: number } } & {
   message: HTMLTextAreaElement;
@@ -365,7 +378,7 @@ type Page = { [id: string]: Row; problem: Row & { timer?: number } } & {
   manual: HTMLTemplateElement;
   more: HTMLDetailsElement;
   waitingactions: HTMLDetailsElement;
-} & Record<'name' | 'password' | 'open' | 'query' | 'file' | 'broadcast', HTMLInputElement> &
+} & Record<'name' | 'password' | 'open' | 'query' | 'file' | 'facefile' | 'broadcast', HTMLInputElement> &
   Record<'open' | 'message', { oninput(event?: Event): void }> &
   Record<'in' | 'up' | 'company' | 'notify' | 'testpush' | 'asfile', HTMLButtonElement> &
   Record<'room' | 'account' | 'picture', HTMLDialogElement> &

@@ -77,6 +77,12 @@ fn the_web_client_preserves_the_content_of_pictures() {
 
 #[test]
 #[ignore = "needs Chromium"]
+fn a_browser_shows_faces_statuses_and_the_previews_of_photos() {
+    browse("chat/faces.mjs");
+}
+
+#[test]
+#[ignore = "needs Chromium"]
 fn the_web_client_removes_the_location_from_videos() {
     browse("chat/videos.mjs");
 }

@@ -15,7 +15,7 @@ const ESCAPES = /\x1b(?:\[[0-?]*[ -/]*[@-~]|\][^\x07\x1b]*(?:\x07|\x1b\\)?|[ -/]
 const CONTROL = /[\0-\x08\n-\x1f\x7f-\x9f]/;
 
 /** How many fields these have. The last one takes the rest of the line. @type {Record<string, number>} */
-const FIELDS = { msg: 6, past: 6, event: 6, chat: 7, room: 5, incident: 6, incident_details: 6, person: 6, profile: 3, activity_message: 6, activity_root: 4, err: 3, retry: 3, note: 3, bye: 3 };
+const FIELDS = { msg: 6, past: 6, event: 6, chat: 7, room: 5, incident: 6, incident_details: 6, person: 6, status: 4, profile: 3, activity_message: 6, activity_root: 4, err: 3, retry: 3, note: 3, bye: 3 };
 
 /** A line of the server, without its key: its first word, and all its fields. @param {string} line */
 export function read(line) {

@@ -19,6 +19,7 @@ import { canNotify } from '../features/notifications/browser-push.js';
 import { Notes } from '../features/notifications/notes.js';
 import { setUpOnCall } from '../features/oncall/interface.js';
 import { setUpRoomCards } from '../features/oncall/room-cards.js';
+import { setUpFaces } from '../features/people/faces.js';
 import { setUpPins } from '../features/pins/panel.js';
 import { setUpThreadPanel } from '../features/threads/panel.js';
 import { drawAvatars } from '../widgets/avatar.js';
@@ -85,6 +86,7 @@ export function setUpApp(talk, connection, changed) {
   const [chatPane, threadPane] = [new Pane(talk, false), new Pane(talk, true)];
   const transfer = createTransfer(talk, link);
   const files = setUpFiles(talk, transfer.download, acts);
+  const tidyFaces = setUpFaces(talk, transfer);
   const attaching = setUpAttaching(talk, [chatPane, threadPane], transfer, acts);
   const drawOutbox = setUpOutboxBar(talk, acts, isInSight);
   const message = setUpMessage(talk, chatPane, tab, acts, attaching, erase);
@@ -106,6 +108,7 @@ export function setUpApp(talk, connection, changed) {
 
   function draw() {
     drawTheme();
+    tidyFaces();
     drawCompanyLogin();
     const isLink = drawLinkPage();
     const isApp = !isLink && Boolean(talk.login.account?.isKnown);

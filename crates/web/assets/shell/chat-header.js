@@ -2,8 +2,6 @@
 // What introduces the open chat: the bar above it, and the row before its first message.
 
 import { inside } from '../connection/wire.js';
-import { describeAbsence } from '../features/oncall/wording.js';
-import { describePause } from '../store/people/quiet-hours.js';
 import { readInline } from '../store/text/inline.js';
 import { chatIcon, drawChatLabel } from '../widgets/chat-label.js';
 import { $, el, made, put } from '../widgets/dom.js';
@@ -23,12 +21,11 @@ export function drawChatHeader(talk) {
   const isRoom = open.startsWith('#');
   drawChatLabel($('title').firstChild, talk, open);
   drawTopic($('topic'), talk.chats.get(open)?.topic ?? '');
+  put($('availability'), isRoom ? '' : talk.availability.describe(open));
   const count = here?.people.filter((person) => person.isHere).length;
   const presence = `${talk.logs.get(open)?.isUnmet(talk.me) ? 'new account, ' : ''}${online.has(open) ? 'online' : 'offline'}`;
-  const pause = isRoom ? '' : describePause(talk.people.get(open), Date.now());
-  const absence = describeAbsence(talk.absences.endOf(open), Date.now());
-  put($('here'), isRoom ? `${count ?? 0} online` : [presence, pause && 'paused', absence && 'absent'].filter(Boolean).join(' · '));
-  $('here').title = [pause, absence].filter(Boolean).join('\n');
+  const pause = !isRoom && talk.people.get(open).pausedUntil > Date.now();
+  put($('here'), isRoom ? `${count ?? 0} online` : [presence, pause && 'paused'].filter(Boolean).join(' · '));
   // Without a connection, nothing is known about the others.
   $('here').hidden = !talk.isIn || (isRoom && !here);
   $('here').classList.toggle('online', isRoom ? Boolean(count) : online.has(open));

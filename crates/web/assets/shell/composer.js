@@ -223,9 +223,14 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
     if (word[0] === '#') return show(findRooms(talk, word));
     const everybody = talk.directory.everyone.filter((name) => name.startsWith(begun));
     /** @type {(name: string) => Choice} */
-    const toChoice = (name) => [`@${name}`, everybody.includes(name) ? 'Notifies all members' : talk.people.get(name).displayName];
+    const toChoice = (name) =>
+      everybody.includes(name)
+        ? [`@${name}`, 'Notifies all members']
+        : [`@${name}`, talk.people.get(name).displayName, talk.availability.describe(name)];
     // A slip must not alert the whole room: `@all` and its synonyms come last.
-    talk.search.people(begun, (names) => show([...names.filter((name) => !everybody.includes(name)), ...everybody].map(toChoice)));
+    const showPeople = (/** @type {string[]} */ names) =>
+      show([...names.filter((name) => !everybody.includes(name)), ...everybody].map(toChoice));
+    talk.search.people(begun, (names) => talk.availability.follow(names, showPeople));
   });
   return { addDraft, answer, correct, draw };
 }

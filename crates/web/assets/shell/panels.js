@@ -12,8 +12,6 @@ import { $, around, button, counting, el, put, said, sync } from '../widgets/dom
 import { mayManageIntegrations, openIntegrations } from '../features/integrations/dialog.js';
 import { canNotify, needsInstalling } from '../features/notifications/browser-push.js';
 import { drawName } from '../widgets/person-name.js';
-import { describeAbsence } from '../features/oncall/wording.js';
-import { describePause } from '../store/people/quiet-hours.js';
 import { setUpProfileSettings } from '../features/people/settings.js';
 import { askForPeople, askForTopic } from './room-questions.js';
 import { addressOf, exactly } from '../connection/wire.js';
@@ -199,7 +197,7 @@ export function setUpPanels(talk, acts) {
     const topic = talk.chats.get(name)?.topic ?? '';
     drawChatLabel($('roomname'), talk, name);
     put($('access'), isPrivate ? 'Make public' : 'Make private');
-    const state = [talk.presence.online.has(name) ? 'Online' : 'Offline', !isRoom && describePause(talk.people.get(name), Date.now())];
+    const state = [talk.presence.online.has(name) ? 'Online' : 'Offline', !isRoom && talk.availability.describe(name)];
     put($('about'), isRoom ? describeAccess(talk, name) : state.filter(Boolean).join(' · '));
     put($('membercount'), counting(all, 'member'));
     drawTopic($('fulltopic'), topic || 'No topic yet');
@@ -217,11 +215,11 @@ export function setUpPanels(talk, acts) {
     sync($('members'), isRoom ? people.map((person) => ({ key: person.name, ...person })) : [], make, (node, person) => {
       node.className = person.isHere ? 'online' : '';
       const details = talk.people.get(person.name);
-      const pause = describePause(details, Date.now());
-      const absence = describeAbsence(talk.absences.endOf(person.name), Date.now());
+      const pause = details.pausedUntil > Date.now();
+      const absence = talk.absences.endOf(person.name);
       drawName(node.firstChild.lastChild, details);
       put(node.children[1], [person.isOwner && 'owner', talk.traits.isBot(person.name) && 'bot', details.isSuspended ? 'suspended' : person.isHere ? 'online' : 'offline', pause && 'paused', absence && 'absent'].filter(Boolean).join(' · '));
-      node.children[1].title = [pause, absence].filter(Boolean).join('\n');
+      node.children[1].title = talk.availability.describe(person.name);
       const canRemove = isOwner && !person.isOwner;
       if (canRemove && !node.children[2]) node.append(button('Remove', { className: 'bad quiet', value: person.name, ariaLabel: `Remove ${person.name}` }));
       else if (!canRemove) node.children[2]?.remove();

@@ -10,6 +10,8 @@ import { Incidents } from '../features/oncall/incidents.js';
 import { SavedOnCall } from '../features/oncall/saved-copy.js';
 import { Schedule } from '../features/oncall/schedule.js';
 import { Absences } from '../features/people/absences.js';
+import { Availability } from '../features/people/availability.js';
+import { listStatusKinds } from '../features/people/status.js';
 import { Pins } from '../features/pins/pins.js';
 import { Store } from '../store/talk.js';
 
@@ -20,6 +22,7 @@ export class Talk extends Store {
   schedule = new Schedule(this);
   savedOnCall = new SavedOnCall(this);
   absences = new Absences(this);
+  availability = new Availability(this);
   pictures = new PictureCache();
   pins = new Pins(this);
 
@@ -35,6 +38,7 @@ export class Talk extends Store {
   }
 
   #defineFeatureActions() {
+    this.outbox.define(listStatusKinds(this));
     this.outbox.define({ ...this.pins.kinds, ...listIncidentKinds(this.incidents, (text) => this.showNotice(text)) });
   }
 
@@ -86,6 +90,11 @@ export class Talk extends Store {
   /** @type {Store['onMessage']} */
   onMessage(line) {
     for (const feature of [this.incidents, this.incidents.cards, this.schedule]) feature.onMessage(line);
+  }
+
+  /** @type {Store['onSent']} */
+  onSent(line) {
+    this.availability.onSent(line);
   }
 
   /** @type {Store['onEvent']} */

@@ -2,8 +2,8 @@
 // What the page stores in the browser. Never a password.
 //
 // For all pages: name, ticket, addresses of the replicas, chats marked as unread, whether to notify, whether the cluster may push, the
-// newest lines of chats, pins, display names, the outbox, the cluster's id, the drafts of closed pages. For one page, until it is closed:
-// drafts, and the account to which they belong.
+// newest lines of chats, pins, display names, faces, the outbox, the cluster's id, the drafts of closed pages. For one page, until it is
+// closed: drafts, and the account to which they belong.
 
 const MINE = 'plainsong.';
 

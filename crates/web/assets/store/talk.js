@@ -110,10 +110,14 @@ typing = new Typing(this);
       threads,
       getPlace: () => ({ open: this.open, me: this.me }),
       showNotice: (text) => this.showNotice(text),
-      onSent: (line) => warnAboutMentions(this, line),
+      onSent: (line) => {
+        warnAboutMentions(this, line);
+        this.onSent(line);
+      },
       onEdited: (before, after) => search.checkEdit(before, after),
     });
     outbox.define({ ...messages.kinds, ...threads.kinds, ...listChatKinds({ alerts, chats, directory, unreadMarks }) });
+    outbox.define(this.profile.kinds);
     return messages;
   }
 
@@ -395,6 +399,8 @@ owner: `${whom} owns the room now`,
   }
   /** @type {(line: Line) => void} */
   onMessage() {}
+  /** A message from this page is stored. @type {(line: Line) => void} */
+  onSent() {}
   /** Returns whether the event concerns only a feature. @type {(event: string[]) => boolean} */
   onEvent() {
     return false;

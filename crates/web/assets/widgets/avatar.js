@@ -1,5 +1,5 @@
 // @ts-check
-// Avatars: a person's initials on a colour. Any view can create one, and all are updated here when names arrive.
+// Avatars: a person's picture, or else their initials on a colour. Any view can create one, and all are updated here when those arrive.
 
 import { PAGER } from '../connection/wire.js';
 import { assignColours } from './colours.js';
@@ -10,9 +10,16 @@ const REMARK = /\s*[(|[].*|\s[-–—·/]\s.*/;
 
 /** @type {(name: string) => string} */
 let displayNameOf = () => '';
+/** Returns the URL of a person's picture, or an empty string. @type {(name: string) => string} */
+let faceOf = () => '';
 let colourOf = assignColours([]);
 /** The accounts from which the colours were assigned. @type {Set<string> | undefined} */
 let team;
+
+/** @param {typeof faceOf} find */
+export function useFaces(find) {
+  faceOf = find;
+}
 
 /** Returns the first letter of a name, and that of its last word: `anna.kim` gives `AK`. @param {string} name */
 export function initialsOf(name) {
@@ -38,9 +45,18 @@ export function avatar(name) {
   return element;
 }
 
+/** @param {HTMLElement} element @param {string} src */
+function paintFace(element, src) {
+  if ((element.firstElementChild?.getAttribute('src') ?? '') === src) return;
+  element.classList.toggle('has-face', Boolean(src));
+  element.replaceChildren(...(src ? [Object.assign(new Image(), { src, alt: '' })] : []));
+}
+
 /** @param {HTMLElement} element */
-function paint({ dataset, style }) {
+function paint(element) {
+  const { dataset, style } = element;
   const name = `${dataset.account}`;
+  paintFace(element, faceOf(name));
   const initials = initialsOf(displayNameOf(name) || name);
   const { ground, ink } = colourOf(name);
   if (dataset.initials !== initials) dataset.initials = initials;

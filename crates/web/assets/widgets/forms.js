@@ -52,4 +52,5 @@ export function showRequestForm(title, action, parts, send) {
     if (!problem) dialog.close();
     return problem;
   });
+  return dialog;
 }

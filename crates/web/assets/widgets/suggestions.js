@@ -82,7 +82,7 @@ export function listChoices(field, take, columns) {
     // A row keeps its mark when more choices come.
     sync(
       list,
-      choices.map(([key, name = '']) => ({ key, name })),
+      choices.map(([key, name = '', availability = '']) => ({ key, name, availability })),
       ({ key }) =>
         el(
           'p',
@@ -90,10 +90,12 @@ export function listChoices(field, take, columns) {
           key,
           ' ',
           el('small', { dir: 'auto' }),
+          el('small', { className: 'availability' }),
         ),
-      (row, { name }) => {
+      (row, { name, availability }) => {
         row.title = name;
-        put(row.lastChild, name);
+        put(row.children[0], name);
+        put(row.lastChild, availability);
       },
     );
     mark();

@@ -1,5 +1,5 @@
 // @ts-check
-// The admin panel's list of people, with the buttons that suspend an account and reset its password.
+// The admin panel's list of people, with the buttons that suspend an account, reset its password and remove its picture.
 
 import { drawName } from '../../widgets/person-name.js';
 import { describeLabel } from '../../store/people/traits.js';
@@ -72,23 +72,30 @@ export function makePeopleTab(talk, { changed, fail }) {
     if (report.firstChild) report.focus();
   }
 
+  /** @param {string} name */
+  async function removePicture(name) {
+    if (!(await confirmLoss(`Remove the picture of ${name}?`, 'Remove', 'They can choose another one.'))) return;
+    fail((await talk.outbox.submit({ kind: 'face', chat: name })).problem);
+  }
+
   /** @param {{ key: string }} person */
   function makeRow({ key: name }) {
     const reset = button('Reset password', { ariaLabel: `Reset password of ${name}`, onclick: () => askForReset(talk, name, changed) });
     const suspend = button('', { onclick: () => toggleSuspension(name) });
+    const picture = button('Remove picture', { ariaLabel: `Remove picture of ${name}`, onclick: () => removePicture(name) });
     return el(
       'li',
       {},
       avatar(name),
       el('div', {}, said('span', 'name', ''), el('small')),
-      el('span', { className: 'buttons' }, reset, suspend),
+      el('span', { className: 'buttons' }, picture, reset, suspend),
     );
   }
 
   /** @param {Row} row @param {{ key: string }} person */
   function updateRow({ children: [, text, buttons] }, { key: name }) {
     const person = talk.people.get(name);
-    const [reset, suspend] = buttons.children;
+    const [picture, reset, suspend] = buttons.children;
     drawName(text.firstChild, person);
     const kind = talk.traits.isBot(name) ? 'bot' : talk.traits.has(name, 'newcomer') && 'never signed in';
     put(
@@ -104,8 +111,10 @@ export function makePeopleTab(talk, { changed, fail }) {
         .join(' · '),
     );
     // Only the operator resets or suspends an admin.
-    buttons.hidden = person.isAdmin;
-    reset.hidden = person.isSuspended;
+    suspend.hidden = person.isAdmin;
+    reset.hidden = person.isAdmin || person.isSuspended;
+    picture.hidden = !person.picture;
+    buttons.hidden = person.isAdmin && !person.picture;
     put(suspend, person.isSuspended ? 'Resume' : 'Suspend');
     suspend.ariaLabel = `${suspend.textContent} ${name}`;
   }

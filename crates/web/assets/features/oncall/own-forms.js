@@ -15,10 +15,10 @@ import { describePeriod, named, toLocalInput } from './wording.js';
 const COVERS_SHOWN = 8;
 
 /** Returns the value of a `date` field for the day that is so many after today. @param {number} days */
-const dayInput = (days) => toLocalInput(new Date().setHours(12 + 24 * days, 0, 0, 0)).slice(0, 10);
+export const dayInput = (days) => toLocalInput(new Date().setHours(12 + 24 * days, 0, 0, 0)).slice(0, 10);
 
 /** @param {Talk} talk @param {(Shift & { room: string })[]} covers @param {string} absent */
-function describeCovers(talk, covers, absent) {
+export function describeCovers(talk, covers, absent) {
   if (!covers.length) return [hint(`${absent === talk.me ? 'You have' : `${named(absent)} has`} no shifts on these days.`)];
   const uncovered = covers.filter(({ name }) => name === absent);
   const rows = [...uncovered, ...covers.filter(({ name }) => name !== absent)]

@@ -1,10 +1,13 @@
 // @ts-check
-// The parts of the account's dialog for the display name, pauses, quiet hours and password resets, and their notices outside it.
+// The parts of the account's dialog for the status, picture, display name, pauses, quiet hours and password resets, and their notices.
 
 import { inside } from '../../connection/wire.js';
 import { showRequestForm, textField } from '../../widgets/forms.js';
 import { $, counting, el, put, sync } from '../../widgets/dom.js';
 import { describePause, tomorrowMorning } from '../../store/people/quiet-hours.js';
+import { cropFace } from './crop.js';
+import { askForStatus } from './status-form.js';
+import { NO_STATUS, readOwnStatus, saveOwnStatus } from './status.js';
 
 const ownZone = () => Intl.DateTimeFormat().resolvedOptions().timeZone;
 
@@ -56,11 +59,26 @@ function askForQuietHours(talk) {
 
 /** Returns the function that draws the settings and the notices. @param {Talk} talk @param {Acts} acts */
 export function setUpProfileSettings(talk, { changed, fail }) {
+  $('editstatus').onclick = () => askForStatus(talk);
+  $('chooseface').onclick = () => $('facefile').click();
+  $('facefile').onchange = async () => {
+    const file = $('facefile').files?.[0];
+    if (file) fail(await cropFace(talk, file));
+    $('facefile').value = '';
+  };
   $('editname').onclick = () => askForDisplayName(talk);
   $('editquiet').onclick = () => askForQuietHours(talk);
   $('pausehour').onclick = async () => fail(await talk.profile.pause('1h'));
   $('pauseday').onclick = async () => fail(await talk.profile.pause(new Date(tomorrowMorning(Date.now())).toISOString()));
-  // These two buttons disappear, so each passes the focus on.
+  // These buttons disappear, so each passes the focus on.
+  $('clearstatus').onclick = async () => {
+    $('editstatus').focus();
+    fail(await saveOwnStatus(talk, NO_STATUS));
+  };
+  $('removeface').onclick = async () => {
+    $('chooseface').focus();
+    fail((await talk.outbox.submit({ kind: 'face', chat: talk.me })).problem);
+  };
   $('resume').onclick = async () => {
     $('pausehour').focus();
     fail(await talk.profile.pause(''));
@@ -86,6 +104,9 @@ export function setUpProfileSettings(talk, { changed, fail }) {
     put($('resetnotice').firstChild, announceResets(unseen));
     if (!$('account').open) return;
 
+    put($('ownstatus'), talk.availability.describe(talk.me) || 'Such as a meeting or a holiday');
+    $('clearstatus').hidden = !readOwnStatus(talk).text;
+    $('removeface').hidden = !talk.people.get(talk.me).picture;
     put($('ownname'), profile.displayName || 'None yet');
     put($('pausestate'), pause ? `${pause}.` : '');
     $('resume').hidden = profile.pausedUntil <= now;

@@ -1,5 +1,5 @@
 // @ts-check
-// A cache of other accounts' display names and states. Pure.
+// A cache of other accounts' display names, pictures and states. Pure.
 //
 // No event reports a change of these. Views read the cache while they draw, and whatever they find missing or old is looked up
 // afterwards, in batches.
@@ -18,9 +18,23 @@ const STORED_MAX = 300;
 /** A search for suggestions reads at most this many pages of `people`. */
 const SEARCH_PAGES_MAX = 3;
 
-/** Parses a `person` line. @param {string[]} fields @returns {Person} */
-function parsePerson([, name, role, state, pausedUntil, displayName = '']) {
-  return { name, displayName, isAdmin: role === 'admin', isSuspended: state === 'suspended', pausedUntil: Date.parse(pausedUntil) || 0 };
+/** Parses the reply to `whois` or `people`. @param {string[][]} data */
+function parsePeople(data) {
+  /** @type {Map<string, Person>} */
+  const people = new Map();
+  for (const [word, name, ...fields] of data) {
+    const person = people.get(name);
+    if (word === 'person') people.set(name, parsePerson(name, fields));
+    if (word === 'picture' && person) person.picture = fields[0];
+    if (word === 'status' && person) person.status = { until: Date.parse(fields[0]) || Infinity, text: fields[1] };
+  }
+  return people;
+}
+
+/** @param {string} name @param {string[]} fields @returns {Person} */
+function parsePerson(name, [role, state, until, displayName = '']) {
+  const pausedUntil = Date.parse(until) || 0;
+  return { name, displayName, isAdmin: role === 'admin', isSuspended: state === 'suspended', pausedUntil, picture: '' };
 }
 
 /** @param {string} name @returns {Person} */
@@ -32,7 +46,7 @@ export class People {
   /** The names for the next lookups. @type {Set<string>} */
   wanted = new Set();
   isAsking = false;
-  /** Grows whenever a display name changes. */
+  /** Grows whenever a display name or a picture changes. */
   version = 0;
 
   /** @param {Store} talk */
@@ -112,13 +126,16 @@ export class People {
 
   /** Stores the reply to a `whois`. Names without an answer count as fresh too, so they are not asked for in a loop. @param {string[]} names @param {Reply} reply */
   onLookup(names, { code, data }) {
-    const found = new Map(data.map(parsePerson).map((person) => [person.name, person]));
-    this.update(names.map((name) => found.get(name) ?? unknownPerson(name, code ? this.peek(name) : '')));
+    const found = parsePeople(data);
+    const makeMissing = (/** @type {string} */ name) =>
+      code ? (this.cache.get(name)?.person ?? unknownPerson(name)) : { ...unknownPerson(name), picture: '' };
+    for (const name of names) this.wanted.delete(name);
+    this.update(names.map((name) => found.get(name) ?? makeMissing(name)));
   }
 
-  /** Stores the `person` lines of a reply, and returns their people. @param {string[][]} data */
+  /** Stores the reply to `people`, which has no statuses, and returns its people. @param {string[][]} data */
   learn(data) {
-    const people = data.map(parsePerson);
+    const people = [...parsePeople(data).values()].map((person) => ({ ...person, status: this.cache.get(person.name)?.person.status }));
     this.update(people);
     return people;
   }
@@ -127,9 +144,9 @@ export class People {
   update(people) {
     const { keep, me, now } = this.talk;
     const hasNewName = people.some(({ name, displayName }) => displayName !== this.peek(name));
-    this.version += Number(hasNewName);
+    const hasNewPicture = people.some(({ name, picture }) => picture !== this.cache.get(name)?.person.picture);
+    this.version += Number(hasNewName || hasNewPicture);
     for (const person of people) {
-      this.wanted.delete(person.name);
       this.cache.delete(person.name);
       this.cache.set(person.name, { person, fetchedAt: now });
     }
@@ -148,8 +165,9 @@ export class People {
       talk.ask(
         ['people', ...(after ? [`>${after}`] : []), text],
         ({ data, fields }) => {
-          if (data.length) found(this.learn(data).map(({ name }) => name));
-          if (fields?.[3] && data.length < BATCH && pagesLeft > 1) askFrom(fields[3], pagesLeft - 1);
+          const names = this.learn(data).map(({ name }) => name);
+          if (names.length) found(names);
+          if (fields?.[3] && names.length < BATCH && pagesLeft > 1) askFrom(fields[3], pagesLeft - 1);
         },
         { isOnce: true },
       );

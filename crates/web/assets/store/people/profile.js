@@ -1,12 +1,20 @@
 // @ts-check
-// This account's own profile: its display name, role, pause, quiet hours and password resets. Pure, except that it reads the date.
+// This account's own profile: its display name, status, role, pause, quiet hours and password resets. Pure, except that it reads the date.
 
 import { asDisplayName, checkDisplayName } from '../names.js';
 import { isQuiet, parseQuietHours, printQuietHours } from './quiet-hours.js';
-import { submit } from './requests.js';
+import { explain } from './requests.js';
 
 /** A device announces resets only if the newest is more recent than this. The settings always list them. */
 const ANNOUNCED_FOR = 30 * 86_400_000;
+
+/** The outbox's descriptions of a change, by its setting. @type {Texts} */
+const CHANGES = {
+  name: 'Change your display name',
+  status: 'Change your status',
+  pause: 'Change your pause',
+  quiet: 'Change your quiet hours',
+};
 
 export class Profile {
   displayName = '';
@@ -21,6 +29,19 @@ export class Profile {
   /** @param {Store} talk */
   constructor(talk) {
     this.talk = talk;
+  }
+
+  /** The outbox's row for the settings. @returns {Record<string, ActionKind>} */
+  get kinds() {
+    return {
+      profile: {
+        describe: ({ value = '' }) => CHANGES[value],
+        explain: (reply) => explain(reply),
+        listLanes: () => ['profile'],
+        toRequest: ({ value = '', fields = [] }) => ['profile', value, ...fields],
+        onDone: (action, reply, { isAwaited }) => isAwaited || this.fetch(),
+      },
+    };
   }
 
   /** Fetches the profile. @param {() => void} [done] is also called if no reply comes */
@@ -46,8 +67,8 @@ export class Profile {
     this.quietHours = parseQuietHours(settings.get('quiet') ?? '');
     this.resets = data.filter(([word]) => word === 'reset').map(([, by, time]) => ({ by, time: Date.parse(time) }));
     people.update([{ ...people.get(me), displayName: this.displayName, isAdmin: this.isAdmin, pausedUntil: this.pausedUntil }]);
-    // Only the server tells when the quiet hours end.
-    if (this.quietHours) people.refresh([me]);
+    // Only `whois` has the picture, the status, and the end of the quiet hours.
+    people.refresh([me]);
   }
 
   /** Whether notifications are held back, by a pause or by the quiet hours. */
@@ -55,9 +76,10 @@ export class Profile {
     return this.pausedUntil > now || Boolean(this.quietHours && isQuiet(this.quietHours, now));
   }
 
-  /** Changes a setting, and resolves with the reason if that has failed. @param {string} what @param {string} value */
-  async set(what, value) {
-    const { problem } = await submit(this.talk, ['profile', what, value]);
+  /** Changes a setting, and resolves with the reason if that has failed. @param {string} what @param {string[]} fields */
+  async set(what, ...fields) {
+    const { problem } = await this.talk.outbox.submit({ kind: 'profile', chat: '', value: what, fields });
+    if (!problem && what === 'status') this.talk.people.lookUp([this.talk.me]);
     if (!problem && this.talk.isIn) await new Promise((resolve) => this.fetch(() => resolve('')));
     return problem;
   }
