@@ -152,7 +152,7 @@ pub use storage::keys::{IdempotencyRecord, KeyStorage, OPERATOR};
 pub use storage::links::LinkStorage;
 pub use storage::mailboxes::{HistoryPage, HistoryPosition, MailboxItem, MailboxStorage, Received};
 pub use storage::members::{MemberStorage, UnreadKind, UnreadTally};
-pub use storage::messages::{Envelope, MessageStorage};
+pub use storage::messages::{Envelope, MessageRecord, MessageStorage, RecordVisitor};
 pub use storage::names::{AccountNames, NameChanges, NamesSnapshot, NetNameChanges};
 pub use storage::profiles::ProfileStorage;
 pub use storage::retention::{AgreedTime, Delivery, RetentionStorage};

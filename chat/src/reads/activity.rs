@@ -5,18 +5,20 @@ use std::collections::{BTreeMap, BinaryHeap};
 
 use bytes::BytesMut;
 
+use crate::limits::QUERY_PAGE_MESSAGES;
 use crate::requests::choices::has_blocked;
-use crate::requests::threads::links::find_root;
+use crate::requests::threads::links::KnownLinks;
 use crate::{
-    AccountId, ActivityRequest, DataLine, IdRange, ItemCause, ItemRecord, Message, MessageId, Name, Storage, Text,
-    shorten,
+    AccountId, ActivityRequest, DataLine, HistoryPage, IdRange, ItemCause, ItemRecord, Message, MessageId,
+    MessageRecord, Name, Storage, Text, shorten,
 };
 
-/// The work after which a query ends, in rows that are read.
+/// The work after which a query ends, in messages that are examined and links that are followed.
 const WORK_MAX: usize = 1_000;
-/// The work that is counted for each message that is examined, and in addition for each that is returned.
-const WORK_PER_CANDIDATE: usize = 4;
-const WORK_PER_ITEM: usize = 16;
+/// The most items of one query. A connection holds their lines until its client has taken them.
+const ITEMS_MAX: usize = 50;
+/// How many rows of an index are read at a time, at most. A room's index begins with one, because most rooms contribute none.
+const ROWS_MAX: usize = 64;
 /// The most bytes that are shown of an item's text, and of its root.
 const TEXT_BYTES_MAX: usize = 400;
 const ROOT_BYTES_MAX: usize = 120;
@@ -67,28 +69,60 @@ enum Source {
     Mentions(AccountId),
 }
 
-/// The newest unvisited message of each source, with the smallest id that the source may return.
+/// How to read the next rows of a source: the smallest id that it may return, and the number of rows.
+type Continuation = (MessageId, usize);
+
+/// Merges the sources. Each has its newest unvisited messages here, and the last of those says how to continue.
 #[derive(Default)]
-struct Merge(BinaryHeap<(MessageId, Source, MessageId)>);
+struct Merge {
+    newest: BinaryHeap<(MessageId, Source, Option<Continuation>)>,
+    /// The account's records about the messages in `newest`.
+    records: BTreeMap<MessageId, ItemRecord>,
+}
+
+/// A message that may be an item.
+struct Candidate {
+    id: MessageId,
+    /// Whether an index of mentions has it.
+    is_mentioned: bool,
+    record: Option<ItemRecord>,
+}
 
 impl Merge {
-    fn add<S: Storage>(&mut self, storage: &S, source: Source, range: IdRange) -> Result<(), S::Error> {
-        let newest = match source {
-            Source::Records(account) => storage.item_records(account, range, 1)?.pop().map(|record| record.id),
-            Source::Mentions(of) => storage.mentions(of, range, 1)?.pop(),
+    fn add<S: Storage>(&mut self, storage: &S, source: Source, range: IdRange, rows: usize) -> Result<(), S::Error> {
+        let ids = match source {
+            Source::Records(account) => {
+                let records = storage.item_records(account, range, rows)?;
+                self.records.extend(records.iter().map(|record| (record.id, *record)));
+                records.iter().map(|record| record.id).collect()
+            }
+            Source::Mentions(of) => storage.mentions(of, range, rows)?,
         };
-        self.0.extend(newest.map(|id| (id, source, range.from)));
+        let continuation = (range.from, ROWS_MAX.min(4 * rows));
+        self.newest
+            .extend(ids.into_iter().zip(1..).map(|(id, row)| (id, source, (row == rows).then_some(continuation))));
         Ok(())
     }
 
-    /// Takes the newest message, and returns whether an index of mentions has it.
-    fn take<S: Storage>(&mut self, storage: &S) -> Result<Option<(MessageId, bool)>, S::Error> {
-        let Some(&(newest, first, _)) = self.0.peek() else { return Ok(None) };
-        while let Some(&(_, source, from)) = self.0.peek().filter(|(id, ..)| *id == newest) {
-            self.0.pop();
-            self.add(storage, source, IdRange::new(from, newest.previous()))?;
+    /// Takes up to `count` messages, the newest first.
+    fn take<S: Storage>(&mut self, storage: &S, count: usize) -> Result<Vec<Candidate>, S::Error> {
+        let mut taken = Vec::with_capacity(count);
+        while taken.len() < count
+            && let Some(&(id, first, _)) = self.newest.peek()
+        {
+            while let Some(&(_, source, continuation)) = self.newest.peek().filter(|(next, ..)| *next == id) {
+                self.newest.pop();
+                if let Some((from, rows)) = continuation {
+                    self.add(storage, source, IdRange::new(from, id.previous()), rows)?;
+                }
+            }
+            taken.push(Candidate {
+                id,
+                is_mentioned: matches!(first, Source::Mentions(_)),
+                record: self.records.remove(&id),
+            });
         }
-        Ok(Some((newest, matches!(first, Source::Mentions(_)))))
+        Ok(taken)
     }
 }
 
@@ -98,36 +132,89 @@ pub(super) fn activity<S: Storage>(
     only_room: Option<AccountId>,
     ActivityRequest { range, limit, only_new }: ActivityRequest,
 ) -> Result<ActivityPage, S::Error> {
+    let limit = limit.min(ITEMS_MAX);
     let after = |id: MessageId| IdRange::new(range.from.max(id.next()), range.to);
+    let mut rooms = storage.rooms_of(account, usize::MAX)?;
+    rooms.retain(|(room, _)| only_room.is_none_or(|only| only == *room));
+    let marks = storage.seen_marks(&Vec::from_iter(rooms.iter().map(|(room, _)| *room)), account)?;
     let mut merge = Merge::default();
     let mut seen_marks = BTreeMap::new();
-    for (room, member) in storage.rooms_of(account, usize::MAX)? {
+    for ((room, member), mark) in rooms.into_iter().zip(marks) {
         let Some(newest) = storage.room(room)?.map(|room| room.newest) else { continue };
-        if newest < range.from || only_room.is_some_and(|only| only != room) {
-            continue;
-        }
-        let seen = storage.seen_mark(room, account)?.unwrap_or(member.read);
+        let seen = mark.unwrap_or(member.read);
         let skipped = if only_new { seen } else { MessageId(0) };
-        if newest > skipped {
+        if newest >= range.from && newest > skipped {
             seen_marks.insert(room, seen);
-            merge.add(storage, Source::Mentions(room), after(skipped.max(MessageId(member.joined))))?;
+            merge.add(storage, Source::Mentions(room), after(skipped.max(MessageId(member.joined))), 1)?;
         }
     }
-    let own = if only_new { after(seen_marks.values().min().copied().unwrap_or(MessageId::MAX)) } else { range };
-    merge.add(storage, Source::Mentions(account), own)?;
-    merge.add(storage, Source::Records(account), own)?;
+    let own = if only_new { after(oldest_unseen(storage, &seen_marks)?.previous()) } else { range };
+    merge.add(storage, Source::Mentions(account), own, limit / 2 + 1)?;
+    merge.add(storage, Source::Records(account), own, limit / 2 + 1)?;
 
     let mut search = Search { storage, account, only_new, seen_marks, work: 0 };
     let mut page = ActivityPage::default();
-    while page.items.len() < limit
-        && search.work < WORK_MAX
-        && let Some((id, is_mentioned)) = merge.take(storage)?
-    {
-        page.items.extend(search.examine(id, is_mentioned)?);
-        page.examined += 1;
-        page.next = (!merge.0.is_empty()).then_some(id);
+    let mut mailboxes = Vec::new();
+    while page.items.len() < limit && search.work < WORK_MAX && !merge.newest.is_empty() {
+        // The more candidates have failed, the more are taken at once.
+        let count = (limit - page.items.len()).max(page.examined - page.items.len()).min(QUERY_PAGE_MESSAGES);
+        let candidates = merge.take(storage, count)?;
+        let mut items = search.examine(&candidates)?;
+        let links = KnownLinks::read(storage, &Vec::from_iter(items.keys().copied()))?;
+        for (at, Candidate { id, .. }) in candidates.iter().enumerate() {
+            if let Some((mailbox, mut item)) = items.remove(id) {
+                item.root = Some(links.find_root(storage, *id, &mut search.work)?).filter(|root| root != id);
+                page.items.push(item);
+                mailboxes.push(mailbox);
+            }
+            search.work += 1;
+            page.examined += 1;
+            page.next = (at + 1 < candidates.len() || !merge.newest.is_empty()).then_some(*id);
+            if page.items.len() == limit || search.work >= WORK_MAX {
+                break;
+            }
+        }
     }
+    complete(storage, &mut page.items, &mailboxes)?;
     Ok(page)
+}
+
+/// Returns the oldest message that follows the seen mark of its room, or [`MessageId::MAX`]. The mark of a quiet room can be much older.
+fn oldest_unseen<S: Storage>(storage: &S, seen_marks: &BTreeMap<AccountId, MessageId>) -> Result<MessageId, S::Error> {
+    let mut by_age = Vec::from_iter(seen_marks.iter().map(|(room, mark)| (*mark, *room)));
+    by_age.sort_unstable();
+    let mut oldest = MessageId::MAX;
+    for (mark, room) in by_age {
+        if mark >= oldest {
+            break;
+        }
+        oldest = storage.history(room, None, HistoryPage::After(mark), 1)?.pop().map_or(oldest, |id| id.min(oldest));
+    }
+    Ok(oldest)
+}
+
+/// Adds the subjects of the replies, and shortens the texts. `mailboxes` has the recipient of each item.
+fn complete<S: Storage>(storage: &S, items: &mut [ActivityItem], mailboxes: &[AccountId]) -> Result<(), S::Error> {
+    let mut roots = Vec::from_iter(items.iter().filter_map(|item| item.root));
+    roots.sort_unstable();
+    roots.dedup();
+    storage.visit_records(&roots, &mut |id, record| {
+        let Some(root) = record else { return Ok(true) };
+        for (item, mailbox) in items.iter_mut().zip(mailboxes) {
+            if item.root == Some(id) && root.is_in(*mailbox) {
+                item.subject = Some((root.message.from.clone(), shorten(root.message.text.as_str(), ROOT_BYTES_MAX)));
+            }
+        }
+        Ok(true)
+    })?;
+    for ActivityItem { message: Message { text, .. }, is_mention, root, .. } in items {
+        // A reply mentions the author of its original. Without a record, only the text tells that from a name.
+        *is_mention = *is_mention && (root.is_none() || text.as_str().contains(['@', '＠']));
+        if text.as_str().len() > TEXT_BYTES_MAX {
+            *text = Text::from_stored(&shorten(text.as_str(), TEXT_BYTES_MAX));
+        }
+    }
+    Ok(())
 }
 
 struct Search<'a, S> {
@@ -140,40 +227,40 @@ struct Search<'a, S> {
 }
 
 impl<S: Storage> Search<'_, S> {
-    /// Returns the item for a message, if it is one of those that are wanted.
-    fn examine(&mut self, id: MessageId, is_mentioned: bool) -> Result<Option<ActivityItem>, S::Error> {
+    /// Returns the wanted items among the candidates, each with its recipient. They still lack their roots.
+    fn examine(&self, candidates: &[Candidate]) -> Result<BTreeMap<MessageId, (AccountId, ActivityItem)>, S::Error> {
         let Self { storage, account, only_new, .. } = *self;
-        self.work += WORK_PER_CANDIDATE;
-        let record = storage.item_record(account, id)?;
-        let (cause, is_seen) =
-            record.map_or((ItemCause::Mention, false), |ItemRecord { cause, is_seen, .. }| (cause, is_seen));
+        let promising = Vec::from_iter(candidates.iter().filter(|candidate| self.may_be_wanted(candidate)));
+        let mut item_records = promising.iter().map(|candidate| candidate.record);
+        let mut items = BTreeMap::new();
+        storage.visit_records(&Vec::from_iter(promising.iter().map(|candidate| candidate.id)), &mut |id, found| {
+            let record = item_records.next().flatten();
+            let Some(MessageRecord { message, from, to, .. }) = found.filter(|found| found.is_in(found.to)) else {
+                return Ok(true);
+            };
+            let Some(seen_mark) = self.seen_mark(&message.from, to)? else { return Ok(true) };
+            let is_new = record.is_none_or(|record| !record.is_seen) && id > seen_mark;
+            if (is_new || !only_new) && from != account && !has_blocked(storage, account, from)? {
+                let is_mention = record.is_none_or(|record| record.cause == ItemCause::Mention);
+                items.insert(id, (to, ActivityItem { message, is_mention, is_new, root: None, subject: None }));
+            }
+            Ok(true)
+        })?;
+        Ok(items)
+    }
+
+    /// Returns `false` if the indexes alone show that a candidate is not wanted.
+    fn may_be_wanted(&self, &Candidate { id, is_mentioned, record }: &Candidate) -> bool {
+        let Some(ItemRecord { to, cause, is_seen, .. }) = record else { return is_mentioned };
         let is_item = cause == ItemCause::Followed || cause == ItemCause::Mention && is_mentioned;
-        if !is_item || only_new && is_seen {
-            return Ok(None);
-        }
-        let Some((from, to)) = storage.sender_and_recipient(id)? else { return Ok(None) };
-        let Some(seen_mark) = self.seen_mark(from, to)? else { return Ok(None) };
-        let is_new = !is_seen && id > seen_mark;
-        if only_new && !is_new || from == account || has_blocked(storage, account, from)? {
-            return Ok(None);
-        }
-        let Some(mut message) = storage.message_in_mailbox(to, id)? else { return Ok(None) };
-        self.work += WORK_PER_ITEM;
-        let root = Some(find_root(storage, id, &mut self.work)?).filter(|root| *root != id);
-        let subject = root.map_or(Ok(None), |root| storage.message_in_mailbox(to, root))?;
-        let subject = subject.map(|root| (root.from, shorten(root.text.as_str(), ROOT_BYTES_MAX)));
-        // A reply mentions the author of its original. Without a record, only the text tells that from a name.
-        let is_mention = cause == ItemCause::Mention && (root.is_none() || message.text.as_str().contains(['@', '＠']));
-        message.text = Text::from_stored(&shorten(message.text.as_str(), TEXT_BYTES_MAX));
-        Ok(Some(ActivityItem { message, is_mention, is_new, root, subject }))
+        is_item && (!self.only_new || !is_seen && self.seen_marks.get(&to).is_some_and(|seen| id > *seen))
     }
 
     /// Returns how far the account has seen the chat of a message, or `None` if that chat is not searched.
-    fn seen_mark(&self, from: AccountId, to: AccountId) -> Result<Option<MessageId>, S::Error> {
+    fn seen_mark(&self, from: &Name, to: AccountId) -> Result<Option<MessageId>, S::Error> {
         if to != self.account || self.only_new {
             return Ok(self.seen_marks.get(&to).copied());
         }
-        let Some(name) = self.storage.name_of(from)? else { return Ok(None) };
-        self.storage.first_account_named(&name)?.map(|partner| self.storage.read_up_to(to, partner)).transpose()
+        self.storage.first_account_named(from)?.map(|partner| self.storage.read_up_to(to, partner)).transpose()
     }
 }

@@ -1,9 +1,12 @@
-//! Answers `chats` and `read`, which report and move an account's read marks. No query here reads a message's text.
+//! Answers `chats` and `read`, which report and move an account's read marks.
 //!
 //! `chats` is bounded: by the requested rows, by [`CHATS_MESSAGES_MAX`] entries of the account's own mailbox, by
 //! [`CHATS_PEOPLE_MAX`] people of its older ones, and by [`UNREAD_MAX`] entries of each chat.
 
-use std::collections::BTreeMap;
+use std::collections::HashMap;
+use std::collections::hash_map::Entry;
+
+use foldhash::fast::FixedState;
 
 use super::by_time::Timeline;
 use super::imports::QuietMessages;
@@ -46,18 +49,23 @@ pub(super) fn chats<S: Storage>(
         chats.drain(..at);
     }
     chats.truncate(limit);
+    let mut times = Vec::with_capacity(chats.len());
+    storage.visit_records(&Vec::from_iter(chats.iter().map(|(newest, _)| *newest)), &mut |_, record| {
+        times.push(record.map(|record| record.message.time));
+        Ok(true)
+    })?;
     let mut shown = Vec::with_capacity(chats.len());
-    for (newest, chat) in chats {
-        let (mailbox, name, read, unread, topic) = match chat {
+    for ((newest, chat), time) in chats.into_iter().zip(times) {
+        let (name, read, unread, topic) = match chat {
             ListedChat::Room(room, read) => {
                 let unread = if room.newest > read { unread(storage, &room, me.id, mine, read)? } else { 0 };
-                (room.id, Some(room.name), read, unread, room.topic)
+                (Some(room.name), read, unread, room.topic)
             }
             ListedChat::Person(other, DirectChatTally { read, unread, .. }) => {
-                (me.id, storage.name_of(other)?, read, unread, None)
+                (storage.name_of(other)?, read, unread, None)
             }
         };
-        let newest = storage.message_in_mailbox(mailbox, newest)?.map(|message| (message.id, message.time));
+        let newest = time.map(|time| (newest, time));
         shown.extend(name.map(|name| ChatSummary { name, newest, read, unread, topic }));
     }
     Ok(shown)
@@ -86,32 +94,37 @@ struct DirectChatTally {
 }
 
 /// Tallies an account's direct chats, keyed by the first account that had each partner's name. `mine` is that key for the account itself,
-/// whose messages to itself are not unread.
+/// whose messages to itself are not unread. The tallies are in no particular order.
 fn people<S: Storage>(
     storage: &S,
     account: AccountId,
     mine: Option<AccountId>,
-) -> Result<BTreeMap<AccountId, DirectChatTally>, S::Error> {
-    let mut people: BTreeMap<AccountId, DirectChatTally> = BTreeMap::new();
+) -> Result<Vec<(AccountId, DirectChatTally)>, S::Error> {
+    // Each tally comes with the imported messages of its chat. A tree would take most of the time of the scan.
+    let mut people = HashMap::with_hasher(FixedState::default());
     let quiet = QuietMessages::of(storage, account)?;
     let mut left = CHATS_MESSAGES_MAX;
+    let mut oldest = MessageId::MAX;
     let mut failed = None;
     storage.entries(account, None, &mut |MailboxItem { id, received, other }| {
-        let tally = match people.entry(other) {
-            std::collections::btree_map::Entry::Occupied(tally) => tally.into_mut(),
-            std::collections::btree_map::Entry::Vacant(vacant) => match storage.read_up_to(account, other) {
-                Ok(read) => vacant.insert(DirectChatTally { newest: id, read, seen: 0, unread: 0 }),
+        let (tally, imported) = match people.entry(other) {
+            Entry::Occupied(known) => known.into_mut(),
+            Entry::Vacant(unknown) => match storage.read_up_to(account, other) {
+                Ok(read) => {
+                    unknown.insert((DirectChatTally { newest: id, read, seen: 0, unread: 0 }, quiet.ranges_from(other)))
+                }
                 Err(error) => {
                     failed = Some(error);
                     return false;
                 }
             },
         };
-        if !quiet.contains(other, id) {
+        if !imported.iter().any(|range| range.contains(id)) {
             tally.seen += 1;
-            let is_others = received && Some(other) != mine;
-            tally.unread += u64::from(is_others && id > tally.read && tally.seen <= UNREAD_MAX);
+            let is_others = received & (Some(other) != mine);
+            tally.unread += u64::from(is_others & (id > tally.read) & (tally.seen <= UNREAD_MAX));
         }
+        oldest = id;
         left -= 1;
         left > 0
     })?;
@@ -121,12 +134,14 @@ fn people<S: Storage>(
     if left == 0 {
         for other in storage.partners(account, CHATS_PEOPLE_MAX)? {
             // An import may have filled the newest entries.
-            if Some(other) != mine && (!people.contains_key(&other) || quiet.has_any_from(other)) {
-                people.extend(unread_of(storage, account, other, &quiet)?.map(|tally| (other, tally)));
+            let may_have_more =
+                |(tally, imported): &(DirectChatTally, Vec<_>)| !imported.is_empty() && tally.read < oldest;
+            if Some(other) != mine && people.get(&other).is_none_or(may_have_more) {
+                people.extend(unread_of(storage, account, other, &quiet)?.map(|tally| (other, (tally, Vec::new()))));
             }
         }
     }
-    Ok(people)
+    Ok(people.into_iter().map(|(other, (tally, _))| (other, tally)).collect())
 }
 
 /// Tallies the messages exchanged with one name. Returns `None` if none of them is unread.

@@ -1,11 +1,14 @@
 //! Answers the forms of `notify` and `block` that change nothing, and finds an account's unread mentions.
 
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 
 use crate::requests::choices::{default_of, has_blocked, level_in};
 use crate::requests::rooms::membership::room_and_membership;
 use crate::rules::context::OrRefused;
-use crate::{AccountId, Choice, IdRange, Level, LevelSummary, MessageId, Name, Principal, RoomMember, Storage};
+use crate::{
+    AccountId, Choice, IdRange, Level, LevelSummary, MessageId, MessageRecord, Name, Principal, RoomMember, Storage,
+};
 
 /// The maximum number of mentions that are counted for an account, and for each of its rooms.
 const MENTIONS_COUNTED_MAX: usize = 1_000;
@@ -31,8 +34,12 @@ pub(super) fn levels<S: Storage>(storage: &S, me: &Principal) -> Result<Vec<Leve
     };
     let mut left = MENTIONS_OF_ROOMS_MAX;
     for (id, member) in storage.rooms_of(me.id, usize::MAX)? {
-        let Some(name) = storage.name_of(id)? else { continue };
-        count(name, id, mentioned_in(storage, me.id, &own, id, &member, MessageId(0), &mut left)?)?;
+        let Some(room) = storage.room(id)? else { continue };
+        let mut mentions = Vec::new();
+        if room.newest > member.read {
+            mentions = mentioned_in(storage, me.id, &own, id, &member, MessageId(0), &mut left)?;
+        }
+        count(room.name, id, mentions)?;
     }
     let mut people: Vec<(AccountId, Vec<MessageId>)> = Vec::new();
     for (about, choice) in storage.choices(me.id)? {
@@ -40,16 +47,22 @@ pub(super) fn levels<S: Storage>(storage: &S, me: &Principal) -> Result<Vec<Leve
             people.push((about, Vec::new()));
         }
     }
-    for id in own.remove(&me.id).unwrap_or_default() {
-        let Some(message) = storage.message_in_mailbox(me.id, id)? else { continue };
-        let Some(other) = storage.first_account_named(&message.from)? else { continue };
-        if id > storage.read_up_to(me.id, other)? {
+    let mut read_marks = BTreeMap::new();
+    storage.visit_records(&own.remove(&me.id).unwrap_or_default(), &mut |id, record| {
+        let Some(record) = record.filter(|record| record.is_in(me.id)) else { return Ok(true) };
+        let Some(other) = storage.first_account_named(&record.message.from)? else { return Ok(true) };
+        let read = match read_marks.entry(other) {
+            Entry::Occupied(known) => *known.get(),
+            Entry::Vacant(unknown) => *unknown.insert(storage.read_up_to(me.id, other)?),
+        };
+        if id > read {
             match people.iter_mut().find(|(known, _)| *known == other) {
                 Some((_, ids)) => ids.push(id),
                 None => people.push((other, vec![id])),
             }
         }
-    }
+        Ok(true)
+    })?;
     for (other, ids) in people {
         if let Some(name) = storage.name_of(other)? {
             count(name, other, ids)?;
@@ -73,11 +86,12 @@ pub(super) fn own_mentions<S: Storage>(
     after: MessageId,
 ) -> Result<BTreeMap<AccountId, Vec<MessageId>>, S::Error> {
     let mut own = BTreeMap::<_, Vec<_>>::new();
-    for id in storage.mentions(me, IdRange::after(after), MENTIONS_COUNTED_MAX)? {
-        if let Some((_, to)) = storage.sender_and_recipient(id)? {
-            own.entry(to).or_default().push(id);
+    storage.visit_records(&storage.mentions(me, IdRange::after(after), MENTIONS_COUNTED_MAX)?, &mut |id, record| {
+        if let Some(record) = record {
+            own.entry(record.to).or_default().push(id);
         }
-    }
+        Ok(true)
+    })?;
     Ok(own)
 }
 
@@ -100,12 +114,16 @@ pub(super) fn mentioned_in<S: Storage>(
     ids.sort_unstable();
     ids.dedup();
     let mut mentions = Vec::with_capacity(ids.len());
-    for message in ids {
-        let Some((from, to)) = storage.sender_and_recipient(message)? else { continue };
-        if to == room && from != me && !has_blocked(storage, me, from)? {
-            mentions.push(message);
+    storage.visit_records(&ids, &mut |id, record| {
+        if let Some(MessageRecord { from, to, .. }) = record
+            && to == room
+            && from != me
+            && !has_blocked(storage, me, from)?
+        {
+            mentions.push(id);
         }
-    }
+        Ok(true)
+    })?;
     Ok(mentions)
 }
 

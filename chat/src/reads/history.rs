@@ -4,16 +4,20 @@ use bytes::{Bytes, BytesMut};
 
 use super::batch::MessageBatch;
 use super::by_time::Timeline;
-use super::metadata::{self, MetadataLines};
+use super::metadata;
 use crate::grammar::data_line::past_line;
-use crate::limits::QUERY_FACTS_MAX;
+use crate::limits::{QUERY_FACTS_MAX, QUERY_PAGE_MESSAGES};
 use crate::requests::rooms::membership::room_and_membership;
 use crate::requests::successors;
+use crate::requests::visible::Reach;
 use crate::rules::context::OrRefused;
 use crate::{
-    AccountId, ConversationEvent, Feature, HistoryPage, HistoryPosition, IdRange, MessageId, Name, RenderedMessage,
-    Storage,
+    AccountId, ConversationEvent, Feature, HistoryPage, HistoryPosition, IdRange, Message, MessageId, Name,
+    RenderedMessage, Storage,
 };
+
+/// A `past` line is longer than its text by more than this.
+const LINE_OVERHEAD_BYTES_MIN: usize = 32;
 
 /// One page of past messages.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -69,8 +73,8 @@ pub(super) fn print<S: Storage>(
     bytes_max: usize,
 ) -> Result<Option<HistoryLines>, S::Error> {
     match mailbox {
-        // The reader was removed from the room meanwhile, and messages may have been corrected since.
-        Some(room) if room != reader && storage.member(room, reader)?.is_none() => Ok(None),
+        // The reader has lost access to the room meanwhile, and messages may have been corrected since.
+        Some(room) if room != reader && !Reach::Joined.includes(storage, reader, room)? => Ok(None),
         _ => render(storage, reader, mailbox, ids, noted, Vec::new(), bytes_max),
     }
 }
@@ -90,31 +94,68 @@ fn render<S: Storage>(
     for event in successors.iter() {
         about.extend_from_slice(&event.line());
     }
+    let Some(first) = load(storage, reader, mailbox, ids, bytes_max)? else { return Ok(None) };
     let mut facts_read = 0;
     while noted < ids.len() && about.len() < bytes_max && facts_read < QUERY_FACTS_MAX {
-        let Some(MetadataLines { lines, facts }) = metadata::lines_in(storage, reader, mailbox, ids[noted])? else {
-            return Ok(None);
-        };
-        about.extend_from_slice(&lines);
-        noted += 1;
-        facts_read += facts;
-    }
-    let mut messages = Vec::new();
-    let mut bytes = about.len();
-    for (at, id) in ids.iter().enumerate() {
-        if noted < ids.len() || at > 0 && bytes >= bytes_max {
-            let about = about.freeze();
-            let rest = ids[at..].to_vec();
-            return Ok(Some(HistoryLines { about, messages, rest, noted: noted - at, mailbox }));
+        let batch = &ids[noted..ids.len().min(noted + QUERY_PAGE_MESSAGES)];
+        let all_facts = storage.facts_of(batch, QUERY_FACTS_MAX - facts_read)?;
+        // The messages of later pages are needed only if they have facts.
+        let later = batch.iter().zip(&all_facts).skip(first.len().saturating_sub(noted));
+        let later = Vec::from_iter(later.filter(|(_, facts)| facts.count() > 0).map(|(id, _)| *id));
+        let Some(later) = load(storage, reader, mailbox, &later, usize::MAX)? else { return Ok(None) };
+        let mut later = later.iter();
+        for facts in all_facts {
+            if about.len() >= bytes_max {
+                break;
+            }
+            if facts.count() > 0 {
+                let message = first.get(noted).or_else(|| later.next()).expect("all messages with facts are loaded");
+                about.extend_from_slice(&metadata::render(storage, reader, message, &facts)?.lines);
+                facts_read += facts.count();
+            }
+            noted += 1;
         }
-        let Some(message) = metadata::in_mailbox(storage, reader, mailbox, *id)? else {
-            return Ok(None);
-        };
-        let line = past_line(&message);
-        bytes += line.len();
-        messages.push(RenderedMessage { id: *id, line, received: false });
     }
-    Ok(Some(HistoryLines { about: about.freeze(), messages, rest: Vec::new(), noted: 0, mailbox }))
+    let mut messages = Vec::with_capacity(first.len());
+    let mut bytes = about.len();
+    for message in &first {
+        if noted < ids.len() || !messages.is_empty() && bytes >= bytes_max {
+            break;
+        }
+        let line = past_line(message);
+        bytes += line.len();
+        messages.push(RenderedMessage { id: message.id, line, received: false });
+    }
+    let rest = ids[messages.len()..].to_vec();
+    Ok(Some(HistoryLines { about: about.freeze(), noted: noted - messages.len(), messages, rest, mailbox }))
+}
+
+/// Loads the first of `ids` from `mailbox`, or else from any chat that `reader` may read, until their lines have `bytes_max` bytes. Returns
+/// `None` if one of them is not there.
+fn load<S: Storage>(
+    storage: &S,
+    reader: AccountId,
+    mailbox: Option<AccountId>,
+    ids: &[MessageId],
+    bytes_max: usize,
+) -> Result<Option<Vec<Message>>, S::Error> {
+    let mut messages = Vec::with_capacity(ids.len().min(QUERY_PAGE_MESSAGES));
+    let mut bytes = 0;
+    let mut is_complete = true;
+    storage.visit_records(ids, &mut |id, record| {
+        let message = match (record, mailbox) {
+            (Some(record), Some(mailbox)) => record.is_in(mailbox).then_some(record.message),
+            (Some(record), None) => Reach::Joined.mailbox_of(storage, reader, &record)?.map(|_| record.message),
+            // This reports damage if the mailbox still lists the message.
+            (None, Some(mailbox)) => storage.message_in_mailbox(mailbox, id)?,
+            (None, None) => None,
+        };
+        is_complete = message.is_some();
+        bytes += message.as_ref().map_or(0, |message| LINE_OVERHEAD_BYTES_MIN + message.text.as_str().len());
+        messages.extend(message);
+        Ok(is_complete && bytes < bytes_max)
+    })?;
+    Ok(is_complete.then_some(messages))
 }
 
 /// The minimum number of ids that `feed` reads from each mailbox.

@@ -88,9 +88,9 @@ impl QuietMessages {
         self.range_with(partner, id).is_some()
     }
 
-    /// Returns whether there are such messages from `partner`.
-    pub fn has_any_from(&self, partner: AccountId) -> bool {
-        self.0.iter().any(|(with, _)| *with == partner)
+    /// Returns the ranges of such messages from `partner`.
+    pub fn ranges_from(&self, partner: AccountId) -> Vec<IdRange> {
+        self.0.iter().filter(|(with, _)| *with == partner).map(|(_, range)| *range).collect()
     }
 
     /// Returns the range of such messages that contains `id`.

@@ -4,7 +4,7 @@ use bytes::{Bytes, BytesMut};
 
 use crate::limits::REACTORS_NAMED_MAX;
 use crate::requests::visible::visible_message;
-use crate::rules::context::{OrRefused, Refused, catch_refusal};
+use crate::rules::context::{OrRefused, Refused};
 use crate::{
     AccountId, ErrCode, EventDetail, EventKind, Fact, Facts, Feature, File, Key, Message, MessageEvent, MessageId,
     Name, Outcome, ServerLine, Storage,
@@ -27,35 +27,8 @@ pub(super) fn lines<S: Storage>(storage: &S, reader: AccountId, message: &Messag
     if facts.count() == 0 { Ok(MetadataLines::default()) } else { render(storage, reader, message, &facts) }
 }
 
-/// Looks up a message in `mailbox`, or, if that is `None`, in any mailbox that `reader` can see.
-pub(super) fn in_mailbox<S: Storage>(
-    storage: &S,
-    reader: AccountId,
-    mailbox: Option<AccountId>,
-    id: MessageId,
-) -> Result<Option<Message>, S::Error> {
-    match mailbox {
-        Some(mailbox) => storage.message_in_mailbox(mailbox, id),
-        None => Ok(catch_refusal(visible_message(storage, reader, id))?.ok().map(|seen| seen.message)),
-    }
-}
-
-/// Renders the `event` lines that precede the message `id` for `reader`. The message itself is read only if it has facts; `None` means that
-/// it was not found then.
-pub(super) fn lines_in<S: Storage>(
-    storage: &S,
-    reader: AccountId,
-    mailbox: Option<AccountId>,
-    id: MessageId,
-) -> Result<Option<MetadataLines>, S::Error> {
-    let facts = storage.facts(id)?;
-    if facts.count() == 0 {
-        return Ok(Some(MetadataLines::default()));
-    }
-    in_mailbox(storage, reader, mailbox, id)?.map(|message| render(storage, reader, &message, &facts)).transpose()
-}
-
-fn render<S: Storage>(
+/// Renders the `event` lines that precede `message` for `reader`, from its facts.
+pub(super) fn render<S: Storage>(
     storage: &S,
     reader: AccountId,
     message: &Message,

@@ -1,9 +1,9 @@
 //! Answers `rooms` and `members`.
 
 use crate::requests::rooms::archive::is_archived;
-use crate::requests::rooms::membership::room;
-use crate::rules::context::{OrRefused, Refused};
-use crate::{AccountId, ErrCode, MemberSummary, Name, Room, RoomMember, Storage};
+use crate::requests::rooms::membership::public_or_joined_room;
+use crate::rules::context::OrRefused;
+use crate::{AccountId, MemberSummary, Name, Room, RoomMember, Storage};
 
 /// Reads up to `limit` rooms whose names follow `after`. Returns those that the account may see, and the name after which to continue, or
 /// `None` if there are no more.
@@ -53,10 +53,7 @@ pub(super) fn members<S: Storage>(
     after: Option<&Name>,
     limit: usize,
 ) -> OrRefused<(Vec<MemberSummary>, u64), S> {
-    let room = room(storage, name)?;
-    if !room.open && storage.member(room.id, account)?.is_none() {
-        return Err(Refused(ErrCode::NotAMember));
-    }
+    let room = public_or_joined_room(storage, account, name)?;
     let owner = match room.owner {
         Some(owner) => storage.member(room.id, owner)?,
         None => None,

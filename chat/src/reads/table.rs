@@ -79,8 +79,8 @@ reads! {
         account: AccountId, with: Option<Name>, page: HistoryPage<HistoryPosition>, limit: usize, bytes_max: usize
     } -> Option<HistoryLines>,
         "history" => history::history(storage, *account, with.as_ref(), *page, *limit, *bytes_max)?;
-    /// Prints a page of messages that another read has selected, or returns `None` if one was erased since, or the account has left the
-    /// room. Without a `mailbox`, they may be in any chat that it can see. The `event` lines of the first `noted` ids are printed already.
+    /// Prints a page of messages that another read has selected, or returns `None` if one was erased since, or the account may no longer read
+    /// the room. Without a `mailbox`, they may be in any chat that it can see. The `event` lines of the first `noted` ids are printed already.
     PrintMessages {
         account: AccountId, mailbox: Option<AccountId>, ids: Vec<MessageId>, noted: usize, bytes_max: usize
     } -> Option<HistoryLines>,

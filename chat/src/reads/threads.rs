@@ -1,12 +1,13 @@
 //! Answers `thread` and `threads`.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::BytesMut;
 
 use crate::limits::THREAD_WALK_MAX;
-use crate::requests::threads::followers::record_of;
-use crate::requests::threads::links::{find_mailbox, find_root, reply_page, select, walk};
+use crate::requests::threads::followers::record_of_walked;
+use crate::requests::threads::links::{KnownLinks, find_mailbox, find_root, reply_page, select, walk};
+use crate::requests::visible::Reach;
 use crate::rules::context::{OrRefused, Refused};
 use crate::{AccountId, DataLine, ErrCode, HistoryPage, MessageId, Millis, Name, Storage};
 
@@ -76,7 +77,7 @@ pub(super) fn thread<S: Storage>(
     page: HistoryPage<MessageId>,
     limit: usize,
 ) -> OrRefused<ThreadPage, S> {
-    let mailbox = find_mailbox(storage, account, id, &mut 0)?.ok_or(Refused(ErrCode::NoSuchMessage))?;
+    let mailbox = find_mailbox(storage, account, Reach::Joined, id, &mut 0)?.ok_or(Refused(ErrCode::NoSuchMessage))?;
     let root = find_root(storage, id, &mut 0)?;
     // One more than the limit shows whether there is another page.
     let mut candidates = BTreeSet::from_iter(reply_page(storage, root, page, limit + 1)?);
@@ -101,11 +102,22 @@ pub(super) fn reply_counts<S: Storage>(
     let mut counts = Vec::new();
     let mut rest = BTreeSet::from_iter(ids.iter().copied());
     let mut work = 0;
+    let links = KnownLinks::read(storage, ids)?;
+    let mut mailboxes = BTreeMap::new();
+    storage.visit_records(ids, &mut |id, record| {
+        let mailbox = record.map_or(Ok(None), |record| Reach::Joined.mailbox_of(storage, account, &record))?;
+        mailboxes.extend(mailbox.map(|mailbox| (id, mailbox)));
+        Ok(true)
+    })?;
     while work < THREAD_WALK_MAX
         && let Some(id) = rest.pop_first()
     {
-        let Some(mailbox) = find_mailbox(storage, account, id, &mut work)? else { continue };
-        let root = find_root(storage, id, &mut work)?;
+        let mailbox = match mailboxes.get(&id) {
+            Some(mailbox) => Some(*mailbox),
+            None => find_mailbox(storage, account, Reach::Joined, id, &mut work)?,
+        };
+        let Some(mailbox) = mailbox else { continue };
+        let root = links.find_root(storage, id, &mut work)?;
         let mut replies = walk(storage, root)?;
         work += replies.len();
         rest.retain(|other| replies.binary_search(other).is_err());
@@ -131,29 +143,32 @@ fn details<S: Storage>(
     replies: &[MessageId],
     work: &mut usize,
 ) -> Result<ThreadDetails, S::Error> {
-    let is_following = mailbox != account && record_of(storage, mailbox, root, work)?.followers.contains(&account);
+    let all_replies = (replies.len() < THREAD_WALK_MAX).then_some(replies);
+    let is_following =
+        mailbox != account && record_of_walked(storage, mailbox, root, all_replies, work)?.followers.contains(&account);
     let mut details = ThreadDetails { is_following, ..ThreadDetails::default() };
     let mut newest = BTreeSet::from_iter(replies.iter().rev().take(NAMED_REPLIES_MAX).copied());
-    if replies.len() == THREAD_WALK_MAX {
+    if all_replies.is_none() {
         newest.extend(storage.replies(root, HistoryPage::Before(MessageId::MAX), NAMED_REPLIES_MAX)?);
     }
-    for id in newest.into_iter().rev().take(NAMED_REPLIES_MAX) {
+    storage.visit_records(&Vec::from_iter(newest.into_iter().rev().take(NAMED_REPLIES_MAX)), &mut |id, record| {
         *work += 1;
-        let Some(reply) = storage.message_in_mailbox(mailbox, id)? else { continue };
-        details.newest.get_or_insert((id, reply.time));
-        if details.names.len() < NAMES_MAX && !details.names.contains(&reply.from) {
-            details.names.push(reply.from);
+        if let Some(reply) = record.filter(|record| record.is_in(mailbox)).map(|record| record.message) {
+            details.newest.get_or_insert((id, reply.time));
+            if !details.names.contains(&reply.from) {
+                details.names.push(reply.from);
+            }
         }
-    }
+        Ok(details.names.len() < NAMES_MAX)
+    })?;
     Ok(details)
 }
 
 fn keep_visible<S: Storage>(storage: &S, mailbox: AccountId, ids: Vec<MessageId>) -> Result<Vec<MessageId>, S::Error> {
     let mut visible = Vec::new();
-    for id in ids {
-        if storage.message_in_mailbox(mailbox, id)?.is_some() {
-            visible.push(id);
-        }
-    }
+    storage.visit_records(&ids, &mut |id, record| {
+        visible.extend(record.filter(|record| record.is_in(mailbox)).map(|_| id));
+        Ok(true)
+    })?;
     Ok(visible)
 }

@@ -3,7 +3,7 @@
 //!
 //! There is no index of these messages, because every plain message would pay for it. A query skips replies for a bounded time instead.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::imports::QuietMessages;
 use crate::limits::UNREAD_MAX;
@@ -13,6 +13,8 @@ use crate::{AccountId, HistoryPage, MessageId, Name, Storage, UnreadKind, Unread
 
 /// The number of messages that one query examines.
 const SCAN_MAX: usize = 500;
+/// The fewest messages that are examined together.
+const BATCH_MIN: usize = 8;
 
 /// Selects up to `limit` top-level messages, beginning with those next to the page's position.
 pub(super) fn top_level<S: Storage>(
@@ -22,24 +24,26 @@ pub(super) fn top_level<S: Storage>(
     page: HistoryPage,
     limit: usize,
 ) -> OrRefused<(AccountId, Vec<MessageId>, Option<MessageId>), S> {
-    let (room, _) = room_and_membership(storage, account, name)?;
-    let mut candidates = storage.history(room.id, None, page, SCAN_MAX + 1)?;
+    let room = room_and_membership(storage, account, name)?.0;
+    let stored = storage.history(room.id, None, page, SCAN_MAX + 1)?;
+    let mut candidates = stored.clone();
     if let HistoryPage::Before(_) = page {
         candidates.reverse();
     }
-    let mut substitutes = BTreeMap::new();
+    let mut unexamined = &candidates[..candidates.len().min(SCAN_MAX)];
     let mut ids = Vec::new();
-    let mut next = None;
-    for &id in candidates.iter().take(SCAN_MAX) {
-        if is_top_level(storage, id, &mut substitutes)? {
-            ids.push(id);
-        }
-        next = Some(id).filter(|id| Some(id) != candidates.last());
-        if ids.len() >= limit {
-            break;
-        }
+    let mut last = None;
+    while ids.len() < limit && !unexamined.is_empty() {
+        let batch;
+        (batch, unexamined) = unexamined.split_at((limit - ids.len()).max(BATCH_MIN).min(unexamined.len()));
+        ids.extend(keep_top_level(storage, batch, &stored)?);
+        last = batch.last().copied();
     }
-    Ok((room.id, ids, next))
+    if ids.len() >= limit {
+        ids.truncate(limit);
+        last = ids.last().copied();
+    }
+    Ok((room.id, ids, last.filter(|id| Some(id) != candidates.last())))
 }
 
 /// Counts the unread top-level messages in the first of these rooms. `begun` is the unfinished tally of the first one.
@@ -85,31 +89,36 @@ fn extend_tally<S: Storage>(
     limit: usize,
 ) -> Result<usize, S::Error> {
     let quiet = QuietMessages::of(storage, room)?;
-    let mut substitutes = BTreeMap::new();
     let ids = storage.history(room, None, HistoryPage::After(tally.up_to), limit)?;
-    for &id in &ids {
-        let is_unread = !quiet.contains(room, id)
-            && is_top_level(storage, id, &mut substitutes)?
-            && storage.sender_and_recipient(id)?.is_some_and(|(from, _)| from != account);
-        tally.count = UNREAD_MAX.min(tally.count + u64::from(is_unread));
-        tally.up_to = id;
-    }
+    let written_here = Vec::from_iter(ids.iter().copied().filter(|id| !quiet.contains(room, *id)));
+    storage.visit_records(&keep_top_level(storage, &written_here, &ids)?, &mut |_, record| {
+        tally.count += u64::from(record.is_some_and(|record| record.from != account));
+        Ok(tally.count < UNREAD_MAX)
+    })?;
+    tally.up_to = ids.last().copied().unwrap_or(tally.up_to);
     tally.up_to = quiet.range_with(room, tally.up_to).map_or(tally.up_to, |imported| imported.to);
     Ok(ids.len())
 }
 
-/// `substitutes` remembers for each original which reply has taken its place, if any.
-fn is_top_level<S: Storage>(
+/// Returns the top-level messages among `ids`, in their order. `stored` are messages that are known to exist, in ascending order.
+fn keep_top_level<S: Storage>(
     storage: &S,
-    id: MessageId,
-    substitutes: &mut BTreeMap<MessageId, Option<MessageId>>,
-) -> Result<bool, S::Error> {
-    let Some(original) = storage.original_unless_broadcast(id)? else { return Ok(true) };
-    let substitute = match substitutes.get(&original) {
-        Some(known) => *known,
-        None if storage.sender_and_recipient(original)?.is_some() => None,
-        None => storage.replies(original, HistoryPage::After(original), 1)?.pop(),
-    };
-    substitutes.insert(original, substitute);
-    Ok(substitute == Some(id))
+    ids: &[MessageId],
+    stored: &[MessageId],
+) -> Result<Vec<MessageId>, S::Error> {
+    let originals = ids.iter().zip(storage.originals(ids)?);
+    let mut replies = BTreeMap::from_iter(originals.filter_map(|(id, original)| Some((*id, original?))));
+    for broadcast in storage.broadcasts(&Vec::from_iter(replies.keys().copied()))? {
+        replies.remove(&broadcast);
+    }
+    let uncertain = BTreeSet::from_iter(replies.values().copied().filter(|id| stored.binary_search(id).is_err()));
+    storage.visit_records(&Vec::from_iter(uncertain), &mut |original, record| {
+        if record.is_none()
+            && let Some(substitute) = storage.replies(original, HistoryPage::After(original), 1)?.pop()
+        {
+            replies.remove(&substitute);
+        }
+        Ok(true)
+    })?;
+    Ok(ids.iter().copied().filter(|id| !replies.contains_key(id)).collect())
 }

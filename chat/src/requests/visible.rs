@@ -1,9 +1,10 @@
 //! Looks up a message on behalf of an account, which finds only messages that it may see.
 
+use crate::requests::admin::can_see;
 use crate::requests::integrations::access::{PAGING, POSTING, has_key};
 use crate::requests::rooms::abandoned::account_exists;
 use crate::rules::context::{ApplyContext, OrRefused, Refused, catch_refusal};
-use crate::{AccountId, Effect, ErrCode, EventKind, Feature, Message, MessageId, Name, Storage};
+use crate::{AccountId, Effect, ErrCode, EventKind, Feature, Message, MessageId, MessageRecord, Name, Storage};
 
 /// A message that an account can see.
 pub(crate) struct VisibleMessage {
@@ -11,6 +12,37 @@ pub(crate) struct VisibleMessage {
     pub(crate) from: AccountId,
     /// The recipient: an account or a room.
     pub(crate) to: AccountId,
+}
+
+/// The rooms in which a request finds messages.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Reach {
+    /// Those of which the account is a member.
+    Joined,
+    /// Those, and all public rooms.
+    Public,
+}
+
+impl Reach {
+    /// Returns whether this is an existing room within the reach of the account `me`.
+    pub(crate) fn includes<S: Storage>(self, storage: &S, me: AccountId, room: AccountId) -> Result<bool, S::Error> {
+        match self {
+            Self::Joined => Ok(storage.member(room, me)?.is_some()),
+            Self::Public => storage.room(room)?.map_or(Ok(false), |room| can_see(storage, me, &room)),
+        }
+    }
+
+    /// Returns the mailbox in which the account `me` may read a message, if there is one.
+    pub(crate) fn mailbox_of<S: Storage>(
+        self,
+        storage: &S,
+        me: AccountId,
+        record: &MessageRecord,
+    ) -> Result<Option<AccountId>, S::Error> {
+        let mailbox =
+            if record.message.to.is_room() && self.includes(storage, me, record.to)? { record.to } else { me };
+        Ok(record.is_in(mailbox).then_some(mailbox))
+    }
 }
 
 /// Looks up a message that `history` would show to the account `me`. Refuses any other id with `NO_SUCH_MESSAGE`.

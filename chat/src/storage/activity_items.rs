@@ -46,6 +46,11 @@ pub trait ActivityItemStorage: StorageBase {
     /// Returns the id up to which a member has seen all of its items in a room, if that is before its read mark.
     fn seen_mark(&self, room: AccountId, account: AccountId) -> Result<Option<MessageId>, Self::Error>;
 
+    /// Returns the account's [`ActivityItemStorage::seen_mark`] in each of `rooms`.
+    fn seen_marks(&self, rooms: &[AccountId], account: AccountId) -> Result<Vec<Option<MessageId>>, Self::Error> {
+        rooms.iter().map(|room| self.seen_mark(*room, account)).collect()
+    }
+
     /// Stores or removes a member's seen mark. It is deleted with its room.
     fn set_seen_mark(
         &mut self,

@@ -11,6 +11,9 @@ pub trait FactStorage: StorageBase {
     /// accounts can react to one message. Requires log format 2.
     fn facts(&self, id: MessageId) -> Result<Arc<Facts>, Self::Error>;
 
+    /// Returns the facts of the first of `ids`, in their order. It stops once it has `facts_max` facts.
+    fn facts_of(&self, ids: &[MessageId], facts_max: usize) -> Result<Vec<Arc<Facts>>, Self::Error>;
+
     /// Stores one piece of metadata of a stored message, or removes it if `exists` is false. Metadata is deleted with its message. Requires
     /// format 2.
     fn set_fact(&mut self, id: MessageId, fact: &Fact, exists: bool) -> Result<(), Self::Error>;
@@ -21,8 +24,11 @@ pub trait FactStorage: StorageBase {
     /// Returns the message to which `reply` replies, without reading its other facts.
     fn original(&self, reply: MessageId) -> Result<Option<MessageId>, Self::Error>;
 
-    /// Like [`FactStorage::original`], but returns `None` for a reply that was broadcast.
-    fn original_unless_broadcast(&self, reply: MessageId) -> Result<Option<MessageId>, Self::Error>;
+    /// Returns [`FactStorage::original`] for each of `ids`.
+    fn originals(&self, ids: &[MessageId]) -> Result<Vec<Option<MessageId>>, Self::Error>;
+
+    /// Returns those of `ids` that are replies which were broadcast.
+    fn broadcasts(&self, ids: &[MessageId]) -> Result<Vec<MessageId>, Self::Error>;
 
     /// Returns a page of up to `limit` direct replies to the message `to`, which may be gone, in ascending order.
     fn replies(&self, to: MessageId, page: HistoryPage<MessageId>, limit: usize)

@@ -1,7 +1,7 @@
 //! The storage of messages as they are sent, edited and erased.
 
 use super::base::StorageBase;
-use crate::{AccountId, MessageId, Millis, Text};
+use crate::{AccountId, Message, MessageId, Millis, Text};
 
 /// The sender and the recipient of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -13,6 +13,29 @@ pub struct Envelope {
     /// The account or room that received it.
     pub to: AccountId,
 }
+
+/// A message with the ids of its parties, and the mailboxes that have it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct MessageRecord {
+    /// The message.
+    pub message: Message,
+    /// The account that sent it.
+    pub from: AccountId,
+    /// The account or room that received it.
+    pub to: AccountId,
+    /// The sender and the recipient, each if it exists and has the message in its mailbox.
+    pub holders: [Option<AccountId>; 2],
+}
+
+impl MessageRecord {
+    /// Returns whether the message is in the mailbox of this account or room.
+    pub fn is_in(&self, mailbox: AccountId) -> bool {
+        self.holders.contains(&Some(mailbox))
+    }
+}
+
+/// Receives an id, with its message if there is one, and returns whether it wants the next.
+pub type RecordVisitor<'a, E> = dyn FnMut(MessageId, Option<MessageRecord>) -> Result<bool, E> + 'a;
 
 /// Stores messages as they are sent, edited and erased.
 pub trait MessageStorage: StorageBase {
@@ -29,6 +52,9 @@ pub trait MessageStorage: StorageBase {
 
     /// Returns the sender of a message, and the account or room that received it. `None` if the message is not stored.
     fn sender_and_recipient(&self, id: MessageId) -> Result<Option<(AccountId, AccountId)>, Self::Error>;
+
+    /// Visits `ids` in their order, each with its message if any mailbox has that. This costs much less than a call for each.
+    fn visit_records(&self, ids: &[MessageId], visit: &mut RecordVisitor<'_, Self::Error>) -> Result<(), Self::Error>;
 
     /// Returns the envelopes of the next messages after `after`, whichever mailboxes they are in, oldest first. It returns at most `limit`,
     /// and fewer if their texts are long, so only an empty result means that there are no more.

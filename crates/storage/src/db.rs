@@ -14,6 +14,7 @@
 //! again before it reads it: see [`rewrite_cached_data`]. Checkpoints report their errors, too: see [`open_writer`].
 
 pub(super) mod inserts;
+pub(super) mod lookups;
 mod wal;
 
 use std::fs::{self, File, OpenOptions};
@@ -41,7 +42,7 @@ pub(super) use wal::{reserve, rewrite_cached_data};
 const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The capacity of a connection's cache of prepared statements. Only those that are rarely used have to be prepared again.
-const STATEMENTS_CACHED: usize = 128;
+const STATEMENTS_CACHED: usize = 192;
 
 /// The size limit of a write-ahead log. One that grew larger, because a long reader delayed it, is truncated as soon as possible.
 pub(super) const WAL_BYTES_KEPT: u32 = 64 << 20;

@@ -16,6 +16,7 @@ use crate::limits::{FOLLOWERS_MAX, QUERY_FACTS_MAX, THREAD_WALK_MAX};
 use crate::requests::activity::store_item;
 use crate::requests::choices::has_blocked;
 use crate::requests::numbers;
+use crate::requests::visible::Reach;
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::{
@@ -62,10 +63,24 @@ pub(crate) fn record_of<S: Storage>(
     root: MessageId,
     work: &mut usize,
 ) -> Result<ThreadRecord, S::Error> {
+    record_of_walked(storage, room, root, None, work)
+}
+
+/// Like [`record_of`], for a caller that may have walked the thread, and found all of its `replies`.
+pub(crate) fn record_of_walked<S: Storage>(
+    storage: &S,
+    room: AccountId,
+    root: MessageId,
+    replies: Option<&[MessageId]>,
+    work: &mut usize,
+) -> Result<ThreadRecord, S::Error> {
     if let Some(record) = storage.thread_record(room, root)? {
         return Ok(record);
     }
-    let replies = reply_page(storage, root, HistoryPage::Before(MessageId::MAX), THREAD_WALK_MAX)?;
+    let replies = match replies {
+        Some(replies) => replies.to_vec(),
+        None => reply_page(storage, root, HistoryPage::Before(MessageId::MAX), THREAD_WALK_MAX)?,
+    };
     let mut record = ThreadRecord { replies: replies.len() as u64, ..ThreadRecord::default() };
     let events = storage.archived_events(root)?;
     let mut accounts = Vec::from_iter(involved(&events, room));
@@ -212,7 +227,8 @@ pub struct FollowRequest {
 impl FollowRequest {
     /// Validates the request. Returns the room, the root, and the changed record.
     fn plan<S: Storage>(&self, storage: &S, me: &Principal) -> OrRefused<(AccountId, MessageId, ThreadRecord), S> {
-        let room = find_mailbox(storage, me.id, self.id, &mut 0)?.ok_or(Refused(ErrCode::NoSuchMessage))?;
+        let room =
+            find_mailbox(storage, me.id, Reach::Joined, self.id, &mut 0)?.ok_or(Refused(ErrCode::NoSuchMessage))?;
         if room == me.id {
             return Err(Refused(ErrCode::Forbidden));
         }

@@ -8,9 +8,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::limits::{QUERY_PAGE_MESSAGES, THREAD_WALK_MAX};
-use crate::requests::visible::visible_message;
-use crate::rules::context::catch_refusal;
+use crate::requests::visible::Reach;
 use crate::{AccountId, HistoryPage, MessageId, Storage};
+
+/// How many replies to one message a walk reads at a time.
+const WALK_STEP: usize = 16;
 
 /// Returns a page of the replies in the thread of `root`, in ascending order, whoever may see them.
 pub(crate) fn reply_page<S: Storage>(
@@ -26,46 +28,78 @@ pub(crate) fn reply_page<S: Storage>(
 
 /// Returns the oldest replies of any depth below `root`, in ascending order.
 pub(crate) fn walk<S: Storage>(storage: &S, root: MessageId) -> Result<Vec<MessageId>, S::Error> {
-    let next_reply = |original, after| {
-        storage.replies(original, HistoryPage::After(after), 1).map(|found| found.first().map(|id| (*id, original)))
+    // The last reply of a full step comes with its original, which may have more.
+    let next_replies = |original, after| -> Result<_, S::Error> {
+        let replies = storage.replies(original, HistoryPage::After(after), WALK_STEP)?;
+        Ok(replies.into_iter().zip(1..).map(move |(id, count)| (id, (count == WALK_STEP).then_some(original))))
     };
-    // The oldest unvisited reply to each visited message, with that message.
-    let mut pending = BTreeMap::from_iter(next_reply(root, root)?);
+    let mut pending = BTreeMap::from_iter(next_replies(root, root)?);
     let mut found = Vec::new();
     while found.len() < THREAD_WALK_MAX
-        && let Some((id, original)) = pending.pop_first()
+        && let Some((id, unfinished)) = pending.pop_first()
     {
         found.push(id);
-        pending.extend(next_reply(original, id)?);
-        pending.extend(next_reply(id, id)?);
+        if let Some(original) = unfinished {
+            pending.extend(next_replies(original, id)?);
+        }
+        pending.extend(next_replies(id, id)?);
     }
     Ok(found)
 }
 
 /// Follows the links from `id` to its root, and adds the number of steps to `work`.
-pub(crate) fn find_root<S: Storage>(storage: &S, mut id: MessageId, work: &mut usize) -> Result<MessageId, S::Error> {
-    for _ in 0..THREAD_WALK_MAX {
-        let Some(original) = storage.original(id)? else { break };
-        id = original;
-        *work += 1;
+pub(crate) fn find_root<S: Storage>(storage: &S, id: MessageId, work: &mut usize) -> Result<MessageId, S::Error> {
+    KnownLinks::default().find_root(storage, id, work)
+}
+
+/// The originals of some messages, which were read together.
+#[derive(Default)]
+pub(crate) struct KnownLinks(BTreeMap<MessageId, Option<MessageId>>);
+
+impl KnownLinks {
+    /// Reads the links of these messages and of their originals. Most replies need no more to reach their root.
+    pub(crate) fn read<S: Storage>(storage: &S, ids: &[MessageId]) -> Result<Self, S::Error> {
+        let mut links = BTreeMap::from_iter(ids.iter().copied().zip(storage.originals(ids)?));
+        let unknown = BTreeSet::from_iter(links.values().flatten().copied().filter(|id| !links.contains_key(id)));
+        let unknown = Vec::from_iter(unknown);
+        links.extend(unknown.iter().copied().zip(storage.originals(&unknown)?));
+        Ok(Self(links))
     }
-    Ok(id)
+
+    /// Like [`find_root`], but reads only the links that are not known.
+    pub(crate) fn find_root<S: Storage>(
+        &self,
+        storage: &S,
+        mut id: MessageId,
+        work: &mut usize,
+    ) -> Result<MessageId, S::Error> {
+        for _ in 0..THREAD_WALK_MAX {
+            let original = self.0.get(&id).map_or_else(|| storage.original(id), |known| Ok(*known))?;
+            let Some(original) = original else { break };
+            id = original;
+            *work += 1;
+        }
+        Ok(id)
+    }
 }
 
 /// Returns the mailbox in which `account` sees `id`, or else one of its first replies. Adds the number of messages that it reads to `work`.
 pub(crate) fn find_mailbox<S: Storage>(
     storage: &S,
     account: AccountId,
+    reach: Reach,
     id: MessageId,
     work: &mut usize,
 ) -> Result<Option<AccountId>, S::Error> {
-    for id in std::iter::once(id).chain(storage.replies(id, HistoryPage::After(id), QUERY_PAGE_MESSAGES)?) {
+    let mut ids = storage.replies(id, HistoryPage::After(id), QUERY_PAGE_MESSAGES)?;
+    ids.insert(0, id);
+    let mut mailbox = None;
+    storage.visit_records(&ids, &mut |_, record| {
         *work += 1;
-        if let Ok(seen) = catch_refusal(visible_message(storage, account, id))? {
-            return Ok(Some(if seen.message.to.is_room() { seen.to } else { account }));
-        }
-    }
-    Ok(None)
+        mailbox = record.map_or(Ok(None), |record| reach.mailbox_of(storage, account, &record))?;
+        Ok(mailbox.is_none())
+    })?;
+    Ok(mailbox)
 }
 
 /// Returns a page of `ids`, in ascending order.

@@ -38,9 +38,9 @@ fn a_page_has_the_newest_items_of_its_range_and_says_whether_more_follow() {
 
 #[test]
 fn a_page_ends_early_after_much_work() {
-    let mut world = after(&["bob#2|&ann|5|#ops|@ann"; 300]);
+    let mut world = after(&["bob#2|&ann|5|#ops|@ann"; 1_050]);
     let full = page(&world, None, ActivityRequest { limit: 100, ..EVERYTHING });
-    assert_eq!((full.items.len(), full.next), (50, Some(MessageId(259))));
+    assert_eq!((full.items.len(), full.next), (50, Some(MessageId(1_009))));
     say_all(&mut world, &["ann#1|29|bob"]);
     let empty = page(&world, None, EVERYTHING);
     assert_eq!((empty.items.len(), empty.next), (0, Some(MessageId(59))));

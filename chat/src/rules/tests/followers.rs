@@ -5,6 +5,7 @@ use crate::limits::{FOLLOWERS_MAX, ITEM_RECORDS_KEPT, THREAD_WALK_MAX};
 use crate::requests::numbers::{BLOCK, UNFOLLOW};
 use crate::requests::threads::followers::record_of;
 use crate::requests::threads::links::{find_mailbox, find_root};
+use crate::requests::visible::Reach;
 use crate::{ActivityItem, ActivityRequest, ItemCause, ItemRecord, reads};
 
 const ANN: u64 = 1;
@@ -248,7 +249,7 @@ fn a_read_counts_each_message_of_a_thread_as_work() {
     say_all(&mut world, &["ann#1|5|#ops|root", "bob#2|26|#ops|9|x", "bob#2|26|#ops|10|x", "bob#2|26|#ops|11|x"]);
     let [mut root, mut mailbox, mut record] = [0; 3];
     assert_eq!(find_root(&world.state, MessageId(12), &mut root), Ok(MessageId(9)));
-    assert_eq!(find_mailbox(&world.state, AccountId(ANN), MessageId(12), &mut mailbox), Ok(Some(OPS)));
+    assert_eq!(find_mailbox(&world.state, AccountId(ANN), Reach::Joined, MessageId(12), &mut mailbox), Ok(Some(OPS)));
     assert_eq!(record_of(&world.state, OPS, MessageId(9), &mut record).map(|one| one.replies), Ok(3));
     // The record needs three replies, the link of each, and the mention of ann in the first.
     assert_eq!([root, mailbox, record], [3, 1, 7]);

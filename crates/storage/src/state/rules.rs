@@ -10,6 +10,7 @@ use plainsong_replica::replica::applying;
 use plainsong_replica::replica::events::StateEvent;
 
 use super::StateStore;
+use crate::db;
 use crate::error::StorageError;
 
 impl StateStore {
@@ -23,8 +24,16 @@ impl StateStore {
         applying::apply(self, me, entries, |_, entry, _| lap(entry))
     }
 
-    /// Answers a query with [`chat::answer`].
+    /// Answers a query with [`chat::answer`]. Unless entries are being applied, it gets a transaction of its own, because each of its
+    /// statements would otherwise lock and unlock the file. That ends with the query, so it delays no checkpoint for longer.
     pub fn answer(&self, query: &Query) -> Result<Answer, StorageError> {
-        chat::answer(self, query)
+        if !self.conn.is_autocommit() {
+            return chat::answer(self, query);
+        }
+        db::execute(&self.conn, "BEGIN", [])?;
+        let answer = chat::answer(self, query);
+        // After some errors, SQLite has ended the transaction already.
+        let ended = if self.conn.is_autocommit() { Ok(()) } else { db::execute(&self.conn, "COMMIT", []) };
+        answer.and_then(|answer| ended.map(|()| answer))
     }
 }

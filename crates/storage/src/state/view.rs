@@ -19,7 +19,7 @@ use crate::dir::{sync_dir, sync_file};
 use crate::error::StorageError;
 use crate::log::LogOwner;
 use crate::state::recent::memtable::FlushLimits;
-use crate::state::tables::rows::{self, FROM_RECIPIENT, FROM_SENDER};
+use crate::state::tables::rows;
 use crate::state::tables::schema;
 
 /// How many messages stay in the memtable of a scratch state, from which no replica serves: about 50 MB. Their rows are written together,
@@ -96,15 +96,13 @@ impl StateStore {
     pub fn visit_messages(&self, mut visit: impl FnMut(StoredMessage<'_>)) -> Result<(), StorageError> {
         self.buffer.borrow_mut().write(&self.conn)?;
         let visited = rows::visit_messages(&self.conn, MessageId(0), |row| {
-            let holders = [(FROM_SENDER, row.from), (FROM_RECIPIENT, row.to)];
-            let holders = holders.map(|(bit, holder)| (row.erased & bit == 0).then_some(holder));
             visit(StoredMessage {
                 id: row.id,
                 from: row.from,
                 to: row.to,
                 time: row.time,
                 text: row.text.as_str(),
-                holders,
+                holders: row.holders(),
             });
             true
         });

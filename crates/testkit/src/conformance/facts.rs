@@ -278,7 +278,31 @@ fn a_walk_with_facts_agrees_with_the_map<S: Storage>(storage: &mut S) {
             );
         }
         assert_eq!(ok(storage.facts(id)), ok(map.facts(id)), "message {id} at step {index}");
+        if index % 50 == 49 {
+            batches_agree(storage, &map, index);
+        }
     }
+    ok(map.remove_account(&ok(map.account(&chat::Name::from_stored("bob"))).expect("bob exists")));
+    ok(storage.remove_account(&ok(storage.account(&chat::Name::from_stored("bob"))).expect("bob exists")));
+    assert_eq!(records(storage, 500, usize::MAX), records(&map, 500, usize::MAX), "after a deletion");
+}
+
+fn batches_agree<S: Storage>(storage: &S, map: &MapStorage, newest: u64) {
+    let ids = Vec::from_iter((0..=newest).rev().map(MessageId));
+    for limit in [1, 7, 70, usize::MAX] {
+        assert_eq!(records(storage, newest, limit), records(map, newest, limit), "{limit} up to {newest}");
+        assert_eq!(ok(storage.facts_of(&ids, limit)), ok(map.facts_of(&ids, limit)), "{limit} up to {newest}");
+    }
+}
+
+/// Visits up to `limit` ids, from `newest` downwards.
+fn records<S: Storage>(storage: &S, newest: u64, limit: usize) -> Vec<(MessageId, Option<chat::MessageRecord>)> {
+    let mut found = Vec::new();
+    ok(storage.visit_records(&Vec::from_iter((0..=newest).rev().map(MessageId)), &mut |id, record| {
+        found.push((id, record));
+        Ok(found.len() < limit)
+    }));
+    found
 }
 
 /// A storage may keep the facts of such a message in memory.
@@ -295,6 +319,11 @@ fn many_react_to_one_message<S: Storage>(storage: &mut S) {
         ok(storage.set_fact(id, &reacted(at, by, reaction), exists));
         all.insert((by, reaction), exists.then(|| reacted(at, by, reaction)));
         assert_eq!(*ok(storage.facts(id)), all.values().flatten().cloned().collect(), "at {at}");
+        assert_eq!(
+            ok(storage.facts_of(&[MessageId(1), id], 1)),
+            [Default::default(), ok(storage.facts(id))],
+            "at {at}"
+        );
     }
     ok(storage.erase(ann.id, id));
     assert_eq!(ok(storage.facts(id)).count(), 0);

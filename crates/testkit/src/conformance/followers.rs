@@ -49,7 +49,11 @@ fn a_broadcast_is_recognised<S: Storage>(storage: &mut S) {
     let [original, reply] = [2, 3].map(MessageId);
     send(storage, reply.0, ann, ann, "x");
     ok(storage.set_fact(reply, &Fact::Replied(original), true));
-    assert_eq!(ok(storage.original_unless_broadcast(reply)), Some(original));
+    assert_eq!(ok(storage.broadcasts(&[original, reply])), []);
     ok(storage.set_fact(reply, &Fact::Broadcast, true));
-    assert_eq!((ok(storage.original_unless_broadcast(reply)), ok(storage.original(reply))), (None, Some(original)));
+    assert_eq!(ok(storage.broadcasts(&[original, reply])), [reply]);
+    assert_eq!(
+        ok(storage.originals(&[reply, original, MessageId::MAX, reply])),
+        [Some(original), None, None, Some(original)]
+    );
 }

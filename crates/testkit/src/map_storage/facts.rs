@@ -59,6 +59,16 @@ impl FactStorage for MapStorage {
         Ok(self.facts.of(id))
     }
 
+    fn facts_of(&self, ids: &[MessageId], facts_max: usize) -> MapResult<Vec<Arc<Facts>>> {
+        let mut count = 0;
+        let all = ids.iter().map(|id| self.facts.of(*id));
+        let has_room = |facts: &Arc<Facts>| {
+            count += facts.count();
+            count - facts.count() < facts_max
+        };
+        Ok(all.take_while(has_room).collect())
+    }
+
     fn set_fact(&mut self, id: MessageId, fact: &Fact, exists: bool) -> MapResult<()> {
         self.facts.set(id, fact, exists);
         Ok(())
@@ -73,8 +83,12 @@ impl FactStorage for MapStorage {
         Ok(self.facts.of(reply).non_reactions().iter().find_map(original))
     }
 
-    fn original_unless_broadcast(&self, reply: MessageId) -> MapResult<Option<MessageId>> {
-        if self.facts.0.contains(&(reply, Fact::Broadcast)) { Ok(None) } else { self.original(reply) }
+    fn originals(&self, ids: &[MessageId]) -> MapResult<Vec<Option<MessageId>>> {
+        ids.iter().map(|id| self.original(*id)).collect()
+    }
+
+    fn broadcasts(&self, ids: &[MessageId]) -> MapResult<Vec<MessageId>> {
+        Ok(ids.iter().copied().filter(|id| self.facts.0.contains(&(*id, Fact::Broadcast))).collect())
     }
 
     fn replies(&self, to: MessageId, page: HistoryPage<MessageId>, limit: usize) -> MapResult<Vec<MessageId>> {

@@ -5,7 +5,9 @@ use std::ops::Bound;
 use std::sync::Arc;
 
 use chat::limits::CLOCK_REGRESSIONS_MAX;
-use chat::{AccountId, AccountStorage, Envelope, Message, MessageId, MessageStorage, Millis, Text};
+use chat::{
+    AccountId, AccountStorage, Envelope, Message, MessageId, MessageRecord, MessageStorage, Millis, RecordVisitor, Text,
+};
 
 use super::{MapResult, MapStorage};
 
@@ -53,15 +55,17 @@ impl MapStorage {
         mailbox.undelivered_bytes += text.as_str().len() as u64;
     }
 
-    fn is_in_any_mailbox(&self, id: MessageId) -> bool {
-        let (from, to) = self.parties.get(&id).copied().unwrap_or_default();
-        [from, to].iter().filter_map(|one| self.mailboxes.get(one)).any(|mailbox| mailbox.messages.contains_key(&id))
+    fn record(&self, id: MessageId) -> Option<MessageRecord> {
+        let (from, to) = *self.parties.get(&id)?;
+        let copy_of = |holder| self.mailboxes.get(&holder)?.messages.get(&id);
+        let message = Message::clone(copy_of(to).or_else(|| copy_of(from))?);
+        Some(MessageRecord { message, from, to, holders: [from, to].map(|holder| copy_of(holder).map(|_| holder)) })
     }
 
     /// Drops the sender, the recipient and the facts of each of these messages that is in no mailbox any more.
     pub(super) fn drop_orphans(&mut self, ids: impl IntoIterator<Item = MessageId>) {
         for id in ids {
-            if !self.is_in_any_mailbox(id) {
+            if self.record(id).is_none() {
                 self.parties.remove(&id);
                 self.facts.forget(id);
                 self.archives.remove(&id);
@@ -88,6 +92,15 @@ impl MessageStorage for MapStorage {
 
     fn sender_and_recipient(&self, id: MessageId) -> MapResult<Option<(AccountId, AccountId)>> {
         Ok(self.parties.get(&id).copied())
+    }
+
+    fn visit_records(&self, ids: &[MessageId], visit: &mut RecordVisitor<'_, Self::Error>) -> MapResult<()> {
+        for id in ids {
+            if !visit(*id, self.record(*id))? {
+                break;
+            }
+        }
+        Ok(())
     }
 
     fn envelopes(&self, after: MessageId, limit: usize) -> MapResult<Vec<Envelope>> {

@@ -47,6 +47,15 @@ impl ActivityItemStorage for StateStore {
         Ok(SEEN_MARKS.all(&self.conn, "WHERE room = ?1 AND account = ?2", of, |[.., mark], []| MessageId(mark))?.pop())
     }
 
+    fn seen_marks(&self, rooms: &[AccountId], account: AccountId) -> Result<Vec<Option<MessageId>>, StorageError> {
+        if !self.has_feature(Feature::Followers) {
+            return Ok(vec![None; rooms.len()]);
+        }
+        let rooms = ("room", rooms.iter().map(|room| room.0));
+        let marks = SEEN_MARKS.last_numbers(&self.conn, rooms, ("account", account.0))?;
+        Ok(marks.into_iter().map(|mark| mark.map(MessageId)).collect())
+    }
+
     fn set_seen_mark(
         &mut self,
         room: AccountId,

@@ -97,10 +97,39 @@ impl FactStorage for StateStore {
             return Ok(facts);
         }
         let facts = NOTES.all(&self.conn, "WHERE message = ?1", [Num::bound(id.0)], fact)?;
-        let facts: Option<Facts> = facts.into_iter().collect();
-        let facts = Arc::new(facts.ok_or_else(|| damaged(format!("message {id} has unknown metadata")))?);
-        self.facts_cache.borrow_mut().offer(id, &facts);
-        Ok(facts)
+        self.decode_facts(id, facts)
+    }
+
+    fn facts_of(&self, ids: &[MessageId], facts_max: usize) -> Result<Vec<Arc<Facts>>, StorageError> {
+        let none = Arc::<Facts>::default();
+        if !self.has_feature(Feature::MessageFacts) {
+            return Ok(vec![none; ids.len()]);
+        }
+        let cached = Vec::from_iter(ids.iter().map(|id| self.facts_cache.borrow().get(*id)));
+        let uncached = ids.iter().zip(&cached).map(|(id, cached)| cached.is_none().then_some(id.0));
+        let mut read: Vec<Vec<Option<Fact>>> = Vec::with_capacity(ids.len());
+        let mut count = 0;
+        NOTES.lookup("message", None).run(&self.conn, uncached, |position, row| {
+            if position == read.len() {
+                if count >= facts_max {
+                    return Ok(false);
+                }
+                read.push(Vec::new());
+                count += cached[position].as_ref().map_or(0, |facts| facts.count());
+            }
+            if let Some(row) = row {
+                let (numbers, word) = NOTES.read(row)?;
+                read[position].push(fact(numbers, word));
+                count += 1;
+            }
+            Ok(true)
+        })?;
+        let facts_of_one = |((id, cached), read): ((&MessageId, Option<_>), Vec<_>)| match cached {
+            Some(facts) => Ok(facts),
+            None if read.is_empty() => Ok(Arc::clone(&none)),
+            None => self.decode_facts(*id, read),
+        };
+        ids.iter().zip(cached).zip(read).map(facts_of_one).collect()
     }
 
     fn set_fact(&mut self, id: MessageId, fact: &Fact, exists: bool) -> Result<(), StorageError> {
@@ -137,15 +166,13 @@ impl FactStorage for StateStore {
         Ok(NOTES.all(&self.conn, which, [Num::bound(reply.0)], |[.., original], _| MessageId(original))?.pop())
     }
 
-    fn original_unless_broadcast(&self, reply: MessageId) -> Result<Option<MessageId>, StorageError> {
-        if !self.has_feature(Feature::MessageFacts) {
-            return Ok(None);
-        }
-        let which = "WHERE message = ?1 AND kind IN (1, 8)";
-        Ok(match NOTES.all(&self.conn, which, [Num::bound(reply.0)], fact)?[..] {
-            [Some(Fact::Replied(original))] => Some(original),
-            _ => None,
-        })
+    fn originals(&self, ids: &[MessageId]) -> Result<Vec<Option<MessageId>>, StorageError> {
+        Ok(self.numbers_of_facts(ids, REPLIED)?.into_iter().map(|original| original.map(MessageId)).collect())
+    }
+
+    fn broadcasts(&self, ids: &[MessageId]) -> Result<Vec<MessageId>, StorageError> {
+        let found = self.numbers_of_facts(ids, BROADCAST)?;
+        Ok(ids.iter().zip(found).filter_map(|(id, found)| found.map(|_| *id)).collect())
     }
 
     fn replies(
@@ -214,6 +241,22 @@ impl FactStorage for StateStore {
 }
 
 impl StateStore {
+    /// Collects the decoded rows of a message, and offers them to the cache.
+    fn decode_facts(&self, id: MessageId, rows: Vec<Option<Fact>>) -> Result<Arc<Facts>, StorageError> {
+        let facts: Option<Facts> = rows.into_iter().collect();
+        let facts = Arc::new(facts.ok_or_else(|| damaged(format!("message {id} has unknown metadata")))?);
+        self.facts_cache.borrow_mut().offer(id, &facts);
+        Ok(facts)
+    }
+
+    /// Returns for each message the `number` of its fact of this kind, if it has one.
+    fn numbers_of_facts(&self, ids: &[MessageId], kind: u64) -> Result<Vec<Option<u64>>, StorageError> {
+        if !self.has_feature(Feature::MessageFacts) {
+            return Ok(vec![None; ids.len()]);
+        }
+        NOTES.last_numbers(&self.conn, ("message", ids.iter().map(|id| id.0)), ("kind", kind))
+    }
+
     /// Returns the hash and size of each file that a message in any mailbox has.
     pub fn attached_files(&self) -> Result<Vec<(FileHash, u64)>, StorageError> {
         let mut attached = Vec::new();

@@ -1,9 +1,8 @@
 //! Stores in SQLite the message history of each account and room, and the read marks of direct chats.
 
-use std::collections::BTreeSet;
-
 use chat::limits::{MAILBOX_SCAN_MAX, MESSAGE_ID_MAX};
 use chat::{AccountId, HistoryPage, MailboxItem, MailboxStorage, Message, MessageId, Name, Received};
+use foldhash::HashSet;
 
 use crate::error::StorageError;
 use crate::number::Num;
@@ -13,7 +12,7 @@ use crate::state::tables::pages;
 use crate::state::tables::rows::NameId;
 
 /// The most entries that are fetched from the memtable at a time.
-const BATCH_ROWS_MAX: usize = 64;
+const BATCH_ROWS_MAX: usize = 256;
 
 impl MailboxStorage for StateStore {
     fn history(
@@ -56,7 +55,7 @@ impl MailboxStorage for StateStore {
         if !self.account_exists(account)? {
             return Ok(Vec::new());
         }
-        let mut found = BTreeSet::new();
+        let mut found = HashSet::default();
         self.visit_recent_mailbox(account, None, HistoryPage::Before(MessageId(u64::MAX)), |entry| {
             found.insert(AccountId(entry.other.0));
             true
@@ -67,7 +66,10 @@ impl MailboxStorage for StateStore {
             found.insert(AccountId(next));
             last = next;
         }
-        Ok(found.into_iter().take(limit).collect())
+        let mut found = Vec::from_iter(found);
+        found.sort_unstable();
+        found.truncate(limit);
+        Ok(found)
     }
 
     fn received(&self, account: AccountId, after: MessageId, limit: usize) -> Result<Received, StorageError> {
@@ -91,14 +93,13 @@ impl MailboxStorage for StateStore {
     }
 
     fn message_in_mailbox(&self, account: AccountId, id: MessageId) -> Result<Option<Message>, StorageError> {
-        if !self.account_exists(account)? || !self.is_in_mailbox(account, id)? {
-            return Ok(None);
-        }
-        let message = self.message(account, id)?;
-        let accounts = self.accounts.borrow();
-        let from = accounts.name(&self.conn, message.from)?;
-        let to = accounts.name(&self.conn, message.to)?;
-        Ok(Some(message.named(from, to)))
+        // The row says which mailboxes have the message, so the mailbox is read only to notice that a row is lost.
+        let message = match self.any_message(id)? {
+            Some(message) => message,
+            None if self.account_exists(account)? && self.is_in_mailbox(account, id)? => self.message(account, id)?,
+            None => return Ok(None),
+        };
+        Ok(self.record(message)?.filter(|record| record.is_in(account)).map(|record| record.message))
     }
 
     fn read_up_to(&self, account: AccountId, with: AccountId) -> Result<MessageId, StorageError> {

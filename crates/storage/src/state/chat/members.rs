@@ -24,6 +24,9 @@ impl MemberStorage for StateStore {
     }
 
     fn member(&self, room: AccountId, account: AccountId) -> Result<Option<RoomMember>, StorageError> {
+        if let Some(rooms) = self.memberships.borrow().get(account) {
+            return Ok(rooms.binary_search_by_key(&room, |(id, _)| *id).ok().map(|at| rooms[at].1.clone()));
+        }
         let within = params![Num::bound(room.0), Num::bound(account.0)];
         Ok(self.members_of(room, "WHERE room = ?1 AND account = ?2", within)?.pop())
     }
@@ -112,9 +115,9 @@ impl MemberStorage for StateStore {
 }
 
 impl StateStore {
-    /// Returns the members of a room that the SQL clause `which` selects. A deleted room has none.
+    /// Returns the members of a room that the SQL clause `which` selects. A deleted room has none, nor has an account.
     fn members_of(&self, room: AccountId, which: &str, params: impl Params) -> Result<Vec<RoomMember>, StorageError> {
-        if !self.account_exists(room)? {
+        if !self.accounts.borrow_mut().by_id(&self.conn, room)?.is_some_and(|room| room.row.account.name.is_room()) {
             return Ok(Vec::new());
         }
         Ok(rooms::members(&self.conn, which, params)?.into_iter().map(|(_, member)| member).collect())

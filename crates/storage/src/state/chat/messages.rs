@@ -1,7 +1,10 @@
 //! Stores in SQLite messages as they are sent, edited and erased.
 
 use chat::limits::CLOCK_REGRESSIONS_MAX;
-use chat::{AccountId, Envelope, Feature, IdRange, Message, MessageId, MessageStorage, Millis, StorageBase as _, Text};
+use chat::{
+    AccountId, Envelope, Feature, IdRange, Message, MessageId, MessageRecord, MessageStorage, Millis, RecordVisitor,
+    StorageBase as _, Text,
+};
 
 use crate::db;
 use crate::error::StorageError;
@@ -30,6 +33,22 @@ impl MessageStorage for StateStore {
 
     fn sender_and_recipient(&self, id: MessageId) -> Result<Option<(AccountId, AccountId)>, StorageError> {
         Ok(self.any_message(id)?.map(|message| (message.from, message.to)))
+    }
+
+    fn visit_records(
+        &self,
+        ids: &[MessageId],
+        visit: &mut RecordVisitor<'_, StorageError>,
+    ) -> Result<(), StorageError> {
+        let unbuffered = ids.iter().map(|id| self.buffer.borrow().get(*id).is_none().then_some(id.0));
+        rows::MESSAGES_BY_ID.run(&self.conn, unbuffered, |position, row| {
+            let id = ids[position];
+            let message = match row {
+                Some(row) => Some(rows::message(row)?).filter(|message| message.id == id),
+                None => self.buffer.borrow().get(id).cloned(),
+            };
+            visit(id, message.map(|message| self.record(message)).transpose()?.flatten())
+        })
     }
 
     fn envelopes(&self, after: MessageId, limit: usize) -> Result<Vec<Envelope>, StorageError> {
@@ -161,6 +180,22 @@ impl StateStore {
             Some(message) => Ok(Some(message.clone())),
             None => rows::message_by_id(&self.conn, id),
         }
+    }
+
+    /// Adds the names of a message's parties. Returns `None` if the message only waits for its purge.
+    pub(super) fn record(&self, message: rows::MessageRow) -> Result<Option<MessageRecord>, StorageError> {
+        let rows::MessageRow { from, to, .. } = message;
+        let mut accounts = self.accounts.borrow_mut();
+        let (sender, sender_exists) = accounts.name_and_existence(&self.conn, from)?;
+        let (recipient, recipient_exists) = accounts.name_and_existence(&self.conn, to)?;
+        let [at_sender, at_recipient] = message.holders();
+        let holders = [at_sender.filter(|_| sender_exists), at_recipient.filter(|_| recipient_exists)];
+        Ok((holders != [None; 2]).then(|| MessageRecord {
+            message: message.named(sender, recipient),
+            from,
+            to,
+            holders,
+        }))
     }
 
     /// Loads a message that is in the account's mailbox. If the message is missing, the state is reported as damaged.

@@ -90,6 +90,19 @@ impl AccountCache {
         self.with_any_row(conn, id, |row| row.account.name.clone())
     }
 
+    /// Returns the name of an account or a room, and whether it exists. If it does, it is cached.
+    pub fn name_and_existence(&mut self, conn: &Connection, id: AccountId) -> Result<(Name, bool), StorageError> {
+        if let Some(living) = self.by_id.get(&id) {
+            return Ok((living.row.account.name.clone(), true));
+        }
+        let row = rows::known_account(conn, id)?;
+        let found = (row.account.name.clone(), row.living);
+        if row.living {
+            self.keep(row);
+        }
+        Ok(found)
+    }
+
     /// Returns the id that stands for an account's name, whether the account exists or was deleted.
     pub fn name_id(&self, conn: &Connection, id: AccountId) -> Result<NameId, StorageError> {
         self.with_any_row(conn, id, |row| row.name_id)

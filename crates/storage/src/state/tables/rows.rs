@@ -16,7 +16,7 @@ use rusqlite::{Connection, Params, Row, params};
 
 use super::catalog::{ACCOUNTS, Description, Table};
 use super::schema::FILE;
-use crate::db::{self, inserts::BatchInserts};
+use crate::db::{self, inserts::BatchInserts, lookups::Lookup};
 use crate::error::StorageError;
 use crate::number::{Bits, Num};
 
@@ -87,6 +87,28 @@ impl<const NUMBERS: usize, const TEXTS: usize> Table<NUMBERS, TEXTS> {
             }
         }
         Ok(())
+    }
+
+    /// Returns the query for the rows that have one of many values in the column `key`. [`Table::read`] decodes them.
+    pub fn lookup<'a>(&self, key: &'a str, filter: Option<(&'a str, u64)>) -> Lookup<'a> {
+        Lookup { columns: self.0.columns, table: self.0.name, key, filter }
+    }
+
+    /// Returns for each of `keys` the last number of its row, if it has one.
+    pub fn last_numbers(
+        &self,
+        conn: &Connection,
+        (key, keys): (&str, impl ExactSizeIterator<Item = u64>),
+        filter: (&str, u64),
+    ) -> Result<Vec<Option<u64>>, StorageError> {
+        let mut found = vec![None; keys.len()];
+        self.lookup(key, Some(filter)).run(conn, keys.map(Some), |position, row| {
+            if let Some(row) = row {
+                found[position] = self.read(row)?.0.last().copied();
+            }
+            Ok(true)
+        })?;
+        Ok(found)
     }
 
     /// Returns the rows that the SQL clause `which` selects, each converted by `make`.
@@ -237,6 +259,13 @@ pub(crate) fn name_id(conn: &Connection, name: &Name) -> Result<Option<NameId>, 
 
 /// The columns of `messages`, in the order that [`message`] expects.
 pub(crate) const MESSAGE: &str = "id, waiting, erased, sender, recipient, time, text, crc";
+/// The query for many messages by their ids, with the same columns.
+pub(crate) const MESSAGES_BY_ID: Lookup<'_> = Lookup {
+    columns: "id, waiting, erased, sender, recipient, time, text",
+    table: "messages",
+    key: "id",
+    filter: None,
+};
 
 /// The bit of `erased` that says that the message is not in the sender's mailbox.
 pub(crate) const FROM_SENDER: u8 = 1;
@@ -273,6 +302,12 @@ impl MessageRow {
     /// Returns the message's other party, as seen from `account`. For a message to oneself, that is `account` again.
     pub fn other(&self, account: AccountId) -> AccountId {
         if self.from == account { self.to } else { self.from }
+    }
+
+    /// Returns the sender and the recipient, unless the message is not in their mailboxes. They may be deleted.
+    pub fn holders(&self) -> [Option<AccountId>; 2] {
+        [(FROM_SENDER, self.from), (FROM_RECIPIENT, self.to)]
+            .map(|(bit, holder)| (self.erased & bit == 0).then_some(holder))
     }
 
     /// Returns the length of the text in bytes.
