@@ -6,6 +6,7 @@
 //! message: The table orders is missing
 //! ```
 
+use std::cell::OnceCell;
 use std::collections::VecDeque;
 
 use chat::shorten;
@@ -27,6 +28,8 @@ const DULL: [&str; 8] = ["id", "uuid", "arn", "version", "time", "timestamp", "d
 const SECRET: [&str; 8] = ["token", "secret", "password", "api key", "signature", "authorization", "cookie", "subscri"];
 
 const VALUES_READ_MAX: usize = 500;
+/// The most bytes of JSON inside strings that are parsed. Further such strings are not shown.
+const NESTED_BYTES_MAX: usize = 32 << 10;
 const FIELDS_SHOWN_MAX: usize = 8;
 /// So many fields of one kind come before those of the next.
 const LEADING_MAX: usize = 2;
@@ -50,24 +53,39 @@ pub fn telling_fields(body: &Value) -> Vec<String> {
     ranked.into_iter().take(FIELDS_SHOWN_MAX).map(|(_, line)| line).collect()
 }
 
+/// Returns a text that was not parsed, up to the first word that may name a secret.
+pub fn before_secrets(text: &str) -> &str {
+    let words = text.to_ascii_lowercase().replace(['_', '-'], " ");
+    &text[..SECRET.iter().chain(&["apikey"]).filter_map(|secret| words.find(secret)).min().unwrap_or(text.len())]
+}
+
 /// Returns the names and texts of the simple values, the outer ones first.
 fn leaves(body: &Value) -> Vec<(String, String)> {
     let mut leaves = Vec::new();
-    let mut waiting = VecDeque::from([(String::new(), body.clone())]);
-    for _ in 0..VALUES_READ_MAX {
-        let Some((name, value)) = waiting.pop_front() else { break };
+    let parsed = vec![OnceCell::new(); VALUES_READ_MAX];
+    let mut nested_bytes = 0;
+    let mut waiting = VecDeque::from([(String::new(), body)]);
+    for place in &parsed {
+        let Some((name, mut value)) = waiting.pop_front() else { break };
         let room = VALUES_READ_MAX - waiting.len();
-        let nested = value.as_str().and_then(|text| serde_json::from_str(text).ok()).map(Value::Object);
-        match nested.unwrap_or(value) {
+        if let Some(text) = value.as_str().filter(|text| text.trim_start().starts_with('{')) {
+            if nested_bytes + text.len() > NESTED_BYTES_MAX {
+                continue;
+            }
+            nested_bytes += text.len();
+            if let Ok(nested) = serde_json::from_str(text) {
+                value = place.get_or_init(|| Value::Object(nested));
+            }
+        }
+        match value {
             _ if SECRET.iter().any(|secret| name.contains(secret)) => {}
             Value::Object(fields) => {
-                let named =
-                    |key: String| if key == "value" && !name.is_empty() { name.clone() } else { in_words(&key) };
-                waiting.extend(fields.into_iter().take(room).map(|(key, field)| (named(key), field)));
+                let named = |key: &str| if key == "value" && !name.is_empty() { name.clone() } else { in_words(key) };
+                waiting.extend(fields.iter().take(room).map(|(key, field)| (named(key), field)));
             }
-            Value::Array(items) => waiting.extend(items.into_iter().take(room).map(|item| (name.clone(), item))),
+            Value::Array(items) => waiting.extend(items.iter().take(room).map(|item| (name.clone(), item))),
             simple => {
-                let leaf = (name, shorten(&shown(&simple), VALUE_BYTES_MAX).replace(LINE_SEPARATOR, " "));
+                let leaf = (name, shorten(&shown(simple), VALUE_BYTES_MAX).replace(LINE_SEPARATOR, " "));
                 if !leaf.0.is_empty() && !leaf.1.is_empty() && !leaves.contains(&leaf) {
                     leaves.push(leaf);
                 }

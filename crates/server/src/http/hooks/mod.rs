@@ -5,6 +5,7 @@
 //! | [`senders`] | where each monitor puts an alert's id, state, time and text |
 //! | [`rules`] | how such a description is applied to a body |
 //! | [`repair`] | what invalid JSON was meant to be |
+//! | [`size`] | whether a body has too many values to be parsed |
 //! | [`values`] | how a JSON value is read as a text or a time |
 //! | [`slack`] | whether a message in Slack's format is a recovery, and of which check |
 //! | [`github`] | which events of GitHub, Gitea and Forgejo are posted, and in which words |
@@ -18,6 +19,7 @@ pub mod notification;
 mod repair;
 mod rules;
 mod senders;
+mod size;
 mod slack;
 #[cfg(test)]
 mod tests;
@@ -115,6 +117,9 @@ impl Hook {
     }
 
     fn read_text(&self, text: &str) -> Result<Notification, String> {
+        if size::has_too_many_values(text) {
+            return Err("it has too many values".to_owned());
+        }
         let json = || serde_json::from_str::<Value>(text).map_err(|error| format!("it is not JSON ({error})"));
         let name = self.sender.name;
         match self.sender.dialect {

@@ -1,5 +1,6 @@
 //! Repairs the JSON that templates and people produce: raw line feeds and quotes in a string, unknown escapes, and trailing commas.
 
+use serde::de::IgnoredAny;
 use serde_json::Value;
 
 /// Returns the object that `text` was probably meant to be, as valid JSON. A text that is cut off is never completed.
@@ -18,7 +19,7 @@ pub fn repair(text: &str) -> Option<String> {
             json.push(char);
         }
     }
-    serde_json::from_str::<Value>(&json).is_ok_and(|value| value.is_object()).then_some(json)
+    (json.starts_with('{') && serde_json::from_str::<IgnoredAny>(&json).is_ok()).then_some(json)
 }
 
 /// Finds the quote that ends a string. A template inserts any text into a field's value, so what follows the quote decides there.

@@ -360,3 +360,37 @@ fn news_that_is_no_outage_is_only_posted_and_similar_states_page() {
         assert_eq!(read(sender, &body.to_string()).reading, Reading::Alert, "{body}");
     }
 }
+
+const BODY_BYTES: usize = 1 << 20;
+
+/// Returns an alert for the sender `json`, which has `item` in a list as often as it fits.
+fn filled_with(item: &str) -> String {
+    let items = vec![item; BODY_BYTES / (item.len() + 1) - 100].join(",");
+    format!(r#"{{"title":"Disk full","alert_uid":"1","password":"hunter2","list":[{items}]}}"#)
+}
+
+#[test]
+fn a_body_with_too_many_values_pages_as_unreadable() {
+    let many = filled_with(r#"{"a":1}"#);
+    let form = format!("payload={}", String::from_iter(form_urlencoded::byte_serialize(&many.as_bytes()[..300_000])));
+    let repairable = many.replacen("Disk full", "Disk\nfull", 1);
+    for (sender, body) in [("json", &many), ("json", &filled_with("0")), ("json", &repairable), ("slack", &form)] {
+        let Notification { reading, alert, .. } = read(sender, body);
+        assert_eq!(reading, Reading::Unreadable, "{sender}");
+        assert!(alert.description.contains("it has too many values"), "{}", alert.description);
+        let shows_title = sender == "slack" || alert.description.contains("Disk");
+        assert!(shows_title && !alert.description.contains("hunter2"), "{}", alert.description);
+    }
+    assert!(hook("json").read(many.as_bytes(), KeyPurpose::Post).is_err());
+}
+
+#[test]
+fn a_megabyte_of_alerts_or_of_text_is_not_too_much() {
+    let alert = json!({
+        "status": "firing", "labels": { "alertname": "A" }, "annotations": {}, "startsAt": "2027-01-15T08:00:00Z",
+        "endsAt": "0001-01-01T00:00:00Z", "generatorURL": "", "fingerprint": "0123456789abcdef"
+    });
+    for item in [alert.to_string(), format!(r#""\"{}\\""#, "[{,".repeat(100))] {
+        assert_eq!(read("json", &filled_with(&item)).reading, Reading::Alert, "{item}");
+    }
+}

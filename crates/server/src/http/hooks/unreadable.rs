@@ -3,17 +3,20 @@
 use chat::{Alert, Reading, shorten};
 use serde_json::Value;
 
-use super::fields::telling_fields;
+use super::fields::{before_secrets, telling_fields};
 use super::notification::Notification;
 use super::repair::repair;
 use super::rules;
 use super::senders::{Dialect, HookSender, SENDERS};
+use super::size::{WEIGHT_MAX, has_too_many_values, weigh};
 use super::values::{is_form, merge_fields};
 use crate::http::posts::layout::{clean, join_lines};
 use crate::http::posts::monitor::Fingerprint;
 
 /// How much is shown of a body without fields.
 const EXCERPT_BYTES_MAX: usize = 600;
+/// A body of a greater weight is described without parsing it, because that needs several copies.
+const PARSED_WEIGHT_MAX: usize = WEIGHT_MAX / 8;
 /// The fields of Amazon SNS that are never shown, in lower case.
 const HIDDEN_FIELDS: [&str; 2] = ["unsubscribeurl", "signature"];
 const OMITTED: &str = "…";
@@ -23,12 +26,15 @@ pub fn describe(sender: &HookSender, why: &str, body: &str, secret: &str) -> Not
     let fields = parse(&without_secrets(body, secret));
     let body = without_secrets(&clean(body), secret);
     let title = format!("A request from {} could not be read", sender.label);
-    let mut excerpt = join_lines(telling_fields(&fields));
+    let mut excerpt = join_lines(fields.iter().flat_map(telling_fields));
     if excerpt.is_empty() {
         excerpt = shorten(&body, EXCERPT_BYTES_MAX);
     }
+    if fields.is_none() {
+        excerpt.truncate(before_secrets(&excerpt).len());
+    }
     let reason = format!("It may report an outage, and no recovery will resolve it. The cause: {}.", clean(why));
-    let advice = join_lines([remedy(sender, &fields), reason]);
+    let advice = join_lines([remedy(sender, &fields.unwrap_or_default()), reason]);
     let description = join_lines([excerpt.clone(), advice.clone()]);
     Notification {
         fingerprint: Fingerprint::of([sender.name, &body]),
@@ -38,11 +44,16 @@ pub fn describe(sender: &HookSender, why: &str, body: &str, secret: &str) -> Not
     }
 }
 
-fn parse(body: &str) -> Value {
+/// Returns what can be read of a body, or `None` if it has too many values.
+fn parse(body: &str) -> Option<Value> {
+    let json = |text: &str| (weigh(text) <= PARSED_WEIGHT_MAX).then(|| serde_json::from_str::<Value>(text));
     if is_form(body) {
-        return merge_fields("", body);
+        return (!has_too_many_values(body)).then(|| merge_fields("", body));
     }
-    serde_json::from_str(body).or_else(|_| serde_json::from_str(&repair(body).unwrap_or_default())).unwrap_or_default()
+    match json(body)? {
+        Ok(value) => Some(value),
+        Err(_) => Some(json(&repair(body).unwrap_or_default())?.unwrap_or_default()),
+    }
 }
 
 /// Names the setting with which the body could be read, if there is one.
@@ -61,17 +72,17 @@ fn remedy(sender: &HookSender, body: &Value) -> String {
 
 /// Removes the key, and what would let a reader end a subscription at Amazon SNS. The text need not be valid JSON.
 fn without_secrets(text: &str, secret: &str) -> String {
-    let mut pieces = Vec::from_iter(text.split('"'));
-    for at in 0..pieces.len() {
-        let piece = pieces[at].trim_end_matches('\\').to_ascii_lowercase();
-        if HIDDEN_FIELDS.contains(&piece.as_str()) {
-            // A colon and the value follow the name.
-            for hidden in pieces.iter_mut().skip(at).step_by(2).take(2) {
-                *hidden = OMITTED;
-            }
-        } else if piece.contains("=unsubscribe") || piece.contains("subscriptionarn") {
-            pieces[at] = OMITTED;
-        }
+    let mut kept = String::with_capacity(text.len());
+    // Whether each of the last two pieces was the name of a hidden field. A colon and the value follow the name.
+    let mut after_name = [false; 2];
+    for piece in text.split('"') {
+        let word = piece.trim_end_matches('\\').to_ascii_lowercase();
+        let is_value = after_name[0];
+        let is_name = !is_value && HIDDEN_FIELDS.contains(&word.as_str());
+        after_name = [after_name[1], is_name];
+        let is_hidden = is_name || is_value || word.contains("=unsubscribe") || word.contains("subscriptionarn");
+        kept.extend([if is_hidden { OMITTED } else { piece }, "\""]);
     }
-    pieces.join("\"").replace(secret, OMITTED)
+    kept.pop();
+    kept.replace(secret, OMITTED)
 }

@@ -10,6 +10,8 @@ use crate::http::posts::layout::shown;
 
 /// The times that are believed, in milliseconds: the years 2001 to 2286. A smaller number is more likely a duration.
 const TIMES: std::ops::Range<f64> = 1e12..1e13;
+/// The most fields of a form that are read.
+const FORM_FIELDS_MAX: usize = 10_000;
 
 /// Returns the text at a JSON pointer, or an empty one. The items of a list are separated by commas.
 pub fn text_at(body: &Value, pointer: &str) -> String {
@@ -46,7 +48,11 @@ pub fn is_form(body: &str) -> bool {
 /// Collects the fields of a query, and of a body that is a form or a JSON object. Those of the body take precedence.
 pub fn merge_fields(query: &str, body: &str) -> Value {
     let form = |text: &str| {
-        Map::from_iter(form_urlencoded::parse(text.as_bytes()).map(|(name, value)| (name.into(), value.into())))
+        Map::from_iter(
+            form_urlencoded::parse(text.as_bytes())
+                .take(FORM_FIELDS_MAX)
+                .map(|(name, value)| (name.into(), value.into())),
+        )
     };
     let mut fields = form(query);
     fields.extend(serde_json::from_str(body).unwrap_or_else(|_| form(body.trim())));

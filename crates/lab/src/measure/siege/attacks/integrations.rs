@@ -80,6 +80,7 @@ pub fn hooks(context: &mut AttackContext) -> anyhow::Result<()> {
     let keys = create_keys(context, &["page", "post"])?;
     let words = "a *b* http://c.example/ ".repeat(600);
     let mut bodies = Vec::from_iter(HOOK_SENDERS.map(|sender| (sender, "\"".repeat(16_000))));
+    bodies.push(("json", format!("[{}0]", r#"{"a":1},"#.repeat(130_000))));
     bodies.extend(large_details().map(|details| ("json", format!(r#"{{"message":{details}}}"#))));
     for (state, color) in [("alerting", "danger"), ("ok", "good")] {
         bodies.push(("json", format!(r#"{{"alert_uid":1,"state":"{state}","message":"{words}"}}"#)));

@@ -3,7 +3,7 @@
 //! Each update of a health event is a new alert, which is always `Fired` and `Sev4`. So those rules read the event inside it.
 
 use chat::Reading;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::http::hooks::rules::Condition::{Has, Is};
 use crate::http::hooks::rules::{ALERT, Rule, Times};
@@ -109,14 +109,23 @@ pub const RULES: &[Rule] = &[
 ];
 
 /// Moves the parts of all schemas to the same places.
-pub fn prepare(body: Value) -> Value {
-    let data = body.get("data").unwrap_or(&body);
-    let essentials = &data["essentials"];
-    let context = data.get("alertContext").or(data.pointer("/context/activityLog")).unwrap_or(&data["context"]);
-    let time = context.get("eventTimestamp").unwrap_or(&essentials["firedDateTime"]);
+pub fn prepare(mut body: Value) -> Value {
+    let mut data = body.get_mut("data").map(Value::take).unwrap_or(body);
+    let mut take = |places: &[&str]| places.iter().find_map(|place| data.pointer_mut(place).map(Value::take));
+    let [essentials, context, status] =
+        [&["/essentials"][..], &["/alertContext", "/context/activityLog", "/context"], &["/status"]]
+            .map(|places| take(places).unwrap_or_default());
+    let time = context.get("eventTimestamp").unwrap_or(&essentials["firedDateTime"]).clone();
     let resource = context["resourceId"]
         .as_str()
         .or(essentials["alertTargetIDs"][0].as_str())
-        .and_then(|id| id.rsplit('/').next());
-    json!({ "essentials": essentials, "context": context, "status": data["status"], "time": time, "resource": resource })
+        .and_then(|id| id.rsplit('/').next())
+        .into();
+    Value::from_iter([
+        ("essentials", essentials),
+        ("context", context),
+        ("status", status),
+        ("time", time),
+        ("resource", resource),
+    ])
 }

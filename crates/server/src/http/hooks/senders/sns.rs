@@ -1,10 +1,11 @@
 //! Amazon SNS, with the alarms of CloudWatch and the events of EventBridge.
 
 use chat::Reading;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::http::hooks::rules::Condition::{Has, HasNoItems, Is};
 use crate::http::hooks::rules::{ALERT, Rule, Times};
+use crate::http::hooks::size::has_too_many_values;
 
 const CLOUDWATCH: Rule = Rule {
     when: &[Has("/Content/AlarmArn")],
@@ -140,10 +141,11 @@ pub const RULES: &[Rule] = &[
 /// Adds the object `Content` to an envelope, if its `Message` is JSON inside a string. A raw message has no envelope.
 pub fn prepare(mut body: Value) -> Value {
     if !body["Message"].is_string() && !body["Type"].is_string() {
-        return json!({ "Content": body });
+        return Value::from_iter([("Content", body)]);
     }
     body["Content"] = body["Message"]
         .as_str()
+        .filter(|message| !has_too_many_values(message))
         .and_then(|message| serde_json::from_str(message).ok())
         .map_or(Value::Null, Value::Object);
     body
