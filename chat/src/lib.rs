@@ -104,7 +104,7 @@ pub use requests::company::entry::{CompanyAction, CompanyEntry, SignIn};
 pub use requests::company::label::CompanyLabel;
 pub use requests::company::links::CompanyIdentity;
 pub use requests::company::{CompanyRequest, Grant};
-pub use requests::find::{Phrase, SEARCH_RESULTS_MAX, SearchQuery, SearchScope};
+pub use requests::find::{Phrase, SEARCH_RESULTS_MAX, SearchQuery, SearchScope, contains_link};
 pub use requests::integrations::changes::{IntegrationAction, IntegrationChange, NewIntegration, ONLY_KEY_MANAGERS};
 pub use requests::later::{LaterRequest, SavedItem, reminder_link, saved_messages};
 pub use requests::message_changes::{MessageChange, MessageRequest};

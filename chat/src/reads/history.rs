@@ -74,7 +74,7 @@ pub(super) fn print<S: Storage>(
 ) -> Result<Option<HistoryLines>, S::Error> {
     match mailbox {
         // The reader has lost access to the room meanwhile, and messages may have been corrected since.
-        Some(room) if room != reader && !Reach::Joined.includes(storage, reader, room)? => Ok(None),
+        Some(room) if room != reader && !Reach::Public.includes(storage, reader, room)? => Ok(None),
         _ => render(storage, reader, mailbox, ids, noted, Vec::new(), bytes_max),
     }
 }
@@ -145,7 +145,7 @@ fn load<S: Storage>(
     storage.visit_records(ids, &mut |id, record| {
         let message = match (record, mailbox) {
             (Some(record), Some(mailbox)) => record.is_in(mailbox).then_some(record.message),
-            (Some(record), None) => Reach::Joined.mailbox_of(storage, reader, &record)?.map(|_| record.message),
+            (Some(record), None) => Reach::Public.mailbox_of(storage, reader, &record)?.map(|_| record.message),
             // This reports damage if the mailbox still lists the message.
             (None, Some(mailbox)) => storage.message_in_mailbox(mailbox, id)?,
             (None, None) => None,

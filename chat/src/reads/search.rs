@@ -4,10 +4,12 @@
 //! which decides whether the account can see it, and whether it still has the words. Messages that are not indexed yet are searched in the
 //! state itself.
 
-use crate::requests::rooms::membership::room_and_membership;
-use crate::requests::visible::visible_message;
-use crate::rules::context::{OrRefused, catch_refusal};
-use crate::{AccountId, HistoryPage, HistoryPosition, MessageId, Name, Principal, SearchQuery, SearchScope, Storage};
+use crate::requests::rooms::membership::public_or_joined_room;
+use crate::rules::context::OrRefused;
+use crate::{
+    AccountId, HistoryPage, HistoryPosition, MessageId, Name, Principal, SEARCH_RESULTS_MAX, SearchQuery, SearchScope,
+    Storage,
+};
 
 /// The maximum number of candidates that one step of a search returns.
 const STEP_MESSAGES: usize = 1_000;
@@ -20,11 +22,11 @@ const STEP_BYTES: usize = 32 << 10;
 
 const MESSAGE_BYTES: usize = 64;
 
-/// Determines which mailboxes and ids a search by the account `me` has to cover.
+/// Determines which mailboxes and ids a search by the account `me` has to cover, apart from the further rooms of `in:all`.
 pub(super) fn scope<S: Storage>(storage: &S, me: &Principal, wanted: &SearchQuery) -> OrRefused<SearchScope, S> {
     let mut mailboxes = vec![me.id];
     match &wanted.chat {
-        Some(room) if room.is_room() => mailboxes = vec![room_and_membership(storage, me.id, room)?.0.id],
+        Some(room) if room.is_room() => mailboxes = vec![public_or_joined_room(storage, me.id, room)?.id],
         Some(_) => {}
         None => mailboxes.extend(storage.rooms_of(me.id, usize::MAX)?.into_iter().map(|(room, _)| room)),
     }
@@ -44,8 +46,8 @@ pub(super) fn scope<S: Storage>(storage: &S, me: &Principal, wanted: &SearchQuer
     Ok(SearchScope { mailboxes, from, with, after, before, newest: newest.unwrap_or_default(), changes })
 }
 
-/// Checks candidates from the front of `ids` until the byte budget of one step is spent. Returns those that `me` can see and that match,
-/// and the ids that are still unchecked.
+/// Checks candidates from the front of `ids` until there are enough results, or the byte budget of one step is spent. Returns those that
+/// `me` can see and that match, and the ids that are still unchecked.
 pub(super) fn among<S: Storage>(
     storage: &S,
     me: &Principal,
@@ -54,19 +56,22 @@ pub(super) fn among<S: Storage>(
 ) -> Result<(Vec<MessageId>, Vec<MessageId>), S::Error> {
     let mut found = Vec::new();
     let mut bytes = 0;
-    let mut ids = ids.iter().copied();
-    while bytes < STEP_BYTES
-        && let Some(id) = ids.next()
-    {
+    let mut checked = 0;
+    storage.visit_records(ids, &mut |id, record| {
+        checked += 1;
         bytes += MESSAGE_BYTES;
-        let Ok(seen) = catch_refusal(visible_message(storage, me.id, id))? else { continue };
-        bytes += seen.message.text.as_str().len();
-        let facts = || storage.facts(id).inspect(|facts| bytes += MESSAGE_BYTES * facts.count());
-        if wanted.is_matched_by(&seen.message, &me.name, facts)? {
-            found.push(id);
+        if let Some(record) = record {
+            bytes += record.message.text.as_str().len();
+            let facts = || storage.facts(id).inspect(|facts| bytes += MESSAGE_BYTES * facts.count());
+            if wanted.reach().mailbox_of(storage, me.id, &record)?.is_some()
+                && wanted.is_matched_by(&record.message, &me.name, facts)?
+            {
+                found.push(id);
+            }
         }
-    }
-    Ok((found, ids.collect()))
+        Ok(bytes < STEP_BYTES && found.len() < SEARCH_RESULTS_MAX)
+    })?;
+    Ok((found, ids[checked..].to_vec()))
 }
 
 /// Lists the newest message ids strictly between `after` and `before`, newest first, as candidates of a search. If there may be more, the

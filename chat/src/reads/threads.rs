@@ -69,7 +69,7 @@ pub struct ThreadPage {
     pub next: Option<MessageId>,
 }
 
-/// Selects a page of the thread that contains `id`.
+/// Selects a page of the thread that contains `id`. It may be in a public room that the account has not joined.
 pub(super) fn thread<S: Storage>(
     storage: &S,
     account: AccountId,
@@ -77,7 +77,7 @@ pub(super) fn thread<S: Storage>(
     page: HistoryPage<MessageId>,
     limit: usize,
 ) -> OrRefused<ThreadPage, S> {
-    let mailbox = find_mailbox(storage, account, Reach::Joined, id, &mut 0)?.ok_or(Refused(ErrCode::NoSuchMessage))?;
+    let mailbox = find_mailbox(storage, account, Reach::Public, id, &mut 0)?.ok_or(Refused(ErrCode::NoSuchMessage))?;
     let root = find_root(storage, id, &mut 0)?;
     // One more than the limit shows whether there is another page.
     let mut candidates = BTreeSet::from_iter(reply_page(storage, root, page, limit + 1)?);

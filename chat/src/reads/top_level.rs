@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::imports::QuietMessages;
 use crate::limits::UNREAD_MAX;
-use crate::requests::rooms::membership::room_and_membership;
+use crate::requests::rooms::membership::{public_or_joined_room, room_and_membership};
 use crate::rules::context::{OrRefused, catch_refusal};
 use crate::{AccountId, HistoryPage, MessageId, Name, Storage, UnreadKind, UnreadTally};
 
@@ -16,7 +16,8 @@ const SCAN_MAX: usize = 500;
 /// The fewest messages that are examined together.
 const BATCH_MIN: usize = 8;
 
-/// Selects up to `limit` top-level messages, beginning with those next to the page's position.
+/// Selects up to `limit` top-level messages, beginning with those next to the page's position. The room may be a public one
+/// that the account has not joined.
 pub(super) fn top_level<S: Storage>(
     storage: &S,
     account: AccountId,
@@ -24,7 +25,7 @@ pub(super) fn top_level<S: Storage>(
     page: HistoryPage,
     limit: usize,
 ) -> OrRefused<(AccountId, Vec<MessageId>, Option<MessageId>), S> {
-    let room = room_and_membership(storage, account, name)?.0;
+    let room = public_or_joined_room(storage, account, name)?;
     let stored = storage.history(room.id, None, page, SCAN_MAX + 1)?;
     let mut candidates = stored.clone();
     if let HistoryPage::Before(_) = page {

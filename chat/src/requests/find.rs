@@ -1,19 +1,20 @@
-//! The `find` request, which searches all chats of an account for messages with certain words.
+//! The `find` request, which searches the chats of an account, and public rooms, for messages with certain words.
 
 use std::fmt;
 use std::sync::Arc;
 
 use super::arguments::{BadArguments, point, required};
+use super::visible::Reach;
 use super::{Op, OpKind, ReplyShape, Request};
 use crate::types::terms::{matches_as_prefix, terms};
-use crate::{AccountId, Facts, HistoryPosition, Message, MessageId, Name, Refusal};
+use crate::{AccountId, Facts, HistoryPosition, Message, MessageId, Name, Refusal, Room};
 
 pub(super) const FIND: Op = Op {
     name: "find",
     needs_login: true,
     kind: |_| OpKind::Read,
-    help: "find|words: the newest 50 of your messages with all words; \"a phrase\", beg*, from:name, in:name, in:#room, before: and after: (an id, a date or a time) narrow the search",
-    examples: &["find|text", "find|from:ann"],
+    help: "find|words: the newest 50 of your messages with all words; \"a phrase\", beg*, from:name, in:name, in:#room, has:file, has:link, before: and after: (an id, a date or a time) narrow the search; in:all adds all public rooms",
+    examples: &["find|text", "find|from:ann", "find|in:all"],
     reply: ReplyShape::Pages(&["past"]),
     read: |args| SearchQuery::parse(required(args, "words")?).map(Request::Find),
 };
@@ -34,6 +35,12 @@ pub struct SearchQuery {
     pub from: Option<Name>,
     /// The required chat, from `in:`.
     pub chat: Option<Name>,
+    /// Whether public rooms are searched that the account has not joined. That is `in:all`, without another `in:`.
+    pub in_all_rooms: bool,
+    /// Whether only messages with a file match.
+    pub has_file: bool,
+    /// Whether only messages with a web address match.
+    pub has_link: bool,
     /// Only messages with a smaller id or an earlier time match.
     pub before: Option<HistoryPosition>,
     /// Only messages with a greater id or a later time match.
@@ -52,6 +59,7 @@ pub struct Phrase {
 impl SearchQuery {
     fn parse(typed: &str) -> Result<Self, BadArguments> {
         let mut wanted = Self::default();
+        let mut has_ignored_text = false;
         let mut rest = typed.trim_start();
         while !rest.is_empty() {
             let (word, after) = match rest.strip_prefix(QUOTES) {
@@ -67,11 +75,15 @@ impl SearchQuery {
             let filter = filter.map(|(what, value)| (what.to_ascii_lowercase(), value));
             match filter.as_ref().map(|(what, value)| (what.as_str(), *value)) {
                 Some(("from", name)) => wanted.from = Some(Name::fold(name)?),
+                Some(("in", name)) if name.eq_ignore_ascii_case("all") => wanted.in_all_rooms = true,
+                Some(("has", what)) if what.eq_ignore_ascii_case("file") => wanted.has_file = true,
+                Some(("has", what)) if what.eq_ignore_ascii_case("link") => wanted.has_link = true,
                 Some(("in", name)) => wanted.chat = Some(Name::fold_chat(name)?),
                 Some(("before", before)) => wanted.before = Some(point(before)?),
                 Some(("after", after)) => wanted.after = Some(point(after)?),
                 _ => {
                     let words = terms(word);
+                    has_ignored_text |= words.is_empty();
                     if !words.is_empty() {
                         wanted.phrases.push(Phrase { words, is_open });
                     }
@@ -81,14 +93,23 @@ impl SearchQuery {
         if wanted.phrases.iter().map(|phrase| phrase.words.len()).sum::<usize>() > WORDS_MAX {
             return Err(Refusal::bad_request("too many words; search for at most 32").into());
         }
-        if wanted.phrases.is_empty() && wanted.from.is_none() && wanted.chat.is_none() {
+        wanted.in_all_rooms &= wanted.chat.is_none();
+        let is_narrowed = wanted.from.is_some() || wanted.chat.is_some() || wanted.has_file || wanted.has_link;
+        // Clients add `in:all` to whatever a person types, and a search for `???` must not list everything.
+        let lists_all = wanted.in_all_rooms && !has_ignored_text;
+        if wanted.phrases.is_empty() && !is_narrowed && !lists_all {
             return Err(Refusal::bad_request("nothing to search for; give a word, from:name or in:#room").into());
         }
         Ok(wanted)
     }
 
-    /// Returns whether `message` matches the query for the reader `me`. `facts` is called only if the text lacks a phrase, which may then
-    /// occur in the name of the message's file.
+    /// Returns the rooms in which the query may find messages.
+    pub(crate) fn reach(&self) -> Reach {
+        if self.in_all_rooms || self.chat.is_some() { Reach::Public } else { Reach::Joined }
+    }
+
+    /// Returns whether `message` matches the query for the reader `me`. `facts` is called only if a file is required, or the text lacks a
+    /// phrase, which may then occur in the name of the message's file.
     pub(crate) fn is_matched_by<E>(
         &self,
         message: &Message,
@@ -99,18 +120,32 @@ impl SearchQuery {
         let is_right = self.from.as_ref().is_none_or(|from| *from == message.from)
             && self.chat.as_ref().is_none_or(|chat| chat == other)
             && self.before.is_none_or(|before| compared(message, before).is_lt())
-            && self.after.is_none_or(|after| compared(message, after).is_gt());
-        if !is_right || self.phrases.is_empty() {
-            return Ok(is_right);
+            && self.after.is_none_or(|after| compared(message, after).is_gt())
+            && (!self.has_link || contains_link(message.text.as_str()));
+        if !is_right {
+            return Ok(false);
         }
-        let words = terms(message.text.as_str());
+        let words = if self.phrases.is_empty() { Vec::new() } else { terms(message.text.as_str()) };
         let mut others = self.phrases.iter().filter(|phrase| !phrase.is_in(&words)).peekable();
-        if others.peek().is_none() {
+        if others.peek().is_none() && !self.has_file {
             return Ok(true);
         }
         let named = facts()?.file().map(|file| terms(file.name.as_str()));
         Ok(named.is_some_and(|named| others.all(|phrase| phrase.is_in(&named))))
     }
+}
+
+/// Returns whether a text has a web address, which begins with `http://`, `https://` or `www.`. The search index stores the answer, so a
+/// change here needs a new version in `storage/state/search_index/file.rs`.
+pub fn contains_link(text: &str) -> bool {
+    let begins_address = |at: usize, start: &str| {
+        let Some(from) = (at + 1).checked_sub(start.len()) else { return false };
+        let is_in_word = text.as_bytes()[..from].last().is_some_and(u8::is_ascii_alphanumeric);
+        let has_host = text[at + 1..].starts_with(|char: char| char.is_alphanumeric() || char == '[');
+        text.as_bytes()[from..=at].eq_ignore_ascii_case(start.as_bytes()) && has_host && !is_in_word
+    };
+    memchr::memchr2_iter(b'/', b'.', text.as_bytes())
+        .any(|at| ["http://", "https://", "www."].iter().any(|start| begins_address(at, start)))
 }
 
 fn compared(message: &Message, to: HistoryPosition) -> std::cmp::Ordering {
@@ -128,6 +163,11 @@ impl fmt::Display for SearchQuery {
         let mut parts: Vec<String> = self.phrases.iter().map(phrase).collect();
         parts.extend(self.from.iter().map(|name| format!("from {name}")));
         parts.extend(self.chat.iter().map(|name| format!("in {name}")));
+        for (is_set, filter) in
+            [(self.in_all_rooms, "in all rooms"), (self.has_file, "with a file"), (self.has_link, "with a link")]
+        {
+            parts.extend(is_set.then(|| filter.to_owned()));
+        }
         for (side, point) in [("after", self.after), ("before", self.before)] {
             parts.extend(point.map(|point| match point {
                 HistoryPosition::Id(id) => format!("{side} message {id}"),
@@ -159,7 +199,7 @@ impl Phrase {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SearchScope {
     /// The accounts and rooms whose stored messages are searched: the searching account and its rooms, or only the one
-    /// that an `in:` filter selects.
+    /// that an `in:` filter selects. For `in:all`, [`SearchScope::add_rooms`] adds the public rooms.
     pub mailboxes: Vec<AccountId>,
     /// The sender that a `from:` filter requires, as the id of the first account that ever had that name.
     pub from: Option<AccountId>,
@@ -175,4 +215,17 @@ pub struct SearchScope {
     /// The current [`MessageStorage::changes_count`](crate::MessageStorage::changes_count). A search index that has
     /// caught up with this count includes every edit.
     pub changes: u64,
+}
+
+impl SearchScope {
+    /// Adds those of `rooms` that have messages. They may be in the scope already.
+    pub fn add_rooms(&mut self, rooms: &[Room]) {
+        for room in rooms.iter().filter(|room| room.newest > self.after) {
+            self.mailboxes.push(room.id);
+            self.newest = self.newest.max(room.newest);
+        }
+        // The stable sort is fast when most are sorted already.
+        self.mailboxes.sort();
+        self.mailboxes.dedup();
+    }
 }

@@ -2,6 +2,7 @@
 
 mod leavers;
 mod links;
+mod outsiders;
 mod recovery;
 mod roles;
 mod safeguards;

@@ -12,10 +12,15 @@ fn found(world: &World, typed: &str) -> Vec<u64> {
 fn found_by(world: &World, (name, id): (&str, u64), typed: &str) -> Vec<u64> {
     let Ok(Request::Find(wanted)) = parse(&format!("27|{typed}"), true).request else { panic!("{typed}") };
     let principal = Principal { id: AccountId(id), name: Name::from_stored(name) };
-    let Ok(scope) = world.state.read(reads::FindSearchScope { principal: principal.clone(), wanted: wanted.clone() })
+    let Ok(mut scope) =
+        world.state.read(reads::FindSearchScope { principal: principal.clone(), wanted: wanted.clone() })
     else {
         return Vec::new();
     };
+    if wanted.in_all_rooms {
+        let rooms = world.state.read(reads::ListRooms { account: principal.id, after: None, limit: 99 });
+        scope.add_rooms(&rooms.expect("it is allowed").0);
+    }
     let mailboxes = scope.mailboxes;
     let after = scope.after;
     let before = scope.before;
@@ -91,14 +96,51 @@ fn find_supports_words_phrases_prefixes_senders_and_chats() {
         assert_eq!(found(&world, typed), ids, "{typed}");
     }
     assert_eq!(found_by(&world, ("cyd", 4), "full"), [9], "what others wrote to each other stays theirs");
-    assert_eq!(found_by(&world, ("cyd", 4), "full in:#ops"), [], "only members search a room");
+    for (typed, ids) in [
+        ("full in:#ops", &[8][..]),
+        ("In:ALL full", &[9, 8]),
+        ("in:all full in:bob", &[9]),
+        ("in:#ops full in:all", &[8]),
+    ] {
+        assert_eq!(found_by(&world, ("cyd", 4), typed), ids, "cyd has not joined the public room: {typed}");
+    }
     assert_eq!(world.say("ann#2|23|7|all is well"), "ok|noted");
     assert_eq!((found(&world, "disk"), found(&world, "well")), (vec![], vec![7]), "the new text counts");
 }
 
+/// Edited messages are checked whichever room they are in.
+#[test]
+fn a_candidate_in_a_room_that_is_not_joined_needs_in_all() {
+    let mut world = World::default();
+    for line in ["|1|ann", "|1|bob", "ann#1|14|#ops", "ann#1|5|#ops|disk"] {
+        world.say(line);
+    }
+    for (typed, count) in [("find|disk", 0), ("find|disk in:all", 1)] {
+        let Ok(Request::Find(wanted)) = parse(typed, true).request else { panic!("{typed}") };
+        let principal = Principal { id: AccountId(2), name: Name::from_stored("bob") };
+        let checked = world.state.read(reads::CheckCandidates { principal, wanted, ids: vec![MessageId(4)] });
+        assert_eq!(checked.map(|(found, _)| found.len()), Ok(count), "{typed}");
+    }
+}
+
+#[test]
+fn a_link_begins_with_its_scheme_or_with_www() {
+    for text in ["https://a.example", "(HTTP://[::1]/)", "see www.example.org.", "見てhttps://例.jp", "[a](http://b)"]
+    {
+        assert!(crate::contains_link(text), "{text}");
+    }
+    for text in
+        ["http is down", "https:// is needed", "awww.so cute", "www. And", "ftp://a", "/var/log", "é/é.é", "https://"]
+    {
+        assert!(!crate::contains_link(text), "{text}");
+    }
+}
+
 #[test]
 fn find_rejects_empty_malformed_and_overlong_queries() {
-    for typed in ["27", "27|", "27|  ", "27|--", "27|before:7", "27|from:", "27|x in:#", "27|x before:soon"] {
+    for typed in
+        ["27", "27|", "27|  ", "27|--", "27|before:7", "27|from:", "27|x in:#", "27|x before:soon", "27|in:all ???"]
+    {
         assert!(parse(typed, true).request.is_err(), "{typed}");
     }
     let words = |count| format!("27|{}", "a ".repeat(count));

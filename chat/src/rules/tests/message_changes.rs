@@ -90,7 +90,7 @@ fn an_edit_replaces_the_text_for_everybody_and_only_the_sender_can() {
 }
 
 #[test]
-fn a_member_removed_during_a_long_history_sees_no_later_edit() {
+fn a_member_removed_from_a_private_room_during_a_long_history_sees_no_later_edit() {
     let mut world = world();
     play(&mut world, &[("ann#2|5|#ops|one", "ok|sent|7"), ("ann#2|5|#ops|two", "ok|sent|8")]);
     let account = AccountId(3);
@@ -100,7 +100,14 @@ fn a_member_removed_during_a_long_history_sees_no_later_edit() {
         world.state.read(query).expect("it is allowed").expect("nothing has changed");
     let rest = reads::PrintMessages { account, mailbox, ids, noted, bytes_max: 1 };
     assert!(matches!(world.state.read(rest.clone()), Ok(Some(_))));
-    play(&mut world, &[("ann#2|15|#ops|bob", "ok|left"), ("ann#2|23|8|secret", "ok|noted")]);
+    play(
+        &mut world,
+        &[
+            ("ann#2|15|#ops|bob", "ok|left"),
+            ("ann#2|20|#ops|access|closed", "ok|set"),
+            ("ann#2|23|8|secret", "ok|noted"),
+        ],
+    );
     assert_eq!(world.state.read(rest), Ok(None));
 }
 

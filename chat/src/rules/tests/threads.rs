@@ -59,12 +59,21 @@ fn a_thread_has_replies_of_any_depth_in_order() {
 }
 
 #[test]
-fn an_outsider_learns_nothing_about_a_thread() {
-    for chat in ["#ops", "bob"] {
-        let world = world(chat, &[6]);
-        assert_eq!(read(&world, OUTSIDER, 6, OLDEST, 5), None);
+fn an_outsider_reads_only_the_threads_of_public_rooms() {
+    for (chat, is_public) in [("#ops", true), ("#ops", false), ("bob", false)] {
+        let mut world = world(chat, &[6]);
+        if !is_public {
+            assert!(world.say("ann#1|20|#ops|access|closed").starts_with("ok|"));
+        }
+        assert_eq!(read(&world, OUTSIDER, 6, OLDEST, 5), is_public.then(|| (6, vec![6, 7], None)));
         assert_eq!(count(&world, OUTSIDER, &[6, 7]), []);
     }
+}
+
+#[test]
+fn a_walk_finds_more_direct_replies_than_it_reads_at_a_time() {
+    let originals = Vec::from_iter((7..47).map(|id| if id % 5 == 0 { id - 1 } else { 6 }));
+    assert_eq!(count(&world("#ops", &originals), BOB, &[6]), [(6, 40)]);
 }
 
 #[test]

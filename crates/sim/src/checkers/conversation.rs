@@ -696,13 +696,16 @@ impl Conversation {
 
     /// Checks that a search by sender returned that sender's newest messages as of some moment since the request.
     fn check_find(&self, words: &str, asked: &TypedRequest, model: &Model, committed: Index) {
-        let (Principal::Account(account), Some(from)) = (self.principal, words.strip_prefix("from:")) else { return };
+        let (Principal::Account(account), Some((scope, from))) = (self.principal, words.split_once("from:")) else {
+            return;
+        };
+        let searcher = super::model::Searcher { account, in_all_rooms: scope == "in:all " };
         let actual = self.answer_ids();
-        let found = |at| model.search_results(account, from, Index(at), (asked.floor, &actual));
+        let found = |at| model.search_results(searcher, from, Index(at), (asked.floor, &actual));
         // A search takes the newest 50. It is read in parts, so it leaves out a message that is erased meanwhile, or whose room the
         // account leaves meanwhile, even if it joins again.
         let last = found(committed.0);
-        let interrupted = model.in_rooms_left_between(account, asked.floor, committed);
+        let interrupted = model.in_rooms_left_between(searcher, asked.floor, committed);
         let is_required = |id: &u64| last.contains(id) && !interrupted.contains(id);
         let was = |at| {
             let all = found(at);

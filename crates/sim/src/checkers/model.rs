@@ -57,6 +57,7 @@ pub use paging::OVERFLOW;
 use paging::{Applying, LEADER_ENTRIES};
 use plainsong_consensus::{Body, Entry, Format, Index, Mode};
 use profiles::Profile;
+pub use reads::Searcher;
 pub use replies::Asker;
 pub use steps::{Problem, Report};
 

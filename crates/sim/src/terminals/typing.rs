@@ -106,7 +106,8 @@ impl World {
             (_, 90) if self.rng.u8(..) < 100 => vec!["delete".to_owned()],
             (_, 91) => vec!["quit".to_owned()],
             (Some(_), 97..100) if is_restless => vec![format!("login|{name}|{PASSWORD}"), "chats".to_owned()],
-            (Some(_), 97..100) => vec![format!("find|from:{name}")],
+            (Some(_), 97) => vec![format!("find|from:{name}")],
+            (Some(_), 98..100) => vec![format!("find|in:all from:{name}")],
             (_, 92) => {
                 self.close_input(terminal);
                 return;

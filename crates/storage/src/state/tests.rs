@@ -24,6 +24,7 @@ mod people;
 mod released;
 mod script;
 mod search_index;
+mod statements;
 
 use self::script::{Script, id_of};
 use super::StateStore;

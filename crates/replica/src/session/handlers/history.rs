@@ -16,6 +16,7 @@ use chat::{
 
 use super::context::{HandlerContext, HandlerResult};
 use super::operations::unexpected_answer;
+use crate::session::limits::ROOMS_PER_PAGE;
 use crate::session::search::{Search, SearchResult};
 
 /// The maximum number of messages that a search scans because they are not indexed yet, and likewise of those that have changed since.
@@ -79,7 +80,7 @@ async fn print(
 
 pub async fn find(ctx: HandlerContext, principal: Principal, wanted: SearchQuery) -> HandlerResult {
     ctx.needs_login();
-    let scope = ctx.read(reads::FindSearchScope { principal: principal.clone(), wanted: wanted.clone() }).await?;
+    let scope = scope(&ctx, &principal, &wanted).await?;
     let mut before = scope.before;
     let mut proposed = ctx.search(Search::Messages(scope.clone().into(), wanted.clone(), before)).await?;
     let SearchResult::Messages { searched_to, changes, .. } = proposed else {
@@ -106,14 +107,37 @@ pub async fn find(ctx: HandlerContext, principal: Principal, wanted: SearchQuery
         ids.sort_unstable();
         ids.dedup();
         match oldest {
-            Some(oldest) if has_more && ids.len() < SEARCH_RESULTS_MAX => before = oldest,
+            // An edited message that is older may not be among the newest results.
+            Some(oldest) if has_more && ids.iter().filter(|id| **id >= oldest).count() < SEARCH_RESULTS_MAX => {
+                before = oldest;
+            }
             _ => break,
         }
         proposed = ctx.search(Search::Messages(scope.clone().into(), wanted.clone(), before)).await?;
     }
     ids.drain(..ids.len().saturating_sub(SEARCH_RESULTS_MAX));
+    drop(scope);
     let count = print_selected(&ctx, principal.id, None, ids).await?;
     Ok(ctx.done(OkLine::Find { count }))
+}
+
+/// Determines what a search has to cover. There can be any number of public rooms, so they are read in pages.
+async fn scope(
+    ctx: &HandlerContext,
+    principal: &Principal,
+    wanted: &SearchQuery,
+) -> Result<SearchScope, Reply<'static>> {
+    let mut scope = ctx.read(reads::FindSearchScope { principal: principal.clone(), wanted: wanted.clone() }).await?;
+    let mut after = None;
+    let mut has_more = wanted.in_all_rooms;
+    while has_more {
+        let (rooms, next) =
+            ctx.read_local(reads::ListRooms { account: principal.id, after, limit: ROOMS_PER_PAGE }).await?;
+        scope.add_rooms(&rooms);
+        has_more = next.is_some();
+        after = next;
+    }
+    Ok(scope)
 }
 
 /// Returns the matching messages among those that are too new to be in the search index.

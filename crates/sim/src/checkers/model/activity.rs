@@ -95,7 +95,9 @@ impl Model {
 
     pub(super) fn list_top_level(&self, me: u64, room: &str, at: Index) -> OrRefused<Vec<String>> {
         let now = self.id_at(at);
-        self.room_of_member_at(me, room, now)?;
+        if !self.rooms.can_see(me, self.rooms.named_at(room, now).ok_or("NO_SUCH_ROOM")?, now) {
+            return Err("NOT_A_MEMBER");
+        }
         let mut orphaned = BTreeSet::new();
         let is_top_level = |id: &u64| {
             let stands_alone =

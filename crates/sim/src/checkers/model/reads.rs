@@ -4,6 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Account, HistoryMessage, InboxMessage, Index, Model, NEVER};
 
+/// An account that searches, and whether it includes the public rooms that it has not joined.
+#[derive(Clone, Copy)]
+pub struct Searcher {
+    pub account: u64,
+    pub in_all_rooms: bool,
+}
+
 impl Model {
     /// Returns the account that had this name at an index.
     pub fn account(&self, name: &str, at: Index) -> Option<u64> {
@@ -148,9 +155,22 @@ impl Model {
         self.living.iter().map(|(name, id)| (name.as_str(), *id))
     }
 
+    /// Returns whether a search covers a room as of the id `at`.
+    fn is_searched(&self, Searcher { account, in_all_rooms }: Searcher, room: &str, at: u64) -> bool {
+        let is_visible = || self.rooms.named_at(room, at).is_some_and(|room| self.rooms.can_see(account, room, at));
+        self.rooms.mark(account, room, at).is_some() || in_all_rooms && is_visible()
+    }
+
     /// Returns the messages from a sender that an account can find. A search may read the rooms before the messages, so a room
-    /// counts if the account was also a member at `since`, or if `actual` has one of its messages.
-    pub fn search_results(&self, account: u64, from: &str, at: Index, (since, actual): (Index, &[u64])) -> Vec<u64> {
+    /// counts if it was also covered at `since`, or if `actual` has one of its messages.
+    pub fn search_results(
+        &self,
+        searcher: Searcher,
+        from: &str,
+        at: Index,
+        (since, actual): (Index, &[u64]),
+    ) -> Vec<u64> {
+        let account = searcher.account;
         let now = self.id_at(at);
         let since = self.id_at(since);
         let is_from = |sender: u64| self.name_of(sender) == from;
@@ -158,7 +178,7 @@ impl Model {
         let mut ids: Vec<u64> =
             direct.filter(|id| self.mail(*id).is_some_and(|(_, mail)| is_from(mail.from))).collect();
         for room in self.rooms.names() {
-            let is_in = |at| self.rooms.mark(account, room, at).is_some();
+            let is_in = |at| self.is_searched(searcher, room, at);
             let room_ids = || self.rooms.past(room, now).map(|message| message.id);
             if is_in(now) && (is_in(since) || room_ids().any(|id| actual.contains(&id))) {
                 ids.extend(
@@ -171,11 +191,11 @@ impl Model {
         ids
     }
 
-    /// Returns the ids of the messages in the rooms that the account is in at `to`, but was outside of at some time since `from`.
-    pub fn in_rooms_left_between(&self, account: u64, from: Index, to: Index) -> BTreeSet<u64> {
+    /// Returns the ids of the messages in the rooms that a search covers at `to`, but did not cover at some time since `from`.
+    pub fn in_rooms_left_between(&self, searcher: Searcher, from: Index, to: Index) -> BTreeSet<u64> {
         let mut ids = BTreeSet::new();
         for room in self.rooms.names() {
-            let is_in = |at| self.rooms.mark(account, room, self.id_at(Index(at))).is_some();
+            let is_in = |at| self.is_searched(searcher, room, self.id_at(Index(at)));
             if is_in(to.0) && !(from.0..to.0).all(is_in) {
                 ids.extend(self.rooms.past(room, self.id_at(to)).map(|message| message.id));
             }

@@ -15,6 +15,13 @@ impl Model {
         }
     }
 
+    /// Like `sees`, but includes the public rooms that the account has not joined.
+    fn may_read(&self, me: u64, id: u64, at: Index) -> bool {
+        let now = self.id_at(at);
+        let is_open = |room| self.rooms.had_message(id, now) && self.rooms.can_see(me, room, now);
+        self.rooms.message(id).is_some_and(|message| is_open(message.room)) || self.sees(me, id, at)
+    }
+
     /// Returns the message to which one replies. The link is lost when nobody has the reply any more.
     fn original(&self, id: u64, at: Index) -> Option<u64> {
         self.originals.get(&id).copied().filter(|_| match self.mail(id) {
@@ -29,7 +36,11 @@ impl Model {
 
     /// Returns the root and the replies of the thread that contains a message.
     pub(super) fn thread(&self, me: u64, id: u64, at: Index) -> OrRefused<Vec<u64>> {
-        if !self.sees(me, id, at) && !self.originals.iter().any(|(reply, to)| *to == id && self.sees(me, *reply, at)) {
+        self.thread_among(|id| self.sees(me, id, at), id, at)
+    }
+
+    fn thread_among(&self, is_visible: impl Fn(u64) -> bool, id: u64, at: Index) -> OrRefused<Vec<u64>> {
+        if !is_visible(id) && !self.originals.iter().any(|(reply, to)| *to == id && is_visible(*reply)) {
             return Err("NO_SUCH_MESSAGE");
         }
         let mut thread = vec![self.root_of(id, at)];
@@ -42,7 +53,7 @@ impl Model {
     }
 
     pub(super) fn list_thread(&self, me: u64, [id, position, limit]: [&str; 3], at: Index) -> OrRefused<Vec<String>> {
-        let mut ids = self.thread(me, number(id), at)?;
+        let mut ids = self.thread_among(|id| self.may_read(me, id, at), number(id), at)?;
         let root = ids[0];
         if let Some(after) = position.strip_prefix('>') {
             ids.retain(|id| *id > number(after));
@@ -52,7 +63,7 @@ impl Model {
         }
         let limit = number(limit) as usize;
         let next = if ids.len() > limit { ids[limit - 1].to_string() } else { String::new() };
-        let page: BTreeSet<u64> = ids.into_iter().take(limit).filter(|id| self.sees(me, *id, at)).collect();
+        let page: BTreeSet<u64> = ids.into_iter().take(limit).filter(|id| self.may_read(me, *id, at)).collect();
         let lines = page.iter().map(|id| format!("past|{id}|+|+|+|+"));
         Ok(lines.chain([format!("ok|thread|{root}|{}|{next}", page.len())]).collect())
     }

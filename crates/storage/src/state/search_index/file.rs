@@ -18,23 +18,22 @@ use chat::MessageId;
 use rusqlite::{Connection, ErrorCode, OptionalExtension as _, params};
 use xxhash_rust::xxh3::{Xxh3, xxh3_64};
 
-use super::postings::{Block, PostingLists, Word, WordRanges, overlaps, unpack};
+use super::postings::{Block, EncodedLists, PostingLists, Word, WordRanges, overlaps, unpack};
 use crate::db;
 use crate::error::StorageError;
 use crate::number::{Bits, Num, number, numbers};
 
 pub(crate) const FILE: &str = "search.db";
 
-/// The version of the tables and of the tokenizer, [`chat::each_term`]. A file of another version is rebuilt.
-const VERSION: u64 = 5;
-/// The oldest version that has today's tables, and so can be verified.
-const VERIFIABLE_SINCE: u64 = 4;
+/// The version of the tables, of the tokenizer, [`chat::each_term`], and of [`chat::contains_link`]. A file of another version is rebuilt.
+const VERSION: u64 = 6;
 
 const SCHEMA: [&str; 5] = [
     "CREATE TABLE reached (applied INTEGER NOT NULL, changes INTEGER NOT NULL, guests INTEGER NOT NULL, crc INTEGER NOT NULL) STRICT",
     "CREATE TABLE parts (
         number INTEGER PRIMARY KEY, after INTEGER NOT NULL, upto INTEGER NOT NULL, oldest INTEGER NOT NULL, messages INTEGER NOT NULL,
-        size INTEGER NOT NULL, stale INTEGER NOT NULL, crc INTEGER NOT NULL) STRICT",
+        size INTEGER NOT NULL, stale INTEGER NOT NULL, earliest INTEGER NOT NULL, latest INTEGER NOT NULL,
+        crc INTEGER NOT NULL) STRICT",
     "CREATE TABLE blocks (part INTEGER NOT NULL, last BLOB NOT NULL, first BLOB NOT NULL, crc INTEGER NOT NULL, lists BLOB NOT NULL) STRICT",
     "CREATE INDEX words ON blocks (part, last, first)",
     "CREATE TABLE guests (message INTEGER PRIMARY KEY, part INTEGER NOT NULL) STRICT",
@@ -55,14 +54,17 @@ pub(super) struct Segment {
     pub size: u64,
     /// How many of the segment's messages were edited or erased after they were indexed.
     pub stale: u64,
+    /// Bounds on the times of its messages, in Unix milliseconds.
+    pub earliest: u64,
+    pub latest: u64,
     /// The checksum of all the segment's blocks, or 0 if it is not in the file yet.
     pub crc: u64,
 }
 
 impl Segment {
-    fn row(&self) -> [u64; 8] {
-        let Self { number, after, upto, oldest, messages, size, stale, crc } = *self;
-        [number, after, upto, oldest, messages, size, stale, crc]
+    fn row(&self) -> [u64; 10] {
+        let Self { number, after, upto, oldest, messages, size, stale, earliest, latest, crc } = *self;
+        [number, after, upto, oldest, messages, size, stale, earliest, latest, crc]
     }
 
     fn block_checksum(&self, first: Word, last: Word, bytes: &[u8]) -> u32 {
@@ -128,17 +130,17 @@ impl IndexFile {
                 file.commit(now, &[])?;
             }
             file.conn.execute_batch("PRAGMA synchronous = NORMAL; PRAGMA secure_delete = ON")?;
-            Ok(file.load_since(VERSION)?.map(|contents| (file, contents)))
+            Ok(file.load_if_current()?.map(|contents| (file, contents)))
         })
     }
 
     /// Checks the whole file without changing it, also while a replica writes it. Returns the number of segments, or `None` if the file is
-    /// blank or has the tables of another release.
+    /// blank or of another version.
     pub fn verify(path: &Path) -> Result<Option<usize>, StorageError> {
         blaming_file(|| {
             let mut file = Self { conn: db::open_reader(path)?, moved_sum: 0 };
             file.begin()?;
-            let Some(IndexContents { segments, .. }) = file.load_since(VERIFIABLE_SINCE)? else { return Ok(None) };
+            let Some(IndexContents { segments, .. }) = file.load_if_current()? else { return Ok(None) };
             file.moved_messages()?;
             let mut blocks = 0;
             for segment in &segments {
@@ -169,27 +171,26 @@ impl IndexFile {
         Ok(self.version()? == Some(0) && number(&self.conn, "SELECT count(*) FROM sqlite_schema", [])? == Some(0))
     }
 
-    /// Loads the file if its version is from `oldest` to the current one. The checksum includes the version, so damage to that number is
-    /// not mistaken for the work of another release.
-    fn load_since(&mut self, oldest: u64) -> Result<Option<IndexContents>, StorageError> {
-        match self.version()?.filter(|version| (oldest..=VERSION).contains(version)) {
-            Some(version) => self.load(version).map(Some),
-            None if self.load(VERSION).is_ok() => Err(damaged("its version number has changed")),
-            None => Ok(None),
+    /// Loads the file if it has the current version. The checksum includes the version, so damage to that number is not mistaken for the
+    /// work of another release.
+    fn load_if_current(&mut self) -> Result<Option<IndexContents>, StorageError> {
+        if self.version()? == Some(VERSION) {
+            return self.load().map(Some);
         }
+        if self.load().is_ok() { Err(damaged("its version number has changed")) } else { Ok(None) }
     }
 
     /// Reads and checks the schema, the position and the segments.
-    fn load(&mut self, version: u64) -> Result<IndexContents, StorageError> {
+    fn load(&mut self) -> Result<IndexContents, StorageError> {
         let mut schema = self.conn.prepare("SELECT sql FROM sqlite_schema ORDER BY rowid")?;
         if schema.query_map([], |row| row.get(0))?.collect::<Result<Vec<String>, _>>()? != SCHEMA {
             return Err(damaged("its schema has changed"));
         }
         let mut segments = Vec::new();
-        for [number, after, upto, oldest, messages, size, stale, crc] in
+        for [number, after, upto, oldest, messages, size, stale, earliest, latest, crc] in
             numbers(&self.conn, "SELECT * FROM parts ORDER BY number", [])?
         {
-            segments.push(Segment { number, after, upto, oldest, messages, size, stale, crc });
+            segments.push(Segment { number, after, upto, oldest, messages, size, stale, earliest, latest, crc });
         }
         let mut reached = self.conn.prepare("SELECT rowid, applied, changes, guests, crc FROM reached")?;
         let rows = reached.query_map([], |row| <(i64, Num, Num, Bits, Bits)>::try_from(row))?;
@@ -198,7 +199,7 @@ impl IndexFile {
             return Err(damaged("the record of its position is missing or repeated"));
         };
         let position = IndexPosition { applied, changes };
-        if crc != checksum(version, position, moved_sum, &segments) {
+        if crc != checksum(position, moved_sum, &segments) {
             return Err(damaged("the checksum of its segments does not match"));
         }
         self.moved_sum = moved_sum;
@@ -213,7 +214,7 @@ impl IndexFile {
     /// Records `position`, and commits the transaction. `segments` are all those that the file should have now. The checksum is computed
     /// from them and not from the file, so that it never covers up damage.
     pub fn commit(&self, position: IndexPosition, segments: &[Segment]) -> Result<(), StorageError> {
-        let crc = checksum(VERSION, position, self.moved_sum, segments);
+        let crc = checksum(position, self.moved_sum, segments);
         let row = params![Num(position.applied), Num(position.changes), Bits(self.moved_sum), Bits(crc)];
         blaming_file(|| {
             let sql = "REPLACE INTO reached (rowid, applied, changes, guests, crc) VALUES (1, ?1, ?2, ?3, ?4)";
@@ -239,7 +240,7 @@ impl IndexFile {
             }
             db::execute(
                 &self.conn,
-                "INSERT INTO parts VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8)",
+                "INSERT INTO parts VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10)",
                 segment.row().map(Num),
             )?;
             let mut insert = self.conn.prepare_cached("INSERT INTO blocks VALUES (?1, ?2, ?3, ?4, ?5)")?;
@@ -258,8 +259,8 @@ impl IndexFile {
     }
 
     /// Reads the posting lists of the wanted words in one segment.
-    pub fn lists(&self, segment: &Segment, wanted: &[WordRanges]) -> Result<Vec<Vec<u8>>, StorageError> {
-        let mut lists = Vec::new();
+    pub fn lists(&self, segment: &Segment, wanted: &[WordRanges]) -> Result<EncodedLists, StorageError> {
+        let mut lists = EncodedLists::default();
         self.visit_blocks(segment, wanted, |bytes| unpack(bytes, wanted, &mut lists))?;
         Ok(lists)
     }
@@ -287,6 +288,7 @@ impl IndexFile {
             let sql = "SELECT first, last, rowid FROM blocks WHERE part = ?1 AND last >= ?2 ORDER BY last";
             let mut heads = self.conn.prepare_cached(sql)?;
             let mut heads = heads.query(params![Num(segment.number), least.start().0.to_be_bytes()])?;
+            let mut block = self.conn.prepare_cached("SELECT crc, lists FROM blocks WHERE rowid = ?1")?;
             // The smallest word that the blocks so far do not cover.
             let mut uncovered = *least.start();
             while let Some(head) = heads.next()? {
@@ -297,7 +299,6 @@ impl IndexFile {
                     break;
                 }
                 if overlaps(wanted, first, last) {
-                    let mut block = self.conn.prepare_cached("SELECT crc, lists FROM blocks WHERE rowid = ?1")?;
                     let visited = block.query_row([head.get::<_, i64>(2)?], |row| {
                         let crc = row.get::<_, u32>(0)?;
                         let bytes = row.get_ref(1)?.as_blob()?;
@@ -350,9 +351,9 @@ impl IndexFile {
 }
 
 /// Computes the checksum in the table `reached`.
-fn checksum(version: u64, position: IndexPosition, moved_sum: u64, segments: &[Segment]) -> u64 {
+fn checksum(position: IndexPosition, moved_sum: u64, segments: &[Segment]) -> u64 {
     let mut hasher = Xxh3::new();
-    hasher.update([version, position.applied, position.changes, moved_sum].map(u64::to_le_bytes).as_flattened());
+    hasher.update([VERSION, position.applied, position.changes, moved_sum].map(u64::to_le_bytes).as_flattened());
     for segment in segments {
         hasher.update(segment.row().map(u64::to_le_bytes).as_flattened());
     }

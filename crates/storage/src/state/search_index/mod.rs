@@ -5,8 +5,8 @@
 //! ([`chat::SearchQuery`]). That check cannot notice a missing candidate, so everything that is read from the file is verified: see
 //! [`mod@file`]. After a start, the whole file is also read once in the background.
 //!
-//! The messages are divided by id into segments of about 30,000. A segment has a sorted posting list for each word, mailbox, sender and hour.
-//! The newest segment is only in memory, and is read from the state again after a start. When it is full, it is written once, and never
+//! The messages are divided by id into segments of about 30,000. A segment has a sorted posting list for each word, mailbox, sender and hour,
+//! and for files and links. The newest segment is only in memory, and is read from the state again after a start. When it is full, it is written once, and never
 //! merged. So a message costs one hash table lookup for each word, and a search visits each segment, the newest first. Times are indexed
 //! because they do not ascend with ids after an import or a clock regression.
 //!
@@ -18,6 +18,7 @@
 
 mod feed;
 mod file;
+mod id_set;
 mod postings;
 mod query;
 mod segment_builder;
@@ -26,7 +27,7 @@ mod source;
 use std::cmp::Reverse;
 use std::path::{Path, PathBuf};
 
-use chat::{MessageId, SearchQuery, SearchScope};
+use chat::{IdRange, MessageId, SearchQuery, SearchScope};
 
 use super::StateStore;
 use crate::error::StorageError;
@@ -35,6 +36,7 @@ use feed::SharedQueue;
 pub(super) use feed::{Feed, IndexableMessage};
 pub(crate) use file::FILE;
 use file::{IndexContents, IndexFile, IndexPosition, MovedMessage, Segment};
+use id_set::IdSet;
 use query::IndexQuery;
 use segment_builder::SegmentBuilder;
 use source::{IndexSource, STEP_BYTES};
@@ -46,8 +48,8 @@ const SEGMENT_SIZE: u64 = 6 << 20;
 const STALE_SHARE: u64 = 10;
 /// The maximum number of edits and erasures that one step processes.
 const STEP_CHANGES: usize = 512;
-/// The maximum number of candidate messages that one search of the index returns.
-pub const SEARCH_CANDIDATES_MAX: usize = 200;
+/// The maximum number of candidate messages that one search of the index returns. It leaves room for some that are outdated.
+pub const SEARCH_CANDIDATES_MAX: usize = 64;
 
 /// The full-text index of a state, used by one thread. If its file cannot be read or written, as on a full disk, only the index stops:
 /// searches then find only the newest messages.
@@ -133,6 +135,7 @@ impl SearchIndex {
         let messages = MessageId(index.newest.segment.upto);
         let changes = index.changes;
         let failures = self.failures;
+        let range = IdRange::new(after.next(), messages.min(MessageId(before.0.saturating_sub(1))));
         let mut ids = Vec::<MessageId>::new();
         // During the search these segments only gain messages, and the newest one may be written to the file.
         let segments: Vec<Segment> = index.segments.iter().chain([&index.newest.segment]).copied().collect();
@@ -141,19 +144,16 @@ impl SearchIndex {
             if segment.upto <= after.0 || ids.get(SEARCH_CANDIDATES_MAX - 1).is_some_and(|last| last.0 > segment.upto) {
                 break;
             }
+            if !query.may_match(segment) {
+                continue;
+            }
             may_continue(self)?;
             let open = self.open.as_ref().filter(|_| self.failures == failures);
             let found = open.map(|(_, index)| index.search(segment.number, &query));
             let Some(Ok(found)) = found.map(|found| found.map_err(|error| self.on_error(&error))) else {
                 return Ok(SearchCandidates::default());
             };
-            ids.extend(
-                found
-                    .into_iter()
-                    .rev()
-                    .filter(|id| after < *id && *id < before && *id <= messages)
-                    .take(SEARCH_CANDIDATES_MAX),
-            );
+            ids.extend(found.iter().flat_map(|found| found.greatest(range, SEARCH_CANDIDATES_MAX)));
             ids.sort_unstable_by_key(|id| Reverse(*id));
             ids.dedup();
             ids.truncate(SEARCH_CANDIDATES_MAX);
@@ -380,10 +380,10 @@ impl OpenIndex {
     }
 
     /// Searches the segment with this number, which is either in the file or the newest one.
-    fn search(&self, number: u64, query: &IndexQuery) -> Result<Vec<MessageId>, StorageError> {
+    fn search(&self, number: u64, query: &IndexQuery) -> Result<Option<IdSet>, StorageError> {
         match self.segments.get(self.segments.partition_point(|segment| segment.number < number)) {
-            Some(segment) => query.answer(segment.after, |words| self.file.lists(segment, words)),
-            None => query.answer(self.newest.segment.after, |words| Ok(self.newest.lists.of(words))),
+            Some(segment) => query.answer(segment, |words| self.file.lists(segment, words)),
+            None => query.answer(&self.newest.segment, |words| Ok(self.newest.lists.of(words))),
         }
     }
 }

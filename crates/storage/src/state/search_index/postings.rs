@@ -1,6 +1,7 @@
 //! The search index's posting lists: for each word, the messages and positions where it occurs. They are built in memory, and packed into
 //! blocks for the file.
 
+use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 use chat::{MessageId, Millis};
@@ -13,8 +14,8 @@ const BLOCK_BYTES: usize = 1_280;
 /// The memory that a word takes apart from its posting list, in bytes.
 const WORD_BYTES: usize = 64;
 
-/// A key of the search index: a word of a text, or a key that stands for a message's chat, sender or hour. Words with a
-/// common prefix sort together.
+/// A key of the search index: a word of a text, or a key that stands for a message's chat, sender or hour, or its having a file or a link.
+/// Words with a common prefix sort together.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) struct Word(pub u128);
 
@@ -27,10 +28,12 @@ impl Word {
     const BYTES: usize = size_of::<u128>();
     /// How many leading bytes are kept of a word that does not fit into a key. A checksum stands for the rest.
     const KEPT_BYTES: usize = Self::BYTES - size_of::<u32>();
-    /// The tag of mailbox keys. No word begins with this byte, or with those of `SENDER` and `HOUR`.
+    /// The tag of mailbox keys. No word begins with this byte, or with those of the keys below.
     const MAILBOX: u128 = 1 << 120;
     const SENDER: u128 = 2 << 120;
     const HOUR: u128 = 3 << 120;
+    pub const HAS_FILE: Self = Self(4 << 120);
+    pub const HAS_LINK: Self = Self(5 << 120);
 
     pub fn of(text: &str) -> Self {
         let text = text.as_bytes();
@@ -69,6 +72,10 @@ impl Word {
         (Self(Self::HOUR | u128::from(time.0 / HOUR_MILLIS)), (time.0 % HOUR_MILLIS / 100) as u16)
     }
 
+    fn is_from_text(self) -> bool {
+        self > Self::HAS_LINK
+    }
+
     pub fn only(self) -> WordRanges {
         self..=self
     }
@@ -85,6 +92,8 @@ pub(super) struct PostingLists {
     /// The id relative to which the first message of each list is encoded.
     base: u64,
     lists: HashMap<Word, PostingList>,
+    /// The keys that are not from texts. Nearly every search needs ranges of them, which would otherwise take a scan of all words.
+    sorted_keys: BTreeSet<Word>,
     bytes: usize,
 }
 
@@ -108,7 +117,7 @@ pub(super) struct Block {
 
 impl PostingLists {
     pub fn new(base: u64) -> Self {
-        Self { base, lists: HashMap::default(), bytes: 0 }
+        Self { base, lists: HashMap::default(), sorted_keys: BTreeSet::new(), bytes: 0 }
     }
 
     /// Returns the approximate memory that the lists take, in bytes.
@@ -117,7 +126,12 @@ impl PostingLists {
     }
 
     pub fn add(&mut self, word: Word, id: MessageId, position: u16) {
-        let list = self.lists.entry(word).or_insert_with(|| PostingList { last: self.base, bytes: Vec::new() });
+        let list = self.lists.entry(word).or_insert_with(|| {
+            if !word.is_from_text() {
+                self.sorted_keys.insert(word);
+            }
+            PostingList { last: self.base, bytes: Vec::new() }
+        });
         let distance = id.0.wrapping_sub(list.last).cast_signed();
         let before = list.bytes.len();
         put(&mut list.bytes, (distance << 1 ^ distance >> 63).cast_unsigned());
@@ -127,17 +141,19 @@ impl PostingLists {
     }
 
     /// Returns the encoded posting lists of the wanted words.
-    pub fn of(&self, wanted: &[WordRanges]) -> Vec<Vec<u8>> {
-        let bytes = |list: &PostingList| list.bytes.clone();
-        match wanted {
-            [one] if one.start() == one.end() => self.lists.get(one.start()).map(bytes).into_iter().collect(),
-            _ => self
-                .lists
-                .iter()
-                .filter(|(word, _)| overlaps(wanted, **word, **word))
-                .map(|(_, list)| bytes(list))
-                .collect(),
+    pub fn of(&self, wanted: &[WordRanges]) -> EncodedLists {
+        let mut found = EncodedLists::default();
+        let mut add = |list: &PostingList| found.push(&list.bytes);
+        for words in wanted {
+            if words.start() == words.end() {
+                self.lists.get(words.start()).into_iter().for_each(&mut add);
+            } else if words.start().is_from_text() {
+                self.lists.iter().filter(|(word, _)| words.contains(word)).for_each(|(_, list)| add(list));
+            } else {
+                self.sorted_keys.range(words.clone()).for_each(|key| add(&self.lists[key]));
+            }
         }
+        found
     }
 
     /// Packs all posting lists into blocks, in the order of their words. Together the blocks cover all possible words, so there is at least
@@ -178,7 +194,7 @@ impl Block {
 }
 
 /// Decodes the bytes of a [`Block`], and appends the lists of the wanted words to `lists`. Returns `None` if the bytes are malformed.
-pub(super) fn unpack(mut block: &[u8], wanted: &[WordRanges], lists: &mut Vec<Vec<u8>>) -> Option<()> {
+pub(super) fn unpack(mut block: &[u8], wanted: &[WordRanges], lists: &mut EncodedLists) -> Option<()> {
     let mut bytes = [0; Word::BYTES];
     while let Some(lengths) = block.split_off_first() {
         let shared = usize::from(lengths >> 4);
@@ -189,7 +205,7 @@ pub(super) fn unpack(mut block: &[u8], wanted: &[WordRanges], lists: &mut Vec<Ve
         let length = take(&mut block)?;
         let list = block.split_off(..usize::try_from(length).ok()?)?;
         if overlaps(wanted, word, word) {
-            lists.push(list.to_vec());
+            lists.push(list);
         }
     }
     Some(())
@@ -209,18 +225,48 @@ impl Posting {
     }
 }
 
-/// Decodes posting lists whose ids are relative to `base`, and returns all their occurrences, sorted.
-pub(super) fn postings(lists: &[Vec<u8>], base: u64) -> Vec<Posting> {
-    let mut postings = Vec::with_capacity(lists.iter().map(Vec::len).sum::<usize>() / 2);
-    for list in lists {
-        let mut rest = &list[..];
-        let mut id = base;
-        while let (Some(distance), Some(position)) = (take(&mut rest), take(&mut rest)) {
-            id = id.wrapping_add(distance >> 1 ^ (distance & 1).wrapping_neg());
-            postings.push(Posting { message: MessageId(id), position });
+/// Some posting lists of one segment, one after the other.
+#[derive(Debug, Default)]
+pub(super) struct EncodedLists {
+    bytes: Vec<u8>,
+    /// Where each list ends.
+    ends: Vec<usize>,
+}
+
+impl EncodedLists {
+    fn push(&mut self, list: &[u8]) {
+        self.bytes.extend_from_slice(list);
+        self.ends.push(self.bytes.len());
+    }
+
+    pub fn bytes(&self) -> usize {
+        self.bytes.len()
+    }
+
+    /// Visits all occurrences, list by list. The ids are relative to `base`.
+    #[inline]
+    pub fn visit(&self, base: u64, mut visit: impl FnMut(Posting)) {
+        let mut start = 0;
+        for &end in &self.ends {
+            let mut rest = &self.bytes[start..end];
+            let mut id = base;
+            while let Some((distance, position)) = take_pair(&mut rest) {
+                id = id.wrapping_add(distance >> 1 ^ (distance & 1).wrapping_neg());
+                visit(Posting { message: MessageId(id), position });
+            }
+            start = end;
         }
     }
-    // The stable sort is fast for long runs that are already sorted.
-    postings.sort();
-    postings
+}
+
+/// Removes two numbers from the front of `bytes`. In the long lists, both usually take one byte.
+#[inline]
+fn take_pair(bytes: &mut &[u8]) -> Option<(u64, u64)> {
+    match **bytes {
+        [first, second, ref rest @ ..] if (first | second) < 0x80 => {
+            *bytes = rest;
+            Some((first.into(), second.into()))
+        }
+        _ => Some((take(bytes)?, take(bytes)?)),
+    }
 }

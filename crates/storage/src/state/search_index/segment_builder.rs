@@ -1,10 +1,13 @@
 //! A segment of the search index that is being built in memory.
 
-use chat::each_term;
+use chat::{contains_link, each_term};
 
 use super::feed::IndexableMessage;
 use super::file::Segment;
 use super::postings::{PostingLists, Word};
+
+/// The latest time that the file can store.
+const TIME_MAX: u64 = i64::MAX as u64;
 
 #[derive(Debug)]
 pub(super) struct SegmentBuilder {
@@ -15,7 +18,18 @@ pub(super) struct SegmentBuilder {
 
 impl SegmentBuilder {
     pub fn new(number: u64, after: u64) -> Self {
-        let segment = Segment { number, after, upto: after, oldest: after + 1, messages: 0, size: 0, stale: 0, crc: 0 };
+        let segment = Segment {
+            number,
+            after,
+            upto: after,
+            oldest: after + 1,
+            messages: 0,
+            size: 0,
+            stale: 0,
+            earliest: TIME_MAX,
+            latest: 0,
+            crc: 0,
+        };
         Self { segment, lists: PostingLists::new(after), buffer: String::new() }
     }
 
@@ -32,6 +46,12 @@ impl SegmentBuilder {
             // Leave a gap, so that no phrase continues from the text into the file name.
             position = position.saturating_add(1);
         }
+        if message.file.is_some() {
+            lists.add(Word::HAS_FILE, id, 0);
+        }
+        if contains_link(message.text.as_str()) {
+            lists.add(Word::HAS_LINK, id, 0);
+        }
         lists.add(Word::sender(sender), id, 0);
         let (hour, within_hour) = Word::time(message.time);
         lists.add(hour, id, within_hour);
@@ -41,6 +61,8 @@ impl SegmentBuilder {
         }
         segment.size += (lists.bytes() - before + message.text.as_str().len() / 2) as u64;
         segment.messages += 1;
+        segment.earliest = segment.earliest.min(message.time.0);
+        segment.latest = segment.latest.max(message.time.0);
         segment.oldest = segment.oldest.min(id.0);
         segment.upto = segment.upto.max(id.0);
     }

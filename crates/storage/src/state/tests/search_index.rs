@@ -8,7 +8,7 @@ use rusqlite::Connection;
 
 use super::*;
 use crate::DataDir;
-use crate::state::search_index::{FILE, SEARCH_CANDIDATES_MAX, SearchIndex};
+use crate::state::search_index::{FILE, SEARCH_CANDIDATES_MAX, SearchCandidates, SearchIndex};
 
 mod damage;
 
@@ -105,10 +105,23 @@ impl World {
     /// What the index proposes. The state confirms all of it.
     fn found(&self, finder: &mut SearchIndex, account: (&str, u64), typed: &str) -> Vec<u64> {
         let (principal, wanted, scope) = self.scope(account, typed);
-        let Ok(proposed) = finder.find_candidates(&scope, &wanted, scope.before, goes_on);
-        let ids: Vec<u64> = proposed.ids.iter().map(|id| id.0).collect();
-        assert_eq!(self.confirmed(&principal, &wanted, proposed.ids), ids, "{typed}");
+        let proposed = all_candidates(finder, &scope, &wanted).ids;
+        let ids: Vec<u64> = proposed.iter().map(|id| id.0).collect();
+        assert_eq!(self.confirmed(&principal, &wanted, proposed), ids, "{typed}");
         ids
+    }
+}
+
+/// Returns the candidates of all pages, up to 200 of them, and how far the index reached for the last page.
+fn all_candidates(finder: &mut SearchIndex, scope: &SearchScope, wanted: &SearchQuery) -> SearchCandidates {
+    let mut ids = Vec::new();
+    loop {
+        let Ok(page) = finder.find_candidates(scope, wanted, *ids.last().unwrap_or(&scope.before), goes_on);
+        ids.extend(&page.ids);
+        if page.ids.len() < SEARCH_CANDIDATES_MAX || ids.len() >= 200 {
+            ids.truncate(200);
+            return SearchCandidates { ids, ..page };
+        }
     }
 }
 
@@ -186,6 +199,55 @@ fn the_index_returns_exactly_the_matching_messages() {
         assert_eq!(world.found(&mut finder, ANN, typed), ids, "{typed}");
     }
     assert_eq!(world.found(&mut finder, ("cyd", 4), "full"), [9]);
+}
+
+#[test]
+fn the_index_knows_files_and_links() {
+    for in_small_parts in [false, true] {
+        let mut world =
+            World::new(&["|expire|0|0", "|1|ann", "ann#2|5|ann|http is down", "ann#2|5|ann|see http://db1"]);
+        world.segment_size = in_small_parts.then_some(1);
+        world.apply(&["ann#2|5|ann|see this"]);
+        let file = File {
+            hash: FileHash([1; 32]),
+            bytes: 1,
+            kind: FileKind::Png,
+            name: FileName::new("load.png").expect("a name"),
+        };
+        world.state.set_fact(MessageId(5), &chat::Fact::File(file), true).expect("it is stored");
+        world.state.commit().expect("it commits");
+        let mut finder = world.index();
+        for (typed, ids) in
+            [("has:link", &[4][..]), ("see HAS:File", &[5]), ("load has:file", &[5]), ("has:file has:link", &[])]
+        {
+            assert_eq!(world.found(&mut finder, ANN, typed), ids, "{typed}");
+        }
+        let (principal, wanted, _) = world.scope(ANN, "has:file");
+        assert_eq!(world.confirmed(&principal, &wanted, [5, 4, 3].map(MessageId).into()), [5]);
+        let (principal, wanted, _) = world.scope(ANN, "has:link");
+        assert_eq!(world.confirmed(&principal, &wanted, [5, 4, 3].map(MessageId).into()), [4]);
+    }
+}
+
+#[test]
+fn a_search_visits_only_the_segments_of_its_time() {
+    let mut world = World::new(&["|expire|0|0", "|1|ann"]).in_small_parts();
+    let mut finder = world.index();
+    for day in 1..=9 {
+        world.clock_offset = day * 86_400_000;
+        world.play(&["ann#2|5|ann|disk"]);
+        while finder.do_background_step() {}
+    }
+    for (typed, segments) in [("disk before:1970-01-04", 2), ("disk after:1970-01-10", 1), ("disk after:2030-01-01", 0)]
+    {
+        let (_, wanted, scope) = world.scope(ANN, typed);
+        let mut visited = 0;
+        let Ok(proposed) = finder.find_candidates(&scope, &wanted, scope.before, |finder| {
+            visited += 1;
+            goes_on(finder)
+        });
+        assert_eq!((visited, proposed.ids.len()), (segments, segments), "{typed}");
+    }
 }
 
 #[test]

@@ -57,7 +57,15 @@ pub fn find(context: &mut AttackContext) -> anyhow::Result<()> {
     let sends = (0..SEARCHED).map(|_| format!("send|seeker|{text}"));
     let sent = context.prepare(["create|seeker".to_owned()].into_iter().chain(sends))?;
     let ids: Vec<&str> = sent.iter().skip(1).filter_map(id_of).collect();
-    let searches = ["find|q*", "find|nothing", "find|\"елка елка\"", "find|елка"].map(pipelined);
+    let searches = [
+        "find|q*",
+        "find|nothing",
+        "find|\"елка елка\"",
+        "find|елка",
+        "find|in:all елка has:link",
+        "find|in:all has:file",
+    ]
+    .map(pipelined);
     attack_all_replicas(context, 100, |n, round| match round {
         0 => Next::Send(once("login|seeker")),
         _ if n < 12 => Next::Send(once(&format!("edit|{}|{round} {text}", ids[fastrand::usize(..ids.len())]))),

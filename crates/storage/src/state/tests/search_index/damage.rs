@@ -83,7 +83,7 @@ impl Fixture {
 fn search_all(world: &World, index: &mut SearchIndex) -> Vec<Option<Vec<u64>>> {
     let search = |typed| {
         let (principal, wanted, scope) = world.scope(ANN, typed);
-        let Ok(proposed) = index.find_candidates(&scope, &wanted, scope.before, goes_on);
+        let proposed = all_candidates(index, &scope, &wanted);
         (proposed.messages >= scope.newest).then(|| world.confirmed(&principal, &wanted, proposed.ids))
     };
     SEARCHES.map(search).into()
@@ -95,7 +95,7 @@ fn search_all(world: &World, index: &mut SearchIndex) -> Vec<Option<Vec<u64>>> {
 fn a_flipped_bit_in_the_list_of_segments_hides_no_message() {
     let fixture = Fixture::new();
     assert!(!fixture.is_reported());
-    for column in ["number", "after", "upto", "oldest", "messages", "size", "stale", "crc"] {
+    for column in ["number", "after", "upto", "oldest", "messages", "size", "stale", "earliest", "latest", "crc"] {
         for bit in [8, 64] {
             let sql = format!("UPDATE parts SET {column} = ({column} | {bit}) - ({column} & {bit}) WHERE number = 3");
             fixture.put_file(&fixture.file);
