@@ -41,9 +41,13 @@ enum Token<'a> {
 }
 
 impl Search {
-    /// Creates a search from the argument of `/find`.
+    /// Creates a search from the argument of `/find`. Unless that names a chat, it includes all public rooms.
     pub(super) fn translate(typed: &str, context: &SearchContext<'_>) -> Search {
-        let translated = tokens(typed).into_iter().map(|token| match token {
+        let mut tokens = tokens(typed);
+        if !tokens.iter().any(|token| matches!(token, Token::Filter("in", _))) {
+            tokens.push(Token::Filter("in", "all"));
+        }
+        let translated = tokens.into_iter().map(|token| match token {
             Token::Text(text) => text,
             Token::Filter(filter, value) => {
                 context.translate_filter(filter, value).unwrap_or_else(|| format!("{filter}:{value}"))
@@ -81,6 +85,7 @@ impl SearchContext<'_> {
     fn translate_filter(&self, filter: &str, value: &str) -> Option<String> {
         match filter {
             "from" => Some(format!("from:{}", self.account(value))),
+            "in" if value.eq_ignore_ascii_case("all") => None,
             "in" => Some(format!("in:{}", self.chat(value))),
             "on" => {
                 let day = self.day(value)?;
@@ -183,7 +188,7 @@ mod tests {
     /// Translates a search by alice, on a Saturday shortly after midnight in a zone that is two hours ahead of UTC.
     fn translate(typed: &str) -> Search {
         let now = "2026-11-21T00:30:00+02:00[+02:00]".parse().expect("a time");
-        let has_chat = |name: &str| ["#ops", "#dev", "dev", "bob"].contains(&name);
+        let has_chat = |name: &str| ["#ops", "#dev", "#all", "dev", "bob"].contains(&name);
         Search::translate(typed, &SearchContext { me: "alice", now, has_chat: &has_chat })
     }
 
@@ -191,7 +196,7 @@ mod tests {
     fn assert_translates(cases: &[(&str, &str)]) {
         for (typed, query) in cases {
             let request = translate(typed).request();
-            assert_eq!(request, format!("find|{query}"), "{typed}");
+            assert_eq!(request.trim_end_matches(" in:all"), format!("find|{query}"), "{typed}");
             assert!(chat::requests::parse(&request, true).request.is_ok(), "{request}");
         }
     }
@@ -235,13 +240,25 @@ mod tests {
             "on:call http://db1 on: x",
         ];
         assert_translates(&unchanged.map(|typed| (typed, typed)));
-        assert_eq!(translate("x after:soon").request(), "find|x after:soon", "the replica explains the error");
+        assert_eq!(translate("x after:soon").request(), "find|x after:soon in:all", "the replica explains the error");
     }
 
     #[test]
     fn the_filter_for_the_next_page_is_not_taken_into_an_unclosed_phrase() {
-        for search in [translate("„disk full"), Search::verbatim("„disk full")] {
-            assert_eq!(search.next_page(MessageId(7)).request(), "find|\"disk full\" before:7");
+        assert_eq!(translate("„disk full").next_page(MessageId(7)).request(), "find|\"disk full\" in:all before:7");
+        assert_eq!(Search::verbatim("„disk full").next_page(MessageId(7)).request(), "find|\"disk full\" before:7");
+    }
+
+    #[test]
+    fn all_public_rooms_are_searched_unless_a_chat_is_named() {
+        for (typed, query) in [
+            ("disk", "disk in:all"),
+            ("has:file", "has:file in:all"),
+            ("\"in:ops\"", "\"in:ops\" in:all"),
+            ("disk in:#other", "disk in:#other"),
+            ("in:all disk", "in:all disk"),
+        ] {
+            assert_eq!(translate(typed).request(), format!("find|{query}"));
         }
     }
 }

@@ -1,4 +1,4 @@
-//! `/find` searches the account's messages, and `/more` shows the next page of results.
+//! `/find` searches the account's chats and all public rooms, and `/more` shows the next page of results.
 
 use std::time::Instant;
 
@@ -9,8 +9,8 @@ use super::{Console, PendingRequest};
 use crate::client::render::LOG_IN_FIRST;
 use crate::client::search::{Search, SearchContext};
 
-const USAGE: &str = "usage: /find WORDS; narrow it with \"a phrase\", prefix*, from:NAME, from:me, in:ROOM, after:yesterday, \
-                     before:2026-11-21 or on:monday";
+const USAGE: &str = "usage: /find WORDS; narrow it with \"a phrase\", prefix*, from:NAME, from:me, in:#ROOM, has:file, has:link, \
+                     after:yesterday, before:2026-11-21 or on:monday";
 
 impl Console {
     /// Carries out `/find`: searches the messages for the query `typed`.

@@ -517,7 +517,7 @@ fn each_slash_command_sends_its_request() {
         ("/chats", "chats"),
         ("/rooms ^o", "rooms|^o"),
         ("/history", "history|#ops"),
-        ("/search disk* from:bob", "find|disk* from:bob"),
+        ("/search disk* from:bob", "find|disk* from:bob in:all"),
         ("/history 316 200", "history|#ops|316|200"),
         ("/history carol", "history|carol"),
         ("/HISTORY #ops 12", "history|#ops|12"),

@@ -76,7 +76,7 @@ fn a_chat_that_is_opened_shows_replies_and_reactions() {
 #[test]
 fn a_search_does_not_report_old_reactions_as_new() {
     let mut alice = in_ops();
-    assert_eq!(alice.types("/find disk\r"), ["find|disk"]);
+    assert_eq!(alice.types("/find disk\r"), ["find|disk in:all"]);
     alice.console.text();
     for (what, by, value) in [
         ("replied", "bob", "50|40"),
