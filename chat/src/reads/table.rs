@@ -148,9 +148,9 @@ reads! {
     /// Lists the chats that the account has starred.
     ListStars { account: AccountId } -> Vec<Name>,
         "star" => starred_chats(storage, *account)?;
-    /// Examines the first of the account's saved messages, or of the `rest`. Returns the readable ones with their chats, and the next rest.
-    ListSaved { account: AccountId, rest: Option<Vec<SavedItem>> } -> (Vec<(SavedItem, Name)>, Vec<SavedItem>),
-        "later" => later::list_page(storage, *account, rest.as_deref())?;
+    /// Lists a page of the account's saved messages with their chats, and the entry after which to continue, if any.
+    ListSaved { account: AccountId, after: u64 } -> (Vec<(SavedItem, Name)>, Option<u64>),
+        "later" => later::list_page(storage, *account, *after)?;
     /// Examines `limit` rooms by name. Returns those that the account may see, and the name after which to continue, if any.
     ListRooms { account: AccountId, after: Option<Name>, limit: usize } -> (Vec<Room>, Option<Name>),
         "rooms" => rooms::rooms(storage, *account, after.as_ref(), *limit)?;

@@ -62,12 +62,14 @@ pub struct SavedItem {
     pub id: MessageId,
     /// When the account is to be reminded of it, unless that has happened.
     pub due: Option<Millis>,
+    /// The index of the entry that has first saved it.
+    since: u64,
 }
 
 /// The items of an account, in the order in which it has first saved them.
 struct Saved(Vec<SavedItem>);
 
-encode_fields! { SavedItem { id, due } Saved { 0 } }
+encode_fields! { SavedItem { id, due, since } Saved { 0 } }
 
 impl Row for Saved {
     const TABLE: &'static str = "saved";
@@ -102,15 +104,18 @@ pub fn saved_messages<S: Storage>(storage: &S, account: AccountId) -> Result<Vec
     locate(storage, account, &read_items(storage, account)?)
 }
 
-/// Like [`saved_messages`], but examines only the first items, and also returns the others. The next call continues with those as `rest`.
+/// Like [`saved_messages`], but examines only the first items that were saved after the entry `after`. If more follow, it also returns the
+/// entry after which to continue.
 pub(crate) fn list_page<S: Storage>(
     storage: &S,
     account: AccountId,
-    rest: Option<&[SavedItem]>,
-) -> Result<(Located, Vec<SavedItem>), S::Error> {
-    let mut items = rest.map_or_else(|| read_items(storage, account), |rest| Ok(rest.to_vec()))?;
-    let rest = items.split_off(items.len().min(ITEMS_PER_READ));
-    Ok((locate(storage, account, &items)?, rest))
+    after: u64,
+) -> Result<(Located, Option<u64>), S::Error> {
+    let items = read_items(storage, account)?;
+    let rest = &items[items.partition_point(|item| item.since <= after)..];
+    let page = &rest[..rest.len().min(ITEMS_PER_READ)];
+    let next = page.last().filter(|_| page.len() < rest.len()).map(|last| last.since);
+    Ok((locate(storage, account, page)?, next))
 }
 
 /// Returns the time of the account's next reminder.
@@ -240,7 +245,7 @@ impl Rule for LaterRequest {
                 });
                 match items.iter_mut().find(|item| item.id == id) {
                     Some(item) => item.due = due,
-                    None => items.push(SavedItem { id, due }),
+                    None => items.push(SavedItem { id, due, since: entry.index }),
                 }
                 (items, format!("{chat}|{}", due.map_or_else(|| "-".to_owned(), |due| due.to_string())))
             }

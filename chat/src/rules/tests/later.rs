@@ -140,22 +140,14 @@ fn a_suspended_account_is_not_reminded_and_a_deleted_one_leaves_nothing() {
 }
 
 #[test]
-fn a_full_list_is_read_in_pages_and_drops_only_what_cannot_be_read() {
+fn a_full_list_drops_only_what_cannot_be_read() {
     let mut world = play("bob#2|5|#ops|x, cyd later|8, cyd#3|5|cyd|spare");
     for _ in 1..SAVED_MAX {
         world.say("cyd#3|5|cyd|x");
         assert_eq!(world.say(&format!("cyd#3|77|{}", world.index)), "ok|noted");
     }
     resume(&mut world, "cyd later|10 -> err|TOO_MANY, cyd later|8|1d, cyd leave|#ops, cyd later|10");
-    let mut listed = Vec::new();
-    let mut rest = None;
-    while rest != Some(Vec::new()) {
-        let (items, next) = world.state.read(reads::ListSaved { account: CYD, rest }).expect("it is allowed");
-        assert!(items.len() <= 100);
-        listed.extend(items);
-        rest = Some(next);
-    }
-    assert_eq!((listed.len(), Ok(listed)), (SAVED_MAX, saved_messages(&world.state, CYD)));
+    assert_eq!(saved(&world).len(), SAVED_MAX);
 }
 
 #[test]

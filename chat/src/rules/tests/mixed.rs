@@ -178,7 +178,7 @@ impl Run {
             }
             Request::Saved => {
                 let ids = |items: Vec<(crate::SavedItem, Name)>| items.iter().map(|(item, _)| item.id).collect();
-                return self.print(me, reads::ListSaved { account, rest: None }, |(items, _)| (None, ids(items)));
+                return self.print(me, reads::ListSaved { account, after: 0 }, |(items, _)| (None, ids(items)));
             }
             Request::Pins(room) => {
                 return self.print(me, reads::SelectPins { account, room }, |pins| (Some(pins.room), pins.ids));

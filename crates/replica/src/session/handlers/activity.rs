@@ -9,6 +9,7 @@ use chat::{
 
 use super::changes::handle_change;
 use super::context::{HandlerContext, HandlerResult};
+use super::operations::written;
 use super::rooms::store_read_mark;
 
 /// A search for items that can take several queries.
@@ -97,27 +98,25 @@ pub async fn unread_marks(ctx: HandlerContext, account: AccountId) -> HandlerRes
 pub async fn stars(ctx: HandlerContext, account: AccountId) -> HandlerResult {
     ctx.needs_login();
     let chats = ctx.read(reads::ListStars { account }).await?;
-    for chat in &chats {
-        ctx.print_data(&DataLine::Star { chat: chat.as_str() });
-    }
-    Ok(ctx.done(OkLine::Stars { count: chats.len() as u64 }))
+    let count = chats.len() as u64;
+    let lines = written(chats.iter().map(|chat| DataLine::Star { chat: chat.as_str() }));
+    drop(chats);
+    ctx.print_in_pieces(lines.freeze()).await?;
+    Ok(ctx.done(OkLine::Stars { count }))
 }
 
 /// Handles `later` without arguments.
 pub async fn saved(ctx: HandlerContext, account: AccountId) -> HandlerResult {
     ctx.needs_login();
     let mut count = 0;
-    let mut rest = None;
-    loop {
-        let (items, unexamined) = ctx.read_page(rest.is_none(), reads::ListSaved { account, rest }).await?;
+    let mut page = Some(0);
+    while let Some(after) = page {
+        let (items, next) = ctx.read_page(after == 0, reads::ListSaved { account, after }).await?;
         count += items.len() as u64;
         for (item, chat) in items {
             ctx.print_data(&DataLine::Saved { id: item.id, chat: chat.as_str(), due: item.due });
         }
-        if unexamined.is_empty() {
-            return Ok(ctx.done(OkLine::Saved { count }));
-        }
-        ctx.holds(size_of_val(&unexamined[..]));
-        rest = Some(unexamined);
+        page = next;
     }
+    Ok(ctx.done(OkLine::Saved { count }))
 }

@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use chat::limits::{REACTIONS_MAX, REACTORS_NAMED_MAX};
+use chat::limits::{REACTIONS_MAX, REACTORS_NAMED_MAX, SAVED_MAX};
 use chat::{Command, Name, NoteCode, RetryCode};
 
 use crate::session::SessionConfig;
@@ -292,4 +292,22 @@ fn reactions_that_exceed_a_page_are_all_printed_before_their_message() {
     let heard = drain(&mut world, 0);
     assert!(heard.len() > PAGE_BYTES_MAX, "{heard}");
     assert_lines(&heard, &("event|#ops|…\n".repeat(REACTIONS_MAX) + "past|…\nok|history|1"));
+}
+
+#[test]
+fn a_full_list_of_saved_messages_reaches_a_slow_reader_in_order() {
+    let mut world = ann_and_bob();
+    world.replica.storage.set_format(chat::NEWEST_FORMAT);
+    let room = format!("#{}", "long".repeat(15));
+    world.say(0, &format!("join|{room}"));
+    let mut expected = String::new();
+    for _ in 0..SAVED_MAX {
+        world.say(0, &format!("send|{room}|x"));
+        let id = world.replica.index;
+        assert_lines(&world.say(0, &format!("later|{id}|2090-01-01")), "ok|later");
+        expected += &format!("later|{id}|{room}|2090-01-01T00:00:00.000Z\n");
+    }
+    world.conns[0].drains = false;
+    world.conns[0].send(b"later\n");
+    assert_lines(&drain(&mut world, 0), &format!("{expected}ok|later|{SAVED_MAX}"));
 }
