@@ -22,6 +22,14 @@ describe('what is pushed', { concurrency: true }, () => {
     phone.got(sent);
   });
 
+  it('a reminder is pushed like a direct message', async () => {
+    const { bob, phone } = await stage.pair();
+    const { id } = await bob.send(bob.name, 'call the bank');
+    await bob.ok(`later|${id}|1s`);
+    const { note, urgency } = await phone.next();
+    assert.deepEqual([note.chat, note.from, note.text, urgency], ['@pager', '@pager', `Reminder: /#@${bob.name}/${id}`, 'high']);
+  });
+
   it('a message that was delivered but not read is pushed to an account that is offline', async () => {
     const { alice, bob, phone } = await stage.pair();
     const sent = await alice.send(bob.name, 'delivered');
