@@ -2,6 +2,7 @@
 // A range of the lines of one chat or thread, in the order of their ids, and what a person sees of them. Pure.
 
 import { inside, unturned } from '../connection/wire.js';
+import { formatDate } from './dates.js';
 
 /** Lines that one person wrote within this time stand together, under one name. */
 const TOGETHER = 5 * 60_000;
@@ -287,17 +288,17 @@ export function dayName(time, now) {
   if (dayOf(time) === dayOf(new Date(now).setHours(-1))) return 'Yesterday';
   const isNear = now - time < 6 * 86_400_000;
   const long = /** @type {const} */ ({ weekday: 'long', day: 'numeric', month: 'long', year: 'numeric' });
-  return new Date(time).toLocaleDateString('en-GB', isNear ? { weekday: 'long' } : long);
+  return formatDate(time, isNear ? { weekday: 'long' } : long);
 }
 
 /** Names a day of this week, and gives a short date for an older one. @param {number} time */
 export function shortDay(time) {
   const name = dayName(time, Date.now());
-  return /\d/.test(name) ? new Date(time).toLocaleDateString('en-GB', { day: 'numeric', month: 'short', year: 'numeric' }) : name;
+  return /\d/.test(name) ? formatDate(time, { day: 'numeric', month: 'short', year: 'numeric' }) : name;
 }
 
 /** @param {number} time */
-export const clock = (time) => new Date(time).toLocaleTimeString('en-GB', { hour: '2-digit', minute: '2-digit' });
+export const clock = (time) => formatDate(time, { hour: '2-digit', minute: '2-digit' });
 
 /**
  * What a chat shows, from top to bottom. `waiting`: its lines without an answer. `mark`: up to where it was read when it was

@@ -2,6 +2,7 @@
 // Puts a timeline into words, and into Markdown. Pure.
 
 import { BREAK } from '../../connection/wire.js';
+import { formatDate } from '../../store/dates.js';
 import { describeStep, named } from '../oncall/wording.js';
 
 /** @typedef {import('./reads.js').Timeline} Timeline */
@@ -21,7 +22,7 @@ export function formatWait(millis) {
 }
 
 /** @param {number} time @param {Intl.DateTimeFormatOptions} [more] */
-export const formatDay = (time, more) => new Date(time).toLocaleDateString('en-GB', { day: 'numeric', month: 'short', ...more });
+export const formatDay = (time, more) => formatDate(time, { day: 'numeric', month: 'short', ...more });
 
 /** @param {import('./reads.js').Summary} incident */
 export function describeAnswers({ time, acknowledged, resolved, held = 0 }) {

@@ -2,6 +2,7 @@
 // How times, durations, shifts and the states of incidents are put into words. Pure.
 
 import { codeOf } from '../../connection/codes.js';
+import { formatDate } from '../../store/dates.js';
 import { describePerson } from '../../store/names.js';
 import { clock } from '../../store/log.js';
 import { toPlainText } from '../../store/text/text.js';
@@ -30,8 +31,7 @@ export const named = (name) => (name === '@all' ? 'everyone' : describePerson(na
 
 /** Formats a local time as `Mon 09:00` up to six days after today, and otherwise as `Mon 11 Jan 09:00`. @param {number} time @param {number} now */
 export function formatTime(time, now, needsDate = false) {
-  const date = new Date(time);
-  const part = (/** @type {Intl.DateTimeFormatOptions} */ options) => date.toLocaleDateString('en-GB', options);
+  const part = (/** @type {Intl.DateTimeFormatOptions} */ options) => formatDate(time, options);
   const isNear = !needsDate && time >= new Date(now).setHours(0, 0, 0, 0) && time < new Date(now).setHours(7 * 24, 0, 0, 0);
   const year = Math.abs(time - now) > 300 * DAY ? 'numeric' : undefined;
   return [part({ weekday: 'short' }), ...(isNear ? [] : [part({ day: 'numeric', month: 'short', year })]), clock(time)].join(' ');

@@ -3,6 +3,7 @@
 // title must not outlive an erased incident. Pure, except that it reads the time zone of the device.
 
 import { addressOf, inside } from '../../connection/wire.js';
+import { formatDate } from '../dates.js';
 
 const TIME = /(\d{4}-\d\d-\d\d) (\d\d:\d\d) UTC/g;
 /** The number in `incident 52`, and each of those in `Open incidents: 52 (triggered), 53 (triggered)`. */
@@ -15,7 +16,7 @@ export function withLocalTimes(text, now = Date.now()) {
   return text.replace(TIME, (all, day, minute) => {
     const date = new Date(`${day}T${minute}Z`);
     const year = date.getFullYear() === new Date(now).getFullYear() ? undefined : 'numeric';
-    const part = (/** @type {Intl.DateTimeFormatOptions} */ options) => date.toLocaleString('en-GB', options);
+    const part = (/** @type {Intl.DateTimeFormatOptions} */ options) => formatDate(date.getTime(), options);
     return Number.isNaN(date.getTime())
       ? all
       : `${part({ weekday: 'short' })} ${part({ day: 'numeric', month: 'short', year })} ${part({ hour: '2-digit', minute: '2-digit' })}`;
