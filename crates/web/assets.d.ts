@@ -300,6 +300,8 @@ type Flight = {
   isAct?: boolean;
   isEntry?: boolean;
   isOnce?: boolean;
+  isQuiet?: boolean;
+  isPoll?: boolean;
   lost?: () => void;
   /** The log that the answer is for. */
   log?: Log;

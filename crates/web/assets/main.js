@@ -26,6 +26,7 @@ const tab = storage('sessionStorage');
 const link = new Link(location.origin, Math.random);
 link.learn(keep.get('doors', []));
 
+const exchange = createExchange(link);
 let isQueued = false;
 const talk = new Talk(keep, tab, {
   write: (line) => connection.write(line),
@@ -36,7 +37,7 @@ const talk = new Talk(keep, tab, {
     if (isLeaving) connection.leave();
     return isLeaving;
   },
-  exchange: createExchange(link),
+  exchange: (requests) => exchange(requests).finally(changed),
   key: () => Array.from(crypto.getRandomValues(new Uint8Array(12)), (byte) => byte.toString(36).padStart(2, '0')).join(''),
   tell: (line) => app.tell(line),
   pusher: { isWanted: () => canNotify(keep), subscribe, unsubscribe, storeLogin },
@@ -57,7 +58,7 @@ const talk = new Talk(keep, tab, {
     app.ended(why);
   },
 });
-const connection = new Connection(talk, link, changed);
+const connection = new Connection(talk, link, changed, () => app.tick());
 followSignInLinks(talk, connection);
 const app = setUpApp(talk, connection, changed);
 const checkRelease = watchRelease(talk, app);
@@ -77,4 +78,6 @@ function draw() {
 if (!keep.get('ticket')) goHome();
 followStoredLogin(talk, connection, changed);
 addEventListener('storage', ({ key }) => key?.startsWith('plainsong.outbox ') && talk.onOutboxStored(performance.now()));
+// The socket opens while the stored copy is being drawn.
+connection.step();
 draw();

@@ -11,6 +11,8 @@ const ELSEWHERE = ['DRAINING', 'NOT_READY', 'DISK_FULL'];
 export const CUT_OFF = ['NO_LEADER', 'NO_QUORUM'];
 /** A replica answers these without a majority. */
 const LOCAL = ['ack', 'ping', 'status', 'typing', 'who'];
+/** The replies to so many polled requests are remembered. */
+const POLLED_MAX = 100;
 
 export class Requests {
   /** Those that were written, in their order. @type {Flight[]} */
@@ -19,6 +21,10 @@ export class Requests {
   later = [];
   /** The data lines of the next answer. @type {string[][]} */
   data = [];
+  /** The last reply to each request that is polled. @type {Map<string, string>} */
+  polled = new Map();
+  /** A reply has differed. The polls that are on their way draw too, because they may be further pages of the same list. */
+  hasPolledNews = false;
 
   /** @param {Store} talk */
   constructor(talk) {
@@ -30,7 +36,7 @@ export class Requests {
     const open = [...this.flights, ...this.later];
     const later = open.filter((flight) => flight.isAct).map((flight) => ({ ...flight, due: 0 }));
     open.forEach((flight) => flight.lost?.());
-    Object.assign(this, { flights: [], data: [], later });
+    Object.assign(this, { flights: [], data: [], later, polled: new Map() });
   }
 
   /** Asks again for what is due. */
@@ -42,7 +48,8 @@ export class Requests {
   }
 
   /**
-   * `done(reply)` gets `fields`, the `data` lines, and the `code` if it was refused. What `isOnce` is not asked again.
+   * `done(reply)` gets `fields`, the `data` lines, and the `code` if it was refused. What `isOnce` is not asked again. The reply
+   * causes a draw, unless the request `isQuiet`.
    * @param {Fields} fields @param {Done} done @param {Partial<Flight>} more
    */
   ask(fields, done = () => {}, more = {}) {
@@ -50,6 +57,29 @@ export class Requests {
     const line = (flight.key && `@${flight.key}|`) + request(...fields);
     this.flights.push(flight);
     this.talk.shell.write(line);
+  }
+
+  /**
+   * Like `ask`, for a read that is repeated from time to time. Its reply causes a draw only if it differs from the last one.
+   * @param {Fields} fields @param {Done} done @param {Partial<Flight>} more
+   */
+  poll(fields, done, more = {}) {
+    const line = request(...fields);
+    const onReply = (/** @type {Reply} */ reply) => {
+      const json = JSON.stringify(reply);
+      this.hasPolledNews ||= this.polled.get(line) !== json;
+      if (this.hasPolledNews) this.talk.shell.changed();
+      if (this.polled.size >= POLLED_MAX) this.polled.clear();
+      this.polled.set(line, json);
+      done(reply);
+      this.hasPolledNews &&= this.flights.some(({ isPoll }) => isPoll);
+    };
+    this.ask(fields, onReply, { ...more, isQuiet: true, isPoll: true });
+  }
+
+  /** Whether a reply has begun whose end will cause a draw. */
+  get isReceiving() {
+    return this.data.length > 0 && !this.flights[0]?.isQuiet;
   }
 
   /**
@@ -69,6 +99,7 @@ export class Requests {
     const data = this.data.splice(0);
     this.talk.onReply(data);
     const flight = /** @type {Flight} */ (this.flights.shift());
+    if (!flight.isQuiet || word !== 'ok' || !this.talk.hasQuorum) this.talk.shell.changed();
     // An upgrade can take days, so nothing waits for one.
     if ((word === 'retry' && fields[1] !== 'UPGRADING') || fields[1] === 'NOT_LOGGED_IN') return this.refused(flight, fields[1]);
     if (word === 'ok' && !LOCAL.includes(`${flight.fields[0]}`)) this.talk.hasQuorum = true;

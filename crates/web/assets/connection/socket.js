@@ -27,11 +27,12 @@ export class Connection {
   /** The timer that sets `isOffline`, or 0. */
   offlineTimer = 0;
 
-  /** @param {Talk} talk @param {Link} link @param {() => void} changed */
-  constructor(talk, link, changed) {
+  /** @param {Talk} talk @param {Link} link @param {() => void} changed @param {() => void} onTick is called at least every few seconds */
+  constructor(talk, link, changed, onTick) {
     this.talk = talk;
     this.link = link;
     this.changed = changed;
+    this.onTick = onTick;
     addEventListener('online', () => this.step());
   }
 
@@ -82,7 +83,7 @@ export class Connection {
       this.heardAt = Date.now();
       talk.heard(data, now());
       // The next replica is dialled without a timer, which a hidden tab would delay.
-      if (!this.socket) this.step();
+      if (!this.socket || this.isLate) this.step();
     };
     socket.onclose = () => {
       if (socket === this.socket) this.leave();
@@ -146,9 +147,10 @@ export class Connection {
           () => link.lives(),
           () => {},
         );
-      talk.ask(['ping']);
+      talk.ask(['ping'], undefined, { isQuiet: true });
     }
     talk.tick(now());
+    this.onTick();
     this.timer = window.setTimeout(() => this.step(), Math.min(link.wait(now()), talk.wait()));
   }
 }

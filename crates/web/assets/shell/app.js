@@ -1,5 +1,8 @@
 // @ts-check
 // The whole interface: sets up the other views, draws them, and handles the keys and buttons that belong to none of them.
+//
+// Views keep no dirty flags. A *draw* has each of them compare the store with what it shows, and touch only what differs. Draws are caused by
+// pushes and replies, by clicks, by `changed`, and by each new minute. An idle page has no others, so periodic work belongs in `tick`.
 
 import { formatBadge } from '../store/order.js';
 import { setUpCatchUpKeys } from '../features/activity/keys.js';
@@ -40,6 +43,10 @@ import { setUpSignIn } from './sign-in.js';
 import { drawStatus } from './status.js';
 import { setUpTheme } from './theme.js';
 
+/** Dialogs poll and count seconds, so they are drawn this often. */
+const DIALOG_FRESH = 1000;
+const minuteOf = (/** @type {number} */ time) => Math.floor(time / 60_000);
+
 /** `changed` asks for a redraw. @param {Talk} talk @param {Connection} connection @param {() => void} changed */
 export function setUpApp(talk, connection, changed) {
   const { keep, tab } = talk;
@@ -75,11 +82,11 @@ export function setUpApp(talk, connection, changed) {
     showOnCallView: (...all) => onCall.view.show(...all),
   };
   const onCall = setUpOnCall(talk, connection, acts, (pages) => canNotify(keep) && notes.showPage(pages));
-  const drawCluster = setUpClusterWatch(talk, connection);
+  const cluster = setUpClusterWatch(talk, connection);
   const activity = setUpActivity(talk, acts);
   setUpCatchUpKeys(talk, acts, activity.show);
   const search = setUpSearch(talk, acts, router.route);
-  const { draw: drawSide, find, forget } = setUpSide(talk, acts, search.start);
+  const { draw: drawSide, tick: tickSide, find, forget } = setUpSide(talk, acts, search.start);
   const drawPanels = setUpPanels(talk, acts);
   const drawPins = setUpPins(talk, acts, (gallery, item) => files.show(gallery, item));
   const drawAdmin = setUpAdmin(talk, acts);
@@ -106,7 +113,20 @@ export function setUpApp(talk, connection, changed) {
   const drawResumption = setUpResumption(talk, connection);
   const drawGate = setUpSignIn(talk, connection, acts);
 
+  /** When the last draw was, by the wall clock. */
+  let drawnAt = 0;
+
+  function tick() {
+    const now = Date.now();
+    if (minuteOf(now) !== minuteOf(drawnAt) || (now - drawnAt >= DIALOG_FRESH && all('dialog[open]').length)) changed();
+    if ($('app').hidden) return;
+    cluster.tick();
+    onCall.tick();
+    tickSide();
+  }
+
   function draw() {
+    drawnAt = Date.now();
     drawTheme();
     tidyFaces();
     drawCompanyLogin();
@@ -129,7 +149,8 @@ export function setUpApp(talk, connection, changed) {
     drawResumption();
     notes.tidy();
     const unread = isApp ? formatBadge(talk.alerts.badge, talk.chats.unread()) : '';
-    document.title = `${onCall.card.isPagingMe() ? '🚨 ' : ''}${unread ? `${unread.replace(/\d+\+?/, '($&)')} ` : ''}${isApp && talk.open ? `${talk.groups.title(talk.open)} · ` : ''}Plainsong`;
+    const title = `${onCall.card.isPagingMe() ? '🚨 ' : ''}${unread ? `${unread.replace(/\d+\+?/, '($&)')} ` : ''}${isApp && talk.open ? `${talk.groups.title(talk.open)} · ` : ''}Plainsong`;
+    if (document.title !== title) document.title = title;
   }
 
   /** The login was accepted. */
@@ -173,9 +194,8 @@ export function setUpApp(talk, connection, changed) {
     if (talk.problem) showNotice(talk.problem);
     if (talk.outside) offer(talk.outside, id);
     talk.problem = talk.outside = '';
-    drawCluster();
+    cluster.draw();
     onCall.draw();
-    drawSide();
     search.draw();
     activity.draw();
     if (open) drawChatHeader(talk);
@@ -188,6 +208,8 @@ export function setUpApp(talk, connection, changed) {
     threadRows.draw();
     if (isInThread()) moveThreadTools();
     else moveTools();
+    // The rows come first, because what they show counts as read.
+    drawSide();
     drawOutbox(connection.isOffline || !talk.hasQuorum);
     drawPins();
     drawAdmin();
@@ -386,6 +408,8 @@ export function setUpApp(talk, connection, changed) {
     changed();
   });
   addEventListener('pagehide', () => notes.close());
+  // A dialog's `close` does not bubble.
+  for (const type of ['click', 'change', 'submit', 'close', 'resize']) addEventListener(type, changed, { capture: true });
 
   function signOut() {
     talk.login.signOut();
@@ -395,6 +419,7 @@ export function setUpApp(talk, connection, changed) {
 
   function emojiLoaded() {
     // Rows may have been drawn without the table.
+    if (!/:[\w+-]+:/.test($('app').textContent)) return;
     rows.reset();
     $('thread-log').replaceChildren();
     if (talk.me) router.route();
@@ -409,5 +434,5 @@ export function setUpApp(talk, connection, changed) {
     image.setAttribute('src', /** @type {HTMLLinkElement} */ (document.querySelector('[rel=icon]')).href),
   );
   const restore = remember(document.body);
-  return { draw, tell, ended, emojiLoaded, showNewer, learnAddresses: away.learn };
+  return { draw, tick, tell, ended, emojiLoaded, showNewer, learnAddresses: away.learn };
 }

@@ -4,7 +4,7 @@
 import { inside } from '../connection/wire.js';
 import { readInline } from '../store/text/inline.js';
 import { chatIcon, drawChatLabel } from '../widgets/chat-label.js';
-import { $, el, made, put } from '../widgets/dom.js';
+import { $, el, made, put, putAttribute } from '../widgets/dom.js';
 
 /** Shows a topic with its links and emoji. @param {HTMLElement} element @param {string} topic */
 export function drawTopic(element, topic) {
@@ -29,7 +29,7 @@ export function drawChatHeader(talk) {
   // Without a connection, nothing is known about the others.
   $('here').hidden = !talk.isIn || (isRoom && !here);
   $('here').classList.toggle('online', isRoom ? Boolean(count) : online.has(open));
-  $('message').placeholder = `Message ${talk.groups.title(open)}`;
+  putAttribute($('message'), 'placeholder', `Message ${talk.groups.title(open)}`);
 }
 
 /** Says who can read a room. Empty until that is known. @param {Talk} talk @param {string} room */

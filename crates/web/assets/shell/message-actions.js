@@ -84,8 +84,9 @@ export function setUpTools(talk, pane, deeds) {
   function rest() {
     const row = tools.closest('.line');
     if (!row?.isConnected) tools.className = '';
-    if (!row?.isConnected || !(tools.className || row.matches(':hover, :focus-within') || all('dialog[open]')[0]))
-      all(LINE, box).at(-1)?.append(tools);
+    const newest = [...box.children].findLast((one) => one.item);
+    if (row === newest) return;
+    if (!row?.isConnected || !(tools.className || row.matches(':hover, :focus-within') || all('dialog[open]')[0])) newest?.append(tools);
   }
   pane.part('message').addEventListener('focus', rest);
   // The buttons are one stop of the Tab key, and the arrows lead to the others.

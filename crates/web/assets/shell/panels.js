@@ -122,11 +122,21 @@ export function setUpPanels(talk, acts) {
     account.close();
     askForNewPassword(talk);
   };
+  let mayAskToNotify = false;
+  /** The page waits for another process meanwhile, so this is not done at each draw. */
+  function readPermission() {
+    mayAskToNotify = isSecureContext && window.Notification?.permission === 'default';
+    changed();
+  }
+  readPermission();
+  addEventListener('focus', readPermission);
+  navigator.permissions?.query({ name: 'notifications' }).then((status) => (status.onchange = readPermission), () => {});
   /** The button outside the dialog was clicked, so a failure is told outside, too. */
   let isAwaited = false;
   $('notify').onclick = $('alert').onclick = async () => {
     const isOn = canNotify(talk.keep);
     if (!isOn) await Notification.requestPermission();
+    readPermission();
     talk.push.turn(!isOn);
     isAwaited = !account.open;
     changed();
@@ -186,7 +196,7 @@ export function setUpPanels(talk, acts) {
   }
 
   function drawRoom() {
-    $('alert').hidden = !isSecureContext || window.Notification?.permission !== 'default';
+    $('alert').hidden = !mayAskToNotify;
     const name = talk.open;
     if (!room.open) return;
     if (!name) return room.close();

@@ -5,7 +5,7 @@ import { asName } from '../connection/wire.js';
 import { fold } from '../store/names.js';
 import { arrange, formatBadge } from '../store/order.js';
 import { drawChatLabel } from '../widgets/chat-label.js';
-import { $, around, el, isNarrow, put, sync, visible } from '../widgets/dom.js';
+import { $, around, el, isNarrow, needsRedraw, put, sync, visible } from '../widgets/dom.js';
 import { showNewChat } from './new-chat.js';
 import { onKey, steer } from '../widgets/suggestions.js';
 import { setUpUnreadHints } from './unread-hints.js';
@@ -88,15 +88,14 @@ export function setUpSide(talk, acts, search) {
     roomsFetchedAt = Date.now();
     talk.directory.fetchRooms(() => {
       if ((isFirst || $('more').hidden) && talk.chats.all.size <= FEW) $('more').open = true;
-      changed();
     });
   }
 
   /** Fetches the rooms and the accounts when they are out of date. */
   function refresh() {
     if (!talk.isIn || !talk.chats.isListed) return;
-    const isInView = !document.hidden && $('lists').offsetParent;
-    const isDue = (/** @type {number} */ at, /** @type {number} */ fresh) => !at || (isInView && Date.now() - at > fresh);
+    const isInView = () => !document.hidden && $('lists').offsetParent;
+    const isDue = (/** @type {number} */ at, /** @type {number} */ fresh) => !at || (Date.now() - at > fresh && isInView());
     if (talk.directory.lacksRoom || isDue(roomsFetchedAt, ROOMS_FRESH * (1 + talk.directory.rooms.size / ROOMS_A_PAGE))) fetchRooms();
     if (isDue(peopleFetchedAt, PEOPLE_FRESH)) {
       if (peopleFetchedAt) talk.directory.fetchArchived();
@@ -170,11 +169,13 @@ export function setUpSide(talk, acts, search) {
     const unread = sign + formatBadge(forMe, chat.unread || marked.has(name));
     const isMuted = talk.alerts.level(name) === 'nothing';
     const isOnline = talk.presence.online.has(name);
-    for (const [look, isOn] of Object.entries({ unread, urgent: forMe, online: isOnline, muted: isMuted }))
-      button.classList.toggle(look, Boolean(isOn));
-    button.title = isOnline ? 'online' : (talk.directory.rooms.get(name)?.topic ?? '');
-    button.ariaCurrent = name === talk.open ? 'true' : null;
+    const title = isOnline ? 'online' : (talk.directory.rooms.get(name)?.topic ?? '');
+    const looks = { unread, urgent: forMe, online: isOnline, muted: isMuted };
     drawChatLabel(button.firstChild, talk, name);
+    if (!needsRedraw(button, [looks, title, name === talk.open])) return;
+    for (const [look, isOn] of Object.entries(looks)) button.classList.toggle(look, Boolean(isOn));
+    button.title = title;
+    button.ariaCurrent = name === talk.open ? 'true' : null;
     put(button.lastChild, unread);
   }
 
@@ -259,7 +260,6 @@ export function setUpSide(talk, acts, search) {
     put($('waiting'), formatBadge(elsewhere, talk.chats.unread(true)));
     if (talk.me) drawChatLabel($('me').firstChild, talk, talk.me);
     drawUnreadHints();
-    refresh();
   }
 
   /** Nothing of it is for the next person. */
@@ -268,5 +268,5 @@ export function setUpSide(talk, acts, search) {
     roomsFetchedAt = 0;
     peopleFetchedAt = 0;
   }
-  return { draw, find, forget };
+  return { draw, tick: refresh, find, forget };
 }

@@ -1,7 +1,7 @@
 // @ts-check
 // The state of the connection: a dot with a word, and a banner if messages cannot be sent for more than a moment.
 
-import { $, put } from '../widgets/dom.js';
+import { $, put, putAttribute } from '../widgets/dom.js';
 
 /** A connection that comes back within this time is not reported. */
 const BLINK = 400;
@@ -19,6 +19,6 @@ export function drawStatus(talk, connection, changed) {
     setTimeout(changed, BLINK);
     return;
   }
-  $('state').className = state.split(' ')[0];
+  putAttribute($('state'), 'class', state.split(' ')[0]);
   put($('state').firstChild, state);
 }

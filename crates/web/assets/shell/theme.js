@@ -1,7 +1,7 @@
 // @ts-check
 // Light and dark mode. The client follows the system until the switch is used, and again once the switch agrees with the system.
 
-import { $ } from '../widgets/dom.js';
+import { $, putAttribute } from '../widgets/dom.js';
 
 /** Returns the function that applies the theme. @param {Keep} keep @param {() => void} changed asks for a redraw */
 export function setUpTheme(keep, changed) {
@@ -19,6 +19,6 @@ export function setUpTheme(keep, changed) {
   return function draw() {
     document.documentElement.classList.toggle('dark', isDark());
     document.documentElement.classList.toggle('light', !isDark());
-    $('dark').setAttribute('aria-checked', `${isDark()}`);
+    putAttribute($('dark'), 'aria-checked', `${isDark()}`);
   };
 }

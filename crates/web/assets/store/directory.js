@@ -86,7 +86,7 @@ export class Directory {
   fetchRooms(done, before = []) {
     this.requested = new Set(this.talk.chats.all.keys());
     const after = before.length ? [`>${before.at(-1)?.[1]}`, ''] : [];
-    this.talk.ask(
+    this.talk.poll(
       ['rooms', ...after],
       ({ code, data, fields }) => {
         if (code) return;
@@ -106,7 +106,7 @@ export class Directory {
 
   /** Fetches the archived rooms, page by page. @param {string[]} before those of the earlier pages */
   fetchArchived(before = []) {
-    this.talk.ask(['archive', ...before.slice(-1).map((name) => `>${name}`)], ({ data, fields }) => {
+    this.talk.poll(['archive', ...before.slice(-1).map((name) => `>${name}`)], ({ data, fields }) => {
       const names = [...before, ...data.map(([, name]) => name)];
       if (fields?.[3]) return this.fetchArchived(names);
       this.archived = new Set(names);
@@ -115,10 +115,12 @@ export class Directory {
 
   /** Fetches the accounts, and asks which of those in the sidebar are online. @param {() => void} [done] */
   fetchPeople(done) {
-    this.talk.ask(['list', '.'], ({ code, data }) => {
+    this.talk.poll(['list', '.'], ({ code, data }) => {
       if (code) return;
       const before = `${this.withoutChat}`;
-      this.people = new Set(data.map(([, name]) => name));
+      const names = data.map(([, name]) => name);
+      // Another set has all avatars painted again.
+      if (`${names}` !== `${[...this.people]}`) this.people = new Set(names);
       if (before !== `${this.withoutChat}`) this.talk.presence.look();
       done?.();
     });

@@ -50,14 +50,16 @@ export class Presence {
     while (people.length) {
       const asked = people.splice(0, 1);
       while (people.length && [...asked, people[0]].join('').length <= NAMES_MAX) asked.push(...people.splice(0, 1));
-      talk.ask(['who', exactly(...asked)], ({ data }) => {
+      talk.poll(['who', exactly(...asked)], ({ data }) => {
         data.forEach(([, person]) => online.add(person));
         this.online = online;
       });
     }
     if (!name.startsWith('#')) return;
-    talk.ask(['members', name], ({ code, fields, data }) => {
+    talk.poll(['members', name], ({ code, fields, data }) => {
       if (code || name !== talk.open) return;
+      // Opening a room forgets its members.
+      if (!this.here) talk.shell.changed();
       const members = data.map(([, person, rank, state]) => ({ name: person, isOwner: rank === 'owner', isHere: state === 'online' }));
       this.here = { people: members, all: Number(fields?.[4]) };
       talk.groups.onMembers(name, this.here.all);

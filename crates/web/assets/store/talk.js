@@ -136,6 +136,11 @@ typing = new Typing(this);
     this.requests.ask(...all);
   }
 
+  /** @type {Requests['poll']} */
+  poll(...all) {
+    this.requests.poll(...all);
+  }
+
   /** @type {Requests['act']} */
   act(...all) {
     this.requests.act(...all);
@@ -192,10 +197,11 @@ this.marks.resume();
     else if (word === 'event') this.happened(fields);
     else if (word === 'note') this.noted(fields[1], fields[2]);
     else if (word === 'bye') this.shell.leave();
-    else if (['ok', 'err', 'retry'].includes(word)) this.requests.answered(word, fields);
+    else if (['ok', 'err', 'retry'].includes(word)) return this.requests.answered(word, fields);
     else if (word === 'hello') Object.assign(this, { replica: Number(fields[2]), greetedCluster: fields[4] === '-' ? '' : fields[4] });
-    else this.requests.data.push(fields);
-    this.shell.changed();
+    else return void this.requests.data.push(fields);
+    // A page of messages has hundreds of events.
+    if (!this.requests.isReceiving) this.shell.changed();
   }
 
   /** @param {string} code */
@@ -233,7 +239,7 @@ this.typing.tick();
     this.logs.remember();
     if (this.isUp && !this.hasQuorum && now - this.lostAt >= QUORUM_WAIT) return this.shell.leave();
     if (!this.isIn) return;
-    if (this.toAck > this.acked) this.ask(['ack', (this.acked = this.toAck)]);
+    if (this.toAck > this.acked) this.ask(['ack', (this.acked = this.toAck)], undefined, { isQuiet: true });
     this.outbox.tick();
     this.marks.tick();
     this.presence.tick();

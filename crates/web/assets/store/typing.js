@@ -36,7 +36,7 @@ export class Typing {
     const age = place === this.own.place ? now - this.own.time : Infinity;
     if (!this.isOn || !this.talk.isIn || (isActive ? age < REPEAT : age > 2 * REPEAT)) return;
     this.own = { place, time: isActive ? now : 0 };
-    this.talk.ask(['typing', isActive ? 'active' : 'done', ...place.split(' ')], undefined, { isOnce: true });
+    this.talk.ask(['typing', isActive ? 'active' : 'done', ...place.split(' ')], undefined, { isOnce: true, isQuiet: true });
   }
 
   /** @param {string[]} event */

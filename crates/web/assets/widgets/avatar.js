@@ -15,6 +15,8 @@ let faceOf = () => '';
 let colourOf = assignColours([]);
 /** The accounts from which the colours were assigned. @type {Set<string> | undefined} */
 let team;
+/** The version of the people from which the avatars were painted. */
+let paintedVersion = 0;
 
 /** @param {typeof faceOf} find */
 export function useFaces(find) {
@@ -65,9 +67,11 @@ function paint(element) {
   style.color = ink;
 }
 
-/** Updates all avatars of the page. @param {Store} talk */
+/** Updates all avatars of the page, if the team or a name has changed. @param {Store} talk */
 export function drawAvatars(talk) {
   displayNameOf = (name) => talk.people.get(name).displayName;
+  if (team === talk.directory.people && paintedVersion === talk.people.version) return;
+  paintedVersion = talk.people.version;
   if (team !== talk.directory.people) {
     team = talk.directory.people;
     colourOf = assignColours(team);

@@ -3,7 +3,7 @@
 
 import { drawName } from './person-name.js';
 import { avatar } from './avatar.js';
-import { el } from './dom.js';
+import { el, needsRedraw } from './dom.js';
 import { icon } from './icons.js';
 
 /** A group chat with more other people than this shows only their account names. */
@@ -21,15 +21,15 @@ export function drawChatLabel(element, talk, name) {
   const person = name.startsWith('#') ? undefined : talk.people.get(name);
   const others = talk.groups.others(name).map((other) => talk.people.get(other));
   const isBot = person && talk.traits.isBot(name);
-  const shown = JSON.stringify([
+  const shown = [
     talk.groups.title(name),
     [person, ...others].map((one) => one?.displayName),
     talk.directory.isPrivate(name),
     talk.groups.has(name),
     isBot,
-  ]);
-  if (element.dataset.shown === shown) return;
-  element.dataset.shown = shown;
+  ];
+  // A sign-out empties the elements of the page.
+  if (!needsRedraw(element, shown) && element.firstChild) return;
   const text = el('span', others.length ? { className: 'name group' } : { className: 'name', dir: 'auto' });
   if (person) drawName(text, person);
   else if (others.length > FULL_NAMES_MAX) text.append(talk.groups.title(name));

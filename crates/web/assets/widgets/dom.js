@@ -23,10 +23,14 @@ export const all = (selector, root = document) => /** @type {Row[]} */ ([...root
 /** The element of an event, or one around it. @param {Event} event @param {string} selector */
 export const around = ({ target }, selector) => /** @type {Row & HTMLButtonElement | null} */ (/** @type {Element} */ (target).closest(selector));
 
-/** Whether one pane fills the window, as in `style.css`. */
-export const isNarrow = () => matchMedia('(max-width: 700px)').matches;
+/** Each of these follows the window by itself. @type {Record<string, MediaQueryList>} */
+const mediaQueries = {};
+const matchesMedia = (/** @type {string} */ query) => (mediaQueries[query] ??= matchMedia(query)).matches;
 
-export const isTouch = () => matchMedia('(pointer: coarse)').matches;
+/** Whether one pane fills the window, as in `style.css`. */
+export const isNarrow = () => matchesMedia('(max-width: 700px)');
+
+export const isTouch = () => matchesMedia('(pointer: coarse)');
 
 /** Safari ends a composition before the key that accepts it, which has this code. @param {KeyboardEvent} event */
 export const isComposing = (event) => event.isComposing || event.keyCode === 229;
@@ -51,6 +55,25 @@ export const button = (content, properties) => el('button', { type: 'button', ..
 /** Sets a text that differs: a screen reader would read the same one again. @param {Node} element @param {string} text */
 export function put(element, text) {
   if (element.textContent !== text) element.textContent = text;
+}
+
+/** Sets an attribute that differs: even the same value would have styles computed again. @param {Element} element @param {string} name @param {string} value */
+export function putAttribute(element, name, value) {
+  if (element.getAttribute(name) !== value) element.setAttribute(name, value);
+}
+
+/** The JSON from which each node was last drawn. @type {WeakMap<Node, string>} */
+const drawnFrom = new WeakMap();
+
+/**
+ * Records that a node is drawn from `data`, and returns whether it was last drawn from anything else.
+ * @param {Node} node @param {unknown} data all that the node shows. It is compared as JSON, which does not look into a `Map` or a `Set`.
+ */
+export function needsRedraw(node, data) {
+  const json = JSON.stringify(data);
+  if (drawnFrom.get(node) === json) return false;
+  drawnFrom.set(node, json);
+  return true;
 }
 
 /**
@@ -217,9 +240,8 @@ export const stepRow = ({ label, isFailure }) => (isFailure ? el('li', { classNa
  */
 export function updateItem(node, item, me, showFile, card) {
   if (!item.text) return;
-  const { id, state, isNext, isMine, isCall, text, time, error, isEdited, original, quoted, file, reactions = [], replies, gist } = item;
-  const sign = JSON.stringify([id, state, isNext, isCall, time, error, text, isEdited, quoted, file, reactions, replies, item.summary, item.isRoot, item.mentioned, item.isIncident, gist, item.everyone, item.displayName, item.isBot, item.isPinned, item.titles, item.waitingLabel]);
-  if (node.sign === sign && (!card || card.parentNode)) return;
+  if (!needsRedraw(node, item) && (!card || card.parentNode)) return;
+  const { state, isNext, isMine, isCall, text, time, error, isEdited, original, quoted, file, reactions = [], replies, gist } = item;
   const look = ['line', state, isNext && 'next', isMine && 'mine', isCall && item.from !== PAGER && 'call', isAction(text) && 'action', isNotice(text) && 'notice', isEdited && 'edited'];
   if (item.isRoot) look.push('root');
   if (item.from === PAGER) look.push('system');
@@ -241,7 +263,7 @@ export function updateItem(node, item, me, showFile, card) {
   // A button that was made again keeps the focus.
   const isTwin = (/** @type {HTMLButtonElement} */ { name, value }) => name === focused.name && value === focused.value;
   if (focused) [...content.querySelectorAll('button')].find(isTwin)?.focus({ preventScroll: true });
-  Object.assign(node, { sign, className: look.filter(Boolean).join(' '), item });
+  Object.assign(node, { className: look.filter(Boolean).join(' '), item });
   const who = drawName(node.getElementsByClassName('who')[0], { name: item.from, displayName: item.displayName });
   const kind = item.from === PAGER ? 'SYSTEM' : (item.isBot || isFromBot(item)) && 'BOT';
   if (kind && !node.querySelector('.head > .badge')) who.after(' ', el('span', { className: 'badge' }, kind));

@@ -11,7 +11,7 @@ import { openClusterView } from './view.js';
 const ASK_EVERY = { admin: 2000, other: 10_000 };
 const CHANGE_SHOWN = 10_000;
 
-/** Returns the function that draws all this, and asks again when that is due. @param {Talk} talk @param {Connection} connection */
+/** @param {Talk} talk @param {Connection} connection */
 export function setUpClusterWatch(talk, { link }) {
   const history = new LeaderHistory();
   /** That of the replica to which the chat is connected. @type {import('./report.js').Report | undefined} */
@@ -22,6 +22,8 @@ export function setUpClusterWatch(talk, { link }) {
   let isDemo;
   /** @type {ReturnType<typeof openClusterView> | undefined} */
   let view;
+  /** What the last draw has said. */
+  let drawn = '';
 
   $('state').onclick = () => {
     view = openClusterView(talk, link, { history, usedId: () => (talk.isUp ? talk.replica : 0) });
@@ -39,26 +41,42 @@ export function setUpClusterWatch(talk, { link }) {
       (reply) => {
         report = parseReport(reply);
         if (report) history.learn(report, Date.now());
+        drawIfChanged();
       },
-      { isOnce: true },
+      { isOnce: true, isQuiet: true },
     );
   }
 
-  return function draw() {
-    const { isAdmin } = talk.profile;
-    const isDue = askedDial !== link.dials || talk.now - askedAt >= ASK_EVERY[isAdmin || report?.leader === 0 ? 'admin' : 'other'];
-    if (!talk.isIn || !talk.hasQuorum) [report, askedAt] = [undefined, -Infinity];
+  function describe() {
+    const { change } = history;
+    const isRecent = isDemo && change && !view && Date.now() - change.time < CHANGE_SHOWN;
+    return [report && talk.isServed ? describeDown(report) : '', isRecent ? `Replica ${change.to} has taken over as leader.` : ''];
+  }
+
+  function drawIfChanged() {
+    if (`${describe()}` !== drawn) talk.shell.changed();
+  }
+
+  /** Asks again when that is due. */
+  function tick() {
+    const isDue =
+      askedDial !== link.dials || talk.now - askedAt >= ASK_EVERY[talk.profile.isAdmin || report?.leader === 0 ? 'admin' : 'other'];
+    if (!talk.isServed) [report, askedAt] = [undefined, -Infinity];
     else if (isDue && !document.hidden) ask();
-    const warning = report ? describeDown(report) : '';
+    drawIfChanged();
+  }
+
+  function draw() {
+    const { isAdmin } = talk.profile;
+    if (view?.dialog.open) view.draw();
+    else view = undefined;
+    const [warning, change] = describe();
+    drawn = `${[warning, change]}`;
     $('state').toggleAttribute('data-degraded', Boolean(warning));
     $('replicahealth').hidden = !warning || !isAdmin;
     put($('replicahealth'), isAdmin ? warning : '');
-    if (view?.dialog.open) view.draw();
-    else view = undefined;
-    const { change } = history;
-    put(
-      $('leaderchange'),
-      isDemo && change && !view && Date.now() - change.time < CHANGE_SHOWN ? `Replica ${change.to} has taken over as leader.` : '',
-    );
-  };
+    put($('leaderchange'), change);
+  }
+
+  return { draw, tick };
 }

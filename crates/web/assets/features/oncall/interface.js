@@ -9,9 +9,6 @@ import { drawSummary } from './summary.js';
 import { setUpOnCallView } from './view.js';
 import { useDisplayNames } from './wording.js';
 
-/** The ages on cards are drawn at least this often. */
-const AGES_EVERY = 30_000;
-
 function listMessagesInView() {
   const frame = $('log').getBoundingClientRect();
   return all('#log .line').flatMap((row) => {
@@ -36,10 +33,13 @@ export function setUpOnCall(talk, connection, acts, notify) {
     talk.incidents.cards.fetch();
     view.draw();
     drawReminder();
-    talk.schedule.update(Date.now());
     talk.incidents.fetchExpiries();
-    talk.savedOnCall.update(Date.now());
     drawSummary(talk, connection.isOffline, card.shownId() > 0);
+  }
+
+  function tick() {
+    talk.schedule.update(Date.now());
+    talk.savedOnCall.update(Date.now());
   }
 
   /** With `names`, it opens the rotation's form with that order instead. @type {Acts['showOnCall']} */
@@ -60,7 +60,6 @@ export function setUpOnCall(talk, connection, acts, notify) {
   $('message').addEventListener('beforeinput', () => {
     if (!$('message').selectionStart) talk.incidents.markSeen([card.shownId(), ...listMessagesInView()]);
   });
-  setInterval(() => talk.incidents.version && acts.changed(), AGES_EVERY);
   addEventListener('pagehide', () => talk.savedOnCall.save(Date.now()));
-  return { draw, forget, card, showRoom, view };
+  return { draw, tick, forget, card, showRoom, view };
 }

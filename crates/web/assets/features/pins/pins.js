@@ -160,8 +160,9 @@ export class Pins {
       (reply) => {
         this.fetching = null;
         if (talk.chats.listed.has(room)) this.onFetched(fetching, reply);
+        if (room === talk.open) talk.shell.changed();
       },
-      { lost: () => (this.fetching = null) },
+      { isQuiet: true, lost: () => (this.fetching = null) },
     );
   }
 
