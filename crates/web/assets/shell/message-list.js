@@ -1,9 +1,10 @@
 // @ts-check
-// The rows of a pane: which of them are in the page, and which are in view. Each row in the page makes every key slower.
+// The rows of a pane: draws those that row-range.js chooses, keeps the reader's place, and tells the store what is in view.
 
 import { describeAccess, makeChatIntro } from './chat-header.js';
-import { around, makeItem, sync, updateItem } from '../widgets/dom.js';
-import { listInView, watchItems } from '../features/activity/in-view.js';
+import { MARGIN, SIDE_MAX, STEP, canGrow, chooseRange } from './row-range.js';
+import { around, makeItem, putAttribute, sync, updateItem } from '../widgets/dom.js';
+import { findFirstReached, listInView, watchItems } from '../features/activity/in-view.js';
 import { Log, view } from '../store/log.js';
 import { findMentions, mayMention } from '../store/text/mentions.js';
 
@@ -11,10 +12,19 @@ import { findMentions, mayMention } from '../store/text/mentions.js';
 const NEAR = 40;
 /** More rows are added before the last one comes into view. */
 const AHEAD = 600;
-/** So many rows are in the page at the end of a chat. Elsewhere, so many on each side of the first one in view. */
-const ROWS = 150;
+/** A window holds at most one row for so many pixels of its height, since its bars hold none. */
+const PIXELS_PER_ROW = 32;
 /** The rows of a storm hold many lines. A log with few rows is not shortened, and fetches no more beyond this length. */
 const FOLDED_LINES_MAX = 5000;
+
+/** Returns the range from the first to the last of these messages, with the days and notes around it. @param {Item[]} items @param {number[]} places */
+function findBuilt(items, places) {
+  if (!places.length) return undefined;
+  let [from, to] = [Math.min(...places), Math.max(...places) + 1];
+  while (from > 0 && !items[from - 1].text) from--;
+  while (to < items.length && !items[to].text) to++;
+  return { from, to };
+}
 
 /**
  * `onMissing` is told of a message that was sought in vain.
@@ -42,7 +52,11 @@ export function setUpRows(talk, pane, changed, showFile, cards, onMissing) {
   /** Where the reader was when the list had this width. @type {{ row?: Row, offset: number, width: number }} */
   let place = { offset: 0, width: 0 };
 
-  function draw() {
+  /** Whether the next step of growth is waiting for its frame. */
+  let isGrowing = false;
+
+  /** @param {number} step how many rows may be added on each side, beyond those that are needed */
+  function draw(step = 0) {
     const { open, me } = talk;
     if (paneKey !== pane.key) {
       paneKey = pane.key;
@@ -52,7 +66,7 @@ export function setUpRows(talk, pane, changed, showFile, cards, onMissing) {
       if (isOpening) wanted = 'new';
     }
     if (!paneKey) return;
-    if (!pane.isThread) box.ariaLabel = open;
+    if (!pane.isThread) putAttribute(box, 'aria-label', open);
     followWidth();
     if (wanted === 'new' && (talk.marks.mark === Infinity || !talk.hasQuorum)) wanted = undefined;
     isOpening &&= wanted === 'new';
@@ -65,7 +79,7 @@ export function setUpRows(talk, pane, changed, showFile, cards, onMissing) {
         : undefined;
     if (!wanted) adjustLog();
     const { log = new Log() } = pane;
-    box.ariaBusy = String(log.asked > 0 || log.from === undefined || wanted !== goal);
+    putAttribute(box, 'aria-busy', `${log.asked > 0 || log.from === undefined || wanted !== goal}`);
     // The newest lines would only flash, and delay those that are sought.
     if (wanted && !box.firstChild && talk.logs.sought?.asked) return;
     const items = cards.withoutRepeats(
@@ -84,25 +98,23 @@ export function setUpRows(talk, pane, changed, showFile, cards, onMissing) {
     const rows = [...box.children].filter(({ key }) => places.has(key));
     const anchor = findAnchor(rows);
     const offset = Number(anchor?.offsetTop) - box.scrollTop;
-    const from = cut(goalAt, places.get(anchor?.key), places.get(rows[0]?.key)) ?? Math.max(0, items.length - ROWS);
-    const shown = items.slice(from, from + 2 * ROWS);
-    [hasAbove, hasBelow] = [from > 0, from + shown.length < items.length];
+    const centre = goalAt >= 0 ? goalAt : (places.get(anchor?.key) ?? items.length);
+    // Most threads are short, and are read from their beginning.
+    const screenful = pane.isThread ? MARGIN : Math.min(MARGIN, Math.ceil(innerHeight / PIXELS_PER_ROW));
+    const built = findBuilt(
+      items,
+      rows.flatMap((row) => (row.item ? Number(places.get(row.key)) : [])),
+    );
+    // New messages get their rows as they come.
+    if (built && !hasBelow && wasLive) built.to += screenful;
+    const { from, to } = chooseRange({ length: items.length, centre, screenful, built }, step);
+    const mayGrow = canGrow({ from, to }, centre, items.length);
+    // Rows that change under a finger stop its swing, so a list that is being scrolled begins to grow only at its edges.
+    if ((step || goal || isPinned) && mayGrow) grow();
+    const shown = items.slice(from, to);
+    [hasAbove, hasBelow] = [from > 0, to < items.length];
     wasLive = log.isLive;
-    if (!pane.isThread) talk.threads.annotate(log, shown);
-    for (const item of shown) item.isPinned = talk.pins.has(open, item.id);
-    talk.outbox.preview(shown);
-    // Until a replica says which messages mention this person, the text decides.
-    if (!talk.alerts.isKnown) for (const item of shown) item.isCall ||= !item.isMine && mayMention(item.text ?? '', me);
-    const { everyone } = talk.directory;
-    const isKnown = (/** @type {string} */ name) => everyone.includes(name) || (name !== 'all' && talk.directory.hasAccount(name));
-    for (const item of shown) item.mentioned = findMentions(item.text ?? '').flatMap((names) => names.find(isKnown) ?? []);
-    for (const item of shown) {
-      if (item.from) Object.assign(item, { displayName: talk.people.get(item.from).displayName, isBot: talk.traits.isBot(item.from) });
-      item.everyone = item.mentioned?.filter((name) => everyone.includes(name));
-      // The server also counts a reply as a mention of the original's author.
-      if (log.about.get(item.id)?.original) item.isCall &&= item.mentioned?.some((name) => name === me || everyone.includes(name));
-    }
-    cards.annotate(shown);
+    annotate(log, shown);
     sync(
       box,
       shown,
@@ -122,14 +134,45 @@ export function setUpRows(talk, pane, changed, showFile, cards, onMissing) {
     else if (anchor && anchor.offsetTop - box.scrollTop !== offset) box.scrollTop = anchor.offsetTop - offset;
     // Where nothing scrolls, no event says that the end is in view.
     isPinned ||= isAtEnd();
-    scrolled();
+    scrolled(mayGrow);
+  }
+
+  /** Adds to the items all else that their rows show. @param {Log} log @param {Item[]} shown */
+  function annotate(log, shown) {
+    const { open, me } = talk;
+    if (!pane.isThread) talk.threads.annotate(log, shown);
+    for (const item of shown) item.isPinned = talk.pins.has(open, item.id);
+    talk.outbox.preview(shown);
+    // Until a replica says which messages mention this person, the text decides.
+    if (!talk.alerts.isKnown) for (const item of shown) item.isCall ||= !item.isMine && mayMention(item.text ?? '', me);
+    const { everyone } = talk.directory;
+    const isKnown = (/** @type {string} */ name) => everyone.includes(name) || (name !== 'all' && talk.directory.hasAccount(name));
+    for (const item of shown) item.mentioned = findMentions(item.text ?? '').flatMap((names) => names.find(isKnown) ?? []);
+    for (const item of shown) {
+      if (item.from) Object.assign(item, { displayName: talk.people.get(item.from).displayName, isBot: talk.traits.isBot(item.from) });
+      item.everyone = item.mentioned?.filter((name) => everyone.includes(name));
+      // The server also counts a reply as a mention of the original's author.
+      if (log.about.get(item.id)?.original) item.isCall &&= item.mentioned?.some((name) => name === me || everyone.includes(name));
+    }
+    cards.annotate(shown);
+  }
+
+  /** Adds a step of rows after the next paint. A frame's scroll events come before its callbacks, so the reader's place is known then. */
+  function grow() {
+    if (isGrowing) return;
+    isGrowing = true;
+    const addRows = () => {
+      isGrowing = false;
+      draw(STEP);
+    };
+    requestAnimationFrame(() => requestAnimationFrame(addRows));
   }
 
   /** Returns to the newest lines if the end is to be in view, and forgets those that are far away. */
   function adjustLog() {
     const { log } = pane;
     if (!log) return;
-    if ((!isPinned || log.isLive) && box.children.length < ROWS && box.querySelector('.storm')) return;
+    if ((!isPinned || log.isLive) && box.children.length < SIDE_MAX && box.querySelector('.storm')) return;
     if (!isPinned || log.isLive) talk.logs.shorten(log, findAnchor()?.item.id);
     else if (pane.isThread) talk.threads.open(log.root, true);
     else talk.logs.setWindow();
@@ -140,7 +183,7 @@ export function setUpRows(talk, pane, changed, showFile, cards, onMissing) {
     if (isPinned) return undefined;
     const isReached = (/** @type {Row} */ row) => row.item && row.offsetTop + row.offsetHeight > box.scrollTop;
     if (chosen && rows.includes(chosen) && isReached(chosen) && chosen.offsetTop < box.scrollTop + box.clientHeight) return chosen;
-    return rows.find(isReached);
+    return rows.slice(findFirstReached(rows, box.scrollTop)).find((row) => row.item);
   }
 
   function notePlace() {
@@ -154,17 +197,6 @@ export function setUpRows(talk, pane, changed, showFile, cards, onMissing) {
     place.width = box.clientWidth;
     if (isPinned) box.scrollTop = box.scrollHeight;
     else if (place.row?.isConnected) box.scrollTop = place.row.offsetTop - place.offset;
-  }
-
-  /**
-   * Where the rows begin that are in the page. Nothing at the end of the chat.
-   * @param {number} goal @param {number} [anchor] the first line in view @param {number} [first] the first row so far
-   */
-  function cut(goal, anchor, first = 0) {
-    if (goal >= 0) return Math.max(0, goal - ROWS);
-    if (anchor === undefined) return undefined;
-    // Rows that change under a finger stop its swing.
-    return box.scrollTop < AHEAD || below() < AHEAD || anchor - first > 1.5 * ROWS ? Math.max(0, anchor - ROWS) : first;
   }
 
   const below = () => box.scrollHeight - box.scrollTop - box.clientHeight;
@@ -191,7 +223,8 @@ export function setUpRows(talk, pane, changed, showFile, cards, onMissing) {
     if (isReading && !isPinned && isWatched()) marks.seeUpTo(listInView(box).at(-1) ?? 0);
   }
 
-  function scrolled() {
+  /** @param {boolean} canAddRows whether a step of growth may find something to add */
+  function scrolled(canAddRows) {
     pane.part('down').hidden = isPinned;
     notePlace();
     lookAtItems(isWatched(), isPinned);
@@ -201,16 +234,17 @@ export function setUpRows(talk, pane, changed, showFile, cards, onMissing) {
       changed();
     }
     if (!box.clientHeight || wanted || !pane.log) return;
+    const [isNearTop, isNearBottom] = [box.scrollTop < AHEAD, below() < AHEAD];
+    if (canAddRows && ((isNearTop && hasAbove) || (isNearBottom && hasBelow))) grow();
     if (pane.log.lines.length > FOLDED_LINES_MAX) return;
-    if (box.scrollTop < AHEAD && !hasAbove) talk.logs.older(pane.log);
-    if (below() < AHEAD && !hasBelow) talk.logs.newer(pane.log);
+    if (isNearTop && !hasAbove) talk.logs.older(pane.log);
+    if (isNearBottom && !hasBelow) talk.logs.newer(pane.log);
   }
 
   box.onscroll = () => {
     followWidth();
     isPinned = isAtEnd();
-    scrolled();
-    if (!isPinned && ((hasAbove && box.scrollTop < AHEAD) || (hasBelow && below() < AHEAD))) changed();
+    scrolled(true);
   };
   box.addEventListener('click', (event) => {
     chosen = around(event, '.line');
@@ -219,7 +253,7 @@ export function setUpRows(talk, pane, changed, showFile, cards, onMissing) {
   new ResizeObserver(() => (isPinned ? (box.scrollTop = box.scrollHeight) : followWidth())).observe(box);
 
   return {
-    draw,
+    draw: () => draw(),
     showsNewest,
     /** Rebuilds all rows, as if the chat had just been opened. */
     reset() {

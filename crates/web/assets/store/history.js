@@ -324,9 +324,13 @@ export class Logs {
     );
   }
 
-  /** Forgets the lines of a long log that are far from the one in view, unless some are being fetched. @param {Log} log @param {number} [inView] */
+  /**
+   * Forgets the lines of a long log that are far from the one in view, unless some are being fetched. At its end,
+   * where messages arrive, that happens sooner, since each draw reads all lines.
+   * @param {Log} log @param {number} [inView]
+   */
   shorten(log, inView = Infinity) {
-    if (log.lines.length <= SHOWN_MAX || log.asked || !log.from) return;
+    if (log.lines.length <= (inView === Infinity ? SIDE + PAGE : SHOWN_MAX) || log.asked || !log.from) return;
     const at = log.lines.findLastIndex(({ id }) => id <= inView);
     if (log === this.get(log.chat) && at + SIDE < log.lines.length) {
       const window = log.copy();
