@@ -49,7 +49,8 @@ export class Talk extends Store {
 
   onConnected() {
     this.login.endTickets();
-    if (this.login.account) this.login.enter();
+    // An account that is on screen is likely to be accepted.
+    if (this.login.account) this.login.enter(Boolean(this.me) && this.hasQuorum);
   }
 
   onDisconnected() {

@@ -118,8 +118,11 @@ export class Logs {
     this.talk.activity.amend(ids, text);
   }
 
-  /** Events may have been missed. The open chat is fetched again at once, and the others one by one. */
-  check() {
+  /**
+   * Events may have been missed. The open chat is fetched again at once, and the others one by one.
+   * @param {boolean} isAtLogin whether a login has just been answered. What is being fetched then is read after it, and so is up to date.
+   */
+  check(isAtLogin = false) {
     const { keep, open, now } = this.talk;
     for (const name of [...this.all.keys(), ...Object.keys(saved(keep))]) this.unchecked.add(name);
     for (const log of this.list()) {
@@ -128,7 +131,8 @@ export class Logs {
     }
     this.talk.threads.recount();
     this.checkedAt ||= now;
-    this.refresh(open);
+    this.unchecked.delete(open);
+    for (const log of this.list(open)) if (!isAtLogin || !log.asked) this.reload(log);
   }
 
   /** @param {string} name */

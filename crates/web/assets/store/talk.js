@@ -165,8 +165,19 @@ typing = new Typing(this);
     Object.assign(this, { isUp: false, isIn: false, toAck: 0, acked: 0 });
   }
 
-  /** What a login is followed by, without waiting for answers. */
-  catchUp() {
+  /**
+   * Asks for what the first screen shows. A replica serves requests in order, so these may follow a login without waiting for its answer.
+   * If it is refused for now, they are repeated after it.
+   */
+  fetchChats() {
+    this.unreadMarks.fetch();
+    this.directory.fetchArchived();
+    this.marks.resume();
+    this.logs.refresh(this.open);
+  }
+
+  /** What a login is followed by, without waiting for answers. @param {boolean} hasAskedForChats whether `fetchChats` has followed its request */
+  catchUp(hasAskedForChats) {
     this.ask(['ack', 0]);
     this.ask(['codes'], learnCodes);
     this.ask(['status'], ({ data }) => {
@@ -175,14 +186,12 @@ typing = new Typing(this);
     this.onLoggedIn();
     this.outbox.sync();
     this.outbox.pump();
-    this.unreadMarks.fetch();
-this.directory.fetchArchived();
-this.marks.resume();
+    if (!hasAskedForChats) this.fetchChats();
+    this.logs.check(true);
     this.activity.sendSeen();
     this.activity.check();
     this.onEventsMissed();
     this.alerts.fetchLevels();
-    this.logs.check();
     this.profile.fetch();
     this.typing.subscribe();
     this.search.askForPeople?.();

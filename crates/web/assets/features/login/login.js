@@ -73,14 +73,16 @@ export class Login {
     if (this.account) Object.assign(this.account, { op: 'login', isUnsure: true });
   }
 
-  enter() {
+  /** With `asksForChats`, the first reads follow at once, which saves a round trip. */
+  enter(asksForChats = false) {
     const { op, name, secret } = /** @type {Account} */ (this.account);
     this.talk.isIn = false;
-    this.talk.ask([op, name, secret], (reply) => this.entered(reply), { isEntry: true });
+    this.talk.ask([op, name, secret], (reply) => this.entered(reply, asksForChats), { isEntry: true });
+    if (asksForChats) this.talk.fetchChats();
   }
 
-  /** @param {Reply} reply */
-  entered({ fields, code, reason }) {
+  /** @param {Reply} reply @param {boolean} hasAskedForChats */
+  entered({ fields, code, reason }, hasAskedForChats) {
     const { talk } = this;
     const login = /** @type {Account} */ (this.account);
     // The account was not created, or has another password. The answer to `create` tells which.
@@ -112,7 +114,7 @@ export class Login {
     talk.keep.set('cluster', (talk.cluster = talk.greetedCluster));
     talk.isIn = talk.hasQuorum = true;
     talk.shell.served();
-    talk.catchUp();
+    talk.catchUp(hasAskedForChats);
   }
 
   /** The cluster was restored, and uses ids again. All that is known of its chats goes, and the login begins anew. */
