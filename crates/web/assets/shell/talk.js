@@ -137,6 +137,7 @@ export class Talk extends Store {
   /** @type {Store['onChatsListed']} */
   onChatsListed({ isComplete, hasNewRoom }) {
     if (hasNewRoom) this.incidents.list();
+    if (hasNewRoom) this.schedule.onRoomsChanged();
     if (isComplete) this.pins.onListed();
   }
 }

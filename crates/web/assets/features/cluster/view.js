@@ -86,15 +86,15 @@ export function openClusterView(talk, link, { history, usedId }) {
   /** @param {Report} best @param {Report[]} all */
   function listUpkeep(best, all) {
     const now = Date.now();
-    const { joined, rooms } = talk.schedule;
+    const { candidates, rooms } = talk.schedule;
     const failures = checkReplicas(best, all, setup);
     /** @type {Check[]} */
     let paging = [{ level: 'note', cause: 'checking your rooms' }];
     if (describeCluster(best).level === 'problem') paging = [{ level: 'problem', cause: 'nobody is paged until the cluster serves again' }];
-    else if (talk.hasQuorum && joined.every((room) => rooms.get(room)?.reach))
+    else if (talk.hasQuorum && candidates.every((room) => rooms.get(room)?.reach))
       paging = checkPaging(
         best,
-        joined.map((room) => [room, rooms.get(room)?.reach]),
+        candidates.map((room) => [room, rooms.get(room)?.reach]),
       );
     return [
       ...(failures.length ? [checkPart('Replicas', failures)] : []),

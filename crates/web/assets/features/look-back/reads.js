@@ -7,6 +7,9 @@ import { message, sentence } from '../../connection/wire.js';
 const INCIDENTS_MAX = 20_000;
 const REPLIES_MAX = 1000;
 const REPLIES_PER_REQUEST = 200;
+/** A room with many incidents is read in so many parts at a time, each of which is expected to fill this share of a page. */
+const SLICES = 8;
+const SLICE_FILL = 0.75;
 /** So many requests cover all the handoffs and pages that a room keeps. */
 const DUTY_REQUESTS_MAX = 300;
 
@@ -83,15 +86,27 @@ export async function readResolved(talk, rooms, { from, until }, isWanted) {
   /** @type {Summary[]} */
   const incidents = [];
   let isCut = false;
-  for (const room of rooms) {
-    let next = new Date(until).toISOString();
-    while (next && incidents.length < INCIDENTS_MAX && isWanted()) {
-      const { fields, data } = await ask(talk, ['incidents', room, 'resolved', new Date(from).toISOString(), next]);
-      incidents.push(...parseSummaries(data));
-      next = fields[4];
-    }
-    isCut ||= Boolean(next);
+
+  /**
+   * @param {string} room @param {number} start @param {string} end a time, or where the last page has ended
+   * @param {number} slices into how many parts the rest is cut if one page does not hold all
+   */
+  async function read(room, start, end, slices) {
+    const { fields, data } = await ask(talk, ['incidents', room, 'resolved', new Date(start).toISOString(), end]);
+    const page = parseSummaries(data);
+    isCut ||= incidents.length + page.length > INCIDENTS_MAX;
+    if (isCut || !isWanted()) return;
+    incidents.push(...page);
+    if (!fields[4]) return;
+    // Each page names the next, so they would take a round trip each. Periods that are likely to fill most of a page need not wait.
+    const oldest = page.at(-1)?.time ?? start;
+    const span = Math.ceil(SLICE_FILL * ((page[0]?.time ?? oldest) - oldest));
+    const cuts = Array.from({ length: span && slices - 1 }, (_, at) => oldest - (at + 1) * span).filter((time) => time > start);
+    const ends = [fields[4], ...cuts.map((time) => new Date(time).toISOString())];
+    await Promise.all(ends.map((one, at) => read(room, cuts[at] ?? start, one, at === cuts.length ? slices : 1)));
   }
+
+  await Promise.all(rooms.map((room) => read(room, from, new Date(until).toISOString(), SLICES)));
   return { incidents: incidents.sort((a, b) => b.time - a.time || b.id - a.id), isCut };
 }
 
@@ -108,7 +123,8 @@ export async function readServices(talk, rooms, { from, until }, isWanted) {
     service[what] += amount;
     if (name) services.set(`${name} ${room}`, service);
   }
-  for (const room of rooms) {
+  /** @param {string} room */
+  async function read(room) {
     let next = new Date(from).toISOString();
     for (let asked = 0; next && asked < DUTY_REQUESTS_MAX && isWanted(); asked++) {
       const reply = await ask(talk, ['schedule', room, 'past', next, new Date(until).toISOString()]);
@@ -120,6 +136,7 @@ export async function readServices(talk, rooms, { from, until }, isWanted) {
       next = reply.fields[4];
     }
   }
+  await Promise.all(rooms.map(read));
   return [...services.values()].sort((a, b) => a.name.localeCompare(b.name) || a.room.localeCompare(b.room));
 }
 

@@ -125,7 +125,7 @@ export function setUpLookBack(talk, acts) {
     later.ariaDisabled = `${back === 0}`;
     content.replaceChildren(el('p', { className: 'hint' }, 'Loading…'));
     try {
-      const chosen = room.value ? [room.value] : rooms;
+      const chosen = room.value ? [room.value] : await talk.schedule.filterPaging(rooms);
       const [{ incidents, isCut }, services] = await Promise.all([
         readResolved(talk, chosen, period, isWanted),
         readServices(talk, chosen, period, isWanted),

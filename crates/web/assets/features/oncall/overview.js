@@ -12,9 +12,9 @@ import { openRoomSettings } from './room-settings.js';
 import { drawParts, heartbeatList, hint, part, removeButton, row, rowList, section } from './sections.js';
 import { describePeriod } from './wording.js';
 
-/** Says that there is nothing only once every room has been asked. @param {Talk} talk @param {string} text */
+/** Says that there is nothing only once every room that may have something has been asked. @param {Talk} talk @param {string} text */
 function describeNone({ schedule, chats, hasQuorum }, text) {
-  if (chats.isListed && schedule.joined.every((room) => schedule.rooms.has(room))) return text;
+  if (chats.isListed && schedule.candidates.every((room) => schedule.rooms.has(room))) return text;
   return hasQuorum ? 'Loading…' : 'This is not known until the servers answer.';
 }
 

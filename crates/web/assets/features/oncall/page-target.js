@@ -35,7 +35,7 @@ export function knownOnCall(talk, room) {
 /** Resolves with the room to page, or with an empty text after *Cancel*. @param {Talk} talk @param {string} room @returns {Promise<string>} */
 export async function chooseRoomToPage(talk, room) {
   if ((await findOnCall(talk, room)) !== '') return room;
-  const others = talk.schedule.joined.filter((other) => other !== room).sort();
+  const others = talk.schedule.candidates.filter((other) => other !== room).sort();
   const names = await Promise.all(
     others.map((other) => (talk.schedule.checked.has(other) ? knownOnCall(talk, other) : undefined) ?? findOnCall(talk, other)),
   );

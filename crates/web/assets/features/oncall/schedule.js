@@ -13,6 +13,8 @@ const ASK_AGAIN_MAX = 60_000;
 const SHOWN_FRESH = 10_000;
 /** The pause before a fetch for which nobody waits. */
 const BACKGROUND_PAUSE = 2000;
+/** While a view shows all rooms, this many are fetched at a time. */
+const ROOMS_AT_ONCE = 25;
 /** These events can change the on-call order. */
 const MEMBER_EVENTS = ['joined', 'left', 'removed'];
 
@@ -29,6 +31,12 @@ export class Schedule {
   absences;
   /** When they were asked for, or 0 if they may have changed. */
   absencesCheckedAt = 0;
+  /** The rooms that have or had anything to do with paging, as far as they are known. @type {Set<string>} */
+  #paging = new Set();
+  /** The request for those rooms, unless they may have changed since. @type {Promise<void> | undefined} */
+  #listing;
+  #isListing = false;
+  #isListed = false;
   isFetching = false;
   /** When the last fetch began. */
   fetchedAt = 0;
@@ -55,8 +63,53 @@ export class Schedule {
     return [...this.talk.chats.listed].filter((name) => name.startsWith('#'));
   }
 
+  /** The account's rooms that may use on-call. */
+  get candidates() {
+    return this.joined.filter((room) => this.#mayPage(room));
+  }
+
+  /** Until the server has listed the rooms that do, any may. @param {string} room */
+  #mayPage(room) {
+    return !this.#isListed || this.#paging.has(room);
+  }
+
+  /** Resolves with those of these rooms that use on-call, or ever did. @param {string[]} rooms */
+  async filterPaging(rooms) {
+    await this.#list();
+    return rooms.filter((room) => this.#mayPage(room));
+  }
+
+  /** Asks for the rooms that page, unless they are known. */
+  #list() {
+    this.#listing ??= new Promise((resolve) => {
+      const done = (/** @type {Reply} */ { fields, data }) => {
+        this.#isListing = false;
+        // A replica of the previous release takes the word for the name of a room.
+        this.#isListed = fields?.[2] === '';
+        if (this.#isListed) for (const [, room] of data) this.#paging.add(room);
+        resolve();
+      };
+      this.#isListing = this.talk.isIn;
+      if (this.talk.isIn) this.talk.ask(['schedule', 'rooms'], done, { isOnce: true, lost: resolve });
+      else resolve();
+    });
+    return this.#listing;
+  }
+
+  /** The account may be in other rooms. */
+  onRoomsChanged() {
+    this.#listing = undefined;
+  }
+
+  /** Has a room fetched again. @param {string} room */
+  #invalidate(room) {
+    this.checked.delete(room);
+    this.#paging.add(room);
+  }
+
   /** Events may have been missed, so all rooms are fetched again. */
   refresh() {
+    this.onRoomsChanged();
     this.checked.clear();
     this.absencesCheckedAt = 0;
   }
@@ -64,13 +117,14 @@ export class Schedule {
   /** @param {string[]} event */
   onEvent([, room, , what]) {
     // Members of a room without a rotation do not all ask whenever somebody joins.
-    if (what === 'oncall' || (MEMBER_EVENTS.includes(what) && hasShifts(this.rooms.get(room)))) this.checked.delete(room);
+    if (what === 'oncall' || (MEMBER_EVENTS.includes(what) && hasShifts(this.rooms.get(room)))) this.#invalidate(room);
+    if (what === 'triggered') this.#paging.add(room);
   }
 
   /** Only a notice tells of some changes, such as the suspension of the person on call. @param {Line} line */
   onMessage({ from, to }) {
     if (from !== PAGER) return;
-    this.checked.delete(to);
+    this.#invalidate(to);
     this.talk.absences.expire();
   }
 
@@ -97,7 +151,7 @@ export class Schedule {
     else this.views.delete(view);
   }
 
-  /** Drops the rooms that the account has left, and fetches the next one that may have changed. @param {number} now the wall clock */
+  /** Drops the rooms that the account has left, and fetches the next ones that may have changed. @param {number} now the wall clock */
   update(now) {
     const { isIn, chats } = this.talk;
     if (!isIn || !chats.isListed || this.isFetching) return;
@@ -108,9 +162,19 @@ export class Schedule {
       this.version++;
     }
     this.fetchedAt ||= now;
-    const room = this.chooseRoom(now);
-    if (room) this.fetch(room, now);
+    const isRested = Math.abs(now - this.fetchedAt) >= BACKGROUND_PAUSE;
+    if (this.isViewOpen || isRested) this.#list();
+    const rooms = this.chooseRooms(now, isRested).slice(0, this.isViewOpen ? ROOMS_AT_ONCE : 1);
+    if (rooms.length) this.#fetchAll(rooms, now);
     if (this.views.has('on call') && Math.abs(now - this.absencesCheckedAt) >= SHOWN_FRESH) this.fetchAbsences(now);
+  }
+
+  /** @param {string[]} rooms @param {number} now */
+  async #fetchAll(rooms, now) {
+    Object.assign(this, { isFetching: true, fetchedAt: now });
+    await Promise.all(rooms.map((room) => this.fetch(room, now)));
+    this.isFetching = false;
+    this.talk.shell.changed();
   }
 
   /** @param {number} now */
@@ -120,8 +184,8 @@ export class Schedule {
     this.talk.shell.changed();
   }
 
-  /** @param {number} now */
-  chooseRoom(now) {
+  /** Lists the rooms that are due, the most urgent first. @param {number} now @param {boolean} isRested */
+  chooseRooms(now, isRested) {
     const { talk, shownRoom, isViewOpen } = this;
     const ageOf = (/** @type {string} */ room) => Math.abs(now - (this.checked.get(room) ?? Infinity));
     const isDue = (/** @type {string} */ room) => {
@@ -129,10 +193,10 @@ export class Schedule {
       return !this.checked.has(room) || (overdue >= 0 && ageOf(room) >= Math.min(Math.max(overdue / 2, ASK_AGAIN_MIN), ASK_AGAIN_MAX));
     };
     const inUse = this.inUse.map(([room]) => room);
-    const isRested = Math.abs(now - this.fetchedAt) >= BACKGROUND_PAUSE;
-    const wanted = [shownRoom, talk.open, ...inUse, ...(isViewOpen || isRested ? this.joined : [])];
-    const due = wanted.find((room) => room.startsWith('#') && talk.chats.get(room) && isDue(room));
-    if (due || !isRested) return due;
+    const others = (isViewOpen || isRested) && !this.#isListing ? this.candidates : [];
+    const wanted = new Set([shownRoom, talk.open, ...inUse, ...others]);
+    const due = [...wanted].filter((room) => room.startsWith('#') && talk.chats.get(room) && isDue(room));
+    if (due.length || !isRested) return due;
     const listed = [...this.rooms].filter(([, { reach }]) => reach?.isListed).map(([room]) => room);
     const shown = isViewOpen
       ? [shownRoom, ...inUse, ...listed].filter((room) => talk.chats.get(room))
@@ -140,13 +204,12 @@ export class Schedule {
         ? [talk.open]
         : [];
     shown.push(...inUse.filter((room) => lacksPhone(this.rooms.get(room)?.reach, talk.me)));
-    return shown.sort((a, b) => ageOf(b) - ageOf(a)).find((room) => ageOf(room) >= SHOWN_FRESH);
+    return [...new Set(shown)].sort((a, b) => ageOf(b) - ageOf(a)).filter((room) => ageOf(room) >= SHOWN_FRESH);
   }
 
   /** @param {string} room @param {number} now */
   async fetch(room, now) {
     const { talk } = this;
-    Object.assign(this, { isFetching: true, fetchedAt: now });
     this.checked.set(room, now);
     const isShown = this.isViewOpen;
     const [schedule, heartbeats, reach, outlook, entries] = await Promise.all([
@@ -156,7 +219,6 @@ export class Schedule {
       isShown ? fetchOutlook(talk, room) : undefined,
       isShown ? fetchEntries(talk, room) : undefined,
     ]);
-    this.isFetching = false;
     const known = this.rooms.get(room);
     if (schedule)
       this.rooms.set(room, {
@@ -184,7 +246,7 @@ export class Schedule {
   /** Sends a change of the schedule or of a heartbeat. Returns why it was refused, if it was. @param {Fields} request @param {string} [account] */
   async change(request, account) {
     const { problem } = await change(this.talk, request, account);
-    this.checked.delete(`${request[1]}`);
+    this.#invalidate(`${request[1]}`);
     if (request[0] === 'absence') {
       this.refresh();
       this.talk.absences.expire();
