@@ -95,6 +95,12 @@ fn the_web_client_keeps_order_and_shows_the_true_status_during_outages() {
 
 #[test]
 #[ignore = "needs Chromium"]
+fn the_web_client_draws_only_what_has_changed_and_is_within_its_size_budget() {
+    browse("chat/drawing.mjs");
+}
+
+#[test]
+#[ignore = "needs Chromium"]
 fn the_web_client_handles_hundreds_of_chats() {
     browse("chat/many-chats.mjs");
 }
