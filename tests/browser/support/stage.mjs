@@ -18,11 +18,11 @@ import { accept } from './socket.mjs';
 /** @typedef {import('playwright-core').Locator} Locator */
 /** One of a page. @typedef {import('./fake.mjs').Connection & { socket: ReturnType<typeof accept> }} Connection */
 
-const FOLDER = new URL(process.env.PLAINSONG_PAGE ?? '../../../crates/web/assets/', import.meta.url);
+const FOLDER = new URL('../../../crates/web/assets/', import.meta.url);
 const SOURCES = readdirSync(FOLDER, { recursive: true, encoding: 'utf8' }).filter((file) => file.includes('.'));
 const TOP_FILES = SOURCES.filter((file) => !file.includes('/'));
 /** The scripts of the program, if there is one. They are what users get, and load much faster than its many modules. */
-const JOINED = process.env.PLAINSONG && !process.env.PLAINSONG_PAGE ? await fetchJoinedScripts(TOP_FILES.filter((file) => file.endsWith('.js'))) : undefined;
+const JOINED = process.env.PLAINSONG ? await fetchJoinedScripts(TOP_FILES.filter((file) => file.endsWith('.js'))) : undefined;
 /** @type {Record<string, string>} */
 const TYPES = { html: 'text/html', js: 'text/javascript', css: 'text/css', png: 'image/png', txt: 'text/plain', webmanifest: 'application/manifest+json' };
 /** What the page may load and ask, as the server says it. */
