@@ -241,6 +241,8 @@ features! {
     Stars = 20,
     /// An account can save messages for later, and be reminded of them.
     Later = 20,
+    /// Daily shifts can begin only on some days of the week.
+    WorkingDays = 20,
 }
 
 #[cfg(test)]

@@ -61,6 +61,8 @@ pub enum DataLine<'a> {
     OwnDuty { room: &'a str, is_backup: bool, from: Millis, until: Option<Millis> },
     /// For `schedule`: maintenance that has not begun.
     Planned { by: &'a str, from: Millis, until: Millis },
+    /// For `schedule`: a time outside paging hours that hold everything.
+    Held { from: Millis, until: Millis },
     /// For `schedule` with `past`: how often an account was paged.
     Pages { name: &'a str, count: u64 },
     /// For `absence` and `schedule`: an absence that has not ended.
@@ -235,6 +237,7 @@ lines! { DataLine {
     "duty" Duty { on_call, backup, from, until: OrDash },
     "own_duty" OwnDuty { room, is_backup: Backup, from, until: OrDash },
     "planned" Planned { by, from, until },
+    "held" Held { from, until },
     "pages" Pages { name, count },
     "absence" Absence { id, name, from, until },
     "cover" Cover { room, name, from, until },

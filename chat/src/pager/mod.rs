@@ -130,6 +130,7 @@ pub use schedule::room_schedule::Schedule;
 pub use schedule::settings::{
     Absence, DutyEvent, DutyEventKind, DutyRecord, FeedKey, Override, RoomPaging, Roster, Shifts,
 };
+pub use schedule::weekdays::Weekdays;
 pub use storage::alerts::AlertStorage;
 pub use storage::contacts::ContactStorage;
 pub use storage::incident_archives::IncidentArchiveStorage;

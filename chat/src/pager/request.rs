@@ -28,8 +28,8 @@ use crate::rules::command::parse_ids;
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::{
-    Change, Dedup, ErrCode, Feature, JobName, LocalStart, Mentions, MessageId, Millis, Name, OkLine, Outcome,
-    Principal, Quota, Refusal, Request, RoomPaging, Shifts, Storage, Text, TimeSpan, split_field,
+    Change, Dedup, ErrCode, Feature, JobName, Mentions, MessageId, Millis, Name, OkLine, Outcome, Principal, Quota,
+    Refusal, Request, RoomPaging, Shifts, Storage, Text, TimeSpan, split_field,
 };
 
 /// A request that changes the on-call state of a room.
@@ -313,6 +313,15 @@ impl Rule for Box<PagingRequest> {
         self.room() == Some(name) || self.names().contains(name)
     }
 
+    fn feature(&self) -> Option<Feature> {
+        match &**self {
+            PagingRequest::Set { setting: PagingSetting::Rotation { shifts: Some(shifts), .. }, .. } => {
+                shifts.days.map(|_| Feature::WorkingDays)
+            }
+            _ => None,
+        }
+    }
+
     fn cost(&self) -> Cost {
         Cost::PerRow(match &**self {
             PagingRequest::Acknowledge { which: IncidentSelector::Triggered(_), .. }
@@ -327,7 +336,7 @@ fn write_setting(setting: &PagingSetting, out: &mut impl Write) -> fmt::Result {
     match setting {
         PagingSetting::Rotation { names, shifts } => {
             write!(out, "rotation|{}", names.iter().map(Name::as_str).collect::<Vec<_>>().join(" "))?;
-            shifts.iter().try_for_each(|Shifts { length, start }| write!(out, "|{length}|{start}"))
+            shifts.iter().try_for_each(|shifts| write!(out, "|{}|{}", shifts.shift(), shifts.start))
         }
         PagingSetting::Escalate(duration) => write!(out, "escalate|{duration}"),
         PagingSetting::AckTimeout(None) => write!(out, "ack_timeout|{}", RoomPaging::NEVER),
@@ -351,8 +360,8 @@ fn read_setting(setting: &str) -> Option<PagingSetting> {
             let names: Vec<Name> =
                 optional(names, |names| names.split(' ').map(read_name).collect())?.unwrap_or_default();
             let shifts = optional(shifts, |shifts| {
-                let (length, start) = split_field(shifts)?;
-                Some(Shifts { length: TimeSpan::parse(length)?, start: LocalStart::parse(start)? })
+                let (shift, start) = split_field(shifts)?;
+                Shifts::parse(shift, start)
             })?;
             (names.len() <= ROTATION_NAMES_MAX).then_some(PagingSetting::Rotation { names, shifts })?
         }

@@ -12,10 +12,7 @@ use crate::pager::incidents::events::named_member;
 use crate::requests::rooms::membership::room_and_membership;
 use crate::rules::context::OrRefused;
 use crate::storage::encoding::encode_fields;
-use crate::{
-    Absence, AccountId, Encoding, Feature, LocalStart, Millis, Name, Override, RoomPaging, Row, Shifts, Storage,
-    TimeSpan,
-};
+use crate::{Absence, AccountId, Encoding, Feature, Millis, Name, Override, RoomPaging, Row, Shifts, Storage};
 
 /// How an entry came about. It belongs to the room, or for an absence to the absent account.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -38,12 +35,12 @@ impl Row for EntryOrigin {
 
 impl Encoding for Shifts {
     fn encode(&self, out: &mut String) {
-        *out += &format!("{} {} ", self.length, self.start);
+        *out += &format!("{} {} ", self.shift().replace(' ', "/"), self.start);
     }
 
     fn decode(rest: &mut &str) -> Option<Self> {
         let mut words = rest.splitn(3, ' ');
-        let shifts = Self { length: TimeSpan::parse(words.next()?)?, start: LocalStart::parse(words.next()?)? };
+        let shifts = Self::parse(&words.next()?.replace('/', " "), words.next()?)?;
         *rest = words.next()?;
         Some(shifts)
     }

@@ -2,12 +2,10 @@
 
 use std::fmt;
 
-use crate::Refusal;
 use crate::grammar::control::Quoted;
 use crate::limits::PAGING_PERIODS_MAX;
 use crate::types::daily_period::{parse_times, split_zone};
-
-const DAYS: [&str; 7] = ["monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday"];
+use crate::{Refusal, Weekdays};
 
 /// One or more weekly periods, such as `mon-fri 18:00-08:00; sat-sun 00:00-24:00[Europe/Berlin]`. Only the form of the zone's name is
 /// checked here.
@@ -22,8 +20,8 @@ pub struct PagingHours {
 /// A period on some days of the week.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct WeeklyPeriod {
-    /// Whether it begins on each day, from Monday on.
-    pub days: [bool; 7],
+    /// The days on which it begins.
+    pub days: Weekdays,
     /// Its first minute, counted from local midnight.
     pub from: u16,
     /// The first minute after it. If that is less than `from`, the period ends on the next day.
@@ -39,7 +37,7 @@ impl PagingHours {
             let period = if number == 0 { period } else { period.trim_start() };
             let (days, times) = period.split_once([' ', '|']).unwrap_or(("mon-sun", period));
             let (from, until) = parse_times(times).filter(|_| number < PAGING_PERIODS_MAX)?;
-            periods.push(WeeklyPeriod { days: parse_days(&days.to_ascii_lowercase())?, from, until });
+            periods.push(WeeklyPeriod { days: Weekdays::parse(days)?, from, until });
         }
         Some(Self { periods, zone: zone.into() })
     }
@@ -54,19 +52,6 @@ impl PagingHours {
     }
 }
 
-fn parse_days(list: &str) -> Option<[bool; 7]> {
-    let position = |typed: &str| DAYS.iter().position(|day| typed.len() >= 3 && day.starts_with(typed));
-    let mut days = [false; 7];
-    for range in list.split(',') {
-        let (first, last) = range.split_once('-').unwrap_or((range, range));
-        let (first, last) = (position(first)?, position(last)?);
-        for offset in 0..=(7 + last - first) % 7 {
-            days[(first + offset) % 7] = true;
-        }
-    }
-    Some(days)
-}
-
 impl fmt::Display for PagingHours {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let periods: Vec<String> = self.periods.iter().map(ToString::to_string).collect();
@@ -77,14 +62,7 @@ impl fmt::Display for PagingHours {
 impl fmt::Display for WeeklyPeriod {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { days, from, until } = self;
-        let chosen: Vec<usize> = (0..7).filter(|day| days[*day]).collect();
-        for (number, run) in chosen.chunk_by(|one, next| one + 1 == *next).enumerate() {
-            write!(f, "{}{:.3}", if number == 0 { "" } else { "," }, DAYS[run[0]])?;
-            if let [_, .., last] = run {
-                write!(f, "-{:.3}", DAYS[*last])?;
-            }
-        }
-        write!(f, " {:02}:{:02}-{:02}:{:02}", from / 60, from % 60, until / 60, until % 60)
+        write!(f, "{days} {:02}:{:02}-{:02}:{:02}", from / 60, from % 60, until / 60, until % 60)
     }
 }
 

@@ -15,3 +15,4 @@ pub(super) mod room_schedule;
 pub(super) mod rosters;
 pub(super) mod rotations;
 pub(super) mod settings;
+pub(super) mod weekdays;

@@ -13,7 +13,7 @@ use crate::requests::arguments::{BadArguments, given, id, pair, required};
 use crate::requests::profiles::account_names;
 use crate::requests::{Op, OpKind, ReplyShape, Request};
 use crate::{
-    Change, ErrCode, HoursFor, LocalStart, Millis, Name, PagingHours, Refusal, RoomPaging, Shifts, TimeSpan,
+    Change, ErrCode, HoursFor, LocalStart, Millis, Name, PagingHours, Refusal, RoomPaging, Shifts, TimeSpan, Weekdays,
     split_field,
 };
 
@@ -114,7 +114,7 @@ pub(crate) const SCHEDULE: Op = Op {
         "schedule|#ops|remove|7",
         "schedule|#ops|past|1970-01-01|2100-01-01",
     ],
-    reply: ReplyShape::Pages(&["duty", "own_duty", "planned", "pages", "absence", "entry"]),
+    reply: ReplyShape::Pages(&["duty", "own_duty", "planned", "held", "pages", "absence", "entry"]),
     read: parse_schedule,
 };
 
@@ -263,7 +263,7 @@ fn parse_rotation(value: &str) -> Result<DraftRotation, Refusal> {
         ["", "", ""] => return Ok(DraftRotation { names: Vec::new(), shifts: None }),
         [names, "", ""] => (names, None),
         parts if parts.contains(&"") => return Err(wrong_form()),
-        [names, length, start] => (names, Some(Shifts { length: TimeSpan::new(length)?, start: parse_start(start)? })),
+        [names, shift, start] => (names, Some(parse_shifts(shift, start)?)),
     };
     if typed_names.split(',').count() > ROTATION_NAMES_MAX {
         return Err(Refusal::new(ErrCode::TooMany, format!("a rotation has at most {ROTATION_NAMES_MAX} names")));
@@ -277,6 +277,20 @@ fn parse_rotation(value: &str) -> Result<DraftRotation, Refusal> {
         names.push(name);
     }
     Ok(DraftRotation { names, shifts })
+}
+
+fn parse_shifts(shift: &str, start: &str) -> Result<Shifts, Refusal> {
+    let (length, days) = match shift.split_once(' ') {
+        Some((Shifts::DAILY, days)) => {
+            let wrong = || Refusal::bad_request(format!("{} are not days; write mon-fri or mon,wed", Quoted(days)));
+            (Shifts::DAILY, Some(Weekdays::parse(days.trim()).ok_or_else(wrong)?))
+        }
+        Some((_, days)) if Weekdays::parse(days.trim()).is_some() => {
+            return Err(Refusal::bad_request("days go only with shifts of 1d, as in 1d mon-fri"));
+        }
+        _ => (shift, None),
+    };
+    Ok(Shifts { length: TimeSpan::new(length)?, start: parse_start(start)?, days })
 }
 
 fn parse_start(typed: &str) -> Result<LocalStart, Refusal> {

@@ -46,7 +46,8 @@ pub(crate) fn set<S: Storage>(
                 let deed = match shifts {
                     // The leader adds today's order, which only it can work out.
                     Some(shifts) if storage.has_feature(Feature::Schedules) => {
-                        format!("set the rotation to shifts of {}", shifts.length.in_words())
+                        let days = shifts.days.map(|days| format!(", which begin on {days}")).unwrap_or_default();
+                        format!("set the rotation to shifts of {}{days}", shifts.length.in_words())
                     }
                     _ => describe_rotation(names, shifts.as_ref()),
                 };
@@ -71,7 +72,7 @@ fn describe_rotation(names: &[Name], shifts: Option<&Shifts>) -> String {
     }
     match shifts {
         _ if names.is_empty() => "removed the rotation".to_owned(),
-        Some(Shifts { length, start }) => format!(
+        Some(Shifts { length, start, .. }) => format!(
             "set the rotation to shifts of {length}, counted from a first shift at {start} with the order {list}"
         ),
         None => format!("set the rotation to {list}, in a fixed order"),

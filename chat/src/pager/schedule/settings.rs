@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::{AccountId, LocalStart, Millis, PasswordFingerprint, TicketHash, TimeSpan};
+use crate::{AccountId, LocalStart, Millis, PasswordFingerprint, TicketHash, TimeSpan, Weekdays};
 
 /// A period in which an account comes last in every on-call order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -154,6 +154,27 @@ pub struct Shifts {
     pub length: TimeSpan,
     /// The start of the first shift.
     pub start: LocalStart,
+    /// The only days with a handoff, if the shifts last one day. Requires [`crate::Feature::WorkingDays`].
+    pub days: Option<Weekdays>,
+}
+
+impl Shifts {
+    /// The only length that goes with days.
+    pub const DAILY: &'static str = "1d";
+
+    /// Parses the text of [`Self::shift`], and a start.
+    pub fn parse(shift: &str, start: &str) -> Option<Self> {
+        let (length, days) = match shift.split_once(' ') {
+            Some((Self::DAILY, days)) => (Self::DAILY, Some(Weekdays::parse(days)?)),
+            _ => (shift, None),
+        };
+        Some(Self { length: TimeSpan::parse(length)?, start: LocalStart::parse(start)?, days })
+    }
+
+    /// Returns the length with the days, as in `1w` or `1d mon-fri`.
+    pub fn shift(&self) -> String {
+        self.days.map_or_else(|| self.length.to_string(), |days| format!("{} {days}", self.length))
+    }
 }
 
 /// A period in which an account is on call, whatever the rotation says.

@@ -3,6 +3,8 @@
 //! A hold that cannot be evaluated does not apply: hours in a zone that this replica does not know, and maintenance that seems to begin in
 //! the future because the clocks were set back.
 
+use std::ops::Range;
+
 use chat::{Duty, Hold, HoldReason, HoursFor, Millis, PagingHours, Schedule};
 
 use crate::time_zones::{find_zone, signed, to_local, to_unix};
@@ -11,8 +13,6 @@ const MINUTE_MILLIS: i64 = 60 * 1_000;
 const DAY_MILLIS: i64 = 24 * 60 * MINUTE_MILLIS;
 /// The number of days in which the next period is sought. A change of the clock can swallow that of one week.
 const DAYS_AHEAD: i64 = 15;
-/// 1970-01-01 was a Thursday.
-const EPOCH_WEEKDAY: i64 = 3;
 
 /// The next start or end of a room's paging hours.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -43,34 +43,46 @@ pub fn next_change(hours: &PagingHours, at: Millis) -> Option<Millis> {
     next_edge(hours, at).map(|(Edge::Start(time) | Edge::End(time))| time)
 }
 
+/// Returns the times outside paging hours that hold everything, as far as they reach into a period.
+pub fn held_by_hours(schedule: &Schedule, during: Range<Millis>) -> Vec<Range<Millis>> {
+    let Some(hours) = schedule.duty.hours.as_ref().filter(|_| schedule.hours_for == HoursFor::All) else {
+        return Vec::new();
+    };
+    let periods = paging_periods(hours, &during, DAYS_AHEAD);
+    let gaps = periods.windows(2).map(|pair| pair[0].end..pair[1].start);
+    gaps.filter(|gap| gap.end > during.start && gap.start < during.end).collect()
+}
+
 fn next_edge(hours: &PagingHours, at: Millis) -> Option<Edge> {
-    let zone = find_zone(&hours.zone)?;
-    let today = to_local(&zone, signed(at)) / DAY_MILLIS;
+    let mut periods = paging_periods(hours, &(at..at), 1).into_iter().filter(|period| period.end > at);
+    let current = periods.next()?;
+    if current.start > at { Some(Edge::Start(current.start)) } else { periods.next().map(|_| Edge::End(current.end)) }
+}
+
+/// Returns the paging hours from `days_back` before a period until [`DAYS_AHEAD`] after it. They are sorted, and no two touch.
+fn paging_periods(hours: &PagingHours, around: &Range<Millis>, days_back: i64) -> Vec<Range<Millis>> {
+    let Some(zone) = find_zone(&hours.zone) else { return Vec::new() };
+    let [first_day, last_day] = [around.start, around.end].map(|time| to_local(&zone, signed(time)) / DAY_MILLIS);
     let time = |day: i64, minute: u16| {
         let local = day.saturating_mul(DAY_MILLIS).saturating_add(i64::from(minute) * MINUTE_MILLIS);
         Millis(to_unix(&zone, local).max(0).cast_unsigned())
     };
     let mut periods = Vec::new();
-    for day in today - 1..=today + DAYS_AHEAD {
-        let of_day = hours.periods.iter().filter(|period| period.days[(day + EPOCH_WEEKDAY).rem_euclid(7) as usize]);
-        periods.extend(
-            of_day
-                .map(|period| time(day, period.from)..time(day + i64::from(period.until < period.from), period.until)),
-        );
-    }
-    periods.sort_by_key(|period| period.start);
-    let mut periods = periods.into_iter().filter(|period| !period.is_empty() && period.end > at);
-    let mut current = periods.next()?;
-    if current.start > at {
-        return Some(Edge::Start(current.start));
-    }
-    for next in periods {
-        if next.start > current.end {
-            return Some(Edge::End(current.end));
+    for day in first_day - days_back..=last_day + DAYS_AHEAD {
+        for period in hours.periods.iter().filter(|period| period.days.includes(day)) {
+            periods.push(time(day, period.from)..time(day + i64::from(period.until < period.from), period.until));
         }
-        current.end = current.end.max(next.end);
     }
-    None
+    periods.retain(|period| !period.is_empty());
+    periods.sort_by_key(|period| period.start);
+    periods.dedup_by(|next, kept| {
+        let touches = next.start <= kept.end;
+        if touches {
+            kept.end = kept.end.max(next.end);
+        }
+        touches
+    });
+    periods
 }
 
 #[cfg(test)]
@@ -125,6 +137,15 @@ mod tests {
         let schedule = Schedule { duty, ..Schedule::default() };
         assert_eq!((hold.reason, resumes_after(&schedule, hold)), (HoldReason::Maintenance, time("2027-01-05T08:00Z")));
         assert_eq!(resumes_after(&Schedule { hours_for: HoursFor::Warnings, ..schedule }, hold), hold.until);
+    }
+
+    #[test]
+    fn the_held_times_are_the_gaps_between_hours_that_hold_everything() {
+        let schedule = Schedule { duty: with_maintenance(OFFICE), ..Schedule::default() };
+        let during = time("2027-03-27")..time("2027-03-30");
+        let expected = [("2027-03-26T16:00Z", "2027-03-29T07:00Z"), ("2027-03-29T15:00Z", "2027-03-30T07:00Z")];
+        assert_eq!(held_by_hours(&schedule, during.clone()), expected.map(|(from, until)| time(from)..time(until)));
+        assert_eq!(held_by_hours(&Schedule { hours_for: HoursFor::Warnings, ..schedule }, during), []);
     }
 
     #[test]

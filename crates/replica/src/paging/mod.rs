@@ -3,6 +3,7 @@
 //! [`rotation`] works out who is on call, and [`holds`] when pages are held. [`finding`] describes a fault to operators and members.
 
 pub mod finding;
+mod handoffs;
 pub mod holds;
 pub mod rotation;
 pub(crate) mod schedule_changes;

@@ -3,17 +3,12 @@
 //! This depends on the time zone database, so the rules that apply log entries never call this module: the leader writes the account
 //! that it paged to the log.
 
-use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use chat::{Absence, AccountId, Millis, Override, Roster, Schedule, Shifts};
-use jiff::tz::TimeZone;
 
-use crate::time_zones::{find_zone, signed, to_unix};
+use super::handoffs::Handoffs;
 
-const HOUR_MILLIS: i64 = 60 * 60 * 1_000;
-/// The most hours by which two offsets of a time zone can differ. It bounds the search for the current shift.
-const OFFSET_CHANGE_HOURS_MAX: usize = 52;
 /// One list of periods passes over at most this many starts and ends of absences that do not change who is on call.
 const IGNORED_EDGES_MAX: usize = 200;
 /// An override is compared with two rotations at so many of their handoffs.
@@ -249,73 +244,13 @@ impl<'a> Turns<'a> {
     }
 }
 
-/// The times at which a rotation advances. All numbers are milliseconds.
-#[derive(Debug)]
-struct Handoffs {
-    zone: TimeZone,
-    /// The start of the first shift in local time.
-    local_start: i64,
-    /// The start of the first shift in Unix time.
-    start: i64,
-    length: i64,
-    /// The numbers and times of recent handoffs. A walk through the shifts asks for each of them several times.
-    recent: [Cell<Option<(i64, Millis)>>; 2],
-}
-
-impl Handoffs {
-    fn new(Shifts { length, start }: &Shifts) -> Self {
-        // A replica with a newer database may have accepted the zone. Paging at the wrong hour is better than not paging.
-        let zone = find_zone(start.zone()).unwrap_or(TimeZone::UTC);
-        let local_start = signed(start.local());
-        Self {
-            start: to_unix(&zone, local_start),
-            zone,
-            local_start,
-            length: length.millis().cast_signed(),
-            recent: Default::default(),
-        }
-    }
-
-    /// Returns the time of the handoff with this number. Number 0 is the start of the first shift.
-    fn time_of(&self, number: i64) -> Millis {
-        let slot = &self.recent[usize::from(number % 2 == 0)];
-        if let Some((_, time)) = slot.get().filter(|(known, _)| *known == number) {
-            return time;
-        }
-        let elapsed = number.saturating_mul(self.length);
-        let time = if self.length % HOUR_MILLIS == 0 {
-            to_unix(&self.zone, self.local_start.saturating_add(elapsed))
-        } else {
-            self.start.saturating_add(elapsed)
-        };
-        let time = Millis(time.max(0).cast_unsigned());
-        slot.set(Some((number, time)));
-        time
-    }
-
-    /// Returns the number of handoffs up to and including the time `at`.
-    fn count_until(&self, at: Millis) -> i64 {
-        // The elapsed time gives the answer, unless the zone's offset has changed since the start.
-        let mut count = (signed(at).saturating_sub(self.start) / self.length).max(0);
-        for _ in 0..OFFSET_CHANGE_HOURS_MAX {
-            if self.time_of(count + 1) <= at {
-                count += 1;
-            } else if count > 0 && self.time_of(count) > at {
-                count -= 1;
-            } else {
-                break;
-            }
-        }
-        count
-    }
-}
-
 #[cfg(test)]
 mod tests {
-    use chat::{LocalStart, RoomPaging, TimeSpan};
+    use chat::RoomPaging;
     use proptest::prelude::*;
 
     use super::*;
+    use crate::time_zones::find_zone;
 
     fn time(typed: &str) -> Millis {
         Millis::parse_typed(typed).expect(typed)
@@ -323,8 +258,7 @@ mod tests {
 
     /// Returns a schedule in which accounts 1, 2 and 3 take turns, and account 4 is available too.
     fn schedule(length: &str, start: &str) -> Schedule {
-        let shifts =
-            Shifts { length: TimeSpan::parse(length).expect(length), start: LocalStart::parse(start).expect(start) };
+        let shifts = Shifts::parse(length, start).expect(length);
         let paging =
             RoomPaging { rotation: [1, 2, 3].map(AccountId).into(), shifts: Some(shifts), ..RoomPaging::default() };
         Schedule { paging, available: [1, 2, 3, 4].map(AccountId).into(), ..Schedule::default() }
@@ -447,7 +381,7 @@ mod tests {
         #[test]
         fn the_order_stays_the_same_until_the_next_change(
             zone in prop::sample::select(&["Europe/Berlin", "Pacific/Apia", "Australia/Lord_Howe", "UTC"][..]),
-            length in prop::sample::select(&["1h", "8h", "1d", "90m", "7s"][..]),
+            length in prop::sample::select(&["1h", "8h", "1d", "1d mon-fri", "1d sun", "90m", "7s"][..]),
             at in prop_oneof![0..253_402_300_799_999_u64, 1_325_000_000_000..1_325_400_000_000_u64],
         ) {
             let schedule = schedule(length, &format!("2011-01-01T02:30[{zone}]"));

@@ -181,7 +181,7 @@ pub(crate) fn personalise(notice: &str, schedule: &Schedule, account: AccountId,
 
 #[cfg(test)]
 mod tests {
-    use chat::{Absence, LocalStart, Override, RoomPaging, Shifts, TimeSpan};
+    use chat::{Absence, LocalStart, Override, RoomPaging, Shifts};
 
     use super::*;
 
@@ -191,9 +191,7 @@ mod tests {
 
     /// Ann, bob and cy take weekly turns from 2027-01-04 on, and dan is a member.
     fn weekly() -> Schedule {
-        let shifts = TimeSpan::parse("1w")
-            .zip(LocalStart::parse("2027-01-04T09:00[UTC]"))
-            .map(|(length, start)| Shifts { length, start });
+        let shifts = Shifts::parse("1w", "2027-01-04T09:00[UTC]");
         let accounts = [1, 2, 3, 4].map(AccountId);
         let paging = RoomPaging { rotation: accounts[..3].into(), shifts, ..RoomPaging::default() };
         let names = accounts.into_iter().zip(["ann", "bob", "cy", "dan"].map(Name::from_stored)).collect();

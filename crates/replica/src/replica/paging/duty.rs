@@ -197,7 +197,7 @@ fn in_utc(time: Millis) -> Option<LocalStart> {
 
 #[cfg(test)]
 mod tests {
-    use chat::{Announced, Duty, Hold, PagingHours, RoomPaging, Shifts, TimeSpan};
+    use chat::{Announced, Duty, Hold, PagingHours, RoomPaging, Shifts};
 
     use super::*;
 
@@ -207,8 +207,7 @@ mod tests {
 
     /// Returns a schedule in which account 2 takes over from account 1 on 2027-10-25, for a week in which the clocks change.
     fn weekly(duty: Duty) -> Schedule {
-        let start = LocalStart::parse("2027-10-18T09:00[Europe/Berlin]").expect("a start");
-        let shifts = TimeSpan::parse("1w").map(|length| Shifts { length, start });
+        let shifts = Shifts::parse("1w", "2027-10-18T09:00[Europe/Berlin]");
         let accounts = [1, 2].map(AccountId);
         let backup = accounts.into_iter().find(|account| Some(*account) != duty.on_call);
         let duty = Duty { announced: Announced { version: duty.handoff_version, backup, notices: Vec::new() }, ..duty };

@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 
 use bytes::BytesMut;
 use chat::limits::SHIFTS_MAX;
-use chat::{AccountId, DataLine, HoursFor, IncidentScope, MessageId, Millis, Name, OkLine, Reply, Schedule, reads};
+use chat::{
+    AccountId, DataLine, HoursFor, IncidentScope, MessageId, Millis, Name, OkLine, Reply, Schedule, Shifts, reads,
+};
 
 use super::context::{HandlerContext, HandlerResult};
 use crate::paging::holds;
@@ -50,8 +52,8 @@ pub(super) fn name_in(schedule: &Schedule, account: AccountId) -> &str {
 pub(super) fn write_rotation(schedule: &Schedule, lines: &mut BytesMut) {
     let paging = &schedule.paging;
     let names = paging.rotation.iter().map(|account| name_in(schedule, *account)).collect();
-    let (shift, start) =
-        paging.shifts.as_ref().map_or(("", ""), |shifts| (shifts.length.as_str(), shifts.start.as_str()));
+    let shift = &paging.shifts.as_ref().map(Shifts::shift).unwrap_or_default();
+    let start = paging.shifts.as_ref().map_or("", |shifts| shifts.start.as_str());
     let escalate = paging.escalate.as_str();
     DataLine::Rotation { names, shift, start, escalate, ack_timeout: paging.ack_timeout_text() }.write(lines);
 }

@@ -16,6 +16,7 @@ use super::context::{HandlerContext, HandlerResult};
 use super::integrations::hash;
 use super::operations::unexpected_answer;
 use super::paging::{name_in, read_schedule};
+use crate::paging::holds;
 use crate::paging::rotation::{Rotation, Stretch};
 use crate::paging::schedule_changes::{HORIZON_MILLIS, STEPS_MAX};
 use crate::session::messages::SessionOp;
@@ -110,6 +111,10 @@ fn duty_lines(schedule: &Schedule, now: Millis) -> (BytesMut, u64) {
     }
     for planned in &schedule.duty.planned {
         DataLine::Planned { by: name(Some(planned.by)), from: planned.since, until: planned.until }.write(&mut lines);
+    }
+    let horizon = Millis(now.0.saturating_add(HORIZON_MILLIS));
+    for held in holds::held_by_hours(schedule, now..horizon).into_iter().take(SHIFTS_MAX) {
+        DataLine::Held { from: held.start, until: held.end }.write(&mut lines);
     }
     (lines, stretches.len() as u64)
 }

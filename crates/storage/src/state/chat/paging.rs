@@ -3,8 +3,8 @@
 //! The rows of a deleted room are purged later. So a query that does not name a room passes over them.
 
 use chat::{
-    AccountId, Dedup, Feature, Incident, JobHeartbeat, JobName, LocalStart, MessageId, Millis, Override, PagingStorage,
-    RoomPaging, Shifts, StorageBase as _, TimeSpan, Timer, TimerSummary,
+    AccountId, Dedup, Feature, Incident, JobHeartbeat, JobName, MessageId, Millis, Override, PagingStorage, RoomPaging,
+    Shifts, StorageBase as _, TimeSpan, Timer, TimerSummary,
 };
 use rusqlite::Params;
 
@@ -51,7 +51,7 @@ pub(super) fn account(id: u64) -> Option<AccountId> {
 
 /// Decodes the timing of a rotation, whose texts are empty for `None`.
 pub(super) fn read_shifts(length: &str, start: &str) -> Option<Option<Shifts>> {
-    optional(length, |length| Some(Shifts { length: TimeSpan::parse(length)?, start: LocalStart::parse(start)? }))
+    optional(length, |length| Shifts::parse(length, start))
 }
 
 /// Encodes overrides like [`join`]. Those from before format 17 have no id, and are stored without one.
@@ -177,7 +177,7 @@ impl PagingStorage for StateStore {
         let RoomPaging { rotation, shifts, escalate, ack_timeout, overrides, recent_pages } = paging;
         let texts: [&str; _] = [
             &join(rotation.iter().map(|account| [account.0])),
-            shifts.as_ref().map_or("", |shifts| shifts.length.as_str()),
+            &shifts.as_ref().map(Shifts::shift).unwrap_or_default(),
             shifts.as_ref().map_or("", |shifts| shifts.start.as_str()),
             escalate.as_str(),
             ack_timeout.as_ref().map_or("", TimeSpan::as_str),

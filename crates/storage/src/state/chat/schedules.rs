@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use chat::{
     Absence, AccountId, DutyEvent, DutyEventKind, DutyRecord, Feature, FeedKey, Millis, PasswordFingerprint, Roster,
-    ScheduleStorage, StorageBase as _, TicketHash,
+    ScheduleStorage, Shifts, StorageBase as _, TicketHash,
 };
 use rusqlite::Params;
 
@@ -101,7 +101,7 @@ impl ScheduleStorage for StateStore {
             .flat_map(|(account, all)| all.iter().map(|one| [account.0, one.id, one.from.0, one.until.0]));
         let texts: [&str; _] = [
             &join(rotation.iter().map(|account| [account.0])),
-            shifts.as_ref().map_or("", |shifts| shifts.length.as_str()),
+            &shifts.as_ref().map(Shifts::shift).unwrap_or_default(),
             shifts.as_ref().map_or("", |shifts| shifts.start.as_str()),
             &print_overrides(overrides),
             &join(available.iter().map(|account| [account.0])),

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use chat::{LocalStart, Override, RoomPaging, Shifts, TimeSpan};
+use chat::{Override, RoomPaging, Shifts};
 use proptest::prelude::*;
 
 use super::*;
@@ -27,10 +27,7 @@ fn build(
     entries: &[Entry],
     departed: &BTreeSet<u64>,
 ) -> Schedule {
-    let shifts = shifts.map(|(length, zone)| Shifts {
-        length: TimeSpan::parse(length).expect("a length"),
-        start: LocalStart::parse(&format!("2027-01-04T02:30[{zone}]")).expect("a start"),
-    });
+    let shifts = shifts.and_then(|(length, zone)| Shifts::parse(length, &format!("2027-01-04T02:30[{zone}]")));
     let mut schedule = Schedule {
         paging: RoomPaging { rotation: (0..rotation).map(AccountId).collect(), shifts, ..RoomPaging::default() },
         names: (0..).map(AccountId).zip(NAMES.map(Name::from_stored)).collect(),
@@ -73,7 +70,7 @@ proptest! {
         now in prop::sample::select(&["2027-03-24T10:10Z", "2027-09-28T10:10Z", "2027-10-25T10:10Z"][..]),
         rotation in 0..5_u64,
         shifts in prop::option::weighted(0.9, (
-            prop::sample::select(&["8h", "1d", "1w", "500m"][..]),
+            prop::sample::select(&["8h", "1d", "1d mon-fri", "1w", "500m"][..]),
             prop::sample::select(&["Europe/Berlin", "Australia/Lord_Howe", "UTC"][..]),
         )),
         entries in entries(),
