@@ -243,6 +243,12 @@ features! {
     Later = 20,
     /// Daily shifts can begin only on some days of the week.
     WorkingDays = 20,
+    /// A room's on-call order can include other people, and whoever is on call in other rooms.
+    Targets = 20,
+    /// A room can let people who are no members page it.
+    Callers = 20,
+    /// A `set` that changes nothing causes no event.
+    UnchangedSettings = 20,
 }
 
 #[cfg(test)]

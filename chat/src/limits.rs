@@ -336,6 +336,21 @@ pub const DUTY_RECORDS_MAX: u64 = 50_000;
 /// The maximum number of rooms for which an account's own duties are listed.
 pub const OWN_SCHEDULES_MAX: usize = 100;
 
+/// The maximum number of targets in a room's `then`.
+pub const TARGETS_MAX: usize = 5;
+
+/// The maximum number of rooms that have one room as a target.
+pub const TARGETED_BY_MAX: usize = 20;
+
+/// The maximum number of pages that one account sends within an hour to rooms of which it is no member.
+pub const CALLS_PER_HOUR_MAX: usize = 10;
+
+/// The maximum number of such pages that wait for an answer in one room.
+pub const WAITING_CALLS_MAX: usize = 100;
+
+/// The maximum number of rooms that `oncall` without arguments lists.
+pub const CALLABLE_ROOMS_MAX: usize = 200;
+
 /// The maximum number of lines in a message from `@pager`. Further ones are only counted.
 pub const NOTICE_LINES_MAX: usize = 20;
 

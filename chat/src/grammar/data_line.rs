@@ -39,6 +39,14 @@ pub enum DataLine<'a> {
     Level { chat: &'a str, level: Level, mentions: u64, newest: MessageId },
     /// For `oncall`: the room's settings as they were typed. `shift` and `start` are empty if the order is fixed.
     Rotation { names: Vec<&'a str>, shift: &'a str, start: &'a str, escalate: &'a str, ack_timeout: &'a str },
+    /// For `oncall`: the targets that exist, and how many of the room's own people come before them.
+    Then { after: u64, targets: Vec<&'a str> },
+    /// For `oncall`: why a target is skipped, now or in some shift. `name` is the person, if there is one that may be named.
+    Skipped { target: &'a str, name: &'a str, cause: &'a str },
+    /// For `oncall`: who may page the room, unless only members may.
+    Callers { who: &'a str },
+    /// For `oncall` without a room: a room that anyone can page. `on_call` is empty if nobody is.
+    Callable { room: &'a str, on_call: &'a str },
     /// For `oncall`: an override that has not ended.
     Override { name: &'a str, from: Millis, until: Millis },
     /// For `oncall`: the next account in the order of paging, with its number of Web Push subscriptions.
@@ -63,6 +71,8 @@ pub enum DataLine<'a> {
     Planned { by: &'a str, from: Millis, until: Millis },
     /// For `schedule`: a time outside paging hours that hold everything.
     Held { from: Millis, until: Millis },
+    /// For `schedule|rooms`: a room that uses paging.
+    PagingRoom { room: &'a str },
     /// For `schedule` with `past`: how often an account was paged.
     Pages { name: &'a str, count: u64 },
     /// For `absence` and `schedule`: an absence that has not ended.
@@ -228,6 +238,10 @@ lines! { DataLine {
     "rotation" Rotation { names: Commas, shift, start, escalate, ack_timeout },
     "override" Override { name, from, until },
     "oncall" OnCall { name, subscriptions },
+    "then" Then { after, targets: Commas },
+    "skipped" Skipped { target, name, cause },
+    "callers" Callers { who },
+    "callable" Callable { room, on_call },
     "maintenance" Maintenance { by, until },
     "hours" Hours { hours, next_change: OrDash },
     "hours_for" HoursFor { scope },
@@ -238,6 +252,7 @@ lines! { DataLine {
     "own_duty" OwnDuty { room, is_backup: Backup, from, until: OrDash },
     "planned" Planned { by, from, until },
     "held" Held { from, until },
+    "paging_room" PagingRoom { room },
     "pages" Pages { name, count },
     "absence" Absence { id, name, from, until },
     "cover" Cover { room, name, from, until },
@@ -438,6 +453,11 @@ mod tests {
             ("oncall|bob|2", DataLine::OnCall { name: "bob", subscriptions: 2 }),
             ("maintenance|bob|TIME", DataLine::Maintenance { by: "bob", until: time }),
             ("hours|mon 09:00-17:00[UTC]|-", DataLine::Hours { hours: "mon 09:00-17:00[UTC]", next_change: None }),
+            ("then|1|#leads,max", DataLine::Then { after: 1, targets: vec!["#leads", "max"] }),
+            ("skipped|#leads||gone", DataLine::Skipped { target: "#leads", name: "", cause: "gone" }),
+            ("callers|anyone", DataLine::Callers { who: "anyone" }),
+            ("callable|#ops|", DataLine::Callable { room: "#ops", on_call: "" }),
+            ("held|TIME|TIME", DataLine::Held { from: time, until: time }),
             ("hours_for|warnings", DataLine::HoursFor { scope: "warnings" }),
             ("hold|hours|TIME", DataLine::Hold { reason: "hours", until: time }),
             ("turns|bob,ann", DataLine::Turns { names: vec!["bob", "ann"] }),

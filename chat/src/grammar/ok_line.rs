@@ -145,6 +145,8 @@ pub enum OkLine<'a> {
     Push { key: Option<&'a str> },
     /// Ends the schedule of a room.
     OnCall { room: &'a str, next_change: Option<Millis> },
+    /// Ends the list of the rooms that take callers.
+    Callable { count: u64 },
     /// The room's overrides were changed.
     Override { room: &'a str },
     /// Ends the list of a room's shifts.
@@ -340,6 +342,7 @@ lines! { OkLine {
     "push|accepted" PushAccepted {},
     "push|refused" PushRefused {},
     "push" Push { key },
+    "oncall|" Callable { count },
     "oncall" OnCall { room, next_change: OrDash },
     "override" Override { room },
     "shifts" Shifts { room, count },
@@ -459,6 +462,7 @@ mod tests {
             ("push|BPk", OkLine::Push { key: Some("BPk") }),
             ("push|", OkLine::Push { key: None }),
             ("oncall|#ops|TIME", OkLine::OnCall { room: "#ops", next_change: Some(time) }),
+            ("oncall||2", OkLine::Callable { count: 2 }),
             ("oncall|#ops|-", OkLine::OnCall { room: "#ops", next_change: None }),
             ("shifts|#ops|2", OkLine::Shifts { room: "#ops", count: 2 }),
             ("maintenance|#ops", OkLine::Maintenance { room: "#ops" }),

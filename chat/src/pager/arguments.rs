@@ -21,6 +21,15 @@ pub enum PagingSetting {
     AckTimeout(Option<TimeSpan>),
 }
 
+/// The value of `then`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NamedTargets {
+    /// The number of the room's own people who come first. It is at least 1.
+    pub after: u64,
+    /// The accounts and the rooms, each once.
+    pub names: Vec<Name>,
+}
+
 /// The arguments of `shifts`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ShiftsRequest {

@@ -5,7 +5,9 @@ use super::incidents::events::register_room;
 use super::incidents::retention;
 use super::notices::Loss;
 use crate::rules::context::ApplyContext;
-use crate::{AccountId, Contact, ContactState, Delivery, MessageId, Name, Room, RoomMember, ServiceId, Storage};
+use crate::{
+    AccountId, Contact, ContactState, Delivery, Feature, MessageId, Name, Room, RoomMember, ServiceId, Storage,
+};
 
 pub(crate) use super::callers::takes_callers;
 
@@ -27,6 +29,21 @@ pub fn before_leave<S: Storage>(
     entry.report_loss_in(storage, room, member, Loss::Membership)?;
     departures::record(storage, entry, room, member)?;
     entry.review_duty_of(storage, room, member.account)
+}
+
+/// Call it before a room is stored as `after`, or is deleted if that is `None`.
+pub fn before_room_change<S: Storage>(
+    storage: &mut S,
+    entry: &mut ApplyContext<'_>,
+    room: AccountId,
+    after: Option<&Room>,
+) -> Result<(), S::Error> {
+    let access = |room: &Room| (room.members > 0).then_some((room.owner, room.open));
+    if storage.has_feature(Feature::Targets) && storage.room(room)?.as_ref().and_then(access) != after.and_then(access)
+    {
+        entry.review_access(storage, room)?;
+    }
+    Ok(())
 }
 
 pub fn before_suspension<S: Storage>(

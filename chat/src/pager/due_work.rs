@@ -10,8 +10,9 @@ use super::phones::due_notices::{self, DueNotice};
 use super::schedule::held::Holding;
 use super::schedule::room_schedule::{Schedule, add_names, everyone, schedule};
 use super::schedule::rosters::is_available;
+use super::schedule::targets::untold_skips;
 use crate::{
-    AccountId, BundlingPause, Duty, Feature, HoldReason, Incident, JobHeartbeat, MessageId, Millis, Name, Roster,
+    AccountId, BundlingPause, Duty, Feature, HoldReason, Incident, JobHeartbeat, MessageId, Millis, Name, Roster, Skip,
     Storage, Text, Timer, Urgency,
 };
 
@@ -48,6 +49,10 @@ pub struct DueWork {
     pub untold: Option<DueNotice>,
     /// The schedule that was last announced, if it has changed since. [`Schedule::names`] includes its accounts.
     pub announced: Option<Roster>,
+    /// Why targets are skipped, as far as the room has yet to be told.
+    pub new_skips: Vec<Skip>,
+    /// The owner of the room.
+    pub owner: Option<AccountId>,
     /// The job heartbeats whose jobs have not reported in time.
     pub missed: Vec<JobHeartbeat>,
     /// The earliest deadline among the room's timers that are not due yet, or `None` if there are none.
@@ -106,6 +111,8 @@ pub(super) fn due_work<S: Storage>(storage: &S, room: AccountId, now: Millis) ->
     let announced = if has_changed { storage.announced_roster(room.id)? } else { None };
     add_names(storage, &mut schedule.names, announced.iter().flat_map(|roster| roster.available.iter().copied()))?;
     let mut work = DueWork {
+        new_skips: if has_changed { untold_skips(storage, room.id, &schedule, now)? } else { Vec::new() },
+        owner: room.owner,
         room: room.name,
         urgencies,
         pauses: pauses::read(storage, room.id, &schedule.paging)?,

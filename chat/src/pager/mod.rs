@@ -29,11 +29,13 @@
 //! acknowledgement stops that for a while. An alert that *flaps* has one incident after another, so a record outlives each and passes its
 //! escalation and its snooze on.
 //!
-//! [`schedule`] says whom a step pages: the rotation, changed by overrides and absences. During a *hold*, which is maintenance or the time
+//! [`schedule`] says whom a step pages: the rotation, changed by overrides and absences, and its targets. During a *hold*, which is maintenance or the time
 //! outside the paging hours, steps stay due and page nobody.
 //!
 //! [`phones`] has each person's contacts, and what a page says. A *tap* on the page comes back through ntfy or Pushover, and acknowledges
 //! only what that page has shown.
+//!
+//! [`callers`] page a room of which they are no members, and are told who answers.
 //!
 //! [`health`] reads whether a room can page, and [`notices`] tell the room when that changes. [`direct_messages`] reach one person.
 //!
@@ -54,6 +56,7 @@
 
 mod arguments;
 mod callers;
+mod calls;
 pub(crate) mod chat_changes;
 mod conversions;
 mod departures;
@@ -77,10 +80,10 @@ mod tests;
 mod values;
 
 pub use arguments::{
-    AlertText, DraftRotation, IncidentScope, IncidentSelector, JobAction, LookBack, PagingSetting, Period,
-    ShiftsRequest, Until,
+    AlertText, DraftRotation, IncidentScope, IncidentSelector, JobAction, LookBack, NamedTargets, PagingSetting,
+    Period, ShiftsRequest, Until,
 };
-pub use callers::Callers;
+pub use callers::{CallableRoom, Callers};
 pub use due_work::DueWork;
 pub use frozen::arrivals::{AlertArrivals, HookHistory, ResolveCopy};
 pub use health::cluster_reports::{ClusterCondition, ClusterReport, ReportedIncident, ReportedState};
@@ -115,7 +118,7 @@ pub use phones::page_summary::{PageLine, PageSummary};
 pub use phones::phone_page::{PageRecord, PhonePage, RingingPage};
 pub use phones::queries::{OwnContacts, RingingStatus};
 pub use phones::unreached::{Unreached, UnreachedIncident};
-pub use queries::Due;
+pub use queries::{Due, OnCallDetails};
 pub use recovery::last_recovery;
 pub use request::PagingRequest;
 pub use schedule::absences::ScheduleChange;
@@ -130,6 +133,7 @@ pub use schedule::room_schedule::Schedule;
 pub use schedule::settings::{
     Absence, DutyEvent, DutyEventKind, DutyRecord, FeedKey, Override, RoomPaging, Roster, Shifts,
 };
+pub use schedule::targets::{Skip, SkipCause, Target, TargetKind, Targets};
 pub use schedule::weekdays::Weekdays;
 pub use storage::alerts::AlertStorage;
 pub use storage::contacts::ContactStorage;

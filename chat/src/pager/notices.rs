@@ -3,6 +3,7 @@
 //! One entry can concern many rooms, but stores at most one message. So a rule only queues a line in each room, and the leader then writes
 //! the entry that posts the room's lines as a message from `@pager`. Every client shows that, also to members who come back later.
 
+use super::schedule::target_setting::is_target;
 use crate::limits::{MENTIONS_MAX, MONITORS_MAX, NOTICE_LINES_MAX};
 use crate::rules::context::ApplyContext;
 use crate::{
@@ -173,6 +174,9 @@ impl ApplyContext<'_> {
         let is_scheduled = paging.schedules(account, self.time);
         // Without a rotation, every member is paged.
         let is_paged = is_scheduled || loss == Loss::PhonesByReset && paging.rotation.is_empty();
+        // The leader announces which targets are skipped.
+        let is_paged =
+            is_paged || !matches!(loss, Loss::Membership | Loss::Access) && is_target(storage, room, account)?;
         let mut consequences = Vec::from_iter(loss.for_person().filter(|_| is_paged));
         if let Some(consequence) = loss.for_monitor() {
             if !is_scheduled && is_program(storage, room, account)? {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::callers::takes_callers;
 use super::due_work::{DueWork, due_work};
 use super::incidents::events::named_member;
 use super::schedule::absence_notices::has_backlog;
@@ -12,6 +13,7 @@ use crate::rules::context::OrRefused;
 use crate::storage::rows::CLUSTER;
 use crate::{AccountId, DraftRotation, JobHeartbeat, KeyPurpose, Millis, Name, Storage, Subscribed};
 
+pub(crate) use super::callers::{callable, next_callable};
 pub(crate) use super::health::cluster_reports::read_state as reported_state;
 pub(crate) use super::health::readiness::read_all as readiness;
 pub(crate) use super::health::removal_impact::search as impact;
@@ -22,7 +24,7 @@ pub(crate) use super::phones::confirmation::confirm_page;
 pub(crate) use super::phones::queries::{own_contacts, phone_key, pushover_users, reach, ringing};
 pub(crate) use super::phones::unreached::find as unreached;
 pub(crate) use super::schedule::entries::read as entries;
-pub(crate) use super::schedule::queries::{absences, check_feed_key, duties, past, rooms_of};
+pub(crate) use super::schedule::queries::{absences, check_feed_key, duties, own_paging_rooms, past, rooms_of};
 
 /// What is due for the leader.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -65,17 +67,25 @@ pub(crate) fn job_heartbeats<S: Storage>(
     Ok(storage.job_heartbeats(room_for(storage, account, room, PAGING)?.id)?)
 }
 
-pub(crate) fn schedule_and_subscriptions<S: Storage>(
-    storage: &S,
-    account: AccountId,
-    room: &Name,
-) -> OrRefused<(Box<Schedule>, BTreeMap<AccountId, usize>), S> {
-    let schedule = schedule(storage, room_for(storage, account, room, &[KeyPurpose::Calendar])?.id)?;
+/// A room's schedule, with what `oncall` shows besides it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct OnCallDetails {
+    /// The schedule.
+    pub schedule: Schedule,
+    /// The number of Web Push subscriptions of each account that can be paged.
+    pub subscriptions: BTreeMap<AccountId, usize>,
+    /// Whether anyone can page the room.
+    pub takes_callers: bool,
+}
+
+pub(crate) fn on_call_details<S: Storage>(storage: &S, account: AccountId, room: &Name) -> OrRefused<OnCallDetails, S> {
+    let room = room_for(storage, account, room, &[KeyPurpose::Calendar])?.id;
+    let schedule = schedule(storage, room)?;
     let mut subscriptions = BTreeMap::new();
     for account in &schedule.available {
         subscriptions.insert(*account, storage.subscriptions(Subscribed::Account(*account))?.len());
     }
-    Ok((Box::new(schedule), subscriptions))
+    Ok(OnCallDetails { schedule, subscriptions, takes_callers: takes_callers(storage, room)? })
 }
 
 pub(crate) fn shifts<S: Storage>(

@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! 20|#ops|rotation|anna bob|1w|2027-01-04T09:00[UTC]     a name can contain a comma, but no space
+//! 20|#ops|then|1|#leads max
 //! 34|#ops|bob|1799791200000|8h                           times are Unix milliseconds
 //! 35|#ops|bob|db1|anna|@anna disk 3 is full              the mentions precede the text, as they do after `fail`
 //! ```
@@ -10,17 +11,18 @@
 
 use std::fmt::{self, Write};
 
-use super::arguments::{AlertText, IncidentSelector, JobAction, PagingSetting, Period, Until};
+use super::arguments::{AlertText, IncidentSelector, JobAction, NamedTargets, PagingSetting, Period, Until};
 use super::fields::{NO_INCIDENT, OrEmpty, TOO_SHORT, optional, read_room};
 use super::frozen::arrival_order::{self, Timing};
 use super::incidents::lifecycle;
 use super::intake::monitors::MonitorDetails;
 use super::intake::{job_heartbeats, notifications};
-use super::schedule::rotations;
+use super::schedule::{rotations, target_setting};
+use super::{callers, calls};
 use crate::grammar::number;
 use crate::limits::{
-    INCIDENT_IDS_MAX, INCIDENTS_MAX, JOB_HEARTBEATS_MAX, MENTIONS_MAX, MESSAGE_ID_MAX, OVERRIDES_MAX,
-    ROTATION_NAMES_MAX,
+    CALLS_PER_HOUR_MAX, INCIDENT_IDS_MAX, INCIDENTS_MAX, JOB_HEARTBEATS_MAX, MENTIONS_MAX, MESSAGE_ID_MAX,
+    OVERRIDES_MAX, ROTATION_NAMES_MAX, TARGETED_BY_MAX, TARGETS_MAX, WAITING_CALLS_MAX,
 };
 use crate::requests::arguments::given;
 use crate::requests::numbers::{ACKNOWLEDGE, ESCALATE, HEARTBEAT, OVERRIDE, RESOLVE, SET, TRIGGER};
@@ -28,8 +30,8 @@ use crate::rules::command::parse_ids;
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::{
-    Change, Dedup, ErrCode, Feature, JobName, Mentions, MessageId, Millis, Name, OkLine, Outcome, Principal, Quota,
-    Refusal, Request, RoomPaging, Shifts, Storage, Text, TimeSpan, split_field,
+    Callers, Change, Dedup, ErrCode, Feature, JobName, Mentions, MessageId, Millis, Name, OkLine, Outcome, Principal,
+    Quota, Refusal, Request, RoomPaging, Shifts, Storage, Text, TimeSpan, split_field,
 };
 
 /// A request that changes the on-call state of a room.
@@ -38,6 +40,10 @@ use crate::{
 pub enum PagingRequest {
     /// `set` (op 20): changes one of the room's on-call settings `rotation`, `escalate` and `ack_timeout`.
     Set { room: Name, setting: PagingSetting },
+    /// `set|#room|then`: replaces or removes the room's targets.
+    SetTargets { room: Name, targets: Option<NamedTargets> },
+    /// `set|#room|callers`: says who may page the room.
+    SetCallers { room: Name, callers: Callers },
     /// `override` (op 34): puts the member `name` on call for a period, regardless of the rotation. Without a period,
     /// it removes that member's overrides.
     Override { room: Name, name: Name, period: Option<Period> },
@@ -59,6 +65,8 @@ impl PagingRequest {
     pub fn room(&self) -> Option<&Name> {
         match self {
             Self::Set { room, .. }
+            | Self::SetTargets { room, .. }
+            | Self::SetCallers { room, .. }
             | Self::Override { room, .. }
             | Self::Trigger { room, .. }
             | Self::Heartbeat { room, .. } => Some(room),
@@ -88,7 +96,7 @@ impl PagingRequest {
         self
     }
 
-    /// Returns the accounts that the request names.
+    /// Returns the members that the request names.
     fn names(&self) -> &[Name] {
         match self {
             Self::Set { setting: PagingSetting::Rotation { names, .. }, .. } => names,
@@ -127,6 +135,8 @@ impl PagingRequest {
     ) -> OrRefused<Outcome, S> {
         match self {
             Self::Set { room, setting } => rotations::set(storage, entry, me, room, setting),
+            Self::SetTargets { room, targets } => target_setting::set(storage, entry, me, room, targets.as_ref()),
+            Self::SetCallers { room, callers } => callers::set(storage, entry, me, room, *callers),
             Self::Override { room, name, period } => {
                 rotations::change_overrides(storage, entry, me, room, name, period.as_ref())
             }
@@ -156,7 +166,14 @@ impl Rule for Box<PagingRequest> {
     fn read(op: &str, args: &str) -> Option<Self> {
         let (first, rest) = split_field(args).unwrap_or((args, ""));
         let request = match op {
-            SET => PagingRequest::Set { room: read_room(first)?, setting: read_setting(rest)? },
+            SET => {
+                let room = read_room(first)?;
+                match split_field(rest)? {
+                    ("then", value) => PagingRequest::SetTargets { room, targets: optional(value, read_targets)? },
+                    ("callers", word) => PagingRequest::SetCallers { room, callers: Callers::from_token(word)? },
+                    _ => PagingRequest::Set { room, setting: read_setting(rest)? },
+                }
+            }
             OVERRIDE => {
                 let (name, period) = split_field(rest).unwrap_or((rest, ""));
                 let period = optional(period, read_period)?;
@@ -199,6 +216,11 @@ impl Rule for Box<PagingRequest> {
                 write!(out, "{SET}|{room}|")?;
                 write_setting(setting, out)
             }
+            PagingRequest::SetTargets { room, targets: None } => write!(out, "{SET}|{room}|then|"),
+            PagingRequest::SetTargets { room, targets: Some(NamedTargets { after, names }) } => {
+                write!(out, "{SET}|{room}|then|{after}|{}", join_names(names))
+            }
+            PagingRequest::SetCallers { room, callers } => write!(out, "{SET}|{room}|callers|{callers}"),
             PagingRequest::Override { room, name, period: None } => write!(out, "{OVERRIDE}|{room}|{name}"),
             PagingRequest::Override { room, name, period: Some(Period { from, until }) } => {
                 write!(out, "{OVERRIDE}|{room}|{name}|{}|", OrEmpty(&from.map(|from| from.0)))?;
@@ -228,10 +250,18 @@ impl Rule for Box<PagingRequest> {
         }
     }
 
-    /// This does not check what only the leader's stamps decide: the shortest duration, and whether an override is in the past.
+    /// This does not check what only the leader's stamps decide: the shortest duration, a caller's rate, and whether an override is past.
     fn check<S: Storage>(&self, storage: &S, _: &Quota, me: &Principal) -> OrRefused<(), S> {
+        if calls::room_called(storage, me, self)?.is_some() {
+            return Ok(());
+        }
         match &**self {
-            PagingRequest::Set { room, .. } => rotations::check_set(storage, me, room, self.names()).map(drop),
+            PagingRequest::Set { room, .. } | PagingRequest::SetCallers { room, .. } => {
+                rotations::check_set(storage, me, room, self.names()).map(drop)
+            }
+            PagingRequest::SetTargets { room, targets } => {
+                target_setting::check(storage, me, room, targets.as_ref()).map(drop)
+            }
             PagingRequest::Override { room, name, period } => {
                 rotations::check_override(storage, me, room, name, period.as_ref()).map(drop)
             }
@@ -255,6 +285,12 @@ impl Rule for Box<PagingRequest> {
         entry: &mut ApplyContext<'_>,
     ) -> OrRefused<Outcome, S> {
         self.check_duration::<S>(entry)?;
+        if self.feature().is_some_and(|feature| !storage.has_feature(feature)) {
+            return Err(Refused(ErrCode::BadRequest));
+        }
+        if let Some((room, text)) = calls::room_called(storage, me, self)? {
+            return calls::open(storage, entry, me, room, text);
+        }
         if storage.has_feature(Feature::ThreeRules) {
             return notifications::apply(storage, entry, me, self, &MonitorDetails::default());
         }
@@ -265,6 +301,21 @@ impl Rule for Box<PagingRequest> {
 
     fn refusal(&self, code: ErrCode) -> Refusal {
         let text = match (code, &**self) {
+            (ErrCode::BadRequest, PagingRequest::SetTargets { .. }) => "a room cannot be its own target".to_owned(),
+            (ErrCode::Forbidden, PagingRequest::SetTargets { targets: Some(_), .. }) => {
+                "only the owner of the room may do that, and a private room is a target only for its own owner, or while it \
+                 takes callers"
+                    .to_owned()
+            }
+            (ErrCode::NoSuchRoom, PagingRequest::SetTargets { room, targets: Some(_) }) => {
+                format!("{room}, or a room among its targets, does not exist")
+            }
+            (ErrCode::NoSuchUser, PagingRequest::SetTargets { .. }) => {
+                "one of the targets is no account; the name of a room begins with #".to_owned()
+            }
+            (ErrCode::TooMany, PagingRequest::SetTargets { .. }) => {
+                format!("a room is the target of at most {TARGETED_BY_MAX} rooms; name one of its people instead")
+            }
             (ErrCode::BadRequest, PagingRequest::Override { .. }) if self.duration().is_some() => {
                 format!("the override would end in the past, or {TOO_SHORT}")
             }
@@ -281,6 +332,11 @@ impl Rule for Box<PagingRequest> {
             (ErrCode::TooMany, PagingRequest::Override { .. }) => {
                 format!("a room has at most {OVERRIDES_MAX} overrides; remove some with override|#room|name")
             }
+            // A full room gives a member's plain trigger to its overflow incident.
+            (ErrCode::TooMany, PagingRequest::Trigger { only: None, dedup: None, .. }) => format!(
+                "a caller can send {CALLS_PER_HOUR_MAX} pages in an hour, and a room can have {WAITING_CALLS_MAX} that are \
+                 unanswered; write to the person on call instead"
+            ),
             (ErrCode::TooMany, PagingRequest::Trigger { .. }) => {
                 format!("a room has at most {INCIDENTS_MAX} unresolved incidents; resolve some")
             }
@@ -294,7 +350,12 @@ impl Rule for Box<PagingRequest> {
 
     fn answer(&self, outcome: &Outcome) -> Option<OkLine<'_>> {
         Some(match (&**self, outcome) {
-            (PagingRequest::Set { room, .. }, Outcome::RoomSet) => OkLine::Set { room: room.as_str() },
+            (
+                PagingRequest::Set { room, .. }
+                | PagingRequest::SetTargets { room, .. }
+                | PagingRequest::SetCallers { room, .. },
+                Outcome::RoomSet,
+            ) => OkLine::Set { room: room.as_str() },
             (PagingRequest::Override { room, .. }, Outcome::RoomSet) => OkLine::Override { room: room.as_str() },
             (PagingRequest::Trigger { .. }, Outcome::Triggered { id, result, time }) => {
                 OkLine::Trigger { id: *id, result: (*result).into(), time: *time }
@@ -310,7 +371,9 @@ impl Rule for Box<PagingRequest> {
     }
 
     fn concerns(&self, name: &Name) -> bool {
-        self.room() == Some(name) || self.names().contains(name)
+        let is_target =
+            matches!(&**self, PagingRequest::SetTargets { targets: Some(all), .. } if all.names.contains(name));
+        self.room() == Some(name) || self.names().contains(name) || is_target
     }
 
     fn feature(&self) -> Option<Feature> {
@@ -318,6 +381,8 @@ impl Rule for Box<PagingRequest> {
             PagingRequest::Set { setting: PagingSetting::Rotation { shifts: Some(shifts), .. }, .. } => {
                 shifts.days.map(|_| Feature::WorkingDays)
             }
+            PagingRequest::SetTargets { .. } => Some(Feature::Targets),
+            PagingRequest::SetCallers { .. } => Some(Feature::Callers),
             _ => None,
         }
     }
@@ -326,7 +391,10 @@ impl Rule for Box<PagingRequest> {
         Cost::PerRow(match &**self {
             PagingRequest::Acknowledge { which: IncidentSelector::Triggered(_), .. }
             | PagingRequest::Set { setting: PagingSetting::Escalate(_), .. } => INCIDENTS_MAX,
-            PagingRequest::Set { .. } | PagingRequest::Override { .. } => ROTATION_NAMES_MAX,
+            PagingRequest::Set { .. } | PagingRequest::SetCallers { .. } | PagingRequest::Override { .. } => {
+                ROTATION_NAMES_MAX
+            }
+            PagingRequest::SetTargets { .. } => 3 * TARGETS_MAX * TARGETED_BY_MAX,
             _ => self.several_ids().map_or(MENTIONS_MAX, |ids| ids.len() * MENTIONS_MAX),
         })
     }
@@ -335,13 +403,17 @@ impl Rule for Box<PagingRequest> {
 fn write_setting(setting: &PagingSetting, out: &mut impl Write) -> fmt::Result {
     match setting {
         PagingSetting::Rotation { names, shifts } => {
-            write!(out, "rotation|{}", names.iter().map(Name::as_str).collect::<Vec<_>>().join(" "))?;
+            write!(out, "rotation|{}", join_names(names))?;
             shifts.iter().try_for_each(|shifts| write!(out, "|{}|{}", shifts.shift(), shifts.start))
         }
         PagingSetting::Escalate(duration) => write!(out, "escalate|{duration}"),
         PagingSetting::AckTimeout(None) => write!(out, "ack_timeout|{}", RoomPaging::NEVER),
         PagingSetting::AckTimeout(Some(duration)) => write!(out, "ack_timeout|{duration}"),
     }
+}
+
+fn join_names(names: &[Name]) -> String {
+    names.iter().map(Name::as_str).collect::<Vec<_>>().join(" ")
 }
 
 fn write_selector(op: &str, which: &IncidentSelector, out: &mut impl Write) -> fmt::Result {
@@ -370,6 +442,13 @@ fn read_setting(setting: &str) -> Option<PagingSetting> {
         ("ack_timeout", duration) => PagingSetting::AckTimeout(Some(TimeSpan::parse(duration)?)),
         _ => return None,
     })
+}
+
+fn read_targets(value: &str) -> Option<NamedTargets> {
+    let (after, names) = split_field(value)?;
+    let after = number::parse(after).filter(|after| (1..=ROTATION_NAMES_MAX as u64).contains(after))?;
+    let names: Vec<Name> = names.split(' ').map(|name| Name::either_from_log(name).ok()).collect::<Option<_>>()?;
+    (names.len() <= TARGETS_MAX).then_some(NamedTargets { after, names })
 }
 
 fn read_period(period: &str) -> Option<Period> {

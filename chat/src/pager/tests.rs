@@ -3,6 +3,7 @@
 mod alerts;
 mod answers;
 mod arrival_order;
+mod calls;
 mod cards;
 mod copies;
 mod decisions;
@@ -23,6 +24,7 @@ mod schedules;
 mod short_steps;
 mod steps;
 mod story;
+mod targets;
 mod three_rules;
 mod urgency;
 
@@ -96,14 +98,19 @@ impl World {
         *work
     }
 
-    /// Applies a request as ann or bob would type it, and returns the outcome.
+    /// Returns the id of an account or a room.
+    fn id_of(&self, name: &str) -> AccountId {
+        self.state.account_id(&Name::from_stored(name)).ok().flatten().unwrap_or(AccountId(2))
+    }
+
+    /// Applies a request as an account would type it, and returns the outcome.
     fn request(&mut self, name: &str, line: &str) -> String {
         let change =
             match requests::parse_from_monitor(line, true).unwrap_or_else(|| requests::parse(line, true)).request {
                 Ok(Request::Change(change)) => change,
                 other => panic!("{line}: {other:?}"),
             };
-        let principal = Principal { name: Name::from_stored(name), id: AccountId(if name == "ann" { 1 } else { 2 }) };
+        let principal = Principal { name: Name::from_stored(name), id: self.id_of(name) };
         self.say(&Command::Change { principal, key: None, change }.to_string())
     }
 

@@ -4,7 +4,6 @@
 //! `account` is the account that asks. `after` selects what comes after an id or a name. `limit` is the most rows to return. An answer ends
 //! with the line that brings its size to `bytes_max`, but has at least one if there is any. Messages come oldest first.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 
 use bytes::Bytes;
@@ -244,9 +243,15 @@ reads! {
 
     // ---- schedules
 
-    /// Reads a room's schedule, and the number of Web Push subscriptions of each account in it that can be paged.
-    ReadSchedule { account: AccountId, room: Name } -> (Box<Schedule>, BTreeMap<AccountId, usize>),
-        "oncall" => pager::schedule_and_subscriptions(storage, *account, room)?;
+    /// Reads a room's schedule for a member, or for a program with a key for its calendar.
+    ReadSchedule { account: AccountId, room: Name } -> Box<OnCallDetails>,
+        "oncall" => Box::new(pager::on_call_details(storage, *account, room)?);
+    /// Reads a room that takes callers, for anybody.
+    ReadCallable { room: Name } -> Box<CallableRoom>,
+        "oncall" => pager::callable(storage, room)?;
+    /// Looks at the next few rooms for one that takes callers. Also returns the id after which to go on, if any.
+    FindCallable { after: AccountId } -> (Option<Box<CallableRoom>>, Option<AccountId>),
+        "oncall" => pager::next_callable(storage, *after)?;
     /// Reads a room's schedule with the `draft` in place of its rotation, and the accounts of that rotation that are members.
     ReadShifts { account: AccountId, room: Name, draft: Option<Box<DraftRotation>> } -> (Box<Schedule>, Vec<AccountId>),
         "shifts" => pager::shifts(storage, *account, room, draft.as_deref())?;
@@ -256,7 +261,10 @@ reads! {
     /// Returns the id of the principal, or for an admin that of the named account, and the rooms in which it is scheduled after `now`.
     ListScheduledRooms { principal: Principal, name: Option<Name>, now: Millis } -> (AccountId, Vec<Name>),
         "schedule" => pager::rooms_of(storage, principal, name.as_ref(), *now)?;
-    /// Reads the schedule of one of those rooms.
+    /// Lists those of the account's rooms that use paging.
+    ListOwnPagingRooms { account: AccountId } -> Vec<Name>,
+        "schedule" => pager::own_paging_rooms(storage, *account)?;
+    /// Reads the schedule of one of the account's rooms, for the time from now on.
     ReadDuties { account: AccountId, room: Name } -> Box<Schedule>,
         "schedule" => Box::new(pager::duties(storage, *account, room)?);
     /// Prints the recorded duties and pages of a room. Also returns the number of duties, and the start of the rest of the period, if any.

@@ -173,7 +173,7 @@ pub enum Request {
     OnCall { room: Name, at: Option<Millis> },
     /// `shifts` (op 58): lists the coming shifts of a room.
     Shifts(Box<ShiftsRequest>),
-    /// `absence` (op 66) or `schedule` (op 68), in a form that is not a [`Change`] yet.
+    /// `absence` (op 66) or `schedule` (op 68), in a form that is not a [`Change`] yet, or `oncall` without a room.
     Schedule(Box<ScheduleRequest>),
     /// `incidents` (op 39): lists unresolved incidents.
     Incidents { scope: IncidentScope, with_details: bool },

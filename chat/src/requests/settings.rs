@@ -8,9 +8,9 @@ pub(super) const SET: Op = Op {
     name: "set",
     needs_login: true,
     kind: |_| OpKind::Keyed,
-    help: "set|#room|topic|text or set|#room|access|open or set|#room|owner|name or set|#room|notify|all: only for its owner; access is \
-           open or closed, notify is all, mentioned or nothing; also topic_by (owner or members), rotation, hours, hours_for, \
-           escalate and ack_timeout. set|#room|inherit|no: you never inherit it",
+    help: "set|#room|setting|value: only for its owner: topic, owner, access (open or closed), notify (all, mentioned or nothing), \
+           topic_by (owner or members), rotation, then, callers (members or anyone), hours, hours_for, escalate and ack_timeout. \
+           set|#room|inherit|no: you never inherit it",
     examples: &[
         "set|#ops|access|open",
         "set|#ops|owner|bob",
@@ -18,6 +18,8 @@ pub(super) const SET: Op = Op {
         "set|#ops|inherit|no",
         "set|#ops|topic|disks",
         "set|#ops|rotation|bob|1w|2027-01-04T09:00[UTC]",
+        "set|#ops|then|1|bob",
+        "set|#ops|callers|anyone",
         "set|#ops|escalate|5m",
         "set|#ops|hours|9-17[UTC]",
         "set|#ops|hours_for|warnings",

@@ -265,7 +265,7 @@ fn a_refusal_shows_the_usage_and_echoes_nothing_that_could_harm_a_terminal() {
 
 #[test]
 fn a_usage_error_names_the_mistake_and_then_the_remedy() {
-    let settings = "use one of: topic, topic_by, access, notify, inherit, owner, rotation, escalate, ack_timeout, hours, hours_for";
+    let settings = "use one of: topic, topic_by, access, notify, inherit, owner, rotation, then, escalate, ack_timeout, hours, hours_for, callers";
     for (line, mistake, remedy) in [
         ("set|#ops|x|y", "unknown setting 'x'", settings),
         ("set|#ops|X", "unknown setting 'X'", settings),

@@ -178,7 +178,7 @@ fn terminals_send_every_request_of_the_table() {
 }
 
 /// The minimum average of each on-call case per world.
-const MINIMUM_ON_CALL_ACTIVITY: [(&str, f64); 57] = [
+const MINIMUM_ON_CALL_ACTIVITY: [(&str, f64); 59] = [
     ("pages", 15.0),
     ("pushes", 1.0),
     ("bundles", 1.0),
@@ -228,6 +228,8 @@ const MINIMUM_ON_CALL_ACTIVITY: [(&str, f64); 57] = [
     ("notices_for_others", 2.0),
     ("absences", 0.5),
     ("swaps", 0.05),
+    ("targets", 0.5),
+    ("calls", 0.1),
     ("planned_holds", 0.05),
     ("holds_by_hours", 0.1),
     ("released_incidents", 3.0),

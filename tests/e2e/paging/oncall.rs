@@ -3,6 +3,7 @@
 //! These tests do not depend on the speed of the machine. To show that something happens at once, they set `escalate` to an hour, so
 //! that no timer can have caused it. To show that something waits, they compare the times that the cluster logged.
 
+mod callers;
 mod duty;
 mod failures;
 mod heartbeats;

@@ -5,7 +5,7 @@ use crate::storage::rows::CLUSTER;
 use crate::{AccountId, Feature, Row, Storage};
 
 #[derive(Default)]
-pub(super) struct ListedRooms {
+pub(crate) struct ListedRooms {
     pub all: Vec<AccountId>,
     /// Those whose last alert had reached nobody since they were dropped from the list. Nothing reads it, but older formats store it.
     failed: Vec<AccountId>,
@@ -19,7 +19,7 @@ impl Row for ListedRooms {
 
 encode_fields! { ListedRooms { all, failed } }
 
-pub(super) fn read<S: Storage>(storage: &S) -> Result<ListedRooms, S::Error> {
+pub(crate) fn read<S: Storage>(storage: &S) -> Result<ListedRooms, S::Error> {
     Ok(storage.row(CLUSTER, &())?.unwrap_or_default())
 }
 

@@ -5,6 +5,7 @@
 use std::fmt;
 
 use crate::grammar::number;
+use crate::pager::schedule::target_setting::is_target;
 use crate::reads::erasable::{ErasureSearch, ErasureTarget};
 use crate::requests::rooms::abandoned;
 use crate::{AccountId, Incident, Name, Room, Storage, split_field};
@@ -45,7 +46,7 @@ pub enum ImpactKind {
     IncidentLosesSender,
     /// A heartbeat stays, and the account that reported it last is deleted.
     HeartbeatLosesReporter,
-    /// The deleted account is in the room's rotation.
+    /// The deleted account is in the room's rotation, or is one of its targets.
     RotationLosesMember,
     /// The room stays, but has no members left to page.
     RoomLosesLastMember,
@@ -139,7 +140,9 @@ fn impacts_on<S: Storage>(
     {
         if room.members == 1 {
             add(ImpactKind::RoomLosesLastMember, String::new());
-        } else if storage.room_paging(room.id)?.is_some_and(|paging| paging.rotation.contains(&account)) {
+        } else if storage.room_paging(room.id)?.is_some_and(|paging| paging.rotation.contains(&account))
+            || is_target(storage, room.id, account)?
+        {
             add(ImpactKind::RotationLosesMember, String::new());
         }
     }

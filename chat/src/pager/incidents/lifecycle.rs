@@ -6,7 +6,7 @@ use super::{archives, interruptions, records, retention, snoozes, tracking, whol
 use crate::limits::{INCIDENTS_DURING_HOLD_MAX, INCIDENTS_MAX};
 use crate::pager::arguments::{AlertText, IncidentSelector};
 use crate::pager::notices::register_monitor;
-use crate::pager::{conversions, frozen};
+use crate::pager::{calls, conversions, frozen};
 use crate::requests::choices::has_blocked;
 use crate::requests::integrations::access::{PAGING, room_for};
 use crate::requests::rooms::membership::room_and_membership;
@@ -357,6 +357,7 @@ impl ApplyContext<'_> {
         records::answer(storage, &incident)?;
         followers::add_responder(storage, room.id, incident.id, by)?;
         self.record_incident_event(storage, room, incident.id, IncidentEvent::Acknowledged, by)?;
+        calls::report_answer(storage, self, room.id, incident.id, Some(by), "acknowledged")?;
         if storage.has_feature(Feature::ThreeRules) {
             interruptions::on_acknowledged(storage, self, room, incident, seen)
         } else {
@@ -383,6 +384,7 @@ impl ApplyContext<'_> {
         by: AccountId,
     ) -> Result<(), S::Error> {
         self.record_incident_event(storage, room, incident.id, IncidentEvent::Resolved, by)?;
+        calls::report_answer(storage, self, room.id, incident.id, Some(by), "resolved")?;
         self.remove_incident(storage, incident)
     }
 
@@ -401,6 +403,7 @@ impl ApplyContext<'_> {
         for id in ids {
             if let Some(incident) = storage.incident(*id)? {
                 self.effects.push(Effect::Event(self.event(&room.name, EventKind::Resolved, by, id.to_string())));
+                calls::report_answer(storage, self, room.id, *id, None, "removed")?;
                 self.remove_incident(storage, &incident)?;
             }
         }

@@ -3,11 +3,11 @@
 use super::records::{self, advance_round};
 use super::{pauses, repeats};
 use crate::limits::INCIDENT_STEPS_MAX;
-use crate::pager::frozen;
 use crate::pager::health::listed_rooms;
 use crate::pager::intake::notifications::resolve_if_over;
 use crate::pager::schedule::duty_records;
 use crate::pager::schedule::held::Holding;
+use crate::pager::{calls, frozen};
 use crate::rules::context::ApplyContext;
 use crate::{
     AccountId, BundlingPause, Incident, IncidentEvent, IncidentRecord, PageResult, PagingCondition, Room, RoomPaging,
@@ -37,13 +37,16 @@ impl PageReport {
         (self.result != PageResult::Nobody).then_some(self.account)
     }
 
+    fn may_have_been_noticed(&self) -> bool {
+        self.result.is_accepted() || self.result.is_unreachable() && self.is_online
+    }
+
     /// Returns whether the incident's next step is due at once. Later rounds keep their pace, or a broken command would use up all steps
     /// within seconds.
     fn passes_on(&self, incident: &Incident) -> bool {
-        let may_have_noticed = self.result.is_accepted() || self.result.is_unreachable() && self.is_online;
         let is_first_round = incident.steps <= incident.round.len() as u64 && !incident.round.contains(&self.account);
         let has_next = self.order.iter().any(|next| *next != self.account && !incident.round.contains(next));
-        !may_have_noticed && incident.only.is_none() && is_first_round && has_next
+        !self.may_have_been_noticed() && incident.only.is_none() && is_first_round && has_next
     }
 }
 
@@ -131,7 +134,10 @@ fn end_step<S: Storage>(
     if let Some(urgency) = report.urgency {
         timer.since = repeats::record_page(storage, entry.index, &incident, (account, urgency))?.unwrap_or(since);
     }
-    let timer = if report.passes_on(&incident) { entry.timer(0) } else { timer };
+    let passes_on = report.passes_on(&incident);
+    let may_get_answer = passes_on || report.may_have_been_noticed();
+    calls::report_step(storage, entry, room.id, incident.id, if may_get_answer { timer.millis } else { 0 })?;
+    let timer = if passes_on { entry.timer(0) } else { timer };
     begin_next_step(storage, entry, room, incident, report.paged(), timer)?;
     // It may have risen while the page was on its way.
     repeats::ring_if_risen(storage, entry, record.id)?;

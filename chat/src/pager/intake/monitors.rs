@@ -179,6 +179,10 @@ impl Rule for Box<MonitorRequest> {
     }
 
     fn check<S: Storage>(&self, storage: &S, quota: &Quota, me: &Principal) -> OrRefused<(), S> {
+        // A monitor cannot be a caller.
+        if let Some(room) = self.request.room() {
+            room_for(storage, me.id, room, PAGING)?;
+        }
         self.request.check(storage, quota, me)
     }
 

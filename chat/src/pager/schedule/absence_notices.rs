@@ -3,6 +3,7 @@
 //! The absence itself counts at once in all rooms. But one entry tells only some of them, so the notice of an account in many rooms joins
 //! a *backlog*, which the leader works through.
 
+use super::target_setting::is_target;
 use crate::rules::context::ApplyContext;
 use crate::storage::encoding::encode_fields;
 use crate::storage::rows::CLUSTER;
@@ -86,12 +87,10 @@ impl AbsenceNotice {
         for &(room, _) in rooms.iter().take(limit) {
             self.after = Some(room);
             let Some(paging) = storage.room_paging(room)? else { continue };
-            if paging.schedules(self.account, entry.time) {
+            if paging.schedules(self.account, entry.time) || is_target(storage, room, self.account)? {
                 entry.tell_of_change(storage, room, line.clone(), mention)?;
             }
-            if paging.accounts().any(|account| account == self.account) {
-                entry.review_duty(storage, room, Some(self.author))?;
-            }
+            entry.review_for_account(storage, room, self.account, Some(self.author))?;
         }
         Ok((rooms.len() > limit).then_some(self))
     }

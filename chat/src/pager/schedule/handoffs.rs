@@ -7,7 +7,8 @@
 
 use std::fmt;
 
-use super::{duty_records, rosters};
+use super::reviews::UnannouncedChanges;
+use super::{duty_records, rosters, targets};
 use crate::grammar::code::tokens;
 use crate::grammar::notice_time::to_the_minute;
 use crate::grammar::number;
@@ -15,9 +16,8 @@ use crate::limits::MENTIONS_MAX;
 use crate::pager::fields::{OrEmpty, optional, read_account};
 use crate::pager::incidents::cards;
 use crate::rules::context::ApplyContext;
-use crate::storage::encoding::encode_fields;
 use crate::{
-    AccountId, ContactMethod, Duty, Feature, Incident, LocalStart, MessageId, Room, Row, Storage, Subscribed, Text,
+    AccountId, ContactMethod, Duty, Feature, Incident, LocalStart, MessageId, Room, Storage, Subscribed, Text,
     notice_time,
 };
 
@@ -47,20 +47,6 @@ pub struct ScheduleNews {
     pub concerned: Vec<AccountId>,
     /// The lines that say so. They contain no `|`.
     pub text: Option<Text>,
-}
-
-/// Exists while a room has changes of its schedule that are not announced yet.
-struct UnannouncedChanges {
-    /// The account that has made all of them, if it is a single one.
-    author: Option<AccountId>,
-}
-
-encode_fields! { UnannouncedChanges { author } }
-
-impl Row for UnannouncedChanges {
-    const TABLE: &'static str = "unannounced_changes";
-    type Owner = AccountId;
-    type Key = ();
 }
 
 /// The beginning of the line in which a handoff lists the unresolved incidents.
@@ -167,6 +153,7 @@ impl Handoff {
             next.announced.version = entry.index;
             next.announced.backup = news.backup;
             rosters::record_as_announced(storage, room.id)?;
+            targets::record_skips(storage, entry.index, room.id, entry.time)?;
             duty_records::record_handoff(storage, room.id, next.changed, self.account, news.backup)?;
         }
         storage.set_duty(room.id, &next)?;
@@ -258,46 +245,4 @@ pub(crate) fn record_told<S: Storage>(storage: &mut S, room: AccountId, id: Mess
         notice.is_forwarded = true;
     }
     storage.set_duty(room, &duty)
-}
-
-impl ApplyContext<'_> {
-    /// Has the leader work out again who is on call, and outdates a handoff that it has already decided on. Call it before the change is
-    /// stored, because the first change in a room is compared with the schedule of this moment. `author` has asked for it.
-    pub(super) fn review_duty<S: Storage>(
-        &mut self,
-        storage: &mut S,
-        room: AccountId,
-        author: Option<AccountId>,
-    ) -> Result<(), S::Error> {
-        if storage.has_feature(Feature::OwnChanges) {
-            let earlier = storage.row::<UnannouncedChanges>(room, &())?;
-            let author = author.filter(|_| earlier.is_none_or(|earlier| earlier.author == author));
-            storage.set_row(room, &(), self.index, &UnannouncedChanges { author })?;
-        }
-        let duty = storage.duty(room)?;
-        if duty.announced.version == 0
-            && storage.has_feature(Feature::Schedules)
-            && storage.announced_roster(room)?.is_none()
-        {
-            rosters::record_as_announced(storage, room)?;
-        }
-        self.announce_timer(room, 0);
-        storage.set_duty(room, &Duty { handoff_version: self.index, changed: duty.time_at(self.time), ..duty })
-    }
-
-    /// Handles an account that joins or leaves the room, or is suspended or resumed.
-    pub(in crate::pager) fn review_duty_of<S: Storage>(
-        &mut self,
-        storage: &mut S,
-        room: AccountId,
-        account: AccountId,
-    ) -> Result<(), S::Error> {
-        if storage.has_feature(Feature::Duties)
-            && let Some(paging) = storage.room_paging(room)?
-            && paging.accounts().any(|scheduled| scheduled == account)
-        {
-            self.review_duty(storage, room, None)?;
-        }
-        Ok(())
-    }
 }

@@ -11,6 +11,7 @@ use crate::limits::{
     INCIDENTS_MAX, MEMBER_MAINTENANCE_HOURS_MAX, MENTIONS_MAX, PAGING_DURATION_MILLIS_MAX, PLANNED_MAINTENANCE_MAX,
 };
 use crate::pager::arguments::{Period, Until, read_time};
+use crate::pager::calls;
 use crate::pager::fields::{OrEmpty, TOO_SHORT, optional, read_room};
 use crate::pager::incidents::events::register_room;
 use crate::requests::numbers::{MAINTENANCE, SET};
@@ -223,13 +224,14 @@ impl Rule for Box<HoldRequest> {
 /// Stores a duty whose hold or its reasons have changed at the time `now`.
 fn store<S: Storage>(
     storage: &mut S,
-    entry: &ApplyContext<'_>,
+    entry: &mut ApplyContext<'_>,
     room: AccountId,
     duty: Duty,
     now: Millis,
 ) -> Result<(), S::Error> {
     duty_records::record_hold(storage, room, now, duty.hold.is_some())?;
-    storage.set_duty(room, &Duty { hold_version: entry.index, changed: now, ..duty })
+    storage.set_duty(room, &Duty { hold_version: entry.index, changed: now, ..duty })?;
+    calls::report_held(storage, entry, room)
 }
 
 /// Starts maintenance or moves its end. Returns `None` if only the owner may do that.

@@ -1,4 +1,4 @@
-//! Who is on call and when: rotations, overrides, absences, handoffs, and the holds during which nobody is paged.
+//! Who is on call and when: rotations, overrides, absences, targets, handoffs, and the holds during which nobody is paged.
 
 pub(super) mod absence_notices;
 pub(super) mod absences;
@@ -11,8 +11,11 @@ pub(super) mod holds;
 pub(super) mod hours;
 pub(super) mod ops;
 pub(super) mod queries;
+mod reviews;
 pub(super) mod room_schedule;
 pub(super) mod rosters;
 pub(super) mod rotations;
 pub(super) mod settings;
+pub(super) mod target_setting;
+pub(super) mod targets;
 pub(super) mod weekdays;

@@ -5,22 +5,22 @@ use std::ops::Range;
 use super::absences::ScheduleChange;
 use super::holds::{HoldChange, HoldRequest};
 use crate::grammar::control::Quoted;
-use crate::limits::{ROTATION_NAMES_MAX, SHIFTS_DEFAULT, SHIFTS_MAX};
-use crate::pager::arguments::{DraftRotation, PagingSetting, Period, ShiftsRequest};
+use crate::limits::{ROTATION_NAMES_MAX, SHIFTS_DEFAULT, SHIFTS_MAX, TARGETS_MAX};
+use crate::pager::arguments::{DraftRotation, NamedTargets, PagingSetting, Period, ShiftsRequest};
 use crate::pager::fields::{fields, parse_period, parse_room, parse_time};
 use crate::pager::request::PagingRequest;
 use crate::requests::arguments::{BadArguments, given, id, pair, required};
 use crate::requests::profiles::account_names;
 use crate::requests::{Op, OpKind, ReplyShape, Request};
 use crate::{
-    Change, ErrCode, HoursFor, LocalStart, Millis, Name, PagingHours, Refusal, RoomPaging, Shifts, TimeSpan, Weekdays,
-    split_field,
+    Callers, Change, ErrCode, HoursFor, LocalStart, Millis, Name, PagingHours, Refusal, RoomPaging, Shifts, TimeSpan,
+    Weekdays, split_field,
 };
 
 const ABSENCE_FORM: &str = "absence|[from]|until";
 const SWAP_FORM: &str = "swap|#room|name|[from]|until|name|[from]|until";
 
-/// A form of `absence` or `schedule` that has its own handler.
+/// A form of `absence`, `schedule` or `oncall` that has its own handler.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ScheduleRequest {
     /// Lists the account's absences that have not ended.
@@ -39,6 +39,10 @@ pub enum ScheduleRequest {
     Past(Name, Range<Millis>),
     /// Becomes [`ScheduleChange::FeedKey`] once a key has been drawn.
     NewKey,
+    /// Lists those of the account's rooms that use paging.
+    PagingRooms,
+    /// Lists the rooms that take callers.
+    Callable,
 }
 
 pub(crate) const ABSENCE: Op = Op {
@@ -105,7 +109,7 @@ pub(crate) const SCHEDULE: Op = Op {
         _ if args.split('|').nth(1) == Some("remove") => OpKind::Keyed,
         _ => OpKind::Read,
     },
-    help: "schedule|#room: who will be on call, and the backup; schedule: your duties in all rooms; \
+    help: "schedule|#room: who will be on call, and the backup; schedule: your duties in all rooms; schedule|rooms: those that page; \
            schedule|#room|past|from|until: who was; schedule|key[|remove]: a key for your calendar; \
            schedule|#room|entries: its overrides, swaps and absences; schedule|#room|remove|id: removes an override or a swap",
     examples: &[
@@ -114,7 +118,7 @@ pub(crate) const SCHEDULE: Op = Op {
         "schedule|#ops|remove|7",
         "schedule|#ops|past|1970-01-01|2100-01-01",
     ],
-    reply: ReplyShape::Pages(&["duty", "own_duty", "planned", "held", "pages", "absence", "entry"]),
+    reply: ReplyShape::Pages(&["duty", "own_duty", "planned", "held", "pages", "absence", "entry", "paging_room"]),
     read: parse_schedule,
 };
 
@@ -125,6 +129,7 @@ fn parse_schedule(args: &str) -> Result<Request, BadArguments> {
     }
     match (args, fields(args)?) {
         ("", _) => Ok(request(ScheduleRequest::Own)),
+        ("rooms", _) => Ok(request(ScheduleRequest::PagingRooms)),
         ("key", _) => Ok(request(ScheduleRequest::NewKey)),
         ("key|remove", _) => Ok(change(ScheduleChange::FeedKey(None))),
         (_, [room, "", "", ""]) => Ok(request(ScheduleRequest::Room(parse_room(room)?))),
@@ -150,16 +155,32 @@ fn change(change: ScheduleChange) -> Request {
 }
 
 /// The settings of `set` that belong to paging.
-pub(crate) const SETTINGS: [&str; 5] = ["rotation", "escalate", "ack_timeout", "hours", "hours_for"];
+pub(crate) const SETTINGS: [&str; 7] = ["rotation", "then", "escalate", "ack_timeout", "hours", "hours_for", "callers"];
 
 pub(crate) const ONCALL: Op = Op {
     name: "oncall",
     needs_login: true,
     kind: |_| OpKind::Read,
-    help: "oncall|#room[|time]: who is on call; the owner sets that with set|#room|rotation|anna,bob|1w|2027-01-04T09:00[UTC]",
-    examples: &["oncall|#ops"],
-    reply: ReplyShape::Pages(&["rotation", "override", "oncall", "maintenance", "hours", "hours_for", "hold"]),
+    help: "oncall|#room[|time]: who is on call; the owner sets that with set|#room|rotation|anna,bob|1w|2027-01-04T09:00[UTC]; \
+           oncall: the rooms that anyone can page",
+    examples: &["oncall|#ops", "oncall"],
+    reply: ReplyShape::Pages(&[
+        "rotation",
+        "then",
+        "override",
+        "oncall",
+        "skipped",
+        "callers",
+        "maintenance",
+        "hours",
+        "hours_for",
+        "hold",
+        "callable",
+    ]),
     read: |args| {
+        if args.is_empty() {
+            return Ok(request(ScheduleRequest::Callable));
+        }
         let [room, time] = fields(args)?;
         let at = given(time).map(parse_time).transpose()?;
         Ok(Request::OnCall { room: parse_room(room)?, at })
@@ -242,6 +263,15 @@ pub(crate) fn parse_setting(room: &str, what: &str, value: &str) -> Result<Reque
             let DraftRotation { names, shifts } = parse_rotation(value)?;
             PagingSetting::Rotation { names, shifts }
         }
+        "then" => {
+            let targets = given(value).map(parse_targets).transpose()?;
+            return Ok(Request::from(PagingRequest::SetTargets { room: Name::fold_room(room)?, targets }));
+        }
+        "callers" => {
+            let callers = Callers::from_token(&value.to_ascii_lowercase());
+            let callers = callers.ok_or_else(|| Refusal::bad_request("callers is members or anyone"))?;
+            return Ok(Request::from(PagingRequest::SetCallers { room: Name::fold_room(room)?, callers }));
+        }
         "hours" => return hold(room, HoldChange::Hours(given(value).map(PagingHours::new).transpose()?)),
         "hours_for" => {
             let hours_for = HoursFor::from_token(&value.to_ascii_lowercase());
@@ -277,6 +307,31 @@ fn parse_rotation(value: &str) -> Result<DraftRotation, Refusal> {
         names.push(name);
     }
     Ok(DraftRotation { names, shifts })
+}
+
+/// Parses `count|names`.
+fn parse_targets(value: &str) -> Result<NamedTargets, Refusal> {
+    let wrong_form = || {
+        Refusal::bad_request(format!(
+            "write how many people come first, from 1 to {ROTATION_NAMES_MAX}, and then the targets, as in 1|#leads,max"
+        ))
+    };
+    let [after, list] = fields(value).map_err(|_| wrong_form())?;
+    let after = after.parse().ok().filter(|after| (1..=ROTATION_NAMES_MAX as u64).contains(after));
+    let after = after.ok_or_else(wrong_form)?;
+    if list.split(',').count() > TARGETS_MAX {
+        return Err(Refusal::new(ErrCode::TooMany, format!("a room has at most {TARGETS_MAX} targets")));
+    }
+    let mut names = Vec::new();
+    for typed in list.split(',') {
+        let typed = given(typed.trim()).ok_or_else(wrong_form)?;
+        let name = if typed.starts_with('#') { Name::fold_room(typed)? } else { Name::fold(typed)? };
+        if names.contains(&name) {
+            return Err(Refusal::bad_request(format!("{name} is a target twice")));
+        }
+        names.push(name);
+    }
+    Ok(NamedTargets { after, names })
 }
 
 fn parse_shifts(shift: &str, start: &str) -> Result<Shifts, Refusal> {

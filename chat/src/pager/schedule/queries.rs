@@ -9,6 +9,7 @@ use super::absences::absentee;
 use super::room_schedule::{Schedule, schedule_for_list};
 use super::rosters::scheduled_rooms;
 use crate::limits::SHIFTS_MAX;
+use crate::pager::health::listed_rooms;
 use crate::requests::rooms::membership::room_and_membership;
 use crate::rules::context::OrRefused;
 use crate::{
@@ -38,6 +39,19 @@ pub(crate) fn rooms_of<S: Storage>(
 ) -> OrRefused<(AccountId, Vec<Name>), S> {
     let account = absentee(storage, me, name)?.id;
     Ok((account, scheduled_rooms(storage, account, now)?))
+}
+
+/// Returns the account's rooms that have settings for paging, which a first incident or heartbeat gives them too, or are listed.
+pub(crate) fn own_paging_rooms<S: Storage>(storage: &S, account: AccountId) -> Result<Vec<Name>, S::Error> {
+    let listed = listed_rooms::read(storage)?.all;
+    let mut names = Vec::new();
+    for (room, _) in storage.rooms_of(account, usize::MAX)? {
+        // This does not read the settings, which can be long.
+        if listed.contains(&room) || storage.paging_rooms(AccountId(room.0 - 1), 1)? == [room] {
+            names.extend(storage.name_of(room)?);
+        }
+    }
+    Ok(names)
 }
 
 pub(crate) fn duties<S: Storage>(storage: &S, account: AccountId, room: &Name) -> OrRefused<Schedule, S> {

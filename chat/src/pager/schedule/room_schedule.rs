@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::absence_notices::has_backlog;
-use super::rosters;
+use super::rosters::{self, Source};
+use super::targets::{self, Targets};
 use crate::limits::PAGED_ALL_MAX;
 use crate::pager::notices::is_program;
 use crate::{Absence, AccountId, Duty, HoursFor, Name, RoomPaging, Roster, Storage};
@@ -17,11 +17,13 @@ pub struct Schedule {
     pub duty: Duty,
     /// What its paging hours hold.
     pub hours_for: HoursFor,
-    /// The name of each account in the rotation, the overrides and the maintenance.
+    /// Whom it pages after its first people.
+    pub targets: Targets,
+    /// The name of each account in the rotation, the overrides and the maintenance, and of the targets and their people.
     pub names: BTreeMap<AccountId, Name>,
     /// The scheduled accounts that can be paged, because they are members of the room and are not suspended.
     pub available: BTreeSet<AccountId>,
-    /// The absences of those accounts.
+    /// The absences of those in the rotation and the overrides.
     pub absences: BTreeMap<AccountId, Vec<Absence>>,
 }
 
@@ -42,32 +44,35 @@ pub(crate) fn schedule_with<S: Storage>(
     paging: RoomPaging,
 ) -> Result<Schedule, S::Error> {
     let roster = rosters::read(storage, room, &paging)?;
-    with_names(storage, room, paging, storage.duty(room)?, roster)
+    complete(storage, room, paging, roster, Source::Members)
 }
 
-/// Reads a schedule for a list of many rooms. Unless it has changed since its announcement, one row then replaces three for each person.
+/// Reads a schedule for a list of its coming duties.
 pub(super) fn schedule_for_list<S: Storage>(storage: &S, room: AccountId) -> Result<Schedule, S::Error> {
-    let duty = storage.duty(room)?;
-    let is_announced =
-        duty.announced.version != 0 && duty.announced.version == duty.handoff_version && !has_backlog(storage)?;
-    match storage.announced_roster(room)?.filter(|_| is_announced) {
-        Some(roster) => with_names(storage, room, storage.room_paging(room)?.unwrap_or_default(), duty, roster),
-        None => schedule(storage, room),
-    }
+    let roster = rosters::of_room(storage, room, Source::Announcement)?;
+    complete(storage, room, storage.room_paging(room)?.unwrap_or_default(), roster, Source::Announcement)
 }
 
-fn with_names<S: Storage>(
+fn complete<S: Storage>(
     storage: &S,
     room: AccountId,
     paging: RoomPaging,
-    duty: Duty,
-    roster: Roster,
+    Roster { mut available, absences, .. }: Roster,
+    source: Source,
 ) -> Result<Schedule, S::Error> {
-    let Roster { available, absences, .. } = roster;
+    let duty = storage.duty(room)?;
+    let targets = targets::read(storage, room, source)?;
+    let people = targets.people();
+    for &person in &people {
+        if !available.contains(&person) && storage.member(room, person)?.is_some() {
+            available.insert(person);
+        }
+    }
     let mut names = BTreeMap::new();
     let maintainers = duty.maintenance.iter().chain(&duty.planned).map(|maintenance| maintenance.by);
     add_names(storage, &mut names, paging.accounts().chain(maintainers))?;
-    Ok(Schedule { paging, duty, hours_for: HoursFor::read(storage, room)?, names, available, absences })
+    add_names(storage, &mut names, targets.list.iter().map(|target| target.id).chain(people))?;
+    Ok(Schedule { paging, duty, hours_for: HoursFor::read(storage, room)?, targets, names, available, absences })
 }
 
 pub(crate) fn add_names<S: Storage>(

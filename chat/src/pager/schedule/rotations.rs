@@ -29,7 +29,7 @@ pub(crate) fn check_set<S: Storage>(
     Ok((room, accounts))
 }
 
-/// Changes an on-call setting of a room.
+/// Changes one of the settings in a room's [`RoomPaging`].
 pub(crate) fn set<S: Storage>(
     storage: &mut S,
     entry: &mut ApplyContext<'_>,
@@ -39,7 +39,8 @@ pub(crate) fn set<S: Storage>(
 ) -> OrRefused<Outcome, S> {
     let names = if let PagingSetting::Rotation { names, .. } = setting { &names[..] } else { &[] };
     let (room, accounts) = check_set(storage, me, room, names)?;
-    let mut paging = storage.room_paging(room.id)?.unwrap_or_default();
+    let before = storage.room_paging(room.id)?;
+    let mut paging = before.clone().unwrap_or_default();
     match setting {
         PagingSetting::Rotation { shifts, .. } => {
             if paging.rotation != accounts || paging.shifts != *shifts {
@@ -62,6 +63,9 @@ pub(crate) fn set<S: Storage>(
         }
         PagingSetting::AckTimeout(duration) => paging.ack_timeout.clone_from(duration),
     }
+    if before.as_ref() == Some(&paging) && storage.has_feature(Feature::UnchangedSettings) {
+        return Ok(Outcome::RoomSet);
+    }
     Ok(store(storage, entry, me, &room, &paging)?)
 }
 
@@ -80,7 +84,7 @@ fn describe_rotation(names: &[Name], shifts: Option<&Shifts>) -> String {
 }
 
 /// Tells the room who has changed its schedule, and how.
-fn announce<S: Storage>(
+pub(super) fn announce<S: Storage>(
     storage: &mut S,
     entry: &mut ApplyContext<'_>,
     me: &Principal,
@@ -257,8 +261,13 @@ fn store<S: Storage>(
 ) -> Result<Outcome, S::Error> {
     update_origins(storage, entry.index, me.id, room.id, paging)?;
     storage.set_room_paging(room.id, paging)?;
+    Ok(notify_of_change(entry, me, room))
+}
+
+/// Tells a room's members and the leader that its settings have changed.
+pub(in crate::pager) fn notify_of_change(entry: &mut ApplyContext<'_>, me: &Principal, room: &Room) -> Outcome {
     entry.effects.push(Effect::Event(entry.event(&room.name, EventKind::OnCall, &me.name, "")));
     // A step that waits for bundling may now be for another account.
     entry.announce_timer(room.id, 0);
-    Ok(Outcome::RoomSet)
+    Outcome::RoomSet
 }

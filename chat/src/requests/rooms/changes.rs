@@ -4,10 +4,10 @@
 
 use std::fmt::{self, Write};
 
-use super::abandoned;
 use super::groups::is_group;
 use super::ownership::{self, take_offer};
 use super::plan::{Plan, other_member, plan};
+use super::{abandoned, members_set_topic};
 use crate::limits::{LEAVE_BATCH_ROOMS_MAX, READD_INTERVAL_MILLIS, TOPIC_BYTES_MAX};
 use crate::pager::chat_changes;
 use crate::requests::choices;
@@ -193,8 +193,12 @@ impl ApplyContext<'_> {
             Plan::Set(room, what, value) => {
                 if what == EventKind::Owner {
                     take_offer(storage, &room)?;
+                } else if storage.has_feature(Feature::UnchangedSettings)
+                    && storage.room(room.id)?.as_ref() == Some(&room)
+                {
+                    return Ok(Outcome::RoomSet);
                 }
-                storage.set_room(&room)?;
+                self.store_room(storage, &room)?;
                 if what == EventKind::Access {
                     // This fills the cache room by room. Otherwise one query would examine all new rooms of an account.
                     is_group(storage, &room.name, room.id)?;
@@ -203,6 +207,11 @@ impl ApplyContext<'_> {
                 Outcome::RoomSet
             }
             Plan::MembersSetTopic(room, members_may) => {
+                if storage.has_feature(Feature::UnchangedSettings)
+                    && members_set_topic(storage, room.id)? == members_may
+                {
+                    return Ok(Outcome::RoomSet);
+                }
                 storage.set_choice(room.id, room.id, Choice::MembersSetTopic, members_may)?;
                 let event = self.event(&room.name, EventKind::TopicBy, &me.name, topic_by_word(members_may));
                 self.effects.push(Effect::Event(event));
@@ -236,7 +245,7 @@ impl ApplyContext<'_> {
         let mut room = super::membership::room(storage, name)?;
         room.owner = Some(other_member(storage, &room, owner)?.account);
         take_offer(storage, &room)?;
-        storage.set_room(&room)?;
+        self.store_room(storage, &room)?;
         self.effects.push(Effect::Event(self.event(name, EventKind::Owner, by, owner.as_str())));
         Ok(Outcome::RoomSet)
     }
@@ -254,6 +263,7 @@ impl ApplyContext<'_> {
     }
 
     pub fn end<S: Storage>(&mut self, storage: &mut S, by: &Name, room: &Room) -> Result<Outcome, S::Error> {
+        chat_changes::before_room_change(storage, self, room.id, None)?;
         storage.remove_room(room)?;
         self.effects.push(Effect::Ended(self.event(&room.name, EventKind::Ended, by, "")));
         Ok(Outcome::RoomEnded)
@@ -279,7 +289,7 @@ impl ApplyContext<'_> {
         chat_changes::after_join(storage, self, room.id, account)?;
         room.members += 1;
         let giver = ownership::pass_to_newcomer(storage, &mut room, who.id)?;
-        storage.set_room(&room)?;
+        self.store_room(storage, &room)?;
         let event = self.event(
             &room.name,
             EventKind::Joined,
@@ -325,6 +335,7 @@ impl ApplyContext<'_> {
         room.members = room.members.saturating_sub(1);
         if room.members == 0 {
             if abandoned::ends_when_left(storage, &room) {
+                chat_changes::before_room_change(storage, self, room.id, None)?;
                 return storage.remove_room(&room);
             }
             room.creator = abandoned::creator_after(storage, &room, member.account)?;
@@ -337,7 +348,13 @@ impl ApplyContext<'_> {
                 self.effects.push(Effect::Event(event));
             }
         }
-        storage.set_room(&room)
+        self.store_room(storage, &room)
+    }
+
+    /// Stores a room whose members, owner or access may have changed.
+    fn store_room<S: Storage>(&mut self, storage: &mut S, room: &Room) -> Result<(), S::Error> {
+        chat_changes::before_room_change(storage, self, room.id, Some(room))?;
+        storage.set_room(room)
     }
 
     /// Removes an account that is being deleted from one batch of its rooms. Returns whether it may be in more rooms.

@@ -1,9 +1,12 @@
 //! The pager's calculations that both sessions and the replica need. [`crate::replica::paging`] sends the pages.
 //!
-//! [`rotation`] works out who is on call, and [`holds`] when pages are held. [`finding`] describes a fault to operators and members.
+//! [`rotation`] works out who is on call, [`order`] who follows, and [`holds`] when pages are held. [`finding`]
+//! describes a fault to operators and members.
 
 pub mod finding;
 mod handoffs;
 pub mod holds;
+pub mod order;
 pub mod rotation;
 pub(crate) mod schedule_changes;
+pub(crate) mod skips;

@@ -1,4 +1,5 @@
-//! Works out who is on call in a room at a given time, from its rotation, its overrides and its people's absences.
+//! Works out who is on call in a room at a given time, from its rotation, its overrides and its people's absences. [`super::order`] adds
+//! the room's targets, which never change the first person.
 //!
 //! This depends on the time zone database, so the rules that apply log entries never call this module: the leader writes the account
 //! that it paged to the log.
@@ -10,7 +11,7 @@ use chat::{Absence, AccountId, Millis, Override, Roster, Schedule, Shifts};
 use super::handoffs::Handoffs;
 
 /// One list of periods passes over at most this many starts and ends of absences that do not change who is on call.
-const IGNORED_EDGES_MAX: usize = 200;
+pub(super) const IGNORED_EDGES_MAX: usize = 200;
 /// An override is compared with two rotations at so many of their handoffs.
 const COMPARED_TURNS_MAX: usize = 16;
 const SOON_MILLIS: u64 = 14 * 24 * 60 * 60 * 1_000;
@@ -39,7 +40,7 @@ pub struct Stretch {
     pub until: Option<Millis>,
 }
 
-/// The on-call order of one room over time.
+/// A room's own on-call order over time.
 #[derive(Debug)]
 pub struct Rotation<'a> {
     /// The turns that the overrides and absences change.
@@ -57,7 +58,7 @@ impl<'a> Rotation<'a> {
         Self::of_parts(&paging.rotation, paging.shifts.as_ref(), &paging.overrides, available, absences)
     }
 
-    /// Prepares the calculations for an earlier schedule.
+    /// Prepares the calculations for an earlier schedule, or for that of a target.
     pub fn of_roster(Roster { rotation, shifts, overrides, available, absences }: &'a Roster) -> Self {
         Self::of_parts(rotation, shifts.as_ref(), overrides, available, absences)
     }
@@ -80,13 +81,12 @@ impl<'a> Rotation<'a> {
     }
 
     /// Returns the stretch that includes the time `at`, and those after it. With shifts, they never end.
-    pub fn stretches(&self, at: Millis) -> impl Iterator<Item = Stretch> {
+    pub(super) fn stretches(&self, at: Millis) -> impl Iterator<Item = Stretch> {
         let stretch = move |from, at| {
             let mut order = self.in_order(at, None);
             Stretch { on_call: order.next(), backup: order.next(), from, until: self.next_change(at) }
         };
-        let last_change = self.last_shift_change(at).max(self.absence_edges_until(at).last().copied());
-        let first = stretch(last_change.unwrap_or(at), at);
+        let first = stretch(self.last_change(at).unwrap_or(at), at);
         std::iter::successors(Some(first), move |last| last.until.map(|from| stretch(from, from)))
     }
 
@@ -109,30 +109,29 @@ impl<'a> Rotation<'a> {
         })
     }
 
-    /// Returns the accounts that an incident pages at the time `at`, first to last.
-    pub fn order(&self, at: Millis) -> Vec<AccountId> {
-        self.order_with_fallback(at, None)
-    }
-
-    /// Returns that order, followed by `fallback` if it consists only of the overrides of people who have since become absent.
-    pub fn order_with_fallback(&self, at: Millis, fallback: Option<AccountId>) -> Vec<AccountId> {
-        self.in_order(at, fallback).collect()
-    }
-
     /// Returns the accounts that are in the on-call order at some time in the two weeks from `at`.
-    pub fn on_duty_soon(&self, at: Millis) -> BTreeSet<AccountId> {
+    pub(super) fn on_duty_soon(&self, at: Millis) -> BTreeSet<AccountId> {
         let soon = self.overrides.iter().filter(|one| at < one.until && one.from.0 < at.0.saturating_add(SOON_MILLIS));
         let accounts = self.turns.accounts.iter().copied().chain(soon.map(|one| one.account));
         accounts.filter(|account| self.available.contains(account)).collect()
     }
 
-    /// Returns the first account of that order.
+    /// Returns the first account of the order.
     pub fn on_call(&self, at: Millis) -> Option<AccountId> {
         self.in_order(at, None).next()
     }
 
-    /// The order is lazy, because a list of shifts needs only the first one or two of a hundred people, many times.
-    fn in_order(&self, at: Millis, fallback: Option<AccountId>) -> impl Iterator<Item = AccountId> {
+    /// Returns whether the account on call is so although it is absent, and not by a later override.
+    pub(super) fn is_absent(&self, account: AccountId, at: Millis) -> bool {
+        self.newest_absence(account, at).is_some_and(|absence| {
+            let is_theirs = |one: &&Override| one.account == account && (one.from..one.until).contains(&at);
+            self.overrides.iter().filter(is_theirs).all(|one| one.id <= absence)
+        })
+    }
+
+    /// Returns the order, followed by `fallback` if it consists only of the overrides of people who have since become absent. It is lazy,
+    /// because a list of shifts needs only the first one or two of a hundred people, many times.
+    pub(super) fn in_order(&self, at: Millis, fallback: Option<AccountId>) -> impl Iterator<Item = AccountId> {
         let (earlier, coming) = self.turns.accounts.split_at(self.turn(at));
         let turns = coming.iter().chain(earlier).copied().filter(|account| self.available.contains(account));
         let mut in_force = None;
@@ -167,6 +166,11 @@ impl<'a> Rotation<'a> {
     pub fn next_change(&self, at: Millis) -> Option<Millis> {
         let absence_edge = self.absence_edges.get(self.absence_edges_until(at).len()).copied();
         self.next_shift_change(at).into_iter().chain(absence_edge).min()
+    }
+
+    /// Returns the last such change up to `at`.
+    pub(super) fn last_change(&self, at: Millis) -> Option<Millis> {
+        self.last_shift_change(at).max(self.absence_edges_until(at).last().copied())
     }
 
     /// Returns the first handoff after `at`, or the first start or end of an override.
@@ -265,7 +269,7 @@ mod tests {
     }
 
     fn order(schedule: &Schedule, at: &str) -> Vec<u64> {
-        Rotation::new(schedule).order(time(at)).iter().map(|account| account.0).collect()
+        Rotation::new(schedule).in_order(time(at), None).map(|account| account.0).collect()
     }
 
     fn add_override(schedule: &mut Schedule, account: u64, from: &str, until: &str) {
@@ -388,7 +392,7 @@ mod tests {
             let rotation = Rotation::new(&schedule);
             let next = rotation.next_change(Millis(at)).expect("a rotation with shifts never ends");
             let is_skipped_day = zone == "Pacific/Apia" && at / 1_000_000_000 == 1_325;
-            prop_assert!(is_skipped_day || rotation.order(Millis(at)) == rotation.order(Millis(next.0 - 1)));
+            prop_assert!(is_skipped_day || rotation.in_order(Millis(at), None).eq(rotation.in_order(Millis(next.0 - 1), None)));
         }
     }
 }

@@ -3,9 +3,13 @@
 use std::ops::Range;
 
 use chat::limits::MENTIONS_MAX;
-use chat::{AccountId, Millis, Name, Override, Roster, Schedule, ScheduleNews, Text, comma_separated, notice_time};
+use chat::{
+    AccountId, DueWork, Millis, Name, Override, Roster, Schedule, ScheduleNews, Text, comma_separated, notice_time,
+};
 
+use crate::paging::order::Order;
 use crate::paging::rotation::Rotation;
+use crate::paging::skips;
 
 /// How far ahead a change without an end is compared, and the coming duties are listed: 90 days.
 pub(crate) const HORIZON_MILLIS: u64 = 90 * 24 * 60 * 60 * 1_000;
@@ -80,12 +84,12 @@ fn changed_windows(before: &Roster, after: &Schedule, now: Millis) -> Vec<Range<
 
 /// Returns what a room must be told about its schedule at the time `now`. `announced` is what it was last told, if that has changed.
 pub(crate) fn find_news(schedule: &Schedule, announced: Option<&Roster>, now: Millis) -> ScheduleNews {
-    let rotation = Rotation::new(schedule);
-    let order = rotation.order(now);
+    let whole = Order::new(schedule);
+    let (rotation, order) = (&whole.own, whole.at(now));
     let mut news = ScheduleNews { backup: order.get(1).copied(), ..ScheduleNews::default() };
     let Some(before) = announced else { return news };
     let earlier = Rotation::of_roster(before);
-    let covers = find_covers(&earlier, &rotation, changed_windows(before, schedule, now));
+    let covers = find_covers(&earlier, rotation, changed_windows(before, schedule, now));
     // Somebody else may have entered a person's absence.
     let absent = before
         .available
@@ -116,11 +120,25 @@ pub(crate) fn find_news(schedule: &Schedule, announced: Option<&Roster>, now: Mi
     ScheduleNews { text: Text::new(&lines.join("\u{2028}")).ok(), ..news }
 }
 
-fn name_in(schedule: &Schedule, account: AccountId) -> &str {
+/// Adds a warning for each target that is newly skipped. It concerns the owner, who alone can name another.
+pub(crate) fn warn_of_skips(mut news: ScheduleNews, work: &DueWork) -> ScheduleNews {
+    if work.new_skips.is_empty() {
+        return news;
+    }
+    let warnings = skips::describe(&work.schedule, &work.new_skips);
+    let warnings = warnings.iter().map(|(cause, remedy)| format!("Warning: {cause}; {remedy}."));
+    let lines = Vec::from_iter(news.text.iter().map(ToString::to_string).chain(warnings));
+    if news.concerned.len() < MENTIONS_MAX {
+        news.concerned.extend(work.owner.filter(|owner| !news.concerned.contains(owner)));
+    }
+    ScheduleNews { text: Text::new(&lines.join("\u{2028}")).ok(), ..news }
+}
+
+pub(crate) fn name_in(schedule: &Schedule, account: AccountId) -> &str {
     schedule.names.get(&account).map_or("", Name::as_str)
 }
 
-fn list_some(items: Vec<String>) -> String {
+pub(super) fn list_some(items: Vec<String>) -> String {
     let listed = comma_separated(items.iter().take(NAMES_MAX));
     if items.len() > NAMES_MAX { format!("{listed} and {} more", items.len() - NAMES_MAX) } else { listed }
 }

@@ -23,15 +23,15 @@ use super::{Invariant, Model, Paging, ensure, fail};
 use crate::world::Time;
 
 /// The first fields of the data lines that are compared with the model.
-const PREDICTED_LINES: &str = "activity alert card card_snooze chat contact device group hold hours hours_for incident incident_event \
-    incident_summary integration later link maintenance member oncall override past person profile reach reading reset room rotation service \
-    picture picture_part shift star status thread traits turns unmatched user";
+const PREDICTED_LINES: &str = "activity alert callers card card_snooze chat contact device group hold hours hours_for incident \
+    incident_event incident_summary integration later link maintenance member oncall override past person picture picture_part profile \
+    reach reading reset room rotation service shift star status then thread traits turns unmatched user";
 
 /// Stands for the recipient of messages after a login whose name has belonged to several accounts meanwhile.
 const UNKNOWN_ACCOUNT: u64 = 0;
 
 /// The arguments that select a form of a request, which is counted on its own.
-const FORMS: [&str; 23] = [
+const FORMS: [&str; 25] = [
     "setup",
     "status",
     "qr",
@@ -47,6 +47,8 @@ const FORMS: [&str; 23] = [
     "revoke",
     "hours",
     "hours_for",
+    "then",
+    "callers",
     "resolved",
     "timeline",
     "cards",

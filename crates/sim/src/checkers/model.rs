@@ -10,6 +10,7 @@ mod admins;
 mod alerts;
 mod answers;
 pub mod calendar;
+mod calls;
 mod chats;
 mod contacts;
 mod duty;
@@ -34,6 +35,7 @@ mod retention;
 mod roster;
 mod shifts;
 mod steps;
+mod targets;
 mod threads;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
@@ -504,6 +506,9 @@ impl Model {
                 self.rooms.leave(index, id, room)
             }
             Some(("monitor", args)) => self.monitor_request(entry, id, args),
+            Some(("35", args)) if let Some((room, text)) = self.room_called(id, args) => {
+                self.call(entry, id, room, text)?
+            }
             Some((op @ ("20" | "34" | "35" | "36" | "37" | "38" | "40" | "57" | "66" | "67" | "68"), args)) => {
                 self.ordered_request(entry, id, op, args, &notifications::Details::default())
             }
@@ -600,7 +605,7 @@ impl Model {
         let (to, text) = send.split_once('|').expect("a name and a text");
         if to.starts_with('#') {
             let has_key = self.has_key(from, to, "page") || self.has_key(from, to, "post");
-            let res = self.rooms.post_message(index, from, to, text, has_key);
+            let res = self.rooms.post_message(index, from, to, text, has_key || self.paging.calls.contains_key(&index));
             let expires = limit(limits, 'r').is_some();
             if let Some(message) = self.rooms.message(index).filter(|_| expires) {
                 self.deliveries.push_back((index, message.room, index, index));

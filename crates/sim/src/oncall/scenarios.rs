@@ -8,6 +8,7 @@ mod floods;
 mod keys;
 mod outages;
 mod phones;
+mod targets;
 mod verdicts;
 mod visibility;
 

@@ -64,8 +64,9 @@ impl World {
                 ["ntfy", "pushover"].map(|method| model.has_phone_since(account, method, newest));
             let is_in_rotation = roster.rotation.contains(&account);
             let has_override = roster.overrides.iter().any(|one| one.account == account);
+            let is_target = model.people_of_targets(room).contains(&account);
             surely |= has_ntfy && (is_in_rotation || pages_all && roster.overrides.is_empty());
-            possibly |= (has_ntfy || has_pushover) && (is_in_rotation || pages_all || has_override);
+            possibly |= (has_ntfy || has_pushover) && (is_in_rotation || pages_all || has_override || is_target);
         }
         (surely, possibly)
     }

@@ -30,6 +30,7 @@ impl World {
             return vec![format!("join|{room}")];
         };
         let is_owner = model.rooms.owner(id) == Some(account);
+        let takes_callers = model.paging.roster(id).takes_callers;
         let incidents: Vec<u64> = model.paging.unresolved(id).map(|incident| incident.id).collect();
         // With the default of five minutes, no incident would take a second step before the world ends.
         if model.paging.roster(id).has_default_escalate() {
@@ -46,6 +47,8 @@ impl World {
             107..112 if is_owner => return self.draw_integration_request(room),
             107..112 => self.draw_trigger(room, id, &dedup),
             112.. => return self.draw_contact_request(account, room),
+            0..5 if is_owner => self.draw_reach(room, id),
+            12..20 if !is_owner && takes_callers => return self.draw_call(room),
             0..25 if is_owner => self.draw_setting(room, id),
             0..8 => self.draw_override(room, id),
             8..12 => self.draw_maintenance(room, id),
@@ -178,7 +181,7 @@ impl World {
             0 => "absence".to_owned(),
             1 => format!("absence|of|{}", names.join("|")),
             2 => format!("absence|preview|{from}|1h"),
-            3 => "schedule".to_owned(),
+            3 => self.pick(&["schedule", "schedule|rooms"]).to_owned(),
             4 => format!("schedule|{room}"),
             _ => format!("schedule|{room}|past|1970-01-01|2099-01-01"),
         };
@@ -239,7 +242,8 @@ impl World {
             }
             16 | 17 => format!("set|{room}|hours|{}", self.pick(&HOURS)),
             18 | 19 => self.draw_maintenance(room, id),
-            0..5 => format!("set|{room}|rotation|{names}"),
+            0 => format!("set|{room}|rotation|{names}|1d mon-fri|{}", self.pick(&STARTS)),
+            1..5 => format!("set|{room}|rotation|{names}"),
             5..10 => {
                 let start = STARTS[self.rng.usize(..STARTS.len())];
                 format!("set|{room}|rotation|{names}|{}|{start}", self.draw_duration(9))
@@ -249,6 +253,27 @@ impl World {
             12 => format!("set|{room}|ack_timeout|0"),
             _ => format!("set|{room}|ack_timeout|{}", self.draw_duration(4)),
         }
+    }
+
+    /// Returns a change of whom a room pages besides its rotation, or of who may page it.
+    fn draw_reach(&mut self, room: &str, id: u64) -> String {
+        let mut targets = self.draw_names(id);
+        targets.extend(ROOMS.iter().filter(|other| **other != room).map(|other| (*other).to_owned()));
+        self.rng.shuffle(&mut targets);
+        targets.truncate(self.rng.usize(1..=5));
+        match self.rng.u8(..12) {
+            0 => format!("set|{room}|then|"),
+            1 => format!("set|{room}|callers|members"),
+            2..6 => format!("set|{room}|callers|anyone"),
+            _ => format!("set|{room}|then|{}|{}", self.pick(&["1", "1", "2"]), targets.join(",")),
+        }
+    }
+
+    /// Returns the lines with which a member becomes a caller for one page.
+    fn draw_call(&mut self, room: &str) -> Vec<String> {
+        self.sessions += 1;
+        let page = format!("trigger|{room}|||x{}", self.sessions);
+        vec![format!("leave|{room}"), "oncall".to_owned(), format!("oncall|{room}"), page, format!("join|{room}")]
     }
 
     fn draw_maintenance(&mut self, room: &str, id: u64) -> String {

@@ -165,3 +165,29 @@ fn an_override_without_a_start_begins_now_and_needs_no_rotation() {
     team.expect_event("triggered|alerts", &id);
     team.expect_event("paged|dave", &id);
 }
+
+#[test]
+fn a_lead_and_a_manager_follow_the_person_on_call_on_working_days() {
+    let mut team = Team::new(&["rotation|anna,bob|1d mon-fri|2055-01-04T09:00[Europe/Berlin]"]);
+    team.add_account(shared_cluster(), "erin").expect("join|#dev", "ok|join|#dev|1");
+    let lines = ["join|#dev|carol", "set|#dev|rotation|carol,erin|1w|2055-01-04T12:00[UTC]"];
+    team.by("erin").request_all(lines.map(str::to_owned));
+    team.set("then|1|#dev,dave");
+    team.set("hours|mon-fri 9-17[UTC]");
+    team.assert_order("2055-01-07T12:00:00Z", "bob,carol,dave,anna", "2055-01-08T08:00:00.000Z");
+    team.assert_order("2055-01-10", "anna,carol,dave,bob", "2055-01-11T08:00:00.000Z");
+    team.assert_order("2055-01-11T09:00:00Z", "bob,carol,dave,anna", "2055-01-11T12:00:00.000Z");
+    team.assert_order("2055-01-11T12:00:00Z", "bob,dave,anna", "2055-01-12T08:00:00.000Z");
+    let reply = team.by("bob").request("oncall|#ops");
+    for line in [
+        "rotation|anna,bob|1d mon-fri|2055-01-04T09:00[Europe/Berlin]|5m|1h",
+        "then|1|#dev,dave",
+        "skipped|#dev|erin|no_member",
+    ] {
+        assert!(reply.iter().any(|shown| shown == line), "{line} is not in {reply:#?}");
+    }
+    let duties = team.by("bob").request("schedule|#ops");
+    assert_lines(&duties[..2], &["duty|anna|carol|*|2055-01-05T08:00:00.000Z", "held|*|*"]);
+    assert_lines(&team.by("carol").request("schedule")[..1], &["own_duty|#ops|backup|*|*"]);
+    assert_lines(&team.by("erin").request("schedule|rooms"), &["paging_room|#dev", "ok|schedule||1"]);
+}

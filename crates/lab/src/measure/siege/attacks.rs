@@ -173,6 +173,8 @@ pub const ATTACKS: &[Attack] = &[
     beside_pages("shifts", oncall_week::shifts),
     beside_pages("handoffs", oncall_week::handoffs),
     beside_pages("schedules", oncall_week::schedules),
+    beside_pages("targets", oncall_week::targets),
+    beside_pages("callers", oncall_week::callers),
     beside_pages("absences", oncall_week::absences),
     beside_pages("holds", oncall_week::holds),
     beside_pages("answers", oncall_week::answers),

@@ -9,8 +9,8 @@ use super::verdict::{Verdict, cluster_findings};
 use super::{Cx, Pager, Tag, now};
 use crate::paging::finding::Finding;
 use crate::paging::holds::{hold_at, next_change};
-use crate::paging::rotation::Rotation;
-use crate::paging::schedule_changes::{find_news, personalise};
+use crate::paging::order::Order;
+use crate::paging::schedule_changes::{find_news, personalise, warn_of_skips};
 use crate::replica::fair_use::user::User;
 use crate::replica::tasks::{Consistency, TaskReply};
 use crate::time_zones::{find_zone, signed};
@@ -33,7 +33,7 @@ struct Review {
 impl Pager {
     /// Logs a handoff, or the start or end of a hold, and removes the held incidents from `work`.
     pub(super) fn review_duty(&mut self, cx: &mut Cx<'_>, room: AccountId, work: &mut DueWork) {
-        let news = |at| find_news(&work.schedule, work.announced.as_ref(), at);
+        let news = |at| warn_of_skips(find_news(&work.schedule, work.announced.as_ref(), at), work);
         let Review { mut records, held_by, next } =
             review(&work.schedule, news, || ways_to_page(cx, &work.room), now(cx));
         if let Some(reason) = held_by {
@@ -155,7 +155,7 @@ fn review(
 ) -> Review {
     let duty = &schedule.duty;
     let at = duty.time_at(now);
-    let rotation = Rotation::new(schedule);
+    let whole = Order::new(schedule);
     let mut records = Vec::new();
     let hold = hold_at(duty, at);
     let planned = duty.planned.first().map(|planned| planned.since);
@@ -166,14 +166,14 @@ fn review(
     } else if hold != duty.hold {
         records.push(LeaderRecord::Hold(duty.hold_version, hold));
     }
-    let order = rotation.order(at);
+    let order = whole.at(at);
     let account = order.first().copied();
     // The first entry for a schedule from before format 16 is silent, so it must not wait for a real handoff.
-    let lacks_first_entry = duty.handoff_version == 0 && rotation.next_change(at).is_some();
+    let lacks_first_entry = duty.handoff_version == 0 && whole.next_change(at).is_some();
     let has_news = duty.announced.version != duty.handoff_version || duty.announced.backup != order.get(1).copied();
     let is_handoff = account != duty.on_call || lacks_first_entry;
     if is_handoff || has_news {
-        let successor = rotation.periods(at).take(PERIODS_MAX).find(|period| period.account != account);
+        let successor = whole.own.periods(at).take(PERIODS_MAX).find(|period| period.account != account);
         records.push(LeaderRecord::Handoff(Handoff {
             version: duty.handoff_version,
             account,
@@ -184,8 +184,7 @@ fn review(
         }));
     }
     let hold_changes = hold.map(|hold| hold.until).or_else(|| next_change(duty.hours.as_ref()?, at));
-    let next =
-        rotation.next_change(at).into_iter().chain(hold_changes).chain(planned.filter(|since| *since > at)).min();
+    let next = whole.next_change(at).into_iter().chain(hold_changes).chain(planned.filter(|since| *since > at)).min();
     // The entry that ends a hold restarts the held incidents, so they wait for it.
     let reasons = hold.iter().chain(&duty.hold).map(|hold| hold.reason).chain(due.map(|_| HoldReason::Maintenance));
     Review { records, held_by: reasons.min_by_key(|reason| *reason == HoldReason::Hours), next }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chat::{AccountId, DueWork, Incident, LeaderRecord, Millis, PageReport, PageResult, Step};
 
-use crate::paging::rotation::Rotation;
+use crate::paging::order::Order;
 
 /// A timer that starts further in the future than this many milliseconds shows that the clocks were set back.
 pub(super) const CLOCK_TOLERANCE_MILLIS: u64 = 500;
@@ -25,7 +25,7 @@ pub(super) struct Plan {
 impl Plan {
     /// Plans the work of a room, except for the steps in `begun`, whose pages are on their way.
     pub fn new(room: AccountId, work: &DueWork, begun: &BTreeSet<Step>, is_listed: bool, now: Millis) -> Self {
-        let order = Rotation::new(&work.schedule).order_with_fallback(work.schedule.duty.time_at(now), Some(room));
+        let order = Order::new(&work.schedule).with_fallback(work.schedule.duty.time_at(now), Some(room));
         let mut plan = Self::default();
         let mut expired = Vec::new();
         let mut rerouted = Vec::new();

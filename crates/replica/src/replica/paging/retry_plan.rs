@@ -11,7 +11,7 @@ use chat::{
 use super::channels::PUSHOVER_PAUSE;
 use super::context::Cx;
 use super::page::PageId;
-use crate::paging::rotation::Rotation;
+use crate::paging::order::Order;
 use crate::wire::paging::PageRequest;
 
 /// The seconds before each retry. They stay short for 45 seconds, and start over when a probe finds that the service is back.
@@ -97,7 +97,7 @@ impl Retries {
     /// Chooses whom to page. `stalled` are the pages that have failed at this service, and still wait for another channel.
     pub fn plan(&mut self, room: AccountId, unreached: &Unreached, stalled: Vec<PageRequest>, now: Millis) -> Pass {
         let schedule = &unreached.schedule;
-        let order = Rotation::new(schedule).order(schedule.duty.time_at(now));
+        let order = Order::new(schedule).at(schedule.duty.time_at(now));
         let mut pass = Pass {
             escalate: Duration::from_millis(schedule.paging.escalate.millis()),
             members: u8::try_from(unreached.everyone.len()).expect("`@all` pages at most 100 members"),

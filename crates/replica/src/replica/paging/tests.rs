@@ -60,6 +60,8 @@ fn work(members: u64, rotation: &[u64], incidents: Vec<Incident>) -> DueWork {
         unforwarded: None,
         untold: None,
         announced: None,
+        new_skips: Vec::new(),
+        owner: None,
         missed: Vec::new(),
         next_due: None,
         latest_start: None,

@@ -11,7 +11,8 @@ use chat::{
 };
 
 use crate::paging::finding::{Finding, Level};
-use crate::paging::rotation::Rotation;
+use crate::paging::order::Order;
+use crate::paging::skips;
 use crate::replica::cluster::paging_health::PagingHealth;
 use crate::replica::context::Context;
 use crate::wire::paging::Channel;
@@ -100,8 +101,8 @@ impl Verdict {
 
 impl Judge<'_> {
     fn examine(&self, verdict: &mut Verdict, team: &Team, problems: &[PagingProblem]) {
-        let (rotation, at) = (Rotation::new(&team.schedule), team.schedule.duty.time_at(self.now));
-        let (order, soon) = (rotation.order_with_fallback(at, Some(team.room)), rotation.on_duty_soon(at));
+        let (whole, at) = (Order::new(&team.schedule), team.schedule.duty.time_at(self.now));
+        let (order, soon) = (whole.with_fallback(at, Some(team.room)), whole.on_duty_soon(at));
         let is_paged = |account: &AccountId| order.is_empty() || order.contains(account) || order.contains(&team.room);
         let mut on_duty = Vec::from_iter(team.people.iter().map(|(account, person)| (*account, person)));
         on_duty.retain(|(account, _)| is_paged(account) || soon.contains(account));
@@ -117,6 +118,9 @@ impl Judge<'_> {
             verdict.add(Level::Problem, "it has nobody to page", "add people to the room, and set up a rotation");
         } else {
             self.examine_phones(verdict, &on_duty, can_page);
+        }
+        for (cause, remedy) in skips::describe(&team.schedule, &team.schedule.skips(at)) {
+            verdict.add(Level::Warning, &cause, remedy);
         }
         verdict
             .private

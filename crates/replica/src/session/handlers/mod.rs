@@ -8,6 +8,7 @@
 //! `delete`, and an `ack` of many messages.
 
 pub(super) mod activity;
+mod callers;
 pub(super) mod changes;
 pub(super) mod codes;
 pub(super) mod company;

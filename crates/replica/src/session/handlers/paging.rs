@@ -1,17 +1,19 @@
 //! Handlers for the on-call requests that only read: `oncall`, `incidents`, the list of job heartbeats, and the calendar.
 
-use std::collections::BTreeMap;
-
 use bytes::BytesMut;
 use chat::limits::SHIFTS_MAX;
 use chat::{
-    AccountId, DataLine, HoursFor, IncidentScope, MessageId, Millis, Name, OkLine, Reply, Schedule, Shifts, reads,
+    AccountId, Callers, DataLine, ErrCode, HoursFor, IncidentScope, MessageId, Millis, Name, OkLine, OnCallDetails,
+    Reply, Schedule, Shifts, Skip, TargetKind, reads,
 };
 
+use super::callers;
 use super::context::{HandlerContext, HandlerResult};
 use crate::paging::holds;
+use crate::paging::order::Order;
 use crate::paging::rotation::{Period, Rotation};
-use crate::paging::schedule_changes::HORIZON_MILLIS;
+use crate::paging::schedule_changes::{HORIZON_MILLIS, name_in};
+use crate::session::messages::SessionOp;
 
 /// Handles `oncall`: prints a room's settings, and its on-call order at the time `at`, or now.
 pub async fn oncall(ctx: HandlerContext, account: AccountId, room: Name, at: Option<Millis>) -> HandlerResult {
@@ -20,33 +22,50 @@ pub async fn oncall(ctx: HandlerContext, account: AccountId, room: Name, at: Opt
         Some(at) => at,
         None => ctx.now().await?,
     };
-    let (schedule, subscriptions) = read_schedule(&ctx, account, &room).await?;
-    let at = if is_now { schedule.duty.time_at(at) } else { at };
-    let next = Rotation::new(&schedule).next_change(at);
-    let lines = oncall_lines(&schedule, &subscriptions, at);
-    drop((schedule, subscriptions));
+    ctx.needs_login();
+    // Messages may have filled the output while the time was requested.
+    ctx.room().await?;
+    let details = match ctx.try_read(SessionOp::Read, reads::ReadSchedule { account, room: room.clone() }).await? {
+        Ok(details) => details,
+        Err(ErrCode::NotAMember) if is_now => return Box::pin(callers::person_on_call(ctx, room, at)).await,
+        Err(code) => return Err(Reply::err(code)),
+    };
+    let at = if is_now { details.schedule.duty.time_at(at) } else { at };
+    let (lines, next_change) = oncall_lines(&details, at);
+    drop(details);
     ctx.print_in_pieces(lines.into()).await?;
-    Ok(ctx.done(OkLine::OnCall { room: room.as_str(), next_change: next }))
+    Ok(ctx.done(OkLine::OnCall { room: room.as_str(), next_change }))
 }
 
-fn oncall_lines(schedule: &Schedule, subscriptions: &BTreeMap<AccountId, usize>, at: Millis) -> BytesMut {
-    let paging = &schedule.paging;
-    let name = |account: &AccountId| name_in(schedule, *account);
+/// Returns the lines, and the next time at which the order can change.
+fn oncall_lines(details: &OnCallDetails, at: Millis) -> (BytesMut, Option<Millis>) {
+    let OnCallDetails { schedule, subscriptions, takes_callers } = details;
+    let name = |account: AccountId| name_in(schedule, account);
     let mut lines = BytesMut::new();
     write_rotation(schedule, &mut lines);
-    for one in paging.overrides.iter().filter(|one| one.until > at) {
-        DataLine::Override { name: name(&one.account), from: one.from, until: one.until }.write(&mut lines);
+    if !schedule.targets.list.is_empty() {
+        // Another account or room may have taken the name of a deleted one.
+        let existing = schedule.targets.list.iter().filter(|target| target.kind != TargetKind::Gone);
+        let targets = existing.map(|target| name(target.id)).collect();
+        DataLine::Then { after: schedule.targets.after as u64, targets }.write(&mut lines);
     }
-    for account in Rotation::new(schedule).order(at) {
+    for one in schedule.paging.overrides.iter().filter(|one| one.until > at) {
+        DataLine::Override { name: name(one.account), from: one.from, until: one.until }.write(&mut lines);
+    }
+    let order = Order::new(schedule);
+    for account in order.at(at) {
         let subscriptions = subscriptions.get(&account).map_or(0, |count| *count as u64);
-        DataLine::OnCall { name: name(&account), subscriptions }.write(&mut lines);
+        DataLine::OnCall { name: name(account), subscriptions }.write(&mut lines);
+    }
+    for Skip { target, person, cause } in schedule.skips(at) {
+        DataLine::Skipped { target: name(target), name: person.map_or("", name), cause: cause.as_str() }
+            .write(&mut lines);
+    }
+    if *takes_callers {
+        DataLine::Callers { who: Callers::Anyone.as_str() }.write(&mut lines);
     }
     write_holds(schedule, at, &mut lines);
-    lines
-}
-
-pub(super) fn name_in(schedule: &Schedule, account: AccountId) -> &str {
-    schedule.names.get(&account).map_or("", Name::as_str)
+    (lines, order.next_change(at))
 }
 
 pub(super) fn write_rotation(schedule: &Schedule, lines: &mut BytesMut) {
@@ -78,9 +97,9 @@ fn write_holds(schedule: &Schedule, at: Millis, lines: &mut BytesMut) {
 /// ones. The name is empty while nobody is on call.
 pub async fn calendar(ctx: HandlerContext, account: AccountId, room: Name) -> HandlerResult {
     let now = ctx.now().await?;
-    let (schedule, _) = read_schedule(&ctx, account, &room).await?;
-    let (lines, count) = calendar_lines(&schedule, now);
-    drop(schedule);
+    ctx.needs_login();
+    ctx.room().await?;
+    let (lines, count) = calendar_lines(&ctx.read(reads::ReadSchedule { account, room }).await?.schedule, now);
     ctx.print_in_pieces(lines.into()).await?;
     Ok(ctx.done(OkLine::Calendar { count }))
 }
@@ -156,16 +175,4 @@ pub async fn job_heartbeats(ctx: HandlerContext, account: AccountId, room: Name)
     }
     ctx.print_in_pieces(lines.into()).await?;
     Ok(ctx.done(OkLine::Heartbeat { room: room.as_str(), jobs: count as u64 }))
-}
-
-/// Reads a room's schedule, and the number of Web Push subscriptions of its accounts.
-pub(super) async fn read_schedule(
-    ctx: &HandlerContext,
-    account: AccountId,
-    room: &Name,
-) -> Result<(Box<Schedule>, BTreeMap<AccountId, usize>), Reply<'static>> {
-    ctx.needs_login();
-    // Messages may have filled the output while the time was requested.
-    ctx.room().await?;
-    ctx.read(reads::ReadSchedule { account, room: room.clone() }).await
 }

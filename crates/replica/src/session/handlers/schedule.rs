@@ -11,14 +11,15 @@ use chat::{
     Read, Refusal, Reply, Schedule, ScheduleChange, ScheduleRequest, reads,
 };
 
+use super::callers::callable_rooms;
 use super::changes::attempt;
 use super::context::{HandlerContext, HandlerResult};
 use super::integrations::hash;
-use super::operations::unexpected_answer;
-use super::paging::{name_in, read_schedule};
+use super::operations::{unexpected_answer, written};
 use crate::paging::holds;
-use crate::paging::rotation::{Rotation, Stretch};
-use crate::paging::schedule_changes::{HORIZON_MILLIS, STEPS_MAX};
+use crate::paging::order::Order;
+use crate::paging::rotation::Stretch;
+use crate::paging::schedule_changes::{HORIZON_MILLIS, STEPS_MAX, name_in};
 use crate::session::messages::SessionOp;
 
 /// A list that covers all of an account's rooms takes no further room once it has this many lines.
@@ -42,6 +43,8 @@ pub async fn schedule(ctx: HandlerContext, me: Principal, request: Box<ScheduleR
             Box::pin(past(ctx, me.id, room, period.start..period.end.min(now))).await
         }
         ScheduleRequest::NewKey => Box::pin(create_key(ctx, me)).await,
+        ScheduleRequest::PagingRooms => Box::pin(paging_rooms(ctx, me.id)).await,
+        ScheduleRequest::Callable => Box::pin(callable_rooms(ctx, now)).await,
     }
 }
 
@@ -79,9 +82,18 @@ fn write_absence(name: &str, Absence { id, from, until }: Absence, lines: &mut B
 }
 
 async fn room_duties(ctx: HandlerContext, account: AccountId, room: Name, now: Millis) -> HandlerResult {
-    let (lines, count) = duty_lines(&read_schedule(&ctx, account, &room).await?.0, now);
+    let (lines, count) = duty_lines(&*ask(&ctx, reads::ReadDuties { account, room: room.clone() }).await?, now);
     ctx.print_in_pieces(lines.into()).await?;
     Ok(ctx.done(OkLine::Schedule { room: room.as_str(), count }))
+}
+
+async fn paging_rooms(ctx: HandlerContext, account: AccountId) -> HandlerResult {
+    let rooms = ask(&ctx, reads::ListOwnPagingRooms { account }).await?;
+    let count = rooms.len() as u64;
+    let lines = written(rooms.iter().map(|room| DataLine::PagingRoom { room: room.as_str() }));
+    drop(rooms);
+    ctx.print_in_pieces(lines.into()).await?;
+    Ok(ctx.done(OkLine::Schedule { room: "", count }))
 }
 
 async fn list_entries(ctx: HandlerContext, query: reads::ReadEntries) -> HandlerResult {
@@ -95,7 +107,7 @@ async fn list_entries(ctx: HandlerContext, query: reads::ReadEntries) -> Handler
 fn coming_stretches(schedule: &Schedule, now: Millis) -> Vec<Stretch> {
     let now = schedule.duty.time_at(now);
     let begins_in_time = |stretch: &Stretch| stretch.from.0.saturating_sub(now.0) <= HORIZON_MILLIS;
-    Rotation::new(schedule).stretches(now).take(SHIFTS_MAX).take_while(begins_in_time).collect()
+    Order::new(schedule).stretches(now).take(SHIFTS_MAX).take_while(begins_in_time).collect()
 }
 
 /// Returns the lines of `schedule|#room`, and the number of duties in them.
@@ -183,12 +195,12 @@ async fn preview(ctx: HandlerContext, me: Principal, name: Option<Name>, period:
 fn cover_lines(schedule: &Schedule, room: &Name, account: AccountId, absence: Absence) -> (BytesMut, u64) {
     let mut absent = schedule.clone();
     absent.absences.entry(account).or_default().push(absence);
-    let [before, absent] = [schedule, &absent].map(Rotation::new);
+    let [before, absent] = [schedule, &absent].map(Order::new);
     let stretches = before.stretches(absence.from).take(STEPS_MAX).take_while(|stretch| stretch.from < absence.until);
     let covers = Vec::from_iter(stretches.filter(|stretch| stretch.on_call == Some(account)).map(|stretch| {
         let from = stretch.from.max(absence.from);
         let until = stretch.until.map_or(absence.until, |until| until.min(absence.until));
-        (absent.on_call(from).unwrap_or(account), from..until)
+        (absent.own.on_call(from).unwrap_or(account), from..until)
     }));
     let mut lines = BytesMut::new();
     let mut count = 0;

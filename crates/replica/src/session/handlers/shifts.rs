@@ -4,8 +4,9 @@ use bytes::BytesMut;
 use chat::{AccountId, DataLine, Millis, OkLine, Schedule, ShiftsRequest, reads};
 
 use super::context::{HandlerContext, HandlerResult};
-use super::paging::{name_in, write_rotation, write_shift};
+use super::paging::{write_rotation, write_shift};
 use crate::paging::rotation::Rotation;
+use crate::paging::schedule_changes::name_in;
 
 pub async fn shifts(ctx: HandlerContext, account: AccountId, request: Box<ShiftsRequest>) -> HandlerResult {
     let now = ctx.now().await?;

@@ -22,7 +22,7 @@ impl Model {
         let roster = self.paging.roster(room);
         let is_member = !self.rooms.has_ended(room) && self.rooms.member_ids(room).any(|member| member == account);
         let has_override = roster.overrides.iter().any(|one| one.account == account && one.until > entry.time);
-        is_member && (roster.rotation.contains(&account) || has_override)
+        is_member && (roster.rotation.contains(&account) || has_override || roster.has_target(account))
     }
 
     /// Returns the account for which `author` may add an absence.
@@ -34,7 +34,10 @@ impl Model {
             return Err("FORBIDDEN");
         }
         let account = self.living_account(name)?;
-        let is_scheduled = self.paging.rosters.keys().any(|room| self.is_scheduled(entry, *room, account));
+        let is_scheduled = self.paging.rosters.keys().any(|room| {
+            let is_member = || self.rooms.member_ids(*room).any(|member| member == account);
+            self.is_scheduled(entry, *room, account) || self.people_of_targets(*room).contains(&account) && is_member()
+        });
         if is_scheduled { Ok(account) } else { Err("NOT_A_MEMBER") }
     }
 
@@ -72,6 +75,8 @@ impl Model {
                 self.count("absences");
             }
             if is_member && roster.accounts().any(|account| account == me) {
+                self.review(entry, room);
+            } else if is_member && self.people_of_targets(room).contains(&me) {
                 self.duty_mut(entry, room).handoff_version = entry.id;
             }
             self.store_roster(entry, room, roster);

@@ -19,6 +19,10 @@ fn year_of(time: u64) -> u64 {
     1970 + (time / DAY * 4 + 2) / 1_461
 }
 
+pub fn is_weekend(local: u64) -> bool {
+    ["sat", "sun"].contains(&WEEKDAYS[(local / DAY % 7) as usize])
+}
+
 /// Prints a time as replies do.
 pub fn format_time(time: u64) -> String {
     let year = year_of(time);

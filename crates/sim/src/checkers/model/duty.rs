@@ -152,26 +152,32 @@ impl Model {
                 roster.overrides.insert(at.min(roster.overrides.len()), one.clone());
             }
         }
-        roster.orders(times, &self.rooms.available_throughout(room, NEVER - 1, NEVER), None)
+        let members = self.rooms.available_throughout(room, NEVER - 1, NEVER);
+        let mut orders = roster.orders(times, &members, None);
+        roster.targets.clone_from(&self.paging.roster_at(room, since).targets);
+        orders.extend(roster.orders(times, &members, None));
+        orders
     }
 
     pub(super) fn announce_schedule(&mut self, entry: Applying, room: u64, me: u64, deed: &str) {
         self.tell_of_change(entry, room, format!("{} {deed}.", self.name_of(me)));
-        self.duty_mut(entry, room).handoff_version = entry.id;
+        self.review(entry, room);
     }
 
     /// Notes the scheduled accounts whose availability an entry has changed, and the steps that are held from now on.
     pub(super) fn review_duties(&mut self, entry: Applying) {
         for room in Vec::from_iter(self.paging.rosters.keys().copied()) {
             if self.paging.roster(room).accounts().any(|account| self.rooms.has_changed(room, account, entry.id)) {
-                self.duty_mut(entry, room).handoff_version = entry.id;
+                self.review(entry, room);
             }
+            self.update_targets(entry, room);
             for id in self.held_incidents(room) {
                 if let Some(step) = self.incident_mut(id).awaited_step() {
                     step.held = step.held.min(entry.id);
                 }
             }
         }
+        self.report_held_calls(entry);
     }
 
     fn is_cluster_report(&self, incident: &Incident) -> bool {

@@ -279,6 +279,9 @@ pub struct Incidents {
     pub(super) cluster_reports: BTreeMap<u64, u64>,
     /// For each unfinished acknowledgement of a whole room, by room and account: its count so far, and the time of its last entry.
     pub(super) room_acknowledgements: BTreeMap<(u64, u64), (u64, u64)>,
+    /// The incidents of callers, and the times of each caller's last ones.
+    pub(super) calls: BTreeMap<u64, super::calls::Call>,
+    pub(super) recent_calls: BTreeMap<u64, Vec<u64>>,
     /// The listed rooms whose last page has failed.
     pub(super) failed_rooms: BTreeSet<u64>,
     /// The problems, by the id from which they apply.

@@ -97,7 +97,8 @@ impl Model {
         let name = self.name_of(account).to_owned();
         let roster = self.paging.roster(room);
         let is_scheduled = roster.rotation.contains(&account)
-            || roster.overrides.iter().any(|one| one.account == account && one.until > entry.time);
+            || roster.overrides.iter().any(|one| one.account == account && one.until > entry.time)
+            || roster.has_target(account) && !matches!(loss, Loss::Membership | Loss::Access);
         let for_person = match loss {
             Loss::Membership => Some("has left the room, and is skipped in the on-call order"),
             Loss::Access => Some("is suspended, and is skipped in the on-call order"),

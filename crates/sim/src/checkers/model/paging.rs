@@ -145,6 +145,8 @@ impl Model {
         match fields[1..] {
             ["hours", hours] => return Ok(self.set_hours(entry, me, room, hours)),
             ["hours_for", word] => return Ok(self.set_hours_for(entry, me, room, word == "warnings")),
+            ["then", ref value @ ..] => return self.set_targets(entry, me, room, value),
+            ["callers", who] => return Ok(self.set_callers(entry, me, room, who == "anyone")),
             ["escalate", duration] => roster.escalate = parse_duration(duration),
             ["ack_timeout", duration] => roster.ack_timeout = parse_duration(duration),
             ["rotation", names, ref shifts @ ..] => {
@@ -156,6 +158,7 @@ impl Model {
                     let names = names.replace(' ', ", ");
                     let deed = match shifts {
                         _ if names.is_empty() => "removed the rotation".to_owned(),
+                        ["1d mon-fri", _] => "set the rotation to shifts of 1 day, which begin on mon-fri".to_owned(),
                         [length, _] => {
                             format!("set the rotation to shifts of {}", in_words(length))
                         }
@@ -247,7 +250,7 @@ impl Model {
     }
 
     /// Opens an incident with the room, the sender, the alert and the named account of `origin`.
-    fn open_incident(&mut self, entry: Applying, origin: Incident, text: &str) {
+    pub(super) fn open_incident(&mut self, entry: Applying, origin: Incident, text: &str) {
         self.rooms.is_archived.remove(&origin.room);
         self.post_alert(entry, origin.sender, origin.room, text);
         self.record_event(entry, "triggered", origin.sender, entry.id);
@@ -319,6 +322,7 @@ impl Model {
         incident.last_acknowledged = entry.id;
         incident.acknowledgement = Some(Acknowledgement { by: me, since: entry.id, stamp: entry.time, duration });
         self.record_event(entry, "acknowledged", me, id);
+        self.report_answer(id, &format!("{} has acknowledged it", self.name_of(me)));
         self.record_answer(id);
         self.count("acknowledgements");
         self.limit_acknowledgement(entry, id, seen);
@@ -345,6 +349,7 @@ impl Model {
 
     pub(super) fn resolve(&mut self, entry: Applying, by: u64, id: u64) {
         self.record_event(entry, "resolved", by, id);
+        self.report_answer(id, &format!("{} has resolved it", self.name_of(by)));
         if let Incident { room, has_expired: true, .. } = self.paging.incidents[&id] {
             self.deliveries.insert(self.deliveries.partition_point(|delivery| delivery.0 < id), (id, room, id, id));
         }
@@ -374,6 +379,7 @@ impl Model {
             self.paging.incidents.values().filter(is_removed).map(|one| (one.id, one.sender)).collect();
         for (id, sender) in removed {
             if self.rooms.was_erased(id) {
+                self.report_answer(id, "it was removed");
                 self.resolve(entry, by.unwrap_or(sender), id);
                 self.count("removed_messages");
             } else {

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
-use super::calendar::{DAY, HOUR, Zone, parse_local};
+use super::calendar::{DAY, HOUR, Zone, is_weekend, parse_local};
+use super::targets::{TargetRoster, TargetSetting};
 
 /// The default of `escalate`, in milliseconds.
 const ESCALATE_DEFAULT: u64 = 5 * 60 * 1_000;
@@ -26,6 +27,8 @@ pub struct Shifts {
     /// The length and the start, as they were typed.
     pub text: String,
     length: u64,
+    /// Whether the shifts begin only from Monday to Friday. The first one must do so too.
+    skips_weekends: bool,
     local_start: u64,
     zone: Zone,
 }
@@ -34,12 +37,18 @@ impl Shifts {
     /// Parses a length and a start, unless there are no fields.
     pub fn parse(fields: &[&str]) -> Option<Self> {
         let (local_start, zone) = parse_local(fields.get(1)?);
-        Some(Self { text: fields.join("|"), length: parse_duration(fields[0]), local_start, zone })
+        let length = fields[0].trim_end_matches(" mon-fri");
+        let skips_weekends = length != fields[0];
+        Some(Self { text: fields.join("|"), length: parse_duration(length), skips_weekends, local_start, zone })
     }
 
     /// Returns when the shift with this number begins. Shifts of whole days follow the local clock.
     pub fn start_of(&self, number: u64) -> u64 {
-        if self.length.is_multiple_of(DAY) {
+        if self.skips_weekends {
+            let days = (number / 5 * 7..).map(|later| self.local_start + later * DAY);
+            let day = days.filter(|day| !is_weekend(*day)).nth((number % 5) as usize);
+            self.zone.to_unix(day.expect("the days never end"))
+        } else if self.length.is_multiple_of(DAY) {
             self.zone.to_unix(self.local_start + number * self.length)
         } else {
             self.zone.to_unix(self.local_start) + number * self.length
@@ -49,12 +58,16 @@ impl Shifts {
     pub fn number_at(&self, time: u64) -> u64 {
         let slack = if self.length.is_multiple_of(DAY) { HOUR } else { 0 };
         let estimate = (time + slack).saturating_sub(self.start_of(0)) / self.length;
+        if self.skips_weekends {
+            let mut numbers = estimate.saturating_sub(1) / 7 * 5..;
+            return numbers.find(|number| self.start_of(number + 1) > time).expect("the shifts never end");
+        }
         estimate.saturating_sub(u64::from(self.start_of(estimate) > time))
     }
 }
 
 /// The on-call settings of a room. All times and durations are in milliseconds.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Roster {
     pub rotation: Vec<u64>,
     /// The shifts, unless the order is fixed.
@@ -66,6 +79,10 @@ pub struct Roster {
     pub escalate: u64,
     /// How long an acknowledgement lasts, or 0 if it never expires.
     pub ack_timeout: u64,
+    pub then: Option<TargetSetting>,
+    /// The schedules of the targets that can be used. A change of one is a change of this roster.
+    pub targets: Vec<TargetRoster>,
+    pub takes_callers: bool,
 }
 
 /// The settings of a new room.
@@ -76,6 +93,9 @@ pub static DEFAULT_ROSTER: Roster = Roster {
     absences: Vec::new(),
     escalate: ESCALATE_DEFAULT,
     ack_timeout: ACK_TIMEOUT_DEFAULT,
+    then: None,
+    targets: Vec::new(),
+    takes_callers: false,
 };
 
 impl Roster {
@@ -96,11 +116,12 @@ impl Roster {
 
     /// Returns the on-call order at a time.
     pub fn order_at(&self, time: u64, members: &[u64]) -> Vec<u64> {
-        self.paging_order_at(time, members, None)
+        let people = Vec::from_iter(self.targets.iter().map(|target| target.person_at(time)));
+        self.with_targets(&self.own_order_at(time, members, None), &people, members)
     }
 
-    /// `all` follows if the order has nothing but the overrides of absent people.
-    fn paging_order_at(&self, time: u64, members: &[u64], all: Option<u64>) -> Vec<u64> {
+    /// Returns the order without the targets. `all` follows if it has nothing but the overrides of absent people.
+    pub fn own_order_at(&self, time: u64, members: &[u64], all: Option<u64>) -> Vec<u64> {
         let mut order = self.rotation.clone();
         order.rotate_left(self.turn_at(time));
         order.retain(|account| members.contains(account));
@@ -134,8 +155,21 @@ impl Roster {
         self.absences.iter().filter(counts).flat_map(|one| [one.from, one.until]).collect()
     }
 
-    /// Returns every on-call order that is in force at one of these times.
+    /// Returns every on-call order that is in force at one of these times. The room and its targets may each go by another of them.
     pub fn orders(&self, times: &RangeInclusive<u64>, members: &[u64], all: Option<u64>) -> BTreeSet<Vec<u64>> {
+        let mut choices = vec![Vec::new()];
+        for target in &self.targets {
+            let people = BTreeSet::from_iter(target.roster.moments(times).map(|time| target.person_at(time)));
+            let extend =
+                |chosen: &Vec<_>| Vec::from_iter(people.iter().map(|person| [&chosen[..], &[*person]].concat()));
+            choices = choices.iter().flat_map(extend).collect();
+        }
+        let own = BTreeSet::from_iter(self.moments(times).map(|time| self.own_order_at(time, members, all)));
+        own.iter().flat_map(|own| choices.iter().map(|people| self.with_targets(own, people, members))).collect()
+    }
+
+    /// Returns a moment for each order that the room itself has at these times.
+    fn moments(&self, times: &RangeInclusive<u64>) -> impl Iterator<Item = u64> {
         let edges = self.overrides.iter().chain(&self.absences).flat_map(|one| [one.from, one.until]);
         let mut moments: Vec<u64> = edges.chain([*times.start()]).filter(|time| times.contains(time)).collect();
         if let Some(shifts) = &self.shifts {
@@ -145,11 +179,7 @@ impl Roster {
                 moments.extend((1..=self.rotation.len() as u64).map(|more| shifts.start_of(handoffs + more)));
             }
         }
-        moments
-            .into_iter()
-            .filter(|time| times.contains(time))
-            .map(|time| self.paging_order_at(time, members, all))
-            .collect()
+        moments.into_iter().filter(|time| times.contains(time))
     }
 }
 

@@ -69,6 +69,7 @@ impl Model {
         let room = self.room_of_member_at(me, name, now)?;
         let roster = self.paging.roster_at(room, now);
         let mut lines = vec![self.rotation_line(roster)];
+        lines.extend(roster.then.iter().map(|then| format!("then|{}|*", then.after)));
         for one in roster.overrides.iter().filter(|one| one.until > time) {
             lines.push(format!(
                 "override|{}|{}|{}",
@@ -85,6 +86,7 @@ impl Model {
                 self.tickets.subscriptions_at(account, now).len()
             ));
         }
+        lines.extend(roster.takes_callers.then(|| "callers|anyone".to_owned()));
         let duty = self.duty_at(room, now);
         let mut resumes = time;
         if let Some(maintenance) = duty.maintenance_at(time) {
@@ -108,10 +110,10 @@ impl Model {
                 format_time(resumes)
             ));
         }
-        lines.push(format!(
-            "ok|oncall|{name}|{}",
-            or_dash(changes_around(roster, &roster.absence_edges(&available), time).1)
-        ));
+        let targets = roster.targets.iter().filter(|one| one.available.iter().any(|person| available.contains(person)));
+        let rosters = targets.map(|target| (&target.roster, &target.available)).chain([(roster, &available)]);
+        let changes = rosters.filter_map(|(one, people)| changes_around(one, &one.absence_edges(people), time).1);
+        lines.push(format!("ok|oncall|{name}|{}", or_dash(changes.min())));
         Ok(lines)
     }
 }

@@ -22,6 +22,14 @@ pub struct Report {
 }
 
 impl Report {
+    /// Returns whether the person cannot have learnt of the page.
+    fn is_unnoticed(&self) -> bool {
+        match self.describe().0 {
+            "unreachable" => !self.is_online,
+            word => word == "failed",
+        }
+    }
+
     /// Parses `result|listed|online|order`, and the urgency if it follows.
     pub fn parse(fields: &[&str]) -> Self {
         Self {
@@ -165,6 +173,8 @@ impl Model {
         if passes_on {
             self.count("steps_after_a_failure");
         }
+        let escalate = self.paging.roster(self.paging.incidents[&id].room).escalate;
+        self.report_unreached(entry, id, if passes_on || !report.is_unnoticed() { escalate } else { 0 });
         if target != Target::Nobody {
             self.paging.events.push((entry.id, format!("paged|{}|{id}", self.paged_name(target))));
             advance_round(&mut self.incident_mut(id).round, target);
@@ -202,14 +212,10 @@ impl Model {
     /// Returns whether the next person is paged at once, because this page of the first round has failed.
     fn passes_on(&self, id: u64, target: Target, report: &Report) -> bool {
         let incident = &self.paging.incidents[&id];
-        let has_failed = match report.describe().0 {
-            "unreachable" => !report.is_online,
-            word => word == "failed",
-        };
         let mut round = BTreeSet::from_iter(incident.round.iter().copied());
         let is_first_round = round.insert(target) && incident.steps_in_a_row < round.len() as u64;
         let has_next = report.order.iter().any(|account| !round.contains(&Target::of(*account, incident.room)));
-        has_failed && is_first_round && has_next && incident.named.is_none()
+        report.is_unnoticed() && is_first_round && has_next && incident.named.is_none()
     }
 
     /// Counts a result towards the incident's failures and its alert's escalation. Returns when the wait for the next step begins.

@@ -198,3 +198,15 @@ fn everybody_follows_an_absent_persons_override_in_a_room_without_a_rotation() {
     world.await_events("paged", 3, MINUTE);
     assert_eq!(world.names_in_events("paged"), ["anna", "@all", "anna"]);
 }
+
+#[test]
+fn fridays_person_keeps_a_weekend_in_which_the_clocks_change() {
+    let mut world = start_before(11, "2027-03-29T07:00Z");
+    world.request("set|#ops|rotation|anna,bob,carol|1d mon-fri|2027-03-25T09:00[Europe/Berlin]");
+    world.request("shifts|#ops");
+    world.replace_leader();
+    assert_on_time(
+        world.await_notice("carol is now on call until 2027-03-30 07:00 UTC, taking over from bob", MINUTE),
+        MOMENT,
+    );
+}

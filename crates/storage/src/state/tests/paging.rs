@@ -188,6 +188,7 @@ fn compare_paging(model: &MapMachine, state: &StateStore) {
     }
     for room in &ROOMS[..2] {
         same(reads::ReadSchedule { account, room: name(room) }.into());
+        same(reads::ListOwnPagingRooms { account }.into());
         let before = chat::IncidentPosition { time: Millis(now(model).0 - 5_000), id: MessageId(0) };
         look_back(chat::LookBack::Resolved { room: name(room), from: Millis(before.time.0 - 70_000), before });
         same(reads::ListJobHeartbeats { account, room: name(room) }.into());

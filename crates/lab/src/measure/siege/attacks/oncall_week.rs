@@ -7,6 +7,8 @@ use super::oncall::{
     for_each, full_rotation, joins,
 };
 
+/// The most targets of a room.
+const TARGETS_MAX: usize = 5;
 const RESOLVED: &str = "incidents|#r0|resolved|2000-01-01|2100-01-01";
 
 /// Lists and previews the most shifts allowed, of the longest rotations with the most overrides.
@@ -38,6 +40,34 @@ pub fn schedules(context: &mut AttackContext) -> anyhow::Result<()> {
         pipelined("schedule|key"),
     ];
     flood_logged_in(context, 63, "login|eve", &chunks)
+}
+
+/// Gives the longest rotations the most targets, which are such rotations too. Reads their timelines, and changes the targets.
+pub fn targets(context: &mut AttackContext) -> anyhow::Result<()> {
+    create_full_rotations(context)?;
+    let set_targets = |room: usize, after| {
+        let names = Vec::from_iter((1..=TARGETS_MAX).map(|later| format!("#r{}", (room + later) % FULL_ROOMS)));
+        format!("set|#r{room}|then|{after}|{}", names.join(","))
+    };
+    context.prepare(["login|eve".to_owned()].into_iter().chain((0..FULL_ROOMS).map(|room| set_targets(room, 1))))?;
+    let chunks = [
+        pipelined("schedule|#r0\noncall|#r0\nschedule\nschedule|rooms"),
+        for_each(FULL_ROOMS, |room| format!("{}\n{}", set_targets(room, 2), set_targets(room, 1))),
+        pipelined("set|#r1|rotation|eve|1d mon-fri|2020-01-01T00:00[Europe/Berlin]\nset|#r1|rotation|eve"),
+    ];
+    flood_logged_in(context, 30, "login|eve", &chunks)
+}
+
+/// Lists the most rooms that take callers, and pages them as somebody who is no member.
+pub fn callers(context: &mut AttackContext) -> anyhow::Result<()> {
+    create_own_rotations(context)?;
+    let settings = (0..NOTICE_ROOMS).map(|room| format!("set|#r{room}|callers|anyone"));
+    context.prepare(["login|eve".to_owned()].into_iter().chain(settings).chain(["create|caller".to_owned()]))?;
+    let chunks = [
+        pipelined("oncall"),
+        for_each(NOTICE_ROOMS, |room| format!("oncall|#r{room}\ntrigger|#r{room}|||the shop is down")),
+    ];
+    flood_logged_in(context, 40, "login|caller", &chunks)
 }
 
 /// Adds short absences of an account that is on call in many rooms, each of which gets a notice about it.

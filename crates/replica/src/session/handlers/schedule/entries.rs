@@ -4,7 +4,7 @@ use bytes::BytesMut;
 use chat::{Absence, AccountId, DataLine, Millis, Override, ScheduleEntries};
 
 use crate::paging::rotation::Turns;
-use crate::session::handlers::paging::name_in;
+use crate::paging::schedule_changes::name_in;
 
 /// Returns the lines of the entries that have not ended, and their number.
 pub(super) fn entry_lines(ScheduleEntries { schedule, origins }: &ScheduleEntries, now: Millis) -> (BytesMut, u64) {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use chat::{Override, RoomPaging, Shifts};
+use chat::{Override, RoomPaging, Roster, Shifts, Target, TargetKind, Targets};
 use proptest::prelude::*;
 
 use super::*;
@@ -73,21 +73,30 @@ proptest! {
             prop::sample::select(&["8h", "1d", "1d mon-fri", "1w", "500m"][..]),
             prop::sample::select(&["Europe/Berlin", "Australia/Lord_Howe", "UTC"][..]),
         )),
-        entries in entries(),
+        own_entries in entries(),
         departed in prop::collection::btree_set(0..5_u64, 0..3),
+        after in 1..3_usize,
+        targets in prop::collection::vec((1..5_u64, 0..5_usize, prop::sample::select(&["1d", "1w"][..]), entries()), 0..3),
         minutes in prop::collection::vec(0..SPAN_HOURS * 60, 20),
     ) {
         let now = Millis::parse_typed(now).expect("a time");
         let room = Name::from_stored("#ops");
-        let schedule = build(now, rotation, shifts, &entries, &departed);
+        let schedule = build(now, rotation, shifts, &own_entries, &departed);
+        let list = targets.iter().map(|(people, turn, length, entries)| {
+            let Schedule { paging, available, absences, .. } = build(now, *people, Some((length, "Asia/Tokyo")), entries, &BTreeSet::new());
+            let RoomPaging { mut rotation, shifts, overrides, .. } = paging;
+            rotation.rotate_left(turn % *people as usize);
+            Target { id: AccountId(9), kind: TargetKind::Room, roster: Roster { rotation, shifts, overrides, available, absences } }
+        });
+        let with_targets = Schedule { targets: Targets { after, list: list.collect() }, ..schedule.clone() };
         let without_absences = Schedule { absences: [].into(), ..schedule.clone() };
-        let [timeline, room_feed] = [duty_lines(&schedule, now), calendar_lines(&schedule, now)].map(text);
-        let own_feeds = [0, 1, 2, 3, 4].map(|account| text(own_duty_lines(&schedule, &room, AccountId(account), now)));
-        let edges = coming_stretches(&schedule, now).into_iter().take(20).filter_map(|stretch| stretch.until);
+        let [timeline, room_feed] = [duty_lines(&with_targets, now), calendar_lines(&with_targets, now)].map(text);
+        let own_feeds = [0, 1, 2, 3, 4].map(|account| text(own_duty_lines(&with_targets, &room, AccountId(account), now)));
+        let edges = coming_stretches(&with_targets, now).into_iter().take(20).filter_map(|stretch| stretch.until);
         let moments = edges.flat_map(|edge| [Millis(edge.0 - 1), edge]).chain(minutes.iter().map(|minute| Millis(now.0 + minute * 60_000)));
         for at in moments.filter(|at| at.0 < now.0 + SPAN_HOURS * HOUR) {
             // This is what the pager calls for each step.
-            let order = Rotation::new(&schedule).order(at);
+            let order = Order::new(&with_targets).at(at);
             let name = |place: usize| order.get(place).map_or("", |account| NAMES[account.0 as usize]);
             let agrees = matches!(lines_at(&timeline, at)[..], [DataLine::Duty { on_call, backup, .. }] if [on_call, backup] == [name(0), name(1)]);
             prop_assert!(agrees, "{at} {order:?}\n{timeline}");
@@ -100,8 +109,13 @@ proptest! {
             }
 
             let is_absent = |account: &AccountId| schedule.absences.get(account).is_some_and(|all| all.iter().any(|one| one.includes(at)));
-            let plain = Rotation::new(&without_absences).order(at);
+            let own = Order::new(&schedule).at(at);
+            prop_assert_eq!(order.first(), own.first(), "a target is never the first");
+            prop_assert!(own.iter().all(|account| order.contains(account)), "a target removes nobody");
             prop_assert!(order.iter().all(|account| schedule.available.contains(account)));
+            prop_assert_eq!(order.len(), BTreeSet::from_iter(&order).len(), "nobody comes twice");
+
+            let (order, plain) = (own, Order::new(&without_absences).at(at));
             prop_assert!(plain.iter().all(|account| order.contains(account)), "an absence removes nobody");
             prop_assert!(order.iter().skip(1).map(is_absent).is_sorted(), "the absent come last");
             prop_assert!(order == plain || order.iter().any(is_absent), "no other shift moves");
@@ -122,7 +136,7 @@ proptest! {
         let absence = *after.absences[&AccountId(0)].last().expect("it was added");
         let preview = text(cover_lines(&before, &Name::from_stored("#ops"), AccountId(0), absence));
         for at in (0..hours).map(|hour| Millis(absence.from.0 + hour * HOUR)) {
-            let [was, is] = [&before, &after].map(|schedule| Rotation::new(schedule).order(at).first().copied());
+            let [was, is] = [&before, &after].map(|schedule| Order::new(schedule).at(at).first().copied());
             let expected = is.filter(|_| was == Some(AccountId(0))).map(|account| NAMES[account.0 as usize]);
             let shown = lines_at(&preview, at).into_iter().filter_map(|line| match line {
                 DataLine::Cover { name, .. } => Some(name),
