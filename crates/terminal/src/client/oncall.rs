@@ -1,7 +1,8 @@
 //! Describes the events and replies of on-call paging in words. This module is pure. Callers escape its lines for the terminal.
 
 use chat::{
-    Code, DataLine, EventDetail, HoldReason, MessageEvent, MessageId, Millis, OkLine, Severity, TriggerResult, Urgency,
+    Code, DataLine, EventDetail, HoldReason, MessageEvent, MessageId, Millis, OkLine, Severity, SkipCause,
+    TriggerResult, Urgency,
 };
 use plainsong_client::{AckExpiry, ChatEvent, Incident, IncidentDetails, Reply};
 use plainsong_server::text::LINE_SEPARATOR;
@@ -62,6 +63,15 @@ pub(super) fn describe_reply(reply: &Reply, formatter: &MessageFormatter) -> Opt
     let mut lines = Vec::new();
     let summary = match reply.final_line.ok_line()? {
         OkLine::OnCall { room, next_change } => return Some(describe_schedule(room, next_change, reply, local)),
+        OkLine::Callable { count: 0 } => "no room takes pages from people who are no members".to_owned(),
+        OkLine::Callable { .. } => {
+            for line in reply.data_lines() {
+                if let DataLine::Callable { room, on_call } = line {
+                    lines.push(format!("  {room}: {} is on call", if on_call.is_empty() { "nobody" } else { on_call }));
+                }
+            }
+            "/page #ROOM TEXT pages one of these rooms".to_owned()
+        }
         OkLine::Shifts { .. } => return Some(describe_shifts(reply, formatter)),
         OkLine::Schedule { count: 0, .. } => "you have no duties in the next 90 days".to_owned(),
         OkLine::Absences { count: 0 } => "no absences".to_owned(),
@@ -170,6 +180,7 @@ fn describe_duty(line: &DataLine<'_>, formatter: &MessageFormatter) -> Option<St
         DataLine::Absence { id, name, from, until } => (from, Some(until), format!("{name} is absent ({id})")),
         DataLine::Planned { by, from, until } => (from, Some(until), format!("maintenance, planned by {by}")),
         DataLine::Cover { room, name, from, until } => (from, Some(until), format!("{name} in {room}")),
+        DataLine::PagingRoom { room } => return Some(format!("  {room}")),
         DataLine::Pages { name, count } => return Some(format!("  {name}: {}", counted(count, "page"))),
         _ => return None,
     };
@@ -191,6 +202,25 @@ pub(super) fn describe_shifts(reply: &Reply, formatter: &MessageFormatter) -> Ve
     reply.data_lines().filter_map(describe).collect()
 }
 
+/// Returns whether `oncall|#room` was answered as it is for somebody who is no member.
+pub(super) fn is_for_caller(reply: &Reply) -> bool {
+    matches!(reply.final_line.ok_line(), Some(OkLine::OnCall { .. }))
+        && !reply.data_lines().any(|line| matches!(line, DataLine::Rotation { .. }))
+}
+
+fn describe_skip(target: &str, name: &str, cause: &str) -> String {
+    let why = match SkipCause::from_token(cause) {
+        Some(SkipCause::NoMember) if name.is_empty() => "it has people on call who are no members here".to_owned(),
+        Some(SkipCause::NoMember) => format!("{name} is no member; /add {name} changes that"),
+        Some(SkipCause::Suspended) => "suspended".to_owned(),
+        Some(SkipCause::Gone) => "deleted".to_owned(),
+        Some(SkipCause::Private) => "private, and has another owner".to_owned(),
+        Some(SkipCause::Empty) => "nobody is on call there".to_owned(),
+        None => cause.to_owned(),
+    };
+    format!("  skipped: {target} ({why})")
+}
+
 /// Formats the reply to `oncall`. `local` converts a time of the protocol to the user's time zone.
 fn describe_schedule(
     room: &str,
@@ -207,7 +237,7 @@ fn describe_schedule(
             DataLine::Rotation { names, shift, start, escalate, ack_timeout } => {
                 let names = names.join(", ");
                 details.push(match (names.as_str(), shift) {
-                    ("", _) => "  no rotation; the room's owner can set one in the web client".to_owned(),
+                    ("", _) => "  no rotation; the room's owner can set one with /rotation".to_owned(),
                     (_, "") => format!("  rotation: {names}, in a fixed order"),
                     _ => format!("  rotation: {names}, in shifts of {shift} from {start}"),
                 });
@@ -215,6 +245,12 @@ fn describe_schedule(
                     if ack_timeout == "0" { "never expires".to_owned() } else { format!("lasts {ack_timeout}") };
                 details.push(format!("  the next person is paged after {escalate}; an acknowledgement {expiry}"));
             }
+            DataLine::Then { after, targets } => {
+                let first = if after == 1 { "person".to_owned() } else { format!("{after} people") };
+                details.push(format!("  after the first {first}: {}", targets.join(", ")));
+            }
+            DataLine::Skipped { target, name, cause } => details.push(describe_skip(target, name, cause)),
+            DataLine::Callers { .. } => details.push("  anyone can page this room".to_owned()),
             DataLine::Override { name, from, until } => {
                 details.push(format!("  override: {name} from {} until {}", local(from), local(until)));
             }
@@ -232,7 +268,7 @@ fn describe_schedule(
             }
             DataLine::OnCall { name, subscriptions } => {
                 order.push(name);
-                if subscriptions == 0 {
+                if subscriptions == 0 && !is_for_caller(reply) {
                     without_push.push(name);
                 }
             }
@@ -290,6 +326,19 @@ mod tests {
         assert_eq!(shown(&data, "oncall|#ops|2027-01-13T06:00:00.000Z"), expected);
         let empty = shown(&["rotation||||5m|0"], "oncall|#ops|-");
         assert!(empty[0].starts_with("nobody is on call") && empty[2].ends_with("never expires"), "{empty:?}");
+    }
+
+    #[test]
+    fn targets_are_shown_with_their_skips_and_a_caller_sees_only_the_person() {
+        let data = ["rotation|anna|||5m|1h", "then|1|#leads,max", "skipped|#leads|lea|no_member", "callers|anyone"];
+        let expected = [
+            "  after the first person: #leads, max",
+            "  skipped: #leads (lea is no member; /add lea changes that)",
+            "  anyone can page this room",
+        ];
+        assert_eq!(shown(&data, "oncall|#ops|-")[3..], expected);
+        assert_eq!(shown(&["oncall|anna|0"], "oncall|#ops|-"), ["on call in #ops: anna"]);
+        assert_eq!(shown(&["callable|#ops|anna"], "oncall||1")[0], "  #ops: anna is on call");
     }
 
     #[test]

@@ -26,6 +26,8 @@ pub(super) enum OnCallRequest {
         account: Option<Name>,
         text: String,
     },
+    /// `/page` to a room of which the user is no member.
+    Call(String),
     Escalate(MessageId),
     /// `/incidents severity`.
     ListBySeverity,
@@ -47,7 +49,8 @@ fn split_word(text: &str) -> (&str, &str) {
 
 /// Puts the keywords among a command's arguments into lower case. Times and time zones keep their case.
 pub(super) fn fold_keywords(rest: &str) -> String {
-    const KEYWORDS: [&str; 7] = ["all", "flaps", "now", "off", "severity", "shift", "warnings"];
+    const KEYWORDS: [&str; 10] =
+        ["all", "anyone", "every", "flaps", "members", "now", "off", "severity", "shift", "warnings"];
     let words = rest
         .split(' ')
         .map(|word| KEYWORDS.into_iter().find(|keyword| keyword.eq_ignore_ascii_case(word)).unwrap_or(word));
@@ -238,7 +241,7 @@ impl Console {
         let is_unmatched = last.incidents_matched() == Some(0);
         let notice = match request {
             OnCallRequest::MissedPages => return self.report_missed_pages(reply),
-            OnCallRequest::Page { .. } if matches!(last.verdict(), Verdict::Err(_)) => {
+            OnCallRequest::Page { .. } | OnCallRequest::Call(_) if matches!(last.verdict(), Verdict::Err(_)) => {
                 format!("nobody was paged: {}", explain_refusal(&request, last))
             }
             _ if last.verdict() != Verdict::Ok => format!("error: {}", explain_refusal(&request, last)),
@@ -249,6 +252,9 @@ impl Console {
             OnCallRequest::Card | OnCallRequest::List => {
                 self.print_reply(reply);
                 return self.request_reach(reply, now);
+            }
+            OnCallRequest::Call(room) => {
+                format!("you paged {room}; @pager tells you who answers")
             }
             OnCallRequest::Page { room, text, .. } => {
                 let Some(triggered) = last.triggered() else { return self.print_reply(reply) };

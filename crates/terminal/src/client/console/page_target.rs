@@ -9,6 +9,7 @@ use plainsong_server::text::one_line;
 
 use super::oncall::{OnCallRequest, leading_room};
 use super::{Console, OpenPrompt, PendingRequest};
+use crate::client::oncall::is_for_caller;
 
 /// The number of other rooms that are asked who is on call.
 const OTHER_ROOMS_MAX: usize = 100;
@@ -106,6 +107,10 @@ impl Console {
         let on_call = reply
             .data_lines()
             .find_map(|line| if let DataLine::OnCall { name, .. } = line { Some(name) } else { None });
+        if page.asked == page.room && is_for_caller(reply) {
+            let request = format!("trigger|{}|||{}", page.room, page.text);
+            return self.submit_as(request, PendingRequest::OnCall(OnCallRequest::Call(page.room)), now);
+        }
         if page.asked == page.room && (on_call.is_some() || reply.final_line.verdict() != Verdict::Ok) {
             return self.send_page(page.room, page.text, now);
         }

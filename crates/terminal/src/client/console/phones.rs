@@ -6,6 +6,7 @@ use chat::{ContactState, DataLine, OkLine};
 use plainsong_client::Reply;
 
 use super::{Console, OpenPrompt, PendingRequest};
+use crate::client::oncall::is_for_caller;
 use crate::client::render::refusal;
 
 const USAGE: &str =
@@ -91,6 +92,7 @@ impl Console {
     pub(super) fn request_reach(&mut self, reply: &Reply, now: Instant) {
         if let Some(OkLine::OnCall { room, .. }) = reply.final_line.ok_line()
             && reply.data_lines().any(|line| matches!(line, DataLine::OnCall { .. }))
+            && !is_for_caller(reply)
             && self.quit_deadline.is_none()
         {
             self.submit_as(format!("contact|{room}"), PendingRequest::Reach, now);

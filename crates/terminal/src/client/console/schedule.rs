@@ -1,5 +1,5 @@
-//! The commands for a room's schedule and holds: `/shifts`, `/rotation`, `/override`, `/maintenance` and `/hours`, and for a person's own:
-//! `/schedule` and `/absence`.
+//! The commands for a room's schedule and holds: `/shifts`, `/rotation`, `/then`, `/callers`, `/override`, `/maintenance` and `/hours`,
+//! and for a person's own: `/schedule` and `/absence`.
 
 use std::time::Instant;
 
@@ -37,8 +37,10 @@ enum Step {
     Override(Name, String),
     /// `/override NAME shift` asks when the shift ends.
     FindEnd(Name),
-    /// `/rotation` asks for the length and the start of the shifts.
-    ReadRotation { names: String, may_hand_over: bool },
+    /// `/rotation` asks whose turn it is, and for `shift|start` unless that was typed.
+    ReadRotation { names: String, timing: Option<String>, may_hand_over: bool },
+    /// `/then`, after which the order and the skipped targets are shown.
+    SetTargets,
     /// `/rotation` previews its change, which must keep this [`current_shift`], if one is given.
     Preview(Option<[String; 2]>),
 }
@@ -49,6 +51,16 @@ type Translation = Result<(String, Step), String>;
 fn usage(command: &str) -> String {
     let forms = match command {
         "/shifts" => "/shifts, or /shifts #ROOM",
+        "/rotation" => {
+            "/rotation anna bob names the people in today's order; add every 1w 2027-01-04T09:00 [ZONE] to set the shifts, or \
+             every 1d mon-fri 2027-01-04T09:00 for working days"
+        }
+        "/then" => {
+            "/then 1 #leads max pages whoever is on call in #leads, and then max, after the first person; /then off removes that"
+        }
+        "/callers" => {
+            "/callers lists the rooms that anyone can page; /callers anyone allows that here, and /callers members ends it"
+        }
         "/maintenance" => {
             "/maintenance 2h holds the room's pages back, and /maintenance off ends that; put a start such as 2027-01-12T22:00 first \
              to plan or cancel it for later; a date that exists means that day"
@@ -76,7 +88,22 @@ fn translate(command: &str, room: &str, rest: &str, zone: &TimeZone) -> Translat
     let words = Vec::from_iter(rest.split_whitespace());
     match (command, &words[..]) {
         ("/shifts" | "/rotation", []) => Ok((format!("shifts|{room}"), Step::Show)),
-        ("/maintenance" | "/hours", []) => Ok((format!("oncall|{room}"), Step::Show)),
+        ("/callers", []) if room.is_empty() => Ok(("oncall".to_owned(), Step::Show)),
+        ("/callers", ["anyone"]) => {
+            change(format!("set|{room}|callers|anyone"), format!("anyone can page {room}, and see who is on call"))
+        }
+        ("/callers", ["members"]) => {
+            change(format!("set|{room}|callers|members"), format!("only members can page {room}"))
+        }
+        ("/then", ["off"]) => Ok((format!("set|{room}|then|"), Step::SetTargets)),
+        ("/then", [count, targets @ ..]) if count.parse::<u64>().is_ok() && !targets.is_empty() => {
+            let target = |word: &str| match is_room(word) {
+                true => Name::fold_room(word).map_err(|bad| bad.to_string()),
+                false => account_name(word),
+            };
+            Ok((format!("set|{room}|then|{count}|{}", join_names(targets, target)?), Step::SetTargets))
+        }
+        ("/maintenance" | "/hours" | "/then" | "/callers", []) => Ok((format!("oncall|{room}"), Step::Show)),
         ("/maintenance", ["off" | "0"]) => {
             change(format!("maintenance|{room}|0"), format!("{room} is out of maintenance"))
         }
@@ -121,16 +148,33 @@ fn translate(command: &str, room: &str, rest: &str, zone: &TimeZone) -> Translat
         }
         ("/rotation", _) => {
             let before_now = words.strip_suffix(&["now"]).filter(|names| !names.is_empty());
-            let typed = before_now.unwrap_or(&words).iter().flat_map(|word| word.split_terminator(','));
-            let names: Vec<Name> = typed.map(account_name).collect::<Result<_, _>>()?;
-            let names = Vec::from_iter(names.iter().map(Name::as_str)).join(",");
-            Ok((format!("shifts|{room}|1"), Step::ReadRotation { names, may_hand_over: before_now.is_some() }))
+            let words = before_now.unwrap_or(&words);
+            let (names, timing) = match words.iter().position(|word| *word == "every") {
+                Some(at @ 1..) => (&words[..at], Some(parse_timing(&words[at + 1..], zone)?)),
+                _ => (words, None),
+            };
+            let names = join_names(names, account_name)?;
+            Ok((format!("shifts|{room}|1"), Step::ReadRotation { names, timing, may_hand_over: before_now.is_some() }))
         }
         ("/override", [name, period @ ..]) => {
             translate_override(room, account_name(name)?, period, zone).ok_or_else(|| usage(command))
         }
         _ => Err(usage(command)),
     }
+}
+
+/// Turns names with spaces or commas between them into a list of the protocol.
+fn join_names(words: &[&str], parse: impl Fn(&str) -> Result<Name, String>) -> Result<String, String> {
+    let names: Vec<Name> =
+        words.iter().flat_map(|word| word.split_terminator(',')).map(parse).collect::<Result<_, _>>()?;
+    Ok(Vec::from_iter(names.iter().map(Name::as_str)).join(","))
+}
+
+/// Parses `length [days] start [zone]`, and returns `shift|start`. The replica explains what is wrong with the parts.
+fn parse_timing(words: &[&str], local: &TimeZone) -> Result<String, String> {
+    let is_start = |word: &&str| word.starts_with(|char: char| char.is_ascii_digit());
+    let at = words.iter().skip(1).position(is_start).ok_or_else(|| usage("/rotation"))? + 1;
+    Ok(format!("{}|{}", words[..at].join(" ").to_ascii_lowercase(), with_zone(&words[at..].join(" "), local)?))
 }
 
 /// Parses `[days] 9-17[; [days] 9-17…] [zone]`.
@@ -204,7 +248,7 @@ fn rotation_fields(reply: &Reply) -> Result<(String, String), String> {
 impl Console {
     pub(super) fn run_schedule_command(&mut self, command: &str, rest: &str, now: Instant) {
         let local = self.formatter.local_time(self.wall_clock);
-        if command == "/absence" || command == "/schedule" && rest.trim().is_empty() {
+        if command == "/absence" || ["/schedule", "/callers"].contains(&command) && rest.trim().is_empty() {
             return self.take_step(translate(command, "", rest, local.time_zone()), String::new(), now);
         }
         match room_and_rest(command, rest, self.to.as_deref().filter(|chat| is_room(chat))) {
@@ -244,7 +288,9 @@ impl Console {
             }
             Step::Override(_, done) => return self.print_notice(&done),
             Step::FindEnd(name) => self.cover_shift(&room, name, reply),
-            Step::ReadRotation { names, may_hand_over } => rotation_fields(reply).map(|(_, timing)| {
+            Step::SetTargets => Ok((format!("oncall|{room}"), Step::Show)),
+            Step::ReadRotation { names, timing, may_hand_over } => rotation_fields(reply).map(|(_, present)| {
+                let timing = timing.unwrap_or(present);
                 let kept = current_shift(reply).filter(|_| !may_hand_over);
                 (format!("shifts|{room}|{PREVIEW_SHIFTS}|{names}|{timing}"), Step::Preview(kept))
             }),

@@ -89,9 +89,8 @@ impl Console {
             "/page" | "/ack" | "/escalate" | "/resolve" | "/oncall" | "/incidents" => {
                 self.run_oncall_command(word, rest, now);
             }
-            "/shifts" | "/rotation" | "/override" | "/maintenance" | "/hours" | "/schedule" | "/absence" => {
-                self.run_schedule_command(word, rest, now)
-            }
+            "/shifts" | "/rotation" | "/then" | "/callers" | "/override" | "/maintenance" | "/hours" | "/schedule"
+            | "/absence" => self.run_schedule_command(word, rest, now),
             "/name" | "/pause" | "/resume" | "/quiet" => self.run_profile_command(word, rest, now),
             "/mystatus" => self.run_status_command(rest, now),
             "/review" => self.review(rest, now),

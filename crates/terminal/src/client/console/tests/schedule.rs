@@ -84,6 +84,40 @@ fn a_new_rotation_keeps_the_current_shift_unless_told_otherwise() {
 }
 
 #[test]
+fn a_rotation_can_be_given_its_shifts() {
+    for (typed, timing) in [
+        ("every 1d Mon-Fri 2027-01-04T09:00", "1d mon-fri|2027-01-04T09:00[Europe/Berlin]"),
+        ("EVERY 1w 2027-01-04T09:00 Asia/Tokyo now", "1w|2027-01-04T09:00[Asia/Tokyo]"),
+    ] {
+        let mut alice = in_berlin();
+        assert_eq!(alice.types("/rotation anna bob every 1w\r"), [""; 0]);
+        alice.types(&format!("/rotation anna bob {typed}\r"));
+        alice.receives_shifts("anna,bob", "anna,bob");
+        assert_eq!(alice.types(""), [format!("shifts|#ops|5|anna,bob|{timing}")]);
+    }
+}
+
+#[test]
+fn setting_targets_shows_the_order_that_results() {
+    let mut alice = in_berlin();
+    assert_eq!(alice.types("/then 1 #Leads, @max\r"), ["set|#ops|then|1|#leads,max"]);
+    alice.is_answered(OkLine::Later("set|#ops"));
+    assert_eq!(alice.types(""), ["oncall|#ops"]);
+}
+
+#[test]
+fn a_caller_pages_without_a_question_and_is_told_what_comes_next() {
+    let mut alice = in_berlin();
+    assert_eq!(alice.types("/page #db is down\r"), ["oncall|#db"]);
+    for request in ["oncall|#db", "trigger|#db|||is down"] {
+        alice.is_answered(OkLine::Later("oncall|#db|-"));
+        assert_eq!(alice.types(""), [request]);
+    }
+    let shown = alice.is_answered(OkLine::Later("trigger|72|new|2027-01-04T09:00:00.000Z"));
+    assert!(shown.contains("you paged #db; @pager tells you who answers"), "{shown}");
+}
+
+#[test]
 fn the_schedule_shows_holds_in_local_time() {
     let mut alice = in_berlin();
     assert_eq!(alice.types("/maintenance\r"), ["oncall|#ops"]);
