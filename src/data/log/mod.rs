@@ -77,10 +77,11 @@ fn print_log(reader: History, args: &LogArgs, out: &mut impl Write) -> Result<()
 
 /// Waits for [`FOLLOW_INTERVAL`], and returns `false` if the reader of standard output is gone.
 fn wait_for_more() -> io::Result<bool> {
+    std::thread::sleep(FOLLOW_INTERVAL);
     let stdout = io::stdout();
-    let mut fds = [PollFd::from_borrowed_fd(stdout.as_fd(), PollFlags::empty())];
-    let interval = Timespec::try_from(FOLLOW_INTERVAL).map_err(io::Error::other)?;
-    match poll(&mut fds, Some(&interval)) {
+    // macOS reports a hang-up only to a poll that asks for some event.
+    let mut fds = [PollFd::from_borrowed_fd(stdout.as_fd(), PollFlags::OUT)];
+    match poll(&mut fds, Some(&Timespec::default())) {
         Ok(_) => Ok(!fds[0].revents().intersects(PollFlags::ERR | PollFlags::HUP)),
         Err(rustix::io::Errno::INTR) => Ok(true),
         Err(error) => Err(error.into()),
