@@ -318,7 +318,12 @@ impl LineClient {
         if left.is_zero() {
             return Err(timeout());
         }
-        self.stream.set_read_timeout(Some(left)).map_err(DrillError::io("set the read timeout"))?;
+        // macOS refuses this after a reset. The read then returns at once, with the last lines.
+        if let Err(error) = self.stream.set_read_timeout(Some(left))
+            && error.kind() != io::ErrorKind::InvalidInput
+        {
+            return Err(DrillError::io("set the read timeout")(error));
+        }
         let filled = self.received.len();
         self.received.resize(filled + READ_BYTES, 0);
         let read = self.stream.read(&mut self.received[filled..]);

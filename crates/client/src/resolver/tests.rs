@@ -126,6 +126,7 @@ async fn addresses_outlast_the_process_and_a_failed_write_is_harmless() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 async fn a_silent_address_does_not_hide_the_next_one() {
     let silent = TcpSocket::new_v4().expect("a socket");
     silent.bind(at("127.0.0.1")).expect("a free port");
@@ -141,10 +142,10 @@ async fn a_silent_address_does_not_hide_the_next_one() {
 
 #[tokio::test]
 async fn the_last_error_is_reported_when_no_address_answers() {
-    // Bound, but not listening.
-    let refusing = TcpSocket::new_v4().expect("a socket");
-    refusing.bind(at("127.0.0.1")).expect("a free port");
-    let gone = refusing.local_addr().expect("bound");
+    // macOS does not refuse at a port that is only bound. The port of a connection's client refuses everywhere, and stays taken.
+    let (listener, _) = listen().await;
+    let client = TcpStream::connect(listener.local_addr().expect("bound")).await.expect("it listens");
+    let gone = client.local_addr().expect("connected");
     let error = connect_to_any(&[gone, gone], PATIENCE).await.expect_err("nothing listens");
     assert_eq!(error.kind(), io::ErrorKind::ConnectionRefused);
     let error = connect_to_any(&[], PATIENCE).await.expect_err("no address");

@@ -131,6 +131,7 @@ fn tls() -> (TlsConnector, TlsAcceptor) {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn delivered_means_the_same_on_every_transport() {
     run(async {
         for (has_tls, has_frames) in [(true, false), (false, true), (true, true)] {
@@ -164,6 +165,7 @@ fn delivered_means_the_same_on_every_transport() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn messages_that_an_unresponsive_client_never_received_stay_undelivered() {
     run(async {
         for (has_tls, has_frames) in [(true, false), (false, true), (true, true)] {
