@@ -29,12 +29,8 @@ jobs:
       - uses: ./.github/actions/setup
       - run: cargo test --locked
 
-  other-platforms:
-    strategy:
-      fail-fast: false
-      matrix:
-        runner: [macos-latest, ubuntu-24.04-arm]
-    runs-on: ${{ matrix.runner }}
+  arm:
+    runs-on: ubuntu-24.04-arm
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v4

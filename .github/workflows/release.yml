@@ -52,7 +52,11 @@ jobs:
           path: staged.tar
           if-no-files-found: error
 
+  checks-macos:
+    uses: ./.github/workflows/macos.yml
+
   build-macos:
+    needs: checks-macos
     runs-on: macos-latest
     timeout-minutes: 60
     steps:
@@ -61,7 +65,7 @@ jobs:
       - run: .ci/release
       - uses: actions/upload-artifact@v4
         with:
-          name: release-programs-macos
+          name: macos
           path: target/artifacts
           if-no-files-found: error
 
@@ -87,7 +91,7 @@ jobs:
           if-no-files-found: error
 
   draft:
-    needs: [checks, build, build-macos, image]
+    needs: [checks, build, image]
     runs-on: ubuntu-latest
     timeout-minutes: 15
     permissions:
@@ -119,3 +123,23 @@ jobs:
         run: |
           notes="See CHANGELOG.md. The container image is ${IMAGE,,}:${TAG#v}."
           gh release create "$TAG" --draft --verify-tag --notes "$notes" target/downloads/*
+
+  # The Mac's download joins the draft only if it has passed its own checks.
+  add-macos:
+    needs: [draft, build-macos]
+    if: github.event_name == 'push'
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    permissions:
+      contents: write
+    env:
+      GH_TOKEN: ${{ github.token }}
+      GH_REPO: ${{ github.repository }}
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          name: macos
+      - run: |
+          gh release download "$TAG" --pattern SHA256SUMS --clobber
+          sha256sum plainsong* | sort -u -k2 - SHA256SUMS -o SHA256SUMS
+          gh release upload "$TAG" --clobber plainsong* SHA256SUMS
