@@ -4,6 +4,25 @@
 //! tell, the one that is logged later is newer, unless it is [late](Arrival::is_late): then their arrivals are compared. In doubt, a
 //! trigger pages, and a recovery closes nothing. A sender's clock can be set back, so its times never fully dismiss a trigger that is
 //! *unseen*, which means that no copy of it is remembered.
+//!
+//! | what happens | effect |
+//! |---|---|
+//! | A time is in the future. | It counts as that of its arrival, once the sender has given a right one. |
+//! | A recovery dated 03:20 arrives, and then its own trigger, dated 03:10. | Nobody is paged. The outage gets a resolved incident, unless it has had one, or the recoveries of several outages have overtaken their triggers. |
+//! | The same, but the trigger reaches its first host over two minutes after the recovery. | The clock may have been set back, so it opens an ordinary incident. Only a copy of one of the key's last eight triggers stays silent, for an hour. |
+//! | A hook's trigger dated 03:30 arrives, and then a new one dated 03:20. | It counts only if it is more urgent, or follows a recovery by over two minutes. |
+//! | A trigger dated 03:30 arrives, and then a recovery dated 03:20. | The incident stays open. |
+//! | Alertmanager repeats a trigger within two minutes of its recovery, with the same `startsAt`. | It may be an echo. The incident opens at once, and its page waits. |
+//! | A person resolves an incident, and a hook gets an equal trigger that is neither dated nor numbered. | It pages, unless it is a copy: another host has got it more often in the last two minutes, and it has no `Idempotency-Key`. While the incident is open, it interrupts nothing. |
+//! | Host 1 gets an undated recovery and a new trigger. Within two minutes, host 2 gets its copy of that recovery. | The new incident stays open. |
+//! | The same, but the second recovery has its own `Idempotency-Key`, or is a PagerDuty event from Alertmanager or Grafana, or one whose key has had triggers through only one host. | It is no copy, and resolves the incident. |
+//! | A trigger waits in a frozen host, and its recovery reaches another. | If the outage has had no incident, it pages once. |
+//! | A trigger and its recovery both wait in a frozen host. | Nobody is paged. |
+//! | A recovery waits in a frozen host, and a new trigger reaches another. | The incident stays open. |
+//! | A recovery waits in a frozen host, and its sender hangs up. | If a hook has dated it, it counts by that time. Otherwise it ends only an incident whose trigger has waited in the same stall. |
+//!
+//! Copies of an undated notification are recognised by how many of the last 16 each host has got. A host that restarts or misses a post can
+//! lose count. A recovery's copy may then resolve the newer incident, and the copy of the trigger that follows it opens another.
 
 use std::cmp::Ordering;
 
